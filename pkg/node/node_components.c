@@ -32,8 +32,8 @@ void node_start_components(struct node *node)
     static const char *const groups[] = {"system:authenticated"};
     node->components_client = api_local_client(node->api, COMPONENTS_USER, groups, 1);
     struct components_options options = {.client = node->components_client,
-                                         .lookout = node->controller_client,
-                                         .neighbours = node->neighbours,
+                                         .watch_client = node->controller_client,
+                                         .peers = node->neighbours,
                                          .blobs = node->blobs,
                                          .data_dir = node->data_dir,
                                          .node_name = node->name,

@@ -11,7 +11,7 @@ void node_start_balance(struct node *node)
     node->balance = rebalance_start(&(struct rebalance_options){.reader = node->controller_client,
                                                                 .writer = node->balance_client,
                                                                 .ledger = node->ledger,
-                                                                .neighbours = node->neighbours,
+                                                                .peers = node->neighbours,
                                                                 .kubelet_ops = &node->kubelet_ops,
                                                                 .kubelet = node->kubelet,
                                                                 .data_dir = node->data_dir,

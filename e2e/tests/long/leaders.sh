@@ -64,7 +64,7 @@ touch observing
 observe >twice 2>/dev/null &
 
 echo "the guard of a strict leader whose node is killed frees the others of their promises"
-farewell_heard() { grep -q "default/strict: its leader has released the lease" node?.log; }
+release_received() { grep -q "default/strict: its leader has released the lease" node?.log; }
 for _ in 1 2 3 4; do # on a busy machine it may have just stepped down by itself
     wait_for 60 find_leader strict
     term=$(highest strict) began=$(date +%s%3N)
@@ -74,9 +74,9 @@ for _ in 1 2 3 4; do # on a busy machine it may have just stepped down by itself
     net_node_start "$old"
     wait_equal 120 3 net_acting "$old"
     whole
-    if farewell_heard; then break; fi
+    if release_received; then break; fi
 done
-farewell_heard || fail "no node has heard from a guard"
+release_received || fail "no node has heard from a guard"
 
 echo "a strict leader is cut off"
 wait_for 60 find_leader strict

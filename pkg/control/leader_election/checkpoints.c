@@ -52,10 +52,10 @@ static int fetch(struct components *c, const char *node, const json_t *work, con
     mem_auto char *shelf = shelf_of(work);
     size_t count;
     mem_auto struct blob *blobs = blobs_of(checkpoints, &count);
-    pthread_mutex_lock(&c->shelf_lock);
+    pthread_mutex_lock(&c->blob_lock);
     work_announce(json_object_ensure(c->announced, shelf), work, checkpoints);
     int rc = blob_fetch_for(c->o.blobs, node, shelf, blobs, count, waiting, err);
-    pthread_mutex_unlock(&c->shelf_lock);
+    pthread_mutex_unlock(&c->blob_lock);
     return rc;
 }
 
@@ -161,14 +161,14 @@ static int take_in(struct components *c, const char *shelf, int fd, uint64_t siz
                    struct err *err)
 {
     struct blob_writer *writer = NULL;
-    pthread_mutex_lock(&c->shelf_lock);
+    pthread_mutex_lock(&c->blob_lock);
     int rc = blob_begin(c->o.blobs, shelf, &writer, err)
                  ?: flow_copy(blob_sink(writer), source_of_fd(&fd), size, err);
     if (rc)
         blob_abandon(writer);
     else
         rc = blob_end(writer, out, err);
-    pthread_mutex_unlock(&c->shelf_lock);
+    pthread_mutex_unlock(&c->blob_lock);
     return rc;
 }
 
@@ -247,9 +247,9 @@ int checkpoints_store(struct components *c, const json_t *work, int dir, json_t 
     json_object_clear(known);
     json_object_update(known, seen);
     mem_auto char *shelf = shelf_of(work);
-    pthread_mutex_lock(&c->shelf_lock);
+    pthread_mutex_lock(&c->blob_lock);
     work_announce(json_object_ensure(c->announced, shelf), work, checkpoints);
-    pthread_mutex_unlock(&c->shelf_lock);
+    pthread_mutex_unlock(&c->blob_lock);
     if (!rc && s.any_new) {
         json_object_set(status, "checkpoints", checkpoints);
         json_object_set_new(status, "copies", json_pack("[s]", c->o.node_name));
@@ -301,8 +301,7 @@ int checkpoints_copy(struct components *c, const json_t *work, const json_t *nod
                   "work", known, "checkpoints", json_at(status, "checkpoints"));
     for (size_t i = 0; i < json_array_size(others); i++) {
         name = json_string_value(json_array_get(others, i));
-        if (!peer_rpc_ask_json(c->o.neighbours, name, SERVICE_CHECKPOINTS, question, COPY_PATIENCE_S, NULL,
-                               err)) {
+        if (!peer_rpc_ask_json(c->o.peers, name, SERVICE_CHECKPOINTS, question, COPY_PATIENCE_S, NULL, err)) {
             json_object_set_new(status, "copies", json_pack("[ss]", own, name));
             return 0;
         }
@@ -339,10 +338,10 @@ static void sweep_shelves(struct components *c, const json_t *shelves, const jso
 void checkpoints_sweep(struct components *c)
 {
     struct err err;
-    pthread_mutex_lock(&c->shelf_lock);
+    pthread_mutex_lock(&c->blob_lock);
     json_auto_t *shelves = blob_shelves(c->o.blobs, CHECKPOINT_SHELF), *works = NULL;
     if ((json_array_size(shelves) || json_object_size(c->announced)) && client_settled(c->o.client) &&
         !components_open_works(c, &works, &err) && client_settled(c->o.client))
         sweep_shelves(c, shelves, works);
-    pthread_mutex_unlock(&c->shelf_lock);
+    pthread_mutex_unlock(&c->blob_lock);
 }

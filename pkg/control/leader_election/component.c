@@ -46,8 +46,8 @@ int components_write_status(struct components *c, const struct client_resource *
     return rc;
 }
 
-void components_tell(struct components *c, const json_t *object, bool warning, const char *reason,
-                     const char *message)
+void components_record_event(struct components *c, const json_t *object, bool warning, const char *reason,
+                             const char *message)
 {
     event_record_kind(c->events, COMPONENT_VERSION,
                       json_at(object, "spec", "network") ? "Work" : "ComponentNetwork", object,
@@ -59,18 +59,18 @@ void components_tell(struct components *c, const json_t *object, bool warning, c
 static void wake(void *arg)
 {
     struct components *c = arg;
-    c->news = true;
-    worker_wake(&c->herald);
-    worker_wake(&c->steward);
-    worker_wake(&c->porter);
+    c->changed = true;
+    worker_wake(&c->file_writer);
+    worker_wake(&c->reconciler);
+    worker_wake(&c->work_handler);
 }
 
 static void on_work(void *arg, enum client_event event, const json_t *work)
 {
     struct components *c = arg;
     (void)event, (void)work;
-    worker_wake(&c->steward);
-    worker_wake(&c->porter);
+    worker_wake(&c->reconciler);
+    worker_wake(&c->work_handler);
 }
 
 static void on_other(void *arg, enum client_event event, const json_t *object)
@@ -101,13 +101,13 @@ static int64_t watch_and_pass(void *arg)
 static void begin(struct components *c)
 {
     c->events = event_recorder_new(c->o.client, "component-controller", c->o.node_name);
-    c->carried = json_object();
-    worker_init(&c->steward, watch_and_pass, c);
-    worker_init(&c->herald, leader_file_pass, c);
-    worker_init(&c->porter, work_dir_pass, c);
-    worker_start(&c->steward, "steward");
-    worker_start(&c->herald, "herald");
-    worker_start(&c->porter, "porter");
+    c->attempts = json_object();
+    worker_init(&c->reconciler, watch_and_pass, c);
+    worker_init(&c->file_writer, leader_file_pass, c);
+    worker_init(&c->work_handler, work_dir_pass, c);
+    worker_start(&c->reconciler, "leader-elect");
+    worker_start(&c->file_writer, "leader-file");
+    worker_start(&c->work_handler, "work-dir");
     c->begun = true;
 }
 
@@ -148,27 +148,27 @@ struct components *components_start(const struct components_options *options)
                              .announced = json_object()};
     rand_suffix(c->process, sizeof(c->process) - 1);
     pthread_mutex_init(&c->lock, NULL);
-    pthread_mutex_init(&c->shelf_lock, NULL);
+    pthread_mutex_init(&c->blob_lock, NULL);
     for (size_t i = 0; i < sizeof(services) / sizeof(*services); i++)
-        peer_rpc_serve(c->o.neighbours, services[i].name, services[i].fn, c);
-    c->network_watch = client_watch_start(c->o.lookout, &component_networks, NULL, NULL, on_network, c);
+        peer_rpc_serve(c->o.peers, services[i].name, services[i].fn, c);
+    c->network_watch = client_watch_start(c->o.watch_client, &component_networks, NULL, NULL, on_network, c);
     return c;
 }
 
 static void end(struct components *c)
 {
-    worker_stop(&c->herald);
+    worker_stop(&c->file_writer);
     leader_file_end(c);
     lease_end(c);
-    worker_stop(&c->steward);
-    worker_stop(&c->porter);
+    worker_stop(&c->reconciler);
+    worker_stop(&c->work_handler);
     client_on_members(c->o.client, NULL, NULL);
     for (size_t i = 0; i < COMPONENT_WATCHES && c->watches[i]; i++)
         client_watch_stop(c->watches[i]);
-    flow_close(&c->porter.fd);
-    worker_free(&c->herald);
-    worker_free(&c->steward);
-    worker_free(&c->porter);
+    flow_close(&c->work_handler.fd);
+    worker_free(&c->file_writer);
+    worker_free(&c->reconciler);
+    worker_free(&c->work_handler);
     event_recorder_free(c->events);
 }
 
@@ -178,16 +178,16 @@ void components_stop(struct components *c)
         return;
     client_watch_stop(c->network_watch);
     for (size_t i = 0; i < sizeof(services) / sizeof(*services); i++)
-        peer_rpc_withdraw(c->o.neighbours, services[i].name);
+        peer_rpc_withdraw(c->o.peers, services[i].name);
     if (c->begun)
         end(c);
     json_decref(c->terms);
     json_decref(c->leading);
     json_decref(c->claims);
     json_decref(c->promises);
-    json_decref(c->carried);
+    json_decref(c->attempts);
     json_decref(c->announced);
     pthread_mutex_destroy(&c->lock);
-    pthread_mutex_destroy(&c->shelf_lock);
+    pthread_mutex_destroy(&c->blob_lock);
     free(c);
 }

@@ -15,9 +15,9 @@ extern const struct client_resource component_networks;
 
 /* All is borrowed until the stop. */
 struct components_options {
-    struct client *client;  /* nobody else's */
-    struct client *lookout; /* may watch networks, and has a dispatcher anyway */
-    struct peer_rpc *neighbours;
+    struct client *client;       /* nobody else's */
+    struct client *watch_client; /* may watch networks, and has a dispatcher anyway */
+    struct peer_rpc *peers;
     struct blobs *blobs;
     const char *data_dir, *node_name;
     int64_t checkpoint_limit; /* bytes on this node for each namespace; 0: a tenth of the disk */

@@ -1,7 +1,7 @@
 /*
- * Shared by the files of leader election. It has three threads, so that none blocks another: the reconciler
- * (`steward`) decides and writes, the leader file thread (`herald`) reports to this node's pods whether they
- * lead, and the work directory thread (`porter`) delivers their Works.
+ * Shared by the files of leader election. It has three threads, so that none blocks another: `reconciler`
+ * decides and writes, `file_writer` reports to this node's pods whether they lead, and `work_handler`
+ * delivers their Works.
  */
 #ifndef KATENA_LEADER_ELECTION_COMPONENT_INTERNAL_H
 #define KATENA_LEADER_ELECTION_COMPONENT_INTERNAL_H
@@ -25,8 +25,8 @@ struct components {
     struct client_watch *network_watch, *watches[COMPONENT_WATCHES];
     struct event_recorder *events;
     bool begun; /* the threads run */
-    struct worker steward, herald, porter;
-    atomic_bool news; /* for the herald: networks or pods have changed */
+    struct worker reconciler, file_writer, work_handler;
+    atomic_bool changed; /* for file_writer: networks or pods have changed */
 
     pthread_mutex_t lock; /* for the next four, and the voters' members */
     json_t *terms;        /* by namespace and uid of each network: see network_term_holds */
@@ -34,13 +34,13 @@ struct components {
     json_t *claims;       /* of this node, and … */
     json_t *promises;     /* … what it has promised: see promises_grant */
 
-    int64_t doubt_us, retry_us; /* the steward's pauses */
-    struct post *posts;         /* the herald's */
-    struct voter *voters;       /* the herald's */
-    json_t *carried;            /* the porter's: what it remembers of each attempt at a Work */
+    int64_t recheck_us, retry_us; /* the reconciler's back-offs */
+    struct local_pod *local_pods; /* file_writer's */
+    struct voter *voters;         /* file_writer's */
+    json_t *attempts;             /* work_handler's: the state of each attempt at a Work */
 
-    pthread_mutex_t shelf_lock; /* for writing blobs, and for … */
-    json_t *announced;          /* … what work_announce has noted, by shelf */
+    pthread_mutex_t blob_lock; /* for writing blobs, and for … */
+    json_t *announced;         /* … what work_announce has noted, by shelf */
 };
 
 /* ---- component.c; any thread ---- */
@@ -53,8 +53,8 @@ int components_open_works(struct components *c, json_t **works, struct err *err)
 int components_write_status(struct components *c, const struct client_resource *resource, json_t *object,
                             json_t *status, struct err *err);
 /* Records an event about a network or a Work. */
-void components_tell(struct components *c, const json_t *object, bool warning, const char *reason,
-                     const char *message);
+void components_record_event(struct components *c, const json_t *object, bool warning, const char *reason,
+                             const char *message);
 
 /* ---- the passes, and what ends them ---- */
 
@@ -70,33 +70,35 @@ int owned_objects_service(struct client *client, const json_t *network, const js
 int owned_objects_scale(struct client *client, const json_t *network, const json_t *networks,
                         struct err *err);
 
-/* ---- lease.c, for the herald ---- */
+/* ---- lease.c, for file_writer ---- */
 
-/* Takes claims over. What they no longer have is given up, so its pod must have been told. */
+/* Takes claims over. A lease that is missing from them is released, so its leader file must already say
+ * false. */
 void lease_claim(struct components *c, json_t *claims, const json_t *nodes);
-/* Until when, by the monotonic clock, more than half of the voting nodes stand by a claim; 0: they do not. */
+/* Until when, by the monotonic clock, more than half of the voting nodes have granted a claim; 0: they have
+ * not. */
 int64_t lease_until(struct components *c, const char *key, const char *holder, const json_t *nodes);
 /* Appends what a guard is to send once this process is gone: that it relies on the claim no more. */
 void lease_release_message(struct components *c, const char *key, const char *holder, const json_t *nodes,
                            struct buf *out);
 void lease_end(struct components *c);
 
-/* ---- checkpoints.c, for the porter; dir is the folder of the Work ---- */
+/* ---- checkpoints.c, for work_handler; dir is the directory of the Work ---- */
 
-/* Puts the checkpoints of the status there. ERR_GONE, without words: no node has them any more. */
+/* Puts the checkpoints of the status there. ERR_GONE, without a message: no node has them any more. */
 int checkpoints_restore(struct components *c, const json_t *work, int dir, const json_t *nodes,
                         struct err *err);
 /* Stores what is new there, and names it in status. known is what it remembers of the files. */
 int checkpoints_store(struct components *c, const json_t *work, int dir, json_t *known, json_t *status,
                       struct err *err);
-/* Sees to it that a second node has those of status, if one is there, and says in status who has. */
+/* Replicates those of status to a second node, if there is one, and lists the replicas in status. */
 int checkpoints_copy(struct components *c, const json_t *work, const json_t *nodes, json_t *status,
                      struct err *err);
 /* Removes all that no open Work needs. */
 void checkpoints_sweep(struct components *c);
 #define CHECKPOINT_SHELF "work-"
 
-/* ---- what other nodes ask ---- */
+/* ---- requests from other nodes ---- */
 
 #define SERVICE_WITNESS "component-witness"
 #define SERVICE_LEASE "component-lease"

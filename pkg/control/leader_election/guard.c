@@ -13,9 +13,9 @@
 
 #define MESSAGE_MAX 131072
 
-int guard_start(struct guard *guard, int file, const char *last_words, int64_t until_us, struct err *err)
+int guard_start(struct guard *guard, int file, const char *final_text, int64_t until_us, struct err *err)
 {
-    const char *argv[] = {"katena", GUARD_COMMAND, last_words, NULL};
+    const char *argv[] = {"katena", GUARD_COMMAND, final_text, NULL};
     int pair[2];
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) != 0)
         return err_set_errno(err, "start a watchdog");
@@ -35,10 +35,10 @@ bool guard_extend(const struct guard *guard, int64_t until_us)
     return send(guard->fd, &until_us, sizeof(until_us), MSG_DONTWAIT | MSG_NOSIGNAL) > 0;
 }
 
-void guard_entrust(const struct guard *guard, const struct buf *farewell)
+void guard_set_release(const struct guard *guard, const struct buf *release)
 {
-    if (farewell->len > sizeof(int64_t) && farewell->len < MESSAGE_MAX)
-        send(guard->fd, farewell->data, farewell->len, MSG_DONTWAIT | MSG_NOSIGNAL);
+    if (release->len > sizeof(int64_t) && release->len < MESSAGE_MAX)
+        send(guard->fd, release->data, release->len, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
 void guard_abandon(const struct guard *guard)
@@ -59,8 +59,8 @@ void guard_end(struct guard *guard)
     guard->pid = 0;
 }
 
-/* Returns whether katena is gone. A message is a deadline, or by its length a farewell. */
-static bool keep_watch(int deadlines, struct buf *farewell)
+/* Returns whether katena is gone. A message is a deadline, or, if it is longer, a lease release. */
+static bool await_deadline(int deadlines, struct buf *release)
 {
     static char message[MESSAGE_MAX];
     struct pollfd next = {.fd = deadlines, .events = POLLIN};
@@ -69,8 +69,8 @@ static bool keep_watch(int deadlines, struct buf *farewell)
         if (len == sizeof(until_us)) {
             memcpy(&until_us, message, sizeof(until_us));
         } else {
-            buf_clear(farewell);
-            buf_append(farewell, message, (size_t)len);
+            buf_clear(release);
+            buf_append(release, message, (size_t)len);
         }
         int64_t left_ms = (until_us - clock_mono_us()) / 1000;
         if (poll(&next, 1, until_us == INT64_MAX ? -1 : left_ms > 0 ? (int)left_ms : 0) <= 0)
@@ -79,11 +79,11 @@ static bool keep_watch(int deadlines, struct buf *farewell)
     return next.revents & POLLHUP;
 }
 
-int guard_run(int deadlines, int file, const char *last_words, struct buf *farewell)
+int guard_run(int deadlines, int file, const char *final_text, struct buf *release)
 {
-    bool gone = keep_watch(deadlines, farewell);
-    bool written = pwrite(file, last_words, strlen(last_words), 0) == (ssize_t)strlen(last_words);
+    bool gone = await_deadline(deadlines, release);
+    bool written = pwrite(file, final_text, strlen(final_text), 0) == (ssize_t)strlen(final_text);
     if (!gone || !written)
-        buf_clear(farewell);
+        buf_clear(release);
     return !written;
 }

@@ -20,17 +20,18 @@ struct guard {
     int fd;
 };
 
-/* last_words are no shorter than what the file has. Deadlines are of the monotonic clock; INT64_MAX: none. */
-int guard_start(struct guard *guard, int file, const char *last_words, int64_t until_us, struct err *err);
+/* final_text is no shorter than the file. Deadlines are of the monotonic clock; INT64_MAX: none. */
+int guard_start(struct guard *guard, int file, const char *final_text, int64_t until_us, struct err *err);
 bool guard_extend(const struct guard *guard, int64_t until_us); /* false: it has ended */
-/* What it is to send when it has written, if this process is gone by then (lease_release.h). */
-void guard_entrust(const struct guard *guard, const struct buf *farewell);
+/* The lease release that it sends after writing the file, if this process has exited by then
+ * (lease_release.h). */
+void guard_set_release(const struct guard *guard, const struct buf *release);
 /* To the guard this process is gone from here on, so it must never let the pod lead again. */
 void guard_abandon(const struct guard *guard);
 void guard_end(struct guard *guard); /* returns when it has written */
 
-/* The process itself; returns its exit status. farewell, empty before, gets what is to be sent, if anything.
+/* The process itself; returns its exit status. release, empty before, gets the lease release to send, if any.
  */
-int guard_run(int deadlines, int file, const char *last_words, struct buf *farewell);
+int guard_run(int deadlines, int file, const char *final_text, struct buf *release);
 
 #endif

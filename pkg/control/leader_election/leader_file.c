@@ -12,45 +12,45 @@
 #include <unistd.h>
 
 #define LEADER_FILE "leader"
-#define FAREWELL_US (60 * SECOND_US) /* its certificate and addresses age */
+#define RELEASE_REFRESH_US (60 * SECOND_US) /* its certificate and addresses get stale */
 
 /* A pod that is in a network, or was. */
-struct post {
-    struct post *next;
+struct local_pod {
+    struct local_pod *next;
     char *uid, *path; /* NULL: it has no volume for the file */
     char key[KUBE_KEY_MAX], holder[LEASE_HOLDER_MAX];
     int64_t term;
     bool present, strict;
-    bool named, chosen; /* as the leader by its network; and this node goes by that */
+    bool named, chosen; /* as the leader by its network; and this node accepts that */
     int64_t until_us;   /* it leads so long; 0: it does not */
     struct guard guard;
-    int64_t farewell_due_us; /* the guard needs a new one then, … */
-    size_t farewell_live;    /* … or when another number of nodes is live */
+    int64_t release_due_us; /* the guard needs a new one then, … */
+    size_t release_live;    /* … or when another number of nodes is live */
 };
 
-static struct post *post_of(struct components *c, const json_t *pod)
+static struct local_pod *local_pod_of(struct components *c, const json_t *pod)
 {
-    struct post **at = &c->posts;
+    struct local_pod **at = &c->local_pods;
     while (*at && strcmp((*at)->uid, kube_uid(pod)) != 0)
         at = &(*at)->next;
     if (!*at)
-        *at =
-            mem_dup(&(struct post){.uid = mem_strdup(kube_uid(pod)), .path = folder_path(c->o.data_dir, pod)},
-                    sizeof(**at));
+        *at = mem_dup(
+            &(struct local_pod){.uid = mem_strdup(kube_uid(pod)), .path = folder_path(c->o.data_dir, pod)},
+            sizeof(**at));
     return *at;
 }
 
-static void post_drop(struct post **at)
+static void local_pod_drop(struct local_pod **at)
 {
-    struct post *post = *at;
-    *at = post->next;
-    guard_end(&post->guard);
-    free(post->uid);
-    free(post->path);
-    free(post);
+    struct local_pod *local_pod = *at;
+    *at = local_pod->next;
+    guard_end(&local_pod->guard);
+    free(local_pod->uid);
+    free(local_pod->path);
+    free(local_pod);
 }
 
-/* Leases have to be passed on during a chain switch, too. */
+/* Leases have to be handed over during a reorg, too. */
 static int list_at_once(struct components *c, const struct client_resource *resource,
                         const char *field_selector, json_t **items, struct err *err)
 {
@@ -64,7 +64,7 @@ static int list_at_once(struct components *c, const struct client_resource *reso
     return rc;
 }
 
-static int read_posts(struct components *c, struct err *err)
+static int read_local_pods(struct components *c, struct err *err)
 {
     mem_auto char *here = mem_printf("spec.nodeName=%s", c->o.node_name);
     json_auto_t *pods = NULL, *networks = NULL;
@@ -72,109 +72,111 @@ static int read_posts(struct components *c, struct err *err)
     if (rc || (rc = list_at_once(c, &component_networks, NULL, &networks, err)))
         return rc;
     plan_sort(networks);
-    for (struct post *post = c->posts; post; post = post->next)
-        post->present = post->named = false;
+    for (struct local_pod *local_pod = c->local_pods; local_pod; local_pod = local_pod->next)
+        local_pod->present = local_pod->named = false;
     for (size_t i = 0; i < json_array_size(pods); i++) {
         const json_t *pod = json_array_get(pods, i), *network = network_of(networks, pod);
         if (!network || !kube_pod_active(pod))
             continue;
-        struct post *post = post_of(c, pod);
-        post->present = true;
-        post->named = !strcmp(network_leader_uid(network), post->uid) && !components_check_term(c, network);
-        post->strict = network_is_strict(network);
-        post->term = json_int_or(0, network, "status", "term");
-        kube_key(post->key, network);
-        lease_holder(post->holder, network);
+        struct local_pod *local_pod = local_pod_of(c, pod);
+        local_pod->present = true;
+        local_pod->named =
+            !strcmp(network_leader_uid(network), local_pod->uid) && !components_check_term(c, network);
+        local_pod->strict = network_is_strict(network);
+        local_pod->term = json_int_or(0, network, "status", "term");
+        kube_key(local_pod->key, network);
+        lease_holder(local_pod->holder, network);
     }
     return 0;
 }
 
-/* A strict leader without a file has a guard for the farewell alone. */
-static int guard_without_file(struct post *post, struct err *err)
+/* A strict leader without a file has a guard only to release its lease. */
+static int guard_without_file(struct local_pod *local_pod, struct err *err)
 {
-    bool wanted = post->until_us && post->strict;
-    if (wanted && post->guard.pid && guard_extend(&post->guard, post->until_us))
+    bool wanted = local_pod->until_us && local_pod->strict;
+    if (wanted && local_pod->guard.pid && guard_extend(&local_pod->guard, local_pod->until_us))
         return 0;
-    guard_end(&post->guard);
-    post->farewell_due_us = 0;
+    guard_end(&local_pod->guard);
+    local_pod->release_due_us = 0;
     flow_auto_fd int nowhere = wanted ? open("/dev/null", O_WRONLY | O_CLOEXEC) : -1;
-    return wanted ? guard_start(&post->guard, nowhere, "false", post->until_us, err) : 0;
+    return wanted ? guard_start(&local_pod->guard, nowhere, "false", local_pod->until_us, err) : 0;
 }
 
-/* A folder that is not there yet comes with news of its pod. */
-static int tell(struct post *post, struct err *err)
+/* If the directory does not exist yet, a later change of the pod causes another pass. */
+static int write_leader_file(struct local_pod *local_pod, struct err *err)
 {
-    if (!post->path)
-        return guard_without_file(post, err);
-    flow_auto_fd int dir = folder_open(AT_FDCWD, post->path);
-    mem_auto char *yes = mem_printf("true %lld\n", (long long)post->term),
-                  *no = mem_printf("false %lld\n", (long long)post->term);
-    if (post->until_us && post->guard.pid && guard_extend(&post->guard, post->until_us) &&
+    if (!local_pod->path)
+        return guard_without_file(local_pod, err);
+    flow_auto_fd int dir = folder_open(AT_FDCWD, local_pod->path);
+    mem_auto char *yes = mem_printf("true %lld\n", (long long)local_pod->term),
+                  *no = mem_printf("false %lld\n", (long long)local_pod->term);
+    if (local_pod->until_us && local_pod->guard.pid && guard_extend(&local_pod->guard, local_pod->until_us) &&
         folder_says(dir, LEADER_FILE, yes))
         return 0;
-    guard_end(&post->guard);
-    post->farewell_due_us = 0;
-    if (dir < 0 || (!post->until_us && folder_says(dir, LEADER_FILE, no)))
+    guard_end(&local_pod->guard);
+    local_pod->release_due_us = 0;
+    if (dir < 0 || (!local_pod->until_us && folder_says(dir, LEADER_FILE, no)))
         return 0;
-    const char *text = post->until_us ? yes : no;
+    const char *text = local_pod->until_us ? yes : no;
     flow_auto_fd int file = folder_create(dir, FOLDER_ASIDE, text, strlen(text));
-    int rc = file < 0 ? err_set_errno(err, "write in %s", post->path) : 0;
-    if (!rc && post->until_us)
-        rc = guard_start(&post->guard, file, no, post->until_us, err);
+    int rc = file < 0 ? err_set_errno(err, "write in %s", local_pod->path) : 0;
+    if (!rc && local_pod->until_us)
+        rc = guard_start(&local_pod->guard, file, no, local_pod->until_us, err);
     if (!rc && renameat(dir, FOLDER_ASIDE, dir, LEADER_FILE) != 0)
-        rc = err_set_errno(err, "write in %s", post->path);
+        rc = err_set_errno(err, "write in %s", local_pod->path);
     if (rc)
         unlinkat(dir, LEADER_FILE, 0);
     return rc;
 }
 
-static void tell_all(struct components *c, bool leaders, struct plan_time *time)
+static void write_leader_files(struct components *c, bool leaders, struct plan_time *time)
 {
     struct err err;
-    for (struct post *post = c->posts; post; post = post->next) {
-        if ((post->until_us != 0) != leaders || !tell(post, &err) || !post->present)
+    for (struct local_pod *local_pod = c->local_pods; local_pod; local_pod = local_pod->next) {
+        if ((local_pod->until_us != 0) != leaders || !write_leader_file(local_pod, &err) ||
+            !local_pod->present)
             continue;
-        log_warn("component", "%s: %s", post->key, err.message);
+        log_warn("component", "%s: %s", local_pod->key, err.message);
         plan_due(time, time->now_us + COMPONENT_RETRY_US);
     }
 }
 
-static void entrust_farewells(struct components *c, const json_t *nodes, int64_t now_us)
+static void update_releases(struct components *c, const json_t *nodes, int64_t now_us)
 {
     size_t live = lease_live_voters(nodes);
-    for (struct post *post = c->posts; post; post = post->next) {
-        if (!post->guard.pid || !post->strict ||
-            (now_us < post->farewell_due_us && live == post->farewell_live))
+    for (struct local_pod *local_pod = c->local_pods; local_pod; local_pod = local_pod->next) {
+        if (!local_pod->guard.pid || !local_pod->strict ||
+            (now_us < local_pod->release_due_us && live == local_pod->release_live))
             continue;
-        buf_auto struct buf farewell = BUF_INIT;
-        lease_release_message(c, post->key, post->holder, nodes, &farewell);
-        guard_entrust(&post->guard, &farewell);
-        post->farewell_due_us = now_us + FAREWELL_US;
-        post->farewell_live = live;
+        buf_auto struct buf release = BUF_INIT;
+        lease_release_message(c, local_pod->key, local_pod->holder, nodes, &release);
+        guard_set_release(&local_pod->guard, &release);
+        local_pod->release_due_us = now_us + RELEASE_REFRESH_US;
+        local_pod->release_live = live;
     }
 }
 
-/* For the steward, and the other nodes. */
+/* Passes the result on to the reconciler and to the other nodes. */
 static void publish(struct components *c, const json_t *nodes)
 {
     json_t *claims = json_object(), *leading = json_object();
-    for (const struct post *post = c->posts; post; post = post->next) {
-        if (post->chosen && post->strict)
-            json_set_str(claims, post->key, post->holder);
-        if (post->until_us)
-            json_object_set_new(leading, post->uid, json_true());
+    for (const struct local_pod *local_pod = c->local_pods; local_pod; local_pod = local_pod->next) {
+        if (local_pod->chosen && local_pod->strict)
+            json_set_str(claims, local_pod->key, local_pod->holder);
+        if (local_pod->until_us)
+            json_object_set_new(leading, local_pod->uid, json_true());
     }
     lease_claim(c, claims, nodes);
     pthread_mutex_lock(&c->lock);
     if (!json_equal(leading, c->leading))
-        worker_wake(&c->steward);
+        worker_wake(&c->reconciler);
     json_decref(c->leading);
     c->leading = leading;
     pthread_mutex_unlock(&c->lock);
 }
 
-/* A node whose disk takes no blocks would never hear that the others have chosen anew. */
-static bool gives_way(const struct components *c, json_t *nodes)
+/* A node that cannot write blocks would never learn that the others have elected a new leader. */
+static bool must_step_down(const struct components *c, json_t *nodes)
 {
     const char *name;
     json_t *node;
@@ -191,36 +193,36 @@ int64_t leader_file_pass(void *arg)
     struct components *c = arg;
     struct plan_time time = {clock_mono_us(), WORKER_NEVER};
     struct err err;
-    if (atomic_exchange(&c->news, false) && (!client_settled(c->o.client) || read_posts(c, &err))) {
-        c->news = true;
+    if (atomic_exchange(&c->changed, false) && (!client_settled(c->o.client) || read_local_pods(c, &err))) {
+        c->changed = true;
         plan_due(&time, time.now_us + SECOND_US / 10);
     }
     json_auto_t *nodes = c->o.nodes(c->o.arg);
-    bool aside = gives_way(c, nodes);
-    for (struct post *post = c->posts; post; post = post->next) {
-        post->chosen = post->named && !aside;
-        post->until_us = !post->chosen  ? 0
-                         : post->strict ? lease_until(c, post->key, post->holder, nodes)
-                                        : INT64_MAX;
-        plan_due(&time, post->until_us ?: WORKER_NEVER);
+    bool aside = must_step_down(c, nodes);
+    for (struct local_pod *local_pod = c->local_pods; local_pod; local_pod = local_pod->next) {
+        local_pod->chosen = local_pod->named && !aside;
+        local_pod->until_us = !local_pod->chosen  ? 0
+                              : local_pod->strict ? lease_until(c, local_pod->key, local_pod->holder, nodes)
+                                                  : INT64_MAX;
+        plan_due(&time, local_pod->until_us ?: WORKER_NEVER);
     }
-    tell_all(c, false, &time); /* who steps down comes first */
-    tell_all(c, true, &time);
+    write_leader_files(c, false, &time); /* who steps down comes first */
+    write_leader_files(c, true, &time);
     publish(c, nodes);
-    entrust_farewells(c, nodes, time.now_us);
-    for (struct post **at = &c->posts; *at;) {
+    update_releases(c, nodes, time.now_us);
+    for (struct local_pod **at = &c->local_pods; *at;) {
         if ((*at)->present)
             at = &(*at)->next;
         else
-            post_drop(at);
+            local_pod_drop(at);
     }
     return plan_time_left(&time, clock_mono_us());
 }
 
 void leader_file_end(struct components *c)
 {
-    for (const struct post *post = c->posts; post; post = post->next)
-        guard_abandon(&post->guard);
-    while (c->posts)
-        post_drop(&c->posts);
+    for (const struct local_pod *local_pod = c->local_pods; local_pod; local_pod = local_pod->next)
+        guard_abandon(&local_pod->guard);
+    while (c->local_pods)
+        local_pod_drop(&c->local_pods);
 }

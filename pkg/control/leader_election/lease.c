@@ -30,7 +30,7 @@ static bool agrees(struct components *c, const char *key, const char *claimed)
     json_auto_t *network = NULL;
     struct err err;
     kube_key_split(parts, &namespace, &name);
-    /* The leader asks again and again, and would step down while this waited for the end of a switch. */
+    /* The leader asks again and again, and would step down while this waited for the end of a reorg. */
     struct client_request request = {.verb = CLIENT_GET,
                                      .resource = component_networks,
                                      .namespace = namespace,
@@ -95,7 +95,7 @@ static int64_t ask(void *arg)
     int64_t asked_us = clock_mono_us();
     struct err err;
     if (client_liveness(c->o.client, v->name) != CLIENT_LIVE ||
-        peer_rpc_ask_json(c->o.neighbours, v->name, SERVICE_LEASE, question, 2, &granted, &err))
+        peer_rpc_ask_json(c->o.peers, v->name, SERVICE_LEASE, question, 2, &granted, &err))
         return wanted ? RENEW_US : WORKER_NEVER;
     const char *key;
     json_t *holder;
@@ -107,7 +107,7 @@ static int64_t ask(void *arg)
             json_pack("{ss sI}", "holder", json_or_empty_(holder), "until", (json_int_t)asked_us + LEASE_US));
     }
     pthread_mutex_unlock(&c->lock);
-    worker_wake(&c->herald);
+    worker_wake(&c->file_writer);
     struct plan_time time = {.due_us =
                                  asked_us + (json_object_size(granted) < wanted ? ASK_AGAIN_US : RENEW_US)};
     return wanted ? plan_time_left(&time, clock_mono_us()) : WORKER_NEVER;
@@ -192,12 +192,12 @@ void lease_release_message(struct components *c, const char *key, const char *ho
     for (const struct voter *v = c->voters; v; v = v->next)
         if (strcmp(v->name, c->o.node_name) != 0 && json_bool_at(nodes, v->name, "live"))
             json_array_append_new(others, json_string(v->name));
-    json_auto_t *farewell = json_array_size(others) ? c->o.directions(c->o.arg, others) : NULL;
-    if (!farewell)
+    json_auto_t *release = json_array_size(others) ? c->o.directions(c->o.arg, others) : NULL;
+    if (!release)
         return;
-    json_object_set_new(farewell, "question",
+    json_object_set_new(release, "question",
                         json_pack("{ss s{ss}}", "process", c->process, "ended", key, holder));
-    json_dump_buf(out, farewell);
+    json_dump_buf(out, release);
 }
 
 void lease_end(struct components *c)

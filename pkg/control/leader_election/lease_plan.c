@@ -40,7 +40,7 @@ bool lease_has_majority(const json_t *nodes)
     return lease_live_voters(nodes) >= lease_majority(nodes);
 }
 
-/* Questions may overtake each other. */
+/* Requests may arrive out of order. */
 static bool follows_on(const json_t *question, const json_t *promise)
 {
     return plan_says(json_str_or_empty(question, "asker"), promise, "asker") &&

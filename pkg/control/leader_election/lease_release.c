@@ -15,21 +15,21 @@ void lease_release_send(const struct buf *text)
 {
     static const char *const headers[] = {"Content-Type: application/json", NULL};
     struct err err;
-    json_auto_t *farewell = json_parse(buf_str(text), text->len, &err);
-    if (!farewell)
+    json_auto_t *release = json_parse(buf_str(text), text->len, &err);
+    if (!release)
         return;
-    const struct https_options options = {.ca.text = json_str_or_empty(farewell, "ca"),
-                                          .cert.text = json_str_or_empty(farewell, "cert"),
-                                          .key.text = json_str_or_empty(farewell, "key")};
+    const struct https_options options = {.ca.text = json_str_or_empty(release, "ca"),
+                                          .cert.text = json_str_or_empty(release, "cert"),
+                                          .key.text = json_str_or_empty(release, "key")};
     buf_auto struct buf body = BUF_INIT;
-    json_dump_buf(&body, json_at(farewell, "question"));
+    json_dump_buf(&body, json_at(release, "question"));
     struct https_pool *pool = https_pool_new();
     const char *node;
     json_t *address;
-    json_object_foreach(json_at(farewell, "addresses"), node, address)
+    json_object_foreach(json_at(release, "addresses"), node, address)
     {
         mem_auto char *url =
-            mem_printf("https://%s%s" SERVICE_LEASE, node, json_str_or_empty(farewell, "path"));
+            mem_printf("https://%s%s" SERVICE_LEASE, node, json_str_or_empty(release, "path"));
         const struct https_request request = {.url = url,
                                               .address = json_or_empty_(address),
                                               .headers = headers,

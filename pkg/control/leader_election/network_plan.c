@@ -83,7 +83,7 @@ static int64_t restarts_of(const json_t *pod)
 static const char *fault_of(const struct roll *r, const json_t *pod, const json_t *member)
 {
     const json_t *node = json_at(r->nodes, json_str_or_empty(pod, "spec", "nodeName"));
-    if (node && !json_bool_at(node, "live") && !(member && json_bool_at(node, "vouched")))
+    if (node && !json_bool_at(node, "live") && !(member && json_bool_at(node, "maybeLive")))
         return "is on an unreachable node";
     if (!json_bool_at(node, "serves"))
         return "is on a node that does not support ComponentNetworks";

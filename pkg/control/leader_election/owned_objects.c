@@ -78,7 +78,7 @@ int owned_objects_service(struct client *client, const json_t *network, const js
     return put_service(client, network, name, ports, err);
 }
 
-/* Two who scale one Deployment would never come to an end. */
+/* Two controllers that scale one Deployment would undo each other's writes for ever. */
 static int check_alone(struct client *client, const json_t *network, const json_t *networks, const char *name,
                        struct err *err)
 {

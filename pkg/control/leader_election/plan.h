@@ -46,7 +46,7 @@ const char *network_volume(const json_t *pod);
 const char *network_leader_uid(const json_t *network); /* "": it has none */
 
 /* The status that a network with these pods is to have, the caller's. Conditions are left as they are. A node
- * is "vouched" for where it is not live here, but not known to be gone. */
+ * is "maybeLive" if it is unreachable from here, but not known to be gone. */
 json_t *network_plan(const json_t *network, const json_t *pods, const json_t *nodes, struct plan_time *time);
 /* How many pods its Deployment is to have. */
 int64_t network_size(const json_t *network);

@@ -8,8 +8,8 @@
 #include "object/selector/selector.h"
 
 #define WITNESSES 2
-#define FIRST_CONTACT_US (3 * SECOND_US) /* after its start, a node takes nobody for gone */
-#define DOUBT_MIN_US (SECOND_US / 10)
+#define FIRST_CONTACT_US (3 * SECOND_US) /* after its start, no peer counts as down */
+#define RECHECK_MIN_US (SECOND_US / 10)
 #define RETRY_MAX_US (60 * SECOND_US)
 
 struct round {
@@ -17,12 +17,12 @@ struct round {
     json_t *networks, *nodes;
     json_t *queues; /* the open Works, by the key of their network */
     struct plan_time time;
-    bool doubts, failed;
+    bool recheck, failed;
     struct err err;
 };
 
-/* Returns whether it went well. Who has changed an object meanwhile has woken the steward, too. */
-static bool went_well(struct round *r, int rc)
+/* A conflict needs no retry: the change that caused it has woken the reconciler. */
+static bool succeeded(struct round *r, int rc)
 {
     if (rc && rc != ERR_CONFLICT && rc != ERR_NOT_FOUND) {
         log_warn("component", "%s", r->err.message);
@@ -47,7 +47,7 @@ static const json_t *network_named(const struct round *r, const char *wanted)
     return NULL;
 }
 
-/* ---- witnesses: one broken link deposes nobody ---- */
+/* ---- indirect probes: one broken link does not cause a failover ---- */
 
 int reconciler_answer(void *arg, const json_t *question, struct sink answer, struct err *err)
 {
@@ -68,23 +68,23 @@ static bool others_reach(struct round *r, const char *missing)
         json_auto_t *said = NULL;
         if (json_bool_at(node, "live") && json_bool_at(node, "serves") &&
             strcmp(name, r->c->o.node_name) != 0 && asked++ < WITNESSES &&
-            !peer_rpc_ask_json(r->c->o.neighbours, name, SERVICE_WITNESS, question, 2, &said, &r->err) &&
+            !peer_rpc_ask_json(r->c->o.peers, name, SERVICE_WITNESS, question, 2, &said, &r->err) &&
             json_bool_at(said, "live"))
             return true;
     }
     return false;
 }
 
-static void hear_witnesses(struct round *r, const json_t *members)
+static void probe_indirectly(struct round *r, const json_t *members)
 {
     for (size_t i = 0; i < json_array_size(members); i++) {
         const char *name = json_str_or_empty(json_array_get(members, i), "node");
         json_t *node = json_at(r->nodes, name);
-        if (!node || json_bool_at(node, "live") || json_at(node, "vouched"))
+        if (!node || json_bool_at(node, "live") || json_at(node, "maybeLive"))
             continue;
-        bool vouched = clock_mono_us() < r->c->started_us + FIRST_CONTACT_US || others_reach(r, name);
-        json_object_set_new(node, "vouched", json_boolean(vouched));
-        r->doubts |= vouched;
+        bool maybe_live = clock_mono_us() < r->c->started_us + FIRST_CONTACT_US || others_reach(r, name);
+        json_object_set_new(node, "maybeLive", json_boolean(maybe_live));
+        r->recheck |= maybe_live;
     }
 }
 
@@ -119,19 +119,19 @@ static struct condition readiness(const json_t *network, const json_t *pods)
 static bool write_network(struct round *r, json_t *network, const json_t *next)
 {
     int64_t before = json_int_or(0, network, "status", "term"), term = json_int_or(0, next, "status", "term");
-    bool written = went_well(
+    bool written = succeeded(
         r, components_write_status(r->c, &component_networks, network, json_at(next, "status"), &r->err));
     if (written && term != before) {
         mem_auto char *message =
             mem_printf("%s leads in term %lld: %s", json_str_or_empty(next, "status", "leader"),
                        (long long)term, json_str(next, "status", "reason") ?: "it was ready first");
-        components_tell(r->c, network, false, "Elected", message);
+        components_record_event(r->c, network, false, "Elected", message);
     }
     return written;
 }
 
 /* Any node does this: each knows only of the terms that it has seen. */
-static void overtake_terms(struct round *r, json_t *network)
+static void raise_stale_term(struct round *r, json_t *network)
 {
     int64_t term = components_check_term(r->c, network);
     if (!term)
@@ -143,7 +143,7 @@ static void overtake_terms(struct round *r, json_t *network)
     write_network(r, network, next);
 }
 
-static void keep_belongings(struct round *r, json_t *network, const json_t *pods)
+static void reconcile_owned_objects(struct round *r, json_t *network, const json_t *pods)
 {
     const json_t *leader = NULL;
     for (size_t i = 0; i < json_array_size(pods); i++)
@@ -153,22 +153,22 @@ static void keep_belongings(struct round *r, json_t *network, const json_t *pods
     int rc = owned_objects_scale(r->c->o.client, network, r->networks, &r->err);
     int of_service = owned_objects_service(r->c->o.client, network, leader, rc ? &other : &r->err);
     rc = rc ?: of_service;
-    if (rc != ERR_INVALID && !went_well(r, rc) && rc != ERR_FORBIDDEN)
+    if (rc != ERR_INVALID && !succeeded(r, rc) && rc != ERR_FORBIDDEN)
         return;
     json_auto_t *next = json_deep_copy(network);
     if (!rc)
         condition_remove(next, "Degraded");
     else if (rc == ERR_INVALID ||
-             !kube_condition(next, "Degraded")) /* a webhook's words may differ each time */
+             !kube_condition(next, "Degraded")) /* a webhook's message may differ each time */
         condition_set(next, &(struct condition){"Degraded", true, "Refused", r->err.message}, r->time.now_us);
     write_network(r, network, next);
 }
 
-static void replication_members(struct round *r, json_t *network, const json_t *works)
+static void reconcile_members(struct round *r, json_t *network, const json_t *works)
 {
     json_auto_t *pods = NULL, *next = json_copy(network);
-    hear_witnesses(r, json_at(network, "status", "members"));
-    if (!went_well(r, read_pods(r, network, &pods)))
+    probe_indirectly(r, json_at(network, "status", "members"));
+    if (!succeeded(r, read_pods(r, network, &pods)))
         return;
     r->time.now_us = clock_wall_us();
     json_object_set_new(next, "status", network_plan(network, pods, r->nodes, &r->time));
@@ -176,7 +176,7 @@ static void replication_members(struct round *r, json_t *network, const json_t *
     struct condition ready = readiness(next, pods);
     condition_set(next, &ready, r->time.now_us);
     if (write_network(r, network, next) && !kube_deleting(network))
-        keep_belongings(r, network, pods);
+        reconcile_owned_objects(r, network, pods);
 }
 
 static bool decides(const struct round *r, const char *key, const json_t *network)
@@ -192,7 +192,7 @@ static void set_label(struct round *r, const json_t *pod, const char *value)
         json_pack("{s{ss s{ss?}}}", "metadata", "resourceVersion",
                   json_str_or_empty(pod, "metadata", "resourceVersion"), "labels", COMPONENT_LEADER, value);
     if (strcmp(kube_label(pod, COMPONENT_LEADER) ?: "", value ?: "") != 0)
-        went_well(r, client_patch(r->c->o.client, &kube_pods, NULL, kube_namespace(pod), kube_name(pod),
+        succeeded(r, client_patch(r->c->o.client, &kube_pods, NULL, kube_namespace(pod), kube_name(pod),
                                   CLIENT_PATCH_MERGE, patch, NULL, &r->err));
 }
 
@@ -201,7 +201,7 @@ static void label_leader(struct round *r, const json_t *network)
     const json_t *member = json_array_get(json_at(network, "status", "members"), 0);
     json_auto_t *pod = NULL;
     if (!plan_says(r->c->o.node_name, member, "node") ||
-        !went_well(r, client_get(r->c->o.client, &kube_pods, kube_namespace(network),
+        !succeeded(r, client_get(r->c->o.client, &kube_pods, kube_namespace(network),
                                  json_str_or_empty(member, "pod"), &pod, &r->err)) ||
         network_of(r->networks, pod) != network)
         return;
@@ -223,23 +223,23 @@ static void unlabel_others(struct round *r, const json_t *labelled)
 
 /* ---- Works ---- */
 
-static void keep_queue(struct round *r, const json_t *works, const json_t *network)
+static void reconcile_queue(struct round *r, const json_t *works, const json_t *network)
 {
     json_auto_t *statuses = work_plan(works, network, r->nodes, &r->time);
     for (size_t i = 0; i < json_array_size(works); i++) {
         json_t *work = json_array_get(works, i), *status = json_array_get(statuses, i);
         int64_t attempts = json_int_or(0, work, "status", "attempts");
-        if (!went_well(r, components_write_status(r->c, &component_works, work, status, &r->err)))
+        if (!succeeded(r, components_write_status(r->c, &component_works, work, status, &r->err)))
             continue;
         if (plan_says("Failed", status, "phase"))
-            components_tell(r->c, work, true, "Failed", json_str_or_empty(status, "message"));
+            components_record_event(r->c, work, true, "Failed", json_str_or_empty(status, "message"));
         else if (json_int_or(0, status, "attempts") > attempts)
-            components_tell(r->c, work, false, attempts ? "Reassigned" : "Assigned",
-                            json_str_or_empty(status, "component"));
+            components_record_event(r->c, work, false, attempts ? "Reassigned" : "Assigned",
+                                    json_str_or_empty(status, "component"));
     }
 }
 
-static void go_round(struct round *r, const json_t *works, const json_t *labelled)
+static void reconcile_all(struct round *r, const json_t *works, const json_t *labelled)
 {
     const char *name;
     json_t *item;
@@ -254,38 +254,38 @@ static void go_round(struct round *r, const json_t *works, const json_t *labelle
     {
         char key[KUBE_KEY_MAX];
         kube_key(key, item);
-        overtake_terms(r, item);
+        raise_stale_term(r, item);
         if (decides(r, key, item))
-            replication_members(r, item, json_at(r->queues, key));
+            reconcile_members(r, item, json_at(r->queues, key));
     }
     unlabel_others(r, labelled);
     json_array_foreach(r->networks, i, item) label_leader(r, item);
     json_object_foreach(r->queues, name, item)
     {
         if (decides(r, name, network_named(r, name)))
-            keep_queue(r, item, network_named(r, name));
+            reconcile_queue(r, item, network_named(r, name));
     }
 }
 
 int64_t reconciler_pass(void *arg)
 {
     struct components *c = arg;
-    client_await_settled(c->o.client, &c->steward.stopping);
+    client_await_settled(c->o.client, &c->reconciler.stopping);
     json_auto_t *labelled = NULL, *works = NULL, *networks = NULL, *queues = json_object(),
                 *nodes = c->o.nodes(c->o.arg);
     struct round r = {c, .nodes = nodes, .queues = queues, .time = {clock_wall_us(), WORKER_NEVER}};
     /* Networks last: then they are at least as new as what follows from them. */
-    if (went_well(&r,
+    if (succeeded(&r,
                   client_list(c->o.client, &kube_pods, NULL, COMPONENT_LEADER, NULL, &labelled, &r.err)) &&
-        went_well(&r, components_open_works(c, &works, &r.err)) &&
-        went_well(&r, client_list(c->o.client, &component_networks, NULL, NULL, NULL, &networks, &r.err))) {
+        succeeded(&r, components_open_works(c, &works, &r.err)) &&
+        succeeded(&r, client_list(c->o.client, &component_networks, NULL, NULL, NULL, &networks, &r.err))) {
         plan_sort(r.networks = networks);
-        go_round(&r, works, labelled);
+        reconcile_all(&r, works, labelled);
     }
     int64_t now_us = clock_wall_us();
-    c->doubt_us = r.doubts ? worker_backoff(c->doubt_us, DOUBT_MIN_US, SECOND_US) : 0;
+    c->recheck_us = r.recheck ? worker_backoff(c->recheck_us, RECHECK_MIN_US, SECOND_US) : 0;
     c->retry_us = r.failed ? worker_backoff(c->retry_us, SECOND_US, RETRY_MAX_US) : 0;
-    if (r.doubts || r.failed)
-        plan_due(&r.time, now_us + (c->doubt_us ?: c->retry_us));
+    if (r.recheck || r.failed)
+        plan_due(&r.time, now_us + (c->recheck_us ?: c->retry_us));
     return plan_time_left(&r.time, now_us);
 }

@@ -12,14 +12,14 @@
 #include <unistd.h>
 
 #define ATTEMPT_FILE ".attempt"
-#define WORDS_MAX 4096
-#define STORE_PAUSE_US SECOND_US /* each is a block on all nodes */
-#define REST_US (SECOND_US / 20) /* after a pass that a pod has caused */
+#define TEXT_MAX 4096
+#define STORE_PAUSE_US SECOND_US     /* each is a block on all nodes */
+#define DEBOUNCE_US (SECOND_US / 20) /* after a pass that a pod has caused */
 
-struct errand {
+struct work_pass {
     struct components *c;
     const json_t *nodes;
-    json_t *carried; /* in the pass before */
+    json_t *attempts; /* in the pass before */
     struct plan_time time;
     struct err err;
 };
@@ -30,8 +30,8 @@ static int put(int dir, const char *name, const char *text, size_t len, struct e
     return fd < 0 ? err_set_errno(err, "write %s", name) : 0;
 }
 
-/* The folder appears when it is whole. */
-static int deliver(struct errand *e, int all, const json_t *work, const char *attempt)
+/* The directory appears atomically. */
+static int deliver(struct work_pass *e, int all, const json_t *work, const char *attempt)
 {
     const json_t *data = json_at(work, "spec", "data");
     buf_auto struct buf text = BUF_INIT;
@@ -53,11 +53,11 @@ static int deliver(struct errand *e, int all, const json_t *work, const char *at
     return rc;
 }
 
-/* Where the host has no watch to spare, it is looked at now and then. */
-static void watch(struct errand *e, int dir)
+/* Falls back to polling if the host has no inotify watch left. */
+static void watch(struct work_pass *e, int dir)
 {
     mem_auto char *path = mem_printf("/proc/self/fd/%d", dir);
-    int *fd = &e->c->porter.fd;
+    int *fd = &e->c->work_handler.fd;
     if (*fd < 0)
         *fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
     if (inotify_add_watch(*fd, path, IN_MOVED_TO | IN_CLOSE_WRITE) < 0)
@@ -65,10 +65,10 @@ static void watch(struct errand *e, int dir)
 }
 
 /* What a file says, as a text for the status, which the caller frees; NULL: it is not there. */
-static char *words_of(int dir, const char *name)
+static char *read_text(int dir, const char *name)
 {
     buf_auto struct buf text = BUF_INIT;
-    if (!folder_read(dir, name, &text, WORDS_MAX))
+    if (!folder_read(dir, name, &text, TEXT_MAX))
         return NULL;
     char *words = mem_strndup(buf_str(&text), text.len - (text.len && text.data[text.len - 1] == '\n'));
     json_auto_t *valid = json_string(words);
@@ -77,9 +77,9 @@ static char *words_of(int dir, const char *name)
     return words;
 }
 
-static int collect(struct errand *e, int dir, const json_t *work, json_t *memory, json_t *status)
+static int collect(struct work_pass *e, int dir, const json_t *work, json_t *memory, json_t *status)
 {
-    mem_auto char *result = words_of(dir, "finished"), *failure = words_of(dir, "failed");
+    mem_auto char *result = read_text(dir, "finished"), *failure = read_text(dir, "failed");
     int64_t pause_end_us = json_int_or(0, memory, "stored") + STORE_PAUSE_US;
     json_set_str(status, "phase", "Running");
     if (result) {
@@ -101,7 +101,7 @@ static int collect(struct errand *e, int dir, const json_t *work, json_t *memory
     return failure ? 0 : rc;
 }
 
-static void report(struct errand *e, json_t *work, json_t *status)
+static void report(struct work_pass *e, json_t *work, json_t *status)
 {
     const json_t *checkpoints = json_at(status, "checkpoints");
     bool stored = !kube_equal(checkpoints, json_at(work, "status", "checkpoints"));
@@ -110,25 +110,25 @@ static void report(struct errand *e, json_t *work, json_t *status)
         return;
     }
     if (stored && !checkpoints)
-        components_tell(e->c, work, true, "CheckpointsLost",
-                        "no node has the checkpoints any more: the Work starts from the beginning");
+        components_record_event(e->c, work, true, "CheckpointsLost",
+                                "no node has the checkpoints any more: the Work starts from the beginning");
     else if (stored)
-        components_tell(
+        components_record_event(
             e->c, work, false, "Checkpointed",
             json_str_or_empty(json_array_get(checkpoints, json_array_size(checkpoints) - 1), "type"));
     if (plan_says("Finished", status, "phase"))
-        components_tell(e->c, work, false, "Finished", json_str_or_empty(status, "component"));
+        components_record_event(e->c, work, false, "Finished", json_str_or_empty(status, "component"));
     else if (!work_is_held(status))
-        components_tell(e->c, work, true, "Failed", json_str_or_empty(status, "message"));
+        components_record_event(e->c, work, true, "Failed", json_str_or_empty(status, "message"));
 }
 
-static void carry(struct errand *e, int all, json_t *work)
+static void sync_work(struct work_pass *e, int all, json_t *work)
 {
     mem_auto char *attempt =
         mem_printf("%s %lld\n", kube_uid(work), (long long)json_int_or(0, work, "status", "attempts"));
     json_auto_t *status = json_deep_copy(json_at(work, "status"));
-    json_t *memory = json_object_ensure(e->carried, attempt);
-    json_object_set(e->c->carried, attempt, memory);
+    json_t *memory = json_object_ensure(e->attempts, attempt);
+    json_object_set(e->c->attempts, attempt, memory);
     flow_auto_fd int found = folder_open(all, kube_name(work));
     int rc = folder_says(found, ATTEMPT_FILE, attempt) ? 0 : deliver(e, all, work, attempt);
     if (!rc) {
@@ -140,17 +140,17 @@ static void carry(struct errand *e, int all, json_t *work)
         json_object_del(status, "checkpoints");
         json_object_del(status, "copies");
     } else if (rc) {
-        /* The first words stay: others each time would be writes in a circle. */
+        /* The first message stays: a new one in each pass would cause an endless loop of writes. */
         const char *said = json_bool_at(memory, "stuck") ? json_str(work, "status", "message") : NULL;
         json_set_str(status, "message", said ?: e->err.message);
         plan_due(&e->time, e->time.now_us + COMPONENT_RETRY_US);
     }
     json_object_set_new(memory, "stuck", json_boolean(rc));
-    if (!e->c->porter.stopping)
+    if (!e->c->work_handler.stopping)
         report(e, work, status);
 }
 
-static void serve_pod(struct errand *e, const json_t *pod, const json_t *works)
+static void serve_pod(struct work_pass *e, const json_t *pod, const json_t *works)
 {
     mem_auto char *path = folder_path(e->c->o.data_dir, pod);
     flow_auto_fd int volume = path ? folder_open(AT_FDCWD, path) : -1;
@@ -174,26 +174,26 @@ static void serve_pod(struct errand *e, const json_t *pod, const json_t *works)
         if (*json_string_value(item) != '.' && !json_at(own, json_string_value(item)))
             folder_remove(all, json_string_value(item));
     }
-    json_object_foreach(own, name, item) carry(e, all, item);
+    json_object_foreach(own, name, item) sync_work(e, all, item);
 }
 
 int64_t work_dir_pass(void *arg)
 {
     struct components *c = arg;
     char changes[4096];
-    if (c->porter.fd >= 0 && read(c->porter.fd, changes, sizeof(changes)) > 0)
-        usleep(REST_US);
-    client_await_settled(c->o.client, &c->porter.stopping);
+    if (c->work_handler.fd >= 0 && read(c->work_handler.fd, changes, sizeof(changes)) > 0)
+        usleep(DEBOUNCE_US);
+    client_await_settled(c->o.client, &c->work_handler.stopping);
     mem_auto char *here = mem_printf("spec.nodeName=%s", c->o.node_name);
     json_auto_t *pods = NULL, *works = NULL, *nodes = c->o.nodes(c->o.arg);
-    struct errand e = {c, nodes, c->carried, .time = {clock_mono_us(), WORKER_NEVER}};
+    struct work_pass e = {c, nodes, c->attempts, .time = {clock_mono_us(), WORKER_NEVER}};
     if (components_open_works(c, &works, &e.err) ||
         client_list(c->o.client, &kube_pods, NULL, NULL, here, &pods, &e.err))
         return COMPONENT_RETRY_US;
     checkpoints_sweep(c);
-    c->carried = json_object();
-    for (size_t i = 0; i < json_array_size(pods) && !c->porter.stopping; i++)
+    c->attempts = json_object();
+    for (size_t i = 0; i < json_array_size(pods) && !c->work_handler.stopping; i++)
         serve_pod(&e, json_array_get(pods, i), works);
-    json_decref(e.carried);
+    json_decref(e.attempts);
     return plan_time_left(&e.time, clock_mono_us());
 }

@@ -7,8 +7,8 @@
 #include "base/timefmt.h"
 #include "helpers/disruption_budget.h"
 
-#define LOOKS 40
-#define LOOK_MS 50
+#define POLLS 40
+#define POLL_MS 50
 
 /* As an eviction does: of two nodes that see a budget's last disruption, one loses the race. */
 static int take_disruption(struct rebalance *b, const struct offer_view *view, const json_t *pod,
@@ -23,7 +23,7 @@ static int take_disruption(struct rebalance *b, const struct offer_view *view, c
     timefmt_seconds(now, view->now_us / 1000000);
     budget_allow(status, json_int_or(0, status, "disruptionsAllowed") - 1, view->now_us);
     json_set_str(json_object_ensure(status, "disruptedPods"), kube_name(pod), now);
-    return client_update(b->o.writer, &scene_budgets, "status", budget, NULL, err);
+    return client_update(b->o.writer, &disruption_budgets, "status", budget, NULL, err);
 }
 
 /* The dry run keeps a budget from being charged for a Move that is refused. */
@@ -41,18 +41,18 @@ static int create(struct rebalance *b, const struct offer_view *view, const json
 }
 
 /* What a quota or a webhook refuses leaves no failed Move behind, and would be planned for ever. */
-static void bar(struct rebalance *b, const char *uid)
+static void exclude(struct rebalance *b, const char *uid)
 {
     pthread_mutex_lock(&b->lock);
-    json_set_int(b->barred, uid, clock_mono_us() + MOVE_KEPT_US);
+    json_set_int(b->excluded, uid, clock_mono_us() + MOVE_KEPT_US);
     pthread_mutex_unlock(&b->lock);
 }
 
-static int depart(struct rebalance *b, const char *uid, const char *to, long long round, struct err *err)
+static int migrate(struct rebalance *b, const char *uid, const char *to, long long round, struct err *err)
 {
     view_auto struct offer_view view = {0};
     const json_t *pod = NULL;
-    if (scene_view(&view, b, err))
+    if (offer_view_read(&view, b, err))
         return err->code;
     for (size_t i = 0; i < json_array_size(view.pods); i++)
         if (!strcmp(kube_uid(json_array_get(view.pods, i)), uid))
@@ -67,40 +67,40 @@ static int depart(struct rebalance *b, const char *uid, const char *to, long lon
     json_set_str(json_at(move, "spec"), "node", to);
     int rc = create(b, &view, pod, move, err);
     if (rc && rc != ERR_EXISTS && rc != ERR_CONFLICT)
-        bar(b, uid);
+        exclude(b, uid);
     return rc;
 }
 
-void depart_follow(struct rebalance *b, const struct scene *scene)
+void evict_follow_plan(struct rebalance *b, const struct cluster_view *cluster_view)
 {
-    bool concerned =
-        memcmp(b->seen, scene->round.after, TX_ID_SIZE) != 0 && scene_plan_names(scene, b->o.node_name);
+    bool concerned = memcmp(b->seen, cluster_view->round.after, TX_ID_SIZE) != 0 &&
+                     plan_involves(cluster_view, b->o.node_name);
     pthread_mutex_lock(&b->lock);
-    memcpy(b->seen, scene->round.after, TX_ID_SIZE);
+    memcpy(b->seen, cluster_view->round.after, TX_ID_SIZE);
     if (concerned)
-        b->rests = SURVEY_RESTS;
+        b->warm_up = SURVEY_WARM_UP;
     pthread_mutex_unlock(&b->lock);
-    const json_t *moves = concerned ? json_at(scene->plan, "moves") : NULL, *move;
+    const json_t *moves = concerned ? json_at(cluster_view->plan, "moves") : NULL, *move;
     size_t i;
     json_array_foreach(moves, i, move)
     {
         const char *uid = json_str_or_empty(move, "pod"), *to = json_str_or_empty(move, "to");
         struct err err;
         if (!strcmp(json_str_or_empty(move, "from"), b->o.node_name) &&
-            depart(b, uid, to, json_int_or(0, scene->plan, "round"), &err))
+            migrate(b, uid, to, json_int_or(0, cluster_view->plan, "round"), &err))
             log_info("balance", "pod %s is not migrated to %s: %s", uid, to, err.message);
     }
 }
 
-/* The word may be here before the block. */
-int depart_answer(void *arg, const json_t *question, struct sink answer, struct err *err)
+/* The notification may arrive before the block. */
+int evict_answer(void *arg, const json_t *question, struct sink answer, struct err *err)
 {
     struct rebalance *b = arg;
-    for (int look = 0; look < LOOKS; look++) {
-        scene_auto struct scene scene;
-        scene_read(&scene, b, 0);
-        if (json_equal(json_at(scene.plan, "round"), json_at(question, "round")) ||
-            !peer_rpc_stays(answer, LOOK_MS))
+    for (int attempt = 0; attempt < POLLS; attempt++) {
+        cluster_view_auto struct cluster_view cluster_view;
+        cluster_view_read(&cluster_view, b, 0);
+        if (json_equal(json_at(cluster_view.plan, "round"), json_at(question, "round")) ||
+            !peer_rpc_stays(answer, POLL_MS))
             break;
     }
     worker_wake(&b->worker);

@@ -7,27 +7,27 @@
 #include "codec/json.h"
 #include "rebalance/overlay.h"
 
-struct errand {
-    struct peer_rpc *neighbours;
+struct query {
+    struct peer_rpc *peers;
     const char *node, *service;
     json_t *question, *answer;
-    int patience_s;
+    int timeout_s;
 };
 
-static void run_errand(void *errands, size_t i)
+static void run_query(void *queries, size_t i)
 {
-    struct errand *e = (struct errand *)errands + i;
+    struct query *e = (struct query *)queries + i;
     struct err err;
-    if (peer_rpc_ask_json(e->neighbours, e->node, e->service, e->question, e->patience_s, &e->answer, &err))
+    if (peer_rpc_ask_json(e->peers, e->node, e->service, e->question, e->timeout_s, &e->answer, &err))
         log_info("balance", "asking %s (%s): %s", e->node, e->service, err.message);
 }
 
 /* Frees the questions. */
-static json_t *run_errands(struct errand *errands, size_t count, size_t items_max)
+static json_t *run_queries(struct query *queries, size_t count, size_t items_max)
 {
     json_t *all = json_array();
-    thread_parallel_for(THREAD("balance-ask"), count, count, run_errand, errands);
-    for (struct errand *e = errands; e < errands + count; e++) {
+    thread_parallel_for(THREAD("balance-ask"), count, count, run_query, queries);
+    for (struct query *e = queries; e < queries + count; e++) {
         if (json_array_size(e->answer) <= items_max)
             json_array_extend(all, e->answer);
         json_decref(e->question);
@@ -39,22 +39,22 @@ static json_t *run_errands(struct errand *errands, size_t count, size_t items_ma
 json_t *gather_ask(struct peer_rpc *n, const json_t *nodes, const char *service, const json_t *question)
 {
     size_t count = json_array_size(nodes);
-    mem_auto struct errand *errands = mem_calloc(count + 1, sizeof(*errands));
+    mem_auto struct query *queries = mem_calloc(count + 1, sizeof(*queries));
     for (size_t i = 0; i < count; i++)
-        errands[i] = (struct errand){.neighbours = n,
-                                     .node = json_string_value(json_array_get(nodes, i)) ?: "",
-                                     .service = service,
-                                     .question = json_deep_copy(question),
-                                     .patience_s = OVERLAY_MEMBER_S};
-    return run_errands(errands, count, 1);
+        queries[i] = (struct query){.peers = n,
+                                    .node = json_string_value(json_array_get(nodes, i)) ?: "",
+                                    .service = service,
+                                    .question = json_deep_copy(question),
+                                    .timeout_s = OVERLAY_MEMBER_S};
+    return run_queries(queries, count, 1);
 }
 
-int gather_answer(void *neighbours, const json_t *question, struct sink answer, struct err *err)
+int gather_answer(void *peers, const json_t *question, struct sink answer, struct err *err)
 {
     const json_t *nodes = json_at(question, "nodes");
     if (json_array_size(nodes) > OVERLAY_GROUP_MAX)
         return err_set(err, ERR_INVALID, "a group has at most %d nodes", OVERLAY_GROUP_MAX);
-    json_auto_t *reports = gather_ask(neighbours, nodes, SERVICE_REPORT, question);
+    json_auto_t *reports = gather_ask(peers, nodes, SERVICE_REPORT, question);
     return peer_rpc_write_json(answer, reports, err);
 }
 
@@ -62,20 +62,20 @@ static json_t *ask_groups(struct peer_rpc *n, const struct plan_round *round, co
                           uint32_t count)
 {
     uint32_t groups = overlay_groups(count);
-    mem_auto struct errand *errands = mem_calloc(groups, sizeof(*errands));
+    mem_auto struct query *queries = mem_calloc(groups, sizeof(*queries));
     for (uint32_t group = 0; group < groups; group++) {
         uint32_t first = overlay_first(count, group);
         json_t *nodes = json_array();
         for (uint32_t i = first; i < overlay_first(count, group + 1); i++)
             json_array_append_new(nodes, json_string(round->nodes[places[i]]->name));
-        errands[group] = (struct errand){
-            .neighbours = n,
+        queries[group] = (struct query){
+            .peers = n,
             .node = round->nodes[places[first]]->name,
             .service = groups < count ? SERVICE_REPORTS : SERVICE_REPORT,
             .question = json_pack("{sI so}", "round", (json_int_t)round->number, "nodes", nodes),
-            .patience_s = OVERLAY_GROUP_S};
+            .timeout_s = OVERLAY_GROUP_S};
     }
-    return run_errands(errands, groups, OVERLAY_GROUP_MAX);
+    return run_queries(queries, groups, OVERLAY_GROUP_MAX);
 }
 
 size_t gather_reports(struct plan_report *out, struct peer_rpc *n, const struct plan_round *round,

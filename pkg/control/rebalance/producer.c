@@ -6,19 +6,19 @@
 
 #define RETRY_US (3 * ROUND_US)
 
-static bool has_majority(const struct scene *scene)
+static bool has_majority(const struct cluster_view *cluster_view)
 {
-    return scene->live_count > 1 && scene->live_count > scene->round.count / 2;
+    return cluster_view->live_count > 1 && cluster_view->live_count > cluster_view->round.count / 2;
 }
 
-void producer_tell(struct rebalance *b, const struct scene *scene)
+void producer_notify(struct rebalance *b, const struct cluster_view *cluster_view)
 {
-    if (!has_majority(scene))
+    if (!has_majority(cluster_view))
         return;
-    const char *producer = scene->round.nodes[scene->live[0]]->name;
-    json_auto_t *question = json_pack("{sI}", "round", (json_int_t)scene->round.number);
+    const char *producer = cluster_view->round.nodes[cluster_view->live[0]]->name;
+    json_auto_t *question = json_pack("{sI}", "round", (json_int_t)cluster_view->round.number);
     struct err err;
-    if (peer_rpc_ask_json(b->o.neighbours, producer, SERVICE_NEWS, question, OVERLAY_MEMBER_S, NULL, &err))
+    if (peer_rpc_ask_json(b->o.peers, producer, SERVICE_NEWS, question, OVERLAY_MEMBER_S, NULL, &err))
         log_info("balance", "cannot send an update to %s: %s", producer, err.message);
 }
 
@@ -26,34 +26,34 @@ int producer_answer(void *arg, const json_t *question, struct sink answer, struc
 {
     struct rebalance *b = arg;
     (void)answer;
-    if (!scene_round_is_fresh(json_int_or(0, question, "round")))
+    if (!round_is_fresh(json_int_or(0, question, "round")))
         return err_set(err, ERR_INVALID, CLOCKS_DIFFER);
     b->wanted = true;
     worker_wake(&b->worker);
     return 0;
 }
 
-/* One that does not hear it finds the plan when it measures next. */
-static void tell_sources(struct rebalance *b, const json_t *plan)
+/* A node that misses the notification finds the plan when it measures next. */
+static void notify_sources(struct rebalance *b, const json_t *plan)
 {
     json_auto_t *sources = json_array(), *question = json_pack("{sO}", "round", json_at(plan, "round")),
-                *told = json_object();
+                *notified = json_object();
     size_t i;
     const json_t *move;
     json_array_foreach(json_at(plan, "moves"), i, move)
     {
-        if (!json_object_get(told, json_str(move, "from")))
+        if (!json_object_get(notified, json_str(move, "from")))
             json_array_append(sources, json_at(move, "from"));
-        json_object_set_new(told, json_str(move, "from"), json_true());
+        json_object_set_new(notified, json_str(move, "from"), json_true());
     }
-    json_decref(gather_ask(b->o.neighbours, sources, SERVICE_PLANNED, question));
+    json_decref(gather_ask(b->o.peers, sources, SERVICE_PLANNED, question));
 }
 
-static int produce(struct rebalance *b, const struct scene *scene, struct err *err)
+static int produce(struct rebalance *b, const struct cluster_view *cluster_view, struct err *err)
 {
-    const struct plan_round *round = &scene->round;
+    const struct plan_round *round = &cluster_view->round;
     mem_auto struct plan_report *reports = mem_calloc(round->count, sizeof(*reports));
-    size_t count = gather_reports(reports, b->o.neighbours, round, scene->live, scene->live_count);
+    size_t count = gather_reports(reports, b->o.peers, round, cluster_view->live, cluster_view->live_count);
     if (count <= round->count / 2)
         return err_set(err, ERR_UNAVAILABLE, "only %zu of %u nodes have reported", count, round->count);
     json_auto_t *plan = plan_make(round, reports, count);
@@ -68,18 +68,18 @@ static int produce(struct rebalance *b, const struct scene *scene, struct err *e
     }
     int rc = ledger_submit_wait(b->o.ledger, tx, NULL, err);
     if (!rc)
-        tell_sources(b, plan);
+        notify_sources(b, plan);
     return rc;
 }
 
 void producer_run(struct rebalance *b)
 {
-    scene_auto struct scene scene;
+    cluster_view_auto struct cluster_view cluster_view;
     struct err err;
     b->wanted = false;
     b->produce_due_us = clock_mono_us() + ROUND_US;
-    scene_read(&scene, b, scene_round_now());
-    if (!has_majority(&scene) || !produce(b, &scene, &err))
+    cluster_view_read(&cluster_view, b, round_now());
+    if (!has_majority(&cluster_view) || !produce(b, &cluster_view, &err))
         return;
     log_info("balance", "no rebalancing plan: %s", err.message);
     b->wanted = true;

@@ -4,30 +4,30 @@
 #include <sys/param.h>
 
 #define FIRST_WINDOW_US 1000000
-#define LINGER_US 500000 /* for others who have the same news */
+#define LINGER_US 500000 /* for other nodes that report the same change */
 
 static const struct {
     const char *name;
     peer_rpc_service_fn fn;
 } services[] = {
-    {SERVICE_REPORT, survey_answer}, {SERVICE_NEWS, producer_answer}, {SERVICE_PLANNED, depart_answer}};
+    {SERVICE_REPORT, survey_answer}, {SERVICE_NEWS, producer_answer}, {SERVICE_PLANNED, evict_answer}};
 
-static int64_t look_after_pods(struct rebalance *b)
+static int64_t sync_pods(struct rebalance *b)
 {
-    scene_auto struct scene scene;
-    scene_read(&scene, b, scene_round_now());
-    depart_follow(b, &scene);
+    cluster_view_auto struct cluster_view cluster_view;
+    cluster_view_read(&cluster_view, b, round_now());
+    evict_follow_plan(b, &cluster_view);
     if (clock_mono_us() >= b->measure_due_us) {
         bool first = !b->gauge;
-        survey_measure(b, &scene);
+        survey_measure(b, &cluster_view);
         b->measure_due_us = clock_mono_us() + (first && b->gauge ? FIRST_WINDOW_US : ROUND_US);
-        if (survey_has_news(b))
-            producer_tell(b, &scene);
+        if (survey_has_changed(b))
+            producer_notify(b, &cluster_view);
     }
     return b->measure_due_us;
 }
 
-static int64_t look_after_news(struct rebalance *b)
+static int64_t produce_if_due(struct rebalance *b)
 {
     if (!b->wanted)
         return WORKER_NEVER;
@@ -52,8 +52,8 @@ static int64_t pass(void *arg)
     /* A merge may bring a policy back before the level. */
     if (ledger_level(b->o.ledger) < PLAN_LEVEL)
         return ROUND_US;
-    int64_t pods_us = b->o.kubelet ? look_after_pods(b) : WORKER_NEVER, news_us = look_after_news(b);
-    int64_t due_us = MIN(pods_us, news_us), now_us = clock_mono_us();
+    int64_t pods_us = b->o.kubelet ? sync_pods(b) : WORKER_NEVER, produce_us = produce_if_due(b);
+    int64_t due_us = MIN(pods_us, produce_us), now_us = clock_mono_us();
     return due_us == WORKER_NEVER ? due_us : MAX(due_us - now_us, 0);
 }
 
@@ -61,8 +61,8 @@ static void begin(struct rebalance *b)
 {
     worker_init(&b->worker, pass, b);
     for (size_t i = 0; i < sizeof(services) / sizeof(*services); i++)
-        peer_rpc_serve(b->o.neighbours, services[i].name, services[i].fn, b);
-    peer_rpc_serve(b->o.neighbours, SERVICE_REPORTS, gather_answer, b->o.neighbours);
+        peer_rpc_serve(b->o.peers, services[i].name, services[i].fn, b);
+    peer_rpc_serve(b->o.peers, SERVICE_REPORTS, gather_answer, b->o.peers);
     worker_start(&b->worker, "balance");
     b->begun = true;
 }
@@ -89,7 +89,7 @@ struct rebalance *rebalance_start(const struct rebalance_options *options)
 {
     struct rebalance *b = mem_alloc(sizeof(*b));
     *b = (struct rebalance){
-        .o = *options, .policies = json_object(), .barred = json_object(), .rests = SURVEY_RESTS};
+        .o = *options, .policies = json_object(), .excluded = json_object(), .warm_up = SURVEY_WARM_UP};
     pthread_mutex_init(&b->lock, NULL);
     b->watch = client_watch_start(b->o.reader, &kube_move_policies, NULL, NULL, on_policy, b);
     return b;
@@ -100,14 +100,14 @@ void rebalance_stop(struct rebalance *b)
     client_watch_stop(b->watch);
     if (b->begun) {
         worker_stop(&b->worker);
-        peer_rpc_withdraw(b->o.neighbours, SERVICE_REPORTS);
+        peer_rpc_withdraw(b->o.peers, SERVICE_REPORTS);
         for (size_t i = 0; i < sizeof(services) / sizeof(*services); i++)
-            peer_rpc_withdraw(b->o.neighbours, services[i].name);
+            peer_rpc_withdraw(b->o.peers, services[i].name);
         worker_free(&b->worker);
     }
     json_decref(b->policies);
     json_decref(b->gauge);
-    json_decref(b->barred);
+    json_decref(b->excluded);
     pthread_mutex_destroy(&b->lock);
     free(b);
 }

@@ -21,7 +21,7 @@ struct rebalance_options {
     struct client *reader; /* may list and watch everything, and has a dispatcher anyway */
     struct client *writer; /* REBALANCE_USER */
     struct ledger *ledger;
-    struct peer_rpc *neighbours;
+    struct peer_rpc *peers;
     const struct api_kubelet_ops *kubelet_ops;
     void *kubelet; /* NULL: this node runs no pods */
     const char *data_dir, *node_name;

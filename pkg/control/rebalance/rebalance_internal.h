@@ -22,8 +22,8 @@
 #define SERVICE_NEWS "news"       /* {"round"}: it is worth asking for reports */
 #define SERVICE_PLANNED "planned" /* {"round"}: its plan takes pods from this node */
 
-/* What a node compares to find that it has news. */
-struct standing {
+/* What a node compares to detect a change that is worth reporting. */
+struct load_state {
     int64_t load, at_us;
     bool offers;
     uint8_t rest[HASH_SIZE]; /* of all else that bears on a plan */
@@ -33,7 +33,7 @@ struct rebalance {
     struct rebalance_options o;
     struct worker worker;
     atomic_bool on;     /* some policy asks for it */
-    atomic_bool wanted; /* a node has news for this one */
+    atomic_bool wanted; /* a node has notified this one of a change */
 
     /* The dispatcher's. */
     struct client_watch *watch;
@@ -46,53 +46,53 @@ struct rebalance {
     /* Under the lock. Only the worker changes the first four, so it reads them without. */
     pthread_mutex_t lock;
     json_t *gauge;
-    int rests;                /* measurements until the gauge can be trusted */
+    int warm_up;              /* measurements until the gauge can be trusted */
     uint8_t seen[TX_ID_SIZE]; /* the last plan that was looked at */
-    struct standing standing, reported;
-    json_t *barred; /* uids of pods whose Moves were refused: until when they are not offered */
+    struct load_state load_state, reported;
+    json_t *excluded; /* uids of pods whose Moves were refused: until when they are not offered */
 };
 
-/* ---- cluster_view.c: what is read of chain and API ---- */
+/* ---- cluster_view.c: the state that is read from the chain and the API ---- */
 
-struct scene {
+struct cluster_view {
     struct registry_validator *registry;
     struct plan_round round;
     json_t *plan;                  /* the newest, without its reports; NULL: none */
-    uint32_t live[PLAN_NODES_MAX]; /* places, in the order of the round: the first is its producer */
+    uint32_t live[PLAN_NODES_MAX]; /* node indexes, in the round's order: the first is its producer */
     uint32_t live_count;
 };
-#define scene_auto __attribute__((cleanup(scene_free)))
+#define cluster_view_auto __attribute__((cleanup(cluster_view_free)))
 
-int64_t scene_round_now(void);
-bool scene_round_is_fresh(int64_t number);
-void scene_read(struct scene *scene, const struct rebalance *b, int64_t number);
-void scene_free(struct scene *scene);
+int64_t round_now(void);
+bool round_is_fresh(int64_t number);
+void cluster_view_read(struct cluster_view *cluster_view, const struct rebalance *b, int64_t number);
+void cluster_view_free(struct cluster_view *cluster_view);
 /* Whether the plan is fresh, and moves a pod from the node or to it. */
-bool scene_plan_names(const struct scene *scene, const char *node);
+bool plan_involves(const struct cluster_view *cluster_view, const char *node);
 
-extern const struct client_resource scene_budgets;
-#define view_auto __attribute__((cleanup(scene_view_free)))
-int scene_view(struct offer_view *view, const struct rebalance *b,
-               struct err *err); /* to be freed in any case */
-void scene_view_free(struct offer_view *view);
+extern const struct client_resource disruption_budgets;
+#define view_auto __attribute__((cleanup(offer_view_free)))
+int offer_view_read(struct offer_view *view, const struct rebalance *b,
+                    struct err *err); /* to be freed in any case */
+void offer_view_free(struct offer_view *view);
 
 /* ---- survey.c ---- */
 
-#define SURVEY_RESTS 2 /* a pod's use of the processor is known from the second measurement on */
-void survey_measure(struct rebalance *b, const struct scene *scene);
+#define SURVEY_WARM_UP 2 /* a pod's use of the processor is known from the second measurement on */
+void survey_measure(struct rebalance *b, const struct cluster_view *cluster_view);
 void survey_forget(struct rebalance *b);
-bool survey_has_news(struct rebalance *b);
+bool survey_has_changed(struct rebalance *b);
 int survey_answer(void *arg, const json_t *question, struct sink answer, struct err *err);
 
 /* ---- producer.c ---- */
 
-void producer_tell(struct rebalance *b, const struct scene *scene);
+void producer_notify(struct rebalance *b, const struct cluster_view *cluster_view);
 int producer_answer(void *arg, const json_t *question, struct sink answer, struct err *err);
 void producer_run(struct rebalance *b);
 
 /* ---- evict.c ---- */
 
-void depart_follow(struct rebalance *b, const struct scene *scene);
-int depart_answer(void *arg, const json_t *question, struct sink answer, struct err *err);
+void evict_follow_plan(struct rebalance *b, const struct cluster_view *cluster_view);
+int evict_answer(void *arg, const json_t *question, struct sink answer, struct err *err);
 
 #endif

@@ -7,36 +7,36 @@
 #include "ledger/node_key.h"
 #include "rebalance/moving_average.h"
 
-#define NEWS_LOAD 50
-/* A node with pods to offer does not notice all that may let them go: room elsewhere, a producer that has
- * died. */
-#define REMIND_US (30 * ROUND_US)
+#define LOAD_CHANGE_MIN 50
+/* A node with pods to offer does not notice all that may let them go: free capacity elsewhere, a producer
+ * that has died. */
+#define RESEND_US (30 * ROUND_US)
 
-static void drop_barred(struct rebalance *b, json_t *pods)
+static void drop_excluded(struct rebalance *b, json_t *pods)
 {
     const char *uid;
     json_t *until;
     void *next;
     pthread_mutex_lock(&b->lock);
-    json_object_foreach_safe(b->barred, next, uid, until)
+    json_object_foreach_safe(b->excluded, next, uid, until)
     {
         if (json_integer_value(until) < clock_mono_us())
-            json_object_del(b->barred, uid);
+            json_object_del(b->excluded, uid);
     }
     for (size_t i = json_array_size(pods); i-- > 0;)
-        if (json_object_get(b->barred, kube_uid(json_array_get(pods, i))))
+        if (json_object_get(b->excluded, kube_uid(json_array_get(pods, i))))
             json_array_remove(pods, i);
     pthread_mutex_unlock(&b->lock);
 }
 
 /* Which pods are worth a move is left out: that flickers with their use. */
-static struct standing standing_of(const struct scene *scene, const struct offer_view *view,
-                                   const json_t *gauge)
+static struct load_state load_state_of(const struct cluster_view *cluster_view, const struct offer_view *view,
+                                       const json_t *gauge)
 {
-    struct standing standing = {.load = plan_load(gauge_sum(gauge), offer_capacity(view->node)),
-                                .at_us = clock_mono_us()};
+    struct load_state load_state = {.load = plan_load(gauge_sum(gauge), offer_capacity(view->node)),
+                                    .at_us = clock_mono_us()};
     buf_auto struct buf rest = BUF_INIT;
-    buf_printf(&rest, "%u ", scene->live_count);
+    buf_printf(&rest, "%u ", cluster_view->live_count);
     json_put_identity(&rest, json_at(view->node, "spec"));
     json_put_identity(&rest, json_at(view->node, "metadata", "labels"));
     json_put_identity(&rest, view->policies);
@@ -45,10 +45,10 @@ static struct standing standing_of(const struct scene *scene, const struct offer
         struct plan_amount uses;
         json_auto_t *move = gauge_pod(gauge, kube_uid(pod), &uses) ? offer_move(view, pod) : NULL;
         buf_puts(&rest, move ? kube_uid(pod) : "");
-        standing.offers |= move && standing.load > PLAN_GAP;
+        load_state.offers |= move && load_state.load > PLAN_GAP;
     }
-    hash_content(standing.rest, rest.data, rest.len);
-    return standing;
+    hash_content(load_state.rest, rest.data, rest.len);
+    return load_state;
 }
 
 void survey_forget(struct rebalance *b)
@@ -56,16 +56,16 @@ void survey_forget(struct rebalance *b)
     pthread_mutex_lock(&b->lock);
     json_decref(b->gauge);
     b->gauge = NULL;
-    b->rests = SURVEY_RESTS;
+    b->warm_up = SURVEY_WARM_UP;
     pthread_mutex_unlock(&b->lock);
 }
 
-void survey_measure(struct rebalance *b, const struct scene *scene)
+void survey_measure(struct rebalance *b, const struct cluster_view *cluster_view)
 {
     view_auto struct offer_view view = {0};
     json_auto_t *summary = NULL;
     struct err err;
-    if (scene_view(&view, b, &err) || b->o.kubelet_ops->summary(b->o.kubelet, false, &summary, &err)) {
+    if (offer_view_read(&view, b, &err) || b->o.kubelet_ops->summary(b->o.kubelet, false, &summary, &err)) {
         if (b->gauge)
             log_warn("balance", "cannot get the resource usage of pods: %s", err.message);
         survey_forget(b);
@@ -74,26 +74,27 @@ void survey_measure(struct rebalance *b, const struct scene *scene)
     int64_t now_us = clock_mono_us();
     json_t *gauge = gauge_next(b->gauge, summary, now_us - b->measured_us);
     b->measured_us = now_us;
-    drop_barred(b, view.pods);
-    struct standing standing = standing_of(scene, &view, gauge);
+    drop_excluded(b, view.pods);
+    struct load_state load_state = load_state_of(cluster_view, &view, gauge);
     pthread_mutex_lock(&b->lock);
     json_decref(b->gauge);
     b->gauge = gauge;
-    b->standing = standing;
-    if (b->rests)
-        b->reported = (struct standing){0};
-    b->rests = offer_node_is_moving(&view) ? SURVEY_RESTS : b->rests - (b->rests > 0);
+    b->load_state = load_state;
+    if (b->warm_up)
+        b->reported = (struct load_state){0};
+    b->warm_up = offer_node_is_moving(&view) ? SURVEY_WARM_UP : b->warm_up - (b->warm_up > 0);
     pthread_mutex_unlock(&b->lock);
 }
 
-bool survey_has_news(struct rebalance *b)
+bool survey_has_changed(struct rebalance *b)
 {
     pthread_mutex_lock(&b->lock);
-    const struct standing *now = &b->standing, *told = &b->reported;
-    bool news = llabs(now->load - told->load) >= NEWS_LOAD || memcmp(now->rest, told->rest, HASH_SIZE) != 0 ||
-                (now->offers && now->at_us >= told->at_us + REMIND_US);
+    const struct load_state *now = &b->load_state, *notified = &b->reported;
+    bool changed = llabs(now->load - notified->load) >= LOAD_CHANGE_MIN ||
+                   memcmp(now->rest, notified->rest, HASH_SIZE) != 0 ||
+                   (now->offers && now->at_us >= notified->at_us + RESEND_US);
     pthread_mutex_unlock(&b->lock);
-    return news && !b->rests;
+    return changed && !b->warm_up;
 }
 
 /* ---- the report ---- */
@@ -102,13 +103,13 @@ static int fill_report(struct rebalance *b, struct plan_report *report, const st
                        const json_t *gauge, struct err *err)
 {
     view_auto struct offer_view view = {0};
-    if (scene_view(&view, b, err))
+    if (offer_view_read(&view, b, err))
         return err->code;
     if (offer_node_is_moving(&view))
         return 0;
     report->has = offer_capacity(view.node);
     report->uses = gauge_sum(gauge);
-    drop_barred(b, view.pods);
+    drop_excluded(b, view.pods);
     json_auto_t *candidates = offer_candidates(&view, gauge), *nodes = NULL, *namespaces = NULL, *pods = NULL;
     if (!json_array_size(candidates))
         return 0;
@@ -142,24 +143,24 @@ int survey_answer(void *arg, const json_t *question, struct sink answer, struct 
 {
     struct rebalance *b = arg;
     int64_t number = json_int_or(0, question, "round");
-    if (!scene_round_is_fresh(number))
+    if (!round_is_fresh(number))
         return err_set(err, ERR_INVALID, CLOCKS_DIFFER);
-    scene_auto struct scene scene;
-    scene_read(&scene, b, number);
-    struct plan_report report = {.place = plan_place(&scene.round, b->o.node_name)};
-    if (report.place == scene.round.count)
+    cluster_view_auto struct cluster_view cluster_view;
+    cluster_view_read(&cluster_view, b, number);
+    struct plan_report report = {.place = plan_place(&cluster_view.round, b->o.node_name)};
+    if (report.place == cluster_view.round.count)
         return err_set(err, ERR_UNAVAILABLE, "it is not a voting node");
     pthread_mutex_lock(&b->lock);
-    bool planned =
-        memcmp(b->seen, scene.round.after, TX_ID_SIZE) != 0 && scene_plan_names(&scene, b->o.node_name);
-    json_auto_t *gauge = b->rests || planned ? NULL : json_deep_copy(b->gauge);
-    struct standing standing = b->standing;
+    bool planned = memcmp(b->seen, cluster_view.round.after, TX_ID_SIZE) != 0 &&
+                   plan_involves(&cluster_view, b->o.node_name);
+    json_auto_t *gauge = b->warm_up || planned ? NULL : json_deep_copy(b->gauge);
+    struct load_state load_state = b->load_state;
     pthread_mutex_unlock(&b->lock);
-    if ((gauge && fill_report(b, &report, &scene.round, gauge, err)) ||
-        send_report(b, &report, &scene.round, answer, err))
+    if ((gauge && fill_report(b, &report, &cluster_view.round, gauge, err)) ||
+        send_report(b, &report, &cluster_view.round, answer, err))
         return err->code;
     pthread_mutex_lock(&b->lock);
-    b->reported = report.has.cpu_milli ? standing : (struct standing){0};
+    b->reported = report.has.cpu_milli ? load_state : (struct load_state){0};
     pthread_mutex_unlock(&b->lock);
     return 0;
 }

@@ -77,9 +77,9 @@ static void test_who_leads(void **state)
     (void)state;
     assert_int_equal(expect_members(0, "abc", 1), INT64_MAX);
     set("a", "live", false);
-    set("a", "vouched", true);
+    set("a", "maybeLive", true);
     expect_members(1, "abc", 1);
-    set("a", "vouched", false);
+    set("a", "maybeLive", false);
     expect_members(2, "bcd", 2);
     assert_int_equal(network_size(network), 3);
     set("a", "live", true);
@@ -222,19 +222,19 @@ static void test_a_promise_ends_with_its_process(void **state)
     (void)state;
     json_auto_t *promises = json_object(), *granted = jq("{'n':'a 1'}"), *none = json_object();
     json_auto_t *question = jq("{'process':'p','asker':'x','number':1,'claims':{'n':'a 1'}}");
-    json_auto_t *farewells =
+    json_auto_t *releases =
         jq("[{'process':'before','ended':{'n':'a 1'}},{'ended':{'n':'a 1'}},"
            "{'process':'p','ended':{'n':'c 0','m':'a 1'}},{'process':'p','ended':{'n':'a 1'}}]");
     promises_grant(promises, question, granted, at(0).now_us);
-    for (size_t i = 0; i < json_array_size(farewells); i++) {
+    for (size_t i = 0; i < json_array_size(releases); i++) {
         assert_false(grants(promises, 1, "y", 1, "'n':'b 2'"));
-        promises_grant(promises, json_array_get(farewells, i), none, at(1).now_us);
+        promises_grant(promises, json_array_get(releases, i), none, at(1).now_us);
     }
     assert_true(grants(promises, 1, "y", 2, "'n':'b 2'"));
 }
 
 /* how: what the node does with its end of the line; -1: nothing. */
-static bool says_farewell(int how, int64_t until_us, int file_flags)
+static bool sends_release(int how, int64_t until_us, int file_flags)
 {
     buf_auto struct buf entrusted = BUF_INIT, sent = BUF_INIT;
     int line[2];
@@ -242,20 +242,20 @@ static bool says_farewell(int how, int64_t until_us, int file_flags)
     flow_auto_fd int node = line[0], own = line[1], file = open("/dev/null", file_flags);
     buf_puts(&entrusted, "it has stepped down");
     assert_true(guard_extend(&(struct guard){.fd = node}, until_us));
-    guard_entrust(&(struct guard){.fd = node}, &entrusted);
+    guard_set_release(&(struct guard){.fd = node}, &entrusted);
     if (how >= 0)
         shutdown(node, how);
     guard_run(own, file, "false", &sent);
     return !strcmp(buf_str(&sent), buf_str(&entrusted));
 }
 
-static void test_no_farewell_while_the_pod_may_lead(void **state)
+static void test_no_release_while_the_pod_may_lead(void **state)
 {
     (void)state;
-    assert_true(says_farewell(SHUT_RDWR, INT64_MAX, O_WRONLY));
-    assert_false(says_farewell(SHUT_RDWR, INT64_MAX, O_RDONLY));
-    assert_false(says_farewell(SHUT_WR, INT64_MAX, O_WRONLY));
-    assert_false(says_farewell(-1, 1, O_WRONLY));
+    assert_true(sends_release(SHUT_RDWR, INT64_MAX, O_WRONLY));
+    assert_false(sends_release(SHUT_RDWR, INT64_MAX, O_RDONLY));
+    assert_false(sends_release(SHUT_WR, INT64_MAX, O_WRONLY));
+    assert_false(sends_release(-1, 1, O_WRONLY));
 }
 
 static void test_a_node_that_lags_keeps_all_checkpoints(void **state)
@@ -281,7 +281,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_terms_of_both_sides_are_used_up),
     NETWORK_TEST(test_a_node_promises_to_one_at_a_time),
     NETWORK_TEST(test_a_promise_ends_with_its_process),
-    cmocka_unit_test(test_no_farewell_while_the_pod_may_lead),
+    cmocka_unit_test(test_no_release_while_the_pod_may_lead),
     NETWORK_TEST(test_who_works),
     cmocka_unit_test(test_a_node_that_lags_keeps_all_checkpoints),
     cmocka_unit_test(test_no_link_leads_out_of_a_folder),
