@@ -230,8 +230,8 @@ static int wait_until_gone(struct remote *remote, const char *name, bool itself,
         if (now_us - begin_us > timeout_us)
             return err_set(err, ERR_TIMEOUT,
                            "\"%s\" is leaving, but not enough nodes have confirmed it yet. The removal "
-                           "completes automatically when they do. If the node is permanently down, add "
-                           "--force. See `katena node list`",
+                           "continues; run this command again to finish it and delete the Node object. If "
+                           "the node is permanently down, add --force. See `katena node list`",
                            name);
         if (now_us - told_us > TELL_US) {
             tell_waiting(answer, name);
@@ -241,52 +241,64 @@ static int wait_until_gone(struct remote *remote, const char *name, bool itself,
     }
 }
 
+static int ask_object(struct remote *remote, const char *method, const char *name, struct err *err)
+{
+    mem_auto char *segment = remote_segment(name), *path = mem_printf("/api/v1/nodes/%s", segment);
+    return remote_ask(remote, method, path, NULL, ASK_TIMEOUT_S, NULL, err);
+}
+
 /* The Node object goes as well, so that what ran there is run elsewhere at once. */
 static int delete_object(struct remote *remote, const char *name, struct err *err)
 {
-    mem_auto char *segment = remote_segment(name), *path = mem_printf("/api/v1/nodes/%s", segment);
-    int code = remote_ask(remote, "DELETE", path, NULL, ASK_TIMEOUT_S, NULL, err);
+    int code = ask_object(remote, "DELETE", name, err);
     return code == ERR_NOT_FOUND ? 0 : code;
 }
 
-/* A name that is no member's is left for the server to refuse. */
-static int check_volumes(struct remote *remote, const char *name, struct err *err)
+static int remove_member(struct remote *remote, const struct node_arguments *a, const char *name, bool itself,
+                         struct err *err)
 {
-    json_auto_t *members = NULL;
-    int code = remote_ask(remote, "GET", "/katena/v1/nodes", NULL, ASK_TIMEOUT_S, &members, err);
-    bool removable = find_node(members, name) && json_array_size(json_at(members, "items")) > 1;
-    return code || !removable ? code : node_volumes_check(remote, members, name, err);
+    mem_auto char *segment = remote_segment(name);
+    mem_auto char *path = mem_printf("/katena/v1/nodes/%s%s", segment, a->force ? "?force=true" : "");
+    int code = remote_ask(remote, "DELETE", path, NULL, ASK_TIMEOUT_S, NULL, err);
+    if (!code && itself)
+        code = delete_object(remote, name, err);
+    if (!code)
+        code = wait_until_gone(remote, name, itself, a->timeout_us, err);
+    return code || itself ? code : delete_object(remote, name, err);
 }
 
 static int remove_node(struct remote *remote, const void *arguments, const char *word, struct err *err)
 {
     const struct node_arguments *a = arguments;
-    json_auto_t *status = NULL;
+    json_auto_t *status = NULL, *members = NULL;
     if (!word || !*word)
         return err_set(err, ERR_INVALID, "specify the node to remove; `katena node list` shows the names");
-    mem_auto char *segment = remote_segment(word);
-    mem_auto char *path = mem_printf("/katena/v1/nodes/%s%s", segment, a->force ? "?force=true" : "");
     int code = remote_ask(remote, "GET", "/katena/v1/status", NULL, ASK_TIMEOUT_S, &status, err);
-    if (!code && !a->allow_data_loss)
-        code = check_volumes(remote, word, err);
     if (!code)
-        code = remote_ask(remote, "DELETE", path, NULL, ASK_TIMEOUT_S, NULL, err);
+        code = remote_ask(remote, "GET", "/katena/v1/nodes", NULL, ASK_TIMEOUT_S, &members, err);
     if (code)
         return code;
+    /* Only the Node object is left after a cluster reset, or if an earlier command did not wait for the end.
+     * An unknown name, and the only member, are left for the server to refuse. */
+    bool member = find_node(members, word), object_only = !member && !ask_object(remote, "GET", word, err);
+    bool removable = object_only || (member && json_array_size(json_at(members, "items")) > 1);
     bool itself = strcmp(word, json_str_or_empty(status, "node")) == 0;
-    if (itself)
-        code = delete_object(remote, word, err);
+    if (removable && !a->allow_data_loss)
+        code = node_volumes_check(remote, members, word, err);
     if (!code)
-        code = wait_until_gone(remote, word, itself, a->timeout_us, err);
-    if (!code && !itself)
-        code = delete_object(remote, word, err);
-    if (!code)
-        output_result(json_pack("{so sb}", "node", output_string(word), "removed", true),
+        code = object_only ? delete_object(remote, word, err) : remove_member(remote, a, word, itself, err);
+    if (code)
+        return code;
+    json_t *result = json_pack("{so sb}", "node", output_string(word), "removed", true);
+    if (object_only)
+        output_result(result, "%s is not a member of the cluster. Its Node object is deleted.", word);
+    else
+        output_result(result,
                       "%s is removed from the cluster. When it learns of that, it stops its pods and its "
                       "ingress controller, and keeps the data of its volumes. To add it again, move its data "
                       "directory away and join with a new token.",
                       word);
-    return code;
+    return 0;
 }
 
 /* ---- rotate-keys ---- */

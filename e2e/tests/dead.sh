@@ -44,6 +44,20 @@ mkatena 4 wait configmap/last
 mk 4 get configmap waits >/dev/null
 check_equal "$(status 4 .chain)" "$chain"
 
+echo "a removal that the command has not waited for is finished by repeating it"
+member_join 5 1
+wait_equal 60 "member-1 Acting, member-4 Acting, member-5 Acting" phases
+mk 1 create -f - <<<'{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "member-5"}}'
+member_end 4 KILL
+member_end 5 KILL
+member_wipe 5
+check_fails "run this command again" mkatena 1 node remove member-5 --timeout 1ms
+member_start 4
+wait_equal 60 "member-1 Acting, member-4 Acting" phases
+check_contains "$(mkatena 1 node remove member-5)" "Its Node object is deleted"
+check_fails "not found" mk 1 get node member-5
+check_fails "the cluster has no node" mkatena 1 node remove member-5
+
 echo "one of three is too few"
 member_join 5 1
 wait_equal 60 "member-1 Acting, member-4 Acting, member-5 Acting" phases
