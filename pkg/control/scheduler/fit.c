@@ -1,6 +1,6 @@
 /*
- * The scheduler's filters: whether a pod fits on a node; see decide.h. The messages are those of
- * k8s.io/kubernetes/pkg/scheduler/framework, because users search for them.
+ * The scheduler's filters (Kubernetes' filter plugins): whether a pod fits on a node; see decide.h. The
+ * messages are those of k8s.io/kubernetes/pkg/scheduler/framework, because users search for them.
  */
 #include "scheduler/decide_internal.h"
 

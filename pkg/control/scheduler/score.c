@@ -1,8 +1,8 @@
 /*
- * Scores the nodes that fit; see decide.h. Integers only, each score from 0 to 100, with the weights of
- * Kubernetes: fewer untolerated PreferNoSchedule taints 3, preferred node affinity 2, topology spread 2,
- * inter-pod affinity 2, least allocated 1, balanced allocation 1, image locality 1. A hash of pod and node
- * breaks ties, so that the choice is the same everywhere and still spreads pods.
+ * Scores the nodes that fit (Kubernetes' score plugins); see decide.h. Integers only, each score from 0 to
+ * 100, with the weights of Kubernetes: fewer untolerated PreferNoSchedule taints 3, preferred node affinity
+ * 2, topology spread 2, inter-pod affinity 2, least allocated 1, balanced allocation 1, image locality 1. A
+ * hash of pod and node breaks ties, so that the choice is the same everywhere and still spreads pods.
  */
 #include "scheduler/decide_internal.h"
 

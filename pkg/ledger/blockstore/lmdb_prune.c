@@ -1,7 +1,7 @@
 /*
- * Pruning of LMDB: for blocks whose bodies are pruned, deletes their headers, oldest first, and then their
- * ids in a sweep over the index, except for those on a trail (retained_ids.h). The maintenance thread does
- * this in steps, each a small transaction between two commits.
+ * Pruning (compaction) of LMDB: for blocks whose bodies are pruned, deletes their headers, oldest first, and
+ * then their ids in a sweep over the index, except for those on a trail (retained_ids.h). The maintenance
+ * thread does this in steps, each a small transaction between two commits.
  *
  * None of this is in the log. After each step the store has the layout of one that was imported from a
  * snapshot, which every earlier release can read. Steps that a crash reverts or interrupts are repeated.
