@@ -4,6 +4,7 @@
 #include "base/buf.h"
 #include "base/fnv.h"
 #include "base/mem.h"
+#include "dns/message.h"
 
 #include <string.h>
 
@@ -17,10 +18,12 @@ struct place {
     struct buf key;    /* the question */
     struct buf answer; /* empty: there is none */
     int64_t kept_us, ends_us;
+    bool has_data;
 };
 
 struct cache {
     struct place places[PLACES];
+    struct cache_size size;
 };
 
 struct cache *cache_new(void)
@@ -34,6 +37,18 @@ void cache_clear(struct cache *c)
         buf_free(&c->places[i].key);
         buf_free(&c->places[i].answer);
     }
+    c->size = (struct cache_size){0, 0};
+}
+
+struct cache_size cache_size(const struct cache *c)
+{
+    return c->size;
+}
+
+static void count(struct cache *c, const struct place *place, int change)
+{
+    if (place->answer.len)
+        *(place->has_data ? &c->size.successes : &c->size.denials) += change;
 }
 
 void cache_free(struct cache *c)
@@ -112,10 +127,13 @@ void cache_keep(struct cache *c, const ldns_pkt *query, const ldns_pkt *answer, 
         struct buf key = BUF_INIT;
         put_key(&key, query);
         struct place *place = &c->places[index_of(&key)];
+        count(c, place, -1);
         buf_free(&place->key);
         place->key = key;
         buf_clear(&place->answer);
         buf_append(&place->answer, bytes, size);
+        place->has_data = message_has_data(answer);
+        count(c, place, 1);
         place->kept_us = now_us;
         place->ends_us = now_us + (int64_t)seconds * SECOND_US;
     }

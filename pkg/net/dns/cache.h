@@ -23,4 +23,10 @@ ldns_pkt *cache_find(const struct cache *cache, const ldns_pkt *query, int64_t n
 /* Keeps an answer if it may be kept; also that there is no such name, or that no server could answer. */
 void cache_keep(struct cache *cache, const ldns_pkt *query, const ldns_pkt *answer, int64_t now_us);
 
+/* How many answers it has, with and without data. Expired ones count until they are replaced. */
+struct cache_size {
+    int successes, denials;
+};
+struct cache_size cache_size(const struct cache *cache);
+
 #endif

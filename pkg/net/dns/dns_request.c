@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "dns/answer.h"
+#include "dns/metrics.h"
 
 #include <netdb.h>
 
@@ -49,6 +50,7 @@ static void send_reply(const struct request *r, ldns_pkt *reply)
 {
     struct buf bytes buf_auto = BUF_INIT;
     message_write(&bytes, reply, r->size_max);
+    dns_metrics_response(reply, r->client.connection != NULL, bytes.len, clock_mono_us() - r->began_us);
     if (r->logged & class_of(reply))
         log_query(r, reply, bytes.len);
     if (r->client.connection)
@@ -135,6 +137,7 @@ void dns_request(struct dns *dns, const struct dns_client *client, const void *b
     ldns_pkt *query message_auto = NULL, *reply = NULL;
     if (!message_read_query(&query, &reply, bytes, len))
         return;
+    dns_metrics_request(query, client->connection != NULL, client->address.any.sa_family == AF_INET6, len);
     if (client->connection)
         dns_stream_hold(client->connection);
     request.size_max = client->connection ? MESSAGE_MAX : message_udp_size(query);

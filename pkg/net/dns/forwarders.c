@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/rand.h"
+#include "dns/metrics.h"
 
 #include <string.h>
 
@@ -86,10 +87,12 @@ void forwarders_ask(struct forwarders *all, const char *servers, const ldns_rdf 
 {
     size_t waiting = 0;
     struct forwarder *f = use(all, servers, &waiting);
-    if (waiting >= WAITING_MAX)
+    if (waiting >= WAITING_MAX) {
+        dns_metrics_rejected();
         fn(arg, NULL);
-    else if (upstream_ask(f->upstream, name, query, fn, arg))
+    } else if (upstream_ask(f->upstream, name, query, fn, arg)) {
         probe(f, name, query);
+    }
 }
 
 const char *forwarders_probed(const struct forwarders *all, const ldns_rdf *name)

@@ -10,6 +10,7 @@
 #include "base/rand.h"
 #include "dns/cache.h"
 #include "dns/message.h"
+#include "dns/metrics.h"
 #include "dns/resolver.h"
 
 #include <assert.h>
@@ -42,6 +43,7 @@ struct attempt {
     struct loop_source source; /* first: callbacks get it. fd -1: it is over, or has not begun */
     struct asked *asked;
     size_t server;
+    int64_t began_us;
 };
 
 struct waiter {
@@ -67,6 +69,24 @@ struct asked {
 
 static void try_next(struct asked *a);
 
+/* ---- the cache ---- */
+
+static void keep(const struct asked *a, const ldns_pkt *answer)
+{
+    struct cache *cache = a->upstream->cache;
+    struct cache_size before = cache_size(cache);
+    cache_keep(cache, a->query, answer, clock_mono_us());
+    struct cache_size after = cache_size(cache);
+    dns_metrics_cache_grew(after.successes - before.successes, after.denials - before.denials);
+}
+
+static void clear_cache(const struct upstream *u)
+{
+    struct cache_size size = cache_size(u->cache);
+    dns_metrics_cache_grew(-size.successes, -size.denials);
+    cache_clear(u->cache);
+}
+
 /* ---- the servers ---- */
 
 static void read_servers(struct upstream *u)
@@ -90,7 +110,7 @@ static void read_servers(struct upstream *u)
             json_array_remove(servers, i);
     if (!json_equal(u->servers, servers)) {
         u->first = 0;
-        cache_clear(u->cache);
+        clear_cache(u);
     }
     json_decref(u->servers);
     u->servers = json_incref(servers);
@@ -103,11 +123,17 @@ static size_t server_index(const struct attempt *t)
     return count ? t->server % count : 0;
 }
 
+/* NULL: there is none. */
+static const char *server_of(const struct attempt *t)
+{
+    return json_string_value(json_array_get(t->asked->upstream->servers, server_index(t)));
+}
+
 /* A socket that is on its way to the server; -1: it cannot be reached. */
 static int connect_server(const struct attempt *t, int type)
 {
     struct addrinfo hints = {.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV, .ai_socktype = type}, *info;
-    const char *server = json_string_value(json_array_get(t->asked->upstream->servers, server_index(t)));
+    const char *server = server_of(t);
     if (!server)
         return -1;
     const char *port = strchrnul(server, '#');
@@ -196,9 +222,12 @@ static void judge(struct attempt *t, ldns_pkt *answer)
 {
     struct asked *a = t->asked;
     ldns_pkt_rcode rcode = ldns_pkt_get_rcode(answer);
+    const char *server = server_of(t);
+    if (server)
+        dns_metrics_forwarded(server, answer, clock_mono_us() - t->began_us);
     if (rcode == LDNS_RCODE_NOERROR || rcode == LDNS_RCODE_NXDOMAIN) {
         a->upstream->first = server_index(t);
-        cache_keep(a->upstream->cache, a->query, answer, clock_mono_us());
+        keep(a, answer);
         finish(a->upstream, a, answer);
         return;
     }
@@ -290,7 +319,7 @@ static void fail(struct asked *a)
         a->upstream->first = a->first_server + TRIES_MAX;
     ldns_pkt_set_qr(answer, true);
     ldns_pkt_set_rcode(answer, LDNS_RCODE_SERVFAIL);
-    cache_keep(a->upstream->cache, a->query, answer, clock_mono_us());
+    keep(a, answer);
     finish(a->upstream, a, answer);
 }
 
@@ -300,7 +329,8 @@ static bool begin_try(struct asked *a)
     struct attempt *t = &a->tries[a->begun];
     *t = (struct attempt){.source = {.ready = datagram_readable, .expired = try_expired, .fd = -1},
                           .asked = a,
-                          .server = a->first_server + a->begun};
+                          .server = a->first_server + a->begun,
+                          .began_us = clock_mono_us()};
     a->begun++;
     int fd = connect_server(t, SOCK_DGRAM);
     if (fd < 0)
@@ -377,7 +407,10 @@ bool upstream_ask(struct upstream *u, const ldns_rdf *name, const ldns_pkt *clie
 {
     read_servers(u);
     ldns_pkt *query = make_query(name, client), *known = cache_find(u->cache, query, clock_mono_us());
+    dns_metrics_cache_lookup(known);
     if (known || u->count == ASKED_MAX) {
+        if (!known)
+            dns_metrics_rejected();
         ldns_pkt_free(query);
         fn(arg, known);
         return false;
@@ -434,6 +467,7 @@ void upstream_free(struct upstream *u)
     while ((a = TAILQ_FIRST(&u->all))) /* who is told may ask for something more */
         finish(u, a, NULL);
     json_decref(u->servers);
+    clear_cache(u);
     cache_free(u->cache);
     free(u);
 }

@@ -6,6 +6,7 @@
 #include "scratch.h"
 
 #include "dns/dns.h"
+#include "dns/metrics.h"
 
 #include <poll.h>
 #include <pthread.h>
@@ -544,6 +545,67 @@ static void test_forwarding_loop_ends_and_is_reported(void **state)
     world_stop(&world);
 }
 
+/* ---- metrics ---- */
+
+#define IN_BLOCK "{server=\"dns://:53\",zone=\".\",view=\"\""
+#define IN_CACHE "{server=\"dns://:53\",zones=\".\",view=\"\""
+
+/* 0 for a series that does not exist. */
+static long sample(const struct buf *page, const char *series)
+{
+    mem_auto char *start = mem_printf("\n%s ", series);
+    const char *line = strstr(page->data, start);
+    return line ? strtol(line + strlen(start), NULL, 10) : 0;
+}
+
+static void test_metrics(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *series;
+        long growth;
+    } wanted[] = {
+        {"coredns_dns_requests_total" IN_BLOCK ",proto=\"udp\",family=\"1\",type=\"A\"}", 4},
+        {"coredns_dns_responses_total" IN_BLOCK ",rcode=\"NOERROR\"}", 3},
+        {"coredns_dns_responses_total" IN_BLOCK ",rcode=\"NXDOMAIN\"}", 1},
+        {"coredns_dns_request_duration_seconds_count" IN_BLOCK "}", 4},
+        {"coredns_dns_request_size_bytes_bucket" IN_BLOCK ",proto=\"udp\",le=\"0\"}", 0},
+        {"coredns_dns_request_size_bytes_bucket" IN_BLOCK ",proto=\"udp\",le=\"100\"}", 4},
+        {"coredns_dns_request_size_bytes_sum" IN_BLOCK ",proto=\"udp\"}", 47 + 30 + 30 + 32},
+        {"coredns_dns_response_size_bytes_sum" IN_BLOCK ",proto=\"udp\"}", 63 + 46 + 46 + 32},
+        {"coredns_dns_response_size_bytes_count" IN_BLOCK ",proto=\"tcp\"}", 0},
+        {"coredns_cache_entries" IN_CACHE ",type=\"success\"}", 1},
+        {"coredns_cache_hits_total" IN_CACHE ",type=\"success\"}", 1},
+        {"coredns_cache_misses_total" IN_CACHE "}", 2},
+        {"coredns_proxy_request_duration_seconds_count{proxy_name=\"forward\",to=\"" WORLD
+         ":53\",rcode=\"NOERROR\"}",
+         1},
+    };
+    struct buf before buf_auto = BUF_INIT;
+    struct buf after buf_auto = BUF_INIT;
+    struct fixture f;
+    struct world world;
+    if (!net_isolate())
+        skip();
+    world_start(&world);
+    start(&f, "nameserver " WORLD "\n");
+    assert_answer(&f, WEB, WEB_ANSWER);
+    dns_metrics_put(&before);
+    assert_answer(&f, WEB, WEB_ANSWER);
+    free(ask(&f, "kept.example."));
+    free(ask(&f, "kept.example."));
+    assert_answer(&f, "nobody.example.", "NXDOMAIN\n");
+    dns_metrics_put(&after);
+    stop(&f);
+    world_stop(&world);
+    for (size_t i = 0; i < sizeof(wanted) / sizeof(*wanted); i++)
+        if (sample(&after, wanted[i].series) - sample(&before, wanted[i].series) != wanted[i].growth)
+            fail_msg("%s has not grown by %ld:\n%s", wanted[i].series, wanted[i].growth, after.data);
+    buf_clear(&after);
+    dns_metrics_put(&after);
+    assert_int_equal(sample(&after, "coredns_cache_entries" IN_CACHE ",type=\"success\"}"), 0);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_late_answer_counts),
     cmocka_unit_test(test_next_one_answers),
@@ -554,6 +616,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_silence_holds_up_nobody),
     cmocka_unit_test(test_stream_of_many),
     cmocka_unit_test(test_server_without_streams),
+    cmocka_unit_test(test_metrics),
     cmocka_unit_test(test_stub_domain_and_rewrite),
     cmocka_unit_test(test_forwarding_loop_ends_and_is_reported),
 };
