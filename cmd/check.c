@@ -11,6 +11,7 @@
 #include "base/file.h"
 #include "base/listener.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "base/subprocess.h"
 #include "base/tree_walk.h"
 #include "codec/json.h"
@@ -92,8 +93,8 @@ static void check_programs(struct check *c)
     if (!c->node->container_runtime_endpoint) {
         check_program(c, "containerd", NEEDED, "apt install containerd");
         check_program(c, "runc", NEEDED, "apt install runc");
-        tell(c, access("/usr/lib/cni/bridge", X_OK) == 0, NEEDED, "apt install containernetworking-plugins",
-             "CNI plugins");
+        mem_auto char *bridge = mem_printf("%s/bridge", portable_cni_dir());
+        tell(c, access(bridge, X_OK) == 0, NEEDED, "apt install containernetworking-plugins", "CNI plugins");
     }
     check_program(c, "mkfs.ext4", WANTED, "for volumes of a fixed size: apt install e2fsprogs");
     if (!(c->node->disabled & NODE_INGRESS))
@@ -171,7 +172,8 @@ static void check_network(struct check *c)
         {"nftables with NAT",
          "nft 'table ip t { chain c { type nat hook postrouting priority 0; masquerade; }; }'"},
     };
-    const char *const env[] = {"PATH=/usr/sbin:/usr/bin:/sbin:/bin", NULL};
+    mem_auto char *path = mem_printf("PATH=%s", portable_system_path());
+    const char *const env[] = {path, NULL};
     for (size_t i = 0; i < COUNT(trials); i++) {
         mem_auto char *command = mem_printf("unshare --net %s", trials[i][1]);
         const char *const argv[] = {"/bin/sh", "-c", command, NULL};

@@ -4,6 +4,8 @@
 #include "progress.h"
 #include "server_k3s.h"
 
+#include "base/portable.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -109,6 +111,7 @@ int main(int argc, char **argv)
     const struct command *command = command_find(name);
     if (!command)
         return refuse_command(name);
+    portable_set_environment();
     int status = command->run(argc - 1, argv + 1);
     progress_end();
     return status;

@@ -1,6 +1,7 @@
 /* Graceful shutdown of a node whose host is powering off, or that has left its cluster; see node.h. */
 #include "node/node_internal.h"
 
+#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mounts.h"
@@ -17,9 +18,18 @@
 #define GRACE_US 75000000 /* systemd waits for 90 s */
 #define ASK_US 5000000
 
-/* systemd ends a service in the same way for a restart and for the power button, so it has to be asked. */
+static bool openrc_goes_down(void)
+{
+    buf_auto struct buf runlevel = BUF_INIT;
+    return !file_read(&runlevel, "/run/openrc/softlevel", NULL) && !strcmp(buf_str(&runlevel), "shutdown");
+}
+
+/* Init systems end a service in the same way for a restart and for the power button, so they have to be
+ * asked. */
 bool node_host_goes_down(void)
 {
+    if (openrc_goes_down())
+        return true;
     buf_auto struct buf state = BUF_INIT;
     mem_auto char *systemctl = getenv("INVOCATION_ID") ? subprocess_find("systemctl") : NULL;
     const char *const argv[] = {systemctl, "show", "--property=SystemState", "--value", NULL};

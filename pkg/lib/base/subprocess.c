@@ -39,8 +39,9 @@ char *subprocess_find(const char *name)
 char *subprocess_find_data(const char *name)
 {
     mem_auto char *self = mem_strdup(child_installed());
-    mem_auto char *path = mem_printf("%s/../share/katena/%s", dirname(self), name);
-    return realpath(path, NULL);
+    /* Links are not resolved: an upgrade of the portable installation changes where they lead. */
+    mem_auto char *path = mem_printf("%s/share/katena/%s", dirname(dirname(self)), name);
+    return access(path, F_OK) == 0 ? mem_strdup(path) : NULL;
 }
 
 /* In the child: nothing but system calls. */

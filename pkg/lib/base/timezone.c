@@ -5,6 +5,7 @@
 #include "base/timezone.h"
 
 #include "base/mem.h"
+#include "base/subprocess.h"
 
 #include <stdbool.h>
 #include <stdio.h>
@@ -209,13 +210,21 @@ static bool is_name(const char *name)
            !name[strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_+-/")];
 }
 
+/* The host's file, or else that of the portable installation. */
+static FILE *open_zone(const char *name)
+{
+    mem_auto char *path = mem_printf(ZONES "%s", name), *relative = mem_printf("zoneinfo/%s", name);
+    FILE *file = fopen(path, "re");
+    mem_auto char *bundled = file ? NULL : subprocess_find_data(relative);
+    return bundled ? fopen(bundled, "re") : file;
+}
+
 int timezone_open(struct timezone_info **out, const char *name, struct err *err)
 {
     *out = NULL;
     if (!strcmp(name, "UTC"))
         return 0;
-    mem_auto char *path = mem_printf(ZONES "%s", name);
-    FILE *file = is_name(name) ? fopen(path, "re") : NULL;
+    FILE *file = is_name(name) ? open_zone(name) : NULL;
     if (!file)
         return err_set(err, ERR_NOT_FOUND, "unknown time zone %s", name);
     mem_auto uint8_t *data = mem_alloc(FILE_MAX);

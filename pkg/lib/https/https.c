@@ -2,6 +2,7 @@
 #include "https/https_internal.h"
 
 #include "base/mem.h"
+#include "base/portable.h"
 #include "base/url.h"
 #include "katena_version.h"
 
@@ -178,6 +179,8 @@ static void set_client(CURL *curl, const struct https_client *client)
     if (client->ca.path || !by_library) {
         curl_easy_setopt(curl, CURLOPT_CAINFO, client->ca.path);
         curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
+    } else if (portable_ca_file()) {
+        curl_easy_setopt(curl, CURLOPT_CAINFO, portable_ca_file());
     }
     curl_easy_setopt(curl, CURLOPT_SSLCERT, client->cert.path);
     curl_easy_setopt(curl, CURLOPT_SSLKEY, client->key.path);

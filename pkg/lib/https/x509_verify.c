@@ -7,6 +7,7 @@
 
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "https/certificate.h"
 
 #include <glob.h>
@@ -50,7 +51,9 @@ void x509_ignore_key_usage(gnutls_session_t session)
 static void read_host_cas(struct certificates *roots)
 {
     glob_t files = {0};
-    glob(HOST_CAS, GLOB_BRACE, NULL, &files);
+    const char *bundle = portable_ca_file();
+    if (glob(HOST_CAS, GLOB_BRACE, NULL, &files) == GLOB_NOMATCH && bundle)
+        glob(bundle, 0, NULL, &files);
     for (size_t i = 0; i < files.gl_pathc; i++) {
         buf_auto struct buf text = BUF_INIT;
         if (!file_read(&text, files.gl_pathv[i], NULL))

@@ -13,11 +13,11 @@
 #define HOSTS_PER_LINE \
     100 /* of the list of certificates, for each line of which haproxy makes a TLS context */
 
+#define NOBODY "65534"
+
 static const char general[] =
     "  expose-experimental-directives\n" /* normalize-uri */
     "  chroot " HAPROXY_ROOT "\n"
-    "  user haproxy\n"
-    "  group haproxy\n"
     "  nbthread 1\n"
     "  maxconn 8000\n"
     "  no strict-limits\n"
@@ -57,8 +57,7 @@ static const char general[] =
     "  retry-on conn-failure\n"
     "  http-reuse never\n"
     "  server next unix@/next.sock\n"
-    "frontend predecessors\n"
-    "  bind unix@" HAPROXY_ROOT "/next.sock user haproxy mode 600\n";
+    "frontend predecessors\n";
 
 static const char reception[] =
     "  http-request del-header Forwarded\n"
@@ -131,7 +130,11 @@ static void put_proxies(struct buf *out, const struct haproxy_setup *setup, bool
 {
     const char *name;
     const json_t *backend;
+    buf_puts(out,
+             setup->as_nobody ? "  uid " NOBODY "\n  gid " NOBODY "\n" : "  user haproxy\n  group haproxy\n");
     buf_puts(out, general);
+    buf_printf(out, "  bind unix@" HAPROXY_ROOT "/next.sock %s mode 600\n",
+               setup->as_nobody ? "uid " NOBODY : "user haproxy");
     haproxy_put_checks(out);
     haproxy_put_routing(out);
     buf_puts(out, "frontend clients\n");

@@ -19,7 +19,8 @@ struct haproxy_ports {
 struct haproxy_setup {
     const struct ingress_plan *plan;
     struct haproxy_ports ports;
-    bool ipv6; /* the host has it */
+    bool ipv6;      /* the host has it */
+    bool as_nobody; /* the host has no user haproxy */
 };
 
 /* What a process tells of itself. */

@@ -17,6 +17,7 @@
 #include "ingress/haproxy.h"
 #include "ingress/mirror.h"
 
+#include <pwd.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -98,6 +99,15 @@ static int update(struct pass *p, const struct haproxy_setup *setup, struct err 
     return rc;
 }
 
+/* Debian's package creates it; the portable installation does not. */
+static bool has_haproxy_user(void)
+{
+    struct passwd entry, *found = NULL;
+    char strings[1024];
+    getpwnam_r("haproxy", &entry, strings, sizeof(strings), &found);
+    return found != NULL;
+}
+
 static int carry(struct pass *p, struct err *err)
 {
     struct ingress *in = p->in;
@@ -106,6 +116,7 @@ static int carry(struct pass *p, struct err *err)
     if (rc)
         return rc;
     if (!in->disabled && json_object_size(p->plan.routes)) {
+        setup.as_nobody = !has_haproxy_user();
         setup.ports.http = can_have(p, INGRESS_HTTP_PORT, p->running.ports.http);
         setup.ports.https = can_have(p, INGRESS_HTTPS_PORT, p->running.ports.https);
     }

@@ -2,6 +2,7 @@
 #include "alert/send.h"
 
 #include "base/mem.h"
+#include "base/portable.h"
 #include "codec/base64.h"
 #include "codec/json.h"
 #include "https/https.h"
@@ -201,6 +202,8 @@ static int mail(const char *server, const struct alert_attempt *a, struct err *e
     struct curl_slist *receivers = curl_slist_append(NULL, a->receiver);
     curl_easy_setopt(curl, CURLOPT_URL, url);
     curl_easy_setopt(curl, CURLOPT_USE_SSL, (long)(login ? CURLUSESSL_ALL : CURLUSESSL_NONE));
+    if (portable_ca_file())
+        curl_easy_setopt(curl, CURLOPT_CAINFO, portable_ca_file());
     curl_easy_setopt(curl, CURLOPT_MAIL_FROM, from);
     curl_easy_setopt(curl, CURLOPT_MAIL_RCPT, receivers);
     curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, why);

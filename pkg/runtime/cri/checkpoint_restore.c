@@ -3,6 +3,7 @@
 
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "base/subprocess.h"
 #include "codec/json.h"
 #include "codec/utf8.h"
@@ -54,7 +55,7 @@ bool criu_tracks_memory(void)
 static char *search_path(void)
 {
     mem_auto char *criu = subprocess_find("criu");
-    return mem_printf("%s:/usr/sbin:/usr/bin:/sbin:/bin", criu ? dirname(criu) : "/usr/local/sbin");
+    return mem_printf("%s:%s", criu ? dirname(criu) : "/usr/local/sbin", portable_system_path());
 }
 
 static char *in_bundle(const char *data_dir, const char *id, const char *name)
@@ -113,8 +114,9 @@ static int checkpoint(const char *id, const char *dir, const char *option, bool 
     mem_auto char *settings = mem_printf("%s/settings", dir), *places = search_path();
     mem_auto char *path = mem_printf("PATH=%s", places),
                   *config = mem_printf("CRIU_CONFIG_FILE=%s", settings);
+    mem_auto char *locker = subprocess_find("flock");
     /* Only flock ends with us. Its child has the lock, too. */
-    const char *const argv[] = {"/usr/bin/flock",
+    const char *const argv[] = {locker ?: "flock",
                                 dir,
                                 containerd__find_runc(),
                                 "--root",

@@ -5,6 +5,7 @@
 #include "base/child.h"
 #include "base/ip.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "base/subprocess.h"
 #include "codec/json.h"
 #include "cri/checkpoint_restore.h"
@@ -216,7 +217,7 @@ static void config_text(struct buf *out, const struct containerd__paths *paths,
         buf_puts(out, "  enable_selinux = true\n");
     registries_text(out, options);
     buf_puts(out, CRI_PLUGIN ".cni]\n");
-    put_path(out, "  bin_dir", own_network ? CONTAINERD__PLUGINS : "/opt/cni/bin", "");
+    put_path(out, "  bin_dir", own_network ? portable_cni_dir() : "/opt/cni/bin", "");
     put_path(out, "  conf_dir", own_network ? data_dir : "/etc", own_network ? "/cni" : "/cni/net.d");
     buf_printf(out, CRI_PLUGIN ".containerd]\n  snapshotter = \"%s\"\n  default_runtime_name = \"runc\"\n",
                overlay_works(paths) ? "overlayfs" : "native");

@@ -8,7 +8,6 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-#define CONTAINERD__PLUGINS "/usr/lib/cni" /* of the pods' network */
 #define CONTAINERD__RESULTS "/var/lib/cni" /* where libcni notes what they did; no setting moves it */
 
 struct containerd__paths {

@@ -8,6 +8,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/portable.h"
 #include "codec/json.h"
 
 #include <errno.h>
@@ -18,7 +19,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define PLUGIN CONTAINERD__PLUGINS "/portmap"
 #define NOTES "katena-*"
 
 /* Otherwise the pod is another node's. */
@@ -61,10 +61,10 @@ static bool run_plugin(const char *command, const json_t *note)
                            mem_printf("CNI_CONTAINERID=%s", json_str_or_empty(note, "containerId")),
                            mem_printf("CNI_IFNAME=%s", json_str_or_empty(note, "ifName")),
                            mem_printf("CNI_NETNS=%s", containerd__noted_network(note)),
-                           mem_strdup("CNI_PATH=" CONTAINERD__PLUGINS),
-                           mem_strdup("PATH=/usr/sbin:/usr/bin:/sbin:/bin"),
+                           mem_printf("CNI_PATH=%s", portable_cni_dir()),
+                           mem_printf("PATH=%s", portable_system_path()),
                            NULL};
-    char program[] = PLUGIN;
+    mem_auto char *program = mem_printf("%s/portmap", portable_cni_dir());
     char *argv[] = {program, NULL};
     int input = open_input(note), status = -1;
     pid_t pid;

@@ -1,0 +1,85 @@
+/* See portable.h. */
+#include "base/portable.h"
+
+#include "base/child.h"
+#include "base/mem.h"
+
+#include <libgen.h>
+#include <pthread.h>
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define SYSTEM_PATH "/usr/sbin:/usr/bin:/sbin:/bin"
+
+/* All NULL in other installations. */
+static struct {
+    char *commands;
+    char *fallbacks; /* commands of which the host's own are preferred: they match its firewall rules */
+    char *system_path, *cni_dir, *ca_file;
+} bundled;
+
+static void detect(void)
+{
+    mem_auto char *self = mem_strdup(child_installed());
+    const char *prefix = dirname(dirname(self));
+    mem_auto char *containerd = mem_printf("%s/libexec/katena/containerd", prefix);
+    if (access(containerd, X_OK) != 0)
+        return;
+    bundled.commands = mem_printf("%s/libexec/katena", prefix);
+    bundled.fallbacks = mem_printf("%s/libexec/fallback", prefix);
+    bundled.system_path = mem_printf("%s:" SYSTEM_PATH ":%s", bundled.commands, bundled.fallbacks);
+    bundled.cni_dir = mem_printf("%s/libexec/cni", prefix);
+    bundled.ca_file = mem_printf("%s/share/katena/ca-certificates.crt", prefix);
+}
+
+static bool is_portable(void)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    pthread_once(&once, detect);
+    return bundled.commands != NULL;
+}
+
+const char *portable_system_path(void)
+{
+    return is_portable() ? bundled.system_path : SYSTEM_PATH;
+}
+
+const char *portable_cni_dir(void)
+{
+    return is_portable() ? bundled.cni_dir : "/usr/lib/cni";
+}
+
+static const char *host_ca_file(void)
+{
+    static const char *const of_hosts[] = {
+        "/etc/ssl/certs/ca-certificates.crt",                /* Debian, Ubuntu, Alpine, Arch */
+        "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", /* Fedora, RHEL */
+        "/etc/ssl/ca-bundle.pem",                            /* openSUSE */
+        "/etc/ssl/cert.pem",
+    };
+    for (size_t i = 0; i < sizeof(of_hosts) / sizeof(*of_hosts); i++)
+        if (access(of_hosts[i], R_OK) == 0)
+            return of_hosts[i];
+    return NULL;
+}
+
+const char *portable_ca_file(void)
+{
+    return is_portable() ? host_ca_file() ?: bundled.ca_file : NULL;
+}
+
+void portable_set_environment(void)
+{
+    if (!is_portable())
+        return;
+    const char *inherited = getenv("PATH") ?: "/usr/bin";
+    if (!strstr(inherited, bundled.fallbacks)) {
+        mem_auto char *path =
+            mem_printf("%s:%s:" SYSTEM_PATH ":%s", bundled.commands, inherited, bundled.fallbacks);
+        setenv("PATH", path, 1);
+    }
+    if (!host_ca_file()) /* Go finds that by itself */
+        setenv("SSL_CERT_FILE", bundled.ca_file, 0);
+}
