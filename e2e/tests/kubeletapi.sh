@@ -66,7 +66,7 @@ for account in metrics proxy admin; do tokens[$account]=$(nk 1 create token $acc
 ask() { curl -s -m 60 --cacert "$(net_dir 1)/pki/ca.crt" ${1:+-H "Authorization: Bearer ${tokens[$1]}"} "${@:3}" "https://10.99.0.1:10250$2"; }
 status() { ask "$@" -o /dev/null -w '%{http_code}'; }
 for path in /metrics /healthz /version /katena/v1/ca /ui/; do check_equal "$(status "" $path) $(status wrong $path)" "401 401"; done
-for path in /metrics{,/cadvisor,/probes,/resource,/slis}; do check_equal "$(status metrics "$path") $(status proxy "$path")" "200 403"; done
+for path in /metrics{,/cadvisor,/probes,/resource,/slis,/scheduler,/dns}; do check_equal "$(status metrics "$path") $(status proxy "$path")" "200 403"; done
 for path in /pods /healthz /runningpods/; do check_equal "$(status metrics $path) $(status proxy $path)" "403 200"; done
 for path in /stats/summary /logs/; do check_equal "$(status metrics $path) $(status admin $path)" "403 200"; done
 for path in /api/v1/secrets /katena/v1/nodes /configz; do check_equal "$(status admin $path)" 404; done
@@ -132,9 +132,14 @@ has /metrics kubelet_pod_start_duration_seconds_count 'v == 2'
 has /metrics 'kubelet_runtime_operations_total.operation_type="start_container"' 'v == 4'
 has /metrics 'volume_manager_total_volumes.plugin_name="katena.io/claim",state="actual' 'v == 1'
 wait_for 60 has /metrics 'kubelet_volume_stats_capacity_bytes.namespace="default",persistentvolumeclaim="data"' 'v > 0'
+has /metrics 'rest_client_requests_total.code="200",host="in-process",method="GET"' 'v > 0'
+has /metrics 'kubernetes_build_info.*git_version="v1' 'v == 1'
+has /metrics/scheduler 'scheduler_schedule_attempts_total.*result="scheduled"' 'v == 2'
+has /metrics/scheduler 'scheduler_pending_pods.queue="unschedulable"' 'v == 0'
+has /metrics/scheduler 'rest_client_request_duration_seconds_count.*verb="POST"' 'v >= 2'
 check_lacks "$(ask metrics /metrics)" apiserver_
 for pair in metrics:kubelet_running_pods metrics:apiserver_request_total metrics/cadvisor:container_memory_rss \
-    metrics/probes:prober_probe_total; do
+    metrics:workqueue_adds_total metrics:scheduler_pending_pods metrics/probes:prober_probe_total; do
     nk 1 get --raw "/api/v1/nodes/node1/proxy/${pair%:*}" | grep -c "^${pair#*:}"
 done
 

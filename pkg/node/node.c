@@ -148,6 +148,7 @@ static int get_metrics(void *api, const char *path, json_t **out, struct err *er
 static int start_control_loops(struct node *node, struct err *err)
 {
     node->scheduler_client = make_client(node, "system:kube-scheduler");
+    api_local_client_measure(node->scheduler_client);
     int rc = scheduler_start(&node->scheduler, node->scheduler_client, err);
     if (rc)
         return rc;
@@ -289,6 +290,7 @@ static int start_containers(struct node *node, struct err *err)
     replication_find_reverted(node->data_dir);
     node_link_sample_image(node->data_dir);
     node->kubelet_client = make_kubelet_client(node);
+    api_local_client_measure(node->kubelet_client);
     node->move_client = node->containerd ? make_client(node, MOVE_USER) : NULL;
     mem_auto char *reached_at = api_endpoint(node);
     json_auto_t *annotations = network_annotations(node);
@@ -488,6 +490,8 @@ static int start_all(struct node *node, struct err *err)
         start_manifests(node);
     if (!rc && node->options.release_key)
         start_updater(node);
+    if (!rc)
+        node_start_metrics(node);
     return rc;
 }
 
@@ -567,6 +571,7 @@ static void stop(struct node *node, struct node_options *next)
         api_server_end_waits(node->api);
     if (node->api && !node->kubelet)
         api_server_set_kubelet(node->api, NULL, NULL); /* after a start that failed, some may wait for it */
+    node_stop_metrics(node);
     helm_stop(node->helm);
     node_stop_quarantine(node);
     node_stop_components(node);

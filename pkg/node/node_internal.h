@@ -114,6 +114,10 @@ void node_stop_quarantine(struct node *node);
 void node_start_deadlines(struct node *node);
 void node_stop_deadlines(struct node *node);
 
+/* After all components, and before them (node_metrics.c). */
+void node_start_metrics(struct node *node);
+void node_stop_metrics(struct node *node);
+
 /* After the kubelet, and before it (node_rebalance.c). */
 void node_start_balance(struct node *node);
 void node_stop_balance(struct node *node);

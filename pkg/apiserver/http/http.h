@@ -14,6 +14,17 @@ int api_http_hand_over(struct api_http *http); /* see api_server_hand_over */
 int api_http_open_kubelet_port(struct api_http *http, int port, int inherited_fd, struct err *err);
 int api_http_take_kubelet_port(struct api_http *http);
 
+/* The endpoints that have series of the node's other components. */
+enum api_metrics_endpoint {
+    API_METRICS_ALL,       /* /metrics at the API's port */
+    API_METRICS_KUBELET,   /* /metrics at the kubelet's port */
+    API_METRICS_SCHEDULER, /* /metrics/scheduler */
+    API_METRICS_DNS,       /* /metrics/dns */
+};
+/* Appends these series. It is called for one scrape at a time, on a thread that may block for a moment. */
+typedef void (*api_metrics_fn)(void *arg, enum api_metrics_endpoint endpoint, struct buf *out);
+void api_http_on_metrics(struct api_http *http, api_metrics_fn fn, void *arg); /* see api_server_on_metrics */
+
 /* What a GET of a path of the metrics APIs answers, for autoscalers; *out is the caller's. Takes a second or
  * more. */
 int api_http_metrics(struct api_server *server, const char *path, json_t **out, struct err *err);

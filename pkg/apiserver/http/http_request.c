@@ -427,17 +427,13 @@ enum MHD_Result http_access(void *cls, struct MHD_Connection *mhd, const char *u
 void http_completed(void *cls, struct MHD_Connection *mhd, void **request_cls,
                     enum MHD_RequestTerminationCode why)
 {
-    struct api_http *http = cls;
     struct http_request *request = *request_cls;
+    (void)cls;
     (void)mhd;
     (void)why;
     if (!request)
         return;
-    bool resource = request->route.what == ROUTE_RESOURCE;
-    unsigned verb = resource ? (unsigned)request->verb : METRICS_VERBS - 1;
-    int64_t duration_us = verb == API_WATCH ? -1 : clock_mono_us() - request->started_us;
-    if (!request->connection->to_kubelet)
-        metrics_count(&http->metrics, verb, request->status, duration_us);
+    metrics_count(request);
     http_holds_port(request, false);
     atomic_store(&request->connection->spared_us, 0);
     http_request_streams(request);

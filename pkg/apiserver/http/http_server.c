@@ -266,6 +266,7 @@ static void http_free(struct api_http *http)
     fair_queue_free(http->costly);
     http_fairness_free(http->fairness);
     sessions_free(http->sessions);
+    metrics_free(&http->metrics);
     partition_log_stop(http->cuts);
     pthread_mutex_destroy(&http->kubelet_lock);
     pthread_mutex_destroy(&http->lock);
@@ -286,6 +287,7 @@ int api_http_start(struct api_server *server, struct err *err)
     http->costly = fair_queue_new();
     http->fairness = http_fairness_new();
     http->sessions = sessions_new();
+    metrics_init(&http->metrics);
     http->cuts = partition_log_start(server);
     int code = 0;
     if (server->listen_fd)

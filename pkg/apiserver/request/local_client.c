@@ -273,7 +273,9 @@ static int local_request(struct client *base, const struct client_request *reque
     int rc = translate(client, kinds, request, &translated, err);
     if (rc)
         return rc;
+    int64_t began_us = client->metrics ? clock_mono_us() : 0;
     struct api_response *response = handle(client->server, &translated, request->in_switch);
+    local_metrics_record(client->metrics, translated.verb, response->status, began_us);
     rc = read_answer(&translated, response, request, out, err);
     api_response_free(response);
     return rc;
@@ -294,9 +296,11 @@ static void local_request_all(struct client *base, struct client_call *calls, si
         answers[n].in_switch = manner_of(client->server, calls[i].request.in_switch);
         sent[n++] = &calls[i];
     }
+    int64_t began_us = clock_mono_us();
     while (n && !handle_round(client->server, requests, answers, n))
         ;
     for (size_t i = 0; i < n; i++) {
+        local_metrics_record(client->metrics, requests[i].verb, answers[i].response->status, began_us);
         if (sent[i]->request.extent == CLIENT_WHOLE)
             sent[i]->request.extent = CLIENT_LEAN;
         read_answer(&requests[i], answers[i].response, &sent[i]->request,
@@ -485,5 +489,6 @@ void api_local_client_free(struct client *base)
     free(client->groups);
     free(client->user);
     free(client->manager);
+    local_metrics_free(client->metrics);
     free(client);
 }

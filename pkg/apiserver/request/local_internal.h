@@ -1,4 +1,4 @@
-/* The in-process client: local_client.c (requests), local_watch.c (watches) and local_partition.c. */
+/* The in-process client: local_client.c (requests), local_watch.c, local_partition.c and local_metrics.c. */
 #ifndef KATENA_REQUEST_LOCAL_INTERNAL_H
 #define KATENA_REQUEST_LOCAL_INTERNAL_H
 
@@ -12,8 +12,9 @@ struct local_client {
     char *user, *manager;
     char **groups;
     struct api_user identity;
-    struct local_client *parent; /* of one that client_as has made */
-    struct local_client *next;   /* those of a parent, beginning with its own; under its lock */
+    struct local_metrics *metrics; /* NULL: its requests are not counted */
+    struct local_client *parent;   /* of one that client_as has made */
+    struct local_client *next;     /* those of a parent, beginning with its own; under its lock */
 
     /* The dispatcher: one thread for all watches of the client, begun with the first one. */
     pthread_mutex_t lock;
@@ -43,5 +44,9 @@ struct client_watch *local_watch_start_metadata(struct client *client, const str
 void local_watch_stop(struct client_watch *watch);
 void local_dispatcher_start(struct local_client *client);
 void local_dispatcher_stop(struct local_client *client);
+
+/* metrics may be NULL. */
+void local_metrics_record(struct local_metrics *metrics, enum api_verb verb, int code, int64_t began_us);
+void local_metrics_free(struct local_metrics *metrics);
 
 #endif

@@ -135,6 +135,12 @@ int api_server_take_kubelet_port(struct api_server *server)
     return server->http ? api_http_take_kubelet_port(server->http) : 0;
 }
 
+void api_server_on_metrics(struct api_server *server, api_metrics_fn fn, void *arg)
+{
+    if (server->http)
+        api_http_on_metrics(server->http, fn, arg);
+}
+
 void api_server_set_kubelet(struct api_server *server, const struct api_kubelet_ops *ops, void *kubelet)
 {
     kubelet_gate_set(server->kubelet, ops, kubelet);

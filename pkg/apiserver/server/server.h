@@ -4,6 +4,7 @@
 
 #include "admission/tolerations.h"
 #include "audit/audit.h"
+#include "http/http.h"
 #include "request/authn_options.h"
 #include "request/handle.h"
 #include "request/local.h"
@@ -60,6 +61,10 @@ int api_server_take_kubelet_port(struct api_server *server);
 /* Joins the kubelet to the API, any time after the start. NULL before it is freed, which waits for the calls
  * that are in it; or when it will not come. */
 void api_server_set_kubelet(struct api_server *server, const struct api_kubelet_ops *ops, void *kubelet);
+
+/* Sets who adds the series of the node's other components to a scrape. NULL ends that, and waits for a call
+ * that is under way. */
+void api_server_on_metrics(struct api_server *server, api_metrics_fn fn, void *arg);
 
 /* Joins the peer manager to the API (node list, metrics), any time after the start; NULL before it stops. */
 struct peers;

@@ -9,7 +9,7 @@
 #include "client/partition.h"
 #include "client/worker_group.h"
 #include "controller/watched.h"
-#include "controller/workqueue.h"
+#include "controller/workqueue_metrics.h"
 #include "helpers/partition/minority.h"
 #include "object/custom/crd.h"
 #include "quarantine/quarantine.h"
@@ -618,6 +618,18 @@ void manager_stop(struct manager *m)
     free(m->ca_pem);
     free(m->node_name);
     free(m);
+}
+
+void manager_metrics_put(struct manager *m, struct buf *out)
+{
+    mem_auto struct workqueue_report *queues = mem_calloc(type_count(), sizeof(*queues));
+    pthread_mutex_lock(&m->lock);
+    int64_t now = clock_mono_us();
+    for (size_t i = 0; i < type_count(); i++)
+        queues[i] =
+            (struct workqueue_report){type_at(i)->name, workqueue_stats(m->controllers[i]->queue, now)};
+    pthread_mutex_unlock(&m->lock);
+    workqueue_metrics_put(out, queues, type_count());
 }
 
 /* The lock is held. */

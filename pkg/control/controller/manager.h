@@ -55,6 +55,9 @@ int manager_start(struct manager **out, const struct manager_options *options, s
 /* Ends the watches and the workers after the work at hand, and frees. */
 void manager_stop(struct manager *manager);
 
+/* Appends the series workqueue_* of all controllers. Any thread. */
+void manager_metrics_put(struct manager *manager, struct buf *out);
+
 /* For tests: waits until nothing is queued for now or being worked on; false after timeout_ms. Delayed keys
  * do not count. */
 bool manager_settle(struct manager *manager, int timeout_ms);

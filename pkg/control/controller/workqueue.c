@@ -14,7 +14,7 @@
 struct node {
     struct node *chain;
     uint64_t hash;
-    int64_t due_us;
+    int64_t due_us, taken_us;
     int64_t again_us; /* asked for while being worked on; NEVER: not asked for */
     uint64_t seq;     /* order of adding */
     size_t heap;      /* index; HEAP_NONE: being worked on */
@@ -29,6 +29,7 @@ struct workqueue {
     struct node **heap;
     size_t heap_count, heap_cap;
     uint64_t seq;
+    struct workqueue_stats stats; /* without the depth */
 };
 
 struct workqueue *workqueue_new(void)
@@ -176,7 +177,10 @@ struct work_item *workqueue_take(struct workqueue *q, int64_t now_us, int64_t *n
     *next_due_us = workqueue_due(q);
     if (*next_due_us > now_us)
         return NULL;
-    return &heap_pop(q)->item;
+    struct node *n = heap_pop(q);
+    n->taken_us = now_us;
+    metric_histogram_add(&q->stats.waiting, now_us - n->due_us);
+    return &n->item;
 }
 
 static void node_free(struct workqueue *q, struct node *n)
@@ -202,6 +206,8 @@ void workqueue_done(struct workqueue *q, struct work_item *item, bool failed, in
 {
     struct node *n = (struct node *)((char *)item - offsetof(struct node, item));
     assert(n->heap == HEAP_NONE);
+    metric_histogram_add(&q->stats.working, now_us - n->taken_us);
+    q->stats.retries += failed;
     n->failures = failed ? n->failures + 1 : 0;
     int64_t due = failed ? now_us + backoff_us(n->failures) : again_us ? again_us : NEVER;
     if (n->again_us < due)
@@ -216,6 +222,14 @@ void workqueue_done(struct workqueue *q, struct work_item *item, bool failed, in
 bool workqueue_idle(const struct workqueue *q, int64_t now_us)
 {
     return q->count == q->heap_count && (!q->heap_count || q->heap[0]->due_us > now_us);
+}
+
+struct workqueue_stats workqueue_stats(const struct workqueue *q, int64_t now_us)
+{
+    struct workqueue_stats stats = q->stats;
+    for (size_t i = 0; i < q->heap_count; i++)
+        stats.depth += q->heap[i]->due_us <= now_us;
+    return stats;
 }
 
 size_t workqueue_count(const struct workqueue *q)

@@ -10,6 +10,8 @@
 #ifndef KATENA_CONTROLLER_WORKQUEUE_H
 #define KATENA_CONTROLLER_WORKQUEUE_H
 
+#include "base/metric.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -45,5 +47,12 @@ void workqueue_done(struct workqueue *q, struct work_item *item, bool failed, in
 /* Nothing is being worked on, and nothing is due at now_us. */
 bool workqueue_idle(const struct workqueue *q, int64_t now_us);
 size_t workqueue_count(const struct workqueue *q);
+
+struct workqueue_stats {
+    size_t depth; /* keys that are due and not taken */
+    uint64_t retries;
+    struct metric_histogram waiting, working; /* from due until taken, and from then until done */
+};
+struct workqueue_stats workqueue_stats(const struct workqueue *q, int64_t now_us);
 
 #endif

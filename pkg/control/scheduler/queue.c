@@ -215,7 +215,8 @@ char *queue_take(struct queue *q, int64_t now_us, int64_t *next_us)
     uint64_t round = p->lane->taken++ / QUEUE_TURN;
     q->round = round > q->round ? round : q->round;
     p->tried_us = now_us;
-    p->attempts++;
+    if (!p->attempts++)
+        p->first_tried_us = now_us;
     set_due(q, p, INT64_MAX);
     return mem_strdup(p->key);
 }
@@ -233,6 +234,24 @@ uint64_t queue_group(const struct queue *q, const char *key)
 {
     const struct queue_pod *p = find(q, key);
     return p ? p->group : 0;
+}
+
+struct queue_tries queue_tries(const struct queue *q, const char *key)
+{
+    const struct queue_pod *p = find(q, key);
+    return p ? (struct queue_tries){p->attempts, p->first_tried_us, p->tried_us} : (struct queue_tries){0};
+}
+
+struct queue_counts queue_counts(const struct queue *q, int64_t now_us)
+{
+    struct queue_counts counts = {0};
+    for (const struct queue_lane *lane = q->lanes; lane; lane = lane->next)
+        counts.active += lane->due.count;
+    for (size_t i = 0; i < q->later.count; i++)
+        *(q->later.pods[i]->due_us <= now_us ? &counts.active : &counts.backoff) += 1;
+    for (size_t i = 0; i < q->parked.count; i++)
+        counts.unschedulable += q->parked.pods[i]->attempts && !q->parked.pods[i]->held;
+    return counts;
 }
 
 bool queue_has_claims(const struct queue *q, const char *key)

@@ -29,7 +29,7 @@ struct queue_pod {
     int priority;
     int attempts;   /* without success */
     int64_t due_us; /* not before; INT64_MAX: parked until something changes that could help */
-    int64_t tried_us;
+    int64_t tried_us, first_tried_us;
     struct queue_heap *heap; /* NULL: it is held, and due */
     size_t place;            /* in that */
 };
@@ -74,6 +74,19 @@ void queue_hold(struct queue *q, const char *key, bool held);
 /* What the pod is placed together with, by one scheduler: the pods of its controller, or itself alone. 0: no
  * pod has the key. */
 uint64_t queue_group(const struct queue *q, const char *key);
+
+/* The attempts at a pod, with the one under way, and when the first and the latest began. */
+struct queue_tries {
+    int count; /* 0: no pod has the key */
+    int64_t first_us, latest_us;
+};
+struct queue_tries queue_tries(const struct queue *q, const char *key);
+
+/* The pods that wait, without those that are being tried or were left (queue_leave). */
+struct queue_counts {
+    size_t active, backoff, unschedulable;
+};
+struct queue_counts queue_counts(const struct queue *q, int64_t now_us);
 
 /* Whether the pod has claims, with which schedulers of older releases place none. */
 bool queue_has_claims(const struct queue *q, const char *key);

@@ -23,6 +23,7 @@
 #include "quarantine/quarantine.h"
 #include "scheduler/decide.h"
 #include "scheduler/queue.h"
+#include "scheduler/scheduler_metrics.h"
 
 #include <inttypes.h>
 #include <pthread.h>
@@ -55,6 +56,7 @@ struct binding {
     json_t *pod; /* what names it, no more: a batch of whole pods would push all else out of the processor's
                     cache */
     char *node;
+    struct queue_tries tries; /* the watch may take the pod from the queue before the binding returns */
 };
 
 struct batch {
@@ -76,6 +78,7 @@ struct scheduler {
     struct sched_model model;
     struct queue pending;
     struct batch placed;
+    struct sched_metrics metrics;
     size_t binding; /* pods whose bindings are under way */
     bool pods_synced, nodes_synced, namespaces_synced, budgets_synced;
     bool liveness_stale; /* a node's may be other than the model says */
@@ -85,6 +88,13 @@ struct scheduler {
 static void wake(struct scheduler *s)
 {
     pthread_cond_signal(&s->wake);
+}
+
+/* The lock is held. */
+static void count_failure(struct scheduler *s, const char *key, enum sched_result result)
+{
+    struct queue_tries tries = queue_tries(&s->pending, key);
+    sched_metrics_attempt(&s->metrics, &tries, result, clock_mono_us());
 }
 
 static void node_event(void *arg, enum client_event event, const json_t *node)
@@ -329,6 +339,7 @@ static void report_unschedulable(struct scheduler *s, const char *key, const jso
     event_record_kind(s->events, "v1", "Pod", pod, EVENT_WARNING, "FailedScheduling", "%s", message);
     int rc = report_status(s, pod, message, nominated, &err);
     pthread_mutex_lock(&s->lock);
+    count_failure(s, key, SCHED_UNSCHEDULABLE);
     queue_park(&s->pending, key, again || rc == ERR_CONFLICT, clock_mono_us());
     pthread_mutex_unlock(&s->lock);
 }
@@ -374,6 +385,7 @@ static void finish_binding(struct scheduler *s, const struct binding *b, const s
                           "running Bind plugin: %s", err->message);
     pthread_mutex_lock(&s->lock);
     s->binding--;
+    sched_metrics_attempt(&s->metrics, &b->tries, err->code ? SCHED_ERROR : SCHED_SCHEDULED, clock_mono_us());
     queue_hold(&s->pending, b->key, false);
     if (!err->code) {
         queue_remove(&s->pending, b->key, kube_uid(b->pod));
@@ -451,7 +463,10 @@ static void decide(struct scheduler *s, const json_t *pod, const struct sched_cl
                    struct sched_devices *devices, struct outcome *out)
 {
     struct sched_decision decision;
+    int64_t began_us = clock_mono_us();
     sched_decide_with(&decision, &s->model, pod, claims, devices);
+    metric_histogram_add(&s->metrics.algorithm, clock_mono_us() - began_us);
+    s->metrics.preemptions += decision.victim_count > 0;
     *out = (struct outcome){.node = decision.node ? mem_strdup(decision.node->name) : NULL,
                             .message = decision.message,
                             .nominated = mem_strdup(decision.nominated),
@@ -508,8 +523,8 @@ static void carry_out(struct scheduler *s, const char *key, const json_t *pod, c
 {
     if (o->node) {
         pthread_mutex_lock(&s->lock);
-        s->placed.bindings[s->placed.count++] =
-            (struct binding){mem_strdup(key), name_of(pod), mem_strdup(o->node)};
+        s->placed.bindings[s->placed.count++] = (struct binding){
+            mem_strdup(key), name_of(pod), mem_strdup(o->node), queue_tries(&s->pending, key)};
         pthread_mutex_unlock(&s->lock);
         return;
     }
@@ -596,6 +611,7 @@ static bool write_devices(struct scheduler *s, const char *key, const json_t *po
         event_record_kind(s->events, "v1", "Pod", pod, EVENT_WARNING, "FailedScheduling",
                           "running PreBind plugin \"DynamicResources\": %s", err.message);
     pthread_mutex_lock(&s->lock);
+    count_failure(s, key, SCHED_ERROR);
     sched_model_unassume(&s->model, key, kube_uid(pod));
     queue_park(&s->pending, key, true, clock_mono_us());
     pthread_mutex_unlock(&s->lock);
@@ -629,10 +645,12 @@ static void schedule(struct scheduler *s, const char *key)
     struct outcome outcome = {0};
     pthread_mutex_lock(&s->lock);
     refresh_liveness(s);
-    if (rc)
+    if (rc) {
+        count_failure(s, key, SCHED_ERROR);
         queue_park(&s->pending, key, true, clock_mono_us());
-    else
+    } else {
         decide(s, pod, claims, devices, &outcome);
+    }
     pthread_mutex_unlock(&s->lock);
     if (outcome.volume_at)
         ask_for_volumes(s, key, pod, claims, outcome.volume_at);
@@ -757,6 +775,15 @@ int scheduler_start(struct scheduler **out, struct client *client, struct err *e
     client_on_members(client, members_changed, s);
     *out = s;
     return 0;
+}
+
+void scheduler_metrics_put(struct scheduler *s, struct buf *out)
+{
+    pthread_mutex_lock(&s->lock);
+    struct sched_metrics metrics = s->metrics;
+    struct queue_counts pending = queue_counts(&s->pending, clock_mono_us());
+    pthread_mutex_unlock(&s->lock);
+    sched_metrics_put(out, &metrics, &pending, SCHEDULER_NAME);
 }
 
 void scheduler_stop(struct scheduler *s)

@@ -13,6 +13,7 @@
 #ifndef KATENA_SCHEDULER_SCHEDULER_H
 #define KATENA_SCHEDULER_SCHEDULER_H
 
+#include "base/buf.h"
 #include "base/err.h"
 #include "client/client.h"
 
@@ -21,5 +22,8 @@ struct scheduler;
 /* client is borrowed and outlives the scheduler. */
 int scheduler_start(struct scheduler **out, struct client *client, struct err *err);
 void scheduler_stop(struct scheduler *scheduler);
+
+/* Appends the series scheduler_*. Any thread. */
+void scheduler_metrics_put(struct scheduler *scheduler, struct buf *out);
 
 #endif

@@ -13,18 +13,27 @@ struct metric_series {
     struct metric_histogram histogram;
 };
 
-static const int bounds_ms[METRIC_BOUNDS] = {5,    10,   25,    50,    100,   250,    500,    1000,
-                                             2500, 5000, 10000, 30000, 60000, 120000, 300000, 600000};
+static const int bounds_us[METRIC_BOUNDS] = {
+    500,     1000,    2500,    5000,     10000,    25000,    50000,     100000,    250000,   500000,
+    1000000, 2500000, 5000000, 10000000, 30000000, 60000000, 120000000, 300000000, 600000000};
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* guards the series of all metrics */
 
 void metric_histogram_add(struct metric_histogram *histogram, int64_t duration_us)
 {
     size_t i = 0;
-    while (i < METRIC_BOUNDS && duration_us > bounds_ms[i] * INT64_C(1000))
+    while (i < METRIC_BOUNDS && duration_us > bounds_us[i])
         i++;
     histogram->counts[i]++;
     histogram->sum_us += duration_us;
+}
+
+uint64_t metric_histogram_count(const struct metric_histogram *histogram)
+{
+    uint64_t count = 0;
+    for (size_t i = 0; i <= METRIC_BOUNDS; i++)
+        count += histogram->counts[i];
+    return count;
 }
 
 static void put_escaped(struct buf *out, const char *text)
@@ -67,7 +76,7 @@ static void put_histogram(struct buf *out, const char *name, const char *labels,
     for (size_t i = 0; i <= METRIC_BOUNDS; i++) {
         char bound[16] = "+Inf";
         if (i < METRIC_BOUNDS)
-            snprintf(bound, sizeof(bound), "%g", bounds_ms[i] / 1e3);
+            snprintf(bound, sizeof(bound), "%g", bounds_us[i] / 1e6);
         count += histogram->counts[i];
         buf_printf(out, "%s_bucket{%s%sle=\"%s\"} %llu\n", name, labels, *labels ? "," : "", bound, count);
     }

@@ -25,13 +25,14 @@ struct metric {
 /* The values of a metric's labels, in their order. A metric without labels takes NULL. */
 #define METRIC_LABELS(...) ((const char *const[]){__VA_ARGS__})
 
-/* Of durations, with bounds from 5 ms to 10 minutes. Its owner guards it. */
-#define METRIC_BOUNDS 16
+/* Of durations, with bounds from 0.5 ms to 10 minutes. Its owner guards it. */
+#define METRIC_BOUNDS 19
 struct metric_histogram {
     uint64_t counts[METRIC_BOUNDS + 1]; /* not cumulative; the last is above all bounds */
     int64_t sum_us;
 };
 void metric_histogram_add(struct metric_histogram *histogram, int64_t duration_us);
+uint64_t metric_histogram_count(const struct metric_histogram *histogram);
 
 /* ---- recorded: each set of label values stays until the process ends, so there must be few ---- */
 

@@ -64,14 +64,17 @@ static void put_resources(struct buf *out, const json_t *summary)
 
 static const struct report {
     const char *path, *subresource;
-    enum { METRICS, RESOURCES, SUMMARY, RUNNING_PODS, PODS } what;
+    enum { METRICS, COMPONENT, RESOURCES, SUMMARY, RUNNING_PODS, PODS } what;
     enum api_kubelet_metrics metrics;
     bool own_port_only;
+    enum api_metrics_endpoint component;
 } reports[] = {
-    {"/metrics", "metrics", METRICS, API_KUBELET_METRICS, true},
-    {"/metrics/cadvisor", "metrics", METRICS, API_KUBELET_CADVISOR, false},
-    {"/metrics/probes", "metrics", METRICS, API_KUBELET_PROBES, false},
-    {"/metrics/volumes", "metrics", METRICS, API_KUBELET_VOLUMES, false},
+    {"/metrics", "metrics", METRICS, .metrics = API_KUBELET_METRICS, .own_port_only = true},
+    {"/metrics/cadvisor", "metrics", METRICS, .metrics = API_KUBELET_CADVISOR},
+    {"/metrics/probes", "metrics", METRICS, .metrics = API_KUBELET_PROBES},
+    {"/metrics/volumes", "metrics", METRICS, .metrics = API_KUBELET_VOLUMES},
+    {"/metrics/scheduler", "metrics", COMPONENT, .component = API_METRICS_SCHEDULER},
+    {"/metrics/dns", "metrics", COMPONENT, .component = API_METRICS_DNS},
     {"/metrics/resource", "metrics", .what = RESOURCES},
     {"/stats/summary", "stats", .what = SUMMARY},
     {"/runningpods", "pods", .what = RUNNING_PODS},
@@ -136,8 +139,6 @@ static int put_report(struct buf *out, const struct report *report, const struct
     json_auto_t *found = NULL;
     if (report->what == METRICS) {
         ops->metrics(kubelet, report->metrics, out);
-        if (report->metrics == API_KUBELET_METRICS)
-            metrics_process(out);
         return 0;
     }
     int rc = report->what == PODS           ? ops->pods(kubelet, &found, err)
@@ -162,7 +163,17 @@ static int work_on_report(struct http_work *work)
     work->type = report->what == METRICS || report->what == RESOURCES ? HTTP_METRICS_TYPE : JSON_TYPE;
     int rc = put_report(&work->body, report, ops, kubelet, &request->err);
     kubelet_gate_leave(server->kubelet);
+    if (report->what == METRICS && report->metrics == API_KUBELET_METRICS)
+        metrics_components(request->http, API_METRICS_KUBELET, &work->body);
     return rc;
+}
+
+/* A node that runs no pods serves these, too. */
+static int work_on_component(struct http_work *work)
+{
+    work->type = HTTP_METRICS_TYPE;
+    metrics_components(work->request->http, report_at(work->request->path)->component, &work->body);
+    return 0;
 }
 
 enum MHD_Result http_kubelet_run(struct http_request *request)
@@ -172,8 +183,9 @@ enum MHD_Result http_kubelet_run(struct http_request *request)
         err_set(&request->err, ERR_METHOD, HTTP_KUBELET_PATHS);
         return http_reply_err(request);
     }
-    if (report_at(request->path)->path)
-        return http_work_run(request, work_on_report);
+    const struct report *report = report_at(request->path);
+    if (report->path)
+        return http_work_run(request, report->what == COMPONENT ? work_on_component : work_on_report);
     if (http_host_logs_has(request->path))
         return http_host_logs_run(request);
     if (is_health(request->path)) {

@@ -9,9 +9,11 @@
 #include "http/http_internal.h"
 
 #define HTTP_METRICS_TYPE "text/plain; version=0.0.4; charset=utf-8"
-#define HTTP_KUBELET_PATHS                                                                        \
-    "the kubelet serves GET for /healthz, /logs/, /metrics, /metrics/cadvisor, /metrics/probes, " \
-    "/metrics/resource, /metrics/slis, /metrics/volumes, /pods, /runningpods and /stats/summary"
+#define HTTP_KUBELET_PATHS                                                                             \
+    "the kubelet serves GET for /healthz, /logs/, /metrics, /metrics/cadvisor, /metrics/dns, "         \
+    "/metrics/probes, "                                                                                \
+    "/metrics/resource, /metrics/scheduler, /metrics/slis, /metrics/volumes, /pods, /runningpods and " \
+    "/stats/summary"
 
 /* Whether both ports serve this path alike. */
 bool http_kubelet_shares(const char *path);

@@ -13,18 +13,14 @@
 #include "http/paths/http_health.h"
 #include "http/proxy/http_aggregate.h"
 #include "http/resource/discovery.h"
-#include "katena_version.h"
 #include "object/openapi/openapi.h"
 #include "http/paths/http_kubelet.h"
-#include "http/proxy/kubelet_gate.h"
+#include "http/paths/version.h"
 
 #include <gnutls/crypto.h>
 #include <stdio.h>
 #include <string.h>
 
-#define KUBERNETES_MAJOR "1"
-#define KUBERNETES_MINOR "35"
-#define KUBERNETES_VERSION "v1.35.0+katena1"
 #define JSON_TYPE "application/json"
 
 static enum MHD_Result reply_json(struct http_request *request, struct buf *body)
@@ -106,21 +102,6 @@ static enum MHD_Result reply_discovery(struct http_request *request)
 
 /* ---- version ---- */
 
-static const char *platform(void)
-{
-#if defined(__x86_64__)
-    return "linux/amd64";
-#elif defined(__aarch64__)
-    return "linux/arm64";
-#elif defined(__arm__)
-    return "linux/arm";
-#elif defined(__riscv)
-    return "linux/riscv64";
-#else
-    return "linux/unknown";
-#endif
-}
-
 static enum MHD_Result reply_version(struct http_request *request)
 {
     json_auto_t *version = json_object();
@@ -131,12 +112,12 @@ static enum MHD_Result reply_version(struct http_request *request)
     json_set_str(version, "minCompatibilityMajor", KUBERNETES_MAJOR);
     json_set_str(version, "minCompatibilityMinor", KUBERNETES_MINOR);
     json_set_str(version, "gitVersion", KUBERNETES_VERSION);
-    json_set_str(version, "gitCommit", "katena-" KATENA_VERSION);
-    json_set_str(version, "gitTreeState", "clean");
-    json_set_str(version, "buildDate", "1970-01-01T00:00:00Z");
+    json_set_str(version, "gitCommit", VERSION_COMMIT);
+    json_set_str(version, "gitTreeState", VERSION_TREE_STATE);
+    json_set_str(version, "buildDate", VERSION_BUILD_DATE);
     json_set_str(version, "goVersion", "");
-    json_set_str(version, "compiler", "gcc");
-    json_set_str(version, "platform", platform());
+    json_set_str(version, "compiler", VERSION_COMPILER);
+    json_set_str(version, "platform", VERSION_PLATFORM);
     struct buf body = BUF_INIT;
     json_dump_buf(&body, version);
     request->query.pretty = true; /* for people, whoever asks */
@@ -261,50 +242,37 @@ static enum MHD_Result reply_openid(struct http_request *request)
     return reply_json(request, &body);
 }
 
+/* Scrapers take this port for the kubelet's, because the Node names it. */
 static void make_metrics(struct http_request *request, struct buf *body)
 {
     struct api_http *http = request->http;
-    const struct state_store_ops *ops = ledger_store_ops(http->server->ledger);
-    struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(http->server->ledger));
-    uint64_t head_rv = ops->snapshot_rv(snapshot);
-    ops->snapshot_end(snapshot);
-    pthread_mutex_lock(&http->lock);
-    unsigned watchers = http->stream_count;
-    unsigned connections = http->connection_count;
-    pthread_mutex_unlock(&http->lock);
-    metrics_write(&http->metrics, body, watchers, connections, head_rv);
+    metrics_write(http, body);
     nodes_metrics(http->server, body);
     survey_node_metrics(http->server, body);
     http_fairness_metrics(http, body);
-    metrics_process(body);
+    http_kubelet_put_metrics(http->server, body);
+    metrics_components(http, API_METRICS_ALL, body);
 }
 
 static void make_metrics_with_problems(struct http_request *request, struct buf *body)
 {
     make_metrics(request, body);
     survey_problem_metrics(request->http->server, body);
-    http_kubelet_put_metrics(request->http->server, body);
 }
 
-/* Scrapers take this port for the kubelet's, because the Node names it. */
 static int work_on_metrics(struct http_work *work)
 {
     work->type = HTTP_METRICS_TYPE;
     make_metrics(work->request, &work->body);
-    http_kubelet_put_metrics(work->request->http->server, &work->body);
     return 0;
 }
 
 /* Counting troubles reads every pod, so it is done only for who asks. */
 static enum MHD_Result reply_metrics(struct http_request *request)
 {
-    struct buf body = BUF_INIT;
     if (!strcmp(http_argument(request, "troubles") ?: "", "true"))
         return http_reply_made(request, HTTP_METRICS_TYPE, "", make_metrics_with_problems);
-    if (kubelet_gate_is_open(request->http->server->kubelet))
-        return http_work_run(request, work_on_metrics);
-    make_metrics(request, &body);
-    return http_reply(request, MHD_HTTP_OK, HTTP_METRICS_TYPE, &body);
+    return http_work_run(request, work_on_metrics);
 }
 
 enum MHD_Result http_paths_run(struct http_request *request)

@@ -1,77 +1,165 @@
-/* See metrics.h. */
+/* See metrics.h. No label has text that a client chose: a resource is named only if it is served. */
 #include "http/paths/metrics.h"
 
-static const int64_t bounds_us[METRICS_BUCKETS] = {500,   1000,   2500,   5000,    10000,   25000,
-                                                   50000, 100000, 500000, 1000000, 5000000, 30000000};
-static const char *const bounds_text[METRICS_BUCKETS] = {
-    "0.0005", "0.001", "0.0025", "0.005", "0.01", "0.025", "0.05", "0.1", "0.5", "1", "5", "30"};
-static const char *const verb_names[METRICS_VERBS] = {
-    "GET", "LIST", "WATCH", "CREATE", "UPDATE", "PATCH", "DELETE", "DELETECOLLECTION", "OTHER"};
+#include "base/clock.h"
+#include "base/metric.h"
+#include "http/http_internal.h"
+#include "http/paths/request_metrics.h"
+#include "http/paths/version.h"
 
-void metrics_count(struct metrics *metrics, unsigned verb, int status, int64_t duration_us)
+#include <string.h>
+
+#define NO_VERB "OTHER"
+
+static const struct metric
+    watchers = METRIC("apiserver_registered_watchers", "gauge", "", "Open watches."),
+    connections = METRIC("katena_api_connections", "gauge", "", "Open connections."),
+    build_info =
+        METRIC("kubernetes_build_info", "gauge",
+               "build_date compiler git_commit git_tree_state git_version go_version major minor platform",
+               "Always 1. The labels are the fields of /version.");
+
+void metrics_init(struct metrics *metrics)
 {
-    unsigned class = status >= 100 && status < 600 ? (unsigned)status / 100 : 0;
-    atomic_fetch_add_explicit(&metrics->requests[verb][class], 1, memory_order_relaxed);
-    if (duration_us < 0)
+    metrics->requests = request_metrics_new();
+    pthread_mutex_init(&metrics->components_lock, NULL);
+}
+
+void metrics_free(struct metrics *metrics)
+{
+    request_metrics_free(metrics->requests);
+    pthread_mutex_destroy(&metrics->components_lock);
+}
+
+/* ---- recording ---- */
+
+static bool is_connect(const char *subresource)
+{
+    static const char *const streams[] = {"attach", "exec", "log", "portforward", "proxy", NULL};
+    for (const char *const *name = streams; *subresource && *name; name++)
+        if (!strcmp(subresource, *name))
+            return true;
+    return false;
+}
+
+/* request->verb is not set for a request that was refused early. */
+static const char *verb_of(const struct http_request *request)
+{
+    static const char *const names[] = {[API_GET] = "GET",       [API_LIST] = "LIST",
+                                        [API_WATCH] = "WATCH",   [API_CREATE] = "POST",
+                                        [API_UPDATE] = "PUT",    [API_PATCH] = "PATCH",
+                                        [API_DELETE] = "DELETE", [API_DELETE_COLLECTION] = "DELETE"};
+    enum api_verb verb;
+    if (is_connect(request->route.subresource))
+        return "CONNECT";
+    if (!route_verb(&request->route, request->method, request->query.watch, &verb))
+        return NO_VERB;
+    return verb == API_PATCH && strstr(request->content_type, "/apply-patch+") ? "APPLY" : names[verb];
+}
+
+static void describe_resource(struct request_sample *sample, const struct http_request *request)
+{
+    const struct route *route = &request->route;
+    const char *verb = verb_of(request);
+    sample->labels[REQUEST_VERB] = verb;
+    sample->labels[REQUEST_SCOPE] = *route->name || !strcmp(verb, "POST") ? "resource"
+                                    : *route->namespace                   ? "namespace"
+                                                                          : "cluster";
+    sample->labels[REQUEST_DRY_RUN] = request->query.dry_run ? "All" : "";
+    if (!strcmp(verb, "WATCH"))
+        sample->duration_us = -1;
+    /* Resource metrics are measured for a second. */
+    sample->in_sli = !request->elsewhere && !request->final_known && strcmp(verb, "CONNECT") != 0 &&
+                     strcmp(route->group, "metrics.k8s.io") != 0;
+    if (!request->kind)
         return;
-    unsigned i = 0;
-    while (i < METRICS_BUCKETS && duration_us > bounds_us[i])
-        i++;
-    atomic_fetch_add_explicit(&metrics->buckets[verb][i], 1, memory_order_relaxed);
-    atomic_fetch_add_explicit(&metrics->sum_us[verb], (unsigned long long)duration_us, memory_order_relaxed);
+    sample->labels[REQUEST_GROUP] = route->group;
+    sample->labels[REQUEST_VERSION] = route->version;
+    sample->labels[REQUEST_RESOURCE] = route->resource;
+    if (*route->subresource && schema_subresource_find(request->kind, route->subresource))
+        sample->labels[REQUEST_SUBRESOURCE] = route->subresource;
 }
 
-static void write_requests(const struct metrics *metrics, struct buf *out)
+/* The paths that kube-apiserver counts as reads; NULL for others. Some of katena's own wait for minutes. */
+static const char *path_of(const struct route *route)
 {
-    buf_puts(out, "# HELP apiserver_request_total Number of completed requests, by verb and status class.\n"
-                  "# TYPE apiserver_request_total counter\n");
-    for (unsigned v = 0; v < METRICS_VERBS; v++)
-        for (unsigned c = 1; c < METRICS_CLASSES; c++) {
-            unsigned long long n = atomic_load(&metrics->requests[v][c]);
-            if (n)
-                buf_printf(out, "apiserver_request_total{verb=\"%s\",code=\"%uxx\"} %llu\n", verb_names[v], c,
-                           n);
-        }
-}
-
-static void write_durations(const struct metrics *metrics, struct buf *out)
-{
-    buf_puts(
-        out,
-        "# HELP apiserver_request_duration_seconds Time from a request's header to the end of its response.\n"
-        "# TYPE apiserver_request_duration_seconds histogram\n");
-    for (unsigned v = 0; v < METRICS_VERBS; v++) {
-        unsigned long long total = 0;
-        for (unsigned i = 0; i <= METRICS_BUCKETS; i++)
-            total += atomic_load(&metrics->buckets[v][i]);
-        if (!total)
-            continue;
-        unsigned long long below = 0;
-        for (unsigned i = 0; i < METRICS_BUCKETS; i++) {
-            below += atomic_load(&metrics->buckets[v][i]);
-            buf_printf(out, "apiserver_request_duration_seconds_bucket{verb=\"%s\",le=\"%s\"} %llu\n",
-                       verb_names[v], bounds_text[i], below);
-        }
-        unsigned long long sum = atomic_load(&metrics->sum_us[v]);
-        buf_printf(out, "apiserver_request_duration_seconds_bucket{verb=\"%s\",le=\"+Inf\"} %llu\n",
-                   verb_names[v], total);
-        buf_printf(out, "apiserver_request_duration_seconds_sum{verb=\"%s\"} %llu.%06llu\n", verb_names[v],
-                   sum / 1000000, sum % 1000000);
-        buf_printf(out, "apiserver_request_duration_seconds_count{verb=\"%s\"} %llu\n", verb_names[v], total);
+    switch (route->what) {
+    case ROUTE_HEALTH:
+        return *route->name == 'h' ? "/healthz" : *route->name == 'l' ? "/livez" : "/readyz";
+    case ROUTE_VERSION:
+        return "/version";
+    case ROUTE_API_VERSIONS:
+        return "/api";
+    case ROUTE_GROUPS:
+        return "/apis";
+    default:
+        return NULL;
     }
 }
 
-static void write_gauge(struct buf *out, const char *name, const char *help, unsigned long long value)
+void metrics_count(struct http_request *request)
 {
-    buf_printf(out, "# HELP %s %s\n# TYPE %s gauge\n%s %llu\n", name, help, name, name, value);
+    if (request->connection->to_kubelet || !request->status)
+        return;
+    struct request_sample sample = {.code = request->status,
+                                    .duration_us = clock_mono_us() - request->started_us,
+                                    .terminated = request->err.code == ERR_TOO_MANY};
+    if (request->route.what == ROUTE_RESOURCE) {
+        describe_resource(&sample, request);
+    } else {
+        const char *path = strcmp(request->method, "GET") == 0 ? path_of(&request->route) : NULL;
+        sample.labels[REQUEST_VERB] = path ? "GET" : NO_VERB;
+        sample.labels[REQUEST_SUBRESOURCE] = path;
+        sample.in_sli = path;
+    }
+    request_metrics_record(request->http->metrics.requests, &sample);
 }
 
-void metrics_write(const struct metrics *metrics, struct buf *out, unsigned watchers, unsigned connections,
-                   uint64_t head_rv)
+/* ---- scrapes ---- */
+
+static void put_gauge(struct buf *out, const struct metric *gauge, const char *const *values, unsigned value)
 {
-    write_requests(metrics, out);
-    write_durations(metrics, out);
-    write_gauge(out, "apiserver_registered_watchers", "Open watches.", watchers);
-    write_gauge(out, "katena_api_connections", "Open connections.", connections);
-    write_gauge(out, "katena_chain_head_resource_version", "resourceVersion of the newest block.", head_rv);
+    metric_put_header(out, gauge);
+    metric_put(out, gauge, values, value);
+}
+
+void metrics_write(struct api_http *http, struct buf *out)
+{
+    const struct state_store_ops *ops = ledger_store_ops(http->server->ledger);
+    struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(http->server->ledger));
+    unsigned long long head_rv = ops->snapshot_rv(snapshot); /* too large for a double */
+    ops->snapshot_end(snapshot);
+    pthread_mutex_lock(&http->lock);
+    unsigned stream_count = http->stream_count, connection_count = http->connection_count;
+    pthread_mutex_unlock(&http->lock);
+    request_metrics_put(http->metrics.requests, out);
+    put_gauge(out, &watchers, NULL, stream_count);
+    put_gauge(out, &connections, NULL, connection_count);
+    buf_printf(out,
+               "# HELP katena_chain_head_resource_version resourceVersion of the newest block.\n"
+               "# TYPE katena_chain_head_resource_version gauge\n"
+               "katena_chain_head_resource_version %llu\n",
+               head_rv);
+}
+
+void api_http_on_metrics(struct api_http *http, api_metrics_fn fn, void *arg)
+{
+    pthread_mutex_lock(&http->metrics.components_lock);
+    http->metrics.components = fn;
+    http->metrics.components_arg = arg;
+    pthread_mutex_unlock(&http->metrics.components_lock);
+}
+
+void metrics_components(struct api_http *http, enum api_metrics_endpoint endpoint, struct buf *out)
+{
+    struct metrics *metrics = &http->metrics;
+    pthread_mutex_lock(&metrics->components_lock);
+    if (metrics->components)
+        metrics->components(metrics->components_arg, endpoint, out);
+    pthread_mutex_unlock(&metrics->components_lock);
+    put_gauge(out, &build_info,
+              METRIC_LABELS(VERSION_BUILD_DATE, VERSION_COMPILER, VERSION_COMMIT, VERSION_TREE_STATE,
+                            KUBERNETES_VERSION, "", KUBERNETES_MAJOR, KUBERNETES_MINOR, VERSION_PLATFORM),
+              1);
+    metrics_process(out);
 }

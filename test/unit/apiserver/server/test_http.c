@@ -483,6 +483,46 @@ static void test_a_watch_ends_in_time(void **state)
     http_disconnect(&c);
 }
 
+/* A request is recorded after its response was sent, but before the connection's next request is read. */
+static void test_requests_are_counted_under_the_labels_of_kubernetes(void **state)
+{
+    (void)state;
+#define COUNT(verb, scope, rest) \
+    "\napiserver_request_total{verb=\"" verb "\",scope=\"" scope "\",group=\"\"," rest
+#define OF_LIMITS(dry_run, code)                                                  \
+    "version=\"v1\",resource=\"limitranges\",subresource=\"\",dry_run=\"" dry_run \
+    "\",component=\"apiserver\",code=\"" code "\"} 1\n"
+#define LIMITS "/api/v1/namespaces/default/limitranges"
+    static const char body[] =
+        "{\"apiVersion\":\"v1\",\"kind\":\"LimitRange\",\"metadata\":{\"name\":\"a\"}}";
+    static const struct {
+        const char *method, *path, *headers, *body, *line;
+    } cases[] = {
+        {"GET", LIMITS, .line = COUNT("LIST", "namespace", OF_LIMITS("", "200"))},
+        {"GET", "/api/v1/limitranges", .line = COUNT("LIST", "cluster", OF_LIMITS("", "200"))},
+        {"GET", LIMITS "/a/invented", .line = COUNT("GET", "resource", OF_LIMITS("", "404"))},
+        {"POST", LIMITS "?dryRun=All", "Content-Type: application/json\r\n", body,
+         COUNT("POST", "resource", OF_LIMITS("All", "201"))},
+        {"PATCH", LIMITS "/a?fieldManager=m", "Content-Type: application/apply-patch+yaml\r\n", body,
+         COUNT("APPLY", "resource", OF_LIMITS("", "201"))},
+        {"DELETE", LIMITS, .line = COUNT("DELETE", "namespace", OF_LIMITS("", "200"))},
+        {"PUT", "/apis/invented/invented/invented/a",
+         .line = COUNT("PUT", "resource", "version=\"\",resource=\"\",")},
+        {"GET", "/invented", .line = COUNT("OTHER", "", "version=\"\",resource=\"\",subresource=\"\",")},
+    };
+    struct http_client c;
+    http_connect(&c, &f, f.admin);
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        http_ask(&c, cases[i].method, cases[i].path, cases[i].headers, cases[i].body);
+        http_ask(&c, "GET", "/metrics", NULL, NULL);
+        if (!strstr(c.body.data, cases[i].line))
+            fail_msg("no%s", cases[i].line);
+    }
+    assert_null(strstr(c.body.data, "invented"));
+    assert_non_null(strstr(c.body.data, "\nkubernetes_build_info{"));
+    http_disconnect(&c);
+}
+
 static unsigned watchers(void)
 {
     struct http_client c;
@@ -676,6 +716,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_a_watch_sees_changes),
         cmocka_unit_test(test_a_watch_of_one_object),
         cmocka_unit_test(test_a_watch_ends_in_time),
+        cmocka_unit_test(test_requests_are_counted_under_the_labels_of_kubernetes),
         cmocka_unit_test(test_a_client_that_hangs_up_frees_its_watch),
         cmocka_unit_test(test_large_bodies),
         cmocka_unit_test(test_broken_requests),

@@ -123,9 +123,26 @@ static void test_many_keys_in_order(void **state)
     workqueue_free(q);
 }
 
+static void test_a_delay_is_neither_depth_nor_waiting(void **state)
+{
+    (void)state;
+    struct workqueue *q = workqueue_new();
+    workqueue_add(q, 0, "a", 100);
+    workqueue_add(q, 0, "b", 110);
+    workqueue_add(q, 0, "c", 9000);
+    workqueue_done(q, take(q, 130, "a"), true, 0, 200);
+    struct workqueue_stats stats = workqueue_stats(q, 200);
+    assert_true(stats.depth == 1 && stats.retries == 1);
+    assert_true(stats.waiting.sum_us == 30 && stats.working.sum_us == 70);
+    workqueue_free(q);
+}
+
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(test_equal_keys_fold),      cmocka_unit_test(test_added_while_worked_on_comes_again),
-    cmocka_unit_test(test_earliest_time_counts), cmocka_unit_test(test_failures_back_off),
+    cmocka_unit_test(test_a_delay_is_neither_depth_nor_waiting),
+    cmocka_unit_test(test_equal_keys_fold),
+    cmocka_unit_test(test_added_while_worked_on_comes_again),
+    cmocka_unit_test(test_earliest_time_counts),
+    cmocka_unit_test(test_failures_back_off),
     cmocka_unit_test(test_many_keys_in_order),
 };
 UNIT_MAIN(tests)

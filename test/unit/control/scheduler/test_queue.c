@@ -203,7 +203,30 @@ static void test_many_keep_their_order(void **state)
     queue_free(&q);
 }
 
+static void test_counts_leave_out_the_pods_of_other_schedulers(void **state)
+{
+    (void)state;
+    struct queue q = {0};
+    set(&q, "a", 0, "1", "", 0);
+    set(&q, "b", 0, "2", "", 0);
+    set(&q, "c", 0, "3", "", 0);
+    set(&q, "d", 0, "4", "", 0);
+    take(&q, 5, "d/a");
+    queue_park(&q, "d/a", false, 5);
+    take(&q, 5, "d/b");
+    queue_leave(&q, "d/b");
+    take(&q, 5, "d/c");
+    queue_park(&q, "d/c", true, 5);
+    struct queue_counts counts = queue_counts(&q, 5);
+    assert_true(counts.active == 1 && counts.backoff == 1 && counts.unschedulable == 1);
+    take(&q, 5 + QUEUE_BACKOFF_MIN_US, "d/c");
+    struct queue_tries tries = queue_tries(&q, "d/c");
+    assert_true(tries.count == 2 && tries.first_us == 5 && tries.latest_us == 5 + QUEUE_BACKOFF_MIN_US);
+    queue_free(&q);
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_counts_leave_out_the_pods_of_other_schedulers),
     cmocka_unit_test(test_priority_then_age),
     cmocka_unit_test(test_namespaces_take_turns),
     cmocka_unit_test(test_parked_pods_wait_for_a_reason),
