@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/metric.h"
 #include "kind/groups/api_service.h"
 #include "object/encoding/decode.h"
 #include "object/registry.h"
@@ -156,6 +157,25 @@ json_t *aggregator__known(struct api_server *server)
                                                  r->available, "awaited", !r->condition));
     pthread_mutex_unlock(&a->lock);
     return all;
+}
+
+void aggregator_metrics(struct api_server *server, struct buf *out)
+{
+    static const struct metric unavailable =
+        METRIC("aggregator_unavailable_apiservice", "gauge", "name",
+               "Whether the server of an APIService has failed this node's last check.");
+    struct api_aggregator *a = server->aggregator;
+    if (!a)
+        return;
+    metric_put_header(out, &unavailable);
+    pthread_mutex_lock(&a->lock);
+    for (const struct remote *r = a->remotes; r; r = r->next) {
+        mem_auto char *name =
+            mem_printf("%s.%s", json_str_or_empty(r->spec, "version"), json_str_or_empty(r->spec, "group"));
+        if (r->wanted && r->condition)
+            metric_put(out, &unavailable, METRIC_LABELS(name), !r->available);
+    }
+    pthread_mutex_unlock(&a->lock);
 }
 
 int aggregator_check(struct api_server *server, const json_t *spec, struct err *err)

@@ -49,4 +49,7 @@ struct other_servers *aggregator_other_servers(struct api_server *server);
 /* What these servers offer, for offers.h; the caller's. NULL: there are none. */
 json_t *aggregator_offers(struct api_server *server);
 
+/* Appends the series aggregator_*. */
+void aggregator_metrics(struct api_server *server, struct buf *out);
+
 #endif

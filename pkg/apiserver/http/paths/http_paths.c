@@ -4,6 +4,7 @@
  */
 #include "http/http_internal.h"
 
+#include "aggregator/aggregator.h"
 #include "base/ip.h"
 #include "base/mem.h"
 #include "cluster/nodes.h"
@@ -250,6 +251,7 @@ static void make_metrics(struct http_request *request, struct buf *body)
     nodes_metrics(http->server, body);
     survey_node_metrics(http->server, body);
     http_fairness_metrics(http, body);
+    aggregator_metrics(http->server, body);
     http_kubelet_put_metrics(http->server, body);
     metrics_components(http, API_METRICS_ALL, body);
 }

@@ -70,7 +70,7 @@ static void describe_resource(struct request_sample *sample, const struct http_r
         sample->duration_us = -1;
     /* Resource metrics are measured for a second. */
     sample->in_sli = !request->elsewhere && !request->final_known && strcmp(verb, "CONNECT") != 0 &&
-                     strcmp(route->group, "metrics.k8s.io") != 0;
+                     !(request->kind && http_usage_handles(request));
     if (!request->kind)
         return;
     sample->labels[REQUEST_GROUP] = route->group;
