@@ -22,6 +22,7 @@ path=/apis/kites.example.com/v1/namespaces/$NS/kites
 wait_equal 60 Local reason v1.apps
 register v1 kites.example.com
 wait_equal 60 ServiceNotFound reason $name
+check_contains "$(k get --raw /metrics | grep ^aggregator_)" "aggregator_unavailable_apiservice{name=\"$name\"} 1"
 check_fails ServiceUnavailable k get --raw "$path"
 
 k get -n kube-system configmap extension-apiserver-authentication \
@@ -34,6 +35,7 @@ wait_equal 60 FailedDiscoveryCheck reason $name
 check_fails ServiceUnavailable k get --raw "$path"
 trust "$(extension_ca)"
 wait_equal 60 Passed reason $name
+check_contains "$(k get --raw /metrics | grep ^aggregator_)" "aggregator_unavailable_apiservice{name=\"$name\"} 0"
 
 check_equal "$(k api-resources --api-group=kites.example.com -o name)" kites.kites.example.com
 check_contains "$(k get --raw /apis/kites.example.com)" '"groupVersion":"kites.example.com/v1"'

@@ -2,6 +2,7 @@
 #include "node/node_internal.h"
 
 #include "controller/manager.h"
+#include "dns/metrics.h"
 #include "scheduler/scheduler.h"
 
 static void put_metrics(void *arg, enum api_metrics_endpoint endpoint, struct buf *out)
@@ -9,9 +10,11 @@ static void put_metrics(void *arg, enum api_metrics_endpoint endpoint, struct bu
     struct node *node = arg;
     if (endpoint == API_METRICS_ALL)
         manager_metrics_put(node->manager, out);
-    if (endpoint == API_METRICS_ALL || endpoint == API_METRICS_SCHEDULER)
+    if ((endpoint == API_METRICS_ALL || endpoint == API_METRICS_SCHEDULER) && node->scheduler)
         scheduler_metrics_put(node->scheduler, out);
-    if (endpoint == API_METRICS_SCHEDULER)
+    if ((endpoint == API_METRICS_ALL || endpoint == API_METRICS_DNS) && node->dns)
+        dns_metrics_put(out);
+    if (endpoint == API_METRICS_SCHEDULER && node->scheduler)
         api_local_client_metrics(node->scheduler_client, out);
     if (endpoint == API_METRICS_KUBELET && node->kubelet_client)
         api_local_client_metrics(node->kubelet_client, out);
