@@ -39,6 +39,14 @@ static void passed_note(struct consensus *c, uint32_t origin, const uint8_t tx_i
         c->passed_count++;
 }
 
+static bool passed_has(const struct consensus *c, const uint8_t tx_id[TX_ID_SIZE])
+{
+    for (size_t i = 0; i < c->passed_count; i++)
+        if (!memcmp(c->passed[i].tx_id, tx_id, TX_ID_SIZE))
+            return true;
+    return false;
+}
+
 /* ---- handing over ---- */
 
 static bool is_forwarded(const struct consensus *c)
@@ -150,8 +158,18 @@ void reject_send(struct consensus *c, uint32_t to, const uint8_t tx_id[TX_ID_SIZ
     out_send(c, to, &message);
 }
 
+/* A message with several signers comes from a merge, whose batch has to stay in one block. If its last
+ * transaction was here before, it is going round in a circle. */
+static bool is_new_batch(const struct consensus *c, const struct message *message)
+{
+    for (size_t i = 1; i < message->tx_count; i++)
+        if (memcmp(message->txs[i]->node_key, message->txs[0]->node_key, TX_KEY_SIZE) != 0)
+            return !passed_has(c, message->txs[message->tx_count - 1]->id);
+    return false;
+}
+
 /* Takes a transaction out of a message, or leaves it. True: it is for the producer, who is another one. */
-static bool receive_tx(struct consensus *c, uint32_t from, struct tx **taken)
+static bool receive_tx(struct consensus *c, uint32_t from, struct tx **taken, bool in_batch)
 {
     struct tx *tx = *taken;
     uint64_t height;
@@ -175,7 +193,7 @@ static bool receive_tx(struct consensus *c, uint32_t from, struct tx **taken)
      * about to, the sender was early, and is asked again. */
     if (c->producer != c->self) {
         passed_note(c, from, tx->id);
-        return from_origin && is_forwarded(c) && c->producer != from;
+        return (from_origin || in_batch) && is_forwarded(c) && c->producer != from;
     }
     struct pending_item item = {.tx = tx, .from = from + 1, .since_us = c->now_us};
     if (pending_add_item(c->pending, &item, NULL) == 0)
@@ -188,8 +206,9 @@ void receive_txs(struct consensus *c, uint32_t from, struct message *message)
     struct tx *passed_on[MESSAGE_TXS_MAX];
     size_t count = 0;
     producer_update(c); /* who it was in the step before, which may be long ago, says nothing */
+    bool in_batch = is_new_batch(c, message);
     for (size_t i = 0; i < message->tx_count; i++)
-        if (receive_tx(c, from, &message->txs[i]))
+        if (receive_tx(c, from, &message->txs[i], in_batch))
             passed_on[count++] = message->txs[i];
     send_txs(c, c->producer, passed_on, count);
 }

@@ -330,6 +330,32 @@ static void test_next_producer_hears_of_an_orphan(void **state)
     hears_it_last(*state, true);
 }
 
+/* A merge submits transactions of several signers together. Its node may not be connected to the producer
+ * yet. */
+static void test_a_batch_of_several_signers_is_passed_on_whole(void **state)
+{
+    struct cluster *c = *state;
+    cluster_submit(c, 0, cluster_create(c, 0, "configmaps", "default", "warm"));
+    cluster_run(c, 100000);
+    uint32_t producer = producer_now(c), submitter = (producer + 1) % 3, relay = (producer + 2) % 3;
+    cluster_link(c, producer, submitter, false);
+    if (producer_by(c, submitter) == submitter) {
+        cluster_link(c, producer, submitter, true);
+        submitter = relay;
+        relay = (producer + 1) % 3;
+        cluster_link(c, producer, submitter, false);
+    }
+    assert_int_equal(producer_by(c, submitter), relay);
+    assert_int_equal(producer_by(c, relay), producer);
+    size_t others =
+        cluster_submit_more(c, submitter, cluster_create(c, relay, "configmaps", "default", "a"), true);
+    size_t own = cluster_submit(c, submitter, cluster_create(c, submitter, "configmaps", "default", "b"));
+    cluster_run(c, 20000000);
+    assert_int_equal(c->codes[others], 0);
+    assert_int_equal(c->codes[own], 0);
+    assert_int_equal(c->answers[others].height, c->answers[own].height);
+}
+
 /* The block that a producer was sending when it was killed reached only one of the others. */
 static void kill_while_sending(struct cluster *c, bool to_submitter)
 {
@@ -1435,6 +1461,8 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_killed_producer_is_replaced_at_once, setup_joined, teardown),
     cmocka_unit_test_setup_teardown(test_next_producer_hears_it_last, setup_joined, teardown),
     cmocka_unit_test_setup_teardown(test_next_producer_hears_of_an_orphan, setup_joined, teardown),
+    cmocka_unit_test_setup_teardown(test_a_batch_of_several_signers_is_passed_on_whole, setup_joined,
+                                    teardown),
     cmocka_unit_test_setup_teardown(test_killed_while_sending_to_the_submitter, setup_joined, teardown),
     cmocka_unit_test_setup_teardown(test_killed_while_sending_to_another, setup_joined, teardown),
     cmocka_unit_test_setup_teardown(test_silent_producer_is_passed_over, setup_joined, teardown),
