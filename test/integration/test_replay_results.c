@@ -11,6 +11,7 @@
 #include "ledger/ledger_internal.h"
 #include "ledger/merging.h"
 #include "ledger/sync_frame.h"
+#include "merge/replayer_thread.h"
 #include "request/local.h"
 
 enum { WINNER = 0, LOSER = 3, OTHER_LOSER = 4, NODES = 5 };
@@ -659,6 +660,52 @@ static void test_components_wait_for_what_a_peer_announces(void **state)
     api_local_client_free(client);
 }
 
+static bool loser_has_orphans(struct cluster *c, void *arg)
+{
+    struct ledger_state state;
+    (void)arg;
+    ledger_state(c->nodes[LOSER].ledger, &state);
+    return state.orphans && !state.switching;
+}
+
+static bool loser_has_no_orphans(struct cluster *c, void *arg)
+{
+    struct ledger_state state;
+    (void)arg;
+    ledger_state(c->nodes[LOSER].ledger, &state);
+    return !state.orphans;
+}
+
+/* Progress keeps an announcement from expiring. */
+static bool loser_announces_nothing(struct cluster *c, void *arg)
+{
+    (void)arg;
+    ledger_merge_progress(c->nodes[LOSER].ledger);
+    return !ledger_merge_touches(c->nodes[LOSER].ledger, "shop");
+}
+
+/* The test plays the loser's replay thread. The other loser brings the orphans in between its two passes. */
+static void test_a_pass_that_ended_early_is_withdrawn_by_the_next(void **state)
+{
+    (void)state;
+    struct api_orphans o = {
+        .server = api[LOSER].server, .lock = PTHREAD_MUTEX_INITIALIZER, .surveyed = UINT64_MAX};
+    cut();
+    create_config(LOSER, "shop", "new", "1");
+    assert_true(cluster_wait(losers_agree, cluster, NULL));
+    replayer_stop(api[LOSER].server);
+    cluster_link(cluster, LOSER, OTHER_LOSER, false);
+    link_to_winners(LOSER, true);
+    assert_true(cluster_wait(loser_has_orphans, cluster, NULL));
+    assert_false(replayer_take_new(&o)); /* as after a further reorg: o.switches is outdated */
+    assert_false(loser_announces_nothing(cluster, NULL));
+    link_to_winners(OTHER_LOSER, true);
+    assert_true(cluster_wait(loser_has_no_orphans, cluster, NULL));
+    o.switches = ledger_switches(cluster->nodes[LOSER].ledger);
+    assert_true(replayer_take_new(&o));
+    assert_true(cluster_wait(loser_announces_nothing, cluster, NULL));
+}
+
 static bool owns_all(struct cluster *c, void *arg)
 {
     (void)arg;
@@ -703,6 +750,7 @@ static const struct CMUnitTest tests[] = {
     CASE(test_namespaces_that_a_transient_binding_allowed_stay),
     CASE(test_a_revocation_waits_for_a_deferred_step),
     CASE(test_components_wait_for_what_a_peer_announces),
+    CASE(test_a_pass_that_ended_early_is_withdrawn_by_the_next),
     CASE(test_others_do_the_work_of_a_busy_node),
 };
 
