@@ -51,6 +51,42 @@ static bool ran_on_crashed_node(const struct container *c)
     return world.episode->crashed[c->node->index] && runs_at(c, world.episode->heal_us);
 }
 
+/* If katena ends during the heal on the only node of a side, the partition goes on for the others. They may
+ * become the majority and take over, until that node is back. */
+static bool starts_while_down(const struct container *c, const struct sim_node *node)
+{
+    const struct episode *e = world.episode;
+    return e->crashed[node->index] && side_size(node) == 1 && c->started_us > e->heal_us + NOTICED_US &&
+           c->started_us < e->back_us[node->index] + NOTICED_US;
+}
+
+/* Whether a container fills a gap that the other nodes see while such a node is down: they cannot know what
+ * runs there. A gap that they have made themselves, by stopping a pod after the heal, does not count. */
+static bool fills_gap(const struct container *late, int wanted)
+{
+    each_node(node)
+    {
+        int known = 0;
+        each_container(c) known += share_a_slot(c, late) && c->node != node &&
+                                   (runs_at(c, world.episode->heal_us) || runs_at(c, late->started_us));
+        if (late->node != node && starts_while_down(late, node) && known <= wanted)
+            return true;
+    }
+    return false;
+}
+
+/* Whether it belongs to a pod that ran before the partition, and that Strict has stopped. */
+static bool resumes_fenced_pod(const struct container *late)
+{
+    const struct episode *e = world.episode;
+    each_container_of(c, late->workload)
+    {
+        if (!strcmp(c->pod_uid, late->pod_uid) && runs_at(c, e->fork_us) && !runs_at(c, e->heal_us))
+            return late->workload->space->policy == PARTITION_STRICT;
+    }
+    return false;
+}
+
 /* The containers of one StatefulSet pod, or of a whole other workload. */
 static void check_slot(const struct container *newest)
 {
@@ -68,7 +104,10 @@ static void check_slot(const struct container *newest)
         serving += runs_at(c, e->heal_us);
         survivors += runs_at(c, e->heal_us) && runs_at(c, now_us());
         original = runs_at(c, e->fork_us) && runs_at(c, e->heal_us) ? c : original;
-        late = c->started_us > e->heal_us && !may_start_late(w) ? c : late;
+        if (c->started_us > e->heal_us && fills_gap(c, wanted))
+            survivors += resumes_fenced_pod(c) && runs_at(c, now_us());
+        else if (c->started_us > e->heal_us && !may_start_late(w))
+            late = c;
         replaceable |= ran_on_crashed_node(c);
     }
     if (replaceable && serving == wanted) /* no replacement ran yet */
@@ -118,15 +157,6 @@ static void check_job(const struct workload *w)
               w->name, running, failed ? "has failed" : "is active");
     else if (!success)
         check(CONVERGES, running == !failed, "%d pods of the Job %s run", running, w->name);
-}
-
-/* If katena ends during the heal on the only node of a side, the partition goes on for the others. They may
- * become the majority and take over, until that node is back. */
-static bool starts_while_down(const struct container *c, const struct sim_node *node)
-{
-    const struct episode *e = world.episode;
-    return e->crashed[node->index] && side_size(node) == 1 && c->started_us > e->heal_us + NOTICED_US &&
-           c->started_us < e->back_us[node->index] + NOTICED_US;
 }
 
 /* Nobody can know of a success whose node is lost before it has reported it. */
