@@ -658,6 +658,40 @@ static void test_a_replacement_stays_while_the_original_is_unreachable(void **st
     }
 }
 
+/* The same for a StatefulSet, whose two pods have one name. */
+static void test_a_replacement_keeps_the_name_while_the_original_is_unreachable(void **state)
+{
+    enum { LOST = 1 };
+    (void)state;
+    enter("available", "Available");
+    schedule_only(LOST);
+    create_set("db", "");
+    report(MAJORITY, "db", "Running");
+    json_auto_t *original = await_pod(MAJORITY, "db");
+    schedule_only(-1);
+    partition();
+    patch(nodes[MAJORITY].user, &kube_namespaces, NULL, namespace, jq("{'metadata':{'labels':{'a':'b'}}}"));
+    eventually(is_final(MAJORITY));
+    cluster_link_all(cluster, LOST, false);
+    eventually(!is_untainted(MAJORITY, LOST));
+    struct client *taints = client_as(nodes[MINORITY].controllers, "node-controller");
+    assert_int_equal(eviction_request(taints, original, NULL), 0);
+    report(MINORITY, "db", "Running");
+    json_auto_t *replacement = await_pod(MINORITY, "db");
+    patch(nodes[MINORITY].user, &statefulsets, NULL, "db", jq("{'metadata':{'labels':{'app':'merged'}}}"));
+    cluster_link(cluster, MAJORITY, MINORITY, true);
+    eventually(count(MAJORITY, &statefulsets, "merged"));
+    assert_only_pod("db", replacement);
+    cluster_link_all(cluster, LOST, true);
+    await_rest();
+    json_auto_t *removed = NULL;
+    assert_int_equal(
+        eviction_find_removed(nodes[LOST].kubelet, namespace, kube_uid(original), &removed, NULL), 0);
+    assert_int_equal(eviction_restore(nodes[LOST].kubelet, removed, NULL, NULL), 0);
+    await_rest();
+    assert_only_pod("db", original);
+}
+
 /* As a majority does that has not noticed the partition yet. */
 static void fire_on_both_sides(const char *name)
 {
@@ -722,6 +756,7 @@ static const struct CMUnitTest tests[] = {
     PARTITION_TEST(test_a_deployment_that_is_created_again_keeps_its_pod),
     PARTITION_TEST(test_a_pod_whose_node_is_back_is_not_replaced_at_once),
     PARTITION_TEST(test_a_replacement_stays_while_the_original_is_unreachable),
+    PARTITION_TEST(test_a_replacement_keeps_the_name_while_the_original_is_unreachable),
     PARTITION_TEST(test_the_twin_of_a_pinned_job_does_not_run),
     PARTITION_TEST(test_a_pod_of_a_complete_job_is_not_bound),
 };

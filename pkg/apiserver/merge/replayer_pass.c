@@ -200,9 +200,12 @@ static bool run_batch(struct pass *pass, const struct merge_batch *batch)
     struct api_orphans *o = pass->o;
     announce(pass, batch->begin);
     replayer_keep_versions(o);
-    for (uint32_t i = batch->begin; i < batch->end; i++)
-        if (!may_go_on(pass) || !free_container_name(pass, &pass->plan.steps[pass->plan.order[i]]))
+    for (uint32_t i = batch->begin; i < batch->end; i++) {
+        const struct merge_step *step = &pass->plan.steps[pass->plan.order[i]];
+        if (!may_go_on(pass) || !free_container_name(pass, step))
             return false;
+        pass_keep_replacement(pass, step);
+    }
     while (has_open_steps(pass, batch))
         if (!may_go_on(pass) || !pass_run_round(pass, batch))
             return false;

@@ -43,6 +43,10 @@ struct pass {
  * pass has to end, for a switch or because nothing can be written. */
 bool pass_run_round(struct pass *pass, const struct merge_batch *batch);
 
+/* Before the batch of a step. If it creates the running replacement of a pod that has the same name and whose
+ * node is still unreachable, this removes that pod (replayer_replacement.c). A failure is only logged. */
+void pass_keep_replacement(struct pass *pass, const struct merge_step *step);
+
 /* Whether any node may decide about an orphan that does not hold as it is, and not only its signer. */
 bool pass_anyone_decides(const struct pass *pass, const struct tx *tx);
 /* Whether its signer may be about to bring it back. */
