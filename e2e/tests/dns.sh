@@ -103,6 +103,8 @@ all_names() {
 }
 all_names
 grep -q '"A IN files.corp.test. udp" NOERROR' node2.log || fail "the query is not in the log"
+nk 2 get --raw /metrics/dns >dns.metrics
+grep -q '^coredns_proxy_request_duration_seconds_count{.*to="10.99.0.254:5353"' dns.metrics || fail "the stub server has no series"
 ignored() { nk 1 get events -n kube-system --field-selector reason=DNSConfigIgnored -o 'jsonpath={.items[*].count}'; }
 wait_equal 20 1 ignored
 net_cut "1" "2"
