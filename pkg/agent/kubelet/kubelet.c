@@ -376,7 +376,8 @@ int kubelet_start(struct kubelet **out, const struct kubelet_options *options, s
     struct kubelet *k = kubelet_new(options);
     char node_selector[300];
     snprintf(node_selector, sizeof(node_selector), "spec.nodeName=%s", k->node_name);
-    int rc = pressure_parse(k->thresholds, options->eviction, err);
+    int rc = pressure_parse(k->thresholds, options->eviction, err)
+                 ?: pressure_soft_parse(&k->soft, k->settings.soft_thresholds, k->settings.soft_periods, err);
     if (rc == 0 && options->selinux)
         rc = selinux_file_label(&k->selinux_label, err);
     if (rc == 0 && options->imports_archives)

@@ -111,6 +111,8 @@ void container_remove_logs(const struct kubelet_container *c, uint32_t attempt);
 int64_t kubelet_check_disk(struct task *task);
 void kubelet_evict(struct kubelet *k, const json_t *object,
                    char *message); /* takes the message over; pod_sync.c does it */
+/* The same under node pressure. is_soft: no hard threshold is crossed, so the pod gets time to terminate. */
+void kubelet_evict_for_pressure(struct kubelet *k, const json_t *object, char *message, bool is_soft);
 
 /* memory_pressure.c: a look that costs little, and the task that it wakes when memory or process ids are
  * short */

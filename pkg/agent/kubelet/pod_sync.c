@@ -293,6 +293,8 @@ static bool take_orders(struct turn *turn)
     pod->eviction = NULL;
     bool evicted = eviction && !pod->ended && !turn_deleting(turn);
     pod->clear = pod->clear || evicted;
+    if (evicted)
+        pod->evicted_grace_s = pod->eviction_grace_s;
     bool clear = pod->clear;
     pthread_mutex_unlock(&pod->lock);
     if (evicted) {
@@ -390,10 +392,11 @@ static int64_t kill_grace(const struct turn *turn)
 {
     if (turn->gone)
         return 0;
-    if (turn->pod->evicted)
-        return 1;
     int64_t grace = json_int_or(30, turn->object, "spec", "terminationGracePeriodSeconds");
-    grace = json_int_or(grace, turn->object, "metadata", "deletionGracePeriodSeconds");
+    if (turn->pod->evicted)
+        grace = (grace < turn->pod->evicted_grace_s ? grace : turn->pod->evicted_grace_s) ?: 1;
+    else
+        grace = json_int_or(grace, turn->object, "metadata", "deletionGracePeriodSeconds");
     int64_t halt_us = shutdown_deadline_us(turn->pod->kubelet, turn->object);
     int64_t left = (halt_us - clock_mono_us()) / SECOND;
     return halt_us && left < grace ? left : grace;

@@ -10,7 +10,7 @@ static int parse_count(int64_t *out, const char *text, int least, struct err *er
 {
     char *end;
     *out = strtoll(text, &end, 10);
-    if (!*end && *out >= least && *out <= INT32_MAX)
+    if (!*end && end != text && *out >= least && *out <= INT32_MAX)
         return 0;
     return err_set(err, ERR_INVALID, "takes a number of at least %d, not \"%s\"", least, text);
 }
@@ -47,6 +47,12 @@ static int parse_reserved(struct kubelet_reserved *out, const char *text, struct
     return 0;
 }
 
+static int keep_text(const char **out, const char *text)
+{
+    *out = text;
+    return 0;
+}
+
 int kubelet_settings_set(struct kubelet_settings *settings, const char *name, const char *value,
                          struct err *err)
 {
@@ -62,6 +68,12 @@ int kubelet_settings_set(struct kubelet_settings *settings, const char *name, co
         return parse_reserved(&settings->kube, value, err);
     if (!strcmp(name, "container-log-max-files"))
         return parse_count(&settings->log_files, value, 2, err);
+    if (!strcmp(name, "eviction-max-pod-grace-period"))
+        return parse_count(&settings->soft_pod_grace_s, value, 0, err);
+    if (!strcmp(name, "eviction-soft"))
+        return keep_text(&settings->soft_thresholds, value);
+    if (!strcmp(name, "eviction-soft-grace-period"))
+        return keep_text(&settings->soft_periods, value);
     if (strcmp(name, "container-log-max-size") != 0)
         return err_set(err, ERR_NOT_FOUND, "is not supported; `katena server --help` lists the names");
     if (quantity_value(value, &settings->log_bytes) && settings->log_bytes > 0)

@@ -21,9 +21,11 @@ struct kubelet_settings {
     int64_t max_pods, log_bytes, log_files;
     int64_t image_gc_high, image_gc_low; /* percent of disk usage */
     struct kubelet_reserved system, kube;
+    const char *soft_thresholds, *soft_periods; /* borrowed, for pressure_soft_parse; NULL: none */
+    int64_t soft_pod_grace_s;                   /* the most that a pod gets in a soft eviction */
 };
 
-/* ERR_NOT_FOUND: the name is not that of a setting. */
+/* ERR_NOT_FOUND: the name is not that of a setting. value must outlive the settings. */
 int kubelet_settings_set(struct kubelet_settings *settings, const char *name, const char *value,
                          struct err *err);
 

@@ -143,9 +143,10 @@ struct kubelet_pod {
     /* When to look whether the object, which was not deleted as pods are, is really gone; monotonic, 0: it is
      * there. While two parts of a cut cluster become one, an object may be away for a moment. */
     int64_t vanish_due_us;
-    bool volumes_dirty; /* a config map or secret changed, or the clock moved */
-    char *eviction;     /* why the pod has to go; NULL: it may stay */
-    bool clear;         /* nothing of the ended pod is to stay on the disk */
+    bool volumes_dirty;       /* a config map or secret changed, or the clock moved */
+    char *eviction;           /* why the pod has to go; NULL: it may stay */
+    int64_t eviction_grace_s; /* the most that it gets then; 0: a second */
+    bool clear;               /* nothing of the ended pod is to stay on the disk */
     bool sandbox_dirty;
     /* task: */
     struct kubelet_container **containers; /* ephemeral ones are added while the pod runs */
@@ -166,7 +167,8 @@ struct kubelet_pod {
     bool ended;
     bool told; /* a former kubelet has said how it ended */
     bool evicted;
-    atomic_bool admitted; /* read by others too */
+    int64_t evicted_grace_s; /* eviction_grace_s at that time */
+    atomic_bool admitted;    /* read by others too */
     bool refusal_told;
     atomic_bool removed; /* read by others too */
     atomic_bool halted;  /* for good, since the host goes down */
@@ -242,6 +244,9 @@ struct kubelet {
     int64_t measure_due_us; /* disk task: when to look again what pods take, monotonic */
     atomic_bool disk_pressure;
     struct pressure_threshold thresholds[PRESSURE_SIGNALS];
+    struct pressure_soft soft; /* since_us: of the task that checks the signal */
+    struct pressure_threshold
+        disk_least[PRESSURE_SIGNALS]; /* disk task: the hard one, or an overdue soft one */
     struct task pressure_task;
     int64_t short_us[PRESSURE_KINDS]; /* pressure task: when there was last too little, monotonic */
     char *victim;                     /* pressure task: the uid of the pod that it evicted last, … */

@@ -32,7 +32,7 @@ static void measure(const struct kubelet *k, const char *path, int signal, struc
                                .bytes_free = (int64_t)disk_space_free(&fs),
                                .inodes = (int64_t)fs.f_files,
                                .inodes_free = (int64_t)fs.f_favail,
-                               .least = &k->thresholds[signal],
+                               .least = &k->disk_least[signal],
                                .collect_from = (int)k->settings.image_gc_high,
                                .collect_to = (int)k->settings.image_gc_low};
 }
@@ -58,7 +58,29 @@ static void measure_images(const struct kubelet *k, struct disk_state *out)
 {
     measure(k, image_dir(k), PRESSURE_IMAGE_FS, out);
     if (!disk_is_starved(out))
-        out->least = &k->thresholds[PRESSURE_NODE_FS];
+        out->least = &k->disk_least[PRESSURE_NODE_FS];
+}
+
+/* Chooses the threshold that applies to a signal. Returns whether its soft one is crossed. */
+static bool choose_threshold(struct kubelet *k, int signal, int64_t available, int64_t capacity,
+                             int64_t now_us)
+{
+    const struct pressure_threshold *hard = &k->thresholds[signal], *soft = &k->soft.least[signal];
+    enum pressure_level level = pressure_soft_observe(&k->soft, signal, available, capacity, now_us);
+    bool takes_soft =
+        level == PRESSURE_OVERDUE && pressure_least(soft, capacity) > pressure_least(hard, capacity);
+    k->disk_least[signal] = takes_soft ? *soft : *hard;
+    return level != PRESSURE_NONE;
+}
+
+static void choose_thresholds(struct kubelet *k, const char *path, int signal, int64_t now_us)
+{
+    struct disk_state state = {0};
+    if (k->soft.least[signal].amount || k->soft.least[signal + 1].amount)
+        measure(k, path, signal, &state);
+    bool lacks_bytes = choose_threshold(k, signal, state.bytes_free, state.bytes, now_us);
+    if (choose_threshold(k, signal + 1, state.inodes_free, state.inodes, now_us) || lacks_bytes)
+        k->starved_us = now_us;
 }
 
 static bool images_fit(struct kubelet *k)
@@ -95,12 +117,18 @@ static char *eviction_message(const struct disk_usage *usage, const struct disk_
 
 void kubelet_evict(struct kubelet *k, const json_t *object, char *message)
 {
+    kubelet_evict_for_pressure(k, object, message, false);
+}
+
+void kubelet_evict_for_pressure(struct kubelet *k, const json_t *object, char *message, bool is_soft)
+{
     pthread_mutex_lock(&k->lock);
     struct kubelet_pod *pod = kubelet_pod_find(k, kube_uid(object));
     if (pod) {
         pthread_mutex_lock(&pod->lock);
         free(pod->eviction);
         pod->eviction = mem_strdup(message);
+        pod->eviction_grace_s = is_soft ? k->settings.soft_pod_grace_s : 0;
         pthread_mutex_unlock(&pod->lock);
         pool_schedule(k->pool, &pod->task, 0);
     }
@@ -122,7 +150,9 @@ static void evict_worst(struct kubelet *k, const struct disk_state *state)
     if (worst) {
         kubelet_metrics_evicted(state->bytes_free < disk_threshold(state) ? "nodefs.available"
                                                                           : "nodefs.inodesFree");
-        kubelet_evict(k, worst->object, eviction_message(worst, state));
+        struct disk_state hard = *state;
+        hard.least = &k->thresholds[state->least - k->disk_least];
+        kubelet_evict_for_pressure(k, worst->object, eviction_message(worst, state), !disk_is_starved(&hard));
     }
     disk_usage_free(usages, count);
 }
@@ -181,6 +211,8 @@ int64_t kubelet_check_disk(struct task *task)
     kubelet_check_pressure(k);
     if (!k->image_dir)
         find_images(k);
+    choose_thresholds(k, k->data_dir, PRESSURE_NODE_FS, now_us);
+    choose_thresholds(k, image_dir(k), PRESSURE_IMAGE_FS, now_us);
     measure_images(k, &images);
     if (disk_wants_collection(&images))
         image_collect(k, disk_is_starved(&images), images_fit);

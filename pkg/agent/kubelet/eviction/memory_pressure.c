@@ -22,7 +22,8 @@
 #define VICTIM_PATIENCE_US (30 * INT64_C(1000000))
 
 struct supply {
-    int64_t available, least;
+    int64_t capacity, available;
+    int64_t least, soft_least; /* the thresholds */
 };
 
 /* The number in a file of the kernel, or that behind its slash; 0: there is none. */
@@ -41,13 +42,15 @@ static int64_t pids_max(void)
     return ids < threads ? ids : threads;
 }
 
+/* By either threshold. */
 static bool is_short(const struct kubelet *k, enum pressure_kind kind, struct supply *out)
 {
     int64_t capacity = kind == PRESSURE_MEMORY ? k->memory_bytes : pids_max();
     int64_t used = kind == PRESSURE_MEMORY ? usage_node_memory() : read_number("/proc/loadavg");
-    *out = (struct supply){capacity > used ? capacity - used : 0,
-                           pressure_least(&k->thresholds[kind], capacity)};
-    return out->available < out->least;
+    *out = (struct supply){capacity, capacity > used ? capacity - used : 0,
+                           pressure_least(&k->thresholds[kind], capacity),
+                           pressure_least(&k->soft.least[kind], capacity)};
+    return out->available < out->least || out->available < out->soft_least;
 }
 
 void kubelet_check_pressure(struct kubelet *k)
@@ -97,10 +100,15 @@ static json_t *find_worst(struct kubelet *k, const json_t *memory)
     return worst;
 }
 
+static bool is_soft(const struct supply *supply)
+{
+    return supply->available >= supply->least;
+}
+
 static char *message_of(enum pressure_kind kind, const struct supply *supply)
 {
     char least[32], available[32];
-    disk_size_text(least, supply->least);
+    disk_size_text(least, is_soft(supply) ? supply->soft_least : supply->least);
     disk_size_text(available, supply->available);
     return mem_printf("The node was low on resource: %s. Threshold quantity: %s, available: %s. ",
                       kind == PRESSURE_MEMORY ? "memory" : "pids", least, available);
@@ -122,17 +130,17 @@ static void evict_worst(struct kubelet *k, enum pressure_kind kind, const struct
     k->victim = mem_strdup(kube_uid(worst));
     k->victim_us = clock_mono_us();
     kubelet_metrics_evicted(kind == PRESSURE_MEMORY ? "memory.available" : "pid.available");
-    kubelet_evict(k, worst, message_of(kind, supply));
+    kubelet_evict_for_pressure(k, worst, message_of(kind, supply), is_soft(supply));
 }
 
 /* Until all pods are known, and while the last one that was evicted has anything left, such as volumes in
  * memory. */
-static bool has_to_wait(struct kubelet *k)
+static bool has_to_wait(struct kubelet *k, const struct supply *supply)
 {
+    int64_t patience_us = VICTIM_PATIENCE_US + (is_soft(supply) ? k->settings.soft_pod_grace_s * 1000000 : 0);
     pthread_mutex_lock(&k->lock);
     const struct kubelet_pod *victim = k->victim ? kubelet_pod_find(k, k->victim) : NULL;
-    bool waits =
-        !k->synced || (victim && !victim->removed && clock_mono_us() - k->victim_us < VICTIM_PATIENCE_US);
+    bool waits = !k->synced || (victim && !victim->removed && clock_mono_us() - k->victim_us < patience_us);
     pthread_mutex_unlock(&k->lock);
     return waits;
 }
@@ -143,10 +151,10 @@ int64_t kubelet_relieve(struct task *task)
     int64_t now_us = clock_mono_us(), again_us = POOL_NEVER;
     for (enum pressure_kind kind = 0; kind < PRESSURE_KINDS; kind++) {
         struct supply supply;
+        bool lacks = is_short(k, kind, &supply);
         /* Only where it was short a while ago, too: a moment's peak ends no pod. */
         bool may_evict =
-            k->short_us[kind] && now_us - k->short_us[kind] < VICTIM_PATIENCE_US && !has_to_wait(k);
-        bool lacks = is_short(k, kind, &supply);
+            k->short_us[kind] && now_us - k->short_us[kind] < VICTIM_PATIENCE_US && !has_to_wait(k, &supply);
         if (lacks) {
             k->short_us[kind] = now_us;
             again_us = now_us + AGAIN_US;
@@ -154,7 +162,9 @@ int64_t kubelet_relieve(struct task *task)
         bool pressure = disk_pressure(k->short_us[kind], now_us); /* it lasts as long */
         if (atomic_exchange(&k->pressure[kind], pressure) != pressure)
             pool_schedule(k->pool, &k->node_task, 0);
-        if (lacks && may_evict)
+        enum pressure_level soft =
+            pressure_soft_observe(&k->soft, kind, supply.available, supply.capacity, now_us);
+        if (lacks && may_evict && (!is_soft(&supply) || soft == PRESSURE_OVERDUE))
             evict_worst(k, kind, &supply);
     }
     return again_us;

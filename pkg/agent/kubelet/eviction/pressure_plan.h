@@ -29,6 +29,23 @@ struct pressure_threshold {
 int pressure_parse(struct pressure_threshold out[PRESSURE_SIGNALS], const char *text, struct err *err);
 int64_t pressure_least(const struct pressure_threshold *threshold, int64_t capacity);
 
+/* Soft thresholds: pods are evicted only when one has been crossed for its whole grace period. */
+struct pressure_soft {
+    struct pressure_threshold least[PRESSURE_SIGNALS]; /* 0: there is none */
+    int64_t grace_us[PRESSURE_SIGNALS];
+    int64_t since_us[PRESSURE_SIGNALS]; /* 0: it is not crossed */
+};
+
+/* Reads "memory.available<1Gi" and "memory.available=90s"; both may be NULL. Each threshold needs a period.
+ */
+int pressure_soft_parse(struct pressure_soft *out, const char *thresholds, const char *periods,
+                        struct err *err);
+
+enum pressure_level { PRESSURE_NONE, PRESSURE_CROSSED, PRESSURE_OVERDUE };
+/* Records a measurement, and changes only the signal's since_us. now_us is monotonic, and not 0. */
+enum pressure_level pressure_soft_observe(struct pressure_soft *soft, int signal, int64_t available,
+                                          int64_t capacity, int64_t now_us);
+
 struct pressure_rank {
     const json_t *pod; /* NULL: none */
     int64_t beyond;    /* what it takes, less what it has requested */

@@ -296,6 +296,20 @@ static void test_thresholds_of_memory_and_processes(void **state)
         assert_int_equal(pressure_parse(t, bad[i], NULL), ERR_INVALID);
 }
 
+static void test_soft_thresholds(void **state)
+{
+    (void)state;
+    struct pressure_soft soft;
+    assert_int_equal(pressure_soft_parse(&soft, "nodefs.available<10%", NULL, NULL), ERR_INVALID);
+    assert_int_equal(pressure_soft_parse(&soft, NULL, "nodefs.available=soon", NULL), ERR_INVALID);
+    assert_int_equal(pressure_soft_parse(&soft, "nodefs.available<10%", "nodefs.available=1ms", NULL), 0);
+    assert_int_equal(pressure_soft_observe(&soft, PRESSURE_MEMORY, 0, 100, 1), PRESSURE_NONE);
+    assert_int_equal(pressure_soft_observe(&soft, PRESSURE_NODE_FS, 9, 100, 1), PRESSURE_CROSSED);
+    assert_int_equal(pressure_soft_observe(&soft, PRESSURE_NODE_FS, 10, 100, 500), PRESSURE_NONE);
+    assert_int_equal(pressure_soft_observe(&soft, PRESSURE_NODE_FS, 9, 100, 1001), PRESSURE_CROSSED);
+    assert_int_equal(pressure_soft_observe(&soft, PRESSURE_NODE_FS, 9, 100, 2001), PRESSURE_OVERDUE);
+}
+
 static void test_a_slow_measurement_suspends_no_limit(void **state)
 {
     (void)state;
@@ -305,10 +319,12 @@ static void test_a_slow_measurement_suspends_no_limit(void **state)
 
 int main(int argc, char **argv)
 {
-    const struct CMUnitTest pure[] = {
-        cmocka_unit_test(test_thresholds_of_memory_and_processes), cmocka_unit_test(test_policy),
-        cmocka_unit_test(test_blocks_that_are_kept_back), cmocka_unit_test(test_limits),
-        cmocka_unit_test(test_a_slow_measurement_suspends_no_limit)};
+    const struct CMUnitTest pure[] = {cmocka_unit_test(test_thresholds_of_memory_and_processes),
+                                      cmocka_unit_test(test_policy),
+                                      cmocka_unit_test(test_soft_thresholds),
+                                      cmocka_unit_test(test_blocks_that_are_kept_back),
+                                      cmocka_unit_test(test_limits),
+                                      cmocka_unit_test(test_a_slow_measurement_suspends_no_limit)};
     const struct CMUnitTest real[] = {cmocka_unit_test(test_full_volume), cmocka_unit_test(test_full_disk)};
     if (argc > 1)
         cmocka_set_test_filter(argv[1]);
