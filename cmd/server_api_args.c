@@ -7,6 +7,8 @@
 
 #include <string.h>
 
+#define PORT_RANGE "service-node-port-range"
+
 int server_parse_toleration(const struct option_value *value, struct err *err)
 {
     if (toleration_seconds(value->text) < 0)
@@ -43,6 +45,8 @@ int server_parse_api_arg(const struct option_value *value, struct err *err)
     };
     const char *name = text + strspn(text, "-");
     size_t len = strcspn(name, "="), count = sizeof(known) / sizeof(*known);
+    if (!strncmp(name, PORT_RANGE "=", strlen(PORT_RANGE "=")))
+        return server_parse_as(PORT_RANGE, value, name + len + 1, err) ? err_wrap(err, PORT_RANGE) : 0;
     for (size_t i = 0; name[len] && i < count; i++) {
         if (strlen(known[i].name) != len || strncmp(known[i].name, name, len) != 0)
             continue;
@@ -69,6 +73,6 @@ int server_parse_api_arg(const struct option_value *value, struct err *err)
     buf_auto struct buf names = BUF_INIT;
     for (size_t i = 0; i < count; i++)
         buf_printf(&names, " %s", known[i].name);
-    return err_set(err, ERR_INVALID, "takes NAME=VALUE with one of these names, not \"%s\":%s", text,
-                   buf_str(&names));
+    return err_set(err, ERR_INVALID, "takes NAME=VALUE with one of these names, not \"%s\":%s " PORT_RANGE,
+                   text, buf_str(&names));
 }

@@ -7,9 +7,11 @@
 
 #include "base/mem.h"
 #include "codec/json.h"
+#include "kubelet/eviction/pressure_plan.h"
 #include "pki/own_cert.h"
 #include "pki/server_token.h"
 
+#include <fnmatch.h>
 #include <string.h>
 
 #define USAGE_STATUS 2
@@ -58,11 +60,30 @@ static void refuse_unknown(const struct parsing *p, const char *name, const json
                     text ?: "is not a known option; `katena server --help` lists the options");
 }
 
+/* Each refused argument of a component is named, without its value. False: they are not such arguments. */
+static bool refuse_arguments(const struct parsing *p, const char *name, const json_t *values)
+{
+    const json_t *setting;
+    size_t i;
+    if (fnmatch("*-arg", name, 0) != 0 || !k3s_refusal(name, NULL))
+        return false;
+    json_array_foreach(values, i, setting)
+    {
+        const char *text = json_str_or_empty(setting, "value");
+        mem_auto char *why =
+            mem_printf("%.*s cannot be used: %s", (int)strcspn(text, "="), text, k3s_refusal(name, text));
+        settings_refuse(p->mistakes, setting, name, why);
+    }
+    return true;
+}
+
 static void parse_option(struct parsing *p, const char *name, const json_t *values)
 {
     const struct server_option *option = server_option_find(name);
     const json_t *first = json_array_get(values, 0);
     bool on_command_line = !json_str(first, "where");
+    if (!option && refuse_arguments(p, name, values))
+        return;
     if (!option)
         refuse_unknown(p, name, first);
     else if (!on_command_line && option->traits & OPTION_COMMAND_LINE)
@@ -137,6 +158,15 @@ static int take_backup(const struct parsing *p, struct err *err)
     return server_take_backup(&p->arguments->node.backup, p->arguments->settings, err);
 }
 
+static int check_soft_eviction(const struct parsing *p, struct err *err)
+{
+    const struct kubelet_settings *kubelet = &p->arguments->node.kubelet;
+    struct pressure_soft soft;
+    return pressure_soft_parse(&soft, kubelet->soft_thresholds, kubelet->soft_periods, err)
+               ? err_wrap(err, "--kubelet-arg eviction-soft")
+               : 0;
+}
+
 static int check_own_cert(const struct parsing *p, struct err *err)
 {
     const struct node_options *node = &p->arguments->node;
@@ -149,7 +179,8 @@ static int check_own_cert(const struct parsing *p, struct err *err)
 
 /* They run after all options are parsed, also if some were refused. Their errors are whole sentences. */
 static int (*const final_steps[])(const struct parsing *p, struct err *err) = {
-    check_reset, check_token, take_replaced, take_backup, check_own_cert, take_interface, check_k3s_data_dir,
+    check_reset,    check_token,    take_replaced,      take_backup,
+    check_own_cert, take_interface, check_k3s_data_dir, check_soft_eviction,
 };
 
 static void parse_all(struct parsing *p)

@@ -50,11 +50,13 @@ static const struct help_entry options[] = {
                                          "directory). Existing and replicated volumes stay where they are."},
     {"--cluster-dns ADDRESS[,ADDRESS...]", "IP address of the DNS server for pods, such as the Service of "
                                            "CoreDNS (default: the built-in DNS server of the node)."},
-    {"--disable LIST", "Built-in components to disable, separated by commas: dns, ingress, loadbalancer, "
-                       "storage, metrics, network, policy, helm, image-sharing, multicast, tunnel."},
+    {"--disable LIST",
+     "Built-in components to disable, separated by commas: dns, ingress, loadbalancer, "
+     "storage, metrics, network, policy, helm, image-sharing, multicast, tunnel, service-proxy, scheduler."},
     {"--ingress-exclusive-hosts", "Reserve each host name for the namespace whose Ingress used it first."},
     {"--kube-apiserver-arg NAME=VALUE",
-     "Set an option of kube-apiserver: token-auth-file, oidc-*, audit-* or default-*. Can be repeated."},
+     "Set an option of kube-apiserver: token-auth-file, service-node-port-range, oidc-*, audit-* or "
+     "default-*. Can be repeated."},
     {"--join https://HOST:PORT",
      "Join the cluster that this node address belongs to. Separate several addresses by commas."},
     {"--token TOKEN",
@@ -107,6 +109,7 @@ static const struct help_entry options[] = {
     {"--kubelet-arg NAME=VALUE",
      "Set a flag of the kubelet: max-pods, system-reserved, kube-reserved, container-log-max-size, "
      "container-log-max-files, image-gc-high-threshold, image-gc-low-threshold, eviction-hard, "
+     "eviction-soft, eviction-soft-grace-period, eviction-max-pod-grace-period, "
      "allowed-unsafe-sysctls, cluster-dns, node-ip, resolv-conf, root-dir or shutdown-grace-period. Can be "
      "repeated."},
     {"--allowed-unsafe-sysctls LIST",

@@ -18,7 +18,8 @@ struct rule {
     enum verdict verdict;
     bool is_flag;
     const char *note;
-    const char *value;    /* NULL: any */
+    const char *value;    /* NULL: any; "NAME=*": any value of this argument */
+    const char *sets;     /* katena's option, which gets the argument's value unless it has one */
     const char *becomes;  /* katena's option, which gets the value */
     const char *disables; /* a built-in component */
 };
@@ -28,14 +29,24 @@ struct rule {
 #define FLAG .is_flag = true
 #define NO_AGENTS "every node is a server; join it with token"
 #define NO_DATASTORE "the datastore is built in and replicated to every node; remove the option"
-#define NO_SPLIT "every node runs the whole control plane; remove the option"
 #define NO_CLOUD "there is no cloud controller manager; remove the option"
 #define NO_PROVIDERS "there are no credential provider plugins; use imagePullSecrets"
 #define NO_VPN "set up the VPN on the host, and name its interface with flannel-iface"
 #define NO_FLANNEL "the pod network is built in; for another one, use `disable: network` and install a CNI plugin"
 #define USE_BACKUP "backups are continuous; use `backup: DIR` or `backup: s3://BUCKET/PREFIX`, and backup-key"
 #define USE_KEEP "backups are kept for a time; use backup-keep, such as 30d"
-#define USE_CONTROLLER "the controllers take no arguments; node-monitor-grace-period is an option of its own"
+#define OWN_METRICS "the metrics are at /metrics of the API server"
+#define NO_ELECTION "all nodes share the work, without leader election"
+#define NO_PROFILING "there is no profiling endpoint"
+#define CONTROLLER_ARGS(option) \
+    {option, WORKS, .note = "the same as node-monitor-grace-period", .value = "node-monitor-grace-period=*", \
+     .sets = "node-monitor-grace-period"}, \
+    {option, ACCEPTED, .note = "nodes are watched through their connections, and not polled", .value = "node-monitor-period=*"}, \
+    {option, ACCEPTED, .note = OWN_METRICS, .value = "bind-address=*"}, \
+    {option, ACCEPTED, .note = NO_ELECTION, .value = "leader-elect=*"}, \
+    {option, ACCEPTED, .note = NO_PROFILING, .value = "profiling=false"}, \
+    {option, ACCEPTED, .note = "each node takes its own pod CIDR", .value = "allocate-node-cidrs=true"}, \
+    {option, REFUSED, .note = "the controllers have no such setting; remove the argument"}
 
 static const struct rule rules[] = {
     SAME("config"), SAME("debug"), SAME("data-dir"), SAME("bind-address"), SAME("https-listen-port"),
@@ -62,15 +73,21 @@ static const struct rule rules[] = {
     {"disable-network-policy", WORKS, .note = "adds policy to disable", FLAG, .disables = "policy"},
     {"disable-helm-controller", WORKS, .note = "adds helm to disable", FLAG, .disables = "helm"},
     {"disable-cloud-controller", ACCEPTED, .note = "there is no cloud controller manager", FLAG},
-    {"disable-kube-proxy", REFUSED, .note = "the service proxy cannot be disabled; remove the option, also for Cilium", FLAG},
-    {"disable-scheduler", REFUSED, .note = "give pods the schedulerName of your own scheduler", FLAG},
-    {"disable-apiserver", REFUSED, .note = NO_SPLIT, FLAG},
-    {"disable-controller-manager", REFUSED, .note = NO_SPLIT, FLAG},
-    {"disable-etcd", REFUSED, .note = NO_SPLIT, FLAG},
-    {"kube-controller-manager-arg", REFUSED, .note = USE_CONTROLLER},
-    {"kube-controller-arg", REFUSED, .note = USE_CONTROLLER},
-    {"kube-scheduler-arg", REFUSED, .note = "the scheduler takes no arguments; run a second scheduler for other settings"},
-    {"kube-proxy-arg", REFUSED, .note = "the service proxy uses nftables and takes no arguments; remove the option"},
+    {"disable-kube-proxy", WORKS, .note = "adds service-proxy to disable", FLAG, .disables = "service-proxy"},
+    {"disable-scheduler", WORKS, .note = "adds scheduler to disable", FLAG, .disables = "scheduler"},
+    {"disable-apiserver", REFUSED, .note = "every node needs its own API server; for a node without pods, use control-plane-only", FLAG},
+    {"disable-controller-manager", REFUSED, .note = "every node needs the controllers to keep working in a partition; remove the option", FLAG},
+    {"disable-etcd", REFUSED, .note = "every node keeps a replica of the datastore, from which it serves the API; remove the option", FLAG},
+    CONTROLLER_ARGS("kube-controller-manager-arg"),
+    CONTROLLER_ARGS("kube-controller-arg"),
+    {"kube-scheduler-arg", ACCEPTED, .note = OWN_METRICS, .value = "bind-address=*"},
+    {"kube-scheduler-arg", ACCEPTED, .note = NO_ELECTION, .value = "leader-elect=*"},
+    {"kube-scheduler-arg", ACCEPTED, .note = NO_PROFILING, .value = "profiling=false"},
+    {"kube-scheduler-arg", REFUSED, .note = "the scheduler has no such setting; run a second scheduler for it"},
+    {"kube-proxy-arg", ACCEPTED, .note = "the service proxy has no metrics port", .value = "metrics-bind-address=*"},
+    {"kube-proxy-arg", ACCEPTED, .note = "the service proxy uses the addresses of the node", .value = "bind-address=*"},
+    {"kube-proxy-arg", ACCEPTED, .note = "the service proxy uses nftables", .value = "proxy-mode=nftables"},
+    {"kube-proxy-arg", REFUSED, .note = "the service proxy uses nftables, and has no such setting; remove the argument"},
     {"kube-cloud-controller-manager-arg", REFUSED, .note = NO_CLOUD},
     {"kube-cloud-controller-arg", REFUSED, .note = NO_CLOUD},
     {"helm-job-image", ACCEPTED, .note = "HelmCharts are installed without Jobs"},
@@ -120,7 +137,7 @@ static const struct rule rules[] = {
     {"datastore-keyfile", REFUSED, .note = NO_DATASTORE},
     {"kine-tls", REFUSED, .note = NO_DATASTORE, FLAG},
     {"etcd-arg", REFUSED, .note = NO_DATASTORE},
-    {"etcd-expose-metrics", REFUSED, .note = "there is no etcd; the metrics of the datastore are at /metrics of the API server", FLAG},
+    {"etcd-expose-metrics", ACCEPTED, .note = "there is no etcd; the metrics of the datastore are at /metrics of the API server", FLAG},
     {"cluster-reset-restore-path", REFUSED, .note = "use `katena restore`; snapshots of etcd cannot be read"},
     {"etcd-disable-snapshots", ACCEPTED, .note = "there are no backups unless backup is set", FLAG},
     {"etcd-snapshot-dir", REFUSED, .note = USE_BACKUP},
@@ -190,8 +207,11 @@ static bool matches(const struct rule *rule, const char *text)
 {
     if (!rule->value)
         return true;
-    return rule->is_flag ? settings_means(text, settings_means(rule->value, true))
-                         : !strcmp(rule->value, text);
+    if (rule->is_flag)
+        return settings_means(text, settings_means(rule->value, true));
+    size_t fixed = strcspn(rule->value, "*");
+    text += strchr(rule->value, '=') ? strspn(text, "- ") : 0;
+    return rule->value[fixed] ? !strncmp(rule->value, text, fixed) : !strcmp(rule->value, text);
 }
 
 /* text NULL: the first rule of the option. */
@@ -234,8 +254,8 @@ static bool is_malformed_flag(const struct rule *rule, const char *text)
     return rule->is_flag && !settings_means(text, true) && !settings_means(text, false);
 }
 
-/* disabled collects values of "disable", which add to that option wherever it is set. */
-static void translate_option(json_t *out, json_t *disabled, const char *name, json_t *values)
+/* implied collects the values that the option gives to others. */
+static void translate_option(json_t *out, json_t *implied, const char *name, json_t *values)
 {
     json_t *setting;
     size_t i;
@@ -247,13 +267,17 @@ static void translate_option(json_t *out, json_t *disabled, const char *name, js
         if (!rule || is_malformed_flag(rule, text) || (rule->verdict == REFUSED && !is_off))
             json_array_append(json_array_ensure(out, name), setting);
         else if (rule->disables && !is_off)
-            settings_add(disabled, "disable", rule->disables, json_str(setting, "where"));
+            settings_add(implied, "disable", rule->disables, json_str(setting, "where"));
+        else if (rule->sets) {
+            json_object_del(implied, rule->sets);
+            settings_add(implied, rule->sets, strchr(text, '=') + 1, json_str(setting, "where"));
+        }
     }
 }
 
 json_t *k3s_translate(json_t *settings)
 {
-    json_auto_t *disabled = json_object();
+    json_auto_t *implied = json_object();
     json_t *out = json_object(), *values;
     const char *name;
     json_object_foreach(settings, name, values)
@@ -262,9 +286,13 @@ json_t *k3s_translate(json_t *settings)
         if (!rule || rule->becomes) /* settings are in the order of their sources, so the last one counts */
             json_object_set_new(out, rule ? rule->becomes : name, json_copy(values));
         else
-            translate_option(out, disabled, name, values);
+            translate_option(out, implied, name, values);
     }
-    json_object_foreach(disabled, name, values) json_array_extend(json_array_ensure(out, name), values);
+    json_object_foreach(implied, name, values)
+    {
+        if (!strcmp(name, "disable") || !json_object_get(out, name))
+            json_array_extend(json_array_ensure(out, name), values);
+    }
     return out;
 }
 

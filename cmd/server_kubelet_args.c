@@ -20,14 +20,9 @@ static const struct {
 
 static int set_flag(const struct option_value *value, const char *flag, const char *text, struct err *err)
 {
-    for (size_t i = 0; i < sizeof(aliases) / sizeof(*aliases); i++) {
-        if (strcmp(aliases[i].flag, flag) != 0)
-            continue;
-        const struct server_option *option = server_option_find(aliases[i].option);
-        const struct option_value same = {value->arguments, value->node, option->name, text,
-                                          (char *)value->arguments + option->offset};
-        return server_form_check(option, text, err) ?: option->parse(&same, err);
-    }
+    for (size_t i = 0; i < sizeof(aliases) / sizeof(*aliases); i++)
+        if (!strcmp(aliases[i].flag, flag))
+            return server_parse_as(aliases[i].option, value, text, err);
     return kubelet_settings_set(&value->node->kubelet, flag, text, err);
 }
 

@@ -171,7 +171,7 @@ static int parse_cluster_dns(const struct option_value *value, struct err *err)
 static const struct {
     const char *name;
     const char *in_k3s;
-    enum node_part part;
+    unsigned part; /* enum node_part */
 } parts[] = {
     {"dns", "coredns", NODE_DNS},
     {"ingress", "traefik", NODE_INGRESS},
@@ -184,19 +184,24 @@ static const struct {
     {"image-sharing", "embedded-registry", NODE_IMAGE_SHARING},
     {"multicast", "multicast", NODE_MULTICAST},
     {"tunnel", "tunnel", NODE_TUNNEL},
+    {"service-proxy", "kube-proxy", NODE_SERVICE_PROXY},
+    {"scheduler", "scheduler", NODE_SCHEDULER},
+    /* What only k3s installs. */
+    {NULL, "runtimes", 0},
+    {NULL, "gateway-api-crd", 0},
+    {NULL, "ccm", 0},
 };
 
 static int parse_disable(const struct option_value *value, struct err *err)
 {
     buf_auto struct buf names = BUF_INIT;
-    if (!strcmp(value->text, "runtimes")) /* the RuntimeClasses of k3s, which katena does not create */
-        return 0;
     for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++) {
-        if (!strcmp(parts[i].name, value->text) || !strcmp(parts[i].in_k3s, value->text)) {
+        if ((parts[i].name && !strcmp(parts[i].name, value->text)) || !strcmp(parts[i].in_k3s, value->text)) {
             value->node->disabled |= parts[i].part;
             return 0;
         }
-        buf_printf(&names, " %s", parts[i].name);
+        if (parts[i].name)
+            buf_printf(&names, " %s", parts[i].name);
     }
     return err_set(err, ERR_INVALID, "names the unknown component \"%s\"; the components are:%s", value->text,
                    buf_str(&names));
@@ -416,6 +421,14 @@ const struct server_option *server_option_find(const char *name)
         if (!strcmp(option->name, name))
             return option;
     return NULL;
+}
+
+int server_parse_as(const char *name, const struct option_value *value, const char *text, struct err *err)
+{
+    const struct server_option *option = server_option_find(name);
+    const struct option_value same = {value->arguments, value->node, option->name, text,
+                                      (char *)value->arguments + option->offset};
+    return server_form_check(option, text, err) ?: option->parse(&same, err);
 }
 
 int cmd_server_options(int argc, char **argv)

@@ -97,6 +97,9 @@ extern const struct server_option server_options[];
 /* NULL: there is no such option. */
 const struct server_option *server_option_find(const char *name);
 
+/* Parses text as a value of another option, for which a component's flag stands. */
+int server_parse_as(const char *name, const struct option_value *value, const char *text, struct err *err);
+
 /* server_forms.c */
 extern const struct option_syntax syntax_address, syntax_socket_address, syntax_address_pair,
     syntax_pod_networks, syntax_service_networks, syntax_host_and_port, syntax_servers,

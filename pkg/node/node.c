@@ -28,6 +28,7 @@
 #include "manifest/manifest.h"
 #include "migration/migration.h"
 #include "node/node_merges.h"
+#include "node/node_scheduler.h"
 #include "node/node_token.h"
 #include "node/node_vip.h"
 #include "pki/pki.h"
@@ -35,7 +36,6 @@
 #include "proxy/host_settings.h"
 #include "proxy/proxy.h"
 #include "replication/replication.h"
-#include "scheduler/scheduler.h"
 #include "server/server.h"
 #include "volume/local/local_volumes.h"
 #include "base/listener.h"
@@ -149,7 +149,7 @@ static int start_control_loops(struct node *node, struct err *err)
 {
     node->scheduler_client = make_client(node, "system:kube-scheduler");
     api_local_client_measure(node->scheduler_client);
-    int rc = scheduler_start(&node->scheduler, node->scheduler_client, err);
+    int rc = node_start_scheduler(node, err);
     if (rc)
         return rc;
     node->controller_client = make_client(node, "system:kube-controller-manager");
@@ -167,7 +167,7 @@ static int start_dns(struct node *node, struct err *err)
 {
     if (!*node->dns_address)
         return 0;
-    if (node->options.disabled & NODE_NETWORK)
+    if (node->options.disabled & (NODE_NETWORK | NODE_SERVICE_PROXY))
         node_reserve_dns_service(node);
     node->dns_client = make_client(node, "system:katena:dns");
     struct dns_options options = {.client = node->dns_client,
@@ -364,12 +364,14 @@ static bool sends_back(void *arg, const char *name)
 static int start_proxy(struct node *node, struct err *err)
 {
     node->proxy_client = make_client(node, "system:kube-proxy");
+    bool leaves_services = node->options.disabled & NODE_SERVICE_PROXY;
     struct proxy_options options = {.client = node->proxy_client,
                                     .node_name = node->name,
                                     .data_dir = node->data_dir,
                                     .pod_cidr = own_network(node),
                                     .cluster_cidr = node->cluster_cidr,
-                                    .service_cidr = node->service_cidr,
+                                    .service_cidr = leaves_services ? NULL : node->service_cidr,
+                                    .leaves_services = leaves_services,
                                     .api_port = node->options.port,
                                     .kubelet_port = node->options.kubelet_port,
                                     .api_address = node->address,
@@ -583,8 +585,7 @@ static void stop(struct node *node, struct node_options *next)
     ingress_stop(node->ingress);
     if (node->manager)
         manager_stop(node->manager);
-    if (node->scheduler)
-        scheduler_stop(node->scheduler);
+    node_stop_scheduler(node);
     replication_interrupt(node->keep);
     local_volumes_stop(node->local_volumes);
     replication_stop(node->keep);

@@ -30,16 +30,18 @@ struct node;
 /* Parts that a node can do without. */
 enum node_part {
     NODE_DNS = 1 << 0, /* answers pods' questions for names, at the tenth address of the services' network */
-    NODE_INGRESS = 1 << 1,       /* carries the requests for Ingresses */
-    NODE_LOAD_BALANCER = 1 << 2, /* serves Services of that type at its own addresses */
-    NODE_STORAGE = 1 << 3,       /* makes local volumes for claims */
-    NODE_METRICS = 1 << 4,       /* tells what it and its pods use */
-    NODE_NETWORK = 1 << 5,       /* gives pods their network */
-    NODE_POLICY = 1 << 6,        /* enforces NetworkPolicies */
-    NODE_HELM = 1 << 7,          /* carries out HelmCharts */
-    NODE_IMAGE_SHARING = 1 << 8, /* images from and to other nodes */
-    NODE_MULTICAST = 1 << 9,     /* calls for lost nodes on its links, and answers for NODE.local */
-    NODE_TUNNEL = 1 << 10,       /* carries what goes between nodes that are no neighbours */
+    NODE_INGRESS = 1 << 1,        /* carries the requests for Ingresses */
+    NODE_LOAD_BALANCER = 1 << 2,  /* serves Services of that type at its own addresses */
+    NODE_STORAGE = 1 << 3,        /* makes local volumes for claims */
+    NODE_METRICS = 1 << 4,        /* tells what it and its pods use */
+    NODE_NETWORK = 1 << 5,        /* gives pods their network */
+    NODE_POLICY = 1 << 6,         /* enforces NetworkPolicies */
+    NODE_HELM = 1 << 7,           /* carries out HelmCharts */
+    NODE_IMAGE_SHARING = 1 << 8,  /* images from and to other nodes */
+    NODE_MULTICAST = 1 << 9,      /* calls for lost nodes on its links, and answers for NODE.local */
+    NODE_TUNNEL = 1 << 10,        /* carries what goes between nodes that are no neighbours */
+    NODE_SERVICE_PROXY = 1 << 11, /* forwards the addresses of Services */
+    NODE_SCHEDULER = 1 << 12,     /* see node_scheduler.h */
 };
 
 struct node_options {

@@ -61,6 +61,7 @@ struct node {
     struct local_volumes *local_volumes;
     struct replication *keep;
     struct scheduler *scheduler;
+    struct scheduler_opt_out *scheduler_opt_out; /* node_scheduler.h; NULL: it is not disabled here */
     struct manager *manager;
     struct components *components;
     struct client *components_client;

@@ -171,8 +171,8 @@ static int join(struct node *node, struct err *err)
     }
     if (!options->token)
         return err_set(err, ERR_INVALID,
-                       "--join needs a token: create one with `katena token create` on a node of the cluster "
-                       "and pass it with --token, --token-file or KATENA_TOKEN");
+                       "--join (or server, or $K3S_URL) needs a token: pass the server token of the cluster, "
+                       "or one from `katena token create`, with --token, --token-file or KATENA_TOKEN");
     struct node_join_options request = {.data_dir = node->data_dir,
                                         .servers = options->join,
                                         .token = options->token,

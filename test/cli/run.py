@@ -69,7 +69,7 @@ class Terminal:
 
 class Help(unittest.TestCase):
     def test_help_of_each_command(self) -> None:
-        for command in set(candidates("")) - {"help", "kubectl"}:
+        for command in set(candidates("")) - {"help", "kubectl", "ctr", "crictl"}:
             text = katena("help", command).stdout
             self.assertIn(f"\n  katena {command} ", text)
             self.assertEqual(text, katena(command, "--help").stdout)
@@ -122,10 +122,26 @@ class Configuration(unittest.TestCase):
             name, value, _, verdict, note = line.split("\t")
             if name in own:
                 continue
-            Path("k3s.yaml").write_text(f"{name}: {value or 'true'}\n")
-            refusal = f"katena: k3s.yaml:1: {name} cannot be used: {note}\n"
+            Path("k3s.yaml").write_text(f"{name}: {value.replace('*', '40s') or 'true'}\n")
+            refusal = f"katena: k3s.yaml:1: {name}{' true' if name.endswith('-arg') else ''} cannot be used: {note}\n"
             self.assertEqual(katena("takes-port", "-c", "k3s.yaml").stderr, refusal if verdict == "refused" else "")
             self.assertTrue(note, name)
+
+    def test_arguments_of_components(self) -> None:
+        Path("k3s.yaml").write_text(
+            "kube-controller-manager-arg:\n- --bind-address=0.0.0.0\n- a=secret\n- b=2\n- node-monitor-grace-period=soon\n"
+            "kube-apiserver-arg: service-node-port-range=80-32767\n"
+            "kubelet-arg: eviction-soft=memory.available<1Gi\n"
+            "disable: [coredns, servicelb, traefik, local-storage, metrics-server, runtimes, gateway-api-crd, ccm]\n"
+        )
+        expected = (
+            "k3s.yaml:3: kube-controller-manager-arg a cannot be used",
+            "k3s.yaml:4: kube-controller-manager-arg b cannot be used",
+            "k3s.yaml:5: node-monitor-grace-period takes a duration",
+            "--kubelet-arg eviction-soft: memory.available needs",
+        )
+        for line, start in zip(katena("takes-port", "-c", "k3s.yaml").stderr.splitlines(), expected, strict=True):
+            self.assertTrue(line.startswith(f"katena: {start}"), line)
 
     def test_k3s_on_the_command_line(self) -> None:
         self.assertEqual(katena("takes-port", "--cluster-init", "--docker=false", "--flannel-iface", "lo").stderr, "")
@@ -143,7 +159,7 @@ class Completion(unittest.TestCase):
         ("ser", "server"),
         ("help supp", "help support-bundle"),
         ("server --tls-sa", "server --tls-san"),
-        ("check --cluster-d", "check --cluster-dns"),
+        ("check --cluster-dn", "check --cluster-dns"),
         ("node --timeout 1s rem", "node --timeout 1s remove"),
         ("partition policy St", "partition policy Strict"),
         ("move --mode mem", "move --mode memory"),

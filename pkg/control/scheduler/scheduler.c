@@ -66,6 +66,8 @@ struct batch {
 
 struct scheduler {
     struct client *client;
+    bool (*is_enabled)(void *arg); /* NULL: always */
+    void *is_enabled_arg;
     struct event_recorder *events;
     struct client_watch *pod_watch, *node_watch, *namespace_watch, *budget_watch;
     struct client_watch *storage_watches[STORAGE_KINDS];
@@ -281,6 +283,8 @@ static void refresh_liveness(struct scheduler *s)
  * other's choices, and would spread them unevenly. */
 static bool is_ours(const struct scheduler *s, uint64_t group, bool claims)
 {
+    if (s->is_enabled && !s->is_enabled(s->is_enabled_arg))
+        return false;
     if (!s->client->ops->owns)
         return true;
     mem_auto char *work = mem_printf("scheduler %016" PRIx64, group);
@@ -748,10 +752,23 @@ static void scheduler_free(struct scheduler *s)
     free(s);
 }
 
+void scheduler_retry(struct scheduler *s)
+{
+    members_changed(s);
+}
+
 int scheduler_start(struct scheduler **out, struct client *client, struct err *err)
+{
+    return scheduler_start_conditional(out, client, NULL, NULL, err);
+}
+
+int scheduler_start_conditional(struct scheduler **out, struct client *client, bool (*is_enabled)(void *arg),
+                                void *arg, struct err *err)
 {
     struct scheduler *s = mem_zalloc(sizeof(*s));
     s->client = client;
+    s->is_enabled = is_enabled;
+    s->is_enabled_arg = arg;
     s->events = event_recorder_new(client, SCHEDULER_NAME, NULL);
     sched_model_init(&s->model);
     start_gate_init(&s->gate);

@@ -21,6 +21,11 @@ struct scheduler;
 
 /* client is borrowed and outlives the scheduler. */
 int scheduler_start(struct scheduler **out, struct client *client, struct err *err);
+/* The same for one that leaves pods alone while is_enabled returns false. That is called on the scheduler's
+ * thread, for each pending pod; call scheduler_retry, on any thread, when its result may have changed. */
+int scheduler_start_conditional(struct scheduler **out, struct client *client, bool (*is_enabled)(void *arg),
+                                void *arg, struct err *err);
+void scheduler_retry(struct scheduler *scheduler);
 void scheduler_stop(struct scheduler *scheduler);
 
 /* Appends the series scheduler_*. Any thread. */

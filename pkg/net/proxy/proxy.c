@@ -103,6 +103,13 @@ static size_t sources_needed(const struct proxy *p)
 
 /* ---- what happens ---- */
 
+static bool is_ignored(const struct proxy *p, const struct source *source)
+{
+    if (source == &p->sources[POLICIES])
+        return !p->options.policies;
+    return p->options.leaves_services && (source == &p->sources[SERVICES] || source == &p->sources[SLICES]);
+}
+
 static void object_event(void *arg, enum client_event event, const json_t *object)
 {
     const struct source *source = arg;
@@ -114,8 +121,7 @@ static void object_event(void *arg, enum client_event event, const json_t *objec
     if (event == CLIENT_SYNCED) {
         p->synced++;
         pthread_cond_signal(&p->wake);
-    } else if ((p->options.policies || source != &p->sources[POLICIES]) &&
-               source->note(&p->model, object, gone)) {
+    } else if (!is_ignored(p, source) && source->note(&p->model, object, gone)) {
         changed(p, COALESCE_US);
     }
     pthread_mutex_unlock(&p->lock);
@@ -187,7 +193,7 @@ static void update(struct proxy *p)
         pthread_mutex_lock(&p->lock);
     }
     uint64_t version = p->version;
-    if (other_members || p->model.endpoint_left || p->model.stale_nodes)
+    if (!p->options.leaves_services && (other_members || p->model.endpoint_left || p->model.stale_nodes))
         ask(p, &p->sweep_us, SWEEP_US);
     p->model.endpoint_left = false;
     kernel_plan(p->kernel, &p->model);

@@ -37,6 +37,7 @@ struct proxy_options {
     const char *dns_address;   /* of the cluster's DNS, if this node answers it (dns/dns.h) */
     int dns_port;              /* where */
     bool policies;             /* NetworkPolicies are enforced */
+    bool leaves_services;      /* another proxy serves them, and their connections */
     /* All four are called on the proxy's thread, and may be NULL. */
     void (*rules_lost)(void *arg);                   /* rules were removed: for whoever else has made some */
     bool (*sends_back)(void *arg, const char *node); /* routes_able_fn of routes.h */
