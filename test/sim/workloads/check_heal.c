@@ -7,6 +7,8 @@
 
 #include <string.h>
 
+#define FENCED_RESTART_US (5 * SECOND) /* from a node's contact with the majority */
+
 /* Where tolerations run out around the heal, a side may start a replacement before it hears of the other. */
 static bool heal_meets_tolerations(void)
 {
@@ -52,27 +54,12 @@ static bool ran_on_crashed_node(const struct container *c)
 }
 
 /* If katena ends during the heal on the only node of a side, the partition goes on for the others. They may
- * become the majority and take over, until that node is back. */
-static bool starts_while_down(const struct container *c, const struct sim_node *node)
+ * become the majority and take over, from wait_us after the heal until that node is back. */
+static bool starts_while_down(const struct container *c, const struct sim_node *node, int64_t wait_us)
 {
     const struct episode *e = world.episode;
-    return e->crashed[node->index] && side_size(node) == 1 && c->started_us > e->heal_us + NOTICED_US &&
+    return e->crashed[node->index] && side_size(node) == 1 && c->started_us > e->heal_us + wait_us &&
            c->started_us < e->back_us[node->index] + NOTICED_US;
-}
-
-/* Whether a container fills a gap that the other nodes see while such a node is down: they cannot know what
- * runs there. A gap that they have made themselves, by stopping a pod after the heal, does not count. */
-static bool fills_gap(const struct container *late, int wanted)
-{
-    each_node(node)
-    {
-        int known = 0;
-        each_container(c) known += share_a_slot(c, late) && c->node != node &&
-                                   (runs_at(c, world.episode->heal_us) || runs_at(c, late->started_us));
-        if (late->node != node && starts_while_down(late, node) && known <= wanted)
-            return true;
-    }
-    return false;
 }
 
 /* Whether it belongs to a pod that ran before the partition, and that Strict has stopped. */
@@ -83,6 +70,22 @@ static bool resumes_fenced_pod(const struct container *late)
     {
         if (!strcmp(c->pod_uid, late->pod_uid) && runs_at(c, e->fork_us) && !runs_at(c, e->heal_us))
             return late->workload->space->policy == PARTITION_STRICT;
+    }
+    return false;
+}
+
+/* Whether a container fills a gap that the other nodes see while such a node is down: they cannot know what
+ * runs there. A gap that they have made themselves, by stopping a pod after the heal, does not count. */
+static bool fills_gap(const struct container *late, int wanted)
+{
+    int64_t wait_us = resumes_fenced_pod(late) ? FENCED_RESTART_US : NOTICED_US;
+    each_node(node)
+    {
+        int known = 0;
+        each_container(c) known += share_a_slot(c, late) && c->node != node &&
+                                   (runs_at(c, world.episode->heal_us) || runs_at(c, late->started_us));
+        if (late->node != node && starts_while_down(late, node, wait_us) && known <= wanted)
+            return true;
     }
     return false;
 }
@@ -170,7 +173,7 @@ static void check_no_rerun(const struct container *success)
     each_container(c)
     {
         if (c->started_us > e->heal_us && have_one_identity(c, success) &&
-            !starts_while_down(c, success->node))
+            !starts_while_down(c, success->node, NOTICED_US))
             again = c;
     }
     check(success->workload->short_lived ? DELETED_STAYS_GONE : SUCCESS_COUNTS, !again,
