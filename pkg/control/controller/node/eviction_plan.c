@@ -127,7 +127,8 @@ static struct eviction_plan plan_unreachable(const json_t *pod, const struct evi
     if (kube_deleting(pod))
         return stay;
     int64_t due_us = taint_eviction_us(taints, pod, view->now_us);
-    return (struct eviction_plan){EVICTION_REQUEST, later(due_us, any_side ? 0 : view->regrouping_until_us)};
+    int64_t regrouping_us = strict ? view->strict_regrouping_until_us : view->regrouping_until_us;
+    return (struct eviction_plan){EVICTION_REQUEST, later(due_us, any_side ? 0 : regrouping_us)};
 }
 
 /* The writes of a returning node may come through others, before it is connected here and has corrected its

@@ -16,6 +16,7 @@ struct eviction_view {
     bool created_here;               /* see client_created_on_this_side */
     /* Until when a side that has just become the majority waits for the remaining nodes; 0: it does not. */
     int64_t regrouping_until_us;
+    int64_t strict_regrouping_until_us; /* the same under Strict, where the witness does not count */
     /* Since when this side has been the majority, without a witness and without the node. */
     int64_t outvoted_since_us;
     int64_t merged_us; /* when a merge last brought a pod that the node has started; 0: never */

@@ -16,15 +16,19 @@
 #define EARLIER_US 30000000 /* more than clocks of members are apart, and a write takes */
 #define POD_DELAY_US 10000  /* several pods of a node at once are one look */
 
+struct majority_history {
+    bool minority;    /* at the last look */
+    int64_t ended_us; /* when that ended, on the monotonic clock; 0: never */
+};
+
 struct taint_controller {
     struct controller base;
     pthread_mutex_t lock;
-    json_t *tainted;     /* nodes that evict, by name: their taints as dated at the last look */
-    json_t *seen;        /* the same nodes: since when they are known to, on the monotonic clock */
-    json_t *outvoted;    /* those of them that are down: since when a majority is known to be without them */
-    json_t *merged;      /* those of them of which a pod has appeared that is started already: when */
-    bool minority;       /* at the last look */
-    int64_t majority_us; /* when that ended, on the monotonic clock; 0: never */
+    json_t *tainted;  /* nodes that evict, by name: their taints as dated at the last look */
+    json_t *seen;     /* the same nodes: since when they are known to, on the monotonic clock */
+    json_t *outvoted; /* those of them that are down: since when a majority is known to be without them */
+    json_t *merged;   /* those of them of which a pod has appeared that is started already: when */
+    struct majority_history with_witness, without_witness;
 };
 
 static void taint_start(struct controller *self)
@@ -146,6 +150,16 @@ static json_t *date_taints(struct taint_controller *c, const json_t *node, int64
     return taints;
 }
 
+/* Returns until when a side that has just become the majority waits for the other nodes; 0: it does not. */
+static int64_t follow_majority(struct majority_history *history, bool majority, int64_t mono_us,
+                               const struct eviction_view *view)
+{
+    if (history->minority && majority)
+        history->ended_us = mono_us;
+    history->minority = !majority;
+    return history->ended_us ? view->now_us - (mono_us - history->ended_us) + view->grace_us : 0;
+}
+
 /* Follows this side's majority, and fills in what the view says of it and of the node's liveness. */
 static void observe(struct taint_controller *c, const char *node, struct eviction_view *view)
 {
@@ -154,9 +168,6 @@ static void observe(struct taint_controller *c, const char *node, struct evictio
     view->liveness = client_liveness(c->base.client, node);
     int64_t mono_us = clock_mono_us(), to_wall_us = view->now_us - mono_us;
     pthread_mutex_lock(&c->lock);
-    if (c->minority && side.majority)
-        c->majority_us = mono_us;
-    c->minority = !side.majority;
     if (!side.majority || side.by_witness || view->liveness != CLIENT_DOWN)
         json_object_del(c->outvoted, node);
     else if (!json_object_get(c->outvoted, node))
@@ -165,8 +176,9 @@ static void observe(struct taint_controller *c, const char *node, struct evictio
     if (json_object_get(c->merged, node))
         view->merged_us = json_int_or(0, c->merged, node) + to_wall_us;
     view->grace_us = c->base.options->node_grace_us;
-    if (c->majority_us)
-        view->regrouping_until_us = c->majority_us + to_wall_us + c->base.options->node_grace_us;
+    view->regrouping_until_us = follow_majority(&c->with_witness, side.majority, mono_us, view);
+    view->strict_regrouping_until_us =
+        follow_majority(&c->without_witness, side.majority && !side.by_witness, mono_us, view);
     pthread_mutex_unlock(&c->lock);
 }
 

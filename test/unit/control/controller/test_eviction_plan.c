@@ -130,6 +130,17 @@ static void test_a_new_majority_waits_for_the_rest(void **state)
     assert_int_equal(eviction_plan(pod, &view).due_us, view.regrouping_until_us);
 }
 
+static void test_strict_waits_for_the_rest_although_the_witness_gave_a_majority_before(void **state)
+{
+    (void)state;
+    json_auto_t *node = node_with(EVICTION_UNREACHABLE_TAINT), *pod = pod_of("Operator");
+    struct eviction_view view = view_of(node, PARTITION_STRICT, true);
+    view.strict_regrouping_until_us = view.now_us + 10 * SECOND;
+    assert_int_equal(eviction_plan(pod, &view).due_us, view.strict_regrouping_until_us);
+    view.partition.policy = PARTITION_SAFE;
+    assert_int_equal(eviction_plan(pod, &view).step, EVICTION_REQUEST);
+}
+
 static void test_a_pod_that_its_node_never_saw_is_replaced_at_once(void **state)
 {
     (void)state;
@@ -152,6 +163,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_live_and_autonomous_nodes_keep_their_pods),
     cmocka_unit_test(test_strict_waits_until_the_node_has_stopped_the_pod),
     cmocka_unit_test(test_a_new_majority_waits_for_the_rest),
+    cmocka_unit_test(test_strict_waits_for_the_rest_although_the_witness_gave_a_majority_before),
     cmocka_unit_test(test_a_pod_that_its_node_never_saw_is_replaced_at_once),
 };
 UNIT_MAIN(tests)
