@@ -18,6 +18,7 @@
 #include "object/storage.h"
 #include "pack/flow.h"
 #include "volume/local/local_volume_plan.h"
+#include "volume/local/path_link.h"
 #include "volume/local/size_limit.h"
 #include "volume/volume.h"
 
@@ -234,6 +235,7 @@ static int make_volume(json_t *volume, struct err *err)
                                                    : LOCAL_LIMIT_ALWAYS;
     if (!local_volume_has_own_directory(volume))
         return volume_make_dirs(local_volume_path(volume), 0755, err);
+    path_link_make(volume, &(struct err){0}); /* the volume works without it */
     return size_limit_make(volume, wish, err) ?: size_limit_open(volume, err);
 }
 

@@ -6,7 +6,9 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "object/storage.h"
+#include "volume/local/path_link.h"
 
+#include <fnmatch.h>
 #include <limits.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -90,11 +92,30 @@ static int check_limit(const char *wish, struct err *err)
                    wish);
 }
 
+/* allowUnsafePathPattern allows nothing more: any path below the storage directory is allowed, and no other.
+ */
+int local_volume_check_class(const json_t *class, struct err *err)
+{
+    const char *known = keeps(class) ? "@(copies|every|failoverAfter|freezeAtMost)"
+                                     : "@(sizeLimit|nodePath|pathPattern|allowUnsafePathPattern)";
+    const char *root = json_str(class, "parameters", "nodePath"), *name;
+    json_t *value;
+    json_object_foreach(json_object_get(class, "parameters"), name, value)
+    {
+        if (fnmatch(known, name, FNM_EXTMATCH) != 0)
+            return err_set(err, ERR_INVALID, "the parameter \"%s\" of the StorageClass is not supported",
+                           name);
+    }
+    if (root && *root != '/')
+        return err_set(err, ERR_INVALID, "nodePath \"%s\" is not absolute", root);
+    return path_link_check(json_str_or_empty(class, "parameters", "pathPattern"), err)
+               ?: check_limit(local_volume_limit(class), err);
+}
+
 static int check_claim(const json_t *claim, const json_t *class, struct err *err)
 {
     size_t i;
     json_t *value;
-    const char *name;
     if (!strcmp(json_str_or_empty(claim, "spec", "volumeMode"), "Block"))
         return err_set(err, ERR_INVALID, STORAGE_LOCAL " does not support block volume provisioning");
     if (json_at(claim, "spec", "selector"))
@@ -109,19 +130,7 @@ static int check_claim(const json_t *claim, const json_t *class, struct err *err
             return err_set(err, ERR_INVALID,
                            "NodePath only supports ReadWriteOnce and ReadWriteOncePod (1.22+) access modes");
     }
-    json_object_foreach(json_object_get(class, "parameters"), name, value)
-    {
-        if (keeps(class) ? !strcmp(name, "copies") || !strcmp(name, "every") ||
-                               !strcmp(name, "failoverAfter") || !strcmp(name, "freezeAtMost")
-                         : !strcmp(name, "sizeLimit"))
-            continue;
-        if (keeps(class) || strcmp(name, "nodePath") != 0)
-            return err_set(err, ERR_INVALID, "the parameter \"%s\" of the StorageClass is not supported",
-                           name);
-        if (*json_or_empty_(value) != '/')
-            return err_set(err, ERR_INVALID, "nodePath \"%s\" is not absolute", json_or_empty_(value));
-    }
-    return check_limit(local_volume_limit(class), err);
+    return local_volume_check_class(class, err);
 }
 
 /* Two parts of a cut cluster may each make a volume for one claim. Neither takes the other's name, so both
@@ -163,6 +172,10 @@ json_t *local_volume_new(const json_t *claim, const json_t *class, const char *r
     if (check_claim(claim, class, err))
         return NULL;
     mem_auto char *name = volume_name(claim, node), *path = directory_of(claim, class, root, name);
+    const char *pattern = json_str(class, "parameters", "pathPattern");
+    mem_auto char *link = pattern ? path_link_expand(pattern, claim, name, err) : NULL;
+    if (pattern && !link)
+        return NULL;
     json_t *spec = source_of(claim, class, path);
     json_object_set(spec, "accessModes", json_at(claim, "spec", "accessModes"));
     json_object_set_new(
@@ -179,6 +192,8 @@ json_t *local_volume_new(const json_t *claim, const json_t *class, const char *r
         json_pack("{ss ss s{ss s{ss} s[s]} so}", "apiVersion", "v1", "kind", "PersistentVolume", "metadata",
                   "name", name, "annotations", STORAGE_MADE_BY, STORAGE_LOCAL, "finalizers",
                   STORAGE_DATA_FINALIZER, "spec", spec);
+    if (link && strcmp(link, strrchr(path, '/') + 1) != 0)
+        json_set_str(json_at(volume, "metadata", "annotations"), PATH_LINK, link);
     return keeps(class) && make_kept(volume, class, root, node, err) ? NULL : json_incref(volume);
 }
 

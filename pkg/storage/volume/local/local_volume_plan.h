@@ -17,6 +17,9 @@
 #define LOCAL_LIMIT_NEVER "Never"
 const char *local_volume_limit(const json_t *class);
 
+/* Whether volumes can be created with the parameters of a class. */
+int local_volume_check_class(const json_t *class, struct err *err);
+
 /* The parameters of a class of kept volumes, which each of them has as annotations. */
 struct local_keeping {
     size_t copies;

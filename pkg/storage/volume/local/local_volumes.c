@@ -16,6 +16,7 @@
 #include "volume/claim_volume.h"
 #include "volume/local/kept_lineage.h"
 #include "volume/local/local_volume_plan.h"
+#include "volume/local/path_link.h"
 #include "volume/local/size_limit.h"
 #include "volume/volume.h"
 
@@ -100,6 +101,7 @@ static int check_claim(struct local_volumes *l, const json_t *claim, const json_
     mem_auto char *dir = realpath(local_volume_path(volume), NULL);
     if (!dir || rmdir(dir) != 0)
         return 0; /* what has contents is not new */
+    path_link_remove(volume);
     rc = client_delete(l->client, &volumes, NULL, kube_name(volume), NULL, err);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
@@ -132,8 +134,10 @@ static int make(struct local_volumes *l, const json_t *claim, const json_t *clas
     int rc = client_get(l->client, &volumes, NULL, kube_name(volume), &made, err);
     if (rc != ERR_NOT_FOUND)
         return rc;
-    rc = storage_snapshot_of(claim) ? make_filled(l, claim, class, volume, err)
-                                    : size_limit_make(volume, local_volume_limit(class), err);
+    rc = path_link_make(volume, err);
+    if (!rc)
+        rc = storage_snapshot_of(claim) ? make_filled(l, claim, class, volume, err)
+                                        : size_limit_make(volume, local_volume_limit(class), err);
     if (!rc)
         rc = client_create(l->client, &volumes, NULL, volume, NULL, err);
     if (rc == ERR_EXISTS)
@@ -212,6 +216,7 @@ static int remove_data(struct local_volumes *l, const json_t *volume, struct err
         return err->code;
     if (tree_remove(path) != 0)
         return err_set_errno(err, "remove %s", path);
+    path_link_remove(volume);
     log_info("storage", "removed the data of volume %s", kube_name(volume));
     return 0;
 }

@@ -68,8 +68,9 @@ static void test_what_cannot_be_made(void **state)
     assert_string_equal(err.message, "rancher.io/local-path does not support block volume provisioning");
     assert_null(make("{'spec':{'accessModes':['ReadWriteMany']}}", "{}", &err));
     assert_null(make(CLAIM(""), "{'parameters':{'nodePath':'here'}}", &err));
-    assert_null(make(CLAIM(""), "{'parameters':{'pathPattern':'x'}}", &err));
-    assert_string_equal(err.message, "the parameter \"pathPattern\" of the StorageClass is not supported");
+    assert_null(make(CLAIM(""), "{'parameters':{'nodeAffinityKey':'x'}}", &err));
+    assert_string_equal(err.message,
+                        "the parameter \"nodeAffinityKey\" of the StorageClass is not supported");
 }
 
 /* status and metadata are set in a volume that the node has made. */
