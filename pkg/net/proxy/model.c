@@ -423,14 +423,17 @@ bool proxy_model_node(struct proxy_model *m, const json_t *node, bool gone)
 {
     bool changed = store(m->nodes, node, gone ? NULL : node_of(node));
     m->stale_nodes |= changed;
+    m->stale_policies |= changed; /* they may admit its ingress */
     m->lends |= kube_annotation(node, NETWORK_LENT) != NULL;
     return changed;
 }
 
 void proxy_model_far(struct proxy_model *m, json_t *far)
 {
-    if (!json_equal(m->far, far))
+    if (!json_equal(m->far, far)) {
         json_object_set_new(m->stale_services, PROXY_MODEL_API, json_true());
+        m->stale_policies = true;
+    }
     json_decref(m->far);
     m->far = far;
 }

@@ -17,6 +17,7 @@
 #include "base/ip_lenient.h"
 #include "base/mem.h"
 #include "codec/json.h"
+#include "helpers/ingress_identity.h"
 #include "object/selector/selector.h"
 #include "proxy/policy_limit.h"
 
@@ -205,6 +206,38 @@ static void add_dns(const struct work *w, const json_t *rule, const char *protoc
                    protocol, w->scope->options->dns_port);
 }
 
+/* ---- the built-in ingress ---- */
+
+/* Adds the addresses from which the nodes that run it connect to pods: their own, and through the tunnel the
+ * first two of their pod CIDR. The own address of a node behind the tunnel may be another host's here. */
+static void select_ingress(json_t *out, const struct work *w)
+{
+    const char *name;
+    json_t *node;
+    json_object_foreach(w->model->nodes, name, node)
+    {
+        const char *inner = proxy_model_ip(node, "inner", w->scope->family);
+        const char *cidr = proxy_model_ip(node, "pods", w->scope->family);
+        char text[IP_TEXT_MAX];
+        struct ip network;
+        if (!json_array_size(json_at(node, "ingressPorts")))
+            continue;
+        if (inner && !json_at(w->model->far, name))
+            json_object_set(out, inner, node);
+        for (uint32_t i = 0; i < 2 && cidr && ip_parse_network(&network, cidr); i++) {
+            struct ip address = ip_part(&network, ip_family_bits(network.family), i);
+            json_object_set(out, ip_print(text, &address), node);
+        }
+    }
+}
+
+/* Other processes of a node have these addresses too, so a peer has to ask for the ingress by its labels. */
+static bool peer_is_ingress(const struct work *w, const json_t *peer)
+{
+    const json_t *labels = json_at(w->model->namespaces, INGRESS_IDENTITY_NAMESPACE);
+    return !w->direction->out && ingress_selected_by_peer(peer, w->namespace, labels) == INGRESS_BY_LABEL;
+}
+
 /* ---- policies ---- */
 
 static bool put_network(struct buf *out, const struct work *w, const json_t *value)
@@ -252,6 +285,8 @@ static void add_peers(const struct work *w, const json_t *peers, const char *por
             add_block(w, json_at(peer, "ipBlock"), i, ports);
         else
             select_pods(pods, w, w->pods, peer);
+        if (peer_is_ingress(w, peer))
+            select_ingress(pods, w);
     }
     table_name(set, "peers", "%s", ports);
     table_set(w->table, set, "%s", w->scope->type);

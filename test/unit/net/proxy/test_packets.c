@@ -120,6 +120,31 @@ static void ingress_by_peers(void)
     assert_passes(B1, host_ip(A1), 1);
 }
 
+static void put_ingress_ports(const char *ports)
+{
+    hosts_note(proxy_model_node,
+               jq("{'metadata':{'name':'n1','annotations':{'katena.io/ingress-ports':'%s'}},"
+                  "'spec':{'podCIDR':'10.42.1.0/24','podCIDRs':['','fd00:42:0:1::/64']},"
+                  "'status':{'addresses':[{'type':'InternalIP','address':'%s'}]}}",
+                  ports, host_ip(NODE_B)),
+               false);
+    hosts_apply();
+}
+
+static void ingress_of_another_node(void)
+{
+    put_ingress_ports("80,443");
+    put_policy("p", "Ingress", "{'from':[{'namespaceSelector':{}}]}");
+    assert_dropped(NODE_B, host_ip(A1), 1);
+    put_policy("p", "Ingress",
+               "{'from':[{'namespaceSelector':{},'podSelector':{'matchLabels':{'app.kubernetes.io/"
+               "name':'traefik'}}}]}");
+    assert_passes(NODE_B, host_ip(A1), 1);
+    assert_dropped(B1, host_ip(A1), 1);
+    put_ingress_ports("");
+    assert_dropped(NODE_B, host_ip(A1), 1);
+}
+
 static void ports(void)
 {
     put_policy("p", "Ingress",
@@ -699,6 +724,7 @@ static void run(void **state)
 
 static const struct CMUnitTest tests[] = {
     CASE(ingress_by_peers),
+    CASE(ingress_of_another_node),
     CASE(ports),
     CASE(egress),
     CASE(clients_keep_their_address),
