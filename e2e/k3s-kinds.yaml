@@ -17,6 +17,10 @@ items:
   spec: {group: helm.cattle.io, names: {plural: helmcharts, kind: HelmChart}, scope: Namespaced, versions: *versions}
 - apiVersion: apiextensions.k8s.io/v1
   kind: CustomResourceDefinition
+  metadata: {name: helmchartconfigs.helm.cattle.io}
+  spec: {group: helm.cattle.io, names: {plural: helmchartconfigs, kind: HelmChartConfig}, scope: Namespaced, versions: *versions}
+- apiVersion: apiextensions.k8s.io/v1
+  kind: CustomResourceDefinition
   metadata:
     name: middlewares.traefik.io
     annotations: {meta.helm.sh/release-name: traefik-crd, meta.helm.sh/release-namespace: kube-system}

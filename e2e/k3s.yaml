@@ -57,6 +57,30 @@ items:
   kind: PersistentVolumeClaim
   metadata: {name: data, namespace: shop, annotations: {volume.kubernetes.io/selected-node: barn}}
   spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}, volumeName: pvc-0c1d}
+- apiVersion: storage.k8s.io/v1
+  kind: StorageClass
+  metadata: {name: readable}
+  provisioner: rancher.io/local-path
+  volumeBindingMode: WaitForFirstConsumer
+  parameters: {pathPattern: "{{ .PVC.Namespace }}/{{ .PVC.Name }}/"}
+- apiVersion: v1
+  kind: PersistentVolume
+  metadata: {name: pvc-0e2f, annotations: {pv.kubernetes.io/provisioned-by: rancher.io/local-path}}
+  spec:
+    accessModes: [ReadWriteOnce]
+    capacity: {storage: 1Gi}
+    storageClassName: readable
+    claimRef: {namespace: shop, name: photos}
+    local: {path: STORAGE/shop/photos}
+    nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [barn]}]}]}}
+- apiVersion: v1
+  kind: ConfigMap
+  metadata:
+    name: local-path-config
+    namespace: kube-system
+    annotations: {objectset.rio.cattle.io/owner-gvk: "k3s.cattle.io/v1, Kind=Addon", objectset.rio.cattle.io/owner-name: local-storage}
+  data: {config.json: '{"nodePathMap": [{"node": "barn", "paths": ["/mnt/disk"]}]}'}
+- {apiVersion: helm.cattle.io/v1, kind: HelmChartConfig, metadata: {name: traefik, namespace: kube-system}, spec: {valuesContent: "logs: {}"}}
 - apiVersion: apiextensions.k8s.io/v1
   kind: CustomResourceDefinition
   metadata: {name: tills.shop.example}

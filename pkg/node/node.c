@@ -20,6 +20,7 @@
 #include "helpers/network.h"
 #include "http/http.h"
 #include "image/images.h"
+#include "import/reporter.h"
 #include "ingress/ingress.h"
 #include "kubelet/kubelet.h"
 #include "kubelet/node/pod_network.h"
@@ -160,6 +161,7 @@ static int start_control_loops(struct node *node, struct err *err)
                                       .other_servers = aggregator_other_servers(node->api),
                                       .node_name = node->options.control_plane_only ? NULL : node->name,
                                       .node_grace_us = node->options.node_monitor_grace_us};
+    node->findings = findings_reporter_start(node->controller_client);
     return manager_start(&node->manager, &manager, err);
 }
 
@@ -583,6 +585,7 @@ static void stop(struct node *node, struct node_options *next)
     backup_stop(node->backup);
     alerts_stop(node->alerts);
     ingress_stop(node->ingress);
+    findings_reporter_stop(node->findings);
     if (node->manager)
         manager_stop(node->manager);
     node_stop_scheduler(node);

@@ -5,7 +5,7 @@ programs=${KUBERNETES:-$TOOLS/kubernetes/bin}
 trap 'kill -KILL $(jobs -p) || true; net_finish' EXIT
 export HELM_CACHE_HOME=$TEST_DIR/h HELM_CONFIG_HOME=$TEST_DIR/h HELM_DATA_HOME=$TEST_DIR/h
 old() { "$KUBECTL" --kubeconfig k3s.yaml "$@"; }
-import() { "$KATENA" import --from k3s.yaml --data-dir "$(net_dir 1)" "$@"; }
+import() { "$KATENA" import --from k3s.yaml --volumes-from storage --data-dir "$(net_dir 1)" "$@"; }
 
 kubernetes_start() {
     openssl ecparam -genkey -noout -name prime256v1 -out admin.key
@@ -32,7 +32,7 @@ kubernetes_start() {
 kubernetes_start
 NET_OPTIONS=()
 net_begin 1
-mkdir -p "$(net_dir 1)/images" chart/templates storage/pvc-0c1d_shop_data
+mkdir -p "$(net_dir 1)/images" chart/templates storage/pvc-0c1d_shop_data storage/shop/photos
 cp "$ROOT"/build/images/busybox*.tar "$(net_dir 1)/images/"
 net_node_start 1
 

@@ -41,6 +41,10 @@ static void plan_object(struct import *im, const char *resource, const json_t *o
     struct item item = {.resource = resource, .object = object};
     if (why && *why)
         import_tell(im, "left", &item, why);
+    bool missed =
+        why && (!*why || !strcmp(resource, "nodes")) && !import_is_stock(resource, object, im->source);
+    if (!why || missed)
+        import_find(im, &item, why ? "left" : "differs");
     if (why)
         return;
     json_auto_t *notes = json_array();
@@ -90,6 +94,8 @@ static int carry_out(struct import *im, struct err *err)
         return err_set(err, ERR_INVALID, "nothing was imported, since pods would start without their data");
     write_items(im, false);
     write_items(im, true);
+    if (!o->dry_run)
+        import_record_events(im);
     if (o->result) {
         json_set_int(o->result, "imported", (int64_t)im->created);
         json_set_int(o->result, "existing", (int64_t)im->found);
@@ -103,13 +109,16 @@ static int carry_out(struct import *im, struct err *err)
 int import_run(const struct import_options *options, struct err *err)
 {
     json_auto_t *resources = json_object(), *source = json_object(), *nodes = json_object();
-    json_auto_t *uids = json_object(), *defined = json_object();
+    json_auto_t *uids = json_object(), *defined = json_object(), *events = json_array(),
+                *cache = json_object();
     struct import im = {.options = options,
                         .resources = resources,
                         .source = source,
                         .nodes = nodes,
                         .uids = uids,
-                        .defined = defined};
+                        .defined = defined,
+                        .events = events,
+                        .cluster = {import_future_objects, &im, cache, source}};
     int rc = read_nodes(&im, err) ?: import_read(&im, err);
     if (rc)
         return rc;

@@ -2,6 +2,7 @@
 #ifndef KATENA_IMPORT_INTERNAL_H
 #define KATENA_IMPORT_INTERNAL_H
 
+#include "import/findings.h"
 #include "import/import.h"
 #include "import/plan.h"
 
@@ -21,6 +22,8 @@ struct import {
     json_t *nodes;     /* of this cluster: {NAME: whether it is the one on this host} */
     json_t *uids;      /* the new ones by the old */
     json_t *defined;   /* resources whose definitions come along */
+    json_t *events;    /* to record at the end: [{object, messages}] */
+    struct findings_cluster cluster;
     struct item *items;
     size_t count, created, found, failed;
 };
@@ -34,6 +37,15 @@ static inline int import_ask(const struct import_api *api, const char *method, c
 /* A line of the report. */
 void import_tell(const struct import *im, const char *word, const struct item *item, const char *text);
 void import_failed(struct import *im, const struct item *item, const struct err *err);
+
+/* Appends all objects of a resource that the source serves, from either cluster. */
+int import_list(struct import *im, const struct import_api *api, const char *resource, json_t *all,
+                struct err *err);
+
+/* The list of struct findings_cluster: what is here, and what comes along. */
+json_t *import_future_objects(void *import, const char *resource);
+void import_find(struct import *im, const struct item *item, const char *word);
+void import_record_events(struct import *im);
 
 int import_read(struct import *im, struct err *err); /* fills resources and source */
 void import_volumes(struct import *im);              /* copies all, or none */

@@ -13,13 +13,16 @@ static int get(struct import *im, const char *path, json_t **out, struct err *er
     return import_ask(&im->options->from, "GET", path, NULL, out, err);
 }
 
-static int list_all(struct import *im, const char *path, const char *plural, json_t *all, struct err *err)
+int import_list(struct import *im, const struct import_api *api, const char *resource, json_t *all,
+                struct err *err)
 {
+    const char *path = json_str(im->resources, resource, "path"),
+               *plural = json_str(im->resources, resource, "plural");
     buf_auto struct buf next = BUF_INIT;
     for (int pages = 0; pages < PAGES_MAX; pages++) {
         mem_auto char *url = mem_printf("%s/%s?limit=%d&continue=%s", path, plural, PAGE, buf_str(&next));
         json_auto_t *page = NULL;
-        if (get(im, url, &page, err))
+        if (import_ask(api, "GET", url, NULL, &page, err))
             return err_wrap(err, "cannot list %s", plural);
         json_array_extend(all, json_at(page, "items"));
         buf_clear(&next);
@@ -64,7 +67,7 @@ static int read_version(struct import *im, const char *group, const char *versio
         json_object_set_new(im->resources, resource,
                             json_pack("{ss ss sb}", "path", path, "plural", plural, "status",
                                       has(json_at(list, "resources"), "name", status)));
-        if (list_all(im, path, plural, all, err))
+        if (import_list(im, &im->options->from, resource, all, err))
             return err->code;
         json_array_foreach(all, k, object)
         {

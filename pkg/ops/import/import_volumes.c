@@ -12,6 +12,7 @@
 #include "codec/json.h"
 #include "pack/pack.h"
 #include "volume/local/local_volume_plan.h"
+#include "volume/local/path_link.h"
 #include "volume/volume.h"
 
 #include <assert.h>
@@ -20,6 +21,7 @@
 #include <unistd.h>
 
 #define TRIES 5
+#define K3S_STORAGE "/var/lib/rancher/k3s/storage"
 
 struct stamp {
     dev_t device;
@@ -107,34 +109,102 @@ static const char *own_node(const struct import *im)
     return "";
 }
 
+static const json_t *source_object(const struct import *im, const char *resource, const char *namespace,
+                                   const char *name)
+{
+    const json_t *each;
+    size_t i;
+    json_array_foreach(json_at(im->source, resource), i, each)
+    {
+        if (!strcmp(kube_name(each), name) && !strcmp(kube_namespace(each), namespace))
+            return each;
+    }
+    return NULL;
+}
+
+/* The end of a volume's path that the pathPattern of its class has given it; the caller's. NULL: none. */
+static char *patterned_path(const struct import *im, const json_t *volume)
+{
+    const json_t *ref = json_at(volume, "spec", "claimRef");
+    const json_t *class = source_object(im, "storageclasses.storage.k8s.io", "",
+                                        json_str_or_empty(volume, "spec", "storageClassName"));
+    const json_t *claim = source_object(im, "persistentvolumeclaims", json_str_or_empty(ref, "namespace"),
+                                        json_str_or_empty(ref, "name"));
+    json_auto_t *deleted = json_pack("{sO*}", "metadata", ref);
+    const char *pattern = json_str(class, "parameters", "pathPattern"), *old = local_volume_path(volume);
+    struct err err;
+    char *end = pattern ? path_link_expand(pattern, claim ?: deleted, kube_name(volume), &err) : NULL;
+    if (end && strlen(old) > strlen(end) && old[strlen(old) - strlen(end) - 1] == '/' &&
+        !strcmp(old + strlen(old) - strlen(end), end))
+        return end;
+    free(end);
+    return NULL;
+}
+
+/* The directory with its data on this host; the caller's. A pattern can give any path, so that one has to be
+ * in k3s' storage or in the one that the user has named. */
+static char *find_data(const struct import *im, const json_t *volume, const char *link, struct err *err)
+{
+    const char *old = local_volume_path(volume), *root = im->options->volumes_from
+                                                             ?: link ? K3S_STORAGE
+                                                                     : NULL;
+    mem_auto char *named = root ? mem_printf("%s/%s", root, link ?: strrchr(old, '/') + 1) : mem_strdup(old);
+    mem_auto char *real_root = link ? realpath(root, NULL) : NULL;
+    char *from = realpath(named, NULL);
+    if (!from) {
+        err_set_errno(err, "copy or mount the storage of %s, and pass it with --volumes-from: %s",
+                      import_volume_node(volume), named);
+        return NULL;
+    }
+    if (!link ||
+        (real_root && !strncmp(from, real_root, strlen(real_root)) && from[strlen(real_root)] == '/'))
+        return from;
+    free(from);
+    err_set(err, ERR_INVALID, "%s leads out of %s", named, root);
+    return NULL;
+}
+
 /* A copy is noted in staged, with the path that it is to get. */
 static int bring(struct import *im, struct item *item, const char *node, json_t *staged, struct err *err)
 {
     const struct import_options *o = im->options;
     const char *old = local_volume_path(item->object);
+    bool plain = local_volume_has_own_directory(item->object);
+    mem_auto char *link = patterned_path(im, item->object);
     /* Or whoever may write volumes there would get any folder of this host. */
-    if (!local_volume_has_own_directory(item->object))
+    if (!plain && !link)
         return err_set(err, ERR_INVALID, "%s is not named after its volume, as local-path would name it",
                        old);
-    const char *name = strrchr(old, '/') + 1;
+    mem_auto char *name =
+        plain ? mem_strdup(strrchr(old, '/') + 1) : mem_printf("%s_data", kube_name(item->object));
     mem_auto char *to = mem_printf("%s/storage/%s", o->data_dir, name);
     bool elsewhere = json_is_false(json_at(im->nodes, node));
     import_volume_place(item->wanted, elsewhere ? node : own_node(im), to, elsewhere);
+    if (link && strcmp(link, name) != 0)
+        json_set_str(json_at(item->wanted, "metadata", "annotations"), PATH_LINK, link);
     if (elsewhere)
         import_tell(im, "differs", item, "its pods wait until the import is also run on its own node");
     if (elsewhere || !access(to, F_OK))
         return 0;
-    mem_auto char *named = o->volumes_from ? mem_printf("%s/%s", o->volumes_from, name) : mem_strdup(old);
-    mem_auto char *from = realpath(named, NULL),
+    mem_auto char *from = find_data(im, item->object, link, err),
                   *beside = mem_printf("%s/storage/.import/%s", o->data_dir, name);
     if (!from)
-        return err_set_errno(err, "copy or mount the storage of %s, and pass it with --volumes-from: %s",
-                             node, named);
+        return err->code;
     import_tell(im, "data", item, from);
     if (o->dry_run)
         return 0;
     json_set_str(staged, beside, to);
     return copy_at_rest(from, beside, err);
+}
+
+/* A volume works without its link. */
+static void link_volumes(struct import *im)
+{
+    struct err err;
+    for (struct item *item = im->items; item < im->items + im->count; item++)
+        if (!strcmp(item->resource, "persistentvolumes") && !access(local_volume_path(item->wanted), F_OK) &&
+            path_link_make(item->wanted, &err))
+            import_tell(im, "differs", item, err.message);
 }
 
 void import_volumes(struct import *im)
@@ -158,4 +228,6 @@ void import_volumes(struct import *im)
         }
         tree_remove(beside);
     }
+    if (!im->failed && !im->options->dry_run)
+        link_volumes(im);
 }

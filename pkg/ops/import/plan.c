@@ -3,8 +3,8 @@
 
 #include "client/kube.h"
 #include "codec/json.h"
-#include "ingress/annotations.h"
 #include "object/storage.h"
+#include "volume/local/path_link.h"
 
 #include <string.h>
 
@@ -73,7 +73,7 @@ static void change_volume(json_t *volume, json_t *notes)
     json_t *spec = json_at(volume, "spec");
     bool bound = !strcmp(json_str_or_empty(volume, "status", "phase"), "Bound"),
          copied = import_volume_node(volume);
-    drop(json_at(volume, "metadata", "annotations"), STORAGE_CHOSEN, STORAGE_LIMITED_BY);
+    drop(json_at(volume, "metadata", "annotations"), STORAGE_CHOSEN, STORAGE_LIMITED_BY, PATH_LINK);
     if (bound)
         drop(json_at(spec, "claimRef"), "uid", "resourceVersion");
     if (!copied || !bound)
@@ -81,27 +81,6 @@ static void change_volume(json_t *volume, json_t *notes)
     if (!copied)
         note(notes,
              "its data is not copied, and both clusters refer to it: its reclaim policy here is Retain");
-}
-
-static void change_ingress(json_t *ingress, json_t *notes)
-{
-    struct ingress_annotations asks;
-    const char *name;
-    const json_t *value;
-    size_t i;
-    ingress_annotations_read(&asks, ingress);
-    json_object_foreach(asks.unmet, name, value)
-        note(notes, "katena's ingress blocks its paths: %s %s", name, json_or_empty_(value));
-    json_array_foreach(asks.ignored, i, value)
-        note(notes, "%s has no effect without its own controller", json_or_empty_(value));
-    ingress_annotations_free(&asks);
-}
-
-static void change_service(json_t *service, json_t *notes)
-{
-    const char *name = ingress_service_restriction(service);
-    if (name)
-        note(notes, "katena's ingress blocks the paths to it: %s may restrict access", name);
 }
 
 static void change_chart(json_t *chart, json_t *notes)
@@ -125,8 +104,6 @@ static const struct {
     {"secrets", change_secret},
     {"persistentvolumeclaims", change_claim},
     {"persistentvolumes", change_volume},
-    {"services", change_service},
-    {"ingresses.networking.k8s.io", change_ingress},
     {"helmcharts.helm.cattle.io", change_chart},
     {"mutatingwebhookconfigurations.admissionregistration.k8s.io", change_webhooks},
 };

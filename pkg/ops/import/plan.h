@@ -16,8 +16,11 @@ bool import_reads(const char *resource);
 #define IMPORT_RANKS 7
 int import_rank(const char *resource);
 
-/* Why an object stays behind; "": nobody will miss it; NULL: it comes over. Static. */
+/* Why an object stays behind; "": no reason but its findings; NULL: it comes over. Static. */
 const char *import_leaves(const char *resource, const json_t *object, const json_t *source);
+
+/* Whether Kubernetes or k3s made it, and a user has no settings in it, so that it needs no findings. */
+bool import_is_stock(const char *resource, const json_t *object, const json_t *source);
 
 /* The object as it is to be created, without owners; the caller's. What will differ is added to notes, an
  * array. nodes has the names of this cluster's as its members. */

@@ -3,19 +3,14 @@
 
 #include "client/kube.h"
 #include "codec/json.h"
+#include "import/findings.h"
+#include "import/matches.h"
 
-#include <fnmatch.h>
 #include <string.h>
-
-/* As in a shell with extglob. text may be NULL. */
-static bool matches(const char *text, const char *pattern)
-{
-    return text && !fnmatch(pattern, text, FNM_EXTMATCH);
-}
 
 bool import_reads(const char *resource)
 {
-    return !matches(resource, "@(events|events.events.k8s.io|leases.coordination.k8s.io|*.k3s.cattle.io|"
+    return !matches(resource, "@(events|events.events.k8s.io|leases.coordination.k8s.io|"
                               "*.certificates.k8s.io|@(ipaddresses|servicecidrs).networking.k8s.io|"
                               "@(csinodes|csistoragecapacities|volumeattachments).storage.k8s.io|"
                               "resourceslices.resource.k8s.io|controllerrevisions.apps)");
@@ -61,13 +56,15 @@ static bool is_of_kubernetes(const char *resource, const json_t *object)
            matches(kube_annotation(object, "apf.kubernetes.io/autoupdate-spec"), "true");
 }
 
+/* The files of k3s' own manifests, but for that of the RuntimeClasses, which are imported. */
+static const char packaged[] =
+    "@(coredns|local-storage|traefik|gateway-api-crd|ccm|rolebindings|aggregated-metrics-reader|"
+    "auth-delegator|auth-reader|resource-reader|metrics-apiservice|"
+    "metrics-server-deployment|metrics-server-service)";
+
 /* What k3s applies names whom it is for: a file of its manifests, a Service, a HelmChart. */
 static bool is_of_k3s(const json_t *object)
 {
-    static const char packaged[] =
-        "@(coredns|local-storage|traefik|gateway-api-crd|ccm|rolebindings|aggregated-metrics-reader|"
-        "auth-delegator|auth-reader|resource-reader|metrics-apiservice|"
-        "metrics-server-deployment|metrics-server-service)";
     const char *owner = kube_annotation(object, "objectset.rio.cattle.io/owner-gvk");
     bool record = matches(json_str(object, "type"), "helm.sh/release.v1");
     const char *release =
@@ -108,16 +105,27 @@ static bool has_own_labels(const json_t *node)
     json_t *value;
     json_object_foreach(json_at(node, "metadata", "labels"), label, value)
     {
-        if (!matches(label, "?(beta.|node.|node-role.)kubernetes.io/*"))
+        if (!matches(label,
+                     "@(?(beta.|node.)kubernetes.io/*|node-role.kubernetes.io/@(control-plane|master|etcd))"))
             return true;
     }
     return json_array_size(json_at(node, "spec", "taints"));
+}
+
+bool import_is_stock(const char *resource, const json_t *object, const json_t *source)
+{
+    if (!strcmp(resource, "addons.k3s.cattle.io"))
+        return matches(kube_name(object), packaged) || !strcmp(kube_name(object), "runtimes");
+    return is_made_again(resource, object, source) || is_of_kubernetes(resource, object) ||
+           (is_of_k3s(object) && strcmp(resource, "configmaps") != 0);
 }
 
 const char *import_leaves(const char *resource, const json_t *object, const json_t *source)
 {
     if (!strcmp(resource, "nodes"))
         return has_own_labels(object) ? "apply its labels and taints to a node of this cluster" : "";
+    if (matches(resource, "*.k3s.cattle.io") || findings_upgrades_k3s(resource, object))
+        return "";
     if (kube_annotation(object, "kubernetes.io/config.mirror"))
         return "it is a static pod: put its file into pod-manifests";
     if (is_of_kubernetes(resource, object) || is_made_again(resource, object, source))

@@ -1,0 +1,210 @@
+/* See findings.h: objects that rely on k3s' Traefik. */
+#include "import/findings_internal.h"
+
+#include "helpers/ingress_identity.h"
+#include "ingress/annotations.h"
+#include "ingress/plan.h"
+
+#define INSTALL "install Traefik's chart"
+#define SERVICE_OPTION "traefik.ingress.kubernetes.io/service."
+
+static bool lacks_traefik(const struct finder *f)
+{
+    return !finder_runs(f, "?(mirrored-library-)traefik?(-hub)", "traefik");
+}
+
+static bool is_served_here(const struct finder *f, const json_t *ingress)
+{
+    const json_t *all = finder_list(f, "ingressclasses.networking.k8s.io"), *class;
+    json_auto_t *classes = json_object();
+    size_t i;
+    json_array_foreach(all, i, class) json_object_set(classes, kube_name(class), (json_t *)class);
+    return ingress_is_ours(ingress, classes);
+}
+
+void find_traefik_kind(const struct finder *f)
+{
+    const char *kind = json_str(f->object, "kind");
+    const char *instead =
+        matches(kind, "IngressRoute")             ? ", or write an Ingress"
+        : matches(kind, "IngressRoute@(TCP|UDP)") ? ", or use a Service of type LoadBalancer"
+        : json_at(f->object, "spec", "redirectScheme")
+            ? ", or annotate the Ingress with katena.io/ssl-redirect"
+        : json_at(f->object, "spec", "ipAllowList") || json_at(f->object, "spec", "ipWhiteList")
+            ? ", or annotate the Ingress with ingress.kubernetes.io/allowlist-source-range"
+        : matches(kind, "TLSStore") ? ", or name the Secret in the tls of each Ingress"
+                                    : "";
+    if (lacks_traefik(f))
+        finder_add(f, "it has no effect, because katena's ingress is not Traefik: " INSTALL "%s", instead);
+}
+
+void find_traefik_class(const struct finder *f)
+{
+    if (matches(json_str(f->object, "spec", "controller"), "traefik.io/ingress-controller") &&
+        lacks_traefik(f))
+        finder_add(f, "no controller serves its Ingresses: " INSTALL
+                      ", or create it with the controller " INGRESS_CONTROLLER);
+}
+
+void find_traefik_gateway(const struct finder *f)
+{
+    bool bundled = matches(json_str(f->object, "spec", "gatewayClassName"), "traefik");
+    const json_t *parent;
+    size_t i;
+    json_array_foreach(json_at(f->object, "spec", "parentRefs"), i, parent) bundled |=
+        matches(json_str(parent, "name"), "traefik-gateway");
+    if (bundled && lacks_traefik(f))
+        finder_add(f, "it is not served, because katena's ingress has no Gateway API: " INSTALL
+                      ", or write an Ingress");
+}
+
+/* Also with a Traefik that was installed in another way: only a HelmChart reads these values. */
+void find_traefik_values(const struct finder *f)
+{
+    const char *name = kube_name(f->object);
+    if (matches(name, "traefik?(-crd)") &&
+        !finder_get(f, "helmcharts.helm.cattle.io", kube_namespace(f->object), name))
+        finder_add(f,
+                   "it has no effect, because katena has no HelmChart %s: create one for Traefik's chart. To "
+                   "redirect to HTTPS without Traefik, annotate each Ingress with katena.io/ssl-redirect",
+                   name);
+}
+
+/* The details of a cookie count with the cookie. nativelb changes only how the pods are reached. */
+static bool is_lost(const char *option, const char *value)
+{
+    if (!strcmp(option, "passhostheader"))
+        return matches(value, "false");
+    return !matches(option, "@(serversscheme|nativelb|nodeportlb|sticky.cookie.*)") &&
+           !matches(value, "?(false)");
+}
+
+void find_traefik_annotations(const struct finder *f)
+{
+    const char *name;
+    const json_t *value;
+    json_object_foreach(json_at(f->object, "metadata", "annotations"), name, value)
+    {
+        if (matches(name, SERVICE_OPTION "*") &&
+            is_lost(name + strlen(SERVICE_OPTION), json_or_empty_(value)) && lacks_traefik(f))
+            finder_add(f, "%s has no effect in katena's ingress: " INSTALL, name);
+    }
+}
+
+void find_traefik_selector(const struct finder *f)
+{
+    const json_t *selector = json_at(f->object, "spec", "selector");
+    if (selector && ingress_selected(selector) == INGRESS_BY_LABEL && lacks_traefik(f))
+        finder_add(f, "it selects nothing, because katena's ingress has no pods and no Service: " INSTALL
+                      ", or use the addresses in the status of an Ingress");
+}
+
+/* ---- NetworkPolicies ---- */
+
+struct peers {
+    bool by_label, among_others, by_address;
+};
+
+static struct peers read_peers(const struct finder *f, const char *direction, const char *member)
+{
+    json_auto_t *labels = json_pack("{ss}", "kubernetes.io/metadata.name", INGRESS_IDENTITY_NAMESPACE);
+    const json_t *rule, *peer;
+    struct peers peers = {false, false, false};
+    size_t i, k;
+    json_array_foreach(json_at(f->object, "spec", direction), i, rule)
+    {
+        json_array_foreach(json_at(rule, member), k, peer)
+        {
+            enum ingress_selection how = ingress_selected_by_peer(peer, kube_namespace(f->object), labels);
+            peers.by_label |= how == INGRESS_BY_LABEL;
+            peers.among_others |= how == INGRESS_AMONG_OTHERS;
+            peers.by_address |= json_at(peer, "ipBlock") != NULL;
+        }
+    }
+    return peers;
+}
+
+static bool may_have_ingress(const struct finder *f)
+{
+    const json_t *all = finder_list(f, "ingresses.networking.k8s.io"), *ingress;
+    size_t i;
+    json_array_foreach(all, i, ingress)
+    {
+        if (!strcmp(kube_namespace(ingress), kube_namespace(f->object)) && is_served_here(f, ingress))
+            return true;
+    }
+    return !f->cluster;
+}
+
+void find_traefik_policy(const struct finder *f)
+{
+    struct peers from = read_peers(f, "ingress", "from"), to = read_peers(f, "egress", "to");
+    if (from.among_others && !from.by_label && !from.by_address && may_have_ingress(f))
+        finder_add(f,
+                   "it admits k3s' Traefik as one of many pods, but not katena's ingress on other nodes: add "
+                   "a peer for the label app.kubernetes.io/name=traefik in the namespace kube-system");
+    if (to.by_label && lacks_traefik(f))
+        finder_add(f,
+                   "its egress rule for Traefik's pods does not lead to katena's ingress: allow the nodes' "
+                   "addresses with an ipBlock");
+    if (!strcmp(kube_namespace(f->object), INGRESS_IDENTITY_NAMESPACE) &&
+        ingress_selected(json_at(f->object, "spec", "podSelector")) == INGRESS_BY_LABEL && lacks_traefik(f))
+        finder_add(f, "it does not restrict katena's ingress, which is not a pod: annotate each Ingress with "
+                      "ingress.kubernetes.io/allowlist-source-range");
+}
+
+/* ---- the name of its Service ---- */
+
+static bool names_traefik(const json_t *text)
+{
+    return strstr(json_or_empty_(text), "traefik.kube-system");
+}
+
+static bool container_names_traefik(const json_t *container)
+{
+    const json_t *each;
+    bool found = false;
+    size_t i;
+    json_array_foreach(json_at(container, "command"), i, each) found |= names_traefik(each);
+    json_array_foreach(json_at(container, "args"), i, each) found |= names_traefik(each);
+    json_array_foreach(json_at(container, "env"), i, each) found |= names_traefik(json_at(each, "value"));
+    return found;
+}
+
+void find_traefik_name(const struct finder *f)
+{
+    const json_t *containers = json_at(finder_pod(f->object), "spec", "containers"), *each;
+    bool found = names_traefik(json_at(f->object, "spec", "externalName"));
+    const char *key;
+    size_t i;
+    json_array_foreach(containers, i, each) found |= container_names_traefik(each);
+    json_object_foreach(json_at(f->object, "data"), key, each) found |= names_traefik(each);
+    if (found && lacks_traefik(f) && !finder_get(f, "services", "kube-system", "traefik"))
+        finder_add(f, "it refers to traefik.kube-system, but katena's ingress has no Service: create one "
+                      "with that name, of type ExternalName, for the name of a node");
+}
+
+/* ---- what the built-in ingress reports by itself ---- */
+
+void find_ingress_annotations(const struct finder *f)
+{
+    struct ingress_annotations asks;
+    const char *name;
+    const json_t *value;
+    size_t i;
+    if (!is_served_here(f, f->object))
+        return;
+    ingress_annotations_read(&asks, f->object);
+    json_object_foreach(asks.unmet, name, value)
+        finder_add(f, "katena's ingress blocks its paths: %s %s", name, json_or_empty_(value));
+    json_array_foreach(asks.ignored, i, value)
+        finder_add(f, "%s has no effect without its own controller", json_or_empty_(value));
+    ingress_annotations_free(&asks);
+}
+
+void find_blocked_service(const struct finder *f)
+{
+    const char *name = ingress_service_restriction(f->object);
+    if (name)
+        finder_add(f, "katena's ingress blocks the paths to it: %s may restrict access", name);
+}

@@ -1,0 +1,297 @@
+/* See reporter.h. The watch callbacks only set flags; all else belongs to the pool's one thread. */
+#include "import/reporter.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/thread_pool.h"
+#include "client/event_once.h"
+#include "client/kube.h"
+#include "client/stack.h"
+#include "codec/json.h"
+#include "import/findings.h"
+#include "object/registry.h"
+
+#include <sodium.h>
+#include <string.h>
+
+#define DELAY_US 5000000
+#define JITTER_US 3000000 /* so that one node records an Event, and the others find it */
+#define RETRY_US 60000000
+#define EVENTS_PER_PASS 100
+
+struct watched_kind {
+    struct watched_kind *next;
+    struct findings_reporter *reporter;
+    const struct schema_kind *kind;
+    char *resource;
+    const char *namespace; /* NULL: all */
+    bool short_lived;      /* pods and Jobs: many, and mostly created from a template that has the Event */
+    struct client_watch *watch;
+    atomic_bool changed;
+    bool pending;     /* it has objects whose findings depend on other objects */
+    json_t *recorded; /* the names of its Events, as members */
+};
+
+struct findings_reporter {
+    struct client *client;
+    struct pool *pool;
+    struct task follow, check;
+    struct kinds_follower follower;
+    const struct kind_set *kinds;
+    struct watched_kind *watched;
+    struct client_watch *ingresses;
+    int64_t delay_us;
+    atomic_bool pending, context_changed, stopping;
+    int budget;  /* of Events in this pass */
+    bool failed; /* a list of this pass, so that its findings may be wrong */
+};
+
+#define REPORTER_OF(task, member) \
+    ((struct findings_reporter *)((char *)(task)-offsetof(struct findings_reporter, member)))
+
+static struct client_resource resource_of(const struct schema_kind *kind)
+{
+    return (struct client_resource){kind->group, kind->version, kind->plural};
+}
+
+/* As in plan.h; the caller's. NULL: its objects are not stored as this kind. */
+static char *name_of(const struct schema_kind *kind)
+{
+    if (kind->virtual_ || !schema_is_storage(kind))
+        return NULL;
+    return mem_printf("%s%s%s", kind->plural, *kind->group ? "." : "", kind->group);
+}
+
+/* ---- on the dispatcher's thread ---- */
+
+static bool is_candidate(const struct watched_kind *w, const json_t *object)
+{
+    if (kube_deleting(object) || (w->short_lived && kube_controller(object)))
+        return false;
+    findings_auto struct findings found = findings_of(w->resource, object, NULL);
+    return json_array_size(found.events);
+}
+
+static void check_soon(struct findings_reporter *r)
+{
+    pool_schedule(r->pool, &r->check, clock_mono_us() + r->delay_us);
+}
+
+/* A component may be gone, or an Ingress new behind a policy. */
+static void note_context(struct findings_reporter *r)
+{
+    r->context_changed = true;
+    if (r->pending)
+        check_soon(r);
+}
+
+static void on_object(void *arg, enum client_event event, const json_t *object)
+{
+    struct watched_kind *w = arg;
+    if (event == CLIENT_SYNCED || (w->short_lived && event != CLIENT_ADDED))
+        return;
+    if (event == CLIENT_DELETED) {
+        note_context(w->reporter);
+    } else if (is_candidate(w, object)) {
+        w->changed = w->reporter->pending = true;
+        check_soon(w->reporter);
+    }
+}
+
+static void on_ingress(void *arg, enum client_event event, const json_t *ingress)
+{
+    (void)ingress;
+    if (event == CLIENT_ADDED)
+        note_context(arg);
+}
+
+/* ---- a pass ---- */
+
+static json_t *list_resource(void *arg, const char *resource)
+{
+    struct findings_reporter *r = arg;
+    json_t *items = NULL;
+    struct err err;
+    for (size_t i = 0; i < kind_set_count(r->kinds); i++) {
+        mem_auto char *name = name_of(kind_set_at(r->kinds, i));
+        struct client_resource of = resource_of(kind_set_at(r->kinds, i));
+        if (name && !strcmp(name, resource))
+            r->failed |= client_list(r->client, &of, NULL, NULL, NULL, &items, &err) != 0;
+    }
+    return items;
+}
+
+static json_t *pick_candidate(void *arg, json_t *object)
+{
+    return is_candidate(arg, object) ? json_incref(object) : NULL;
+}
+
+/* False: it is still to be recorded. A refusal, as in a namespace that is being deleted, is final. */
+static bool record(struct watched_kind *w, const json_t *object, const char *message, json_t *recorded)
+{
+    struct findings_reporter *r = w->reporter;
+    char version[256];
+    struct err err;
+    registry_api_version(version, sizeof(version), w->kind);
+    struct event_once about = {FINDINGS_COMPONENT, FINDINGS_REASON, version, w->kind->kind, object};
+    json_auto_t *event = event_once_new(&about, message, clock_wall_us());
+    if (!json_at(w->recorded, kube_name(event))) {
+        if (r->failed || r->stopping || r->budget-- <= 0)
+            return false;
+        int rc = client_create(r->client, &kube_events, kube_namespace(event), event, NULL, &err);
+        if (rc && rc != ERR_EXISTS)
+            log_debug(FINDINGS_COMPONENT, "event %s not recorded: %s", kube_name(event), err.message);
+        if (rc == ERR_UNAVAILABLE || rc == ERR_TIMEOUT)
+            return false;
+    }
+    json_object_set_new(recorded, kube_name(event), json_true());
+    return true;
+}
+
+/* False: some are left for the next pass. */
+static bool check_kind(struct watched_kind *w, struct findings_cluster *cluster)
+{
+    struct client_request request = {.verb = CLIENT_LIST,
+                                     .resource = resource_of(w->kind),
+                                     .namespace = w->namespace,
+                                     .extent = CLIENT_LEAN,
+                                     .pick = pick_candidate,
+                                     .pick_arg = w};
+    json_auto_t *list = NULL;
+    const json_t *object, *message;
+    struct err err;
+    size_t i, k;
+    if (client_do(w->reporter->client, &request, &list, &err))
+        return false;
+    json_t *recorded = json_object();
+    bool done = true;
+    json_array_foreach(json_at(list, "items"), i, object)
+    {
+        findings_auto struct findings found = findings_of(w->resource, object, cluster);
+        json_array_foreach(found.events, k, message) done &=
+            record(w, object, json_or_empty_(message), recorded);
+    }
+    json_decref(w->recorded);
+    w->recorded = recorded;
+    w->pending = json_array_size(json_at(list, "items"));
+    return done && !w->reporter->failed;
+}
+
+static int64_t check(struct task *task)
+{
+    struct findings_reporter *r = REPORTER_OF(task, check);
+    json_auto_t *cache = json_object();
+    struct findings_cluster cluster = {.list = list_resource, .arg = r, .cache = cache};
+    client_await_settled(r->client, &r->stopping);
+    bool all = atomic_exchange(&r->context_changed, false), done = true;
+    r->budget = EVENTS_PER_PASS;
+    r->failed = false;
+    for (struct watched_kind *w = r->watched; w && !r->stopping; w = w->next) {
+        if ((atomic_exchange(&w->changed, false) || (all && w->pending)) && !check_kind(w, &cluster)) {
+            w->changed = true;
+            done = false;
+        }
+    }
+    return done ? POOL_NEVER : clock_mono_us() + RETRY_US;
+}
+
+/* ---- kinds come and go ---- */
+
+static struct watched_kind *watch_kind(struct findings_reporter *r, const struct schema_kind *kind)
+{
+    mem_auto char *resource = name_of(kind);
+    const char *namespace = resource ? findings_watched_in(resource) : NULL;
+    if (!namespace)
+        return NULL;
+    struct client_resource of = resource_of(kind);
+    struct watched_kind *w = mem_zalloc(sizeof(*w));
+    w->reporter = r;
+    w->kind = kind;
+    w->resource = mem_strdup(resource);
+    w->namespace = *namespace ? namespace : NULL;
+    w->short_lived = !strcmp(resource, "pods") || !strcmp(resource, "jobs.batch");
+    w->watch = client_watch_start(r->client, &of, w->namespace, NULL, on_object, w);
+    return w;
+}
+
+static struct watched_kind *take(struct watched_kind **list, const struct schema_kind *kind)
+{
+    while (*list && (*list)->kind != kind)
+        list = &(*list)->next;
+    struct watched_kind *w = *list;
+    if (w)
+        *list = w->next;
+    return w;
+}
+
+static void unwatch_all(struct findings_reporter *r)
+{
+    while (r->watched) {
+        struct watched_kind *w = r->watched;
+        r->watched = w->next;
+        client_watch_stop(w->watch);
+        json_decref(w->recorded);
+        free(w->resource);
+        free(w);
+    }
+    if (r->kinds)
+        kind_set_release(r->kinds);
+}
+
+static int64_t follow(struct task *task)
+{
+    struct findings_reporter *r = REPORTER_OF(task, follow);
+    const struct kind_set *kinds = client_kinds(r->client);
+    struct watched_kind *served = NULL;
+    for (size_t i = 0; i < kind_set_count(kinds); i++) {
+        struct watched_kind *w =
+            take(&r->watched, kind_set_at(kinds, i)) ?: watch_kind(r, kind_set_at(kinds, i));
+        if (w) {
+            w->next = served;
+            served = w;
+        }
+    }
+    unwatch_all(r);
+    r->watched = served;
+    r->kinds = kinds;
+    return POOL_NEVER;
+}
+
+static void on_kinds(void *arg)
+{
+    struct findings_reporter *r = arg;
+    pool_schedule(r->pool, &r->follow, 0);
+}
+
+struct findings_reporter *findings_reporter_start(struct client *client)
+{
+    static const struct client_resource ingresses = {"networking.k8s.io", "v1", "ingresses"};
+    struct findings_reporter *r = mem_zalloc(sizeof(*r));
+    r->client = client;
+    r->delay_us = DELAY_US + randombytes_uniform(JITTER_US);
+    r->pool =
+        pool_new(&(struct pool_options){.thread = {.name = "k3s-findings", .stack_size = CLIENT_STACK_SIZE},
+                                        .threads_max = 1,
+                                        .idle_us = 1000000});
+    task_init(&r->follow, follow, NULL);
+    task_init(&r->check, check, NULL);
+    r->follower = (struct kinds_follower){.fn = on_kinds, .arg = r};
+    client_follow_kinds(client, &r->follower);
+    r->ingresses = client_watch_start_metadata(client, &ingresses, on_ingress, r);
+    on_kinds(r);
+    return r;
+}
+
+void findings_reporter_stop(struct findings_reporter *r)
+{
+    if (!r)
+        return;
+    r->stopping = true;
+    client_leave_kinds(r->client, &r->follower);
+    pool_stop(r->pool);
+    client_watch_stop(r->ingresses);
+    unwatch_all(r);
+    pool_free(r->pool);
+    free(r);
+}
