@@ -1,5 +1,6 @@
-file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
 add_library(katena_commands OBJECT ${sources})
+target_include_directories(katena_commands PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(katena_commands PUBLIC katena_node)
 
 # Looked up at each build. Only version.c reads it, so a new commit compiles one file.

@@ -2,7 +2,7 @@
 #include "commands.h"
 #include "output.h"
 #include "progress.h"
-#include "server_k3s.h"
+#include "server/server_k3s.h"
 
 #include "base/portable.h"
 

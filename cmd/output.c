@@ -1,7 +1,7 @@
 /* See output.h. */
 #include "output.h"
 
-#include "chain.h"
+#include "chain/chain.h"
 #include "progress.h"
 
 #include "base/hex.h"

@@ -2,7 +2,7 @@
 #ifndef KATENA_CMD_STATUS_WORDS_H
 #define KATENA_CMD_STATUS_WORDS_H
 
-#include "chain.h"
+#include "chain/chain.h"
 #include "remote.h"
 
 /* The path that asks for what words name: a transaction's id, or KIND/NAME, KIND NAME. False with a message

@@ -1,7 +1,7 @@
 /* See support_hide.h. */
 #include "support_hide.h"
 
-#include "server_options.h"
+#include "server/server_options.h"
 
 #include "base/mem.h"
 #include "codec/base64.h"

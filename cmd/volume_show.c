@@ -4,7 +4,7 @@
 #include "progress.h"
 #include "volume.h"
 
-#include "chain.h"
+#include "chain/chain.h"
 
 #include "base/mem.h"
 #include "client/kube.h"
