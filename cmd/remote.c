@@ -138,7 +138,8 @@ static int open_client(struct remote *q, struct err *err)
                                     .ca = {config->ca_data, config->ca_file},
                                     .cert = {config->cert_data, config->cert_file},
                                     .key = {config->key_data, config->key_file},
-                                    .by_proxy = !config->tls_server_name || !bypasses_proxy(host),
+                                    .by_proxy =
+                                        !q->direct && (!config->tls_server_name || !bypasses_proxy(host)),
                                     .proxy = proxy};
     set_url(q, host);
     return https_open(&q->https, &options, err);
@@ -150,6 +151,20 @@ int remote_open(struct remote *out, const char *paths, bool one, struct err *err
 {
     *out = (struct remote){.source = mem_strdup(paths)};
     int code = read_kubeconfig(&out->config, paths, one, err) ?: set_token(&out->config, err) ?: open_client(out, err);
+    if (code)
+        remote_close(out);
+    return code;
+}
+
+int remote_open_at(struct remote *out, const char *path, const char *server, struct err *err)
+{
+    *out = (struct remote){.direct = true};
+    int code = read_kubeconfig(&out->config, path, true, err);
+    if (!code) {
+        free(out->config.server);
+        out->config.server = mem_strdup(server);
+        code = set_token(&out->config, err) ?: open_client(out, err);
+    }
     if (code)
         remote_close(out);
     return code;

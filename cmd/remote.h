@@ -20,6 +20,7 @@ struct remote {
     char *address;    /* HOST:PORT, if that is another place than the URL names; else NULL */
     char *source;     /* the kubeconfig, unless it is a data directory's; else NULL */
     bool any_cluster; /* it need not be a katena */
+    bool direct;      /* no proxy is used */
     bool known;       /* it has shown that it is one */
 };
 
@@ -38,6 +39,8 @@ char *remote_kubeconfig(const char *named);
 int remote_open(struct remote *out, const char *paths, bool one, struct err *err);
 /* The same, by the options; without any, as for the default data directory. */
 int remote_open_options(struct remote *out, const struct remote_options *options, struct err *err);
+/* With the credentials of one kubeconfig, at another server of the same cluster, and without a proxy. */
+int remote_open_at(struct remote *out, const char *path, const char *server, struct err *err);
 void remote_close(struct remote *remote);
 
 /* The namespace that a command means: the one that is named, else that of the context, else default. */

@@ -4,6 +4,7 @@ import {VIEWS, ask, discover, kinds, learnRights, linkIn, may, signIn, signOut} 
 import {Chain} from './chain.js';
 import {Conflicts} from './conflicts.js';
 import {Kinds, List} from './list.js';
+import {reconnect} from './live.js';
 import {ObjectScreen} from './object.js';
 import {Overview} from './overview.js';
 import {Component, button, h, heading, icon, notify, problem} from './parts.js';
@@ -110,7 +111,11 @@ class App extends Component {
   async askPartition() {
     const {self, namespace} = this.state;
     const answer = self && (await ask(`${VIEWS}/partition`, {params: {namespace}}).catch(() => null));
-    if (answer) this.setState({partition: answer.message});
+    if (!answer) return;
+    // The virtual IP has moved. If its holder has lost power, nothing has closed the connection to it.
+    if (this.node && answer.node !== this.node) reconnect();
+    this.node = answer.node;
+    this.setState({partition: answer.message});
   }
 
   navigate() {

@@ -41,7 +41,7 @@ async function connect() {
 }
 
 // A tab that nobody looks at leaves the connection to others.
-function reconnect(delay = 30) {
+export function reconnect(delay = 30) {
   connection?.abort();
   clearTimeout(connecting);
   if (!watched.size) tellReach(true);

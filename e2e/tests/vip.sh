@@ -39,11 +39,22 @@ ask() { curl -gsf -m 2 --noproxy '*' "http://$1/"; }
 wait_equal 60 "$VIP $VIP6" remote get ingress web -o 'jsonpath={.status.loadBalancer.ingress[*].ip}'
 wait_equal 60 served ask $VIP
 
+echo "a dashboard session counts on all nodes"
+# dashboard HOST TOKEN VIEW [METHOD]
+dashboard() { curl -ks -m 5 --noproxy '*' -H "Authorization: Bearer $2" -X "${4:-GET}" "https://$1:6443/katena/v1/ui/$3"; }
+link=$(in_net 2 "$KATENA" ui --data-dir "$(net_dir 2)")
+check_equal "${link%#*}" "https://$VIP:6443/ui/"
+session=$(dashboard $VIP "${link#*#}" session POST | jq -r .secret)
+wait_contains 60 system:admin dashboard 10.99.0.2 "$session" self
+
 echo "a reload"
 kill -USR2 "$(net_pid 1)"
 wait_equal 120 2 grep -c "server: ready" node1.log
 wait_equal 30 4 grep -c "this node holds" node1.log
 check_lacks "$(cat node2.log)" "this node holds"
+wait_contains 60 system:admin dashboard 10.99.0.1 "$session" self
+dashboard 10.99.0.2 "$session" session DELETE
+wait_contains 60 Unauthorized dashboard 10.99.0.1 "$session" self
 
 echo "katena is killed"
 net_end 1 KILL

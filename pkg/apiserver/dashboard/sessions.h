@@ -1,8 +1,9 @@
 /*
  * Dashboard sessions. A user requests a sign-in link, whose secret is valid once and for some minutes; the
- * browser exchanges it for a session secret. Both exist only in this node's memory, and represent the
- * credential that requested the link: they expire no later than its certificate, and its token is checked
- * again at each request.
+ * browser exchanges it for a session secret. Both exist only in memory, and represent the credential that
+ * requested the link: they expire no later than its certificate, and its token is checked again at each
+ * request. Sessions are replicated to the other nodes (session_replicator.h); links are not, so that each
+ * works only once.
  *
  * Any thread.
  */
@@ -35,6 +36,12 @@ char *sessions_link(struct sessions *sessions, const json_t *credential, int64_t
 char *sessions_begin(struct sessions *sessions, const char *link, int64_t now_s);
 /* A copy of the credential behind a link or a session; NULL: there is none. */
 json_t *sessions_find(struct sessions *sessions, const char *secret, bool link, int64_t now_s);
-void sessions_end(struct sessions *sessions, const char *secret);
+void sessions_end(struct sessions *sessions, const char *secret, int64_t now_s);
+
+/* The sessions that began or ended on this node after *version, which is advanced. For version 0, all that
+ * this node knows of. An array, the caller's. */
+json_t *sessions_changes(struct sessions *sessions, uint64_t *version, int64_t now_s);
+/* Takes an item of another node's changes, in any order and any number of times. */
+void sessions_merge(struct sessions *sessions, const json_t *change, int64_t now_s);
 
 #endif

@@ -200,6 +200,7 @@ struct api_http {
     struct fair_queue *costly;
     struct http_fairness *fairness;
     struct sessions *sessions; /* of the page */
+    struct session_replicator *session_replicator;
     struct partition_log *cuts;
     void (*on_aside)(
         void *arg); /* tests: called before what costs much is computed, on the thread that does it */

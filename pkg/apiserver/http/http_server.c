@@ -5,7 +5,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "dashboard/partition_log.h"
-#include "dashboard/sessions.h"
+#include "dashboard/session_replicator.h"
 #include "http/http.h"
 #include "http/http_fairness.h"
 #include "http/http_grant.h"
@@ -265,6 +265,7 @@ static void http_free(struct api_http *http)
         close(http->listen_fd);
     fair_queue_free(http->costly);
     http_fairness_free(http->fairness);
+    session_replicator_stop(http->session_replicator);
     sessions_free(http->sessions);
     metrics_free(&http->metrics);
     partition_log_stop(http->cuts);
@@ -287,6 +288,7 @@ int api_http_start(struct api_server *server, struct err *err)
     http->costly = fair_queue_new();
     http->fairness = http_fairness_new();
     http->sessions = sessions_new();
+    http->session_replicator = session_replicator_start(server, http->sessions);
     metrics_init(&http->metrics);
     http->cuts = partition_log_start(server);
     int code = 0;

@@ -36,6 +36,16 @@ bool remote_servers_exist(const char *data_dir)
     return access(path, F_OK) == 0;
 }
 
+char *remote_servers_vip(const char *data_dir)
+{
+    buf_auto struct buf text = BUF_INIT;
+    struct err err;
+    json_auto_t *servers = pki_file_read(data_dir, SERVERS_FILE, &text, &err)
+                               ? NULL
+                               : yaml_parse(buf_str(&text), text.len, &err);
+    return mem_strdup(json_str(servers, "vip"));
+}
+
 /* Appends a copy of the first of a list, with a longer name, and returns it. */
 static json_t *add_copy(json_t *list, const char *separator, const char *suffix)
 {

@@ -18,6 +18,8 @@ struct remote_servers {
 /* Writes nothing if the file has them. */
 int remote_servers_save(const char *data_dir, const struct remote_servers *servers, struct err *err);
 bool remote_servers_exist(const char *data_dir);
+/* The URL at the virtual IP, the caller's; NULL: there is none. */
+char *remote_servers_vip(const char *data_dir);
 
 /* Appends one of the kubeconfigs of pki.h as it is for other machines. The current context, NAME, has the
  * virtual IP or else the node's address. NAME.local has the node's name, and NAME-NODE each node's address.

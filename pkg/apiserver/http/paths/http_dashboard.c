@@ -99,7 +99,7 @@ static json_t *partition(struct http_request *request)
 {
     const char *namespace = argument(request, "namespace");
     mem_auto char *report = quorum_report(request->http->server, *namespace ? namespace : NULL);
-    return json_pack("{ss*}", "message", report);
+    return json_pack("{ss* ss}", "message", report, "node", request->http->server->node_name);
 }
 
 static json_t *search(struct http_request *request, const struct visible_objects *sight)

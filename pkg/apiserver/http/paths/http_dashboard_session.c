@@ -8,7 +8,7 @@
 #include "base/ip.h"
 #include "base/mem.h"
 #include "codec/json.h"
-#include "dashboard/sessions.h"
+#include "dashboard/session_replicator.h"
 
 #include <sodium.h>
 #include <strings.h>
@@ -111,7 +111,9 @@ json_t *http_session_begin(struct http_request *request)
 {
     mem_auto char *link = http_bearer_token(request);
     mem_auto char *secret = sessions_begin(request->http->sessions, link ?: "", now_s());
-    if (!secret)
+    if (secret)
+        session_replicator_wake(request->http->session_replicator);
+    else
         err_set(&request->err, ERR_UNAUTHORIZED, "Unauthorized");
     return secret ? json_pack("{s:s}", "secret", secret) : NULL;
 }
@@ -119,6 +121,7 @@ json_t *http_session_begin(struct http_request *request)
 json_t *http_session_end(struct http_request *request)
 {
     mem_auto char *secret = http_bearer_token(request);
-    sessions_end(request->http->sessions, secret ?: "");
+    sessions_end(request->http->sessions, secret ?: "", now_s());
+    session_replicator_wake(request->http->session_replicator);
     return json_object();
 }

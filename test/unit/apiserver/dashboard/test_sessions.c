@@ -81,7 +81,74 @@ static void test_an_administrator_always_gets_in(void **state)
     sessions_free(sessions);
 }
 
+static char *sign_in(struct sessions *sessions, int64_t now_s)
+{
+    mem_auto char *link = link_for(sessions, 0, INT64_MAX, now_s);
+    return sessions_begin(sessions, link, now_s);
+}
+
+/* Returns the number of changes. */
+static size_t replicate(struct sessions *to, struct sessions *from, uint64_t *version, int64_t now_s)
+{
+    json_auto_t *changes = sessions_changes(from, version, now_s);
+    for (size_t i = 0; i < json_array_size(changes); i++)
+        sessions_merge(to, json_array_get(changes, i), now_s);
+    return json_array_size(changes);
+}
+
+static void test_other_nodes_get_sessions_but_no_links(void **state)
+{
+    (void)state;
+    struct sessions *a = sessions_new(), *b = sessions_new();
+    uint64_t to_a = 0, to_b = 0;
+    mem_auto char *link = link_for(a, 0, INT64_MAX, 0), *secret = sign_in(a, 0);
+    assert_int_equal(replicate(a, b, &to_a, 1), 0);
+    assert_int_equal(replicate(b, a, &to_b, 1), 1);
+    assert_int_equal(replicate(b, a, &to_b, 1) + replicate(a, b, &to_a, 1), 0);
+    assert_null(sessions_begin(b, link, 1));
+    assert_true(holds(b, secret, false, 1));
+    assert_false(holds(b, secret, false, SESSIONS_SESSION_S));
+    sessions_end(b, secret, 2);
+    assert_int_equal(replicate(a, b, &to_a, 2), 1);
+    assert_false(holds(a, secret, false, 2));
+    sessions_free(a);
+    sessions_free(b);
+}
+
+static void test_a_node_that_missed_a_sign_out_does_not_undo_it(void **state)
+{
+    (void)state;
+    struct sessions *a = sessions_new(), *away = sessions_new();
+    mem_auto char *secret = sign_in(a, 0);
+    replicate(away, a, &(uint64_t){0}, 0);
+    sessions_end(a, secret, 1);
+    assert_int_equal(replicate(a, away, &(uint64_t){0}, 2), 1);
+    assert_false(holds(a, secret, false, 2));
+    replicate(away, a, &(uint64_t){0}, 2);
+    assert_false(holds(away, secret, false, 2));
+    sessions_free(a);
+    sessions_free(away);
+}
+
+static void test_old_sessions_of_another_node_push_out_no_newer_ones(void **state)
+{
+    (void)state;
+    struct sessions *a = sessions_new(), *b = sessions_new();
+    for (int i = 0; i < SESSIONS_OF_USER_MAX; i++)
+        free(sign_in(b, i));
+    mem_auto char *newest = sign_in(a, 100);
+    replicate(a, b, &(uint64_t){0}, 100);
+    assert_true(holds(a, newest, false, 100));
+    assert_int_equal(replicate(b, a, &(uint64_t){0}, 100), SESSIONS_OF_USER_MAX);
+    assert_true(holds(b, newest, false, 100));
+    sessions_free(a);
+    sessions_free(b);
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_other_nodes_get_sessions_but_no_links),
+    cmocka_unit_test(test_a_node_that_missed_a_sign_out_does_not_undo_it),
+    cmocka_unit_test(test_old_sessions_of_another_node_push_out_no_newer_ones),
     cmocka_unit_test(test_service_accounts_keep_nobody_out),
     cmocka_unit_test(test_an_administrator_always_gets_in),
     cmocka_unit_test(test_they_end),
