@@ -15,6 +15,8 @@
 
 #define FRAMES_PER_PASS 256
 #define RETRY_US INT64_C(10000000) /* after the kernel has refused an address */
+#define REPLIES_PER_PASS 1024
+#define PROBE_AGAIN_US INT64_C(3000000) /* after another host has answered for an address */
 
 enum { SERVICES, SLICES, OWN_NODE, SOURCES };
 
@@ -30,6 +32,10 @@ struct floating {
     const char *why_not; /* as it was last logged */
     bool wanted, held;
     int64_t retry_us;
+    /* Until a node of this cluster is known to have held it, another host may have it. Afterwards, a host
+     * that answers for it is most likely that of a killed holder. */
+    bool ours;
+    int64_t foreign_us; /* when another host last answered for it; 0: never */
 };
 
 struct vip {
@@ -49,6 +55,7 @@ struct vip {
     size_t count;
     struct vip_frame outgoing;
     unsigned outgoing_interface;
+    struct vip_probe probe;
 };
 
 /* ---- actions ---- */
@@ -78,6 +85,7 @@ static void set_held(struct floating *f, bool held)
         log_info("vip", "this node %s %s", held ? "holds" : "has released",
                  ip_print(text, &f->election.address));
     f->held = held;
+    f->ours |= held;
 }
 
 static bool renew(struct floating *f, int64_t lifetime_us)
@@ -104,6 +112,8 @@ static void act(struct vip *v, struct floating *f, struct vip_actions actions)
     }
     if (actions.send)
         queue(v, f, actions.send);
+    if (actions.send == VIP_CLAIM && !f->ours)
+        vip_link_probe(v->worker.fd, &v->probe, f->interface, &f->election.address);
     if (actions.announce)
         vip_link_announce(v->worker.fd, f->interface, &f->election.address);
 }
@@ -127,7 +137,8 @@ static void want(struct vip *v, const struct ip *address, uint8_t priority, int6
         *f = (struct floating){.election = vip_election_begin(address, v->options.node_name, now_us)};
     }
     f->wanted = true;
-    f->election.priority = now_us < f->retry_us ? 0 : priority;
+    bool foreign = !f->ours && f->foreign_us && now_us < f->foreign_us + PROBE_AGAIN_US;
+    f->election.priority = foreign || now_us < f->retry_us ? 0 : priority;
 }
 
 static void follow_addresses(struct vip *v, int64_t now_us)
@@ -210,9 +221,37 @@ static void receive(struct vip *v, int64_t now_us)
             continue;
         for (const struct vip_entry *e = frame.entries; e < frame.entries + frame.count; e++) {
             struct floating *f = find(v, &e->address);
-            if (f && f->interface == interface)
-                act(v, f, vip_election_receive(&f->election, e->message, frame.sender, e->priority, now_us));
+            if (!f || f->interface != interface)
+                continue;
+            f->ours |= e->message != VIP_CLAIM;
+            act(v, f, vip_election_receive(&f->election, e->message, frame.sender, e->priority, now_us));
         }
+    }
+}
+
+static bool is_probed(const struct floating *f)
+{
+    return !f->ours && f->election.role == VIP_CANDIDATE;
+}
+
+/* After the frames: a holder of this cluster answers probes, too. */
+static void receive_probe_replies(struct vip *v, int64_t now_us)
+{
+    char text[IP_TEXT_MAX];
+    struct vip_probe_reply reply;
+    for (size_t n = 0; n < REPLIES_PER_PASS && vip_probe_receive(&v->probe, &reply); n++) {
+        struct floating *f = find(v, &reply.address);
+        const uint8_t *mac = reply.mac;
+        if (!f || !is_probed(f) || f->interface != reply.interface)
+            continue;
+        if (!f->foreign_us)
+            log_warn(
+                "vip",
+                "%s is in use by the host with the MAC address %02x:%02x:%02x:%02x:%02x:%02x: this cluster "
+                "takes it once that host has released it",
+                ip_print(text, &reply.address), mac[0], mac[1], mac[2], mac[3], mac[4], mac[5]);
+        f->foreign_us = now_us;
+        f->election.priority = 0;
     }
 }
 
@@ -225,7 +264,9 @@ static int64_t pass(void *arg)
     follow_addresses(v, clock_mono_us());
     follow_interfaces(v, clock_mono_us());
     int64_t now_us = clock_mono_us(), next_us = v->count ? VIP_ADVERT_US : WORKER_NEVER;
+    bool probing = false;
     receive(v, now_us);
+    receive_probe_replies(v, now_us);
     for (size_t i = 0; i < v->count; i++) {
         struct vip_election *e = &v->all[i].election;
         if (check_holders && *e->holder && !v->options.reachable(v->options.arg, e->holder))
@@ -233,8 +274,11 @@ static int64_t pass(void *arg)
         act(v, &v->all[i], vip_election_tick(e, now_us));
         if (e->priority && e->due_us - now_us < next_us)
             next_us = e->due_us - now_us;
+        probing |= is_probed(&v->all[i]);
     }
     flush(v);
+    if (!probing)
+        vip_probe_close(&v->probe);
     return next_us;
 }
 
@@ -246,6 +290,7 @@ int vip_start(struct vip **out, const struct vip_options *options, struct err *e
     struct vip *v = mem_zalloc(sizeof(*v));
     v->options = *options;
     v->services.node_name = options->node_name;
+    v->probe = VIP_PROBE_INIT;
     v->started_us = clock_mono_us();
     snprintf(v->outgoing.sender, sizeof(v->outgoing.sender), "%s", options->node_name);
     pthread_mutex_init(&v->lock, NULL);
@@ -311,6 +356,7 @@ void vip_stop(struct vip *vip, bool reloads)
     for (size_t i = 0; i < vip->count; i++)
         act(vip, &vip->all[i], vip_election_end(&vip->all[i].election, reloads, clock_mono_us()));
     flush(vip);
+    vip_probe_close(&vip->probe);
     close(vip->worker.fd);
     worker_free(&vip->worker);
     pthread_mutex_destroy(&vip->lock);

@@ -155,3 +155,10 @@ void vip_link_announce(int fd, unsigned interface, const struct ip *address)
     else
         send_advertisement(interface, address, mac);
 }
+
+void vip_link_probe(int fd, struct vip_probe *probe, unsigned interface, const struct ip *address)
+{
+    uint8_t mac[ETH_ALEN];
+    if (!read_interface(mac, fd, interface))
+        vip_probe_send(probe, interface, mac, address);
+}

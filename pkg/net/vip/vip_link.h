@@ -6,6 +6,7 @@
 #define KATENA_VIP_VIP_LINK_H
 
 #include "base/host_ip.h"
+#include "vip/vip_probe.h"
 
 /* Returns the socket that the other functions take, or -1. Needs CAP_NET_RAW. */
 int vip_link_open(struct err *err);
@@ -26,5 +27,7 @@ size_t vip_link_receive(int fd, unsigned *interface, void *bytes, size_t size);
 
 /* Sends a gratuitous ARP request, or an unsolicited neighbor advertisement. */
 void vip_link_announce(int fd, unsigned interface, const struct ip *address);
+/* vip_probe_send from this interface. */
+void vip_link_probe(int fd, struct vip_probe *probe, unsigned interface, const struct ip *address);
 
 #endif
