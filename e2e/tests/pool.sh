@@ -7,12 +7,22 @@ for i in 1 2; do
     mkdir -p "$(net_dir "$i")/images"
     ln -s "$ROOT/build/images/busybox.tar" "$(net_dir "$i")/images/"
 done
+foreign=("$VIP/32" fd00:99::201/128)
+for address in "${foreign[@]}"; do ip addr add "$address" dev "$NET_SWITCH" nodad 2>/dev/null; done
 net_spawn 1 --vip $VIP --load-balancer-pool "$VIP-10.99.0.110,fd00:99::200/120"
+
+echo "an address that another host has is taken only when that has released it"
+wait_for 120 grep "$VIP is in use by the host with the MAC address 02:00:00:00:00:fe" node1.log
+check_lacks "$(<node1.log)" "this node holds"
+ip addr del "${foreign[0]}" dev "$NET_SWITCH"
 wait_for 120 api_at $VIP
 vip_join 2
 n() { nk_inside 2 "$@"; }
 wait_for 60 n get serviceaccount default
 net_who_pod who 2 | sed 's/-p 0.0.0.0:80/-p 80/' | n create -f -
+n run host --image=katena.local/busybox:1 --overrides='{"spec": {"nodeName": "node2", "containers": [{"name": "c",
+    "image": "katena.local/busybox:1", "command": ["httpd", "-f", "-p", "80", "-h", "/etc"],
+    "ports": [{"containerPort": 80, "hostPort": 8000}, {"containerPort": 80, "hostPort": 8080}]}]}}'
 n create -f - <<'YAML'
 apiVersion: v1
 kind: Service
@@ -22,7 +32,8 @@ spec: {type: LoadBalancer, ipFamilyPolicy: RequireDualStack, selector: {app: who
 apiVersion: v1
 kind: Service
 metadata: {name: local, annotations: {metallb.io/loadBalancerIPs: 10.99.0.105}}
-spec: {type: LoadBalancer, externalTrafficPolicy: Local, selector: {app: who}, ports: [{port: 6443, targetPort: 80}]}
+spec: {type: LoadBalancer, externalTrafficPolicy: Local, selector: {app: who},
+  ports: [{name: api, port: 6443, targetPort: 80}, {name: host, port: 8000, targetPort: 80}]}
 ---
 apiVersion: v1
 kind: Service
@@ -32,13 +43,22 @@ YAML
 addresses() { n get service "$1" -o 'jsonpath={.status.loadBalancer.ingress[*].ip}'; }
 ask() { curl -gsf -m 2 --noproxy '*' "http://$1/cgi-bin/who"; }
 wait_equal 60 "10.99.0.101 fd00:99::201" addresses any
+wait_for 60 grep "fd00:99::201 is in use by the host with the MAC address 02:00:00:00:00:fe" node1.log node2.log
+ip addr del "${foreign[1]}" dev "$NET_SWITCH"
 wait_contains 120 10.99.0.254 ask 10.99.0.101
 wait_contains 60 10.99.0.254 ask 10.99.0.105:6443
 check_equal "$(holders 10.99.0.105)" 2
 wait_contains 60 "10.99.0.100 is the cluster's virtual IP" n events --for service/greedy
 wait_contains 60 "another Service's address" n events --for service/greedy
-for host in 10.99.0.101 "[fd00:99::201]"; do
-    check_fails "Failed to connect" curl -gksS -m 10 --noproxy '*' "https://$host:6443/readyz"
+
+echo "neither the API, nor the ingress, nor a hostPort is open at an address of the pool"
+n create ingress who --rule='/*=any:80'
+wait_for 60 ask 10.99.0.2
+for port in 8000 8080; do wait_for 60 curl -sf -m 2 --noproxy '*' "http://10.99.0.2:$port/passwd"; done
+check_contains "$(ask 10.99.0.105:8000)" 10.99.0.254
+wait_for 60 ask "[fd00:99::201]"
+for place in 10.99.0.101:6443 "[fd00:99::201]:6443" 10.99.0.105:80 10.99.0.105:8080; do
+    check_fails "Failed to connect" curl -gsS -m 10 --noproxy '*' "http://$place/"
 done
 
 echo "a node stops serving load balancers"

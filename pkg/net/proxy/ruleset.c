@@ -79,7 +79,8 @@ static void add_destinations(json_t *t, const struct ruleset_scope *s)
     if (s->dns)
         add_dns(t, s);
     table_rule(t, "services", "%s daddr . meta l4proto . th dport vmap @outer_ips", s->ip);
-    table_rule(t, "services", "%s daddr @pool_ips return", s->ip);
+    /* A translation that changes nothing: it keeps node ports and hostPorts from applying. */
+    table_rule(t, "services", "%s daddr @pool_ips dnat to %s daddr", s->ip, s->ip);
     table_rule(t, "services", "%s daddr != %s fib daddr type local jump node_ports", s->ip, loopback(s));
     table_rule(t, "node_ports", "meta l4proto . th dport vmap @service_node_ports");
     table_rule(t, "node_ports", "meta l4proto . th dport vmap @balancer_ports");
@@ -93,6 +94,15 @@ static void add_destinations(json_t *t, const struct ruleset_scope *s)
     table_rule(t, "output",
                "ip daddr 127.0.0.0/8 meta l4proto . th dport != @loopback_taken "
                "meta l4proto . th dport vmap @service_node_ports");
+}
+
+/* The rules of hostPorts match all addresses of the host, and may come before others of the same priority. */
+static void add_pool_hooks(json_t *t, const struct ruleset_scope *s)
+{
+    table_chain(t, "pool_prerouting", "nat hook prerouting priority -101");
+    table_rule(t, "pool_prerouting", "%s daddr @pool_ips jump services", s->ip);
+    table_chain(t, "pool_output", "nat hook output priority -101");
+    table_rule(t, "pool_output", "%s daddr @pool_ips jump services", s->ip);
 }
 
 static void add_masquerading(json_t *t, const struct ruleset_scope *s)
@@ -172,6 +182,7 @@ json_t *ruleset_base(const struct ruleset_scope *scope)
     add_resets(table, scope);
     add_mss_clamping(table, scope);
     add_destinations(table, scope);
+    add_pool_hooks(table, scope);
     add_masquerading(table, scope);
     return table;
 }
