@@ -8,9 +8,12 @@
 #include "base/subprocess.h"
 #include "codec/json.h"
 #include "cri/containerd.h"
+#include "image/images.h"
 #include "pack/flow.h"
 
 #include <fcntl.h>
+#include <poll.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -44,12 +47,37 @@ static int export_to(struct round *r, const char *path, json_t *names, struct er
         err);
 }
 
+struct export
+{
+    int fd, stop_fd;
+};
+
+static int write_export(void *arg, const void *data, size_t len, struct err *err)
+{
+    struct export *e = arg;
+    struct sink file = sink_of_fd(&e->fd);
+    bool stops = poll(&(struct pollfd){.fd = e->stop_fd, .events = POLLIN}, 1, 0) > 0;
+    return stops ? ERR_UNAVAILABLE : file.write(file.arg, data, len, err);
+}
+
+/* If the second way fails too, ctr's error stands. */
+static int export_image(struct round *r, const char *path, const char *id, json_t *names, struct err *err)
+{
+    int rc = export_to(r, path, names, err);
+    if (!rc || !strstr(err->message, "content digest"))
+        return rc;
+    flow_auto_fd int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    const struct sink out = {write_export, &(struct export){fd, r->stop_fd}};
+    return fd < 0 || images_export(r->setup->data_dir, r->setup->runtime, id, names, out) ? rc : 0;
+}
+
 static json_t *copy_image(struct round *r, const Cri__Image *image, json_t *names, struct err *err)
 {
     mem_auto char *path = mem_printf("%s/.backup-image.tar", r->setup->data_dir);
     buf_auto struct buf text = BUF_INIT;
     struct stat st = {0};
-    int rc = spool_check_room(r->setup->data_dir, image->size, err) ?: export_to(r, path, names, err);
+    int rc = spool_check_room(r->setup->data_dir, image->size, err)
+                 ?: export_image(r, path, image->id, names, err);
     flow_auto_fd int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (!rc && (fd < 0 || fstat(fd, &st) != 0))
         rc = err_set_errno(err, "cannot read %s", path);

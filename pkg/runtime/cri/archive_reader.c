@@ -20,6 +20,7 @@ enum format { PLAIN, GZIP, ZSTD };
 
 struct archive_reader {
     int fd;
+    off_t start; /* -1: it is a pipe */
     enum format format;
     z_stream gzip;
     ZSTD_DCtx *zstd;
@@ -51,6 +52,7 @@ struct archive_reader *archive_reader_of_fd(int fd, struct err *err)
 {
     struct archive_reader *r = mem_zalloc(sizeof(*r));
     r->fd = fd;
+    r->start = lseek(fd, 0, SEEK_CUR);
     for (ssize_t n; r->len < MAGIC_SIZE && (n = read(fd, r->input + r->len, MAGIC_SIZE - r->len)) > 0;)
         r->len += (size_t)n; /* an error comes again with the next read */
     r->format = format_of(r->input, r->len);
@@ -60,6 +62,22 @@ struct archive_reader *archive_reader_of_fd(int fd, struct err *err)
     archive_reader_close(r);
     err_set(err, ERR_INTERNAL, "no memory to decompress it");
     return NULL;
+}
+
+bool archive_reader_can_rewind(const struct archive_reader *r)
+{
+    return r->start >= 0;
+}
+
+bool archive_reader_rewind(struct archive_reader *r)
+{
+    r->at = r->len = 0;
+    r->within_frame = false;
+    if (r->format == GZIP)
+        inflateReset(&r->gzip);
+    if (r->zstd)
+        ZSTD_DCtx_reset(r->zstd, ZSTD_reset_session_only);
+    return lseek(r->fd, r->start, SEEK_SET) >= 0;
 }
 
 void archive_reader_close(struct archive_reader *r)

@@ -22,4 +22,8 @@ ssize_t archive_reader_read(struct archive_reader *r, void *out, size_t len, str
 /* False: it could not. */
 bool archive_reader_skip(struct archive_reader *r, uint64_t len);
 
+/* Goes back to the beginning, which a pipe cannot. */
+bool archive_reader_can_rewind(const struct archive_reader *r);
+bool archive_reader_rewind(struct archive_reader *r);
+
 #endif

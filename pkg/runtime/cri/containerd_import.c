@@ -12,9 +12,18 @@
 
 #include <fcntl.h>
 #include <pthread.h>
+#include <string.h>
 #include <unistd.h>
 
 #define IMPORT_TIMEOUT_US (INT64_C(4) * 3600 * 1000000) /* gigabytes, onto an SD card */
+
+#if defined(__x86_64__)
+#define OWN_PLATFORM "--platform=linux/amd64"
+#elif defined(__aarch64__)
+#define OWN_PLATFORM "--platform=linux/arm64"
+#else
+#define OWN_PLATFORM NULL
+#endif
 
 struct feeder {
     struct archive_reader *reader;
@@ -39,11 +48,11 @@ static void *feed(void *arg)
     return NULL;
 }
 
-static int run_ctr(const char *endpoint, int input, int cancel_fd, struct err *err)
+static int run_ctr(const char *endpoint, const char *option, int input, int cancel_fd, struct err *err)
 {
     mem_auto char *ctr = subprocess_find("ctr");
-    const char *const argv[] = {ctr,      "--address", endpoint, "--namespace", "k8s.io",
-                                "images", "import",    "-",      NULL};
+    const char *const argv[] = {ctr,      "--address", endpoint,      "--namespace",       "k8s.io",
+                                "images", "import",    option ?: "-", option ? "-" : NULL, NULL};
     if (!ctr)
         return err_set(err, ERR_NOT_FOUND, "ctr is not installed");
     return subprocess_run(
@@ -52,8 +61,8 @@ static int run_ctr(const char *endpoint, int input, int cancel_fd, struct err *e
         NULL, err);
 }
 
-int containerd_import_from(const char *endpoint, struct archive_reader *reader, int cancel_fd, json_t *names,
-                           struct err *err)
+static int import(const char *endpoint, const char *option, struct archive_reader *reader, int cancel_fd,
+                  json_t *names, struct err *err)
 {
     int ends[2];
     pthread_t thread;
@@ -67,10 +76,26 @@ int containerd_import_from(const char *endpoint, struct archive_reader *reader, 
         close(ends[1]);
         return rc;
     }
-    rc = run_ctr(endpoint, ends[0], cancel_fd, err);
+    rc = run_ctr(endpoint, option, ends[0], cancel_fd, err);
     close(ends[0]);
     pthread_join(thread, NULL);
     return rc && feeder.err.code ? err_set(err, feeder.err.code, "%s", feeder.err.message) : rc;
+}
+
+/* By default, ctr 1.6 requires the contents of each platform in an image's index that this machine can run,
+ * such as 386 on amd64. But an exported image has those of one platform only. */
+int containerd_import_from(const char *endpoint, struct archive_reader *reader, int cancel_fd, json_t *names,
+                           struct err *err)
+{
+    bool twice = archive_reader_can_rewind(reader);
+    int rc = import(endpoint, twice ? NULL : OWN_PLATFORM, reader, cancel_fd, names, err);
+    if (rc && twice && strstr(err->message, "content digest") && archive_reader_rewind(reader)) {
+        json_array_clear(names);
+        rc = import(endpoint, OWN_PLATFORM, reader, cancel_fd, names, err);
+    }
+    if (rc && strstr(err->message, "might be filtered out"))
+        return err_set(err, ERR_CORRUPT, "it has no image for the CPU architecture of this node");
+    return rc;
 }
 
 int containerd_import(const char *endpoint, const char *tar_path, struct err *err)

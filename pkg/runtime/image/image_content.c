@@ -11,6 +11,7 @@
 #include "base/thread.h"
 #include "codec/json.h"
 #include "cri/image.h"
+#include "cri/store.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -137,21 +138,35 @@ static int write_archive(void *arg, const void *data, size_t len, struct err *er
                                                                : pipe.write(pipe.arg, data, len, err);
 }
 
-static int put_file(struct archive *a, const char *name, struct source from, uint64_t size)
+static int put_file(struct sink out, const char *name, struct source from, uint64_t size)
 {
     static const char zeros[IMAGE_TAR_BLOCK];
     buf_auto struct buf head = BUF_INIT;
     image_tar_header(&head, name, size);
-    int rc = write_archive(a, head.data, head.len, NULL);
-    rc = rc ?: flow_copy((struct sink){write_archive, a}, from, size, NULL);
-    return rc ?: write_archive(a, zeros, -size % IMAGE_TAR_BLOCK, NULL);
+    int rc = out.write(out.arg, head.data, head.len, NULL);
+    rc = rc ?: flow_copy(out, from, size, NULL);
+    return rc ?: out.write(out.arg, zeros, -size % IMAGE_TAR_BLOCK, NULL);
 }
 
-static int put_document(struct archive *a, const char *name, const json_t *value)
+static int put_document(struct sink out, const char *name, const json_t *value)
 {
     buf_auto struct buf text = BUF_INIT;
     json_dump_buf(&text, value);
-    return put_file(a, name, source_of_bytes(&(struct source_bytes){text.data, text.len}), text.len);
+    return put_file(out, name, source_of_bytes(&(struct source_bytes){text.data, text.len}), text.len);
+}
+
+static int put_layout(struct sink out)
+{
+    json_auto_t *layout = json_pack("{ss}", "imageLayoutVersion", "1.0.0");
+    return put_document(out, "oci-layout", layout);
+}
+
+static void add_to_index(json_t *index, const json_t *content, const char *name)
+{
+    json_t *root = json_deep_copy(json_object_get(content, "root"));
+    json_object_set_new(root, "annotations", json_pack("{ss}", "io.containerd.image.name", name));
+    json_set_int(index, "schemaVersion", 2);
+    json_array_append_new(json_array_ensure(index, "manifests"), root);
 }
 
 static int put_blob(struct archive *a, const json_t *descriptor)
@@ -166,26 +181,23 @@ static int put_blob(struct archive *a, const json_t *descriptor)
             return 0;
         fd = open(path, O_RDONLY | O_CLOEXEC);
     }
-    return put_file(a, name, source_of_fd(&fd), blob.size);
+    return put_file((struct sink){write_archive, a}, name, source_of_fd(&fd), blob.size);
 }
 
 /* The index comes last: after a failure there is none, and ctr fails, too. */
 static void *archive_main(void *arg)
 {
     struct archive *a = arg;
-    json_auto_t *layout = json_pack("{ss}", "imageLayoutVersion", "1.0.0"),
-                *index = json_pack("{si}", "schemaVersion", 2);
+    const struct sink out = {write_archive, a};
+    json_auto_t *index = json_object();
     const json_t *blobs = json_object_get(a->content, "blobs");
-    for (size_t i = 0; i < 2 && a->names[i]; i++) {
-        json_t *root = json_deep_copy(json_object_get(a->content, "root"));
-        json_object_set_new(root, "annotations", json_pack("{ss}", "io.containerd.image.name", a->names[i]));
-        json_array_append_new(json_array_ensure(index, "manifests"), root);
-    }
-    int rc = put_document(a, "oci-layout", layout);
+    for (size_t i = 0; i < 2 && a->names[i]; i++)
+        add_to_index(index, a->content, a->names[i]);
+    int rc = put_layout(out);
     for (size_t i = 0; !rc && i < json_array_size(blobs); i++)
         rc = put_blob(a, json_array_get(blobs, i));
     if (!rc)
-        put_document(a, "index.json", index);
+        put_document(out, "index.json", index);
     close(a->fd);
     return NULL;
 }
@@ -273,4 +285,42 @@ int image_adopt(struct images *images, const char *shelf, const json_t *offer, c
         mem_printf("%s@%s", wish->repository, json_str_or_empty(content, "root", "digest"));
     struct archive archive = {images, shelf, content, {by_digest, wish->name}, true, -1};
     return import(&archive, err);
+}
+
+/* ---- exporting ---- */
+
+static int export_blob(const struct images *images, struct sink out, const json_t *descriptor)
+{
+    struct blob blob;
+    if (!described(&blob, descriptor) || blob.size > IMAGE_TAR_FILE_MAX)
+        return ERR_INVALID;
+    mem_auto char *path = path_of(images, &blob), *name = mem_printf("blobs/sha256/%s", blob.digest);
+    flow_auto_fd int fd = open(path, O_RDONLY | O_CLOEXEC);
+    return put_file(out, name, source_of_fd(&fd), blob.size);
+}
+
+int images_export(const char *data_dir, const char *endpoint, const char *id, json_t *names, struct sink out)
+{
+    static const char end[2 * IMAGE_TAR_BLOCK];
+    mem_auto char *dir = mem_printf(IMAGE_CONTENT_DIR, data_dir);
+    const struct images images = {.content_dir = dir};
+    json_auto_t *index = json_object(), *blobs = json_object();
+    const char *key;
+    json_t *value;
+    struct err err;
+    size_t i;
+    json_object_foreach(names, key, value)
+    {
+        mem_auto char *digest = store_digest(endpoint, key, &err);
+        json_auto_t *content = digest ? image_content(&images, digest, id) : NULL;
+        if (!content)
+            return ERR_NOT_FOUND;
+        add_to_index(index, content, key);
+        json_t *blob;
+        json_array_foreach(json_at(content, "blobs"), i, blob)
+            json_object_set(blobs, json_str_or_empty(blob, "digest"), blob);
+    }
+    int rc = put_layout(out);
+    json_object_foreach(blobs, key, value) rc = rc ?: export_blob(&images, out, value);
+    return rc ?: put_document(out, "index.json", index) ?: out.write(out.arg, end, sizeof(end), NULL);
 }

@@ -17,19 +17,17 @@ struct images *images_new(const struct images_options *options)
 {
     struct images *images = mem_alloc(sizeof(*images));
     struct utsname host;
-    *images = (struct images){
-        .rt = options->rt,
-        .sharing = options->sharing ? *options->sharing : (struct images_sharing){0},
-        .registries = options->registries,
-        .rpc = options->rpc,
-        .changed = options->changed,
-        .arg = options->arg,
-        .endpoint = mem_strdup(options->endpoint),
-        .node = mem_strdup(options->node_name),
-        .machine = mem_strdup(uname(&host) == 0 ? host.machine : ""),
-        .records_file = mem_printf("%s/image-pulls.json", options->data_dir),
-        .content_dir = mem_printf("%s/containerd/root/io.containerd.content.v1.content/blobs/sha256",
-                                  options->data_dir)};
+    *images = (struct images){.rt = options->rt,
+                              .sharing = options->sharing ? *options->sharing : (struct images_sharing){0},
+                              .registries = options->registries,
+                              .rpc = options->rpc,
+                              .changed = options->changed,
+                              .arg = options->arg,
+                              .endpoint = mem_strdup(options->endpoint),
+                              .node = mem_strdup(options->node_name),
+                              .machine = mem_strdup(uname(&host) == 0 ? host.machine : ""),
+                              .records_file = mem_printf("%s/image-pulls.json", options->data_dir),
+                              .content_dir = mem_printf(IMAGE_CONTENT_DIR, options->data_dir)};
     if (options->key)
         memcpy(images->key, options->key, sizeof(images->key));
     pthread_mutex_init(&images->lock, NULL);

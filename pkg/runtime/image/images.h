@@ -81,4 +81,9 @@ bool images_fetch_imported(struct images *images, const char *name, struct image
 /* Adds the names that `katena image import` has brought to an object, as members. */
 void images_add_pinned(struct images *images, json_t *names);
 
+/* Writes an OCI archive with those blobs of an image that the node's own containerd has. It downloads no
+ * layer that it has already unpacked for another image, and ctr cannot export such an image. The archive can
+ * be imported where that other image is. names: an object with them as members. */
+int images_export(const char *data_dir, const char *endpoint, const char *id, json_t *names, struct sink out);
+
 #endif

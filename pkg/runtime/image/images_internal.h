@@ -98,6 +98,8 @@ int image_offer_serve(void *images, const json_t *question, struct sink answer, 
 
 /* ---- image_content.c ---- */
 
+#define IMAGE_CONTENT_DIR "%s/containerd/root/io.containerd.content.v1.content/blobs/sha256"
+
 /* {"root": descriptor, "platform", "blobs": [{"digest", "size", "layer"}]} of what is here of the image with
  * this digest and id; the caller's. NULL: nothing. */
 json_t *image_content(const struct images *images, const char *digest, const char *id);
