@@ -207,16 +207,33 @@ static void check_ports(struct check *c)
     check_port(c, 443, "haproxy", WANTED, for_ingress);
 }
 
+/* Looks at the directory, or at that in which it would be made. Returns the MiB that are free there. */
+static long long check_directory(struct check *c, const char *dir, const char *remedy, struct statfs *fs)
+{
+    mem_auto char *copy = mem_strdup(dir);
+    char *there = copy;
+    while (statfs(there, fs) != 0 && strlen(there) > 1)
+        there = dirname(there);
+    tell(c, access(there, W_OK | X_OK) == 0, NEEDED, remedy, "write access to %s", dir);
+    return (long long)((uint64_t)fs->f_bavail * (uint64_t)fs->f_bsize >> 20);
+}
+
+static void check_storage_path(struct check *c)
+{
+    static const char elsewhere[] = "choose a --default-local-storage-path on a writable disk";
+    const char *path = c->node->storage_path;
+    struct statfs fs = {0};
+    long long room = check_directory(c, path, elsewhere, &fs);
+    tell(c, fs.f_type != TMPFS_MAGIC, WANTED, elsewhere, "persistent file system at %s", path);
+    tell(c, room >= ROOM_MIN_MIB, WANTED, "free some disk space for volumes",
+         "%lld MiB of free disk space at %s", room, path);
+}
+
 static void check_disk(struct check *c)
 {
     static const char elsewhere[] = "choose a --data-dir on a writable local disk";
-    mem_auto char *copy = mem_strdup(c->node->data_dir);
-    char *there = copy; /* the directory, or that in which it would be made */
     struct statfs fs = {0};
-    while (statfs(there, &fs) != 0 && strlen(there) > 1)
-        there = dirname(there);
-    long long room = (long long)((uint64_t)fs.f_bavail * (uint64_t)fs.f_bsize >> 20);
-    tell(c, access(there, W_OK | X_OK) == 0, NEEDED, elsewhere, "write access to %s", c->node->data_dir);
+    long long room = check_directory(c, c->node->data_dir, elsewhere, &fs);
     tell(c, fs.f_type != TMPFS_MAGIC, WANTED, elsewhere, "persistent file system");
     if (!c->node->control_plane_only && !c->node->container_runtime_endpoint)
         tell(c, fs.f_type != OVERLAYFS_SUPER_MAGIC && fs.f_type != NFS_SUPER_MAGIC, WANTED, elsewhere,
@@ -256,6 +273,8 @@ static bool run_checks(struct check *c)
         check_program(c, "helm", WANTED, "for HelmCharts: install katena's package, or put Helm on the PATH");
     check_ports(c);
     check_disk(c);
+    if (node->storage_path && !node->control_plane_only)
+        check_storage_path(c);
     int clock_state = adjtimex(&(struct timex){.modes = 0});
     tell(c, clock_state >= 0 && clock_state != TIME_ERROR, WANTED,
          "nodes refuse a peer whose clock is off by more than 10 s: apt install systemd-timesyncd",
@@ -270,7 +289,8 @@ static int check_host(const struct node_options *node)
     struct check c = {.node = node, .results = json_at(report, "checks")};
     if (run_checks(&c) && access(node->data_dir, R_OK) == 0) {
         progress_show("Measuring the disk usage of %s", node->data_dir);
-        json_object_set_new(report, "disk", check_room(node->data_dir, node->retention_us));
+        json_object_set_new(report, "disk",
+                            check_room(node->data_dir, node->storage_path, node->retention_us));
         progress_end();
     }
     json_object_set_new(report, "ok", json_boolean(!c.failures));

@@ -56,7 +56,7 @@ static const struct {
     {"chain.*", "old chains",
      "remove them manually; of chains that fell too far behind, only the last is kept"},
     {"containerd", "images and containers",
-     "unused images are removed when less than 15 % of the disk is free"},
+     "by default, unused images go when less than 15 % of the disk is free"},
     {"pods-logs", "logs", "by default five files of 10 MiB for each of a container's last two runs"},
     {"pods", "pod directories", "removed with their pods"},
     {"images", "image archives", "remove them manually, including those of a restore"},
@@ -89,6 +89,9 @@ static void print_usage(const json_t *usage)
         rest -= bytes;
     }
     printf("%8lld other\n", mib(rest > 0 ? rest : 0));
+    if (json_at(usage, "storagePath"))
+        printf("The volumes in %s use %lld MiB.\n", json_str_or_empty(usage, "storagePath", "path"),
+               mib(json_int_or(0, usage, "storagePath", "bytes")));
     printf("Replicas, snapshots and other blobs do not grow over time, and never use the last %d %% of the "
            "disk.\n"
            "A running backup also needs temporary space for one image, the objects, or the recent changes to "
@@ -181,12 +184,16 @@ static void print_forecast(const json_t *growth)
             room);
 }
 
-json_t *check_room(const char *data_dir, int64_t retention_us)
+json_t *check_room(const char *data_dir, const char *storage_path, int64_t retention_us)
 {
     mem_auto char *dir = mem_printf("%s/chain", data_dir);
     struct blockstore *store;
     struct err err;
     json_t *usage = measure(data_dir);
+    if (storage_path)
+        json_object_set_new(usage, "storagePath",
+                            json_pack("{so sI}", "path", output_string(storage_path), "bytes",
+                                      (json_int_t)bytes_below(storage_path, "pvc-*")));
     int rc = blockstore_open(&store, &(struct blockstore_options){.dir = dir, .read_only = true}, &err);
     if (!rc) {
         json_object_set_new(usage, "growth", forecast(store, dir, retention_us ? retention_us : DAY_US));

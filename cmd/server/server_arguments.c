@@ -177,10 +177,15 @@ static int check_own_cert(const struct parsing *p, struct err *err)
     return own_cert_check(node->tls_cert_file, node->tls_key_file, err);
 }
 
+static int check_kubelet_args(const struct parsing *p, struct err *err)
+{
+    return kubelet_settings_check(&p->arguments->node.kubelet, err) ? err_wrap(err, "--kubelet-arg") : 0;
+}
+
 /* They run after all options are parsed, also if some were refused. Their errors are whole sentences. */
 static int (*const final_steps[])(const struct parsing *p, struct err *err) = {
-    check_reset,    check_token,    take_replaced,      take_backup,
-    check_own_cert, take_interface, check_k3s_data_dir, check_soft_eviction,
+    check_reset,    check_token,        take_replaced,       take_backup,        check_own_cert,
+    take_interface, check_k3s_data_dir, check_soft_eviction, check_kubelet_args,
 };
 
 static void parse_all(struct parsing *p)

@@ -458,7 +458,9 @@ int node_join(struct node_record *record, const struct node_join_options *option
     err_clear(err);
     if (!joiner.server_token)
         join_token_parse(&joiner.token, options->token, NULL);
-    code = options->any_moment ? 0 : restored_data_find(&joiner.data, options->data_dir, err);
+    code = options->any_moment
+               ? 0
+               : restored_data_find(&joiner.data, options->data_dir, options->storage_path, err);
     if (!code)
         code = open_key(&joiner, err);
     if (!code)

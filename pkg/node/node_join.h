@@ -16,6 +16,7 @@ struct node_join_options {
     const char *token;
     const char *name;
     bool replaces;                /* the node that has this name */
+    const char *storage_path;     /* --default-local-storage-path; may be NULL */
     bool any_moment;              /* its data need not be of the moment that the cluster was restored to */
     const char *const *addresses; /* HOST:PORT at which other nodes reach this one, NULL-terminated */
 };

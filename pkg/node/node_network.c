@@ -177,6 +177,7 @@ static int join(struct node *node, struct err *err)
                                         .servers = options->join,
                                         .token = options->token,
                                         .replaces = options->replaces,
+                                        .storage_path = options->storage_path,
                                         .any_moment = options->any_moment,
                                         .name = node->name,
                                         .addresses = node->advertise};

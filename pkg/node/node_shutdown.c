@@ -42,10 +42,18 @@ bool node_host_goes_down(void)
     return !strcmp(buf_str(&state), "stopping\n");
 }
 
+/* The storage path may have other mounts, too. */
+static bool is_volume(const char *point, const char *relative)
+{
+    (void)point;
+    return !strncmp(relative, "pvc-", strlen("pvc-"));
+}
+
 void node_shut_down(struct node *node)
 {
     mem_auto char *pods = mem_printf("%s/pods", node->data_dir);
     mem_auto char *volumes = mem_printf("%s/storage", node->data_dir);
+    const char *storage_path = node->options.storage_path;
     bool runs_pods = node->kubelet != NULL;
     node_vip_stop(node->vip, false); /* clients move on before the pods end */
     node->vip = NULL;
@@ -65,6 +73,8 @@ void node_shut_down(struct node *node)
         mounts_detach_below(pods);
         mounts_detach_below(volumes);
     }
+    if (runs_pods && storage_path)
+        mounts_detach_chosen(storage_path, is_volume);
 }
 
 /* The runtime may have the pods of others, too. Those of this node have a directory here. */

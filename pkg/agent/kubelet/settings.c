@@ -81,6 +81,16 @@ int kubelet_settings_set(struct kubelet_settings *settings, const char *name, co
     return err_set(err, ERR_INVALID, "takes a size above 0, such as 10Mi, not \"%s\"", value);
 }
 
+int kubelet_settings_check(const struct kubelet_settings *settings, struct err *err)
+{
+    int high = (int)(settings->image_gc_high ?: KUBELET_IMAGE_GC_HIGH);
+    int low = (int)(settings->image_gc_low ?: KUBELET_IMAGE_GC_LOW);
+    return low <= high ? 0
+                       : err_set(err, ERR_INVALID,
+                                 "image-gc-low-threshold (%d) must not be above image-gc-high-threshold (%d)",
+                                 low, high);
+}
+
 struct kubelet_reserved kubelet_settings_reserved(const struct kubelet_settings *settings)
 {
     const struct kubelet_reserved *a = &settings->system, *b = &settings->kube;

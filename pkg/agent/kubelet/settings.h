@@ -28,6 +28,8 @@ struct kubelet_settings {
 /* ERR_NOT_FOUND: the name is not that of a setting. value must outlive the settings. */
 int kubelet_settings_set(struct kubelet_settings *settings, const char *name, const char *value,
                          struct err *err);
+/* Whether the settings fit together, once all are set. */
+int kubelet_settings_check(const struct kubelet_settings *settings, struct err *err);
 
 /* Both reservations together. */
 struct kubelet_reserved kubelet_settings_reserved(const struct kubelet_settings *settings);

@@ -12,10 +12,12 @@
 #include "context/partition_state.h"
 #include "health/ingresses.h"
 #include "health/late.h"
+#include "object/storage.h"
 #include "pki/own_cert.h"
 #include "quarantine/quarantine.h"
 
 #include <glob.h>
+#include <sys/stat.h>
 
 #define FREE_MIN_PERCENT 10          /* unused images have gone at 15, and pods go at 5 */
 #define CLONE_US INT64_C(3600000000) /* the refused machine stops within seconds */
@@ -203,13 +205,64 @@ static void look_at_members(struct api_server *server, json_t *problems)
     }
 }
 
+static bool is_almost_full(const char *path, struct statvfs *fs)
+{
+    return !statvfs(path, fs) && (disk_space_free(fs) < disk_space_share(fs, FREE_MIN_PERCENT) ||
+                                  fs->f_favail < fs->f_files / 100 * FREE_MIN_PERCENT);
+}
+
+struct volume_round {
+    struct api_server *server;
+    json_t *dirs; /* as members */
+};
+
+/* The directory in which this node has provisioned a volume. */
+static void note_volume_dir(void *arg, const struct state_object *state)
+{
+    const struct volume_round *round = arg;
+    json_auto_t *volume = object_parse(round->server, state, NULL);
+    const json_t *term =
+        json_array_get(json_at(volume, "spec", "nodeAffinity", "required", "nodeSelectorTerms"), 0);
+    const json_t *nodes = json_at(json_array_get(json_at(term, "matchExpressions"), 0), "values");
+    const char *path =
+        json_str(volume, "spec", "hostPath", "path") ?: json_str_or_empty(volume, "spec", "local", "path");
+    const char *slash = strrchr(path, '/');
+    if (slash && storage_is_built_in(kube_annotation(volume, STORAGE_MADE_BY)) &&
+        !strcmp(json_or_empty_(json_array_get(nodes, 0)), round->server->node_name))
+        json_object_setn_new(round->dirs, path, (size_t)(slash - path), json_true());
+}
+
+/* --default-local-storage-path and the nodePath of a class may be on other disks. */
+static void look_at_volume_disks(struct api_server *server, json_t *problems)
+{
+    json_auto_t *dirs = json_object();
+    struct stat own = {0}, other;
+    struct statvfs fs;
+    const char *dir;
+    json_t *unused;
+    visible_objects_each(&(struct visible_objects){server, NULL}, "", "persistentvolumes", note_volume_dir,
+                         &(struct volume_round){server, dirs});
+    stat(server->data_dir, &own);
+    json_object_foreach(dirs, dir, unused)
+    {
+        if (stat(dir, &other) != 0 || other.st_dev == own.st_dev || !is_almost_full(dir, &fs))
+            continue;
+        mem_auto char *subject = mem_printf("%s:%s", server->node_name, dir);
+        mem_auto char *detail =
+            mem_printf("%llu MiB and %llu inodes are free in %s.",
+                       (unsigned long long)disk_space_free(&fs) >> 20, (unsigned long long)fs.f_favail, dir);
+        json_set_str(problem_add(problems, PROBLEM_DISK_FILLS, subject, detail,
+                                 "A disk with volumes of node %s is almost full", server->node_name),
+                     "node", server->node_name);
+    }
+}
+
 static void look_at_disk(struct api_server *server, json_t *problems)
 {
     const char *name = server->node_name;
     glob_auto glob_t damaged = {0};
     struct statvfs fs;
-    if (!statvfs(server->data_dir, &fs) && (disk_space_free(&fs) < disk_space_share(&fs, FREE_MIN_PERCENT) ||
-                                            fs.f_favail < fs.f_files / 100 * FREE_MIN_PERCENT)) {
+    if (is_almost_full(server->data_dir, &fs)) {
         mem_auto char *detail =
             mem_printf("%llu MiB and %llu inodes are free. `katena check` shows what uses the space.",
                        (unsigned long long)disk_space_free(&fs) >> 20, (unsigned long long)fs.f_favail);
@@ -273,6 +326,7 @@ void survey_node(struct api_server *server, json_t *problems)
 {
     look_at_members(server, problems);
     look_at_disk(server, problems);
+    look_at_volume_disks(server, problems);
     look_at_certificates(server, problems);
     look_at_quarantine(server, problems);
     late_judge_self(problems, server->node_name);

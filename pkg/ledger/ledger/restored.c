@@ -121,8 +121,9 @@ int restored_check(const json_t *cluster, const char *node, const struct restore
     describe(&text, wanted_us);
     buf_printf(&text, ", but the data of %s is from ", node);
     describe(&text, data->at_us);
-    buf_puts(&text,
-             data->source == RESTORED_LEFT_OVER ? ". Move its data directory away, and run `" : ". Run `");
+    buf_puts(&text, data->source == RESTORED_LEFT_OVER
+                        ? ". Move its data directory and volumes away, and run `"
+                        : ". Run `");
     restored_put_command(&text, node, wanted_us);
     return err_set(err, ERR_CONFLICT, "%s%s`; or continue with that data by passing --" RESTORED_OVERRIDE,
                    text.data, went_back || !*data->follows ? "" : " --" RESTORED_OVERRIDE);
@@ -153,19 +154,27 @@ int restored_save(const json_t *restored, const char *data_dir, struct err *err)
     return file_replace_durably(path, text.data, text.len, err);
 }
 
-static bool has_volumes(const char *data_dir)
+static bool has_entries(const char *path, const char *prefix)
 {
-    mem_auto char *path = mem_printf("%s/storage", data_dir);
     DIR *dir = opendir(path);
     bool found = false;
     for (const struct dirent *entry; dir && !found && (entry = readdir(dir));)
-        found = *entry->d_name != '.' && strcmp(entry->d_name, "lost+found") != 0;
+        found = *entry->d_name != '.' && strcmp(entry->d_name, "lost+found") != 0 &&
+                !strncmp(entry->d_name, prefix, strlen(prefix));
     if (dir)
         closedir(dir);
     return found;
 }
 
-int restored_data_find(struct restored_data *out, const char *data_dir, struct err *err)
+/* The storage path may have other files, too. */
+static bool has_volumes(const char *data_dir, const char *storage_path)
+{
+    mem_auto char *own = mem_printf("%s/storage", data_dir);
+    return has_entries(own, "") || (storage_path && has_entries(storage_path, "pvc-"));
+}
+
+int restored_data_find(struct restored_data *out, const char *data_dir, const char *storage_path,
+                       struct err *err)
 {
     json_auto_t *restored = NULL;
     int rc = restored_load(&restored, data_dir, err);
@@ -173,7 +182,8 @@ int restored_data_find(struct restored_data *out, const char *data_dir, struct e
         restored_data_decode(out, json_at(restored, "data"));
         return 0;
     }
-    *out = (struct restored_data){.source = has_volumes(data_dir) ? RESTORED_LEFT_OVER : RESTORED_NOTHING,
+    *out = (struct restored_data){.source = has_volumes(data_dir, storage_path) ? RESTORED_LEFT_OVER
+                                                                                : RESTORED_NOTHING,
                                   .from_us = RESTORED_NEWEST,
                                   .at_us = RESTORED_NEWEST};
     copy_id(out->member_of, json_str_or_empty(restored, "cluster", "id"));

@@ -50,7 +50,9 @@ struct restored_data {
 };
 json_t *restored_data_encode(const struct restored_data *data); /* the caller's */
 void restored_data_decode(struct restored_data *out, const json_t *value);
-int restored_data_find(struct restored_data *out, const char *data_dir, struct err *err);
+/* storage_path: another directory with volumes; may be NULL. */
+int restored_data_find(struct restored_data *out, const char *data_dir, const char *storage_path,
+                       struct err *err);
 
 /* ERR_CONFLICT, with the way out, when the data of a node is of another moment than its cluster. cluster
  * NULL: it was never restored. */

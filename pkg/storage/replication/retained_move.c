@@ -27,7 +27,7 @@ static int check_sendable(struct replication *k, const json_t *volume, struct er
     if (retained_check_movable(volume, err))
         return err->code;
     if (strncmp(path, k->root, strlen(k->root)) != 0 || strrchr(path, '/') != path + strlen(k->root))
-        return err_set(err, ERR_INVALID, "%s is in a nodePath of its class", kube_name(volume));
+        return err_set(err, ERR_INVALID, "%s is outside the data directory", kube_name(volume));
     return replication_in_use(k, volume, path)
                ? err_set(err, ERR_CONFLICT, "a pod uses %s", kube_name(volume))
                : 0;
