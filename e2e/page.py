@@ -3,6 +3,7 @@
 import os
 import sys
 import time
+from pathlib import Path
 
 from browser import Browser, kubectl
 from selenium.webdriver import Keys
@@ -178,8 +179,19 @@ def first(page: Browser) -> None:
     print(f"signed in, with an empty cache: {sorted(times)} ms")
 
 
+def failover(page: Browser) -> None:
+    """Keeps a list open, without a reload, while the test takes the node away."""
+    page.sees("Overview")
+    page.go("/configmaps")
+    page.sees("before-the-failure")
+    Path("watching").touch()
+    page.sees("after-the-failure")
+    page.click("after-the-failure")
+    page.sees("Summary", "still-here")
+
+
 def main() -> None:
-    scene = {scene.__name__: scene for scene in (short, tour, merge, crowd, first)}[sys.argv[1]]
+    scene = {scene.__name__: scene for scene in (short, tour, merge, crowd, first, failover)}[sys.argv[1]]
     page = Browser()
     try:
         page.driver.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", {"source": STOPWATCH})
