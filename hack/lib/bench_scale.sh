@@ -50,10 +50,10 @@ machine_plug_in() {
         "link set eth0 up" "route add default via 192.0.2.254" | at_machine ip -batch -
 }
 
-# A new node that runs pods, on a new machine. Sets node_command.
+# machine_begin [OPTION...]: a new node that runs pods, on a new machine. Sets node_command.
 machine_begin() {
     data=$work/machine
-    node_command=("$program" server --data-dir "$data" --https-listen-port "$katena_port" --node-name machine)
+    node_command=("$program" server --data-dir "$data" --https-listen-port "$katena_port" --node-name machine "$@")
     mkdir -p "$data/images"
     cp "$BUILD/images/busybox.tar" "$data/images/"
     machine_on
@@ -159,7 +159,7 @@ rows() {
 scale_idle() {
     local seconds=${IDLE_SECONDS:-120}
     heading "all in use, ten leaders, idle for $seconds s" "all written"
-    machine_begin
+    machine_begin --vip 192.0.2.100
     at_machine "$scale_programs/idle.py" "$seconds" "$machine_pid" "$data" | rows
     machine_end
 }

@@ -11,12 +11,13 @@ import time
 from datetime import UTC, datetime
 from pathlib import Path
 
-from api import IMAGE, PATIENCE_S, call, connect, create_all
+from api import IMAGE, PATIENCE_S, call, connect, create_all, tls
 
 SECONDS, FIRST, DATA = int(sys.argv[1]), sys.argv[2], sys.argv[3]
 CORE, NETWORKING = "/api/v1/namespaces/default", "/apis/networking.k8s.io/v1/namespaces/default"
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
 LEADERS, RETRY_S, FLOOR_S, SETTLE_S, YEAR_S = 10, 2, 4, 20, 365 * 86400
+VIP, KUBELET_PORT = "192.0.2.100", 10250
 WRITTEN_DURATION_S = 601  # renewals of such a Lease are ordinary writes
 floor_is_over = threading.Event()
 renewals = []
@@ -61,7 +62,7 @@ def text_at(connection, path):
 
 
 def serves(port):
-    return text_at(http.client.HTTPConnection("192.0.2.1", port, timeout=2), "/") == "served\n"
+    return text_at(http.client.HTTPConnection(VIP, port, timeout=2), "/") == "served\n"
 
 
 def use_all():
@@ -69,6 +70,9 @@ def use_all():
     wait_for("the load balancer", lambda: serves(8080))
     wait_for("the Ingress", lambda: serves(80))
     wait_for("metrics", lambda: call("GET", "/apis/metrics.k8s.io/v1beta1/namespaces/default/pods")["items"])
+    for path in "/metrics", "/metrics/cadvisor", "/metrics/resource":
+        kubelet = http.client.HTTPSConnection(VIP, KUBELET_PORT, timeout=PATIENCE_S, context=tls)
+        wait_for(path, lambda kubelet=kubelet, path=path: "# TYPE" in text_at(kubelet, path))
 
 
 def lead(i):
