@@ -69,6 +69,7 @@ on 1 check
 
 echo "three nodes start at once"
 for i in 2 3; do configure $i "server: https://$VIP:6443"; done
+sed -i '/^cluster-domain/d; /^service-node-port-range/d' etc3/config.yaml # it was an agent, and takes the cluster's
 for i in 3 2 1; do start $i; done
 for i in 1 2 3; do wait_for 180 grep -q "server: ready" node$i.log; done
 on 1 kubeconfig --remote >laptop.yaml
@@ -100,6 +101,7 @@ spec:
 ---
 {apiVersion: v1, kind: Service, metadata: {name: web}, spec: {type: NodePort, selector: {app: web}, ports: [{port: 80, nodePort: 20080}]}}
 YAML
+check_fails 20000-32767 laptop --context katena-node3 create service nodeport outside --tcp=80 --node-port=8080
 laptop create ingress web --rule='shop.example/*=web:80'
 laptop run tools --image=tools:1 --overrides='{"spec": {"nodeName": "node3"}}' -- sleep 3600
 wait_equal 120 3 laptop get daemonset web -o 'jsonpath={.status.numberReady}'
