@@ -38,7 +38,29 @@ kernel_limits() {
     vm katena kubectl wait --for "jsonpath='{.status.containerStatuses[1].state.terminated}'" --timeout 10m pod/kernel
     check_equal "$(kernel_pod kernel '.status.containerStatuses[1].state.terminated | "\(.reason) \(.exitCode)"')" "OOMKilled 137"
     vm_wait 'katena kubectl top pod kernel | grep -E " [0-9]+m +(8|9|1[0-9])Mi"'
-    vm 'katena kubectl get --raw /metrics/cadvisor | grep -E "^container_memory_working_set_bytes.container=.limited.* [1-9]"'
+    kernel_cadvisor
+}
+
+# kernel_series NAME LABELS CONDITION: exactly one series in $scraped matches, and its value v meets the condition.
+kernel_series() {
+    grep -E "^container_$1\\{$2" <<<"$scraped" | awk "{ v = \$NF + 0; print } END { exit !(NR == 1 && $3) }" ||
+        fail "container_$1{$2} is not $3"
+}
+
+kernel_cadvisor() {
+    local scraped limited='container="limited"' shared='container="",.*image="",.*pod="shared"'
+    scraped=$(vm katena kubectl get --raw /metrics/cadvisor)
+    kernel_series cpu_usage_seconds_total "$limited" 'v > 0'
+    kernel_series cpu_cfs_periods_total "$limited" 'v > 0'
+    kernel_series spec_cpu_quota "$limited" 'v == 50000'
+    kernel_series spec_memory_limit_bytes "$limited" 'v == 64 * 2^20'
+    kernel_series memory_working_set_bytes "$limited" 'v >= 8 * 2^20 && v < 64 * 2^20'
+    kernel_series memory_cache "$limited" 'v >= 8 * 2^20'
+    kernel_series memory_rss "$limited" 'v > 0'
+    kernel_series fs_writes_bytes_total "$limited.*/dev/nvme0n1" 'v >= 65536'
+    kernel_series threads "$limited" 'v > 0'
+    kernel_series spec_memory_limit_bytes "$shared" 'v == 32 * 2^20'
+    kernel_series network_receive_bytes_total '.*pod="kernel",interface="eth0"' 'v >= 0'
 }
 
 kernel_growth() {

@@ -48,6 +48,7 @@ items:
         limits() { cat memory.max cpu.max hugetlb.2MB.max; }
         quotas() { for v in /ext4 /xfs; do echo $v: $(fits $v $1) $(fits $v $2); done; }
         dd if=/dev/zero of=/dev/shm/used bs=1M count=8
+        dd if=/dev/zero of=/notes/written bs=64k count=1 oflag=direct
         { limits; echo pages: $(fits /pages 4M) $(fits /pages 6M); quotas 3M 5M; } >/notes/new
         mv /notes/new /notes/limited
         until grep -q ^100000 cpu.max && fallocate -l 5M /ext4/file && fallocate -l 5M /xfs/file; do sleep 2; done

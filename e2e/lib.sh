@@ -228,6 +228,12 @@ fail() {
     exit 1
 }
 
+# skip REASON: ends a test that lacks something which cannot be installed. It counts as neither passed nor failed.
+skip() {
+    echo "$*" >"$TEST_DIR/skipped"
+    exit 1
+}
+
 # check_equal GOT WANTED
 check_equal() {
     [ "$1" = "$2" ] || fail "wanted: $2

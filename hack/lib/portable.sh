@@ -71,6 +71,7 @@ portable_data() {
     awk 1 "$PORTABLE_PACKAGES"/ca-certificates/usr/share/ca-certificates/mozilla/*.crt >"$share/ca-certificates.crt"
     sed -n '/^\[Unit/,$p' "$ROOT/deploy/katena.service" >"$share/katena.service"
     install -m644 -t "$share" "$ROOT"/deploy/portable/{katena.openrc,common.sh}
+    install -Dm644 -t "$share/monitoring" "$ROOT"/deploy/monitoring/*
     install -t "$1/libexec" "$ROOT"/deploy/portable/{uninstall,entrypoint}
     install -t "$1" "$ROOT/deploy/portable/install.sh"
     for tool in kubectl ctr; do install "$ROOT/deploy/portable/tool" "$1/bin/$tool"; done
