@@ -28,7 +28,7 @@ groups:
         annotations: {summary: "The clock of {{ $labels.peer }} differs from another node's. At 10 s the nodes disconnect."}
       - alert: KatenaRequestsFail
         expr: |
-          sum by (instance) (rate(apiserver_request_total{job="katena", code=~"5.."}[5m]))
+          sum by (instance) (rate(apiserver_request_total{job="katena", code="5xx"}[5m]))
             / sum by (instance) (rate(apiserver_request_total{job="katena"}[5m])) > 0.05
         for: 10m
         labels: {severity: warning}

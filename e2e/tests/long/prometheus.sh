@@ -14,5 +14,9 @@ while read -r query; do
     wait_for 90 has "$query"
 done < <(jq -r '.panels[].targets[].expr' dashboard.json && grep -oE '(katena|apiserver)_[a-z_]+' rules.yaml)
 wait_equal 60 ok sh -c "curl -sf http://127.0.0.1:19090/api/v1/rules | jq -r '.data.groups[].rules[].health' | uniq"
+# A Service without endpoints answers 503 through the proxy.
+mk 1 create service clusterip empty --tcp 80
+failing() { ! mk 1 get --raw /api/v1/namespaces/default/services/empty:80/proxy/ && has 'ALERTS{alertname="KatenaRequestsFail"}'; }
+wait_for 180 failing
 member_end 2 KILL
 wait_for 60 has 'ALERTS{alertname="KatenaTrouble", reason="NodeAway"}'

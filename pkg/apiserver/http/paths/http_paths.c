@@ -16,6 +16,7 @@
 #include "http/resource/discovery.h"
 #include "object/openapi/openapi.h"
 #include "http/paths/http_kubelet.h"
+#include "http/paths/request_metrics.h"
 #include "http/paths/version.h"
 
 #include <gnutls/crypto.h>
@@ -258,6 +259,7 @@ static void make_metrics(struct http_request *request, struct buf *body)
 
 static void make_metrics_with_problems(struct http_request *request, struct buf *body)
 {
+    request_classes_put(&request->http->metrics.classes, body);
     make_metrics(request, body);
     survey_problem_metrics(request->http->server, body);
 }
@@ -265,6 +267,7 @@ static void make_metrics_with_problems(struct http_request *request, struct buf 
 static int work_on_metrics(struct http_work *work)
 {
     work->type = HTTP_METRICS_TYPE;
+    request_metrics_put(work->request->http->metrics.requests, &work->body);
     make_metrics(work->request, &work->body);
     return 0;
 }

@@ -22,12 +22,14 @@ static const struct metric
 void metrics_init(struct metrics *metrics)
 {
     metrics->requests = request_metrics_new();
+    pthread_mutex_init(&metrics->classes.lock, NULL);
     pthread_mutex_init(&metrics->components_lock, NULL);
 }
 
 void metrics_free(struct metrics *metrics)
 {
     request_metrics_free(metrics->requests);
+    pthread_mutex_destroy(&metrics->classes.lock);
     pthread_mutex_destroy(&metrics->components_lock);
 }
 
@@ -104,7 +106,8 @@ void metrics_count(struct http_request *request)
     struct request_sample sample = {.code = request->status,
                                     .duration_us = clock_mono_us() - request->started_us,
                                     .terminated = request->err.code == ERR_TOO_MANY};
-    if (request->route.what == ROUTE_RESOURCE) {
+    bool is_resource = request->route.what == ROUTE_RESOURCE;
+    if (is_resource) {
         describe_resource(&sample, request);
     } else {
         const char *path = strcmp(request->method, "GET") == 0 ? path_of(&request->route) : NULL;
@@ -113,6 +116,9 @@ void metrics_count(struct http_request *request)
         sample.in_sli = path;
     }
     request_metrics_record(request->http->metrics.requests, &sample);
+    request_classes_record(&request->http->metrics.classes,
+                           is_resource ? (unsigned)request->verb : REQUEST_CLASSES_OTHER, sample.code,
+                           sample.duration_us);
 }
 
 /* ---- scrapes ---- */
@@ -132,7 +138,6 @@ void metrics_write(struct api_http *http, struct buf *out)
     pthread_mutex_lock(&http->lock);
     unsigned stream_count = http->stream_count, connection_count = http->connection_count;
     pthread_mutex_unlock(&http->lock);
-    request_metrics_put(http->metrics.requests, out);
     put_gauge(out, &watchers, NULL, stream_count);
     put_gauge(out, &connections, NULL, connection_count);
     buf_printf(out,

@@ -4,6 +4,7 @@
 
 #include "base/buf.h"
 #include "http/http.h"
+#include "http/paths/request_classes.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -15,6 +16,7 @@ struct http_request;
 
 struct metrics {
     struct request_metrics *requests;
+    struct request_classes classes;
     atomic_ullong checks[METRICS_PROBES][METRICS_CHECKS][2]; /* passed, failed */
     pthread_mutex_t components_lock;                         /* held while this is called: */
     api_metrics_fn components;                               /* NULL: none */
@@ -27,7 +29,7 @@ void metrics_free(struct metrics *metrics);
 /* Records a request that has ended. On its connection's thread. */
 void metrics_count(struct http_request *request);
 
-/* Appends the series of requests, connections and the chain's head. */
+/* Appends the series of connections and the chain's head. */
 void metrics_write(struct api_http *http, struct buf *out);
 /* Appends what the node's components have for this endpoint, kubernetes_build_info and process_*. It may
  * block for a moment. */

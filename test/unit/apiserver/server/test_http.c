@@ -520,6 +520,13 @@ static void test_requests_are_counted_under_the_labels_of_kubernetes(void **stat
     }
     assert_null(strstr(c.body.data, "invented"));
     assert_non_null(strstr(c.body.data, "\nkubernetes_build_info{"));
+    assert_null(strstr(c.body.data, "xx\"}"));
+    http_ask(&c, "GET", "/metrics?troubles=true", NULL, NULL); /* keeps the labels of 0.5.0 */
+    assert_non_null(strstr(c.body.data, "\napiserver_request_total{verb=\"CREATE\",code=\"2xx\"} "));
+    assert_non_null(
+        strstr(c.body.data, "\napiserver_request_total{verb=\"DELETECOLLECTION\",code=\"2xx\"} "));
+    assert_non_null(strstr(c.body.data, "_duration_seconds_bucket{verb=\"PATCH\",le=\"0.0005\"} "));
+    assert_null(strstr(c.body.data, "scope="));
     http_disconnect(&c);
 }
 
