@@ -77,8 +77,8 @@ static void test_v1(void **state)
         "memory/c/memory.usage_in_bytes", "900\n",
         "memory/c/memory.max_usage_in_bytes", "950\n",
         "memory/c/memory.limit_in_bytes", "9223372036854771712\n",
-        "memory/c/memory.stat", "rss 1\ntotal_cache 300\ntotal_rss_huge 9\ntotal_rss 500\ntotal_mapped_file 50\n"
-                                "total_inactive_file 200\n",
+        "memory/c/memory.stat", ("rss 1\ntotal_cache 300\ntotal_rss_huge 9\ntotal_rss 500\ntotal_mapped_file 50\n"
+                                 "total_inactive_file 200\n"),
         "memory/c/memory.failcnt", "6\n",
         "memory/c/memory.oom_control", "oom_kill_disable 0\nunder_oom 0\noom_kill 1\n",
         "pids/c/pids.current", "5\n",
@@ -95,8 +95,8 @@ static void test_v2(void **state)
     (void)state;
     /* clang-format off */
     static const char *const files[] = {
-        "c/cpu.stat", "usage_usec 3000000\nuser_usec 2000000\nsystem_usec 1000000\nnr_periods 40\n"
-                      "nr_throttled 30\nthrottled_usec 7\n",
+        "c/cpu.stat", ("usage_usec 3000000\nuser_usec 2000000\nsystem_usec 1000000\nnr_periods 40\n"
+                       "nr_throttled 30\nthrottled_usec 7\n"),
         "c/cgroup.procs", "71\n72\n",
         "c/cpu.max", "5000 100000\n",
         "c/cpu.weight", "1\n",
