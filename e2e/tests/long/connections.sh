@@ -52,15 +52,17 @@ echoes half
 becomes 2 "$KATENA"
 wait_equal 60 10.99.0.254 seen_as
 echoes whole
+becomes 2 "$old"
+wait_equal 60 10.99.0.1 seen_as
+echoes back
 
+# The partition comes last, because it resets the connection once the endpoint has left the Service.
+becomes 2 "$KATENA"
+wait_equal 60 10.99.0.254 seen_as
 net_cut 1 2
 for i in 1 2; do wait_equal 90 "10.99.0.$i" balancers "$i"; done
 net_heal
 for i in 1 2; do wait_equal 90 "10.99.0.1 10.99.0.2" balancers "$i"; done
 wait_equal 60 10.99.0.254 seen_as
 check_equal "$(nk 1 get conflicts -A -o name)" ""
-
-becomes 2 "$old"
-wait_equal 60 10.99.0.1 seen_as
-echoes back
 check_lacks "$(cat node1.log node2.log)" "could not be applied"
