@@ -11,6 +11,9 @@
 # is, the timeouts of systemd and katena are those of a small board.
 
 VM_PATIENCE=1800 # seconds of the host for one step
+# Commands that wait for the end of the boot, and print the end of katena's log. A machine without systemd has others.
+VM_STARTED='until systemctl show --property=Version >/dev/null 2>&1; do sleep 1; done; systemctl --quiet is-system-running --wait'
+VM_LOG='journalctl --unit=katena --lines=25 --output=cat'
 # NVMe needs no initrd, and systemd gives a shell on the second serial line. The last ones spare the emulator work:
 # above all, it translates a library anew for each address at which that is loaded.
 VM_KERNEL_OPTIONS=(root=/dev/nvme0n1 rw nvme_core.io_timeout=1800 console=ttyS0 quiet panic=-1 systemd.debug_shell=ttyS1
@@ -34,8 +37,7 @@ vm_boot() {
     echo 'stty raw -echo; HOME=/root exec sh -c '\''while echo "
 vm-status $?" && read -r c; do sh -ec "$(echo "$c" | base64 -d)" </dev/null 2>&1; done'\' >shell.in
     vm_answer >/dev/null
-    vm 'until systemctl show --property=Version >/dev/null 2>&1; do sleep 1; done; systemctl --quiet is-system-running --wait' ||
-        fail "units have failed: $(vm systemctl --failed)"
+    vm "$VM_STARTED" || fail "units have failed: $(vm systemctl --failed)"
 }
 
 vm_answer() {
@@ -71,7 +73,7 @@ vm_power_button() {
 vm_finish() {
     local rc=$?
     if vm_running; then
-        [ $rc = 0 ] || (VM_PATIENCE=60 vm journalctl --unit=katena --lines=25 --output=cat) || true
+        [ $rc = 0 ] || (VM_PATIENCE=60 vm "$VM_LOG") || true
         kill -KILL "$(<qemu.pid)"
     fi
     rm -f disk

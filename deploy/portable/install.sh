@@ -12,7 +12,7 @@ PATH=$PATH:/usr/sbin:/sbin
 NEWLINE='
 '
 READY_TIMEOUT_S=300
-SERVICE_VARIABLES='K3S_[A-Z0-9_]*|KATENA_[A-Z0-9_]*|CONTAINERD_[A-Z0-9_]*|(HTTPS?|NO)_PROXY|(https?|no)_proxy'
+SERVICE_VARIABLES='K3S_[A-Z0-9_]*|KATENA_[A-Z0-9_]*|(HTTPS?|NO)_PROXY|(https?|no)_proxy'
 
 case $0 in */*) tree=${0%/*} ;; *) tree=. ;; esac
 if [ ! -e "$tree/share/katena/common.sh" ]; then
@@ -42,6 +42,9 @@ check_choice() {
 }
 
 check_variables() {
+    for variable in $(variable_names 'CONTAINERD_((HTTPS?|NO)_PROXY|LOG_LEVEL)'); do
+        die "$variable is not supported: containerd has no variables of its own. It uses katena's HTTP_PROXY, HTTPS_PROXY and NO_PROXY."
+    done
     for variable in $(variable_names 'INSTALL_K3S_[A-Z0-9_]*'); do
         eval "value=\$$variable"
         [ -n "$value" ] || continue
@@ -157,6 +160,7 @@ try_new_binary() {
 }
 
 check_host() {
+    [ "$tree" != $PREFIX ] || die "the archive is unpacked in $PREFIX, where it is to be installed. Move it elsewhere."
     [ ! -e /var/lib/dpkg/info/katena.postinst ] || die "katena's Debian package is installed. Upgrade that, or remove it first."
     # A node that began without these settings might create a cluster instead of joining one.
     if [ -e /etc/rancher/k3s/config.yaml ] && [ ! -e /etc/katena/config.yaml ] && [ ! -e "$record" ] &&
@@ -278,13 +282,12 @@ install_service() {
     fi
     changed=''
     write "$environment_file" 600 "$environment"
-    # The arguments may include a token.
     case $init in
-    systemd) write "$service_file" 600 "$(systemd_unit)" ;;
-    openrc) write "$service_file" 700 "$(openrc_script)" ;;
+    systemd) write "$service_file" 644 "$(systemd_unit)" ;;
+    openrc) write "$service_file" 755 "$(openrc_script)" ;;
     esac
-    # A reload keeps the old arguments and variables. The file lasts until the run that starts the service.
-    [ -z "$changed" ] || : >"$record.restart"
+    # A reload would keep the old arguments and variables. With INSTALL_K3S_SKIP_START, it is a later run that has to know.
+    if [ -n "$changed" ] && init_is_running && service_is_active; then : >"/run/$name.restart"; fi
 }
 
 # ---- the service ----
@@ -297,12 +300,18 @@ enable_service() {
 }
 
 start_service() {
-    action=restart
-    if [ ! -e "$record.restart" ] && [ "${INSTALL_K3S_FORCE_RESTART:-}" != true ] && service_is_active; then action=reload; fi
+    if ! service_is_active; then
+        action=start
+    elif [ -e "/run/$name.restart" ] || [ "${INSTALL_K3S_FORCE_RESTART:-}" = true ]; then
+        action=restart
+    else
+        action=reload
+    fi
     [ $init = systemd ] && log="journalctl -u $name" || log=/var/log/$name.log
-    say "$action of the service $name"
-    service_do $action || die "the $action failed; see $log"
-    rm -f "$record.restart"
+    say "${action}ing the service $name"
+    # A service that is waiting for its next attempt is not active, and would ignore a start.
+    service_do "$([ $action = reload ] && echo reload || echo restart)" || die "the $action failed; see $log"
+    rm -f "/run/$name.restart"
 }
 
 # As with k3s, the next line of a script can use the API.

@@ -41,6 +41,7 @@ refusals=$(on_host "
     refuse INSTALL_K3S_EXEC=agent $install
     refuse INSTALL_K3S_VERSION=v1.31.4+k3s1 $install
     refuse INSTALL_K3S_TYPO=1 $install
+    refuse CONTAINERD_HTTP_PROXY=http://127.0.0.1:1 $install
     refuse INSTALL_K3S_TYPE=notify $install
     refuse INSTALL_K3S_SKIP_ENABLE= $install
     refuse $install --no-such-option
@@ -49,7 +50,7 @@ refusals=$(on_host "
     find /opt -mindepth 1 -exec echo ACCEPTED {} +")
 check_lacks "$refusals" ACCEPTED
 for reason in "K3S_URL without the argument 'server'" "in place of 'agent'" "INSTALL_K3S_VERSION selects" "TYPO is unknown" \
-    "does not notify" "neither systemd nor OpenRC" no-such-option "downloads nothing" "copy it to /etc/katena"; do
+    "no variables of its own" "does not notify" "neither systemd nor OpenRC" no-such-option "downloads nothing" "copy it to /etc/katena"; do
     check_contains "$refusals" "$reason"
 done
 
