@@ -70,12 +70,13 @@ static void test_other_paths(void **state)
     check("/katena/v1/chain/log", ROUTE_CHAIN, "", "", "", "", "log", "");
     check("/katena/v1/ca", ROUTE_CA, "", "", "", "", "", "");
     check("/katena/v1/join", ROUTE_JOIN, "", "", "", "", "", "");
+    check("/katena/v1/join/exchange", ROUTE_JOIN, "", "", "", "", "exchange", "");
     check("/katena/v1/status", ROUTE_STATUS, "", "", "", "", "", "");
     check("/katena/v1/nodes", ROUTE_NODES, "", "", "", "", "", "");
     check("/katena/v1/nodes/a", ROUTE_NODES, "", "", "", "", "a", "");
     check("/katena/v1/tx/00ff", ROUTE_TX, "", "", "", "", "00ff", "");
     static const char *const nothing[] = {"/versions",
-                                          "/katena/v1/join/x",
+                                          "/katena/v1/join/exchange/x",
                                           "/katena/v1/nodes/a/b",
                                           "/katena/v2/nodes",
                                           "/version/x",
