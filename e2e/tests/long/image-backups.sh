@@ -1,6 +1,6 @@
 # Pulled images that ctr cannot export and import by itself reach another node, and come back from a backup: one for
 # several platforms, and one whose base layer was not downloaded, since an archive had brought it. So does a volume in
-# default-local-storage-path.
+# default-local-storage-path, with its pathPattern, and the server token.
 . "$ROOT/e2e/netns.sh"
 . "$ROOT/hack/lib/image.sh"
 trap 'kill "${registry:-}" 2>/dev/null || true; net_finish' EXIT
@@ -52,7 +52,11 @@ check_fails "no image for the CPU architecture" katena image import foreign.tar
 
 echo "the backup has them, and the volume"
 nk 1 create -f - <<'YAML'
-{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}}
+{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: readable}, provisioner: rancher.io/local-path,
+ volumeBindingMode: WaitForFirstConsumer, parameters: {pathPattern: "{{ .PVC.Namespace }}/{{ .PVC.Name }}/"}}
+---
+{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data},
+ spec: {storageClassName: readable, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}}
 ---
 apiVersion: v1
 kind: Pod
@@ -64,6 +68,7 @@ spec:
   containers: [{name: c, image: "katena.local/busybox:1", command: [sh, -c, echo precious >/v/row], volumeMounts: [{name: v, mountPath: /v}]}]
 YAML
 nk 1 wait --for='jsonpath={.status.phase}=Succeeded' pod/writer --timeout=120s
+katena token rotate --new-token "a secret from before the backup"
 check_equal "$(katena backup now -o json | jq .upToDate)" true
 for i in 1 2; do net_end $i KILL; done
 in_net 1 "$KATENA" server --cleanup --data-dir "$(net_dir 1)"
@@ -72,3 +77,8 @@ katena restore --node-name node1
 check_equal "$(cat volumes/*/row)" precious
 net_node_start 1
 for image in platforms based; do runs "restored-$image" 1 $image Never; done
+wait_equal 60 precious cat volumes/default/data/row
+in_net 2 "$KATENA" server --cleanup --data-dir "$(net_dir 2)"
+rm -r --one-file-system "$(net_dir 2)"
+KATENA_CONFIG=/dev/null net_spawn 2 --join https://10.99.0.1:6443 --token "a secret from before the backup"
+wait_equal 120 2 net_acting 1
