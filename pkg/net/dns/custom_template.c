@@ -146,10 +146,8 @@ static int read_option(struct custom_reader *r, struct custom_template *t, const
     if (!strcmp(name, "match"))
         return read_patterns(r, t, line, err);
     if (!strcmp(name, "rcode")) {
-        const ldns_lookup_table *rcode = ldns_lookup_by_name(ldns_rcodes, corefile_word(line, 1));
-        if (!rcode)
+        if (!message_rcode_parse(&t->rcode, corefile_word(line, 1)))
             return err_set(err, ERR_INVALID, "rcode %.80s is not known", corefile_word(line, 1));
-        t->rcode = (ldns_pkt_rcode)rcode->id;
     } else if (!strcmp(name, "fallthrough")) {
         custom_read_zones(r, t->fallthrough, line, 1);
     } else if (strcmp(name, "upstream") != 0) {

@@ -113,10 +113,26 @@ bool message_has_data(const ldns_pkt *reply)
     return ldns_pkt_get_rcode(reply) == LDNS_RCODE_NOERROR && ldns_pkt_ancount(reply) > 0;
 }
 
+/* By code. ldns has such a table, but a reference to its data would load the library at every start. */
+static const char *const rcode_names[] = {"NOERROR",  "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED",
+                                          "YXDOMAIN", "YXRRSET", "NXRRSET",  "NOTAUTH",  "NOTZONE"};
+#define RCODES (sizeof(rcode_names) / sizeof(*rcode_names))
+
 const char *message_rcode_name(const ldns_pkt *reply)
 {
-    const ldns_lookup_table *known = ldns_lookup_by_id(ldns_rcodes, (int)ldns_pkt_get_rcode(reply));
-    return !known ? "other" : known->id == LDNS_RCODE_NOTIMPL ? "NOTIMP" : known->name;
+    size_t rcode = ldns_pkt_get_rcode(reply);
+    return rcode < RCODES ? rcode_names[rcode] : "other";
+}
+
+bool message_rcode_parse(ldns_pkt_rcode *out, const char *name)
+{
+    for (size_t rcode = 0; rcode < RCODES; rcode++) {
+        if (!strcasecmp(name, rcode_names[rcode])) {
+            *out = (ldns_pkt_rcode)rcode;
+            return true;
+        }
+    }
+    return false;
 }
 
 void message_add(ldns_pkt *message, ldns_pkt_section section, const ldns_rdf *owner, uint32_t ttl,

@@ -41,6 +41,8 @@ static inline const ldns_rr *message_question(const ldns_pkt *message)
 bool message_has_data(const ldns_pkt *reply);
 /* "NXDOMAIN"; a static string. */
 const char *message_rcode_name(const ldns_pkt *reply);
+/* False: there is no response code of that name. */
+bool message_rcode_parse(ldns_pkt_rcode *out, const char *name);
 
 /* Adds a record, "A 10.43.0.1", to a section; one that cannot be read is left out. */
 void message_add(ldns_pkt *message, ldns_pkt_section section, const ldns_rdf *owner, uint32_t ttl,
