@@ -52,9 +52,9 @@ struct node_peers {
     bool stopping;
     pthread_t thread;
     bool thread_runs;
-    int64_t told_us;
+    _Atomic int64_t told_us;
     uint64_t told_height;
-    int64_t moved_us; /* something was fetched */
+    _Atomic int64_t moved_us; /* something was fetched */
     size_t had;
 };
 
