@@ -110,8 +110,8 @@ static void test_hosts(void **state)
 {
     (void)state;
     load("a.server",
-         "farm.test:53, dns://field.test. {\r\n errors # none\r\n hosts {\r\n 192.0.2.50 Pump.farm.test\r\n "
-         "}\r\n}",
+         ("farm.test:53, dns://field.test. {\r\n errors # none\r\n hosts {\r\n 192.0.2.50 Pump.farm.test\r\n "
+          "}\r\n}"),
          "b.override", "hosts /etc/coredns/custom/list {\n 192.0.2.51 nas\n fallthrough\n}", "list",
          "192.0.2.52 printer");
     assert_problems(0);
@@ -128,8 +128,8 @@ static void test_forwarders(void **state)
 {
     (void)state;
     load("a.server",
-         "corp { forward . 192.0.2.2 [2001:db8::2]:5353 }\nlab.corp { forward . /etc/resolv.conf }\n"
-         "local 10.0.0.0/8 { forward . 192.0.2.3 }",
+         ("corp { forward . 192.0.2.2 [2001:db8::2]:5353 }\nlab.corp { forward . /etc/resolv.conf }\n"
+          "local 10.0.0.0/8 { forward . 192.0.2.3 }"),
          "b.override", "forward . 192.0.2.4 {\n except lan\n policy sequential\n}\nforward home 192.0.2.5");
     assert_problems(0);
     assert_answer("a.corp", "A", "a.corp. at 192.0.2.2#53 2001:db8::2#5353");
@@ -171,8 +171,8 @@ static void test_hosts_end_a_query_without_fallthrough(void **state)
 {
     (void)state;
     load("a.server",
-         "shut {\n hosts {\n 192.0.2.50 a.shut\n }\n forward . 192.0.2.2\n}\n"
-         "open {\n hosts {\n 192.0.2.50 a.open\n fallthrough\n }\n forward . 192.0.2.2\n}",
+         ("shut {\n hosts {\n 192.0.2.50 a.shut\n }\n forward . 192.0.2.2\n}\n"
+          "open {\n hosts {\n 192.0.2.50 a.open\n fallthrough\n }\n forward . 192.0.2.2\n}"),
          "b.override", "hosts {\n 192.0.2.51 nas\n}");
     assert_problems(0);
     assert_answer("b.shut", "A", "NXDOMAIN\n");

@@ -106,8 +106,8 @@ static void test_v2(void **state)
         "c/memory.stat", "anon 500\nfile_mapped 50\nfile 300\nanon_thp 9\ninactive_file 200\n",
         "c/memory.events", "low 0\nhigh 0\nmax 6\noom 2\noom_kill 1\n",
         "c/pids.current", "5\n",
-        "c/io.stat", "7:0 \n8:0 rbytes=1 wbytes=1 rios=1 wios=1\n"
-                     "254:16 rbytes=4096 wbytes=8192 rios=3 wios=4 dbytes=0 dios=0\n",
+        "c/io.stat", ("7:0 \n8:0 rbytes=1 wbytes=1 rios=1 wios=1\n"
+                      "254:16 rbytes=4096 wbytes=8192 rios=3 wios=4 dbytes=0 dios=0\n"),
         NULL};
     /* clang-format on */
     check_the_container(read_from(true, files));
