@@ -1,5 +1,5 @@
 # Cilium, by its own chart, takes the place of the built-in network and policies on two running nodes: first beside katena's
-# rules for Services, then with its replacement of kube-proxy. Then the built-in ones come back.
+# rules for Services, then with its replacement of kube-proxy, then without those rules. Then the built-in ones come back.
 . "$ROOT/e2e/netns.sh"
 . "$ROOT/e2e/replacing.sh"
 . "$ROOT/e2e/plugins.sh"
@@ -114,6 +114,13 @@ pods_anew
 for port in 30080 8000; do wait_equal 120 10.99.0.254 outside "10.99.0.2:$port"; done
 wait_for 60 nk 1 exec pod2 -- sh -c 'timeout 5 nc 10.99.0.1 6443 </dev/null' # a load balancer's address has other ports
 policies_hold
+
+echo "with disable-kube-proxy"
+install_cilium --set kubeProxyReplacement=true,bpf.masquerade=true,bpf.hostLegacyRouting=true,k8sServiceHost=10.99.0.1,k8sServicePort=6443
+replacing_configure 'disable: [network, policy]' 'disable-kube-proxy: true'
+service_rules() { in_net 1 nft list ruleset 2>/dev/null | grep -cF 10.43.0.80 || true; }
+wait_equal 60 0 service_rules
+pods_anew
 
 echo "the built-in ones again"
 nk 1 delete pod/pod1 pod/pod2 --grace-period 1 --timeout 5m
