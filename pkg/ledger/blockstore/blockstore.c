@@ -260,6 +260,7 @@ static int load_recent(struct blockstore *store, struct err *err)
     lmdb_snapshot_end(snapshot);
     if (rc < 0)
         return rc == ERR_NOT_FOUND ? 0 : rc;
+    store->opened_height = head.height;
     for (; !rc && height <= head.height; height++) {
         struct block *block;
         rc = blockstore_block_at(store, height, &block, err);

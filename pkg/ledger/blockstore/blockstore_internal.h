@@ -95,7 +95,8 @@ struct blockstore {
     MDB_env *env;
     struct lmdb_dbs dbs;
     struct blocklog *log;
-    struct recent *recent; /* transactions that `txs` does not have yet */
+    struct recent *recent;  /* transactions that `txs` does not have yet */
+    uint64_t opened_height; /* of the head whose ids were loaded into `recent` */
 
     struct lmdb_head head; /* of what is in LMDB; under commit_lock, as the next two */
     struct id_sweep sweep;

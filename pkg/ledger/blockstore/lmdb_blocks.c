@@ -238,6 +238,22 @@ int blockstore_height_of_hash(struct blockstore *store, const uint8_t hash[HASH_
     return matches ? 0 : err_set(err, ERR_NOT_FOUND, "the chain has no such block");
 }
 
+/* For a reader beside the process that writes: the ids of later blocks are only in that one's memory. */
+static bool find_since_open(struct blockstore *store, const uint8_t id[TX_ID_SIZE], enum recent_kind kind,
+                            uint64_t *height, uint32_t *index)
+{
+    struct recent *later = recent_new();
+    struct block *block;
+    struct err err;
+    for (uint64_t at = store->opened_height + 1; !blockstore_block_at(store, at, &block, &err); at++) {
+        recent_add(later, block, false);
+        block_free(block);
+    }
+    bool found = recent_find(later, id, kind, height, index);
+    recent_free(later);
+    return found;
+}
+
 static int height_of_id(struct blockstore *store, const uint8_t id[TX_ID_SIZE], enum recent_kind kind,
                         uint64_t *height, uint32_t *index, struct err *err)
 {
@@ -247,6 +263,8 @@ static int height_of_id(struct blockstore *store, const uint8_t id[TX_ID_SIZE], 
     struct state_snapshot *snapshot = lmdb_snapshot_begin(store);
     int rc = find_indexed(store, snapshot->txn, id, kind, height, index);
     lmdb_snapshot_end(snapshot);
+    if (rc == MDB_NOTFOUND && store->options.read_only && find_since_open(store, id, kind, height, index))
+        return 0;
     if (rc == MDB_NOTFOUND)
         return err_set(err, ERR_NOT_FOUND, "the chain has no such id");
     return rc ? lmdb_error(err, rc, "look up an id") : 0;

@@ -20,6 +20,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 
 #define SECTOR 512
 
@@ -426,10 +427,63 @@ static void test_read_only(void **state)
     recorded_free(&r);
 }
 
+/* Starts a process that writes one object once *go is closed. */
+static pid_t start_writer(const char *dir, int *go)
+{
+    int ends[2];
+    assert_int_equal(pipe(ends), 0);
+    pid_t writer = fork();
+    assert_true(writer >= 0);
+    if (writer) {
+        close(ends[0]);
+        *go = ends[1];
+        return writer;
+    }
+    close(ends[1]);
+    if (read(ends[0], &(char){0}, 1) != 0)
+        _exit(1);
+    struct ledger *ledger = open_or_fail(dir);
+    put(ledger, "later", "x");
+    ledger_close(ledger);
+    _exit(0);
+}
+
+static void test_a_reader_finds_a_transaction_that_is_written_after_its_open(void **state)
+{
+    (void)state;
+    struct recorded r;
+    record(&r);
+    mem_auto char *chain = mem_strdup(scratch_file(&r.dir, "chain"));
+    struct blockstore *store;
+    struct blockstore_head head;
+    struct block *block;
+    struct err err;
+    uint64_t height;
+    uint32_t index;
+    int go, status;
+    pid_t writer = start_writer(r.dir.path, &go);
+    const struct blockstore_options options = {.dir = chain, .read_only = true};
+    assert_int_equal(blockstore_open(&store, &options, &err), 0);
+    assert_int_equal(blockstore_head(store, &head, &err), 0);
+    close(go);
+    assert_int_equal(waitpid(writer, &status, 0), writer);
+    assert_int_equal(status, 0);
+    assert_int_equal(blockstore_block_at(store, head.header.height + 1, &block, &err), 0);
+    assert_int_equal(blockstore_height_of_tx(store, block->txs[0]->id, &height, &index, &err), 0);
+    assert_int_equal(height, head.header.height + 1);
+    block_free(block);
+    blockstore_close(store);
+    recorded_free(&r);
+}
+
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(test_power_failures),       cmocka_unit_test(test_log_cut_at_every_byte),
-    cmocka_unit_test(test_lost_files),           cmocka_unit_test(test_unreadable_state),
-    cmocka_unit_test(test_log_behind_the_state), cmocka_unit_test(test_read_only),
+    cmocka_unit_test(test_power_failures),
+    cmocka_unit_test(test_log_cut_at_every_byte),
+    cmocka_unit_test(test_lost_files),
+    cmocka_unit_test(test_unreadable_state),
+    cmocka_unit_test(test_log_behind_the_state),
+    cmocka_unit_test(test_read_only),
+    cmocka_unit_test(test_a_reader_finds_a_transaction_that_is_written_after_its_open),
 };
 
 UNIT_MAIN(tests)
