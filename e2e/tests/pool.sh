@@ -56,6 +56,7 @@ n create ingress who --rule='/*=any:80'
 wait_for 60 ask 10.99.0.2
 for port in 8000 8080; do wait_for 60 curl -sf -m 2 --noproxy '*' "http://10.99.0.2:$port/passwd"; done
 check_contains "$(ask 10.99.0.105:8000)" 10.99.0.254
+wait_for 60 has_one_holder fd00:99::201
 wait_for 60 ask "[fd00:99::201]"
 for place in 10.99.0.101:6443 "[fd00:99::201]:6443" 10.99.0.105:80 10.99.0.105:8080; do
     check_fails "Failed to connect" curl -gsS -m 10 --noproxy '*' "http://$place/"
