@@ -243,7 +243,7 @@ static bool find_since_open(struct blockstore *store, const uint8_t id[TX_ID_SIZ
                             uint64_t *height, uint32_t *index)
 {
     struct recent *later = recent_new();
-    struct block *block;
+    struct block *block = NULL;
     struct err err;
     for (uint64_t at = store->opened_height + 1; !blockstore_block_at(store, at, &block, &err); at++) {
         recent_add(later, block, false);
