@@ -26,7 +26,7 @@ spec:
 YAML
 finish() {
     [ $? = 0 ] || on_host 'tail -n 20 /log /var/lib/katena/containerd/*.log'
-    k delete pod host --wait=false
+    k delete pod host --wait=false --ignore-not-found # after a success, its namespace is already being deleted
 }
 trap finish EXIT
 wait_for 120 on_host 'test ! -e /lib -a ! -e /usr'
