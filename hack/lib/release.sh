@@ -9,7 +9,7 @@ RELEASE_SECOND=d33d55142bdb68108c80e1ac567652008dc24311
 # 0.3.0, the last one without partition policies.
 RELEASE_THIRD=7c5a7d5bef62990a6f9649769304a0586951e533
 # The newest one. What stands as it did then was found clean (./hack/test lint).
-RELEASE_NEWEST=3c4a0f727bb62da80c2f2253801233d8b6af2f83
+RELEASE_NEWEST=c7261db00e5a0e4935876449bdab79dcabcadaab
 
 # release_fetch COMMIT: gets it, where a clone lacks the history. Tests have no way out, so this comes before them.
 release_fetch() {
