@@ -60,7 +60,7 @@ class Browser:
         self.value("location.hash = arguments[0]", place)
 
     def field(self, label: str) -> Any:
-        path = f'//*[@aria-label="{label}"] | //label[normalize-space()="{label}"]/input'
+        path = f'//*[@aria-label="{label}"] | //label[normalize-space(text())="{label}"]/*'
         return self.until(label, lambda: self.driver.find_element("xpath", path))
 
     def fill(self, label: str, text: str) -> None:
@@ -70,6 +70,11 @@ class Browser:
     def click(self, words: str, beside: str = "") -> None:
         row = f'//li[contains(., "{beside}")]' if beside else ""
         path = f'{row}//*[self::a or self::button][normalize-space()="{words}"]'
+        self.until(words, lambda: self.driver.find_element("xpath", path).click() or True)
+
+    def confirm(self, words: str) -> None:
+        """Clicks a button of the open dialog."""
+        path = f'//dialog//button[normalize-space()="{words}"][not(@disabled)]'
         self.until(words, lambda: self.driver.find_element("xpath", path).click() or True)
 
     def press(self, keys: str) -> None:

@@ -103,7 +103,7 @@ def tour(page: Browser) -> None:
     page.click("apples")
     page.sees('{"nodeName":"hr"}')
     page.click("Delete")
-    page.driver.switch_to.alert.accept()
+    page.confirm("Delete")
     page.sees("No Crates here")
     page.click("Chain")
     page.click("Restore", beside="apples")

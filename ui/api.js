@@ -100,15 +100,23 @@ export function pathOf(kind, namespace, name, part) {
 // ---- rights: they decide only what is offered; the API decides what is done ----
 
 const rules = new Map();
+let pathRules = [];
 
 export async function learnRights(namespace) {
   const path = '/apis/authorization.k8s.io/v1/selfsubjectrulesreviews';
   // No namespace has the name "*", so what holds there holds everywhere.
   const review = await ask(path, {method: 'POST', body: {spec: {namespace: namespace || '*'}}});
   rules.set(namespace, review.status.resourceRules ?? []);
+  if (!namespace) pathRules = review.status.nonResourceRules ?? [];
 }
 
+// For a non-resource URL: mayPath('get', '/katena/v1/nodes')
+export const mayPath = (verb, path) => pathRules.some(({verbs, nonResourceURLs = []}) =>
+  (verbs.includes('*') || verbs.includes(verb)) &&
+  nonResourceURLs.some(url => (url.endsWith('*') ? path.startsWith(url.slice(0, -1)) : url === path)));
+
 export function may(verb, kind, namespace, name, part) {
+  if (!kind) return false;
   const has = (list, ...wanted) => list?.some(item => item === '*' || wanted.includes(item));
   const resources = part ? [`${kind.resource}/${part}`, `*/${part}`] : [kind.resource];
   return (rules.get(kind.namespaced ? namespace : '') ?? rules.get('') ?? []).some(rule =>

@@ -1,22 +1,16 @@
-// The frame of the page: signing in, the menu, and which screen an address means.
+// The frame of the page: signing in, the header, and which screen an address means.
 import {render} from 'preact';
-import {VIEWS, ask, discover, kinds, learnRights, linkIn, may, signIn, signOut} from './api.js';
-import {Chain} from './chain.js';
-import {Conflicts} from './conflicts.js';
-import {Kinds, List} from './list.js';
+import {VIEWS, ask, discover, kinds, learnRights, linkIn, signIn} from './api.js';
+import {List} from './list.js';
 import {reconnect} from './live.js';
+import {Menu, brand} from './menu.js';
 import {ObjectScreen} from './object.js';
 import {Overview} from './overview.js';
 import {Component, button, h, heading, icon, notify, problem} from './parts.js';
+import {SCREENS} from './screens.js';
 import {Search} from './search.js';
 
 const AGES_MS = 10000;
-const CONFLICTS = 'conflicts.katena.io';
-const MENU = {
-  Workloads: ['pods', 'deployments.apps', 'statefulsets.apps', 'daemonsets.apps', 'jobs.batch', 'cronjobs.batch'],
-  'Network and data': ['services', 'ingresses.networking.k8s.io', 'configmaps', 'secrets', 'persistentvolumeclaims'],
-  Cluster: ['nodes', 'namespaces', 'events'],
-};
 
 // #/, #/chain, #/kinds, #/pods, #/pods/NAMESPACE/NAME/TAB
 function readRoute() {
@@ -28,31 +22,15 @@ function readRoute() {
   }
 }
 
-function screenOf(route, namespace) {
+const screens = new Map(Object.values(SCREENS).flat().map(screen => [screen.id, screen]));
+
+function screenOf(self, route, namespace) {
   const kind = kinds.get(route.id);
-  if (!route.id) return h(Overview, {namespace});
-  if (route.id === 'chain') return h(Chain);
-  if (route.id === 'kinds') return h(Kinds, {namespace});
+  const view = route.id ? screens.get(route.id)?.view : Overview;
+  if (view) return h(view, {key: route.id, self, route, kind, namespace: route.namespace || namespace});
   if (!kind) return heading('Not found', 'The cluster has no such kind.');
-  if (route.id === CONFLICTS) return h(Conflicts, {kind, namespace: route.namespace || namespace});
   if (!route.name) return h(List, {key: kind.id, kind, namespace});
-  return h(ObjectScreen, {key: [kind.id, route.namespace, route.name].join('/'), kind, ...route});
-}
-
-const brand = () => h('a.brand', {href: '#/'}, h('img', {src: '/ui/icon.svg', alt: ''}), 'katena');
-
-function Menu({self, route, namespace, open, close}) {
-  const item = (id, title) => h('a', {href: `#/${id}`, onClick: close, 'aria-current': id === route.id && 'page'}, title);
-  const items = ids => ids.map(id => kinds.get(id)).filter(kind => kind && may('list', kind, namespace))
-    .map(kind => item(kind.id, kind.title.replace('PersistentVolumeC', 'Volume c')));
-  return h('nav.menu', {'aria-label': 'Main', class: open && 'open'},
-    brand(),
-    item('', 'Overview'),
-    self.seesChain && item('chain', 'Chain'),
-    items([CONFLICTS]),
-    Object.entries(MENU).map(([title, ids]) => items(ids).length > 0 && [h('p', null, title), items(ids)]),
-    item('kinds', 'All kinds'),
-    h('div.user', null, h('span', {title: self.user}, self.user), button('Sign out', signOut, 'quiet')));
+  return h(ObjectScreen, {key: [kind.id, route.namespace, route.name].join('/'), self, kind, ...route});
 }
 
 function SignIn({error, enter}) {
@@ -84,7 +62,7 @@ class App extends Component {
 
   componentDidUpdate() {
     const {id, name} = this.state.route;
-    document.title = `${name ?? kinds.get(id)?.title ?? (id || 'Overview')} · katena`;
+    document.title = `${name ?? (screens.get(id) ?? kinds.get(id))?.title ?? id} · katena`;
   }
 
   async enter(secret) {
@@ -152,7 +130,7 @@ class App extends Component {
       h('main', {tabIndex: -1, key: self.user},
         !reached && problem({message: 'The connection is lost, so this may be out of date. Trying again…'}),
         partition && h('p.problem.partition', {role: 'status'}, `${partition}.`),
-        screenOf(route, namespace)));
+        screenOf(self, route, namespace)));
   }
 }
 

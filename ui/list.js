@@ -45,7 +45,7 @@ export class Rows extends Component {
       const rows = matching(all, filter, textOfRow).sort((a, b) => (down ? -1 : 1) * byText(value(a), value(b)));
       if (!rows.length) return empty(!list.whole ? 'Loading…' : filter ? 'Nothing matches.' : `No ${kind.title} here.`);
       return [
-        h('div.scroll', null, h('table.objects', {'aria-label': kind.title},
+        h('div.scroll', null, h('table.objects.stacked', {'aria-label': kind.title},
           h('thead', null, h('tr', null, columns.map(column => this.title(column)))),
           h('tbody', null, rows.slice(0, most).map(row => h('tr', {key: row.metadata.uid},
             columns.map(column => h('td', {'data-title': column.name}, (column.show || column.value)(row)))))))),

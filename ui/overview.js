@@ -1,7 +1,8 @@
 // The first screen: what is wrong now.
 import {VIEWS, kinds, may} from './api.js';
 import {events} from './list.js';
-import {asked, counted, h, icon, linkTo, number, section} from './parts.js';
+import {asked, counted, h, icon, linkTo, number, panels, section} from './parts.js';
+import {OVERVIEW_PANELS} from './screens.js';
 
 const TILES = [
   ['Nodes', 'nodes'],
@@ -33,13 +34,14 @@ function tile(title, id, count) {
     h('span.bar', null, h('span', {style: {width: `${(100 * count.well) / count.all}%`}})));
 }
 
-export function Overview({namespace}) {
+export function Overview({self, namespace}) {
   return asked({path: `${VIEWS}/troubles`, params: {namespace}, every: 2000}, survey => [
     verdict(survey, namespace),
     survey.all > 0 && h('ul.card.rows', null,
       survey.troubles.map(trouble),
       survey.all > survey.troubles.length && h('li.muted', null, `and ${number(survey.all - survey.troubles.length)} more`)),
     h('div.tiles', null, TILES.map(([title, id]) => tile(title, id, survey.counts[id.split('.')[0]]))),
+    panels(OVERVIEW_PANELS, {self, namespace}),
     may('list', kinds.get('events'), namespace) && section('Recent warnings', events(namespace, 'type=Warning', 6)),
   ]);
 }

@@ -67,9 +67,17 @@ export const heading = (title, below, ...actions) =>
     h('div.actions', null, actions));
 
 export const table = (titles, rows) =>
-  h('div.scroll', null, h('table', null,
+  h('div.scroll', null, h('table.stacked', null,
     h('thead', null, h('tr', null, titles.map(title => h('th', {scope: 'col'}, title)))),
-    h('tbody', null, rows.map(cells => h('tr', null, cells.map(cell => h('td', null, cell)))))));
+    h('tbody', null, rows.map(cells => h('tr', null, cells.map((cell, i) => h('td', {'data-title': titles[i]}, cell)))))));
+
+// {label: value}. Entries without a value are left out.
+export const facts = entries =>
+  h('dl.card.facts', null, Object.entries(entries).filter(([, value]) => value === 0 || (value && value.length !== 0))
+    .map(([label, value]) => h('div', {key: label}, h('dt', null, label), h('dd', null, value))));
+
+export const field = (label, control, hint) => h('div.field', {key: label}, h('label', null, label, control), hint && h('small.muted', null, hint));
+export const checkbox = (label, props) => h('label.check', null, h('input', {type: 'checkbox', ...props}), label);
 
 // ---- doing something ----
 
@@ -145,3 +153,43 @@ class Asked extends Component {
   }
 }
 export const asked = (source, show) => h(Asked, {key: JSON.stringify([source.path, source.params]), source, show});
+
+// ---- code that is loaded on demand ----
+
+const sheets = new Map();
+
+// Resolves when a style sheet of ui/ is in effect.
+export function stylesheet(name) {
+  if (!sheets.has(name))
+    sheets.set(name, new Promise((onload, onerror) =>
+      document.head.append(Object.assign(document.createElement('link'), {rel: 'stylesheet', href: `/ui/${name}`, onload, onerror}))));
+  return sheets.get(name);
+}
+
+// Browsers remember a failed import, and an upgraded node has other files, so only a reload helps.
+const notLoaded = () => h('p.problem.spread', {role: 'alert'},
+  'This part of the dashboard could not be loaded. The node is unreachable, or was upgraded.', button('Reload', () => location.reload()));
+
+// A component that loads its module and style sheets when it is first shown.
+export function lazy(importModule, exported, ...sheetNames) {
+  let View;
+  return class extends Component {
+    async componentDidMount() {
+      if (View) return;
+      View = await Promise.all([importModule(), ...sheetNames.map(stylesheet)]).then(([module]) => module[exported], error => {
+        console.error(error);
+        return notLoaded;
+      });
+      this.setState({});
+    }
+
+    render(props) {
+      return h('div', null, View ? h(View, props) : loading());
+    }
+  };
+}
+
+// For the tables of screens.js.
+export const offered = (rows, props) => rows.filter(({when}) => !when || when(props));
+export const panels = (rows, props) =>
+  h('div', null, offered(rows, props).map(row => h(row.view, {key: `panel ${rows.indexOf(row)}`, ...props})));

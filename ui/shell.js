@@ -13,7 +13,7 @@ export class Shell extends Component {
   }
 
   async open(container) {
-    const {openTerminal} = await import('/ui/terminal.js');
+    const {openTerminal} = await import('./terminal.js');
     if (this.left) return;
     this.close?.();
     this.setState({ended: null});

@@ -1,0 +1,69 @@
+// The tables of screens, tabs and panels. A new one is a module and one row here.
+//
+// `view` is a component, usually lazy(() => import('./module.js'), 'ExportedComponent', 'module.css').
+// `when` gets the same props as the view, and says whether to offer it. Without `when`, it is always offered.
+import {kinds, may, mayPath} from './api.js';
+import {lazy} from './parts.js';
+
+const mayList = id => ({namespace}) => may('list', kinds.get(id), namespace);
+const mayGet = ({kind, namespace, name}) => may('get', kind, namespace, name);
+const seesPast = subject => mayGet(subject) && may('watch', subject.kind, subject.namespace, subject.name);
+const list = (id, title) => ({id, title, when: mayList(id)});
+
+// The menu, by group. A screen is at #/ID, and also gets the addresses #/ID/NAMESPACE/NAME/TAB that hrefOf makes.
+// Props: {self, namespace (of the address, or else the header; '' is all), route: {namespace, name, tab}, kind (if ID names one)}
+export const SCREENS = {
+  '': [
+    {id: '', title: 'Overview'},
+  ],
+  Workloads: [
+    list('pods', 'Pods'),
+    list('deployments.apps', 'Deployments'),
+    list('statefulsets.apps', 'StatefulSets'),
+    list('daemonsets.apps', 'DaemonSets'),
+    list('jobs.batch', 'Jobs'),
+    list('cronjobs.batch', 'CronJobs'),
+  ],
+  'Network and data': [
+    list('services', 'Services'),
+    list('ingresses.networking.k8s.io', 'Ingresses'),
+    list('configmaps', 'ConfigMaps'),
+    list('secrets', 'Secrets'),
+    list('persistentvolumeclaims', 'Volume claims'),
+  ],
+  Changes: [
+    {id: 'chain', title: 'Chain', when: ({self}) => self.seesChain, view: lazy(() => import('./chain.js'), 'Chain')},
+    {...list('conflicts.katena.io', 'Conflicts'), view: lazy(() => import('./conflicts.js'), 'Conflicts')},
+  ],
+  Cluster: [
+    list('nodes', 'Nodes'),
+    list('namespaces', 'Namespaces'),
+    list('events', 'Events'),
+    {id: 'kinds', title: 'All kinds', view: lazy(() => import('./list.js'), 'Kinds')},
+  ],
+};
+
+// Panels of the overview, below the tiles. A panel draws its own section(), or nothing. Props: {self, namespace}
+export const OVERVIEW_PANELS = [
+];
+
+// The tabs of an object. Props: {self, kind, namespace, name, path, object, pods (a source for live(), if it has pods)}
+export const TABS = [
+  {title: 'Summary', view: lazy(() => import('./summary.js'), 'Summary')},
+  {title: 'Logs', when: ({pods, namespace, name}) => pods && may('get', pods.kind, namespace, name, 'log'),
+    view: lazy(() => import('./logs.js'), 'Logs')},
+  {title: 'Shell', when: ({kind, namespace, name}) => kind.id === 'pods' && may('create', kind, namespace, name, 'exec'),
+    view: lazy(() => import('./shell.js'), 'Shell', 'shell.css')},
+  {title: 'YAML', when: mayGet, view: lazy(() => import('./editor.js'), 'Editor')},
+
+  {title: 'History', when: seesPast, view: lazy(() => import('./history.js'), 'History')},
+  {title: 'Fields', when: seesPast, view: lazy(() => import('./history.js'), 'Fields')},
+];
+
+// Panels of an object's summary: below its facts, or with `top: true` above them. Props: as for tabs.
+export const PANELS = [
+];
+
+// Panels at the address of an object that does not exist. Props: {self, kind, namespace, name}
+export const MISSING_PANELS = [
+];
