@@ -157,9 +157,17 @@ struct blockstore {
     uint64_t pin_height;
     pthread_mutex_t checkpoint_lock; /* one checkpoint at a time */
     _Atomic int64_t prune_at_us;     /* block time from which the oldest segment may go */
+    _Atomic int64_t pruned_us;       /* no block up to this time is in the log; 0: not known yet */
     bool prune_again;                /* after the next checkpoint; the keeper's own */
     struct forgetting forgetting;    /* the keeper's own */
 };
+
+/* Bodies stay this much longer than twice the retention. So a version that is replaced within this time needs
+ * no copy, and a burst of updates is not written twice. */
+static inline int64_t blockstore_margin_us(const struct blockstore *store)
+{
+    return (int64_t)(store->options.retention_us / 256);
+}
 
 struct state_snapshot {
     struct blockstore *store;
@@ -224,10 +232,10 @@ int lmdb_put_id(struct blockstore *store, MDB_txn *txn, const uint8_t id[HASH_SI
 int lmdb_put_hash(struct blockstore *store, MDB_txn *txn, const struct lthash *hash);
 int lmdb_put_number(struct blockstore *store, MDB_txn *txn, const char *name, uint64_t number);
 int lmdb_put_base(struct blockstore *store, MDB_txn *txn, uint64_t height, int64_t time_us, uint64_t first);
-/* Drop the entries whose keys are smaller numbers; the replaced versions that are no history at that time.
+/* Drop the entries whose keys are smaller numbers; the versions that pruned changes have replaced.
  * Each takes one of *room, and they end when there is none. */
 int lmdb_drop_below(MDB_txn *txn, MDB_dbi dbi, uint64_t end, size_t *room);
-int lmdb_trim_undo(struct blockstore *store, MDB_txn *txn, int64_t time_us, size_t *room);
+int lmdb_trim_undo(struct blockstore *store, MDB_txn *txn, size_t *room);
 
 /* The ids whose turn it is, of the blocks before the newest; and, with `out`, that txn was committed. */
 int lmdb_ids_put(struct blockstore *store, MDB_txn *txn, const struct block_header *newest,
@@ -237,6 +245,8 @@ void lmdb_ids_committed(struct blockstore *store, const struct id_sweep *sweep);
 /* All of them, for the next start: when the store's threads have ended, before its last checkpoint. */
 void lmdb_ids_leave(struct blockstore *store);
 int lmdb_put_segment(struct blockstore *store, MDB_txn *txn, const struct log_place *place);
+/* The chain's time when a segment was begun; INT64_MAX: not known. */
+int64_t lmdb_segment_begun_us(struct blockstore *store, MDB_txn *txn, uint32_t segment);
 /* Blocks in one transaction, oldest first, under commit_lock; and where the newest record of the consensus
  * manager is that was written among them (NULL: none was). */
 int lmdb_commit_late(struct blockstore *store, struct late_block *const *blocks, size_t count,

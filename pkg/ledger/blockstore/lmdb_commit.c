@@ -72,16 +72,31 @@ static bool same_terms(const struct state_object *a, const struct state_object *
     return a->terms_len == b->terms_len && (!a->terms_len || !memcmp(a->terms, b->terms, a->terms_len));
 }
 
-/* Keeps what a change replaced when the log may lose it while the change is still history (see prune in
- * maintenance.c: a body is there for twice the retention). */
-static int keep_undo(struct blockstore *store, MDB_txn *txn, const struct state_change *change,
-                     int64_t time_us)
+int64_t lmdb_segment_begun_us(struct blockstore *store, MDB_txn *txn, uint32_t segment)
 {
-    if (!change->has_old)
-        return 0;
-    int64_t old_us = block_time_of_rv(change->old.rv);
-    bool in_log = old_us >= time_us - (int64_t)store->options.retention_us && old_us > store->base_time_us;
-    if (in_log)
+    uint8_t segment_be[8];
+    bytes_put64_be(segment_be, segment);
+    MDB_val key = lmdb_val(segment_be, 8), value;
+    if (mdb_get(txn, store->dbs.segments, &key, &value) || value.mv_size != 16)
+        return INT64_MAX;
+    return (int64_t)bytes_get64((const uint8_t *)value.mv_data + 8);
+}
+
+/* Whether the log has a version of that time for as long as it has to have the block that replaces it. */
+static bool stays_in_log(struct blockstore *store, MDB_txn *txn, int64_t old_us,
+                         const struct late_block *block)
+{
+    if (old_us <= store->base_time_us)
+        return false;
+    return block->header.time_us - old_us <= blockstore_margin_us(store) ||
+           old_us > lmdb_segment_begun_us(store, txn, block->place.pos.segment);
+}
+
+/* Keeps what a change replaced when the log may lose that before the change. */
+static int keep_undo(struct blockstore *store, MDB_txn *txn, const struct state_change *change,
+                     const struct late_block *block)
+{
+    if (!change->has_old || stays_in_log(store, txn, block_time_of_rv(change->old.rv), block))
         return 0;
     uint8_t rv_be[8];
     buf_auto struct buf record = BUF_INIT;
@@ -222,10 +237,10 @@ int lmdb_drop_below(MDB_txn *txn, MDB_dbi dbi, uint64_t end, size_t *room)
     return rc == MDB_NOTFOUND ? 0 : rc;
 }
 
-int lmdb_trim_undo(struct blockstore *store, MDB_txn *txn, int64_t time_us, size_t *room)
+int lmdb_trim_undo(struct blockstore *store, MDB_txn *txn, size_t *room)
 {
-    int64_t horizon_us = time_us - (int64_t)store->options.retention_us;
-    return horizon_us > 0 ? lmdb_drop_below(txn, store->dbs.undo, block_rv(horizon_us, 0), room) : 0;
+    int64_t pruned_us = store->pruned_us;
+    return pruned_us > 0 ? lmdb_drop_below(txn, store->dbs.undo, block_rv(pruned_us + 1, 0), room) : 0;
 }
 
 /* What takes a block back, until it is final. */
@@ -253,11 +268,10 @@ static int trim_final(struct blockstore *store, MDB_txn *txn, uint64_t final)
 /* A block and what it does to the state, within the transaction. */
 static int put_block(struct blockstore *store, MDB_txn *txn, const struct late_block *block)
 {
-    int64_t time_us = block->header.time_us;
     const struct state_update *update = &block->update;
     int rc = lmdb_put_block(store, txn, &block->header, block->place.pos);
     for (size_t i = 0; !rc && i < update->change_count; i++)
-        rc = keep_undo(store, txn, &update->changes[i], time_us);
+        rc = keep_undo(store, txn, &update->changes[i], block);
     if (!rc)
         rc = lmdb_put_update(store, txn, update);
     return rc || !block->tentative ? rc : put_rollback(store, txn, update, &block->parent);
@@ -270,7 +284,7 @@ static int put_rest(struct blockstore *store, MDB_txn *txn, const struct late_bl
     size_t room = 16; /* so that no block pays for many */
     int rc = lmdb_ids_put(store, txn, &newest->header, sweep);
     if (!rc)
-        rc = lmdb_trim_undo(store, txn, newest->header.time_us, &room);
+        rc = lmdb_trim_undo(store, txn, &room);
     return rc ? rc : lmdb_put_hash(store, txn, newest->update.hash);
 }
 

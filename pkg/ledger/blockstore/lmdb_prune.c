@@ -181,7 +181,7 @@ static int forget_others(struct step *step)
     int rc = lmdb_drop_below(step->txn, store->dbs.segments,
                              oldest > SEGMENTS_BACK ? oldest - SEGMENTS_BACK : 0, &room);
     if (!rc)
-        rc = lmdb_trim_undo(store, step->txn, store->head_time_us, &room);
+        rc = lmdb_trim_undo(store, step->txn, &room);
     step->changed = room < STEP_OTHERS;
     if (room)
         step->next.stage = FORGET_NOTHING;

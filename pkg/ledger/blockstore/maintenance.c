@@ -8,7 +8,6 @@
 #include "base/thread.h"
 #include "blockstore/blocklog_segment.h"
 #include "blockstore/blockstore_internal.h"
-#include "blockstore/bytes.h"
 
 #include "base/clock.h"
 #include "base/deadline.h"
@@ -245,24 +244,30 @@ int maintenance_pin_first(struct blockstore *store, bool saved, struct err *err)
 static int64_t segment_newest_us(struct blockstore *store, uint32_t segment)
 {
     struct state_snapshot *snapshot = lmdb_snapshot_begin(store);
-    uint8_t segment_be[8];
-    bytes_put64_be(segment_be, (uint64_t)segment + 1);
-    MDB_val key = lmdb_val(segment_be, 8), value;
     int64_t newest = INT64_MAX;
-    if (!mdb_get(snapshot->txn, store->dbs.segments, &key, &value) && value.mv_size == 16 &&
-        segment < lmdb_oldest_needed(store, snapshot->txn))
-        newest = (int64_t)bytes_get64((const uint8_t *)value.mv_data + 8);
+    if (segment < lmdb_oldest_needed(store, snapshot->txn))
+        newest = lmdb_segment_begun_us(store, snapshot->txn, segment + 1);
     lmdb_snapshot_end(snapshot);
     return newest;
 }
 
-/* Removes segments all of whose bodies are older than twice the retention. Twice, because a change that is
- * still history names what it replaced by the transaction that made it (see keep_undo in lmdb_commit.c). */
+static void note_oldest(struct blockstore *store, uint32_t segment)
+{
+    struct state_snapshot *snapshot = lmdb_snapshot_begin(store);
+    int64_t begun_us = lmdb_segment_begun_us(store, snapshot->txn, segment);
+    lmdb_snapshot_end(snapshot);
+    if (begun_us != INT64_MAX)
+        store->pruned_us = begun_us;
+}
+
+/* Removes segments all of whose bodies are older than twice the retention. What later changes need of them
+ * was copied by keep_undo in lmdb_commit.c. */
 static void prune(struct blockstore *store)
 {
-    int64_t keep_us = 2 * (int64_t)store->options.retention_us;
+    int64_t keep_us = 2 * (int64_t)store->options.retention_us + blockstore_margin_us(store);
     for (;;) {
         uint32_t oldest = blocklog_oldest(store->log);
+        note_oldest(store, oldest);
         pthread_mutex_lock(&store->checkpoint_lock);
         struct lmdb_head pinned = {0};
         int rc = lmdb_head_get(store, store->pin, &pinned, NULL);

@@ -303,6 +303,16 @@ static size_t replaced_versions(void)
     return stat.ms_entries;
 }
 
+static void begin_segment(void)
+{
+    mem_auto char *large = mem_printf("%*s", 1 << 20, "");
+    assert_int_equal(lmdb_batch_settle(store, NULL), 0);
+    for (uint32_t segment = store->head.newest.segment; segment == store->head.newest.segment;) {
+        put_final(store, large, 0);
+        assert_int_equal(lmdb_batch_settle(store, NULL), 0);
+    }
+}
+
 /* More at once than the few commits that follow would drop. */
 static void test_replaced_versions_go(void **state)
 {
@@ -310,6 +320,7 @@ static void test_replaced_versions_go(void **state)
     enum { PODS = 200 };
     for (int round = 0; round < 2; round++) {
         struct tx *txs[PODS];
+        begin_segment();
         f.now_us += 2 * RETENTION_US;
         for (int i = 0; i < PODS; i++) {
             char name[16];
@@ -318,11 +329,13 @@ static void test_replaced_versions_go(void **state)
         }
         assert_int_equal(store_fixture_commit(&f, store, txs, PODS, false, NULL), 0);
     }
-    forget(store);
-    assert_int_equal(replaced_versions(), PODS);
+    int64_t replaced_us = f.now_us;
     put(store, "2", 2 * RETENTION_US);
     forget(store);
-    assert_int_equal(replaced_versions(), 1);
+    assert_true(replaced_versions() >= PODS); /* their block is still there */
+    store->pruned_us = replaced_us;
+    forget(store);
+    assert_int_equal(replaced_versions(), 0);
 }
 
 static const struct CMUnitTest tests[] = {
