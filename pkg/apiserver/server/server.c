@@ -7,6 +7,7 @@
 #include "cluster/partition_agent.h"
 #include "cluster/replay_request.h"
 #include "context/partition_state.h"
+#include "history/peers.h"
 #include "http/http.h"
 #include "http/paths/http_peer_rpc.h"
 #include "http/proxy/kubelet_gate.h"
@@ -24,6 +25,7 @@
 static void server_free(struct api_server *server)
 {
     audit_close(server->audit);
+    history_peers_stop(server);
     replay_requests_stop(server);
     key_rotation_stop(server);
     peer_rpc_free(server->neighbours);
@@ -67,6 +69,7 @@ int api_server_start(struct api_server **out, const struct api_options *options,
     server->kubelet = kubelet_gate_new(options->kubelet_comes);
     pthread_rwlock_init(&server->peers_lock, NULL);
     replay_requests_start(server);
+    history_peers_start(server);
 
     int code = api_bearers_start(server, &options->authn, err);
     if (!code)
