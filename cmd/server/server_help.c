@@ -52,7 +52,8 @@ static const struct help_entry options[] = {
                                            "CoreDNS (default: the built-in DNS server of the node)."},
     {"--disable LIST",
      "Built-in components to disable, separated by commas: dns, ingress, loadbalancer, "
-     "storage, metrics, network, policy, helm, image-sharing, multicast, tunnel, service-proxy, scheduler."},
+     "storage, metrics, network, policy, helm, image-sharing, multicast, tunnel, service-proxy, scheduler, "
+     "graphs."},
     {"--ingress-exclusive-hosts", "Reserve each host name for the namespace whose Ingress used it first."},
     {"--kube-apiserver-arg NAME=VALUE",
      "Set an option of kube-apiserver: token-auth-file, service-node-port-range, oidc-*, audit-* or "

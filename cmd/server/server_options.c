@@ -186,6 +186,7 @@ static const struct {
     {"tunnel", "tunnel", NODE_TUNNEL},
     {"service-proxy", "kube-proxy", NODE_SERVICE_PROXY},
     {"scheduler", "scheduler", NODE_SCHEDULER},
+    {"graphs", "graphs", NODE_GRAPHS},
     /* What only k3s installs. */
     {NULL, "runtimes", 0},
     {NULL, "gateway-api-crd", 0},

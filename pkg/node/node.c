@@ -23,6 +23,7 @@
 #include "import/reporter.h"
 #include "ingress/ingress.h"
 #include "kubelet/kubelet.h"
+#include "kubelet/metrics/metrics.h"
 #include "kubelet/node/pod_network.h"
 #include "kubelet/partition/fence_watchdog.h"
 #include "ledger/ledger.h"
@@ -38,6 +39,7 @@
 #include "proxy/proxy.h"
 #include "replication/replication.h"
 #include "server/server.h"
+#include "usage/sampler.h"
 #include "volume/local/local_volumes.h"
 #include "base/listener.h"
 #include "kubelet/host_logs.h"
@@ -332,6 +334,8 @@ static int start_containers(struct node *node, struct err *err)
     if (node->options.disabled & NODE_METRICS)
         node->kubelet_ops.usage = NULL;
     api_server_set_kubelet(node->api, &node->kubelet_ops, node->kubelet);
+    if (!(node->options.disabled & NODE_GRAPHS))
+        node->usage = usage_sampler_start(node->api, kubelet_take_readings, node->kubelet);
     node_settle_storage_class(node);
     if (node->options.disabled & NODE_STORAGE)
         return 0;
@@ -550,6 +554,7 @@ static void free_client(struct client *client)
 
 static void stop_kubelet(struct node *node)
 {
+    usage_sampler_stop(node->usage);
     kubelet_interrupt(node->kubelet);
     if (node->api)
         api_server_set_kubelet(node->api, NULL, NULL);

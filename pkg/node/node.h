@@ -42,6 +42,7 @@ enum node_part {
     NODE_TUNNEL = 1 << 10,        /* carries what goes between nodes that are no neighbours */
     NODE_SERVICE_PROXY = 1 << 11, /* forwards the addresses of Services */
     NODE_SCHEDULER = 1 << 12,     /* see node_scheduler.h */
+    NODE_GRAPHS = 1 << 13,        /* keeps a day of resource usage */
 };
 
 struct node_options {

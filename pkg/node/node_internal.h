@@ -57,6 +57,7 @@ struct node {
                                succeeded */
     struct containerd *containerd;
     struct kubelet *kubelet;
+    struct usage_sampler *usage;
     struct api_kubelet_ops kubelet_ops; /* those that the API may use */
     struct local_volumes *local_volumes;
     struct replication *keep;

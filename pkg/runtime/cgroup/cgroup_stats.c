@@ -67,6 +67,7 @@ struct reader {
     const char *mount, *cgroup;
     bool v2;
     const char *file; /* that text holds */
+    bool failed;      /* to read it */
     struct buf text;
 };
 
@@ -79,7 +80,8 @@ static const char *read_file(struct reader *r, const char *file)
                                          controller, r->cgroup, file);
         r->file = file;
         buf_clear(&r->text);
-        if (file_read(&r->text, path, NULL))
+        r->failed = file_read(&r->text, path, NULL) != 0;
+        if (r->failed)
             buf_clear(&r->text);
     }
     return buf_str(&r->text);
@@ -136,7 +138,7 @@ static struct cgroup_disk *disk_of(struct cgroup_stats *stats, const char *line)
     return &stats->disks[stats->disk_count++];
 }
 
-static void read_disks(struct reader *r, struct cgroup_stats *stats)
+static void read_disks(struct reader *r, struct cgroup_stats *stats, enum cgroup_io first)
 {
     static const struct {
         const char *file, *key;
@@ -147,7 +149,7 @@ static void read_disks(struct reader *r, struct cgroup_stats *stats)
          {"blkio.throttle.io_service_bytes_recursive", " Write "}},
         {{"io.stat", " rios="}, {"io.stat", " wios="}, {"io.stat", " rbytes="}, {"io.stat", " wbytes="}},
     };
-    for (enum cgroup_io io = 0; io < CGROUP_IOS; io++) {
+    for (enum cgroup_io io = first; io < CGROUP_IOS; io++) {
         const char *key = sources[r->v2][io].key;
         for (const char *line = read_file(r, sources[r->v2][io].file); *line; line = next_line(line)) {
             const char *found = memmem(line, strcspn(line, "\n"), key, strlen(key));
@@ -178,20 +180,48 @@ static void derive(int64_t *values)
             CGROUP_ABSENT;
 }
 
+/* wanted: a bit for each cgroup_stat. */
+static void read_values(struct reader *r, struct cgroup_stats *out, uint32_t wanted)
+{
+    out->disk_count = 0;
+    out->pid = 0;
+    for (size_t i = 0; i < CGROUP_STATS; i++)
+        out->values[i] = CGROUP_ABSENT;
+    for (const struct source *s = r->v2 ? sources_v2 : sources_v1; s->file; s++) {
+        if (!(wanted >> s->stat & 1))
+            continue;
+        const char *text = read_file(r, s->file);
+        out->values[s->stat] = number_of(s->key ? after_key(text, s->key) : text, s->scale);
+    }
+}
+
 void cgroup_stats_read(struct cgroup_stats *out, const char *mount, bool v2, const char *cgroup)
 {
     struct reader r = {.mount = mount, .cgroup = cgroup, .v2 = v2, .file = ""};
-    out->disk_count = 0;
-    for (size_t i = 0; i < CGROUP_STATS; i++)
-        out->values[i] = CGROUP_ABSENT;
-    for (const struct source *s = v2 ? sources_v2 : sources_v1; s->file; s++) {
-        const char *text = read_file(&r, s->file);
-        out->values[s->stat] = number_of(s->key ? after_key(text, s->key) : text, s->scale);
-    }
+    read_values(&r, out, UINT32_MAX);
     if (v2)
         read_cpu_limits_v2(&r, out->values);
     derive(out->values);
-    read_disks(&r, out);
+    read_disks(&r, out, CGROUP_READS);
     read_processes(&r, out);
     buf_free(&r.text);
+}
+
+bool cgroup_stats_read_usage(struct cgroup_stats *out, const char *mount, bool v2, const char *cgroup)
+{
+    struct reader r = {.mount = mount, .cgroup = cgroup, .v2 = v2, .file = ""};
+    read_values(&r, out,
+                1u << CGROUP_CPU_USAGE | 1u << CGROUP_MEMORY_USAGE | 1u << CGROUP_MEMORY_INACTIVE_FILE);
+    derive(out->values);
+    read_disks(&r, out, CGROUP_READ_BYTES);
+    buf_free(&r.text);
+    return !r.failed;
+}
+
+long cgroup_stats_read_pid(const char *mount, bool v2, const char *cgroup)
+{
+    struct reader r = {.mount = mount, .cgroup = cgroup, .v2 = v2, .file = ""};
+    long pid = strtol(read_file(&r, "cgroup.procs"), NULL, 10);
+    buf_free(&r.text);
+    return pid;
 }

@@ -53,5 +53,8 @@ struct cgroup_stats {
 
 /* mount: CGROUP_MOUNT. cgroup: the path in each hierarchy, with a leading slash. */
 void cgroup_stats_read(struct cgroup_stats *out, const char *mount, bool v2, const char *cgroup);
+/* Cheaper: only CPU usage, the working set and the disks' bytes. False: the kernel counts no I/O for it. */
+bool cgroup_stats_read_usage(struct cgroup_stats *out, const char *mount, bool v2, const char *cgroup);
+long cgroup_stats_read_pid(const char *mount, bool v2, const char *cgroup);
 
 #endif

@@ -11,6 +11,7 @@
 
 struct kubelet;
 struct kubelet_pod;
+struct readings;
 
 /* ---- kubelet_metrics.c: /metrics ---- */
 
@@ -40,5 +41,9 @@ void cadvisor_metrics_put(struct kubelet *k, struct buf *out);
 /* ---- probe_metrics.c: /metrics/probes ---- */
 
 void probe_metrics_put(struct kubelet *k, struct buf *out);
+
+/* ---- readings.c: for the usage history ---- */
+
+void kubelet_take_readings(void *kubelet, struct readings *out); /* cgroup/reading.h; the caller frees them */
 
 #endif
