@@ -4,6 +4,8 @@ vip_begin 2
 check_fails "contains the gateway" in_net 1 "$KATENA" server --data-dir refused --control-plane-only --load-balancer-pool 10.99.0.0/24
 check_fails "FIRST-LAST" "$KATENA" server --data-dir refused --load-balancer-pool 10.99.0.9-10.99.0.8
 for i in 1 2; do
+    # A new network namespace inherits this setting from the host.
+    in_net "$i" sh -c 'echo 0 >/proc/sys/net/ipv4/ip_forward'
     mkdir -p "$(net_dir "$i")/images"
     ln -s "$ROOT/build/images/busybox.tar" "$(net_dir "$i")/images/"
 done
@@ -62,11 +64,13 @@ for place in 10.99.0.101:6443 "[fd00:99::201]:6443" 10.99.0.105:80 10.99.0.105:8
     check_fails "Failed to connect" curl -gsS -m 10 --noproxy '*' "http://$place/"
 done
 
-echo "a node stops serving load balancers"
+echo "a node stops serving load balancers, and one that has never run a pod forwards their traffic"
 n label node node2 node.kubernetes.io/exclude-from-external-load-balancers=
 wait_equal 60 1 holders 10.99.0.101
 wait_equal 60 "" holders 10.99.0.105
 wait_contains 60 10.99.0.254 ask 10.99.0.101
+wait_equal 60 1 holders fd00:99::201
+wait_for 60 ask "[fd00:99::201]"
 n label node node2 node.kubernetes.io/exclude-from-external-load-balancers-
 
 echo "the node with the pool in its options is lost"

@@ -209,6 +209,12 @@ void host_keep_routers(const struct ip *address)
         write_setting(listens, '2');
 }
 
+bool host_enable_forwarding(enum ip_family family)
+{
+    const char *path = family == IP_V6 ? SETTINGS "ipv6/conf/all/forwarding" : SETTINGS "ipv4/ip_forward";
+    return is_on(path) || write_setting(path, '1');
+}
+
 void host_trust_ways_back(const struct ip *address)
 {
     mem_auto char *path = setting_at(address, "src_valid_mark");

@@ -37,6 +37,10 @@ int host_pod_mtu(const char *addresses, const char *pod_cidr);
  * minutes later. Has the one with this address go on listening, if it does. */
 void host_keep_routers(const struct ip *address);
 
+/* Turns on IP forwarding for a family, after host_keep_routers; false: it stays off. The CNI plugin would do
+ * that only with the first pod, but a node without pods also passes traffic on to the pods of others. */
+bool host_enable_forwarding(enum ip_family family);
+
 /* Has the check of sources (rp_filter) at the interface with this address of IPv4 know of the ways back
  * (routes.h): it would drop packets of clients to which the host has another route, or none. */
 void host_trust_ways_back(const struct ip *address);

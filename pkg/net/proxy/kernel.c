@@ -399,6 +399,9 @@ static int prepare_family(struct kernel *k, enum ip_family family, struct err *e
     k->ruleset.bridge_bypasses |= !host_filter_bridges(family);
     if (own && family == IP_V6)
         host_keep_routers(own);
+    if (!host_enable_forwarding(family))
+        log_warn("proxy", "%s forwarding cannot be turned on, so Services are unreachable through this node",
+                 family == IP_V6 ? "IPv6" : "IPv4");
     return nft_run(command, err);
 }
 
