@@ -160,11 +160,12 @@ int remote_open_at(struct remote *out, const char *path, const char *server, str
 {
     *out = (struct remote){.direct = true};
     int code = read_kubeconfig(&out->config, path, true, err);
-    if (!code) {
+    if (!code && server) {
         free(out->config.server);
         out->config.server = mem_strdup(server);
-        code = set_token(&out->config, err) ?: open_client(out, err);
     }
+    if (!code)
+        code = set_token(&out->config, err) ?: open_client(out, err);
     if (code)
         remote_close(out);
     return code;

@@ -39,7 +39,8 @@ char *remote_kubeconfig(const char *named);
 int remote_open(struct remote *out, const char *paths, bool one, struct err *err);
 /* The same, by the options; without any, as for the default data directory. */
 int remote_open_options(struct remote *out, const struct remote_options *options, struct err *err);
-/* With the credentials of one kubeconfig, at another server of the same cluster, and without a proxy. */
+/* With the credentials of one kubeconfig, at another server of the same cluster (NULL: at its own), and
+ * without a proxy. */
 int remote_open_at(struct remote *out, const char *path, const char *server, struct err *err);
 void remote_close(struct remote *remote);
 

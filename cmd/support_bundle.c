@@ -57,7 +57,7 @@ static const char *const scripts[][2] = {
      "\"$0\" version; date -u; uname -a; cat /etc/os-release /proc/loadavg /proc/meminfo; df -hT \"$1\""},
     {"check.txt", "\"$0\" check --data-dir \"$1\""},
     {"network.txt", "ip address; ip route; ip -6 route; nft list ruleset"},
-    {"changes.txt", "\"$0\" chain log --oneline --limit 1000 --data-dir \"$1\""},
+    {"changes.txt", "\"$0\" chain log --all --without-content --oneline --limit 1000 --data-dir \"$1\""},
     {"katena.log", "journalctl --unit katena --lines 10000 --output cat --no-pager"},
 };
 

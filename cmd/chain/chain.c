@@ -10,11 +10,9 @@
 #include "base/hex.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/timefmt.h"
-#include "codec/json.h"
-#include "object/custom/crd.h"
-#include "object/custom/crd_status.h"
-#include "object/registry.h"
+#include "base/clock.h"
+#include "base/timeparse.h"
+#include "history/resource.h"
 
 #include <ctype.h>
 #include <getopt.h>
@@ -30,7 +28,7 @@ const struct help chain_help = {
         {"status", "Show the height, head and size of the chain."},
         {"status ID|KIND/NAME", "Show whether a change is accepted, included, irreversible or rejected. This "
                                 "requires a running node."},
-        {"log [RESOURCE[/NAME]]", "List transactions, newest first."},
+        {"log [RESOURCE[/NAME]]", "List what people changed, newest first."},
         {"show ID|HEIGHT", "Show a transaction or a block. The first digits of an ID are enough."},
         {"blame RESOURCE NAME", "Show which transaction last set each field of an object."},
         {"verify", "Verify all blocks that the node stores, and its current state."},
@@ -49,10 +47,14 @@ const struct help chain_help = {
         {"-A, --all-namespaces", "For conflicts: list all namespaces, which is the default."},
         {"--limit NUMBER", "For log: list at most this many transactions. -n NUMBER does the same."},
         {"--oneline", "For log: print one line per transaction."},
-        {"--user NAME", "For log: list only the transactions of this user."},
+        {"--user NAME", "For log: list only the transactions of this user, who may be a controller."},
+        {"--since TIME", "For log: list only later transactions. Examples: " TIMEPARSE_EXAMPLES "."},
+        {"--all", "For log: also list what controllers wrote, and Events. This is the default with -o json."},
+        {"--people", "For log: list only what people changed. This is the default without -o json."},
         {"-o, --output json|FILE",
          "Print the result as JSON. For prove: write the proof to FILE instead of standard output."},
-        {"--without-content", "For prove: omit the content of the objects."},
+        {"--without-content",
+         "For prove: omit the content of the objects. For log: omit the changed fields."},
         {"--to-head", "For prove: include the block headers up to the head."},
         {"--state", "For verify: check only the current state."},
         {"--proof FILE", "For verify: the proof to check. Use - for standard input."},
@@ -70,6 +72,9 @@ enum {
     OPT_ONELINE,
     OPT_JSON,
     OPT_USER,
+    OPT_SINCE,
+    OPT_ALL,
+    OPT_PEOPLE,
     OPT_WITHOUT_CONTENT,
     OPT_TO_HEAD,
     OPT_PROOF,
@@ -88,6 +93,9 @@ static const struct option long_options[] = {
     {"json", no_argument, NULL, OPT_JSON}, /* -o json, as it is asked for over the API */
     {"all-namespaces", no_argument, NULL, 'A'},
     {"user", required_argument, NULL, OPT_USER},
+    {"since", required_argument, NULL, OPT_SINCE},
+    {"all", no_argument, NULL, OPT_ALL},
+    {"people", no_argument, NULL, OPT_PEOPLE},
     {"output", required_argument, NULL, 'o'},
     {"without-content", no_argument, NULL, OPT_WITHOUT_CONTENT},
     {"to-head", no_argument, NULL, OPT_TO_HEAD},
@@ -106,6 +114,15 @@ static bool is_number(const char *text)
 
 /* Run by a node: the exit status tells it the error's code. */
 static bool served;
+
+static int parse_since(struct chain_arguments *a)
+{
+    struct err err;
+    if (!timeparse(optarg, clock_wall_us(), &a->since_us, &err))
+        return -1;
+    output_error("--since: %s", err.message);
+    return 2;
+}
 
 /* Returns -1 to go on, else the exit status. */
 static int parse_option(struct chain_arguments *a, int option)
@@ -142,6 +159,12 @@ static int parse_option(struct chain_arguments *a, int option)
         return -1;
     case OPT_USER:
         a->user = optarg;
+        return -1;
+    case OPT_SINCE:
+        return parse_since(a);
+    case OPT_ALL:
+    case OPT_PEOPLE:
+        a->authors = option == OPT_ALL ? CHAIN_EVERYBODY : CHAIN_PEOPLE;
         return -1;
     case 'o':
         a->output = optarg;
@@ -204,73 +227,23 @@ void chain_print_key(struct buf *out, const struct resource_key *key)
     chain_print_name(out, key->name);
 }
 
-/* Whether a word names a kind: plural, singular, short name or kind, any case. */
-static bool names_kind(const struct schema_kind *kind, const char *word)
-{
-    if (!strcasecmp(word, kind->plural) || !strcasecmp(word, kind->kind) ||
-        (kind->singular && !strcasecmp(word, kind->singular)))
-        return true;
-    for (const char *const *s = kind->short_names; s && *s; s++)
-        if (!strcasecmp(word, *s))
-            return true;
-    return false;
-}
-
-/* Takes the kind, if it is the one that is named. group NULL: any. */
-static bool take_kind(struct chain_filter *filter, const struct schema_kind *kind, const char *word,
-                      const char *group)
-{
-    if (!names_kind(kind, word) || (group && strcmp(group, kind->group) != 0))
-        return false;
-    snprintf(filter->group, sizeof(filter->group), "%s", schema_stored(kind)->group);
-    snprintf(filter->resource, sizeof(filter->resource), "%s", kind->plural);
-    filter->cluster_scoped = !kind->namespaced;
-    return true;
-}
-
-static bool take_custom_kind(struct chain_filter *filter, struct blockstore *store, const char *word,
-                             const char *group)
-{
-    const struct state_store_ops *ops = blockstore_ops();
-    buf_auto struct buf prefix = BUF_INIT;
-    key_encode(&prefix, &(struct resource_key){CRD_GROUP, CRD_RESOURCE, NULL, ""});
-    struct state_snapshot *snapshot = ops->snapshot_begin(store);
-    struct state_iter *iter = ops->iter_begin(snapshot, prefix.data, prefix.len, NULL, 0);
-    struct state_object state;
-    bool found = false;
-    while (!found && ops->iter_next(iter, &state)) {
-        json_auto_t *definition = json_parse_stored(state.content, state.content_len, NULL);
-        struct crd *crd = crd_status_established(definition) ? crd_new(definition, true) : NULL;
-        found = crd && take_kind(filter, &crd->storage->kind, word, group);
-        crd_release(crd);
-    }
-    ops->iter_end(iter);
-    ops->snapshot_end(snapshot);
-    return found;
-}
-
 /* Fills group, resource and scope from "deploy", "deployments.apps", or the plural of a kind that is not
  * known. */
-static bool resolve_resource(struct chain_filter *filter, struct blockstore *store, const char *word)
+static bool resolve_resource(struct chain_filter *filter, struct history *history, const char *word)
 {
-    char plain[256];
-    snprintf(plain, sizeof(plain), "%s", word);
-    char *dot = strchr(plain, '.');
-    const char *group = dot ? dot + 1 : NULL;
-    if (dot)
-        *dot = '\0';
-    for (size_t i = 0; i < registry_count(); i++)
-        if (take_kind(filter, registry_at(i), plain, group))
-            return true;
-    if (store && take_custom_kind(filter, store, plain, group))
-        return true;
-    snprintf(filter->group, sizeof(filter->group), "%s", group ? group : "");
-    snprintf(filter->resource, sizeof(filter->resource), "%s", plain);
-    filter->any_group = !group;
-    return *plain != '\0';
+    struct history_resource found;
+    struct err err;
+    const char *dot = strchr(word, '.');
+    filter->known = !history_resource_find(history, word, HISTORY_ALL, &found, &err);
+    filter->any_group = !filter->known && !dot;
+    filter->cluster_scoped = filter->known && !found.namespaced;
+    const char *plural = filter->known ? found.plural : word;
+    snprintf(filter->group, sizeof(filter->group), "%s", filter->known ? found.group : dot ? dot + 1 : "");
+    snprintf(filter->resource, sizeof(filter->resource), "%.*s", (int)strcspn(plural, "."), plural);
+    return *filter->resource != '\0';
 }
 
-bool chain_filter_parse(struct chain_filter *out, struct blockstore *store, const struct chain_arguments *a,
+bool chain_filter_parse(struct chain_filter *out, struct history *history, const struct chain_arguments *a,
                         int first_word, bool need_name)
 {
     *out = (struct chain_filter){.any_namespace = !a->namespace};
@@ -280,7 +253,7 @@ bool chain_filter_parse(struct chain_filter *out, struct blockstore *store, cons
     const char *name = slash ? slash + 1 : a->word_count > first_word + 1 ? a->words[first_word + 1] : "";
     if (slash)
         *slash = '\0';
-    if (!resolve_resource(out, store, resource) || (need_name && !*name)) {
+    if (!resolve_resource(out, history, resource) || (need_name && !*name)) {
         output_error("specify an object, such as deploy/web or deployments.apps web");
         return false;
     }
@@ -353,7 +326,7 @@ static int run(size_t command, struct chain_arguments *a)
 
 int cmd_chain(int argc, char **argv)
 {
-    struct chain_arguments a = {0};
+    struct chain_arguments a = {.since_us = HISTORY_ALL};
     for (int c; (c = getopt_long(argc, argv, "hn:o:A", long_options, NULL)) != -1;) {
         int status = parse_option(&a, c);
         if (status >= 0)
@@ -367,6 +340,13 @@ int cmd_chain(int argc, char **argv)
     log_set_level(LOG_LEVEL_WARN);
     if (a.output && strcmp(name, "prove") != 0 && output_set_format(a.output) >= 0)
         return 2;
+    if (strcmp(name, "log") != 0 && (a.since_us != HISTORY_ALL || a.authors == CHAIN_PEOPLE)) {
+        output_error("--since and --people are options of chain log");
+        return 2;
+    }
+    /* Scripts rely on getting all transactions from the API and with -o json. */
+    if (a.authors == CHAIN_DEFAULT_AUTHORS)
+        a.authors = served || output_is_json() || a.user ? CHAIN_EVERYBODY : CHAIN_PEOPLE;
     if (!strcmp(name, "verify") && a.proof)
         return chain_verify_proof(&a);
     for (size_t i = 0; i < sizeof(subcommands) / sizeof(subcommands[0]); i++)

@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "blockstore/blockstore.h"
 #include "chain/block.h"
+#include "history/blocks.h"
 
 #include <jansson.h>
 #include <stdbool.h>
@@ -20,7 +21,9 @@ struct chain_arguments {
     const char *proof;
     const char *head;
     const char *producer;
-    long limit; /* 0: none */
+    long limit;       /* 0: none */
+    int64_t since_us; /* HISTORY_ALL: not given */
+    enum { CHAIN_DEFAULT_AUTHORS, CHAIN_PEOPLE, CHAIN_EVERYBODY } authors;
     bool oneline;
     bool without_content;
     bool to_head;
@@ -40,19 +43,31 @@ int chain_prove(struct blockstore *store, const struct chain_arguments *a);
 int chain_conflicts(struct blockstore *store, const struct chain_arguments *a);
 int chain_merges(struct blockstore *store, const struct chain_arguments *a);
 
+/* Says on standard error that the log has no entries. */
+void chain_log_explain_empty(const struct chain_arguments *a);
+
+/* A reader of the store in a->data_dir, and of the older history that the node's peers have. */
+struct history *chain_history_open(struct blockstore *store, const struct chain_arguments *a);
+/* Whether an error of the reader only means that nothing older can be had. */
+bool chain_history_ended(struct history *history, int code);
+/* Appends the changed fields; nothing for a creation, a deletion, a Secret, or a version that is gone. */
+void chain_summarize(struct buf *out, struct history *history, const struct history_entry *entry,
+                     size_t output);
+/* When the node accepted a transaction, by the same clock as entry->time_us. */
+int64_t chain_accepted_us(const struct history_entry *entry);
+
 /* The objects of a resource of katena.io (namespace NULL: all), newest first by their member time; the
  * caller's. */
 json_t *chain_records(struct blockstore *store, const char *resource, const char *namespace,
                       const char *time);
 void chain_print_records(const char *list_kind, const json_t *items);
 
-/* chain_json.c: new values for -o json. first_output is the index of the transaction's first output in its
- * block. The details include the content of objects. */
+/* chain_json.c: new values for -o json. The details include the content of objects. */
 json_t *chain_json_key(const struct resource_key *key);
 json_t *chain_json_version(uint64_t resource_version);
-json_t *chain_json_tx(const struct block *block, const struct tx *tx, uint32_t first_output);
-json_t *chain_json_tx_details(const struct block *block, const struct tx *tx, uint32_t first_output);
-json_t *chain_json_block(const struct block *block);
+json_t *chain_json_tx(struct history *history, const struct history_entry *entry, bool summaries);
+json_t *chain_json_tx_details(struct history *history, const struct history_entry *entry);
+json_t *chain_json_block(struct history *history, const struct block *block);
 
 /* Lets the node of the kubeconfig run a subcommand. Its output is appended to kept, or printed if that is
  * NULL. */
@@ -70,11 +85,13 @@ struct chain_filter {
     char namespace[256]; /* "": cluster-scoped, or any where that is not told */
     bool any_namespace;
     bool cluster_scoped;
+    bool known; /* else the word is taken as a plural: the chain also has objects that the API does not serve
+                 */
 };
 
 /* False with a message on standard error when the words are none. need_name: a name has to be there.
- * store, which may be NULL, knows what custom resources are called. */
-bool chain_filter_parse(struct chain_filter *out, struct blockstore *store, const struct chain_arguments *a,
+ * history, which may be NULL, knows what custom resources are called. */
+bool chain_filter_parse(struct chain_filter *out, struct history *history, const struct chain_arguments *a,
                         int first_word, bool need_name);
 bool chain_filter_matches(const struct chain_filter *filter, const struct resource_key *key);
 

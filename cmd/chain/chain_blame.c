@@ -33,13 +33,13 @@ struct version {
 };
 
 struct blame {
-    struct blockstore *store;
-    struct resource_key key;
+    struct history *history;
     struct fields fields; /* of the newest version */
     struct version *versions;
     size_t version_count;
     bool sealed;
-    bool cut; /* older versions are pruned */
+    bool cut; /* older versions cannot be read */
+    struct err why_cut;
 };
 
 static void fields_add(struct fields *fields, const char *path, const json_t *value)
@@ -143,51 +143,15 @@ static void add_version(struct blame *blame, const struct tx *tx, int64_t time_u
     memcpy(version->tx_id, tx->id, TX_ID_SIZE);
 }
 
-static const struct tx_output *output_of(const struct tx *tx, const struct resource_key *key)
+static bool take_version(void *arg, const struct history_entry *entry, size_t index)
 {
-    for (size_t i = tx->output_count; i-- > 0;)
-        if (!key_compare(&tx->outputs[i].key, key))
-            return &tx->outputs[i];
-    return NULL;
-}
-
-static bool previous_of(const struct tx *tx, const struct resource_key *key, uint8_t tx_id[TX_ID_SIZE])
-{
-    for (size_t i = 0; i < tx->input_count; i++)
-        if (tx->inputs[i].kind == TX_INPUT_DIRECT && !key_compare(&tx->inputs[i].key, key)) {
-            memcpy(tx_id, tx->inputs[i].tx_id, TX_ID_SIZE);
-            return true;
-        }
-    return false;
-}
-
-/* Takes one version in; *more says whether there is one before it, then named by tx_id. */
-static int take_version(struct blame *blame, uint8_t tx_id[TX_ID_SIZE], bool *more, struct err *err)
-{
-    uint64_t height;
-    uint32_t index;
-    struct block *block;
-    *more = false;
-    int rc = blockstore_height_of_tx(blame->store, tx_id, &height, &index, err);
-    if (!rc)
-        rc = blockstore_block_at(blame->store, height, &block, err);
-    if (rc == ERR_GONE || rc == ERR_NOT_FOUND) { /* pruned, or from before the store or the chain began */
-        blame->cut = true;
-        return 0;
-    }
-    if (rc)
-        return rc;
-    const struct tx *tx = block->txs[index];
-    const struct tx_output *output = output_of(tx, &blame->key);
-    if (output) {
-        add_version(blame, tx, block->header.time_us);
-        blame->sealed |= output->encoding == TX_CONTENT_SEALED;
-        if (!blame->sealed)
-            compare_with(blame, output->content, output->content_len, blame->version_count - 1);
-        *more = previous_of(tx, &blame->key, tx_id);
-    }
-    block_free(block);
-    return 0;
+    struct blame *blame = arg;
+    const struct tx_output *output = &entry->tx->outputs[index];
+    add_version(blame, entry->tx, entry->time_us);
+    blame->sealed |= output->encoding == TX_CONTENT_SEALED;
+    if (!blame->sealed)
+        compare_with(blame, output->content, output->content_len, blame->version_count - 1);
+    return true;
 }
 
 static void print_version(const struct version *version, bool boundary)
@@ -219,7 +183,7 @@ static void print_blame(const struct blame *blame)
         printf(" %s\n", buf_str(&text));
     }
     if (blame->cut)
-        puts("(older versions were pruned: fields marked with ^ may have been set earlier)");
+        printf("(fields marked with ^ may have been set earlier; %s)\n", blame->why_cut.message);
 }
 
 /* version NULL: the transaction is pruned. */
@@ -266,7 +230,6 @@ static int find_object(struct state_snapshot *snapshot, const struct chain_filte
 
 static int blame_object(struct blame *blame, const struct state_object *object, struct err *err)
 {
-    blame->key = object->key;
     blame->sealed = object->encoding == TX_CONTENT_SEALED;
     if (!blame->sealed) {
         json_auto_t *content = json_parse_stored(object->content, object->content_len, err);
@@ -274,24 +237,23 @@ static int blame_object(struct blame *blame, const struct state_object *object, 
             return err_wrap(err, "cannot parse the object");
         flatten(&blame->fields, "", content);
     }
-    uint8_t tx_id[TX_ID_SIZE];
-    memcpy(tx_id, object->tx_id, TX_ID_SIZE);
-    int rc = 0;
-    for (bool more = true; !rc && more;)
-        rc = take_version(blame, tx_id, &more, err);
-    return rc;
+    int rc = history_versions(blame->history, &object->key, object->tx_id, take_version, blame, err);
+    blame->cut = chain_history_ended(blame->history, rc);
+    blame->why_cut = *err;
+    return blame->cut ? 0 : rc;
 }
 
 int chain_blame(struct blockstore *store, const struct chain_arguments *a)
 {
     struct chain_arguments arguments = *a;
     struct chain_filter filter;
-    struct blame blame = {.store = store};
+    history_auto struct history *history = chain_history_open(store, a);
+    struct blame blame = {.history = history};
     struct state_object object;
     struct err err = {0};
     if (!arguments.namespace)
         arguments.namespace = "default";
-    if (!chain_filter_parse(&filter, store, &arguments, 0, true))
+    if (!chain_filter_parse(&filter, history, &arguments, 0, true))
         return 2;
     struct state_snapshot *snapshot = blockstore_ops()->snapshot_begin(store);
     int rc = find_object(snapshot, &filter, &object, &err);
@@ -303,7 +265,8 @@ int chain_blame(struct blockstore *store, const struct chain_arguments *a)
     if (!rc && output_is_json())
         print_json(&blame);
     else if (!rc && !blame.version_count)
-        puts("The transaction that wrote this object was pruned; only its current state is stored.");
+        printf("The history does not have this object; only its current state is stored (%s).\n",
+               blame.why_cut.message);
     else if (!rc)
         print_blame(&blame);
     blockstore_ops()->snapshot_end(snapshot);

@@ -18,29 +18,36 @@ json_t *chain_json_version(uint64_t resource_version)
     return json_sprintf("%llu", (unsigned long long)resource_version);
 }
 
-static json_t *changes_of(const struct block *block, const struct tx *tx, uint32_t first_output)
+static json_t *changes_of(struct history *history, const struct history_entry *entry, bool summaries)
 {
+    const struct tx *tx = entry->tx;
     json_t *changes = json_array();
     for (size_t i = 0; i < tx->output_count; i++) {
         json_t *change = chain_json_key(&tx->outputs[i].key);
         json_set_str(change, "operation", tx->outputs[i].op == TX_OUTPUT_DELETE ? "delete" : "put");
-        json_object_set_new(change, "resourceVersion",
-                            chain_json_version(block_rv(block->header.time_us, first_output + (uint32_t)i)));
+        json_object_set_new(change, "resourceVersion", chain_json_version(entry->rv + i));
+        buf_auto struct buf summary = BUF_INIT;
+        if (summaries)
+            chain_summarize(&summary, history, entry, i);
+        if (summary.len)
+            json_set_str(change, "summary", summary.data);
         json_array_append_new(changes, change);
     }
     return changes;
 }
 
-json_t *chain_json_tx(const struct block *block, const struct tx *tx, uint32_t first_output)
+json_t *chain_json_tx(struct history *history, const struct history_entry *entry, bool summaries)
 {
+    const struct tx *tx = entry->tx;
     json_t *groups = json_array();
     for (size_t i = 0; i < tx->group_count; i++)
         json_array_append_new(groups, output_string(tx->groups[i]));
-    return json_pack("{so sI so so so so so so so}", "transaction", output_hex(tx->id, TX_ID_SIZE), "height",
-                     (json_int_t)block->header.height, "time", output_time(block->header.time_us), "user",
+    return json_pack("{so sI so so so so ss* so so so}", "transaction", output_hex(tx->id, TX_ID_SIZE),
+                     "height", (json_int_t)entry->height, "time", output_time(entry->time_us), "user",
                      output_string(tx->user), "groups", groups, "nodeKey",
-                     output_hex(tx->node_key, TX_KEY_SIZE), "verb", output_string(tx->verb), "subresource",
-                     output_string(tx->subresource), "changes", changes_of(block, tx, first_output));
+                     output_hex(tx->node_key, TX_KEY_SIZE), "node", history_node_name(history, tx->node_key),
+                     "verb", output_string(tx->verb), "subresource", output_string(tx->subresource),
+                     "changes", changes_of(history, entry, summaries));
 }
 
 static json_t *inputs_of(const struct tx *tx)
@@ -55,10 +62,11 @@ static json_t *inputs_of(const struct tx *tx)
     return inputs;
 }
 
-json_t *chain_json_tx_details(const struct block *block, const struct tx *tx, uint32_t first_output)
+json_t *chain_json_tx_details(struct history *history, const struct history_entry *entry)
 {
+    const struct tx *tx = entry->tx;
     static const uint8_t none[TX_ID_SIZE];
-    json_t *value = chain_json_tx(block, tx, first_output);
+    json_t *value = chain_json_tx(history, entry, true);
     for (size_t i = 0; i < tx->output_count; i++) {
         const struct tx_output *output = &tx->outputs[i];
         json_t *change = json_array_get(json_at(value, "changes"), i);
@@ -68,7 +76,7 @@ json_t *chain_json_tx_details(const struct block *block, const struct tx *tx, ui
             json_object_set_new(change, "object",
                                 json_parse_stored(output->content, output->content_len, NULL));
     }
-    json_object_set_new(value, "accepted", output_time(tx->time_us));
+    json_object_set_new(value, "accepted", output_time(chain_accepted_us(entry)));
     json_object_set_new(value, "signature", output_hex(tx->node_signature, TX_SIGNATURE_SIZE));
     json_object_set_new(value, "inputs", inputs_of(tx));
     if (memcmp(tx->original, none, TX_ID_SIZE) != 0)
@@ -80,13 +88,13 @@ json_t *chain_json_tx_details(const struct block *block, const struct tx *tx, ui
     return value;
 }
 
-json_t *chain_json_block(const struct block *block)
+json_t *chain_json_block(struct history *history, const struct block *block)
 {
     const struct block_header *header = &block->header;
     json_t *transactions = json_array();
-    for (uint32_t i = 0, first_output = 0; i < header->tx_count; i++) {
-        json_array_append_new(transactions, chain_json_tx(block, block->txs[i], first_output));
-        first_output += (uint32_t)block->txs[i]->output_count;
+    for (uint32_t i = 0; i < header->tx_count; i++) {
+        const struct history_entry entry = history_entry_in(history, block, i);
+        json_array_append_new(transactions, chain_json_tx(history, &entry, true));
     }
     return json_pack(
         "{so sI so so so so so so sI so}", "block", output_hex(header->hash, HASH_SIZE), "height",

@@ -7,6 +7,8 @@
 #include "progress.h"
 #include "remote.h"
 
+#include "base/timefmt.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -33,9 +35,16 @@ static void make_url(struct buf *url, const char *subcommand, const struct chain
         https_url_add(url, "oneline", "true");
     if (log && a->user)
         https_url_add(url, "user", a->user);
+    if (log && a->since_us != HISTORY_ALL) {
+        char since[TIMEFMT_MAX];
+        timefmt_micro(since, a->since_us);
+        https_url_add(url, "since", since);
+    }
+    if (log && a->authors == CHAIN_PEOPLE)
+        https_url_add(url, "people", "true");
     if (a->state && strcmp(subcommand, "verify") == 0)
         https_url_add(url, "state", "true");
-    if (prove && a->without_content)
+    if ((prove || log) && a->without_content)
         https_url_add(url, "without-content", "true");
     if (prove && a->to_head)
         https_url_add(url, "to-head", "true");
@@ -45,9 +54,10 @@ static void make_url(struct buf *url, const char *subcommand, const struct chain
 
 /* ---- the answer ---- */
 
-static bool print(void *arg, const char *bytes, size_t len)
+static bool print(void *first, const char *bytes, size_t len)
 {
-    (void)arg;
+    if (len && !*(char *)first)
+        *(char *)first = *bytes;
     progress_end();
     return fwrite(bytes, 1, len, stdout) == len;
 }
@@ -74,13 +84,21 @@ static int ask(struct remote *remote, const char *subcommand, const struct chain
     https_answer_auto struct https_answer answer = {0};
     bool to_file = a->output && !strcmp(subcommand, "prove"); /* which is written when the proof is whole */
     make_url(&url, subcommand, a);
-    struct https_request request = {
-        .url = buf_str(&url), .sink = to_file || kept ? keep : print, .sink_arg = kept ?: &proof};
+    char first = '\0'; /* of the output */
+    struct https_request request = {.url = buf_str(&url), .sink = print, .sink_arg = &first};
+    if (to_file || kept) {
+        request.sink = keep;
+        request.sink_arg = kept ?: &proof;
+    }
     progress_show("Waiting for the node to run chain %s", subcommand);
     int code = remote_do(remote, request, &answer, err);
     progress_end();
     if (code == ERR_BAD_REQUEST && strstr(err->message, "unknown option \"json\""))
         return err_set(err, code, "the node runs a release without -o json for chain %s", subcommand);
+    if (code == ERR_BAD_REQUEST && strstr(err->message, "unknown option \"since\""))
+        return err_set(err, code, "--since needs a node of release 0.7.0 or later");
+    if (!code && !strcmp(subcommand, "log") && (!first || first == '(')) /* at most the closing note */
+        chain_log_explain_empty(a);
     if (!code && to_file)
         code = write_file(&proof, a->output, err);
     if (fflush(stdout) != 0 && !code)
@@ -98,6 +116,12 @@ int chain_remote(const char *subcommand, const struct chain_arguments *a, struct
         asked.namespace = remote_namespace(&remote, a->namespace);
     if (!code)
         code = ask(&remote, subcommand, &asked, kept, &err);
+    if (code == ERR_BAD_REQUEST && !output_is_json() && strstr(err.message, "unknown option \"people\"")) {
+        fputs("The node runs a release before 0.7.0, so the changes of controllers are listed too.\n",
+              stderr);
+        asked.authors = CHAIN_EVERYBODY;
+        code = ask(&remote, subcommand, &asked, kept, &err);
+    }
     remote_close(&remote);
     return code ? chain_fail(&err) : 0;
 }

@@ -98,30 +98,14 @@ static bool is_rebased(const struct tx *tx)
     return memcmp(tx->original, none, TX_ID_SIZE) != 0;
 }
 
-static uint32_t first_output_of(const struct block *block, uint32_t index)
+static void show_tx(struct history *history, const struct history_entry *entry)
 {
-    uint32_t place = 0;
-    for (uint32_t i = 0; i < index; i++)
-        place += (uint32_t)block->txs[i]->output_count;
-    return place;
-}
-
-static void show_as_json(const struct block *block, bool is_block, uint32_t index)
-{
-    json_auto_t *value = is_block
-                             ? chain_json_block(block)
-                             : chain_json_tx_details(block, block->txs[index], first_output_of(block, index));
-    output_json(value);
-}
-
-static void show_tx(const struct block *block, uint32_t index)
-{
-    const struct tx *tx = block->txs[index];
+    const struct tx *tx = entry->tx;
     char accepted[TIMEFMT_MAX], included[TIMEFMT_MAX];
-    timefmt_micro(accepted, tx->time_us);
-    timefmt_micro(included, block->header.time_us);
+    timefmt_micro(accepted, chain_accepted_us(entry));
+    timefmt_micro(included, entry->time_us);
     chain_print_hex(stdout, "transaction ", tx->id, TX_ID_SIZE);
-    printf("Block:     %llu, index %u\n", (unsigned long long)block->header.height, index);
+    printf("Block:     %llu, index %u\n", (unsigned long long)entry->height, entry->index);
     printf("Accepted:  %s\n", accepted);
     printf("Included:  %s\n", included);
     buf_auto struct buf user = BUF_INIT;
@@ -129,7 +113,13 @@ static void show_tx(const struct block *block, uint32_t index)
     printf("User:      %s\n", buf_str(&user));
     printf("Verb:      %s%s%s%s\n", tx->verb, *tx->subresource ? " of " : "", tx->subresource,
            tx->strict ? " (at a given resourceVersion)" : "");
-    chain_print_hex(stdout, "Node:      ", tx->node_key, TX_KEY_SIZE);
+    const char *name = history_node_name(history, tx->node_key);
+    if (name) {
+        buf_auto struct buf node = BUF_INIT;
+        chain_print_name(&node, name);
+        printf("Node:      %s\n", buf_str(&node));
+    }
+    chain_print_hex(stdout, "Node key:  ", tx->node_key, TX_KEY_SIZE);
     chain_print_hex(stdout, "Signature: ", tx->node_signature, TX_SIGNATURE_SIZE);
     if (is_rebased(tx))
         chain_print_hex(stdout, "Replays:   ", tx->original, TX_ID_SIZE);
@@ -139,9 +129,8 @@ static void show_tx(const struct block *block, uint32_t index)
     for (size_t i = 0; i < tx->input_count; i++)
         show_input(&tx->inputs[i]);
     puts("Outputs:");
-    uint32_t place = first_output_of(block, index);
     for (size_t i = 0; i < tx->output_count; i++)
-        show_output(&tx->outputs[i], block_rv(block->header.time_us, place + (uint32_t)i));
+        show_output(&tx->outputs[i], entry->rv + i);
     if (tx->intent_len) {
         puts("Intent:");
         show_json(tx->intent, tx->intent_len);
@@ -156,12 +145,16 @@ static bool is_height(const char *word, uint64_t head, uint64_t *height)
     return *word && !*end && *height <= head;
 }
 
-/* Of a transaction that lost its place when histories merged, the one that replays it is shown. */
-static int find_tx(struct blockstore *store, const uint8_t *id, uint64_t *height, uint32_t *index,
-                   struct err *err)
+/* Gives either a transaction or a block. */
+static int find(struct history *history, const char *word, uint64_t head, struct history_entry **entry,
+                struct block **block, struct err *err)
 {
-    int rc = blockstore_height_of_tx(store, id, height, index, err);
-    return rc == ERR_NOT_FOUND ? blockstore_height_of_rebased(store, id, height, index, err) : rc;
+    uint64_t height;
+    uint32_t index;
+    if (is_height(word, head, &height))
+        return history_block_at(history, height, block, err);
+    int rc = history_find(history, word, entry, err);
+    return rc == ERR_BAD_REQUEST ? history_block_find(history, word, block, &index, err) : rc;
 }
 
 int chain_show(struct blockstore *store, const struct chain_arguments *a)
@@ -170,30 +163,22 @@ int chain_show(struct blockstore *store, const struct chain_arguments *a)
         output_error("specify one transaction or block: katena chain show ID|HEIGHT");
         return 2;
     }
+    history_auto struct history *history = chain_history_open(store, a);
+    history_entry_auto struct history_entry *entry = NULL;
     struct blockstore_head head;
     struct block *block = NULL;
     struct err err;
-    uint64_t height;
-    uint32_t index = 0;
-    bool is_block = true;
-    int rc = blockstore_head(store, &head, &err);
-    if (!rc && !is_height(a->words[0], head.header.height, &height)) {
-        uint8_t id[HASH_SIZE];
-        rc = blockstore_find_id(store, a->words[0], id, &is_block, &err);
-        if (!rc)
-            rc = is_block ? blockstore_height_of_hash(store, id, &height, &err)
-                          : find_tx(store, id, &height, &index, &err);
-    }
-    if (!rc)
-        rc = blockstore_block_at(store, height, &block, &err);
-    if (rc)
+    if (blockstore_head(store, &head, &err) ||
+        find(history, a->words[0], head.header.height, &entry, &block, &err))
         return chain_fail(&err);
-    if (output_is_json())
-        show_as_json(block, is_block, index);
-    else if (is_block)
+    if (output_is_json()) {
+        json_auto_t *value = entry ? chain_json_tx_details(history, entry) : chain_json_block(history, block);
+        output_json(value);
+    } else if (entry) {
+        show_tx(history, entry);
+    } else if (block) {
         show_block(block);
-    else
-        show_tx(block, index);
+    }
     block_free(block);
     return 0;
 }

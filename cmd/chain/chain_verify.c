@@ -81,7 +81,8 @@ int chain_verify_command(struct blockstore *store, const struct chain_arguments 
                "blocks since then were verified.\n",
                (unsigned long long)report.bodies);
     else
-        printf("Older transactions were pruned. The transactions of %llu blocks were verified, and the "
+        printf("This node does not store older transactions. The transactions of %llu blocks were verified, "
+               "and the "
                "headers of the others.\n",
                (unsigned long long)report.bodies);
     if (report.first_header)

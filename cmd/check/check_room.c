@@ -179,9 +179,9 @@ static void print_forecast(const json_t *growth)
     if (json_bool_at(growth, "pruningStalled"))
         puts("Nothing is pruned while blocks do not become final: see `katena node list`.");
     if (year > room)
-        printf(
-            "That is more than the %lld MiB of free disk space. `katena chain log` shows who is writing.\n",
-            room);
+        printf("That is more than the %lld MiB of free disk space. `katena chain log --all` shows who is "
+               "writing.\n",
+               room);
 }
 
 json_t *check_room(const char *data_dir, const char *storage_path, int64_t retention_us)

@@ -14,6 +14,16 @@ KATENA=$PWD/early member_start 1
 member_end 1 TERM
 member_start 1
 mk 1 create configmap first
+# past I: the history at node I goes by the present clock.
+past() {
+    local before
+    mk "$1" label --overwrite configmap first step=one
+    before=$(date -u +%FT%T.%6NZ)
+    mk "$1" label --overwrite configmap first step=two
+    check_contains "$(mkatena "$1" get cm/first --at "$before")" "step: one"
+    check_equal "$(mkatena "$1" chain log cm/first --since "$before" --oneline | wc -l)" 1
+}
+past 1
 for i in 2 3; do member_join $i 1; done
 acting() { mkatena 1 node list -o json | jq '[.items[] | select(.phase == "Acting" and .live)] | length'; }
 wait_equal 30 3 acting

@@ -101,7 +101,7 @@ mkatena 1 wait configmap/kept -n reset
 watched=$(mk 1 get --raw "/api/v1/namespaces/reset/configmaps?resourceVersion=$new_rv&watch=1&timeoutSeconds=1")
 check_equal "$(jq -r '"\(.type) \(.object.metadata.name)"' <<<"$watched" | tr '\n' ' ')" "ADDED final MODIFIED kept "
 wait_for 30 not_ready
-check_contains "$(mkatena 1 chain log | tail -5)" "katena.io"
+check_contains "$(mkatena 1 chain log --all | tail -6)" "katena.io"
 
 echo "what was dropped is refused with its old data"
 mv lost "$(member_dir 2)"

@@ -31,7 +31,7 @@ check_fails '/silent?timeout=1s": context deadline exceeded' k create secret gen
 
 k rollout status deployment web --timeout=120s
 check_equal "$(k get pods -o 'jsonpath={.items[0].metadata.annotations.by}')" system:serviceaccount:kube-system:replicaset-controller
-check_contains "$("$KATENA" chain log -n "$NS")" system:serviceaccount:kube-system:deployment-controller
+check_contains "$("$KATENA" chain log --all -n "$NS")" system:serviceaccount:kube-system:deployment-controller
 check_equal "$(k exec deployment/web -- echo hello)" hello
 check_fails 'admission webhook "guard.example.com" denied the request: no rm x' k exec deployment/web -- rm x
 

@@ -37,6 +37,13 @@ lines 2 chain log --oneline configmaps web
 lines 0 chain log --oneline configmaps web -n elsewhere
 lines 4 chain log --oneline configmap
 lines 1 chain log --oneline --user alice
+lines 0 chain log --oneline --since now
+lines 6 chain log --oneline --since 1h
+expect 'data.value: "1" -> "2"' chain log cm/web
+expect 'No changes by people' chain log cm/absent
+expect_failure 'resource type "confgmaps"' chain log confgmaps
+expect_failure 'is not a time' chain log --since soon
+expect_failure 'options of chain log' chain blame cm/web --since 1h
 expect 'delete configmaps default/other' chain log
 id=$(chain log --oneline cm/web -n 1 | cut -d' ' -f1)
 expect '"value": "2"' chain show "$id"

@@ -53,7 +53,7 @@ net_heal
 wait_equal 60 "majority majority majority majority" sides
 
 echo "both halves reach it, which stays in the chain; under Strict it does not count"
-uses() { "$KATENA" chain log --data-dir "$(net_dir "$1")" | grep -o 'witnessuses.*node[0-9]' | grep -o 'node[0-9]$' | sort -u | xargs; }
+uses() { "$KATENA" chain log --all --data-dir "$(net_dir "$1")" | grep -o 'witnessuses.*node[0-9]' | grep -o 'node[0-9]$' | sort -u | xargs; }
 net_cut "1 2" "3 4"
 wait_equal 60 "witness witness witness witness" sides
 wait_contains 60 "node1 node2" uses 1

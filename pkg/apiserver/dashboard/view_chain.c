@@ -5,6 +5,7 @@
 #include "blockstore/blockstore.h"
 #include "cluster/nodes.h"
 #include "codec/json.h"
+#include "history/history.h"
 
 #define STEPS_MAX 1000 /* each reads a block */
 #define VERSIONS_MAX 100
@@ -36,7 +37,7 @@ struct walk {
     uint8_t next[TX_ID_SIZE];
     bool whole;
     json_t *versions;
-    size_t bytes;
+    size_t bytes, steps;
 };
 
 /* What somebody has said of the object. NULL: that is sealed, or nothing. */
@@ -53,10 +54,12 @@ static json_t *statement(const struct tx_output *output)
     return object;
 }
 
-static void add_version(struct walk *walk, const struct tx *tx, const struct tx_output *output)
+static void add_version(struct walk *walk, const struct history_entry *entry, const struct tx_output *output)
 {
+    const struct tx *tx = entry->tx;
     json_t *version = describe(tx, output), *object = statement(output);
     size_t count = json_array_size(walk->versions);
+    json_set_int(version, "timeUs", entry->time_us);
     if (walk->names_users)
         json_set_str(version, "user", tx->user);
     if (count && json_equal(object, json_at(json_array_get(walk->versions, count - 1), "object")))
@@ -67,37 +70,13 @@ static void add_version(struct walk *walk, const struct tx *tx, const struct tx_
     json_array_append_new(walk->versions, version);
 }
 
-/* False: the transaction is not about the object. */
-static bool take_tx(struct walk *walk, const struct tx *tx)
+static bool take_version(void *arg, const struct history_entry *entry, size_t output)
 {
-    size_t after = tx->output_count;
-    while (after && key_compare(&tx->outputs[after - 1].key, walk->key))
-        after--;
-    if (!after)
-        return false;
-    add_version(walk, tx, &tx->outputs[after - 1]);
-    walk->whole = true;
-    for (size_t i = 0; i < tx->input_count; i++)
-        if (tx->inputs[i].kind == TX_INPUT_DIRECT && !key_compare(&tx->inputs[i].key, walk->key)) {
-            memcpy(walk->next, tx->inputs[i].tx_id, TX_ID_SIZE);
-            walk->whole = false;
-        }
-    return true;
-}
-
-/* False: it was pruned, or the chain has changed branches meanwhile. */
-static bool step_back(struct walk *walk, struct blockstore *store)
-{
-    uint64_t height;
-    uint32_t index;
-    struct block *block;
-    struct err err;
-    if (blockstore_height_of_tx(store, walk->next, &height, &index, &err) ||
-        blockstore_block_at(store, height, &block, &err))
-        return false;
-    bool taken = index < block->header.tx_count && take_tx(walk, block->txs[index]);
-    block_free(block);
-    return taken;
+    struct walk *walk = arg;
+    add_version(walk, entry, &entry->tx->outputs[output]);
+    walk->whole = !history_input_of(entry->tx, output);
+    return ++walk->steps < STEPS_MAX && json_array_size(walk->versions) < VERSIONS_MAX &&
+           walk->bytes <= VERSIONS_BYTES_MAX;
 }
 
 static int find_start(struct walk *walk, const struct visible_objects *sight, const char *from,
@@ -131,11 +110,11 @@ json_t *view_history(const struct visible_objects *sight, const struct resource_
     if (find_start(&walk, sight, from, err))
         return NULL;
     walk.versions = json_array();
-    for (int steps = 0; steps < STEPS_MAX && !walk.whole; steps++)
-        if (json_array_size(walk.versions) == VERSIONS_MAX || walk.bytes > VERSIONS_BYTES_MAX ||
-            !step_back(&walk, ledger_store(sight->server->ledger)))
-            break;
-    return json_pack("{s:o, s:b}", "versions", walk.versions, "whole", walk.whole);
+    history_auto struct history *history = history_open(sight->server);
+    struct err end;
+    int rc = history_versions(history, key, walk.next, take_version, &walk, &end);
+    return json_pack("{s:o, s:b, s:s*}", "versions", walk.versions, "whole", walk.whole, "incomplete",
+                     rc ? end.message : NULL);
 }
 
 /* ---- the newest blocks ---- */

@@ -22,7 +22,8 @@ json_t *view_problems(const struct visible_objects *sight, const char *namespace
 json_t *view_search(const struct visible_objects *sight, const struct kind_set *kinds, const char *text);
 
 /* {versions, whole}: those of an object that differ in more than the status, the newest first; whole when
- * they go back to its creation. from: the transaction to begin at, for one that is gone; "": the newest. */
+ * they go back to its creation, and else `incomplete` may say why not. from: the transaction to begin at, for
+ * one that is gone; "": the newest. */
 json_t *view_history(const struct visible_objects *sight, const struct resource_key *key, const char *from,
                      struct err *err);
 

@@ -56,7 +56,15 @@ int history_peek(struct history *history, const uint8_t id[TX_ID_SIZE], bool ask
  * the reader. */
 int history_replaced(struct history *history, const struct tx_input *input, uint64_t height, uint64_t rv,
                      struct state_object *out, struct err *err);
+/* The same for a version whose block is kept, and which may still be the present one. */
+int history_recent(struct history *history, const struct tx_input *version, struct state_object *out,
+                   struct err *err);
 int history_parse(struct history *history, const struct state_object *state, json_t **out, struct err *err);
+
+/* ---- summary.c ---- */
+
+/* As history_summarize, for objects that the caller has stripped. */
+void history_summarize_stripped(struct buf *out, json_t *before, json_t *after);
 
 /* ---- actor.c ---- */
 

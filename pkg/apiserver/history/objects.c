@@ -83,6 +83,16 @@ int history_replaced(struct history *history, const struct tx_input *input, uint
     return rc == ERR_GONE ? history_fail_too_old(history, "the version that a change replaced", err) : rc;
 }
 
+int history_recent(struct history *history, const struct tx_input *version, struct state_object *out,
+                   struct err *err)
+{
+    if (history_store_object(history->source.store, &version->key, &history->record, out) &&
+        !memcmp(out->tx_id, version->tx_id, TX_ID_SIZE))
+        return 0;
+    int rc = from_block(history, version, true, out, err);
+    return rc == ERR_GONE ? history_fail_too_old(history, "a version", err) : rc;
+}
+
 /* ---- as JSON ---- */
 
 int history_parse(struct history *history, const struct state_object *state, json_t **out, struct err *err)

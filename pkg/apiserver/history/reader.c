@@ -369,7 +369,7 @@ static int walk_end(struct walk *walk, uint64_t height, struct err *err)
     if (height == start.height && (start.cause == HISTORY_CREATED || arrives(walk, start.time_us)))
         return 0;
     rc = walk_archive(walk, err);
-    return rc || walk->done ? rc : history_fail_too_old(walk->history, "so far back", err);
+    return rc || walk->done ? rc : history_fail_too_old(walk->history, "further back", err);
 }
 
 int history_walk(struct history *history, int64_t since_us, history_visit_fn visit, void *arg,

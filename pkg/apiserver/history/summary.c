@@ -1,5 +1,5 @@
 /* The difference between two versions of an object, in one line. Pure. See history.h. */
-#include "history/history.h"
+#include "history/history_internal.h"
 
 #include "codec/json.h"
 #include "codec/utf8.h"
@@ -150,16 +150,23 @@ static void compare(struct summary *summary, json_t *before, json_t *after)
         put_field(summary, before, after);
 }
 
-void history_summarize(struct buf *out, const json_t *before, const json_t *after)
+void history_summarize_stripped(struct buf *out, json_t *before, json_t *after)
 {
     struct summary summary = {.out = out, .secret = !strcmp(json_str_or_empty(after, "kind"), "Secret")};
-    for (int with_status = 0; before && after && !summary.count && with_status < 2; with_status++) {
-        json_auto_t *old = json_deep_copy(before), *new = json_deep_copy(after);
-        history_strip(old, with_status);
-        history_strip(new, with_status);
-        compare(&summary, old, new);
-    }
+    if (before && after)
+        compare(&summary, before, after);
     if (summary.count > FIELDS_SHOWN)
         buf_printf(out, ", and %zu more", summary.count - FIELDS_SHOWN);
     buf_free(&summary.path);
+}
+
+void history_summarize(struct buf *out, const json_t *before, const json_t *after)
+{
+    const size_t len = out->len;
+    for (int with_status = 0; before && after && out->len == len && with_status < 2; with_status++) {
+        json_auto_t *old = json_deep_copy(before), *new = json_deep_copy(after);
+        history_strip(old, with_status);
+        history_strip(new, with_status);
+        history_summarize_stripped(out, old, new);
+    }
 }

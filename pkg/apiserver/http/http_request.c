@@ -6,6 +6,7 @@
  * before the first byte of a body is buffered (http_body.c).
  */
 #include "http/http_internal.h"
+#include "http/paths/http_history.h"
 #include "http/paths/http_kubelet.h"
 
 #include "base/clock.h"
@@ -319,7 +320,7 @@ static int prepare(struct http_request *request)
         return request->elsewhere ? http_aggregate_prepare(request) : http_resource_prepare(request);
     if (http_katena_public(request) || http_dashboard_handles(request))
         return 0;
-    return authorize_path(request);
+    return http_history_authorizes(request) ? 0 : authorize_path(request);
 }
 
 /* JSON is laid out for whoever asks for it, and for the programs that people read it in. */

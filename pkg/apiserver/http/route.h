@@ -27,6 +27,7 @@ enum route_what {
     ROUTE_PAGE,             /* /ui, /ui/FILE (its name) */
     ROUTE_PAGE_VIEW,        /* /katena/v1/ui/NAME */
     ROUTE_CHAIN,            /* /katena/v1/chain, /katena/v1/chain/SUBCOMMAND (its name) */
+    ROUTE_HISTORY,          /* /katena/v1/history/NAME */
     ROUTE_CA,               /* /katena/v1/ca */
     ROUTE_JOIN,             /* /katena/v1/join */
     ROUTE_STATUS,           /* /katena/v1/status */

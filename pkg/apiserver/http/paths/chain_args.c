@@ -27,7 +27,9 @@ static const struct {
     {"oneline", VALUE_FLAG, {"log"}},
     {"json", VALUE_FLAG, {"status", "log", "show", "blame", "verify", "conflicts", "merges"}},
     {"user", VALUE_TEXT, {"log"}},
-    {"without-content", VALUE_FLAG, {"prove"}},
+    {"since", VALUE_TEXT, {"log"}},
+    {"people", VALUE_FLAG, {"log"}},
+    {"without-content", VALUE_FLAG, {"log", "prove"}},
     {"to-head", VALUE_FLAG, {"prove"}},
     {"state", VALUE_FLAG, {"verify"}},
 };

@@ -11,6 +11,7 @@
 #include "codec/json.h"
 #include "health/survey.h"
 #include "http/http_fairness.h"
+#include "http/paths/http_history.h"
 #include "http/paths/http_health.h"
 #include "http/proxy/http_aggregate.h"
 #include "http/resource/discovery.h"
@@ -317,6 +318,8 @@ enum MHD_Result http_paths_run(struct http_request *request)
         return http_reply(request, MHD_HTTP_OK, "application/jwk-set+json", &body);
     case ROUTE_OPENID:
         return reply_openid(request);
+    case ROUTE_HISTORY:
+        return http_history_run(request);
     case ROUTE_CHAIN:
         return http_chain_run(request);
     default:

@@ -67,6 +67,7 @@ static void test_other_paths(void **state)
     check("/openid/v1/jwks", ROUTE_JWKS, "", "", "", "", "", "");
     check("/.well-known/openid-configuration", ROUTE_OPENID, "", "", "", "", "", "");
     check("/katena/v1/chain", ROUTE_CHAIN, "", "", "", "", "", "");
+    check("/katena/v1/history/diff", ROUTE_HISTORY, "", "", "", "", "diff", "");
     check("/katena/v1/chain/log", ROUTE_CHAIN, "", "", "", "", "log", "");
     check("/katena/v1/ca", ROUTE_CA, "", "", "", "", "", "");
     check("/katena/v1/join", ROUTE_JOIN, "", "", "", "", "", "");
