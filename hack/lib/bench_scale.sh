@@ -2,7 +2,7 @@
 
 # shellcheck disable=SC2154 # hack/bench has set what is used here
 
-SCALE_PARTS=(pods idle services takeover discovery scheduling)
+SCALE_PARTS=(pods idle services takeover discovery scheduling history)
 SCALE_PODS=${SCALE_PODS:-20}
 SCALE_ROUNDS=${SCALE_ROUNDS:-3}
 scale_programs=$ROOT/test/bench/scale
@@ -239,6 +239,25 @@ scale_scheduling() {
     "$BUILD/test/bench_scheduler" "$work" "$count" >"$work/alone"
     read -r pods took <"$work/alone"
     row "scheduled alone: all are pending at first" "$(ratio "$pods" "$took" | cut -d. -f1)" - -
+}
+
+scale_history() {
+    local count since started
+    heading "katena diff --since over 100,000 changes: ms" -
+    for count in 1000 100000; do
+        data=$work/history
+        start_katena --control-plane-only
+        since=$("$scale_programs/history.py" $count)
+        for _ in $(seq "$SCALE_ROUNDS"); do
+            started=$(date +%s%3N)
+            "$BUILD/katena" diff --since "$since" --data-dir "$data" >"$work/diff" 2>>"$work/katena.log"
+            echo $(($(date +%s%3N) - started))
+        done >"$work/times"
+        [ "$(grep -c '^modified' "$work/diff")" = $count ] || die "the diff does not have $count objects"
+        row "of $count objects" "$(median <"$work/times")" - -
+        stop_katena
+        rm -rf "$data"
+    done
 }
 
 bench_scale() {
