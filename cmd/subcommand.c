@@ -4,6 +4,8 @@
 #include "output.h"
 #include "settings.h"
 
+#include "base/mem.h"
+
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
@@ -77,6 +79,15 @@ static int run(const struct subcommand *command, const struct remote_options *op
     return code ? 1 : 0;
 }
 
+/* Whether the word is the first of a name that has two. */
+static bool is_group(const struct subcommands *all, const char *word)
+{
+    for (const struct subcommand *one = all->list; one->name; one++)
+        if (!strncmp(one->name, word, strlen(word)) && one->name[strlen(word)] == ' ')
+            return true;
+    return false;
+}
+
 int subcommand_run(const struct subcommands *all, struct remote_options *remote, void *arguments, int argc,
                    char **argv)
 {
@@ -86,15 +97,17 @@ int subcommand_run(const struct subcommands *all, struct remote_options *remote,
     char **words = argv + optind;
     if (status >= 0)
         return status;
-    if (count == 0)
+    int length = count && is_group(all, words[0]) ? 2 : 1;
+    if (count < length)
         return help_exit(all->options.help, false);
-    if (count > all->words_max + 1) {
-        output_error("unexpected argument \"%s\"", words[all->words_max + 1]);
+    if (count > all->words_max + length) {
+        output_error("unexpected argument \"%s\"", words[all->words_max + length]);
         return 2;
     }
+    mem_auto char *name = length == 2 ? mem_printf("%s %s", words[0], words[1]) : mem_strdup(words[0]);
     for (const struct subcommand *one = all->list; one->name; one++)
-        if (strcmp(words[0], one->name) == 0)
-            return run(one, remote, arguments, words[1]);
-    output_error("unknown command \"%s %s\"\nRun 'katena %s --help' for usage.", command, words[0], command);
+        if (strcmp(name, one->name) == 0)
+            return run(one, remote, arguments, words[length]);
+    output_error("unknown command \"%s %s\"\nRun 'katena %s --help' for usage.", command, name, command);
     return 2;
 }

@@ -22,7 +22,7 @@ int command_options_read(const struct command_options *options, struct remote_op
                          void *arguments, int argc, char **argv);
 
 struct subcommand {
-    const char *name;
+    const char *name; /* one word, or two: "trash list" */
     /* arguments are the command's own; word is what stands behind the name, NULL: nothing. */
     int (*run)(struct remote *remote, const void *arguments, const char *word, struct err *err);
 };
@@ -30,7 +30,7 @@ struct subcommand {
 struct subcommands {
     struct command_options options;
     int words_max; /* behind the name */
-    struct subcommand list[6];
+    struct subcommand list[8];
 };
 
 /* Reads the command line, runs the one that it names, and says what went wrong. remote is part of arguments.

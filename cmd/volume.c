@@ -15,33 +15,37 @@
 
 const struct help volume_help = {
     .name = "volume",
-    .summary = "List volumes; compare, swap or discard data retained after a partition",
-    .description =
-        "List local volumes, and decide what happens to data that was retained after a network partition.",
+    .summary = "List volumes; manage the trash and data retained after a partition",
+    .description = "List local volumes and the trash of deleted ones, and decide what happens to data that "
+                   "was retained after a network partition.",
     .usage = HELP_LIST(
         {"list", "List the volumes, each with its retained volumes."},
         {"diff NAME",
          "List the files that differ between a retained volume and the current volume of its claim."},
         {"swap NAME", "Exchange the retained and the current data, and restart their pods. If the claim was "
                       "deleted, create it again with the retained data."},
-        {"discard NAME", "Delete a retained volume and its data."}),
-    .options = HELP_LIST(
-        {"-n, --namespace NAMESPACE",
-         "Namespace of the claim (default: the namespace of the current context; for list, all namespaces)."},
-        {"--timeout DURATION",
-         "For swap: how long to wait (default 10m). The swap continues after a timeout."},
-        HELP_JSON, HELP_CONNECTION),
-    .notes = "NAME is a retained claim (CLAIM-left-...) or its PersistentVolume, and may start with "
+        {"discard NAME", "Delete a retained volume and its data."},
+        {"trash list", "List the deleted volumes whose data `katena undo` can still restore."},
+        {"trash purge NAME", "Delete the data of a claim or PersistentVolume from the trash, for good."}),
+    .options =
+        HELP_LIST({"-n, --namespace NAMESPACE", "Namespace of the claim (default: the namespace of the "
+                                                "current context; for list and --all, all namespaces)."},
+                  {"--all", "For trash purge: all volumes, in place of NAME."},
+                  {"--timeout DURATION",
+                   "For swap: how long to wait (default 10m). The swap continues after a timeout."},
+                  HELP_JSON, HELP_CONNECTION),
+    .notes = "For diff, swap and discard, NAME is a retained claim (CLAIM-left-...) or its PersistentVolume, "
+             "and may start with "
              "NAMESPACE/. diff and swap also accept the original claim if it has only one retained volume.",
 };
 
 #define SWAP_TIMEOUT_US INT64_C(600000000)
 
-enum { OPT_TIMEOUT = 256 };
+enum { OPT_TIMEOUT = 256, OPT_ALL };
 
 static const struct option own_options[] = {
     {"namespace", required_argument, NULL, 'n'},
-
+    {"all", no_argument, NULL, OPT_ALL},
     {"timeout", required_argument, NULL, OPT_TIMEOUT},
     {0},
 };
@@ -51,6 +55,8 @@ static int take_option(void *arguments, int option)
     struct volume_arguments *a = arguments;
     if (option == 'n') {
         a->namespace = optarg;
+    } else if (option == OPT_ALL) {
+        a->all = true;
     } else if (!timefmt_duration(optarg, &a->timeout_us)) {
         output_error("--timeout takes a duration such as 10m, not \"%s\"", optarg);
         return 2;
@@ -123,6 +129,8 @@ int volume_find(struct remote *remote, const struct volume_arguments *a, const c
                 json_t **volume, struct err *err)
 {
     json_auto_t *all = NULL;
+    if (a->all)
+        return err_set(err, ERR_INVALID, "--all is only for trash purge");
     if (!word)
         return err_set(err, ERR_INVALID, "specify a retained volume: see `katena volume list`");
     const char *slash = strchr(word, '/');
@@ -141,7 +149,9 @@ int cmd_volume(int argc, char **argv)
         .list = {{"list", volume_list},
                  {"diff", volume_diff},
                  {"swap", volume_swap},
-                 {"discard", volume_discard}},
+                 {"discard", volume_discard},
+                 {"trash list", volume_trash_list_run},
+                 {"trash purge", volume_trash_purge_run}},
     };
     struct volume_arguments a = {.timeout_us = SWAP_TIMEOUT_US};
     return subcommand_run(&all, &a.remote, &a, argc, argv);

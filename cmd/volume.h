@@ -12,6 +12,7 @@ struct volume_arguments {
     struct remote_options remote;
     const char *namespace; /* NULL: not given */
     int64_t timeout_us;
+    bool all;
 };
 
 /* The retained volume that a word names, the caller's: by the name of the volume or of its claim, or, with
@@ -23,10 +24,17 @@ int volume_get(struct remote *remote, const char *path, json_t **out, struct err
 /* The answer of /katena/v1/volumes (http/paths/http_volumes.h). out may be NULL. */
 int volume_compare(struct remote *remote, const json_t *retained, bool probe, json_t **out, struct err *err);
 
+/* rows: arrays of strings. The last column is not padded. */
+void volume_print_table(const json_t *rows);
+/* A new string that is safe for a terminal; "-" for NULL or "". */
+json_t *volume_text_cell(const char *text);
+
 /* As struct subcommand has them. */
 int volume_list(struct remote *remote, const void *arguments, const char *word, struct err *err);
 int volume_diff(struct remote *remote, const void *arguments, const char *word, struct err *err);
 int volume_swap(struct remote *remote, const void *arguments, const char *word, struct err *err);
 int volume_discard(struct remote *remote, const void *arguments, const char *word, struct err *err);
+int volume_trash_list_run(struct remote *remote, const void *arguments, const char *word, struct err *err);
+int volume_trash_purge_run(struct remote *remote, const void *arguments, const char *word, struct err *err);
 
 #endif

@@ -18,8 +18,7 @@
 
 #define COLUMNS_MAX 10
 
-/* rows: arrays of texts. The last column is not padded. */
-static void print_table(const json_t *rows)
+void volume_print_table(const json_t *rows)
 {
     int widths[COLUMNS_MAX] = {0};
     const json_t *row, *cell;
@@ -48,7 +47,7 @@ static json_t *size_cell(const json_t *bytes)
     return json_string(text);
 }
 
-static json_t *text_cell(const char *text)
+json_t *volume_text_cell(const char *text)
 {
     buf_auto struct buf out = BUF_INIT;
     chain_print_name(&out, text && *text ? text : "-");
@@ -121,11 +120,11 @@ static json_t *gather(const json_t *volumes, const char *namespace)
 
 static json_t *list_row(const json_t *item, const json_t *one, json_t *name, const json_t *changed)
 {
-    return json_pack("[o o o o o o o o o o]", text_cell(json_str(item, "namespace")), name,
-                     text_cell(json_str(one, "node")), text_cell(json_str(one, "state") ?: "Gone"),
-                     text_cell(json_str(one, "capacity")), size_cell(json_at(one, "bytes")), size_cell(changed),
+    return json_pack("[o o o o o o o o o o]", volume_text_cell(json_str(item, "namespace")), name,
+                     volume_text_cell(json_str(one, "node")), volume_text_cell(json_str(one, "state") ?: "Gone"),
+                     volume_text_cell(json_str(one, "capacity")), size_cell(json_at(one, "bytes")), size_cell(changed),
                      json_string(json_str(one, "time") ?: json_str(one, "lastCopy") ?: "-"),
-                     text_cell(json_str(one, "reason")), text_cell(json_str(one, "volume")));
+                     volume_text_cell(json_str(one, "reason")), volume_text_cell(json_str(one, "volume")));
 }
 
 int volume_list(struct remote *remote, const void *arguments, const char *word, struct err *err)
@@ -144,7 +143,7 @@ int volume_list(struct remote *remote, const void *arguments, const char *word, 
     json_array_foreach(json_at(result, "items"), i, item)
     {
         const json_t *first = json_array_get(json_at(item, "retained"), 0);
-        json_array_append_new(rows, list_row(item, item, text_cell(json_str(item, "claim")),
+        json_array_append_new(rows, list_row(item, item, volume_text_cell(json_str(item, "claim")),
                                              json_at(first, "volumeChangedBytes")));
         json_array_foreach(json_at(item, "retained"), k, retained)
         {
@@ -155,7 +154,7 @@ int volume_list(struct remote *remote, const void *arguments, const char *word, 
     if (output_is_json())
         output_json(result);
     else
-        print_table(rows);
+        volume_print_table(rows);
     return 0;
 }
 
@@ -165,7 +164,7 @@ static void add_side(json_t *row, const json_t *side)
 {
     const char *type = json_str(side, "type") ?: "-";
     json_array_append_new(row, strcmp(type, "file") != 0
-                                   ? text_cell(type)
+                                   ? volume_text_cell(type)
                                    : json_sprintf("%lld", (long long)json_int_or(0, side, "size")));
     json_array_append_new(row, json_string(json_str(side, "modified") ?: "-"));
 }
@@ -189,14 +188,14 @@ int volume_diff(struct remote *remote, const void *arguments, const char *word, 
         json_pack("[[ssssss]]", "CHANGE", "CURRENT", "MODIFIED", "RETAINED", "MODIFIED", "PATH");
     json_array_foreach(json_at(result, "files"), i, file)
     {
-        json_t *row = json_pack("[o]", text_cell(json_str(file, "change")));
+        json_t *row = json_pack("[o]", volume_text_cell(json_str(file, "change")));
         add_side(row, json_at(file, "current"));
         add_side(row, json_at(file, "retained"));
-        json_array_append_new(row, text_cell(json_str(file, "path")));
+        json_array_append_new(row, volume_text_cell(json_str(file, "path")));
         json_array_append_new(rows, row);
     }
     if (json_array_size(rows) > 1)
-        print_table(rows);
+        volume_print_table(rows);
     printf("%lld added (only retained), %lld removed (only current), %lld changed",
            (long long)json_int_or(0, result, "added"), (long long)json_int_or(0, result, "removed"),
            (long long)json_int_or(0, result, "changed"));

@@ -56,7 +56,7 @@ katena_component(runtime/cgroup DEPS client)
 katena_component(runtime/image DEPS blob client cri)
 
 # Volumes
-katena_component(storage/volume DEPS cgroup cri pack helpers)
+katena_component(storage/volume DEPS blob cgroup cri pack helpers)
 katena_component(storage/replication DEPS blob volume)
 
 # What runs the pods of a node
@@ -74,7 +74,7 @@ katena_component(apiserver/watch DEPS context)
 katena_component(apiserver/admission DEPS context helm)
 katena_component(apiserver/request DEPS admission https watch)
 katena_component(apiserver/merge DEPS helm request replay)
-katena_component(apiserver/cluster DEPS request blob peer)
+katena_component(apiserver/cluster DEPS request blob peer volume)
 katena_embed(cluster bootstrap_rbac api/bootstrap/rbac.json)
 katena_embed_folder(cluster bootstrap_controllers api/bootstrap/controllers)
 katena_embed(cluster bootstrap_flowcontrol api/bootstrap/flowcontrol.json)

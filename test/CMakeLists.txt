@@ -56,11 +56,12 @@ endforeach()
 target_link_options(integration_switch_reads PRIVATE -Wl,--wrap=api_handle)
 target_link_libraries(integration_switch_reads PRIVATE katena_manifest)
 target_link_libraries(integration_retention PRIVATE katena_replication)
+target_link_options(integration_trash PRIVATE -Wl,--wrap=fsync) # for its crashes
 
 # What the thread sanitizer looks at.
 get_property(threaded DIRECTORY PROPERTY TESTS)
 list(FILTER threaded INCLUDE REGEX
-  "^(unit_(ledger|rebalance|blob|blockstore|server|context|https|controller|client|helpers|quarantine|stream|peer|node|kubelet|volume|replication|backup|proxy|dns|leader_election|scheduler|alert)_|unit_base_(deadline|thread|keyed)|unit_cri_grpc|integration_(retention|webhooks|switch_))")
+  "^(unit_(ledger|rebalance|blob|blockstore|server|context|https|controller|client|helpers|quarantine|stream|peer|node|kubelet|volume|replication|backup|proxy|dns|leader_election|scheduler|alert)_|unit_base_(deadline|thread|keyed)|unit_cri_grpc|integration_(retention|trash|webhooks|switch_))")
 set_property(TEST ${threaded} APPEND PROPERTY LABELS threads)
 add_custom_target(threads_tests DEPENDS ${threaded})
 list(FILTER threaded INCLUDE REGEX "^unit_(kubelet|volume|replication|backup|proxy|dns|leader_election|scheduler|alert)_")

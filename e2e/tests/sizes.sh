@@ -67,5 +67,6 @@ umount image/*.img
 pod image | k create -f -
 wait_equal 60 file k exec image -- ls /v
 k delete -f all.yaml --timeout 60s
-wait_equal 60 '' find image btrfs -mindepth 1
 wait_equal 60 '' k get pv -o 'jsonpath={.items[?(@.metadata.annotations.katena\.io/size-limit)].metadata.name}'
+check_contains "$("$KATENA" volume trash purge --all -n "$NS")" "is purged"
+check_equal "$(find image btrfs -mindepth 1)" ''

@@ -43,6 +43,7 @@
 #include "volume/local/local_volumes.h"
 #include "base/listener.h"
 #include "kubelet/host_logs.h"
+#include "volume/trash/trash.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -287,6 +288,18 @@ static const char *runtime_socket(const struct node *node)
     return endpoint ? cri_endpoint_path(endpoint) : containerd_endpoint(node->containerd);
 }
 
+/* Before the kubelet, which empties it before it evicts; and without the provisioner too, so that old entries
+ * expire. */
+static void start_trash(struct node *node)
+{
+    node->storage_client = make_client(node, "system:kube-local-volumes");
+    node->trash = trash_start(&(struct trash_options){.client = node->storage_client,
+                                                      .reader = node->controller_client,
+                                                      .rpc = node->neighbours,
+                                                      .data_dir = node->data_dir,
+                                                      .node_name = node->name});
+}
+
 static int start_containers(struct node *node, struct err *err)
 {
     const char *endpoint = runtime_socket(node);
@@ -339,11 +352,11 @@ static int start_containers(struct node *node, struct err *err)
     node_settle_storage_class(node);
     if (node->options.disabled & NODE_STORAGE)
         return 0;
-    node->storage_client = make_client(node, "system:kube-local-volumes");
     node->keep = replication_start(&(struct replication_options){node->controller_client, node->neighbours,
                                                                  node->blobs, node->data_dir, node->name,
                                                                  node_merges_view(node)});
     struct local_volumes_options storage = {.copies = replication_hooks(node->keep),
+                                            .trash = node->trash,
                                             .client = node->storage_client,
                                             .path = node->options.storage_path,
                                             .data_dir = node->data_dir,
@@ -476,6 +489,8 @@ static int start_all(struct node *node, struct err *err)
         node->vip = node_vip_start(node, reloaded);
     if (!rc)
         node_start_components(node);
+    if (!rc)
+        start_trash(node);
     if (!rc)
         node->alerts = alerts_start(node->api, &node->options.alerts);
     if (!rc && !node->options.control_plane_only)
@@ -610,6 +625,7 @@ static void stop(struct node *node, struct node_options *next)
     else
         dns_stop(node->dns);
     stop_kubelet(node);
+    trash_stop(node->trash);
     node_stop_deadlines(node);
     if (node->ends_containerd)
         containerd_end_if_unused(node->data_dir);

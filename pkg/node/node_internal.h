@@ -60,6 +60,7 @@ struct node {
     struct usage_sampler *usage;
     struct api_kubelet_ops kubelet_ops; /* those that the API may use */
     struct local_volumes *local_volumes;
+    struct trash *trash;
     struct replication *keep;
     struct scheduler *scheduler;
     struct scheduler_opt_out *scheduler_opt_out; /* node_scheduler.h; NULL: it is not disabled here */

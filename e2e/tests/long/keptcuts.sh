@@ -84,5 +84,7 @@ wait_for 60 test ! -e "$directory.kept"
 check_equal "$(retained_count 1)" 4
 
 nk 1 delete statefulset,pvc --all
+wait_equal 120 "" nk 1 get pv -o name
+check_equal "$(volume 1 trash purge --all -o json | jq -r '.items[].claim')" data-db-0 # and nothing that was retained
 wait_equal 120 "" find "$TEST_DIR"/node[123] -maxdepth 2 '(' -path '*/storage/*' -o -path '*/blobs/*' -o -path '*/mounted-volumes/*' ')'
 wait_equal 60 0 retention_conflicts 1

@@ -16,6 +16,7 @@
 #include "helpers/network.h"
 #include "object/registry.h"
 #include "object/storage.h"
+#include "object/storage_trash.h"
 #include "request/local.h"
 
 #include <stdio.h>
@@ -90,11 +91,17 @@ static int write_missing(struct batch *batch, struct client *client, struct err 
     return rc;
 }
 
+/* They are created once, so a cluster that an earlier release began keeps its volume trash off. */
 static void create_namespaces(struct batch *batch)
 {
     static const char *const names[] = {"default", "kube-system", "kube-public", "kube-node-lease"};
-    for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
-        create_missing(batch, "", "namespaces", json_pack("{s:{s:s}}", "metadata", "name", names[i]));
+    for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
+        json_t *metadata = json_pack("{ss}", "name", names[i]);
+        if (!strcmp(names[i], TRASH_RETENTION_NAMESPACE))
+            json_set_str(json_object_ensure(metadata, "annotations"), TRASH_RETENTION,
+                         TRASH_RETENTION_DEFAULT);
+        create_missing(batch, "", "namespaces", json_pack("{so}", "metadata", metadata));
+    }
 }
 
 /* The classes of what a cluster cannot do without. */

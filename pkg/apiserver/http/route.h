@@ -36,6 +36,7 @@ enum route_what {
     ROUTE_USAGE,            /* /katena/v1/usage */
     ROUTE_PARTITION,        /* /katena/v1/partition */
     ROUTE_VOLUMES,          /* /katena/v1/volumes/NAME */
+    ROUTE_TRASH,            /* /katena/v1/trash */
     ROUTE_IMAGES,           /* /katena/v1/images, /katena/v1/images/NODE */
     ROUTE_UPGRADE,          /* /katena/v1/upgrade */
     ROUTE_TX,               /* /katena/v1/tx, /katena/v1/tx/ID (its name) */

@@ -2,24 +2,46 @@
 #include "pack/disk_reserve.h"
 
 #include "base/disk_space.h"
+#include "pack/disk_reclaim.h"
 
 #include <pthread.h>
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static _Atomic uint64_t reserved; /* changed under lock */
 
+struct need {
+    uint64_t bytes;
+    unsigned spare_percent;
+};
+
+static uint64_t measure(const struct disk_demand *demand)
+{
+    const struct need *need = demand->arg;
+    struct statvfs disk;
+    if (statvfs(demand->path, &disk) != 0 || !disk.f_blocks)
+        return 0;
+    uint64_t needed = need->bytes + disk_space_share(&disk, need->spare_percent);
+    return needed > disk_space_free(&disk) ? needed - disk_space_free(&disk) : 0;
+}
+
 uint64_t disk_reserve_lacking_urgently(const char *path, uint64_t bytes, unsigned spare_percent)
 {
-    struct statvfs disk;
-    if (statvfs(path, &disk) != 0 || !disk.f_blocks)
-        return 0;
-    uint64_t needed = bytes + disk_space_share(&disk, spare_percent);
-    return needed > disk_space_free(&disk) ? needed - disk_space_free(&disk) : 0;
+    return disk_reclaim(&(struct disk_demand){path, measure, &(struct need){bytes, spare_percent}});
 }
 
 uint64_t disk_reserve_lacking(const char *path, uint64_t bytes)
 {
     return disk_reserve_lacking_urgently(path, bytes + reserved, DISK_RESERVE_SPARE_PERCENT);
+}
+
+static uint64_t lacks_any(const struct disk_demand *demand)
+{
+    return measure(demand) > 0;
+}
+
+void disk_reserve_reclaim(const char *path)
+{
+    disk_reclaim(&(struct disk_demand){path, lacks_any, &(struct need){0, DISK_RESERVE_SPARE_PERCENT}});
 }
 
 uint64_t disk_reserve_take(struct disk_reserve *room, const char *path, uint64_t bytes)

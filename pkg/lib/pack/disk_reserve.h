@@ -3,7 +3,8 @@
  * same disk, and have priority. A writer that cannot abort halfway reserves what it will write, and that
  * counts as used for all others in this process.
  *
- * Any thread. A disk that cannot be measured counts as having enough space.
+ * Any thread. A disk that cannot be measured counts as having enough space. Space counts as lacking only if
+ * deleting expendable data cannot provide it (disk_reclaim.h).
  */
 #ifndef KATENA_PACK_DISK_RESERVE_H
 #define KATENA_PACK_DISK_RESERVE_H
@@ -16,6 +17,9 @@
 uint64_t disk_reserve_lacking(const char *path, uint64_t bytes);
 /* The same for who has to go on: with a spare of its own, and whatever is reserved. */
 uint64_t disk_reserve_lacking_urgently(const char *path, uint64_t bytes, unsigned spare_percent);
+
+/* For a writer that goes on in any case: deletes expendable data while less than the spare is free. */
+void disk_reserve_reclaim(const char *path);
 
 /* A reservation. Begins as zeros, and has to be given back. */
 struct disk_reserve {

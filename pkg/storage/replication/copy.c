@@ -7,6 +7,7 @@
 #include "replication/replication_internal.h"
 
 #include <endian.h>
+#include <libgen.h>
 #include <zstd.h>
 
 #define INDEX_MAX (INT64_C(512) << 20) /* enough for more than a terabyte */
@@ -107,6 +108,8 @@ struct restoring {
 /* Not for a snapshot, whose folder may have a size of its own, and may fill that. */
 static int check_room(const struct restoring *r, struct err *err)
 {
+    mem_auto char *folder = mem_strdup(r->folder);
+    disk_reserve_reclaim(dirname(folder));
     if (strncmp(r->at->shelf, KEPT_SHELF, strlen(KEPT_SHELF)) != 0 || !disk_reserve_lacking(r->folder, 0))
         return 0;
     return err_set(err, ERR_TOO_LARGE, "not enough disk space for the volume");

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/timefmt.h"
+#include "object/storage_trash.h"
 #include "replication/baseline.h"
 #include "replication/retained_plan.h"
 #include "volume/local/size_limit.h"
@@ -141,6 +142,7 @@ static int end_retention(struct kept_pass *p, struct err *err)
     if (end_conflict(p->keep, p->view.volume, err))
         return err->code;
     retained_unmark(p->view.volume);
+    json_set_str(json_at(p->view.volume, "metadata", "annotations"), TRASH_ANNOTATION, "false");
     return replication_write(p, err);
 }
 

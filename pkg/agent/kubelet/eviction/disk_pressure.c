@@ -1,7 +1,7 @@
 /*
  * Eviction under disk pressure; disk_policy.h has the thresholds. Unused images are removed first, then the
- * remains of terminated pods. Then one pod is evicted per check, starting with the one that exceeds its
- * request the most. Pods that exceed their own limit are evicted even without pressure.
+ * volume trash, then the remains of terminated pods. Then one pod is evicted per check, starting with the one
+ * that exceeds its request the most. Pods that exceed their own limit are evicted even without pressure.
  */
 #include "base/clock.h"
 #include "base/deadline.h"
@@ -16,6 +16,7 @@
 #include "kubelet/kubelet_internal.h"
 #include "object/quantity.h"
 #include "kubelet/metrics/metrics.h"
+#include "pack/disk_reclaim.h"
 
 #include <inttypes.h>
 #include <stddef.h>
@@ -88,6 +89,29 @@ static bool images_fit(struct kubelet *k)
     struct disk_state state;
     measure_images(k, &state);
     return disk_is_relieved(&state);
+}
+
+struct watched_disk {
+    const struct kubelet *kubelet;
+    int signal;
+};
+
+static uint64_t is_starved(const struct disk_demand *demand)
+{
+    const struct watched_disk *disk = demand->arg;
+    struct disk_state state;
+    measure(disk->kubelet, demand->path, disk->signal, &state);
+    return disk_is_starved(&state);
+}
+
+static void measure_after_reclaim(const struct kubelet *k, const char *path, int signal,
+                                  struct disk_state *out)
+{
+    measure(k, path, signal, out);
+    if (!disk_is_starved(out))
+        return;
+    disk_reclaim(&(struct disk_demand){path, is_starved, &(struct watched_disk){k, signal}});
+    measure(k, path, signal, out);
 }
 
 static char *eviction_message(const struct disk_usage *usage, const struct disk_state *state)
@@ -216,9 +240,9 @@ int64_t kubelet_check_disk(struct task *task)
     measure_images(k, &images);
     if (disk_wants_collection(&images))
         image_collect(k, disk_is_starved(&images), images_fit);
-    measure(k, k->data_dir, PRESSURE_NODE_FS, &own);
+    measure_after_reclaim(k, k->data_dir, PRESSURE_NODE_FS, &own);
     if (!disk_is_starved(&own))
-        measure(k, image_dir(k), PRESSURE_IMAGE_FS, &own);
+        measure_after_reclaim(k, image_dir(k), PRESSURE_IMAGE_FS, &own);
     if (disk_is_starved(&own)) {
         k->starved_us = now_us;
         if (!clear_ended(k))

@@ -5,6 +5,7 @@
 #include "codec/json.h"
 #include "helpers/csi.h"
 #include "object/storage.h"
+#include "object/storage_trash.h"
 
 #include <string.h>
 
@@ -48,6 +49,13 @@ static int find_volumes(struct volume_binder *b, const json_t *claim, json_t **v
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
+/* The scratch data of an ephemeral volume would only push other data out of the trash. */
+static bool bypasses_trash(const json_t *claim)
+{
+    const char *wish = kube_annotation(claim, TRASH_ANNOTATION);
+    return wish ? !strcmp(wish, "false") : !strcmp(json_str_or_empty(kube_controller(claim), "kind"), "Pod");
+}
+
 /* Notes on the volume that the claim was deleted, and did not only vanish: without that nobody removes data.
  * It may be one that was made for the claim, which does not name it yet. */
 static int give_up(struct volume_binder *b, const json_t *claim, struct err *err)
@@ -63,6 +71,8 @@ static int give_up(struct volume_binder *b, const json_t *claim, struct err *err
         if (rc || strcmp(uid, kube_uid(claim)) != 0 || (noted && !strcmp(noted, uid)))
             continue;
         volume_set_annotation(volume, STORAGE_GIVEN_UP, uid);
+        if (bypasses_trash(claim) && storage_is_built_in(kube_annotation(volume, STORAGE_MADE_BY)))
+            volume_set_annotation(volume, TRASH_ANNOTATION, "false");
         rc = client_update(b->base.client, &kube_volumes, NULL, volume, NULL, err);
         rc = rc == ERR_NOT_FOUND ? 0 : rc;
     }

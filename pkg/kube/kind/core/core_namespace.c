@@ -1,5 +1,5 @@
 /* Namespaces. */
-#include "kind/validate/validate_internal.h"
+#include "kind/validate/validate_storage.h"
 
 #include "codec/json.h"
 
@@ -22,6 +22,7 @@ static void check_policy(struct field_errors *errors, const json_t *object, cons
 static void validate(struct field_errors *errors, const json_t *object, const json_t *old)
 {
     check_policy(errors, object, old);
+    check_trash_retention(errors, object, old);
     const struct where *spec = AT(NULL, "spec");
     const struct where *at = AT(spec, "finalizers");
     size_t i;

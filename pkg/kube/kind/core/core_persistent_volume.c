@@ -111,6 +111,7 @@ static void validate(struct field_errors *errors, const json_t *object, const js
                    name_check_dns_subdomain);
     check_enum(errors, AT(at, "volumeMode"), text_at(spec, "volumeMode"), modes);
     check_attributes_class(errors, at, spec, json_at(old, "spec", "volumeAttributesClassName"));
+    check_trash_annotation(errors, object, old);
     json_auto_t *before = spec_before(old, spec);
     if (old)
         check_update(errors, spec, before);

@@ -173,6 +173,7 @@ static void check_update(struct field_errors *errors, const json_t *claim, const
 static void validate(struct field_errors *errors, const json_t *object, const json_t *old)
 {
     check_claim_spec(errors, AT(NULL, "spec"), json_object_get(object, "spec"));
+    check_trash_annotation(errors, object, old);
     if (old)
         check_update(errors, object, old);
     else

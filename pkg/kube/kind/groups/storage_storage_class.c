@@ -117,6 +117,7 @@ static void validate(struct field_errors *errors, const json_t *class, const jso
     static const char *const modes[] = {"Immediate", "WaitForFirstConsumer", NULL};
     if (old)
         check_unchanged(errors, class, old);
+    check_trash_annotation(errors, class, old);
     check_provisioner(errors, AT(NULL, "provisioner"), text_at(class, "provisioner"));
     check_parameters(errors, AT(NULL, "parameters"), json_object_get(class, "parameters"));
     check_enum(errors, AT(NULL, "reclaimPolicy"), text_at(class, "reclaimPolicy"), policies);

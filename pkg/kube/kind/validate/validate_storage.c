@@ -1,9 +1,11 @@
 /* See validate_storage.h. */
 #include "kind/validate/validate_storage.h"
 
+#include "base/timefmt.h"
 #include "codec/json.h"
 #include "object/quantity.h"
 #include "object/storage.h"
+#include "object/storage_trash.h"
 
 #include <string.h>
 
@@ -95,4 +97,35 @@ json_t *table__volume_mode(const struct table__call *call)
 json_t *table__attributes_class(const struct table__call *call)
 {
     return text_or_unset(call, "volumeAttributesClassName");
+}
+
+/* ---- the volume trash ---- */
+
+static const char *changed_annotation(const json_t *object, const json_t *old, const char *name)
+{
+    const json_t *value = json_at(object, "metadata", "annotations", name);
+    return json_equal(value, json_at(old, "metadata", "annotations", name)) ? NULL : json_string_value(value);
+}
+
+void check_trash_annotation(struct field_errors *errors, const json_t *object, const json_t *old)
+{
+    static const char *const values[] = {"false", "true", NULL};
+    const struct where *at = AT_KEY(AT(AT(NULL, "metadata"), "annotations"), TRASH_ANNOTATION);
+    const char *value = changed_annotation(object, old, TRASH_ANNOTATION);
+    if (value && !is_one_of(value, values))
+        error_not_supported(errors, at, value, values);
+}
+
+void check_trash_retention(struct field_errors *errors, const json_t *namespace, const json_t *old)
+{
+    const struct where *at = AT_KEY(AT(AT(NULL, "metadata"), "annotations"), TRASH_RETENTION);
+    const char *value = changed_annotation(namespace, old, TRASH_RETENTION);
+    int64_t us;
+    if (!value)
+        return;
+    if (strcmp(json_str_or_empty(namespace, "metadata", "name"), TRASH_RETENTION_NAMESPACE) != 0)
+        error_forbidden(errors, at,
+                        "applies to the whole cluster: set it on the namespace " TRASH_RETENTION_NAMESPACE);
+    else if (!timefmt_duration(value, &us))
+        error_invalid_text(errors, at, value, "must be a duration such as 24h, or 0");
 }

@@ -30,6 +30,11 @@ void check_class_unchanged(struct field_errors *errors, const json_t *class, con
 /* The name of a CSI driver. */
 void check_driver_name(struct field_errors *errors, const struct where *at, const char *name);
 
+/* The annotations of object/storage_trash.h, where they are new or changed: on a claim, class or volume; on a
+ * namespace. */
+void check_trash_annotation(struct field_errors *errors, const json_t *object, const json_t *old);
+void check_trash_retention(struct field_errors *errors, const json_t *namespace, const json_t *old);
+
 /* "RWO,ROX" */
 json_t *table__access_modes(const json_t *modes);
 /* status.phase, or that the object is being deleted. */

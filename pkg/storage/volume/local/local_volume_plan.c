@@ -6,18 +6,17 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "object/storage.h"
+#include "object/storage_trash.h"
 #include "volume/local/path_link.h"
 
 #include <fnmatch.h>
-#include <limits.h>
+#include <libgen.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
 
 #define HOSTNAME "kubernetes.io/hostname"
 #define KEEPING "kept.katena.io/"
-/* Leaves room for the endings of the files beside a directory, and of their temporary files. */
-#define DIRECTORY_NAME_MAX (NAME_MAX - 32)
 
 bool local_volume_wanted(const json_t *claim, const char *node)
 {
@@ -147,7 +146,7 @@ static char *directory_of(const json_t *claim, const json_t *class, const char *
 {
     const char *own = json_str(class, "parameters", "nodePath");
     mem_auto char *last = mem_printf("%s_%s_%s", name, kube_namespace(claim), kube_name(claim));
-    return mem_printf("%s/%.*s", own ? own : root, DIRECTORY_NAME_MAX, last);
+    return mem_printf("%s/%.*s", own ? own : root, LOCAL_DIRECTORY_NAME_MAX, last);
 }
 
 /* The claim may say it, or its class. A hostPath that is not there would be made, without its limit. */
@@ -166,6 +165,12 @@ static json_t *affinity_to(const char *node)
                      HOSTNAME, "operator", "In", "values", node);
 }
 
+json_t *local_volume_claim_ref(const json_t *claim)
+{
+    return json_pack("{ss ss ss ss ss}", "kind", "PersistentVolumeClaim", "apiVersion", "v1", "namespace",
+                     kube_namespace(claim), "name", kube_name(claim), "uid", kube_uid(claim));
+}
+
 json_t *local_volume_new(const json_t *claim, const json_t *class, const char *root, const char *node,
                          struct err *err)
 {
@@ -181,10 +186,7 @@ json_t *local_volume_new(const json_t *claim, const json_t *class, const char *r
     json_object_set_new(
         spec, "capacity",
         json_pack("{sO}", "storage", json_at(claim, "spec", "resources", "requests", "storage")));
-    json_object_set_new(spec, "claimRef",
-                        json_pack("{ss ss ss ss ss}", "kind", "PersistentVolumeClaim", "apiVersion", "v1",
-                                  "namespace", kube_namespace(claim), "name", kube_name(claim), "uid",
-                                  kube_uid(claim)));
+    json_object_set_new(spec, "claimRef", local_volume_claim_ref(claim));
     json_object_set_new(spec, "nodeAffinity", affinity_to(node));
     json_set_str(spec, "persistentVolumeReclaimPolicy", json_str_or_empty(class, "reclaimPolicy"));
     json_set_str(spec, "storageClassName", kube_name(class));
@@ -194,6 +196,10 @@ json_t *local_volume_new(const json_t *claim, const json_t *class, const char *r
                   STORAGE_DATA_FINALIZER, "spec", spec);
     if (link && strcmp(link, strrchr(path, '/') + 1) != 0)
         json_set_str(json_at(volume, "metadata", "annotations"), PATH_LINK, link);
+    const char *trash =
+        kube_annotation(class, TRASH_ANNOTATION); /* the class may be deleted before the volume */
+    if (trash && !strcmp(trash, "false"))
+        json_set_str(json_at(volume, "metadata", "annotations"), TRASH_ANNOTATION, trash);
     return keeps(class) && make_kept(volume, class, root, node, err) ? NULL : json_incref(volume);
 }
 
@@ -218,6 +224,12 @@ const char *local_volume_path(const json_t *volume)
 {
     const char *path = json_str(volume, "spec", "local", "path");
     return path ? path : json_str_or_empty(volume, "spec", "hostPath", "path");
+}
+
+char *local_volume_parent(const json_t *volume)
+{
+    mem_auto char *path = mem_strdup(local_volume_path(volume));
+    return mem_strdup(dirname(path));
 }
 
 bool local_volume_has_own_directory(const json_t *volume)

@@ -8,6 +8,7 @@
 #include "base/err.h"
 
 #include <jansson.h>
+#include <limits.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -34,6 +35,9 @@ void local_volume_set_keeping(json_t *volume, const json_t *class);
 #define LOCAL_SWAP_JOURNAL ".swap"
 #define LOCAL_LOCK ".lock"
 
+/* Leaves space for those endings, and for those of temporary files. */
+#define LOCAL_DIRECTORY_NAME_MAX (NAME_MAX - 32)
+
 /* Whether the claim wants a volume that is this node's to make. */
 bool local_volume_wanted(const json_t *claim, const char *node);
 
@@ -43,6 +47,9 @@ json_t *local_volume_new(const json_t *claim, const json_t *class, const char *r
                          struct err *err);
 /* Where the data of a volume lies; "": elsewhere than in a directory. Borrowed. */
 const char *local_volume_path(const json_t *volume);
+/* The directory that contains that path, and a claimRef for a claim. The caller owns them. */
+char *local_volume_parent(const json_t *volume);
+json_t *local_volume_claim_ref(const json_t *claim);
 
 /* Its node, borrowed ("": none); whether that is this one, and made it; and the setting of both. */
 const char *local_volume_node(const json_t *volume);

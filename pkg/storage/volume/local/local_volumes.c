@@ -12,12 +12,14 @@
 #include "client/task_pool.h"
 #include "codec/json.h"
 #include "object/storage.h"
+#include "pack/disk_reserve.h"
 #include "pack/flow.h"
 #include "volume/claim_volume.h"
 #include "volume/local/kept_lineage.h"
 #include "volume/local/local_volume_plan.h"
 #include "volume/local/path_link.h"
 #include "volume/local/size_limit.h"
+#include "volume/trash/trash.h"
 #include "volume/volume.h"
 
 #include <errno.h>
@@ -40,6 +42,7 @@ struct local_volumes {
     struct event_recorder *events;
     char *data_dir, *root, *path, *node;
     struct local_volumes_copies copies;
+    struct trash *trash;
     struct pool *pool;
     struct task task;
     int64_t retry_us; /* task: how long to wait after the next failure */
@@ -134,6 +137,8 @@ static int make(struct local_volumes *l, const json_t *claim, const json_t *clas
     int rc = client_get(l->client, &volumes, NULL, kube_name(volume), &made, err);
     if (rc != ERR_NOT_FOUND)
         return rc;
+    mem_auto char *parent = local_volume_parent(volume);
+    disk_reserve_reclaim(parent);
     rc = path_link_make(volume, err);
     if (!rc)
         rc = storage_snapshot_of(claim) ? make_filled(l, claim, class, volume, err)
@@ -203,22 +208,41 @@ static int provision(struct local_volumes *l, const char *namespace, const char 
 
 /* ---- removing ---- */
 
+static bool is_absent(const char *path)
+{
+    return faccessat(AT_FDCWD, path, F_OK, AT_SYMLINK_NOFOLLOW) != 0 && errno == ENOENT;
+}
+
+/* The directory is renamed first, so that what a crash leaves of it cannot get into the trash as the volume's
+ * data. */
+static int delete_data(const json_t *volume, struct err *err)
+{
+    const char *path = local_volume_path(volume);
+    mem_auto char *parent = local_volume_parent(volume),
+                  *rest = mem_printf("%s/%s.deleting", parent, kube_name(volume));
+    if (is_absent(path) && is_absent(rest))
+        return 0;
+    if (size_limit_end(volume, err))
+        return err->code;
+    if (rename(path, rest) == 0)
+        flow_sync(parent);
+    if (tree_remove(rest) != 0 || tree_remove(path) != 0)
+        return err_set_errno(err, "remove %s", path);
+    path_link_remove(volume);
+    log_info("storage", "removed the data of volume %s", kube_name(volume));
+    return 0;
+}
+
 static int remove_data(struct local_volumes *l, const json_t *volume, struct err *err)
 {
     const char *path = local_volume_path(volume);
     if (!local_volume_has_own_directory(volume))
         return err_set(err, ERR_INVALID, "%s is not a directory of this volume", path);
-    if (faccessat(AT_FDCWD, path, F_OK, AT_SYMLINK_NOFOLLOW) != 0 && errno == ENOENT)
-        return 0; /* it was removed before */
-    if (claim_volume_used(l->data_dir, path))
+    if (!is_absent(path) && claim_volume_used(l->data_dir, path))
         return err_set(err, ERR_CONFLICT, "%s is still used by a pod", path);
-    if (size_limit_end(volume, err))
+    if (l->trash && trash_offer(l->trash, volume, &l->stopping, err))
         return err->code;
-    if (tree_remove(path) != 0)
-        return err_set_errno(err, "remove %s", path);
-    path_link_remove(volume);
-    log_info("storage", "removed the data of volume %s", kube_name(volume));
-    return 0;
+    return delete_data(volume, err);
 }
 
 /* The volume may have been retained since it was read, after which nothing holds it. */
@@ -328,6 +352,7 @@ struct local_volumes *local_volumes_start(const struct local_volumes_options *op
     l->path = mem_strdup(options->path);
     l->node = mem_strdup(options->node_name);
     l->copies = options->copies;
+    l->trash = options->trash;
     l->pool = task_pool_new("local-volumes");
     l->retry_us = RETRY_MIN_US;
     l->due = json_object();

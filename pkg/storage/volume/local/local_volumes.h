@@ -27,6 +27,7 @@ struct local_volumes_options {
     const char *path;      /* instead, for new volumes that are not replicated; may be NULL */
     const char *node_name;
     struct local_volumes_copies copies;
+    struct trash *trash; /* volume/trash/trash.h; outlives it. NULL: data is deleted at once */
 };
 
 struct local_volumes *local_volumes_start(const struct local_volumes_options *options);

@@ -81,3 +81,26 @@ int size_limit_end(const json_t *volume, struct err *err)
     const struct size_limit_way *way = way_of(volume);
     return way ? way->end(&place, err) : 0;
 }
+
+char *size_limit_image_file(const json_t *volume)
+{
+    mem_auto char *held = NULL;
+    struct size_limit_place place = place_of(volume, &held);
+    return way_of(volume) == &size_limit__image ? mem_printf("%s/%s.img", place.parent, place.name) : NULL;
+}
+
+int size_limit_shrink(const json_t *volume, struct err *err)
+{
+    mem_auto char *held = NULL;
+    struct size_limit_place place = place_of(volume, &held);
+    const struct size_limit_way *way = way_of(volume);
+    return way && way->shrink ? way->shrink(&place, err) : 0;
+}
+
+int size_limit_reallocate(const json_t *volume, struct err *err)
+{
+    mem_auto char *held = NULL;
+    struct size_limit_place place = place_of(volume, &held);
+    const struct size_limit_way *way = way_of(volume);
+    return way && way->reallocate ? way->reallocate(&place, err) : 0;
+}

@@ -21,6 +21,13 @@ int size_limit_open(const json_t *volume, struct err *err); /* before a pod gets
 int size_limit_grow(const json_t *volume, int64_t bytes, struct err *err);
 int size_limit_end(const json_t *volume, struct err *err); /* before its directory is removed */
 
+/* The file that has the data of a volume in an image, which the caller frees; NULL for other volumes. */
+char *size_limit_image_file(const json_t *volume);
+/* Unmounts an image and returns its unused blocks to the disk; and allocates them again. Other volumes need
+ * neither. */
+int size_limit_shrink(const json_t *volume, struct err *err);
+int size_limit_reallocate(const json_t *volume, struct err *err);
+
 /* ---- the ways ---- */
 
 struct size_limit_place {
@@ -35,6 +42,8 @@ struct size_limit_way {
     int (*open)(const struct size_limit_place *place, struct err *err); /* may be NULL */
     int (*grow)(const struct size_limit_place *place, int64_t bytes, struct err *err);
     int (*end)(const struct size_limit_place *place, struct err *err);
+    int (*shrink)(const struct size_limit_place *place, struct err *err);     /* may be NULL */
+    int (*reallocate)(const struct size_limit_place *place, struct err *err); /* may be NULL */
 };
 
 extern const struct size_limit_way size_limit__project, size_limit__btrfs, size_limit__image;

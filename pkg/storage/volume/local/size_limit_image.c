@@ -6,14 +6,16 @@
  */
 #include "volume/local/size_limit.h"
 
-#include "base/disk_space.h"
 #include "base/mem.h"
 #include "base/mounts.h"
+#include "pack/disk_reserve.h"
+#include "pack/flow.h"
 #include "volume/drivers/host_program.h"
 #include "volume/volume.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fs.h>
 #include <linux/loop.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -33,18 +35,18 @@ static char *beside(const struct size_limit_place *place, const char *ending)
 }
 
 /* In an image with holes, a full disk would show as I/O errors. */
-static int allocate(const char *image, int64_t bytes, struct err *err)
+static int allocate(const struct size_limit_place *place, const char *image, int64_t bytes, struct err *err)
 {
-    struct statvfs fs;
     struct stat st;
     int rc = 0, fd = open(image, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     if (fd < 0)
         return err_set_errno(err, "open %s", image);
     bytes = bytes < IMAGE_MIN ? IMAGE_MIN : bytes;
-    if (fstat(fd, &st) != 0 || fstatvfs(fd, &fs) != 0)
+    if (fstat(fd, &st) != 0)
         rc = err_set_errno(err, "stat %s", image);
-    else if (bytes > st.st_size &&
-             (uint64_t)(bytes - st.st_size) + disk_space_share(&fs, SPARE_PERCENT) > disk_space_free(&fs))
+    else if (bytes > st.st_blocks * S_BLKSIZE &&
+             disk_reserve_lacking_urgently(place->parent, (uint64_t)(bytes - st.st_blocks * S_BLKSIZE),
+                                           SPARE_PERCENT))
         rc = err_set(err, ERR_TOO_LARGE, "the disk of %s has no space for %lld bytes", image,
                      (long long)bytes);
     else if (fallocate(fd, 0, 0, bytes) != 0 || fsync(fd) != 0)
@@ -102,7 +104,7 @@ static int format(const struct size_limit_place *place, int64_t bytes, struct er
     if (access(image, F_OK) == 0)
         return 0;
     unlink(fresh);
-    int rc = allocate(fresh, bytes, err);
+    int rc = allocate(place, fresh, bytes, err);
     if (!rc)
         rc = host_program_run(argv, 0, err);
     if (!rc && rename(fresh, image) != 0)
@@ -140,21 +142,59 @@ static int image_grow(const struct size_limit_place *place, int64_t bytes, struc
     mem_auto char *image = beside(place, ".img"), *point = beside(place, ""), *device = NULL;
     int rc = image_open(place, err);
     if (!rc)
-        rc = allocate(image, bytes, err);
+        rc = allocate(place, image, bytes, err);
     if (!rc)
         rc = loop_control(point, LOOP_SET_CAPACITY, &device, err);
     const char *argv[] = {"resize2fs", device, NULL};
     return rc ? rc : host_program_run(argv, 0, err);
 }
 
-static int image_end(const struct size_limit_place *place, struct err *err)
+static int unmount(const char *point, struct err *err)
 {
-    mem_auto char *image = beside(place, ".img"), *point = beside(place, "");
     if (mounts_has(point) && umount2(point, UMOUNT_NOFOLLOW) != 0)
         return err_set_errno(err, "unmount %s", point);
     rmdir(point);
+    return 0;
+}
+
+/* The loop device turns discarded blocks into holes. Where that fails, the image just stays as large as it
+ * is. */
+static void trim(const char *point)
+{
+    struct fstrim_range all = {.len = UINT64_MAX};
+    flow_auto_fd int fd = open(point, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd >= 0 && syncfs(fd) == 0)
+        ioctl(fd, FITRIM, &all);
+}
+
+static int image_shrink(const struct size_limit_place *place, struct err *err)
+{
+    mem_auto char *point = beside(place, "");
+    if (!image_open(place, err))
+        trim(point);
+    return unmount(point, err);
+}
+
+static int image_reallocate(const struct size_limit_place *place, struct err *err)
+{
+    mem_auto char *image = beside(place, ".img");
+    struct stat st;
+    return stat(image, &st) == 0 ? allocate(place, image, st.st_size, err)
+                                 : err_set_errno(err, "stat %s", image);
+}
+
+static int image_end(const struct size_limit_place *place, struct err *err)
+{
+    mem_auto char *image = beside(place, ".img"), *point = beside(place, "");
+    if (unmount(point, err))
+        return ERR_IO;
     return unlink(image) == 0 || errno == ENOENT ? 0 : err_set_errno(err, "remove %s", image);
 }
 
-const struct size_limit_way size_limit__image = {
-    .name = "image", .make = image_make, .open = image_open, .grow = image_grow, .end = image_end};
+const struct size_limit_way size_limit__image = {.name = "image",
+                                                 .make = image_make,
+                                                 .open = image_open,
+                                                 .grow = image_grow,
+                                                 .end = image_end,
+                                                 .shrink = image_shrink,
+                                                 .reallocate = image_reallocate};
