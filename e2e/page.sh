@@ -1,8 +1,28 @@
 # For the tests of the page.
 
+# Chromium aborts its requests whenever a pod's interface appears in its network (ERR_NETWORK_CHANGED). This writes the
+# script $1, which starts it in a network namespace of its own. The namespace lasts until browse ends.
+browser_isolate() {
+    ip netns add browser
+    ip link add browser up type veth peer name eth0 netns browser
+    ip addr add 198.19.255.1/30 dev browser
+    printf '%s\n' 'link set eth0 addrgenmode none' 'link set eth0 up' 'addr add 198.19.255.2/30 dev eth0' \
+        'route add 192.0.2.1 via 198.19.255.1' | ip -n browser -batch -
+    printf '#!/bin/sh\nexec nsenter --net=/run/netns/browser chromium-headless-shell "$@"\n' >"$1"
+    chmod +x "$1"
+}
+
 # browse SCENE: plays a scene of page.py, signed in as the user of $KUBECONFIG.
 browse() {
-    NS=$NS KUBECTL=$KUBECTL HOME=$TEST_DIR /usr/bin/python3 -B "$ROOT/e2e/page.py" "$1" "$("$KATENA" ui)"
+    local link chromium="" rc=0
+    link=$("$KATENA" ui)
+    if [[ $link == https://192.0.2.1:* ]]; then
+        chromium=$TEST_DIR/chromium-headless-shell
+        browser_isolate "$chromium"
+    fi
+    CHROMIUM=$chromium NS=$NS KUBECTL=$KUBECTL HOME=$TEST_DIR /usr/bin/python3 -B "$ROOT/e2e/page.py" "$1" "$link" || rc=$?
+    [ -z "$chromium" ] || { ip link delete browser && ip netns delete browser; }
+    return $rc
 }
 
 # pods_make COUNT: at member 1, for no scheduler.
