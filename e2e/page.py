@@ -6,6 +6,7 @@ import time
 from pathlib import Path
 
 from browser import Browser, kubectl
+from page_manage import essentials, nodes, objects
 from selenium.webdriver import Keys
 
 NS = os.environ["NS"]
@@ -33,30 +34,42 @@ def short(page: Browser) -> None:
     page.sees("Undone.")
     assert kubectl("get", "configmap", "prices", "-o", "jsonpath={.data.cake} {.data.note}") == f"marzipan {MARKUP}"
 
+    essentials(page)
+
     page.click("Sign out")
     page.until("a new page", lambda: page.driver.current_url.endswith("/ui/"))
     page.field("Or paste a token").send_keys(kubectl("create", "token", "guest") + Keys.ENTER)
     page.sees("1 problem needs attention", f"In the namespace {NS}")
     page.go(f"/configmaps/{NS}/prices/history")
     page.sees("Somebody changed it")
-    for word in ("Undo", "Delete", "Secrets", "Nodes", "Chain", "kube-system", "system:admin"):
+    for word in ("Undo", "Create", "Delete", "Secrets", "Nodes", "Chain", "kube-system", "system:admin"):
         assert word not in page.text(), word
 
 
 def edit(page: Browser) -> None:
     page.click("YAML")
-    text = page.until("the text", lambda: page.field("YAML").get_property("value"))
+    text = page.code("kind: Deployment")
     assert "managedFields" not in text
-    page.fill("YAML", text.replace("revisionHistoryLimit: 10", "revisionHistoryLimit: -1"))
-    page.click("Save")
+    assert page.value("document.querySelector('.cm-atom').textContent") in ("apiVersion", "kind")
+    page.click("Review and save")
+    page.sees("There is nothing to save")
+    page.paste(text.replace("revisionHistoryLimit: 10", "revisionHistoryLimit: -1"))
+    page.click("Review and save")
     page.sees("spec.revisionHistoryLimit: Invalid value")
     page.look("yaml")
-    page.fill("YAML", text.replace("revisionHistoryLimit: 10", "revisionHistoryLimit: 4"))
-    page.click("Save")
+    page.paste(text.replace("revisionHistoryLimit: 10", "revisionHistoryLimit: 4"))
+    page.click("Review and save")
+    assert page.diff() == (["  revisionHistoryLimit: 10"], ["  revisionHistoryLimit: 4"])
+    page.device(1200, 760, "dark")
+    page.look("diff-dark")
+    page.device(1200, 760)
+    kubectl("patch", "deployment", "web", "--subresource=status", "-p", '{"status": {"collisionCount": 1}}')
+    page.confirm("Save")
     page.sees("Saved.")
     kubectl("patch", "deployment", "web", "-p", '{"spec": {"revisionHistoryLimit": 777}}')
-    page.click("Save")
-    page.sees("the object has been modified")
+    page.click("Review and save")
+    page.sees("someone else has changed the object")
+    assert page.diff() == (["  revisionHistoryLimit: 4"], ["  revisionHistoryLimit: 777"])
 
 
 def workload(page: Browser) -> None:
@@ -72,6 +85,7 @@ def workload(page: Browser) -> None:
     edit(page)
 
     page.go(f"/pods/{NS}/{pods[0]}/shell")
+    page.sees("No shell is open yet.")
     page.click("Open a shell in busybox")
     page.sees("/ #")
     page.press("expr 6000 + 543" + Keys.ENTER)
@@ -191,7 +205,7 @@ def failover(page: Browser) -> None:
 
 
 def main() -> None:
-    scene = {scene.__name__: scene for scene in (short, tour, merge, crowd, first, failover)}[sys.argv[1]]
+    scene = {scene.__name__: scene for scene in (short, tour, merge, crowd, first, failover, objects, nodes)}[sys.argv[1]]
     page = Browser()
     try:
         page.driver.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", {"source": STOPWATCH})

@@ -7,25 +7,28 @@ export const query = values => new URLSearchParams(Object.entries(values).filter
 
 // The response of a request that went well. A refusal is thrown, in the API's own words.
 export async function request(path, options = {}) {
-  const {method, params, body, signal, type = 'application/json', accept = 'application/json'} = options;
+  const {method, params, body, signal, session, type = 'application/json', accept = 'application/json'} = options;
   const token = options.token ?? localStorage.getItem(SESSION);
   const response = await fetch(`${path}?${query({...params, pretty: false})}`, {
     method,
     signal,
     cache: 'no-store',
     body: typeof body === 'object' ? JSON.stringify(body) : body,
-    headers: {Accept: accept, 'Content-Type': type, ...(token && {Authorization: `Bearer ${token}`})},
+    headers: {Accept: accept, 'Content-Type': type, ...(token && {Authorization: `Bearer ${token}`}), ...(session && {'Kubectl-Session': session})},
   }).catch(() => Promise.reject(new Error('The node does not respond.')));
   if (response.ok) return response;
   if (response.status === 401 && !options.token) dispatchEvent(new Event('signedout'));
-  const status = await response.json().catch(() => ({}));
-  throw Object.assign(new Error(status.message ?? response.statusText), {code: response.status});
+  const status = await response.text().then(options.parseError ?? JSON.parse).catch(() => null) ?? {};
+  throw Object.assign(new Error(status.message ?? response.statusText), {code: response.status, causes: status.details?.causes});
 }
 
 export const ask = async (path, options) => (await request(path, options)).json();
 
-export const write = (method, path, body, type) =>
-  request(path, {method, body, type, params: {fieldManager: 'katena-ui', fieldValidation: 'Strict'}});
+// Requests with the same `session` are one change for undo, like those of one run of kubectl.
+export const newSession = () => crypto.randomUUID();
+
+export const write = (method, path, body, type, options) =>
+  request(path, {...options, method, body, type, params: {...options?.params, fieldManager: 'katena-ui', fieldValidation: 'Strict'}});
 
 export const patch = (path, body) => write('PATCH', path, body, 'application/merge-patch+json');
 

@@ -6,8 +6,8 @@ import {reconnect} from './live.js';
 import {Menu, brand} from './menu.js';
 import {ObjectScreen} from './object.js';
 import {Overview} from './overview.js';
-import {Component, button, h, heading, icon, notify, problem} from './parts.js';
-import {SCREENS} from './screens.js';
+import {Component, button, h, heading, hrefOf, icon, notify, problem} from './parts.js';
+import {CREATE, SCREENS} from './screens.js';
 import {Search} from './search.js';
 
 const AGES_MS = 10000;
@@ -22,7 +22,7 @@ function readRoute() {
   }
 }
 
-const screens = new Map(Object.values(SCREENS).flat().map(screen => [screen.id, screen]));
+const screens = new Map([CREATE, ...Object.values(SCREENS).flat()].map(screen => [screen.id, screen]));
 
 function screenOf(self, route, namespace) {
   const kind = kinds.get(route.id);
@@ -62,7 +62,7 @@ class App extends Component {
 
   componentDidUpdate() {
     const {id, name} = this.state.route;
-    document.title = `${name ?? (screens.get(id) ?? kinds.get(id))?.title ?? id} · katena`;
+    document.title = `${(id !== CREATE.id && name) || ((screens.get(id) ?? kinds.get(id))?.title ?? id)} · katena`;
   }
 
   async enter(secret) {
@@ -125,7 +125,9 @@ class App extends Component {
         h('button.burger', {'aria-label': 'Menu', 'aria-expanded': String(menuOpen), onClick: toggle}, icon('menu')),
         h(Search, {namespace}),
         h('select', {'aria-label': 'Namespace', value: namespace, onChange: event => this.choose(event.target.value)},
-          namespaces.map(name => h('option', {key: name, value: name}, name || 'All namespaces')))),
+          namespaces.map(name => h('option', {key: name, value: name}, name || 'All namespaces'))),
+        CREATE.when({namespace}) && h('a.button', {href: hrefOf(CREATE.id, '', kinds.get(route.id)?.id), 'aria-label': CREATE.title},
+          icon('plus'), h('span', null, CREATE.title))),
       h(Menu, {self, route, namespace, open: menuOpen, close: () => this.setState({menuOpen: false})}),
       h('main', {tabIndex: -1, key: self.user},
         !reached && problem({message: 'The connection is lost, so this may be out of date. Trying again…'}),

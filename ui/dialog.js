@@ -24,13 +24,15 @@ export function openDialog(title, content, {wide = false} = {}) {
       target.addEventListener(type, () => close(), {signal: listeners.signal});
     render(h('div', null, h('h2', null, title), content(close)), dialog);
     dialog.showModal();
+    dialog.scrollTop = 0;
   });
 }
 
 export const dialogButtons = (...buttons) => h('div.actions.buttons', null, buttons);
 export const closeButton = (close, text = 'Cancel') => h('button', {type: 'button', onClick: () => close()}, text);
 
-class Confirmation extends Component {
+// The form of confirmDialog. It calls close with the result of submit(values), or with nothing when it is cancelled.
+export class Confirmation extends Component {
   async submit(event) {
     event.preventDefault();
     if (this.state.busy) return;

@@ -1,52 +1,72 @@
-// An object as YAML. The API writes and reads that, so the page needs no parser and has the API's messages.
-import {may, request, write} from './api.js';
-import {Component, button, h, problem} from './parts.js';
+// Edits an object as YAML. Before saving, it shows the result of a dry run, which includes defaults and admission.
+import {may} from './api.js';
+import {codeArea, drafts} from './code.js';
+import {confirmDialog} from './dialog.js';
+import {Component, button, h, notify, problem, warning} from './parts.js';
+import {textDiff} from './textdiff.js';
+import {comparable, readYaml, withCountersOf, writeYaml} from './yamltext.js';
 
-const YAML = 'application/yaml';
-const MANAGED = /(^metadata:\n(?: .*\n|\n)*?) {2}managedFields:\n(?: {2}[- ].*\n)*/m;
-const VERSION = /^ {2}resourceVersion: "\d+"$/m;
-const STATUS = /^status:.*\n(?: .*\n|\n)*/m;
-
-const statement = text => text.replace(VERSION, '').replace(STATUS, '');
+const CONFLICT = 'Not saved: someone else has changed the object since you opened it. Copy your changes, discard, and make them again.';
 
 export class Editor extends Component {
   componentDidMount() {
-    this.base.querySelector('textarea').spellcheck = false; // some browsers send away what they check
-    this.load();
-  }
-
-  async read() {
-    return (await (await request(this.props.path, {accept: YAML})).text()).replace(MANAGED, '$1');
+    this.draft = `${this.props.self.user} ${this.props.path}`;
+    if (drafts.has(this.draft)) this.setState(drafts.get(this.draft));
+    else this.load();
   }
 
   async load() {
-    this.setState(await this.read().then(text => ({text, original: text, error: null}), error => ({error})));
-  }
-
-  async save() {
-    const {path, kind} = this.props;
-    let {text, original} = this.state;
     try {
-      const now = await this.read();
-      // That only its status has changed meanwhile is no conflict.
-      if (kind.parts.includes('status') && statement(now) === statement(original))
-        text = text.replace(VERSION, now.match(VERSION)?.[0] ?? '$&');
-      const warnings = (await write('PUT', path, text, YAML)).headers.get('Warning');
-      await this.load();
-      return warnings ? `Saved, with warnings: ${warnings.replaceAll('299 - ', '')}` : 'Saved.';
+      const text = await readYaml(this.props.path);
+      drafts.delete(this.draft);
+      this.setState({text, original: text, error: null});
     } catch (error) {
       this.setState({error});
     }
   }
 
-  render({kind, namespace, name}, {text = '', original = '', error}) {
-    const writable = may('update', kind, namespace, name);
-    const onInput = event => this.setState({text: event.target.value});
+  changed(text) {
+    const {original} = this.state;
+    if (text === original) drafts.delete(this.draft);
+    else drafts.set(this.draft, {text, original});
+    this.setState({text});
+  }
+
+  // A change of only the status in the meantime is no conflict.
+  async put(text, params) {
+    const {path, kind} = this.props;
+    const now = await readYaml(path);
+    const [opened, current] = comparable(kind, this.state.original, now);
+    if (opened !== current) throw Object.assign(new Error(CONFLICT), {diff: textDiff(opened, current)});
+    return writeYaml('PUT', path, withCountersOf(now, text), {params});
+  }
+
+  async review() {
+    const {kind, name} = this.props;
+    const {text, original} = this.state;
+    const result = await this.put(text, {dryRun: 'All'});
+    const [before, after] = comparable(kind, original, result.text);
+    if (before === after) return notify('There is nothing to save: the object would stay the same.');
+    const body = [warning(result.warnings), textDiff(before, after)];
+    if (!(await confirmDialog({title: `Save ${kind.kind} ${name}?`, body, wide: true, action: 'Save', run: () => this.put(text)}))) return;
+    await this.load();
+    notify('Saved.');
+  }
+
+  submit = () => {
+    this.setState({error: null});
+    this.reviewing ??= this.review().catch(error => this.setState({error})).finally(() => (this.reviewing = null));
+  };
+
+  render({kind, namespace, name}, {text, original, error}) {
+    const writable = text !== undefined && may('update', kind, namespace, name);
     return h('div', null,
-      h('div.actions.toolbar', null,
-        writable && button('Save', () => this.save(), 'primary'),
-        button(text === original ? 'Reload' : 'Discard', () => this.load())),
-      problem(error),
-      h('textarea.card.pane', {key: 'text', 'aria-label': 'YAML', wrap: 'off', autocapitalize: 'off', readOnly: !writable, value: text, onInput}));
+      h('div.actions.toolbar', {key: 'toolbar'},
+        writable && button('Review and save', this.submit, 'primary'),
+        button(text === original ? 'Reload' : 'Discard', () => this.load()),
+        text !== original && h('span.muted', null, 'Unsaved changes')),
+      h('div', {key: 'error'}, problem(error), error?.diff && h('div.toolbar', null, error.diff)),
+      text !== undefined &&
+        codeArea({text, readOnly: !writable, changed: text => this.changed(text), submit: writable ? this.submit : null}));
   }
 }

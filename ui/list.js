@@ -1,4 +1,5 @@
 // Lists of objects of any kind, with the columns that kubectl shows.
+import {bulkActions, hasBulkActions} from './actions.js';
 import {kinds, may} from './api.js';
 import {Component, age, ago, button, byText, empty, h, heading, hrefOf, linkTo, live, number, section, state} from './parts.js';
 
@@ -31,26 +32,54 @@ const textOfRow = ({metadata: {namespace = '', name, labels = {}}, cells = []}) 
 
 export class Rows extends Component {
   state = {by: 'Name', down: false, most: ROWS};
+  selected = new Set(); // uids
 
-  title({name}) {
-    const {by, down} = this.state;
-    return h('th', {scope: 'col', 'aria-sort': by === name && (down ? 'descending' : 'ascending')},
-      button(name, () => this.setState({by: name, down: by === name && !down})));
+  select(rows, checked) {
+    for (const row of rows) this.selected[checked ? 'add' : 'delete'](row.metadata.uid);
+    this.setState({});
   }
 
-  render({kind, namespace, labels, fields, filter = ''}, {by, down, most}) {
+  checkbox(label, rows) {
+    const count = rows.filter(row => this.selected.has(row.metadata.uid)).length;
+    const checked = count === rows.length;
+    return h('input', {type: 'checkbox', 'aria-label': label, checked, indeterminate: count > 0 && !checked, onChange: () => this.select(rows, !checked)});
+  }
+
+  // An action applies only to rows that are on the screen, never to those that the filter hides.
+  bulkBar(selectable) {
+    const rows = selectable.filter(row => this.selected.has(row.metadata.uid));
+    return rows.length > 0 && h('div.actions.bulk', {key: 'bulk', role: 'group', 'aria-label': 'Actions on the selection'},
+      h('strong', {role: 'status'}, `${number(rows.length)} selected`),
+      rows.length < selectable.length && button('Select all', () => this.select(selectable, true), 'quiet'),
+      button('Clear', () => this.select(rows, false), 'quiet'),
+      h('div.actions', null, bulkActions(this.props.kind, rows, done => this.select(done, false))));
+  }
+
+  title({name}, checkbox) {
+    const {by, down} = this.state;
+    return h('th', {scope: 'col', 'aria-sort': by === name && (down ? 'descending' : 'ascending')},
+      checkbox, button(name, () => this.setState({by: name, down: by === name && !down})));
+  }
+
+  render({kind, namespace, labels, fields, only = () => true, filter = ''}, {by, down, most}) {
     return live({kind, namespace, labels, fields, table: true}, (all, list) => {
       const columns = columnsOf(kind, list.columns ?? [], kind.namespaced && !namespace);
       const {value} = columns.find(column => column.name === by) ?? columns[0];
-      const rows = matching(all, filter, textOfRow).sort((a, b) => (down ? -1 : 1) * byText(value(a), value(b)));
+      const rows = matching(all.filter(only), filter, textOfRow).sort((a, b) => (down ? -1 : 1) * byText(value(a), value(b)));
       if (!rows.length) return empty(!list.whole ? 'Loading…' : filter ? 'Nothing matches.' : `No ${kind.title} here.`);
+      const shown = rows.slice(0, most);
+      const selectable = new Set(shown.filter(row => hasBulkActions(kind, row)));
       return [
         h('div.scroll', null, h('table.objects.stacked', {'aria-label': kind.title},
-          h('thead', null, h('tr', null, columns.map(column => this.title(column)))),
-          h('tbody', null, rows.slice(0, most).map(row => h('tr', {key: row.metadata.uid},
-            columns.map(column => h('td', {'data-title': column.name}, (column.show || column.value)(row)))))))),
+          h('thead', null, h('tr', null, columns.map((column, index) =>
+            this.title(column, !index && selectable.size > 0 && this.checkbox('Select all', [...selectable]))))),
+          h('tbody', null, shown.map(row => h('tr', {key: row.metadata.uid},
+            columns.map((column, index) => h('td', {'data-title': column.name},
+              !index && selectable.has(row) && this.checkbox(`Select ${row.metadata.name}`, [row]),
+              (column.show || column.value)(row)))))))),
         rows.length > most && h('p.more', null, `${number(most)} of ${number(rows.length)}${list.whole ? '' : ' so far'}`,
           button('Show more', () => this.setState({most: 2 * most}))),
+        this.bulkBar([...selectable]),
       ];
     });
   }

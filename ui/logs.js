@@ -1,7 +1,8 @@
 // The logs of all containers of some pods, as one, in the order of time.
+import {spansOf} from './ansi.js';
 import {kinds, pathOf, query, request, socket} from './api.js';
 import {lineReader} from './live.js';
-import {Component, empty, h, live} from './parts.js';
+import {Component, button, checkbox, download, empty, h, live} from './parts.js';
 
 const STREAMS_MAX = 40;
 const LINES_MAX = 2000;
@@ -9,6 +10,7 @@ const LINE_MAX = 4000;
 const TAIL = 200;
 const DRAW_MS = 200;
 const AGAIN_MS = 3000;
+const DOWNLOAD_MAX = 256 << 20;
 
 // One for each run of a container that has a log.
 function sourcesOf(pods, previous) {
@@ -24,6 +26,27 @@ function sourcesOf(pods, previous) {
       }));
   });
 }
+
+// Saves all that the nodes have of these logs. With several containers, each log has a heading.
+async function downloadLogs(name, sources, previous) {
+  const parts = [];
+  let limitBytes = DOWNLOAD_MAX, failed = 0;
+  for (const {path, container, label} of sources) {
+    if (sources.length > 1) parts.push(`${parts.length ? '\n' : ''}==> ${label} <==\n`);
+    try {
+      parts.push(await (await request(path, {params: {container, previous, timestamps: true, limitBytes}})).blob());
+      if ((limitBytes -= parts.at(-1).size) <= 0) break;
+    } catch (error) {
+      if (++failed === sources.length) throw error;
+      parts.push(`(${error.message})\n`);
+    }
+  }
+  download(`${name}${previous ? '-previous' : ''}.log`, parts);
+  if (limitBytes <= 0) throw new Error(`The file has only the first ${DOWNLOAD_MAX >> 20} MiB. Use kubectl logs for more.`);
+  if (failed) throw new Error(`${failed} of ${sources.length} logs could not be read. The file says why.`);
+}
+
+const coloured = ({text, colour, bold}) => (bold || colour >= 0 ? h(bold ? 'strong' : 'span', {class: colour >= 0 && `ansi${colour}`}, text) : text);
 
 class Lines extends Component {
   streams = new Map();
@@ -83,7 +106,8 @@ class Lines extends Component {
   add(label, time, text) {
     if (!this.hues.has(label)) this.hues.set(label, this.hues.size % 6);
     const clock = new Date(time).toTimeString().slice(0, 8);
-    this.lines.push({key: this.count++, label, time, clock, text: text.replace(/\x1b\[[0-9;]*m/g, '')});
+    const spans = spansOf(text);
+    this.lines.push({key: this.count++, label, time, clock, spans, text: spans.map(span => span.text).join('')});
     this.drawing ??= setTimeout(() => {
       this.drawing = null;
       this.lines = this.lines.sort((a, b) => (a.time > b.time) - (a.time < b.time)).slice(-LINES_MAX);
@@ -95,13 +119,14 @@ class Lines extends Component {
     const lines = this.lines.filter(({label, text}) => `${label} ${text}`.toLowerCase().includes(filter.toLowerCase()));
     return h('div.card.pane.log', {role: 'log', 'aria-label': 'Log', 'aria-live': 'off', tabIndex: 0},
       !lines.length && empty('No lines yet.'),
-      lines.map(({key, label, clock, text}) => h('p', {key},
-        h('span.muted', null, clock, ' '), this.hues.size > 1 && h(`span.hue${this.hues.get(label)}`, null, label, ' '), text)));
+      lines.map(({key, label, clock, spans}) => h('p', {key},
+        h('span.muted', null, clock, ' '), this.hues.size > 1 && h(`span.hue${this.hues.get(label)}`, null, label, ' '),
+        spans.map(coloured))));
   }
 }
 
 export class Logs extends Component {
-  render({pods}, {filter = '', previous = false}) {
+  render({name, pods}, {filter = '', previous = false}) {
     const onInput = event => this.setState({filter: event.target.value});
     const onChange = () => this.setState({previous: !previous});
     return live(pods, all => {
@@ -109,7 +134,8 @@ export class Logs extends Component {
       return [
         h('div.actions.toolbar', null,
           h('input', {type: 'search', 'aria-label': 'Filter', placeholder: 'Filter', value: filter, onInput}),
-          h('label', null, h('input', {type: 'checkbox', checked: previous, onChange}), ' Before the last restart'),
+          checkbox('Before the last restart', {checked: previous, onChange}),
+          sources.length > 0 && button('Download', () => downloadLogs(name, sources, previous)),
           sources.length > STREAMS_MAX && h('span.muted', null, `The first ${STREAMS_MAX} of ${sources.length} containers`)),
         h(Lines, {key: String(previous), sources: sources.slice(0, STREAMS_MAX), filter, previous}),
       ];

@@ -22,7 +22,7 @@ function verdict({troubles, all}, namespace) {
 }
 
 const trouble = ({title, detail, urgent, count, object}) =>
-  h('li.trouble', {class: urgent ? 'bad' : 'warn'},
+  h(object ? 'li.trouble.brief' : 'li.trouble', {class: urgent ? 'bad' : 'warn'},
     h('strong', null, object ? linkTo(object, title) : title),
     count > 1 && h('span.chip', null, `and ${number(count - 1)} more`),
     h('p.muted', null, detail));
@@ -42,6 +42,6 @@ export function Overview({self, namespace}) {
       survey.all > survey.troubles.length && h('li.muted', null, `and ${number(survey.all - survey.troubles.length)} more`)),
     h('div.tiles', null, TILES.map(([title, id]) => tile(title, id, survey.counts[id.split('.')[0]]))),
     panels(OVERVIEW_PANELS, {self, namespace}),
-    may('list', kinds.get('events'), namespace) && section('Recent warnings', events(namespace, 'type=Warning', 6)),
+    may('list', kinds.get('events'), namespace) && section('Recent warnings', h('div.brief', null, events(namespace, 'type=Warning', 6))),
   ]);
 }

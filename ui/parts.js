@@ -46,6 +46,7 @@ const ICONS = {
   good: 'M5 12.5l4.5 4.5L19 7.5',
   bad: 'M12 5.5v8M12 18v.5',
   search: 'M16 16l5 5M18 10.5a7.5 7.5 0 1 1-15 0 7.5 7.5 0 0 1 15 0',
+  plus: 'M12 5v14M5 12h14',
   menu: 'M4 7h16M4 12h16M4 17h16',
 };
 export const icon = name => h('svg.icon', {viewBox: '0 0 24 24', 'aria-hidden': 'true'}, h('path', {d: ICONS[name]}));
@@ -59,6 +60,7 @@ export const state = (word, tone = toneOf(word)) => h('span.state', {class: tone
 
 export const empty = text => h('p.empty', null, text);
 export const problem = error => error && h('p.problem', {role: 'alert'}, error.message);
+export const warning = text => text && h('p.problem.warn', null, text);
 export const section = (title, ...content) => h('section', {key: title}, h('h2', null, title), h('div.card', null, content));
 
 export const heading = (title, below, ...actions) =>
@@ -101,6 +103,17 @@ export const doing = action => async event => {
 };
 
 export const button = (text, action, look) => h('button', {type: 'button', class: look, onClick: doing(action)}, text);
+
+export const sleep = ms => new Promise(resolve => setTimeout(resolve, ms));
+
+const DOWNLOAD_MS = 60000;
+
+// Saves strings, bytes or blobs as one file.
+export function download(name, parts) {
+  const href = URL.createObjectURL(new Blob(parts, {type: 'application/octet-stream'}));
+  Object.assign(document.createElement('a'), {href, download: name}).click();
+  setTimeout(() => URL.revokeObjectURL(href), DOWNLOAD_MS);
+}
 
 // ---- data: each takes a function that shows it, and begins anew when it is to have other data ----
 

@@ -43,18 +43,27 @@ export const SCREENS = {
   ],
 };
 
+// The screen behind the button in the header. It begins with the form for the kind that #/create/-/KIND names.
+export const CREATE = {
+  id: 'create',
+  title: 'Create',
+  when: ({namespace}) => [...kinds.values()].some(kind => may('create', kind, namespace)),
+  view: lazy(() => import('./create.js'), 'Create', 'code.css'),
+};
+
 // Panels of the overview, below the tiles. A panel draws its own section(), or nothing. Props: {self, namespace}
 export const OVERVIEW_PANELS = [
 ];
 
-// The tabs of an object. Props: {self, kind, namespace, name, path, object, pods (a source for live(), if it has pods)}
+// The tabs of an object. Props: {self, kind, namespace, name, path, object, source, pods}
+// The last two are sources for live(): of the object, and of its pods if it has any.
 export const TABS = [
   {title: 'Summary', view: lazy(() => import('./summary.js'), 'Summary')},
   {title: 'Logs', when: ({pods, namespace, name}) => pods && may('get', pods.kind, namespace, name, 'log'),
     view: lazy(() => import('./logs.js'), 'Logs')},
   {title: 'Shell', when: ({kind, namespace, name}) => kind.id === 'pods' && may('create', kind, namespace, name, 'exec'),
     view: lazy(() => import('./shell.js'), 'Shell', 'shell.css')},
-  {title: 'YAML', when: mayGet, view: lazy(() => import('./editor.js'), 'Editor')},
+  {title: 'YAML', when: mayGet, view: lazy(() => import('./editor.js'), 'Editor', 'code.css')},
 
   {title: 'History', when: seesPast, view: lazy(() => import('./history.js'), 'History')},
   {title: 'Fields', when: seesPast, view: lazy(() => import('./history.js'), 'Fields')},

@@ -20,7 +20,7 @@ export class Search extends Component {
 
   onShortcut = event => {
     const asked = event.key === '/' || (event.key === 'k' && (event.ctrlKey || event.metaKey));
-    if (!asked || event.target.matches('input, textarea')) return;
+    if (!asked || event.target.closest('input, textarea, [contenteditable], dialog')) return;
     event.preventDefault();
     this.base.querySelector('input').focus();
   };

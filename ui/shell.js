@@ -1,6 +1,6 @@
 // A shell in a container, by the protocol of kubectl exec: the first byte of a message names its channel.
 import {query, socket} from './api.js';
-import {Component, button, h, problem} from './parts.js';
+import {Component, button, empty, h, problem} from './parts.js';
 
 const [INPUT, OUTPUT, , STATUS, SIZE] = [0, 1, 2, 3, 4];
 const COMMAND = ['sh', '-c', 'export TERM=xterm-256color; command -v bash >/dev/null && exec bash; exec sh'];
@@ -16,7 +16,7 @@ export class Shell extends Component {
     const {openTerminal} = await import('./terminal.js');
     if (this.left) return;
     this.close?.();
-    this.setState({ended: null});
+    await new Promise(drawn => this.setState({opened: true, ended: null}, drawn));
     const params = query({container, stdin: true, stdout: true, tty: true});
     for (const word of COMMAND) params.append('command', word);
     const link = socket(`${this.props.path}/exec`, params, 'v4.channel.k8s.io');
@@ -46,13 +46,13 @@ export class Shell extends Component {
     };
   }
 
-  render({object}, {ended}) {
+  render({object}, {opened, ended}) {
     return h('div', null,
       h('div.actions.toolbar', null,
-        object.spec.containers.map(({name}) => button(`Open a shell in ${name}`, () => this.open(name))),
-        h('span.muted', null, 'Press Shift+Tab to leave the terminal.')),
+        object.spec.containers.map(({name}) => button(`Open a shell in ${name}`, () => this.open(name), !opened && 'primary')),
+        opened && h('span.muted', null, 'Press Shift+Tab to leave the terminal.')),
       problem(ended),
-      h(Screen, {key: 'screen'}));
+      opened ? h(Screen, {key: 'screen'}) : h('div.card', null, empty('No shell is open yet.')));
   }
 }
 

@@ -1,55 +1,66 @@
-// The summary of an object.
+// The summary of an object: what all objects have, and what summaries/ knows about its kind.
 import {kinds, may} from './api.js';
 import {Rows, events} from './list.js';
-import {ago, h, linkTo, panels, section, state, table} from './parts.js';
+import {ago, facts, h, linkTo, live, panels, section, state} from './parts.js';
 import {PANELS} from './screens.js';
+import {ACCESS} from './summaries/access.js';
+import {CLUSTER} from './summaries/cluster.js';
+import {labelChips, tableSection} from './summaries/common.js';
+import {DATA} from './summaries/data.js';
+import {NETWORK} from './summaries/network.js';
+import {WORKLOADS} from './summaries/workloads.js';
 
-// What a custom resource has may be of any shape.
-const listed = value => (Array.isArray(value) ? value.filter(Boolean) : []);
+// By the id of a kind: (object, subject) => {facts, abovePods, sections}
+const SUMMARIES = new Map(Object.entries({...WORKLOADS, ...NETWORK, ...DATA, ...CLUSTER, ...ACCESS}));
+const FIELDS_MAX = 40;
+const LAST_APPLIED = 'kubectl.kubernetes.io/last-applied-configuration'; // repeats the object, also the values of a Secret
 
-function facts({metadata, spec, status}) {
-  const chips = texts => texts.length > 0 && texts.map(text => h('span.chip', null, text));
-  const all = {
-    Phase: metadata.deletionTimestamp ? state('Terminating') : typeof status?.phase === 'string' && state(status.phase),
-    Ready: spec?.template && Number.isInteger(spec.replicas) && [status?.readyReplicas ?? 0, ' of ', spec.replicas],
-    Node: typeof spec?.nodeName === 'string' && linkTo({kind: 'Node', name: spec.nodeName}, spec.nodeName),
-    Address: status?.podIP ?? spec?.clusterIP ?? listed(status?.addresses)[0]?.address,
-    Ports: chips(listed(spec?.ports).map(port => port.port)),
-    Images: chips(listed(spec?.template?.spec?.containers).map(container => container.image)),
-    Owner: metadata.ownerReferences?.map(owner => h('p', null, linkTo({...owner, namespace: metadata.namespace}))),
-    Created: ago(metadata.creationTimestamp),
-    Labels: chips(Object.entries(metadata.labels ?? {}).map(label => label.join('='))),
+// Any other kind, whose fields may be of any shape: the columns that kubectl shows, and the top of spec and status.
+function generic({spec, status}, {kind, namespace, source}) {
+  const rows = part => Object.entries(typeof part === 'object' ? part ?? {} : {}).filter(([name]) => name !== 'conditions')
+    .slice(0, FIELDS_MAX).map(([name, value]) => [name, h('pre', null, typeof value === 'string' ? value : JSON.stringify(value))]);
+  const columns = ([row], list) => {
+    const cells = (list.columns ?? []).map(({name}, index) => [name, String(row?.cells[index] ?? '')])
+      .filter(([name, text]) => text && !['Name', 'Age', 'Created At'].includes(name));
+    return cells.length > 0 && h('section', null, facts(Object.fromEntries(cells)));
   };
-  return h('dl.card.facts', null, Object.entries(all).map(([name, value]) =>
-    value && h('div', null, h('dt', null, name), h('dd', null, value))));
+  return {
+    facts: {Phase: typeof status?.phase === 'string' && state(status.phase)},
+    sections: [
+      may('list', kind, namespace) && live({...source, table: true}, columns),
+      tableSection('Spec', ['Field', 'Value'], rows(spec)),
+      tableSection('Status', ['Field', 'Value'], rows(status)),
+    ],
+  };
 }
 
-function containers({status}) {
-  const rows = [...listed(status.initContainerStatuses), ...listed(status.containerStatuses)].map(container => {
-    const {reason = 'Running', message} = Object.values(container.state)[0] ?? {};
-    return [container.name, [state(reason), h('p.muted', null, message)], container.restartCount, container.image];
-  });
-  return rows.length > 0 && section('Containers', table(['Name', 'State', 'Restarts', 'Image'], rows));
-}
+const conditions = ({status}) => Array.isArray(status?.conditions) && tableSection('Conditions', ['Type', 'Status', 'Reason', 'Changed'],
+  status.conditions.filter(Boolean).map(({type, status, reason, message, lastTransitionTime}) =>
+    [type, status, (message || reason) && h('span.muted', null, message || reason), typeof lastTransitionTime === 'string' && ago(lastTransitionTime)]));
 
-function conditions({status}) {
-  const rows = listed(status?.conditions).map(({type, status, reason, message, lastTransitionTime}) =>
-    [type, status, h('span.muted', null, message ?? reason), typeof lastTransitionTime === 'string' && ago(lastTransitionTime)]);
-  return rows.length > 0 && section('Conditions', table(['Type', 'Status', 'Why', 'Changed'], rows));
-}
+const annotations = ({metadata}) => tableSection('Annotations', ['Key', 'Value'],
+  Object.entries(metadata.annotations ?? {}).filter(([key]) => key !== LAST_APPLIED).map(([key, text]) => [key, h('pre', null, text)]));
+
+const commonFacts = ({metadata}) => ({
+  Deletion: metadata.deletionTimestamp && state('Terminating'),
+  'Waits for': metadata.deletionTimestamp && metadata.finalizers?.join(', '),
+  Owner: metadata.ownerReferences?.map(owner => h('p', null, linkTo({...owner, namespace: metadata.namespace}))),
+  Labels: labelChips(metadata.labels),
+});
 
 export function Summary(subject) {
-  const {kind, namespace, object, pods} = subject;
+  const {kind, namespace, name, object, pods} = subject;
+  const own = (SUMMARIES.get(kind.id) ?? generic)({spec: {}, status: {}, ...object}, subject);
   // A node's events may name it in place of its uid.
-  const about = kind.id === 'nodes' ? `involvedObject.kind=Node,involvedObject.name=${object.metadata.name}`
-    : `involvedObject.uid=${object.metadata.uid}`;
-  const data = kind.id === 'configmaps' && object.data;
+  const about = kind.id === 'nodes' ? `involvedObject.kind=Node,involvedObject.name=${name}` : `involvedObject.uid=${object.metadata.uid}`;
   return h('div', null,
     panels(PANELS.filter(panel => panel.top), subject),
-    facts(object),
+    facts({...own.facts, ...commonFacts(object)}),
     panels(PANELS.filter(panel => !panel.top), subject),
-    kind.id === 'pods' ? containers(object) : pods && section('Pods', h(Rows, pods)),
-    data && section('Data', table(['Key', 'Value'], Object.entries(data).map(([key, text]) => [key, h('pre', null, text)]))),
+    own.abovePods,
+    kind.id !== 'pods' && pods && section('Pods', h(Rows, pods)),
+    own.sections,
     conditions(object),
-    may('list', kinds.get('events'), namespace) && section('Events', events(namespace, about, 30)));
+    may('list', kinds.get('events'), namespace) && section('Events', events(namespace, about, 30)),
+    annotations(object));
 }

@@ -20,6 +20,7 @@ BUILD_PACKAGES=(
     gcc g++ libc6-dev cmake ninja-build pkg-config python3 esbuild node-preact node-xterm libre2-dev libzstd-dev
     libmicrohttpd-dev libgnutls28-dev nettle-dev libjansson-dev libyaml-dev libsodium-dev liblmdb-dev libnghttp2-dev
     libcurl4-gnutls-dev libprotobuf-c-dev protobuf-c-compiler libnftables-dev zlib1g-dev libgmp-dev libwebsockets-dev libssl-dev libldns-dev libcmocka-dev
+    libjs-codemirror node-yaml node-diff
 )
 RUN_PACKAGES=(containerd runc containernetworking-plugins iproute2 nftables curl haproxy)
 
@@ -51,7 +52,7 @@ packages_unlock() {
 install_packages() {
     local missing=() package
     for package in "$@"; do
-        case $package in lib* | *-dev) [ "$package" = dpkg-dev ] || package+=${CROSS:+:$ARCH} ;; esac
+        case $package in libjs-*) ;; lib* | *-dev) [ "$package" = dpkg-dev ] || package+=${CROSS:+:$ARCH} ;; esac
         dpkg-query -W -f '${Status}' "$package" 2>/dev/null | grep -q '^install ok installed' || missing+=("$package")
     done
     [ ${#missing[@]} -gt 0 ] || return 0

@@ -1,7 +1,7 @@
-# The files of ui/, bundled with Debian's Preact and xterm.js, as the table of files.h.
+# The files of ui/, bundled with Debian's JavaScript libraries, as the table of files.h.
 find_program(ESBUILD esbuild REQUIRED)
 find_path(NODE_MODULES preact/package.json PATHS /usr/share/nodejs NO_CMAKE_FIND_ROOT_PATH REQUIRED)
-file(GLOB page_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/ui/*)
+file(GLOB_RECURSE page_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/ui/*)
 add_custom_command(
   OUTPUT ${CMAKE_BINARY_DIR}/page_files.c
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/cmake/bundle_page.py ${ESBUILD} ${NODE_MODULES}
