@@ -1,6 +1,7 @@
 /* See revive.h. */
 #include "helpers/revive.h"
 
+#include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "object/storage.h"
@@ -40,17 +41,17 @@ static bool is_finished_job(const char *resource, const json_t *object)
 }
 
 /* A pod also owns the claims of a StatefulSet that is scaled down, but their names end with the pod's. */
-static bool is_ephemeral_claim(const json_t *claim)
+bool revive_is_ephemeral_claim(const json_t *claim)
 {
     const json_t *owner = kube_controller(claim);
-    const char *pod = json_str_or_empty(owner, "name");
-    return matches(json_str(owner, "kind"), "Pod") && !strncmp(kube_name(claim), pod, strlen(pod));
+    mem_auto char *of_stateful_set = mem_printf("*-%s", json_str_or_empty(owner, "name"));
+    return matches(json_str(owner, "kind"), "Pod") && !matches(kube_name(claim), of_stateful_set);
 }
 
 bool revive_is_derived(const char *resource, const json_t *object)
 {
     if (!strcmp(resource, "persistentvolumeclaims"))
-        return is_ephemeral_claim(object);
+        return revive_is_ephemeral_claim(object);
     if (!strcmp(resource, "configmaps") && !strcmp(kube_name(object), "kube-root-ca.crt"))
         return true;
     if (matches(resource, "@(configmaps|secrets)")) /* a pod's, such as a leader lock, ends with the pod */

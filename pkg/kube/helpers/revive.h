@@ -17,6 +17,9 @@ int revive_rank(const char *resource);
  * and finished Jobs hold state, so they do not count even if a controller owns them. */
 bool revive_is_derived(const char *resource, const json_t *object);
 
+/* Whether a claim is that of a pod's ephemeral volume. */
+bool revive_is_ephemeral_claim(const json_t *claim);
+
 /* Why the object must not be created again; NULL: it may be. A constant. */
 const char *revive_obstacle(const char *resource, const json_t *object);
 

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "helpers/csi.h"
+#include "helpers/revive.h"
 #include "object/storage.h"
 #include "object/storage_trash.h"
 
@@ -53,7 +54,7 @@ static int find_volumes(struct volume_binder *b, const json_t *claim, json_t **v
 static bool bypasses_trash(const json_t *claim)
 {
     const char *wish = kube_annotation(claim, TRASH_ANNOTATION);
-    return wish ? !strcmp(wish, "false") : !strcmp(json_str_or_empty(kube_controller(claim), "kind"), "Pod");
+    return wish ? !strcmp(wish, "false") : revive_is_ephemeral_claim(claim);
 }
 
 /* Notes on the volume that the claim was deleted, and did not only vanish: without that nobody removes data.
