@@ -27,7 +27,8 @@ static int ask(struct http_work *work, const json_t *question, int patience_s)
                                                     &answer, &request->err)
                                 : ERR_METHOD;
     if (rc == ERR_METHOD)
-        return err_set(&request->err, ERR_NOT_ACCEPTABLE, "it runs no pods, or an earlier release");
+        return err_set(&request->err, ERR_NOT_ACCEPTABLE,
+                       "it is still starting, runs no pods, or runs an earlier release");
     if (!rc)
         json_dump_buf(&work->body, answer);
     return rc;
