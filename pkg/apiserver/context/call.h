@@ -60,7 +60,7 @@ struct api_call {
     int64_t now_us;
     char manager[VERBS_MANAGER_MAX + 1]; /* whose fields they become */
     bool dry_run;
-    bool applied; /* an apply, or a Scale, has set managedFields already */
+    bool applied; /* an apply, a Scale or an undo has set managedFields already */
     json_t *warnings;
     json_t *causes;
     json_t *patch_faults; /* what the body of a patch has twice, or has no use for; NULL: not looked at */

@@ -40,10 +40,10 @@ static void set_now(json_t *event, const char *name)
     json_set_str(event, name, now);
 }
 
-static void set_user(struct http_request *request, const char *name)
+static void set_user(json_t *event, const char *name, const struct http_request *request)
 {
     struct api_user user = api_identity_user(request->who);
-    json_object_set_new(request->audit->event, name, user.name ? api_user_info(&user) : json_object());
+    json_object_set_new(event, name, user.name ? api_user_info(&user) : json_object());
 }
 
 json_t *http_audit_annotations(struct http_request *request)
@@ -119,10 +119,27 @@ static json_t *object_ref(const struct rbac_attributes *attributes, const char *
     return ref;
 }
 
+static json_t *new_event(struct http_request *request, const struct rbac_attributes *attributes,
+                         const char *version, enum audit_level level)
+{
+    char id[RAND_UUID_MAX], address[HTTP_ADDRESS_MAX];
+    rand_uuid(id);
+    json_t *event = json_pack("{ss ss ss ss ss s[s]}", "kind", "Event", "apiVersion", "audit.k8s.io/v1",
+                              "level", audit_levels[level], "auditID", id, "stage", "", "sourceIPs",
+                              http_client_address(request, address));
+    set_text(event, "requestURI", request->uri);
+    set_text(event, "verb", attributes->verb);
+    set_user(event, "user", request);
+    set_text(event, "userAgent", http_header(request, "User-Agent"));
+    if (!attributes->path)
+        json_object_set_new(event, "objectRef", object_ref(attributes, version));
+    set_now(event, "requestReceivedTimestamp");
+    return event;
+}
+
 void http_audit_begin(struct http_request *request)
 {
     const struct audit *log = request->http->server->audit;
-    char id[RAND_UUID_MAX], address[HTTP_ADDRESS_MAX];
     if (!log)
         return;
     struct rbac_attributes attributes = http_attributes(request);
@@ -133,19 +150,9 @@ void http_audit_begin(struct http_request *request)
         free(selected);
         return;
     }
-    rand_uuid(id);
-    json_t *event = json_pack("{ss ss ss ss ss s[s]}", "kind", "Event", "apiVersion", "audit.k8s.io/v1",
-                              "level", audit_levels[verdict.level], "auditID", id, "stage", "", "sourceIPs",
-                              http_client_address(request, address));
+    json_t *event = new_event(request, &attributes, request->route.version, verdict.level);
     request->audit =
         mem_dup(&(struct http_audit){verdict, event, selected, false}, sizeof(struct http_audit));
-    set_text(event, "requestURI", request->uri);
-    set_text(event, "verb", attributes.verb);
-    set_user(request, "user");
-    set_text(event, "userAgent", http_header(request, "User-Agent"));
-    if (!attributes.path)
-        json_object_set_new(event, "objectRef", object_ref(&attributes, request->route.version));
-    set_now(event, "requestReceivedTimestamp");
     record(request, AUDIT_RECEIVED);
 }
 
@@ -155,7 +162,7 @@ void http_audit_impersonation(struct http_request *request, bool granted)
         return;
     request->audit->undecided = !granted;
     if (granted)
-        set_user(request, "impersonatedUser");
+        set_user(request->audit->event, "impersonatedUser", request);
 }
 
 /* ---- objects ---- */
@@ -315,4 +322,37 @@ void http_audit_end(struct http_request *request)
     json_decref(request->audit->event);
     free(request->audit->selected);
     free(request->audit);
+}
+
+void http_audit_inner(struct http_request *request, const struct api_request *write,
+                      const struct api_response *response)
+{
+    struct audit *log = request->http->server->audit;
+    char tx[2 * TX_ID_SIZE + 1];
+    if (!log)
+        return;
+    const struct rbac_attributes attributes = {.user = write->user.name,
+                                               .groups = write->user.groups,
+                                               .group_count = write->user.group_count,
+                                               .verb = api_verb_name(write->verb),
+                                               .group = write->kind->group,
+                                               .resource = write->kind->plural,
+                                               .subresource = "",
+                                               .namespace = write->namespace,
+                                               .name = json_str(write->body_value, "metadata", "name")
+                                                           ?: write->name};
+    struct audit_verdict verdict = audit_policy_judge(audit_policy(log), &attributes);
+    if (verdict.level == AUDIT_NONE || verdict.omitted & 1u << AUDIT_COMPLETE)
+        return;
+    json_auto_t *event = new_event(request, &attributes, write->kind->version, AUDIT_METADATA);
+    const json_t *outer = request->audit ? request->audit->event : NULL;
+    if (!json_object_set(event, "impersonatedUser", json_at(outer, "impersonatedUser")))
+        json_object_set(event, "user", json_at(outer, "user"));
+    json_object_set_new(event, "responseStatus", json_pack("{s{} si}", "metadata", "code", response->status));
+    hex_encode(tx, response->tx_id, TX_ID_SIZE);
+    if (response->has_tx)
+        json_set_str(json_object_ensure(event, "annotations"), "katena.io/tx", tx);
+    json_set_str(event, "stage", audit_stages[AUDIT_COMPLETE]);
+    set_now(event, "stageTimestamp");
+    audit_write(log, event);
 }

@@ -19,4 +19,9 @@ void http_audit_answer(struct http_request *request);
 void http_audit_head(struct http_request *request, struct MHD_Response *response);
 void http_audit_end(struct http_request *request);
 
+/* Records a write that a request has made in process for its user, as an event of its own at the level
+ * Metadata at most. On the thread that has the request. */
+void http_audit_inner(struct http_request *request, const struct api_request *write,
+                      const struct api_response *response);
+
 #endif

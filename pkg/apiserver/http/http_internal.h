@@ -40,6 +40,7 @@
 #ifndef KATENA_HTTP_INTERNAL_H
 #define KATENA_HTTP_INTERNAL_H
 
+#include "base/rand.h"
 #include "base/fair_share.h"
 #include "context/fair_queue.h"
 #include "http/http_send.h"
@@ -137,10 +138,11 @@ struct http_request {
     bool has_body;
     bool closes; /* nothing more is read from the connection: its end is not certain, or it is one too many */
     char content_type[128];
-    char *selector;  /* made for a watch of one object */
-    struct err err;  /* set: the request fails, whatever its body */
-    bool lasting;    /* the answer may be kept for a day */
-    int status;      /* of the answer, for the metrics */
+    char write_session[RAND_UUID_MAX]; /* for api.session, if the client has sent none */
+    char *selector;                    /* made for a watch of one object */
+    struct err err;                    /* set: the request fails, whatever its body */
+    bool lasting;                      /* the answer may be kept for a day */
+    int status;                        /* of the answer, for the metrics */
     bool upgraded;   /* the connection has left HTTP: nothing can be answered on it any more */
     bool counted;    /* in http->active */
     bool holds_port; /* in http->port_holders */

@@ -89,6 +89,7 @@ static void attempt_begin(struct orphan_attempt *a, struct orphan_conflicts *con
         .namespace = "",
         .name = "",
         .grace_period_s = -1,
+        .session = json_str(a->intent, "session"),
         .commit_final = ledger_tx_wants_final(tx),
     };
     a->kinds = kinds_now(a->server->kinds);

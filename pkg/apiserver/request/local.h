@@ -14,4 +14,11 @@ void api_local_client_free(struct client *client);
 void api_local_client_measure(struct client *client);
 void api_local_client_metrics(struct client *client, struct buf *out);
 
+/* Handles requests of any user together, so that their writes share blocks, and waits for all responses. The
+ * caller frees those. */
+void api_handle_all(struct api_server *server, struct api_request *requests, struct api_response **responses,
+                    size_t count);
+/* The error that a response reports; 0: none. */
+int api_response_error(const struct api_response *response, struct err *err);
+
 #endif

@@ -139,6 +139,18 @@ static struct api_response *handle(struct api_server *server, struct api_request
     return answer.response;
 }
 
+void api_handle_all(struct api_server *server, struct api_request *requests, struct api_response **responses,
+                    size_t count)
+{
+    mem_auto struct answer *answers = mem_calloc(count, sizeof(*answers));
+    for (size_t i = 0; i < count; i++)
+        answers[i].in_switch = manner_of(server, CLIENT_WAIT);
+    while (!handle_round(server, requests, answers, count))
+        ;
+    for (size_t i = 0; i < count; i++)
+        responses[i] = answers[i].response;
+}
+
 static const enum api_verb verbs[] = {
     [CLIENT_GET] = API_GET,
     [CLIENT_LIST] = API_LIST,
@@ -244,8 +256,10 @@ static int code_of(int status, const char *reason)
     return ERR_INTERNAL;
 }
 
-static int read_failure(const struct api_response *response, struct err *err)
+int api_response_error(const struct api_response *response, struct err *err)
 {
+    if (response->status < 400)
+        return 0;
     json_auto_t *status = json_parse_stored(buf_str(&response->body), response->body.len, NULL);
     return err_set(err, code_of(response->status, json_str_or_empty(status, "reason")), "%s",
                    json_str_or_empty(status, "message"));
@@ -254,10 +268,9 @@ static int read_failure(const struct api_response *response, struct err *err)
 static int read_answer(const struct api_request *request, struct api_response *response,
                        const struct client_request *asked, json_t **out, struct err *err)
 {
-    if (response->status >= 400)
-        return read_failure(response, err);
-    if (!out)
-        return 0;
+    int rc = api_response_error(response, err);
+    if (rc || !out)
+        return rc;
     *out = response->list ? read_list(request->kind, response->list, asked)
                           : read_object(&response->body, asked->extent);
     return *out ? 0 : err_set(err, ERR_INTERNAL, "the response is not JSON");

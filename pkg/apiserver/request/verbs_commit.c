@@ -78,6 +78,7 @@ static void write_intent(struct api_call *call, const struct call_write *write, 
 {
     buf_puts(out, call->wait_final || call->request->commit_final ? LEDGER_INTENT_FINAL : "{");
     write_fact(out, "verb", write->verb);
+    write_fact(out, "session", call->request->session);
     write_fact(out, "fieldManager", call->manager);
     write_fact(out, "uid", uid);
     write_credentials(out, write->user ?: &call->request->user);

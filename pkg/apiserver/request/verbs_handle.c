@@ -177,6 +177,7 @@ void api_handle(struct api_server *server, struct api_request *request, api_done
                               .kind = schema_stored(request->kind),
                               .form = request->kind,
                               .dry_run = request->dry_run,
+                              .applied = request->restores,
                               .now_us = api_request_now(request)};
     choose_manager(call);
     guards_begin(call);

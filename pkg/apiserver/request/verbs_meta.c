@@ -31,10 +31,11 @@ static void generate_name(json_t *metadata, char suffix[GENERATED_SUFFIX + 1])
 static void complete(const struct api_call *call, json_t *object)
 {
     const struct kind_rules *rules = kind_rules(call->kind);
-    bool has_status = schema_subresource_find(call->kind, "status");
-    if (has_status && call->kind->custom)
+    bool restores_status = call->request->restores && json_at(call->request->body_value, "status");
+    bool resets_status = !restores_status && schema_subresource_find(call->kind, "status");
+    if (resets_status && call->kind->custom)
         json_object_del(object, "status");
-    else if (has_status && !rules->brings_status)
+    else if (resets_status && !rules->brings_status)
         json_object_set_new(object, "status", json_object());
     if (rules->create)
         rules->create(object, call->now_us);

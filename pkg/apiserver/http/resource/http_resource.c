@@ -298,6 +298,19 @@ int http_resource_authorize(struct http_request *request)
     return api_authorize_request(request->http->server, &api, &request->err);
 }
 
+/* kubectl sends one UUID with all requests of a run. A deletecollection may take several transactions. */
+static const char *session_of(struct http_request *request)
+{
+    const char *sent = http_header(request, "Kubectl-Session") ?: "";
+    size_t len = strspn(sent, "0123456789abcdefABCDEF-");
+    if (len && len < RAND_UUID_MAX && !sent[len])
+        return sent;
+    if (request->verb != API_DELETE_COLLECTION)
+        return NULL;
+    rand_uuid(request->write_session);
+    return request->write_session;
+}
+
 enum MHD_Result http_resource_run(struct http_request *request)
 {
     json_t *options = http_connect_options(request);
@@ -320,6 +333,7 @@ enum MHD_Result http_resource_run(struct http_request *request)
         .connect = options,
         .annotations = http_audit_annotations(request),
         .user_agent = http_header(request, "User-Agent"),
+        .session = session_of(request),
     };
     const char *level = http_header(request, "Katena-Commit");
     if (level && query_put_commit(&request->query, level, &request->err))
