@@ -17,7 +17,7 @@ const struct command *command_find(const char *name); /* NULL: there is none */
 extern const struct help backup_help, capacity_help, chain_help, check_help, completion_help, crictl_help,
     ctr_help, demo_help, diff_help, get_help, image_help, import_help, kubeconfig_help, kubectl_help,
     manifest_help, move_help, node_help, partition_help, release_help, restore_help, server_help,
-    support_bundle_help, token_help, ui_help, upgrade_help, version_help, volume_help, wait_help;
+    support_bundle_help, token_help, ui_help, undo_help, upgrade_help, version_help, volume_help, wait_help;
 
 int cmd_server(int argc, char **argv);
 int cmd_check(int argc, char **argv);
@@ -44,6 +44,7 @@ int cmd_volume(int argc, char **argv);
 int cmd_image(int argc, char **argv);
 int cmd_ctr(int argc, char **argv);
 int cmd_crictl(int argc, char **argv);
+int cmd_undo(int argc, char **argv);
 int cmd_wait(int argc, char **argv);
 int cmd_support_bundle(int argc, char **argv);
 int cmd_version(int argc, char **argv);

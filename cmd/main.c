@@ -40,6 +40,7 @@ const struct command commands[] = {
     {cmd_image, .help = &image_help},
     {cmd_ctr, .help = &ctr_help},
     {cmd_crictl, .help = &crictl_help},
+    {cmd_undo, .help = &undo_help},
     {cmd_wait, .help = &wait_help},
     {cmd_kubeconfig, .help = &kubeconfig_help},
     {cmd_manifest, .help = &manifest_help},

@@ -79,11 +79,12 @@ katena_embed(cluster bootstrap_rbac api/bootstrap/rbac.json)
 katena_embed_folder(cluster bootstrap_controllers api/bootstrap/controllers)
 katena_embed(cluster bootstrap_flowcontrol api/bootstrap/flowcontrol.json)
 katena_component(apiserver/history DEPS cluster)
+katena_component(apiserver/undo DEPS history helm replay)
 katena_component(apiserver/health DEPS history ingress)
 katena_component(apiserver/dashboard DEPS usage health)
 include(apiserver/dashboard/files.cmake)
 katena_component(apiserver/aggregator DEPS request)
-katena_component(apiserver/http DEPS request blob aggregator audit fairness cluster dashboard stream LIBS PkgConfig::MICROHTTPD PkgConfig::ZLIB)
+katena_component(apiserver/http DEPS request blob aggregator audit fairness cluster dashboard undo stream LIBS PkgConfig::MICROHTTPD PkgConfig::ZLIB)
 katena_component(apiserver/server DEPS http merge)
 
 # Operations

@@ -20,6 +20,7 @@
 #include "http/http_grant.h"
 #include "http/http_share.h"
 #include "http/paths/http_dashboard.h"
+#include "http/paths/http_undo.h"
 #include "http/paths/http_peer_rpc.h"
 #include "http/proxy/http_aggregate.h"
 #include "http/proxy/http_relay.h"
@@ -318,7 +319,7 @@ static int prepare(struct http_request *request)
     http_aggregate_find(request);
     if (request->route.what == ROUTE_RESOURCE)
         return request->elsewhere ? http_aggregate_prepare(request) : http_resource_prepare(request);
-    if (http_katena_public(request) || http_dashboard_handles(request))
+    if (http_katena_public(request) || http_dashboard_handles(request) || request->route.what == ROUTE_UNDO)
         return 0;
     return http_history_authorizes(request) ? 0 : authorize_path(request);
 }
@@ -370,6 +371,8 @@ static enum MHD_Result run(struct http_request *request)
         return http_resource_run(request);
     if (request->route.what == ROUTE_NEIGHBOURS)
         return http_peer_rpc_run(request);
+    if (request->route.what == ROUTE_UNDO)
+        return http_undo_run(request);
     if (http_katena_handles(request))
         return http_katena_run(request);
     if (http_dashboard_handles(request))
@@ -416,6 +419,8 @@ enum MHD_Result http_access(void *cls, struct MHD_Connection *mhd, const char *u
         return http_relay_resume(request);
     if (atomic_load(&request->meeting) == HTTP_DONE && http_dashboard_handles(request))
         return http_dashboard_resume(request);
+    if (atomic_load(&request->meeting) == HTTP_DONE && request->route.what == ROUTE_UNDO)
+        return http_undo_resume(request);
     if (request->work && atomic_load(&request->meeting) == HTTP_DONE && request->route.what != ROUTE_RESOURCE)
         return http_work_resume(request);
     if (atomic_load(&request->meeting) == HTTP_DONE && http_katena_handles(request))

@@ -86,7 +86,8 @@ static void parse_katena(struct route *out, const struct parts *parts)
         {"status", ROUTE_STATUS, 3},   {"nodes", ROUTE_NODES, 4},     {"tx", ROUTE_TX, 4},
         {"usage", ROUTE_USAGE, 3},     {"upgrade", ROUTE_UPGRADE, 3}, {"partition", ROUTE_PARTITION, 3},
         {"volumes", ROUTE_VOLUMES, 4}, {"ui", ROUTE_PAGE_VIEW, 4},    {"neighbours", ROUTE_NEIGHBOURS, 4},
-        {"images", ROUTE_IMAGES, 4},   {"trash", ROUTE_TRASH, 3},     {"history", ROUTE_HISTORY, 4}};
+        {"images", ROUTE_IMAGES, 4},   {"undo", ROUTE_UNDO, 4},       {"trash", ROUTE_TRASH, 3},
+        {"history", ROUTE_HISTORY, 4}};
     for (size_t i = 0; i < sizeof(known) / sizeof(*known); i++)
         if (parts->count >= 3 && parts->count <= known[i].parts_max && strcmp(part_at(parts, 1), "v1") == 0 &&
             strcmp(part_at(parts, 2), known[i].word) == 0) {

@@ -25,6 +25,7 @@ enum route_what {
     ROUTE_JWKS,             /* /openid/v1/jwks */
     ROUTE_OPENID,           /* /.well-known/openid-configuration */
     ROUTE_PAGE,             /* /ui, /ui/FILE (its name) */
+    ROUTE_UNDO,             /* /katena/v1/undo/NAME */
     ROUTE_PAGE_VIEW,        /* /katena/v1/ui/NAME */
     ROUTE_CHAIN,            /* /katena/v1/chain, /katena/v1/chain/SUBCOMMAND (its name) */
     ROUTE_HISTORY,          /* /katena/v1/history/NAME */

@@ -1,0 +1,161 @@
+/* A plan and its result as JSON (docs/operations/undo.md#the-api). It has no values of Secrets. */
+#include "undo/undo_internal.h"
+
+#include "base/hex.h"
+#include "base/timefmt.h"
+
+static const char *const actions[] = {
+    [STEP_NONE] = "bind", /* only shown for a claim that lacks its volume */
+    [STEP_CREATE] = "create",   [STEP_UPDATE] = "revert", [STEP_DELETE] = "delete",
+    [STEP_DERIVED] = "derived", [STEP_WAIT] = "wait",     [STEP_CONFLICT] = "conflict",
+    [STEP_LOST] = "lost",
+};
+
+static const struct {
+    const char *name, *text;
+} volume_states[] = {
+    [VOLUME_RELEASED] = {"released", "with its volume, which was retained"},
+    [VOLUME_IN_TRASH] = {"trash", "with its data from the trash"},
+    [VOLUME_UNKNOWN] = {"unknown", "its volume is still being deleted, or its node is unreachable. The claim "
+                                   "stays Pending until you repeat the undo"},
+    [VOLUME_GONE] = {"gone", "its data is gone, so the claim stays Pending. Restore it from a backup, or "
+                             "delete it to begin with an empty volume"},
+};
+
+static json_t *describe_key(const struct resource_key *key)
+{
+    return json_pack("{ss ss ss ss}", "group", key->group, "resource", key->resource, "namespace",
+                     key->namespace, "name", key->name)
+               ?: json_object();
+}
+
+json_t *undo_describe_change(const struct undo_caller *caller, struct history *history,
+                             const struct history_entry *entry, size_t output)
+{
+    char id[2 * TX_ID_SIZE + 1], time[TIMEFMT_MAX];
+    const struct tx *tx = entry->tx;
+    json_t *change = describe_key(&tx->outputs[output].key);
+    json_auto_t *intent = write_log_intent(tx);
+    hex_encode(id, tx->id, TX_ID_SIZE);
+    timefmt_seconds(time, entry->time_us / 1000000);
+    json_set_str(change, "transaction", id);
+    json_set_str(change, "time", time);
+    json_set_str(change, "verb", write_log_is_undo(json_str_or_empty(intent, "session")) ? "undo" : tx->verb);
+    if (!strcmp(tx->user, caller->user.name) || history_may_see_users(history, &caller->user))
+        json_set_str(change, "user", tx->user);
+    return change;
+}
+
+static void add_clause(struct buf *text, const char *clause)
+{
+    if (clause)
+        buf_printf(text, "%s%s", text->len ? "; " : "", clause);
+}
+
+static void add_list(struct buf *text, const char *title, const json_t *list)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        if (!i)
+            add_clause(text, title);
+        buf_printf(text, "%s%s", i ? ", " : " ", json_or_empty_(json_array_get(list, i)));
+    }
+}
+
+static json_t *describe_step(const struct step *step)
+{
+    const struct step_decision *decision = &step->decision;
+    bool is_claim = !strcmp(step->facts.resource, "persistentvolumeclaims");
+    json_t *item = describe_key(&step->write->key);
+    buf_auto struct buf text = BUF_INIT;
+    if (decision->action == STEP_UPDATE)
+        history_summarize(&text, step->facts.live, decision->object);
+    if (decision->action == STEP_DELETE && is_claim)
+        add_clause(&text, "its volume is released");
+    if (decision->action == STEP_WAIT) {
+        add_clause(&text,
+                   is_claim ? "its deletion waits for the pods that use it" : "it is still being deleted");
+        add_list(&text, "finalizers:", json_at(step->facts.live, "metadata", "finalizers"));
+    }
+    add_clause(&text, decision->reason);
+    add_list(&text, "changed later, and kept:", decision->conflicts);
+    add_clause(&text, volume_states[step->volume_state].text);
+    json_set_str(item, "kind", json_str_or_empty(step_sample(step), "kind"));
+    json_object_update_new(item, json_pack("{ss ss* sO* ss*}", "action", actions[decision->action], "volume",
+                                           volume_states[step->volume_state].name, "conflicts",
+                                           json_array_size(decision->conflicts) ? decision->conflicts : NULL,
+                                           "note", step->note));
+    json_object_set_new(item, "message", json_string(buf_str(&text)));
+    if (step->error)
+        json_object_set_new(item, "error", json_string(step->error) ?: json_string("it was refused"));
+    return item;
+}
+
+static bool is_shown(const struct step *step)
+{
+    return step->error || step->volume_state ||
+           (step->decision.action != STEP_NONE && step->decision.action != STEP_DERIVED);
+}
+
+/* It changes with each step's outcome and with each user's write of its object, but not with a status. */
+void undo_fingerprint(char out[FINGERPRINT_MAX], const struct undo *undo)
+{
+    buf_auto struct buf text = BUF_INIT;
+    const struct step *step;
+    undo_each_step(undo, step)
+    {
+        const struct write *last = write_log_newest(&undo->log, &step->write->key);
+        if (!is_shown(step))
+            continue;
+        while (last > step->write && last->actor == HISTORY_CONTROLLER)
+            last = last->older;
+        buf_printf(&text, "%d %d %zu %u ", step->decision.action, step->volume_state,
+                   json_array_size(step->decision.conflicts), last->output);
+        buf_append(&text, last->tx_id, TX_ID_SIZE);
+    }
+    fingerprint(out, buf_str(&text), text.len);
+}
+
+static void add_target(json_t *plan, const struct undo *undo)
+{
+    char time[TIMEFMT_MAX], digest[FINGERPRINT_MAX];
+    json_t *request = json_object_ensure(plan, "request");
+    if (undo->anchor) {
+        json_object_set_new(plan, "change",
+                            undo_describe_change(undo->caller, undo->history, undo->anchor, 0));
+        json_object_set(request, "transaction", json_at(plan, "change", "transaction"));
+    } else {
+        timefmt_micro(time, undo->to_us);
+        json_set_str(request, "namespace", undo->namespace);
+        json_set_str(request, "to", time);
+    }
+    undo_fingerprint(digest, undo);
+    json_set_str(request, "fingerprint", digest);
+}
+
+json_t *undo_describe(const struct undo *undo)
+{
+    json_t *steps = json_array(), *derived = json_object();
+    bool waiting = undo_is_waiting(undo), complete = true, writes = undo->resumed;
+    const struct step *step;
+    undo_each_step(undo, step)
+    {
+        enum step_action action = step->decision.action;
+        const char *kind = json_str_or_empty(step_sample(step), "kind");
+        if (waiting ? action == STEP_WAIT : is_shown(step))
+            json_array_append_new(steps, describe_step(step));
+        if (action == STEP_DERIVED)
+            json_set_int(derived, kind, json_int_or(0, derived, kind) + 1);
+        writes |= action == STEP_CREATE || action == STEP_UPDATE || action == STEP_DELETE ||
+                  step->volume_state == VOLUME_RELEASED || step->volume_state == VOLUME_IN_TRASH;
+        complete &= action != STEP_CONFLICT && !json_array_size(step->decision.conflicts) && !step->error &&
+                    step->volume_state != VOLUME_GONE && step->volume_state != VOLUME_UNKNOWN &&
+                    (action != STEP_LOST || step->write->actor == HISTORY_CONTROLLER);
+    }
+    json_t *plan =
+        json_pack("{so so sb sb sb sb}", "steps", steps, "derived", derived, "resumed", undo->resumed,
+                  "waiting", waiting, "writes", writes && !waiting, "complete", complete && !waiting);
+    if (undo->warning)
+        json_set_str(plan, "warning", undo->warning);
+    add_target(plan, undo);
+    return plan;
+}

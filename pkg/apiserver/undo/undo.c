@@ -1,0 +1,153 @@
+/* See undo.h; undo_internal.h lists the stages. */
+#include "undo/undo_internal.h"
+
+#include "base/clock.h"
+#include "client/event.h"
+#include "client/event_once.h"
+#include "request/handle.h"
+#include "request/local.h"
+
+#include <unistd.h>
+
+#define PAUSE_US 50000
+
+static const char *const system_groups[] = {"system:masters"};
+
+bool undo_pause(const struct undo *undo, int64_t deadline_us)
+{
+    if (*undo->caller->left || clock_mono_us() >= deadline_us)
+        return false;
+    usleep(PAUSE_US);
+    return true;
+}
+
+bool undo_is_waiting(const struct undo *undo)
+{
+    const struct step *step;
+    undo_each_step(undo, step)
+    {
+        if (step->decision.action == STEP_WAIT)
+            return true;
+    }
+    return false;
+}
+
+static void undo_close(struct undo *undo)
+{
+    undo_free_steps(undo);
+    write_log_free(&undo->log);
+    history_entry_free(undo->anchor);
+    history_close(undo->history);
+    kind_set_release(undo->kinds);
+    api_local_client_free(undo->system);
+    free(undo->namespace);
+    free(undo->session);
+}
+
+/* Computes the plan. undo_close follows in any case. */
+static int undo_open(struct undo *undo, const struct undo_caller *caller, const json_t *input,
+                     struct err *err)
+{
+    *undo = (struct undo){.caller = caller,
+                          .history = history_open(caller->server),
+                          .system = api_local_client(caller->server, UNDO_SYSTEM_USER, system_groups, 1)};
+    client_await_settled(undo->system, caller->left);
+    undo->kinds = client_kinds(undo->system);
+    undo->read_us = clock_wall_us();
+    int rc = undo_select_target(undo, input, err) ?: undo_make_steps(undo, err);
+    if (rc)
+        return rc;
+    undo_relate_steps(undo);
+    return undo_is_waiting(undo) ? 0 : undo_find_volumes(undo, err);
+}
+
+int undo_plan(const struct undo_caller *caller, const json_t *input, json_t **out, struct err *err)
+{
+    struct undo undo;
+    int rc = undo_open(&undo, caller, input, err);
+    *out = rc ? NULL : undo_describe(&undo);
+    undo_close(&undo);
+    return rc;
+}
+
+static int check_current(const struct undo *undo, const json_t *input, struct err *err)
+{
+    char digest[FINGERPRINT_MAX];
+    undo_fingerprint(digest, undo);
+    if (undo_is_waiting(undo) || strcmp(digest, json_str_or_empty(input, "fingerprint")) != 0)
+        return err_set(
+            err, ERR_CONFLICT,
+            "the plan is out of date, because its objects have changed. Nothing was written; repeat "
+            "the undo to get a new plan");
+    return 0;
+}
+
+int undo_apply(const struct undo_caller *caller, const json_t *input, json_t **out, struct err *err)
+{
+    struct undo undo;
+    int rc = undo_open(&undo, caller, input, err) ?: check_current(&undo, input, err);
+    *out = NULL;
+    if (!rc) {
+        undo_write_steps(&undo);
+        *out = undo_describe(&undo);
+        json_set_str(*out, "transaction", undo.transaction);
+        json_set_str(*out, "session", undo.session);
+    }
+    undo_close(&undo);
+    return rc;
+}
+
+/* ---- finishing ---- */
+
+struct own_write {
+    const char *user, *session;
+    bool found;
+};
+
+static bool find_own_write(void *arg, const struct history_entry *entry)
+{
+    struct own_write *search = arg;
+    json_auto_t *intent = strcmp(entry->tx->user, search->user) != 0 ? NULL : write_log_intent(entry->tx);
+    search->found = !strcmp(json_str_or_empty(intent, "session"), search->session);
+    return !search->found;
+}
+
+/* The mark is the session of an Event's transaction, which stays in the history after the Event expires. */
+static int record_finish(const struct undo_caller *caller, const char *session, struct err *err)
+{
+    json_auto_t *subject = json_pack("{s{ss ss}}", "metadata", "name", "undo", "namespace", "kube-system");
+    mem_auto char *message = mem_printf("%s was completed by %s", session, caller->user.name);
+    const struct event_once about = {UNDO_MANAGER, "Undone", "katena.io/v1", "Transaction", subject};
+    json_auto_t *event = event_once_new(&about, message, clock_wall_us());
+    json_set_str(event, "type", EVENT_NORMAL);
+    struct api_request request = {.user = {UNDO_SYSTEM_USER, "", system_groups, 1, NULL, NULL},
+                                  .verb = API_CREATE,
+                                  .kind = kind_set_by_resource(kind_set_built_in(), "", "v1", "events"),
+                                  .subresource = "",
+                                  .namespace = kube_namespace(event),
+                                  .name = "",
+                                  .body_value = event,
+                                  .in_process = true,
+                                  .field_manager = UNDO_MANAGER,
+                                  .session = session};
+    struct api_response *response;
+    api_handle_all(caller->server, &request, &response, 1);
+    int rc = api_response_error(response, err);
+    api_response_free(response);
+    return rc == ERR_EXISTS ? 0 : rc;
+}
+
+int undo_finish(const struct undo_caller *caller, const json_t *input, json_t **out, struct err *err)
+{
+    struct own_write search = {caller->user.name, json_str_or_empty(input, "session"), false};
+    history_auto struct history *history = history_open(caller->server);
+    int rc = write_log_is_undo(search.session)
+                 ? history_walk(history, HISTORY_ALL, find_own_write, &search, err)
+                 : err_set(err, ERR_BAD_REQUEST, "`session` is not that of an undo");
+    if (search.found)
+        rc = record_finish(caller, search.session, err);
+    else if (rc == ERR_EXPIRED || rc == ERR_UNAVAILABLE) /* it has only bound a volume */
+        rc = 0;
+    *out = rc ? NULL : json_object();
+    return rc;
+}
