@@ -73,7 +73,7 @@ class Browser:
         self.value(script, self.field(label), text)
 
     def click(self, words: str, beside: str = "") -> None:
-        row = f'//li[contains(., "{beside}")]' if beside else ""
+        row = f'//*[self::li or self::tr][contains(., "{beside}")]' if beside else ""
         path = f'{row}//*[self::a or self::button][normalize-space()="{words}"]'
         self.until(words, lambda: self.driver.find_element("xpath", path).click() or True)
 

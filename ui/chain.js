@@ -1,7 +1,8 @@
 // The chain as it grows. Each node has a lane, in which the blocks lie that it made; a cut breaks the lane.
 import {VIEWS, idOf, kinds, may} from './api.js';
-import {bringBack, deed, who} from './history.js';
-import {ago, asked, button, counted, h, heading, hrefOf, number, section, state} from './parts.js';
+import {deed, isController, who} from './history.js';
+import {ago, asked, counted, h, heading, hrefOf, number, section, state} from './parts.js';
+import {undoButton} from './undo.js';
 
 const LANES_MAX = 8;
 const MOMENTS = {
@@ -35,12 +36,12 @@ function changeLine(chain, block, change) {
   const what = `${kind?.kind ?? change.resource} ${change.name}`;
   const gone = change.verb === 'delete';
   const merged = chain.cuts.some(({what, timeUs}) => what === 'back' && change.timeUs < timeUs && timeUs < block.timeUs);
-  const byHand = !change.user?.startsWith('system:') || change.user === 'system:admin';
   return h('p', null,
     who(change.user), ` ${deed(change)} `,
     gone || !kind ? what : h('a', {href: hrefOf(kind.id, change.namespace, change.name, 'history')}, what),
     merged && h('span.chip', null, 'made during the partition'),
-    gone && byHand && kind && may('create', kind, change.namespace) && button('Restore', () => bringBack(kind, change), 'quiet'));
+    gone && !isController(change.user) && kind && may('create', kind, change.namespace) &&
+      undoButton({transaction: change.id}, 'Undo', 'quiet'));
 }
 
 function blockRow(chain, block) {

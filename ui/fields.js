@@ -1,5 +1,8 @@
 // Objects as fields: how two versions differ, and how to take a change back. Pure; undefined is "absent".
 
+// Each `kubectl apply` rewrites it, so it is neither shown nor a conflict.
+const LAST_APPLIED = 'metadata.annotations.kubectl.kubernetes.io/last-applied-configuration';
+
 const isMap = value => value !== null && typeof value === 'object' && !Array.isArray(value);
 const isNamedList = value => Array.isArray(value) && value.every(item => typeof item?.name === 'string') &&
   new Set(value.map(item => item.name)).size === value.length;
@@ -19,10 +22,12 @@ function apart(...values) {
 }
 
 // [{path, before, after}]
-export function differences(before, after, path = '') {
+export const differences = (before, after) => allDifferences(before, after, '').filter(({path}) => path !== LAST_APPLIED);
+
+function allDifferences(before, after, path) {
   if (same(before, after)) return [];
   const parts = apart(before, after);
-  const inner = parts?.members.flatMap(([name, values]) => differences(...values, parts.pathOf(path, name)));
+  const inner = parts?.members.flatMap(([name, values]) => allDifferences(...values, parts.pathOf(path, name)));
   return inner?.length ? inner : [{path, before, after}];
 }
 
@@ -30,6 +35,7 @@ export function differences(before, after, path = '') {
 export function undone(now, before, after, path = '') {
   if (same(before, after) || same(now, before)) return now;
   if (same(now, after)) return before;
+  if (path === LAST_APPLIED) return now;
   const parts = now !== undefined && apart(now, before, after);
   if (!parts) throw new Error(`${path} has been changed again since. Undo that change first.`);
   const members = parts.members.map(([name, values]) => [name, undone(...values, parts.pathOf(path, name))])

@@ -2,11 +2,14 @@
 import {VIEWS, ask, may, pathOf, write} from './api.js';
 import {checkExact, differences, same, undone} from './fields.js';
 import {ago, asked, button, empty, h, table} from './parts.js';
+import {undoButton} from './undo.js';
 
 const IDENTITY = /^(kind|apiVersion|metadata\.(namespace|uid|creationTimestamp))$/;
-const DONE = {create: 'created', delete: 'deleted', apply: 'applied', scale: 'scaled', binding: 'scheduled', status: 'updated the status of'};
+const DONE = {create: 'created', delete: 'deleted', deletecollection: 'deleted', undo: 'undid a change to', apply: 'applied',
+  scale: 'scaled', binding: 'scheduled', status: 'updated the status of'};
 export const deed = ({verb, subresource}) => DONE[subresource] ?? DONE[verb] ?? 'changed';
 export const who = user => h('strong', {title: user}, user?.replace('system:serviceaccount:kube-system:', '') ?? 'Somebody');
+export const isController = user => /^system:(node:|kube-|apiserver|katena|serviceaccount:kube-system:)/.test(user);
 export const shown = value => (typeof value === 'string' && value ? value : JSON.stringify(value));
 
 // Writes what change makes of an object, again if somebody else was faster. False: it is so already.
@@ -16,17 +19,6 @@ export async function rewrite(path, change, tries = 3) {
   if (same(now, next)) return false;
   return write('PUT', path, next).catch(error =>
     (error.code === 409 && tries > 1 ? rewrite(path, change, tries - 1) : Promise.reject(error)));
-}
-
-// Makes anew what the transaction `id` has deleted.
-export async function bringBack(kind, {id, group, resource, namespace, name}) {
-  const {versions} = await ask(`${VIEWS}/history`, {params: {group, resource, namespace, name, from: id}});
-  const last = versions.find(version => version.object)?.object;
-  if (!last) throw new Error('Its last version is encrypted at rest, or older than the retained history.');
-  const {labels, annotations} = last.metadata;
-  const object = checkExact({...last, metadata: {name, labels, annotations}});
-  await write('POST', pathOf({...kind, apiVersion: last.apiVersion}, namespace), object);
-  return `${kind.kind} ${name} was restored.`;
 }
 
 function withVersions({kind: {group, resource}, namespace, name, object}, show) {
@@ -43,16 +35,17 @@ const difference = ({path, before, after}) =>
 
 function change({kind, namespace, name}, version, older) {
   const comparable = version.object && version.object.apiVersion === older?.object?.apiVersion;
-  const undo = async () => {
+  const revert = async () => {
     const path = pathOf({...kind, apiVersion: version.object.apiVersion}, namespace, name);
-    return (await rewrite(path, now => undone(now, older.object, version.object))) ? 'Undone.' : 'That change is already undone.';
+    return (await rewrite(path, now => undone(now, older.object, version.object))) ? 'Reverted.' : 'That change is already reverted.';
   };
-  const undoable = comparable && ['', 'scale'].includes(version.subresource) && may('update', kind, namespace, name);
+  const undoable = !isController(version.user) && ['', 'scale'].includes(version.subresource) && may('update', kind, namespace, name);
   return h('li', {key: version.id},
     h('div.spread', null,
       h('p', null, who(version.user), ` ${deed(version)} it `, h('span.muted', null, ago(version.timeUs / 1000)), ' ',
         h('code.muted', {title: 'Its transaction'}, version.id.slice(0, 12))),
-      undoable && button('Undo', undo)),
+      undoable && h('div.actions', null,
+        comparable && button('Revert only this object', revert, 'quiet'), undoButton({transaction: version.id}))),
     comparable && differences(older.object, version.object).map(difference));
 }
 

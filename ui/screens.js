@@ -32,6 +32,8 @@ export const SCREENS = {
     list('persistentvolumeclaims', 'Volume claims'),
   ],
   Changes: [
+    {id: 'changes', title: 'Recent changes', view: lazy(() => import('./recent.js'), 'Changes')},
+    {id: 'deleted', title: 'Recently deleted', view: lazy(() => import('./recent.js'), 'Deleted')},
     {id: 'chain', title: 'Chain', when: ({self}) => self.seesChain, view: lazy(() => import('./chain.js'), 'Chain')},
     {...list('conflicts.katena.io', 'Conflicts'), view: lazy(() => import('./conflicts.js'), 'Conflicts')},
   ],
@@ -75,4 +77,5 @@ export const PANELS = [
 
 // Panels at the address of an object that does not exist. Props: {self, kind, namespace, name}
 export const MISSING_PANELS = [
+  {view: lazy(() => import('./recent.js'), 'Deletion')},
 ];
