@@ -40,6 +40,7 @@
 #include "replication/replication.h"
 #include "server/server.h"
 #include "usage/sampler.h"
+#include "volume/local/image_mounts.h"
 #include "volume/local/local_volumes.h"
 #include "base/listener.h"
 #include "kubelet/host_logs.h"
@@ -695,6 +696,7 @@ int node_cleanup(const char *data_dir, struct err *err)
     host_logs_withdraw(path);
     pod_thaw_left(path);
     int rc = containerd_stop_all(path, err);
+    image_mounts_detach(path);
     if (!rc)
         fence_file_remove(path);
     return rc ? rc : proxy_cleanup(path, err);

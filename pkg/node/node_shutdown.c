@@ -11,6 +11,7 @@
 #include "ingress/ingress.h"
 #include "kubelet/kubelet.h"
 #include "node/node_vip.h"
+#include "volume/local/image_mounts.h"
 
 #include <string.h>
 #include <unistd.h>
@@ -51,6 +52,7 @@ static bool is_volume(const char *point, const char *relative)
 
 void node_shut_down(struct node *node)
 {
+    mem_auto char *data_dir = mem_strdup(node->data_dir);
     mem_auto char *pods = mem_printf("%s/pods", node->data_dir);
     mem_auto char *volumes = mem_printf("%s/storage", node->data_dir);
     const char *storage_path = node->options.storage_path;
@@ -72,6 +74,7 @@ void node_shut_down(struct node *node)
     if (runs_pods) {
         mounts_detach_below(pods);
         mounts_detach_below(volumes);
+        image_mounts_detach(data_dir);
     }
     if (runs_pods && storage_path)
         mounts_detach_chosen(storage_path, is_volume);

@@ -15,6 +15,7 @@
 #include "pack/disk_reserve.h"
 #include "pack/flow.h"
 #include "volume/claim_volume.h"
+#include "volume/local/image_mounts.h"
 #include "volume/local/kept_lineage.h"
 #include "volume/local/local_volume_plan.h"
 #include "volume/local/path_link.h"
@@ -74,8 +75,9 @@ static void on_claim(void *arg, enum client_event event, const json_t *claim)
 static void on_volume(void *arg, enum client_event event, const json_t *volume)
 {
     struct local_volumes *l = arg;
+    bool limited = kube_annotation(volume, STORAGE_LIMITED_BY) && local_volume_is_here(volume, l->node);
     if (event != CLIENT_SYNCED && event != CLIENT_DELETED &&
-        local_volume_end(volume, NULL, l->node) != LOCAL_VOLUME_STAYS)
+        (limited || local_volume_end(volume, NULL, l->node) != LOCAL_VOLUME_STAYS))
         note(l, volume);
     if (l->copies.on_volume)
         l->copies.on_volume(l->copies.arg, event, volume);
@@ -240,9 +242,10 @@ static int remove_data(struct local_volumes *l, const json_t *volume, struct err
         return err_set(err, ERR_INVALID, "%s is not a directory of this volume", path);
     if (!is_absent(path) && claim_volume_used(l->data_dir, path))
         return err_set(err, ERR_CONFLICT, "%s is still used by a pod", path);
-    if (l->trash && trash_offer(l->trash, volume, &l->stopping, err))
+    if ((l->trash && trash_offer(l->trash, volume, &l->stopping, err)) || delete_data(volume, err))
         return err->code;
-    return delete_data(volume, err);
+    image_mounts_remove(l->data_dir, volume);
+    return 0;
 }
 
 /* The volume may have been retained since it was read, after which nothing holds it. */
@@ -278,7 +281,7 @@ static int find_claim(struct local_volumes *l, const json_t *volume, json_t **cl
 }
 
 /* A volume that is not being deleted yet comes again once it is. */
-static int end(struct local_volumes *l, const char *name, struct err *err)
+static int reconcile_volume(struct local_volumes *l, const char *name, struct err *err)
 {
     json_auto_t *volume = NULL, *claim = NULL;
     client_await_settled(l->client, &l->stopping);
@@ -286,6 +289,8 @@ static int end(struct local_volumes *l, const char *name, struct err *err)
     if (!rc)
         rc = find_claim(l, volume, &claim, err);
     enum local_volume_end due = rc ? LOCAL_VOLUME_STAYS : local_volume_end(volume, claim, l->node);
+    if (!rc && due == LOCAL_VOLUME_STAYS && local_volume_is_here(volume, l->node))
+        return image_mounts_add(l->data_dir, volume, err);
     if (!rc && due == LOCAL_VOLUME_REMOVE)
         rc = check_removable(l, volume, err) ?: remove_data(l, volume, err);
     if (rc && due == LOCAL_VOLUME_REMOVE && rc != ERR_CONFLICT)
@@ -305,7 +310,7 @@ static int work(struct local_volumes *l, const char *key)
     mem_auto char *parts = mem_strdup(key);
     const char *namespace, *name;
     kube_key_split(parts, &namespace, &name);
-    int rc = *namespace ? provision(l, namespace, name, &err) : end(l, name, &err);
+    int rc = *namespace ? provision(l, namespace, name, &err) : reconcile_volume(l, name, &err);
     if (rc)
         log_write(rc == ERR_CONFLICT ? LOG_LEVEL_DEBUG : LOG_LEVEL_WARN, "storage", "%s: %s", key,
                   err.message);

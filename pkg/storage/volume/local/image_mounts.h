@@ -1,0 +1,21 @@
+/*
+ * Remembers where the images of size-limited volumes are mounted, as links in <data-dir>/volume-images. A
+ * class can put them anywhere, and the cleanup of a stopped node has no API to ask.
+ *
+ * volume is a PersistentVolume of this node. Any thread; the calls are idempotent.
+ */
+#ifndef KATENA_VOLUME_IMAGE_MOUNTS_H
+#define KATENA_VOLUME_IMAGE_MOUNTS_H
+
+#include "base/err.h"
+
+#include <jansson.h>
+
+/* These do nothing for a volume without an image. */
+int image_mounts_add(const char *data_dir, const json_t *volume, struct err *err);
+void image_mounts_remove(const char *data_dir, const json_t *volume);
+
+/* Unmounts all of them. The next pod of each mounts it again. */
+void image_mounts_detach(const char *data_dir);
+
+#endif
