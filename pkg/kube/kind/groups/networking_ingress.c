@@ -154,7 +154,7 @@ static void validate_status(struct field_errors *errors, const json_t *ingress, 
         const struct where *at = AT_INDEX(list, i);
         const char *ip = text_at(item, "ip"), *host = text_at(item, "hostname");
         if (*ip)
-            check_legacy_ip(errors, AT(at, "ip"), ip);
+            check_ip(errors, AT(at, "ip"), ip);
         if (*host)
             check_name(errors, AT(at, "hostname"), host, name_check_dns_subdomain);
         check_no_address(errors, AT(at, "hostname"), host);

@@ -678,6 +678,18 @@ static void test_validate_balancers(void **state)
     }
 }
 
+static void test_validate_ingress_at_loopback(void **state)
+{
+    (void)state;
+    struct field_errors errors = {0};
+    json_auto_t *object =
+        parsed("{'status':{'loadBalancer':{'ingress':[{'ip':'127.0.0.1'},{'ip':'1.2.3'}]}}}");
+    validate_subresource(kind_named("Ingress"), "status", object, object, &errors);
+    assert_int_equal(errors.count, 1);
+    assert_string_equal(errors.items[0].field, "status.loadBalancer.ingress[1].ip");
+    field_errors_free(&errors);
+}
+
 static void test_validate_sizes(void **state)
 {
     (void)state;
@@ -725,6 +737,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_validate_config),
     cmocka_unit_test(test_validate_rbac),
     cmocka_unit_test(test_validate_subresources),
+    cmocka_unit_test(test_validate_ingress_at_loopback),
     cmocka_unit_test(test_validate_sizes),
     cmocka_unit_test(test_validate_by_schema),
     cmocka_unit_test(test_what_a_stateful_set_may_change),
