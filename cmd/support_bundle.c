@@ -58,7 +58,8 @@ static const char *const scripts[][2] = {
     {"check.txt", "\"$0\" check --data-dir \"$1\""},
     {"network.txt", "ip address; ip route; ip -6 route; nft list ruleset"},
     {"changes.txt", "\"$0\" chain log --all --without-content --oneline --limit 1000 --data-dir \"$1\""},
-    {"katena.log", "journalctl --unit katena --lines 10000 --output cat --no-pager"},
+    {"katena.log", "if [ -d /run/openrc ]; then tail -n 10000 /var/log/katena.log; "
+                   "else journalctl --unit katena --lines 10000 --output cat --no-pager; fi"},
 };
 
 struct bundle {

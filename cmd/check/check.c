@@ -96,7 +96,7 @@ static void check_programs(struct check *c)
         mem_auto char *bridge = mem_printf("%s/bridge", portable_cni_dir());
         tell(c, access(bridge, X_OK) == 0, NEEDED, "apt install containernetworking-plugins", "CNI plugins");
     }
-    check_program(c, "mkfs.ext4", WANTED, "for volumes of a fixed size: apt install e2fsprogs");
+    check_program(c, "mkfs.ext4", WANTED, "for volumes of a fixed size: install e2fsprogs");
     if (!(c->node->disabled & NODE_INGRESS))
         check_program(c, "haproxy", WANTED, "for Ingresses: apt install haproxy");
 }
@@ -277,7 +277,7 @@ static bool run_checks(struct check *c)
         check_storage_path(c);
     int clock_state = adjtimex(&(struct timex){.modes = 0});
     tell(c, clock_state >= 0 && clock_state != TIME_ERROR, WANTED,
-         "nodes refuse a peer whose clock is off by more than 10 s: apt install systemd-timesyncd",
+         "nodes refuse a peer whose clock is off by more than 10 s: install systemd-timesyncd or chrony",
          "clock synchronization");
     check_policy(c);
     return true;

@@ -25,6 +25,7 @@ make_disk() {
 
 started_by_boot() {
     vm_wait 'grep "server: ready" /var/log/katena.log'
+    vm 'katena support-bundle -o /tmp/bundle.tar.gz && tar xzOf /tmp/bundle.tar.gz | grep -a "server: ready"'
 }
 
 restarted_after_crash() {
