@@ -2,7 +2,7 @@
 
 # shellcheck disable=SC2154 # hack/bench has set what is used here
 
-SCALE_PARTS=(pods idle services takeover discovery scheduling history)
+SCALE_PARTS=(pods idle services takeover discovery scheduling history undo)
 SCALE_PODS=${SCALE_PODS:-20}
 SCALE_ROUNDS=${SCALE_ROUNDS:-3}
 scale_programs=$ROOT/test/bench/scale
@@ -258,6 +258,24 @@ scale_history() {
         stop_katena
         rm -rf "$data"
     done
+}
+
+scale_undo() {
+    local started
+    heading "katena undo of a deleted namespace: ms" -
+    data=$work/undo
+    start_katena --control-plane-only
+    "$scale_programs/undo.py"
+    for _ in $(seq "$SCALE_ROUNDS"); do
+        "$KUBECTL" delete namespace shop >/dev/null
+        started=$(date +%s%3N)
+        "$BUILD/katena" undo --yes --data-dir "$data" >"$work/plan"
+        echo $(($(date +%s%3N) - started))
+    done >"$work/times"
+    [ "$(grep -c 'create .* shop/app' "$work/plan")" = 1000 ] || die "the undo does not have 1,000 objects"
+    row "with 1,000 objects" "$(median <"$work/times")" - -
+    stop_katena
+    rm -rf "$data"
 }
 
 bench_scale() {
