@@ -86,7 +86,7 @@ int64_t lmdb_segment_begun_us(struct blockstore *store, MDB_txn *txn, uint32_t s
 static bool stays_in_log(struct blockstore *store, MDB_txn *txn, int64_t old_us,
                          const struct late_block *block)
 {
-    if (old_us <= store->base_time_us)
+    if (old_us <= store->base_time_us || old_us <= store->pruned_us)
         return false;
     return block->header.time_us - old_us <= blockstore_margin_us(store) ||
            old_us > lmdb_segment_begun_us(store, txn, block->place.pos.segment);

@@ -436,6 +436,7 @@ static void *maintenance_run(void *arg)
 
 int maintenance_start(struct blockstore *store, struct err *err)
 {
+    note_oldest(store, blocklog_oldest(store->log));
     store->prune_at_us = INT64_MIN; /* looked at after the first commit */
     int rc = thread_start(&store->keeper, THREAD("store-keeper"), maintenance_run, store, err);
     store->maintenance_started = !rc;
