@@ -242,18 +242,18 @@ scale_scheduling() {
 }
 
 scale_history() {
-    local count since started
-    heading "katena diff --since over 100,000 changes: ms" -
-    for count in 1000 100000; do
+    local count since started changes=${SCALE_CHANGES:-100000}
+    heading "katena diff --since over $changes changes: ms" -
+    for count in $((changes / 100)) "$changes"; do
         data=$work/history
         start_katena --control-plane-only
-        since=$("$scale_programs/history.py" $count)
+        since=$("$scale_programs/history.py" "$count" "$changes")
         for _ in $(seq "$SCALE_ROUNDS"); do
             started=$(date +%s%3N)
             "$BUILD/katena" diff --since "$since" --data-dir "$data" >"$work/diff" 2>>"$work/katena.log"
             echo $(($(date +%s%3N) - started))
         done >"$work/times"
-        [ "$(grep -c '^modified' "$work/diff")" = $count ] || die "the diff does not have $count objects"
+        [ "$(grep -c '^modified' "$work/diff")" = "$count" ] || die "the diff does not have $count objects"
         row "of $count objects" "$(median <"$work/times")" - -
         stop_katena
         rm -rf "$data"

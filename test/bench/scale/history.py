@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""history.py OBJECTS: changes that many ConfigMaps 100,000 times in all, each time in a block of its own.
+"""history.py OBJECTS CHANGES: spreads the changes over that many ConfigMaps, each change in a block of its own.
 
 Prints the time just before the first change.
 """
@@ -8,11 +8,10 @@ from datetime import UTC, datetime
 
 from api import MERGE, call, create_all
 
-CHANGES = 100_000
 PATH = "/api/v1/namespaces/default/configmaps"
 
-count = int(sys.argv[1])
+count, changes = map(int, sys.argv[1:])
 create_all((PATH, {"metadata": {"name": f"c{i}"}, "data": {"text": "x" * 500}}) for i in range(count))
 print(datetime.now(UTC).isoformat())
-for i in range(CHANGES):
+for i in range(changes):
     call("PATCH", f"{PATH}/c{i % count}", {"data": {"number": str(i)}}, MERGE)
