@@ -166,7 +166,7 @@ int chain_log(struct blockstore *store, const struct chain_arguments *a)
     struct err err;
     if (walk.filtered && !chain_filter_parse(&walk.filter, history, a, 0, false))
         return 2;
-    int rc = history_walk(history, a->since_us, visit, &walk, &err);
+    int rc = history_check_time(a->since_us, &err) ?: history_walk(history, a->since_us, visit, &walk, &err);
     if (rc && !chain_history_ended(history, rc))
         return chain_fail(&err);
     if (walk.filtered && !walk.filter.known) {

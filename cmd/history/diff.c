@@ -18,6 +18,7 @@ const struct help diff_help = {
     .options = HELP_LIST({"--since TIME", "The time, such as " TIMEPARSE_EXAMPLES "."},
                          {"-n, --namespace NAMESPACE", "Show only this namespace (default: all; for a named "
                                                        "object, the namespace of the current context)."},
+                         {"-A, --all-namespaces", "Show all namespaces, also for a named object."},
                          {"--all", "Also show statuses, Events, and objects that only controllers changed."},
                          {"--oneline", "Print one line per object."}, HELP_JSON, HELP_CONNECTION),
 };
@@ -25,11 +26,9 @@ const struct help diff_help = {
 enum { OPT_SINCE = 256, OPT_ALL, OPT_ONELINE };
 
 static const struct option own_options[] = {
-    {"since", required_argument, NULL, OPT_SINCE},
-    {"namespace", required_argument, NULL, 'n'},
-    {"all", no_argument, NULL, OPT_ALL},
-    {"oneline", no_argument, NULL, OPT_ONELINE},
-    {0},
+    {"since", required_argument, NULL, OPT_SINCE}, {"namespace", required_argument, NULL, 'n'},
+    {"all-namespaces", no_argument, NULL, 'A'},    {"all", no_argument, NULL, OPT_ALL},
+    {"oneline", no_argument, NULL, OPT_ONELINE},   {0},
 };
 
 struct arguments {
@@ -43,8 +42,8 @@ static int take_option(void *arguments, int option)
     struct arguments *a = arguments;
     if (option == OPT_SINCE)
         return past_take_time(&a->question, "since", optarg);
-    if (option == 'n')
-        a->question.namespace = optarg;
+    if (option == 'n' || option == 'A')
+        a->question.namespace = option == 'n' ? optarg : "";
     else
         https_url_add(&a->question.url, option == OPT_ALL ? "all" : "summary", "true");
     a->oneline |= option == OPT_ONELINE;
@@ -140,7 +139,7 @@ static int run(struct arguments *a)
 
 int cmd_diff(int argc, char **argv)
 {
-    static const struct command_options options = {&diff_help, "n:", own_options, take_option};
+    static const struct command_options options = {&diff_help, "n:A", own_options, take_option};
     struct arguments a = {.terminal = output_is_terminal(stdout)};
     buf_puts(&a.question.url, "/katena/v1/history/diff");
     int status = command_options_read(&options, &a.question.remote, &a, argc, argv);

@@ -109,6 +109,9 @@ echo "the next tenant of a namespace's name"
 joined=$(now)
 mk 1 delete namespace shop
 check_contains "$(changes as admin diff --since "$joined")" "deleted secrets/login"
+# Who last edited an object is not named as having deleted it.
+check_contains "$(as admin diff cm/settings -A --since "$before" --oneline)" namespace-controller
+check_contains "$(as admin diff ns/shop --since "$before" --oneline)" system:admin
 mk 1 create namespace shop
 grant bob get,list,watch configmaps,secrets,namespaces
 settings green

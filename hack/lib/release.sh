@@ -8,6 +8,8 @@ RELEASE_MASQUERADING=dc4b53341a244e15118234babacc3ba0eb3b82fe
 RELEASE_SECOND=d33d55142bdb68108c80e1ac567652008dc24311
 # 0.3.0, the last one without partition policies.
 RELEASE_THIRD=7c5a7d5bef62990a6f9649769304a0586951e533
+# 0.6.0, the last one that does not give its peers old blocks.
+RELEASE_SIXTH=c7261db00e5a0e4935876449bdab79dcabcadaab
 # The newest one. What stands as it did then was found clean (./hack/test lint).
 RELEASE_NEWEST=c7261db00e5a0e4935876449bdab79dcabcadaab
 

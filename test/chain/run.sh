@@ -42,6 +42,7 @@ lines 6 chain log --oneline --since 1h
 expect 'data.value: "1" -> "2"' chain log cm/web
 expect 'No changes by people' chain log cm/absent
 expect_failure 'resource type "confgmaps"' chain log confgmaps
+expect_failure 'in the future' chain log --since 2999-01-01
 expect_failure 'is not a time' chain log --since soon
 expect_failure 'options of chain log' chain blame cm/web --since 1h
 expect 'delete configmaps default/other' chain log

@@ -26,7 +26,7 @@ has_forgotten() {
 wait_for 300 has_forgotten
 any() { mk "$1" --insecure-skip-tls-verify --request-timeout 20s "${@:2}"; } # kubectl has the real clock
 check_contains "$(mkatena 2 chain verify)" "Headers were verified from block $(ages_status 2 headers) on"
-check_fails "block 50 is older than this node's retained history" mkatena 2 chain show 50
+check_fails "older changes were pruned" mkatena 2 chain show 50
 check_contains "$(any 2 get --raw "/api/v1/namespaces/default/configmaps?resourceVersion=$old_version&watch=1" 2>&1)" \
     "too old resource version"
 any 2 get --raw "/api/v1/namespaces/default/configmaps/busy?resourceVersion=$old_version" >/dev/null

@@ -97,6 +97,9 @@ int history_start(struct history *history, struct history_start *out, struct err
 /* Appends "the history begins at TIME, when ...". */
 void history_start_describe(struct buf *out, const struct history_start *start);
 
+/* ERR_BAD_REQUEST for a time that is further in the future than clocks may differ. */
+int history_check_time(int64_t time_us, struct err *err);
+
 /* The position of a moment: the changes up to it have this resourceVersion or a smaller one. */
 uint64_t history_rv_at(const struct history *history, int64_t time_us);
 

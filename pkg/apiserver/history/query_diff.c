@@ -26,7 +26,9 @@ struct changed {
     uint8_t before_id[TX_ID_SIZE], after_id[TX_ID_SIZE];
     uint64_t first_height, first_rv; /* of the oldest change */
     uint64_t visible_rv;             /* history_rights_begin */
-    /* The newest change that was meant, or else the newest. */
+    /* The change that the item names: the newest that was meant, or else the newest. For an object that is
+     * gone, it is one that deleted it. */
+    bool explained; /* no older one can take its place */
     uint8_t id[TX_ID_SIZE];
     int64_t time_us;
     char *user;
@@ -107,9 +109,12 @@ static void note_change(struct changed *object, const struct history_entry *entr
         object->exists = !deletes;
         memcpy(object->after_id, tx->id, TX_ID_SIZE);
     }
-    bool first_meant = !object->meant && history_actor_of(tx) != HISTORY_CONTROLLER;
-    if (newest || first_meant) {
-        object->meant = first_meant;
+    bool meant = history_actor_of(tx) != HISTORY_CONTROLLER;
+    bool asks_deletion = deletes || !strcmp(tx->verb, "delete") || !strcmp(tx->subresource, "eviction");
+    bool explains = !object->explained && meant && (object->exists || asks_deletion);
+    object->meant |= meant;
+    object->explained |= explains || (!object->exists && !input);
+    if (newest || explains) {
         object->time_us = entry->time_us;
         memcpy(object->id, tx->id, TX_ID_SIZE);
         free(object->user);
@@ -165,7 +170,8 @@ static bool is_derived(const json_t *object)
             return true;
     const char *kind = json_str_or_empty(object, "kind"),
                *name = json_str_or_empty(object, "metadata", "name");
-    return !strcmp(kind, "Endpoints") || (!strcmp(kind, "ConfigMap") && !strcmp(name, "kube-root-ca.crt")) ||
+    return !strcmp(kind, "Endpoints") || !strcmp(kind, "IPAddress") ||
+           (!strcmp(kind, "ConfigMap") && !strcmp(name, "kube-root-ca.crt")) ||
            (!strcmp(kind, "ServiceAccount") && !strcmp(name, "default"));
 }
 

@@ -9,6 +9,7 @@
 #include <assert.h>
 
 #define SECOND_US 1000000
+#define CLOCK_SKEW_US (INT64_C(10) * SECOND_US)
 
 struct history *history_open_source(const struct history_source *source)
 {
@@ -119,6 +120,15 @@ int history_fail_too_old(struct history *history, const char *what, struct err *
 static int fail_reorg(struct err *err)
 {
     return err_set(err, ERR_UNAVAILABLE, "a merge changed the history while it was being read; try again");
+}
+
+int history_check_time(int64_t time_us, struct err *err)
+{
+    char now[TIMEFMT_MAX];
+    if (time_us <= clock_wall_us() + CLOCK_SKEW_US)
+        return 0;
+    timefmt_seconds(now, clock_wall_us() / SECOND_US);
+    return err_set(err, ERR_BAD_REQUEST, "that time is in the future: the node's clock shows %s", now);
 }
 
 uint64_t history_rv_at(const struct history *history, int64_t time_us)

@@ -1,15 +1,12 @@
 /* See http_history.h. */
 #include "http/paths/http_history.h"
 
-#include "base/clock.h"
 #include "base/timefmt.h"
 #include "codec/json.h"
 #include "history/blocks.h"
 #include "history/query.h"
 #include "history/resource.h"
 #include "http/http_share.h"
-
-#define CLOCK_SKEW_US (INT64_C(10) * 1000000)
 
 static const char *argument(struct http_request *request, const char *name)
 {
@@ -36,14 +33,9 @@ static int read_name(struct http_request *request, const char *name, const char 
 
 static int read_time(struct http_request *request, const char *name, int64_t *time_us)
 {
-    char now[TIMEFMT_MAX];
     if (!timefmt_parse(argument(request, name), time_us))
         return err_set(&request->err, ERR_BAD_REQUEST, "%s takes a time in RFC 3339 format", name);
-    if (*time_us <= clock_wall_us() + CLOCK_SKEW_US)
-        return 0;
-    timefmt_seconds(now, clock_wall_us() / 1000000);
-    return err_set(&request->err, ERR_BAD_REQUEST, "that time is in the future: the node's clock shows %s",
-                   now);
+    return history_check_time(*time_us, &request->err);
 }
 
 static int answer_query(struct http_work *work)
