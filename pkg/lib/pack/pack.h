@@ -40,6 +40,10 @@ struct pack_options {
     const struct pack_elsewhere *elsewhere;               /* may be NULL */
     bool (*leaves_out)(void *arg, const struct stat *st); /* packing: which plain files; may be NULL */
     void *leaves_out_arg;
+    /* Unpacking: which entries, by their paths; may be NULL. It must include the directories above each, and
+     * the first name of each hard link. */
+    bool (*selects)(void *arg, const char *path);
+    void *selects_arg;
 };
 
 /* What changes meanwhile is packed as it is met: freeze the pod for the state of one moment. A mount point is
@@ -50,6 +54,18 @@ int pack_folder(const char *folder, struct sink to, const struct pack_options *o
 /* Into a folder that exists. What is there stays, unless the pack has its name; a mount point of such a name
  * is ERR_CONFLICT. After a failure a part is there. ERR_CORRUPT: it is no pack. ERR_TOO_LARGE: max_bytes. */
 int pack_unpack(const char *folder, struct source from, const struct pack_options *options, struct err *err);
+
+/* An entry of a pack, borrowed for one call. Paths have no leading "/", and may have any bytes. */
+struct pack_listed {
+    const char *path;
+    const char *first_name; /* of a hard link: the path that has the contents; otherwise NULL */
+    mode_t mode;
+    uint64_t size; /* of a regular file */
+    int64_t modified_s;
+};
+typedef void (*pack_list_fn)(void *arg, const struct pack_listed *entry);
+/* Reads a whole pack without writing anything. ERR_CORRUPT: it is no pack. */
+int pack_list(struct source from, pack_list_fn fn, void *arg, struct err *err);
 
 /* For a file that grows: its bytes between two offsets, compressed. from is a multiple of PACK_PIECE. */
 int pack_range(int fd, uint64_t from, uint64_t to, struct sink sink, struct err *err);

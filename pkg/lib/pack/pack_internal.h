@@ -42,6 +42,11 @@ void entry_free(struct entry *e);
 #define entry_auto __attribute__((cleanup(entry_free)))
 bool entry_is_whiteout(const struct entry *e);
 
+/* Reads the beginning of a pack, up to the entry of its top directory. */
+int pack__read_top(struct entry *e, struct source from, struct err *err);
+/* Reads past the contents of an entry. */
+int pack__skip(const struct entry *e, struct source from, int depth, struct err *err);
+
 /* fd may be one of O_PATH, also of a symbolic link. */
 int entry_describe(struct entry *e, int fd, const struct stat *st, bool layer, struct err *err);
 int entry_apply(const struct entry *e, int fd, struct err *err);

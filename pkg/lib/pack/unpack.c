@@ -18,6 +18,7 @@ struct unpacking {
     struct pack_options options;
     struct source from;
     int top;
+    const char *path; /* of the entry at hand, if entries are selected; NULL at the top */
     uint64_t bytes;
     struct buf stored;
     char *piece;
@@ -146,6 +147,18 @@ static int take_entry(struct unpacking *u, int dir, const struct entry *e, int d
     return S_ISDIR(e->mode) ? fill_directory(u, fd, e, depth + 1, err) : entry_apply(e, fd, err);
 }
 
+static int take_if_selected(struct unpacking *u, int dir, const struct entry *e, int depth, struct err *err)
+{
+    const char *above = u->path;
+    mem_auto char *path = mem_printf("%s%s%s", above ?: "", above ? "/" : "", buf_str(&e->name));
+    if (!u->options.selects(u->options.selects_arg, path))
+        return pack__skip(e, u->from, depth + 1, err);
+    u->path = path;
+    int rc = take_entry(u, dir, e, depth, err);
+    u->path = above;
+    return rc;
+}
+
 /* What is its own comes last: new entries would change its time, and inherit its ACL. */
 static int fill_directory(struct unpacking *u, int dir, const struct entry *own, int depth, struct err *err)
 {
@@ -156,7 +169,8 @@ static int fill_directory(struct unpacking *u, int dir, const struct entry *own,
         int rc = entry_read(&e, u->from, err);
         if (rc || e.kind == ENTRY_END)
             return rc ?: entry_apply(own, dir, err);
-        rc = take_entry(u, dir, &e, depth, err);
+        rc = u->options.selects ? take_if_selected(u, dir, &e, depth, err)
+                                : take_entry(u, dir, &e, depth, err);
         if (!rc)
             continue;
         if (err && !u->named)
@@ -166,16 +180,21 @@ static int fill_directory(struct unpacking *u, int dir, const struct entry *own,
     }
 }
 
-static int take_top(struct unpacking *u, struct err *err)
+int pack__read_top(struct entry *e, struct source from, struct err *err)
 {
     char magic[sizeof(PACK_MAGIC)] = "";
-    entry_auto struct entry e = {0};
-    int rc = u->from.read(u->from.arg, magic, strlen(PACK_MAGIC), err);
+    int rc = from.read(from.arg, magic, strlen(PACK_MAGIC), err);
     if (!rc && !strcmp(magic, PACK_MAGIC))
-        rc = entry_read(&e, u->from, err);
-    if (!rc && !S_ISDIR(e.mode))
+        rc = entry_read(e, from, err);
+    if (!rc && !S_ISDIR(e->mode))
         rc = err_set(err, ERR_CORRUPT, "it is not an archive format that this release supports");
-    return rc ?: fill_directory(u, u->top, &e, 0, err);
+    return rc;
+}
+
+static int take_top(struct unpacking *u, struct err *err)
+{
+    entry_auto struct entry e = {0};
+    return pack__read_top(&e, u->from, err) ?: fill_directory(u, u->top, &e, 0, err);
 }
 
 static void unpacking_end(struct unpacking *u)
