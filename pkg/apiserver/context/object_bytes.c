@@ -260,27 +260,34 @@ void object_seal(struct api_server *server, const struct resource_key *key, cons
     out->len += SEAL_NONCE + sealed;
 }
 
+bool object_decrypt(const struct state_object *state, const uint8_t key[PKI_SEAL_KEY_SIZE], struct buf *out)
+{
+    if (state->content_len < SEAL_NONCE + SEAL_TAG)
+        return false;
+    buf_auto struct buf bound = BUF_INIT;
+    key_encode(&bound, &state->key);
+    size_t len = state->content_len - SEAL_NONCE - SEAL_TAG;
+    buf_reserve(out, len);
+    if (crypto_aead_xchacha20poly1305_ietf_decrypt(
+            (unsigned char *)out->data + out->len, NULL, NULL, state->content + SEAL_NONCE,
+            state->content_len - SEAL_NONCE, (const unsigned char *)bound.data, bound.len, state->content,
+            key))
+        return false;
+    out->len += len;
+    out->data[out->len] = '\0';
+    return true;
+}
+
 static int unseal(struct api_server *server, const struct state_object *state, struct buf *out,
                   struct err *err)
 {
     if (state->content_len < SEAL_NONCE + SEAL_TAG)
         return err_set(err, ERR_CORRUPT, "encrypted object %s is too short", state->key.name);
-    buf_auto struct buf bound = BUF_INIT;
-    key_encode(&bound, &state->key);
-    size_t len = state->content_len - SEAL_NONCE - SEAL_TAG;
-    buf_reserve(out, len);
-    bool opened = false;
-    for (size_t i = encryption_keys_count(server->seal_keys); !opened && i-- > 0;)
-        opened = !crypto_aead_xchacha20poly1305_ietf_decrypt(
-            (unsigned char *)out->data + out->len, NULL, NULL, state->content + SEAL_NONCE,
-            state->content_len - SEAL_NONCE, (const unsigned char *)bound.data, bound.len, state->content,
-            encryption_keys_at(server->seal_keys, i));
-    if (!opened)
-        return err_set(err, ERR_CORRUPT, "encrypted object %s cannot be decrypted with this node's key",
-                       state->key.name);
-    out->len += len;
-    out->data[out->len] = '\0';
-    return 0;
+    for (size_t i = encryption_keys_count(server->seal_keys); i-- > 0;)
+        if (object_decrypt(state, encryption_keys_at(server->seal_keys, i), out))
+            return 0;
+    return err_set(err, ERR_CORRUPT, "encrypted object %s cannot be decrypted with this node's key",
+                   state->key.name);
 }
 
 /* ---- what is stored ---- */

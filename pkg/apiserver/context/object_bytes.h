@@ -44,5 +44,7 @@ bool object_is_tied(const char *text, size_t len);
 /* Appends nonce and ciphertext of text, bound to key. */
 void object_seal(struct api_server *server, const struct resource_key *key, const void *text, size_t len,
                  struct buf *out);
+/* Appends the text of an encrypted object. False: it has another key. */
+bool object_decrypt(const struct state_object *state, const uint8_t key[PKI_SEAL_KEY_SIZE], struct buf *out);
 
 #endif
