@@ -1,4 +1,5 @@
 /* katena backup and katena restore. Both read the node's configuration, so a place is named once. */
+#include "backup.h"
 #include "commands.h"
 #include "output.h"
 #include "progress.h"
@@ -8,10 +9,11 @@
 #include "backup/backup.h"
 #include "backup/point.h"
 #include "backup/restore.h"
+#include "base/clock.h"
 #include "base/hex.h"
 #include "base/mem.h"
 #include "base/rand.h"
-#include "base/timefmt.h"
+#include "base/timeparse.h"
 #include "codec/json.h"
 #include "node/node_record.h"
 #include "node/node_reset.h"
@@ -21,11 +23,13 @@
 
 /* clang-format off */
 #define SHARED_OPTIONS \
-    {"--at TIME", "Point in time, such as 2027-01-31T09:30:00+01:00 (default: the latest)."}, \
+    {"--at TIME", "Point in time, such as " TIMEPARSE_EXAMPLES " (default: the latest)."}, \
     {"--node-name NAME", "Node whose backup is used (default: the local node, or the only node in the backup)."}, \
     {"--backup DIR|URL", "Location of the backup: a directory, or s3://BUCKET/PREFIX."}, \
     HELP_BACKUP_ACCESS, \
     {"--config FILE", "Configuration file of the node (default " SETTINGS_FILE ")."}, \
+    {"--kubeconfig FILE", "Kubeconfig of the running cluster (default: $KUBECONFIG, then ~/.kube/config, then " \
+                          "that of the local node)."}, \
     HELP_DATA_DIR, \
     HELP_JSON
 /* clang-format on */
@@ -40,33 +44,75 @@ const struct help backup_help = {
     .usage = HELP_LIST(
         {"key", "Generate an encryption key for the option backup-key."},
         {"now", "Back up the volumes and images of the local node now, and wait until that is complete."},
+        {"list [KIND/NAME]", "List the namespaces and volumes in the backup, the objects of a namespace, or "
+                             "the copies and files of a claim."},
         {"status", "Show what a restore would recover."},
         {"verify", "Show the status, and check that all data of the backup can be read."}),
-    .options = HELP_LIST(SHARED_OPTIONS),
+    .options =
+        HELP_LIST({"-n, --namespace NAMESPACE", "For list: the namespace to list, or that of the object."},
+                  {"--file PATH", "For list: the directory of the claim's volume to list."}, SHARED_OPTIONS),
     .notes = SHARED_NOTES,
 };
 
 const struct help restore_help = {
     .name = "restore",
-    .summary = "Restore a node from its backup",
-    .description = "Restore the objects, keys, volumes and images of a node from its backup into an empty "
-                   "data directory.",
-    .usage = HELP_LIST({"[OPTION...]", NULL}),
-    .options =
-        HELP_LIST({"--data-only", "Restore only volumes and images, for a node that will join a cluster. If "
-                                  "that cluster was restored too, the same point in time is used."},
-                  {"--any-moment", "With --data-only: use --at, or the latest backup, even if the cluster "
-                                   "was restored to a different point in time."},
-                  SHARED_OPTIONS),
+    .summary = "Restore a namespace, object, file or whole node from the backup",
+    .description =
+        "Restore a part of the backup into the running cluster, or a whole node into an empty data "
+        "directory. A partial restore shows its plan first. If a restore is interrupted, repeat the command.",
+    .usage = HELP_LIST({"-n NAMESPACE", "Restore a namespace with its objects and volumes. Without --at, one "
+                                        "that was deleted is restored as it was just before."},
+                       {"KIND/NAME", "Restore one object. A claim or a StatefulSet comes with its data."},
+                       {"KIND/NAME --file PATH", "Restore a file or directory of a claim, such as pvc/data."},
+                       {"[OPTION...]", "Restore the objects, keys, volumes and images of a stopped node."}),
+    .options = HELP_LIST(
+        {"-n, --namespace NAMESPACE", "The namespace to restore, or that of the object."},
+        {"--file PATH", "The file or directory to restore, relative to the root of the volume."},
+        {"--as NAME", "Restore the namespace, object or file under this name."},
+        {"--to-namespace NAMESPACE", "Restore the object into this namespace."},
+        {"--to-node NODE",
+         "Restore volumes on this node (default: the node that had them, if it is running)."},
+        {"--to-claim NAME", "With --file: restore into this claim."},
+        {"--to-dir DIR", "With --file: restore into this directory of the local host."},
+        {"--overwrite",
+         "Replace objects that differ from the backup, or an existing file. Claims are never replaced."},
+        {"--allow-missing-data", "Continue if the data of a claim cannot be restored."},
+        {"--dry-run", "Only show the plan of a partial restore."},
+        {"-y, --yes", "Do not ask for confirmation."},
+        {"--data-only", "Restore only volumes and images, for a node that will join a cluster. If "
+                        "that cluster was restored too, the same point in time is used."},
+        {"--any-moment", "With --data-only: use --at, or the latest backup, even if the cluster "
+                         "was restored to a different point in time."},
+        SHARED_OPTIONS),
     .notes = SHARED_NOTES,
 };
 
-#define ENTRY(name, member) {name, required_argument, NULL, 1},
+/* The forms of the two commands. The value of an option in the table has the forms that take it. */
+enum form { OTHER = 1 << 8, LIST = 1 << 9, PARTIAL = 1 << 10, ANY = OTHER | LIST | PARTIAL };
+
+#define ENTRY(name, member) {name, required_argument, NULL, ANY},
 static const struct option table[] = {
-    {"at", required_argument, NULL, 1},     {"node-name", required_argument, NULL, 1},
-    {"config", required_argument, NULL, 1}, {"data-dir", required_argument, NULL, 1},
-    {"data-only", no_argument, NULL, 1},    {RESTORED_OVERRIDE, no_argument, NULL, 1},
-    {"help", no_argument, NULL, 1},         BACKUP_OPTIONS(ENTRY){0},
+    {"namespace", required_argument, NULL, LIST | PARTIAL},
+    {"yes", no_argument, NULL, PARTIAL},
+    {"file", required_argument, NULL, LIST | PARTIAL},
+    {"kubeconfig", required_argument, NULL, LIST | PARTIAL},
+    {"as", required_argument, NULL, PARTIAL},
+    {"to", required_argument, NULL, 0}, /* or it would count as an abbreviation of the next */
+    {"to-namespace", required_argument, NULL, PARTIAL},
+    {"to-node", required_argument, NULL, PARTIAL},
+    {"to-claim", required_argument, NULL, PARTIAL},
+    {"to-dir", required_argument, NULL, PARTIAL},
+    {"overwrite", no_argument, NULL, PARTIAL},
+    {"allow-missing-data", no_argument, NULL, PARTIAL},
+    {"dry-run", no_argument, NULL, PARTIAL},
+    {"at", required_argument, NULL, ANY},
+    {"node-name", required_argument, NULL, ANY},
+    {"config", required_argument, NULL, ANY},
+    {"data-dir", required_argument, NULL, ANY},
+    {"data-only", no_argument, NULL, OTHER},
+    {RESTORED_OVERRIDE, no_argument, NULL, OTHER},
+    {"help", no_argument, NULL, ANY},
+    BACKUP_OPTIONS(ENTRY){0},
 };
 
 int server_take_backup(struct backup_options *out, const json_t *settings, struct err *err)
@@ -83,8 +129,6 @@ static const char *data_dir_of(const json_t *settings)
 }
 
 /* ---- what is done with a backup ---- */
-
-typedef int (*backup_fn)(struct repository *vault, int64_t at_us, const json_t *settings, struct err *err);
 
 /* *out is the caller's, and is what -o json prints. */
 static int describe(struct repository *vault, int64_t at_us, json_t **point, json_t **out, struct err *err)
@@ -280,19 +324,21 @@ static char *named_node(const json_t *settings)
     return name;
 }
 
-static int with_backup(const json_t *settings, backup_fn fn, struct err *err)
+int backup_parse_time(const json_t *settings, int64_t *at_us, struct err *err)
 {
     const char *at = settings_last(settings, "at");
+    *at_us = RESTORED_NEWEST;
+    return at && timeparse(at, clock_wall_us(), at_us, err) ? err_wrap(err, "--at") : 0;
+}
+
+int backup_with_repository(const json_t *settings, backup_fn fn, struct err *err)
+{
     struct backup_options options;
     struct repository vault;
-    int64_t at_us = RESTORED_NEWEST;
-    if (at && !timefmt_parse(at, &at_us))
-        return err_set(err, ERR_INVALID, "--at takes a time such as 2027-01-31T09:30:00+01:00, not \"%s\"",
-                       at);
+    int64_t at_us;
     mem_auto char *named = named_node(settings);
-    if (named && (!*named || *named == '.' || strchr(named, '/')))
-        return err_set(err, ERR_INVALID, "\"%s\" is not a valid node name", named);
-    if (server_take_backup(&options, settings, err))
+    if (backup_parse_time(settings, &at_us, err) || (named && repository_check_node(named, err)) ||
+        server_take_backup(&options, settings, err))
         return err->code;
     if (!options.target)
         return err_set(err, ERR_INVALID, "no backup is configured: specify its location with --backup");
@@ -307,42 +353,84 @@ static int with_backup(const json_t *settings, backup_fn fn, struct err *err)
 static int back_up_now(const json_t *settings, struct err *err)
 {
     progress_show("Waiting for the node to back up its volumes and images");
-    int rc = backup_now(data_dir_of(settings), err);
+    int rc = backup_now(data_dir_of(settings), NULL, NULL, err);
     if (!rc)
         output_result(json_pack("{sb}", "upToDate", true), "The backup is up to date.");
     return rc;
 }
 
+static bool selects_part(const json_t *settings)
+{
+    return json_object_get(settings, "namespace") || json_object_get(settings, BACKUP_OBJECT);
+}
+
+/* An empty value, as from an unset shell variable, must not widen what is restored. */
+static void check_text(const json_t *given, const char *name, json_t *mistakes)
+{
+    json_auto_t *text = json_string(settings_last(given, name));
+    if (json_object_get(given, name) && !json_string_length(text))
+        settings_mistake(mistakes, "the value of \"%s\" is empty, or is not UTF-8", name);
+}
+
+static void check_form(const json_t *given, enum form form, json_t *mistakes)
+{
+    bool whole_node = form == PARTIAL && !selects_part(given);
+    check_text(given, BACKUP_OBJECT, mistakes);
+    for (const struct option *o = table; o->name && !settings_last(given, "help"); o++) {
+        if (json_object_get(given, o->name) && !(o->val & (whole_node ? OTHER : form)))
+            settings_mistake(mistakes, "--%s %s", o->name,
+                             whole_node && o->val ? "requires -n NAMESPACE or KIND/NAME"
+                                                  : "does not apply to this command");
+        else if (!(o->val & OTHER))
+            check_text(given, o->name, mistakes);
+    }
+}
+
 /* The command line over the node's configuration, the caller's. NULL after a mistake, which is printed. */
-static json_t *read_settings(int argc, char **argv)
+static json_t *read_settings(int argc, char **argv, enum form form)
 {
     json_auto_t *given = json_object(), *mistakes = json_array();
     settings_read_variable(given, "at");
-    settings_read_variable(given, "data-only");
     optind = 0;
-    for (int c, index = 0; (c = getopt_long(argc, argv, "", table, &index)) != -1;) {
+    for (int c, index = 0; (c = getopt_long(argc, argv, "n:y", table, &index)) != -1;) {
         if (c == '?') {
             fprintf(stderr, "Run 'katena %s --help' for usage.\n", argv[0]);
             return NULL;
         }
-        settings_add(given, table[index].name, optarg ?: "true", NULL);
+        settings_add(given,
+                     c == 'n'   ? "namespace"
+                     : c == 'y' ? "yes"
+                                : table[index].name,
+                     optarg ?: "true", NULL);
     }
+    if (optind < argc && form != OTHER)
+        settings_add(given, BACKUP_OBJECT, argv[optind++], NULL);
     if (optind < argc)
         settings_mistake(mistakes, "unexpected argument \"%s\"", argv[optind]);
-    json_auto_t *settings = server_settings_complete(given, mistakes);
+    check_form(given, form, mistakes);
+    if (!settings_last(given, "data-only"))
+        settings_read_variable(given, "data-only");
+    /* Whoever uses the API may have no right to read the node's configuration. */
+    bool needs_files = (form != LIST && !selects_part(given)) || settings_last(given, "config") ||
+                       settings_last(given, "backup") || settings_last(given, "to-dir");
+    json_auto_t *ignored = json_array(),
+                *settings = server_settings_complete(given, needs_files ? mistakes : ignored);
     return settings_print_mistakes(mistakes) ? NULL : json_incref(settings);
 }
 
-/* fn NULL: katena backup now. */
-static int run(int argc, char **argv, const struct help *help, backup_fn fn)
+/* fn NULL: katena backup now, or list. */
+static int run(int argc, char **argv, const struct help *help, enum form form, backup_fn fn)
 {
-    json_auto_t *settings = read_settings(argc, argv);
+    json_auto_t *settings = read_settings(argc, argv, form);
     struct err err;
     if (!settings)
         return 2;
     if (settings_last(settings, "help"))
         return help_exit(help, true);
-    int rc = fn ? with_backup(settings, fn, &err) : back_up_now(settings, &err);
+    int rc = form == LIST                                ? backup_list(settings, &err)
+             : form == PARTIAL && selects_part(settings) ? backup_restore_partial(settings, &err)
+             : fn                                        ? backup_with_repository(settings, fn, &err)
+                                                         : back_up_now(settings, &err);
     if (rc)
         output_error("%s", err.message);
     return rc ? 1 : 0;
@@ -363,8 +451,10 @@ int cmd_backup(int argc, char **argv)
 {
     static const struct {
         const char *name;
+        enum form form;
         backup_fn fn;
-    } all[] = {{"now", NULL}, {"status", status}, {"verify", verify}};
+    } all[] = {
+        {"now", OTHER, NULL}, {"list", LIST, NULL}, {"status", OTHER, status}, {"verify", OTHER, verify}};
     int code = output_take_format(&argc, argv);
     if (code >= 0)
         return code;
@@ -375,7 +465,7 @@ int cmd_backup(int argc, char **argv)
         if (strcmp(word, all[i].name) != 0)
             continue;
         argv[1] = argv[0];
-        return run(argc - 1, argv + 1, &backup_help, all[i].fn);
+        return run(argc - 1, argv + 1, &backup_help, all[i].form, all[i].fn);
     }
     return help_exit(&backup_help, help_is_option(argv[argc - 1]) || help_is_option(word));
 }
@@ -390,5 +480,5 @@ int cmd_backup_folder(int argc, char **argv)
 int cmd_restore(int argc, char **argv)
 {
     int code = output_take_format(&argc, argv);
-    return code >= 0 ? code : run(argc, argv, &restore_help, restore);
+    return code >= 0 ? code : run(argc, argv, &restore_help, PARTIAL, restore);
 }

@@ -89,8 +89,8 @@ katena_component(apiserver/server DEPS http merge)
 
 # Operations
 katena_component(ops/alert DEPS health)
-katena_component(ops/backup DEPS https image ledger pack volume LIBS PkgConfig::NETTLE PkgConfig::ZLIB)
-katena_component(ops/import DEPS dns ingress pack volume)
+katena_component(ops/backup DEPS history https image ledger pack volume LIBS PkgConfig::NETTLE PkgConfig::ZLIB)
+katena_component(ops/import DEPS backup dns ingress pack volume)
 katena_component(ops/autoupgrade DEPS blob client)
 
 # The node, which starts and connects all other components

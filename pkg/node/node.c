@@ -5,6 +5,7 @@
 #include "autoupgrade/updater.h"
 #include "backup/backup.h"
 #include "backup/restore.h"
+#include "backup/service.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "blob/blob.h"
@@ -430,16 +431,18 @@ static void start_ingress(struct node *node)
 static void start_backup(struct node *node)
 {
     static const char *const groups[] = {"system:masters", "system:authenticated"};
-    if (!backup_concerns(&node->options.backup, node->data_dir))
-        return;
     node->backup_client = api_local_client(node->api, "system:katena:backup", groups, 2);
     struct backup_setup setup = {.options = &node->options.backup,
+                                 .server = node->api,
                                  .ledger = node->ledger,
                                  .client = node->backup_client,
                                  .data_dir = node->data_dir,
                                  .node_name = node->name,
                                  .runtime = node->kubelet ? runtime_socket(node) : NULL};
-    node->backup = backup_start(&setup);
+    if (backup_concerns(&node->options.backup, node->data_dir))
+        node->backup = backup_start(&setup);
+    node->backup_service =
+        backup_service_start(&setup, node->backup, node->local_volumes, node->options.storage_path);
 }
 
 static void start_updater(struct node *node)
@@ -603,6 +606,7 @@ static void stop(struct node *node, struct node_options *next)
     node_stop_balance(node);
     manifests_stop(node->manifests);
     updater_stop(node->updater);
+    backup_service_stop(node->backup_service);
     backup_stop(node->backup);
     alerts_stop(node->alerts);
     ingress_stop(node->ingress);

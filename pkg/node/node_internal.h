@@ -78,6 +78,7 @@ struct node {
     struct node_vip *vip;
     struct manifests *manifests;
     struct backup *backup;
+    struct backup_service *backup_service;
     struct updater *updater;
     struct client *backup_client, *update_client;
     struct alerts *alerts;

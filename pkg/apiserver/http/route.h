@@ -36,6 +36,7 @@ enum route_what {
     ROUTE_NEIGHBOURS,       /* /katena/v1/neighbours/SERVICE (its name) */
     ROUTE_USAGE,            /* /katena/v1/usage */
     ROUTE_PARTITION,        /* /katena/v1/partition */
+    ROUTE_BACKUPS,          /* /katena/v1/backups, /katena/v1/backups/NODE */
     ROUTE_VOLUMES,          /* /katena/v1/volumes/NAME */
     ROUTE_TRASH,            /* /katena/v1/trash */
     ROUTE_IMAGES,           /* /katena/v1/images, /katena/v1/images/NODE */

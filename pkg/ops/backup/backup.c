@@ -1,6 +1,8 @@
 /* See backup.h. */
 #include "backup/backup.h"
 
+#include "backup/catalog.h"
+#include "backup/changes.h"
 #include "backup/journal.h"
 #include "backup/point.h"
 #include "backup/round_internal.h"
@@ -19,6 +21,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/eventfd.h>
 #include <sys/param.h>
 #include <sys/socket.h>
@@ -56,6 +59,7 @@ struct backup {
     struct {
         struct deadline *deadline;
         int64_t since_us; /* it fails; 0: it does not */
+        int64_t done_us;  /* the last success, by the wall clock; 0: none */
         bool tried, late;
         struct err why;
     } parts[PARTS];
@@ -137,6 +141,7 @@ static void record(struct backup *b, enum part which, const struct err *failure,
         expect_round(b, b->options.every_us);
     part->since_us = failure ? part->since_us ?: now_us : 0;
     part->late = failure && (part->late || awaited || !part->tried || now_us - part->since_us >= MINUTE_US);
+    part->done_us = failure ? part->done_us : clock_wall_us();
     part->tried = true;
 }
 
@@ -200,7 +205,8 @@ static void prune(struct backup *b, struct round *round)
     if (clock_mono_us() < b->prune_us)
         return;
     b->prune_us = clock_mono_us() + MIN(keep_us, PRUNE_US);
-    if (runs_prune(&b->vault, keep_us, &err) || points_prune(&b->vault, keep_us, &err)) {
+    if (runs_prune(&b->vault, keep_us, &err) || changes_prune(&b->vault, keep_us, &err) ||
+        points_prune(&b->vault, keep_us, &err)) {
         err_wrap(&err, "cannot remove backups that are older than backup-keep");
         log_warn("backup", "%s", err.message);
         round_failed(round, &err);
@@ -273,12 +279,34 @@ static int open_socket(const char *data_dir, bool listens)
     return failed ? -1 : fcntl(fd, F_DUPFD_CLOEXEC, 0);
 }
 
-int backup_now(const char *data_dir, struct err *err)
+json_t *backup_state(struct backup *b)
+{
+    char time[TIMEFMT_MAX];
+    pthread_mutex_lock(&b->lock);
+    mem_auto char *late = find_lateness(b);
+    int64_t done_us = b->parts[DATA].done_us;
+    pthread_mutex_unlock(&b->lock);
+    timefmt_micro(time, done_us);
+    return json_pack("{so ss ss so* ss*}", "target", catalog_text(b->options.target), "keep",
+                     b->options.keep ?: BACKUP_KEEP_DEFAULT, "every",
+                     b->options.every ?: BACKUP_EVERY_DEFAULT, "late", late ? catalog_text(late) : NULL,
+                     "lastCopy", done_us ? time : NULL);
+}
+
+int backup_flush(struct backup *b, struct err *err)
+{
+    return journal_sync(b->journal, LAST_CHANGES_S, err);
+}
+
+int backup_now(const char *data_dir, int (*waiting)(void *arg, struct err *err), void *arg, struct err *err)
 {
     flow_auto_fd int fd = open_socket(data_dir, false);
     char answer[ERR_MESSAGE_MAX] = "";
     if (fd < 0)
         return err_set_errno(err, "no running node with a configured backup found in %s", data_dir);
+    while (waiting && poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, 1000) <= 0)
+        if (waiting(arg, err))
+            return err->code;
     if (recv(fd, answer, sizeof(answer) - 1, MSG_WAITALL) <= 0)
         return err_set(err, ERR_UNAVAILABLE, "the node stopped before its backup was complete");
     return strcmp(answer, DONE) != 0 ? err_set(err, ERR_UNAVAILABLE, "%s", answer) : 0;
@@ -353,7 +381,7 @@ void backup_stop(struct backup *b)
     struct err err;
     if (!b)
         return;
-    if (journal_sync(b->journal, LAST_CHANGES_S, &err))
+    if (backup_flush(b, &err))
         log_warn("backup", "the last changes are not backed up: %s", err.message);
     pthread_mutex_lock(&b->lock);
     b->give_up = true;

@@ -11,9 +11,11 @@
 #include "backup/repository.h"
 #include "client/client.h"
 
-/* The ledger and the client last until backup_stop, the texts of the options as long as the process. */
+/* The server, the ledger and the client last until backup_stop, the texts of the options as long as the
+ * process. */
 struct backup_setup {
     const struct backup_options *options;
+    struct api_server *server;
     struct ledger *ledger;
     struct client *client;
     const char *data_dir, *node_name;
@@ -31,7 +33,13 @@ struct backup *backup_start(const struct backup_setup *setup);
 void backup_stop(struct backup *backup);
 void backup_free(struct backup *backup); /* when the ledger's subscriptions have ended */
 
-/* From another process: has the node of a data directory make a round, and waits for it. */
-int backup_now(const char *data_dir, struct err *err);
+/* {"target", "keep", "every", "late": why, "lastCopy": the end of the last complete round}, the caller's. */
+json_t *backup_state(struct backup *backup);
+/* Waits some seconds for the latest changes of objects to reach the target. */
+int backup_flush(struct backup *backup, struct err *err);
+
+/* Also from another process: has the node of a data directory make a round, and waits for it. waiting may be
+ * NULL; it is called every second, and ends the wait with its error. */
+int backup_now(const char *data_dir, int (*waiting)(void *arg, struct err *err), void *arg, struct err *err);
 
 #endif

@@ -4,7 +4,6 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "codec/json.h"
-#include "pack/pack.h"
 
 #include <inttypes.h>
 #include <sys/param.h>
@@ -143,13 +142,28 @@ static int get_large(void *vault, int fd, const struct buf *note, struct err *er
     return copy_file_back(vault, text, fd, err);
 }
 
-int copy_folder_back(struct repository *vault, const json_t *copy, const char *path, struct err *err)
+int copy_part_back(struct repository *vault, const json_t *copy, const char *path,
+                   bool (*selects)(void *arg, const char *path), void *arg, struct err *err)
 {
     const struct pack_elsewhere large = {.get = get_large, .arg = vault};
-    const struct pack_options options = {.durable = true, .elsewhere = &large};
+    const struct pack_options options = {
+        .durable = true, .elsewhere = &large, .selects = selects, .selects_arg = arg};
     chunk_reader_auto struct chunk_reader reader;
     int rc = chunks_open(&reader, vault, json_str_or_empty(copy, "pack"), err);
     return rc ? rc : pack_unpack(path, (struct source){chunks_read, &reader}, &options, err);
+}
+
+int copy_folder_back(struct repository *vault, const json_t *copy, const char *path, struct err *err)
+{
+    return copy_part_back(vault, copy, path, NULL, NULL, err);
+}
+
+int copy_folder_list(struct repository *vault, const json_t *copy, pack_list_fn fn, void *arg,
+                     struct err *err)
+{
+    chunk_reader_auto struct chunk_reader reader;
+    int rc = chunks_open(&reader, vault, json_str_or_empty(copy, "pack"), err);
+    return rc ? rc : pack_list((struct source){chunks_read, &reader}, fn, arg, err);
 }
 
 int copy_folder_mark(struct repository *vault, const json_t *copy, json_t *used, struct err *err)

@@ -11,6 +11,7 @@
 #define KATENA_BACKUP_COPY_H
 
 #include "backup/chunks.h"
+#include "pack/pack.h"
 
 int copy_file(struct chunks *to, int fd, uint64_t size, struct buf *text, struct err *err);
 /* Into a new file that has its size. */
@@ -22,6 +23,11 @@ int copy_folder(struct chunks *to, const char *path, json_t **index, json_t **co
 int copy_folder_index(struct repository *vault, const json_t *copy, json_t **index, struct err *err);
 /* Into a folder that is there; durable. */
 int copy_folder_back(struct repository *vault, const json_t *copy, const char *path, struct err *err);
+/* The same for the entries that are selected, as in struct pack_options. */
+int copy_part_back(struct repository *vault, const json_t *copy, const char *path,
+                   bool (*selects)(void *arg, const char *path), void *arg, struct err *err);
+int copy_folder_list(struct repository *vault, const json_t *copy, pack_list_fn fn, void *arg,
+                     struct err *err);
 int copy_folder_mark(struct repository *vault, const json_t *copy, json_t *used, struct err *err);
 
 #endif

@@ -1,6 +1,7 @@
 /* See journal.h. */
 #include "backup/journal.h"
 
+#include "backup/changes.h"
 #include "backup/run.h"
 #include "backup/spool.h"
 #include "base/clock.h"
@@ -39,6 +40,7 @@ struct journal {
     json_t *head;        /* as the target has it */
     struct buf part;
     bool unwritten;
+    struct changes_writer changes;
     int64_t begun_us, looked_us, next_us, retry_us;
 
     pthread_mutex_t lock; /* for what follows */
@@ -221,6 +223,7 @@ static int begin_run(struct journal *j, struct err *err)
     json_decref(j->head);
     j->head = json_object();
     buf_free(&j->part);
+    changes_reset(&j->changes); /* the disk may be another one */
     j->unwritten = false;
     j->number = 1;
     j->begun_us = j->looked_us = clock_mono_us();
@@ -306,8 +309,10 @@ static int64_t pass(void *arg)
     if (!awaited && early_us > 0 && (j->retry_us || !many))
         return early_us;
     err.code = catch_up(j, changed, awaited || j->retry_us, &err);
-    if (!err.code)
+    if (!err.code) {
         note_caught_up(j, now_us);
+        err.code = changes_write(&j->changes, &j->vault, j->setup->ledger, &err);
+    }
     /* A base that fails has cost the disk a copy of the state. */
     j->retry_us = err.code ? worker_backoff(j->retry_us, SECOND_US, j->run ? RETRY_MAX_US : LOOK_US) : 0;
     j->next_us = clock_mono_us() + (j->retry_us ?: GATHER_US);
@@ -369,6 +374,7 @@ void journal_free(struct journal *j)
     json_decref(j->head);
     buf_free(&j->part);
     buf_free(&j->waiting);
+    changes_reset(&j->changes);
     pthread_cond_destroy(&j->answered);
     pthread_mutex_destroy(&j->lock);
     free(j);

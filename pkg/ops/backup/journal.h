@@ -2,7 +2,7 @@
  * The incremental backup of objects: writes the runs (run.h) of a node. It writes a base at startup and on
  * each day on which something changes, and in between the changes, some seconds' worth at a time. While the
  * target is unavailable they are buffered in memory; when there are too many they are dropped, and a new base
- * follows.
+ * follows. It also records who made the changes (changes.h).
  *
  * It has a thread; any other may call.
  */

@@ -66,6 +66,6 @@ int backup_options_check(struct backup_options *o, struct err *err)
     if (!rc)
         rc = read_key(o, err);
     if (!rc)
-        rc = read_duration(&o->keep_us, "backup-keep", o->keep ?: "30d", err);
-    return rc ? rc : read_duration(&o->every_us, "backup-data-every", o->every ?: "15m", err);
+        rc = read_duration(&o->keep_us, "backup-keep", o->keep ?: BACKUP_KEEP_DEFAULT, err);
+    return rc ? rc : read_duration(&o->every_us, "backup-data-every", o->every ?: BACKUP_EVERY_DEFAULT, err);
 }

@@ -8,6 +8,8 @@
 #include <stdint.h>
 
 #define BACKUP_KEY_SIZE 32
+#define BACKUP_KEEP_DEFAULT "30d"
+#define BACKUP_EVERY_DEFAULT "15m"
 #define BACKUP_S3 "s3://"
 /* What needs no escaping in a URL. */
 #define BACKUP_S3_PATH "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./"

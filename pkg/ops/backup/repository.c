@@ -23,6 +23,12 @@
 #define PATIENCE_US INT64_C(60000000)
 #define PAUSE_S 3
 
+int repository_check_node(const char *node, struct err *err)
+{
+    bool valid = *node && *node != '.' && !strchr(node, '/');
+    return valid ? 0 : err_set(err, ERR_INVALID, "\"%s\" is not a valid node name", node);
+}
+
 void repository_open(struct repository *vault, const struct backup_options *options, const char *node,
                      const atomic_bool *give_up)
 {
@@ -45,7 +51,9 @@ void repository_close(struct repository *vault)
 
 int repository_may_go_on(const struct repository *vault, struct err *err)
 {
-    return vault->give_up && *vault->give_up ? err_set(err, ERR_UNAVAILABLE, "the node is stopping") : 0;
+    if (vault->give_up && *vault->give_up)
+        return err_set(err, ERR_UNAVAILABLE, "the node is stopping");
+    return vault->on_access ? vault->on_access(vault->on_access_arg, err) : 0;
 }
 
 int repository_put(struct repository *vault, const char *name, const void *bytes, size_t len, struct err *err)

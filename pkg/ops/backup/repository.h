@@ -4,6 +4,7 @@
  *   cluster          the cluster that it belongs to
  *   restored         the last restore of the cluster that began with this node (restore_moment.c)
  *   runs/, objects/  the objects and the keys (run.h)
+ *   changes/         the transactions that people made (changes.h)
  *   points/          the volumes and images that existed at a time (point.h)
  *   chunks/          their data (chunks.h)
  *
@@ -26,8 +27,14 @@ struct repository {
     const char *node;
     const atomic_bool *give_up; /* may be NULL */
     FILE *patient; /* not NULL: reading waits a minute for a target that is away, and says so there */
+    /* Called before each access to the target, which fails with its error; may be NULL. */
+    int (*on_access)(void *arg, struct err *err);
+    void *on_access_arg;
     uint8_t seal_key[BACKUP_KEY_SIZE], chunk_key[BACKUP_KEY_SIZE];
 };
+
+/* For a name that a user has given, since it becomes part of paths. */
+int repository_check_node(const char *node, struct err *err);
 
 /* Nothing is asked yet. What is passed in outlives the vault. */
 void repository_open(struct repository *vault, const struct backup_options *options, const char *node,

@@ -131,7 +131,7 @@ int restore_choose_moment(struct restore *r, struct err *err)
         warn_of_others(r, &why);
     if (!r->cluster)
         return 0;
-    int rc = run_newest_head(r->vault, &head, err);
+    int rc = run_head_at(r->vault, RESTORED_NEWEST, &head, err);
     if (rc && !is_absent(rc))
         return rc;
     if (has_joined(head, r->cluster)) {

@@ -7,6 +7,8 @@
 #include "codec/json.h"
 #include "state/record.h"
 
+#include <sys/param.h>
+
 #define PARTS "objects"
 
 void run_put_entry(struct buf *part, int64_t time_us, bool deleted, const struct state_object *object)
@@ -34,27 +36,42 @@ void moment_free(struct moment *moment)
     json_decref(moment->records);
 }
 
+/* It points into its part. */
+struct run_entry {
+    int64_t time_us; /* 0 in a base */
+    bool deleted;
+    const void *record;
+    size_t size;
+    struct state_object object;
+};
+
+static int read_entry(struct wire_reader *in, struct run_entry *out, struct err *err)
+{
+    out->time_us = (int64_t)wire_get_u64(in);
+    out->deleted = wire_get_u8(in);
+    out->record = wire_get_bytes(in, TARGET_FILE_MAX, &out->size);
+    if (in->bad || !state_record_decode(&out->object, out->record, out->size))
+        return err_set(err, ERR_CORRUPT, "an object of the backup cannot be read");
+    return 0;
+}
+
 int moment_apply(struct moment *moment, const void *part, size_t len, int64_t until_us, struct err *err)
 {
     for (struct wire_reader in = wire_reader(part, len); !wire_done(&in);) {
         buf_auto struct buf key = BUF_INIT;
-        struct state_object object;
-        size_t size;
-        int64_t time_us = (int64_t)wire_get_u64(&in);
-        bool deleted = wire_get_u8(&in);
-        const void *record = wire_get_bytes(&in, TARGET_FILE_MAX, &size);
-        if (in.bad || !state_record_decode(&object, record, size))
-            return err_set(err, ERR_CORRUPT, "an object of the backup cannot be read");
-        if (time_us > until_us)
+        struct run_entry entry = {0};
+        if (read_entry(&in, &entry, err))
+            return ERR_CORRUPT;
+        if (entry.time_us > until_us)
             return 1;
-        key_encode(&key, &object.key);
-        if (deleted)
+        key_encode(&key, &entry.object.key);
+        if (entry.deleted)
             json_object_deln(moment->records, key.data, key.len);
         else
             json_object_setn_new_nocheck(moment->records, key.data, key.len,
-                                         json_stringn_nocheck(record, size));
-        moment->time_us = time_us > moment->time_us ? time_us : moment->time_us;
-        moment->rv = object.rv > moment->rv ? object.rv : moment->rv;
+                                         json_stringn_nocheck(entry.record, entry.size));
+        moment->time_us = MAX(moment->time_us, entry.time_us);
+        moment->rv = MAX(moment->rv, entry.object.rv);
     }
     return 0;
 }
@@ -103,12 +120,71 @@ int moment_load(struct moment *out, struct repository *vault, int64_t at_us, str
     return rc ? rc : read_parts(out, vault, run, at_us, err);
 }
 
-int run_newest_head(struct repository *vault, json_t **head, struct err *err)
+int run_head_at(struct repository *vault, int64_t at_us, json_t **head, struct err *err)
 {
     numbers_auto struct numbers runs = {0};
     return repository_numbers(vault, RUN_HEADS, &runs, err)
-               ?: repository_get_json(
-                      vault, repository_numbered(RUN_HEADS, numbers_until(&runs, INT64_MAX)).text, head, err);
+               ?: repository_get_json(vault, repository_numbered(RUN_HEADS, numbers_until(&runs, at_us)).text,
+                                      head, err);
+}
+
+struct lifetime {
+    const struct resource_key *key;
+    bool alive;
+    int64_t last_us;
+};
+
+static bool is_being_deleted(const struct state_object *object)
+{
+    json_auto_t *parsed = object->encoding == TX_CONTENT_PLAIN
+                              ? json_parse_stored(object->content, object->content_len, NULL)
+                              : NULL;
+    return json_at(parsed, "metadata", "deletionTimestamp");
+}
+
+static int follow_part(struct lifetime *life, int64_t run, const struct buf *part, struct err *err)
+{
+    for (struct wire_reader in = wire_reader(part->data, part->len); !wire_done(&in);) {
+        struct run_entry entry = {0};
+        if (read_entry(&in, &entry, err))
+            return ERR_CORRUPT;
+        bool was_alive = life->alive;
+        if (!key_compare(&entry.object.key, life->key))
+            life->alive = !entry.deleted && !is_being_deleted(&entry.object);
+        if (life->alive)
+            life->last_us = MAX(run, entry.time_us);
+        else if (was_alive)
+            life->last_us = entry.time_us - 1;
+    }
+    return 0;
+}
+
+int run_last_alive(struct repository *vault, const struct resource_key *key, int64_t *time_us,
+                   struct err *err)
+{
+    numbers_auto struct numbers runs = {0};
+    buf_auto struct buf part = BUF_INIT;
+    struct lifetime life = {.key = key};
+    int rc = repository_numbers(vault, RUN_HEADS, &runs, err);
+    for (size_t r = runs.count; !rc && !life.last_us && r-- > 0;) {
+        numbers_auto struct numbers parts = {0};
+        rc = repository_numbers(vault, repository_numbered(PARTS, runs.at[r]).text, &parts, err);
+        for (size_t p = 0; !rc && p < parts.count; p++)
+            rc = repository_get(vault, run_part_name(runs.at[r], parts.at[p]).text, &part, err)
+                     ?: follow_part(&life, runs.at[r], &part, err);
+        if (life.alive && r + 1 < runs.count) /* it was deleted while the backup was interrupted */
+            life.last_us = runs.at[r + 1] - 1;
+    }
+    *time_us = life.last_us;
+    return rc;
+}
+
+bool moment_find(const struct moment *moment, const struct resource_key *key, struct state_object *out)
+{
+    buf_auto struct buf bytes = BUF_INIT;
+    key_encode(&bytes, key);
+    const json_t *record = json_object_getn(moment->records, bytes.data, bytes.len);
+    return record && state_record_decode(out, json_string_value(record), json_string_length(record));
 }
 
 static int by_key(const void *a, const void *b)

@@ -42,8 +42,16 @@ int moment_apply(struct moment *moment, const void *part, size_t len, int64_t un
 /* ERR_NOT_FOUND: the backup does not reach back so far, or is empty. *out is to be freed in any case. */
 int moment_load(struct moment *out, struct repository *vault, int64_t at_us, struct err *err);
 
-/* The head of the newest run, the caller's. */
-int run_newest_head(struct repository *vault, json_t **head, struct err *err);
+/* The head of the run that covers a time, the caller's. ERR_NOT_FOUND: there is none. */
+int run_head_at(struct repository *vault, int64_t at_us, json_t **head, struct err *err);
+
+/* The last time at which an object existed and was not being deleted; 0: never. It reads the runs from the
+ * newest back to the one that has the object. */
+int run_last_alive(struct repository *vault, const struct resource_key *key, int64_t *time_us,
+                   struct err *err);
+
+/* One object, which points into the moment. False: it has none with this key. */
+bool moment_find(const struct moment *moment, const struct resource_key *key, struct state_object *out);
 
 /* The objects in the order of their keys. They point into the moment; the caller frees the array. */
 struct state_object *moment_objects(const struct moment *moment, size_t *count);

@@ -1,11 +1,13 @@
 /* See volumes_plan.h. */
 #include "backup/volumes_plan.h"
 
+#include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "helpers/placement.h"
 #include "object/storage.h"
 #include "volume/local/local_volume_plan.h"
+#include "volume/local/path_link.h"
 
 #include <string.h>
 
@@ -95,4 +97,86 @@ json_t *backup_commands(const json_t *pod)
             json_set_str(commands, slash + 1, command);
     }
     return commands;
+}
+
+/* ---- restoring into a running cluster ---- */
+
+const char *backup_claim_template(const json_t *set, const char *claim)
+{
+    const json_t *template;
+    size_t i;
+    json_array_foreach(json_at(set, "spec", "volumeClaimTemplates"), i, template)
+    {
+        mem_auto char *prefix = mem_printf("%s-%s-", kube_name(template), kube_name(set));
+        const char *ordinal = strncmp(claim, prefix, strlen(prefix)) != 0 ? "" : claim + strlen(prefix);
+        if (*ordinal && !ordinal[strspn(ordinal, "0123456789")])
+            return kube_name(template);
+    }
+    return NULL;
+}
+
+json_t *backup_restored_class(const json_t *original, const json_t *present)
+{
+    const char *provisioner = storage_is_kept(original) ? STORAGE_KEPT : STORAGE_LOCAL;
+    bool fits = !strcmp(json_str_or_empty(present, "provisioner"), provisioner);
+    return json_pack("{s{ss s{ss}} ss ss sO*}", "metadata", "name", storage_class(original), "annotations",
+                     "defaultVolumeType", json_at(original, "spec", "local") ? "local" : "hostPath",
+                     "provisioner", provisioner, "reclaimPolicy",
+                     json_str_or_empty(original, "spec", "persistentVolumeReclaimPolicy"), "parameters",
+                     fits ? json_at(present, "parameters") : NULL);
+}
+
+/* The provisioner's limits on access modes and selectors do not apply: the original may be a static volume.
+ */
+json_t *backup_restored_volume(const json_t *original, const json_t *claim, const json_t *class,
+                               const char *root, const char *node, struct err *err)
+{
+    const char *name = json_str_or_empty(claim, "spec", "volumeName"),
+               *pattern = json_str(class, "parameters", "pathPattern");
+    if (strchr(name, '/')) {
+        err_set(err, ERR_INVALID, "\"%s\" is not a valid volume name", name);
+        return NULL;
+    }
+    json_auto_t *plain = json_pack("{sO s{sO}}", "metadata", json_at(claim, "metadata"), "spec", "resources",
+                                   json_at(claim, "spec", "resources"));
+    json_t *volume = local_volume_new(plain, class, root, node, err);
+    if (!volume)
+        return NULL;
+    json_t *spec = json_at(volume, "spec");
+    mem_auto char *path =
+        mem_printf("%s/%s_%s", json_str(class, "parameters", "nodePath") ?: root, name, kube_uid(claim));
+    mem_auto char *link = pattern ? path_link_expand(pattern, claim, name, err) : NULL;
+    json_set_str(json_at(volume, "metadata"), "name", name);
+    json_set_str(json_at(spec, "local") ?: json_at(spec, "hostPath"), "path", path);
+    json_object_set(spec, "accessModes", json_at(claim, "spec", "accessModes"));
+    if (storage_size(json_at(original, "spec", "capacity")) > storage_size(json_at(spec, "capacity")))
+        json_object_set(spec, "capacity", json_at(original, "spec", "capacity"));
+    if (link)
+        json_set_str(json_at(volume, "metadata", "annotations"), PATH_LINK, link);
+    return volume;
+}
+
+char *backup_path_clean(const char *path, struct err *err)
+{
+    mem_auto char *steps = mem_strdup(path);
+    buf_auto struct buf clean = BUF_INIT;
+    for (char *rest = steps, *step; (step = strsep(&rest, "/"));) {
+        if (!strcmp(step, "..")) {
+            err_set(err, ERR_INVALID, "a path in a volume cannot contain \"..\"");
+            return NULL;
+        }
+        if (*step && strcmp(step, ".") != 0)
+            buf_printf(&clean, "%s%s", clean.len ? "/" : "", step);
+    }
+    return mem_strdup(buf_str(&clean));
+}
+
+const char *backup_path_below(const char *path, const char *directory)
+{
+    size_t len = strlen(directory);
+    if (strncmp(path, directory, len) != 0)
+        return NULL;
+    if (!len || !path[len])
+        return path + len;
+    return path[len] == '/' ? path + len + 1 : NULL;
 }

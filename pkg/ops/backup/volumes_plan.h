@@ -1,6 +1,9 @@
-/* Decides which volumes a node backs up, and which pods have to be frozen for that. Pure. */
+/* Decides which volumes a node backs up, which pods have to be frozen for that, and what a restored volume
+ * looks like. Pure. */
 #ifndef KATENA_BACKUP_VOLUMES_PLAN_H
 #define KATENA_BACKUP_VOLUMES_PLAN_H
+
+#include "base/err.h"
 
 #include <jansson.h>
 #include <stdbool.h>
@@ -22,5 +25,25 @@ json_t *backup_groups(const json_t *volumes, const json_t *pods, const json_t *n
 
 /* {CONTAINER ID: command} of a pod's running containers, the caller's. */
 json_t *backup_commands(const json_t *pod);
+
+/* ---- restoring into a running cluster ---- */
+
+/* The name of the StatefulSet's template that a claim is named after, borrowed; NULL: none. */
+const char *backup_claim_template(const json_t *set, const char *claim);
+
+/* The class by which a copy of the original volume is provisioned, the caller's. present, the class of that
+ * name today, may be NULL or have another provisioner. */
+json_t *backup_restored_class(const json_t *original, const json_t *present);
+/* As local_volume_new, but with the name that the claim asks for, in a directory that no other claim gets. */
+json_t *backup_restored_volume(const json_t *original, const json_t *claim, const json_t *class,
+                               const char *root, const char *node, struct err *err);
+
+/* A path in a volume without leading, trailing or double slashes and ".", which the caller frees. NULL: it
+ * has "..". */
+char *backup_path_clean(const char *path, struct err *err);
+/* What follows a directory in such a path; "": it is that directory; NULL: it is outside. */
+const char *backup_path_below(const char *path, const char *directory);
+#define BACKUP_NO_SUCH_FILE \
+    "this copy of the volume has no %s: paths begin at the volume's root, and --at selects an earlier copy"
 
 #endif

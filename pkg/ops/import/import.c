@@ -8,19 +8,22 @@
 void import_tell(const struct import *im, const char *word, const struct item *item, const char *text)
 {
     char key[KUBE_KEY_MAX];
-    kube_key(key, item->object);
-    fprintf(im->options->report, "%-8s %s %s: %s\n", word, item->resource, key, text);
+    const json_t *object = item->wanted ?: item->object;
+    kube_key(key, object);
+    if (im->options->report)
+        fprintf(im->options->report, "%-8s %s %s: %s\n", word, item->resource, key, text);
     if (im->options->result)
         json_array_append_new(json_array_ensure(im->options->result, "findings"),
                               json_pack("{ss ss ss ss ss}", "outcome",
                                         strcmp(word, "REFUSED") != 0 ? word : "refused", "resource",
-                                        item->resource, "namespace", kube_namespace(item->object), "name",
-                                        kube_name(item->object), "message", text));
+                                        item->resource, "namespace", kube_namespace(object), "name",
+                                        kube_name(object), "message", text));
 }
 
 void import_failed(struct import *im, const struct item *item, const struct err *err)
 {
     im->failed++;
+    im->unreachable |= err->code == ERR_UNAVAILABLE;
     import_tell(im, "REFUSED", item, err->message);
 }
 

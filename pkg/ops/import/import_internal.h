@@ -6,6 +6,8 @@
 #include "import/import.h"
 #include "import/plan.h"
 
+#define IMPORT_MANAGER "katena-import"
+
 /* One object on its way. */
 struct item {
     const char *resource;
@@ -26,6 +28,8 @@ struct import {
     struct findings_cluster cluster;
     struct item *items;
     size_t count, created, found, failed;
+    bool unreachable; /* a failure was that of the connection or of a node */
+    bool restores;    /* the source is a backup (partial.h) */
 };
 
 static inline int import_ask(const struct import_api *api, const char *method, const char *path,
@@ -46,6 +50,16 @@ int import_list(struct import *im, const struct import_api *api, const char *res
 json_t *import_future_objects(void *import, const char *resource);
 void import_find(struct import *im, const struct item *item, const char *word);
 void import_record_events(struct import *im);
+
+/* A request to this cluster about an object, or without one about the item's resource. more ends the path. */
+int import_request(struct import *im, const char *method, const struct item *item, const json_t *object,
+                   const char *more, json_t **out, struct err *err);
+/* Changes the item's object in this cluster, if it exists, and retries after conflicts. */
+typedef void (*import_change_fn)(const struct import *im, const struct item *item, json_t *found);
+void import_update(struct import *im, const struct item *item, const char *subresource,
+                   import_change_fn change);
+/* Whether an object of this cluster still needs import_finish. */
+bool import_is_unfinished(const struct item *item, const json_t *found);
 
 int import_read(struct import *im, struct err *err); /* fills resources and source */
 void import_volumes(struct import *im);              /* copies all, or none */

@@ -19,6 +19,9 @@ int import_rank(const char *resource);
 /* Why an object stays behind; "": no reason but its findings; NULL: it comes over. Static. */
 const char *import_leaves(const char *resource, const json_t *object, const json_t *source);
 
+/* Whether each cluster creates it by itself. */
+bool import_is_built_in(const char *resource, const json_t *object);
+
 /* Whether Kubernetes or k3s made it, and a user has no settings in it, so that it needs no findings. */
 bool import_is_stock(const char *resource, const json_t *object, const json_t *source);
 

@@ -34,7 +34,7 @@ int import_rank(const char *resource)
     return OTHERS;
 }
 
-static bool is_of_kubernetes(const char *resource, const json_t *object)
+bool import_is_built_in(const char *resource, const json_t *object)
 {
     static const struct {
         const char *resource, *key;
@@ -116,7 +116,7 @@ bool import_is_stock(const char *resource, const json_t *object, const json_t *s
 {
     if (!strcmp(resource, "addons.k3s.cattle.io"))
         return matches(kube_name(object), packaged) || !strcmp(kube_name(object), "runtimes");
-    return is_made_again(resource, object, source) || is_of_kubernetes(resource, object) ||
+    return is_made_again(resource, object, source) || import_is_built_in(resource, object) ||
            (is_of_k3s(object) && strcmp(resource, "configmaps") != 0);
 }
 
@@ -128,7 +128,7 @@ const char *import_leaves(const char *resource, const json_t *object, const json
         return "";
     if (kube_annotation(object, "kubernetes.io/config.mirror"))
         return "it is a static pod: put its file into pod-manifests";
-    if (is_of_kubernetes(resource, object) || is_made_again(resource, object, source))
+    if (import_is_built_in(resource, object) || is_made_again(resource, object, source))
         return "";
     if (is_of_k3s(object))
         return matches(resource, "@(deployments|daemonsets).apps") ? "katena has this function built in" : "";

@@ -18,6 +18,7 @@
 #include "cluster/replay_request.h"
 #include "cluster/upgrade.h"
 #include "codec/json.h"
+#include "http/paths/http_backups.h"
 #include "http/paths/http_images.h"
 #include "http/paths/http_trash.h"
 #include "http/paths/http_volumes.h"
@@ -32,7 +33,7 @@ bool http_katena_handles(const struct http_request *request)
     enum route_what what = request->route.what;
     return what == ROUTE_CA || what == ROUTE_JOIN || what == ROUTE_STATUS || what == ROUTE_NODES ||
            what == ROUTE_TX || what == ROUTE_USAGE || what == ROUTE_UPGRADE || what == ROUTE_PARTITION ||
-           what == ROUTE_VOLUMES || what == ROUTE_TRASH || what == ROUTE_IMAGES;
+           what == ROUTE_BACKUPS || what == ROUTE_VOLUMES || what == ROUTE_TRASH || what == ROUTE_IMAGES;
 }
 
 bool http_katena_public(const struct http_request *request)
@@ -350,6 +351,8 @@ static enum MHD_Result run_get(struct http_request *request)
     case ROUTE_UPGRADE:
         value = upgrade_status(request->http->server);
         return reply_value(request, value);
+    case ROUTE_BACKUPS:
+        return http_work_run(request, http_backups_get);
     case ROUTE_PARTITION:
         return http_work_run(request, get_partition);
     case ROUTE_VOLUMES:
@@ -393,6 +396,8 @@ enum MHD_Result http_katena_run(struct http_request *request)
     if (route->what == ROUTE_UPGRADE && method_is(request, "POST") &&
         !strcmp(argument_or_empty(request, "action"), "finish"))
         return http_work_run(request, finish_upgrade);
+    if (route->what == ROUTE_BACKUPS && method_is(request, "POST"))
+        return http_work_run(request, http_backups_post);
     if (route->what == ROUTE_PARTITION && method_is(request, "POST"))
         return http_work_run(request, change_partition);
     if (route->what == ROUTE_TRASH && method_is(request, "DELETE"))

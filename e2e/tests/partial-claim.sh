@@ -1,0 +1,56 @@
+# A file and a claim come back from the backup while the node runs. long/partial-volumes has two nodes and failures.
+. "$ROOT/e2e/netns.sh"
+trap 'net_finish; umount -l "$TEST_DIR/volumes"' EXIT
+NET_OPTIONS=()
+net_begin 1
+mkdir disk static volumes
+mount -t tmpfs -o size=10M tmpfs volumes
+backup=(--backup "$TEST_DIR/disk" --backup-key "$("$KATENA" backup key)")
+net_node_prepare 1
+net_node_start 1 "${backup[@]}" --default-local-storage-path "$TEST_DIR/volumes"
+katena() { "$KATENA" "$@" --data-dir "$(net_dir 1)"; }
+
+nk 1 create -f - <<YAML
+apiVersion: v1
+kind: PersistentVolume
+metadata: {name: static}
+spec:
+  local: {path: $TEST_DIR/static}
+  capacity: {storage: 1Gi}
+  accessModes: [ReadWriteMany]
+  nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [node1]}]}]}}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: notes}
+spec: {storageClassName: "", accessModes: [ReadWriteMany], resources: {requests: {storage: 1Gi}}}
+YAML
+wait_equal 60 Bound nk 1 get pvc notes -o 'jsonpath={.status.phase}'
+echo precious >static/note
+touch static/$'\e[2J\xff'
+wait_for 60 katena backup now
+rm static/note
+
+check_contains "$(katena backup list pvc/notes)" '\u001b[2J?'
+katena restore pvc/notes --file note -y
+check_equal "$(cat static/note)" precious
+
+echo spoiled >static/note
+check_fails 'no node "other"' katena restore pvc/notes --as old --to-node other -y
+fallocate -l 9900K volumes/filler
+check_fails "would remain free" katena restore pvc/notes --as old -y
+rm volumes/filler
+check_equal "$(ls volumes)" ""
+katena restore pvc/notes --as old --to-node node1 "${backup[@]}" -y
+wait_for 60 nk 1 get serviceaccount default
+nk 1 create -f - <<'YAML'
+apiVersion: v1
+kind: Pod
+metadata: {name: reader}
+spec:
+  restartPolicy: Never
+  containers: [{name: c, image: "katena.local/busybox:1", command: [cat, /old/note], volumeMounts: [{name: old, mountPath: /old}]}]
+  volumes: [{name: old, persistentVolumeClaim: {claimName: old}}]
+YAML
+wait_equal 120 precious nk 1 logs reader
+check_equal "$(cat static/note)" spoiled

@@ -1,0 +1,168 @@
+/* Finds the objects and the point in time that a query means. See catalog_internal.h. */
+#include "backup/catalog_internal.h"
+
+#include "backup/volumes_plan.h"
+#include "base/hex.h"
+#include "base/mem.h"
+#include "base/timefmt.h"
+#include "client/kube.h"
+#include "codec/base64.h"
+#include "codec/json.h"
+#include "context/object_bytes.h"
+#include "object/custom/crd.h"
+#include "object/custom/crd_status.h"
+#include "object/registry.h"
+
+/* ---- objects ---- */
+
+/* The backup's own keys, since it may be that of another cluster. */
+static void read_keys(struct buf *keys, const json_t *files)
+{
+    buf_auto struct buf text = BUF_INIT;
+    uint8_t key[PKI_SEAL_KEY_SIZE];
+    const json_t *digits;
+    size_t i;
+    base64_decode(keys, json_str_or_empty(files, "pki/seal.key"));
+    base64_decode(&text, json_str_or_empty(files, "pki/seal-later.json"));
+    json_auto_t *later = json_parse(buf_str(&text), text.len, NULL);
+    json_array_foreach(json_at(later, "keys"), i, digits)
+    {
+        if (hex_decode(key, sizeof(key), json_or_empty_(digits)))
+            buf_append(keys, key, sizeof(key));
+    }
+}
+
+static void unload(struct selection *s)
+{
+    moment_free(&s->moment);
+    free(s->all);
+    if (s->keys.data)
+        explicit_bzero(s->keys.data, s->keys.len);
+    buf_free(&s->keys);
+}
+
+static int load(struct selection *s, struct err *err)
+{
+    unload(s);
+    int rc = moment_load(&s->moment, s->catalog->vault, s->at_us, err);
+    s->all = moment_objects(&s->moment, &s->count);
+    read_keys(&s->keys, json_at(s->moment.head, "files"));
+    return rc;
+}
+
+json_t *selection_get(const struct selection *s, const struct resource_key *key, struct err *err)
+{
+    buf_auto struct buf text = BUF_INIT;
+    struct state_object stored;
+    if (!moment_find(&s->moment, key, &stored)) {
+        err_set(err, ERR_NOT_FOUND, "the backup of %s has no %s \"%s\"%s%s%s", s->catalog->vault->node,
+                key->resource, key->name, *key->namespace ? " in the namespace " : "", key->namespace,
+                s->at_us == INT64_MAX ? "" : " at that time");
+        return NULL;
+    }
+    if (stored.encoding != TX_CONTENT_SEALED)
+        return json_parse_stored(stored.content, stored.content_len, err);
+    for (size_t at = 0; at + PKI_SEAL_KEY_SIZE <= s->keys.len; at += PKI_SEAL_KEY_SIZE)
+        if (object_decrypt(&stored, (const uint8_t *)s->keys.data + at, &text))
+            return json_parse_stored(text.data, text.len, err);
+    err_set(err, ERR_CORRUPT, "no key in the backup decrypts %s \"%s\"", key->resource, key->name);
+    return NULL;
+}
+
+/* ---- kinds ---- */
+
+/* As kubectl names kinds. group NULL: any. */
+static bool take_kind(struct selection *s, const struct schema_kind *kind, const char *word,
+                      const char *group)
+{
+    bool named = !strcasecmp(word, kind->plural) || !strcasecmp(word, kind->kind) ||
+                 (kind->singular && !strcasecmp(word, kind->singular));
+    for (const char *const *name = kind->short_names; name && *name; name++)
+        named |= !strcasecmp(word, *name);
+    if (!named || (group && strcmp(group, kind->group) != 0))
+        return false;
+    s->root.group = s->group = mem_strdup(schema_stored(kind)->group);
+    s->root.resource = s->resource = mem_strdup(kind->plural);
+    if (!kind->namespaced)
+        s->root.namespace = "";
+    return true;
+}
+
+static int find_kind(struct selection *s, const char *typed, struct err *err)
+{
+    mem_auto char *word = mem_strndup(typed, strcspn(typed, "."));
+    const char *dot = strchr(typed, '.'), *group = dot ? dot + 1 : NULL;
+    bool found = false;
+    for (size_t i = 0; !found && i < registry_count(); i++)
+        found = take_kind(s, registry_at(i), word, group);
+    for (const struct state_object *o = s->all; !found && o < s->all + s->count; o++) {
+        if (strcmp(o->key.group, CRD_GROUP) != 0)
+            continue;
+        json_auto_t *definition = selection_get(s, &o->key, NULL);
+        struct crd *crd = crd_status_established(definition) ? crd_new(definition, true) : NULL;
+        found = crd && take_kind(s, &crd->storage->kind, word, group);
+        crd_release(crd);
+    }
+    if (found)
+        return 0;
+    return err_set(
+        err, ERR_NOT_FOUND,
+        "the backup has no kind \"%s\": if its definition was deleted, choose an earlier time with --at",
+        typed);
+}
+
+/* ---- the selection ---- */
+
+static int find_root(struct selection *s, struct err *err)
+{
+    int64_t last_us = 0;
+    s->object = selection_get(s, &s->root, err);
+    bool alive = s->object && !kube_deleting(s->object);
+    if (!alive && s->at_us == INT64_MAX && run_last_alive(s->catalog->vault, &s->root, &last_us, err))
+        return err->code;
+    s->deleted = last_us;
+    s->at_us = last_us ?: s->at_us;
+    if (s->deleted && load(s, err))
+        return err->code;
+    json_decref(s->object);
+    s->object = selection_get(s, &s->root, err);
+    return s->object ? 0 : err->code;
+}
+
+int selection_load(struct selection *s, const struct catalog *catalog, const json_t *question,
+                   struct err *err)
+{
+    const char *at = json_str(question, "at"), *kind = json_str(question, "kind"),
+               *namespace = json_str_or_empty(question, "namespace");
+    *s = (struct selection){.catalog = catalog,
+                            .at_us = INT64_MAX,
+                            .root = {"", "namespaces", "", namespace},
+                            .points = json_object()};
+    if (at && !timefmt_parse(at, &s->at_us))
+        return err_set(err, ERR_BAD_REQUEST, "\"%s\" is not a time in RFC 3339 format", at);
+    if (kind)
+        s->root = (struct resource_key){"", "", namespace, json_str_or_empty(question, "name")};
+    if (load(s, err) || (kind && find_kind(s, kind, err)))
+        return err->code;
+    return kind || *namespace ? find_root(s, err) : 0;
+}
+
+void selection_free(struct selection *s)
+{
+    unload(s);
+    free(s->group);
+    free(s->resource);
+    json_decref(s->object);
+    json_decref(s->points);
+}
+
+/* A StatefulSet includes its claims, because it would otherwise create empty ones. */
+bool selection_includes(const struct selection *s, const struct resource_key *key)
+{
+    if (!key_compare(key, &s->root))
+        return true;
+    if (key_is_core(&s->root, "namespaces"))
+        return !key_is_core(key, "events") && (!*s->root.name || !strcmp(key->namespace, s->root.name));
+    return key_is_core(key, "persistentvolumeclaims") && !strcmp(key->namespace, s->root.namespace) &&
+           backup_claim_template(s->object, key->name);
+}

@@ -1,0 +1,153 @@
+/*
+ * Restores data into the volumes of this node. A restored claim names its volume before that exists, so
+ * nothing is provisioned for it, and its pods wait. The PersistentVolume is created when all data is on the
+ * disk.
+ */
+#include "backup/service_internal.h"
+
+#include "backup/copy.h"
+#include "backup/restore_file.h"
+#include "backup/volumes_plan.h"
+#include "base/file.h"
+#include "base/mem.h"
+#include "base/tree_remove.h"
+#include "client/kube.h"
+#include "codec/json.h"
+#include "object/storage.h"
+#include "volume/claim_volume.h"
+#include "volume/local/local_volume_plan.h"
+#include "volume/local/path_link.h"
+#include "volume/local/size_limit.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+#define UNFINISHED ".restoring" /* a file beside a volume's directory */
+
+static const struct client_resource volumes = {"", "v1", "persistentvolumes"};
+static const struct client_resource classes = {"storage.k8s.io", "v1", "storageclasses"};
+
+/* *volume stays NULL if it does not exist. */
+static int find_claim(const struct service_request *r, json_t **claim, json_t **volume, struct err *err)
+{
+    struct client *client = r->service->setup.client;
+    if (client_get(client, &claim_volume_claims, json_str_or_empty(r->question, "namespace"),
+                   json_str_or_empty(r->question, "claim"), claim, err))
+        return err->code;
+    const char *name = json_str_or_empty(*claim, "spec", "volumeName");
+    if (!*name || kube_deleting(*claim))
+        return err_set(err, ERR_CONFLICT, "the claim %s names no volume, or is being deleted",
+                       kube_name(*claim));
+    int rc = client_get(client, &volumes, NULL, name, volume, err);
+    if (!rc && !storage_is_for(*volume, *claim))
+        return err_set(err, ERR_CONFLICT, "the volume %s belongs to another claim", name);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+static int check_copy(struct service_request *r, struct err *err)
+{
+    if (chunks_check(&r->vault, json_str_or_empty(r->question, "copy", "pack"), err))
+        return err_wrap(err, "node %s cannot read the backup of %s", r->service->setup.node_name,
+                        r->vault.node);
+    return 0;
+}
+
+/* A volume with a size limit may fill up, but the disk that it is on may not. */
+static void watch_disk(struct service_request *r, const json_t *volume)
+{
+    const char *path = local_volume_path(volume);
+    r->destination = mem_strdup(path);
+    if (local_volume_has_own_directory(volume))
+        r->destination[strrchr(path, '/') - path + 1] = '\0';
+}
+
+/* ---- a whole volume ---- */
+
+/* An interrupted attempt may have unpacked another copy. The directory itself carries the size limit. */
+static int remove_contents(const char *path, struct err *err)
+{
+    DIR *dir = opendir(path);
+    if (!dir)
+        return err_set_errno(err, "cannot open %s", path);
+    int rc = 0;
+    for (const struct dirent *entry; !rc && (entry = readdir(dir));)
+        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
+            tree_remove_at(dirfd(dir), entry->d_name, SIZE_MAX) != 0)
+            rc = err_set_errno(err, "cannot empty %s", path);
+    closedir(dir);
+    return rc;
+}
+
+/* A directory that has no marker is complete, and pods may have used it. */
+static int fill(struct service_request *r, json_t *volume, const char *limit, struct err *err)
+{
+    const char *path = local_volume_path(volume);
+    mem_auto char *marker = mem_printf("%s" UNFINISHED, path);
+    if (!faccessat(AT_FDCWD, path, F_OK, AT_SYMLINK_NOFOLLOW) && access(marker, F_OK) != 0)
+        return size_limit_make(volume, limit, err);
+    watch_disk(r, volume);
+    int rc = access(r->destination, F_OK) != 0 ? volume_make_dirs(r->destination, 0700, err) : 0;
+    rc = rc ?: file_replace_durably(marker, "", 0, err);
+    rc = rc ?: size_limit_make(volume, limit, err) ?: size_limit_open(volume, err);
+    rc = rc ?: remove_contents(path, err) ?: copy_folder_back(&r->vault, json_at(r->question, "copy"), path, err);
+    if (rc && (size_limit_end(volume, &(struct err){0}) || tree_remove(path) != 0))
+        return rc;
+    return (!unlink(marker) && flow_sync(r->destination)) || rc
+               ? rc
+               : err_set_errno(err, "cannot remove %s", marker);
+}
+
+static int provision(struct service_request *r, const json_t *claim, struct err *err)
+{
+    const struct backup_service *s = r->service;
+    const json_t *original = json_at(r->question, "volume");
+    json_auto_t *present = NULL;
+    int rc = *storage_class(claim)
+                 ? client_get(s->setup.client, &classes, NULL, storage_class(claim), &present, err)
+                 : 0;
+    if (rc && rc != ERR_NOT_FOUND)
+        return rc;
+    json_auto_t *class = backup_restored_class(original, present);
+    mem_auto char *root = s->storage_path && !storage_is_kept(original)
+                              ? mem_strdup(s->storage_path)
+                              : mem_printf("%s/storage", s->setup.data_dir);
+    json_auto_t *volume = backup_restored_volume(original, claim, class, root, s->setup.node_name, err);
+    if (!volume || fill(r, volume, local_volume_limit(class), err))
+        return err->code;
+    if (path_link_make(volume, &(struct err){0})) /* a retained original may still have that path */
+        json_object_del(json_at(volume, "metadata", "annotations"), PATH_LINK);
+    return client_create(s->setup.client, &volumes, NULL, volume, NULL, err);
+}
+
+int service_restore_volume(struct service_request *r, json_t *answer, struct err *err)
+{
+    const struct backup_service *s = r->service;
+    json_auto_t *claim = NULL, *volume = NULL;
+    if (!s->has_volumes)
+        return err_set(err, ERR_INVALID, "node %s runs no pods, or has storage disabled", s->setup.node_name);
+    json_set_str(answer, "node", s->setup.node_name);
+    int rc = check_copy(r, err);
+    if (rc || json_bool_at(r->question, "dryRun"))
+        return rc;
+    rc = find_claim(r, &claim, &volume, err);
+    return rc || volume ? rc : provision(r, claim, err);
+}
+
+/* ---- a file ---- */
+
+int service_restore_file(struct service_request *r, json_t *answer, struct err *err)
+{
+    const struct backup_setup *s = &r->service->setup;
+    json_auto_t *claim = NULL, *volume = NULL, *node = NULL;
+    if (find_claim(r, &claim, &volume, err) ||
+        client_get(s->client, &kube_nodes, NULL, s->node_name, &node, err))
+        return err->code;
+    if (!backup_volume_is_on(volume, node))
+        return err_set(err, ERR_CONFLICT, "the volume of the claim %s is not on node %s", kube_name(claim),
+                       s->node_name);
+    if (check_copy(r, err) || size_limit_open(volume, err))
+        return err->code;
+    watch_disk(r, volume);
+    return restore_file(&r->vault, r->question, local_volume_path(volume), answer, err);
+}
