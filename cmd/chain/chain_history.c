@@ -2,6 +2,7 @@
  * The reader of katena chain. This process has the store, but no connections to the peers: for blocks from
  * before the node joined it asks the running node, with the kubeconfig of the data directory.
  */
+#include "backup.h"
 #include "chain.h"
 #include "remote.h"
 
@@ -71,11 +72,14 @@ struct history *chain_history_open(struct blockstore *store, const struct chain_
     struct err err;
     node->data_dir = a->data_dir;
     node_record_load(&node->record, a->data_dir, &err); /* the chain can be read without it */
-    return history_open_source(&(struct history_source){.store = store,
-                                                        .ahead_us = find_ahead_us(node, store),
-                                                        .ask = ask_peer,
-                                                        .close = close_node,
-                                                        .arg = node});
+    struct history *history =
+        history_open_source(&(struct history_source){.store = store,
+                                                     .ahead_us = find_ahead_us(node, store),
+                                                     .ask = ask_peer,
+                                                     .close = close_node,
+                                                     .arg = node});
+    backup_extend_history(history, store, a->data_dir, node->record.name);
+    return history;
 }
 
 bool chain_history_ended(struct history *history, int code)
