@@ -41,6 +41,8 @@ export const SCREENS = {
     list('nodes', 'Nodes'),
     list('namespaces', 'Namespaces'),
     list('events', 'Events'),
+    {id: 'backups', title: 'Backups', when: () => may('*', {group: '*', resource: '*'}) && mayPath('get', '/katena/v1/backups'),
+      view: lazy(() => import('./backups.js'), 'Backups', 'backups.css')},
     {id: 'kinds', title: 'All kinds', view: lazy(() => import('./list.js'), 'Kinds')},
   ],
 };
