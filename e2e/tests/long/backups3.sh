@@ -22,6 +22,10 @@ for change in 1 2 3; do
 done
 wait_equal 30 0 stale
 
+mk 1 delete configmap change-2
+mkatena 1 restore configmap/change-2 --yes
+mk 1 get configmap change-2
+
 echo "what is pruned is freed"
 first=$(oldest)
 for ((starts = 0; starts < 20; starts++)); do
