@@ -49,10 +49,10 @@ function change({kind, namespace, name}, version, older) {
     comparable && differences(older.object, version.object).map(difference));
 }
 
-export const History = subject => withVersions(subject, ({versions, whole}) =>
+export const History = subject => withVersions(subject, ({versions, whole, incomplete}) =>
   h('ol.card.rows', null,
     versions.map((version, index) => change(subject, version, versions[index + 1])),
-    !whole && h('li.muted', null, 'Earlier changes are too old to show.')));
+    !whole && h('li.muted', null, incomplete ? `Earlier changes are missing: ${incomplete}.` : 'Earlier changes are not shown.')));
 
 export const Fields = subject => withVersions(subject, ({versions, whole}) => {
   if (!versions[0]?.object) return h('div.card', null, empty('Its fields are encrypted at rest, or were set too long ago.'));
