@@ -45,3 +45,6 @@ check_equal "$(api 1 get secret/calm --at "$start" -o json | jq -r '.data.word |
 check_fails "older changes were pruned" api 1 get secret/calm --at "$before"
 check_fails "older changes were pruned" api 1 diff --since "$before"
 check_equal "$(api 1 chain log -o json | jq '.prunedHeight > 0')" true
+check_fails "older changes were pruned" api 1 undo --yes --namespace default --to "$before"
+api 1 undo --yes
+check_equal "$(mk 1 get secret calm -o 'jsonpath={.data.word}' | base64 -d)" one
