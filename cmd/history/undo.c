@@ -38,7 +38,8 @@ const struct help undo_help = {
 
 #define UNDO_PATH "/katena/v1/undo/"
 #define DEFAULT_TIMEOUT_US 120000000
-#define POLL_US 300000
+#define POLL_US 200000
+#define POLL_MAX_US 2000000
 #define REQUEST_TIMEOUT_S 600
 
 enum { OPT_TO = 256, OPT_DRY_RUN, OPT_TIMEOUT };
@@ -53,6 +54,7 @@ struct arguments {
     struct past_question target; /* a resource without a name is a transaction ID */
     char to[TIMEFMT_MAX];        /* "": not given */
     int64_t timeout_us;
+    bool relative; /* --to depends on the present time */
     bool dry_run, yes;
 };
 
@@ -157,6 +159,7 @@ static int get_plan(struct remote *remote, const struct arguments *a, const json
                     struct err *err)
 {
     int64_t deadline_us = clock_mono_us() + a->timeout_us;
+    useconds_t pause_us = 0;
     progress_show("Reading the history");
     int rc = remote_ask(remote, "POST", UNDO_PATH "plan", target, REQUEST_TIMEOUT_S, plan, err);
     while (!rc && json_bool_at(*plan, "waiting") && clock_mono_us() < deadline_us) {
@@ -164,7 +167,8 @@ static int get_plan(struct remote *remote, const struct arguments *a, const json
         buf_auto struct buf object = BUF_INIT;
         put_object(&object, json_array_get(json_at(earlier, "steps"), 0));
         progress_show("Waiting until %s is deleted", buf_str(&object));
-        usleep(POLL_US);
+        pause_us += pause_us < POLL_MAX_US ? POLL_US : 0;
+        usleep(pause_us);
         *plan = NULL;
         rc = remote_ask(remote, "POST", UNDO_PATH "plan", json_at(earlier, "request"), REQUEST_TIMEOUT_S,
                         plan, err);
@@ -199,7 +203,7 @@ static int apply(struct remote *remote, const json_t *plan)
     progress_show("Undoing");
     int rc = remote_ask(remote, "POST", UNDO_PATH "apply", json_at(plan, "request"), REQUEST_TIMEOUT_S,
                         &result, &err);
-    if (rc == ERR_CONFLICT || rc == ERR_FORBIDDEN)
+    if (rc == ERR_CONFLICT || rc == ERR_FORBIDDEN || rc == ERR_TOO_MANY)
         return chain_fail(&err);
     if (rc) {
         output_error("%s\nThe undo may be incomplete. Repeat the command, at any node, to finish it.",
@@ -243,7 +247,8 @@ static json_t *target_of(const struct remote *remote, const struct arguments *a)
 {
     const struct past_question *named = &a->target;
     if (*a->to)
-        return json_pack("{so ss}", "namespace", output_string(named->namespace), "to", a->to);
+        return json_pack("{so ss sb}", "namespace", output_string(named->namespace), "to", a->to, "relative",
+                         a->relative);
     if (!named->name)
         return json_pack("{so*}", "transaction", named->resource ? output_string(named->resource) : NULL);
     return json_pack("{s{so so so}}", "object", "resource", output_string(named->resource), "name",
@@ -255,7 +260,7 @@ static int take_option(void *arguments, int option)
 {
     struct arguments *a = arguments;
     struct err err;
-    int64_t to_us;
+    int64_t now_us = clock_wall_us(), to_us, later_us;
     switch (option) {
     case 'n':
         a->target.namespace = optarg;
@@ -267,11 +272,12 @@ static int take_option(void *arguments, int option)
         a->dry_run = true;
         return -1;
     case OPT_TO:
-        if (timeparse(optarg, clock_wall_us(), &to_us, &err)) {
+        if (timeparse(optarg, now_us, &to_us, &err) || timeparse(optarg, now_us + 1, &later_us, &err)) {
             output_error("--to: %s", err.message);
             return 2;
         }
         timefmt_micro(a->to, to_us);
+        a->relative = later_us != to_us;
         return -1;
     default:
         if (timefmt_duration(optarg, &a->timeout_us))

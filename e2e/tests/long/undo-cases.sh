@@ -26,12 +26,38 @@ check_equal "$(field secret/key '{.metadata.ownerReferences[0].uid} {.metadata.l
 k patch crate apples --type merge -p '{"spec": {"count": 1}}'
 undo -n "$NS" crate/apples
 check_equal "$(field crate/apples '{.spec.count}')" 9007199254740993
+
+echo "the removal of a finalizer stands for the deletion that it has completed"
+k patch crate apples --type merge -p '{"metadata": {"finalizers": ["undo.example/hold"]}}'
+k delete crate apples --wait=false
+release() { k --as operator --as-group system:masters patch crate "$1" --type merge -p '{"metadata": {"finalizers": null}}'; }
+release apples
+undo -n "$NS" crate/apples
+k get secret key
+release apples
+
+echo "an operator is deleted only after its objects"
+apply <<'YAML'
+{apiVersion: v1, kind: ServiceAccount, metadata: {name: operator}}
+---
+{apiVersion: undo.example/v1, kind: Crate, metadata: {name: pears, finalizers: [undo.example/hold]}}
+YAML
+undo &
+k wait '--for=jsonpath={.metadata.deletionTimestamp}' crate/pears --timeout=60s
+k get serviceaccount operator
+release pears
+wait $!
+check_fails NotFound k get serviceaccount operator
 k delete crd crates.undo.example
 
 echo "claims that went with a scale-down or with their StatefulSet come back, also for a tenant"
 user_config editor edit
 database 'persistentVolumeClaimRetentionPolicy: {whenScaled: Delete, whenDeleted: Delete}' | apply
 wait_for 120 sql 'create table orders as select generate_series(1, 1000) as n'
+creation=$(last_change)
+check_contains "$(undo --dry-run)" "StatefulSet $NS/db: with the claims that it owns"
+k annotate statefulset db changed=later
+check_fails "Secret $NS/db: an object that stays refers to its name" undo "$creation"
 for mistake in "scale statefulset db --replicas 0" "delete statefulset db"; do
     # shellcheck disable=SC2086 # its words
     k --kubeconfig editor.conf $mistake
@@ -83,6 +109,43 @@ check_fails "its data is gone" undo
 wait_contains 60 "unbound" k events --for pod/db-0
 check_equal "$(field pvc/data-db-0 '{.status.phase} {.spec.volumeName}')" "Pending $volume"
 
+echo "an undo to a relative time is continued, with a static volume and a quota that refuses its claim"
+k create quota claims --hard persistentvolumeclaims=9
+apply <<YAML
+{apiVersion: v1, kind: PersistentVolume, metadata: {name: static}, spec: {storageClassName: static, accessModes: [ReadWriteOnce],
+  capacity: {storage: 1Mi}, hostPath: {path: $TEST_DIR}}}
+---
+{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: static}, spec: {storageClassName: static, accessModes: [ReadWriteOnce],
+  resources: {requests: {storage: 1Mi}}}}
+YAML
+wait_equal 60 Bound field pvc/static '{.status.phase}'
+limit() {
+    k patch quota claims -p "{\"spec\": {\"hard\": {\"persistentvolumeclaims\": $1}}}"
+    wait_equal 60 "$1" field quota/claims '{.status.hard.persistentvolumeclaims}'
+}
+before=$(now)
+k delete pvc static
+limit 0
+later=$(now)
+check_fails "exceeded quota" undo -n "$NS" --to "$before"
+wait_equal 60 9 field quota/claims '{.status.hard.persistentvolumeclaims}'
+check_equal "$(k create --raw /katena/v1/undo/plan -f - <<<"{\"namespace\": \"$NS\", \"to\": \"$later\", \"relative\": true}" | jq -r .request.to)" "$before"
+undo
+wait_equal 60 Bound field pvc/static '{.status.phase}'
+k delete pvc/static pv/static
+deletion=$(last_change)
+limit 0
+check_fails "exceeded quota" undo "$deletion"
+limit 9
+undo "$deletion"
+wait_equal 60 Bound field pvc/static '{.status.phase}'
+k delete pvc/static pv/static
+
+echo "a replacement with another immutable field is named"
+k create rolebinding reader --clusterrole view --user ana
+k create rolebinding reader --clusterrole edit --user ana --dry-run=client -o json | k replace --force -f -
+check_fails "delete that first; fields: roleRef" undo
+
 echo "a Service whose addresses were taken gets new ones"
 k create service nodeport web --tcp 80 --node-port 30777
 address=$(field service/web '{.spec.clusterIP}')
@@ -122,6 +185,7 @@ k delete namespace "$NS"
 k create namespace "$NS"
 user_config successor admin
 check_fails "no transaction" undo --kubeconfig successor.conf "$deletion"
+check_contains "$(undo --dry-run "$deletion")" "its present users will get these objects"
 check_fails "no last change" undo --kubeconfig successor.conf -n "$NS" secret/db
 check_fails "was created after that time" undo --kubeconfig successor.conf -n "$NS" --to "$before"
 check_equal "$(k --kubeconfig successor.conf get --raw /katena/v1/undo/deleted | jq -c .items)" "[]"

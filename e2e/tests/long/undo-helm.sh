@@ -30,7 +30,7 @@ spec:
 ---
 apiVersion: batch/v1
 kind: Job
-metadata: {name: migrate, annotations: {helm.sh/hook: "pre-install,pre-upgrade"}}
+metadata: {name: migrate, annotations: {helm.sh/hook: "pre-install,pre-upgrade,test"}}
 spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: "katena.local/busybox:1", command: [echo, {{ .Values.color }}]}]}}}
 {{- end }}
 YAML
@@ -41,6 +41,10 @@ state() { k exec deploy/notes -- sh -c 'echo $COLOR $(cat /data/note)'; }
 
 h install notes ./chart --set hook=true --wait
 k exec deploy/notes -- sh -c 'echo kept >/data/note'
+
+echo "a test is not part of the install"
+h test notes
+check_lacks "$(undo --dry-run)" Deployment
 
 echo "an upgrade is undone without running its hook again"
 h upgrade notes ./chart --reuse-values --set color=green --wait

@@ -17,6 +17,7 @@
 #define BATCH_MAX 128 /* writes that share a block */
 #define TRIES_MAX 8
 #define REQUEST_US 60000000
+#define FINALIZED_US 30000000
 #define SERVED_US 30000000 /* until a definition that was just created is established */
 
 /* One kind of write. */
@@ -99,12 +100,9 @@ static const struct phase decisions = {prepare_decision, recover_decision};
 /* The reference to an owner that still exists or has come back; NULL for any other. */
 static json_t *new_reference(const struct undo *undo, const struct step *step, const json_t *old)
 {
-    const struct schema_kind *kind = undo_kind_of(undo, old);
-    if (!kind)
+    struct resource_key key;
+    if (!undo_owner_key(&key, undo, step->facts.deleted, old))
         return NULL;
-    const struct resource_key key = {kind->group, kind->plural,
-                                     kind->namespaced ? step->write->key.namespace : "",
-                                     json_str_or_empty(old, "name")};
     json_auto_t *owner = undo_read_live(undo->caller->server, &key);
     bool same = !strcmp(kube_uid(owner), json_str_or_empty(old, "uid"));
     if (!owner || kube_deleting(owner) || (!same && !json_at(undo->uids, json_str_or_empty(old, "uid"))))
@@ -243,7 +241,21 @@ static void await_kinds(struct undo *undo)
     } while (missing && undo_pause(undo, deadline_us));
 }
 
-/* Returns false if the later ranks must not follow: without its claim, a workload would get an empty one. */
+/* Without its claim or its generated password, a workload or an operator would make a new one. */
+static bool is_prerequisite(const struct step *step)
+{
+    return unit_is_container(step->write) || kube_controller(step->facts.deleted) ||
+           !strcmp(step->facts.resource, "persistentvolumeclaims");
+}
+
+/* It may be what has refused a prerequisite. */
+static bool reverts_limit(const struct step *step)
+{
+    return step->decision.action == STEP_UPDATE &&
+           (!strcmp(step->facts.resource, "resourcequotas") || !strcmp(step->facts.resource, "limitranges"));
+}
+
+/* Returns false if the later ranks must not follow. */
 static bool write_rank(struct undo *undo, int rank, bool proceed)
 {
     struct step *step;
@@ -252,8 +264,8 @@ static bool write_rank(struct undo *undo, int rank, bool proceed)
     {
         step->queued = step->rank == rank && !step->implied &&
                        (step->decision.action == STEP_CREATE || step->decision.action == STEP_UPDATE);
-        if (step->queued && !proceed)
-            fail(step, "not attempted, because a namespace, definition or claim could not be created");
+        if (step->queued && !proceed && !reverts_limit(step))
+            fail(step, "not attempted, because an object that it may need could not be created");
     }
     await_kinds(undo);
     write_queued(undo, &decisions);
@@ -261,8 +273,7 @@ static bool write_rank(struct undo *undo, int rank, bool proceed)
     {
         if (step->rank != rank)
             continue;
-        if (step->error && step->decision.action == STEP_CREATE &&
-            (unit_is_container(step->write) || !strcmp(step->facts.resource, "persistentvolumeclaims")))
+        if (step->error && step->decision.action == STEP_CREATE && is_prerequisite(step))
             proceed = false;
         if (!step->error && undo_bind_volume(undo, step, &err))
             fail(step, err.message);
@@ -277,15 +288,38 @@ static bool is_revived(const struct step *step)
                                      !step->hidden && !step->facts.changed_later);
 }
 
+static bool deletes_custom(const struct step *step)
+{
+    return step->decision.action == STEP_DELETE && step->facts.kind && step->facts.kind->custom;
+}
+
+/* Custom resources go first: their finalizers need the operator, which may be among the other objects. */
+static void write_deletions(struct undo *undo)
+{
+    struct step *step;
+    undo_each_step(undo, step) step->queued = deletes_custom(step);
+    write_queued(undo, &decisions);
+    int64_t deadline_us = clock_mono_us() + FINALIZED_US;
+    undo_each_step(undo, step)
+    {
+        while (deletes_custom(step) && kube_deleting(step->facts.live) && undo_pause(undo, deadline_us))
+            read_live(undo, step);
+        if (deletes_custom(step) && kube_deleting(step->facts.live))
+            step->note = mem_strdup("its finalizers have not finished");
+    }
+    for (int rank = REVIVE_RANKS; rank-- > 0;) {
+        undo_each_step(undo, step) step->queued = step->rank == rank &&
+                                                  step->decision.action == STEP_DELETE && !step->implied &&
+                                                  !deletes_custom(step);
+        write_queued(undo, &decisions);
+    }
+}
+
 void undo_write_steps(struct undo *undo)
 {
     struct step *step;
     bool proceed = true;
-    for (int rank = REVIVE_RANKS; rank-- > 0;) {
-        undo_each_step(undo, step) step->queued =
-            step->rank == rank && step->decision.action == STEP_DELETE && !step->implied;
-        write_queued(undo, &decisions);
-    }
+    write_deletions(undo);
     for (int rank = 0; rank < REVIVE_RANKS; rank++)
         proceed = write_rank(undo, rank, proceed);
     undo_each_step(undo, step) step->queued = !step->error && is_revived(step);

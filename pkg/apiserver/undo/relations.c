@@ -2,6 +2,7 @@
  */
 #include "undo/undo_internal.h"
 
+#include "kind/kind.h"
 #include "object/custom/crd.h"
 
 static void overrule(struct step *step, enum step_action action, const char *reason)
@@ -16,7 +17,7 @@ static bool has_action(const struct undo *undo, const struct resource_key *key, 
     return step && step->decision.action == action;
 }
 
-static void require_containers(const struct undo *undo, struct step *step)
+static void require_containers(struct undo *undo, struct step *step)
 {
     const struct resource_key definition = {CRD_GROUP, CRD_RESOURCE, "", step->facts.resource};
     struct resource_key parent;
@@ -27,21 +28,87 @@ static void require_containers(const struct undo *undo, struct step *step)
     json_auto_t *namespace = undo_read_live(undo->caller->server, &parent);
     if (!namespace || kube_deleting(namespace))
         overrule(step, STEP_CONFLICT, "its namespace was deleted later; undo that first");
+    else if (has_action(undo, &parent, STEP_CONFLICT) && undo_step_of(undo, &parent)->facts.deleted)
+        overrule(step, STEP_CONFLICT, "another namespace has the name of its own");
+    for (const struct write *write = write_log_newest(&undo->log, &parent); write && write > step->write;
+         write = write->older)
+        if (write->creates && !write_log_is_undo(write->session) && step->decision.action == STEP_CREATE)
+            undo->warning =
+                "a namespace was created again since, and its present users will get these objects";
+}
+
+static bool owns_any(const struct undo *undo, const json_t *owner, const char *resource)
+{
+    json_auto_t *items = NULL;
+    struct err err;
+    kube_list_owned(undo->system, &(struct client_resource){"", "v1", resource},
+                    *kube_namespace(owner) ? kube_namespace(owner) : NULL, kube_uid(owner), &items, &err);
+    return json_array_size(items);
 }
 
 /* Dependents that the garbage collector has yet to delete would be missing from the plan. */
 static void await_dependents(const struct undo *undo, struct step *step)
 {
-    static const struct client_resource with_state[] = {
-        {"", "v1", "persistentvolumeclaims"}, {"", "v1", "secrets"}, {"", "v1", "configmaps"}};
-    const char *namespace = *step->write->key.namespace ? step->write->key.namespace : NULL;
-    for (size_t i = 0; i < sizeof(with_state) / sizeof(*with_state); i++) {
-        json_auto_t *items = NULL;
-        struct err err;
-        kube_list_owned(undo->system, &with_state[i], namespace, kube_uid(step->facts.deleted), &items, &err);
-        if (json_array_size(items))
-            overrule(step, STEP_WAIT, NULL);
+    const json_t *owner = step->facts.deleted;
+    if (owns_any(undo, owner, "persistentvolumeclaims") || owns_any(undo, owner, "secrets") ||
+        owns_any(undo, owner, "configmaps"))
+        overrule(step, STEP_WAIT, NULL);
+}
+
+/* An immutable field may differ, or a claim may have grown. */
+static void require_valid_update(struct step *step)
+{
+    struct field_errors errors = {0};
+    if (!step->facts.kind || step->facts.kind->custom)
+        return;
+    validate_object(step->facts.kind, step->decision.object, step->facts.live, &errors);
+    if (errors.count) {
+        overrule(step, STEP_CONFLICT,
+                 step->facts.deleted ? "its replacement cannot be changed back; delete that first"
+                                     : "the API does not allow changing it back");
+        json_array_append_new(step->decision.conflicts, json_string(errors.items[0].field));
     }
+    field_errors_free(&errors);
+}
+
+static void collect_names(json_t *names, const char *namespace, json_t *value)
+{
+    mem_auto char *name =
+        json_is_string(value) ? mem_printf("%s/%s", namespace, json_string_value(value)) : NULL;
+    const char *key;
+    json_t *member;
+    size_t i;
+    if (name)
+        json_object_set_new(names, name, json_true());
+    json_object_foreach(value, key, member) collect_names(names, namespace, member);
+    json_array_foreach(value, i, member) collect_names(names, namespace, member);
+}
+
+/* A workload that stays must not lose the claim, Secret or account that was created with it. */
+static void keep_referenced(const struct undo *undo)
+{
+    json_auto_t *names = json_object();
+    struct step *step;
+    undo_each_step(undo, step)
+    {
+        if (step->decision.action == STEP_CONFLICT)
+            collect_names(names, step->write->key.namespace, json_at(step->facts.live, "spec"));
+    }
+    undo_each_step(undo, step)
+    {
+        mem_auto char *name = mem_printf("%s/%s", step->write->key.namespace, step->write->key.name);
+        if (step->decision.action == STEP_DELETE && json_at(names, name))
+            overrule(step, STEP_CONFLICT, "an object that stays refers to its name");
+    }
+}
+
+/* In a namespace, the owner is judged by itself. */
+static bool goes_with_owner(const struct undo *undo, const struct step *container, const json_t *object)
+{
+    const json_t *owner = kube_controller(object);
+    struct resource_key key;
+    return owner && (!strcmp(container->facts.resource, "namespaces") ||
+                     (undo_owner_key(&key, undo, object, owner) && has_action(undo, &key, STEP_DELETE)));
 }
 
 /* Whether deleting a namespace or a definition would take an object with it that has to stay. */
@@ -54,7 +121,7 @@ static bool has_later_contents(const struct undo *undo, const struct step *conta
             !unit_contains(container->write, write) || has_action(undo, &write->key, STEP_DELETE))
             continue;
         json_auto_t *live = undo_read_live(undo->caller->server, &write->key);
-        if (live && !kube_deleting(live) && !kube_controller(live))
+        if (live && !kube_deleting(live) && !goes_with_owner(undo, container, live))
             return true;
     }
     return false;
@@ -92,15 +159,22 @@ void undo_relate_steps(struct undo *undo)
     struct step *step;
     undo_each_step(undo, step)
     {
-        if (step->decision.action == STEP_CREATE)
+        if (step->decision.action == STEP_UPDATE)
+            require_valid_update(step);
+        if (step->decision.action == STEP_CREATE ||
+            (step->decision.action == STEP_UPDATE && step->facts.deleted))
             require_containers(undo, step);
         else if (step->decision.action == STEP_CONFLICT || json_array_size(step->decision.conflicts))
             keep_records(undo, step);
     }
+    keep_referenced(undo);
     undo_each_step(undo, step)
     {
         if (step->decision.action == STEP_DELETE && unit_is_container(step->write))
             delete_container(undo, step);
+        else if (step->decision.action == STEP_DELETE &&
+                 owns_any(undo, step->facts.live, "persistentvolumeclaims"))
+            step->decision.reason = "with the claims that it owns";
         else if (step->decision.action == STEP_CREATE && step->write->actor != HISTORY_CONTROLLER)
             await_dependents(undo, step);
     }

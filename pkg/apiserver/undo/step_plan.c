@@ -114,6 +114,9 @@ static void undo_edits(struct step_decision *out, const struct step_facts *facts
     if (!facts->live || kube_deleting(facts->live)) {
         if (!revive_is_derived(facts->resource, original))
             conclude(out, STEP_CONFLICT, "it was deleted later");
+    } else if (!facts->revived && strcmp(kube_uid(facts->live), kube_uid(original)) != 0) {
+        if (!revive_is_derived(facts->resource, original))
+            conclude(out, STEP_CONFLICT, "it was replaced later");
     } else if (!has_live_version(facts, original)) {
         conclude(out, STEP_CONFLICT, "it has been converted to another API version");
     } else if (!is_reverted(facts)) {
@@ -153,6 +156,15 @@ static void undo_replacement(struct step_decision *out, const struct step_facts 
     out->action = out->object == facts->live ? STEP_NONE : STEP_UPDATE;
 }
 
+static const char *caveat_of(const struct step_facts *facts, const json_t *wanted)
+{
+    if (!strcmp(facts->resource, "jobs.batch") && !json_at(wanted, "status"))
+        return "it had not finished, and starts from the beginning";
+    if (!strcmp(facts->resource, "deployments.apps") && json_bool_at(wanted, "spec", "paused"))
+        return "it is paused, so it gets no pods until `kubectl rollout resume`";
+    return NULL;
+}
+
 static void undo_deletion(struct step_decision *out, const struct step_facts *facts, const json_t *uids)
 {
     const char *obstacle = revive_obstacle(facts->resource, facts->deleted);
@@ -170,8 +182,7 @@ static void undo_deletion(struct step_decision *out, const struct step_facts *fa
             undo_replacement(out, facts, wanted);
             return;
         }
-        bool restarts = !strcmp(facts->resource, "jobs.batch") && !json_at(wanted, "status");
-        conclude(out, STEP_CREATE, restarts ? "it had not finished, and starts from the beginning" : NULL);
+        conclude(out, STEP_CREATE, caveat_of(facts, wanted));
         out->object = json_incref(wanted);
     }
 }

@@ -1,7 +1,6 @@
 /* Makes one step for each object of the unit: reads its versions, decides it, and checks the permissions. */
 #include "undo/undo_internal.h"
 
-#include "base/rand.h"
 #include "context/object_bytes.h"
 #include "helpers/revive.h"
 
@@ -22,6 +21,17 @@ const struct schema_kind *undo_kind_of(const struct undo *undo, const json_t *ob
 {
     return kind_set_by_api_version(kind_set_served(undo->kinds), json_str_or_empty(object, "apiVersion"),
                                    json_str_or_empty(object, "kind"));
+}
+
+bool undo_owner_key(struct resource_key *out, const struct undo *undo, const json_t *object,
+                    const json_t *reference)
+{
+    const struct schema_kind *kind = undo_kind_of(undo, reference);
+    if (kind)
+        *out =
+            (struct resource_key){kind->group, kind->plural, kind->namespaced ? kube_namespace(object) : "",
+                                  json_str_or_empty(reference, "name")};
+    return kind;
 }
 
 const json_t *step_sample(const struct step *step)
@@ -85,13 +95,16 @@ static int read_original(struct undo *undo, struct step *step, struct err *err)
 static const struct write *note_later_writes(struct step *step)
 {
     const struct write *last = step->write;
+    bool replaced = false; /* by an unrelated object, which is then the one that an undo brings back */
     for (const struct write *write = step->write; write; write = write->newer) {
         bool by_undo = write_log_is_undo(write->session);
         if (write->deletes || write->removes)
             step->facts.terminating = !write->removes;
         if (write->creates) {
-            step->facts.revived = by_undo && !write->selected;
-            step->facts.changed_later &= step->write->creates;
+            replaced |= !by_undo && !write->selected;
+            step->facts.revived = !replaced && !write->selected && by_undo;
+            step->facts.changed_later = (step->facts.changed_later && step->write->creates) ||
+                                        (replaced && by_undo && !write->selected);
         }
         if (write->selected)
             last = write;
@@ -121,14 +134,21 @@ static int read_facts(struct undo *undo, struct step *step, struct err *err)
     return count_loaded(undo, facts->live, err);
 }
 
-/* UIDs are chosen before anything is written, so that objects can refer to those that come later. */
-static void choose_uid(struct undo *undo, const struct step_facts *facts)
+/* UIDs are chosen before anything is written, so that objects can refer to those that come later. They follow
+ * from the latest deletion, so a repeated undo chooses the same ones, and no UID is used twice. */
+static void choose_uid(struct undo *undo, const struct step *step)
 {
-    char random[RAND_UUID_MAX];
+    const struct step_facts *facts = &step->facts;
+    buf_auto struct buf seed = BUF_INIT;
+    char hex[FINGERPRINT_MAX];
     if (!facts->deleted || revive_is_derived(facts->resource, facts->deleted))
         return;
-    rand_uuid(random);
-    json_set_str(undo->uids, kube_uid(facts->deleted), facts->live ? kube_uid(facts->live) : random);
+    buf_append(&seed, write_log_newest(&undo->log, &step->write->key)->tx_id, TX_ID_SIZE);
+    buf_puts(&seed, kube_uid(facts->deleted));
+    fingerprint(hex, seed.data, seed.len);
+    mem_auto char *uid =
+        mem_printf("%.8s-%.4s-8%.3s-8%.3s-%.12s", hex, hex + 8, hex + 12, hex + 15, hex + 18);
+    json_set_str(undo->uids, kube_uid(facts->deleted), facts->live ? kube_uid(facts->live) : uid);
 }
 
 static int collect_steps(struct undo *undo, struct err *err)
@@ -184,6 +204,15 @@ static bool can_be_left_to_controller(const struct step *step)
             strcmp(step->facts.resource, "persistentvolumeclaims") != 0);
 }
 
+static bool has_only_account_writes(const struct step *step)
+{
+    static const char prefix[] = "system:serviceaccount:";
+    for (const struct write *write = step->write; write; write = write->newer)
+        if (write->selected && strncmp(write->user, prefix, strlen(prefix)) != 0)
+            return false;
+    return true;
+}
+
 static int decide(struct undo *undo, struct step *step, struct err *err)
 {
     struct err refusal;
@@ -191,10 +220,14 @@ static int decide(struct undo *undo, struct step *step, struct err *err)
         return 0;
     step_decide(&step->decision, &step->facts, undo->uids);
     /* Operators write as users do, but what they own follows its owner back in time. */
-    bool follows = undo->namespace && !step->facts.deleted && kube_controller(step_sample(step));
+    bool follows = undo->namespace && !step->facts.deleted && kube_controller(step_sample(step)) &&
+                   has_only_account_writes(step);
     int rc = check_permission(undo, step, &refusal);
     if (rc && !can_be_left_to_controller(step))
         return err_set(err, rc, "%s", refusal.message);
+    if (rc && !follows && step->decision.action != STEP_DERIVED && step->decision.action != STEP_NONE)
+        undo->warning =
+            "some objects are left to their controllers, because you lack the permissions for them";
     step->hidden = rc || follows;
     if (step->hidden)
         step_decision_free(&step->decision);
@@ -207,7 +240,7 @@ int undo_make_steps(struct undo *undo, struct err *err)
     undo->uids = json_object();
     for (size_t i = 0; !rc && i < undo->step_count; i++) {
         rc = read_facts(undo, &undo->steps[i], err);
-        choose_uid(undo, &undo->steps[i].facts);
+        choose_uid(undo, &undo->steps[i]);
     }
     for (size_t i = 0; !rc && i < undo->step_count; i++)
         rc = decide(undo, &undo->steps[i], err);

@@ -125,6 +125,35 @@ static int find_last_of_object(struct undo *undo, const json_t *object, struct e
     return find_last(undo, &key, err);
 }
 
+/* A relative time has moved on when a command is repeated. The first half of the interrupted undo would then
+ * count as a change that is to be undone. */
+static bool resume_namespace(void *arg, const struct history_entry *entry)
+{
+    const struct search *search = arg;
+    struct undo *undo = search->undo;
+    write_log_note_finished(search->finished, entry->tx);
+    json_auto_t *intent = is_wanted(search, entry) ? write_log_intent(entry->tx) : NULL;
+    const char *session = json_str_or_empty(intent, "session");
+    size_t len = strlen(undo->namespace);
+    if (!write_log_is_undo(session) || strncmp(target_of(session), undo->namespace, len) != 0 ||
+        target_of(session)[len] != '@')
+        return true;
+    int64_t to_us = strtoll(target_of(session) + len + 1, NULL, 10);
+    if (is_unfinished_undo(search->finished, session) && to_us < undo->to_us)
+        undo->to_us = to_us;
+    return false;
+}
+
+static int find_time(struct undo *undo, const json_t *input, struct err *err)
+{
+    json_auto_t *finished = json_object();
+    int rc = find_namespace(undo, json_str_or_empty(input, "namespace"), json_str_or_empty(input, "to"), err);
+    if (rc || !json_bool_at(input, "relative"))
+        return rc;
+    return history_walk(undo->history, undo->to_us, resume_namespace, &(struct search){undo, NULL, finished},
+                        err);
+}
+
 /* Input that is not understood must not be taken for "the last change". */
 static int find_target(struct undo *undo, const json_t *input, struct err *err)
 {
@@ -137,12 +166,26 @@ static int find_target(struct undo *undo, const json_t *input, struct err *err)
         return find_transaction(undo, id, err);
     if (members == 1 && json_str(object, "resource") && json_str(object, "name"))
         return find_last_of_object(undo, object, err);
-    if (members == 2 && namespace)
-        return find_namespace(undo, namespace, json_str_or_empty(input, "to"), err);
+    if (members == (json_at(input, "relative") ? 3 : 2) && namespace)
+        return find_time(undo, input, err);
     return err_set(err, ERR_BAD_REQUEST, "name one of `transaction`, `object`, or `namespace` with `to`");
 }
 
 /* ---- its writes ---- */
+
+/* Whoever removes a finalizer only completes a deletion, so that deletion is what is undone. */
+static int select_unit_of(struct undo *undo, const struct write *write, struct err *err)
+{
+    const struct write *deletion = write;
+    while (deletion && !deletion->deletes)
+        deletion = deletion->creates ? NULL : deletion->older;
+    int rc = unit_select(&undo->log, deletion ?: write, err);
+    if (rc || !deletion || deletion == write || deletion->actor == HISTORY_CONTROLLER)
+        return rc;
+    history_entry_free(undo->anchor);
+    undo->anchor = NULL;
+    return history_get(undo->history, deletion->tx_id, &undo->anchor, err);
+}
 
 static int select_transaction(struct undo *undo, struct err *err)
 {
@@ -157,7 +200,7 @@ static int select_transaction(struct undo *undo, struct err *err)
     write_log_each(&undo->log, write)
     {
         if (!memcmp(write->tx_id, anchor->tx->id, TX_ID_SIZE))
-            return unit_select(&undo->log, write, err);
+            return select_unit_of(undo, write, err);
     }
     return err_set(err, ERR_UNAVAILABLE, "the change is being replayed after a partition; try again");
 }

@@ -87,6 +87,10 @@ void undo_fingerprint(char out[FINGERPRINT_MAX], const struct undo *undo);
 json_t *undo_read_live(struct api_server *server, const struct resource_key *key);
 /* The served kind of an object or an owner reference; NULL: there is none. */
 const struct schema_kind *undo_kind_of(const struct undo *undo, const json_t *object);
+/* The key of the owner that a reference of an object names, borrowing from both. False: its kind is unknown.
+ */
+bool undo_owner_key(struct resource_key *out, const struct undo *undo, const json_t *object,
+                    const json_t *reference);
 /* Whether a deletion has not finished, so that the plan is not known yet. */
 bool undo_is_waiting(const struct undo *undo);
 /* NULL: the object has no step. */

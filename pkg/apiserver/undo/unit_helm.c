@@ -1,7 +1,7 @@
 /*
  * See unit.h: the writes of one Helm revision. Helm sends no session header, but each of its runs begins with
- * a write of the release's records: it creates one, or marks one as uninstalling. What Helm writes for the
- * release as the same user until the next such write belongs to that run.
+ * a write of the release's records: it creates one, marks one as uninstalling, or adds a test result. What
+ * Helm writes for the release as the same user until the next such write belongs to that run.
  */
 #include "undo/unit.h"
 
@@ -64,6 +64,11 @@ static int find_release(struct run *run, const struct write *anchor, struct err 
     return rc;
 }
 
+static bool has_status(const json_t *record, const char *status)
+{
+    return !strcmp(kube_label(record, "status") ?: "", status);
+}
+
 /* Leaves run->first NULL if the run began before the log. */
 static int find_bounds(struct run *run, const struct write *anchor, struct err *err)
 {
@@ -71,15 +76,16 @@ static int find_bounds(struct run *run, const struct write *anchor, struct err *
     run->end = run->log->writes + run->log->count;
     write_log_each(run->log, write)
     {
-        json_auto_t *record = NULL;
+        json_auto_t *before = NULL, *record = NULL;
         if (!is_by_helm(write) || !is_record(run, write))
             continue;
-        int rc = write->creates || write->removes ? 0 : write_log_after(run->log, write, &record, err);
+        int rc = write->creates || write->removes ? 0 : write_log_before(run->log, write, &before, err) ?: write_log_after(run->log, write, &record, err);
         if (rc)
             return rc;
-        bool uninstalls = !strcmp(kube_label(record, "status") ?: "", "uninstalling");
+        bool uninstalls = has_status(record, "uninstalling");
+        bool tests = has_status(before, "deployed") && has_status(record, "deployed");
         bool continues = run->uninstalls && write->older >= run->first && is_by_helm(write->older);
-        bool begins = write->creates || (uninstalls && !continues);
+        bool begins = write->creates || tests || (uninstalls && !continues);
         if (begins && write > anchor) {
             run->end = write;
             break;

@@ -48,7 +48,8 @@ static enum volume_state look_up(const struct undo *undo, struct step *step, str
     if (live) {
         json_decref(step->volume);
         step->volume = live;
-        if (!*claim_uid(live) || !strcmp(claim_uid(live), kube_uid(step->facts.live)))
+        if (!*claim_uid(live) ||
+            !strcmp(claim_uid(live), json_str_or_empty(undo->uids, kube_uid(step->facts.deleted))))
             return VOLUME_NONE;
     }
     if (!was_bound_to(step->volume, step))

@@ -3,6 +3,7 @@
 
 #include "codec/json.h"
 #include "http/http_audit.h"
+#include "http/http_share.h"
 #include "undo/undo.h"
 
 #include <string.h>
@@ -53,6 +54,7 @@ static void compute(struct http_request *request)
         request->err = err;
     else
         json_dump_buf(&request->answer.body, output);
+    http_share_hold(request, HTTP_POOL_CHAIN_READERS, 0);
     http_meet_done(request);
 }
 
@@ -60,6 +62,8 @@ enum MHD_Result http_undo_run(struct http_request *request)
 {
     if (!endpoint_of(request))
         err_set(&request->err, ERR_NOT_FOUND, "the server could not find the requested resource");
+    else if (!strcmp(request->method, "POST")) /* these hold a part of the history in memory */
+        http_share_hold(request, HTTP_POOL_CHAIN_READERS, 1);
     if (request->err.code || !http_offload_begin(request, compute, false))
         return http_reply_err(request);
     return http_meet_wait(request) ? http_undo_resume(request) : MHD_YES;

@@ -71,6 +71,7 @@ static void test_edits(void **state)
           .live = MAP("u", "'a':'1','b':'9'"), .action = STEP_NONE);
     CHECK("the object has come back with a new UID", .edits = EDIT("'a':'1'", "'a':'2'"),
           .live = MAP("v", "'a':'2'"), .revived = true, .action = STEP_UPDATE, .data = "{'a':'1'}");
+    CHECK("replaced later", .edits = EDIT("'a':'1'", ""), .live = MAP("v", ""), .action = STEP_CONFLICT);
     CHECK("deleted later", .edits = EDIT("'a':'1'", "'a':'2'"), .action = STEP_CONFLICT);
 }
 
