@@ -215,7 +215,8 @@ bool cgroup_stats_read_usage(struct cgroup_stats *out, const char *mount, bool v
     derive(out->values);
     read_disks(&r, out, CGROUP_READ_BYTES);
     buf_free(&r.text);
-    return !r.failed;
+    /* In v1, some kernels have the file but count nothing. */
+    return v2 ? !r.failed : out->disk_count > 0;
 }
 
 long cgroup_stats_read_pid(const char *mount, bool v2, const char *cgroup)

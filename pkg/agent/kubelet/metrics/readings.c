@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "cgroup/processes.h"
 #include "cgroup/reading.h"
+#include "client/kube.h"
 #include "codec/json.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/node/usage.h"
@@ -31,7 +32,7 @@ static void add_pod(struct readings *all, const struct kubelet_pod *pod)
     if (!pod->object || !pod->sandbox_id || pod->sandbox != POD_SANDBOX_READY)
         return;
     mem_auto char *sandbox = processes_cgroup(pod->object, pod->sandbox_id);
-    readings_add(all, pod->object, sandbox);
+    readings_add(all, pod->object, sandbox)->started_us = kube_created(pod->object);
     for (size_t i = 0; i < pod->container_count; i++) {
         const struct kubelet_instance *now = &pod->containers[i]->now;
         if (!now->id || now->state != POD_STATE_RUNNING)

@@ -32,6 +32,7 @@ static const char *const files[][2] = {
     {"sys/fs/cgroup/v2/memory.stat", "inactive_file 200\n"},
     {"sys/fs/cgroup/v2/io.stat", "253:0 rbytes=30 wbytes=40\n8:0 rbytes=30 wbytes=40\n"},
     {"sys/fs/cgroup/no-io-yet/io.stat", ""},
+    {"sys/fs/cgroup/blkio/uncounted/blkio.throttle.io_service_bytes_recursive", "Total 0\n"},
 };
 
 /* want: CPU, memory, read, written, received, transmitted. */
@@ -79,6 +80,7 @@ static void test_what_is_not_measured_is_not_zero(void **state)
 {
     (void)state;
     check("/gone", false, (int64_t[]){-1, -1, -1, -1, -1, -1});
+    check("/uncounted", false, (int64_t[]){-1, -1, -1, -1, -1, -1});
     check("/no-io-yet", true, (int64_t[]){-1, -1, 0, 0, -1, -1});
 }
 
