@@ -11,6 +11,7 @@ import {CREATE, SCREENS} from './screens.js';
 import {Search} from './search.js';
 
 const AGES_MS = 10000;
+const RETRY_MS = 2000;
 
 // #/, #/chain, #/kinds, #/pods, #/pods/NAMESPACE/NAME/TAB
 function readRoute() {
@@ -81,7 +82,11 @@ class App extends Component {
       await Promise.all([...new Set([namespace, route.namespace])].filter(Boolean).map(learnRights));
       this.setState({self, namespace, error: null}, () => this.askPartition());
     } catch (error) {
-      if (error.code !== 401) this.setState({error, outside: true});
+      if (error.code === 401) return;
+      this.setState({error, outside: true});
+      // A node that is restarting will accept the session again.
+      clearTimeout(this.retry);
+      if (!error.code || error.code === 429) this.retry = setTimeout(() => this.learn(), RETRY_MS);
     }
   }
 

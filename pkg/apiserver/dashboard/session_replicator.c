@@ -10,9 +10,12 @@
 #include "codec/json.h"
 #include "context/node_events.h"
 #include "context/partition_state.h"
+#include "dashboard/session_file.h"
 
 #define SERVICE "sessions"
-#define BATCH 16 /* sessions in a request; each may have a long token */
+#define SIGN_OUTS_SERVICE "sign-outs"
+#define CATCH_UP_US INT64_C(10000000) /* after which a node without peers trusts its own file */
+#define BATCH 16                      /* sessions in a request; each may have a long token */
 #define AT_ONCE 16
 #define PATIENCE_S 10
 #define RETRY_MIN_US INT64_C(500000)
@@ -22,7 +25,9 @@ struct session_replicator {
     struct task task; /* first */
     struct api_server *server;
     struct sessions *sessions;
+    struct session_file *file;
     struct pool *pool;
+    _Atomic int64_t catch_up_until_us;
     atomic_bool used; /* there has been a session */
 
     /* The task's. */
@@ -42,24 +47,56 @@ static int64_t now_s(void)
     return clock_wall_us() / 1000000;
 }
 
-static int serve(void *arg, const json_t *question, struct sink answer, struct err *err)
+static void wake(struct session_replicator *r)
 {
-    struct session_replicator *r = arg;
+    r->used = true;
+    pool_schedule(r->pool, &r->task, 0);
+}
+
+static void take(struct session_replicator *r, const json_t *items)
+{
+    bool missed = false;
+    for (size_t i = 0; i < json_array_size(items); i++)
+        missed |= sessions_merge(r->sessions, json_array_get(items, i), now_s());
+    session_file_save(r->file, now_s(), NULL);
+    r->used = true;
+    if (missed)
+        wake(r);
+}
+
+static int serve(void *replicator, const json_t *question, struct sink answer, struct err *err)
+{
     (void)answer;
     (void)err;
-    for (size_t i = 0; i < json_array_size(question); i++)
-        sessions_merge(r->sessions, json_array_get(question, i), now_s());
-    r->used = true;
+    take(replicator, question);
     return 0;
+}
+
+static int serve_sign_outs(void *arg, const json_t *question, struct sink answer, struct err *err)
+{
+    struct session_replicator *r = arg;
+    json_auto_t *items = sessions_export(r->sessions, true, now_s());
+    (void)question;
+    return peer_rpc_write_json(answer, items, err);
+}
+
+static int fetch_sign_outs(struct session_replicator *r, const char *node, struct err *err)
+{
+    json_auto_t *question = json_object(), *items = NULL;
+    int rc =
+        peer_rpc_ask_json(r->server->neighbours, node, SIGN_OUTS_SERVICE, question, PATIENCE_S, &items, err);
+    if (!rc)
+        take(r, items);
+    return rc == ERR_METHOD ? 0 : rc; /* 0.6.0 sends them unasked */
 }
 
 static void deliver(void *deliveries, size_t index)
 {
     struct delivery *d = (struct delivery *)deliveries + index;
     uint64_t version = d->version;
-    json_auto_t *changes = sessions_changes(d->replicator->sessions, &version, now_s());
     struct err err;
-    int rc = 0;
+    int rc = version ? 0 : fetch_sign_outs(d->replicator, d->node, &err);
+    json_auto_t *changes = sessions_changes(d->replicator->sessions, &version, now_s());
     for (size_t first = 0; !rc && first < json_array_size(changes); first += BATCH) {
         json_auto_t *batch = json_array();
         for (size_t i = first; i < first + BATCH && i < json_array_size(changes); i++)
@@ -74,7 +111,7 @@ static void deliver(void *deliveries, size_t index)
         d->version = version;
 }
 
-/* A member that is unreachable is forgotten: it may restart, which loses its sessions. */
+/* A member that is unreachable is forgotten: it may return without its sessions. */
 static int64_t run(struct task *task)
 {
     struct session_replicator *r = (struct session_replicator *)task;
@@ -91,22 +128,29 @@ static int64_t run(struct task *task)
         json_set_int(r->sent, all[i].node, (int64_t)all[i].version);
         failed |= all[i].failed;
     }
+    if (!failed && count + 1 == state.count)
+        r->catch_up_until_us = 0;
     free(state.members);
     r->retry_us = failed ? worker_backoff(r->retry_us, RETRY_MIN_US, RETRY_MAX_US) : 0;
     return failed ? clock_mono_us() + r->retry_us : POOL_NEVER;
 }
 
-void session_replicator_wake(struct session_replicator *r)
+int session_replicator_commit(struct session_replicator *r, struct err *err)
 {
-    r->used = true;
-    pool_schedule(r->pool, &r->task, 0);
+    wake(r);
+    return session_file_save(r->file, now_s(), err);
+}
+
+bool session_replicator_is_catching_up(struct session_replicator *r)
+{
+    return clock_mono_us() < r->catch_up_until_us;
 }
 
 static void on_ledger_event(void *arg, enum ledger_event event)
 {
     struct session_replicator *r = arg;
     if (event == LEDGER_EVENT_MEMBERS && r->used)
-        session_replicator_wake(r);
+        wake(r);
 }
 
 struct session_replicator *session_replicator_start(struct api_server *server, struct sessions *sessions)
@@ -117,16 +161,24 @@ struct session_replicator *session_replicator_start(struct api_server *server, s
     r->sessions = sessions;
     r->pool = pool_new(&(struct pool_options){.thread = {.name = "sessions"}, .threads_max = 1});
     r->sent = json_object();
+    r->file = session_file_open(server->data_dir, pki_ca_cert(server->pki), sessions, now_s());
+    r->catch_up_until_us = clock_mono_us() + CATCH_UP_US;
     api_events_add(server, on_ledger_event, r);
     peer_rpc_serve(server->neighbours, SERVICE, serve, r);
+    peer_rpc_serve(server->neighbours, SIGN_OUTS_SERVICE, serve_sign_outs, r);
+    json_auto_t *restored = sessions_export(sessions, false, now_s());
+    if (json_array_size(restored))
+        wake(r);
     return r;
 }
 
 void session_replicator_stop(struct session_replicator *r)
 {
     peer_rpc_withdraw(r->server->neighbours, SERVICE);
+    peer_rpc_withdraw(r->server->neighbours, SIGN_OUTS_SERVICE);
     api_events_remove(r->server, on_ledger_event, r);
     pool_free(r->pool);
+    session_file_close(r->file);
     json_decref(r->sent);
     free(r);
 }

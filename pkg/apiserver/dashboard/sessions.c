@@ -3,24 +3,22 @@
 
 #include "base/hex.h"
 #include "base/mem.h"
-#include "base/rand.h"
 #include "codec/json.h"
 #include "context/tenant.h"
 
 #include <pthread.h>
-#include <sodium.h>
+#include <string.h>
 
-#define RANDOM_BYTES 16
-#define SECRET_SIZE (sizeof(SESSIONS_PREFIX) + (size_t)2 * RANDOM_BYTES)
 #define OF_ANOTHER_NODE 1 /* as a version */
 
 struct session {
     struct session *next; /* an older one */
-    char secret[SECRET_SIZE];
-    bool link;
+    uint8_t id[SESSION_ID_SIZE];
+    char secret[SESSION_SECRET_SIZE]; /* only for nodes of 0.6.0, which know no ids; "": not known */
+    bool link, restored;
     int64_t since_s, until_s;
-    uint64_t version; /* at which it began or ended */
-    json_t *credential;
+    uint64_t version;   /* at which it began or ended */
+    json_t *credential; /* encrypted */
 };
 
 struct sessions {
@@ -62,20 +60,26 @@ static bool holds(const struct session *session, int64_t now_s)
            llabs(now_s - session->since_s) < (session->link ? SESSIONS_LINK_S : SESSIONS_SESSION_S);
 }
 
-static struct session **place_of(struct session **list, const char *secret)
+static struct session **place_of(struct session **list, const uint8_t id[SESSION_ID_SIZE])
 {
-    struct session **place = list;
-    bool fits = strlen(secret) + 1 == SECRET_SIZE;
-    while (*place && (!fits || sodium_memcmp((*place)->secret, secret, SECRET_SIZE) != 0))
-        place = &(*place)->next;
-    return place;
+    while (*list && memcmp((*list)->id, id, SESSION_ID_SIZE) != 0)
+        list = &(*list)->next;
+    return list;
 }
 
-static char *draw_secret(struct session *session, int64_t now_s)
+static struct session *find_open(struct sessions *sessions, const char *secret)
 {
-    uint8_t bytes[RANDOM_BYTES];
-    rand_bytes(bytes, sizeof(bytes));
-    hex_encode(stpcpy(session->secret, SESSIONS_PREFIX), bytes, sizeof(bytes));
+    uint8_t id[SESSION_ID_SIZE];
+    session_secret_id(id, secret);
+    return *place_of(&sessions->open, id);
+}
+
+static char *draw_secret(struct session *session, const json_t *credential, int64_t now_s)
+{
+    session_secret_draw(session->secret);
+    session_secret_id(session->id, session->secret);
+    json_decref(session->credential);
+    session->credential = session_secret_encrypt(credential, session->secret);
     session->since_s = now_s;
     return mem_strdup(session->secret);
 }
@@ -135,12 +139,9 @@ char *sessions_link(struct sessions *sessions, const json_t *credential, int64_t
     pthread_mutex_lock(&sessions->lock);
     if (make_room(&sessions->open, credential, now_s)) {
         struct session *session = mem_alloc(sizeof(*session));
-        *session = (struct session){.next = sessions->open,
-                                    .link = true,
-                                    .until_s = until_s,
-                                    .credential = json_deep_copy(credential)};
+        *session = (struct session){.next = sessions->open, .link = true, .until_s = until_s};
         sessions->open = session;
-        secret = draw_secret(session, now_s);
+        secret = draw_secret(session, credential, now_s);
     } else {
         err_set(err, ERR_TOO_MANY,
                 "this node already has %d dashboard sessions: use another node, or try again later",
@@ -154,11 +155,12 @@ char *sessions_begin(struct sessions *sessions, const char *link, int64_t now_s)
 {
     char *secret = NULL;
     pthread_mutex_lock(&sessions->lock);
-    struct session *session = *place_of(&sessions->open, link);
+    struct session *session = find_open(sessions, link);
     if (session && session->link && holds(session, now_s)) {
+        json_auto_t *credential = session_secret_decrypt(session->credential, link);
         session->link = false;
         session->version = ++sessions->version;
-        secret = draw_secret(session, now_s);
+        secret = draw_secret(session, credential, now_s);
     }
     pthread_mutex_unlock(&sessions->lock);
     return secret;
@@ -167,20 +169,24 @@ char *sessions_begin(struct sessions *sessions, const char *link, int64_t now_s)
 json_t *sessions_find(struct sessions *sessions, const char *secret, bool link, int64_t now_s)
 {
     pthread_mutex_lock(&sessions->lock);
-    const struct session *session = *place_of(&sessions->open, secret);
+    const struct session *session = find_open(sessions, secret);
     json_t *credential = session && session->link == link && holds(session, now_s)
-                             ? json_deep_copy(session->credential)
+                             ? session_secret_decrypt(session->credential, secret)
                              : NULL;
     pthread_mutex_unlock(&sessions->lock);
     return credential;
+}
+
+static bool is_of_same_user(const struct session *a, const struct session *b)
+{
+    return json_equal(json_at(a->credential, "username"), json_at(b->credential, "username"));
 }
 
 static bool has_enough_newer(const struct session *list, const struct session *session)
 {
     size_t count = 0;
     for (; list; list = list->next)
-        count += list->since_s >= session->since_s &&
-                 json_equal(json_at(list->credential, "username"), json_at(session->credential, "username"));
+        count += list->since_s >= session->since_s && is_of_same_user(list, session);
     return count >= SESSIONS_OF_USER_MAX;
 }
 
@@ -198,67 +204,137 @@ static void insert(struct session **list, const struct session *session, int64_t
     *list = copy;
 }
 
+/* Only a user's newest sign-outs are kept. Any older session could be a forgotten one, so it counts as ended.
+ */
 static void sign_out(struct sessions *sessions, struct session session, int64_t now_s)
 {
     json_auto_t *user = json_deep_copy(session.credential);
-    struct session **place = place_of(&sessions->open, session.secret);
-    json_object_del(user, "token");
+    json_object_del(user, "encryptedToken");
     session.credential = user;
     insert(&sessions->signed_out, &session, now_s);
-    if (*place)
-        drop(place);
+    for (struct session **place = &sessions->open; *place;) {
+        if (!memcmp((*place)->id, session.id, SESSION_ID_SIZE) ||
+            (is_of_same_user(*place, &session) && has_enough_newer(sessions->signed_out, *place)))
+            drop(place);
+        else
+            place = &(*place)->next;
+    }
 }
 
 void sessions_end(struct sessions *sessions, const char *secret, int64_t now_s)
 {
     pthread_mutex_lock(&sessions->lock);
-    struct session *session = *place_of(&sessions->open, secret);
+    struct session *session = find_open(sessions, secret);
     if (session) {
+        snprintf(session->secret, sizeof(session->secret), "%s", secret);
         session->version = ++sessions->version;
         sign_out(sessions, *session, now_s);
     }
     pthread_mutex_unlock(&sessions->lock);
 }
 
-/* ---- replication ---- */
+/* ---- replication and storage ---- */
 
-static void add_changes(json_t *changes, const struct session *list, bool ended, uint64_t after,
-                        int64_t now_s)
+/* An item has either the secret and the token, or neither. */
+static void add_items(json_t *items, const struct session *list, bool ended, bool with_secrets,
+                      uint64_t after, int64_t now_s)
 {
-    for (const struct session *s = list; s; s = s->next)
-        if (!s->link && s->version > after && holds(s, now_s))
-            json_array_append_new(changes,
-                                  json_pack("{ss sI sI sb so}", "secret", s->secret, "since",
-                                            (json_int_t)s->since_s, "until", (json_int_t)s->until_s, "ended",
-                                            ended, "credential", json_deep_copy(s->credential)));
+    for (const struct session *s = list; s; s = s->next) {
+        if (s->link || s->version <= after || !holds(s, now_s))
+            continue;
+        const char *secret = with_secrets && *s->secret ? s->secret : NULL;
+        json_t *credential =
+            secret ? session_secret_decrypt(s->credential, secret) : json_deep_copy(s->credential);
+        char id[2 * SESSION_ID_SIZE + 1];
+        hex_encode(id, s->id, SESSION_ID_SIZE);
+        json_array_append_new(items, json_pack("{ss ss* sI sI sb so}", "id", id, "secret", secret, "since",
+                                               (json_int_t)s->since_s, "until", (json_int_t)s->until_s,
+                                               "ended", ended, "credential", credential));
+    }
 }
 
 json_t *sessions_changes(struct sessions *sessions, uint64_t *version, int64_t now_s)
 {
     json_t *changes = json_array();
     pthread_mutex_lock(&sessions->lock);
-    add_changes(changes, sessions->signed_out, true, *version, now_s);
-    add_changes(changes, sessions->open, false, *version, now_s);
+    add_items(changes, sessions->signed_out, true, true, *version, now_s);
+    add_items(changes, sessions->open, false, true, *version, now_s);
     *version = sessions->version;
     pthread_mutex_unlock(&sessions->lock);
     return changes;
 }
 
-void sessions_merge(struct sessions *sessions, const json_t *change, int64_t now_s)
+json_t *sessions_export(struct sessions *sessions, bool only_sign_outs, int64_t now_s)
 {
-    const char *secret = json_str_or_empty(change, "secret");
-    struct session session = {.since_s = json_int_or(0, change, "since"),
-                              .until_s = json_int_or(0, change, "until"),
-                              .version = OF_ANOTHER_NODE,
-                              .credential = json_at(change, "credential")};
-    if (strlen(secret) + 1 != SECRET_SIZE || session.since_s < 0 || !json_str(session.credential, "username"))
-        return;
-    memcpy(session.secret, secret, SECRET_SIZE);
+    json_t *items = json_array();
     pthread_mutex_lock(&sessions->lock);
-    bool ended = *place_of(&sessions->signed_out, secret);
-    if (!ended && json_bool_at(change, "ended"))
-        sign_out(sessions, session, now_s);
-    else if (!ended && !*place_of(&sessions->open, secret))
-        insert(&sessions->open, &session, now_s);
+    add_items(items, sessions->signed_out, true, false, 0, now_s);
+    if (!only_sign_outs)
+        add_items(items, sessions->open, false, false, 0, now_s);
     pthread_mutex_unlock(&sessions->lock);
+    return items;
+}
+
+/* On success out->credential is the caller's. */
+static bool read_item(struct session *out, const json_t *item)
+{
+    const char *secret = json_str_or_empty(item, "secret");
+    const json_t *credential = json_at(item, "credential");
+    *out = (struct session){.since_s = json_int_or(0, item, "since"),
+                            .until_s = json_int_or(0, item, "until"),
+                            .version = OF_ANOTHER_NODE};
+    if (out->since_s < 0 || !json_str(credential, "username"))
+        return false;
+    if (strlen(secret) + 1 == SESSION_SECRET_SIZE) {
+        memcpy(out->secret, secret, SESSION_SECRET_SIZE);
+        session_secret_id(out->id, secret);
+        out->credential = session_secret_encrypt(credential, secret);
+    } else if (hex_decode(out->id, SESSION_ID_SIZE, json_str_or_empty(item, "id"))) {
+        out->credential = json_deep_copy(credential);
+    }
+    return out->credential;
+}
+
+static bool merge(struct sessions *sessions, const json_t *item, bool restored, int64_t now_s)
+{
+    struct session session;
+    if (!read_item(&session, item))
+        return false;
+    session.restored = restored;
+    pthread_mutex_lock(&sessions->lock);
+    struct session *known_end = *place_of(&sessions->signed_out, session.id);
+    bool ended = json_bool_at(item, "ended"), missed = known_end && !ended;
+    if (missed) {
+        known_end->version = ++sessions->version;
+        if (*session.secret)
+            memcpy(known_end->secret, session.secret, SESSION_SECRET_SIZE);
+    } else if (ended && !known_end) {
+        sign_out(sessions, session, now_s);
+    } else if (!ended && !*place_of(&sessions->open, session.id) &&
+               !has_enough_newer(sessions->signed_out, &session)) {
+        insert(&sessions->open, &session, now_s);
+    }
+    pthread_mutex_unlock(&sessions->lock);
+    json_decref(session.credential);
+    return missed;
+}
+
+bool sessions_merge(struct sessions *sessions, const json_t *change, int64_t now_s)
+{
+    return merge(sessions, change, false, now_s);
+}
+
+void sessions_restore(struct sessions *sessions, const json_t *items, int64_t now_s)
+{
+    for (size_t i = json_array_size(items); i-- > 0;) /* the oldest first, which keeps their order */
+        merge(sessions, json_array_get(items, i), true, now_s);
+}
+
+bool sessions_is_restored(struct sessions *sessions, const char *secret)
+{
+    pthread_mutex_lock(&sessions->lock);
+    const struct session *session = find_open(sessions, secret);
+    bool restored = session && session->restored;
+    pthread_mutex_unlock(&sessions->lock);
+    return restored;
 }

@@ -1,9 +1,9 @@
 /*
  * Dashboard sessions. A user requests a sign-in link, whose secret is valid once and for some minutes; the
- * browser exchanges it for a session secret. Both exist only in memory, and represent the credential that
+ * browser exchanges it for a session secret. Both represent the credential that
  * requested the link: they expire no later than its certificate, and its token is checked again at each
- * request. Sessions are replicated to the other nodes (session_replicator.h); links are not, so that each
- * works only once.
+ * request. Sessions are stored (session_file.h) and replicated to the other nodes (session_replicator.h);
+ * links are not, so that each works only once.
  *
  * Any thread.
  */
@@ -11,12 +11,12 @@
 #define KATENA_DASHBOARD_SESSIONS_H
 
 #include "base/err.h"
+#include "dashboard/session_secret.h"
 
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
 
-#define SESSIONS_PREFIX "katena-ui-" /* of all secrets */
 #define SESSIONS_LINK_S 600
 #define SESSIONS_SESSION_S 43200
 #define SESSIONS_OF_USER_MAX 16 /* for one more, the user's oldest one ends */
@@ -41,7 +41,14 @@ void sessions_end(struct sessions *sessions, const char *secret, int64_t now_s);
 /* The sessions that began or ended on this node after *version, which is advanced. For version 0, all that
  * this node knows of. An array, the caller's. */
 json_t *sessions_changes(struct sessions *sessions, uint64_t *version, int64_t now_s);
-/* Takes an item of another node's changes, in any order and any number of times. */
-void sessions_merge(struct sessions *sessions, const json_t *change, int64_t now_s);
+/* Takes an item of another node's changes, in any order and any number of times. True: that node has missed a
+ * sign-out, which is now among the changes again. */
+bool sessions_merge(struct sessions *sessions, const json_t *change, int64_t now_s);
+
+/* Items like those, but without any secret or readable token. An array, the caller's. */
+json_t *sessions_export(struct sessions *sessions, bool only_sign_outs, int64_t now_s);
+void sessions_restore(struct sessions *sessions, const json_t *items, int64_t now_s);
+/* Whether a session came from sessions_restore. It may have ended elsewhere while this node was down. */
+bool sessions_is_restored(struct sessions *sessions, const char *secret);
 
 #endif

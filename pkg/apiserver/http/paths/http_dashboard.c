@@ -128,8 +128,9 @@ static const struct question {
     json_t *(*aside)(struct http_request *request, const struct visible_objects *sight);
 } questions[] = {
     {"POST", "link", http_session_link, NULL},
-    {"POST", "session", http_session_begin, NULL},
-    {"DELETE", "session", http_session_end, NULL},
+    {"POST", "session", NULL, http_session_begin},
+    {"DELETE", "session", NULL, http_session_end},
+    {"GET", "marks", NULL, http_graphs_marks},
     {"GET", "self", NULL, self},
     {"GET", "partition", partition, NULL},
     {"GET", "troubles", NULL, problems},
@@ -164,6 +165,8 @@ enum MHD_Result http_dashboard_run(struct http_request *request)
         return reply_file(request);
     if (!strcmp(request->method, "GET") && !strcmp(request->route.name, "watch"))
         return http_watches_run(request);
+    if (!strcmp(request->method, "GET") && !strcmp(request->route.name, "usage"))
+        return http_graphs_usage_run(request);
     const struct question *question = question_of(request);
     if (!question)
         return reply_not_found(request);
@@ -176,6 +179,8 @@ enum MHD_Result http_dashboard_run(struct http_request *request)
 
 enum MHD_Result http_dashboard_resume(struct http_request *request)
 {
+    if (request->work)
+        return http_work_resume(request);
     http_offload_end(request);
     if (request->watches)
         return http_watches_reply(request);

@@ -63,8 +63,13 @@ static void read_user_info(struct api_identity *out, const json_t *info)
 
 int http_bearer_identify(struct http_request *request, const char *token, struct err *err)
 {
-    bool trades_link = request->route.what == ROUTE_PAGE_VIEW && !strcmp(request->route.name, "session") &&
-                       !strcmp(request->method, "POST");
+    bool manages_session = request->route.what == ROUTE_PAGE_VIEW && !strcmp(request->route.name, "session");
+    bool trades_link = manages_session && !strcmp(request->method, "POST");
+    if (is_of_session(token) && session_replicator_is_catching_up(request->http->session_replicator) &&
+        !manages_session && sessions_is_restored(request->http->sessions, token))
+        return err_set(err, ERR_TOO_MANY,
+                       "this node has just started, and is checking the session with the other nodes: try "
+                       "again in a few seconds");
     json_auto_t *credential =
         is_of_session(token) ? sessions_find(request->http->sessions, token, trades_link, now_s()) : NULL;
     if (credential)
@@ -107,21 +112,22 @@ json_t *http_session_link(struct http_request *request)
                   : NULL;
 }
 
-json_t *http_session_begin(struct http_request *request)
+json_t *http_session_begin(struct http_request *request, const struct visible_objects *sight)
 {
+    (void)sight;
     mem_auto char *link = http_bearer_token(request);
     mem_auto char *secret = sessions_begin(request->http->sessions, link ?: "", now_s());
-    if (secret)
-        session_replicator_wake(request->http->session_replicator);
+    if (secret) /* it works even if it cannot be stored */
+        session_replicator_commit(request->http->session_replicator, NULL);
     else
         err_set(&request->err, ERR_UNAUTHORIZED, "Unauthorized");
     return secret ? json_pack("{s:s}", "secret", secret) : NULL;
 }
 
-json_t *http_session_end(struct http_request *request)
+json_t *http_session_end(struct http_request *request, const struct visible_objects *sight)
 {
+    (void)sight;
     mem_auto char *secret = http_bearer_token(request);
     sessions_end(request->http->sessions, secret ?: "", now_s());
-    session_replicator_wake(request->http->session_replicator);
-    return json_object();
+    return session_replicator_commit(request->http->session_replicator, &request->err) ? NULL : json_object();
 }
