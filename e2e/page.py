@@ -7,6 +7,7 @@ from pathlib import Path
 
 from browser import Browser, kubectl
 from page_manage import essentials, nodes, objects
+from page_screens import SCENES
 from selenium.webdriver import Keys
 
 NS = os.environ["NS"]
@@ -215,7 +216,8 @@ def failover(page: Browser) -> None:
 
 
 def main() -> None:
-    scene = {scene.__name__: scene for scene in (short, tour, merge, crowd, first, failover, objects, nodes)}[sys.argv[1]]
+    scenes = (short, tour, merge, crowd, first, failover, objects, nodes, *SCENES)
+    scene = {scene.__name__: scene for scene in scenes}[sys.argv[1]]
     page = Browser()
     try:
         page.driver.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", {"source": STOPWATCH})

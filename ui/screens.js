@@ -3,18 +3,21 @@
 // `view` is a component, usually lazy(() => import('./module.js'), 'ExportedComponent', 'module.css').
 // `when` gets the same props as the view, and says whether to offer it. Without `when`, it is always offered.
 import {kinds, may, mayPath} from './api.js';
+import {hasGraphs} from './graphs-scope.js';
 import {lazy} from './parts.js';
 
 const mayList = id => ({namespace}) => may('list', kinds.get(id), namespace);
 const mayGet = ({kind, namespace, name}) => may('get', kind, namespace, name);
 const seesPast = subject => mayGet(subject) && may('watch', subject.kind, subject.namespace, subject.name);
 const list = (id, title) => ({id, title, when: mayList(id)});
+const figures = {when: hasGraphs, view: lazy(() => import('./graphs-figures.js'), 'Figures', 'graphs.css')};
 
 // The menu, by group. A screen is at #/ID, and also gets the addresses #/ID/NAMESPACE/NAME/TAB that hrefOf makes.
 // Props: {self, namespace (of the address, or else the header; '' is all), route: {namespace, name, tab}, kind (if ID names one)}
 export const SCREENS = {
   '': [
     {id: '', title: 'Overview'},
+    {id: 'graphs', title: 'Graphs', when: hasGraphs, view: lazy(() => import('./graphs.js'), 'GraphsScreen', 'graphs.css')},
   ],
   Workloads: [
     list('pods', 'Pods'),
@@ -23,6 +26,8 @@ export const SCREENS = {
     list('daemonsets.apps', 'DaemonSets'),
     list('jobs.batch', 'Jobs'),
     list('cronjobs.batch', 'CronJobs'),
+    {id: 'helm', title: 'Helm releases', when: props => mayList('secrets')(props) || mayList('helmcharts.helm.cattle.io')(props),
+      view: lazy(() => import('./helm.js'), 'Helm', 'helm.css')},
   ],
   'Network and data': [
     list('services', 'Services'),
@@ -36,6 +41,7 @@ export const SCREENS = {
     {id: 'deleted', title: 'Recently deleted', view: lazy(() => import('./recent.js'), 'Deleted')},
     {id: 'chain', title: 'Chain', when: ({self}) => self.seesChain, view: lazy(() => import('./chain.js'), 'Chain')},
     {...list('conflicts.katena.io', 'Conflicts'), view: lazy(() => import('./conflicts.js'), 'Conflicts')},
+    {id: 'merges', title: 'Merges', when: mayList('mergereports.katena.io'), view: lazy(() => import('./merges.js'), 'Merges')},
   ],
   Cluster: [
     list('nodes', 'Nodes'),
@@ -43,6 +49,7 @@ export const SCREENS = {
     list('events', 'Events'),
     {id: 'backups', title: 'Backups', when: () => may('*', {group: '*', resource: '*'}) && mayPath('get', '/katena/v1/backups'),
       view: lazy(() => import('./backups.js'), 'Backups', 'backups.css')},
+    {id: 'upgrades', title: 'Upgrades', when: () => mayPath('get', '/katena/v1/upgrade'), view: lazy(() => import('./upgrades.js'), 'Upgrades')},
     {id: 'kinds', title: 'All kinds', view: lazy(() => import('./list.js'), 'Kinds')},
   ],
 };
@@ -57,12 +64,14 @@ export const CREATE = {
 
 // Panels of the overview, below the tiles. A panel draws its own section(), or nothing. Props: {self, namespace}
 export const OVERVIEW_PANELS = [
+  figures,
 ];
 
 // The tabs of an object. Props: {self, kind, namespace, name, path, object, source, pods}
 // The last two are sources for live(): of the object, and of its pods if it has any.
 export const TABS = [
   {title: 'Summary', view: lazy(() => import('./summary.js'), 'Summary')},
+  {title: 'Graphs', when: hasGraphs, view: lazy(() => import('./graphs.js'), 'Graphs', 'graphs.css')},
   {title: 'Logs', when: ({pods, namespace, name}) => pods && may('get', pods.kind, namespace, name, 'log'),
     view: lazy(() => import('./logs.js'), 'Logs')},
   {title: 'Shell', when: ({kind, namespace, name}) => kind.id === 'pods' && may('create', kind, namespace, name, 'exec'),
@@ -75,6 +84,7 @@ export const TABS = [
 
 // Panels of an object's summary: below its facts, or with `top: true` above them. Props: as for tabs.
 export const PANELS = [
+  figures,
 ];
 
 // Panels at the address of an object that does not exist. Props: {self, kind, namespace, name}

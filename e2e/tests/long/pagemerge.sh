@@ -24,4 +24,5 @@ net_cut "1 3" "1 2"
 on 1 wait_for 90 k get configmap meanwhile
 net_heal
 on 1 wait_equal 90 web k get conflicts -o 'jsonpath={.items[*].object.name}'
+on 1 browse merges
 on 1 browse merge
