@@ -23,6 +23,8 @@
 #include "image/images.h"
 #include "import/reporter.h"
 #include "ingress/ingress.h"
+#include "helpers/pod_inspection.h"
+#include "kubelet/inspection.h"
 #include "kubelet/kubelet.h"
 #include "kubelet/metrics/metrics.h"
 #include "kubelet/node/pod_network.h"
@@ -349,6 +351,8 @@ static int start_containers(struct node *node, struct err *err)
     if (node->options.disabled & NODE_METRICS)
         node->kubelet_ops.usage = NULL;
     api_server_set_kubelet(node->api, &node->kubelet_ops, node->kubelet);
+    peer_rpc_serve(api_server_peer_rpc(node->api), POD_INSPECTION_SERVICE, kubelet_inspection_serve,
+                   node->kubelet);
     if (!(node->options.disabled & NODE_GRAPHS))
         node->usage = usage_sampler_start(node->api, kubelet_take_readings, node->kubelet);
     node_settle_storage_class(node);
@@ -574,6 +578,8 @@ static void free_client(struct client *client)
 static void stop_kubelet(struct node *node)
 {
     usage_sampler_stop(node->usage);
+    if (node->kubelet)
+        peer_rpc_withdraw(api_server_peer_rpc(node->api), POD_INSPECTION_SERVICE);
     kubelet_interrupt(node->kubelet);
     if (node->api)
         api_server_set_kubelet(node->api, NULL, NULL);

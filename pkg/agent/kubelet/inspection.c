@@ -1,0 +1,177 @@
+/* See inspection.h. */
+#include "kubelet/inspection.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "cgroup/cgroup_stats.h"
+#include "cgroup/processes.h"
+#include "client/kube.h"
+#include "codec/json.h"
+#include "codec/utf8.h"
+#include "kubelet/container/log_read.h"
+#include "kubelet/kubelet_internal.h"
+
+#include <arpa/inet.h>
+#include <fcntl.h>
+#include <netinet/tcp.h>
+#include <stdio.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#define SOCKETS_MAX 2000 /* of a table, which begins with the listeners */
+#define LISTENING_MAX 128
+#define CONNECTING_MAX 8
+#define LOG_TAIL_BYTES 1024
+#define LOG_LINES 5
+#define CONTAINERS_MAX 8
+
+/* ---- sockets ---- */
+
+/* The kernel prints an address as 32-bit words in the host's byte order. */
+static void format_address(char out[INET6_ADDRSTRLEN], const char *digits)
+{
+    struct in6_addr address = {0};
+    size_t words = strlen(digits) / 8;
+    for (size_t i = 0; i < words; i++) {
+        mem_auto char *word = mem_strndup(digits + 8 * i, 8);
+        address.s6_addr32[4 - words + i] = (uint32_t)strtoul(word, NULL, 16);
+    }
+    if (words == 1 || IN6_IS_ADDR_V4MAPPED(&address))
+        inet_ntop(AF_INET, &address.s6_addr32[3], out, INET6_ADDRSTRLEN);
+    else
+        inet_ntop(AF_INET6, &address, out, INET6_ADDRSTRLEN);
+}
+
+void kubelet_inspection_add_socket(json_t *report, const char *line)
+{
+    char local[33], local_port[5], remote[33], remote_port[5], state[3], retransmits[9], ip[INET6_ADDRSTRLEN];
+    json_t *listening = json_object_ensure(report, "listening"),
+           *connecting = json_array_ensure(report, "connecting");
+    if (sscanf(line, "%*s %32[0-9A-F]:%4s %32[0-9A-F]:%4s %2s %*s %*s %8s", local, local_port, remote,
+               remote_port, state, retransmits) != 6)
+        return;
+    if (strtol(state, NULL, 16) == TCP_LISTEN) {
+        mem_auto char *port = mem_printf("%ld", strtol(local_port, NULL, 16));
+        format_address(ip, local);
+        bool loopback = !strncmp(ip, "127.", 4) || !strcmp(ip, "::1");
+        json_object_set_new(listening, port, json_boolean(!loopback || json_bool_at(listening, port)));
+    } else if (strtol(state, NULL, 16) == TCP_SYN_SENT && strtol(retransmits, NULL, 16) &&
+               json_array_size(connecting) < CONNECTING_MAX) {
+        format_address(ip, remote);
+        json_array_append_new(connecting,
+                              json_pack("{ss si}", "ip", ip, "port", (int)strtol(remote_port, NULL, 16)));
+    }
+}
+
+static void add_socket_table(json_t *report, long long pid, const char *table)
+{
+    mem_auto char *path = mem_printf("/proc/%lld/net/%s", pid, table);
+    FILE *file = fopen(path, "re");
+    char line[256];
+    if (!file)
+        return;
+    for (int count = 0; count < SOCKETS_MAX && fgets(line, sizeof(line), file); count++)
+        kubelet_inspection_add_socket(report, line);
+    fclose(file);
+}
+
+/* The host's sockets are not the pod's, and another runtime may have a network stack of its own. */
+static void add_sockets(json_t *report, const json_t *pod, const char *sandbox)
+{
+    json_auto_t *pids = NULL;
+    struct err err;
+    if (!sandbox || json_bool_at(pod, "spec", "hostNetwork") || json_at(pod, "spec", "runtimeClassName") ||
+        processes_list(pod, sandbox, &pids, &err) || !json_array_size(pids))
+        return;
+    add_socket_table(report, json_integer_value(json_array_get(pids, 0)), "tcp");
+    add_socket_table(report, json_integer_value(json_array_get(pids, 0)), "tcp6");
+    if (json_object_size(json_at(report, "listening")) > LISTENING_MAX)
+        json_object_del(report, "listening");
+}
+
+/* ---- logs ---- */
+
+static void add_log(json_t *report, const char *container, const char *path)
+{
+    char tail[LOG_TAIL_BYTES + 1] = "";
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return;
+    off_t size = lseek(fd, 0, SEEK_END);
+    ssize_t len = pread(fd, tail, LOG_TAIL_BYTES, MAX(size - LOG_TAIL_BYTES, 0));
+    close(fd);
+    json_auto_t *lines = json_array();
+    for (char *rest = tail, *line; len > 0 && (line = strsep(&rest, "\n"));) {
+        buf_auto struct buf text = BUF_INIT;
+        struct log_record record;
+        if (!log_parse(&record, line, strlen(line)) || !record.text_len)
+            continue;
+        utf8_append_mended(&text, record.text, record.text_len);
+        json_array_append_new(lines, json_pack("{ss sI ss}", "container", container, "time",
+                                               (json_int_t)record.time_us, "text", buf_str(&text)));
+        if (json_array_size(lines) > LOG_LINES)
+            json_array_remove(lines, 0);
+    }
+    json_array_extend(json_array_ensure(report, "log"), lines);
+}
+
+/* ---- CPU ---- */
+
+static void add_throttling(json_t *report, const json_t *pod, const char *id, int64_t started_us,
+                           bool cgroup2)
+{
+    mem_auto char *cgroup = processes_cgroup(pod, id);
+    struct cgroup_stats stats;
+    cgroup_stats_read(&stats, CGROUP_MOUNT, cgroup2, cgroup);
+    int64_t periods = stats.values[CGROUP_CPU_THROTTLED_PERIODS], ran_us = clock_wall_us() - started_us;
+    if (periods > 0 && ran_us > 0)
+        json_set_int(report, "throttled",
+                     MAX(json_int_or(0, report, "throttled"),
+                         periods * stats.values[CGROUP_CPU_PERIOD_US] * 100 / ran_us));
+}
+
+/* ---- the service ---- */
+
+/* Under both locks: what is needed to inspect the pod without them. */
+static json_t *describe_pod(const struct kubelet_pod *pod)
+{
+    json_t *logs = json_object(), *running = json_object();
+    for (size_t i = 0; i < MIN(pod->container_count, CONTAINERS_MAX); i++) {
+        const struct kubelet_container *c = pod->containers[i];
+        mem_auto char *path =
+            mem_printf("%s/pods-logs/%s_%s_%s/%s/%u.log", pod->kubelet->data_dir, pod->namespace, pod->name,
+                       kube_uid(pod->object), c->name, (c->now.id ? &c->now : &c->last)->attempt);
+        json_set_str(logs, c->name, path);
+        if (c->now.id && c->now.state == POD_STATE_RUNNING)
+            json_set_int(running, c->now.id, c->now.started_us);
+    }
+    return json_pack("{sO ss* so so}", "object", pod->object, "sandbox",
+                     pod->sandbox == POD_SANDBOX_READY ? pod->sandbox_id : NULL, "logs", logs, "running",
+                     running);
+}
+
+int kubelet_inspection_serve(void *kubelet, const json_t *question, struct sink answer, struct err *err)
+{
+    struct kubelet *k = kubelet;
+    json_auto_t *pods = json_array(), *reports = json_object();
+    (void)question;
+    pthread_mutex_lock(&k->lock);
+    for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
+        pthread_mutex_lock(&pod->lock);
+        if (pod->object)
+            json_array_append_new(pods, describe_pod(pod));
+        pthread_mutex_unlock(&pod->lock);
+    }
+    pthread_mutex_unlock(&k->lock);
+    for (size_t i = 0; i < json_array_size(pods); i++) {
+        const json_t *pod = json_array_get(pods, i), *path, *started;
+        json_t *report = json_object_ensure(reports, kube_uid(json_at(pod, "object")));
+        const char *container;
+        add_sockets(report, json_at(pod, "object"), json_str(pod, "sandbox"));
+        json_object_foreach(json_at(pod, "logs"), container, path)
+            add_log(report, container, json_or_empty_(path));
+        json_object_foreach(json_at(pod, "running"), container, started) add_throttling(
+            report, json_at(pod, "object"), container, json_integer_value(started), k->cgroup2);
+    }
+    return peer_rpc_write_json(answer, reports, err);
+}
