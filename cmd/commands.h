@@ -15,9 +15,10 @@ extern const struct command commands[];
 const struct command *command_find(const char *name); /* NULL: there is none */
 
 extern const struct help backup_help, capacity_help, chain_help, check_help, completion_help, crictl_help,
-    ctr_help, demo_help, diff_help, get_help, image_help, import_help, kubeconfig_help, kubectl_help,
-    manifest_help, move_help, node_help, partition_help, release_help, restore_help, server_help,
-    support_bundle_help, token_help, ui_help, undo_help, upgrade_help, version_help, volume_help, wait_help;
+    ctr_help, demo_help, diagnose_help, diff_help, get_help, image_help, import_help, kubeconfig_help,
+    kubectl_help, manifest_help, move_help, node_help, partition_help, release_help, restore_help,
+    server_help, support_bundle_help, token_help, ui_help, undo_help, upgrade_help, version_help, volume_help,
+    wait_help;
 
 int cmd_server(int argc, char **argv);
 int cmd_check(int argc, char **argv);
@@ -39,6 +40,7 @@ int cmd_backup(int argc, char **argv);
 int cmd_backup_folder(int argc, char **argv);
 int cmd_restore(int argc, char **argv);
 int cmd_import(int argc, char **argv);
+int cmd_diagnose(int argc, char **argv);
 int cmd_move(int argc, char **argv);
 int cmd_volume(int argc, char **argv);
 int cmd_image(int argc, char **argv);

@@ -23,6 +23,7 @@ static const struct help help_help = {
 const struct command commands[] = {
     {cmd_server, .help = &server_help},
     {cmd_check, .help = &check_help},
+    {cmd_diagnose, .help = &diagnose_help},
     {cmd_capacity, .help = &capacity_help},
     {cmd_kubectl, .help = &kubectl_help},
     {cmd_ui, .help = &ui_help},

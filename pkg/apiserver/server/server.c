@@ -7,6 +7,7 @@
 #include "cluster/partition_agent.h"
 #include "cluster/replay_request.h"
 #include "context/partition_state.h"
+#include "diagnosis/diagnosis.h"
 #include "history/peers.h"
 #include "http/http.h"
 #include "http/paths/http_peer_rpc.h"
@@ -89,6 +90,7 @@ int api_server_start(struct api_server **out, const struct api_options *options,
         server_free(server);
         return code;
     }
+    diagnosis_service_start(server);
     *out = server;
     return 0;
 }
@@ -100,6 +102,7 @@ void api_server_stop(struct api_server *server)
     api_verbs_quiesce(server);
     if (server->http)
         api_http_stop(server);
+    diagnosis_service_stop(server);
     api_verbs_stop(server);
     server_free(server);
 }

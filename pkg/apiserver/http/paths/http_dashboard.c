@@ -6,6 +6,7 @@
 #include "dashboard/files.h"
 #include "dashboard/partition_log.h"
 #include "dashboard/views.h"
+#include "diagnosis/diagnosis.h"
 #include "request/quorum.h"
 
 #include <assert.h>
@@ -95,6 +96,12 @@ static json_t *problems(struct http_request *request, const struct visible_objec
     return view_problems(sight, argument(request, "namespace"));
 }
 
+static json_t *diagnosis(struct http_request *request, const struct visible_objects *sight)
+{
+    return diagnosis_run(sight, argument(request, "resource"), argument(request, "namespace"),
+                         argument(request, "name"), &request->err);
+}
+
 static json_t *partition(struct http_request *request)
 {
     const char *namespace = argument(request, "namespace");
@@ -134,6 +141,7 @@ static const struct question {
     {"GET", "self", NULL, self},
     {"GET", "partition", partition, NULL},
     {"GET", "troubles", NULL, problems},
+    {"GET", "diagnosis", NULL, diagnosis},
     {"GET", "search", NULL, search},
     {"GET", "history", NULL, history},
     {"GET", "chain", NULL, chain},

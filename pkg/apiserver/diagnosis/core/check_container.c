@@ -1,0 +1,404 @@
+/* Checks of one container: its image, its start, its exits and its probes. See checks.h. */
+#include "diagnosis/core/checks.h"
+
+#define CRASHES_MIN 2                     /* one restart is no pattern */
+#define FIRST_FAILURE_US (20 * SECOND_US) /* the back-off before a second crash, and some more */
+#define SLOW_START_US (30 * SECOND_US)
+#define PORTS_SHOWN 5
+#define REVISION "deployment.kubernetes.io/revision"
+
+struct container {
+    const json_t *pod, *spec, *status;
+    const char *name;
+    const json_t *end;  /* of its last run, or NULL */
+    int64_t run_us;     /* how long that run took */
+    int64_t started_us; /* 0: it is not running */
+};
+
+const char *check_closed_port(struct graph *g, const json_t *pod, int port)
+{
+    json_t *listening = json_at(graph_observed(g, pod), "listening");
+    const json_t *reachable = json_at(listening, graph_text(g, "%d", port));
+    buf_auto struct buf others = BUF_INIT;
+    const char *number;
+    int shown = 0;
+    if (!listening || json_is_true(reachable))
+        return NULL;
+    if (reachable)
+        return "it listens only on localhost";
+    json_object_foreach(listening, number, reachable)
+    {
+        if (json_is_true(reachable) && shown++ < PORTS_SHOWN)
+            buf_printf(&others, "%s%s", others.len ? ", " : "", number);
+    }
+    return graph_text(g, "it listens on %s", others.len ? buf_str(&others) : "no port");
+}
+
+const char *check_logged(const struct graph *g, const json_t *pod, const char *part, int64_t after_us)
+{
+    const char *found = NULL;
+    json_each (line, json_at(graph_observed(g, pod), "log"))
+        if (json_int_or(0, line, "time") > after_us && strcasestr(json_str_or_empty(line, "text"), part))
+            found = json_str(line, "text");
+    return found;
+}
+
+static const char *last_output(const struct graph *g, const struct container *c)
+{
+    const char *last = json_str(c->end, "message");
+    json_each (line, json_at(graph_observed(g, c->pod), "log"))
+        if (json_is(c->name, line, "container"))
+            last = json_str(line, "text");
+    return last;
+}
+
+/* ---- what other pods of the workload show ---- */
+
+static bool is_steady(const json_t *pod)
+{
+    json_each (status, json_at(pod, "status", "containerStatuses"))
+        if (json_int_or(0, status, "restartCount"))
+            return false;
+    return kube_pod_ready(pod);
+}
+
+/* The youngest pod of the same workload that has worked for a while; NULL: none. */
+static const json_t *working_sibling(struct graph *g, const json_t *pod)
+{
+    const json_t *youngest = NULL;
+    json_each (other, graph_pods_of(g, graph_workload(g, pod)))
+        if (other != pod && is_steady(other) && graph_age(g, kube_created(other)) > SETTLE_US &&
+            kube_created(other) > kube_created(youngest))
+            youngest = other;
+    return youngest;
+}
+
+static long revision_of(const json_t *set)
+{
+    return strtol(kube_annotation(set, REVISION) ?: "0", NULL, 10);
+}
+
+/* Whether the pods of a ReplicaSet crashed from their start. Their Events outlive them. */
+static bool crashed_at_once(struct graph *g, const json_t *set)
+{
+    const char *prefix = graph_text(g, "%s-", kube_name(set));
+    json_each (event, graph_list(g, "Event", kube_namespace(set)))
+        if (graph_spend(g, 1) && json_is("BackOff", event, "reason") && json_is("Warning", event, "type") &&
+            graph_event_first(event) - kube_created(set) < FIRST_FAILURE_US &&
+            !strncmp(json_str_or_empty(event, "involvedObject", "name"), prefix, strlen(prefix)))
+            return true;
+    return false;
+}
+
+/* When the first of the failing revisions was rolled out: a change on top of a broken revision is not to
+ * blame. */
+static int64_t first_bad_rollout(struct graph *g, const json_t *pod)
+{
+    const json_t *set = graph_owner(g, pod);
+    int64_t rollout_us = kube_created(pod);
+    for (long revision = revision_of(set); revision > 1; revision--) {
+        const json_t *previous = NULL;
+        json_each (other, graph_children(g, graph_owner(g, set)))
+            if (graph_spend(g, 1) && revision_of(other) == revision - 1)
+                previous = other;
+        if (!previous || !crashed_at_once(g, previous))
+            break;
+        rollout_us = kube_created(previous);
+    }
+    return rollout_us;
+}
+
+/* ---- failures that do not say why ---- */
+
+/* A change that this pod or a sibling has worked with is not to blame. */
+static void blame_behaviour(struct finding *f, const struct container *c, bool from_start)
+{
+    const json_t *sibling = working_sibling(f->g, c->pod), *workload = graph_workload(f->g, c->pod);
+    int64_t succeeded_us = json_time(workload, "status", "lastSuccessfulTime");
+    int64_t worked_us = sibling ? kube_created(sibling) + SECOND_US : succeeded_us;
+    int64_t rollout_us = from_start ? first_bad_rollout(f->g, c->pod) : kube_created(c->pod);
+    struct blame_span program = blame_updates_before(rollout_us);
+    struct blame_span configuration =
+        blame_updates_before(rollout_us < kube_created(c->pod) ? rollout_us : f->since_us);
+    if (!from_start) {
+        configuration.from_us = MAX(configuration.from_us, kube_created(c->pod));
+    } else {
+        if (worked_us)
+            configuration.from_us = program.from_us = worked_us;
+        blame_program(f, c->pod, c->name, program);
+    }
+    blame_configuration(f, c->pod, configuration);
+}
+
+/* What the pod depends on, unless that broke later, or the pod was changed since. */
+static bool check_dependencies(struct finding *f, const struct container *c, const char *what)
+{
+    struct finding found = finding_fresh(f);
+    found.since_us = f->since_us;
+    bool faulty = check_calls(&found, c->pod, true);
+    json_each (reference, references_objects(f->g, c->pod))
+        faulty =
+            faulty || check_certificate(&found, graph_get(f->g, graph_kind(reference), kube_namespace(c->pod),
+                                                          json_str_or_empty(reference, "name")));
+    if (!faulty || found.since_us > f->since_us + SLOW_START_US ||
+        (found.since_us && blame_time(f->change) > found.since_us))
+        return false;
+    if (!found.since_us) /* the address has never worked, so it is the pod that changed */
+        blame_take(&found, f->change);
+    found.since_us = f->since_us;
+    found.output = found.output ?: f->output;
+    found.warning = false;
+    *f = found;
+    return finding_effect(f, c->pod, "%s", what);
+}
+
+static bool explain_failure(struct finding *f, const struct container *c, const char *reason,
+                            const char *what, bool from_start)
+{
+    f->output = f->output ?: last_output(f->g, c);
+    if (check_logged(f->g, c->pod, "No space left on device", f->since_us - MINUTE_US))
+        return check_node_pressure(f, graph_node_of(f->g, c->pod))
+                   ? finding_effect(f, c->pod, "%s", what)
+                   : finding_cause(f, "VolumeFull", c->pod, "%s, because a volume or disk is full", what);
+    blame_behaviour(f, c, from_start);
+    if (check_dependencies(f, c, what))
+        return true;
+    if (!f->change)
+        return finding_cause(f, reason, c->pod, "%s", what);
+    const json_t *changed = blame_object(f->change);
+    finding_cause(f, references_template(changed) ? "BadPodSpec" : "BadConfiguration", changed,
+                  "had its %s changed, and since then its pod %s", f->field, what);
+    return finding_effect(f, c->pod, "%s", what);
+}
+
+/* ---- probes ---- */
+
+struct probe {
+    const char *field, *name, *event;
+};
+static const struct probe readiness = {"readinessProbe", "readiness", "Readiness probe"},
+                          liveness = {"livenessProbe", "liveness", "Liveness probe"},
+                          startup = {"startupProbe", "startup", "Startup probe"};
+
+/* Why a probe cannot succeed, however long one waits; NULL: it might. */
+static const char *probe_mistake(struct graph *g, const struct container *c, const json_t *spec,
+                                 const char *message)
+{
+    const json_t *handler = json_at(spec, "httpGet") ?: json_at(spec, "tcpSocket");
+    const json_t *port = json_at(handler ?: json_at(spec, "grpc"), "port");
+    int number = references_port(g, c->pod, port);
+    const char *closed = number && json_object_size(json_at(graph_observed(g, c->pod), "listening"))
+                             ? check_closed_port(g, c->pod, number)
+                             : NULL;
+    if (port && !number)
+        return graph_text(g, "it has no port named %s", json_or_empty_(port));
+    if (closed)
+        return graph_text(g, "the probe uses port %d, but %s", number, closed);
+    if (strstr(message, "statuscode: 404"))
+        return graph_text(g, "the path %s returns 404", json_str_or_empty(handler, "path"));
+    return strstr(message, "executable file not found") ? "its command does not exist" : NULL;
+}
+
+static bool explain_probe(struct finding *f, const struct container *c, const struct probe *probe,
+                          bool from_start)
+{
+    const json_t *spec = json_at(c->spec, probe->field);
+    const char *message = json_str_or_empty(graph_event(f->g, c->pod, "Unhealthy", probe->event), "message");
+    const char *mistake = probe_mistake(f->g, c, spec, message);
+    const char *what = graph_text(f->g, "fails the %s probe of container %s%s%s", probe->name, c->name,
+                                  mistake ? ": " : "", mistake ?: "");
+    struct blame_span span = blame_updates_before(kube_created(c->pod));
+    span.from_us = MAX(span.from_us, kube_created(working_sibling(f->g, c->pod)) + SECOND_US);
+    f->output = *message ? message : NULL;
+    if (from_start && blame_container(f, c->pod, c->name, probe->field, span))
+        return finding_cause(f, "ProbeFailed", c->pod, "%s", what);
+    bool timed_out =
+        strcasestr(message, "timeout") || strstr(message, "timed out") || strstr(message, "deadline");
+    if (!mistake && (check_throttling(f, c->pod) ||
+                     (timed_out && check_cpu_contention(f, graph_node_of(f->g, c->pod))))) {
+        f->warning = false;
+        return finding_effect(f, c->pod, "%s", what);
+    }
+    return explain_failure(f, c, mistake ? "ProbeFailed" : FINDING_UNKNOWN, what, from_start);
+}
+
+/* The baseline for a start is how long a sibling took. */
+static int64_t start_allowance(struct graph *g, const struct container *c, const json_t *event)
+{
+    const json_t *sibling = working_sibling(g, c->pod), *spec = json_at(c->spec, readiness.field);
+    int64_t usual_us =
+        json_time(kube_condition(sibling, "Ready"), "lastTransitionTime") - kube_created(sibling);
+    bool mistaken = probe_mistake(g, c, spec, json_str_or_empty(event, "message"));
+    int64_t delay_us = json_int_or(0, spec, "initialDelaySeconds") * SECOND_US;
+    if (!sibling)
+        return delay_us + (mistaken ? MINUTE_US : START_US);
+    return delay_us + MIN(3 * usual_us, RECENT_US) + (mistaken ? SETTLE_US : SLOW_START_US);
+}
+
+static bool check_unready(struct finding *f, const struct container *c)
+{
+    const json_t *event = graph_event(f->g, c->pod, "Unhealthy", readiness.event);
+    int64_t unready_us = json_time(kube_condition(c->pod, "Ready"), "lastTransitionTime");
+    bool from_start = unready_us <= c->started_us;
+    struct finding found = finding_fresh(f);
+    found.since_us = MAX(unready_us, c->started_us);
+    if (!c->started_us || json_bool_at(c->status, "ready") || graph_age(f->g, found.since_us) < SETTLE_US)
+        return false;
+    bool probed = json_at(c->spec, readiness.field) && json_bool_at(c->status, "started");
+    int64_t probed_us =
+        json_at(c->spec, startup.field) ? MAX(c->started_us, graph_event_first(event)) : c->started_us;
+    if (probed && (!from_start || (event && graph_age(f->g, probed_us) > start_allowance(f->g, c, event))))
+        explain_probe(&found, c, &readiness, from_start && !c->end);
+    else if (!check_dependencies(&found, c, graph_text(f->g, "waits for container %s", c->name)))
+        return false;
+    *f = found;
+    return true;
+}
+
+/* ---- exits ---- */
+
+static bool explain_out_of_memory(struct finding *f, const struct container *c, bool from_start)
+{
+    const char *limit = json_str(c->spec, "resources", "limits", "memory");
+    static const char growth[] = "; it ran for a while first, as with a memory leak";
+    if (!limit && check_node_pressure(f, graph_node_of(f->g, c->pod)))
+        return finding_effect(f, c->pod, "was killed for lack of memory");
+    if (from_start)
+        blame_container(f, c->pod, c->name, "resources/limits/memory",
+                        blame_updates_before(kube_created(c->pod)));
+    blame_behaviour(f, c, from_start);
+    return finding_cause(f, "OutOfMemory", c->pod, "runs out of memory: container %s was OOM-killed%s%s%s",
+                         c->name, limit ? " at its limit of " : "", limit ?: "",
+                         c->run_us > SETTLE_US ? growth : "");
+}
+
+/* A container has recovered when it has run clearly longer than before its last exit. */
+static bool keeps_exiting(const struct graph *g, const struct container *c)
+{
+    bool failed = json_int_or(0, c->end, "exitCode");
+    if (!c->end || json_is("Unknown", c->end, "reason")) /* its node was restarted */
+        return false;
+    if (c->started_us && graph_age(g, c->started_us) > MIN(SETTLE_US + 2 * c->run_us, RECENT_US))
+        return false;
+    if (!failed && (!json_is("Always", c->pod, "spec", "restartPolicy") ||
+                    references_named(json_at(c->pod, "spec", "initContainers"), c->name)))
+        return false;
+    return json_is("OOMKilled", c->end, "reason") || json_is("StartError", c->end, "reason") ||
+           kube_pod_terminal(c->pod) ||
+           (json_int_or(0, c->status, "restartCount") + !c->started_us >= CRASHES_MIN &&
+            c->run_us < RECENT_US);
+}
+
+static const struct probe *killing_probe(const struct graph *g, const struct container *c)
+{
+    const struct probe *const probes[] = {&liveness, &startup};
+    for (size_t i = 0; i < 2; i++) {
+        const json_t *event = graph_event(g, c->pod, "Killing", probes[i]->name);
+        /* Events are rate-limited, so the last kill may have none. */
+        if (event && json_at(c->spec, probes[i]->field) &&
+            graph_event_last(event) > json_time(c->end, "startedAt") - 3 * RECENT_US)
+            return probes[i];
+    }
+    return NULL;
+}
+
+static bool check_exits(struct finding *f, const struct container *c)
+{
+    if (!keeps_exiting(f->g, c))
+        return false;
+    const struct probe *probe = killing_probe(f->g, c);
+    int64_t back_off_us = graph_event_first(graph_event(f->g, c->pod, "BackOff", "restarting"));
+    int64_t first_start_us =
+        graph_event_first(graph_event(f->g, c->pod, "Started", "")) ?: kube_created(c->pod);
+    int64_t ended_us = json_time(c->end, "finishedAt");
+    f->since_us = back_off_us ? MIN(back_off_us, ended_us) : ended_us;
+    bool from_start = f->since_us - first_start_us <= FIRST_FAILURE_US + 2 * MIN(c->run_us, RECENT_US);
+    if (json_is("OOMKilled", c->end, "reason"))
+        return explain_out_of_memory(f, c, from_start);
+    if (json_is("StartError", c->end, "reason")) {
+        const char *message = json_str_or_empty(c->end, "message"), *exec = strstr(message, "exec: ");
+        blame_container(f, c->pod, c->name,
+                        exec ? "command args image"
+                             : "workingDir volumeMounts securityContext resources/limits",
+                        blame_before(kube_created(c->pod)));
+        return finding_cause(f, "CannotStart", c->pod, "cannot run the command of container %s: %s", c->name,
+                             exec ?: message);
+    }
+    if (probe)
+        return explain_probe(f, c, probe, from_start);
+    if (graph_event(f->g, c->pod, "FailedPostStartHook", ""))
+        return explain_failure(f, c, "CannotStart",
+                               graph_text(f->g, "fails the postStart hook of container %s", c->name),
+                               from_start);
+    long long code = json_int_or(0, c->end, "exitCode");
+    const char *meaning = code == 127   ? " (command not found)"
+                          : code == 126 ? " (command not executable)"
+                                        : "";
+    return explain_failure(f, c, *meaning ? "CannotStart" : FINDING_UNKNOWN,
+                           graph_text(f->g, "%s: container %s exits with status %lld%s",
+                                      code ? "crashes" : "keeps restarting", c->name, code, meaning),
+                           from_start);
+}
+
+/* ---- before the start ---- */
+
+static bool explain_pull(struct finding *f, const struct container *c)
+{
+    const json_t *event = graph_event(f->g, c->pod, "Failed", "Failed to pull");
+    const char *image = json_str_or_empty(c->spec, "image");
+    struct blame_span span = blame_before(f->since_us);
+    span.from_us = MAX(span.from_us, kube_created(working_sibling(f->g, c->pod)));
+    f->output = json_str(event ?: json_at(c->status, "state", "waiting"), "message");
+    bool new_image =
+        blame_container(f, c->pod, c->name, "image imagePullPolicy", span) && json_at(f->change, "before");
+    if (!new_image) {
+        blame_pod_spec(f, c->pod, "imagePullSecrets", span);
+        json_each (entry, json_at(c->pod, "spec", "imagePullSecrets")) {
+            const json_t *secret =
+                graph_ref(f->g, "Secret", kube_namespace(c->pod), json_str_or_empty(entry, "name"));
+            if (check_missing(f, secret))
+                return finding_effect(f, c->pod, "cannot pull the image %s", image);
+            blame_fields(f, secret, "data", blame_updates_before(f->since_us));
+        }
+    }
+    return finding_cause(f, "ImagePullFailed", c->pod, "cannot pull the image %s", image);
+}
+
+static bool check_waiting(struct finding *f, const struct container *c)
+{
+    const char *reason = json_str_or_empty(c->status, "state", "waiting", "reason");
+    const char *message = json_str(c->status, "state", "waiting", "message") ?: reason;
+    int64_t since_us = json_time(c->end, "finishedAt") ?: kube_created(c->pod);
+    bool pull = strstr(reason, "Image");
+    if (!pull && (!strstr(reason, "Error") || graph_age(f->g, since_us) < SETTLE_US + 2 * SECOND_US))
+        return false;
+    if (!pull && json_is("StartError", c->end, "reason"))
+        return false; /* check_exits */
+    f->since_us = since_us;
+    if (pull)
+        return explain_pull(f, c);
+    if (!strstr(message, "not found") &&
+        !strstr(message, "find key")) /* an object that the caller may not see */
+        blame_program(f, c->pod, c->name, blame_updates_before(since_us));
+    return finding_cause(f, "CannotStart", c->pod, "cannot start container %s: %s", c->name, message);
+}
+
+bool check_container(struct finding *f, const json_t *pod, const json_t *status)
+{
+    struct container c = {.pod = pod,
+                          .status = status,
+                          .name = json_str_or_empty(status, "name"),
+                          .end = json_at(status, "state", "terminated")
+                                     ?: json_at(status, "lastState", "terminated"),
+                          .started_us = json_time(status, "state", "running", "startedAt")};
+    c.spec = references_named(references_containers(f->g, pod), c.name);
+    if (json_time(c.end, "startedAt") > 0)
+        c.run_us = json_time(c.end, "finishedAt") - json_time(c.end, "startedAt");
+    struct finding found = *f;
+    if (!check_waiting(&found, &c) && !check_exits(&found, &c) && !check_unready(&found, &c))
+        return false;
+    if (!strcmp(found.reason, FINDING_UNKNOWN) && check_awaits_service(f->g, pod))
+        return false;
+    *f = found;
+    return true;
+}

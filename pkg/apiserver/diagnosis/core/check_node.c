@@ -1,0 +1,62 @@
+/* Checks of a node. See checks.h. */
+#include "diagnosis/core/checks.h"
+
+#include "health/problem.h"
+
+static const json_t *problem_of(const struct graph *g, const json_t *node, enum problem_reason reason)
+{
+    const json_t *problem;
+    const char *key;
+    json_object_foreach(json_at(graph_observed(g, node), "problems"), key, problem)
+    {
+        if (json_is(problem_reason_name(reason), problem, "reason"))
+            return problem;
+    }
+    return NULL;
+}
+
+/* From one side, a partition and a node that is down look the same. */
+bool check_node_down(struct finding *f, const json_t *node)
+{
+    const json_t *silent = graph_condition(node, "Ready", "Unknown"),
+                 *unready = graph_condition(node, "Ready", "False");
+    bool away = silent || problem_of(f->g, node, PROBLEM_NODE_AWAY);
+    if (!away && (!unready || graph_age(f->g, kube_created(node)) < MINUTE_US))
+        return false;
+    f->since_us = json_time(silent ?: unready, "lastTransitionTime");
+    if (unready)
+        return finding_cause(f, "NodeDown", node, "is not ready: %s", json_str_or_empty(unready, "message"));
+    return finding_cause(f, "NodeDown", node,
+                         "is unreachable: it is down, or a network partition separates it from other nodes");
+}
+
+bool check_node_pressure(struct finding *f, const json_t *node)
+{
+    static const struct {
+        const char *type, *what;
+        bool (*find_hog)(struct finding *f, const json_t *node);
+    } pressures[] = {{"DiskPressure", "has a full disk", check_disk_hog},
+                     {"MemoryPressure", "is short of memory", check_memory_hog},
+                     {"PIDPressure", "has too many processes", NULL}};
+    for (size_t i = 0; i < sizeof(pressures) / sizeof(*pressures); i++) {
+        const json_t *condition = graph_condition(node, pressures[i].type, "True");
+        if (!condition)
+            continue;
+        f->since_us = json_time(condition, "lastTransitionTime");
+        if (pressures[i].find_hog && pressures[i].find_hog(f, node))
+            return finding_add_effect(f, node, pressures[i].what);
+        return finding_set_cause(f, pressures[i].type, node, pressures[i].what);
+    }
+    const json_t *filling = problem_of(f->g, node, PROBLEM_DISK_FILLS);
+    if (!filling)
+        return false;
+    const char *what = graph_text(f->g, "has an almost full disk: %s", json_str_or_empty(filling, "detail"));
+    return check_disk_hog(f, node) ? finding_effect(f, node, "has an almost full disk")
+                                   : finding_set_cause(f, "DiskPressure", node, what);
+}
+
+bool check_node(struct finding *f, const json_t *node)
+{
+    return check_node_down(f, node) || check_node_pressure(f, node) || check_cpu_contention(f, node) ||
+           check_health_problem(f, node, json_at(graph_observed(f->g, node), "problems"));
+}

@@ -1,0 +1,214 @@
+/*
+ * Checks of a Service: its selector, its pods and its ports. See checks.h.
+ *
+ * Charts install Services and ports that lead nowhere on purpose. These count only if they are needed:
+ * something refers to them, or the user asks. They also count if a change has broken them.
+ */
+#include "diagnosis/core/checks.h"
+
+#include "object/selector/selector.h"
+
+const json_t *check_service_port(const json_t *service, const json_t *port)
+{
+    json_each (entry, json_at(service, "spec", "ports"))
+        if (json_equal(json_at(entry, "port"), port) || json_equal(json_at(entry, "name"), port))
+            return entry;
+    return NULL;
+}
+
+static const char *port_text(struct graph *g, const json_t *port)
+{
+    return json_string_value(port) ?: graph_text(g, "%lld", (long long)json_integer_value(port));
+}
+
+static bool is_headless(const json_t *service)
+{
+    return json_is("None", service, "spec", "clusterIP");
+}
+
+/* ---- no pods ---- */
+
+static bool is_not_selected(struct graph *g, const json_t *workload, const void *selector)
+{
+    return kube_deleting(workload) || !graph_selects(g, selector, references_template(workload));
+}
+
+static bool check_selector(struct finding *f, const json_t *service, bool needed)
+{
+    const json_t *selector = json_at(service, "spec", "selector");
+    struct finding found = *f;
+    buf_auto struct buf text = BUF_INIT;
+    for (const char *const *kind = graph_workload_kinds; *kind; kind++)
+        blame_fault(&found, graph_ref(f->g, *kind, kube_namespace(service), ""), is_not_selected, selector,
+                    BLAME_ANY_UPDATE);
+    if (!found.change)
+        blame_fault(&found, graph_ref(f->g, "Pod", kube_namespace(service), ""), is_not_selected, selector,
+                    BLAME_ANY_UPDATE);
+    blame_fields(&found, service, "spec/selector", BLAME_ANY_TIME);
+    found.since_us = blame_time(found.change);
+    const json_t *before = json_at(found.change, "before"), *after = json_at(found.change, "after");
+    if (graph_age(f->g, found.since_us ?: kube_created(service)) < SETTLE_US && service != f->target)
+        return false;
+    if (!needed && !before && (is_headless(service) || kube_controller(service)))
+        return false;
+    *f = found;
+    if (before && (!after || kube_deleting(after)))
+        return finding_cause(f, "MissingObject", before, "was deleted");
+    selector_write(&text, selector);
+    return finding_cause(f, "SelectorMismatch", service, "has the selector %s, which matches no pod",
+                         buf_str(&text));
+}
+
+static bool check_without_pods(struct finding *f, const json_t *service, bool needed)
+{
+    const json_t *workload =
+        graph_selected_workload(f->g, kube_namespace(service), json_at(service, "spec", "selector"));
+    struct finding scaled = *f;
+    if (!workload)
+        return check_selector(f, service, needed);
+    if (!check_scaled_to_zero(&scaled, workload))
+        return !json_is("batch/v1", workload, "apiVersion") && check_workload(f, workload);
+    if (!needed && !scaled.change)
+        return false;
+    *f = scaled;
+    return true;
+}
+
+static bool check_without_selector(struct finding *f, const json_t *service)
+{
+    json_each (slice, graph_list(f->g, "EndpointSlice", kube_namespace(service)))
+        if (graph_spend(f->g, 1) &&
+            !strcmp(kube_label(slice, "kubernetes.io/service-name") ?: "", kube_name(service)) &&
+            json_array_size(json_at(slice, "endpoints")))
+            return false;
+    /* The nodes themselves answer for some Services of kube-system. */
+    if (!graph_can_list(f->g, "EndpointSlice", kube_namespace(service)) ||
+        !strcmp(kube_namespace(service), "kube-system"))
+        return false;
+    blame_fields(f, service, "spec/selector", BLAME_ANY_UPDATE);
+    f->since_us = blame_time(f->change);
+    return finding_cause(f, "SelectorMismatch", service, "has neither a selector nor endpoints");
+}
+
+/* ---- ports ---- */
+
+static bool has_target(struct graph *g, const json_t *service, const void *target)
+{
+    (void)g;
+    json_each (entry, json_at(service, "spec", "ports"))
+        if (json_equal(json_at(entry, "targetPort"), target))
+            return true;
+    return false;
+}
+
+static const char *port_fault(struct graph *g, const json_t *pod, const json_t *entry)
+{
+    int number = references_port(g, pod, json_at(entry, "targetPort"));
+    if (!number)
+        return "it has no port of that name";
+    return json_is("TCP", entry, "protocol") ? check_closed_port(g, pod, number) : NULL;
+}
+
+static int64_t ready_since(const json_t *pod)
+{
+    return json_time(kube_condition(pod, "Ready"), "lastTransitionTime");
+}
+
+/* The pod that has been ready longest, if no ready pod serves the port. */
+static const json_t *find_refusing_pod(struct graph *g, const json_t *pods, const json_t *entry)
+{
+    const json_t *oldest = NULL;
+    json_each (pod, pods) {
+        if (!kube_pod_ready(pod))
+            continue;
+        if (!graph_spend(g, 1) || !port_fault(g, pod, entry))
+            return NULL;
+        if (!oldest || ready_since(pod) < ready_since(oldest))
+            oldest = pod;
+    }
+    return oldest;
+}
+
+static bool check_target_port(struct finding *f, const json_t *service, const json_t *pods,
+                              const json_t *entry, bool needed)
+{
+    const json_t *pod = find_refusing_pod(f->g, pods, entry), *target = json_at(entry, "targetPort");
+    if (!pod)
+        return false;
+    /* A pod without a readiness probe is ready before it listens. */
+    bool listens = json_object_size(json_at(graph_observed(f->g, pod), "listening"));
+    if (graph_age(f->g, ready_since(pod)) < (listens ? SETTLE_US : START_US))
+        return false;
+    struct blame_span rollout = blame_updates_before(kube_created(pod));
+    if (!blame_fault(f, service, has_target, target, BLAME_ANY_UPDATE) && !needed)
+        return false;
+    if (!references_port(f->g, pod, target)) {
+        blame_container(f, pod, "*", "ports", rollout);
+    } else if (listens && blame_time(f->change) < rollout.from_us) {
+        blame_container(f, pod, "*", "image command args env envFrom", rollout);
+        blame_configuration(f, pod, rollout);
+    }
+    blame_fields(f, service, "spec/selector", BLAME_ANY_UPDATE);
+    f->since_us = blame_time(f->change);
+    finding_cause(f, "PortMismatch", service, "has the target port %s, which %s does not serve: %s",
+                  port_text(f->g, target), graph_label(f->g, graph_workload(f->g, pod)),
+                  port_fault(f->g, pod, entry));
+    return finding_effect(f, service, "refuses connections");
+}
+
+static bool check_ports(struct finding *f, const json_t *service, const json_t *pods, const json_t *used)
+{
+    bool all_closed = true;
+    if (is_headless(service))
+        return false; /* its clients connect to the pods, on any port */
+    if (used)
+        return check_target_port(f, service, pods, used, true);
+    json_each (entry, json_at(service, "spec", "ports"))
+        all_closed = all_closed && find_refusing_pod(f->g, pods, entry);
+    json_each (entry, json_at(service, "spec", "ports"))
+        if (check_target_port(f, service, pods, entry, all_closed))
+            return true;
+    return false;
+}
+
+/* ---- the Service ---- */
+
+static bool check_endpoints(struct finding *f, const json_t *service, const json_t *used, bool needed)
+{
+    if (json_is("ExternalName", service, "spec", "type") ||
+        !graph_can_list(f->g, "Pod", kube_namespace(service)))
+        return false;
+    if (!json_object_size(json_at(service, "spec", "selector")))
+        return needed && check_without_selector(f, service);
+    const json_t *pods = graph_selected_pods(f->g, service);
+    if (!json_array_size(pods))
+        return check_without_pods(f, service, needed) && finding_effect(f, service, "has no endpoints");
+    json_each (pod, pods)
+        if (kube_pod_ready(pod))
+            return check_ports(f, service, pods, used);
+    return check_pods(f, pods) && finding_effect(f, service, "has no ready pod");
+}
+
+bool check_service(struct finding *f, const json_t *service)
+{
+    return check_endpoints(f, service, NULL, service == f->target) ||
+           (check_policy_from_anywhere(f, service) && finding_effect(f, service, "is unreachable"));
+}
+
+static bool lacks_port(struct graph *g, const json_t *service, const void *port)
+{
+    (void)g;
+    return service && !check_service_port(service, port);
+}
+
+bool check_backend(struct finding *f, const json_t *service, const json_t *port)
+{
+    const json_t *used = check_service_port(service, port);
+    if (!json_at(service, "spec"))
+        return check_missing(f, service);
+    if (!port || used || is_headless(service) || json_is("ExternalName", service, "spec", "type"))
+        return check_endpoints(f, service, used, true);
+    blame_fault(f, service, lacks_port, port, BLAME_ANY_UPDATE);
+    f->since_us = blame_time(f->change);
+    return finding_cause(f, "PortMismatch", service, "has no port %s", port_text(f->g, port));
+}

@@ -1,0 +1,187 @@
+/* Checks of what owns or scales pods. See checks.h. */
+#include "diagnosis/core/checks.h"
+
+#define FAILED_JOB_US (60 * MINUTE_US)
+#define JOB_RETRIES 2 /* that are no problem yet */
+
+static int64_t wanted_pods(const json_t *workload)
+{
+    return json_int_or(json_int_or(0, workload, "status", "desiredNumberScheduled"), workload, "spec",
+                       "replicas");
+}
+
+static int64_t ready_pods(const json_t *workload)
+{
+    return json_int_or(json_int_or(0, workload, "status", "numberReady"), workload, "status",
+                       "readyReplicas");
+}
+
+bool check_scaled_to_zero(struct finding *f, const json_t *workload)
+{
+    if (json_int_or(1, workload, "spec", "replicas"))
+        return false;
+    blame_fields(f, workload, "spec/replicas", BLAME_ANY_UPDATE);
+    f->since_us = blame_time(f->change);
+    return finding_cause(f, "ScaledToZero", workload, "is scaled to 0 replicas");
+}
+
+/* Whether the last thing that an owner tried to create was refused. */
+static bool check_creation(struct finding *f, const json_t *owner)
+{
+    const json_t *condition = graph_condition(owner, "ReplicaFailure", "True"),
+                 *event = graph_event(f->g, owner, "FailedCreate", "");
+    int64_t since_us = condition ? json_time(condition, "lastTransitionTime") : graph_event_first(event);
+    if (!since_us || graph_age(f->g, since_us) < SETTLE_US)
+        return false;
+    json_each (pod, graph_pods_of(f->g, graph_workload(f->g, owner)))
+        if (json_time(pod, "metadata", "deletionTimestamp") > f->g->facts->now_us)
+            return false; /* a rollout waits for the quota of a pod that is ending */
+    json_each (child, condition ? NULL : graph_children(f->g, owner))
+        if (kube_created(child) > graph_event_last(event))
+            return false;
+    return check_refusal(f, graph_workload(f->g, owner), json_str_or_empty(condition ?: event, "message"),
+                         since_us);
+}
+
+static bool check_missing_pods(struct finding *f, const json_t *owner)
+{
+    int64_t made =
+        json_int_or(json_int_or(0, owner, "status", "currentNumberScheduled"), owner, "status", "replicas");
+    if (!json_is("Deployment", owner, "kind"))
+        return made < wanted_pods(owner) && check_creation(f, owner);
+    json_each (set, graph_children(f->g, owner))
+        if (check_missing_pods(f, set))
+            return true;
+    return false;
+}
+
+static bool check_paused(struct finding *f, const json_t *workload)
+{
+    if (!json_bool_at(workload, "spec", "paused") ||
+        json_int_or(0, workload, "status", "updatedReplicas") >= wanted_pods(workload))
+        return false;
+    blame_fields(f, workload, "spec/paused", BLAME_ANY_TIME);
+    f->since_us = blame_time(f->change);
+    f->warning = true;
+    return finding_cause(f, "Suspended", workload, "is paused, so its new pod template is not rolled out");
+}
+
+/* Many DaemonSets are for hardware that a cluster does not have. */
+static bool check_daemon_placement(struct finding *f, const json_t *set)
+{
+    if (!json_is("DaemonSet", set, "kind") || wanted_pods(set) ||
+        !json_int_or(0, set, "status", "observedGeneration") ||
+        (!blame_pod_spec(f, set, "nodeSelector affinity tolerations", BLAME_ANY_UPDATE) && set != f->target))
+        return false;
+    f->since_us = blame_time(f->change);
+    return finding_cause(f, "Unschedulable", set,
+                         "has no pods: its node selector, affinity and tolerations match no node");
+}
+
+/* The pods explain nothing, or the caller may not see them. */
+static bool check_progress(struct finding *f, const json_t *workload)
+{
+    const json_t *condition = graph_condition(workload, "Progressing", "False");
+    if (!condition && !json_array_size(graph_pods_of(f->g, workload)))
+        condition = graph_condition(workload, "Available", "False");
+    if (!condition || graph_age(f->g, json_time(condition, "lastTransitionTime")) < START_US)
+        return false;
+    f->since_us = json_time(condition, "lastTransitionTime");
+    return finding_cause(f, FINDING_UNKNOWN, workload, "makes no progress: %s",
+                         json_str_or_empty(condition, "message"));
+}
+
+bool check_workload(struct finding *f, const json_t *workload)
+{
+    long long ready = ready_pods(workload), wanted = wanted_pods(workload);
+    if (check_missing_pods(f, workload))
+        return finding_effect(f, workload, "cannot create pods");
+    if (!check_pods(f, graph_pods_of(f->g, workload)))
+        return (workload == f->target && check_scaled_to_zero(f, workload)) || check_paused(f, workload) ||
+               check_daemon_placement(f, workload) || check_progress(f, workload);
+    if (ready < wanted)
+        return finding_effect(f, workload, "has %lld of %lld pods ready", ready, wanted);
+    return finding_effect(f, workload, "%s",
+                          json_int_or(0, workload, "status", "replicas") > wanted
+                              ? "cannot finish its rollout"
+                              : "is degraded");
+}
+
+/* ---- Jobs ---- */
+
+static bool check_suspended(struct finding *f, const json_t *object)
+{
+    if (object != f->target || !json_bool_at(object, "spec", "suspend"))
+        return false;
+    blame_fields(f, object, "spec/suspend", BLAME_ANY_UPDATE);
+    f->since_us = blame_time(f->change);
+    f->warning = true;
+    return finding_cause(f, "Suspended", object, "is suspended");
+}
+
+bool check_job(struct finding *f, const json_t *job)
+{
+    const json_t *failed = graph_condition(job, "Failed", "True"), *pods = graph_pods_of(f->g, job);
+    int64_t failed_us = json_time(failed, "lastTransitionTime");
+    bool retries_much =
+        json_int_or(0, job, "status", "failed") > JOB_RETRIES + json_int_or(0, job, "status", "succeeded");
+    if (graph_condition(job, "Complete", "True") ||
+        (failed && job != f->target && !graph_owner(f->g, job) && graph_age(f->g, failed_us) > FAILED_JOB_US))
+        return false;
+    json_each (pod, pods)
+        if ((failed || retries_much || kube_pod_active(pod)) && check_pod(f, pod))
+            return finding_effect(f, job, "%s", failed ? "has failed" : "does not complete");
+    if (!failed)
+        return check_suspended(f, job) || (!json_array_size(pods) && check_creation(f, job) &&
+                                           finding_effect(f, job, "cannot create pods"));
+    f->since_us = failed_us;
+    return finding_cause(f,
+                         json_is("DeadlineExceeded", failed, "reason") ? "DeadlineExceeded" : FINDING_UNKNOWN,
+                         job, "has failed: %s", json_str_or_empty(failed, "message"));
+}
+
+/* Only the Jobs since the last success count. The first of them is the closest to the change. */
+bool check_cron_job(struct finding *f, const json_t *cron_job)
+{
+    const json_t *invalid =
+        graph_event(f->g, cron_job, "InvalidSchedule", json_str_or_empty(cron_job, "spec", "schedule"));
+    json_each (job, graph_children(f->g, cron_job))
+        if (kube_created(job) >= json_time(cron_job, "status", "lastSuccessfulTime") && check_job(f, job))
+            return finding_effect(f, cron_job, "is failing");
+    if (invalid) {
+        f->since_us = graph_event_first(invalid);
+        blame_fields(f, cron_job, "spec/schedule", BLAME_ANY_TIME);
+        return finding_cause(f, "Suspended", cron_job, "never runs: %s",
+                             json_str_or_empty(invalid, "message"));
+    }
+    bool refused = graph_event_last(graph_event(f->g, cron_job, "FailedCreate", "")) >
+                   json_time(cron_job, "status", "lastSuccessfulTime");
+    return check_suspended(f, cron_job) ||
+           (refused && check_creation(f, cron_job) && finding_effect(f, cron_job, "cannot create Jobs"));
+}
+
+/* ---- autoscalers ---- */
+
+bool check_autoscaler(struct finding *f, const json_t *autoscaler)
+{
+    const json_t *ref = json_at(autoscaler, "spec", "scaleTargetRef"),
+                 *condition = graph_condition(autoscaler, "ScalingActive", "False");
+    const json_t *workload =
+        graph_ref(f->g, graph_kind(ref), kube_namespace(autoscaler), json_str_or_empty(ref, "name"));
+    const char *message = json_str_or_empty(condition, "message");
+    int64_t since_us = json_time(condition, "lastTransitionTime");
+    bool lacks_request = strstr(message, "missing request");
+    if (graph_age(f->g, kube_created(autoscaler)) > SETTLE_US && check_missing(f, workload)) {
+        blame_fields(f, autoscaler, "spec/scaleTargetRef", BLAME_ANY_TIME);
+        f->warning = true;
+        return finding_effect(f, autoscaler, "cannot scale");
+    }
+    if (!condition || json_is("ScalingDisabled", condition, "reason") ||
+        graph_age(f->g, since_us) < (lacks_request ? SETTLE_US : START_US))
+        return false;
+    f->since_us = since_us;
+    f->warning = true;
+    if (lacks_request)
+        blame_container(f, workload, "*", "resources/requests", blame_updates_before(since_us));
+    return finding_cause(f, "ConditionFalse", autoscaler, "cannot scale: %s", message);
+}

@@ -1,0 +1,84 @@
+/*
+ * The checks. Each looks at one object, and calls the checks of what that depends on. If something is wrong,
+ * it fills in the finding and returns true; otherwise it leaves the finding as it was.
+ */
+#ifndef KATENA_DIAGNOSIS_CORE_CHECKS_H
+#define KATENA_DIAGNOSIS_CORE_CHECKS_H
+
+#include "diagnosis/core/blame.h"
+#include "diagnosis/core/references.h"
+
+#include <sys/param.h>
+
+/* Objects that belong together are created and deleted in any order, so a mismatch has to last this long. */
+#define SETTLE_US (10 * SECOND_US)
+/* How long something may take to start when nothing shows that it never will. */
+#define START_US (2 * MINUTE_US)
+/* How long a single incident, such as an eviction, is reported. */
+#define RECENT_US (10 * MINUTE_US)
+
+/* check_ingress.c */
+bool check_ingress(struct finding *f, const json_t *ingress);
+bool check_certificate(struct finding *f, const json_t *secret);
+
+/* check_service.c. A backend is a Service that something depends on, which need not exist. port is the number
+ * or name of the port that is used, or NULL. */
+bool check_service(struct finding *f, const json_t *service);
+bool check_backend(struct finding *f, const json_t *service, const json_t *port);
+const json_t *check_service_port(const json_t *service, const json_t *port); /* the ServicePort; NULL: none */
+
+/* check_policy.c: whether NetworkPolicies block connections */
+bool check_policy_between(struct finding *f, const json_t *pod, const json_t *service, const json_t *port);
+bool check_policy_from_ingress(struct finding *f, const json_t *service, const json_t *port);
+bool check_policy_from_anywhere(struct finding *f, const json_t *service);
+bool check_policy_to_dns(struct finding *f, const json_t *pod);
+
+/* check_calls.c: the Services and the API that a pod calls */
+bool check_calls(struct finding *f, const json_t *pod, bool failing);
+/* Whether a Service that it calls is starting, or has just done so. Many applications crash until then. */
+bool check_awaits_service(struct graph *g, const json_t *pod);
+
+/* check_workload.c */
+bool check_workload(struct finding *f, const json_t *workload);
+bool check_scaled_to_zero(struct finding *f, const json_t *workload);
+bool check_job(struct finding *f, const json_t *job);
+bool check_cron_job(struct finding *f, const json_t *cron_job);
+bool check_autoscaler(struct finding *f, const json_t *autoscaler);
+
+/* check_admission.c. message: why the API has refused a pod or a Job of the workload. */
+bool check_refusal(struct finding *f, const json_t *workload, const char *message, int64_t since_us);
+bool check_webhooks(struct finding *f, const json_t *configuration);
+
+/* check_pod.c. Of several pods, the finding is about the one that failed first. */
+bool check_pod(struct finding *f, const json_t *pod);
+bool check_pods(struct finding *f, const json_t *pods);
+
+/* check_container.c */
+bool check_container(struct finding *f, const json_t *pod, const json_t *status);
+/* "it listens on 80, 443" if the pod is known not to accept connections on this port; otherwise NULL. */
+const char *check_closed_port(struct graph *g, const json_t *pod, int port);
+/* The newest line in the logs of a pod that contains part, in any case, and is later than after_us. */
+const char *check_logged(const struct graph *g, const json_t *pod, const char *part, int64_t after_us);
+
+/* check_scheduling.c */
+bool check_scheduling(struct finding *f, const json_t *pod);
+
+/* check_object.c */
+bool check_missing(struct finding *f, const json_t *ref);
+bool check_claim(struct finding *f, const json_t *claim);
+bool check_any_object(struct finding *f, const json_t *object); /* finalizers, conditions and health checks */
+bool check_health_problem(struct finding *f, const json_t *object, json_t *problems);
+
+/* check_node.c */
+bool check_node(struct finding *f, const json_t *node);
+bool check_node_down(struct finding *f, const json_t *node);
+bool check_node_pressure(struct finding *f, const json_t *node);
+
+/* check_usage.c */
+bool check_memory_leak(struct finding *f, const json_t *pod);
+bool check_throttling(struct finding *f, const json_t *pod);
+bool check_cpu_contention(struct finding *f, const json_t *node);
+bool check_memory_hog(struct finding *f, const json_t *node);
+bool check_disk_hog(struct finding *f, const json_t *node);
+
+#endif

@@ -1,0 +1,36 @@
+/*
+ * Finds what is wrong in a cluster, its cause, and the change that led to it (docs/internals/diagnosis.md).
+ * Pure, like all files of this folder.
+ */
+#ifndef KATENA_DIAGNOSIS_CORE_DIAGNOSIS_PLAN_H
+#define KATENA_DIAGNOSIS_CORE_DIAGNOSIS_PLAN_H
+
+#include <jansson.h>
+#include <stdint.h>
+
+#define DIAGNOSIS_FINDINGS_MAX 50
+
+/* All that a diagnosis is made from. It may quote any of it, so it holds only what the caller may read. */
+struct diagnosis_facts {
+    int64_t now_us;
+    /* {KIND: {NAMESPACE or "": {NAME: object}}}. A namespace is present only if its list is complete. The
+     * values of a Secret are fingerprints, and it may have "certificate": {"from", "until", "names",
+     * "error"}. */
+    json_t *objects;
+    /* What people and deployers did, newest first: [{"id", "time", "user", "summary", "before", "after"}] */
+    json_t *changes;
+    /* What the nodes observe. Any member may be absent; "cpu" and "memory" are as in baseline.h.
+     * pods:  {UID: {"cpu", "memory", "written": bytes, and the members of helpers/pod_inspection.h}}
+     * nodes: {NAME: {"cpu", "cpuCapacity", "diskGrowth": bytes, "problems": as in health/problem.h}} */
+    json_t *pods, *nodes;
+};
+
+/* Both return the caller's {"findings": […], "notes": […]}, as in docs/operations/diagnosis.md. */
+json_t *diagnosis_of_namespace(const struct diagnosis_facts *facts, const char *namespace); /* "": all */
+json_t *diagnosis_of_object(const struct diagnosis_facts *facts, const json_t *object);
+
+/* The caller's finding that explains a problem (health/problem.h) of one of the objects, without output and
+ * without the summary of its change; NULL: there is none. */
+json_t *diagnosis_for_alert(const struct diagnosis_facts *facts, const json_t *object, const char *reason);
+
+#endif

@@ -1,0 +1,73 @@
+/* See finding.h. */
+#include "diagnosis/core/finding.h"
+
+#include "base/timefmt.h"
+#include "diagnosis/core/blame.h"
+
+struct finding finding_fresh(const struct finding *f)
+{
+    return (struct finding){.g = f->g, .target = f->target, .calls = f->calls};
+}
+
+bool finding_set_cause(struct finding *f, const char *reason, const json_t *object, const char *text)
+{
+    f->reason = reason;
+    f->step_count = 0;
+    return finding_add_effect(f, object, text);
+}
+
+bool finding_add_effect(struct finding *f, const json_t *object, const char *text)
+{
+    if (f->step_count < FINDING_STEPS_MAX)
+        f->step_count++;
+    f->steps[f->step_count - 1] =
+        (struct finding_step){object, graph_text(f->g, "%s %s", graph_label(f->g, object), text)};
+    return true;
+}
+
+static json_t *reference_json(const json_t *object)
+{
+    return json_pack("{ss* ss ss ss}", "apiVersion", json_str(object, "apiVersion"), "kind",
+                     graph_kind(object), "namespace", kube_namespace(object), "name", kube_name(object));
+}
+
+static json_t *step_json(const struct finding_step *step)
+{
+    return json_pack("{so ss}", "object", reference_json(step->object), "message", step->message);
+}
+
+static json_t *time_json(int64_t time_us)
+{
+    char text[TIMEFMT_MAX];
+    timefmt_seconds(text, time_us / SECOND_US);
+    return time_us ? json_string(text) : NULL;
+}
+
+static json_t *change_json(struct graph *g, const json_t *change)
+{
+    const char *id = json_str_or_empty(change, "id"), *user = json_str(change, "user");
+    bool deletes = !json_at(change, "after") || kube_deleting(json_at(change, "after"));
+    const char *verb = deletes ? "deleted" : json_at(change, "before") ? "changed" : "created";
+    return json_pack("{ss so* ss* so ss ss* ss}", "id", id, "time", time_json(blame_time(change)), "user",
+                     user, "object", reference_json(blame_object(change)), "message",
+                     graph_text(g, "%s was %s%s%s", graph_label(g, blame_object(change)), verb,
+                                user ? " by " : "", user ?: ""),
+                     "summary", json_str(change, "summary"), "undo", graph_text(g, "katena undo %.12s", id));
+}
+
+json_t *finding_symptom_json(const struct finding *f)
+{
+    return step_json(&f->steps[f->step_count - 1]);
+}
+
+json_t *finding_json(const struct finding *f)
+{
+    json_t *path = json_array();
+    for (size_t i = f->step_count - 1; i-- > 1;)
+        json_array_append_new(path, step_json(&f->steps[i]));
+    return json_pack("{ss ss so* so so so ss* so* s[]}", "reason", f->reason, "severity",
+                     f->warning ? "warning" : "error", "since", time_json(f->since_us), "symptom",
+                     finding_symptom_json(f), "path", path, "cause", step_json(&f->steps[0]), "output",
+                     f->output ? graph_text(f->g, "%s", f->output) : NULL, "change",
+                     f->change ? change_json(f->g, f->change) : NULL, "affected");
+}

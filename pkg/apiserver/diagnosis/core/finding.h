@@ -1,0 +1,44 @@
+/*
+ * A finding: the path from a symptom along dependencies to its cause. It is built from the cause outwards,
+ * and owns nothing, so a check can try an explanation on a copy and drop it.
+ */
+#ifndef KATENA_DIAGNOSIS_CORE_FINDING_H
+#define KATENA_DIAGNOSIS_CORE_FINDING_H
+
+#include "diagnosis/core/graph.h"
+
+#define FINDING_STEPS_MAX 12
+#define FINDING_UNKNOWN "Unknown"
+
+struct finding {
+    struct graph *g;
+    const json_t *target; /* the object that the user asked about, or NULL */
+    int calls;            /* how many calls from a pod to a Service were followed to get here */
+
+    const char *reason;
+    struct finding_step {
+        const json_t *object;
+        const char *message;
+    } steps[FINDING_STEPS_MAX]; /* the cause is the first */
+    size_t step_count;
+    int64_t since_us;   /* 0: unknown */
+    bool warning;       /* nothing has failed yet */
+    const char *output; /* of the container or its probe */
+    const json_t *change;
+    const char *field; /* that the change is blamed for, or NULL */
+};
+
+/* An empty finding with the same graph, target and depth. */
+struct finding finding_fresh(const struct finding *f);
+
+/* These return true, for a check to pass on. The text follows the object's label. */
+bool finding_set_cause(struct finding *f, const char *reason, const json_t *object, const char *text);
+bool finding_add_effect(struct finding *f, const json_t *object, const char *text);
+#define finding_cause(f, reason, object, ...) \
+    finding_set_cause((f), (reason), (object), graph_text((f)->g, __VA_ARGS__))
+#define finding_effect(f, object, ...) finding_add_effect((f), (object), graph_text((f)->g, __VA_ARGS__))
+
+json_t *finding_json(const struct finding *f); /* the caller's */
+json_t *finding_symptom_json(const struct finding *f);
+
+#endif

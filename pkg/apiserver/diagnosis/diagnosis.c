@@ -1,0 +1,110 @@
+/* See diagnosis.h. */
+#include "diagnosis/gather_internal.h"
+
+#include "base/clock.h"
+#include "codec/json.h"
+#include "context/object_bytes.h"
+#include "history/resource.h"
+
+#define EXPLAINED_MAX 20
+
+static struct gather gather_all(const struct visible_objects *sight, const char *namespace)
+{
+    struct gather gather = {sight,
+                            namespace,
+                            {clock_wall_us(), json_object(), json_array(), json_object(), json_object()},
+                            json_array()};
+    gather_objects(&gather);
+    gather_observations(&gather);
+    gather_changes(&gather);
+    return gather;
+}
+
+static void gather_free(struct gather *gather)
+{
+    json_decref(gather->facts.objects);
+    json_decref(gather->facts.changes);
+    json_decref(gather->facts.pods);
+    json_decref(gather->facts.nodes);
+    json_decref(gather->notes);
+}
+
+static json_t *read_object(struct api_server *server, const struct resource_key *key, struct err *err)
+{
+    const struct state_store_ops *ops = ledger_store_ops(server->ledger);
+    struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(server->ledger));
+    struct state_object stored;
+    json_t *object = NULL;
+    if (strlen(key->name) > HISTORY_NAME_MAX || strlen(key->namespace) > HISTORY_NAME_MAX ||
+        ops->get(snapshot, key, &stored, NULL))
+        err_set(err, ERR_NOT_FOUND, "%s \"%s\" not found%s%s", key->resource, key->name,
+                *key->namespace ? " in the namespace " : "", key->namespace);
+    else
+        object = object_parse(server, &stored, err);
+    ops->snapshot_end(snapshot);
+    gather_reduce(object);
+    return object;
+}
+
+static json_t *read_namespace(const struct visible_objects *sight, const char *namespace, struct err *err)
+{
+    if (visible_objects_may(sight, "list", &(struct resource_key){"", "pods", namespace, ""}))
+        return read_object(sight->server, &(struct resource_key){"", "namespaces", "", namespace}, err);
+    err_set(err, ERR_FORBIDDEN, "forbidden: diagnosing the namespace %s needs permission to list its pods",
+            namespace);
+    return NULL;
+}
+
+static json_t *read_target(const struct visible_objects *sight, const char *resource, const char *namespace,
+                           const char *name, struct err *err)
+{
+    history_auto struct history *history = history_open(sight->server);
+    struct history_resource kind;
+    if (history_resource_find(history, resource, clock_wall_us(), &kind, err))
+        return NULL;
+    const struct resource_key key = {kind.group, kind.plural, kind.namespaced ? namespace : "", name};
+    if (!*kind.group && !strcmp(kind.plural, "namespaces"))
+        return read_namespace(sight, name, err);
+    if (visible_objects_may(sight, "get", &key))
+        return read_object(sight->server, &key, err);
+    err_set(err, ERR_FORBIDDEN, "forbidden: diagnosing %s \"%s\" needs permission to get it", kind.plural,
+            name);
+    return NULL;
+}
+
+json_t *diagnosis_run(const struct visible_objects *sight, const char *resource, const char *namespace,
+                      const char *name, struct err *err)
+{
+    json_auto_t *target = NULL;
+    if (*resource || *name || *namespace) {
+        target = *resource || *name ? read_target(sight, resource, namespace, name, err)
+                                    : read_namespace(sight, namespace, err);
+        if (!target)
+            return NULL;
+    }
+    struct gather gather = gather_all(sight, namespace);
+    json_t *diagnosis = json_pack("{ss ss}", "apiVersion", "katena.io/v1", "kind", "Diagnosis");
+    json_object_update_new(diagnosis, target ? diagnosis_of_object(&gather.facts, target)
+                                             : diagnosis_of_namespace(&gather.facts, ""));
+    json_array_extend(json_object_get(diagnosis, "notes"), gather.notes);
+    gather_free(&gather);
+    return diagnosis;
+}
+
+void diagnosis_explain_problems(struct api_server *server, json_t *problems)
+{
+    const struct visible_objects everything = {server, NULL};
+    struct gather gather = {0};
+    for (size_t i = 0; i < json_array_size(problems) && i < EXPLAINED_MAX; i++) {
+        json_t *problem = json_array_get(problems, i), *ref = json_object_get(problem, "object");
+        if (ref && !gather.sight)
+            gather = gather_all(&everything, "");
+        const json_t *object = json_at(gather.facts.objects, json_str_or_empty(ref, "kind"),
+                                       json_str_or_empty(ref, "namespace"), json_str_or_empty(ref, "name"));
+        if (object)
+            json_object_set_new(
+                problem, "diagnosis",
+                diagnosis_for_alert(&gather.facts, object, json_str_or_empty(problem, "reason")));
+    }
+    gather_free(&gather);
+}

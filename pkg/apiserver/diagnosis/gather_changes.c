@@ -1,0 +1,77 @@
+/* The recent changes by people and deployers. See gather_internal.h. */
+#include "diagnosis/gather_internal.h"
+
+#include "base/hex.h"
+#include "base/timefmt.h"
+#include "codec/json.h"
+#include "codec/json_size.h"
+#include "history/history.h"
+
+#define SPAN_US (INT64_C(24) * 3600 * 1000000)
+#define TRANSACTIONS_MAX 50000
+#define CHANGES_MAX 2000
+#define MEMORY_MAX (32 << 20)
+
+struct walk {
+    struct gather *gather;
+    struct history *history;
+    bool sees_users;
+    size_t transactions, memory;
+    int64_t reached_us;
+};
+
+static bool is_full(const struct walk *walk)
+{
+    return walk->transactions >= TRANSACTIONS_MAX || walk->memory >= MEMORY_MAX ||
+           json_array_size(walk->gather->facts.changes) >= CHANGES_MAX;
+}
+
+static void add_change(struct walk *walk, const struct history_entry *entry, size_t output)
+{
+    const struct api_user *user = walk->gather->sight->user;
+    const struct tx *tx = entry->tx;
+    json_auto_t *before = NULL, *after = NULL;
+    buf_auto struct buf summary = BUF_INIT;
+    char id[2 * TX_ID_SIZE + 1];
+    struct err err;
+    if (!gather_wants(&tx->outputs[output].key) ||
+        !history_may_read(walk->history, user, &tx->outputs[output].key, entry->rv + output) ||
+        history_before(walk->history, entry, output, &before, &err) ||
+        history_after(walk->history, entry, output, &after, &err))
+        return;
+    walk->memory += json_size_of(before).memory + json_size_of(after).memory;
+    history_summarize(&summary, before, after);
+    gather_reduce(before);
+    gather_reduce(after);
+    hex_encode(id, tx->id, TX_ID_SIZE);
+    bool shows_user = walk->sees_users || !strcmp(user->name, tx->user);
+    json_array_append_new(walk->gather->facts.changes,
+                          json_pack("{ss sI ss* ss* sO* sO*}", "id", id, "time", (json_int_t)entry->time_us,
+                                    "user", shows_user ? tx->user : NULL, "summary",
+                                    summary.len ? summary.data : NULL, "before", before, "after", after));
+}
+
+static bool visit(void *arg, const struct history_entry *entry)
+{
+    struct walk *walk = arg;
+    walk->transactions++;
+    walk->reached_us = entry->time_us;
+    if (history_actor_of(entry->tx) != HISTORY_CONTROLLER)
+        for (size_t i = 0; i < entry->tx->output_count && !is_full(walk); i++)
+            add_change(walk, entry, i);
+    return !is_full(walk);
+}
+
+void gather_changes(struct gather *gather)
+{
+    history_auto struct history *history = history_open(gather->sight->server);
+    struct walk walk = {gather, history, history_may_see_users(history, gather->sight->user),
+                        .reached_us = gather->facts.now_us};
+    char age[TIMEFMT_MAX];
+    struct err err;
+    if (!history_walk(history, gather->facts.now_us - SPAN_US, visit, &walk, &err) && !is_full(&walk))
+        return;
+    timefmt_age(age, (gather->facts.now_us - walk.reached_us) / 1000000);
+    json_array_append_new(gather->notes,
+                          json_sprintf("Only the changes of the last %s were considered.", age));
+}

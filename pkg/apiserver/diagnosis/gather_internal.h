@@ -1,0 +1,30 @@
+/* The three sources of facts. Each adds only what the user may read, and a note about what it could not get.
+ */
+#ifndef KATENA_DIAGNOSIS_GATHER_INTERNAL_H
+#define KATENA_DIAGNOSIS_GATHER_INTERNAL_H
+
+#include "diagnosis/core/diagnosis_plan.h"
+#include "diagnosis/diagnosis.h"
+
+#define OBSERVATIONS_SERVICE "observations"
+
+struct gather {
+    const struct visible_objects *sight;
+    const char *namespace; /* has precedence where there is too much; "": none */
+    struct diagnosis_facts facts;
+    json_t *notes;
+};
+
+/* gather_objects.c */
+void gather_objects(struct gather *gather);
+bool gather_wants(const struct resource_key *key);
+/* Removes what no check reads, and the values of a Secret. NULL is fine. */
+void gather_reduce(json_t *object);
+
+/* gather_changes.c */
+void gather_changes(struct gather *gather);
+
+/* gather_observations.c, after the objects */
+void gather_observations(struct gather *gather);
+
+#endif

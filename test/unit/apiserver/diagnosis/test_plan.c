@@ -1,0 +1,371 @@
+/* From facts to findings. Each test begins at 12:00 with a shop that has worked since 10:00. */
+#include "json_text.h"
+
+#include "diagnosis/core/graph.h"
+
+#define AT(clock) "'2026-01-01T" clock "Z'"
+#define US(clock) kube_time("2026-01-01T" clock "Z")
+#define READY(status, clock) \
+    "'conditions':[{'type':'Ready','status':'" status "','lastTransitionTime':" AT(clock) "}]"
+#define CONTAINER(more) "'containers':[{'name':'app'," more "}]"
+#define TEMPLATE(spec) "{'spec':{'template':{'spec':{" spec "}}}}"
+#define USES_MODE \
+    CONTAINER("'env':[{'name':'M','valueFrom':{'configMapKeyRef':{'name':'settings','key':'mode'}}}]")
+#define OWNER(kind) \
+    "'ownerReferences':[{'kind':'" kind "','name':'web','uid':'" kind "/web','controller':true}]"
+#define DENY_ALL "{'spec':{'podSelector':{},'policyTypes':['Ingress']}}"
+
+static struct diagnosis_facts facts;
+static json_t *result;
+
+static json_t *list_of(const char *kind)
+{
+    return json_object_ensure(json_object_ensure(facts.objects, kind), !strcmp(kind, "Node") ? "" : "shop");
+}
+
+/* Merges into an object, which is created if need be; NULL deletes it. */
+static void put(const char *kind, const char *name, const char *patch)
+{
+    json_auto_t *object = json_deep_copy(json_at(list_of(kind), name))
+                              ?: jq("{'kind':'%s','metadata':{'name':'%s','namespace':'%s','uid':'%s/"
+                                    "%s','creationTimestamp':" AT("10:00:00") "}}",
+                                    kind, name, !strcmp(kind, "Node") ? "" : "shop", kind, name);
+    json_auto_t *more = jq("%s", patch ?: "{}");
+    json_object_update_recursive(object, more);
+    json_object_set(list_of(kind), name, object);
+    if (!patch)
+        json_object_del(list_of(kind), name);
+}
+
+static void change(const char *user, int64_t time_us, const char *kind, const char *name, const char *patch)
+{
+    json_t *before = json_incref(json_at(list_of(kind), name));
+    put(kind, name, patch);
+    json_array_insert_new(facts.changes, 0,
+                          json_pack("{ss sI ss ss so* sO*}", "id", "0123456789abcdef", "time",
+                                    (json_int_t)time_us, "user", user, "summary", "values", "before", before,
+                                    "after", json_at(list_of(kind), name)));
+}
+
+static void observe(const char *uid, json_t *observed)
+{
+    json_object_set_new(facts.pods, uid, observed);
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    facts =
+        (struct diagnosis_facts){US("12:00:00"), json_object(), json_array(), json_object(), json_object()};
+    put("Node", "barn", "{'status':{" READY("True", "10:00:00") "}}");
+    put("ConfigMap", "settings", "{'data':{'mode':'good'}}");
+    put("Deployment", "web",
+        "{'spec':{'replicas':1,'template':{'metadata':{'labels':{'app':'web'}},'spec':{" USES_MODE "}}}}");
+    put("ReplicaSet", "web", "{'metadata':{" OWNER("Deployment") "}}");
+    put("Pod", "web",
+        "{'metadata':{'labels':{'app':'web'}," OWNER("ReplicaSet") "},'spec':{'nodeName':'barn'," USES_MODE
+                                                                   "},'status':{'phase':'Running'," READY(
+                                                                       "True", "10:00:01") "}}");
+    put("Service", "web",
+        "{'spec':{'selector':{'app':'web'},'ports':[{'port':80,'targetPort':8080,'protocol':'TCP'}]}}");
+    put("Ingress", "web", "{'spec':{'defaultBackend':{'service':{'name':'web','port':{'number':80}}}}}");
+    observe("Pod/web", jq("{'listening':{'8080':true,'6060':false}}"));
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    json_decrefp(&result);
+    json_decref(facts.objects);
+    json_decref(facts.changes);
+    json_decref(facts.pods);
+    json_decref(facts.nodes);
+    return 0;
+}
+
+/* "REASON KIND-OF-THE-CAUSE [USER]" for each finding about the object "web" of a kind; NULL: about all. */
+static const char *found(const char *kind)
+{
+    buf_auto struct buf text = BUF_INIT;
+    json_decref(result);
+    result = kind ? diagnosis_of_object(&facts, json_at(list_of(kind), "web"))
+                  : diagnosis_of_namespace(&facts, "");
+    json_each (finding, json_at(result, "findings"))
+        buf_printf(&text, "%s%s %s%s%s", text.len ? ", " : "", json_str(finding, "reason"),
+                   json_str(finding, "cause", "object", "kind"), json_at(finding, "change") ? " " : "",
+                   json_str_or_empty(finding, "change", "user"));
+    json_set_str(result, "text", buf_str(&text));
+    return json_str(result, "text");
+}
+#define expect(text) assert_string_equal(found(NULL), text)
+#define first(...) json_str_or_empty(json_array_get(json_at(result, "findings"), 0), __VA_ARGS__)
+
+static void replace_pod(void)
+{
+    put("Pod", "web",
+        "{'metadata':{'creationTimestamp':" AT("11:59:00") "},'status':{" READY("False", "11:59:00") "}}");
+}
+
+static void crash(void)
+{
+    put("Pod", "web",
+        "{'status':{" READY("False", "11:59:05") ",'containerStatuses':[{'name':'app','restartCount':3,"
+                                                 "'lastState':{'terminated':{'exitCode':1,'finishedAt':" AT(
+                                                     "11:59:05") "}}}]}}");
+}
+
+static void test_changes_and_starting_pods_are_no_problem(void **state)
+{
+    (void)state;
+    change("bob", US("11:58:59"), "Deployment", "web", TEMPLATE(CONTAINER("'image':'v2'")));
+    expect("");
+    replace_pod();
+    expect("");
+    assert_int_equal(json_array_size(json_at(result, "notes")), 1);
+    facts.now_us = US("12:05:00");
+    expect("Unknown Pod");
+}
+
+static void test_one_cause_is_one_finding_from_ingress_to_change(void **state)
+{
+    (void)state;
+    change("jane", US("11:58:00"), "ConfigMap", "settings", "{'data':{'mode':'bad'}}");
+    change("bob", US("11:58:30"), "ConfigMap", "settings", "{'data':{'unused':'x'}}");
+    change("bob", US("11:59:00"), "Deployment", "web",
+           "{'spec':{'template':{'metadata':{'annotations':{'restartedAt':'now'}}}}}");
+    replace_pod();
+    crash();
+    change("bob", US("11:59:30"), "ConfigMap", "settings", "{'data':{'mode':'worse'}}");
+    expect("BadConfiguration ConfigMap jane");
+    assert_string_equal(first("symptom", "message"), "Ingress shop/web cannot serve requests");
+    assert_string_equal(first("since"), "2026-01-01T11:59:05Z");
+    assert_string_equal(first("change", "undo"), "katena undo 0123456789ab");
+}
+
+static void test_a_change_that_has_worked_is_not_blamed(void **state)
+{
+    (void)state;
+    change("bob", US("11:55:00"), "Deployment", "web", TEMPLATE(CONTAINER("'image':'v2'")));
+    put("Pod", "web", "{'metadata':{'creationTimestamp':" AT("11:55:00") "}}");
+    crash();
+    expect("Unknown Pod");
+    replace_pod();
+    expect("BadPodSpec Deployment bob");
+    put("Pod", "sibling",
+        "{'metadata':{'creationTimestamp':" AT("11:55:00") "," OWNER(
+            "ReplicaSet") "},'spec':{'nodeName':'barn'},'status':{" READY("True", "11:55:01") "}}");
+    expect("Unknown Pod");
+}
+
+static void test_what_cannot_be_read_is_not_missing(void **state)
+{
+    (void)state;
+    change("jane", US("11:00:00"), "ConfigMap", "settings", NULL);
+    expect("MissingObject ConfigMap jane");
+    assert_string_equal(first("severity"), "warning");
+    json_object_del(facts.objects, "ConfigMap");
+    json_object_del(facts.objects, "Node");
+    expect("");
+    json_object_del(facts.objects, "Pod");
+    expect("");
+}
+
+static void test_a_selector_concerns_the_workload_that_it_has_lost(void **state)
+{
+    (void)state;
+    change("jane", US("11:59:58"), "Service", "web", "{'spec':{'selector':{'app':'wbe'}}}");
+    expect("");
+    facts.now_us += MINUTE_US;
+    put("Service", "other", "{'spec':{'selector':{'app':'other'}}}");
+    put("Service", "headless", "{'spec':{'clusterIP':'None','selector':{'app':'other'}}}");
+    expect("SelectorMismatch Service jane, SelectorMismatch Service");
+    assert_string_equal(found("Deployment"), "SelectorMismatch Service jane");
+}
+
+static void test_ports_are_compared_with_sockets(void **state)
+{
+    (void)state;
+    put("Service", "web",
+        "{'spec':{'ports':[{'port':80,'targetPort':8080,'protocol':'TCP'},{'port':443,'targetPort':8443,'"
+        "protocol':'TCP'}]}}");
+    expect("");
+    change("jane", US("11:00:00"), "Service", "web",
+           "{'spec':{'ports':[{'port':80,'targetPort':6060,'protocol':'TCP'}]}}");
+    expect("PortMismatch Service jane");
+    assert_non_null(strstr(first("cause", "message"), "only on localhost"));
+    json_object_clear(facts.pods);
+    expect("");
+}
+
+static void test_the_policy_change_that_closed_the_way(void **state)
+{
+    (void)state;
+    change("bob", US("11:00:00"), "NetworkPolicy", "allow",
+           "{'spec':{'podSelector':{},'policyTypes':['Ingress'],'ingress':[{'ports':[{'port':8000,'endPort':"
+           "8100}]}]}}");
+    change("bob", US("11:01:00"), "NetworkPolicy", "deny", DENY_ALL);
+    expect("");
+    change("jane", US("11:02:00"), "NetworkPolicy", "allow", NULL);
+    change("bob", US("11:03:00"), "NetworkPolicy", "deny-too", DENY_ALL);
+    expect("BlockedByPolicy NetworkPolicy jane");
+}
+
+static void test_a_dependency_that_broke_first_is_the_cause(void **state)
+{
+    (void)state;
+    put("Pod", "web",
+        "{'spec':{" CONTAINER("'args':['postgres://me:pw@db.shop.svc:5432/x','--at=noon:30']") "}}");
+    put("Service", "db", "{'spec':{'ports':[{'port':5432}]}}");
+    crash();
+    expect("Unknown Pod");
+    change("jane", US("11:58:00"), "Service", "db", NULL);
+    expect("MissingObject Service jane");
+    json_set_int(json_array_get(facts.changes, 0), "time", US("11:59:50"));
+    expect("Unknown Pod");
+}
+
+static void test_a_word_is_a_host_only_if_the_pod_tries_to_resolve_it(void **state)
+{
+    (void)state;
+    put("Pod", "web", "{'spec':{" CONTAINER("'args':['redis:7']") "}}");
+    crash();
+    observe("Pod/web", jq("{'log':[{'time':1,'text':'redis has failed'}]}"));
+    expect("Unknown Pod");
+    observe("Pod/web", jq("{'log':[{'time':1,'text':'lookup redis: no such host'}]}"));
+    expect("MissingObject Service");
+    put("Service", "redis", "{'spec':{'selector':{'app':'redis'},'ports':[{'port':7}]}}");
+    put("Pod", "redis",
+        "{'metadata':{'labels':{'app':'redis'},'creationTimestamp':" AT(
+            "11:59:00") "},'spec':{'nodeName':'barn'}}");
+    expect(""); /* it is starting */
+}
+
+static void test_of_all_keys_the_most_relevant_is_blamed(void **state)
+{
+    (void)state;
+    put("Pod", "web", "{'spec':{" CONTAINER("'envFrom':[{'configMapRef':{'name':'settings'}}]") "}}");
+    change("jane", US("11:58:00"), "ConfigMap", "settings", "{'data':{'mode':'bad'}}");
+    change("bob", US("11:58:30"), "ConfigMap", "settings", "{'data':{'color':'x'}}");
+    crash();
+    expect("BadConfiguration ConfigMap jane");
+    observe("Pod/web", jq("{'log':[{'time':1,'text':'invalid COLOR'}]}"));
+    expect("BadConfiguration ConfigMap bob");
+    put("Pod", "web",
+        "{'spec':{" CONTAINER("'readinessProbe':{},'envFrom':[{'configMapRef':{'name':'settings'}}]") "}}");
+    put("Pod", "web",
+        "{'status':{'containerStatuses':[{'name':'app','started':true,'state':{'running':{'startedAt':" AT(
+            "10:00:00") "}}}]}}");
+    expect("Unknown Pod"); /* it still has the old variables */
+}
+
+static void test_a_certificate_that_ran_out_is_nobodys_change(void **state)
+{
+    (void)state;
+    change("bob", US("11:58:00"), "Secret", "tls", "{'data':{'tls.crt':'a'},'certificate':{}}");
+    change("bob", US("11:58:00"), "Ingress", "web",
+           "{'spec':{'tls':[{'secretName':'tls','hosts':['a.example']}]}}");
+    put("Secret", "tls", "{'certificate':{'names':['*.example']}}");
+    expect("");
+    json_set_int(json_at(list_of("Secret"), "tls", "certificate"), "until", US("11:59:00") / SECOND_US);
+    expect("CertificateExpired Secret");
+    assert_string_equal(found("Deployment"), "CertificateExpired Secret");
+    change("jane", US("11:59:30"), "Secret", "tls", "{'data':{'tls.crt':'b'}}");
+    expect("CertificateExpired Secret jane");
+}
+
+static void test_a_node_explains_its_pods(void **state)
+{
+    (void)state;
+    change("bob", US("11:59:00"), "Node", "barn", "{'metadata':{'labels':{'rack':'7'}}}");
+    put("Node", "barn", "{'status':{" READY("Unknown", "11:59:01") "}}");
+    crash();
+    expect("NodeDown Node");
+}
+
+static void test_a_busy_pod_is_noisy_only_beyond_its_baseline_on_a_full_node(void **state)
+{
+    (void)state;
+    put("Pod", "miner", "{'spec':{'nodeName':'barn'},'status':{" READY("True", "10:00:00") "}}");
+    observe("Pod/miner", jq("{'cpu':{'now':1900000000}}"));
+    json_object_set_new(facts.nodes, "barn", jq("{'cpu':{'now':2000000000},'cpuCapacity':4000000000}"));
+    expect("");
+    json_set_int(json_at(facts.nodes, "barn"), "cpuCapacity", 2000000000);
+    assert_string_equal(found("Deployment"), "NoisyNeighbor Pod");
+    json_set_int(json_at(facts.pods, "Pod/miner", "cpu"), "usualMax", 1800000000);
+    expect("");
+}
+
+static void test_a_later_success_ends_a_failed_job(void **state)
+{
+    (void)state;
+    put("CronJob", "web", "{'spec':{'jobTemplate':" TEMPLATE("") "}}");
+    put("Job", "web",
+        "{'metadata':{" OWNER("CronJob") "},'status':{'conditions':[{'type':'Failed','status':'True','reason'"
+                                         ":'DeadlineExceeded'}]}}");
+    expect("DeadlineExceeded Job");
+    put("CronJob", "web", "{'status':{'lastSuccessfulTime':" AT("11:00:00") "}}");
+    expect("");
+}
+
+static void test_output_is_safe_and_stays_out_of_alerts(void **state)
+{
+    (void)state;
+    change("jane", US("11:59:00"), "ConfigMap", "settings", "{'data':{'mode':'bad'}}");
+    crash();
+    observe("Pod/web", jq("{'log':[{'container':'app','time':1,'text':'a\\u001b[2J\\u202eb'}]}"));
+    expect("BadConfiguration ConfigMap jane");
+    assert_string_equal(first("output"), "a [2J b");
+    json_auto_t *finding = diagnosis_for_alert(&facts, json_at(list_of("Pod"), "web"), "PodFailing");
+    assert_string_equal(json_str_or_empty(finding, "change", "user"), "jane");
+    assert_null(json_at(finding, "output") ?: json_at(finding, "change", "summary"));
+}
+
+static void test_cycles_end(void **state)
+{
+    (void)state;
+    put("Deployment", "web", "{'metadata':{" OWNER("ReplicaSet") "}}");
+    put("Pod", "web", "{'spec':{" CONTAINER("'args':['http://db']") "}}");
+    crash();
+    json_object_set(list_of("Pod"), "db", json_at(list_of("Pod"), "web"));
+    put("Pod", "db",
+        "{'metadata':{'name':'db','uid':'db','labels':{'app':'db'}},'spec':{" CONTAINER(
+            "'args':['http://web']") "}}");
+    put("Service", "db", "{'spec':{'selector':{'app':'db'},'ports':[{'port':80}]}}");
+    expect("Unknown Pod");
+}
+
+static void test_too_much_work_gives_a_note_and_no_false_finding(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 2500; i++) {
+        char name[16];
+        snprintf(name, sizeof(name), "more-%d", i);
+        put("Pod", name, "{'status':{'phase':'Succeeded'}}");
+        put("Service", name, "{'spec':{'selector':{'app':'web'}}}");
+    }
+    expect("");
+    assert_non_null(strstr(json_or_empty_(json_array_get(json_at(result, "notes"), 0)), "too many objects"));
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+static const struct CMUnitTest tests[] = {
+    TEST(test_changes_and_starting_pods_are_no_problem),
+    TEST(test_one_cause_is_one_finding_from_ingress_to_change),
+    TEST(test_a_change_that_has_worked_is_not_blamed),
+    TEST(test_what_cannot_be_read_is_not_missing),
+    TEST(test_a_selector_concerns_the_workload_that_it_has_lost),
+    TEST(test_ports_are_compared_with_sockets),
+    TEST(test_the_policy_change_that_closed_the_way),
+    TEST(test_a_dependency_that_broke_first_is_the_cause),
+    TEST(test_a_word_is_a_host_only_if_the_pod_tries_to_resolve_it),
+    TEST(test_of_all_keys_the_most_relevant_is_blamed),
+    TEST(test_a_certificate_that_ran_out_is_nobodys_change),
+    TEST(test_a_node_explains_its_pods),
+    TEST(test_a_busy_pod_is_noisy_only_beyond_its_baseline_on_a_full_node),
+    TEST(test_a_later_success_ends_a_failed_job),
+    TEST(test_output_is_safe_and_stays_out_of_alerts),
+    TEST(test_cycles_end),
+    TEST(test_too_much_work_gives_a_note_and_no_false_finding),
+};
+UNIT_MAIN(tests)
