@@ -215,8 +215,23 @@ def failover(page: Browser) -> None:
     page.sees("Summary", "still-here")
 
 
+def diagnosis(page: Browser) -> None:
+    page.sees("had its env changed")
+    page.look("diagnosis-overview")
+    page.go(f"/deployments.apps/{NS}/web")
+    page.sees("Summary", "was changed by jane", f"invalid mode: {MARKUP}")
+    page.look("diagnosis-panel")
+    page.go("/diagnosis")
+    page.device(390, 844, "dark")
+    page.sees("that you have access to", "katena undo")
+    page.look("diagnosis-phone")
+    page.click("Undo this change")
+    page.click("Carry out")
+    page.sees("No problems found.")
+
+
 def main() -> None:
-    scenes = (short, tour, merge, crowd, first, failover, objects, nodes, *SCENES)
+    scenes = (short, tour, merge, crowd, first, failover, objects, nodes, diagnosis, *SCENES)
     scene = {scene.__name__: scene for scene in scenes}[sys.argv[1]]
     page = Browser()
     try:

@@ -17,6 +17,7 @@ const figures = {when: hasGraphs, view: lazy(() => import('./graphs-figures.js')
 export const SCREENS = {
   '': [
     {id: '', title: 'Overview'},
+    {id: 'diagnosis', title: 'Diagnosis', view: lazy(() => import('./diagnosis.js'), 'Diagnosis', 'diagnosis.css')},
     {id: 'graphs', title: 'Graphs', when: hasGraphs, view: lazy(() => import('./graphs.js'), 'GraphsScreen', 'graphs.css')},
   ],
   Workloads: [
@@ -64,6 +65,7 @@ export const CREATE = {
 
 // Panels of the overview, below the tiles. A panel draws its own section(), or nothing. Props: {self, namespace}
 export const OVERVIEW_PANELS = [
+  {when: mayList('pods'), view: lazy(() => import('./diagnosis.js'), 'DiagnosisPanel', 'diagnosis.css')},
   figures,
 ];
 
@@ -84,6 +86,7 @@ export const TABS = [
 
 // Panels of an object's summary: below its facts, or with `top: true` above them. Props: as for tabs.
 export const PANELS = [
+  {top: true, when: mayGet, view: lazy(() => import('./diagnosis.js'), 'DiagnosisPanel', 'diagnosis.css')},
   figures,
 ];
 

@@ -11,6 +11,7 @@
 #include "client/kube.h"
 #include "cluster/nodes.h"
 #include "codec/json.h"
+#include "diagnosis/diagnosis.h"
 #include "health/survey.h"
 #include "request/local.h"
 
@@ -129,7 +130,8 @@ static int64_t pass(void *arg)
         alerts->server->node_name, members, found, told, alerts->options.after_us, clock_mono_us(),
         alerts->options.ignored};
     json_auto_t *plan = told ? alert_plan(&facts, alerts->since) : NULL;
-    const json_t *due = json_object_get(plan, "alerts");
+    json_t *due = json_object_get(plan, "alerts");
+    diagnosis_explain_problems(alerts->server, due);
     int rc = due ? outbox_send(alerts->outbox, due) : 0;
     if (due && !rc) {
         log_info(

@@ -166,6 +166,18 @@ static void put_title(struct buf *out, const json_t *alert, enum alert_size size
                json_str_or_empty(alert, size == ALERT_MINIMAL ? "reason" : "title"));
 }
 
+static void put_diagnosis(struct buf *out, const json_t *finding)
+{
+    const json_t *change = json_at(finding, "change");
+    bool unknown = !strcmp(json_str_or_empty(finding, "reason"), "Unknown");
+    if (finding)
+        buf_printf(out, "  Likely cause: %s\n",
+                   unknown ? "unknown" : json_str_or_empty(finding, "cause", "message"));
+    if (change)
+        buf_printf(out, "  %s at %s. To undo: %s\n", json_str_or_empty(change, "message"),
+                   json_str_or_empty(change, "time"), json_str_or_empty(change, "undo"));
+}
+
 static void put_line(struct buf *out, const struct alert_format *format, const json_t *alert,
                      enum alert_size size, bool with_detail)
 {
@@ -175,6 +187,8 @@ static void put_line(struct buf *out, const struct alert_format *format, const j
     if (others)
         buf_printf(&line, " (and %lld similar)", others);
     buf_printf(&line, ". %s\n", with_detail ? json_str_or_empty(alert, "detail") : "");
+    if (with_detail)
+        put_diagnosis(&line, json_at(alert, "diagnosis"));
     for (const char *p = buf_str(&line); *p; p++)
         (format->escape ?: buf_putc)(out, *p);
 }
