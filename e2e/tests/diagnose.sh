@@ -1,4 +1,5 @@
 # katena diagnose: from a symptom to the change and its undo, and nothing beyond the caller's permissions.
+# shellcheck disable=SC2016 # the containers expand these
 . "$ROOT/e2e/diagnose.sh"
 k create secret generic settings --from-literal=MODE=good
 APP_EDIT='C.envFrom = [{secretRef: {name: "settings"}}]' app '[ "$MODE" = good ] || { echo "invalid mode"; exit 3; }'
@@ -21,15 +22,15 @@ wait_equal 120 '["BadConfiguration","Secret","jane","invalid mode"]' facts
 check_lacks "$(diagnose)" "$(printf praline | base64)"
 
 echo "a user who may read neither Secrets nor logs"
-"$KATENA" kubeconfig --data-dir "$DATA_DIR" --user guest >guest
-check_equal "$("$KATENA" diagnose --kubeconfig guest -o json | jq -c .findings)" "[]"
-check_fails "needs permission to list its pods" diagnose --kubeconfig guest
-check_fails "needs permission to get it" diagnose deploy/none --kubeconfig guest
+"$KATENA" kubeconfig --data-dir "$DATA_DIR" --user guest >guest.yaml
+check_equal "$("$KATENA" diagnose --kubeconfig guest.yaml -o json | jq -c .findings)" "[]"
+check_fails "needs permission to list its pods" diagnose --kubeconfig guest.yaml
+check_fails "needs permission to get it" diagnose deploy/none --kubeconfig guest.yaml
 k create role guest --verb get,list --resource deployments,replicasets,pods,services,events
 k create rolebinding guest --role guest --user guest
-wait_equal 60 '["Unknown","Pod",null,null]' facts --kubeconfig guest
+wait_equal 60 '["Unknown","Pod",null,null]' facts --kubeconfig guest.yaml
 bob set selector service web app=none
-check_equal "$(diagnose svc/web --kubeconfig guest -o json | jq -r '.findings[0].change.message')" "Service $NS/web was changed"
+check_equal "$(diagnose svc/web --kubeconfig guest.yaml -o json | jq -r '.findings[0].change.message')" "Service $NS/web was changed"
 
 echo "bad input"
 check_fails 'deployments "none" not found' diagnose deploy/none

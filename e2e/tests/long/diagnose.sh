@@ -1,5 +1,6 @@
 # Injects faults into three real nodes, and counts for how many the first line of `katena diagnose` names the cause.
 # The change has to be Jane's, or none where nobody made one. FAULTS="image port" runs only those.
+# shellcheck disable=SC2016 # the containers expand these
 . "$ROOT/e2e/netns.sh"
 . "$ROOT/e2e/diagnose.sh"
 NET_OPTIONS=()
@@ -256,7 +257,7 @@ fault_deleted() {
 }
 fault_volume() {
     APP_EDIT='.volumes = [{name: "data", emptyDir: {medium: "Memory", sizeLimit: "1Mi"}}] | C.volumeMounts = [{name: "data", mountPath: "/data"}]' \
-        app '(while sleep 3; do dd if=/dev/zero bs=300k count=1 >>/data/log; done) &'
+        app '(while sleep 3; do cat /bin/sh >>/data/log; done) &'
     expect 'a volume or disk is full' null
 }
 fault_eviction() {
@@ -371,6 +372,6 @@ inject 8 leak throttling crash cron image selector readiness liveness port secre
     hanging init readonly nonroot listener deleted volume range rule controller hostname paused scheduler autoscaler
 inject 1 cordon taint neighbour disk partition
 
-for fault in $(grep -vxFf attributed.log injected.log); do tail -v -n 8 "fault-$fault.log"; done
+{ grep -vxFf attributed.log injected.log || true; } | xargs -I{} tail -v -n 8 "fault-{}.log"
 echo "of $(wc -l <injected.log) faults, $(wc -l <right.log) have the right first line, and $(wc -l <attributed.log) also the right change" | tee count.log
 check_equal "$(wc -l <attributed.log)" "$(wc -l <injected.log)"

@@ -1,4 +1,5 @@
 # The diagnosis in an alert, and on the dashboard with its undo.
+# shellcheck disable=SC2016 # the containers expand these
 . "$ROOT/e2e/page.sh"
 . "$ROOT/e2e/diagnose.sh"
 /usr/bin/python3 "$ROOT/e2e/receiver.py" 19080 19025 &

@@ -1,5 +1,6 @@
 # `katena diagnose` names nothing in a cluster with stock settings and ordinary activity. The default duration leaves
 # time for the start within the limit of e2e/run; for a full hour: HEALTHY_SECONDS=3600 E2E_LIMIT=4200
+# shellcheck disable=SC2016 # the containers expand these
 . "$ROOT/e2e/netns.sh"
 . "$ROOT/e2e/diagnose.sh"
 NET_OPTIONS=()

@@ -91,12 +91,12 @@ static bool check_dangling(struct finding *f, const json_t *workload, const char
     return false;
 }
 
-/* A rule and a workload disagree. The rule is blamed if it changed in the minutes before, and after the
- * workload was created: what happened to the workload then only brought the fault to light. */
+/* When a rule and a workload disagree, the one that changed last is blamed. A new rule shows only at the next
+ * pod. */
 static struct blame_span rule_span(const struct finding *f, const json_t *workload)
 {
     struct blame_span span = blame_before(f->since_us);
-    span.from_us = span.created_from_us = MAX(span.from_us, kube_created(workload) + SECOND_US);
+    span.from_us = span.created_from_us = MAX(span.from_us, kube_created(workload));
     return span;
 }
 
@@ -106,8 +106,8 @@ static bool check_quota(struct finding *f, const json_t *workload, const char *m
     if (!name)
         return false;
     const json_t *quota = graph_ref(f->g, "ResourceQuota", kube_namespace(workload), name);
-    if (!blame_fields(f, quota, "spec", rule_span(f, workload)))
-        blame_fields(f, workload, "spec/replicas", blame_before(f->since_us));
+    blame_fields(f, quota, "spec", rule_span(f, workload));
+    blame_fields(f, workload, "spec/replicas", blame_before(f->since_us));
     if (!strstr(message, "pods="))
         blame_container(f, workload, "*", "resources", blame_before(f->since_us));
     return finding_cause(f, "QuotaExceeded", quota, "allows no more: %s", message);

@@ -73,6 +73,23 @@ static const json_t *working_sibling(struct graph *g, const json_t *pod)
     return youngest;
 }
 
+/* The time up to which a sibling has seen all changes, and works with them; 0: there is none. Its creation
+ * time is rounded down, so the change that gave it its template may seem later. */
+static int64_t proven_until(struct graph *g, const json_t *pod)
+{
+    const json_t *sibling = working_sibling(g, pod), *set = graph_owner(g, sibling),
+                 *workload = graph_workload(g, pod);
+    int64_t created_us = kube_created(sibling);
+    if (!sibling || set == workload)
+        return sibling ? created_us + SECOND_US : 0;
+    json_each (change, blame_changes(g, graph_kind(workload), kube_namespace(workload), kube_name(workload)))
+        if (blame_time(change) < created_us + SECOND_US &&
+            json_equal(json_at(references_template(json_at(change, "after")), "spec"),
+                       json_at(references_template(set), "spec")))
+            return MAX(created_us, blame_time(change) + 1);
+    return created_us;
+}
+
 static long revision_of(const json_t *set)
 {
     return strtol(kube_annotation(set, REVISION) ?: "0", NULL, 10);
@@ -113,9 +130,9 @@ static int64_t first_bad_rollout(struct graph *g, const json_t *pod)
 /* A change that this pod or a sibling has worked with is not to blame. */
 static void blame_behaviour(struct finding *f, const struct container *c, bool from_start)
 {
-    const json_t *sibling = working_sibling(f->g, c->pod), *workload = graph_workload(f->g, c->pod);
+    const json_t *workload = graph_workload(f->g, c->pod);
     int64_t succeeded_us = json_time(workload, "status", "lastSuccessfulTime");
-    int64_t worked_us = sibling ? kube_created(sibling) + SECOND_US : succeeded_us;
+    int64_t worked_us = proven_until(f->g, c->pod) ?: succeeded_us;
     int64_t rollout_us = from_start ? first_bad_rollout(f->g, c->pod) : kube_created(c->pod);
     struct blame_span program = blame_updates_before(rollout_us);
     struct blame_span configuration =
@@ -208,7 +225,7 @@ static bool explain_probe(struct finding *f, const struct container *c, const st
     const char *what = graph_text(f->g, "fails the %s probe of container %s%s%s", probe->name, c->name,
                                   mistake ? ": " : "", mistake ?: "");
     struct blame_span span = blame_updates_before(kube_created(c->pod));
-    span.from_us = MAX(span.from_us, kube_created(working_sibling(f->g, c->pod)) + SECOND_US);
+    span.from_us = MAX(span.from_us, proven_until(f->g, c->pod));
     f->output = *message ? message : NULL;
     if (from_start && blame_container(f, c->pod, c->name, probe->field, span))
         return finding_cause(f, "ProbeFailed", c->pod, "%s", what);
@@ -347,7 +364,7 @@ static bool explain_pull(struct finding *f, const struct container *c)
     const json_t *event = graph_event(f->g, c->pod, "Failed", "Failed to pull");
     const char *image = json_str_or_empty(c->spec, "image");
     struct blame_span span = blame_before(f->since_us);
-    span.from_us = MAX(span.from_us, kube_created(working_sibling(f->g, c->pod)));
+    span.from_us = MAX(span.from_us, proven_until(f->g, c->pod));
     f->output = json_str(event ?: json_at(c->status, "state", "waiting"), "message");
     bool new_image =
         blame_container(f, c->pod, c->name, "image imagePullPolicy", span) && json_at(f->change, "before");

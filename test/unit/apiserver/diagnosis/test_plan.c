@@ -152,10 +152,13 @@ static void test_a_change_that_has_worked_is_not_blamed(void **state)
     expect("Unknown Pod");
     replace_pod();
     expect("BadPodSpec Deployment bob");
+    put("ReplicaSet", "web", TEMPLATE(CONTAINER("'image':'v2'")));
     put("Pod", "sibling",
         "{'metadata':{'creationTimestamp':" AT("11:55:00") "," OWNER(
             "ReplicaSet") "},'spec':{'nodeName':'barn'},'status':{" READY("True", "11:55:01") "}}");
     expect("Unknown Pod");
+    change("jane", US("11:55:00.5"), "Deployment", "web", TEMPLATE(CONTAINER("'image':'v3'")));
+    expect("BadPodSpec Deployment jane");
 }
 
 static void test_what_cannot_be_read_is_not_missing(void **state)
