@@ -216,7 +216,7 @@ def failover(page: Browser) -> None:
 
 
 def diagnosis(page: Browser) -> None:
-    page.sees("had its env changed")
+    page.sees("was changed (env)")
     page.look("diagnosis-overview")
     page.go(f"/deployments.apps/{NS}/web")
     page.sees("Summary", "was changed by jane", f"invalid mode: {MARKUP}")
@@ -227,7 +227,7 @@ def diagnosis(page: Browser) -> None:
     page.look("diagnosis-phone")
     page.click("Undo this change")
     page.click("Carry out")
-    page.sees("No problems found.")
+    page.until("the end of the finding", lambda: "invalid mode" not in page.text())
 
 
 def main() -> None:

@@ -97,7 +97,7 @@ fault_variable() {
     jane set env deployment/web DEBUG=1
     wait_contains 120 BackOff k get events
     bob set env deployment/web COLOR=blue
-    expect 'had its env changed'
+    expect 'was changed \(env\)'
 }
 fault_crash() {
     APP_EDIT='.volumes = [{name: "data", emptyDir: {}}] | C.volumeMounts = [{name: "data", mountPath: "/data"}]' \
@@ -215,7 +215,7 @@ fault_rbac() {
 fault_cron() {
     k create cronjob report --image katena.local/busybox:1 --schedule '* * * * *' -- true
     jane patch cronjob report --type json -p '[{"op": "replace", "path": "/spec/jobTemplate/spec/template/spec/containers/0/command", "value": ["false"]}]'
-    expect 'CronJob cron/report had its command changed'
+    expect 'CronJob cron/report was changed \(command\)'
 }
 fault_address() {
     app : db
@@ -233,12 +233,12 @@ fault_hanging() {
 fault_init() {
     app
     edit_pod 'initContainers: [{name: migrate, image: "katena.local/busybox:1", command: ["false"]}]'
-    expect 'changed, .* container migrate exits with status 1'
+    expect 'changed .* container migrate exits with status 1'
 }
 fault_readonly() {
     app 'touch /started || exit'
     edit_container 'securityContext: {readOnlyRootFilesystem: true}'
-    expect 'had its securityContext changed'
+    expect 'was changed \(securityContext\)'
 }
 fault_nonroot() {
     app
@@ -256,7 +256,8 @@ fault_deleted() {
     expect 'Deployment deleted/web was deleted'
 }
 fault_volume() {
-    APP_EDIT='.volumes = [{name: "data", emptyDir: {medium: "Memory", sizeLimit: "1Mi"}}] | C.volumeMounts = [{name: "data", mountPath: "/data"}]' \
+    APP_EDIT='.nodeName = "node2" | .volumes = [{name: "data", emptyDir: {medium: "Memory", sizeLimit: "1Mi"}}] |
+        C.volumeMounts = [{name: "data", mountPath: "/data"}]' \
         app '(while sleep 3; do cat /bin/sh >>/data/log; done) &'
     expect 'a volume or disk is full' null
 }

@@ -9,7 +9,7 @@ node_configure 'alerts: ["http://127.0.0.1:19080/"]'
 app '[ -z "$MODE" ] || { echo "invalid mode: $MODE"; exit 1; }'
 jane set env deployment/web 'MODE=<img src=x onerror=alert(1)>'
 
-wait_contains 300 "Likely cause: Deployment $NS/web had its env changed" jq -r .text posts
+wait_contains 300 "Likely cause: Deployment $NS/web was changed (env)" jq -r .text posts
 check_contains "$(jq -r .text posts)" "To undo: $(diagnose -o json | jq -r '.findings[0].change.undo')"
 check_contains "$(jq -r '.alerts[].diagnosis.change.user' posts)" jane
 check_lacks "$(cat posts)" onerror

@@ -34,7 +34,7 @@ bool blame_take(struct finding *f, const json_t *change)
 {
     if (blame_time(change) > blame_time(f->change)) {
         f->change = change;
-        f->field = NULL;
+        f->fields = NULL;
     }
     return change;
 }
@@ -114,8 +114,8 @@ static bool blame_below(struct finding *f, const json_t *object, const char *pre
         mem_auto char *path = mem_printf("%s%s", prefix, field);
         const json_t *change = newest_at(changes, path, span);
         found |= blame_take(f, change);
-        if (change && f->change == change && !f->field)
-            f->field = graph_text(f->g, "%s", field);
+        if (change && f->change == change && !references_mentions(f->fields ?: "", field))
+            f->fields = graph_text(f->g, "%s%s%s", f->fields ?: "", f->fields ? ", " : "", field);
     }
     return found;
 }

@@ -111,7 +111,7 @@ static bool check_dns(struct finding *f, const json_t *pod, bool failing)
             return false;
         f->since_us = blame_time(f->change);
         finding_cause(f, "BadPodSpec", graph_workload(f->g, pod),
-                      "had its %s changed, and its DNS queries fail", f->field);
+                      "was changed (%s), and its DNS queries fail", f->fields);
     }
     f->output = error;
     return finding_effect(f, pod, "cannot resolve names");

@@ -184,7 +184,7 @@ static bool explain_failure(struct finding *f, const struct container *c, const 
         return finding_cause(f, reason, c->pod, "%s", what);
     const json_t *changed = blame_object(f->change);
     finding_cause(f, references_template(changed) ? "BadPodSpec" : "BadConfiguration", changed,
-                  "had its %s changed, and since then its pod %s", f->field, what);
+                  "was changed (%s), and since then a pod %s", f->fields, what);
     return finding_effect(f, c->pod, "%s", what);
 }
 

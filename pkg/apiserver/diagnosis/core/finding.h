@@ -25,7 +25,7 @@ struct finding {
     bool warning;       /* nothing has failed yet */
     const char *output; /* of the container or its probe */
     const json_t *change;
-    const char *field; /* that the change is blamed for, or NULL */
+    const char *fields; /* the names of those that the change is blamed for, or NULL */
 };
 
 /* An empty finding with the same graph, target and depth. */
