@@ -157,6 +157,13 @@ static const struct {
     {"persistentvolumes", revive_volume},
 };
 
+void revive_drop_assigned(const char *resource, json_t *object)
+{
+    for (size_t i = 0; i < sizeof(special) / sizeof(*special); i++)
+        if (!strcmp(special[i].resource, resource))
+            special[i].revive(object);
+}
+
 /* An operator may keep in a status what it cannot find out again. */
 static bool keeps_status(const char *resource, const json_t *object)
 {
@@ -176,9 +183,7 @@ json_t *revive_object(const char *resource, const json_t *object, const json_t *
     drop(json_at(copy, "status"), "observedGeneration");
     drop(json_at(metadata, "annotations"), "deployment.kubernetes.io/revision",
          "kopf.zalando.org/last-handled-configuration");
-    for (size_t i = 0; i < sizeof(special) / sizeof(*special); i++)
-        if (!strcmp(special[i].resource, resource))
-            special[i].revive(copy);
+    revive_drop_assigned(resource, copy);
     if (!json_object_size(json_at(metadata, "annotations")))
         drop(metadata, "annotations");
     replace_uids(copy, uids);

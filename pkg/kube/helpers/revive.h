@@ -28,6 +28,10 @@ const char *revive_obstacle(const char *resource, const json_t *object);
  * is back. uids maps old UIDs to new ones, and each string that is an old one is replaced; it may be NULL. */
 json_t *revive_object(const char *resource, const json_t *object, const json_t *uids);
 
+/* The part of revive_object that depends on the resource: removes what the cluster assigns anew, such as a
+ * Job's selector, a token, or a pod's node unless its managedFields show that a user chose it. */
+void revive_drop_assigned(const char *resource, json_t *object);
+
 /* Removes from a Service the cluster IPs or the node ports that this refusal names, because another Service
  * has got them. Returns what was removed, a constant; NULL: nothing. */
 const char *revive_release_allocation(json_t *service, const char *refusal);

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/revive.h"
 
 void import_tell(const struct import *im, const char *word, const struct item *item, const char *text)
 {
@@ -66,10 +67,10 @@ static void plan(struct import *im)
     size_t all = 1;
     json_object_foreach(im->source, resource, objects) all += json_array_size(objects);
     im->items = mem_calloc(all, sizeof(*im->items));
-    for (int rank = 0; rank < IMPORT_RANKS; rank++) {
+    for (int rank = 0; rank < REVIVE_RANKS; rank++) {
         json_object_foreach(im->source, resource, objects)
         {
-            size_t count = import_rank(resource) == rank ? json_array_size(objects) : 0;
+            size_t count = revive_rank(resource) == rank ? json_array_size(objects) : 0;
             for (size_t i = 0; i < count; i++)
                 plan_object(im, resource, json_array_get(objects, i));
         }
@@ -81,7 +82,7 @@ static void plan(struct import *im)
 static void write_items(struct import *im, bool last)
 {
     for (size_t i = 0; i < im->count; i++)
-        if (last == (import_rank(im->items[i].resource) == IMPORT_RANKS - 1))
+        if (last == (revive_rank(im->items[i].resource) == REVIVE_RANKS - 1))
             import_create(im, &im->items[i]);
     for (size_t i = 0; i < im->count && !im->options->dry_run; i++) {
         import_finish(im, &im->items[i]);

@@ -140,8 +140,7 @@ static int create(struct import *im, const struct item *item, json_t **out, stru
     if (rc == ERR_INVALID && !strcmp(item->resource, "services") && strstr(err->message, "spec.clusterIP")) {
         import_tell(im, "differs", item,
                     "it gets a new cluster IP, because its own is in use or outside the service CIDR");
-        json_object_del(json_at(item->wanted, "spec"), "clusterIP");
-        json_object_del(json_at(item->wanted, "spec"), "clusterIPs");
+        revive_release_allocation(item->wanted, "spec.clusterIP");
         rc = post(im, item, "Ignore", out, err);
     }
     if (rc == ERR_INVALID && im->restores && !strcmp(item->resource, "services") &&

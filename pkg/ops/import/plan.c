@@ -3,6 +3,7 @@
 
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/revive.h"
 #include "object/storage.h"
 #include "volume/local/path_link.h"
 
@@ -35,36 +36,16 @@ static void drop_finalizers(json_t *finalizers)
 
 /* ---- by resource ---- */
 
-static void change_pod(json_t *pod, json_t *notes)
-{
-    (void)notes;
-    drop(json_at(pod, "spec"), "nodeName", "ephemeralContainers");
-}
-
 static void change_job(json_t *job, json_t *notes)
 {
+    (void)job;
     note(notes, "it starts from the beginning");
-    if (json_bool_at(job, "spec", "manualSelector"))
-        return;
-    drop(json_at(job, "spec"), "selector");
-    drop(json_at(job, "metadata", "labels"), "controller-uid", "batch.kubernetes.io/controller-uid");
-    drop(json_at(job, "spec", "template", "metadata", "labels"), "controller-uid",
-         "batch.kubernetes.io/controller-uid");
 }
 
 static void change_secret(json_t *secret, json_t *notes)
 {
-    if (strcmp(json_str_or_empty(secret, "type"), "kubernetes.io/service-account-token") != 0)
-        return;
-    drop(secret, "data");
-    drop(json_at(secret, "metadata", "annotations"), "kubernetes.io/service-account.uid");
-    note(notes, "it gets a new token");
-}
-
-static void change_claim(json_t *claim, json_t *notes)
-{
-    (void)notes;
-    drop(json_at(claim, "metadata", "annotations"), STORAGE_BOUND, STORAGE_CHOSEN, STORAGE_SELECTED_NODE);
+    if (!strcmp(json_str_or_empty(secret, "type"), "kubernetes.io/service-account-token"))
+        note(notes, "it gets a new token");
 }
 
 /* One that was released stays so, by a uid that no claim here has. */
@@ -99,10 +80,8 @@ static const struct {
     const char *resource;
     void (*change)(json_t *object, json_t *notes);
 } changes[] = {
-    {"pods", change_pod},
     {"jobs.batch", change_job},
     {"secrets", change_secret},
-    {"persistentvolumeclaims", change_claim},
     {"persistentvolumes", change_volume},
     {"helmcharts.helm.cattle.io", change_chart},
     {"mutatingwebhookconfigurations.admissionregistration.k8s.io", change_webhooks},
@@ -129,6 +108,7 @@ json_t *import_object(const char *resource, const json_t *object, const json_t *
     drop(json_at(copy, "metadata"), "uid", "resourceVersion", "generation", "creationTimestamp", "selfLink",
          "ownerReferences", "managedFields");
     drop_finalizers(json_at(copy, "metadata", "finalizers"));
+    revive_drop_assigned(resource, copy);
     for (size_t i = 0; i < sizeof(changes) / sizeof(*changes); i++)
         if (!strcmp(changes[i].resource, resource))
             changes[i].change(copy, notes);

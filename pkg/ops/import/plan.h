@@ -12,10 +12,6 @@
 /* False for what tells of that cluster's own state. */
 bool import_reads(const char *resource);
 
-/* Resources are written by ascending rank: what others need first, what runs late, what could refuse last. */
-#define IMPORT_RANKS 7
-int import_rank(const char *resource);
-
 /* Why an object stays behind; "": no reason but its findings; NULL: it comes over. Static. */
 const char *import_leaves(const char *resource, const json_t *object, const json_t *source);
 

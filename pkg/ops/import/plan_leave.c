@@ -16,24 +16,6 @@ bool import_reads(const char *resource)
                               "resourceslices.resource.k8s.io|controllerrevisions.apps)");
 }
 
-int import_rank(const char *resource)
-{
-    enum { OTHERS = 3 };
-    static const char *const ranks[IMPORT_RANKS] = {
-        "@(namespaces|customresourcedefinitions.apiextensions.k8s.io)",
-        "@(serviceaccounts|*classes.*.k8s.io|?(cluster)roles.rbac.authorization.k8s.io)",
-        "@(persistentvolumes|secrets|services)",
-        [OTHERS] = "",
-        "limitranges",
-        "@(pods|replicationcontrollers|*.apps|*.batch)",
-        "@(resourcequotas|helmcharts.helm.cattle.io|*.@(admission|api)registration.k8s.io)",
-    };
-    for (int rank = 0; rank < IMPORT_RANKS; rank++)
-        if (matches(resource, ranks[rank]))
-            return rank;
-    return OTHERS;
-}
-
 bool import_is_built_in(const char *resource, const json_t *object)
 {
     static const struct {
