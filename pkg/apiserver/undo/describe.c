@@ -18,8 +18,8 @@ static const struct {
     [VOLUME_IN_TRASH] = {"trash", "with its data from the trash"},
     [VOLUME_UNKNOWN] = {"unknown", "its volume is still being deleted, or its node is unreachable. The claim "
                                    "stays Pending until you repeat the undo"},
-    [VOLUME_GONE] = {"gone", "its data is gone, so the claim stays Pending. Restore it from a backup, or "
-                             "delete it to begin with an empty volume"},
+    [VOLUME_GONE] = {"gone", "its data is gone, so the claim stays Pending. Fill it from a backup with "
+                             "`katena restore pvc/NAME`, or delete it to begin with an empty volume"},
 };
 
 static json_t *describe_key(const struct resource_key *key)

@@ -149,7 +149,7 @@ static int answer_objects(const struct catalog *catalog, const json_t *question,
         return err->code;
     if (!s.object)
         return err_set(err, ERR_BAD_REQUEST, "specify a namespace or an object");
-    if (kube_deleting(s.object))
+    if (kube_deleting(s.object) || selection_namespace_is_terminating(&s))
         return err_set(err, ERR_CONFLICT, "%s \"%s\" was being deleted at that time: choose an earlier one",
                        s.root.resource, s.root.name);
     for (const struct state_object *o = s.all; o < s.all + s.count; o++) {

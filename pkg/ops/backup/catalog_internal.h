@@ -30,6 +30,7 @@ void selection_free(struct selection *s);
 #define selection_auto __attribute__((cleanup(selection_free)))
 
 bool selection_includes(const struct selection *s, const struct resource_key *key);
+bool selection_namespace_is_terminating(const struct selection *s);
 /* An object of the moment, decrypted; the caller's. NULL: ERR_NOT_FOUND or ERR_CORRUPT. */
 json_t *selection_get(const struct selection *s, const struct resource_key *key, struct err *err);
 

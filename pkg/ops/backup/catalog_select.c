@@ -113,18 +113,56 @@ static int find_kind(struct selection *s, const char *typed, struct err *err)
 
 /* ---- the selection ---- */
 
-static int find_root(struct selection *s, struct err *err)
+/* Moves the selection to the last time, up to until_us, at which an object was alive, if there is one. */
+static int rewind_to(struct selection *s, const struct resource_key *key, int64_t until_us, struct err *err)
 {
     int64_t last_us = 0;
-    s->object = selection_get(s, &s->root, err);
-    bool alive = s->object && !kube_deleting(s->object);
-    if (!alive && s->at_us == INT64_MAX && run_last_alive(s->catalog->vault, &s->root, &last_us, err))
+    int rc = run_last_alive(s->catalog->vault, key, until_us, &last_us, err);
+    if (rc || !last_us)
+        return rc;
+    s->deleted = true;
+    s->at_us = last_us;
+    return load(s, err);
+}
+
+/* A claim that has outlived its volume, as after an undo that found no data, counts as deleted. */
+static int rewind_to_volume(struct selection *s, const json_t *claim, struct err *err)
+{
+    const struct resource_key key = {"", "persistentvolumes", "",
+                                     json_str_or_empty(claim, "spec", "volumeName")};
+    struct state_object volume;
+    int64_t last_us = 0;
+    if (!*key.name || moment_find(&s->moment, &key, &volume))
+        return 0;
+    int rc = run_last_alive(s->catalog->vault, &key, s->at_us, &last_us, err);
+    return rc || !last_us ? rc : rewind_to(s, &s->root, last_us, err);
+}
+
+bool selection_namespace_is_terminating(const struct selection *s)
+{
+    json_auto_t *namespace =
+        selection_get(s, &(struct resource_key){"", "namespaces", "", s->root.namespace}, NULL);
+    return kube_deleting(namespace);
+}
+
+/* A terminating namespace loses its objects one by one, so a StatefulSet may have outlived its claims. */
+static int rewind_to_intact(struct selection *s, struct err *err)
+{
+    json_auto_t *latest = selection_get(s, &s->root, NULL);
+    if ((!latest || kube_deleting(latest)) && rewind_to(s, &s->root, s->at_us, err))
         return err->code;
-    s->deleted = last_us;
-    s->at_us = last_us ?: s->at_us;
-    if (s->deleted && load(s, err))
+    json_auto_t *alive = selection_get(s, &s->root, NULL);
+    if (key_is_core(&s->root, "persistentvolumeclaims") && rewind_to_volume(s, alive, err))
         return err->code;
-    json_decref(s->object);
+    if (!selection_namespace_is_terminating(s))
+        return 0;
+    return rewind_to(s, &(struct resource_key){"", "namespaces", "", s->root.namespace}, s->at_us, err);
+}
+
+static int find_root(struct selection *s, struct err *err)
+{
+    if (s->at_us == INT64_MAX && rewind_to_intact(s, err))
+        return err->code;
     s->object = selection_get(s, &s->root, err);
     return s->object ? 0 : err->code;
 }

@@ -170,7 +170,8 @@ json_t *catalog_volume(const struct selection *s, const struct resource_key *key
     bool bound = volume && storage_is_for(volume, claim);
     json_t *item = json_pack("{ss ss sO*}", "namespace", key->namespace, "claim", key->name, "volume",
                              bound ? volume : NULL);
-    const char *missing = bound ? find_copy(s, item) : "the claim was not bound to its volume at that time";
+    const char *missing = bound ? find_copy(s, item)
+                                : "the claim was not bound to its volume at that time: try an earlier --at";
     if (missing)
         json_set_str(item, "missing", missing);
     return item;

@@ -130,6 +130,7 @@ int run_head_at(struct repository *vault, int64_t at_us, json_t **head, struct e
 
 struct lifetime {
     const struct resource_key *key;
+    int64_t until_us;
     bool alive;
     int64_t last_us;
 };
@@ -148,6 +149,8 @@ static int follow_part(struct lifetime *life, int64_t run, const struct buf *par
         struct run_entry entry = {0};
         if (read_entry(&in, &entry, err))
             return ERR_CORRUPT;
+        if (entry.time_us > life->until_us)
+            break;
         bool was_alive = life->alive;
         if (!key_compare(&entry.object.key, life->key))
             life->alive = !entry.deleted && !is_being_deleted(&entry.object);
@@ -159,21 +162,23 @@ static int follow_part(struct lifetime *life, int64_t run, const struct buf *par
     return 0;
 }
 
-int run_last_alive(struct repository *vault, const struct resource_key *key, int64_t *time_us,
-                   struct err *err)
+int run_last_alive(struct repository *vault, const struct resource_key *key, int64_t until_us,
+                   int64_t *time_us, struct err *err)
 {
     numbers_auto struct numbers runs = {0};
     buf_auto struct buf part = BUF_INIT;
-    struct lifetime life = {.key = key};
+    struct lifetime life = {.key = key, .until_us = until_us};
     int rc = repository_numbers(vault, RUN_HEADS, &runs, err);
     for (size_t r = runs.count; !rc && !life.last_us && r-- > 0;) {
+        if (runs.at[r] > until_us)
+            continue;
         numbers_auto struct numbers parts = {0};
         rc = repository_numbers(vault, repository_numbered(PARTS, runs.at[r]).text, &parts, err);
         for (size_t p = 0; !rc && p < parts.count; p++)
             rc = repository_get(vault, run_part_name(runs.at[r], parts.at[p]).text, &part, err)
                      ?: follow_part(&life, runs.at[r], &part, err);
         if (life.alive && r + 1 < runs.count) /* it was deleted while the backup was interrupted */
-            life.last_us = runs.at[r + 1] - 1;
+            life.last_us = MIN(until_us, runs.at[r + 1] - 1);
     }
     *time_us = life.last_us;
     return rc;

@@ -114,10 +114,10 @@ static void put_run(int64_t run, const struct buf *part)
     ok(repository_put(&vault, repository_numbered(RUN_HEADS, run).text, "{}", 2, &err));
 }
 
-static int64_t last_alive(const char *name)
+static int64_t last_alive(const char *name, int64_t until_us)
 {
     int64_t time_us;
-    ok(run_last_alive(&vault, &(struct resource_key){"", "namespaces", "", name}, &time_us, &err));
+    ok(run_last_alive(&vault, &(struct resource_key){"", "namespaces", "", name}, until_us, &time_us, &err));
     return time_us;
 }
 
@@ -133,9 +133,12 @@ static void a_deletion_is_found_in_an_earlier_run(void **state)
     put_change(&part, 140, "shop", NULL);
     put_run(100, &part);
     put_run(200, &empty);
-    assert_int_equal(last_alive("shop"), 129);
-    assert_int_equal(last_alive("in-the-gap"), 199);
-    assert_int_equal(last_alive("never"), 0);
+    assert_int_equal(last_alive("shop", INT64_MAX), 129);
+    assert_int_equal(last_alive("in-the-gap", INT64_MAX), 199);
+    assert_int_equal(last_alive("never", INT64_MAX), 0);
+    assert_int_equal(last_alive("shop", 115), 109);
+    assert_int_equal(last_alive("shop", 125), 125);
+    assert_int_equal(last_alive("shop", 99), 0);
 }
 
 static void changes_stay_as_long_as_the_oldest_run(void **state)
