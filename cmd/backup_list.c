@@ -39,6 +39,8 @@ void backup_print_origin(FILE *out, const json_t *answer)
             json_bool_at(answer, "resumed")   ? ", the time of the interrupted restore"
             : json_bool_at(answer, "deleted") ? ", just before the deletion"
                                               : "");
+    if (json_str(answer, "warning"))
+        fprintf(out, "warning: %s\n", json_str_or_empty(answer, "warning"));
 }
 
 static json_t *namespace_row(const json_t *item)

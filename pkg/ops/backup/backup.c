@@ -293,6 +293,11 @@ json_t *backup_state(struct backup *b)
                      "lastCopy", done_us ? time : NULL);
 }
 
+int64_t backup_ahead_us(struct backup *b)
+{
+    return journal_time(b->journal) - clock_wall_us();
+}
+
 int backup_flush(struct backup *b, struct err *err)
 {
     return journal_sync(b->journal, LAST_CHANGES_S, err);

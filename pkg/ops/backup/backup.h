@@ -37,6 +37,8 @@ void backup_free(struct backup *backup); /* when the ledger's subscriptions have
 json_t *backup_state(struct backup *backup);
 /* Waits some seconds for the latest changes of objects to reach the target. */
 int backup_flush(struct backup *backup, struct err *err);
+/* How far the backup's times, which never decrease, are ahead of a clock that was set back. */
+int64_t backup_ahead_us(struct backup *backup);
 
 /* Also from another process: has the node of a data directory make a round, and waits for it. waiting may be
  * NULL; it is called every second, and ends the wait with its error. */

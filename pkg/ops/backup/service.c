@@ -9,6 +9,7 @@
 #include "pack/disk_reserve.h"
 
 #define LOCK_WAIT_US 1000000
+#define CLOCK_SKEW_S 10
 
 /* Keeps the client waiting, or fails if the work must end. */
 static int keep_going(void *request, struct err *err)
@@ -61,6 +62,18 @@ static int write_to_claim(struct service_request *r, bool whole, json_t *answer,
     return rc;
 }
 
+/* Times cannot be converted, because the backup does not record when the clock was set. */
+static void warn_of_clock(const struct backup_service *s, json_t *answer)
+{
+    long long ahead_s = backup_ahead_us(s->backup) / 1000000;
+    if (ahead_s > CLOCK_SKEW_S)
+        json_object_set_new(
+            answer, "warning",
+            json_sprintf("the clock of node %s was set back, and its backup is %lld seconds ahead: "
+                         "--at may select an older state than you mean",
+                         s->setup.node_name, ahead_s));
+}
+
 static int read_backup(struct service_request *r, const char *action, json_t **answer, struct err *err)
 {
     struct backup_service *s = r->service;
@@ -68,9 +81,13 @@ static int read_backup(struct service_request *r, const char *action, json_t **a
         *answer = json_object();
         return write_to_claim(r, !strcmp(action, "volume"), *answer, err);
     }
-    if (s->backup && (!strcmp(action, "list") || !strcmp(action, "objects")))
+    bool selects = s->backup && (!strcmp(action, "list") || !strcmp(action, "objects"));
+    if (selects)
         backup_flush(s->backup, &(struct err){0}); /* a target that is full can still be read */
-    return catalog_answer(&(struct catalog){&r->vault, s->setup.server}, r->question, answer, err);
+    int rc = catalog_answer(&(struct catalog){&r->vault, s->setup.server}, r->question, answer, err);
+    if (!rc && selects && json_at(r->question, "at"))
+        warn_of_clock(s, *answer);
+    return rc;
 }
 
 static int act(struct service_request *r, json_t **answer, struct err *err)

@@ -30,7 +30,9 @@ static int read_backup(struct partial *p, struct err *err)
     fingerprint_command(command, o);
     p->resumed = !strncmp(marker, command, strlen(command)) && marker[strlen(command)] == ' ';
     if (partial_read(o, p->resumed ? marker + strlen(command) + 1 : o->at, &p->backup, err))
-        return err->code;
+        return p->resumed ? err_wrap(err, "cannot continue the interrupted restore (to start anew, remove "
+                                          "the annotation " PARTIAL_UNFINISHED " from the namespace)")
+                          : err->code;
     p->names.root =
         json_array_get(json_object_get(json_at(p->backup, "objects"), json_str(p->backup, "resource")), 0);
     p->names.name = o->kind ? o->as ?: o->name : p->names.namespace;
@@ -169,6 +171,7 @@ static int run(struct partial *p, json_t *result, struct err *err)
     if (read_backup(p, err) || partial_plan_steps(p, err))
         return err->code;
     describe(p, result);
+    json_object_set(result, "warning", json_at(p->backup, "warning"));
     bool approved = p->options->approves(p->options->arg, result);
     if (json_bool_at(result, "blocked"))
         return err_set(err, ERR_CONFLICT, "nothing was restored, because the plan has blocked steps");

@@ -40,7 +40,7 @@ struct partial_options {
 /* Fills result, also after a failure. The plan is
  *
  *   {"node", "time", "deleted", "resumed", "changes": a count, "blocked": it cannot be carried out,
- *    "steps": [{"action", "resource", "namespace", "name", "note"}]}
+ *    "warning": optional, "steps": [{"action", "resource", "namespace", "name", "note"}]}
  *
  * Carrying it out adds "done", the "findings" of import.h, and for a file the name of the "previous" one. */
 int partial_restore(const struct partial_options *options, json_t *result, struct err *err);

@@ -78,6 +78,7 @@ int partial_restore_file(const struct partial_options *o, json_t *result, struct
     if ((!node && !o->to_dir) || send_request(o, node, request, &planned, err))
         return err->code;
     json_object_update_new(result, describe(o, request, planned));
+    json_object_set(result, "warning", json_at(backup, "warning"));
     bool approved = o->approves(o->arg, result);
     json_object_del(request, "dryRun");
     int rc = approved ? send_request(o, node, request, &outcome, err) : 0;
