@@ -303,9 +303,8 @@ static void add_rows(struct usage_series *series, const struct usage_window *win
 
 static bool is_selected(const struct track *track, const struct usage_query *q)
 {
-    return track->last_s >= q->window.start_s && track->first_s >= q->not_before_s &&
-           has(track, NAMESPACE, q->namespace) && has(track, POD, q->pod) &&
-           (has(track, CONTROLLER, q->owner) || has(track, WORKLOAD, q->owner));
+    return track->last_s >= q->window.start_s && has(track, NAMESPACE, q->namespace) &&
+           has(track, POD, q->pod) && (has(track, CONTROLLER, q->owner) || has(track, WORKLOAD, q->owner));
 }
 
 static void add_pods(struct usage_result *result, const struct usage_ring *ring, const struct usage_query *q,
@@ -316,7 +315,10 @@ static void add_pods(struct usage_result *result, const struct usage_ring *ring,
         const char *const *labels = track->labels;
         if (!is_selected(track, q))
             continue;
-        if (q->subject == USAGE_OF_POD_SUM) {
+        if (track->first_s < q->not_before_s) {
+            /* A sum may mix pods of a namespace with those of an earlier one of the same name. */
+            result->sources->truncated |= track->state == FOLDED && track->last_s >= q->not_before_s;
+        } else if (q->subject == USAGE_OF_POD_SUM) {
             if (!result->count)
                 usage_result_add(result, usage_series_new(ring->node, "", "", "", points));
             add_rows(result->series, &q->window, &track->rows[tier], &ring->host[tier]);

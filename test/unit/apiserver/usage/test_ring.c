@@ -203,6 +203,7 @@ static void test_churn_keeps_the_bound_and_the_sums(void **state)
     churn(110, 1);
     check_whole_day(SUM(.owner = "Deployment/w0"), MEMORY);
     assert_int_equal(count_of(SUM(.owner = "Deployment/w0"), false), 1);
+    assert_int_equal(count_of(SUM(.owner = "Deployment/w0", .not_before_s = MIDNIGHT_S + 1), true), 1);
     assert_int_equal(count_of(PODS(.pod = "p0"), true), 0);
     assert_int_equal(count_of(PODS(), true), USAGE_ANSWER_POINTS_MAX / 289);
 }
