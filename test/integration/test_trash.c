@@ -377,6 +377,74 @@ static void test_a_crash_while_purging(void **state)
     }
 }
 
+static void test_a_volume_that_is_created_late_gets_its_data(void **state)
+{
+    (void)state;
+    json_auto_t *volume = provision("db", "local-path");
+    struct trash_entry *entry = stop_with_entry(volume);
+    json_auto_t *claim = claim_for(volume, "db"), *late = trash_restored_volume(entry, claim);
+    trash_entry_free(entry);
+    start_node();
+    create(&volumes, NULL, json_deep_copy(late));
+    eventually(trash_store_has_data(late));
+    assert_rows(local_volume_path(late), volume);
+}
+
+static void test_a_blocked_restore_keeps_its_data_and_fails_alone(void **state)
+{
+    (void)state;
+    json_auto_t *volume = provision("db", "local-path"), *other = provision("other", "local-path");
+    struct trash_entry *entry = stop_with_entry(volume);
+    json_auto_t *claim = claim_for(volume, "db"), *late = trash_restored_volume(entry, claim);
+    mem_auto char *obstacle = mem_printf("%s/obstacle", local_volume_path(late));
+    assert_int_equal(mkdir(local_volume_path(late), 0700) || mkdir(obstacle, 0700), 0);
+    assert_int_equal(trash_store_take_out(records, entry, &error), ERR_IO);
+    trash_entry_free(entry);
+    create(&volumes, NULL, json_deep_copy(late));
+    start_node();
+    assert_int_not_equal(restore_as(volume, "db"), 0);
+    delete_claim(other);
+    json_auto_t *listed = volume_trash_list(c.api.server, NULL);
+    assert_int_equal(json_array_size(json_at(listed, "items")), 1);
+    assert_restores(other);
+    assert_int_equal(rmdir(obstacle), 0);
+    assert_restores(volume);
+}
+
+static void test_an_unmounted_disk(void **state)
+{
+    (void)state;
+    json_auto_t *volume = provision("db", "local-path");
+    mem_auto char *disk = local_volume_parent(volume), *away = mem_printf("%s.away", disk);
+    delete_claim(volume);
+    assert_int_equal(rename(disk, away) || mkdir(disk, 0700), 0);
+    disk_reclaim(&(struct disk_demand){disk, lacks_while_present, disk});
+    assert_int_equal(check(volume), ERR_UNAVAILABLE);
+    assert_int_equal(rename(away, disk), 0);
+    assert_restores(volume);
+
+    delete_claim(volume);
+    assert_int_equal(rename(disk, away), 0);
+    json_decref(volume_trash_purge(c.api.server, NULL));
+    assert_int_equal(check(volume), ERR_GONE);
+}
+
+static int refuse(void *arg, const json_t *volume, struct err *err)
+{
+    (void)arg;
+    return err_set(err, ERR_CONFLICT, "%s was retained", kube_name(volume));
+}
+
+static void test_a_volume_retained_while_it_is_measured_stays(void **state)
+{
+    (void)state;
+    json_auto_t *volume = provision("db", "local-path");
+    atomic_bool stop = false;
+    const struct trash_caller caller = {&stop, refuse, NULL};
+    assert_int_equal(trash_offer(trash, volume, &caller, &error), ERR_CONFLICT);
+    assert_rows(local_volume_path(volume), volume);
+}
+
 #define TRASH_TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 static const struct CMUnitTest tests[] = {
@@ -389,5 +457,9 @@ static const struct CMUnitTest tests[] = {
     TRASH_TEST(test_a_crash_while_restoring),
     TRASH_TEST(test_a_crash_after_the_volume_is_created),
     TRASH_TEST(test_a_crash_while_purging),
+    TRASH_TEST(test_a_volume_that_is_created_late_gets_its_data),
+    TRASH_TEST(test_a_blocked_restore_keeps_its_data_and_fails_alone),
+    TRASH_TEST(test_an_unmounted_disk),
+    TRASH_TEST(test_a_volume_retained_while_it_is_measured_stays),
 };
 UNIT_MAIN(tests)

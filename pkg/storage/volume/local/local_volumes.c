@@ -12,6 +12,7 @@
 #include "client/task_pool.h"
 #include "codec/json.h"
 #include "object/storage.h"
+#include "object/storage_trash.h"
 #include "pack/disk_reserve.h"
 #include "pack/flow.h"
 #include "volume/claim_volume.h"
@@ -75,9 +76,11 @@ static void on_claim(void *arg, enum client_event event, const json_t *claim)
 static void on_volume(void *arg, enum client_event event, const json_t *volume)
 {
     struct local_volumes *l = arg;
-    bool limited = kube_annotation(volume, STORAGE_LIMITED_BY) && local_volume_is_here(volume, l->node);
+    bool needs_setup =
+        (kube_annotation(volume, STORAGE_LIMITED_BY) || kube_annotation(volume, TRASH_RESTORED_FROM)) &&
+        local_volume_is_here(volume, l->node);
     if (event != CLIENT_SYNCED && event != CLIENT_DELETED &&
-        (limited || local_volume_end(volume, NULL, l->node) != LOCAL_VOLUME_STAYS))
+        (needs_setup || local_volume_end(volume, NULL, l->node) != LOCAL_VOLUME_STAYS))
         note(l, volume);
     if (l->copies.on_volume)
         l->copies.on_volume(l->copies.arg, event, volume);
@@ -235,29 +238,35 @@ static int delete_data(const json_t *volume, struct err *err)
     return 0;
 }
 
-static int remove_data(struct local_volumes *l, const json_t *volume, struct err *err)
+/* The volume may have been retained since it was read, after which nothing holds it. */
+static int check_removable(void *arg, const json_t *volume, struct err *err)
 {
+    struct local_volumes *l = arg;
     const char *path = local_volume_path(volume);
+    json_auto_t *now = NULL;
+    if (l->copies.holds && l->copies.holds(l->copies.arg, kube_name(volume)))
+        return err_set(err, ERR_CONFLICT, "its deletion may come from another side of a partition");
     if (!local_volume_has_own_directory(volume))
         return err_set(err, ERR_INVALID, "%s is not a directory of this volume", path);
     if (!is_absent(path) && claim_volume_used(l->data_dir, path))
         return err_set(err, ERR_CONFLICT, "%s is still used by a pod", path);
-    if ((l->trash && trash_offer(l->trash, volume, &l->stopping, err)) || delete_data(volume, err))
+    int rc = client_get(l->client, &volumes, NULL, kube_name(volume), &now, err);
+    return rc || json_equal(now, volume) ? rc : err_set(err, ERR_CONFLICT, "the volume has changed");
+}
+
+static int remove_data(struct local_volumes *l, const json_t *volume, struct err *err)
+{
+    const struct trash_caller caller = {&l->stopping, check_removable, l};
+    if ((l->trash && trash_offer(l->trash, volume, &caller, err)) || delete_data(volume, err))
         return err->code;
     image_mounts_remove(l->data_dir, volume);
     return 0;
 }
 
-/* The volume may have been retained since it was read, after which nothing holds it. */
-static int check_removable(struct local_volumes *l, const json_t *volume, struct err *err)
+static int keep_data(struct local_volumes *l, const json_t *volume, struct err *err)
 {
-    json_auto_t *now = NULL;
-    if (!l->copies.holds)
-        return 0;
-    if (l->copies.holds(l->copies.arg, kube_name(volume)))
-        return err_set(err, ERR_CONFLICT, "its deletion may come from another side of a partition");
-    int rc = client_get(l->client, &volumes, NULL, kube_name(volume), &now, err);
-    return rc || json_equal(now, volume) ? rc : err_set(err, ERR_CONFLICT, "the volume has changed");
+    int rc = l->trash ? trash_finish_late_restore(l->trash, volume, err) : 0;
+    return image_mounts_add(l->data_dir, volume, err) ?: rc;
 }
 
 static int let_go(struct local_volumes *l, json_t *volume, struct err *err)
@@ -290,7 +299,7 @@ static int reconcile_volume(struct local_volumes *l, const char *name, struct er
         rc = find_claim(l, volume, &claim, err);
     enum local_volume_end due = rc ? LOCAL_VOLUME_STAYS : local_volume_end(volume, claim, l->node);
     if (!rc && due == LOCAL_VOLUME_STAYS && local_volume_is_here(volume, l->node))
-        return image_mounts_add(l->data_dir, volume, err);
+        return keep_data(l, volume, err);
     if (!rc && due == LOCAL_VOLUME_REMOVE)
         rc = check_removable(l, volume, err) ?: remove_data(l, volume, err);
     if (rc && due == LOCAL_VOLUME_REMOVE && rc != ERR_CONFLICT)

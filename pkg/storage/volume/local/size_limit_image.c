@@ -6,6 +6,7 @@
  */
 #include "volume/local/size_limit.h"
 
+#include "base/disk_space.h"
 #include "base/mem.h"
 #include "base/mounts.h"
 #include "pack/disk_reserve.h"
@@ -34,8 +35,20 @@ static char *beside(const struct size_limit_place *place, const char *ending)
     return mem_printf("%s/%s%s", place->parent, place->name, ending);
 }
 
+enum space { FREE_SPACE_ONLY, MAY_PURGE_TRASH };
+
+static bool fits(const char *dir, uint64_t bytes, enum space space)
+{
+    struct statvfs fs;
+    if (space == MAY_PURGE_TRASH)
+        return !disk_reserve_lacking_urgently(dir, bytes, SPARE_PERCENT);
+    return statvfs(dir, &fs) != 0 || !fs.f_blocks ||
+           bytes + disk_space_share(&fs, SPARE_PERCENT) <= disk_space_free(&fs);
+}
+
 /* In an image with holes, a full disk would show as I/O errors. */
-static int allocate(const struct size_limit_place *place, const char *image, int64_t bytes, struct err *err)
+static int allocate(const struct size_limit_place *place, const char *image, int64_t bytes, enum space space,
+                    struct err *err)
 {
     struct stat st;
     int rc = 0, fd = open(image, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
@@ -45,8 +58,7 @@ static int allocate(const struct size_limit_place *place, const char *image, int
     if (fstat(fd, &st) != 0)
         rc = err_set_errno(err, "stat %s", image);
     else if (bytes > st.st_blocks * S_BLKSIZE &&
-             disk_reserve_lacking_urgently(place->parent, (uint64_t)(bytes - st.st_blocks * S_BLKSIZE),
-                                           SPARE_PERCENT))
+             !fits(place->parent, (uint64_t)(bytes - st.st_blocks * S_BLKSIZE), space))
         rc = err_set(err, ERR_TOO_LARGE, "the disk of %s has no space for %lld bytes", image,
                      (long long)bytes);
     else if (fallocate(fd, 0, 0, bytes) != 0 || fsync(fd) != 0)
@@ -104,7 +116,7 @@ static int format(const struct size_limit_place *place, int64_t bytes, struct er
     if (access(image, F_OK) == 0)
         return 0;
     unlink(fresh);
-    int rc = allocate(place, fresh, bytes, err);
+    int rc = allocate(place, fresh, bytes, MAY_PURGE_TRASH, err);
     if (!rc)
         rc = host_program_run(argv, 0, err);
     if (!rc && rename(fresh, image) != 0)
@@ -142,7 +154,7 @@ static int image_grow(const struct size_limit_place *place, int64_t bytes, struc
     mem_auto char *image = beside(place, ".img"), *point = beside(place, ""), *device = NULL;
     int rc = image_open(place, err);
     if (!rc)
-        rc = allocate(place, image, bytes, err);
+        rc = allocate(place, image, bytes, MAY_PURGE_TRASH, err);
     if (!rc)
         rc = loop_control(point, LOOP_SET_CAPACITY, &device, err);
     const char *argv[] = {"resize2fs", device, NULL};
@@ -175,11 +187,12 @@ static int image_shrink(const struct size_limit_place *place, struct err *err)
     return unmount(point, err);
 }
 
+/* The trash may hold other volumes that the same undo is about to restore. */
 static int image_reallocate(const struct size_limit_place *place, struct err *err)
 {
     mem_auto char *image = beside(place, ".img");
     struct stat st;
-    return stat(image, &st) == 0 ? allocate(place, image, st.st_size, err)
+    return stat(image, &st) == 0 ? allocate(place, image, st.st_size, FREE_SPACE_ONLY, err)
                                  : err_set_errno(err, "stat %s", image);
 }
 

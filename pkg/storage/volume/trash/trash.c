@@ -98,14 +98,25 @@ struct usage {
     size_t count;
 };
 
+static bool is_stored(const struct trash_entry *entry)
+{
+    return entry->state == TRASH_STORED && !trash_store_is_missing(entry);
+}
+
+/* disk: that of the path. */
+static bool is_stored_at(const struct trash_entry *entry, const char *path, uint64_t disk)
+{
+    mem_auto char *parent = local_volume_parent(entry->volume);
+    return is_stored(entry) && (!strcmp(parent, path) || trash_store_disk(parent) == disk);
+}
+
 /* Of the stored entries on the disk of a path. */
 static struct usage usage_at(const struct trash *t, const char *path)
 {
     struct usage usage = {0};
     uint64_t disk = trash_store_disk(path);
     for (struct trash_entry *entry = t->entries; entry && disk; entry = entry->next) {
-        mem_auto char *parent = local_volume_parent(entry->volume);
-        if (entry->state != TRASH_STORED || (strcmp(parent, path) != 0 && trash_store_disk(parent) != disk))
+        if (!is_stored_at(entry, path, disk))
             continue;
         usage.oldest = usage.oldest ?: entry;
         usage.bytes += (uint64_t)entry->bytes;
@@ -120,12 +131,26 @@ static uint64_t limit_at(const char *path)
     return statvfs(path, &fs) == 0 && fs.f_blocks ? disk_space_share(&fs, TRASH_DISK_PERCENT) : UINT64_MAX;
 }
 
-static void enforce_limit(struct trash *t, const char *path)
+/* The next entry to purge from the disk of a path; NULL: the trash is within its limits. */
+static struct trash_entry *find_excess(const struct trash *t, const char *path)
 {
     struct usage usage = usage_at(t, path);
-    while ((usage.bytes > limit_at(path) || usage.count > TRASH_ENTRIES_MAX) &&
-           try_purge(t, usage.oldest, EVENT_WARNING, "because the trash is full"))
-        usage = usage_at(t, path);
+    if (usage.count <= TRASH_ENTRIES_MAX)
+        return usage.bytes > limit_at(path) ? usage.oldest : NULL;
+    struct trash_entry *entries[TRASH_ENTRIES_MAX + 1];
+    uint64_t disk = trash_store_disk(path);
+    size_t count = 0;
+    for (struct trash_entry *entry = t->entries; entry && count <= TRASH_ENTRIES_MAX; entry = entry->next)
+        if (is_stored_at(entry, path, disk))
+            entries[count++] = entry;
+    return trash_surplus_entry(entries, count);
+}
+
+static void enforce_limit(struct trash *t, const char *path, const atomic_bool *stop)
+{
+    for (struct trash_entry *entry; !*stop && (entry = find_excess(t, path));)
+        if (!try_purge(t, entry, EVENT_WARNING, "because the trash is full"))
+            break;
 }
 
 static bool is_disk_low(const struct trash_entry *entry)
@@ -147,7 +172,7 @@ static int64_t purge_due(struct trash *t)
         next = entry->next;
         if (entry->state == TRASH_PURGING)
             try_purge(t, entry, EVENT_NORMAL, "after an interrupted attempt");
-        else if (entry->state != TRASH_STORED)
+        else if (!is_stored(entry))
             continue;
         else if (!remaining_us)
             try_purge(t, entry, EVENT_NORMAL, "because it has expired");
@@ -177,7 +202,8 @@ static int revert_arrivals(struct trash *t, const char *name, struct err *err)
 }
 
 /* A volume that can never fit pushes out no others. */
-static int add(struct trash *t, const json_t *volume, int64_t bytes, int64_t retention_us, struct err *err)
+static int add(struct trash *t, const json_t *volume, int64_t bytes, int64_t retention_us,
+               const atomic_bool *stop, struct err *err)
 {
     mem_auto char *parent = local_volume_parent(volume);
     if ((uint64_t)bytes > limit_at(parent))
@@ -196,7 +222,7 @@ static int add(struct trash *t, const json_t *volume, int64_t bytes, int64_t ret
     if (rc)
         return revert_arrivals(t, kube_name(volume), err) ?: rc;
     log_info("storage", "moved the data of volume %s to the trash", kube_name(volume));
-    enforce_limit(t, parent);
+    enforce_limit(t, parent, stop);
     return 0;
 }
 
@@ -212,22 +238,28 @@ static int find_retention(struct trash *t, const json_t *volume, int64_t *us, st
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-static int take(struct trash *t, const json_t *volume, int64_t retention_us, const atomic_bool *stop,
-                struct err *err)
+static int take(struct trash *t, const json_t *volume, int64_t retention_us,
+                const struct trash_caller *caller, struct err *err)
 {
     if (size_limit_shrink(volume, err))
         return err->code;
-    int64_t bytes = trash_store_measure(volume, stop);
-    if (*stop)
-        return err_set(err, ERR_CONFLICT, "node %s is stopping", t->node);
+    int64_t bytes = trash_store_measure(volume, caller->stop);
+    int rc = *caller->stop ? err_set(err, ERR_CONFLICT, "node %s is stopping", t->node)
+                           : caller->confirm(caller->arg, volume, err);
+    if (rc) {
+        struct err cause;
+        if (size_limit_reallocate(volume, &cause))
+            log_warn("storage", "volume %s is not fully allocated: %s", kube_name(volume), cause.message);
+        return rc;
+    }
     pthread_mutex_lock(&t->lock);
-    int rc = add(t, volume, bytes, retention_us, err);
+    rc = add(t, volume, bytes, retention_us, caller->stop, err);
     pthread_mutex_unlock(&t->lock);
     return rc;
 }
 
 /* A stale directory may be empty, and must not come back as the volume's data. */
-int trash_offer(struct trash *t, const json_t *volume, const atomic_bool *stop, struct err *err)
+int trash_offer(struct trash *t, const json_t *volume, const struct trash_caller *caller, struct err *err)
 {
     int64_t retention_us = 0;
     pthread_mutex_lock(&t->lock);
@@ -236,7 +268,7 @@ int trash_offer(struct trash *t, const json_t *volume, const atomic_bool *stop, 
     rc = rc ?: find_retention(t, volume, &retention_us, err);
     if (rc || !retention_us || !trash_store_has_data(volume) || kept_volume_is_stale(volume))
         return rc;
-    rc = take(t, volume, retention_us, stop, err);
+    rc = take(t, volume, retention_us, caller, err);
     if (rc != ERR_TOO_LARGE)
         return rc;
     event_record_kind(t->events, "v1", "PersistentVolume", volume, EVENT_WARNING, "VolumePurged",
@@ -249,7 +281,7 @@ static void reclaim(void *arg, const struct disk_demand *demand)
 {
     struct trash *t = arg;
     pthread_mutex_lock(&t->lock);
-    for (uint64_t lacking; t->entries && (lacking = demand->lacking(demand));) {
+    for (uint64_t lacking; t->entries && !t->stopping && (lacking = demand->lacking(demand));) {
         struct usage usage = usage_at(t, demand->path);
         if (usage.bytes < lacking || !try_purge(t, usage.oldest, EVENT_WARNING, LOW_ON_SPACE))
             break;
@@ -262,7 +294,7 @@ static int64_t run(struct task *task)
     struct trash *t = (struct trash *)task;
     struct err err;
     pthread_mutex_lock(&t->restoring);
-    if (trash_settle_restores(t, &err))
+    if (trash_settle_restores(t, NULL, &err))
         log_warn("storage", "cannot finish a restore from the trash: %s", err.message);
     pthread_mutex_unlock(&t->restoring);
     pthread_mutex_lock(&t->lock);

@@ -24,9 +24,19 @@ struct trash_options {
 struct trash *trash_start(const struct trash_options *options);
 void trash_stop(struct trash *t); /* NULL is fine */
 
+struct trash_caller {
+    const atomic_bool *stop; /* ends the offer early */
+    /* Fails if the volume is no longer to be deleted. Called after measuring, which can take minutes. */
+    int (*confirm)(void *arg, const json_t *volume, struct err *err);
+    void *arg;
+};
+
 /* Offers the data of a volume that is due for deletion, and that no pod uses. After a success, the caller
- * deletes whatever is still at the volume's path. After a failure it deletes nothing, and tries again. *stop
- * ends it early. */
-int trash_offer(struct trash *t, const json_t *volume, const atomic_bool *stop, struct err *err);
+ * deletes whatever is still at the volume's path. After a failure it deletes nothing, and tries again. */
+int trash_offer(struct trash *t, const json_t *volume, const struct trash_caller *caller, struct err *err);
+
+/* For a volume that exists. If a restore created it, but timed out and put the data back, this moves the data
+ * to the volume. After a failure the caller tries again. */
+int trash_finish_late_restore(struct trash *t, const json_t *volume, struct err *err);
 
 #endif

@@ -37,8 +37,9 @@ int trash_purge(struct trash *t, struct trash_entry *entry, const char *event_ty
                 struct err *err);
 int trash_forget(struct trash *t, struct trash_entry *entry, struct err *err);
 
-/* With `restoring` held. Completes or reverses the restores that were interrupted. */
-int trash_settle_restores(struct trash *t, struct err *err);
+/* With `restoring` held. Completes or reverses the restores that were interrupted. name NULL: those of all
+ * volumes; one that fails does not stop the others. */
+int trash_settle_restores(struct trash *t, const char *name, struct err *err);
 
 int trash_serve(void *trash, const json_t *question, struct sink answer, struct err *err);
 

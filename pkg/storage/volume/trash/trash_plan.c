@@ -45,6 +45,23 @@ static const char *claim_field(const json_t *volume, const char *name)
     return json_str_or_empty(volume, "spec", "claimRef", name);
 }
 
+struct trash_entry *trash_surplus_entry(struct trash_entry *const *entries, size_t count)
+{
+    json_auto_t *counts = json_object();
+    struct trash_entry *surplus = NULL;
+    json_int_t most = 0;
+    for (size_t i = count; i-- > 0;) {
+        const char *namespace = claim_field(entries[i]->volume, "namespace");
+        json_int_t seen = json_integer_value(json_object_get(counts, namespace)) + 1;
+        json_object_set_new(counts, namespace, json_integer(seen));
+        if (seen >= most) {
+            most = seen;
+            surplus = entries[i];
+        }
+    }
+    return surplus;
+}
+
 static const char *first_uid(const json_t *volume)
 {
     return kube_annotation(volume, TRASH_RESTORED_FROM) ?: kube_uid(volume);
@@ -95,6 +112,9 @@ json_t *trash_restored_volume(const struct trash_entry *entry, const json_t *cla
                                       claim_field(old, "name"));
     mem_auto char *name = mem_printf("%.*s", LOCAL_DIRECTORY_NAME_MAX, whole);
     json_t *volume = with_path(old, name);
+    json_t *host_path = json_at(volume, "spec", "hostPath");
+    if (host_path) /* a pod must wait for the data, not create an empty directory */
+        json_set_str(host_path, "type", "Directory");
     json_object_set_new(json_object_get(volume, "metadata"), "finalizers",
                         json_pack("[s]", STORAGE_DATA_FINALIZER));
     json_object_set_new(json_object_get(volume, "spec"), "claimRef", local_volume_claim_ref(claim));

@@ -43,6 +43,9 @@ int64_t trash_retention_us(const json_t *volume, const json_t *class, const json
 /* The time until the entry expires; 0: it has. */
 int64_t trash_remaining_us(const struct trash_entry *entry, const struct trash_time *now);
 
+/* Of entries that are too many, oldest first, the one to purge: the oldest of the namespace with the most. */
+struct trash_entry *trash_surplus_entry(struct trash_entry *const *entries, size_t count);
+
 /* What is kept of a deleted PersistentVolume. */
 json_t *trash_volume_record(const json_t *volume);
 /* Whether two PersistentVolumes stand for the same data of the same namespace, across deletions and restores.

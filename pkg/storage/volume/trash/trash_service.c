@@ -11,6 +11,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "object/storage.h"
+#include "object/storage_trash.h"
 #include "volume/claim_volume.h"
 #include "volume/local/local_volume_plan.h"
 #include "volume/local/path_link.h"
@@ -23,10 +24,10 @@
 
 /* ---- interrupted restores ---- */
 
-static struct trash_entry *find_restoring(struct trash *t)
+static struct trash_entry *next_restoring(struct trash *t, const struct trash_entry *after)
 {
     pthread_mutex_lock(&t->lock);
-    struct trash_entry *entry = t->entries;
+    struct trash_entry *entry = after ? after->next : t->entries;
     while (entry && entry->state != TRASH_RESTORING)
         entry = entry->next;
     pthread_mutex_unlock(&t->lock);
@@ -39,26 +40,77 @@ static bool has_data(const struct trash_entry *entry)
     return entry->state == TRASH_STORED && trash_store_has_data(stored);
 }
 
+static int missing(const struct trash *t, const json_t *volume, struct err *err)
+{
+    return err_set(
+        err, ERR_UNAVAILABLE,
+        "node %s cannot find volume %s in its trash: mount the disk, or purge the volume if it is lost",
+        t->node, kube_name(volume));
+}
+
 /* The volume is created last. It may also have been deleted again since, which leaves no data to put back. */
 static int settle(struct trash *t, struct trash_entry *entry, const json_t *current, struct err *err)
 {
-    json_auto_t *restored = trash_restored_volume(entry, NULL);
-    bool complete = trash_same_data(current, entry->volume) && trash_store_has_data(restored);
+    bool taken_out = trash_store_is_taken_out(entry);
+    if (!taken_out && trash_store_is_missing(entry))
+        return missing(t, entry->volume, err);
+    bool complete = taken_out && trash_same_data(current, entry->volume);
     if (!complete && trash_store_put_back(t->dir, entry, err))
         return err->code;
     return has_data(entry) ? 0 : trash_forget(t, entry, err);
 }
 
-int trash_settle_restores(struct trash *t, struct err *err)
+int trash_settle_restores(struct trash *t, const char *name, struct err *err)
 {
-    int rc = 0;
-    for (struct trash_entry *entry; !rc && (entry = find_restoring(t));) {
+    int failed = 0;
+    for (struct trash_entry *entry = next_restoring(t, NULL), *next; entry; entry = next) {
         json_auto_t *current = NULL;
-        rc = trash_get_volume(t, kube_name(entry->volume), &current, err);
+        struct err cause;
+        next = next_restoring(t, entry);
+        if (name && strcmp(kube_name(entry->volume), name) != 0)
+            continue;
+        int rc = trash_get_volume(t, kube_name(entry->volume), &current, &cause);
         pthread_mutex_lock(&t->lock);
-        rc = rc ?: settle(t, entry, current, err);
+        rc = rc ?: settle(t, entry, current, &cause);
         pthread_mutex_unlock(&t->lock);
+        if (rc)
+            failed = err_set(err, rc, "%s", cause.message);
     }
+    return failed;
+}
+
+static bool is_restored_as(const struct trash_entry *entry, const json_t *volume)
+{
+    if (entry->state == TRASH_PURGING || !trash_same_data(entry->volume, volume))
+        return false;
+    json_auto_t *restored = trash_restored_volume(entry, NULL);
+    return !strcmp(local_volume_path(restored), local_volume_path(volume));
+}
+
+/* The lock is held. */
+static int hand_over(struct trash *t, struct trash_entry *entry, const json_t *volume, struct err *err)
+{
+    json_auto_t *stored = trash_stored_volume(entry);
+    if (!has_data(entry))
+        return err_set(err, ERR_CONFLICT, "its restore from the trash is not finished");
+    if (size_limit_reallocate(stored, err) || trash_store_take_out(t->dir, entry, err))
+        return err->code;
+    if (path_link_make(volume, err))
+        log_warn("storage", "volume %s has no readable path: %s", kube_name(volume), err->message);
+    log_info("storage", "restored volume %s from the trash", kube_name(volume));
+    return trash_forget(t, entry, err);
+}
+
+int trash_finish_late_restore(struct trash *t, const json_t *volume, struct err *err)
+{
+    if (!kube_annotation(volume, TRASH_RESTORED_FROM))
+        return 0;
+    pthread_mutex_lock(&t->lock);
+    struct trash_entry *entry = t->entries;
+    while (entry && !is_restored_as(entry, volume))
+        entry = entry->next;
+    int rc = entry ? hand_over(t, entry, volume, err) : 0;
+    pthread_mutex_unlock(&t->lock);
     return rc;
 }
 
@@ -74,8 +126,17 @@ static struct trash_entry *find_data(const struct trash *t, const json_t *volume
     return found;
 }
 
-static int gone(const struct trash *t, const json_t *volume, struct err *err)
+static bool is_missing(const struct trash_entry *entry)
 {
+    return (entry->state == TRASH_STORED || entry->state == TRASH_RESTORING) && trash_store_is_missing(entry);
+}
+
+/* Why find_data found nothing. The lock is held. */
+static int no_data(const struct trash *t, const json_t *volume, struct err *err)
+{
+    for (const struct trash_entry *entry = t->entries; entry; entry = entry->next)
+        if (trash_same_data(entry->volume, volume) && is_missing(entry))
+            return missing(t, volume, err);
     return err_set(err, ERR_GONE, "the data of volume %s is not in the trash of node %s", kube_name(volume),
                    t->node);
 }
@@ -83,7 +144,8 @@ static int gone(const struct trash *t, const json_t *volume, struct err *err)
 /* *restored stays NULL unless the volume was created again. */
 static int find_restored(struct trash *t, const json_t *old, json_t **restored, struct err *err)
 {
-    int rc = trash_get_volume(t, kube_name(old), restored, err);
+    int rc =
+        trash_settle_restores(t, kube_name(old), err) ?: trash_get_volume(t, kube_name(old), restored, err);
     if (rc || !*restored)
         return rc;
     if (!trash_same_data(*restored, old))
@@ -100,9 +162,10 @@ static int check(struct trash *t, const json_t *old, struct err *err)
     json_auto_t *restored = NULL;
     int rc = find_restored(t, old, &restored, err);
     pthread_mutex_lock(&t->lock);
-    bool found = restored || find_data(t, old);
+    if (!rc && !restored && !find_data(t, old))
+        rc = no_data(t, old, err);
     pthread_mutex_unlock(&t->lock);
-    return rc || found ? rc : gone(t, old, err);
+    return rc;
 }
 
 /* A newer volume may have taken the path of pathPattern, and the data matters more than its second name. */
@@ -135,7 +198,7 @@ static int restore(struct trash *t, const json_t *old, const json_t *claim, stru
     struct trash_entry *entry = find_data(t, old);
     json_auto_t *volume = entry ? trash_restored_volume(entry, claim) : NULL;
     bool done = restored && strcmp(local_volume_path(restored), local_volume_path(volume)) != 0;
-    int rc = done ? 0 : entry ? trash_store_take_out(t->dir, entry, err) : gone(t, old, err);
+    int rc = done ? 0 : entry ? trash_store_take_out(t->dir, entry, err) : no_data(t, old, err);
     pthread_mutex_unlock(&t->lock);
     if (rc || done)
         return rc;
@@ -144,7 +207,7 @@ static int restore(struct trash *t, const json_t *old, const json_t *claim, stru
     log_info("storage", "restored volume %s from the trash", kube_name(volume));
     event_record_kind(t->events, "v1", "PersistentVolumeClaim", claim, EVENT_NORMAL, "RestoredFromTrash",
                       "Restored volume %s from the trash of node %s", kube_name(volume), t->node);
-    return trash_settle_restores(t, err);
+    return trash_settle_restores(t, kube_name(old), err);
 }
 
 /* The claim was created on another node a moment ago. The binder would release a volume that arrived before
@@ -173,16 +236,24 @@ static int list(struct trash *t, const json_t *filter, bool purges, struct sink 
     json_auto_t *items = json_array();
     struct trash_time now = trash_now();
     int rc = 0;
+    trash_settle_restores(t, NULL, err); /* the periodic check logs failures */
     pthread_mutex_lock(&t->lock);
-    for (struct trash_entry *entry = t->entries, *next; entry && !rc; entry = next) {
+    for (struct trash_entry *entry = t->entries, *next; entry && !t->stopping; entry = next) {
         next = entry->next;
-        if (!trash_matches(entry, filter) || !(has_data(entry) || (purges && entry->state == TRASH_PURGING)))
+        if (!trash_matches(entry, filter))
             continue;
-        json_array_append_new(items, trash_describe(entry, &now));
-        if (purges)
-            rc = trash_purge(t, entry, EVENT_NORMAL, "on request", err);
+        if (has_data(entry) || is_missing(entry) || (purges && entry->state == TRASH_PURGING)) {
+            json_array_append_new(items, trash_describe(entry, &now));
+            if (purges)
+                rc = trash_purge(t, entry, EVENT_NORMAL, "on request", err) ?: rc;
+        } else if (purges && entry->state == TRASH_RESTORING) {
+            rc = err_set(err, ERR_CONFLICT, "the restore of volume %s is not finished",
+                         kube_name(entry->volume));
+        }
     }
     pthread_mutex_unlock(&t->lock);
+    if (t->stopping)
+        return err_set(err, ERR_UNAVAILABLE, "node %s is stopping", t->node);
     return rc ?: peer_rpc_write_json(answer, items, err);
 }
 
@@ -203,7 +274,7 @@ int trash_serve(void *trash, const json_t *question, struct sink answer, struct 
 {
     struct trash *t = trash;
     pthread_mutex_lock(&t->restoring);
-    int rc = trash_settle_restores(t, err) ?: dispatch(t, question, answer, err);
+    int rc = dispatch(t, question, answer, err);
     pthread_mutex_unlock(&t->restoring);
     return rc;
 }

@@ -151,6 +151,19 @@ bool trash_store_has_data(const json_t *volume)
     return !is_absent(local_volume_path(volume)) && !(image && is_absent(image));
 }
 
+bool trash_store_is_missing(const struct trash_entry *entry)
+{
+    mem_auto char *parent = local_volume_parent(entry->volume);
+    mem_auto char *own = mem_printf("%s/.trash/%s", parent, entry->id);
+    return is_absent(own);
+}
+
+bool trash_store_is_taken_out(const struct trash_entry *entry)
+{
+    json_auto_t *stored = trash_stored_volume(entry), *restored = trash_restored_volume(entry, NULL);
+    return trash_store_has_data(restored) && is_absent(local_volume_path(stored));
+}
+
 int64_t trash_store_measure(const json_t *volume, const atomic_bool *stop)
 {
     mem_auto char *image = size_limit_image_file(volume);
@@ -212,6 +225,8 @@ int trash_store_take_out(const char *dir, struct trash_entry *entry, struct err 
 int trash_store_put_back(const char *dir, struct trash_entry *entry, struct err *err)
 {
     json_auto_t *restored = trash_restored_volume(entry, NULL);
+    if (!trash_store_is_taken_out(entry))
+        rmdir(local_volume_path(restored)); /* an empty directory that something else has created */
     if (trash_store_has_data(restored) && size_limit_shrink(restored, err))
         return err->code;
     return move_in(dir, entry, restored, err);
@@ -222,6 +237,8 @@ int trash_store_purge(const char *dir, struct trash_entry *entry, struct err *er
 {
     json_auto_t *stored = trash_stored_volume(entry);
     mem_auto char *parent = local_volume_parent(entry->volume);
+    if (trash_store_is_missing(entry))
+        return trash_store_forget(dir, entry, err);
     if (set_state(dir, entry, TRASH_PURGING, err) || size_limit_end(stored, err))
         return err->code;
     if (tree_remove(local_volume_path(stored)) != 0)

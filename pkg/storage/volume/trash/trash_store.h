@@ -21,6 +21,10 @@ void trash_entry_free(struct trash_entry *entry);
 /* Whether all parts of a volume's data are at its path, and the disk space that they take. */
 bool trash_store_has_data(const json_t *volume);
 int64_t trash_store_measure(const json_t *volume, const atomic_bool *stop);
+/* Whether .trash/ID itself is absent, as it is while the disk is not mounted. */
+bool trash_store_is_missing(const struct trash_entry *entry);
+/* Whether the data is at the restored volume's path, and no longer in the trash. */
+bool trash_store_is_taken_out(const struct trash_entry *entry);
 /* Identifies the file system of a file or directory; 0: it cannot be opened. */
 uint64_t trash_store_disk(const char *path);
 

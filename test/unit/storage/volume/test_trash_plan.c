@@ -72,6 +72,7 @@ static void test_a_restored_volume(void **state)
     assert_string_equal(local_volume_path(stored), "/disk/.trash/id/pv_0");
     assert_string_equal(local_volume_path(restored), "/disk/pv_id_shop_db");
     assert_true(storage_is_for(restored, claim) && kube_has_finalizer(restored, STORAGE_DATA_FINALIZER));
+    assert_string_equal(json_str_or_empty(restored, "spec", "hostPath", "type"), "Directory");
     assert_false(kube_deleting(restored));
     assert_null(kube_annotation(restored, STORAGE_COPIES));
     assert_null(kube_annotation(restored, STORAGE_GIVEN_UP));
@@ -82,7 +83,18 @@ static void test_a_restored_volume(void **state)
     assert_false(trash_same_data(restored, rebound));
 }
 
+static void test_the_namespace_with_most_entries_loses_one(void **state)
+{
+    (void)state;
+    json_auto_t *shop = deleted_volume("1", "shop"), *ci = deleted_volume("2", "ci");
+    struct trash_entry db = {.volume = shop}, older = {.volume = ci}, newer = {.volume = ci};
+    struct trash_entry *entries[] = {&db, &older, &newer};
+    assert_ptr_equal(trash_surplus_entry(entries, 3), &older);
+    assert_ptr_equal(trash_surplus_entry(entries, 2), &db);
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_the_namespace_with_most_entries_loses_one),
     cmocka_unit_test(test_what_is_kept),
     cmocka_unit_test(test_expiry_survives_clock_jumps_and_reboots),
     cmocka_unit_test(test_a_restored_volume),
