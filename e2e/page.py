@@ -120,7 +120,7 @@ def tour(page: Browser) -> None:
     page.sees('{"nodeName":"hr"}')
     page.click("Delete")
     page.confirm("Delete")
-    page.sees("No Crates here")
+    page.sees("Deleted Crate apples.", "No Crates here")
     page.go(f"/crates.page.example/{NS}/apples")
     page.sees("system:admin deleted it")
     page.click("Recent changes")

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from browser import Browser, kubectl
-from selenium.webdriver import Keys
+from selenium.webdriver import ActionChains, Keys
 
 NS = os.environ["NS"]
 MARKUP = "<img src=x onerror=alert(1)>"
@@ -101,7 +101,8 @@ def essentials(page: Browser) -> None:
     values = {"Name": "count", "Image": BUSYBOX, "Schedule": "0 0 29 2 *", "Command": "seq 3000"}
     create_by_form(page, "cronjobs.batch", values)
     page.click("CronJob count")
-    page.click("Run now")
+    run = page.until("the button", lambda: page.driver.find_element("xpath", '//button[.="Run now"]'))
+    ActionChains(page.driver).double_click(run).perform()
     page.sees("count-manual-", "Complete")
     (job,) = names("jobs")
     page.click(job)

@@ -79,23 +79,33 @@ class Scale extends Component {
   }
 }
 
+// A new screen clears the notice, so the caller has to wait for it.
+const goTo = hash => new Promise(arrived => {
+  addEventListener('hashchange', arrived, {once: true});
+  location.hash = hash;
+});
+
 async function perform({title, dialog, caution, run, done, leaves}, subject) {
   const {kind, name} = subject;
   const what = `${kind.kind} ${name}`;
   if (dialog) return openDialog(`${title} ${what}`, close => h(dialog, {...subject, close}));
+  const here = location.hash;
   const finish = async () => {
     await run(subject);
-    if (leaves) location.hash = `#/${kind.id}`;
+    if (leaves && location.hash === here) await goTo(`#/${kind.id}`);
     return `${done} ${what}.`;
   };
   return caution ? confirmDialog({title: `${title} ${what}?`, body: caution(kind), action: title, danger: true, run: finish}) : finish();
 }
 
+// The second click of a double click would start a second Job, or take a cordon back.
+const once = action => event => (event.detail > 1 ? undefined : action());
+
 export const objectActions = subject => [
   subject.kind.parts.includes('scale') && allowed('patch', 'scale')(subject) &&
     h(Scale, {path: `${subject.path}/scale`, replicas: subject.object.spec?.replicas}),
   actionsOf(subject).filter(({fits}) => !fits || fits(subject.object))
-    .map(action => button(action.title, () => perform(action, subject), action.caution && 'danger')),
+    .map(action => button(action.title, once(() => perform(action, subject)), action.caution && 'danger')),
 ];
 
 // ---- on the rows of a list ----
