@@ -12,12 +12,13 @@ import tempfile
 from pathlib import Path
 
 FIRST_SCREEN_MAX = 200 * 1024  # before compression
+OVERVIEW_PANELS = ("graphs-figures.js", "graphs.css", "diagnosis.js", "diagnosis.css")
 TYPES = {".html": "text/html", ".svg": "image/svg+xml", ".css": "text/css", ".js": "text/javascript"}
 OPTIONS = "--bundle --splitting --minify --format=esm --log-level=warning --outdir=out --metafile=meta.json"
 
 
-def bundle(esbuild: str, modules: str, folder: Path) -> tuple[dict[str, bytes], list[str]]:
-    """Returns the scripts and style sheets by name, and the names of the scripts that app.js needs to start."""
+def bundle(esbuild: str, modules: str, folder: Path) -> tuple[dict[str, bytes], dict[str, list[str]]]:
+    """Returns the scripts and style sheets by name, and for each entry point its file and the chunks that it needs."""
     style = min(Path(modules, "xterm").glob("*/xterm.css"))  # its folder differs between releases
     with tempfile.TemporaryDirectory() as work:
         # The names of chunks depend on the paths of their sources, and must not depend on where the build runs.
@@ -27,8 +28,13 @@ def bundle(esbuild: str, modules: str, folder: Path) -> tuple[dict[str, bytes], 
         alias = f"--alias:xterm-style={style.relative_to(modules)}"
         subprocess.check_call([esbuild, *entries, *OPTIONS.split(), "--preserve-symlinks", alias], cwd=work)
         files = {path.name: path.read_bytes() for path in Path(work, "out").iterdir()}
-        imports = json.loads(Path(work, "meta.json").read_text())["outputs"]["out/app.js"]["imports"]
-    return files, [Path(entry["path"]).name for entry in imports if entry["kind"] == "import-statement"]
+        outputs = json.loads(Path(work, "meta.json").read_text())["outputs"]
+    needs = {}
+    for path, output in outputs.items():
+        if "entryPoint" in output:
+            chunks = [entry["path"] for entry in output["imports"] if entry["kind"] == "import-statement"]
+            needs[Path(output["entryPoint"]).name] = [Path(file).name for file in (path, *chunks)]
+    return files, needs
 
 
 def c_table(files: dict[str, bytes]) -> str:
@@ -45,12 +51,13 @@ def c_table(files: dict[str, bytes]) -> str:
 
 def main() -> None:
     esbuild, modules, folder, output = sys.argv[1:]
-    files, chunks = bundle(esbuild, modules, Path(folder))
+    files, needs = bundle(esbuild, modules, Path(folder))
     # Preloading saves the round trip in which the browser would learn of the chunks from app.js.
-    preloads = "".join(f'  <link rel="modulepreload" href="/ui/{name}">\n' for name in chunks)
+    preloads = "".join(f'  <link rel="modulepreload" href="/ui/{name}">\n' for name in needs["app.js"][1:])
     files["index.html"] = Path(folder, "index.html").read_text().replace("</head>", f"{preloads}</head>").encode()
     files["icon.svg"] = Path(folder, "icon.svg").read_bytes()
-    size = sum(len(files[name]) for name in ("index.html", "icon.svg", "app.css", "app.js", *chunks))
+    first = {name for entry in ("app.js", "app.css", *OVERVIEW_PANELS) for name in needs[entry]}
+    size = sum(len(files[name]) for name in ("index.html", "icon.svg", *first))
     if size > FIRST_SCREEN_MAX:
         sys.exit(f"the dashboard's first screen has {size} bytes, more than {FIRST_SCREEN_MAX}: see ui/screens.js")
     Path(output).write_text(c_table(files))

@@ -6,7 +6,7 @@ import time
 from pathlib import Path
 
 from browser import Browser, kubectl
-from page_manage import essentials, nodes, objects
+from page_manage import essentials, nodes, objects, overview
 from page_screens import SCENES
 from selenium.webdriver import Keys
 
@@ -197,6 +197,9 @@ def first(page: Browser) -> None:
     print(f"by the link, in a new browser: {page.until('the overview', lambda: page.value('window.drawn')):.0f} ms")
     times = []
     for _ in range(5):
+        # Otherwise the node would still work on the previous visit.
+        answered = page.until("the diagnosis", lambda: page.value(ANSWERED.replace("/troubles", "/diagnosis?")))
+        print(f"  diagnosis after {answered:.0f} ms")
         page.driver.get("about:blank")
         page.driver.execute_cdp_cmd("Network.clearBrowserCache", {})
         page.driver.get(sys.argv[2].split("#")[0])
@@ -231,7 +234,7 @@ def diagnosis(page: Browser) -> None:
 
 
 def main() -> None:
-    scenes = (short, tour, merge, crowd, first, failover, objects, nodes, diagnosis, *SCENES)
+    scenes = (short, tour, merge, crowd, first, failover, objects, nodes, overview, diagnosis, *SCENES)
     scene = {scene.__name__: scene for scene in scenes}[sys.argv[1]]
     page = Browser()
     try:

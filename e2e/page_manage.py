@@ -3,6 +3,7 @@
 import base64
 import json
 import os
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -301,6 +302,7 @@ def phone(page: Browser) -> None:
 def on_demand(page: Browser) -> None:
     """The first screen is small, and a module that fails to load later says so."""
     page.sees("healthy")
+    page.until("the panels", lambda: not page.value("document.querySelector('.loading')"))
     files = "performance.getEntriesByType('resource').filter(file => file.name.startsWith(origin + '/ui/'))"
     assert 0 < page.value(f"{files}.reduce((sum, file) => sum + file.decodedBodySize, 0)") < 200 * 1024
     page.driver.execute_cdp_cmd("Network.enable", {})
@@ -345,6 +347,36 @@ def bulk(page: Browser) -> None:
     assert {"good", "last", "odd"} & set(names("configmaps")) == {"good", "last"}
 
 
+def bulk_undo(page: Browser) -> None:
+    """A bulk action is one change."""
+    page.fill("Filter", "")
+    for name in ("last", "raced"):
+        box = page.field(f"Select {name}")
+        if not box.is_selected():
+            box.click()
+    page.click("Delete")
+    page.confirm("Delete")
+    page.sees("Deleted 2 ConfigMaps.")
+    page.click("Recently deleted")
+    page.click("Undo", beside="raced")
+    page.confirm("Carry out")
+    page.sees("Undone.")
+    assert {"last", "raced"} <= set(names("configmaps"))
+
+
+def every_screen(page: Browser, user: str = "admin") -> None:
+    """Whatever the menu offers is permitted, and fits a phone."""
+    page.device(390, 760, "dark")
+    for place in page.value("[...document.querySelectorAll('.links a')].map(link => link.hash)"):
+        page.go(place)
+        shown = f"""document.querySelector('.links [aria-current]').hash === '{place}' &&
+          document.querySelector('h1') && !document.querySelector('.loading')"""
+        page.until(place, partial(page.value, shown))
+        page.look(f"{user}-{place[2:] or 'overview'}")
+        assert not page.value("document.querySelector('[role=alert]')"), page.text()
+    page.device(1200, 760)
+
+
 def clerk(page: Browser) -> None:
     """May view the namespace, and create and delete only ConfigMaps."""
     page.click("Sign out")
@@ -363,11 +395,36 @@ def clerk(page: Browser) -> None:
     text = page.code("kind: Deployment")
     page.paste("changed")
     assert page.code("") == text and "Review and save" not in page.text()
+    every_screen(page, "clerk")
 
 
 def objects(page: Browser) -> None:
-    for part in (on_demand, paste_kinds, summaries, paste_mistakes, forms, logs, keyboard, long_text, phone, bulk, clerk):
-        part(page)
+    on_demand(page)
+    paste_kinds(page)
+    summaries(page)
+    paste_mistakes(page)
+    forms(page)
+    logs(page)
+    keyboard(page)
+    long_text(page)
+    phone(page)
+    bulk(page)
+    bulk_undo(page)
+    every_screen(page)
+    clerk(page)
+
+
+def overview(page: Browser) -> None:
+    page.device(1280, 920)
+    page.sees("1 problem needs attention", "postgres-old", "Network in")
+    page.look("dashboard")
+    page.click("Undo this change")
+    page.confirm("Carry out")
+    page.sees("No problems found")
+    kubectl("expose", "deployment", "web", "--port=80")
+    kubectl("set", "selector", "service", "web", "app=wbe")
+    page.sees("The diagnosis has found a problem", "Service shop/web")
+    assert "No problems found" not in page.text()
 
 
 def migrate(page: Browser) -> None:

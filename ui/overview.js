@@ -13,12 +13,13 @@ const TILES = [
 ];
 
 function verdict({troubles, all}, namespace) {
-  const tone = !all ? 'good' : troubles[0].urgent ? 'bad' : 'warn';
-  return h('div.verdict', {role: 'status'},
-    h('span.seal', {class: tone}, icon(all ? 'bad' : 'good')),
+  const banner = (look, title) => h('div.verdict', {role: 'status', class: look},
+    h('span.seal', null, icon(look === 'good' ? 'good' : 'bad')),
     h('div', null,
-      h('h1', null, all ? `${counted(all, 'problem')} need${all === 1 ? 's' : ''} attention` : 'No problems found'),
+      h('h1', null, title),
       h('p.muted', null, namespace ? `In the namespace ${namespace}` : 'In all parts of the cluster that you have access to')));
+  if (all) return banner(troubles[0].urgent ? 'bad' : 'warn', `${counted(all, 'problem')} need${all === 1 ? 's' : ''} attention`);
+  return [banner('good', 'No problems found'), banner('warn diagnosed', 'The diagnosis has found a problem')];
 }
 
 const trouble = ({title, detail, urgent, count, object}) =>
@@ -41,7 +42,7 @@ export function Overview({self, namespace}) {
       survey.troubles.map(trouble),
       survey.all > survey.troubles.length && h('li.muted', null, `and ${number(survey.all - survey.troubles.length)} more`)),
     h('div.tiles', null, TILES.map(([title, id]) => tile(title, id, survey.counts[id.split('.')[0]]))),
-    panels(OVERVIEW_PANELS, {self, namespace}),
+    h('div', {key: 'panels'}, panels(OVERVIEW_PANELS, {self, namespace})),
     may('list', kinds.get('events'), namespace) && section('Recent warnings', h('div.brief', null, events(namespace, 'type=Warning', 6))),
   ]);
 }

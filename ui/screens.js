@@ -19,6 +19,7 @@ export const SCREENS = {
     {id: '', title: 'Overview'},
     {id: 'diagnosis', title: 'Diagnosis', view: lazy(() => import('./diagnosis.js'), 'Diagnosis', 'diagnosis.css')},
     {id: 'graphs', title: 'Graphs', when: hasGraphs, view: lazy(() => import('./graphs.js'), 'GraphsScreen', 'graphs.css')},
+    list('nodes', 'Nodes'),
   ],
   Workloads: [
     list('pods', 'Pods'),
@@ -45,7 +46,6 @@ export const SCREENS = {
     {id: 'merges', title: 'Merges', when: mayList('mergereports.katena.io'), view: lazy(() => import('./merges.js'), 'Merges')},
   ],
   Cluster: [
-    list('nodes', 'Nodes'),
     list('namespaces', 'Namespaces'),
     list('events', 'Events'),
     {id: 'backups', title: 'Backups', when: () => may('*', {group: '*', resource: '*'}) && mayPath('get', '/katena/v1/backups'),
@@ -64,9 +64,10 @@ export const CREATE = {
 };
 
 // Panels of the overview, below the tiles. A panel draws its own section(), or nothing. Props: {self, namespace}
+// They are part of the first screen, so cmake/bundle_page.py lists them too.
 export const OVERVIEW_PANELS = [
-  {when: mayList('pods'), view: lazy(() => import('./diagnosis.js'), 'DiagnosisPanel', 'diagnosis.css')},
   figures,
+  {when: mayList('pods'), view: lazy(() => import('./diagnosis.js'), 'DiagnosisPanel', 'diagnosis.css')},
 ];
 
 // The tabs of an object. Props: {self, kind, namespace, name, path, object, source, pods}
@@ -79,7 +80,6 @@ export const TABS = [
   {title: 'Shell', when: ({kind, namespace, name}) => kind.id === 'pods' && may('create', kind, namespace, name, 'exec'),
     view: lazy(() => import('./shell.js'), 'Shell', 'shell.css')},
   {title: 'YAML', when: mayGet, view: lazy(() => import('./editor.js'), 'Editor', 'code.css')},
-
   {title: 'History', when: seesPast, view: lazy(() => import('./history.js'), 'History')},
   {title: 'Fields', when: seesPast, view: lazy(() => import('./history.js'), 'Fields')},
 ];
