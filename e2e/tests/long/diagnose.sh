@@ -307,6 +307,21 @@ fault_autoscaler() {
     create autoscaling/v2 HorizontalPodAutoscaler 'spec: {maxReplicas: 2, scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: wbe}}'
     expect 'Deployment autoscaler/wbe does not exist'
 }
+# Earlier faults of the same workload, and their undos, do not hide the next one.
+fault_again() {
+    local patch
+    k create configmap settings --from-literal=MODE=good
+    APP_EDIT='C.envFrom = [{configMapRef: {name: "settings"}}]' app '[ "$MODE" = good ] || sleep 1000'
+    for patch in 'image: "katena.local/busybox:typo"' 'command: ["false"]' 'readinessProbe: {httpGet: {port: 1}}'; do
+        edit_container "$patch"
+        wait_contains 120 "by jane" diagnose
+        "$KATENA" undo --yes "$(diagnose -o json | jq -r '.findings[0].change.id')"
+        wait_equal 60 "No problems found." first_line
+    done
+    jane patch configmap settings -p 'data: {MODE: bad}'
+    restart
+    expect 'because ConfigMap again/settings .* readiness probe'
+}
 fault_finalizer() {
     k create configmap old
     k patch configmap old -p 'metadata: {finalizers: [example.com/cleanup]}'
@@ -368,7 +383,7 @@ inject() {
 
 wait_equal 60 "No problems found." "$KATENA" diagnose
 touch right.log attributed.log
-inject 8 leak throttling crash cron image selector readiness liveness port secret key value command variable memory policy dns \
+inject 8 again leak throttling crash cron image selector readiness liveness port secret key value command variable memory policy dns \
     dependency quota certificate backend zero requests label class mount account security webhook rbac finalizer eviction address \
     hanging init readonly nonroot listener deleted volume range rule controller hostname paused scheduler autoscaler
 inject 1 cordon taint neighbour disk partition

@@ -103,6 +103,18 @@ static const json_t *newest_at(const json_t *changes, const char *path, struct b
     return NULL;
 }
 
+/* Whether the updates of the minutes before a symptom left a field as it was, like a mistake and its undo. */
+static bool cancel_out(const json_t *changes, const json_t *newest, const char *path, struct blame_span span)
+{
+    const json_t *original = NULL;
+    if (!span.from_us || span.created_from_us != INT64_MAX)
+        return false;
+    json_each (change, changes)
+        if (json_at(change, "before") && is_within(change, false, span))
+            original = json_at(change, "before");
+    return original && !differs_at(original, json_at(newest, "after"), path);
+}
+
 static bool blame_below(struct finding *f, const json_t *object, const char *prefix, const char *paths,
                         struct blame_span span)
 {
@@ -113,8 +125,10 @@ static bool blame_below(struct finding *f, const json_t *object, const char *pre
     for (char *rest = copy, *field; changes && (field = strsep(&rest, " "));) {
         mem_auto char *path = mem_printf("%s%s", prefix, field);
         const json_t *change = newest_at(changes, path, span);
-        found |= blame_take(f, change);
-        if (change && f->change == change && !references_mentions(f->fields ?: "", field))
+        if (!change || cancel_out(changes, change, path, span))
+            continue;
+        found = blame_take(f, change);
+        if (f->change == change && !references_mentions(f->fields ?: "", field))
             f->fields = graph_text(f->g, "%s%s%s", f->fields ?: "", f->fields ? ", " : "", field);
     }
     return found;

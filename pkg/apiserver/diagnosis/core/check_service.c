@@ -140,15 +140,17 @@ static bool check_target_port(struct finding *f, const json_t *service, const js
     if (graph_age(f->g, ready_since(pod)) < (listens ? SETTLE_US : START_US))
         return false;
     struct blame_span rollout = blame_updates_before(kube_created(pod));
+    struct blame_span lately = {rollout.from_us, INT64_MAX, INT64_MAX};
     if (!blame_fault(f, service, has_target, target, BLAME_ANY_UPDATE) && !needed)
         return false;
     if (!references_port(f->g, pod, target)) {
         blame_container(f, pod, "*", "ports", rollout);
-    } else if (listens && blame_time(f->change) < rollout.from_us) {
+    } else if (listens &&
+               !blame_fields(&(struct finding){.g = f->g}, service, "spec/ports/*/targetPort", lately)) {
         blame_container(f, pod, "*", "image command args env envFrom", rollout);
         blame_configuration(f, pod, rollout);
     }
-    blame_fields(f, service, "spec/selector", BLAME_ANY_UPDATE);
+    blame_fields(f, service, "spec/selector", lately);
     f->since_us = blame_time(f->change);
     finding_cause(f, "PortMismatch", service, "has the target port %s, which %s does not serve: %s",
                   port_text(f->g, target), graph_label(f->g, graph_workload(f->g, pod)),

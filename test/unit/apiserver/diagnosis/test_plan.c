@@ -161,6 +161,17 @@ static void test_a_change_that_has_worked_is_not_blamed(void **state)
     expect("BadPodSpec Deployment jane");
 }
 
+static void test_a_mistake_that_was_undone_is_not_blamed(void **state)
+{
+    (void)state;
+    change("jane", US("11:57:00"), "ConfigMap", "settings", "{'data':{'mode':'bad'}}");
+    change("bob", US("11:58:00"), "ConfigMap", "settings", "{'data':{'mode':'good'}}");
+    crash();
+    expect("Unknown Pod");
+    change("jane", US("11:59:00"), "ConfigMap", "settings", "{'data':{'mode':'bad'}}");
+    expect("BadConfiguration ConfigMap jane");
+}
+
 static void test_what_cannot_be_read_is_not_missing(void **state)
 {
     (void)state;
@@ -356,6 +367,7 @@ static const struct CMUnitTest tests[] = {
     TEST(test_changes_and_starting_pods_are_no_problem),
     TEST(test_one_cause_is_one_finding_from_ingress_to_change),
     TEST(test_a_change_that_has_worked_is_not_blamed),
+    TEST(test_a_mistake_that_was_undone_is_not_blamed),
     TEST(test_what_cannot_be_read_is_not_missing),
     TEST(test_a_selector_concerns_the_workload_that_it_has_lost),
     TEST(test_ports_are_compared_with_sockets),
