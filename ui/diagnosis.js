@@ -2,7 +2,7 @@
 import {VIEWS} from './api.js';
 import {ago, asked, button, empty, h, heading, linkTo, section} from './parts.js';
 
-const EVERY_MS = 10000;
+const EVERY_MS = 15000;
 const PANEL_FINDINGS = 3;
 
 const diagnosis = (params, show) => asked({path: `${VIEWS}/diagnosis`, params, every: EVERY_MS}, show);

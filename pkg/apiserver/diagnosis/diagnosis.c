@@ -2,11 +2,17 @@
 #include "diagnosis/gather_internal.h"
 
 #include "base/clock.h"
+#include "base/mem.h"
 #include "codec/json.h"
 #include "context/object_bytes.h"
 #include "history/resource.h"
 
 #define EXPLAINED_MAX 20
+#define WAIT_S 20
+
+/* The facts of a large cluster take much memory, so users' requests run one at a time. Alerts do not wait for
+ * them. */
+static pthread_mutex_t one_at_a_time = PTHREAD_MUTEX_INITIALIZER;
 
 static struct gather gather_all(const struct visible_objects *sight, const char *namespace)
 {
@@ -27,6 +33,8 @@ static void gather_free(struct gather *gather)
     json_decref(gather->facts.pods);
     json_decref(gather->facts.nodes);
     json_decref(gather->notes);
+    if (gather->sight)
+        mem_trim();
 }
 
 static json_t *read_object(struct api_server *server, const struct resource_key *key, struct err *err)
@@ -82,12 +90,17 @@ json_t *diagnosis_run(const struct visible_objects *sight, const char *resource,
         if (!target)
             return NULL;
     }
+    if (pthread_mutex_timedlock(&one_at_a_time, &(struct timespec){.tv_sec = time(NULL) + WAIT_S})) {
+        err_set(err, ERR_TOO_MANY, "this node is busy with other diagnoses: try again, or ask another node");
+        return NULL;
+    }
     struct gather gather = gather_all(sight, namespace);
     json_t *diagnosis = json_pack("{ss ss}", "apiVersion", "katena.io/v1", "kind", "Diagnosis");
     json_object_update_new(diagnosis, target ? diagnosis_of_object(&gather.facts, target)
                                              : diagnosis_of_namespace(&gather.facts, ""));
     json_array_extend(json_object_get(diagnosis, "notes"), gather.notes);
     gather_free(&gather);
+    pthread_mutex_unlock(&one_at_a_time);
     return diagnosis;
 }
 

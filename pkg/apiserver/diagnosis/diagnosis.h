@@ -13,7 +13,7 @@ void diagnosis_service_stop(struct api_server *server);
 
 /* The caller's Diagnosis (docs/operations/diagnosis.md) of an object. resource is as kubectl takes it. If
  * resource and name are "", it is of the namespace; if that is "" too, of the cluster. NULL with err: there
- * is no such thing, or the user may not read it. */
+ * is no such thing, or the user may not read it, or the node is too busy. */
 json_t *diagnosis_run(const struct visible_objects *sight, const char *resource, const char *namespace,
                       const char *name, struct err *err);
 

@@ -10,7 +10,7 @@
 #define SPAN_US (INT64_C(24) * 3600 * 1000000)
 #define TRANSACTIONS_MAX 50000
 #define CHANGES_MAX 2000
-#define MEMORY_MAX (32 << 20)
+#define MEMORY_MAX (16 << 20)
 
 struct walk {
     struct gather *gather;
@@ -39,10 +39,10 @@ static void add_change(struct walk *walk, const struct history_entry *entry, siz
         history_before(walk->history, entry, output, &before, &err) ||
         history_after(walk->history, entry, output, &after, &err))
         return;
-    walk->memory += json_size_of(before).memory + json_size_of(after).memory;
     history_summarize(&summary, before, after);
     gather_reduce(before);
     gather_reduce(after);
+    walk->memory += json_size_of(before).memory + json_size_of(after).memory;
     hex_encode(id, tx->id, TX_ID_SIZE);
     bool shows_user = walk->sees_users || !strcmp(user->name, tx->user);
     json_array_append_new(walk->gather->facts.changes,

@@ -5,12 +5,13 @@
 #include "base/mem.h"
 #include "codec/base64.h"
 #include "codec/json_lean.h"
+#include "codec/json_size.h"
 #include "context/object_bytes.h"
 #include "health/problem.h"
 #include "ingress/certificate.h"
 
-#define BYTES_MAX (32 << 20) /* of stored text */
-#define VALUE_MAX 16384      /* of a ConfigMap's entry that is searched for addresses */
+#define MEMORY_MAX (64 << 20)
+#define VALUE_MAX 16384 /* of a ConfigMap's entry that is searched for addresses */
 #define HELM_RELEASE_PREFIX "sh.helm.release."
 
 /* The most important come first. Some are only needed to name the change. */
@@ -117,7 +118,7 @@ struct listing {
     json_t *namespaces; /* all that exist, as members */
     bool preferred; /* this pass reads the preferred namespace and the cluster's own objects, or the rest */
     json_t *of_kind;
-    size_t bytes;
+    size_t memory;
     bool truncated;
 };
 
@@ -135,8 +136,7 @@ static void add_object(void *arg, const struct state_object *state)
     struct err err;
     if (!list || !is_in_pass(listing, namespace) || is_helm_release(&state->key))
         return;
-    listing->bytes += state->content_len;
-    if (listing->bytes <= BYTES_MAX && !object_open(listing->gather->sight->server, state, &text, &err))
+    if (listing->memory < MEMORY_MAX && !object_open(listing->gather->sight->server, state, &text, &err))
         object = json_parse_lean(text.data, text.len);
     if (!object) { /* in an incomplete list, it would seem to be missing */
         json_object_del(listing->of_kind, namespace);
@@ -147,6 +147,7 @@ static void add_object(void *arg, const struct state_object *state)
         describe_certificate(object,
                              json_object_size(json_at(listing->gather->facts.objects, "Ingress", namespace)));
     gather_reduce(object);
+    listing->memory += json_size_of(object).memory;
     json_object_set_new(list, state->key.name, object);
 }
 
