@@ -10,6 +10,7 @@ mkdir "$(net_dir 3)"
 mount -t tmpfs -o size=1g none "$(net_dir 3)"
 net_cluster_start
 KUBECONFIG=$(net_config 1)
+k create namespace "$NS" # run_test deletes it
 
 # expect PATTERN [USER]: the first line comes to match, and the change is by that user; null: there is none.
 expect() {
