@@ -58,7 +58,7 @@ def graphs_tour(page: Browser) -> None:
         page.until("the span", lambda span=span: ("Averages of 5 minutes" in page.text()) == ("h" in span))
         page.until("drawn series", lambda: page.value(HAS_SERIES))
         look_everywhere(page, f"graphs-{span.split()[0]}")
-    pod = kubectl("get", "pods", "-o", "jsonpath={.items[0].metadata.name}")
+    pod = kubectl("get", "pods", "-l", "app=web", "-o", "jsonpath={.items[0].metadata.name}")
     page.go(f"/pods/{NS}/{pod}")
     page.sees("of 64 MiB", "of 100m")
     look_everywhere(page, "figures-pod")
