@@ -78,6 +78,7 @@ static json_t *describe_step(const struct step *step)
     }
     add_clause(&text, decision->reason);
     add_list(&text, decision->reason ? "fields:" : "changed later, and kept:", decision->conflicts);
+    add_clause(&text, step->volume_error);
     add_clause(&text, volume_states[step->volume_state].text);
     json_set_str(item, "kind", json_str_or_empty(step_sample(step), "kind"));
     json_object_update_new(item, json_pack("{ss ss* sO* ss*}", "action", actions[decision->action], "volume",

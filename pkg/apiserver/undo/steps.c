@@ -258,6 +258,7 @@ void undo_free_steps(struct undo *undo)
         json_decref(step->facts.live);
         step_decision_free(&step->decision);
         json_decref(step->volume);
+        free(step->volume_error);
         free(step->note);
         free(step->error);
     }

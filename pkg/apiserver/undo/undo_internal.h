@@ -40,10 +40,11 @@ struct step {
     bool hidden;  /* it is left to its controller, because the caller has no permission for it */
     bool implied; /* another step deletes its namespace or definition */
     enum volume_state volume_state;
-    json_t *volume; /* the claim's PersistentVolume, as it was last seen */
-    char *note;     /* for the user, about the result */
-    char *error;    /* why it has failed */
-    bool queued;    /* apply.c has yet to write it */
+    json_t *volume;     /* the claim's PersistentVolume, as it was last seen */
+    char *volume_error; /* why the trash does not offer its data */
+    char *note;         /* for the user, about the result */
+    char *error;        /* why it has failed */
+    bool queued;        /* apply.c has yet to write it */
 };
 
 struct undo {

@@ -76,7 +76,7 @@ static int find_volume(struct undo *undo, struct step *step, int64_t deadline_us
     const struct resource_key key = volume_key(step->facts.deleted);
     const struct write *last = write_log_newest(&undo->log, &key);
     struct step *own = undo_step_of(undo, &key);
-    struct err why;
+    struct err why = {0};
     if (own && own->decision.action == STEP_CREATE) /* with the claim's new UID */
         return 0;
     if (own && own->decision.action == STEP_LOST)
@@ -89,6 +89,8 @@ static int find_volume(struct undo *undo, struct step *step, int64_t deadline_us
     do
         step->volume_state = look_up(undo, step, &why);
     while (step->volume_state == VOLUME_UNKNOWN && undo_pause(undo, deadline_us));
+    if (why.code && (step->volume_state == VOLUME_UNKNOWN || step->volume_state == VOLUME_GONE))
+        step->volume_error = mem_strdup(why.message);
     return 0;
 }
 
