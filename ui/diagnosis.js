@@ -1,5 +1,5 @@
 // What is wrong, its likely cause, and the change that came before: as a screen, and as a panel.
-import {VIEWS} from './api.js';
+import {VIEWS, kindOf, may} from './api.js';
 import {ago, asked, button, empty, h, heading, linkTo, section} from './parts.js';
 
 const EVERY_MS = 15000;
@@ -15,10 +15,13 @@ function sentence({object, message}) {
 }
 const sentences = (label, steps) => steps.length > 0 && row(label, steps.map(step => h('div', null, sentence(step))));
 
+const mayUndo = ({object}) => !kindOf(object) ||
+  ['create', 'update', 'delete'].some(verb => may(verb, kindOf(object), object.namespace ?? '', object.name));
+
 const changeRows = change => [
   row('Change', sentence(change), ', ', ago(change.time), change.summary && h('div', null, h('code', null, change.summary))),
   row('Undo', h('code', null, change.undo), ' ',
-    button('Undo this change', async () => (await import('./undo.js')).undo({transaction: change.id}), 'small')),
+    mayUndo(change) && button('Undo this change', async () => (await import('./undo.js')).undo({transaction: change.id}), 'small')),
 ];
 
 const finding = ({reason, severity, since, symptom, path, cause, affected, output, change}) =>
