@@ -8,6 +8,7 @@
 #include "history/resource.h"
 
 #define EXPLAINED_MAX 20
+#define EXPLAIN_US 10000000 /* after this, the remaining alerts are sent without a diagnosis */
 #define WAIT_S 20
 
 /* The facts of a large cluster take much memory, so users' requests run one at a time. Alerts do not wait for
@@ -108,7 +109,9 @@ void diagnosis_explain_problems(struct api_server *server, json_t *problems)
 {
     const struct visible_objects everything = {server, NULL};
     struct gather gather = {0};
-    for (size_t i = 0; i < json_array_size(problems) && i < EXPLAINED_MAX; i++) {
+    int64_t deadline_us = clock_mono_us() + EXPLAIN_US;
+    for (size_t i = 0; i < json_array_size(problems) && i < EXPLAINED_MAX && clock_mono_us() < deadline_us;
+         i++) {
         json_t *problem = json_array_get(problems, i), *ref = json_object_get(problem, "object");
         if (ref && !gather.sight)
             gather = gather_all(&everything, "");

@@ -34,6 +34,7 @@ struct alerts {
     struct worker worker;
     json_t *since;            /* of alert_plan */
     json_t *unrecorded;       /* told, but not in the record yet: the disk may be full */
+    json_t *explained;        /* the alerts that were due in the last pass, by id */
     json_t *of_objects;       /* their troubles, … */
     uint8_t head[TX_ID_SIZE]; /* … at this block … */
     int64_t judged_us;        /* … and time */
@@ -120,6 +121,25 @@ static void write_told(struct alerts *alerts)
         json_object_clear(alerts->unrecorded);
 }
 
+/* A diagnosis reads the whole cluster, so an alert that stays due keeps its first one. */
+static void explain(struct alerts *alerts, json_t *due)
+{
+    json_auto_t *earlier = alerts->explained, *fresh = json_array();
+    json_t *alert;
+    size_t i;
+    alerts->explained = json_object();
+    json_array_foreach(due, i, alert)
+    {
+        const char *id = json_str_or_empty(alert, "id");
+        if (json_equal(json_at(earlier, id, "status"), json_at(alert, "status")))
+            json_object_set(alert, "diagnosis", json_at(earlier, id, "diagnosis"));
+        else
+            json_array_append(fresh, alert);
+        json_object_set(alerts->explained, id, alert);
+    }
+    diagnosis_explain_problems(alerts->server, fresh);
+}
+
 static int64_t pass(void *arg)
 {
     struct alerts *alerts = arg;
@@ -131,7 +151,7 @@ static int64_t pass(void *arg)
         alerts->options.ignored};
     json_auto_t *plan = told ? alert_plan(&facts, alerts->since) : NULL;
     json_t *due = json_object_get(plan, "alerts");
-    diagnosis_explain_problems(alerts->server, due);
+    explain(alerts, due);
     int rc = due ? outbox_send(alerts->outbox, due) : 0;
     if (due && !rc) {
         log_info(
@@ -183,6 +203,7 @@ void alerts_stop(struct alerts *alerts)
     worker_free(&alerts->worker);
     api_local_client_free(alerts->client);
     json_decref(alerts->since);
+    json_decref(alerts->explained);
     json_decref(alerts->unrecorded);
     json_decref(alerts->of_objects);
     free(alerts);

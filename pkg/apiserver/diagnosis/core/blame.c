@@ -81,30 +81,35 @@ static void put_values(struct buf *out, const json_t *value, const char *path)
     put_values(out, json_object_get(value, step), rest);
 }
 
-static bool differs_at(const json_t *before, const json_t *after, const char *path)
+static bool differs_at(struct graph *g, const json_t *before, const json_t *after, const char *path)
 {
     buf_auto struct buf old = BUF_INIT, new = BUF_INIT;
+    if (!graph_spend(g, 1))
+        return false;
     put_values(&old, before, path);
     put_values(&new, after, path);
+    graph_spend(g, (old.len + new.len) / BYTES_PER_COMPARISON);
     return old.len != new.len || memcmp(buf_str(&old), buf_str(&new), old.len) != 0;
 }
 
 /* An object that was deleted and created again is compared with its predecessor. */
-static const json_t *newest_at(const json_t *changes, const char *path, struct blame_span span)
+static const json_t *newest_at(struct graph *g, const json_t *changes, const char *path,
+                               struct blame_span span)
 {
     for (size_t i = 0; i < json_array_size(changes); i++) {
         const json_t *change = json_array_get(changes, i), *earlier = json_array_get(changes, i + 1);
         const json_t *before = json_at(change, "before") ?: json_at(earlier, "before");
         bool recreated = i && !json_at(change, "after");
         if (!recreated && is_within(change, !before, span) &&
-            differs_at(before, json_at(change, "after"), path))
+            differs_at(g, before, json_at(change, "after"), path))
             return change;
     }
     return NULL;
 }
 
 /* Whether the updates of the minutes before a symptom left a field as it was, like a mistake and its undo. */
-static bool cancel_out(const json_t *changes, const json_t *newest, const char *path, struct blame_span span)
+static bool cancel_out(struct graph *g, const json_t *changes, const json_t *newest, const char *path,
+                       struct blame_span span)
 {
     const json_t *original = NULL;
     if (!span.from_us || span.created_from_us != INT64_MAX)
@@ -112,7 +117,7 @@ static bool cancel_out(const json_t *changes, const json_t *newest, const char *
     json_each (change, changes)
         if (json_at(change, "before") && is_within(change, false, span))
             original = json_at(change, "before");
-    return original && !differs_at(original, json_at(newest, "after"), path);
+    return original && !differs_at(g, original, json_at(newest, "after"), path);
 }
 
 static bool blame_below(struct finding *f, const json_t *object, const char *prefix, const char *paths,
@@ -124,8 +129,8 @@ static bool blame_below(struct finding *f, const json_t *object, const char *pre
     bool found = false;
     for (char *rest = copy, *field; changes && (field = strsep(&rest, " "));) {
         mem_auto char *path = mem_printf("%s%s", prefix, field);
-        const json_t *change = newest_at(changes, path, span);
-        if (!change || cancel_out(changes, change, path, span))
+        const json_t *change = newest_at(f->g, changes, path, span);
+        if (!change || cancel_out(f->g, changes, change, path, span))
             continue;
         found = blame_take(f, change);
         if (f->change == change && !references_mentions(f->fields ?: "", field))

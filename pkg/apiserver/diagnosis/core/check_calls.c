@@ -121,7 +121,7 @@ static bool check_dns(struct finding *f, const json_t *pod, bool failing)
 
 static bool does_not_bind(struct graph *g, const json_t *binding, const void *account)
 {
-    (void)g;
+    graph_spend(g, json_array_size(json_at(binding, "subjects")));
     json_each (subject, json_at(binding, "subjects"))
         if (json_is("ServiceAccount", subject, "kind") && json_is(kube_name(account), subject, "name") &&
             !strcmp(kube_namespace(account), json_str(subject, "namespace") ?: kube_namespace(binding)))
@@ -129,12 +129,13 @@ static bool does_not_bind(struct graph *g, const json_t *binding, const void *ac
     return true;
 }
 
-static bool rule_covers(const json_t *rule, const json_t *other)
+static bool rule_covers(struct graph *g, const json_t *rule, const json_t *other)
 {
     static const char *const lists[] = {"apiGroups", "resources", "verbs", "nonResourceURLs", NULL};
     for (const char *const *list = lists; *list; list++)
         json_each (item, json_at(other, *list))
-            if (!json_has_text(json_at(rule, *list), json_or_empty_(item)) &&
+            if (graph_spend(g, json_array_size(json_at(rule, *list))) &&
+                !json_has_text(json_at(rule, *list), json_or_empty_(item)) &&
                 !json_has_text(json_at(rule, *list), "*"))
                 return false;
     return !json_at(rule, "resourceNames") ||
@@ -146,7 +147,7 @@ static bool grants_less(struct graph *g, const json_t *role, const json_t *earli
     json_each (old, json_at(earlier, "rules")) {
         bool covered = !graph_spend(g, json_array_size(json_at(role, "rules")));
         json_each (rule, covered ? NULL : json_at(role, "rules"))
-            covered = covered || rule_covers(rule, old);
+            covered = covered || rule_covers(g, rule, old);
         if (!covered)
             return true;
     }

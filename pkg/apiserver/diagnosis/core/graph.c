@@ -10,7 +10,9 @@
 
 #define TEXT_MAX 600
 #define BUDGET 5000000
-#define TEXT_COST 20      /* texts are kept, so the budget bounds memory too */
+#define KEEP_COST 8 /* values are kept, so the budget bounds memory too */
+#define TEXT_COST 12
+#define REFERENCE_COST 24
 #define OWNER_DEPTH_MAX 4 /* owner references can form a cycle */
 
 const char *const graph_workload_kinds[] = {
@@ -57,6 +59,7 @@ bool graph_spend(struct graph *g, size_t comparisons)
 
 json_t *graph_keep(struct graph *g, json_t *value)
 {
+    graph_spend(g, KEEP_COST);
     json_array_append_new(g->kept, value);
     return value;
 }
@@ -107,9 +110,12 @@ const json_t *graph_get(const struct graph *g, const char *kind, const char *nam
 
 const json_t *graph_ref(struct graph *g, const char *kind, const char *namespace, const char *name)
 {
-    return graph_get(g, kind, namespace, name)
-               ?: graph_keep(g, json_pack("{ss s{ss ss}}", "kind", kind, "metadata", "namespace", namespace,
-                                          "name", name));
+    const json_t *object = graph_get(g, kind, namespace, name);
+    if (object)
+        return object;
+    graph_spend(g, REFERENCE_COST);
+    return graph_keep(
+        g, json_pack("{ss s{ss ss}}", "kind", kind, "metadata", "namespace", namespace, "name", name));
 }
 
 bool graph_can_list(const struct graph *g, const char *kind, const char *namespace)

@@ -37,6 +37,7 @@ void graph_free(struct graph *g);
 /* Users choose how many selectors, rules and pods there are, so comparisons are counted. False: the budget is
  * used up. Results are incomplete from then on, and must not be reported. */
 bool graph_spend(struct graph *g, size_t comparisons);
+#define BYTES_PER_COMPARISON 64
 
 json_t *graph_keep(struct graph *g, json_t *value); /* takes ownership */
 /* One line of bounded length, without characters that a terminal would obey. */

@@ -8,7 +8,6 @@
 
 #define OBJECTS_MAX 256
 #define HOSTS_MAX 16
-#define BYTES_PER_COMPARISON 64
 #define WORD_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_$"
 
 const json_t *references_template(const json_t *object)

@@ -96,10 +96,18 @@ static json_t *problems(struct http_request *request, const struct visible_objec
     return view_problems(sight, argument(request, "namespace"));
 }
 
-static json_t *diagnosis(struct http_request *request, const struct visible_objects *sight)
+/* It waits for peers and for other diagnoses, so it has a thread of its own and none of the worker pool. */
+static int diagnose(struct http_work *work)
 {
-    return diagnosis_run(sight, argument(request, "resource"), argument(request, "namespace"),
-                         argument(request, "name"), &request->err);
+    struct http_request *request = work->request;
+    const struct api_user user = api_identity_user(request->who);
+    json_auto_t *value =
+        diagnosis_run(&(struct visible_objects){request->http->server, &user}, argument(request, "resource"),
+                      argument(request, "namespace"), argument(request, "name"), &request->err);
+    if (!value)
+        return request->err.code;
+    json_dump_buf(&work->body, value);
+    return 0;
 }
 
 static json_t *partition(struct http_request *request)
@@ -141,7 +149,6 @@ static const struct question {
     {"GET", "self", NULL, self},
     {"GET", "partition", partition, NULL},
     {"GET", "troubles", NULL, problems},
-    {"GET", "diagnosis", NULL, diagnosis},
     {"GET", "search", NULL, search},
     {"GET", "history", NULL, history},
     {"GET", "chain", NULL, chain},
@@ -175,6 +182,8 @@ enum MHD_Result http_dashboard_run(struct http_request *request)
         return http_watches_run(request);
     if (!strcmp(request->method, "GET") && !strcmp(request->route.name, "usage"))
         return http_graphs_usage_run(request);
+    if (!strcmp(request->method, "GET") && !strcmp(request->route.name, "diagnosis"))
+        return http_work_run(request, diagnose);
     const struct question *question = question_of(request);
     if (!question)
         return reply_not_found(request);
