@@ -536,7 +536,7 @@ uint32_t blocklog_oldest(struct blocklog *log)
 
 int blocklog_remove(struct blocklog *log, uint32_t segment, struct err *err)
 {
-    assert(segment < log->current.number);
+    assert(segment < __atomic_load_n(&log->current.number, __ATOMIC_RELAXED));
     pthread_mutex_lock(&log->read_lock);
     for (size_t i = 0; i < READ_CACHE; i++)
         if (log->cache[i].number == segment)
