@@ -36,30 +36,30 @@ struct api_server {
     int port;
     int listen_fd; /* that the server before has handed over, until it is taken; 0: none */
 
-    struct kinds *kinds;               /* that are served */
-    struct custom_kinds *customs;      /* context/custom_kinds.h */
-    struct api_events *events;         /* context/node_events.h */
-    struct https_pool *own_outside;    /* context/webhook.h, for in-process clients: it stops first */
-    struct https_pool *outside;        /* context/webhook.h */
-    struct compiled_cache *compiled;   /* context/compiled.h */
-    struct dispatcher *hub;            /* watch/watch.h */
-    struct api_awaits *awaits;         /* watch/await.h */
-    struct list_counts *counts;        /* watch/list_count.h */
-    struct list_indexes *indexes;      /* watch/list_index.h */
-    struct api_allocator *allocator;   /* admission/allocate.h */
-    struct api_quotas *quotas;         /* admission/quotas.h */
-    struct api_verbs *verbs;           /* request/verbs.h */
-    struct api_renewed *renewed;       /* context/renewed.h */
-    struct api_renewals *renewals;     /* request/renewals.h */
-    struct api_orphans *orphans;       /* merge/replayer.h */
-    struct api_merges *merges;         /* merge/report/report.h */
-    struct api_partition *partition;   /* context/partition.h */
-    struct api_advertise *advertise;   /* cluster/advertise.h */
-    struct api_bearers *bearers;       /* request/authn.h */
-    struct audit *audit;               /* audit/audit.h; NULL: there is no log */
-    struct encryption_keys *seal_keys; /* context/encryption_keys.h */
-    struct peer_rpc *neighbours;       /* blob/peer_rpc.h */
-    struct api_http *http;             /* http/http.h */
+    struct kinds *kinds;                 /* that are served */
+    struct custom_kinds *customs;        /* context/custom_kinds.h */
+    struct api_events *events;           /* context/node_events.h */
+    struct https_pool *own_outside;      /* context/webhook.h, for in-process clients: it stops first */
+    struct https_pool *outside;          /* context/webhook.h */
+    struct compiled_cache *compiled;     /* context/compiled.h */
+    struct dispatcher *hub;              /* watch/watch.h */
+    struct api_awaits *awaits;           /* watch/await.h */
+    struct list_counts *counts;          /* watch/list_count.h */
+    struct list_indexes *indexes;        /* watch/list_index.h */
+    struct api_allocator *allocator;     /* admission/allocate.h */
+    struct api_quotas *quotas;           /* admission/quotas.h */
+    struct api_verbs *verbs;             /* request/verbs.h */
+    struct api_renewed *renewed;         /* context/renewed.h */
+    struct api_renewals *renewals;       /* request/renewals.h */
+    struct api_orphans *_Atomic orphans; /* merge/replayer.h */
+    struct api_merges *merges;           /* merge/report/report.h */
+    struct api_partition *partition;     /* context/partition.h */
+    struct api_advertise *advertise;     /* cluster/advertise.h */
+    struct api_bearers *bearers;         /* request/authn.h */
+    struct audit *audit;                 /* audit/audit.h; NULL: there is no log */
+    struct encryption_keys *seal_keys;   /* context/encryption_keys.h */
+    struct peer_rpc *neighbours;         /* blob/peer_rpc.h */
+    struct api_http *http;               /* http/http.h */
 
     struct api_aggregator *aggregator; /* aggregator/aggregator.h; NULL: there is none */
     struct kubelet_gate *kubelet;      /* http/proxy/kubelet_gate.h */
