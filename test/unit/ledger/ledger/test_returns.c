@@ -100,9 +100,10 @@ static void test_a_member_returns_when_a_peer_rebases_its_transaction(void **sta
     cluster_free(cluster);
 }
 
-static bool first_lacks(struct cluster *cluster, void *name)
+static bool first_has_switched(struct cluster *cluster, void *before)
 {
-    return !first_has(cluster, name);
+    uint64_t branch = ledger_branch(cluster->nodes[0].ledger);
+    return branch > *(uint64_t *)before && branch % 2 == 0;
 }
 
 static bool third_is_final(struct cluster *cluster, void *arg)
@@ -134,8 +135,9 @@ static void test_a_member_returns_when_its_branch_comes_through_another(void **s
     assert_true(cluster_wait(third_is_final, cluster, NULL));
     fixture_must_put(first, "configmaps", "abandoned", "x");
     int64_t before_us = clock_mono_us();
+    uint64_t branch = ledger_branch(first);
     cluster_link_all(cluster, 1, true);
-    assert_true(cluster_wait(first_lacks, cluster, (char[]){"abandoned"}));
+    assert_true(cluster_wait(first_has_switched, cluster, &branch));
     assert_true(ledger_last_return_us(first) > before_us);
     cluster_free(cluster);
 }
