@@ -10,8 +10,10 @@ RELEASE_SECOND=d33d55142bdb68108c80e1ac567652008dc24311
 RELEASE_THIRD=7c5a7d5bef62990a6f9649769304a0586951e533
 # 0.6.0, the last one that does not give its peers old blocks.
 RELEASE_SIXTH=c7261db00e5a0e4935876449bdab79dcabcadaab
+# 0.7.0, the last one of feature level 5.
+RELEASE_SEVENTH=f2baaf167889d1bbdac1a1a3abf4f4331c1c2d9c
 # The newest one. What stands as it did then was found clean (./hack/test lint).
-RELEASE_NEWEST=c7261db00e5a0e4935876449bdab79dcabcadaab
+RELEASE_NEWEST=f2baaf167889d1bbdac1a1a3abf4f4331c1c2d9c
 
 # release_fetch COMMIT: gets it, where a clone lacks the history. Tests have no way out, so this comes before them.
 release_fetch() {
