@@ -129,11 +129,11 @@ def paste_kinds(page: Browser) -> None:
 
 def paste_mistakes(page: Browser) -> None:
     for text, message in (
-        ("---\na: [", "at line 7"),
+        ("---\na: ]", "at line 7"),
         ("---\njust words", "line 7 is not a mapping"),
         ("---\nkind: Pod", "needs a string as its apiVersion"),
         ("---\n{apiVersion: v1, kind: Pot, metadata: {name: a}}", "no kind Pot in v1"),
-        (config_map("typo") + "date: {}", 'unknown field "date"'),
+        (config_map("typo") + "date: {}", ".date: field not declared"),
         (config_map("lost").replace(NS, "nowhere"), 'namespaces "nowhere" not found'),
     ):
         review(page, config_map("good") + text)
@@ -142,22 +142,27 @@ def paste_mistakes(page: Browser) -> None:
     assert "good" not in names("configmaps")
 
     # A failure after the review stops the rest, and Retry continues there.
-    review(page, config_map("good", "{a: b}") + config_map("raced") + config_map("last"))
+    review(page, config_map("good", "{a: b, old: x}") + config_map("raced", "{a: b}") + config_map("last"))
     page.sees("Create 3 objects?")
-    kubectl("create", "configmap", "raced")
+    kubectl("create", "configmap", "raced", "--from-literal=a=theirs")
     page.confirm("Create")
-    page.sees("already exists", "1 of 3 done")
+    page.sees("conflict", "1 of 3 done")
     kubectl("delete", "configmap", "raced")
     page.confirm("Retry")
     page.dialog_closed()
 
     review(page, config_map("good", "{a: c}") + config_map("last"))
     page.sees("Update", "Unchanged")
-    assert page.diff() == (["  a: b"], ["  a: c"])
+    assert page.diff() == (["  a: b", "  old: x"], ["  a: c"])
     page.look("create-update")
     page.confirm("Apply")
     page.dialog_closed()
     assert get("configmap", "good")["data"] == {"a": "c"}
+
+    review(page, config_map("key", "\n  pem: |\n    last line").rstrip())
+    page.confirm("Create")
+    page.dialog_closed()
+    assert get("configmap", "key")["data"] == {"pem": "last line\n"}
 
     item = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"generateName": "json-", "labels": {"from": "json"}}}
     page.choose("Default namespace", NS)

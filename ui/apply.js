@@ -15,8 +15,11 @@ function servedKind({apiVersion, kind}) {
   return {...known, apiVersion};
 }
 
+// A later apply removes only the fields that an apply has set. A user without the verb `patch` can still create.
 async function create(manifest, options) {
-  const {text, warnings} = await writeYaml('POST', pathOf(servedKind(manifest), manifest.namespace), manifest.text, options);
+  const send = (method, name) => writeYaml(method, pathOf(servedKind(manifest), manifest.namespace, name), manifest.text, options);
+  const postIfForbidden = error => ([403, 405].includes(error.code) ? send('POST') : Promise.reject(error));
+  const {text, warnings} = await (manifest.applied ? send('PATCH', manifest.name).catch(postIfForbidden) : send('POST'));
   if (!options.params?.dryRun) manifest.name ||= nameIn(text);
   return warnings;
 }
@@ -45,11 +48,13 @@ async function planUpdate(kind, path, current, text) {
   };
 }
 
-async function planOne(manifest, update) {
+async function planOne(manifest) {
   const kind = servedKind(manifest);
   const path = pathOf(kind, manifest.namespace, manifest.name);
-  const current = update && manifest.name &&
-    (await readYaml(path).catch(error => ([403, 404].includes(error.code) ? null : Promise.reject(error))));
+  const current = manifest.applied && (await readYaml(path).catch(error => {
+    if (error.code === 403) manifest.applied = false; // the review could not show what an apply would change
+    else if (error.code !== 404) throw error;
+  }));
   if (current) return planUpdate(kind, path, current, manifest.text);
   return {creates: true, detail: warning(await create(manifest, {params: {dryRun: 'All'}})), run: session => create(manifest, {session})};
 }
@@ -72,7 +77,8 @@ export async function planManifests(manifests, {namespace, update}) {
   await discover();
   for (const written of manifests) {
     const manifest = {...written, namespace: kindOf(written)?.namespaced === false ? '' : written.namespace || namespace};
-    const plan = await planOne(manifest, update).catch(error => planLater(manifest, error, steps));
+    manifest.applied = Boolean(update && manifest.name);
+    const plan = await planOne(manifest).catch(error => planLater(manifest, error, steps));
     const title = `${manifest.kind} ${manifest.name || `${manifest.generateName}…`}`;
     steps.push({manifest, title, namespace: manifest.namespace, status: state('Create', 'good'), ...plan});
   }

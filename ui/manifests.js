@@ -23,6 +23,7 @@ function manifestsOf(source, document, node) {
 // [{apiVersion, kind, name, generateName, namespace, text}], with namespaces and definitions before what needs them.
 export function splitManifests(source) {
   if (source.length > TEXT_MAX) throw new Error(TOO_LONG);
+  if (!source.endsWith('\n')) source += '\n'; // as kubectl does: a block scalar at the end keeps its newline
   const manifests = parseAllDocuments(source, {merge: true, uniqueKeys: false, logLevel: 'error'}).flatMap(document => {
     if (document.errors.length) throw new Error(document.errors[0].message.split(':\n')[0]);
     return !document.contents || document.contents.value === null ? [] : manifestsOf(source, document, document.contents);
