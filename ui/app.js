@@ -78,8 +78,10 @@ class App extends Component {
     try {
       const [self] = await Promise.all([ask(`${VIEWS}/self`), discover(), learnRights('')]);
       let {namespace, route} = this.state;
+      const chosen = namespace;
       if (!self.namespaces.includes(namespace)) namespace = self.everywhere ? '' : self.namespaces[0] ?? '';
       await Promise.all([...new Set([namespace, route.namespace])].filter(Boolean).map(learnRights));
+      if (this.state.namespace !== chosen) return; // a later call handles the new choice
       this.setState({self, namespace, error: null}, () => this.askPartition());
     } catch (error) {
       if (error.code === 401) return;

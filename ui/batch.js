@@ -1,7 +1,7 @@
 // A dialog that lists several changes, makes them one after another, and shows how each one went.
 import {newSession} from './api.js';
 import {closeButton, dialogButtons, openDialog} from './dialog.js';
-import {Component, h, number, state} from './parts.js';
+import {Component, h, notify, number, state} from './parts.js';
 
 class Batch extends Component {
   session = newSession();
@@ -17,6 +17,8 @@ class Batch extends Component {
     this.setState({busy: true});
     for (const step of steps.filter(({done}) => !done)) {
       await (step.settled = step.run(this.session).then(() => Object.assign(step, {done: true, error: null}), error => (step.error = error)));
+      // After the caller's own notice, which would replace this one.
+      if (this.closed && step.error) setTimeout(() => notify(`${step.title}: ${step.error.message}`, true));
       if (this.closed) return;
       this.setState({});
       if (step.error && ordered) break;

@@ -10,10 +10,16 @@ import {Component, button, counted, field, h, heading, hrefOf, linkTo, problem} 
 // Some browsers send away the text that they check, and Preact 8 removes an attribute that is false.
 const VERBATIM = {autocapitalize: 'off', autocomplete: 'off', onFocus: ({target}) => (target.spellcheck = false)};
 
+const draftNamespaces = new Map(); // by user: the default namespace of the draft
+
 const reveal = element => requestAnimationFrame(() => element?.scrollIntoView({block: 'nearest'}));
 
 export class Create extends Component {
-  state = {typed: {}};
+  state = {typed: {}, chosen: this.text ? draftNamespaces.get(this.props.self.user) : null};
+
+  componentWillUnmount() {
+    draftNamespaces.set(this.props.self.user, this.namespace);
+  }
 
   componentWillReceiveProps({route, namespace}) {
     if (route.name !== this.props.route.name) this.setState({error: null, applied: null});
@@ -46,7 +52,9 @@ export class Create extends Component {
 
   // Resolves to whether all objects were written.
   async review(text, update) {
+    const {hash} = location;
     const steps = await planManifests(splitManifests(text), {namespace: this.namespace, update});
+    if (location.hash !== hash) return false;
     const refused = steps.filter(step => step.error).map(({title, error}) => `${title}: ${error.message}`);
     if (refused.length) throw new Error(['Nothing was changed.', ...refused].join('\n'));
     const action = steps.every(step => step.creates) ? 'Create' : 'Apply';
@@ -69,7 +77,10 @@ export class Create extends Component {
   }
 
   yaml() {
-    const submit = () => this.attempt(async () => (await this.review(this.text, true)) && (this.text = ''));
+    const submit = () => this.attempt(async () => {
+      const {text} = this;
+      if ((await this.review(text, true)) && this.text === text) this.text = '';
+    });
     const onChange = ({target}) => this.attempt(async () => {
       const files = [...target.files];
       target.value = '';

@@ -1,6 +1,6 @@
 // Modal dialogs. The browser's <dialog> keeps the focus inside, closes on Escape, and returns the focus afterwards.
 import {render} from 'preact';
-import {Component, h, problem} from './parts.js';
+import {Component, h, notify, problem} from './parts.js';
 
 // Shows the elements that content(close) returns. Resolves to the argument of close, or to undefined if the user
 // presses Escape or leaves the screen. Components inside are unmounted then.
@@ -33,12 +33,18 @@ export const closeButton = (close, text = 'Cancel') => h('button', {type: 'butto
 
 // The form of confirmDialog. It calls close with the result of submit(values), or with nothing when it is cancelled.
 export class Confirmation extends Component {
+  componentWillUnmount() {
+    this.closed = true;
+    this.base.reset(); // Preact 8 reuses the controls, with their values
+  }
+
   async submit(event) {
     event.preventDefault();
     if (this.state.busy) return;
     const values = Object.fromEntries(new FormData(event.target));
     this.setState({busy: true, error: null});
-    await this.props.submit(values).then(this.props.close, error => this.setState({busy: false, error}));
+    await this.props.submit(values).then(this.props.close,
+      error => (this.closed ? notify(error.message, true) : this.setState({busy: false, error})));
   }
 
   render({body, action, danger, close}, {busy, error}) {

@@ -64,7 +64,12 @@ export class Drain extends Component {
     this.setState({pods});
     if (!pods.flatMap(risksOf).every(risk => this.accepted.has(risk)))
       throw new Error('The node is cordoned, but it has new pods that need your consent.');
-    while (!options.signal.aborted && !(await this.round(pods, options).catch(error => this.setState({error})))) await sleep(ROUND_MS);
+    while (!options.signal.aborted && !(await this.round(pods, options).catch(error => this.setState({error})))) {
+      await sleep(ROUND_MS);
+      // An eviction migrates a pod only from a cordoned node.
+      const node = await ask(this.props.path, options).catch(() => null);
+      if (node && !node.spec?.unschedulable) throw new Error('The drain has stopped, because the node was uncordoned.');
+    }
     this.setState({phase: 'drained'});
   }
 

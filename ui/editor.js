@@ -44,7 +44,10 @@ export class Editor extends Component {
   async review() {
     const {kind, name} = this.props;
     const {text, original} = this.state;
+    const {hash} = location;
     const result = await this.put(text, {dryRun: 'All'});
+    if (location.hash !== hash) return;
+    if (this.state.text !== text) return this.review(); // the user has typed meanwhile
     const [before, after] = comparable(kind, original, result.text);
     if (before === after) return notify('There is nothing to save: the object would stay the same.');
     const body = [warning(result.warnings), textDiff(before, after)];

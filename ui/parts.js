@@ -151,6 +151,7 @@ class Asked extends Component {
   }
 
   async load() {
+    clearTimeout(this.timer);
     const {path, params, every} = this.props.source;
     const turn = (this.turn = {began: performance.now()});
     const unseen = every && document.hidden && this.state.value;

@@ -40,15 +40,17 @@ async function apply(plan) {
   const failed = steps.filter(step => step.error);
   const report = (list, member) => list.slice(0, 3).map(step => ` ${nameOf(step)}: ${step[member]}.`).join('');
   if (failed.length) throw new Error(`${counted(failed.length, 'step')} failed.${report(failed, 'error')} Start the undo again to finish it.`);
-  await post('finish', {session});
-  return (complete ? 'Undone.' : 'Undone, except for what the plan named.') + report(steps.filter(step => step.note), 'note');
+  const unrecorded = await post('finish', {session}).then(() => '', error => ` It could not be recorded as finished: ${error.message}`);
+  return (complete ? 'Undone.' : 'Undone, except for what the plan named.') + report(steps.filter(step => step.note), 'note') + unrecorded;
 }
 
 // target: {transaction: ID}, or {object: {group, resource, namespace, name}} for the last change that a user made to it.
 // Resolves to a notice, or to undefined if nothing was written.
 export async function undo(target) {
   notify('Reading the history…');
+  const {hash} = location;
   const plan = await post('plan', target);
+  if (location.hash !== hash || document.querySelector('dialog[open]')) return; // left the screen, or clicked twice
   const title = 'Undo a change', body = showPlan(plan), danger = plan.steps.some(step => step.action === 'delete');
   notify('');
   if (plan.writes) return confirmDialog({title, body, action: 'Carry out', danger, wide: true, run: () => apply(plan)});
