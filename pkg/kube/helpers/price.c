@@ -1,0 +1,73 @@
+/* See price.h. */
+#include "helpers/price.h"
+
+#include "codec/json.h"
+#include "object/selector/selector.h"
+
+#include <inttypes.h>
+
+#define GIB (INT64_C(1) << 30)
+
+const struct client_resource kube_price_lists = {"katena.io", "v1alpha1", "pricelists"};
+
+static struct prices read_prices(const json_t *entry, struct prices defaults)
+{
+    return (struct prices){.cpu = json_int_or(defaults.cpu, entry, "cpuHour"),
+                           .memory = json_int_or(defaults.memory, entry, "gibHour"),
+                           .storage = json_int_or(defaults.storage, entry, "storageGibHour"),
+                           .pod = json_int_or(defaults.pod, entry, "orchestration")};
+}
+
+static bool selects(const json_t *label_selector, const json_t *labels)
+{
+    struct selector *selector;
+    struct err err;
+    if (selector_from_object(&selector, label_selector, &err))
+        return false;
+    bool matches = selector_matches_labels(selector, labels);
+    selector_free(selector);
+    return matches;
+}
+
+struct prices prices_on_node(const json_t *price_list, const json_t *node_labels)
+{
+    struct prices general = read_prices(json_at(price_list, "spec"), (struct prices){0});
+    const json_t *entries = json_at(price_list, "spec", "nodes");
+    for (size_t i = 0; i < json_array_size(entries); i++)
+        if (selects(json_at(json_array_get(entries, i), "selector"), node_labels))
+            return read_prices(json_array_get(entries, i), general);
+    return general;
+}
+
+static price_exact multiply(price_exact a, int64_t b)
+{
+    price_exact product;
+    if (a <= 0 || b <= 0)
+        return 0;
+    return __builtin_mul_overflow(a, b, &product) || product > PRICE_EXACT_MAX ? PRICE_EXACT_MAX : product;
+}
+
+price_exact price_for(const struct prices *prices, const struct price_requests *requests, int64_t seconds)
+{
+    return multiply(multiply(multiply(prices->cpu, requests->cpu_milli), GIB) +
+                        multiply(multiply(prices->memory, requests->memory_bytes), 1000) +
+                        multiply(multiply(prices->storage, requests->storage_bytes), 1000) +
+                        multiply(multiply(prices->pod, requests->pods), 1000 * GIB),
+                    seconds);
+}
+
+int64_t price_hourly(const struct prices *prices, const struct price_requests *requests)
+{
+    return (int64_t)(price_for(prices, requests, 3600) / PRICE_EXACT_UNIT);
+}
+
+const char *price_text(char out[PRICE_TEXT_MAX], int64_t millionths, int decimals)
+{
+    uint64_t scale = 1, size = millionths < 0 ? -(uint64_t)millionths : (uint64_t)millionths;
+    for (int i = 0; i < decimals; i++)
+        scale *= 10;
+    uint64_t step = 1000000 / scale, rounded = (size + step / 2) / step;
+    snprintf(out, PRICE_TEXT_MAX, "%s%" PRIu64 ".%0*" PRIu64, millionths < 0 && rounded ? "-" : "",
+             rounded / scale, decimals, rounded % scale);
+    return out;
+}
