@@ -31,6 +31,8 @@ enum route_what {
     ROUTE_HISTORY,          /* /katena/v1/history/NAME */
     ROUTE_CA,               /* /katena/v1/ca */
     ROUTE_JOIN,             /* /katena/v1/join */
+    ROUTE_LINK,             /* /katena/v1/link */
+    ROUTE_LINKS,            /* /katena/v1/links/NAME */
     ROUTE_STATUS,           /* /katena/v1/status */
     ROUTE_NODES,            /* /katena/v1/nodes, /katena/v1/nodes/NAME */
     ROUTE_NEIGHBOURS,       /* /katena/v1/neighbours/SERVICE (its name) */
