@@ -70,6 +70,8 @@ static const struct step {
     {MUTATE, UPDATE, CERTIFICATES, "certificatesigningrequests/status", admission_certificate_status},
 
     {ALLOCATE, CREATE | UPDATE, "", "services", allocate_service},
+    {ALLOCATE, CREATE | UPDATE, "katena.io", "oracles", admission_author},
+    {ALLOCATE, CREATE | UPDATE, "katena.io", "serviceobjectives", admission_author},
 
     {MADE, CREATE, "", "pods", admission_pod_direct},
     {MADE, CREATE, "", "secrets", admission_join_token},
@@ -88,6 +90,10 @@ static const struct step {
     {VALIDATE, CREATE | UPDATE | DELETE, "", "*", admission_helm_object},
     {VALIDATE, CREATE, "katena.io", "moves", admission_move},
     {VALIDATE, CREATE | UPDATE, "katena.io", "movepolicies", admission_move_policy},
+    {VALIDATE, CREATE | UPDATE, "katena.io", "oracles", admission_oracle},
+    {VALIDATE, UPDATE, "katena.io", "oracles/status", admission_witnessed_status},
+    {VALIDATE, CREATE | UPDATE, "katena.io", "serviceobjectives", admission_objective},
+    {VALIDATE, UPDATE, "katena.io", "serviceobjectives/status", admission_witnessed_status},
     {VALIDATE, CREATE | UPDATE, "", "namespaces", admission_security_namespace},
     {VALIDATE, CREATE | UPDATE, "", "pods+", admission_security_pod},
     {VALIDATE, CREATE | UPDATE, "", "*+", admission_security_template},

@@ -89,6 +89,12 @@ json_t *admission_move_node(struct api_call *call, const char *name);
 int admission_move_policy(struct api_call *call, json_t *policy);
 int admission_move_policies(struct api_call *call, const json_t *pod, json_t **out);
 
+/* ServiceObjectives and Oracles (admission_witnessed.c). */
+int admission_author(struct api_call *call, json_t *object);
+int admission_objective(struct api_call *call, json_t *objective);
+int admission_oracle(struct api_call *call, json_t *oracle);
+int admission_witnessed_status(struct api_call *call, json_t *object);
+
 /* The name of a node, up or down, whose program does not serve a kind; the caller's. NULL: all do. */
 char *admission_node_without(struct api_call *call, const char *group, const char *resource);
 

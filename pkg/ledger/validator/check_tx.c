@@ -340,6 +340,8 @@ static int check_output(struct validator *v, const struct tx *tx, size_t index, 
         rc = check_counters(v, tx, index, err);
     if (!rc)
         rc = validator_check_plan(v, tx, output, exists ? &old : NULL, err);
+    if (!rc)
+        rc = validator_check_observations(v, output, exists ? &old : NULL, err);
     return rc ? rc : check_claim(v, tx, index, exists ? &old : NULL, err);
 }
 

@@ -1,0 +1,80 @@
+/*
+ * Admission of ServiceObjectives and Oracles: records their author, checks that the author may do what they
+ * ask for, and keeps users from writing their status.
+ */
+#include "admission/admission.h"
+
+#include "helpers/objective.h"
+#include "validator/observation.h"
+
+static bool keeps_spec(const struct api_call *call, const json_t *object)
+{
+    return json_equal(json_at(object, "spec"), json_at(call->admission.old, "spec"));
+}
+
+/* Their spec is atomic, so a merge cannot combine one user's changes with another user's name. */
+int admission_author(struct api_call *call, json_t *object)
+{
+    if (keeps_spec(call, object))
+        return 0;
+    const struct api_user *user = &call->request->user;
+    json_t *author = json_pack("{ss}", "username", user->name);
+    for (size_t i = 0; i < user->group_count; i++)
+        json_array_append_new(json_array_ensure(author, "groups"), json_string(user->groups[i]));
+    json_object_set_new(json_object_ensure(object, "spec"), "author", author);
+    return 0;
+}
+
+static int check_level(struct api_call *call, const json_t *object)
+{
+    if (ledger_level(call->server->ledger) >= OBSERVATION_LEVEL)
+        return 0;
+    return call_forbidden(call, admission_name(object),
+                          "signed observations require feature level %d: run `katena upgrade finish`",
+                          OBSERVATION_LEVEL);
+}
+
+static int require(struct api_call *call, const json_t *object, const char *field,
+                   struct rbac_attributes right)
+{
+    right.namespace = call->request->namespace;
+    right.group = right.group ?: "";
+    right.subresource = right.subresource ?: "";
+    right.name = right.name ?: "";
+    if (!api_authorize(call->server, &call->request->user, &right, NULL))
+        return 0;
+    return call_forbidden(call, admission_name(object), "%s requires the verb %s on %s%s%s", field,
+                          right.verb, right.resource, *right.subresource ? "/" : "", right.subresource);
+}
+
+/* The workload of spec.onBreach is not known yet, so that is authorized when it acts. */
+int admission_objective(struct api_call *call, json_t *objective)
+{
+    if (keeps_spec(call, objective))
+        return 0;
+    const struct rbac_attributes probe = {.verb = "get",
+                                          .resource = "services",
+                                          .subresource = "proxy",
+                                          .name = json_str(objective, "spec", "service")};
+    const struct rbac_attributes credit = {.verb = "credit",
+                                           .group = call->kind->group,
+                                           .resource = call->kind->plural,
+                                           .name = admission_name(objective)};
+    int rc = check_level(call, objective) ?: require(call, objective, "spec.service", probe);
+    return rc || !objective_credit(objective) ? rc : require(call, objective, "spec.credit", credit);
+}
+
+int admission_oracle(struct api_call *call, json_t *oracle)
+{
+    if (keeps_spec(call, oracle))
+        return 0;
+    const struct rbac_attributes run = {.verb = "create", .resource = "pods"};
+    return check_level(call, oracle) ?: require(call, oracle, "spec.template", run);
+}
+
+int admission_witnessed_status(struct api_call *call, json_t *object)
+{
+    if (call->request->in_process && !strcmp(call->request->user.name, WITNESS_USER))
+        return 0;
+    return call_forbidden(call, admission_name(object), "status is written only by the witnesses");
+}
