@@ -24,6 +24,7 @@ const struct command commands[] = {
     {cmd_server, .help = &server_help},
     {cmd_check, .help = &check_help},
     {cmd_diagnose, .help = &diagnose_help},
+    {cmd_observations, .help = &observations_help},
     {cmd_capacity, .help = &capacity_help},
     {cmd_kubectl, .help = &kubectl_help},
     {cmd_ui, .help = &ui_help},

@@ -140,6 +140,17 @@ def upgrades(page: Browser) -> None:
     page.until("no button", lambda: "Finish the upgrade" not in page.text())
 
 
+def observations(page: Browser) -> None:
+    enter(page, "Objectives")
+    enter(page, "web")
+    page.sees("Met", "Error budget left", "Breaches", "Daily summaries", "node2")
+    look_everywhere(page, "objective")
+    enter(page, "Oracles")
+    enter(page, "cellar")
+    page.sees(f"21.5 {MARKUP}", "node3", "850")
+    look_everywhere(page, "oracle")
+
+
 def merges(page: Browser) -> None:
     enter(page, "Merges")
     page.sees("node1, node3", "node2")
@@ -151,4 +162,4 @@ def merges(page: Browser) -> None:
     page.sees("Lost value")
 
 
-SCENES = (graphs, graphs_tour, helm, helm_chart, upgrades, merges)
+SCENES = (observations, graphs, graphs_tour, helm, helm_chart, upgrades, merges)

@@ -34,6 +34,8 @@ export const SCREENS = {
   'Network and data': [
     list('services', 'Services'),
     list('ingresses.networking.k8s.io', 'Ingresses'),
+    list('serviceobjectives.katena.io', 'Objectives'),
+    list('oracles.katena.io', 'Oracles'),
     list('configmaps', 'ConfigMaps'),
     list('secrets', 'Secrets'),
     list('persistentvolumeclaims', 'Volume claims'),

@@ -8,10 +8,11 @@ import {CLUSTER} from './summaries/cluster.js';
 import {labelChips, tableSection} from './summaries/common.js';
 import {DATA} from './summaries/data.js';
 import {NETWORK} from './summaries/network.js';
+import {OBSERVATIONS} from './summaries/observations.js';
 import {WORKLOADS} from './summaries/workloads.js';
 
 // By the id of a kind: (object, subject) => {facts, abovePods, sections}
-const SUMMARIES = new Map(Object.entries({...WORKLOADS, ...NETWORK, ...DATA, ...CLUSTER, ...ACCESS}));
+const SUMMARIES = new Map(Object.entries({...WORKLOADS, ...NETWORK, ...DATA, ...OBSERVATIONS, ...CLUSTER, ...ACCESS}));
 const FIELDS_MAX = 40;
 const LAST_APPLIED = 'kubectl.kubernetes.io/last-applied-configuration'; // repeats the object, also the values of a Secret
 

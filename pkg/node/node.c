@@ -514,6 +514,8 @@ static int start_all(struct node *node, struct err *err)
     if (!rc)
         node_vip_serve(node->vip);
     if (!rc)
+        node_start_witness(node);
+    if (!rc)
         node_start_balance(node);
     if (!rc)
         start_backup(node);
@@ -608,6 +610,7 @@ static void stop(struct node *node, struct node_options *next)
     node_stop_metrics(node);
     helm_stop(node->helm);
     node_stop_quarantine(node);
+    node_stop_witness(node);
     node_stop_components(node);
     node_stop_balance(node);
     manifests_stop(node->manifests);

@@ -70,6 +70,8 @@ struct node {
     struct client *components_client;
     struct client *quarantine_client; /* both only if the start found something in quarantine */
     struct event_recorder *quarantine_events;
+    struct witness *witness;
+    struct client *witness_client;
     struct rebalance *balance;
     struct client *balance_client;
     struct proxy *proxy;
@@ -122,6 +124,10 @@ void node_stop_deadlines(struct node *node);
 /* After all components, and before them (node_metrics.c). */
 void node_start_metrics(struct node *node);
 void node_stop_metrics(struct node *node);
+
+/* Starts after the kubelet and the peers, and stops before them (node_witness.c). */
+void node_start_witness(struct node *node);
+void node_stop_witness(struct node *node);
 
 /* After the kubelet, and before it (node_rebalance.c). */
 void node_start_balance(struct node *node);

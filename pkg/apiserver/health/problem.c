@@ -10,6 +10,7 @@
 #include "health/late.h"
 #include "helpers/address_pool.h"
 #include "helpers/network.h"
+#include "helpers/objective.h"
 #include "object/storage.h"
 
 #include <gnutls/x509.h>
@@ -38,12 +39,15 @@ static const char *const reason_names[PROBLEM_REASONS] = {
     [PROBLEM_UPDATE_FAILED] = "UpdateFailed",
     [PROBLEM_VOLUME_STALE] = "VolumeStale",
     [PROBLEM_VOLUME_RETAINED] = "VolumeRetained",
+    [PROBLEM_OBJECTIVE_BREACHED] = "ObjectiveBreached",
     [PROBLEM_CERTIFICATE_ENDS] = "CertificateEnds",
     [PROBLEM_POD_FAILING] = "PodFailing",
     [PROBLEM_INGRESS_UNAVAILABLE] = "IngressUnavailable",
     [PROBLEM_POD_WAITING] = "PodWaiting",
     [PROBLEM_WORKLOAD_SHORT] = "WorkloadShort",
     [PROBLEM_LOAD_BALANCER_PENDING] = "LoadBalancerPending",
+    [PROBLEM_ERROR_BUDGET_EXHAUSTED] = "ErrorBudgetExhausted",
+    [PROBLEM_OBSERVATION_FAILING] = "ObservationFailing",
     [PROBLEM_JOB_FAILED] = "JobFailed",
     [PROBLEM_VOLUME_LOST] = "VolumeLost",
     [PROBLEM_CONFLICT] = "Conflict",
@@ -171,6 +175,35 @@ static bool judge_update(json_t *problems, const json_t *map, int64_t now_us)
                       "The automatic upgrade of katena has failed"),
           map);
     return false;
+}
+
+/* ---- ServiceObjectives and Oracles ---- */
+
+/* A small cluster is no problem, although it has fewer witnesses than were asked for. */
+static bool judge_witnesses(json_t *problems, const json_t *object, int64_t now_us)
+{
+    const char *failure = condition_says(object, "Witnessed", "False"),
+               *degraded = condition_says(object, "Degraded", "True");
+    (void)now_us;
+    if (failure)
+        return unwell(problems, PROBLEM_OBSERVATION_FAILING, object, "is not being observed",
+                      degraded ?: failure);
+    if (degraded &&
+        !strcmp(json_str_or_empty(kube_condition(object, "Degraded"), "reason"), "WitnessMissing"))
+        return unwell(problems, PROBLEM_OBSERVATION_FAILING, object, "is missing a witness", degraded);
+    return true;
+}
+
+static bool judge_objective(json_t *problems, const json_t *objective, int64_t now_us)
+{
+    bool well = judge_witnesses(problems, objective, now_us);
+    if (objective_is_breached(objective))
+        well = unwell(problems, PROBLEM_OBJECTIVE_BREACHED, objective, "is breached",
+                      "Its witnesses have found the Service down or too slow.");
+    if (condition_says(objective, "WithinBudget", "False"))
+        well = unwell(problems, PROBLEM_ERROR_BUDGET_EXHAUSTED, objective, "has no error budget left",
+                      "The Service was down for longer than spec.availability allows.");
+    return well;
 }
 
 /* ---- pods ---- */
@@ -356,6 +389,8 @@ const struct problem_judge problem_judges[] = {
     {"katena.io", "conflicts", NULL, judge_conflict, false},
     {"", "persistentvolumeclaims", NULL, judge_claim, true},
     {"", "services", NULL, judge_service, false},
+    {"katena.io", "serviceobjectives", NULL, judge_objective, true},
+    {"katena.io", "oracles", NULL, judge_witnesses, true},
     {"", "persistentvolumes", NULL, judge_volume, false},
     {"apps", "deployments", NULL, judge_workload, false},
     {"apps", "statefulsets", NULL, judge_workload, false},

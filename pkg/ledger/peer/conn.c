@@ -180,7 +180,9 @@ static void conn_frame(struct conn *conn, const struct frame *frame)
             session_control(conn, frame->bytes, frame->len);
     } else if (frame->channel == PEER_CHANNEL_NOTES) {
         pthread_mutex_lock(&peers->listener_lock);
-        if (peers->on_note)
+        if (peers->on_diverted && frame->len && *frame->bytes == peers->diverted_type)
+            peers->on_diverted(peers->diverted_arg, conn->key, frame->bytes, frame->len);
+        else if (peers->on_note)
             peers->on_note(peers->note_arg, conn->key, frame->bytes, frame->len);
         pthread_mutex_unlock(&peers->listener_lock);
     } else if (frame->channel >= CHANNEL_RELAY) {

@@ -248,6 +248,15 @@ void peers_on_note(struct peers *peers, peers_note_fn fn, void *arg)
     pthread_mutex_unlock(&peers->listener_lock);
 }
 
+void peers_divert_notes(struct peers *peers, uint8_t type, peers_note_fn fn, void *arg)
+{
+    pthread_mutex_lock(&peers->listener_lock);
+    peers->on_diverted = fn;
+    peers->diverted_arg = arg;
+    peers->diverted_type = type;
+    pthread_mutex_unlock(&peers->listener_lock);
+}
+
 void peers_flush(struct peers *peers)
 {
     if (!peers_in_loop(peers) || !peers->unflushed)

@@ -108,6 +108,8 @@ bool peers_send_brief(struct peers *peers, const uint8_t *key, enum peer_channel
  * returns. */
 typedef void (*peers_note_fn)(void *arg, const uint8_t key[PEER_KEY_SIZE], const void *bytes, size_t len);
 void peers_on_note(struct peers *peers, peers_note_fn fn, void *arg);
+/* The same for a second listener, which alone gets the notes whose first byte is `type`. */
+void peers_divert_notes(struct peers *peers, uint8_t type, peers_note_fn fn, void *arg);
 
 /* Begins to write what was queued in a callback now, and not after it: for a callback that takes its time.
  * Elsewhere it does nothing. */

@@ -223,6 +223,9 @@ struct peers {
     struct tunnel_listener listener;
     peers_note_fn on_note;
     void *note_arg;
+    peers_note_fn on_diverted; /* gets the notes of diverted_type instead */
+    void *diverted_arg;
+    uint8_t diverted_type;
 
     pthread_mutex_t lock;
     struct command *commands, **commands_tail; /* by the lock */

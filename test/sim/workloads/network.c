@@ -244,6 +244,12 @@ WRAP(void, peers_on_note, struct sim_node *node, peers_note_fn fn, void *arg)
     listeners[node->index] = (struct listener){fn, arg};
 }
 
+/* No schedule has a ServiceObjective or an Oracle. */
+WRAP(void, peers_divert_notes, struct sim_node *node, uint8_t type, peers_note_fn fn, void *arg)
+{
+    (void)node, (void)type, (void)fn, (void)arg;
+}
+
 WRAP(bool, peers_say_program, struct sim_node *node, const uint8_t *key)
 {
     return link_from(key, node)->connected;

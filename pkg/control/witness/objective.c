@@ -1,0 +1,117 @@
+/*
+ * Measures a ServiceObjective. The probes go to the pods that the Service selects, and never to its own
+ * address or its EndpointSlices, which a user can point anywhere.
+ */
+#include "witness/witness_internal.h"
+
+#include "witness/objective_plan.h"
+#include "witness/probe.h"
+
+#define PROBES_MAX 8
+
+struct probes {
+    const struct pass *pass;
+    size_t count;
+    struct probe {
+        const char *pod;
+        struct ip address;
+        int port;
+    } items[PROBES_MAX];
+    int64_t latencies_us[PROBES_MAX];
+};
+
+/* *out stays NULL if there is none. */
+static int read_service(const struct pass *pass, json_t **out, struct err *err)
+{
+    int rc = client_get_lean(pass->w->o.reader, &kube_services, pass->observed->namespace,
+                             json_str_or_empty(pass->object, "spec", "service"), out, err);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+static int prepare(struct pass *pass, struct err *err)
+{
+    json_auto_t *service = NULL;
+    buf_auto struct buf selector = BUF_INIT;
+    if (read_service(pass, &service, err))
+        return err->code;
+    const char *label;
+    const json_t *value;
+    json_object_foreach(json_at(service, "spec", "selector"), label, value)
+        buf_printf(&selector, "%s%s=%s", selector.len ? "," : "", label, json_or_empty_(value));
+    if (selector.len && client_list(pass->w->o.reader, &kube_pods, pass->observed->namespace, selector.data,
+                                    NULL, &pass->round->targets, err))
+        return err->code;
+    json_auto_t *nodes = objective_serving_nodes(pass->round->targets),
+                *tolerances = objective_tolerances(pass->object);
+    pass->round->statement = observation_statement(&pass->subject, pass->round->slot, nodes, tolerances);
+    return 0;
+}
+
+static int check_address_is_own(const struct pass *pass, const struct ip *address, struct err *err)
+{
+    char text[IP_TEXT_MAX];
+    mem_auto char *fields =
+        mem_printf("status.podIP=%s,metadata.namespace!=%s,status.phase!=Succeeded,status.phase!=Failed",
+                   ip_print(text, address), pass->observed->namespace);
+    json_auto_t *others = NULL;
+    if (client_list(pass->w->o.reader, &kube_pods, NULL, NULL, fields, &others, err))
+        return err->code;
+    return json_array_size(others)
+               ? err_set(err, ERR_FORBIDDEN, "the address in a pod's status is not its own")
+               : 0;
+}
+
+/* Of more than PROBES_MAX ready pods, all witnesses take the same ones, and others in the next slot. */
+static int choose_probes(struct probes *probes, const json_t *service, struct err *err)
+{
+    const struct pass *pass = probes->pass;
+    const json_t *pods = pass->round->targets, *port = NULL;
+    json_auto_t *nodes = NULL;
+    if (objective_service_port(pass->object, service, &port, err) ||
+        client_list(pass->w->o.reader, &kube_nodes, NULL, NULL, NULL, &nodes, err))
+        return err->code;
+    size_t first = (size_t)(pass->round->slot / MAX(json_int_or(0, pass->object, "spec", "everySeconds"), 1));
+    for (size_t i = 0, count = json_array_size(pods); i < count && probes->count < PROBES_MAX; i++) {
+        const json_t *pod = json_array_get(pods, (first + i) % count);
+        if (!kube_pod_active(pod) || !kube_pod_ready(pod))
+            continue;
+        struct probe *probe = &probes->items[probes->count++];
+        *probe = (struct probe){.pod = kube_name(pod), .port = objective_pod_port(port, pod)};
+        if (objective_pod_address(&probe->address, pod, nodes, pass->w->o.cluster_cidr, err) ||
+            check_address_is_own(pass, &probe->address, err))
+            return err->code;
+    }
+    return 0;
+}
+
+static void run_probe(void *arg, size_t i)
+{
+    struct probes *probes = arg;
+    probes->latencies_us[i] = objective_probe(probes->pass->object, &probes->items[i].address,
+                                              probes->items[i].port, &probes->pass->w->stopping);
+}
+
+static int measure(struct pass *pass, json_t **values, struct err *err)
+{
+    struct probes probes = {.pass = pass};
+    json_auto_t *service = NULL;
+    if (read_service(pass, &service, err) || (service && choose_probes(&probes, service, err)))
+        return err->code;
+    thread_parallel_for(THREAD("witness-probe"), probes.count, PROBES_MAX, run_probe, &probes);
+    if (pass->w->stopping)
+        return err_set(err, ERR_UNAVAILABLE, "it is stopping");
+    for (size_t i = 0; i < probes.count && !pass->round->suspect; i++)
+        if (probes.latencies_us[i] < 0)
+            pass->round->suspect = mem_strdup(probes.items[i].pod);
+    struct objective_sample sample = objective_sample(probes.latencies_us, probes.count);
+    *values = objective_values(pass->object, pass->round->slot, pass->observed->previous, sample);
+    return 0;
+}
+
+const struct witness_kind witness_objectives = {
+    .resource = &kube_service_objectives,
+    .prepare = prepare,
+    .measure = measure,
+    .is_change = objective_is_change,
+    .summarize = objective_summarize,
+};

@@ -1,0 +1,239 @@
+/* See objective_plan.h. */
+#include "witness/objective_plan.h"
+
+#include "base/mem.h"
+#include "base/millionths.h"
+#include "base/timefmt.h"
+#include "client/kube.h"
+#include "codec/json.h"
+#include "controller/condition.h"
+#include "helpers/network.h"
+#include "helpers/objective.h"
+
+#include <string.h>
+#include <sys/param.h>
+
+#define WHOLE 100000 /* thousandths of a percent */
+
+/* ---- what is probed ---- */
+
+static bool is_tcp(const json_t *port)
+{
+    return !strcmp(json_str(port, "protocol") ?: "TCP", "TCP");
+}
+
+int objective_service_port(const json_t *objective, const json_t *service, const json_t **out,
+                           struct err *err)
+{
+    const json_t *wanted = json_at(objective, "spec", "port"), *ports = json_at(service, "spec", "ports");
+    if (!strcmp(json_str_or_empty(service, "spec", "type"), "ExternalName") ||
+        !json_object_size(json_at(service, "spec", "selector")))
+        return err_set(err, ERR_INVALID, "spec.service: only a Service that selects pods can be probed");
+    for (size_t i = 0; i < json_array_size(ports); i++) {
+        *out = json_array_get(ports, i);
+        if (is_tcp(*out) && (!wanted || json_equal(wanted, json_at(*out, "name")) ||
+                             json_equal(wanted, json_at(*out, "port"))))
+            return 0;
+    }
+    return err_set(err, ERR_INVALID, "spec.port: the Service has no such TCP port");
+}
+
+int objective_pod_port(const json_t *service_port, const json_t *pod)
+{
+    const json_t *target = json_at(service_port, "targetPort");
+    json_auto_t *ports = network_pod_ports(pod);
+    for (size_t i = 0; i < json_array_size(ports); i++) {
+        const json_t *port = json_array_get(ports, i);
+        if (is_tcp(port) && json_equal(target, json_at(port, "name")))
+            return (int)json_int_or(0, port, "containerPort");
+    }
+    return (int)json_integer_value(target);
+}
+
+/* A node also has the first two addresses of its pod network, for its tunnel and its bridge. */
+static bool node_has_address(const json_t *node, const struct ip *address)
+{
+    const json_t *addresses = json_at(node, "status", "addresses"),
+                 *networks = json_at(node, "spec", "podCIDRs");
+    struct ip own;
+    for (size_t i = 0; i < json_array_size(addresses); i++)
+        if (ip_parse(&own, json_str(json_array_get(addresses, i), "address")) && ip_within(address, &own))
+            return true;
+    for (size_t i = 0; i < json_array_size(networks); i++) {
+        if (!ip_parse_network(&own, json_string_value(json_array_get(networks, i))))
+            continue;
+        own.bits = ip_family_bits(own.family) - 1;
+        if (ip_within(address, &own))
+            return true;
+    }
+    return false;
+}
+
+int objective_pod_address(struct ip *out, const json_t *pod, const json_t *nodes, const char *cluster_cidr,
+                          struct err *err)
+{
+    if (json_bool_at(pod, "spec", "hostNetwork"))
+        return err_set(err, ERR_FORBIDDEN, "pods with hostNetwork are not probed");
+    struct ip_pair networks;
+    const struct ip *network = NULL;
+    if (ip_parse(out, json_str(pod, "status", "podIP")) && ip_pair_parse_networks(&networks, cluster_cidr))
+        network = ip_pair_find(&networks, out->family);
+    bool allowed = network && ip_within(out, network);
+    for (size_t i = 0; allowed && i < json_array_size(nodes); i++)
+        allowed = !node_has_address(json_array_get(nodes, i), out);
+    return allowed ? 0 : err_set(err, ERR_FORBIDDEN, "only pod addresses within --cluster-cidr are probed");
+}
+
+json_t *objective_serving_nodes(const json_t *pods)
+{
+    json_auto_t *set = json_object();
+    for (size_t i = 0; i < json_array_size(pods); i++) {
+        const char *node = json_str(json_array_get(pods, i), "spec", "nodeName");
+        if (node && kube_pod_active(json_array_get(pods, i)))
+            json_object_set_new(set, node, json_true());
+    }
+    size_t count;
+    mem_auto const char **names = json_sorted_keys(set, &count);
+    json_t *nodes = json_array();
+    for (size_t i = 0; i < count; i++)
+        json_array_append_new(nodes, json_string(names[i]));
+    return nodes;
+}
+
+/* ---- what is signed ---- */
+
+struct objective_sample objective_sample(const int64_t *latencies_us, size_t count)
+{
+    int64_t responses = 0, sum_us = 0;
+    for (size_t i = 0; i < count; i++) {
+        responses += latencies_us[i] >= 0;
+        sum_us += MAX(latencies_us[i], 0);
+    }
+    return (struct objective_sample){2 * responses > (int64_t)count, responses ? sum_us / responses : 0};
+}
+
+static json_t *values_of(const int64_t values[OBJECTIVE_VALUES])
+{
+    json_t *list = json_array();
+    for (size_t i = 0; i < OBJECTIVE_VALUES; i++)
+        json_array_append_new(list, json_integer(values[i]));
+    return list;
+}
+
+static void add_totals(int64_t totals[OBJECTIVE_VALUES], const json_t *observation)
+{
+    for (size_t i = OBJECTIVE_OBSERVED_S; i < OBJECTIVE_VALUES; i++)
+        totals[i] += MAX(observation_value(observation, i), 0);
+}
+
+json_t *objective_values(const json_t *objective, int64_t slot, const json_t *previous,
+                         struct objective_sample sample)
+{
+    int64_t every_s = json_int_or(0, objective, "spec", "everySeconds");
+    int64_t values[OBJECTIVE_VALUES] = {[OBJECTIVE_UP] = sample.up,
+                                        [OBJECTIVE_OBSERVED_S] = every_s,
+                                        [OBJECTIVE_FAILED_S] = sample.up ? 0 : every_s,
+                                        [OBJECTIVE_RESPONSES] = sample.latency_us > 0,
+                                        [OBJECTIVE_LATENCY_SUM_US] = sample.latency_us};
+    if (observation_day(previous) == slot / OBSERVATION_DAY_S)
+        add_totals(values, previous);
+    return values_of(values);
+}
+
+/* A majority has to agree on the state. Totals may differ by one probe. */
+json_t *objective_tolerances(const json_t *objective)
+{
+    struct objective_sample worst = {false, 1000 * json_int_or(0, objective, "spec", "latencyMillis")};
+    return objective_values(objective, 0, NULL, worst);
+}
+
+/* Within a slot the greater totals win: a liar can lower the median of two values, but not raise it. */
+bool objective_supersedes(const json_t *a, const json_t *b)
+{
+    if (observation_slot(a) != observation_slot(b))
+        return observation_slot(a) > observation_slot(b);
+    for (size_t i = OBJECTIVE_OBSERVED_S; i < OBJECTIVE_VALUES; i++)
+        if (observation_value(a, i) != observation_value(b, i))
+            return observation_value(a, i) > observation_value(b, i);
+    return false;
+}
+
+/* ---- what is written ---- */
+
+struct figures {
+    int64_t availability, budget; /* of WHOLE */
+    int64_t latency_us;
+    bool within_budget;
+};
+
+static struct figures figures_of(const json_t *spec, const json_t *record)
+{
+    const json_t *latest = json_at(record, "latest"), *days = json_at(record, "days");
+    int64_t totals[OBJECTIVE_VALUES] = {0}, target = 0, window = 0;
+    millionths_parse_with_unit(&target, json_str_or_empty(spec, "availability"), "%");
+    millionths_parse_with_unit(&window, json_str_or_empty(spec, "window"), "d");
+    int64_t window_days = window / MILLIONTHS_ONE, window_s = window_days * OBSERVATION_DAY_S;
+    add_totals(totals, latest);
+    for (size_t i = 0; i < json_array_size(days); i++)
+        if (observation_day(json_array_get(days, i)) > observation_day(latest) - window_days)
+            add_totals(totals, json_array_get(days, i));
+    int64_t observed_s = MIN(totals[OBJECTIVE_OBSERVED_S], window_s),
+            failed_s = MIN(totals[OBJECTIVE_FAILED_S], observed_s);
+    int64_t allowed = (WHOLE - target / 1000) * window_s, left = allowed - failed_s * WHOLE;
+    return (struct figures){.availability = (observed_s - failed_s) * WHOLE / MAX(observed_s, 1),
+                            .budget = failed_s ? MAX(left, 0) * WHOLE / MAX(allowed, 1) : WHOLE,
+                            .latency_us =
+                                totals[OBJECTIVE_LATENCY_SUM_US] / MAX(totals[OBJECTIVE_RESPONSES], 1),
+                            .within_budget = left >= 0};
+}
+
+bool objective_is_change(const struct observation_subject *subject, const json_t *observation)
+{
+    const json_t *spec = json_at(subject->object, "spec"),
+                 *record = json_at(subject->object, "status", "record");
+    json_auto_t *next = observation_append(subject, observation);
+    return observation_value(observation, OBJECTIVE_UP) !=
+               observation_value(json_at(record, "latest"), OBJECTIVE_UP) ||
+           figures_of(spec, record).within_budget != figures_of(spec, next).within_budget;
+}
+
+static json_t *thousandths(int64_t value, const char *unit)
+{
+    char text[MILLIONTHS_TEXT_MAX];
+    return json_sprintf("%s%s", millionths_print(text, MIN(value, INT32_MAX) * 1000), unit);
+}
+
+static json_t *time_string(int64_t time_us)
+{
+    char text[TIMEFMT_MAX];
+    timefmt_seconds(text, time_us / 1000000);
+    return time_us ? json_string(text) : NULL;
+}
+
+static json_t *list_breaches(const json_t *objective)
+{
+    struct objective_breach breaches[OBJECTIVE_BREACHES_MAX];
+    json_t *list = json_array();
+    for (size_t i = 0, count = objective_breaches(objective, breaches); i < count; i++)
+        json_array_append_new(list, json_pack("{so* so* so*}", "start", time_string(breaches[i].start_us),
+                                              "end", time_string(breaches[i].end_us), "nodes",
+                                              json_deep_copy(breaches[i].nodes)));
+    return list;
+}
+
+void objective_summarize(json_t *objective)
+{
+    json_t *status = json_at(objective, "status");
+    struct figures figures = figures_of(json_at(objective, "spec"), json_at(status, "record"));
+    int64_t time_us = observation_slot(json_at(status, "record", "latest")) * 1000000;
+    json_set_str(status, "current", objective_is_breached(objective) ? "Breached" : "Met");
+    json_object_set_new(status, "time", time_string(time_us));
+    json_object_set_new(status, "availability", thousandths(figures.availability, "%"));
+    json_object_set_new(status, "errorBudget", thousandths(figures.budget, "%"));
+    json_object_set_new(status, "breaches", list_breaches(objective));
+    json_object_del(status, "latency");
+    if (figures.latency_us)
+        json_object_set_new(status, "latency", thousandths(figures.latency_us, "ms"));
+    const char *reason = figures.within_budget ? "BudgetRemains" : "BudgetExhausted";
+    condition_set(objective, &(struct condition){"WithinBudget", figures.within_budget, reason, ""}, time_us);
+}

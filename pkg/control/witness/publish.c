@@ -1,0 +1,116 @@
+/*
+ * Writes the result of a round into the status. The first live witness writes at once. The others follow in
+ * turn, and find nothing to do unless it has failed or lied.
+ */
+#include "witness/witness_internal.h"
+
+#define TURN_US (SECOND_US / 4)
+
+int publish_status(struct pass *pass, const json_t *next, struct err *err)
+{
+    json_t *written = NULL;
+    if (kube_equal(json_at(next, "status"), json_at(pass->object, "status")))
+        return 0;
+    if (client_update(pass->w->o.writer, witness_kinds[pass->subject.kind]->resource, "status", next,
+                      &written, err))
+        return err->code;
+    json_decref(pass->object);
+    pass->subject.object = pass->object = written;
+    return 0;
+}
+
+/* How many live witnesses come before this node; -1: it writes nothing. If no witness is live, one of the
+ * other nodes reports that. */
+static int turn_of(const struct pass *pass)
+{
+    const char *uid = pass->observed->uid;
+    int live = 0;
+    for (size_t i = 0; i < json_array_size(pass->round->witnesses); i++) {
+        const char *node = json_or_empty_(json_array_get(pass->round->witnesses, i));
+        if (!strcmp(node, pass->w->o.node_name))
+            return live;
+        live += round_is_live(pass, node);
+    }
+    return !live && client_owns(pass->w->o.reader, NULL, uid, strlen(uid)) ? 0 : -1;
+}
+
+static void set_conditions(const struct pass *pass, json_t *next)
+{
+    const struct round *round = pass->round;
+    const char *failure = json_str(round->health, "failure"), *missing = json_str(round->health, "missing");
+    /* A single bad round, as when a node restarts, is not worth two writes. */
+    if ((failure || missing) && !json_object_size(pass->observed->previous_health) &&
+        !strcmp(kube_condition_status(next, "Witnessed"), "True"))
+        return;
+    size_t found = json_array_size(round->witnesses),
+           wanted = (size_t)json_int_or(0, next, "spec", "witnesses");
+    mem_auto char *few = mem_printf("there are nodes for %zu of %zu witnesses", found, wanted);
+    struct condition witnessed = {"Witnessed", !failure, failure ? "NoMajority" : "Signed", failure ?: ""};
+    struct condition degraded = {"Degraded", false, "AllSigned", ""};
+    if (missing || found < wanted)
+        degraded =
+            (struct condition){"Degraded", true, missing ? "WitnessMissing" : "TooFewNodes", missing ?: few};
+    condition_set(next, &witnessed, pass->now_us);
+    condition_set(next, &degraded, pass->now_us);
+}
+
+static void announce(const struct pass *pass, bool was_breached)
+{
+    const char *service = json_str_or_empty(pass->object, "spec", "service");
+    if (pass->subject.kind != OBSERVATION_OBJECTIVE || was_breached == objective_is_breached(pass->object))
+        return;
+    if (was_breached)
+        event_record(pass->w->events, pass->object, EVENT_NORMAL, "Recovered", "Service %s is up again",
+                     service);
+    else
+        event_record(pass->w->events, pass->object, EVENT_WARNING, "Breached",
+                     "Service %s is down or too slow", service);
+}
+
+/* observation may be NULL. One that a change of the spec or of the members has overtaken is left out. */
+static int publish(struct pass *pass, const json_t *observation, bool with_conditions, struct err *err)
+{
+    json_auto_t *next = json_deep_copy(pass->object);
+    bool was_breached = objective_is_breached(next);
+    if (observation_slot(observation) > observation_slot(json_at(next, "status", "record", "latest")) &&
+        !observation_check(&pass->subject, observation, NULL))
+        json_object_set_new(json_at(next, "status"), "record",
+                            observation_append(&pass->subject, observation));
+    if (json_at(next, "status", "record", "latest"))
+        witness_kinds[pass->subject.kind]->summarize(next);
+    if (with_conditions)
+        set_conditions(pass, next);
+    if (publish_status(pass, next, err))
+        return err->code;
+    announce(pass, was_breached);
+    return 0;
+}
+
+static bool is_change(const struct pass *pass, const json_t *observation)
+{
+    const json_t *latest = json_at(pass->object, "status", "record", "latest");
+    return observation && (!json_equal(json_at(latest, "specHash"), json_at(observation, "specHash")) ||
+                           witness_kinds[pass->subject.kind]->is_change(&pass->subject, observation));
+}
+
+int publish_round(struct pass *pass, int64_t *due_us, struct err *err)
+{
+    const struct round *round = pass->round;
+    const json_t *previous = pass->observed->previous;
+    int turn = turn_of(pass);
+    if (turn < 0 || (turn && !round->observation))
+        return 0;
+    int64_t turn_us = round->combined_us + turn * TURN_US;
+    if (clock_mono_us() < turn_us) {
+        *due_us = MIN(*due_us, turn_us);
+        return 0;
+    }
+    /* The last observation of a day has its totals, and so is its summary. */
+    if (previous && observation_day(previous) < observation_day(round->statement) &&
+        publish(pass, previous, false, err))
+        return err->code;
+    if (publish(pass, is_change(pass, round->observation) ? round->observation : NULL, !turn, err))
+        return err->code;
+    return !turn && round->observation && pass->subject.kind == OBSERVATION_OBJECTIVE ? remedy_run(pass, err)
+                                                                                      : 0;
+}

@@ -1,0 +1,174 @@
+/* Keeps one task for each observed object, and delivers the other witnesses' notes to it. See witness.h. */
+#include "witness/witness_internal.h"
+
+#include "base/file.h"
+#include "base/hex.h"
+#include "base/log.h"
+
+#include <unistd.h>
+
+#define THREADS_MAX 64
+#define THREAD_IDLE_US (5 * SECOND_US)
+#define NOTE_BYTES_MAX 16384
+#define SAVED_FILE "%s/observations.json"
+
+const struct witness_kind *const witness_kinds[OBSERVATION_KINDS] = {
+    [OBSERVATION_OBJECTIVE] = &witness_objectives, [OBSERVATION_ORACLE] = &witness_oracles};
+
+/* ---- totals that are not in the chain yet ---- */
+
+static json_t *load_totals(const struct witness *w)
+{
+    mem_auto char *path = mem_printf(SAVED_FILE, w->o.data_dir);
+    buf_auto struct buf text = BUF_INIT;
+    return file_read(&text, path, NULL) ? NULL : json_parse(buf_str(&text), text.len, NULL);
+}
+
+static void save_totals(const struct witness *w)
+{
+    mem_auto char *path = mem_printf(SAVED_FILE, w->o.data_dir);
+    json_auto_t *all = json_object();
+    buf_auto struct buf text = BUF_INIT;
+    struct err err;
+    for (const struct observed *o = w->objects; o; o = o->next) {
+        json_t *saved = json_at(w->saved, o->uid), *own = o->round.observation ?: o->previous;
+        if (o->kind == OBSERVATION_OBJECTIVE)
+            json_object_set(all, o->uid, observation_slot(own) > observation_slot(saved) ? own : saved);
+    }
+    json_dump_buf(&text, all);
+    if (!json_object_size(all))
+        unlink(path);
+    else if (file_replace(path, text.data, text.len, &err))
+        log_warn("witness", "%s", err.message);
+}
+
+/* ---- tasks ---- */
+
+static struct observed **find(struct witness *w, const char *uid)
+{
+    struct observed **at = &w->objects;
+    while (*at && strcmp((*at)->uid, uid) != 0)
+        at = &(*at)->next;
+    return at;
+}
+
+static int64_t run(struct task *task)
+{
+    struct observed *o = (struct observed *)task;
+    pthread_mutex_lock(&o->w->lock);
+    bool deleted = o->deleted;
+    if (deleted)
+        *find(o->w, o->uid) = o->next;
+    pthread_mutex_unlock(&o->w->lock);
+    return deleted ? POOL_RELEASE : round_run(o);
+}
+
+static void release(struct task *task)
+{
+    struct observed *o = (struct observed *)task;
+    round_clear(&o->round);
+    json_decref(o->inbox);
+    json_decref(o->previous);
+    json_decref(o->previous_health);
+    free(o->uid);
+    free(o->namespace);
+    free(o->name);
+    free(o);
+}
+
+static struct observed *observed_new(struct witness *w, enum observation_kind kind, const json_t *object)
+{
+    struct observed *o = mem_alloc(sizeof(*o));
+    *o = (struct observed){.w = w,
+                           .kind = kind,
+                           .uid = mem_strdup(kube_uid(object)),
+                           .namespace = mem_strdup(kube_namespace(object)),
+                           .name = mem_strdup(kube_name(object)),
+                           .inbox = json_object(),
+                           .trigger = -1};
+    task_init(&o->task, run, release);
+    return o;
+}
+
+/* Of the changes to a status only the seed wakes the task, so that nodes which disagree cannot keep each
+ * other writing. */
+static void on_change(struct witness *w, enum observation_kind kind, enum client_event event,
+                      const json_t *object)
+{
+    if (!object)
+        return;
+    if (!w->events) {
+        w->events = event_recorder_new(w->o.writer, "witness", w->o.node_name);
+        w->saved = load_totals(w);
+    }
+    int64_t trigger =
+        json_at(object, "status", "record") ? json_int_or(0, object, "metadata", "generation") : 0;
+    pthread_mutex_lock(&w->lock);
+    struct observed **at = find(w, kube_uid(object));
+    struct observed *o = *at = *at ?: observed_new(w, kind, object);
+    o->deleted = event == CLIENT_DELETED || kube_deleting(object);
+    if (o->deleted || o->trigger != trigger)
+        pool_schedule(w->pool, &o->task, 0);
+    o->trigger = trigger;
+    pthread_mutex_unlock(&w->lock);
+}
+
+static void on_objective(void *w, enum client_event event, const json_t *object)
+{
+    on_change(w, OBSERVATION_OBJECTIVE, event, object);
+}
+
+static void on_oracle(void *w, enum client_event event, const json_t *object)
+{
+    on_change(w, OBSERVATION_ORACLE, event, object);
+}
+
+void witness_receive(struct witness *w, const uint8_t *key, const void *note, size_t len)
+{
+    if (!len || len > NOTE_BYTES_MAX)
+        return;
+    json_t *value = json_parse_without_nul((const char *)note + 1, len - 1, NULL);
+    char sender[2 * TX_KEY_SIZE + 1];
+    hex_encode(sender, key, TX_KEY_SIZE);
+    pthread_mutex_lock(&w->lock);
+    struct observed *o = *find(w, json_str_or_empty(value, "uid"));
+    if (o) {
+        json_object_set(o->inbox, sender, value);
+        pool_schedule(w->pool, &o->task, 0);
+    }
+    json_decref(value);
+    pthread_mutex_unlock(&w->lock);
+}
+
+struct witness *witness_start(const struct witness_options *options)
+{
+    struct witness *w = mem_alloc(sizeof(*w));
+    *w = (struct witness){.o = *options};
+    pthread_mutex_init(&w->lock, NULL);
+    w->pool = pool_new(&(struct pool_options){
+        .thread = {.name = "witness"}, .threads_max = THREADS_MAX, .idle_us = THREAD_IDLE_US});
+    w->watches[OBSERVATION_OBJECTIVE] =
+        client_watch_start(w->o.reader, &kube_service_objectives, NULL, NULL, on_objective, w);
+    w->watches[OBSERVATION_ORACLE] = client_watch_start(w->o.reader, &kube_oracles, NULL, NULL, on_oracle, w);
+    return w;
+}
+
+void witness_stop(struct witness *w)
+{
+    w->stopping = true;
+    for (size_t i = 0; i < OBSERVATION_KINDS; i++)
+        client_watch_stop(w->watches[i]);
+    pool_free(w->pool);
+    if (w->events) {
+        save_totals(w);
+        event_recorder_free(w->events);
+    }
+    while (w->objects) {
+        struct observed *o = w->objects;
+        w->objects = o->next;
+        release(&o->task);
+    }
+    json_decref(w->saved);
+    pthread_mutex_destroy(&w->lock);
+    free(w);
+}

@@ -1,0 +1,97 @@
+/* Declarations shared by the source files of the witness. */
+#ifndef KATENA_WITNESS_INTERNAL_H
+#define KATENA_WITNESS_INTERNAL_H
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "base/thread_pool.h"
+#include "client/event.h"
+#include "client/kube.h"
+#include "codec/json.h"
+#include "controller/condition.h"
+#include "helpers/objective.h"
+#include "validator/observation.h"
+#include "witness/witness.h"
+
+#include <string.h>
+#include <sys/param.h>
+
+#define SECOND_US INT64_C(1000000)
+#define WITNESS_MANAGER "kube-witness"
+
+struct witness {
+    struct witness_options o;
+    struct client_watch *watches[OBSERVATION_KINDS];
+    struct pool *pool;
+    struct event_recorder *events; /* from the first object on */
+    json_t *saved;                 /* the same; by UID: the last observations before the start */
+    atomic_bool stopping;
+    pthread_mutex_t lock;
+    struct observed *objects;
+};
+
+/* This node's progress in one slot. Times are monotonic. */
+struct round {
+    int64_t slot, generation;
+    int64_t began_us, attempt_due_us, combined_us;
+    json_t *targets; /* the pods to probe or read */
+    json_t *statement, *witnesses;
+    json_t *note;        /* what this node has sent: {uid, slot, signature or error, previous} */
+    json_t *observation; /* once a majority has signed */
+    json_t *health;      /* {failure, missing}, once no more notes are expected; empty if all is well */
+    char *suspect;       /* a pod that has failed its probe */
+};
+
+/* A ServiceObjective or an Oracle. Only its task uses the members that are not marked. */
+struct observed {
+    struct task task;
+    struct witness *w;
+    enum observation_kind kind;
+    char *uid, *namespace, *name;
+    struct observed *next; /* under the lock */
+    json_t *inbox;         /* under the lock: the last note of each member, by its key */
+    bool deleted;          /* under the lock */
+    int64_t trigger;       /* under the lock: changes when the task has to look at the object at once */
+    struct round round;
+    json_t *previous;        /* the newest known observation of an earlier slot */
+    json_t *previous_health; /* of the round before */
+    int64_t remedy_due_us;
+};
+
+/* What one run of a task works with. */
+struct pass {
+    struct witness *w;
+    struct observed *observed;
+    struct round *round;
+    json_t *object;
+    struct observation_subject subject;
+    int64_t now_us; /* the chain's time */
+};
+
+/* What differs between the kinds. */
+struct witness_kind {
+    const struct client_resource *resource;
+    /* Sets the round's targets and statement. It runs on every node. */
+    int (*prepare)(struct pass *pass, struct err *err);
+    /* The values that this witness signs. An error is shown in the conditions. */
+    int (*measure)(struct pass *pass, json_t **values, struct err *err);
+    /* Whether an observation differs enough from the recorded one to be written. */
+    bool (*is_change)(const struct observation_subject *subject, const json_t *observation);
+    /* Sets the parts of the status that follow from its record. */
+    void (*summarize)(json_t *object);
+};
+extern const struct witness_kind witness_objectives, witness_oracles, *const witness_kinds[OBSERVATION_KINDS];
+
+/* Returns when to run again, as a task does. */
+int64_t round_run(struct observed *observed);
+void round_clear(struct round *round);
+bool round_is_live(const struct pass *pass, const char *node);
+
+/* Writes the status of `next` unless it is unchanged. The pass then has the new version. */
+int publish_status(struct pass *pass, const json_t *next, struct err *err);
+/* Writes what the round has found, or lowers *due_us to when it is this node's turn. */
+int publish_round(struct pass *pass, int64_t *due_us, struct err *err);
+
+int remedy_run(struct pass *pass, struct err *err);
+
+#endif

@@ -1,0 +1,67 @@
+/* Starts and stops the witness of ServiceObjectives and Oracles, and connects it to the peers and the API. */
+#include "node/node_internal.h"
+
+#include "base/mem.h"
+#include "codec/json.h"
+#include "helpers/objective.h"
+#include "peer/peer.h"
+#include "request/local.h"
+#include "witness/witness.h"
+
+static struct peers *peers_of(const struct node *node)
+{
+    return node->peers ? node_peers_handle(node->peers) : NULL;
+}
+
+static void send_note(void *node, const uint8_t *key, const void *note, size_t len)
+{
+    if (peers_of(node))
+        peers_send(peers_of(node), key, PEER_CHANNEL_NOTES, note, len);
+}
+
+static void on_note(void *witness, const uint8_t key[PEER_KEY_SIZE], const void *note, size_t len)
+{
+    witness_receive(witness, key, note, len);
+}
+
+static int request_as(void *node, const json_t *author, const struct client_request *request, struct err *err)
+{
+    size_t count = json_array_size(json_at(author, "groups"));
+    mem_auto const char **groups = mem_calloc(count + 1, sizeof(*groups));
+    for (size_t i = 0; i < count; i++)
+        groups[i] = json_or_empty_(json_array_get(json_at(author, "groups"), i));
+    struct client *client = api_local_client(
+        ((struct node *)node)->api, json_str(author, "username") ?: "system:anonymous", groups, count);
+    int rc = client_do(client, request, NULL, err);
+    api_local_client_free(client);
+    return rc;
+}
+
+void node_start_witness(struct node *node)
+{
+    static const char *const groups[] = {"system:authenticated"};
+    node->witness_client = api_local_client(node->api, WITNESS_USER, groups, 1);
+    node->witness = witness_start(&(struct witness_options){.reader = node->controller_client,
+                                                            .writer = node->witness_client,
+                                                            .ledger = node->ledger,
+                                                            .kubelet_ops = &node->kubelet_ops,
+                                                            .kubelet = node->kubelet,
+                                                            .data_dir = node->data_dir,
+                                                            .node_name = node->name,
+                                                            .cluster_cidr = node->cluster_cidr,
+                                                            .send = send_note,
+                                                            .request_as = request_as,
+                                                            .arg = node});
+    if (peers_of(node))
+        peers_divert_notes(peers_of(node), WITNESS_NOTE, on_note, node->witness);
+}
+
+void node_stop_witness(struct node *node)
+{
+    if (!node->witness)
+        return;
+    if (peers_of(node))
+        peers_divert_notes(peers_of(node), WITNESS_NOTE, NULL, NULL);
+    witness_stop(node->witness);
+    api_local_client_free(node->witness_client);
+}
