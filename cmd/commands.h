@@ -16,9 +16,9 @@ const struct command *command_find(const char *name); /* NULL: there is none */
 
 extern const struct help backup_help, capacity_help, chain_help, check_help, completion_help, crictl_help,
     ctr_help, demo_help, diagnose_help, diff_help, get_help, image_help, import_help, kubeconfig_help,
-    kubectl_help, manifest_help, move_help, node_help, observations_help, partition_help, release_help,
-    restore_help, server_help, support_bundle_help, token_help, ui_help, undo_help, upgrade_help,
-    version_help, volume_help, wait_help;
+    kubectl_help, link_help, manifest_help, move_help, node_help, observations_help, partition_help,
+    release_help, restore_help, server_help, support_bundle_help, token_help, ui_help, undo_help,
+    upgrade_help, version_help, volume_help, wait_help;
 
 int cmd_server(int argc, char **argv);
 int cmd_check(int argc, char **argv);
@@ -35,6 +35,7 @@ int cmd_token(int argc, char **argv);
 int cmd_node(int argc, char **argv);
 int cmd_observations(int argc, char **argv);
 int cmd_partition(int argc, char **argv);
+int cmd_link(int argc, char **argv);
 int cmd_upgrade(int argc, char **argv);
 int cmd_release(int argc, char **argv);
 int cmd_backup(int argc, char **argv);

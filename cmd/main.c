@@ -32,6 +32,7 @@ const struct command commands[] = {
     {cmd_token, .help = &token_help},
     {cmd_node, .help = &node_help},
     {cmd_partition, .help = &partition_help},
+    {cmd_link, .help = &link_help},
     {cmd_upgrade, .help = &upgrade_help},
     {cmd_release, .help = &release_help},
     {cmd_backup, .help = &backup_help},

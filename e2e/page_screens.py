@@ -125,6 +125,14 @@ def helm_chart(page: Browser) -> None:
     page.sees("forbidden")
 
 
+def links(page: Browser) -> None:
+    enter(page, "Cluster links")
+    page.sees("office", "Connected", "ApplyFailed", "ConfigMap taken: it exists already", "configmaps")
+    look_everywhere(page, "links")
+    enter(page, "office")
+    page.sees("AnchoredByPeer")
+
+
 def upgrades(page: Browser) -> None:
     enter(page, "Upgrades")
     page.sees("Not all nodes have been upgraded", "99.0", "waits for the window")
@@ -162,4 +170,4 @@ def merges(page: Browser) -> None:
     page.sees("Lost value")
 
 
-SCENES = (observations, graphs, graphs_tour, helm, helm_chart, upgrades, merges)
+SCENES = (observations, graphs, graphs_tour, helm, helm_chart, links, upgrades, merges)

@@ -86,7 +86,8 @@ katena_component(apiserver/diagnosis DEPS usage health)
 katena_component(apiserver/dashboard DEPS diagnosis usage health)
 include(apiserver/dashboard/files.cmake)
 katena_component(apiserver/aggregator DEPS request)
-katena_component(apiserver/http DEPS request blob aggregator audit fairness cluster dashboard undo stream LIBS PkgConfig::MICROHTTPD PkgConfig::ZLIB)
+katena_component(apiserver/links DEPS request blob controller manifest)
+katena_component(apiserver/http DEPS request blob aggregator links audit fairness cluster dashboard undo stream LIBS PkgConfig::MICROHTTPD PkgConfig::ZLIB)
 katena_component(apiserver/server DEPS http merge)
 
 # Operations

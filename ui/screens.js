@@ -53,6 +53,7 @@ export const SCREENS = {
     {id: 'backups', title: 'Backups', when: () => may('*', {group: '*', resource: '*'}) && mayPath('get', '/katena/v1/backups'),
       view: lazy(() => import('./backups.js'), 'Backups', 'backups.css')},
     {id: 'upgrades', title: 'Upgrades', when: () => mayPath('get', '/katena/v1/upgrade'), view: lazy(() => import('./upgrades.js'), 'Upgrades')},
+    {id: 'links', title: 'Cluster links', when: mayList('linksubscriptions.katena.io'), view: lazy(() => import('./links.js'), 'Links')},
     {id: 'kinds', title: 'All kinds', view: lazy(() => import('./list.js'), 'Kinds')},
   ],
 };

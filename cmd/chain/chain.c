@@ -33,6 +33,7 @@ const struct help chain_help = {
         {"blame RESOURCE NAME", "Show which transaction last set each field of an object."},
         {"verify", "Verify all blocks that the node stores, and its current state."},
         {"verify --state", "Verify only the current state, to detect disk corruption."},
+        {"verify --anchors [LINK]", "Compare the chain with the anchors that linked clusters hold of it."},
         {"verify --proof FILE", "Verify an inclusion proof. This does not require a node or its data."},
         {"prove ID", "Create a proof, in JSON, that a transaction is included in the chain."},
         {"conflicts", "List changes that could not be kept when a partition healed."},
@@ -57,6 +58,9 @@ const struct help chain_help = {
          "For prove: omit the content of the objects. For log: omit the changed fields."},
         {"--to-head", "For prove: include the block headers up to the head."},
         {"--state", "For verify: check only the current state."},
+        {"--anchors", "For verify: ask the linked clusters for their anchors."},
+        {"--anchors-file FILE", "For verify: compare a data directory with anchors that `katena link anchors "
+                                "-o json` printed in another cluster."},
         {"--proof FILE", "For verify: the proof to check. Use - for standard input."},
         {"--head HASH", "For verify --proof: require that the proof ends at this block."},
         {"--producer KEY", "For verify --proof: require that this node key has signed the blocks."}),
@@ -79,6 +83,8 @@ enum {
     OPT_TO_HEAD,
     OPT_PROOF,
     OPT_STATE,
+    OPT_ANCHORS,
+    OPT_ANCHORS_FILE,
     OPT_HEAD,
     OPT_PRODUCER,
 };
@@ -101,6 +107,8 @@ static const struct option long_options[] = {
     {"to-head", no_argument, NULL, OPT_TO_HEAD},
     {"proof", required_argument, NULL, OPT_PROOF},
     {"state", no_argument, NULL, OPT_STATE},
+    {"anchors", no_argument, NULL, OPT_ANCHORS},
+    {"anchors-file", required_argument, NULL, OPT_ANCHORS_FILE},
     {"head", required_argument, NULL, OPT_HEAD},
     {"producer", required_argument, NULL, OPT_PRODUCER},
     {"help", no_argument, NULL, 'h'},
@@ -180,6 +188,12 @@ static int parse_option(struct chain_arguments *a, int option)
         return -1;
     case OPT_STATE:
         a->state = true;
+        return -1;
+    case OPT_ANCHORS:
+        a->anchors = true;
+        return -1;
+    case OPT_ANCHORS_FILE:
+        a->anchors_file = optarg;
         return -1;
     case OPT_HEAD:
         a->head = optarg;
@@ -347,6 +361,8 @@ int cmd_chain(int argc, char **argv)
     /* Scripts rely on getting all transactions from the API and with -o json. */
     if (a.authors == CHAIN_DEFAULT_AUTHORS)
         a.authors = served || output_is_json() || a.user ? CHAIN_EVERYBODY : CHAIN_PEOPLE;
+    if (a.anchors || a.anchors_file)
+        return chain_verify_anchors(name, &a);
     if (!strcmp(name, "verify") && a.proof)
         return chain_verify_proof(&a);
     for (size_t i = 0; i < sizeof(subcommands) / sizeof(subcommands[0]); i++)

@@ -21,6 +21,8 @@ struct chain_arguments {
     const char *proof;
     const char *head;
     const char *producer;
+    const char *anchors_file;
+    bool anchors;
     long limit;       /* 0: none */
     int64_t since_us; /* HISTORY_ALL: not given */
     enum { CHAIN_DEFAULT_AUTHORS, CHAIN_PEOPLE, CHAIN_EVERYBODY } authors;
@@ -39,6 +41,7 @@ int chain_show(struct blockstore *store, const struct chain_arguments *a);
 int chain_blame(struct blockstore *store, const struct chain_arguments *a);
 int chain_verify_command(struct blockstore *store, const struct chain_arguments *a);
 int chain_verify_proof(const struct chain_arguments *a);
+int chain_verify_anchors(const char *subcommand, const struct chain_arguments *a);
 int chain_prove(struct blockstore *store, const struct chain_arguments *a);
 int chain_conflicts(struct blockstore *store, const struct chain_arguments *a);
 int chain_merges(struct blockstore *store, const struct chain_arguments *a);

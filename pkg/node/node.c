@@ -30,6 +30,7 @@
 #include "kubelet/node/pod_network.h"
 #include "kubelet/partition/fence_watchdog.h"
 #include "ledger/ledger.h"
+#include "links/links.h"
 #include "manifest/manifest.h"
 #include "migration/migration.h"
 #include "node/node_merges.h"
@@ -521,6 +522,8 @@ static int start_all(struct node *node, struct err *err)
         start_backup(node);
     if (!rc)
         start_manifests(node);
+    if (!rc)
+        links_start(node->api->links, node->controller_client);
     if (!rc && node->options.release_key)
         start_updater(node);
     if (!rc)
@@ -614,6 +617,8 @@ static void stop(struct node *node, struct node_options *next)
     node_stop_components(node);
     node_stop_balance(node);
     manifests_stop(node->manifests);
+    if (node->api)
+        links_stop(node->api->links);
     updater_stop(node->updater);
     backup_service_stop(node->backup_service);
     backup_stop(node->backup);

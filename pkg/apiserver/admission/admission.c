@@ -3,6 +3,7 @@
  * admission_*.c, or next to the feature that they belong to.
  */
 #include "admission/admission.h"
+#include "admission/admission_links.h"
 #include "admission/allocate.h"
 #include "admission/jobs.h"
 #include "admission/kubelets.h"
@@ -88,6 +89,9 @@ static const struct step {
     {VALIDATE, UPDATE, "", "secrets", admission_helm_record},
     {VALIDATE, UPDATE, "", "configmaps", admission_helm_record},
     {VALIDATE, CREATE | UPDATE | DELETE, "", "*", admission_helm_object},
+    {VALIDATE, CREATE | UPDATE, "katena.io", "clusterlinks", admission_cluster_link},
+    {VALIDATE, CREATE | UPDATE, "katena.io", "linkexports", admission_link_export},
+    {VALIDATE, CREATE | UPDATE, "katena.io", "linksubscriptions", admission_link_subscription},
     {VALIDATE, CREATE, "katena.io", "moves", admission_move},
     {VALIDATE, CREATE | UPDATE, "katena.io", "movepolicies", admission_move_policy},
     {VALIDATE, CREATE | UPDATE, "katena.io", "oracles", admission_oracle},

@@ -37,6 +37,8 @@ static const char *const reason_names[PROBLEM_REASONS] = {
     [PROBLEM_TASK_LATE] = "TaskLate",
     [PROBLEM_QUARANTINED] = "Quarantined",
     [PROBLEM_UPDATE_FAILED] = "UpdateFailed",
+    [PROBLEM_LINK_DOWN] = "LinkDown",
+    [PROBLEM_LINK_NOT_ANCHORED] = "LinkNotAnchored",
     [PROBLEM_VOLUME_STALE] = "VolumeStale",
     [PROBLEM_VOLUME_RETAINED] = "VolumeRetained",
     [PROBLEM_OBJECTIVE_BREACHED] = "ObjectiveBreached",
@@ -49,6 +51,7 @@ static const char *const reason_names[PROBLEM_REASONS] = {
     [PROBLEM_ERROR_BUDGET_EXHAUSTED] = "ErrorBudgetExhausted",
     [PROBLEM_OBSERVATION_FAILING] = "ObservationFailing",
     [PROBLEM_JOB_FAILED] = "JobFailed",
+    [PROBLEM_SUBSCRIPTION_FAILING] = "SubscriptionFailing",
     [PROBLEM_VOLUME_LOST] = "VolumeLost",
     [PROBLEM_CONFLICT] = "Conflict",
 };
@@ -368,6 +371,30 @@ json_t *problem_of_certificate(json_t *problems, const char *subject, const stru
                        "The certificate %s %s on %.10s", subject, left_s > 0 ? "expires" : "expired", end);
 }
 
+static bool unwell_if_false(json_t *problems, enum problem_reason reason, const json_t *object,
+                            const char *type, const char *what)
+{
+    return strcmp(kube_condition_status(object, type), "False") != 0 ||
+           unwell(problems, reason, object, what, json_str_or_empty(kube_condition(object, type), "message"));
+}
+
+static bool judge_link(json_t *problems, const json_t *link, int64_t now_us)
+{
+    (void)now_us;
+    bool connected = unwell_if_false(problems, PROBLEM_LINK_DOWN, link, "Connected", "is down");
+    return unwell_if_false(problems, PROBLEM_LINK_NOT_ANCHORED, link, "Anchored",
+                           "cannot anchor the other cluster") &&
+           unwell_if_false(problems, PROBLEM_LINK_NOT_ANCHORED, link, "AnchoredByPeer",
+                           "does not anchor this cluster") &&
+           connected;
+}
+
+static bool judge_subscription(json_t *problems, const json_t *subscription, int64_t now_us)
+{
+    (void)now_us;
+    return unwell_if_false(problems, PROBLEM_SUBSCRIPTION_FAILING, subscription, "Synced", "is not in sync");
+}
+
 static bool judge_secret(json_t *problems, const json_t *secret, int64_t now_us)
 {
     buf_auto struct buf pem = BUF_INIT;
@@ -396,6 +423,8 @@ const struct problem_judge problem_judges[] = {
     {"apps", "statefulsets", NULL, judge_workload, false},
     {"apps", "daemonsets", NULL, judge_workload, false},
     {"batch", "jobs", NULL, judge_job, true},
+    {"katena.io", "clusterlinks", NULL, judge_link, false},
+    {"katena.io", "linksubscriptions", NULL, judge_subscription, false},
     {"", "pods", NULL, judge_pod, true},
     {0},
 };

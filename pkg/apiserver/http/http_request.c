@@ -21,6 +21,7 @@
 #include "http/http_share.h"
 #include "http/paths/http_dashboard.h"
 #include "http/paths/http_undo.h"
+#include "http/paths/http_links.h"
 #include "http/paths/http_peer_rpc.h"
 #include "http/proxy/http_aggregate.h"
 #include "http/proxy/http_relay.h"
@@ -371,6 +372,8 @@ static enum MHD_Result run(struct http_request *request)
         return http_resource_run(request);
     if (request->route.what == ROUTE_NEIGHBOURS)
         return http_peer_rpc_run(request);
+    if (request->route.what == ROUTE_LINK || request->route.what == ROUTE_LINKS)
+        return http_links_run(request);
     if (request->route.what == ROUTE_UNDO)
         return http_undo_run(request);
     if (http_katena_handles(request))

@@ -13,6 +13,7 @@
 #include "http/paths/http_peer_rpc.h"
 #include "http/proxy/kubelet_gate.h"
 #include "https/pool.h"
+#include "links/links.h"
 #include "peer/pause.h"
 #include "peer/peer.h"
 #include "request/authn.h"
@@ -26,6 +27,7 @@
 static void server_free(struct api_server *server)
 {
     audit_close(server->audit);
+    links_free(server->links);
     history_peers_stop(server);
     replay_requests_stop(server);
     key_rotation_stop(server);
@@ -71,6 +73,7 @@ int api_server_start(struct api_server **out, const struct api_options *options,
     pthread_rwlock_init(&server->peers_lock, NULL);
     replay_requests_start(server);
     history_peers_start(server);
+    server->links = links_new(server);
 
     int code = api_bearers_start(server, &options->authn, err);
     if (!code)

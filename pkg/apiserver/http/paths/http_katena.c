@@ -38,7 +38,8 @@ bool http_katena_handles(const struct http_request *request)
 
 bool http_katena_public(const struct http_request *request)
 {
-    return request->route.what == ROUTE_CA || request->route.what == ROUTE_JOIN;
+    return request->route.what == ROUTE_CA || request->route.what == ROUTE_JOIN ||
+           request->route.what == ROUTE_LINK;
 }
 
 static bool method_is(const struct http_request *request, const char *method)

@@ -1,0 +1,31 @@
+# Two clusters anchor each other, and one subscribes to the other. Then the exporter goes on from an old copy of its disk.
+. "$ROOT/e2e/links.sh"
+cluster_start 1
+cluster_start 2
+check_lacks "$(cat /proc/"$(member_pid 1)"/task/*/comm)" links
+link_up 1 2
+put 1 prices 1
+put 1 offer 1
+mk 1 create configmap private
+export_apps 1
+subscribe 2
+wait_equal 60 1 value 2 prices
+wait_equal 60 Anchored reason 1 clusterlink/shop Anchored
+check_contains "$(mkatena 2 chain verify --anchors)" 'is as cluster "office" saw it'
+check_contains "$(mkatena 1 chain verify --anchors)" 'is as cluster "shop" saw it'
+check_contains "$(mkatena 2 chain log configmaps/prices)" system:serviceaccount:default:deployer
+gone 2 configmap/private
+
+disks_save 1
+put 1 prices 2
+mk 1 delete configmap offer
+wait_for 60 gone 2 configmap/offer
+wait_for 60 anchored_from 2 office "$(height 1)"
+
+disks_roll_back 1
+put 1 prices forged
+wait_equal 60 HistoryRewritten reason 2 clusterlink/office Anchored
+wait_equal 60 HistoryRewritten reason 2 linksubscription/apps Synced
+mkatena 1 chain verify
+check_fails 'is not as cluster "shop" saw it' mkatena 1 chain verify --anchors
+check_equal "$(value 2 prices) $(alerts 2 LinkNotAnchored)" "2 1"

@@ -1,0 +1,186 @@
+/* Serves a LinkExport from the final state. Nothing is computed until a subscriber asks, and nothing is
+ * written. */
+#include "links/links_internal.h"
+
+#include "blockstore/final_state.h"
+#include "context/object_bytes.h"
+#include "links/bundle.h"
+
+struct rendering {
+    struct link_peer *peer;
+    const char *namespace, *name;
+    uint64_t height;
+    json_t *export;
+    bool terminating; /* the namespace */
+    bool confirmed;   /* the second reading has found the same export */
+    struct bundle bundle;
+    int code;
+    struct err *err;
+};
+
+static const struct resource_key own_kinds[] = {{LINKS_GROUP, "linkexports", NULL, NULL},
+                                                {"", "namespaces", NULL, NULL}};
+#define OWN_KINDS (sizeof(own_kinds) / sizeof(*own_kinds))
+
+static bool is_of(const struct resource_key *key, const struct resource_key *kind)
+{
+    return !strcmp(key->group, kind->group) && !strcmp(key->resource, kind->resource);
+}
+
+static struct resource_key kind_of(const json_t *rule)
+{
+    return (struct resource_key){json_str_or_empty(rule, "group"), json_str_or_empty(rule, "resource"), NULL,
+                                 NULL};
+}
+
+static void note_definition(void *arg, const struct state_object *state)
+{
+    struct rendering *r = arg;
+    bool is_namespace = is_of(&state->key, &own_kinds[1]) && !strcmp(state->key.name, r->namespace);
+    bool is_export = is_of(&state->key, &own_kinds[0]) && !strcmp(state->key.namespace, r->namespace) &&
+                     !strcmp(state->key.name, r->name);
+    json_auto_t *object =
+        is_namespace || is_export ? object_parse(r->peer->links->server, state, NULL) : NULL;
+    r->terminating |= is_namespace && kube_deleting(object);
+    if (is_export && r->export)
+        r->confirmed = json_equal(r->export, object);
+    else if (is_export)
+        r->export = json_incref(object);
+}
+
+static void note_object(void *arg, const struct state_object *state)
+{
+    struct rendering *r = arg;
+    const json_t *rules = json_at(r->export, "spec", "resources");
+    json_auto_t *object = NULL;
+    note_definition(r, state);
+    if (*state->key.namespace && strcmp(state->key.namespace, r->namespace) != 0)
+        return;
+    for (size_t i = 0; !r->code && i < json_array_size(rules); i++) {
+        struct resource_key kind = kind_of(json_array_get(rules, i));
+        if (!is_of(&state->key, &kind))
+            continue;
+        object = object ?: object_parse(r->peer->links->server, state, NULL);
+        r->code = object ? bundle_add(&r->bundle, json_array_get(rules, i), object, r->err)
+                         : err_set(r->err, ERR_INVALID, "one of the %s cannot be read", kind.resource);
+    }
+}
+
+/* A namespace that is being deleted loses its objects before its export, which must not empty the
+ * subscribers. */
+static int check_access(const struct rendering *r)
+{
+    const json_t *names = json_at(r->export, "spec", "links");
+    if (!r->terminating && (bundle_lists(names, "*") || bundle_lists(names, r->peer->entry->name)))
+        return 0;
+    return err_set(r->err, ERR_NOT_FOUND, "there is no LinkExport %s/%s for this link", r->namespace,
+                   r->name);
+}
+
+/* Reads the export again with its objects, so that all are from one block. */
+static json_t *render(struct rendering *r)
+{
+    const json_t *rules = json_at(r->export, "spec", "resources");
+    mem_auto struct resource_key *kinds = mem_calloc(OWN_KINDS + json_array_size(rules), sizeof(*kinds));
+    buf_auto struct buf text = BUF_INIT;
+    json_auto_t *objects = json_object();
+    size_t count = OWN_KINDS;
+    memcpy(kinds, own_kinds, sizeof(own_kinds));
+    for (size_t i = 0; i < json_array_size(rules); i++) {
+        size_t first = 0;
+        kinds[count] = kind_of(json_array_get(rules, i));
+        while (!is_of(&kinds[first], &kinds[count]))
+            first++;
+        count += first == count;
+    }
+    r->bundle.objects = objects;
+    if (blockstore_read_final(links_store(r->peer->links),
+                              &(struct blockstore_final_read){kinds, count, note_object, r}, &r->height,
+                              r->err) ||
+        r->code || check_access(r))
+        return NULL;
+    if (!r->confirmed) {
+        err_set(r->err, ERR_UNAVAILABLE, "the export has just changed");
+        return NULL;
+    }
+    json_put_identity(&text, objects);
+    return json_stringn(buf_str(&text), text.len);
+}
+
+/* Many clusters ask for the same export, so its digest is kept until another block is final. */
+static bool is_cached(struct links *links, const char *key, uint64_t height, const char *digest)
+{
+    pthread_mutex_lock(&links->lock);
+    bool cached =
+        *digest && links->digests_height == height && !strcmp(json_str_or_empty(links->digests, key), digest);
+    pthread_mutex_unlock(&links->lock);
+    return cached;
+}
+
+static void cache(struct links *links, const char *key, uint64_t height, const char *digest)
+{
+    pthread_mutex_lock(&links->lock);
+    if (!links->digests || links->digests_height != height) {
+        json_decref(links->digests);
+        links->digests = json_object();
+        links->digests_height = height;
+    }
+    json_set_str(links->digests, key, digest);
+    pthread_mutex_unlock(&links->lock);
+}
+
+/* Reads the "export" of a message. *content stays NULL if it has the message's "digest". */
+static int read_export(struct link_peer *peer, const json_t *message, json_t **content, uint64_t *height,
+                       struct err *err)
+{
+    struct links *links = peer->links;
+    const char *key = json_str_or_empty(message, "export"), *known = json_str_or_empty(message, "digest");
+    mem_auto char *parts = mem_strdup(key);
+    struct rendering r = {.peer = peer, .height = links_final_height(links), .err = err};
+    kube_key_split(parts, &r.namespace, &r.name);
+    int rc = blockstore_read_final(links_store(links),
+                                   &(struct blockstore_final_read){own_kinds, OWN_KINDS, note_definition, &r},
+                                   &r.height, err)
+                 ?: check_access(&r);
+    bool needed = !rc && !is_cached(links, key, r.height, known);
+    json_auto_t *text = needed ? render(&r) : NULL;
+    json_decref(r.export);
+    if (!text)
+        return needed ? err->code : rc;
+    struct link_hex digest = statement_digest(text);
+    cache(links, key, r.height, digest.text);
+    *content = strcmp(digest.text, known) ? json_incref(text) : NULL;
+    *height = r.height;
+    return 0;
+}
+
+int links_check_export(struct links *links, const json_t *statement, struct err *err)
+{
+    link_peer_auto struct link_peer peer;
+    json_auto_t *other = NULL;
+    uint64_t height;
+    int rc = link_peer_open(&peer, links, NULL, json_str_or_empty(statement, "holder"), err)
+                 ?: read_export(&peer, statement, &other, &height, err);
+    return other ? err_set(err, ERR_CONFLICT, "the export has other content on this node") : rc;
+}
+
+json_t *link_serve_export(struct link_peer *peer, const json_t *request, struct err *err)
+{
+    json_auto_t *content = NULL;
+    uint64_t height = 0;
+    if (read_export(peer, request, &content, &height, err))
+        return NULL;
+    if (!content)
+        return json_pack("{sb}", "unchanged", true);
+    json_auto_t *claims = links_block(peer->links, height, err);
+    if (!claims)
+        return NULL;
+    json_set_str(claims, "type", "export");
+    json_set_str(claims, "export", json_str_or_empty(request, "export"));
+    json_set_str(claims, "nonce", json_str_or_empty(request, "nonce"));
+    json_set_str(claims, "digest", statement_digest(content).text);
+    json_t *offer = link_offer(peer, json_at(request, "view"), claims, err);
+    if (json_bool_at(offer, "proof", "statement", "extends"))
+        json_object_set(offer, "content", content);
+    return offer;
+}

@@ -1,0 +1,256 @@
+/* The lifetime of the component, and one task for each ClusterLink and LinkSubscription. See links.h. */
+#include "links/links_internal.h"
+
+#include "base/timefmt.h"
+#include "client/task_pool.h"
+#include "context/node_events.h"
+#include "https/https.h"
+#include "ledger/quorum.h"
+#include "request/local.h"
+
+#include <unistd.h>
+
+#define SLEEP_STEP_US 100000
+#define QUORUM_RETRY_US (5 * LINKS_SECOND_US)
+
+const struct client_resource links_cluster_links = {LINKS_GROUP, "v1alpha1", "clusterlinks"};
+const struct client_resource links_subscriptions = {LINKS_GROUP, "v1alpha1", "linksubscriptions"};
+
+/* ---- entries ---- */
+
+static void entry_release(struct task *task)
+{
+    struct link_entry *entry = (struct link_entry *)task;
+    struct links *links = entry->links;
+    pthread_mutex_lock(&links->lock);
+    if (--entry->references == 0) {
+        struct link_entry **at = &links->entries;
+        while (*at != entry)
+            at = &(*at)->next;
+        *at = entry->next;
+        free(entry->holdings);
+        free(entry->namespace);
+        free(entry->name);
+        free(entry);
+    }
+    pthread_mutex_unlock(&links->lock);
+}
+
+static int64_t entry_run(struct task *task)
+{
+    struct link_entry *entry = (struct link_entry *)task;
+    struct links *links = entry->links;
+    pthread_mutex_lock(&links->lock);
+    bool removed = entry->removed;
+    pthread_mutex_unlock(&links->lock);
+    if (removed)
+        return POOL_RELEASE;
+    bool assigned =
+        links->ready && client_owns(links->writer, entry->resource, entry->name, strlen(entry->name));
+    /* Two sides of a partition could accept different versions, and their merge would mix them. */
+    if (!assigned || !ledger_reach(links->server->ledger).quorum) {
+        entry->changed = true;
+        return assigned ? clock_mono_us() + QUORUM_RETRY_US : POOL_NEVER;
+    }
+    if (atomic_exchange(&entry->changed, false)) {
+        entry->assigned_us = clock_mono_us();
+        entry->backoff_us = entry->reapply_us = 0;
+    }
+    int64_t delay_us =
+        entry->resource == &links_cluster_links ? links_link_pass(entry) : links_subscription_pass(entry);
+    return clock_mono_us() + delay_us;
+}
+
+static struct link_entry *entry_find(struct links *links, const char *namespace, const char *name,
+                                     const char *key)
+{
+    for (struct link_entry *entry = links->entries; entry; entry = entry->next)
+        if (!entry->removed && !strcmp(entry->namespace, namespace) &&
+            !(name ? strcmp(entry->name, name) : strcmp(entry->key.text, key)))
+            return entry;
+    return NULL;
+}
+
+static struct link_entry *entry_add(struct links *links, const json_t *object)
+{
+    static const char *const groups[] = {"system:authenticated"};
+    if (!links->pool) {
+        links->pool = task_pool_new("links");
+        links->writer = api_local_client(links->server, "system:katena:links", groups, 1);
+    }
+    struct link_entry *entry = mem_zalloc(sizeof(*entry));
+    task_init(&entry->task, entry_run, entry_release);
+    entry->links = links;
+    entry->namespace = mem_strdup(kube_namespace(object));
+    entry->name = mem_strdup(kube_name(object));
+    entry->resource = *entry->namespace ? &links_subscriptions : &links_cluster_links;
+    entry->references = 1;
+    entry->next = links->entries;
+    links->entries = entry;
+    return entry;
+}
+
+/* Runs the tasks of one resource, or with NULL of both. */
+static void wake(struct links *links, const struct client_resource *resource)
+{
+    pthread_mutex_lock(&links->lock);
+    for (struct link_entry *entry = links->entries; entry; entry = entry->next)
+        if (!entry->removed && (!resource || entry->resource == resource))
+            pool_schedule(links->pool, &entry->task, 0);
+    if (links->entries)
+        pool_schedule(links->pool, &links->log_task, 0);
+    pthread_mutex_unlock(&links->lock);
+}
+
+/* Returns whether more than the status has changed. */
+static bool note_object(struct links *links, enum client_event event, const json_t *object)
+{
+    struct link_identity identity;
+    json_auto_t *spec = json_pack("[s o?]", kube_uid(object), json_deep_copy(json_at(object, "spec")));
+    struct link_hex version = statement_digest(spec);
+    pthread_mutex_lock(&links->lock);
+    struct link_entry *entry =
+        entry_find(links, kube_namespace(object), kube_name(object), "") ?: entry_add(links, object);
+    entry->removed = event == CLIENT_DELETED;
+    bool changed = entry->removed || strcmp(entry->version.text, version.text) != 0;
+    if (changed) {
+        if (link_identity_parse(&identity, json_str_or_empty(object, "spec", "identity")))
+            entry->key = link_hex(identity.key);
+        entry->version = version;
+        entry->changed = true;
+        entry->offer_us = 0;
+        pool_schedule(links->pool, &entry->task, 0);
+    }
+    pthread_mutex_unlock(&links->lock);
+    return changed;
+}
+
+static void on_link(void *arg, enum client_event event, const json_t *object)
+{
+    struct links *links = arg;
+    if (event == CLIENT_SYNCED) {
+        links->ready = true;
+        wake(links, NULL);
+    } else if (note_object(links, event, object)) {
+        wake(links, &links_subscriptions);
+    }
+}
+
+static void on_subscription(void *links, enum client_event event, const json_t *object)
+{
+    if (event != CLIENT_SYNCED)
+        note_object(links, event, object);
+}
+
+static void on_ledger(void *links, enum ledger_event event)
+{
+    if (event == LEDGER_EVENT_MEMBERS)
+        wake(links, NULL);
+}
+
+json_t *links_names(struct links *links)
+{
+    json_t *names = json_object();
+    pthread_mutex_lock(&links->lock);
+    for (struct link_entry *entry = links->entries; entry; entry = entry->next)
+        if (!entry->removed && entry->resource == &links_cluster_links)
+            json_object_set_new(names, entry->name, json_true());
+    pthread_mutex_unlock(&links->lock);
+    return names;
+}
+
+/* ---- peers ---- */
+
+int link_peer_open(struct link_peer *peer, struct links *links, const char *name, const char *key,
+                   struct err *err)
+{
+    *peer = (struct link_peer){.links = links};
+    if (!links->ready)
+        return err_set(err, ERR_UNAVAILABLE, "the node is starting or stopping");
+    pthread_mutex_lock(&links->lock);
+    peer->entry = entry_find(links, "", name, key);
+    if (peer->entry)
+        peer->entry->references++;
+    pthread_mutex_unlock(&links->lock);
+    peer->object = peer->entry ? links_object(links, &links_cluster_links, "", peer->entry->name) : NULL;
+    const json_t *spec = json_at(peer->object, "spec");
+    bool valid = link_identity_parse(&peer->identity, json_str_or_empty(spec, "identity")) &&
+                 timefmt_duration(json_str_or_empty(spec, "anchorInterval"), &peer->anchor_us) &&
+                 timefmt_duration(json_str_or_empty(spec, "pollInterval"), &peer->poll_us);
+    peer->key = link_hex(peer->identity.key);
+    if (!valid || (!name && strcmp(peer->key.text, key) != 0))
+        return err_set(err, ERR_NOT_FOUND, "there is no ClusterLink %s", name ?: "with this key");
+    peer->url = *json_str_or_empty(spec, "url") ? json_str(spec, "url") : NULL;
+    snprintf(peer->series, sizeof(peer->series), "%.32s.%010d.%.32s", peer->key.text,
+             (int)json_int_or(0, spec, "series"), link_hex(peer->identity.chain).text);
+    return 0;
+}
+
+void link_peer_close(struct link_peer *peer)
+{
+    https_close(peer->https);
+    json_decref(peer->object);
+    if (peer->entry)
+        entry_release(&peer->entry->task);
+}
+
+/* ---- the component ---- */
+
+bool links_sleep(struct links *links, int64_t us)
+{
+    for (; us > 0 && !links->stopping; us -= SLEEP_STEP_US)
+        usleep((useconds_t)(us < SLEEP_STEP_US ? us : SLEEP_STEP_US));
+    return !links->stopping;
+}
+
+struct links *links_new(struct api_server *server)
+{
+    struct links *links = mem_zalloc(sizeof(*links));
+    links->server = server;
+    pthread_mutex_init(&links->lock, NULL);
+    pthread_mutex_init(&links->log_lock, NULL);
+    task_init(&links->log_task, links_log_run, NULL);
+    link_keys_derive(&links->keys, pki_seal_key(server->pki));
+    links->chain = link_hex(ledger_chain_id(server->ledger));
+    return links;
+}
+
+void links_start(struct links *links, struct client *reader)
+{
+    peer_rpc_serve(links->server->neighbours, LINKS_SIGN_SERVICE, links_sign_serve, links);
+    peer_rpc_serve(links->server->neighbours, LINKS_CONTACT_SERVICE, links_contact_serve, links);
+    api_events_add(links->server, on_ledger, links);
+    links->watches[0] = client_watch_start(reader, &links_cluster_links, NULL, NULL, on_link, links);
+    links->watches[1] = client_watch_start(reader, &links_subscriptions, NULL, NULL, on_subscription, links);
+}
+
+void links_stop(struct links *links)
+{
+    links->stopping = true;
+    if (!links->watches[0])
+        return;
+    client_watch_stop(links->watches[0]);
+    client_watch_stop(links->watches[1]);
+    links->ready = false;
+    api_events_remove(links->server, on_ledger, links);
+    peer_rpc_withdraw(links->server->neighbours, LINKS_SIGN_SERVICE);
+    peer_rpc_withdraw(links->server->neighbours, LINKS_CONTACT_SERVICE);
+    if (links->pool)
+        pool_stop(links->pool);
+}
+
+void links_free(struct links *links)
+{
+    if (links->pool)
+        pool_free(links->pool);
+    for (struct link_entry *entry = links->entries, *next; entry; entry = next) {
+        next = entry->next;
+        entry_release(&entry->task);
+    }
+    api_local_client_free(links->writer);
+    json_decref(links->digests);
+    pthread_mutex_destroy(&links->lock);
+    pthread_mutex_destroy(&links->log_lock);
+    explicit_bzero(&links->keys, sizeof(links->keys));
+    free(links);
+}
