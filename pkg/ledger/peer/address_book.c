@@ -103,7 +103,7 @@ struct route *route_add(struct peers *peers, const char *text, struct contact *c
         peers->route_count++;
     }
     /* Hearsay does not take an address from the node that answered there. */
-    if (contact && (!route->contact || source & (ROUTE_LEARNED | ROUTE_HEARD)))
+    if (contact && (!route->contact || source & (ROUTE_LEARNED | ROUTE_RECENT)))
         route->contact = contact;
     route->sources |= source;
     peers_unlock(peers);

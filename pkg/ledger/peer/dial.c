@@ -117,7 +117,7 @@ static bool route_busy(const struct peers *peers, const struct route *route)
     if (!route->contact)
         return false;
     for (const struct conn *conn = peers->conns; conn; conn = conn->next) {
-        if (conn->state >= CONN_UP || (route->sources & ROUTE_HEARD && conn->dialed && !conn->reached))
+        if (conn->state >= CONN_UP || (route->sources & ROUTE_RECENT && conn->dialed && !conn->reached))
             continue;
         if (conn->contact == route->contact || (conn->route && conn->route->contact == route->contact))
             return true;

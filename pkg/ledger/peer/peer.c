@@ -4,6 +4,8 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/ip.h"
+#include "peer/published.h"
 #include "base/thread.h"
 #include "peer/instance.h"
 
@@ -86,6 +88,13 @@ static void command_learn(struct peers *peers, const struct command *command)
     routes_hurry(peers, contact, clock_mono_us());
 }
 
+static void command_published(struct peers *peers, const struct command *command)
+{
+    struct contact *contact = contact_find(peers, command->node.key);
+    if (contact)
+        routes_replace(peers, contact, &command->node, ROUTE_PUBLISHED);
+}
+
 static void command_blame(struct peers *peers, const struct command *command)
 {
     struct contact *contact = contact_find(peers, command->node.key);
@@ -118,6 +127,9 @@ void peers_run_commands(struct peers *peers)
         case COMMAND_LEARN:
             command_learn(peers, command);
             break;
+        case COMMAND_PUBLISHED:
+            command_published(peers, command);
+            break;
         case COMMAND_RECHECK:
             address_book_recheck(peers);
             break;
@@ -142,6 +154,20 @@ void peers_learn(struct peers *peers, const uint8_t key[PEER_KEY_SIZE], const ch
     snprintf(node->name, sizeof(node->name), "%s", name ? name : "");
     for (size_t i = 0; i < count && node->address_count < CONTROL_ADDRESSES_MAX; i++)
         snprintf(node->addresses[node->address_count++], PEER_ADDRESS_MAX, "%s", addresses[i]);
+    peers_command(peers, command);
+}
+
+void peers_learn_published(struct peers *peers, const uint8_t key[PEER_KEY_SIZE], const char *const *hosts,
+                           int port)
+{
+    struct command *command = mem_zalloc(sizeof(*command));
+    struct control_node *node = &command->node;
+    command->type = COMMAND_PUBLISHED;
+    memcpy(node->key, key, PEER_KEY_SIZE);
+    for (; *hosts && node->address_count < CONTROL_ADDRESSES_MAX; hosts++) {
+        mem_auto char *address = ip_with_port(*hosts, port);
+        snprintf(node->addresses[node->address_count++], PEER_ADDRESS_MAX, "%s", address);
+    }
     peers_command(peers, command);
 }
 

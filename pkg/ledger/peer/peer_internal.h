@@ -60,6 +60,8 @@
 #define ROUTE_CLAIMED 4u /* by the node itself, or by another peer */
 #define ROUTE_HEARD 8u   /* in a beacon */
 #define ROUTE_HINT 16u
+#define ROUTE_PUBLISHED 32u /* in DNS */
+#define ROUTE_RECENT (ROUTE_HEARD | ROUTE_PUBLISHED)
 
 struct conn;
 
@@ -178,12 +180,12 @@ struct conn {
     int64_t bulk_us; /* by the lock: when the tunnel queued a large frame last */
 };
 
-enum command_type { COMMAND_LEARN, COMMAND_RECHECK, COMMAND_BLAME, COMMAND_STREAM };
+enum command_type { COMMAND_LEARN, COMMAND_PUBLISHED, COMMAND_RECHECK, COMMAND_BLAME, COMMAND_STREAM };
 
 struct command {
     struct command *next;
     enum command_type type;
-    struct control_node node; /* LEARN; BLAME: its key; STREAM: its name */
+    struct control_node node; /* LEARN, PUBLISHED; BLAME: its key; STREAM: its name */
     int fd;                   /* STREAM; owned */
     bool proof;
     char reason[CONTROL_REASON_MAX];
