@@ -36,6 +36,7 @@ katena_component(kube/quarantine DEPS client)
 
 # Networking of pods and Services
 katena_component(net/dns DEPS client pattern LIBS PkgConfig::LDNS)
+katena_component(net/extdns DEPS dns peer)
 katena_component(net/proxy DEPS helpers quarantine LIBS PkgConfig::NFTABLES PkgConfig::MICROHTTPD)
 katena_component(net/vip DEPS helpers)
 katena_component(net/ingress DEPS helpers quarantine LIBS PkgConfig::OPENSSL)
@@ -97,4 +98,4 @@ katena_component(ops/import DEPS backup dns ingress pack volume)
 katena_component(ops/autoupgrade DEPS blob client)
 
 # The node, which starts and connects all other components
-katena_component(node DEPS server alert replication autoupgrade import leader_election witness rebalance backup peer scheduler controller dns kubelet migration proxy vip ingress manifest helm https)
+katena_component(node DEPS server alert replication autoupgrade import leader_election witness rebalance backup peer scheduler controller dns extdns kubelet migration proxy vip ingress manifest helm https)

@@ -34,6 +34,7 @@ export const SCREENS = {
   'Network and data': [
     list('services', 'Services'),
     list('ingresses.networking.k8s.io', 'Ingresses'),
+    list('dnszones.katena.io', 'DNS zones'),
     list('serviceobjectives.katena.io', 'Objectives'),
     list('oracles.katena.io', 'Oracles'),
     list('configmaps', 'ConfigMaps'),

@@ -33,6 +33,7 @@
 #include "links/links.h"
 #include "manifest/manifest.h"
 #include "migration/migration.h"
+#include "node/node_extdns.h"
 #include "node/node_merges.h"
 #include "node/node_scheduler.h"
 #include "node/node_token.h"
@@ -497,6 +498,8 @@ static int start_all(struct node *node, struct err *err)
     if (!rc)
         node->vip = node_vip_start(node, reloaded);
     if (!rc)
+        node_extdns_start(node);
+    if (!rc)
         node_start_components(node);
     if (!rc)
         start_trash(node);
@@ -624,6 +627,7 @@ static void stop(struct node *node, struct node_options *next)
     backup_stop(node->backup);
     alerts_stop(node->alerts);
     ingress_stop(node->ingress);
+    node_extdns_stop(node);
     findings_reporter_stop(node->findings);
     if (node->manager)
         manager_stop(node->manager);

@@ -78,6 +78,7 @@ struct node {
     struct dns *dns;
     struct ingress *ingress;
     struct node_vip *vip;
+    struct extdns *extdns;
     struct manifests *manifests;
     struct backup *backup;
     struct backup_service *backup_service;

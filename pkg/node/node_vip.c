@@ -13,6 +13,7 @@
 #include "codec/json.h"
 #include "context/node_events.h"
 #include "context/partition_state.h"
+#include "extdns/extdns.h"
 #include "helpers/cluster_addresses.h"
 #include "helpers/network.h"
 #include "ingress/ingress.h"
@@ -36,7 +37,7 @@ struct node_vip {
     struct address_pools pools;
     struct vip_fitness fitness; /* what does not change */
     int changed_fd;
-    struct client_watch *configmap_watch, *nodes_watch;
+    struct client_watch *configmap_watch, *nodes_watch, *zones_watch;
     _Atomic(struct vip *) vip; /* from the first address on */
     json_t *warned;            /* the messages, as members */
 };
@@ -250,16 +251,17 @@ static json_t *usable_vips(struct node_vip *v, const json_t *configmap)
 
 /* ---- following the cluster ---- */
 
-static void extend_certificate(struct node_vip *v, const json_t *configmap)
+static void extend_certificate(struct node_vip *v, const json_t *configmap, const json_t *zones)
 {
     json_auto_t *all = cluster_addresses_values(configmap, CLUSTER_ADDRESSES_TLS_SAN, CLUSTER_NAMES_MAX + 1);
-    const char *names[CLUSTER_NAMES_MAX + CLUSTER_VIPS_MAX + 1] = {NULL};
+    const char *names[CLUSTER_NAMES_MAX + CLUSTER_VIPS_MAX + 2 * DNS_ZONES_MAX + 1] = {NULL};
     struct err err;
     if (!json_array_remove(all, CLUSTER_NAMES_MAX))
         warn_once(v, json_sprintf("the nodes have more than %d names in tls-san: the others are only in the "
                                   "certificates of the nodes that name them",
                                   CLUSTER_NAMES_MAX));
     json_array_extend(all, v->vips);
+    extdns_node_names(all, json_at(zones, "items"), v->node->name);
     for (size_t i = 0; i < json_array_size(all); i++)
         names[i] = json_string_value(json_array_get(all, i));
     if (serving_names_add(v->node->pki, names, &err))
@@ -274,7 +276,7 @@ static void follow_elections(struct node_vip *v)
         vip_configure(v->vip, v->vips, &v->pools, v->reserved);
 }
 
-static void apply(struct node_vip *v, const json_t *configmap)
+static void apply(struct node_vip *v, const json_t *configmap, const json_t *zones)
 {
     struct node *node = v->node;
     json_decref(v->vips);
@@ -282,7 +284,7 @@ static void apply(struct node_vip *v, const json_t *configmap)
     v->reserved = configmap ? reserved_addresses(node) : NULL;
     v->vips = usable_vips(v, configmap);
     address_pools_read(&v->pools, configmap);
-    extend_certificate(v, configmap);
+    extend_certificate(v, configmap, zones);
     node_note_servers(node, v->vips);
     if (node->proxy)
         proxy_set_virtual_ips(node->proxy, v->vips);
@@ -293,17 +295,21 @@ static void apply(struct node_vip *v, const json_t *configmap)
 
 bool node_vip_follow(struct node_vip *v)
 {
-    json_auto_t *configmap = NULL;
+    json_auto_t *configmap = NULL, *zones = NULL;
     eventfd_t changes;
     struct err err;
     eventfd_read(v->changed_fd, &changes);
     int rc = request(v->node->controller_client, CLIENT_GET, NULL, &configmap, &err);
     if (rc && rc != ERR_NOT_FOUND)
         return false;
+    const struct client_request list = {
+        .verb = CLIENT_LIST, .resource = extdns_zones, .in_switch = CLIENT_FAIL};
+    if (client_do(v->node->controller_client, &list, &zones, &err) == ERR_UNAVAILABLE)
+        return false;
     rc = publish(v, &configmap, &err);
     if (rc && rc != ERR_EXISTS && rc != ERR_UNAVAILABLE)
         warn_once(v, json_sprintf("cannot publish this node's addresses and names: %s", err.message));
-    apply(v, configmap);
+    apply(v, configmap, zones);
     return !rc;
 }
 
@@ -339,6 +345,7 @@ struct node_vip *node_vip_start(struct node *node, bool reloaded)
     v->warned = json_object();
     api_events_add(node->api, on_ledger_event, v);
     v->nodes_watch = client_watch_start_metadata(node->controller_client, &kube_nodes, on_object, v);
+    v->zones_watch = client_watch_start_metadata(node->controller_client, &extdns_zones, on_object, v);
     v->configmap_watch =
         client_watch_start(node->controller_client, &kube_configmaps, CLUSTER_ADDRESSES_NAMESPACE,
                            "metadata.name=" CLUSTER_ADDRESSES_NAME, on_object, v);
@@ -369,6 +376,7 @@ void node_vip_stop(struct node_vip *v, bool reloads)
         return;
     api_events_remove(v->node->api, on_ledger_event, v);
     client_watch_stop(v->nodes_watch);
+    client_watch_stop(v->zones_watch);
     client_watch_stop(v->configmap_watch);
     vip_stop(v->vip, reloads);
     close(v->changed_fd);

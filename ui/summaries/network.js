@@ -77,8 +77,27 @@ function networkPolicy({metadata: {namespace}, spec}) {
   };
 }
 
+function dnsZone({spec, status}) {
+  const tone = record => (record.message ? (record.addresses ? 'warn' : 'bad') : record.state === 'Pending' ? 'warn' : 'good');
+  const records = (title, list) => tableSection(title, ['Name', 'Namespace', 'Addresses', 'State', 'Problem'],
+    list?.map(record => [record.name, record.namespace, lines(record.addresses), state(record.state, tone(record)), record.message]));
+  return {
+    facts: {
+      Zone: spec.zone,
+      Domain: spec.domain,
+      Server: `${spec.server}, port ${spec.port}`,
+      Key: spec.tsig && [`${spec.tsig.keyName} (${spec.tsig.algorithm}) in `, link('secrets', 'kube-system', spec.tsig.secretName)],
+      'Cluster name': spec.clusterName,
+      'Open to': selected('namespaces', spec.namespaceSelector),
+      'Published hosts': String(status.published ?? 0),
+    },
+    sections: [records('Hosts', status.records), records('Nodes', status.nodes)],
+  };
+}
+
 export const NETWORK = {
   services: service,
+  'dnszones.katena.io': dnsZone,
   'endpointslices.discovery.k8s.io': slice => ({
     facts: {'Address type': slice.addressType, Ports: chips(slice.ports?.map(({port = 'all', protocol}) => `${port}/${protocol}`))},
     sections: endpoints([slice]),

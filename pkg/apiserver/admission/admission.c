@@ -94,6 +94,7 @@ static const struct step {
     {VALIDATE, CREATE | UPDATE, "katena.io", "linksubscriptions", admission_link_subscription},
     {VALIDATE, CREATE, "katena.io", "moves", admission_move},
     {VALIDATE, CREATE | UPDATE, "katena.io", "movepolicies", admission_move_policy},
+    {VALIDATE, CREATE, "katena.io", "dnszones", admission_dns_zone},
     {VALIDATE, CREATE | UPDATE, "katena.io", "oracles", admission_oracle},
     {VALIDATE, UPDATE, "katena.io", "oracles/status", admission_witnessed_status},
     {VALIDATE, CREATE | UPDATE, "katena.io", "serviceobjectives", admission_objective},

@@ -102,6 +102,9 @@ char *admission_node_without(struct api_call *call, const char *group, const cha
 int admission_snapshot(struct api_call *call, json_t *object);
 int admission_claim_source(struct api_call *call, json_t *claim);
 
+/* Limits the number of DNSZones. */
+int admission_dns_zone(struct api_call *call, json_t *zone);
+
 /* What a Helm command writes after its revision has lost in a merge: records, and the release's objects. */
 int admission_helm_record(struct api_call *call, json_t *record);
 int admission_helm_object(struct api_call *call, json_t *object);

@@ -43,6 +43,7 @@ static const char *const reason_names[PROBLEM_REASONS] = {
     [PROBLEM_VOLUME_RETAINED] = "VolumeRetained",
     [PROBLEM_OBJECTIVE_BREACHED] = "ObjectiveBreached",
     [PROBLEM_CERTIFICATE_ENDS] = "CertificateEnds",
+    [PROBLEM_DNS_ZONE_FAILING] = "DNSZoneFailing",
     [PROBLEM_POD_FAILING] = "PodFailing",
     [PROBLEM_INGRESS_UNAVAILABLE] = "IngressUnavailable",
     [PROBLEM_POD_WAITING] = "PodWaiting",
@@ -301,6 +302,13 @@ static bool judge_service(json_t *problems, const json_t *service, int64_t now_u
                       ?: "No load balancer has assigned an address to it.");
 }
 
+static bool judge_dns_zone(json_t *problems, const json_t *zone, int64_t now_us)
+{
+    const char *failure = condition_says(zone, "Ready", "False");
+    (void)now_us;
+    return !failure || unwell(problems, PROBLEM_DNS_ZONE_FAILING, zone, "cannot be updated", failure);
+}
+
 /* The restore may take only seconds, so the trouble lasts for a while after it. */
 static bool judge_volume(json_t *problems, const json_t *volume, int64_t now_us)
 {
@@ -416,6 +424,7 @@ const struct problem_judge problem_judges[] = {
     {"katena.io", "conflicts", NULL, judge_conflict, false},
     {"", "persistentvolumeclaims", NULL, judge_claim, true},
     {"", "services", NULL, judge_service, false},
+    {"katena.io", "dnszones", NULL, judge_dns_zone, true},
     {"katena.io", "serviceobjectives", NULL, judge_objective, true},
     {"katena.io", "oracles", NULL, judge_witnesses, true},
     {"", "persistentvolumes", NULL, judge_volume, false},

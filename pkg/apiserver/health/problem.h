@@ -35,6 +35,7 @@ enum problem_reason {
     PROBLEM_VOLUME_RETAINED,
     PROBLEM_OBJECTIVE_BREACHED,
     PROBLEM_CERTIFICATE_ENDS,
+    PROBLEM_DNS_ZONE_FAILING,
     PROBLEM_POD_FAILING,
     PROBLEM_INGRESS_UNAVAILABLE,
     PROBLEM_POD_WAITING, /* from here on they are not urgent: the dashboard shows them as warnings */

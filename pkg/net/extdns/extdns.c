@@ -1,0 +1,138 @@
+/* See extdns.h. The supervisor starts, wakes and ends a worker for each DNSZone. */
+#include "extdns/extdns.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "client/kube.h"
+#include "codec/json.h"
+#include "extdns/zone_internal.h"
+
+#define BATCH_US 250000 /* each change makes the workers read the cluster's objects again */
+#define WATCHES 4
+
+const struct client_resource extdns_zones = {"katena.io", "v1alpha1", "dnszones"};
+const struct client_resource extdns_ingresses = {"networking.k8s.io", "v1", "ingresses"};
+
+struct extdns {
+    struct extdns_options options;
+    struct client_watch *zones_watch;
+    atomic_bool started;
+    struct worker supervisor;
+    /* The supervisor's: */
+    struct client_watch *watches[WATCHES];
+    struct zone_worker *workers[DNS_ZONES_MAX];
+    size_t count;
+    int64_t next_us;
+};
+
+void extdns_node_names(json_t *out, const json_t *zones, const char *node)
+{
+    for (size_t i = 0; i < json_array_size(zones) && i < DNS_ZONES_MAX; i++) {
+        const char *cluster = json_str_or_empty(json_array_get(zones, i), "spec", "clusterName");
+        mem_auto char *own = mem_printf("%s.%s", node, cluster);
+        if (*cluster)
+            json_array_append_new(out, json_string(cluster));
+        if (published_name_is_valid(own))
+            json_array_append_new(out, json_string(own));
+    }
+}
+
+static void on_object(void *arg, enum client_event event, const json_t *object)
+{
+    struct extdns *e = arg;
+    (void)event;
+    (void)object;
+    worker_wake(&e->supervisor);
+}
+
+static void start_watches(struct extdns *e)
+{
+    struct client *client = e->options.client;
+    e->watches[0] = client_watch_start(client, &extdns_ingresses, NULL, NULL, on_object, e);
+    e->watches[1] = client_watch_start(client, &kube_services, NULL, NULL, on_object, e);
+    e->watches[2] = client_watch_start(client, &kube_secrets, ZONE_SECRET_NAMESPACE, NULL, on_object, e);
+    e->watches[3] = client_watch_start_metadata(client, &kube_namespaces, on_object, e);
+}
+
+static void stop_watches(struct extdns *e)
+{
+    for (size_t i = 0; i < WATCHES && e->watches[i]; i++) {
+        client_watch_stop(e->watches[i]);
+        e->watches[i] = NULL;
+    }
+}
+
+static void ensure_worker(struct extdns *e, const json_t *zone)
+{
+    for (size_t i = 0; i < e->count; i++)
+        if (!strcmp(e->workers[i]->name, kube_name(zone)))
+            return;
+    if (e->count < DNS_ZONES_MAX)
+        e->workers[e->count++] = zone_worker_start(&e->options, kube_name(zone), &e->supervisor);
+}
+
+static int64_t supervise(void *arg)
+{
+    struct extdns *e = arg;
+    json_auto_t *zones = NULL;
+    struct err err;
+    if (clock_mono_us() < e->next_us)
+        return e->next_us - clock_mono_us();
+    e->next_us = clock_mono_us() + BATCH_US;
+    if (client_list(e->options.client, &extdns_zones, NULL, NULL, NULL, &zones, &err))
+        return ZONE_RETRY_US;
+    for (size_t i = e->count; i-- > 0;) {
+        worker_wake(&e->workers[i]->worker);
+        if (e->workers[i]->done) {
+            zone_worker_stop(e->workers[i]);
+            e->workers[i] = e->workers[--e->count];
+        }
+    }
+    for (size_t i = 0; i < json_array_size(zones); i++)
+        ensure_worker(e, json_array_get(zones, i));
+    if (!e->count)
+        stop_watches(e);
+    else if (!e->watches[0])
+        start_watches(e);
+    return WORKER_NEVER;
+}
+
+static void on_zone(void *arg, enum client_event event, const json_t *zone)
+{
+    struct extdns *e = arg;
+    (void)event;
+    if (e->started) {
+        worker_wake(&e->supervisor);
+    } else if (zone) {
+        worker_init(&e->supervisor, supervise, e);
+        e->started = true;
+        worker_start(&e->supervisor, "external-dns");
+    }
+}
+
+void extdns_members_changed(struct extdns *e)
+{
+    if (e->started)
+        worker_wake(&e->supervisor);
+}
+
+struct extdns *extdns_start(const struct extdns_options *options)
+{
+    struct extdns *e = mem_zalloc(sizeof(*e));
+    e->options = *options;
+    e->zones_watch = client_watch_start(options->client, &extdns_zones, NULL, NULL, on_zone, e);
+    return e;
+}
+
+void extdns_stop(struct extdns *e)
+{
+    client_watch_stop(e->zones_watch);
+    if (e->started) {
+        worker_stop(&e->supervisor);
+        stop_watches(e);
+        for (size_t i = 0; i < e->count; i++)
+            zone_worker_stop(e->workers[i]);
+        worker_free(&e->supervisor);
+    }
+    free(e);
+}
