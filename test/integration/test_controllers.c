@@ -485,19 +485,37 @@ static void test_unschedulable_pod_waits_for_room(void **state)
     eventually(is_bound("b"));
 }
 
+enum preemption_step { STEP_NONE, STEP_NOMINATED, STEP_VICTIM_DELETED };
+
+static void note_first_step(void *arg, enum client_event event, const json_t *pod)
+{
+    _Atomic enum preemption_step *first = arg;
+    if (*first != STEP_NONE)
+        return;
+    if (event == CLIENT_DELETED || json_at(pod, "metadata", "deletionTimestamp"))
+        *first = STEP_VICTIM_DELETED;
+    else if (json_str(pod, "status", "nominatedNodeName"))
+        *first = STEP_NOMINATED;
+}
+
 static void test_pod_of_priority_gets_room(void **state)
 {
     (void)state;
     static const char pod[] =
         "{'apiVersion':'v1','kind':'Pod','metadata':{'name':'%s'},'spec':{%s'containers':[{'name':'c',"
         "'image':'i','resources':{'requests':{'cpu':'3'}}}]}}";
+    static _Atomic enum preemption_step first;
+    struct client_watch *watch =
+        client_watch_start(c.client, &kube_pods, NULL, NULL, note_first_step, &first);
     create(&kube_pods, "default", jq(pod, "lesser", ""));
     eventually(is_bound("lesser"));
     create(&(struct client_resource){"scheduling.k8s.io", "v1", "priorityclasses"}, NULL,
            jq("{'apiVersion':'scheduling.k8s.io/"
               "v1','kind':'PriorityClass','metadata':{'name':'high'},'value':1}"));
     create(&kube_pods, "default", jq(pod, "urgent", "'priorityClassName':'high',"));
-    eventually(is_bound("urgent"));
+    eventually(is_bound("urgent") && first != STEP_NONE);
+    client_watch_stop(watch);
+    assert_int_equal(first, STEP_NOMINATED);
     assert_null(get(&kube_pods, "default", "lesser"));
     eventually(has_event("Preempted", "on node node"));
     /* Its own priority keeps it safe. */

@@ -336,16 +336,18 @@ static int report_status(struct scheduler *s, const json_t *pod, const char *mes
     return patch_status(s, pod, json_str(pod, "metadata", "resourceVersion"), status, err);
 }
 
-static void report_unschedulable(struct scheduler *s, const char *key, const json_t *pod, const char *message,
-                                 const char *nominated, bool again)
+/* False: the pod has changed or is gone, so its status was not written. */
+static bool report_unschedulable(struct scheduler *s, const char *key, const json_t *pod, const char *message,
+                                 const char *nominated)
 {
     struct err err = {0};
     event_record_kind(s->events, "v1", "Pod", pod, EVENT_WARNING, "FailedScheduling", "%s", message);
     int rc = report_status(s, pod, message, nominated, &err);
     pthread_mutex_lock(&s->lock);
     count_failure(s, key, SCHED_UNSCHEDULABLE);
-    queue_park(&s->pending, key, again || rc == ERR_CONFLICT, clock_mono_us());
+    queue_park(&s->pending, key, rc == ERR_CONFLICT, clock_mono_us());
     pthread_mutex_unlock(&s->lock);
+    return rc != ERR_CONFLICT && rc != ERR_NOT_FOUND;
 }
 
 /* Ends a pod so that another fits. One that has gone by itself is as good. */
@@ -532,6 +534,10 @@ static void carry_out(struct scheduler *s, const char *key, const json_t *pod, c
         pthread_mutex_unlock(&s->lock);
         return;
     }
+    /* The nomination comes first, or another node's scheduler could give a victim's capacity to its
+     * replacement. */
+    if (!report_unschedulable(s, key, pod, o->message, o->nominated))
+        return;
     bool stays = false;
     size_t i;
     json_t *victim;
@@ -543,7 +549,9 @@ static void carry_out(struct scheduler *s, const char *key, const json_t *pod, c
         stays = true;
         log_warn("scheduler", "cannot preempt %s for %s: %s", json_string_value(victim), key, err.message);
     }
-    report_unschedulable(s, key, pod, o->message, o->nominated, stays);
+    pthread_mutex_lock(&s->lock);
+    queue_park(&s->pending, key, stays, clock_mono_us());
+    pthread_mutex_unlock(&s->lock);
 }
 
 /* Pods that are about to be bound may have the claim that only one can have, or the last volume that a node
@@ -585,7 +593,7 @@ static bool waits_for_side(struct scheduler *s, const char *key, const json_t *p
         return false;
     const char *reason = start_reason(check.verdict);
     if (reason && strcmp(json_str_or_empty(kube_condition(pod, "PodScheduled"), "message"), reason) != 0) {
-        report_unschedulable(s, key, pod, reason, NULL, false);
+        report_unschedulable(s, key, pod, reason, NULL);
         return true;
     }
     pthread_mutex_lock(&s->lock);
