@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "lock/lock.h"
 
 #include <assert.h>
 #include <string.h>
@@ -152,11 +153,11 @@ static bool keeps_its_version(struct ledger *ledger, const struct state_object *
     return keeps;
 }
 
-/* Only who has a key can change what is locked. */
+/* A node cannot rewrite an object that has a locking script. */
 static enum mark_standing standing_of(struct ledger *ledger, const struct mark *mark,
                                       const struct state_object *now)
 {
-    if (now->rv >= mark->seen_rv || now->lock_len)
+    if (now->rv >= mark->seen_rv || (now->lock_len && !lock_has_keys(now->lock, now->lock_len)))
         return MARK_PLACED;
     bool same = now->content_len && !memcmp(now->content_hash, mark->seen_hash, HASH_SIZE);
     bool stays = mark->seen_rv > ledger_reachable_rv(ledger) || (same && keeps_its_version(ledger, now));

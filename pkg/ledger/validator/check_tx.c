@@ -7,6 +7,7 @@
 #include "chain/predecessor.h"
 #include "chain/script.h"
 #include "chain/tx_batch.h"
+#include "lock/lock.h"
 #include "state/counter.h"
 #include "validator/rbac_tx.h"
 #include "validator/upgrade.h"
@@ -94,7 +95,10 @@ static int check_shape(const struct tx *tx, struct err *err)
 static int check_locks(const struct tx *tx, struct err *err)
 {
     for (size_t i = 0; i < tx->output_count; i++) {
-        int rc = script_check(tx->outputs[i].lock, tx->outputs[i].lock_len, err);
+        const struct tx_output *output = &tx->outputs[i];
+        if (lock_has_keys(output->lock, output->lock_len) && input_find(tx, TX_INPUT_DIRECT, &output->key))
+            continue; /* see check_lock.c */
+        int rc = script_check(output->lock, output->lock_len, err);
         if (rc)
             return rc;
     }
@@ -215,6 +219,11 @@ static int check_change(struct validator *v, const struct tx *tx, const struct t
     if (strcmp(tx->verb, "create") == 0 && !*tx->subresource)
         return err_set(err, ERR_INVALID, "a create cannot have a direct input");
     struct rbac_question question = {validator_policy(v), tx, &output->key, false};
+    if (lock_has_keys(old->lock, old->lock_len) || lock_has_keys(output->lock, output->lock_len)) {
+        if (!rbac_permits(&question))
+            return forbidden(&question, err);
+        return validator_check_lock(v, tx, output, input, old, rbac_ask(&question, LOCK_VERB, ""), err);
+    }
     if (!old->lock_len)
         return rbac_permits(&question) && !input->unlock_len ? 0 : forbidden(&question, err);
     uint8_t message[TX_SIGNED_SIZE];
@@ -336,6 +345,8 @@ static int check_output(struct validator *v, const struct tx *tx, size_t index, 
     if (!exists && input)
         return not_found(&output->key, err);
     rc = exists ? check_change(v, tx, output, input, &old, err) : check_create(v, tx, index, err);
+    if (!rc && exists)
+        rc = validator_check_container(v, output, err);
     if (!rc)
         rc = check_counters(v, tx, index, err);
     if (!rc)

@@ -30,5 +30,11 @@ int validator_check_observations(struct validator *v, const struct tx_output *ou
 /* Any other output than the plan holds. old is what it replaces, or NULL. */
 int validator_check_plan(struct validator *v, const struct tx *tx, const struct tx_output *output,
                          const struct state_object *old, struct err *err);
+/* For an output that has a key lock or replaces one. may_lock: RBAC grants the user the verb "lock" on it. */
+int validator_check_lock(struct validator *v, const struct tx *tx, const struct tx_output *output,
+                         const struct tx_input *input, const struct state_object *old, bool may_lock,
+                         struct err *err);
+/* Refuses the deletion of a namespace or a CustomResourceDefinition that has locked objects. */
+int validator_check_container(struct validator *v, const struct tx_output *output, struct err *err);
 
 #endif
