@@ -42,6 +42,7 @@ FOR_THEIR_KINDS = [
     "merge/release/release_verdict.c",  # the Events that claim a Helm release
     "merge/report/report_steps.c",  # keeps the MergeReports of an abandoned branch
     "merge/report/report_twice.c",  # pods, Jobs and Leases that ran twice
+    "request/verbs_lock.c",  # the kinds that cannot be locked
 ]
 
 

@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "helpers/quota.h"
 #include "kind/kind.h"
+#include "lock/lock.h"
 #include "object/registry.h"
 
 #include <string.h>
@@ -214,6 +215,8 @@ static void add_output(struct tx *tx, const struct state_object *state, const js
     output.content = (const uint8_t *)text.data;
     output.content_len = text.len;
     kind_terms_collect(&terms, quota_kind(), quota);
+    if (lock_has_keys(state->lock, state->lock_len))
+        kind_terms_add(&terms, LOCK_TERM, LOCK_TERM_VALUE);
     output.terms = terms.items;
     output.term_count = terms.count;
     tx_add_input(tx, &input);

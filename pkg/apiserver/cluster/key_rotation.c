@@ -7,6 +7,7 @@
 #include "base/timefmt.h"
 #include "blob/peer_rpc.h"
 #include "client/kube.h"
+#include "cluster/locked_rotation.h"
 #include "cluster/nodes.h"
 #include "codec/json.h"
 #include "context/encryption_keys.h"
@@ -43,15 +44,19 @@ static int on_key(void *arg, const json_t *question, struct sink answer, struct 
 int key_rotation_start(struct api_server *server, struct err *err)
 {
     int rc = encryption_keys_open(&server->seal_keys, server->data_dir, pki_seal_key(server->pki), err);
-    if (!rc)
-        peer_rpc_serve(server->neighbours, SERVICE, on_key, server);
-    return rc;
+    if (rc)
+        return rc;
+    peer_rpc_serve(server->neighbours, SERVICE, on_key, server);
+    locked_rotation_start(server);
+    return 0;
 }
 
 void key_rotation_stop(struct api_server *server)
 {
-    if (server->seal_keys)
+    if (server->seal_keys) {
         peer_rpc_withdraw(server->neighbours, SERVICE);
+        locked_rotation_stop(server);
+    }
     encryption_keys_free(server->seal_keys);
     server->seal_keys = NULL;
 }
@@ -90,7 +95,7 @@ static int tell_all(struct api_server *server, json_t *members, const char *key,
 }
 
 /* One that is refused keeps no other from it. */
-static int seal_again(struct client *client, struct err *err)
+static int seal_again(struct api_server *server, json_t *members, struct client *client, struct err *err)
 {
     char now[TIMEFMT_MAX];
     timefmt_micro(now, clock_wall_us());
@@ -101,7 +106,9 @@ static int seal_again(struct client *client, struct err *err)
     json_array_foreach(secrets, i, secret)
     {
         struct err why;
-        int code = client_patch(client, &kube_secrets, NULL, kube_namespace(secret), kube_name(secret),
+        int code = locked_rotation_run(server, members, kube_namespace(secret), kube_name(secret), &why);
+        if (code == ERR_NOT_FOUND)
+            code = client_patch(client, &kube_secrets, NULL, kube_namespace(secret), kube_name(secret),
                                 CLIENT_PATCH_MERGE, patch, NULL, &why);
         if (code && code != ERR_NOT_FOUND)
             rc = err_set(err, code, "the new key is in use, but Secret %s/%s could not be re-encrypted: %s",
@@ -122,7 +129,7 @@ int key_rotation_run(struct api_server *server, struct err *err)
         tell_all(server, members, digits, true, err))
         return err->code;
     struct client *client = api_local_client(server, "system:apiserver", administrators, 1);
-    int rc = seal_again(client, err);
+    int rc = seal_again(server, members, client, err);
     api_local_client_free(client);
     return rc;
 }

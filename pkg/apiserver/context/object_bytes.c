@@ -9,6 +9,7 @@
 
 #include "codec/json_plain.h"
 #include "context/encryption_keys.h"
+#include "context/locked_bytes.h"
 #include "context/rv.h"
 #include "object/registry.h"
 
@@ -248,15 +249,21 @@ void object_splice(struct buf *text, size_t offset, uint64_t rv)
 void object_seal(struct api_server *server, const struct resource_key *key, const void *text, size_t len,
                  struct buf *out)
 {
+    uint8_t nonce[SEAL_NONCE];
+    randombytes_buf(nonce, SEAL_NONCE);
+    object_encrypt(encryption_keys_in_use(server->seal_keys), nonce, key, text, len, out);
+}
+
+void object_encrypt(const uint8_t secret[PKI_SEAL_KEY_SIZE], const uint8_t nonce[OBJECT_NONCE_SIZE],
+                    const struct resource_key *key, const void *text, size_t len, struct buf *out)
+{
     buf_auto struct buf bound = BUF_INIT;
     key_encode(&bound, key);
     buf_reserve(out, SEAL_NONCE + len + SEAL_TAG);
-    unsigned char *nonce = (unsigned char *)out->data + out->len;
-    randombytes_buf(nonce, SEAL_NONCE);
+    unsigned char *ciphertext = mempcpy(out->data + out->len, nonce, SEAL_NONCE);
     unsigned long long sealed = 0;
-    crypto_aead_xchacha20poly1305_ietf_encrypt(nonce + SEAL_NONCE, &sealed, text, len,
-                                               (const unsigned char *)bound.data, bound.len, NULL, nonce,
-                                               encryption_keys_in_use(server->seal_keys));
+    crypto_aead_xchacha20poly1305_ietf_encrypt(
+        ciphertext, &sealed, text, len, (const unsigned char *)bound.data, bound.len, NULL, nonce, secret);
     out->len += SEAL_NONCE + sealed;
 }
 
@@ -281,6 +288,9 @@ bool object_decrypt(const struct state_object *state, const uint8_t key[PKI_SEAL
 static int unseal(struct api_server *server, const struct state_object *state, struct buf *out,
                   struct err *err)
 {
+    uint8_t salt[LOCK_SALT_SIZE];
+    if (lock_has_keys(state->lock, state->lock_len))
+        return locked_decrypt(server, state, salt, out, err);
     if (state->content_len < SEAL_NONCE + SEAL_TAG)
         return err_set(err, ERR_CORRUPT, "encrypted object %s is too short", state->key.name);
     for (size_t i = encryption_keys_count(server->seal_keys); i-- > 0;)

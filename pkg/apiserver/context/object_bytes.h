@@ -44,6 +44,10 @@ bool object_is_tied(const char *text, size_t len);
 /* Appends nonce and ciphertext of text, bound to key. */
 void object_seal(struct api_server *server, const struct resource_key *key, const void *text, size_t len,
                  struct buf *out);
+/* The same with a given key and nonce. */
+#define OBJECT_NONCE_SIZE 24
+void object_encrypt(const uint8_t secret[PKI_SEAL_KEY_SIZE], const uint8_t nonce[OBJECT_NONCE_SIZE],
+                    const struct resource_key *key, const void *text, size_t len, struct buf *out);
 /* Appends the text of an encrypted object. False: it has another key. */
 bool object_decrypt(const struct state_object *state, const uint8_t key[PKI_SEAL_KEY_SIZE], struct buf *out);
 

@@ -88,6 +88,7 @@ struct api_request {
     json_t *annotations;    /* of its event in the audit log, to add to; NULL: it has none */
     const char *user_agent; /* the default field manager is its part before "/" */
     const char *session;    /* recorded with a write: those of one session are undone together */
+    const char *lock;       /* "show", or an authorization in base64 (request/verbs_lock.h) */
     bool restores; /* the body comes from the history: its managedFields, and a new object's status, stay */
 
     bool may_block;          /* the calling thread has nothing else to do: it may make the block itself, which

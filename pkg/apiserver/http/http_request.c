@@ -320,6 +320,8 @@ static int prepare(struct http_request *request)
     http_aggregate_find(request);
     if (request->route.what == ROUTE_RESOURCE)
         return request->elsewhere ? http_aggregate_prepare(request) : http_resource_prepare(request);
+    if (request->route.what == ROUTE_LOCKS) /* RBAC on the objects decides what it lists */
+        return 0;
     if (http_katena_public(request) || http_dashboard_handles(request) || request->route.what == ROUTE_UNDO)
         return 0;
     return http_history_authorizes(request) ? 0 : authorize_path(request);

@@ -29,6 +29,7 @@ enum route_what {
     ROUTE_PAGE_VIEW,        /* /katena/v1/ui/NAME */
     ROUTE_CHAIN,            /* /katena/v1/chain, /katena/v1/chain/SUBCOMMAND (its name) */
     ROUTE_HISTORY,          /* /katena/v1/history/NAME */
+    ROUTE_LOCKS,            /* /katena/v1/locks */
     ROUTE_CA,               /* /katena/v1/ca */
     ROUTE_JOIN,             /* /katena/v1/join */
     ROUTE_LINK,             /* /katena/v1/link */

@@ -386,7 +386,9 @@ static bool has_same_content(struct api_server *server, const struct tx_input *i
     if (orphan_tx_read(server, input->tx_id, &maker))
         return false;
     const struct tx_output *base = output_for(maker, &input->key);
-    bool same = base && base->content_len && !memcmp(base->content_hash, now->content_hash, HASH_SIZE);
+    bool same = base && base->content_len && !memcmp(base->content_hash, now->content_hash, HASH_SIZE) &&
+                base->lock_len == now->lock_len &&
+                (!now->lock_len || !memcmp(base->lock, now->lock, now->lock_len));
     tx_free(maker);
     return same;
 }

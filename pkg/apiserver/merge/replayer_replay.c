@@ -14,6 +14,8 @@
 #include "merge/replayer_draft.h"
 #include "merge/replayer_eviction.h"
 #include "merge/replayer_lease.h"
+#include "merge/replayer_lock.h"
+#include "request/verbs_lock.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -365,6 +367,26 @@ static void remove_current(struct orphan_attempt *a, struct outcome *o)
         add_write(a, o, outcome == DELETION_MARK ? marked : NULL, outcome == DELETION_NOW);
 }
 
+static void decide_and_write(struct orphan_attempt *a, struct outcome *o)
+{
+    buf_auto struct buf authorization = BUF_INIT;
+    if (orphan_lock_parameter(&authorization, &o->part)) {
+        const char *why = orphan_lock_decide(&o->decision, &o->part, o->current, &a->call.live_state);
+        if (why)
+            lose(o, why);
+    } else {
+        decide(a, o);
+    }
+    if (a->dry)
+        return;
+    a->request.lock = authorization.data;
+    if (o->decision.outcome == REPLAY_PUT)
+        put(a, o);
+    else if (o->decision.outcome == REPLAY_REMOVE)
+        remove_current(a, o);
+    a->request.lock = NULL;
+}
+
 static void replay_part(struct orphan_attempt *a, size_t index)
 {
     struct outcome *o = &a->outcomes[index];
@@ -389,17 +411,11 @@ static void replay_part(struct orphan_attempt *a, size_t index)
     o->goes = orphan_goes_along(a->server, &o->part, a->fork_rv);
     if (o->goes && !o->current)
         return;
-    if (o->current && a->call.live_state.lock_len) {
+    if (o->current && a->call.live_state.lock_len && !call_is_locked(&a->call)) {
         lose(o, "the object is locked, and only the holder of its key can change it");
         return;
     }
-    decide(a, o);
-    if (a->dry)
-        return;
-    if (o->decision.outcome == REPLAY_PUT)
-        put(a, o);
-    else if (o->decision.outcome == REPLAY_REMOVE)
-        remove_current(a, o);
+    decide_and_write(a, o);
 }
 
 /* ---- what came of it ---- */

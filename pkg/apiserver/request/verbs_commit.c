@@ -16,6 +16,7 @@
 #include "ledger/quorum.h"
 #include "object/quote.h"
 #include "request/renewals.h"
+#include "request/verbs_lock.h"
 #include "request/verbs_partition.h"
 
 #include <sodium.h>
@@ -161,16 +162,37 @@ static int add_terms(struct api_call *call, const struct tx *tx, const json_t *o
     if (renewed_kind(call->kind))
         election_add_terms(call, terms);
     int rc = counters_claim(call, object, !sodium_is_zero(tx->original, TX_ID_SIZE), terms, texts);
+    if (lock_has_keys(output->lock, output->lock_len)) {
+        if (terms->count == TX_INDEX_TERMS_MAX)
+            return call_forbidden(call, output->key.name, "it has too many ports or owners to be locked");
+        kind_terms_add(terms, LOCK_TERM, LOCK_TERM_VALUE);
+    }
     output->terms = terms->items;
     output->term_count = terms->count;
     return rc;
 }
 
-static void add_direct(struct api_call *call, struct tx *tx)
+static void add_direct(struct api_call *call, struct tx *tx, const struct buf *unlock)
 {
-    struct tx_input input = {.kind = TX_INPUT_DIRECT, .key = call->live_state.key};
+    struct tx_input input = {.kind = TX_INPUT_DIRECT,
+                             .key = call->live_state.key,
+                             .unlock = (const uint8_t *)unlock->data,
+                             .unlock_len = unlock->len};
     memcpy(input.tx_id, call->live_state.tx_id, TX_ID_SIZE);
     tx_add_input(tx, &input);
+}
+
+/* The output borrows from the call and from locked. */
+static void set_content(struct api_call *call, struct tx_output *output, struct locked_write *locked)
+{
+    bool sealed = call->kind->sealed;
+    if (sealed && !locked->ciphertext.len)
+        object_seal(call->server, &output->key, call->text.data, call->text.len, &locked->ciphertext);
+    const struct buf *content = sealed ? &locked->ciphertext : &call->text;
+    output->encoding = sealed ? TX_CONTENT_SEALED : TX_CONTENT_PLAIN;
+    output->rv_offset = call->rv_offset;
+    output->content = (const uint8_t *)content->data;
+    output->content_len = content->len;
 }
 
 bool commit_wants_final(const json_t *object)
@@ -205,20 +227,20 @@ int commit_add(struct api_call *call, const struct call_write *write, struct tx 
     struct counter_texts texts;
     struct tx_output output = {
         .op = write->remove ? TX_OUTPUT_DELETE : TX_OUTPUT_PUT, .key = key, .uid = uid};
-    buf_auto struct buf ciphertext = BUF_INIT;
-    if (object) {
-        output.encoding = sealed ? TX_CONTENT_SEALED : TX_CONTENT_PLAIN;
-        output.rv_offset = call->rv_offset;
-        if (sealed)
-            object_seal(call->server, &key, call->text.data, call->text.len, &ciphertext);
-        output.content = (const uint8_t *)(sealed ? ciphertext.data : call->text.data);
-        output.content_len = sealed ? ciphertext.len : call->text.len;
+    locked_write_auto struct locked_write locked = {0};
+    if (call_involves_lock(call)) {
+        if (lock_prepare(call, write, &locked))
+            return call->err.code;
+        output.lock = (const uint8_t *)locked.lock.data;
+        output.lock_len = locked.lock.len;
+    } else if (call->has_live && !write->remove) {
+        output.lock = call->live_state.lock;
+        output.lock_len = call->live_state.lock_len;
     }
-    if (call->has_live) {
-        output.lock = write->remove ? NULL : call->live_state.lock;
-        output.lock_len = write->remove ? 0 : call->live_state.lock_len;
-        add_direct(call, tx);
-    }
+    if (object)
+        set_content(call, &output, &locked);
+    if (call->has_live)
+        add_direct(call, tx, &locked.authorization);
     int rc = call->has_live ? 0 : add_namespace(call, tx, &key);
     if (!rc && object && !write->remove)
         rc = add_terms(call, tx, object, &output, &terms, &texts);
@@ -369,6 +391,11 @@ static void on_done(void *arg, const struct ledger_result *result)
 /* A dry run answers with what would have been written: at the live version, or at none. */
 static int answer_dry_run(struct api_call *call, const struct call_write *write)
 {
+    locked_write_auto struct locked_write locked = {0};
+    if (call_is_locked(call) && lock_prepare(call, write, &locked)) {
+        json_decref(write->reply);
+        return call->err.code;
+    }
     if (write->reply) {
         call_reply_object(call, write->status, write->reply);
         return 0;
@@ -427,7 +454,7 @@ int commit_stored(struct api_call *call, const struct call_write *write)
     if (!call->name)
         call->name = mem_strdup(json_str_or_empty(named, "metadata", "name"));
     if (call->dry_run)
-        return answer_dry_run(call, write);
+        return call->request->lock ? lock_propose(call, write) : answer_dry_run(call, write);
     struct tx *tx = commit_begin(call, write);
     int rc = call_check_left(call);
     if (!rc)
@@ -441,6 +468,8 @@ int commit_stored(struct api_call *call, const struct call_write *write)
 
 int call_commit(struct api_call *call, const struct call_write *write)
 {
+    if (call_is_locked(call) && !call->request->lock)
+        return lock_commit_unsigned(call, write);
     return call->kind->custom ? custom_commit(call, write) : commit_stored(call, write);
 }
 

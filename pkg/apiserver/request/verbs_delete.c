@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "context/rv.h"
+#include "request/verbs_lock.h"
 #include "request/verbs_unreachable.h"
 
 #include <stdio.h>
@@ -73,7 +74,7 @@ int delete_decide(struct api_call *call, const struct delete_options *options, e
                   json_t **object)
 {
     const struct kind_rules *rules = kind_rules(call->kind);
-    int rc = delete_check_preconditions(call, options);
+    int rc = delete_check_preconditions(call, options) ?: lock_check_deletion(call);
     const char *why = !rc && rules->immortal ? rules->immortal(call->live) : NULL;
     if (why)
         rc = call_forbidden(call, json_str_or_empty(call->live, "metadata", "name"), "%s", why);

@@ -7,6 +7,7 @@
 #include "context/external_call.h"
 #include "context/guards.h"
 #include "object/selector/selector.h"
+#include "request/verbs_lock.h"
 #include "request/verbs_partition.h"
 #include "request/verbs_unreachable.h"
 #include "watch/await.h"
@@ -127,10 +128,14 @@ static int dispatch(struct api_call *call)
         rc = guards_check_definition(call);
     if (!rc && !call->request->connect)
         rc = options_check(call);
+    if (!rc && call->request->lock)
+        rc = lock_check_request(call);
     if (rc)
         return rc;
     if (call_form(call)->deprecated)
         call_warn(call, "%s", call_form(call)->deprecated);
+    if (call->request->lock && call->request->verb == API_GET)
+        return lock_show(call);
     if (unreachable_is_request(call))
         return verbs_unreachable(call);
     verb_fn fn = call->request->connect ? admit_connection : find_action(call);

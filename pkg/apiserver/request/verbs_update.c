@@ -4,6 +4,7 @@
 #include "admission/admission.h"
 #include "context/rv.h"
 #include "ledger/versions.h"
+#include "request/verbs_lock.h"
 #include "request/verbs_partition.h"
 #include "request/verbs_unreachable.h"
 
@@ -87,7 +88,10 @@ int call_update_to(struct api_call *call, json_t *object, const struct call_writ
         call_warn_of(call, object);
     write.object = object;
     write.remove = deletion_due(call->kind, object);
-    if (!write.remove && !call->live_outdated && meta_same(object, call->live) && !may_be_older(call))
+    /* Subresources leave a locked object in its stored version. */
+    bool rewrites =
+        call->request->lock || (call->live_outdated && !(*write.subresource && call_is_locked(call)));
+    if (!write.remove && !rewrites && meta_same(object, call->live) && !may_be_older(call))
         return answer_unchanged(call, &write);
     return call_commit(call, &write);
 }

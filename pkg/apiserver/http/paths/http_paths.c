@@ -12,6 +12,7 @@
 #include "health/survey.h"
 #include "http/http_fairness.h"
 #include "http/paths/http_history.h"
+#include "http/paths/http_locks.h"
 #include "http/paths/http_health.h"
 #include "http/proxy/http_aggregate.h"
 #include "http/resource/discovery.h"
@@ -318,6 +319,8 @@ enum MHD_Result http_paths_run(struct http_request *request)
         return http_reply(request, MHD_HTTP_OK, "application/jwk-set+json", &body);
     case ROUTE_OPENID:
         return reply_openid(request);
+    case ROUTE_LOCKS:
+        return http_locks_run(request);
     case ROUTE_HISTORY:
         return http_history_run(request);
     case ROUTE_CHAIN:

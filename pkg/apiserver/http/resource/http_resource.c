@@ -334,6 +334,7 @@ enum MHD_Result http_resource_run(struct http_request *request)
         .annotations = http_audit_annotations(request),
         .user_agent = http_header(request, "User-Agent"),
         .session = session_of(request),
+        .lock = options ? NULL : http_argument(request, "lock"),
     };
     const char *level = http_header(request, "Katena-Commit");
     if (level && query_put_commit(&request->query, level, &request->err))
