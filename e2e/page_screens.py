@@ -1,4 +1,4 @@
-"""Scenes for page.py: graphs, Helm releases, upgrades, merges, and a restart of the node."""
+"""Scenes for page.py: graphs, Helm releases, upgrades, locks, merges, and a restart of the node."""
 
 import os
 from pathlib import Path
@@ -157,6 +157,15 @@ def observations(page: Browser) -> None:
     enter(page, "cellar")
     page.sees(f"21.5 {MARKUP}", "node3", "850")
     look_everywhere(page, "oracle")
+
+
+def locks(page: Browser) -> None:
+    enter(page, "Locks")
+    page.sees("2 of 3", os.environ["ANA"])
+    look_everywhere(page, "locks")
+    enter(page, "deployments.apps/web")
+    page.sees("Signatures needed", os.environ["BOB"])
+    look_everywhere(page, "locked-object")
 
 
 def merges(page: Browser) -> None:

@@ -136,6 +136,7 @@ class Live extends Component {
 export const live = (source, show) => h(Live, {key: JSON.stringify(source), source, show});
 
 // What cannot be watched. It is asked again after `every` ms, or so that it takes a tenth of the time at most.
+// A `quiet` source shows nothing until it has an answer.
 class Asked extends Component {
   componentWillMount() {
     this.load();
@@ -162,7 +163,8 @@ class Asked extends Component {
     if (every) this.timer = setTimeout(() => this.load(), Math.max(every, pause));
   }
 
-  render({show}, {value, error}) {
+  render({source, show}, {value, error}) {
+    if (source.quiet && !value) return null;
     return h('div', null, problem(error), value ? h('div', {class: error && 'stale'}, show(value)) : !error && loading());
   }
 }

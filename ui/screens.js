@@ -46,6 +46,7 @@ export const SCREENS = {
     {id: 'deleted', title: 'Recently deleted', view: lazy(() => import('./recent.js'), 'Deleted')},
     {id: 'chain', title: 'Chain', when: ({self}) => self.seesChain, view: lazy(() => import('./chain.js'), 'Chain')},
     {...list('conflicts.katena.io', 'Conflicts'), view: lazy(() => import('./conflicts.js'), 'Conflicts')},
+    {id: 'locks', title: 'Locks', view: lazy(() => import('./locks.js'), 'Locks')},
     {id: 'merges', title: 'Merges', when: mayList('mergereports.katena.io'), view: lazy(() => import('./merges.js'), 'Merges')},
   ],
   Cluster: [
@@ -90,6 +91,7 @@ export const TABS = [
 
 // Panels of an object's summary: below its facts, or with `top: true` above them. Props: as for tabs.
 export const PANELS = [
+  {when: mayGet, view: lazy(() => import('./locks.js'), 'LockPanel')},
   {top: true, when: mayGet, view: lazy(() => import('./diagnosis.js'), 'DiagnosisPanel', 'diagnosis.css')},
   figures,
 ];
