@@ -19,6 +19,7 @@ extern const struct help backup_help, capacity_help, chain_help, check_help, com
     kubectl_help, link_help, manifest_help, move_help, node_help, observations_help, partition_help,
     release_help, restore_help, server_help, support_bundle_help, token_help, ui_help, undo_help,
     upgrade_help, version_help, volume_help, wait_help;
+extern const struct help apply_help, approve_help, key_help, lock_help, unlock_help;
 
 int cmd_server(int argc, char **argv);
 int cmd_check(int argc, char **argv);
@@ -49,6 +50,11 @@ int cmd_image(int argc, char **argv);
 int cmd_ctr(int argc, char **argv);
 int cmd_crictl(int argc, char **argv);
 int cmd_undo(int argc, char **argv);
+int cmd_key(int argc, char **argv);
+int cmd_lock(int argc, char **argv);
+int cmd_unlock(int argc, char **argv);
+int cmd_apply(int argc, char **argv);
+int cmd_approve(int argc, char **argv);
 int cmd_wait(int argc, char **argv);
 int cmd_support_bundle(int argc, char **argv);
 int cmd_version(int argc, char **argv);

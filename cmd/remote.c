@@ -273,7 +273,8 @@ static int send_request(struct remote *remote, const json_t *own_headers, struct
     for (size_t i = 0; i < count; i++)
         headers[i] = json_string_value(json_array_get(own_headers, i));
     if (request.body)
-        headers[count] = "Content-Type: application/json";
+        headers[count] = !strcmp(request.method ?: "", "PATCH") ? "Content-Type: application/merge-patch+json"
+                                                                : "Content-Type: application/json";
     request.url = url;
     request.address = remote->address;
     request.headers = headers;

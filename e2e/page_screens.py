@@ -1,4 +1,4 @@
-"""Scenes for page.py: graphs, Helm releases, upgrades, locks, merges, and a restart of the node."""
+"""Scenes for page.py: graphs, Helm releases, upgrades, merges, and a restart of the node."""
 
 import os
 from pathlib import Path
@@ -179,4 +179,4 @@ def merges(page: Browser) -> None:
     page.sees("Lost value")
 
 
-SCENES = (observations, graphs, graphs_tour, helm, helm_chart, links, upgrades, merges)
+SCENES = (observations, graphs, graphs_tour, helm, helm_chart, links, upgrades, locks, merges)

@@ -1,5 +1,6 @@
 /* Blocks and transactions as JSON, for katena chain -o json. See chain.h. */
 #include "chain.h"
+#include "chain_locks.h"
 #include "output.h"
 
 #include "codec/json.h"
@@ -78,6 +79,7 @@ json_t *chain_json_tx_details(struct history *history, const struct history_entr
     }
     json_object_set_new(value, "accepted", output_time(chain_accepted_us(entry)));
     json_object_set_new(value, "signature", output_hex(tx->node_signature, TX_SIGNATURE_SIZE));
+    json_object_set_new(value, "locks", chain_locks_json(tx));
     json_object_set_new(value, "inputs", inputs_of(tx));
     if (memcmp(tx->original, none, TX_ID_SIZE) != 0)
         json_object_set_new(value, "replays", output_hex(tx->original, TX_ID_SIZE));

@@ -1,11 +1,13 @@
 /* katena chain show: one block, or one transaction with all that it carries. */
 #include "chain.h"
+#include "chain_locks.h"
 #include "output.h"
 
 #include "base/hex.h"
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "codec/json.h"
+#include "lock/lock.h"
 #include "object/quote.h"
 
 #include <stdlib.h>
@@ -67,6 +69,17 @@ static void show_input(const struct tx_input *input)
            chain_short_id(input->tx_id), input->unlock_len ? " (with unlocking data)" : "");
 }
 
+static void show_lock(const struct tx_output *output)
+{
+    buf_auto struct buf text = BUF_INIT;
+    struct lock lock;
+    if (lock_decode(&lock, output->lock, output->lock_len))
+        lock_describe(&text, &lock.policy);
+    else
+        buf_printf(&text, "locked by a script of %zu bytes", output->lock_len);
+    printf("    %s\n", buf_str(&text));
+}
+
 static void show_output(const struct tx_output *output, uint64_t rv)
 {
     buf_auto struct buf key = BUF_INIT;
@@ -84,7 +97,7 @@ static void show_output(const struct tx_output *output, uint64_t rv)
                (long long)output->claim.cpu_milli, (long long)output->claim.memory_bytes,
                (long long)output->claim.pods);
     if (output->lock_len)
-        printf("    locked by a script of %zu bytes\n", output->lock_len);
+        show_lock(output);
     if (output->encoding == TX_CONTENT_SEALED)
         printf("    %zu bytes, encrypted at rest (only the API server can decrypt a Secret)\n",
                output->content_len);
@@ -125,6 +138,8 @@ static void show_tx(struct history *history, const struct history_entry *entry)
         chain_print_hex(stdout, "Replays:   ", tx->original, TX_ID_SIZE);
     if (tx->has_user_signature)
         chain_print_hex(stdout, "User key:  ", tx->user_key, TX_KEY_SIZE);
+    json_auto_t *locks = chain_locks_json(tx);
+    chain_locks_print("Lock:      ", locks);
     puts("\nInputs:");
     for (size_t i = 0; i < tx->input_count; i++)
         show_input(&tx->inputs[i]);

@@ -1,5 +1,6 @@
 /* katena chain verify and prove. */
 #include "chain.h"
+#include "chain_locks.h"
 #include "output.h"
 #include "progress.h"
 
@@ -16,9 +17,12 @@
 
 #define PROOF_MAX (64u << 20)
 
-static void show_progress(void *unused, uint64_t height, uint64_t head)
+static void on_block(void *locks, uint64_t height, uint64_t head, const struct block *block)
 {
-    (void)unused;
+    for (uint32_t i = 0; block && i < block->header.tx_count; i++) {
+        json_auto_t *items = chain_locks_json(block->txs[i]);
+        json_array_extend(locks, items);
+    }
     progress_show("Verifying block %llu of %llu (%llu %%)", (unsigned long long)height,
                   (unsigned long long)head, (unsigned long long)(head ? height * 100 / head : 100));
 }
@@ -37,7 +41,7 @@ static int verify_state(struct blockstore *store)
     return 0;
 }
 
-static int print_report_json(const struct chain_verify_report *report)
+static int print_report_json(const struct chain_verify_report *report, json_t *locks)
 {
     json_auto_t *result = json_pack("{sb sb so}", "valid", true, "replayed", report->replayed_from == 0,
                                     "head", output_hex(report->head.hash, HASH_SIZE));
@@ -47,6 +51,7 @@ static int print_report_json(const struct chain_verify_report *report)
     json_set_int(result, "oldestHeader", (int64_t)report->first_header);
     json_set_int(result, "objects", (int64_t)report->objects);
     json_set_int(result, "stateHeight", (int64_t)report->state_height);
+    json_object_set(result, "locks", locks);
     output_json(result);
     return 0;
 }
@@ -57,15 +62,16 @@ int chain_verify_command(struct blockstore *store, const struct chain_arguments 
         return verify_state(store);
     struct chain_verify_report report;
     struct err err;
+    json_auto_t *locks = json_array();
     int64_t start = clock_mono_us();
-    if (chain_verify(store, show_progress, NULL, &report, &err) < 0) {
+    if (chain_verify(store, on_block, locks, &report, &err) < 0) {
         output_error("the chain %s: %s", err.code == ERR_CORRUPT ? "is invalid" : "cannot be verified",
                      err.message);
         return 1;
     }
     progress_end();
     if (output_is_json())
-        return print_report_json(&report);
+        return print_report_json(&report, locks);
     printf("%llu blocks and %llu transactions are valid (verified in %.1f s).\n",
            (unsigned long long)report.blocks, (unsigned long long)report.transactions,
            (double)(clock_mono_us() - start) / 1e6);
@@ -91,6 +97,9 @@ int chain_verify_command(struct blockstore *store, const struct chain_arguments 
                (unsigned long long)report.first_header);
     printf("The %llu objects of the state match the state hash of block %llu.\n",
            (unsigned long long)report.objects, (unsigned long long)report.state_height);
+    if (json_array_size(locks))
+        puts("Changes of locked objects:");
+    chain_locks_print("  ", locks);
     chain_print_hex(stdout, "head: ", report.head.hash, HASH_SIZE);
     return 0;
 }
@@ -132,6 +141,8 @@ static void print_proven(const struct proof_result *result, const struct chain_a
         chain_print_key(&key, &result->tx->outputs[i].key);
         printf("%s%s\n", i ? "             " : "objects:     ", buf_str(&key));
     }
+    json_auto_t *locks = chain_locks_json(result->tx);
+    chain_locks_print("lock:        ", locks);
     printf("block:       %llu of %s\n", (unsigned long long)result->header.height, when);
     chain_print_hex(stdout, "             ", result->header.hash, HASH_SIZE);
     chain_print_hex(stdout, "chain:       ", result->chain_id, TX_ID_SIZE);
@@ -154,6 +165,7 @@ static void print_proven_json(const struct proof_result *result, const struct ch
         output_time(result->header.time_us), "block", output_hex(result->header.hash, HASH_SIZE), "chain",
         output_hex(result->chain_id, TX_ID_SIZE), "producer",
         output_hex(result->header.producer, TX_KEY_SIZE));
+    json_object_set_new(value, "locks", chain_locks_json(tx));
     output_json(value);
 }
 

@@ -16,6 +16,7 @@ struct verify {
     struct chain_verify_report *report;
     struct block_header genesis;
     struct block_header parent; /* the block before the one at hand */
+    struct block *block;        /* the one at hand, if it has a body */
     struct state_mem *state;    /* NULL when bodies are pruned */
     struct validator_chain chain;
     struct rbac_policy *policy; /* at the parent */
@@ -166,7 +167,7 @@ static int check_contents(struct verify *v, uint64_t height, struct err *err)
         v->report->bodies++;
         v->report->transactions += block->header.tx_count;
     }
-    block_free(block);
+    v->block = block;
     return rc;
 }
 
@@ -263,7 +264,9 @@ int chain_verify(struct blockstore *store, chain_verify_progress_fn progress, vo
         if (rc && branch_changed(&v))
             rc = err_set(err, ERR_UNAVAILABLE, "a reorg happened during the check: check again");
         if (progress && !rc)
-            progress(arg, height, report->head.height);
+            progress(arg, height, report->head.height, v.block);
+        block_free(v.block);
+        v.block = NULL;
     }
     struct blockstore_checked checked = {0};
     if (!rc)

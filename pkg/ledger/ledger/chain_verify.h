@@ -32,8 +32,9 @@ struct chain_verify_report {
     struct block_header head;
 };
 
-/* Called after each block, for showing how far it is; may be NULL. */
-typedef void (*chain_verify_progress_fn)(void *arg, uint64_t height, uint64_t head);
+/* Called after each block, for showing how far it is; may be NULL. block is NULL if its body is pruned. */
+typedef void (*chain_verify_progress_fn)(void *arg, uint64_t height, uint64_t head,
+                                         const struct block *block);
 
 /* 0, or the first fault: ERR_CORRUPT with its block in the message. */
 int chain_verify(struct blockstore *store, chain_verify_progress_fn progress, void *arg,

@@ -6,6 +6,7 @@
 #include "chain/merkle.h"
 #include "chain/tx_batch.h"
 #include "codec/json.h"
+#include "lock/lock.h"
 
 #include <sodium.h>
 #include <string.h>
@@ -65,6 +66,18 @@ static int add_headers_to_head(json_t *headers, struct blockstore *store, uint64
     return rc;
 }
 
+/* For readers. A verifier takes the signers from the transaction's bytes. */
+static void add_signers(json_t *to, const struct tx *tx)
+{
+    for (size_t i = 0; i < tx->output_count; i++) {
+        struct lock_authorization authorization;
+        if (!lock_authorization_of(&authorization, tx, i))
+            continue;
+        json_auto_t *signers = lock_signers_json(&authorization);
+        json_array_extend(json_array_ensure(to, "signers"), signers);
+    }
+}
+
 int proof_make(struct buf *out, struct blockstore *store, const uint8_t tx_id[TX_ID_SIZE],
                const struct proof_options *options, struct err *err)
 {
@@ -92,6 +105,7 @@ int proof_make(struct buf *out, struct blockstore *store, const uint8_t tx_id[TX
                   hex_json(genesis.hash, HASH_SIZE), "transaction", "id", hex_json(tx->id, TX_ID_SIZE),
                   "bytes", base64_json(tx->encoded, len), "pruned", options->without_content, "merkle",
                   merkle_json(block, index), "headers", headers);
+    add_signers(json_at(proof, "transaction"), tx);
     json_dump_buf(out, proof);
     block_free(block);
     return rc;

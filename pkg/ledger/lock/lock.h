@@ -1,6 +1,6 @@
 /*
  * Key locks: the encodings of a lock and of the authorization to change it, and the statement that key
- * holders sign (docs/internals/chain-format.md#12-key-locks). They are part of the consensus rules. Pure.
+ * holders sign (docs/internals/chain-format.md#13-key-locks). They are part of the consensus rules. Pure.
  *
  * Key holders sign the step from one lock to the next, not a transaction. A lock has the digest of the
  * object's protected fields (content.h), so their signatures stay valid when a controller writes the status.

@@ -5,9 +5,13 @@
 #include "https_server.h"
 
 #include "base/mem.h"
+#include "base/url.h"
 #include "codec/base64.h"
+#include "lock/lock.h"
 #include "object/custom/jsonpath.h"
 #include "object/kind_set_internal.h"
+#include "validator/program.h"
+#include "validator/upgrade.h"
 
 #include <semaphore.h>
 
@@ -343,6 +347,42 @@ static void converter_start(void)
     redefine(200, "/spec/conversion", conversion);
 }
 
+static void lock_crate(void)
+{
+    const struct lock_authorization authorization = {.action = LOCK_CREATE,
+                                                     .policy = {.threshold = 1, .key_count = 1}};
+    buf_auto struct buf bytes = BUF_INIT, text = BUF_INIT, path = BUF_INIT;
+    struct tx *tx = upgrade_tx(PROGRAM_LEVEL_LOCKS, 0, NULL);
+    struct err err;
+    assert_int_equal(ledger_encode(f.ledger, tx, &err) ?: ledger_submit_wait(f.ledger, tx, NULL, &err), 0);
+    lock_authorization_encode(&bytes, &authorization);
+    base64_encode(&text, bytes.data, bytes.len);
+    buf_puts(&path, V1 "/a?lock=");
+    url_put_encoded(&path, text.data);
+    ask(200, "PATCH", path.data, MERGE, jq("{'spec':{'color':'red'}}"));
+}
+
+static void test_a_webhook_does_not_convert_what_is_locked(void **state)
+{
+    (void)state;
+    converter_start();
+    lock_crate();
+    ask(200, "PATCH", DEFINITION, OPERATIONS,
+        jq("[{'op':'add','path':'/spec/versions/0/storage','value':false},"
+           "{'op':'add','path':'/spec/versions/1/storage','value':true}]"));
+    ask(403, "PATCH", V2 "/a", MERGE, jq("{}"));
+    ask(403, "PATCH", V2 "/a/scale", MERGE, jq("{'spec':{'replicas':9}}"));
+    ask(200, "PATCH", V2 "/a/status", MERGE, jq("{'status':{'ready':2}}"));
+    expect(".spec.color", "'Red'");
+    json_auto_t *version = json_incref(json_at(last, "metadata", "resourceVersion"));
+    ask(200, "PATCH", V2 "/a/status", MERGE, jq("{'status':{'ready':2}}"));
+    assert_true(json_equal(version, json_at(last, "metadata", "resourceVersion")));
+    get(200, V2 "/a?lock=show");
+    expect(".object.spec.color", "'red'");
+    expect(".object.status.ready", "2");
+    https_server_stop(&converter);
+}
+
 static void test_a_webhook_converts(void **state)
 {
     (void)state;
@@ -540,6 +580,7 @@ static const struct CMUnitTest tests[] = {
     CRATES_TEST(test_a_watch_keeps_no_set_of_kinds),
     CRATES_TEST(test_a_watch_over_http_keeps_no_set_of_kinds),
     CRATES_TEST(test_a_webhook_converts),
+    CRATES_TEST(test_a_webhook_does_not_convert_what_is_locked),
     CRATES_TEST(test_a_read_has_the_defaults_of_the_stored_version),
     CRATES_TEST(test_admission_gets_the_version_that_it_asks_for),
     CRATES_TEST(test_a_slow_webhook_holds_up_nobody_else),

@@ -32,8 +32,9 @@ static void go_on(int64_t later_us, uint64_t oldest_body, uint64_t first_header)
     }
 }
 
-static void forget_meanwhile(void *arg, uint64_t height, uint64_t head)
+static void forget_meanwhile(void *arg, uint64_t height, uint64_t head, const struct block *block)
 {
+    (void)block;
     (void)arg;
     (void)head;
     if (height == 10)
