@@ -63,6 +63,7 @@ katena_component(storage/volume DEPS blob cgroup cri pack helpers)
 katena_component(storage/replication DEPS blob volume)
 
 # What runs the pods of a node
+katena_component(agent/hardware DEPS client LIBS PkgConfig::ZLIB)
 katena_component(agent/kubelet DEPS blob image cri stream dns https volume quarantine)
 katena_component(agent/migration DEPS kubelet)
 
@@ -99,4 +100,4 @@ katena_component(ops/import DEPS backup dns ingress pack volume)
 katena_component(ops/autoupgrade DEPS blob client)
 
 # The node, which starts and connects all other components
-katena_component(node DEPS server alert replication autoupgrade import leader_election witness rebalance backup peer scheduler controller dns extdns kubelet migration proxy vip ingress manifest helm https)
+katena_component(node DEPS server alert replication autoupgrade import leader_election witness rebalance backup peer scheduler controller dns extdns hardware kubelet migration proxy vip ingress manifest helm https)

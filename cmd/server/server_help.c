@@ -107,6 +107,7 @@ static const struct help_entry options[] = {
      "Never contact a registry itself if that file has mirrors for it."},
     {"--node-label KEY=VALUE", "Label with which the node registers. Can be repeated."},
     {"--node-taint KEY[=VALUE]:EFFECT", "Taint with which the node registers. Can be repeated."},
+    {"--hardware-labels", "Label the Node with its hardware, as Node Feature Discovery does."},
     {"--kubelet-arg NAME=VALUE",
      "Set a flag of the kubelet: max-pods, system-reserved, kube-reserved, container-log-max-size, "
      "container-log-max-files, image-gc-high-threshold, image-gc-low-threshold, eviction-hard, "

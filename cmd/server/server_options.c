@@ -351,6 +351,7 @@ const struct server_option server_options[] = {
     {"default-local-storage-path", parse_storage_path, .shape = SHAPE_PATH, PUBLIC},
     {"node-label", server_parse_node_labels, .shape = SHAPE_ADDING, PUBLIC},
     {"node-taint", server_parse_node_taints, .shape = SHAPE_ADDING, PUBLIC},
+    {"hardware-labels", FLAG(node.hardware_labels), PUBLIC},
     {"kubelet-arg", server_parse_kubelet_arg, .shape = SHAPE_ARGUMENTS},
     {"allowed-unsafe-sysctls", TEXT(node.unsafe_sysctls), .shape = SHAPE_LIST, .syntax = &syntax_sysctl, PUBLIC},
     {"protect-kernel-defaults", FLAG(protect_kernel_defaults)},

@@ -16,6 +16,7 @@
 #include "cri/containerd.h"
 #include "cri/external.h"
 #include "dns/dns.h"
+#include "hardware/labeler.h"
 #include "helm/helm.h"
 #include "helpers/move.h"
 #include "helpers/network.h"
@@ -349,6 +350,8 @@ static int start_containers(struct node *node, struct err *err)
     int rc = kubelet_start(&node->kubelet, &options, err);
     if (rc)
         return rc;
+    node->hardware_labeler =
+        hardware_labeler_start(node->kubelet_client, node->name, node->options.hardware_labels);
     node->kubelet_ops = *kubelet_api_ops();
     if (node->options.disabled & NODE_METRICS)
         node->kubelet_ops.usage = NULL;
@@ -626,6 +629,7 @@ static void stop(struct node *node, struct node_options *next)
     backup_service_stop(node->backup_service);
     backup_stop(node->backup);
     alerts_stop(node->alerts);
+    hardware_labeler_stop(node->hardware_labeler);
     ingress_stop(node->ingress);
     node_extdns_stop(node);
     findings_reporter_stop(node->findings);

@@ -68,6 +68,7 @@ struct node_options {
     const char *unsafe_sysctls;                   /* that pods may set, with commas; NULL: none */
     bool ingress_exclusive_hosts;                 /* a host belongs to one namespace */
     bool selinux;                                 /* containers get labels */
+    bool hardware_labels;                         /* hardware/labeler.h */
     const char *plugin_dir, *eviction;            /* see kubelet.h */
     int64_t checkpoint_limit;                     /* see component.h */
     const char *const *tls_san;               /* further names for the serving certificate, NULL-terminated */

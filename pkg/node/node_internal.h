@@ -66,6 +66,7 @@ struct node {
     struct scheduler_opt_out *scheduler_opt_out; /* node_scheduler.h; NULL: it is not disabled here */
     struct manager *manager;
     struct findings_reporter *findings;
+    struct hardware_labeler *hardware_labeler;
     struct components *components;
     struct client *components_client;
     struct client *quarantine_client; /* both only if the start found something in quarantine */
