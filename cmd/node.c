@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "codec/json.h"
+#include "helpers/reputation.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,7 +21,8 @@ const struct help node_help = {
     .summary = "List and remove nodes, and rotate their keys",
     .description = "List and remove the nodes of a cluster, and rotate their keys.",
     .usage = HELP_LIST(
-        {"list", "List the members of the cluster, whether they are reachable, and their replication lag."},
+        {"list", "List the members of the cluster, whether they are reachable, their replication lag and, "
+                 "with a Reputation, their scores."},
         {"remove NODE", "Permanently remove a node from the cluster, and wait until the removal is final."},
         {"rotate-keys [NODE]",
          "Rotate the key of the node that you connect to, and wait until the new key is in use."},
@@ -46,6 +48,8 @@ const struct help node_help = {
 };
 
 #define ASK_TIMEOUT_S 60L
+#define SCORES_TIMEOUT_S 5L
+#define ADDRESS_WIDTH 21
 #define DEFAULT_TIMEOUT_US 60000000
 #define LOOK_US 200000
 #define TELL_US 2000000
@@ -90,7 +94,41 @@ static const char *state_of(const json_t *node)
     return json_bool_at(node, "live") ? "live" : "down";
 }
 
-static void print_node(const json_t *node, bool wide)
+/* Adds each node's item of the Reputation. False: there is none, or the user may not read it. */
+static bool add_scores(struct remote *remote, json_t *answer)
+{
+    json_auto_t *reputation = NULL;
+    struct err err;
+    size_t i;
+    json_t *node;
+    if (remote_ask(remote, "GET", REPUTATION_PATH, NULL, SCORES_TIMEOUT_S, &reputation, &err))
+        return false;
+    json_array_foreach(json_object_get(answer, "items"), i, node)
+    {
+        json_t *record =
+            reputation_of_node(reputation, json_str_or_empty(node, "name"), json_str_or_empty(node, "key"));
+        if (record)
+            json_object_set(node, "reputation", record);
+    }
+    return true;
+}
+
+static void print_score(const json_t *record)
+{
+    if (!record) {
+        printf("  %5s  -", "-");
+        return;
+    }
+    printf("  %5lld  up %.1fh, down %.1fh, jobs %.1f, breaches %.1f",
+           (long long)json_int_or(0, record, "score"),
+           json_number_value(json_at(record, "reachableSeconds")) / 3600,
+           json_number_value(json_at(record, "unreachableSeconds")) / 3600,
+           json_number_value(json_at(record, "microJobs")) / REPUTATION_MICRO,
+           json_number_value(json_at(record, "microBreaches")) / REPUTATION_MICRO);
+}
+
+/* The score comes last, so that the other columns keep their places. */
+static void print_node(const json_t *node, bool wide, bool scored)
 {
     char offset[24], trip[24], behind[24] = "-";
     const char *address = json_or_empty_(json_array_get(json_at(node, "addresses"), 0));
@@ -104,11 +142,14 @@ static void print_node(const json_t *node, bool wide)
     printf("%-20s  %-8.8s  %-7s  ", json_str_or_empty(node, "name"), json_str_or_empty(node, "key"),
            json_str_or_empty(node, "phase"));
     output_colored(!strcmp(state, "here") || !strcmp(state, "live") ? COLOR_GOOD : COLOR_BAD, "%-7s", state);
-    printf("  %8lld  %6s  %9s  %9s  %6lld  %s", (long long)json_int_or(0, node, "headHeight"), behind, offset,
-           trip, (long long)json_int_or(0, node, "faults"), address);
+    printf("  %8lld  %6s  %9s  %9s  %6lld  %-*s", (long long)json_int_or(0, node, "headHeight"), behind,
+           offset, trip, (long long)json_int_or(0, node, "faults"), scored ? ADDRESS_WIDTH : 0,
+           scored && !*address ? "-" : address);
     if (wide)
         printf("  %s  %s", json_bool_at(node, "producer") ? "producer" : "-",
                json_str_or_empty(node, "lastError"));
+    else if (scored)
+        print_score(json_at(node, "reputation"));
     putchar('\n');
 }
 
@@ -174,15 +215,19 @@ static int list_nodes(struct remote *remote, const void *arguments, const char *
     int code = remote_ask(remote, "GET", "/katena/v1/nodes", NULL, ASK_TIMEOUT_S, &answer, err);
     if (code)
         return code;
+    bool scored = !a->wide && add_scores(remote, answer); /* wide ends with free text already */
     if (output_is_json() && !a->wide) {
         output_json(answer);
         return 0;
     }
     bool wide = a->wide;
-    output_colored(COLOR_BOLD, "%-20s  %-8s  %-7s  %-7s  %8s  %6s  %9s  %9s  %6s  %s%s\n", "NAME", "KEY",
-                   "PHASE", "STATE", "HEAD", "BEHIND", "CLOCK", "ROUNDTRIP", "FAULTS", "ADDRESS",
-                   wide ? "  ROLE  LAST ERROR" : "");
-    json_array_foreach(json_object_get(answer, "items"), i, node) print_node(node, wide);
+    output_colored(COLOR_BOLD, "%-20s  %-8s  %-7s  %-7s  %8s  %6s  %9s  %9s  %6s  %-*s%s\n", "NAME", "KEY",
+                   "PHASE", "STATE", "HEAD", "BEHIND", "CLOCK", "ROUNDTRIP", "FAULTS",
+                   scored ? ADDRESS_WIDTH : 0, "ADDRESS",
+                   wide     ? "  ROLE  LAST ERROR"
+                   : scored ? "  SCORE  REASONS"
+                            : "");
+    json_array_foreach(json_object_get(answer, "items"), i, node) print_node(node, wide, scored);
     tell_held_back(remote, answer);
     return 0;
 }

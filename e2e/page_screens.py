@@ -168,6 +168,14 @@ def locks(page: Browser) -> None:
     look_everywhere(page, "locked-object")
 
 
+def reputation(page: Browser) -> None:
+    enter(page, "Reputation")
+    page.sees("Ignores the scores", "node3", "Unreachable", "125 of 150", "Jobs: 1")
+    look_everywhere(page, "reputation")
+    kubectl("delete", "reputation", "default")
+    page.sees("Nodes are not scored")
+
+
 def merges(page: Browser) -> None:
     enter(page, "Merges")
     page.sees("node1, node3", "node2")
@@ -179,4 +187,4 @@ def merges(page: Browser) -> None:
     page.sees("Lost value")
 
 
-SCENES = (observations, graphs, graphs_tour, helm, helm_chart, links, upgrades, locks, merges)
+SCENES = (observations, graphs, graphs_tour, helm, helm_chart, links, upgrades, reputation, locks, merges)

@@ -52,6 +52,7 @@ export const SCREENS = {
   Cluster: [
     list('namespaces', 'Namespaces'),
     list('events', 'Events'),
+    {id: 'reputation', title: 'Reputation', when: mayList('reputations.katena.io'), view: lazy(() => import('./reputation.js'), 'Reputation')},
     {id: 'backups', title: 'Backups', when: () => may('*', {group: '*', resource: '*'}) && mayPath('get', '/katena/v1/backups'),
       view: lazy(() => import('./backups.js'), 'Backups', 'backups.css')},
     {id: 'upgrades', title: 'Upgrades', when: () => mayPath('get', '/katena/v1/upgrade'), view: lazy(() => import('./upgrades.js'), 'Upgrades')},

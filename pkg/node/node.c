@@ -44,6 +44,7 @@
 #include "proxy/host_settings.h"
 #include "proxy/proxy.h"
 #include "replication/replication.h"
+#include "reputation/scorer.h"
 #include "server/server.h"
 #include "usage/sampler.h"
 #include "volume/local/image_mounts.h"
@@ -507,6 +508,8 @@ static int start_all(struct node *node, struct err *err)
     if (!rc)
         start_trash(node);
     if (!rc)
+        node_start_reputation(node);
+    if (!rc)
         node->alerts = alerts_start(node->api, &node->options.alerts);
     if (!rc && !node->options.control_plane_only)
         rc = start_dns(node, err);
@@ -635,6 +638,7 @@ static void stop(struct node *node, struct node_options *next)
     findings_reporter_stop(node->findings);
     if (node->manager)
         manager_stop(node->manager);
+    scorer_stop(node->scorer);
     node_stop_scheduler(node);
     replication_interrupt(node->keep);
     local_volumes_stop(node->local_volumes);

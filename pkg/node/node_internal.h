@@ -67,6 +67,7 @@ struct node {
     struct manager *manager;
     struct findings_reporter *findings;
     struct hardware_labeler *hardware_labeler;
+    struct scorer *scorer;
     struct components *components;
     struct client *components_client;
     struct client *quarantine_client; /* both only if the start found something in quarantine */
@@ -114,6 +115,9 @@ void node_start_runtime_ahead(struct node *node);
 /* After the control loops, and before them (node_components.c). */
 void node_start_components(struct node *node);
 void node_stop_components(struct node *node);
+
+/* After the scheduler (node_reputation.c). */
+void node_start_reputation(struct node *node);
 
 /* node_quarantine.c. Before the components start. */
 void node_report_quarantine(struct node *node);

@@ -6,6 +6,7 @@
 #include "client/kube.h"
 #include "codec/base64.h"
 #include "codec/json.h"
+#include "helpers/reputation.h"
 #include "codec/utf8.h"
 #include "health/late.h"
 #include "helpers/address_pool.h"
@@ -53,6 +54,7 @@ static const char *const reason_names[PROBLEM_REASONS] = {
     [PROBLEM_OBSERVATION_FAILING] = "ObservationFailing",
     [PROBLEM_JOB_FAILED] = "JobFailed",
     [PROBLEM_SUBSCRIPTION_FAILING] = "SubscriptionFailing",
+    [PROBLEM_REPUTATION_STALE] = "ReputationStale",
     [PROBLEM_VOLUME_LOST] = "VolumeLost",
     [PROBLEM_CONFLICT] = "Conflict",
 };
@@ -282,6 +284,15 @@ static bool judge_job(json_t *problems, const json_t *job, int64_t now_us)
     return !failed || unwell(problems, PROBLEM_JOB_FAILED, job, "has failed", failed);
 }
 
+static bool judge_reputation(json_t *problems, const json_t *reputation, int64_t now_us)
+{
+    int64_t updated_us = kube_time(json_str(reputation, "status", "updateTime")) ?: kube_created(reputation);
+    return now_us - updated_us < reputation_interval_s(reputation) * 1000000 + 5 * MINUTE_US ||
+           unwell(problems, PROBLEM_REPUTATION_STALE, reputation, "is not updated",
+                  "Only the majority of the nodes writes scores. See `katena partition status`, and the logs "
+                  "of the nodes.");
+}
+
 static bool judge_claim(json_t *problems, const json_t *claim, int64_t now_us)
 {
     const char *not_kept = condition_says(claim, "Kept", "False");
@@ -434,6 +445,7 @@ const struct problem_judge problem_judges[] = {
     {"batch", "jobs", NULL, judge_job, true},
     {"katena.io", "clusterlinks", NULL, judge_link, false},
     {"katena.io", "linksubscriptions", NULL, judge_subscription, false},
+    {"katena.io", "reputations", NULL, judge_reputation, false},
     {"", "pods", NULL, judge_pod, true},
     {0},
 };

@@ -77,6 +77,7 @@ void sched_model_free(struct sched_model *m)
     json_decref(m->namespaces);
     json_decref(m->budgets);
     json_decref(m->images);
+    json_decref(m->preference);
     free(m->nodes);
     free(m->buckets);
 }

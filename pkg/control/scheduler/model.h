@@ -74,6 +74,7 @@ struct sched_model {
     json_t *namespaces;          /* name to labels; owned */
     json_t *budgets;             /* namespace to name to PodDisruptionBudget; owned */
     json_t *images;              /* images.h: how many nodes have each; owned */
+    json_t *preference;          /* node name to reputation score; NULL: all are equal. Owned */
 };
 
 void sched_model_init(struct sched_model *m);

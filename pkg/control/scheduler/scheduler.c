@@ -802,6 +802,14 @@ int scheduler_start_conditional(struct scheduler **out, struct client *client, b
     return 0;
 }
 
+void scheduler_set_preference(struct scheduler *s, json_t *scores)
+{
+    pthread_mutex_lock(&s->lock);
+    json_decref(s->model.preference);
+    s->model.preference = scores;
+    pthread_mutex_unlock(&s->lock);
+}
+
 void scheduler_metrics_put(struct scheduler *s, struct buf *out)
 {
     pthread_mutex_lock(&s->lock);

@@ -28,6 +28,9 @@ int scheduler_start_conditional(struct scheduler **out, struct client *client, b
 void scheduler_retry(struct scheduler *scheduler);
 void scheduler_stop(struct scheduler *scheduler);
 
+/* Takes ownership of the result of reputation_preference. Any thread. */
+void scheduler_set_preference(struct scheduler *scheduler, json_t *scores);
+
 /* Appends the series scheduler_*. Any thread. */
 void scheduler_metrics_put(struct scheduler *scheduler, struct buf *out);
 

@@ -9,9 +9,15 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/reputation.h"
 #include "scheduler/images.h"
 
 #include <string.h>
+
+#define REPUTATION_PER_POINT 50 /* so the best reputation is worth 20 points */
+
+/* The scores for what users ask of a pod's place. */
+enum wish { WISH_TAINTS, WISH_NODE_AFFINITY, WISH_DEVICES, WISH_SPREADING, WISH_POD_AFFINITY, WISHES };
 
 static int64_t untolerated_preferences(const struct sched_node *node, const json_t *pod)
 {
@@ -100,8 +106,8 @@ static uint64_t tie_break(uint64_t of_pod, const struct sched_node *node)
     return h ^ (h >> 33);
 }
 
-static const struct sched_node *highest(const struct sched_pod *facts, const struct sched_node *const *nodes,
-                                        const int64_t *scores, size_t n)
+static size_t highest(const struct sched_pod *facts, const struct sched_node *const *nodes,
+                      const int64_t *scores, size_t n)
 {
     uint64_t of_pod = sched_digest_more(sched_digest(facts->uid), " "), least = tie_break(of_pod, nodes[0]);
     size_t best = 0;
@@ -114,7 +120,21 @@ static const struct sched_node *highest(const struct sched_pod *facts, const str
             least = tie;
         }
     }
-    return nodes[best];
+    return best;
+}
+
+/* Reputation chooses only among the nodes that meet each wish as well as the best node without it. */
+static void add_reputation(const struct sched_attempt *attempt, const struct sched_node *const *nodes,
+                           int64_t *scores, const int64_t *wishes, size_t n)
+{
+    size_t best = highest(attempt->facts, nodes, scores, n);
+    for (size_t i = 0; i < n; i++) {
+        scores[i] = scores[i] * REPUTATION_PER_POINT +
+                    json_int_or(REPUTATION_NEW_SCORE, attempt->model->preference, nodes[i]->name);
+        for (size_t wish = 0; wish < WISHES; wish++)
+            if (wishes[wish * n + i] < wishes[wish * n + best])
+                scores[i] = INT64_MIN;
+    }
 }
 
 const struct sched_node *sched_best(const struct sched_attempt *attempt,
@@ -135,11 +155,17 @@ const struct sched_node *sched_best(const struct sched_attempt *attempt,
         shortfalls[i] = sched_devices_shortfall(attempt->devices, nodes[i]);
         scores[i] = least_allocated(nodes[i], facts) + balanced(nodes[i], facts);
     }
-    add_normalized(scores, taints, n, 3, true);
-    add_normalized(scores, preferred, n, 2, false);
-    add_normalized(scores, shortfalls, n, 2, true);
-    sched_score_spreading(attempt, nodes, scores, n);
-    sched_score_affinity(attempt, nodes, scores, n);
+    mem_auto int64_t *wishes = mem_calloc(WISHES * n, sizeof(*wishes)); /* one row for each */
+    add_normalized(wishes + WISH_TAINTS * n, taints, n, 3, true);
+    add_normalized(wishes + WISH_NODE_AFFINITY * n, preferred, n, 2, false);
+    add_normalized(wishes + WISH_DEVICES * n, shortfalls, n, 2, true);
+    sched_score_spreading(attempt, nodes, wishes + WISH_SPREADING * n, n);
+    sched_score_affinity(attempt, nodes, wishes + WISH_POD_AFFINITY * n, n);
+    for (size_t wish = 0; wish < WISHES; wish++)
+        for (size_t i = 0; i < n; i++)
+            scores[i] += wishes[wish * n + i];
     sched_images_score(attempt->model, attempt->pod, nodes, scores, n);
-    return highest(facts, nodes, scores, n);
+    if (attempt->model->preference)
+        add_reputation(attempt, nodes, scores, wishes, n);
+    return nodes[highest(facts, nodes, scores, n)];
 }

@@ -167,7 +167,7 @@ void revive_drop_assigned(const char *resource, json_t *object)
 /* An operator may keep in a status what it cannot find out again. */
 static bool keeps_status(const char *resource, const json_t *object)
 {
-    return is_finished_job(resource, object) ||
+    return is_finished_job(resource, object) || !strcmp(resource, "reputations.katena.io") ||
            !kind_set_by_api_version(kind_set_built_in(), json_str_or_empty(object, "apiVersion"),
                                     json_str_or_empty(object, "kind"));
 }

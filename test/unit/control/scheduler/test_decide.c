@@ -79,6 +79,34 @@ static void test_isolation_that_a_node_cannot_give(void **state)
     sched_model_free(&m);
 }
 
+static void test_reputation_is_a_weak_preference(void **state)
+{
+    (void)state;
+    struct sched_model m;
+    sched_model_init(&m);
+    add_node(&m, "bad", "{}", "{'host':'bad','ssd':'1'}");
+    add_node(&m, "good", "{}", "{'host':'good'}");
+    /* With so many pods, one more makes a difference of a few points only. */
+    for (int i = 0; i < 41; i++) {
+        mem_auto char *name = mem_printf("web-%d", i);
+        place(&m, name, i % 2 ? "bad" : "good", "10m", "{'app':'web'}", "");
+    }
+    assert_decides(&m, "bad", "10m", "{}", "");
+    m.preference = jq("{'bad':0,'good':1000}");
+    assert_decides(&m, "good", "10m", "{}", "");
+    assert_decides(
+        &m, "bad", "10m", "{'app':'web'}",
+        "'topologySpreadConstraints':[{'maxSkew':1,'topologyKey':'host','whenUnsatisfiable':'ScheduleAnyway',"
+        "'labelSelector':{'matchLabels':{'app':'web'}}}],");
+    assert_decides(&m, "bad", "10m", "{}",
+                   "'affinity':{'nodeAffinity':{'preferredDuringSchedulingIgnoredDuringExecution':["
+                   "{'weight':100,'preference':{'matchExpressions':[{'key':'host','operator':'Exists'}]}},"
+                   "{'weight':1,'preference':{'matchExpressions':[{'key':'ssd','operator':'Exists'}]}}]}},");
+    place(&m, "large", "good", "2", "{}", "");
+    assert_decides(&m, "bad", "10m", "{}", "");
+    sched_model_free(&m);
+}
+
 static void test_resources(void **state)
 {
     (void)state;
@@ -857,6 +885,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_no_nodes),
     cmocka_unit_test(test_isolation_that_a_node_cannot_give),
     cmocka_unit_test(test_resources),
+    cmocka_unit_test(test_reputation_is_a_weak_preference),
     cmocka_unit_test(test_init_containers_and_extended_resources),
     cmocka_unit_test(test_reasons_are_counted_and_sorted),
     cmocka_unit_test(test_node_affinity_operators),

@@ -188,6 +188,17 @@ static void test_every_reason_is_alerted_unless_it_is_ignored(void **state)
                      ERR_INVALID);
 }
 
+static void test_scores_that_are_not_updated(void **state)
+{
+    (void)state;
+    static const char reputation[] =
+        "{'kind':'Reputation','metadata':{'name':'default'},'status':{'updateTime':'1970-01-01T01:00:00Z'}}";
+    json_auto_t *problems = json_object();
+    assert_true(judge(problems, "reputations", jq(reputation), 124));
+    assert_false(judge(problems, "reputations", jq(reputation), 126));
+    assert_non_null(strstr(json_object_iter_key(json_object_iter(problems)), "ReputationStale/"));
+}
+
 static void test_a_load_balancer_without_an_address(void **state)
 {
     (void)state;
@@ -313,6 +324,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_one_node_tells),
     cmocka_unit_test(test_every_reason_is_alerted_unless_it_is_ignored),
     cmocka_unit_test(test_a_load_balancer_without_an_address),
+    cmocka_unit_test(test_scores_that_are_not_updated),
     cmocka_unit_test(test_an_ingress_that_answers_503),
     cmocka_unit_test(test_only_the_witness_ends_it),
     cmocka_unit_test(test_what_flickers_is_not_told),

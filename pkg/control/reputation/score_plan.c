@@ -1,0 +1,212 @@
+/* See score_plan.h. docs/operations/reputation.md explains the formula. */
+#include "reputation/score_plan.h"
+
+#include "base/mem.h"
+#include "base/timefmt.h"
+#include "client/kube.h"
+#include "codec/json.h"
+#include "controller/condition.h"
+#include "helpers/objective.h"
+#include "helpers/reputation.h"
+
+#include <sys/param.h>
+
+#define SECOND_US INT64_C(1000000)
+#define HOUR_S INT64_C(3600)
+#define DAY_S (24 * HOUR_S)
+#define TOTAL_MAX INT64_C(4000000000) /* more than any total reaches; no product with it overflows */
+#define DAILY_DECAY_PPB 977159968     /* the 30th root of a half */
+#define BILLION 1000000000
+
+#define REACHABILITY_POINTS 700
+#define OUTAGE_WEIGHT 4
+#define PRIOR_S DAY_S /* each node is taken to have been reachable for half of this */
+#define WORK_POINTS 150
+#define POINTS_PER_JOB 5
+#define OBJECTIVE_POINTS 150
+#define POINTS_PER_BREACH 25
+
+_Static_assert(REACHABILITY_POINTS / 2 + OBJECTIVE_POINTS == REPUTATION_NEW_SCORE,
+               "the score without a record");
+
+static int64_t time_at(const json_t *object, const char *member)
+{
+    return kube_time(json_str(object, member)) / SECOND_US;
+}
+
+static void set_time(json_t *object, const char *member, int64_t time_s)
+{
+    char text[TIMEFMT_MAX];
+    timefmt_seconds(text, time_s);
+    json_set_str(object, member, text);
+}
+
+/* ---- Jobs and breaches ---- */
+
+static bool is_listed(const json_t *namespaces, const json_t *object)
+{
+    for (size_t i = 0; i < json_array_size(namespaces); i++) {
+        const char *name = json_or_empty_(json_array_get(namespaces, i));
+        if (!strcmp(name, "*") || !strcmp(name, kube_namespace(object)))
+            return true;
+    }
+    return false;
+}
+
+/* A time that is far ahead would hide all others. */
+static void note_time(json_t *latest, const char *node, int64_t time_s, int64_t now_s)
+{
+    if (time_s > json_int_or(0, latest, node) && time_s <= now_s + REPUTATION_SAMPLE_S)
+        json_set_int(latest, node, time_s);
+}
+
+void reputation_note_pod(json_t *latest, const json_t *namespaces, const json_t *pod, int64_t now_s)
+{
+    const json_t *container;
+    size_t i;
+    if (!is_listed(namespaces, pod) || strcmp(json_str_or_empty(pod, "status", "phase"), "Succeeded") != 0 ||
+        strcmp(json_str_or_empty(kube_controller(pod), "kind"), "Job") != 0)
+        return;
+    json_array_foreach(json_at(pod, "status", "containerStatuses"), i, container)
+    {
+        note_time(latest, json_str_or_empty(pod, "spec", "nodeName"),
+                  time_at(json_at(container, "state", "terminated"), "finishedAt"), now_s);
+    }
+}
+
+void reputation_note_objective(json_t *latest, const json_t *namespaces, const json_t *objective,
+                               int64_t now_s)
+{
+    struct objective_breach breaches[OBJECTIVE_BREACHES_MAX];
+    size_t count = is_listed(namespaces, objective) ? objective_breaches(objective, breaches) : 0;
+    for (size_t i = 0; i < count; i++)
+        for (size_t k = 0; k < json_array_size(breaches[i].nodes); k++)
+            note_time(latest, json_or_empty_(json_array_get(breaches[i].nodes, k)),
+                      breaches[i].start_us / SECOND_US, now_s);
+}
+
+/* ---- the record of one node ---- */
+
+static int64_t total_at(const json_t *object, const char *member)
+{
+    int64_t total = json_int_or(0, object, member);
+    return MIN(MAX(total, 0), TOTAL_MAX);
+}
+
+static void add_to(json_t *object, const char *member, int64_t amount)
+{
+    json_set_int(object, member, total_at(object, member) + amount);
+}
+
+/* What has passed since the last write. */
+struct period {
+    int64_t seconds, day_ends;
+};
+
+static void age_record(json_t *record, struct period period, int64_t now_s)
+{
+    static const char *const totals[] = {"reachableSeconds", "unreachableSeconds", "microJobs",
+                                         "microBreaches"};
+    static const char *const times[] = {"since", "lastJobTime", "lastBreachTime"};
+    add_to(record, json_bool_at(record, "reachable") ? "reachableSeconds" : "unreachableSeconds",
+           period.seconds);
+    for (int64_t day = 0; day < period.day_ends; day++)
+        for (size_t i = 0; i < sizeof(totals) / sizeof(*totals); i++)
+            json_set_int(record, totals[i], total_at(record, totals[i]) * DAILY_DECAY_PPB / BILLION);
+    /* Nothing would count until the time of a clock that was far ahead. */
+    for (size_t i = 0; i < sizeof(times) / sizeof(*times); i++)
+        if (time_at(record, times[i]) > now_s + HOUR_S)
+            set_time(record, times[i], now_s);
+}
+
+/* One event counts in each hour of the clock, so none counts twice and a flood counts as one. */
+static bool count_event(json_t *record, const char *total, const char *last, int64_t time_s, int64_t now_s)
+{
+    if (time_s < time_at(record, "since") || time_s > now_s ||
+        time_s / HOUR_S <= time_at(record, last) / HOUR_S)
+        return false;
+    add_to(record, total, REPUTATION_MICRO);
+    set_time(record, last, time_s);
+    return true;
+}
+
+static void set_score(json_t *record)
+{
+    int64_t up = total_at(record, "reachableSeconds"), down = total_at(record, "unreachableSeconds");
+    int64_t reachability = REACHABILITY_POINTS * (up + PRIOR_S / 2) / (up + OUTAGE_WEIGHT * down + PRIOR_S);
+    int64_t earned = POINTS_PER_JOB * total_at(record, "microJobs") / REPUTATION_MICRO;
+    int64_t lost = POINTS_PER_BREACH * total_at(record, "microBreaches") / REPUTATION_MICRO;
+    int64_t work = MIN(earned, WORK_POINTS), objectives = MAX(OBJECTIVE_POINTS - lost, 0);
+    json_set_int(record, "reachabilityPoints", reachability);
+    json_set_int(record, "workPoints", work);
+    json_set_int(record, "objectivePoints", objectives);
+    json_set_int(record, "score", reachability + work + objectives);
+}
+
+/* Appends a member's next record. Returns whether more has happened than the passing of time. */
+static bool add_record(json_t *records, const json_t *reputation, const char *name,
+                       const struct reputation_facts *facts, struct period period)
+{
+    const char *key = json_str_or_empty(facts->members, name, "key");
+    bool reachable = json_bool_at(facts->members, name, "reachable");
+    const json_t *old = reputation_of_node(reputation, name, key);
+    json_t *record = old ? json_deep_copy(old) : json_pack("{ss ss}", "name", name, "key", key);
+    if (old)
+        age_record(record, period, facts->now_s);
+    else
+        set_time(record, "since", facts->now_s);
+    json_object_set_new(record, "reachable", json_boolean(reachable));
+    bool changed = !old || reachable != json_bool_at(old, "reachable");
+    changed |=
+        count_event(record, "microJobs", "lastJobTime", json_int_or(0, facts->jobs, name), facts->now_s);
+    changed |= count_event(record, "microBreaches", "lastBreachTime", json_int_or(0, facts->breaches, name),
+                           facts->now_s);
+    set_score(record);
+    json_array_append_new(records, record);
+    return changed;
+}
+
+/* ---- the status ---- */
+
+static void set_condition(json_t *reputation, int64_t now_s)
+{
+    const json_t *records = json_at(reputation, "status", "nodes");
+    size_t reachable = 0, all = json_array_size(records);
+    for (size_t i = 0; i < all; i++)
+        reachable += json_bool_at(json_array_get(records, i), "reachable");
+    mem_auto char *message = mem_printf("%zu of %zu nodes are reachable", reachable, all);
+    const struct condition condition = {"NodesReachable", reachable == all,
+                                        reachable == all ? "AllReachable" : "NodeUnreachable", message};
+    condition_set(reputation, &condition, now_s * SECOND_US);
+}
+
+/* After more than an interval, nobody was counting, or a clock has jumped. The excess is left out. */
+static struct period period_of(const json_t *reputation, int64_t elapsed_s)
+{
+    const json_t *status = json_at(reputation, "status");
+    int64_t longest_s =
+        json_str(status, "updateTime") ? reputation_interval_s(reputation) + 2 * REPUTATION_SAMPLE_S : 0;
+    int64_t seconds = MIN(MAX(elapsed_s, 0), longest_s);
+    return (struct period){seconds, (total_at(status, "countedSeconds") % DAY_S + seconds) / DAY_S};
+}
+
+json_t *reputation_next(const json_t *reputation, const struct reputation_facts *facts)
+{
+    int64_t elapsed_s = facts->now_s - time_at(json_at(reputation, "status"), "updateTime");
+    struct period period = period_of(reputation, elapsed_s);
+    size_t count;
+    mem_auto const char **names = json_sorted_keys(facts->members, &count);
+    json_auto_t *records = json_array();
+    bool due = elapsed_s < 0 || elapsed_s >= reputation_interval_s(reputation) ||
+               count != json_array_size(json_at(reputation, "status", "nodes"));
+    for (size_t i = 0; i < count; i++)
+        due |= add_record(records, reputation, names[i], facts, period);
+    if (!due)
+        return NULL;
+    json_t *next = json_deep_copy(reputation), *status = json_object_ensure(next, "status");
+    json_object_set(status, "nodes", records);
+    set_time(status, "updateTime", facts->now_s);
+    add_to(status, "countedSeconds", period.seconds);
+    set_condition(next, facts->now_s);
+    return next;
+}
