@@ -22,7 +22,8 @@ const struct help capacity_help = {
     .options = HELP_LIST(
         {"--without N|NODE[,NODE...]", "Simulate the failure of every combination of N nodes, or of the "
                                        "named nodes together (default 1; with --filename, 0)."},
-        {"-f, --filename FILE", "Simulate applying this manifest first. Use - for standard input."},
+        {"-f, --filename FILE", "Simulate applying this manifest first, and show where it runs best and what "
+                                "it costs. Use - for standard input."},
         HELP_NAMESPACE("manifest's objects that specify none"),
         {"-o, --output json", "Print each pod as JSON, with its node or the reason why it is unschedulable."},
         HELP_CONNECTION),
@@ -89,7 +90,8 @@ static json_t *add_case(json_t *cases, json_t *without)
     return outcomes;
 }
 
-static int foretell(json_t *cases, struct remote *remote, const struct capacity_arguments *a, struct err *err)
+static int foretell(json_t *cases, json_t *advice, struct remote *remote, const struct capacity_arguments *a,
+                    struct err *err)
 {
     json_auto_t *losses = json_array(), *pods = json_array();
     struct snapshot world, after;
@@ -97,11 +99,13 @@ static int foretell(json_t *cases, struct remote *remote, const struct capacity_
     progress_show("Reading the cluster");
     int rc = capacity_read_cluster(remote, &world, err);
     if (!rc)
+        capacity_read_reputation(remote, &world);
+    if (!rc)
         rc = find_losses(losses, &world, a->without ?: a->file ? "0" : "1", err);
     if (!rc && a->file)
         rc = capacity_read_manifest(remote, &world, a->file, a->namespace, pods, err);
     if (!rc && a->file)
-        forecast_place(&world, pods, add_case(cases, NULL));
+        capacity_advise(remote, &world, pods, add_case(cases, NULL), advice);
     for (size_t i = 0; !rc && i < json_array_size(losses); i++) {
         progress_show("Simulating failure %zu of %zu", i + 1, json_array_size(losses));
         snapshot_init(&after, &world);
@@ -165,7 +169,7 @@ static void print_case(const json_t *without, const json_t *outcomes)
 }
 
 /* Returns whether all fit. */
-static bool print_cases(json_t *cases)
+static bool print_cases(json_t *cases, json_t *advice)
 {
     const bool as_json = output_is_json();
     bool fits = true;
@@ -179,7 +183,10 @@ static bool print_cases(json_t *cases)
     }
     if (as_json) {
         json_auto_t *answer = json_pack("{sb sO}", "fits", fits, "cases", cases);
+        json_object_update(answer, advice);
         output_json(answer);
+    } else {
+        capacity_print_advice(advice);
     }
     return fits;
 }
@@ -219,8 +226,8 @@ int cmd_capacity(int argc, char **argv)
     if (remote_open_options(&remote, &a.remote, &err))
         return refuse(err.message);
     a.namespace = remote_namespace(&remote, a.namespace);
-    json_auto_t *cases = json_array();
-    int rc = foretell(cases, &remote, &a, &err);
+    json_auto_t *cases = json_array(), *advice = json_object();
+    int rc = foretell(cases, advice, &remote, &a, &err);
     remote_close(&remote);
-    return rc ? refuse(err.message) : !print_cases(cases);
+    return rc ? refuse(err.message) : !print_cases(cases, advice);
 }

@@ -158,6 +158,30 @@ void sched_decide_with(struct sched_decision *out, const struct sched_model *mod
     attempt_end(&attempt);
 }
 
+size_t sched_rank(const struct sched_node **out, size_t max, const struct sched_model *model,
+                  const json_t *pod, const struct sched_claims *claims, struct sched_devices *devices)
+{
+    json_auto_t *reasons = json_object();
+    mem_auto const struct sched_node **rest = mem_calloc(model->node_count, sizeof(struct sched_node *));
+    size_t left = 0, count = 0;
+    struct sched_attempt attempt;
+    attempt_begin(&attempt, model, pod);
+    attempt.claims = claims;
+    attempt.devices = devices;
+    for (size_t i = 0; i < model->node_count; i++)
+        if (sched_fit(&attempt, model->nodes[i], reasons) == SCHED_FITS)
+            rest[left++] = model->nodes[i];
+    for (; left && count < max; count++) {
+        out[count] = sched_best(&attempt, rest, left);
+        size_t at = 0;
+        while (rest[at] != out[count])
+            at++;
+        rest[at] = rest[--left];
+    }
+    attempt_end(&attempt);
+    return count;
+}
+
 json_t *sched_fitting(const struct sched_model *model, const json_t *pod)
 {
     json_auto_t *reasons = json_object();

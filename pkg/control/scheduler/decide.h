@@ -38,6 +38,10 @@ void sched_decide(struct sched_decision *out, const struct sched_model *model, c
 void sched_decide_with(struct sched_decision *out, const struct sched_model *model, const json_t *pod,
                        const struct sched_claims *claims, struct sched_devices *devices);
 
+/* Up to max nodes that fit a schedulable pod, the best first. Returns their number. */
+size_t sched_rank(const struct sched_node **out, size_t max, const struct sched_model *model,
+                  const json_t *pod, const struct sched_claims *claims, struct sched_devices *devices);
+
 /* The names of all nodes that a pod without claims fits, as the members of a new object. */
 json_t *sched_fitting(const struct sched_model *model, const json_t *pod);
 

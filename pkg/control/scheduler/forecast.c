@@ -6,6 +6,7 @@
 #include "codec/json.h"
 #include "helpers/csi.h"
 #include "helpers/partition/unreachable.h"
+#include "helpers/reputation.h"
 #include "scheduler/decide.h"
 
 #include <string.h>
@@ -35,6 +36,8 @@ struct trial {
     struct sched_model model;
     json_t *waiting; /* pairs of a pod and its outcome, by priority */
     json_t *outcomes;
+    forecast_step_fn *on_step; /* may be NULL */
+    void *arg;
 };
 
 static void trial_begin(struct trial *t, struct snapshot *world, json_t *outcomes)
@@ -44,6 +47,8 @@ static void trial_begin(struct trial *t, struct snapshot *world, json_t *outcome
     json_t *object;
     *t = (struct trial){.world = world, .waiting = json_array(), .outcomes = outcomes};
     sched_model_init(&t->model);
+    t->model.preference =
+        reputation_preference(snapshot_get(world, kube_reputations.resource, NULL, REPUTATION_NAME));
     json_object_foreach(json_at(all, "nodes"), key, object) sched_model_set_node(&t->model, object);
     json_object_foreach(json_at(all, "poddisruptionbudgets"), key, object)
         sched_model_set_budget(&t->model, object);
@@ -189,6 +194,8 @@ static bool try_pod(struct trial *t, json_t *pod, json_t *outcome)
     const struct sched_node *node =
         decision.victim_count ? sched_model_node(&t->model, decision.nominated) : decision.node;
     preempt(t, &decision);
+    if (node && t->on_step && !json_at(outcome, "note")) /* the replacement of a victim has a note */
+        t->on_step(t->arg, &(struct forecast_step){pod, node, &t->model, claims, devices});
     if (node) {
         bind_pod(t, pod, node, claims, devices);
         json_object_del(outcome, "reason");
@@ -223,12 +230,15 @@ static void trial_finish(struct trial *t)
     sched_model_free(&t->model);
 }
 
-void forecast_place(struct snapshot *world, const json_t *pods, json_t *outcomes)
+void forecast_place_observed(struct snapshot *world, const json_t *pods, json_t *outcomes,
+                             forecast_step_fn *on_step, void *arg)
 {
     struct trial t;
     size_t i;
     json_t *pod;
     trial_begin(&t, world, outcomes);
+    t.on_step = on_step;
+    t.arg = arg;
     json_array_foreach(pods, i, pod)
     {
         json_t *copy = json_deep_copy(pod);
@@ -236,6 +246,11 @@ void forecast_place(struct snapshot *world, const json_t *pods, json_t *outcomes
         enqueue(&t, copy, add_outcome(&t, pod, NULL, NULL));
     }
     trial_finish(&t);
+}
+
+void forecast_place(struct snapshot *world, const json_t *pods, json_t *outcomes)
+{
+    forecast_place_observed(world, pods, outcomes, NULL, NULL);
 }
 
 /* ---- nodes that go ---- */

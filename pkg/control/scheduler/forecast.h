@@ -14,8 +14,20 @@
 /* What the snapshot is to have; NULL ends it. */
 extern const struct client_resource *const forecast_resources[];
 
-/* Both leave the snapshot as the cluster would be afterwards. */
+/* A new pod that is about to be bound. All is borrowed for the call. */
+struct forecast_step {
+    const json_t *pod;
+    const struct sched_node *node;
+    const struct sched_model *model;
+    const struct sched_claims *claims; /* NULL: it has none; likewise the devices */
+    struct sched_devices *devices;
+};
+typedef void forecast_step_fn(void *arg, const struct forecast_step *step);
+
+/* These leave the snapshot as the cluster would be afterwards. */
 void forecast_place(struct snapshot *world, const json_t *pods, json_t *outcomes);
+void forecast_place_observed(struct snapshot *world, const json_t *pods, json_t *outcomes,
+                             forecast_step_fn *on_step, void *arg);
 void forecast_lose(struct snapshot *world, const json_t *node_names, json_t *outcomes);
 
 /* Whether a pod stays on a node that is lost. */
