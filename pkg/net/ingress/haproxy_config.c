@@ -70,6 +70,11 @@ static const char reception[] =
     "  use_backend successor" HAPROXY_FOR_UPGRADES " if { stopping } { req.hdr(upgrade) -m found }\n"
     "  use_backend successor if { stopping }\n";
 
+/* An idle connection would keep the workload awake. With the retries, a request waits for two minutes. */
+static const char on_demand[] = "  http-reuse never\n"
+                                "  option http-server-close\n"
+                                "  timeout connect 30s\n";
+
 static void put_bind(struct buf *out, const struct haproxy_setup *setup, int port, const char *options)
 {
     buf_printf(out, "  bind 0.0.0.0:%d%s\n", port, options);
@@ -121,6 +126,8 @@ static void put_backend(struct buf *out, const char *name, const json_t *backend
     for (const struct variant *v = variants_of(backend), *end = v + VARIANTS; v < end; v++) {
         buf_printf(out, "backend %s%s\n  http-request disable-l7-retry unless METH_GET\n", name, v->suffix);
         put_clients(out, json_at(backend, "clients"));
+        if (json_bool_at(backend, "onDemand"))
+            buf_puts(out, on_demand);
         json_object_foreach(with_servers ? json_at(backend, "servers") : NULL, server, address)
             buf_printf(out, "  server %s %s%s\n", server, json_or_empty_(address), v->options);
     }

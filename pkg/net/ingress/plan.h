@@ -61,7 +61,7 @@ struct ingress_plan {
     json_t *carried; /* key of an Ingress of ours: false when it is refused */
     json_t *routes;  /* route: {"backend", "ingress", "guarded": closed, or for some clients only} */
     /* name: {"protocol": "http", "h2c" or "https", "servers": {name: "address:port"}, "clients": see
-     * annotations.h}. A name ends in "_" and the protocol. */
+     * annotations.h, "onDemand": its workload scales to zero}. A name ends in "_" and the protocol. */
     json_t *backends;
     /* key of a Secret: {"pem", "hosts": {host or wildcard: [hosts that the wildcard does not stand for]}} */
     json_t *certificates;

@@ -3,6 +3,7 @@
 
 #include "base/ip.h"
 #include "base/mem.h"
+#include "helpers/sleep.h"
 
 /* Each is there twice in haproxy, once for either version of HTTP. */
 #define BACKEND_BYTES (24 << 10)
@@ -196,6 +197,28 @@ static json_t *servers_of(const struct target *t)
     return servers;
 }
 
+/* A workload that scales to zero is reached through its cluster IP, where connections are counted and held.
+ * NULL for any other. */
+static json_t *on_demand_server(const struct target *t)
+{
+    int port = (int)json_int_or(0, t->port, "port");
+    struct ip address;
+    char text[IP_TEXT_MAX];
+    if (!sleep_service_is_on_demand(t->service) ||
+        !ip_parse(&address, json_str(t->service, "spec", "clusterIP")))
+        return NULL;
+    mem_auto char *name = mem_printf("%s_%d", ip_print(text, &address), port),
+                  *with_port = ip_with_port(text, port);
+    return json_pack("{ss}", name, with_port);
+}
+
+static json_t *backend_of(const struct planning *p, const struct target *t)
+{
+    json_t *on_demand = on_demand_server(t);
+    return json_pack("{ss so sO* so*}", "protocol", t->protocol, "servers", on_demand ?: servers_of(t),
+                     "clients", p->asks.clients, "onDemand", on_demand ? json_true() : NULL);
+}
+
 char *planning_add_backend(struct planning *p, const json_t *backend, bool *guarded)
 {
     struct target t = {.service = NULL};
@@ -207,8 +230,6 @@ char *planning_add_backend(struct planning *p, const json_t *backend, bool *guar
         return mem_strdup(INGRESS_UNAVAILABLE);
     char *name = name_of(p, &t);
     if (!json_at(p->plan->backends, name))
-        json_object_set_new(p->plan->backends, name,
-                            json_pack("{ss so sO*}", "protocol", t.protocol, "servers", servers_of(&t),
-                                      "clients", p->asks.clients));
+        json_object_set_new(p->plan->backends, name, backend_of(p, &t));
     return name;
 }

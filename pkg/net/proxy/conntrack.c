@@ -97,6 +97,7 @@ static bool read_flow(struct conntrack_flow *out, enum ip_family family, const c
     read_value(&state, sizeof(state), find_in(tcp, CTA_PROTOINFO_TCP_STATE));
     read_value(&out->timeout_s, sizeof(out->timeout_s), find(attributes, size, CTA_TIMEOUT));
     out->closed = state == TCP_CONNTRACK_TIME_WAIT || state == TCP_CONNTRACK_CLOSE;
+    out->reset = state == TCP_CONNTRACK_CLOSE;
     out->timeout_s = ntohl(out->timeout_s);
     return read_value(&out->protocol, sizeof(out->protocol),
                       find_in(find_in(original, CTA_TUPLE_PROTO), CTA_PROTO_NUM)) &&

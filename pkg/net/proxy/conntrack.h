@@ -15,6 +15,7 @@ struct conntrack_flow {
     struct conntrack_end endpoint;            /* what the destination is translated to */
     uint8_t protocol;                         /* IPPROTO_… */
     bool closed;                              /* of TCP: both sides are done, or it was reset */
+    bool reset;                               /* the latter */
     uint32_t timeout_s;                       /* what is left of it */
 };
 

@@ -74,6 +74,12 @@ void proxy_table_name(char out[PROXY_TABLE_MAX], const char *data_dir)
     snprintf(out, PROXY_TABLE_MAX, "katena-%08" PRIx32, digest_of(data_dir));
 }
 
+/* Other software uses small numbers. */
+uint16_t kernel_queue_number(const char *data_dir)
+{
+    return (uint16_t)(digest_of(data_dir) | 0x8000);
+}
+
 static void name_interface(char out[IFNAMSIZ], const char *data_dir)
 {
     snprintf(out, IFNAMSIZ, "katenat%08" PRIx32, digest_of(data_dir));
@@ -290,6 +296,11 @@ bool kernel_apply(struct kernel *k)
     return in_force;
 }
 
+json_t *kernel_on_demand(const struct kernel *k)
+{
+    return k->told[RULES] ? NULL : rules_on_demand(k->rules);
+}
+
 void kernel_plan_sweep(struct kernel *k, const struct proxy_model *m)
 {
     THREAD_ASSERT_OWNER(&k->owner);
@@ -437,6 +448,7 @@ int kernel_open(struct kernel **out, const struct proxy_options *options, struct
                                           .dns_host = find_dns_host(k),
                                           .api_address = options->api_address,
                                           .api_port = options->api_port,
+                                          .queue = kernel_queue_number(options->data_dir),
                                           .tunnel = options->far_nodes ? k->interface : NULL};
     k->firewall = (struct firewall_options){.table = k->table,
                                             .cluster_cidr = options->cluster_cidr,

@@ -24,6 +24,10 @@ void kernel_plan(struct kernel *k, struct proxy_model *model);
 /* Carries the plan out; returns whether its rules are in force. */
 bool kernel_apply(struct kernel *k);
 
+/* A new result for proxy_on_demand; NULL: the planned rules are not in force. */
+json_t *kernel_on_demand(const struct kernel *k);
+uint16_t kernel_queue_number(const char *data_dir); /* any thread */
+
 /* For when another node of this host may have ended: see rules_come_first. */
 void kernel_come_first(struct kernel *k);
 

@@ -6,6 +6,7 @@
 #include "codec/json.h"
 #include "helpers/address_pool.h"
 #include "helpers/network.h"
+#include "helpers/sleep.h"
 
 #include <netinet/ether.h>
 #include <stdio.h>
@@ -34,7 +35,7 @@ void proxy_model_free(struct proxy_model *m)
 {
     json_t *all[] = {m->guests,    m->host_endpoints, m->services,   m->slices, m->slice_services, m->nodes,
                      m->far,       m->policies,       m->namespaces, m->pods,   m->stale_services, m->refused,
-                     m->conflicts, m->virtual_ips};
+                     m->conflicts, m->virtual_ips,    m->gated};
     for (size_t i = 0; i < sizeof(all) / sizeof(*all); i++)
         json_decref(all[i]);
 }
@@ -267,6 +268,8 @@ static json_t *service_of(const json_t *service)
         add_balancer(fact, service);
     if (has_node_ports(fact))
         json_object_set_new(fact, "nodePorts", json_true());
+    if (sleep_service_is_on_demand(service))
+        json_object_set_new(fact, "onDemand", json_true());
     add_keeping(fact, service);
     size_t count = json_array_size(json_at(fact, "ports"));
     json_set_int(fact, "portCount", (int64_t)count);

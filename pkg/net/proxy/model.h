@@ -28,6 +28,7 @@ struct proxy_model {
      *   health    the port at which a balancer asks for this node's endpoints; 0: none
      *   affinity  for how many seconds a client stays with its endpoint; 0: not at all
      *   near      what reaches a node stays there as long as an endpoint on it is ready
+     *   onDemand  connections wait for an endpoint (on_demand.h)
      *   localIn, localOut   what comes for the cluster's address, or from outside, always stays there} */
     json_t *services;
     /* "ns/service" to {"ns/slice": {ports (proxy_model_numbers), endpoints: [{ip, node, zones, ready,
@@ -50,6 +51,7 @@ struct proxy_model {
     json_t *host_endpoints; /* PAIR of {"tcp . 80": port}, at this node's address; may be NULL */
 
     /* By the names of Services; each may be NULL. */
+    json_t *gated;     /* see on_demand.h */
     json_t *refused;   /* why one gets no rules (service_quota.h) */
     json_t *conflicts; /* {reason, message, closed: addresses and destinations} (service_conflicts.h) */
 

@@ -11,6 +11,7 @@
 #include "helpers/network.h"
 #include "proxy/kernel.h"
 #include "proxy/nft.h"
+#include "proxy/on_demand.h"
 #include "quarantine/quarantine.h"
 
 #include <pthread.h>
@@ -66,6 +67,9 @@ struct proxy {
     uint64_t version, in_force;                     /* of the model, and the one whose rules the kernel has */
     int64_t update_us, mend_us, check_us, sweep_us; /* when they are due, of the monotonic clock */
     bool other_members;                             /* than at the last update */
+    json_t *on_demand;
+    void (*on_demand_changed)(void *arg);
+    void *on_demand_arg;
     bool stopping;
 };
 
@@ -169,6 +173,42 @@ void proxy_receive_packet(struct proxy *p, const char *node, const void *bytes, 
     kernel_receive_packet(p->kernel, node, bytes, len);
 }
 
+/* ---- on_demand.h ---- */
+
+json_t *proxy_on_demand(struct proxy *p)
+{
+    pthread_mutex_lock(&p->lock);
+    json_t *on_demand = json_incref(p->on_demand);
+    pthread_mutex_unlock(&p->lock);
+    return on_demand;
+}
+
+void proxy_follow_on_demand(struct proxy *p, void (*fn)(void *arg), void *arg)
+{
+    pthread_mutex_lock(&p->lock);
+    p->on_demand_changed = fn;
+    p->on_demand_arg = arg;
+    pthread_mutex_unlock(&p->lock);
+}
+
+void proxy_gate(struct proxy *p, json_t *services)
+{
+    pthread_mutex_lock(&p->lock);
+    if (!json_equal(p->model.gated, services)) {
+        json_object_update(p->model.stale_services, p->model.gated);
+        json_object_update(p->model.stale_services, services);
+        json_decref(p->model.gated);
+        p->model.gated = json_incref(services);
+        changed(p, 0);
+    }
+    pthread_mutex_unlock(&p->lock);
+}
+
+uint16_t proxy_queue_number(const struct proxy *p)
+{
+    return kernel_queue_number(p->options.data_dir);
+}
+
 /* ---- the thread: each step begins and ends with the lock held ---- */
 
 static void watch_next(struct proxy *p)
@@ -180,6 +220,17 @@ static void watch_next(struct proxy *p)
     source->watch =
         client_watch_start(p->options.client, kinds[id].resource, NULL, NULL, object_event, source);
     pthread_mutex_lock(&p->lock);
+}
+
+static void publish_on_demand(struct proxy *p)
+{
+    json_auto_t *now = kernel_on_demand(p->kernel);
+    if (!now || json_equal(now, p->on_demand))
+        return;
+    json_decref(p->on_demand);
+    p->on_demand = json_incref(now);
+    if (p->on_demand_changed)
+        p->on_demand_changed(p->on_demand_arg);
 }
 
 static void update(struct proxy *p)
@@ -208,6 +259,7 @@ static void update(struct proxy *p)
     ask(p, &p->mend_us, p->in_force ? RETRY_MIN_US : 0);
     if (in_force)
         p->in_force = version;
+    publish_on_demand(p);
     pthread_cond_broadcast(&p->done);
 }
 
@@ -217,6 +269,7 @@ static void mend(struct proxy *p)
     pthread_mutex_unlock(&p->lock);
     bool whole = kernel_mend(p->kernel);
     pthread_mutex_lock(&p->lock);
+    publish_on_demand(p);
     if (!whole)
         ask(p, &p->mend_us, p->retry_us);
     p->retry_us = whole ? RETRY_MIN_US : p->retry_us * 2 > RETRY_MAX_US ? RETRY_MAX_US : p->retry_us * 2;
@@ -326,6 +379,7 @@ static void proxy_free(struct proxy *p)
     nft_watch_stop(p->firewall_watch);
     kernel_close(p->kernel);
     proxy_model_free(&p->model);
+    json_decref(p->on_demand);
     pthread_cond_destroy(&p->wake);
     pthread_cond_destroy(&p->done);
     pthread_mutex_destroy(&p->lock);

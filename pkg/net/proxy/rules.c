@@ -8,6 +8,7 @@
 #include "proxy/flows.h"
 #include "proxy/host_endpoints.h"
 #include "proxy/migrated_ips.h"
+#include "proxy/nfqueue.h"
 #include "proxy/nft.h"
 #include "quarantine/quarantine.h"
 
@@ -22,13 +23,14 @@ struct family {
         json_t *table, *udp_services;
     } planned, applied; /* applied is NULL when it is not known */
     json_t *entrance;   /* see list_entrance */
+    json_t *hold_error; /* why RULESET_HOLD lacks its rule; NULL: it does not */
 };
 
 struct rules {
     struct family families[IP_FAMILIES];
     size_t count;
     const char *node_name;
-    json_t *too_large;
+    json_t *too_large, *on_demand;
     json_t *node; /* what the model said of this one when the services' parts were made */
 };
 
@@ -58,21 +60,18 @@ struct rules *rules_new(const struct ruleset_options *options)
 void rules_free(struct rules *r)
 {
     for (struct family *f = r->families; f < r->families + r->count; f++) {
-        json_t *all[] = {f->base,
-                         f->returns,
-                         f->policies,
-                         f->services,
-                         f->entrance,
-                         f->planned.table,
-                         f->planned.udp_services,
-                         f->applied.table,
-                         f->applied.udp_services};
+        json_t *all[] = {f->base,          f->returns,
+                         f->policies,      f->services,
+                         f->entrance,      f->hold_error,
+                         f->planned.table, f->planned.udp_services,
+                         f->applied.table, f->applied.udp_services};
         for (size_t i = 0; i < sizeof(all) / sizeof(*all); i++)
             json_decref(all[i]);
         free(f->name);
     }
     json_decref(r->node);
     json_decref(r->too_large);
+    json_decref(r->on_demand);
     free(r);
 }
 
@@ -117,6 +116,11 @@ static void plan_family(struct family *f, const struct proxy_model *m, const jso
     replace(&f->planned.udp_services, ruleset_destinations(&f->scope, m, "udp"));
 }
 
+static bool has_hold_chain(const json_t *table)
+{
+    return json_object_get(table, "chain " RULESET_HOLD) != NULL;
+}
+
 void rules_plan(struct rules *r, struct proxy_model *m, const json_t *ways)
 {
     json_t *node = json_object_get(m->nodes, r->node_name);
@@ -128,8 +132,12 @@ void rules_plan(struct rules *r, struct proxy_model *m, const json_t *ways)
     }
     if (m->stale_policies)
         json_object_clear(r->too_large);
-    for (size_t i = 0; i < r->count; i++)
-        plan_family(&r->families[i], m, ways, r->too_large);
+    replace(&r->on_demand, json_object());
+    for (struct family *f = r->families; f < r->families + r->count; f++) {
+        plan_family(f, m, ways, r->too_large);
+        if (has_hold_chain(f->planned.table))
+            ruleset_on_demand(r->on_demand, &f->scope, m);
+    }
     json_object_clear(m->stale_services);
     m->stale_nodes = m->stale_policies = false;
 }
@@ -207,6 +215,25 @@ static void forget_applied(struct family *f)
     replace(&f->applied.udp_services, NULL);
 }
 
+/* A failure concerns only scale to zero. */
+static void fill_hold_chain(struct family *f)
+{
+    const struct ruleset_options *o = f->scope.options;
+    struct err err;
+    bool empty = has_hold_chain(f->planned.table) && (f->hold_error || !has_hold_chain(f->applied.table));
+    bool failed = empty && nfqueue_add_rule(f->scope.family, o->table, RULESET_HOLD, o->queue, &err);
+    replace(&f->hold_error, failed ? json_string(err.message) : NULL);
+}
+
+json_t *rules_on_demand(const struct rules *r)
+{
+    json_t *all = json_copy(r->on_demand);
+    for (size_t i = 0; i < r->count; i++)
+        if (r->families[i].hold_error)
+            json_object_set(all, "error", r->families[i].hold_error);
+    return all;
+}
+
 static int apply_family(struct family *f, struct err *err)
 {
     struct err why;
@@ -218,6 +245,7 @@ static int apply_family(struct family *f, struct err *err)
     int rc = f->applied.table ? 0 : send_all(f, err);
     if (rc)
         return rc;
+    fill_hold_chain(f);
     if (flows_forget(f->scope.family, f->applied.udp_services, f->planned.udp_services, &why))
         log_warn("proxy", "%s", why.message);
     replace(&f->applied.table, json_incref(f->planned.table));

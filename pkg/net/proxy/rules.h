@@ -27,6 +27,9 @@ void rules_changes(struct buf *out, const struct rules *rules);
  * any more (flows.h). Needs CAP_NET_ADMIN. */
 int rules_apply(struct rules *rules, struct err *err);
 
+/* After rules_apply: a new result for proxy_on_demand. */
+json_t *rules_on_demand(const struct rules *rules);
+
 /* Whether somebody has removed what was applied, as `nft flush ruleset` does. Then it is to be applied again.
  */
 bool rules_lost(struct rules *rules);

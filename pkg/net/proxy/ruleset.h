@@ -26,6 +26,9 @@
 #define RULESET_RESETS "resets"
 #define RULESET_RESET_S 30 /* for how long one stays in it */
 
+/* The chain that queues packets (on_demand.h). It is planned as an empty one; rules.c adds its rule. */
+#define RULESET_HOLD "hold"
+
 /* Networks are one, or one of each family with a comma between them. */
 struct ruleset_options {
     const char *node_name;
@@ -49,6 +52,7 @@ struct ruleset_options {
     const char *api_address;
     int api_port;
     const char *tunnel; /* the name that the interface of tun.h has when it is there; may be NULL */
+    uint16_t queue;     /* the number of the queue of RULESET_HOLD */
 };
 
 /* The options for one family. */
@@ -78,5 +82,8 @@ void ruleset_return_spare_nodes(json_t *table, const char *chain, const struct r
  * What the node's own DNS answers is none of them. */
 json_t *ruleset_destinations(const struct ruleset_scope *scope, const struct proxy_model *m,
                              const char *protocol);
+
+/* Adds this family's part to the result of proxy_on_demand; shares nothing with the model. */
+void ruleset_on_demand(json_t *all, const struct ruleset_scope *scope, const struct proxy_model *m);
 
 #endif

@@ -157,6 +157,30 @@ static json_t *closest_targets(const struct port *p)
     return json_incref(json_object_size(near) ? near : json_object_size(close) ? close : all);
 }
 
+static bool has_ready_endpoint(const struct port *p)
+{
+    json_t *slice, *endpoint;
+    const char *key;
+    size_t i;
+    json_object_foreach((json_t *)p->slices, key, slice)
+    {
+        json_array_foreach(json_object_get(slice, "endpoints"), i, endpoint)
+        {
+            if (json_bool_at(endpoint, "ready") &&
+                ip_family_of(json_str_or_empty(endpoint, "ip")) == p->scope->family)
+                return true;
+        }
+    }
+    return false;
+}
+
+/* Whether new connections wait in the queue. They do not go to pods that are terminating. */
+static bool is_held(const struct port *p)
+{
+    return json_bool_at(p->service, "onDemand") &&
+           (json_at(p->model->gated, p->service_name) || !has_ready_endpoint(p));
+}
+
 /* ---- chains ---- */
 
 static void name_chain(char out[TABLE_NAME_MAX], const char *kind, const struct port *p)
@@ -253,6 +277,14 @@ static void add_inner_chain(json_t *t, char chain[TABLE_NAME_MAX], const char *k
     if (p->api)
         add_api_failover(t, chain, p);
     add_choice(t, chain, p, targets);
+}
+
+/* In the place of the choice of an endpoint, so a released packet passes all the usual rules. */
+static void add_holding_chain(json_t *t, char chain[TABLE_NAME_MAX], const struct port *p)
+{
+    name_chain(chain, "svc", p);
+    table_rule(t, chain, "jump " RULESET_HOLD);
+    table_rule(t, chain, "drop");
 }
 
 /* What comes from pods or from this host itself may go to any endpoint, as it does by the cluster's address.
@@ -372,7 +404,10 @@ static void add_port(json_t *t, const struct port *p)
     json_auto_t *closest = p->api ? api_targets(p) : closest_targets(p), *own = targets_of(p, true);
     char anywhere[TABLE_NAME_MAX] = "", inner[TABLE_NAME_MAX], outer[TABLE_NAME_MAX],
          balancer[TABLE_NAME_MAX] = "";
-    add_inner_chain(t, anywhere, "svc", p, closest);
+    if (is_held(p))
+        add_holding_chain(t, anywhere, p);
+    else
+        add_inner_chain(t, anywhere, "svc", p, closest);
     memcpy(inner, anywhere, sizeof(inner));
     memcpy(outer, anywhere, sizeof(outer));
     if (json_bool_at(p->service, "localIn"))
@@ -418,6 +453,8 @@ json_t *ruleset_service(const struct ruleset_scope *scope, const struct proxy_mo
         const struct port p = port_of(scope, m, name, port);
         add_port(table, &p);
     }
+    if (json_bool_at(service, "onDemand"))
+        table_chain(table, RULESET_HOLD, NULL);
     add_pool_addresses(table, scope, service, json_at(m->conflicts, name));
     return table;
 }
@@ -472,4 +509,40 @@ json_t *ruleset_destinations(const struct ruleset_scope *scope, const struct pro
         }
     }
     return all;
+}
+
+static void add_on_demand_port(json_t *routes, const struct port *p)
+{
+    json_auto_t *found = json_pack("{s{} s{}}", "destinations", "endpoints");
+    const char *destination;
+    json_t *name;
+    add_destinations(found, p);
+    json_object_foreach(json_at(found, "destinations"), destination, name)
+    {
+        mem_auto char *key = mem_printf("%s %s", p->protocol, destination);
+        json_object_set_new(routes, key,
+                            json_pack("{ss sb sO}", "service", p->service_name, "held", is_held(p),
+                                      "endpoints", json_at(found, "endpoints", json_string_value(name))));
+    }
+}
+
+void ruleset_on_demand(json_t *all, const struct ruleset_scope *scope, const struct proxy_model *m)
+{
+    json_t *service, *port;
+    const char *name;
+    size_t i;
+    json_object_foreach(m->services, name, service)
+    {
+        if (!json_bool_at(service, "onDemand") || !proxy_model_ip(service, "ips", scope->family))
+            continue;
+        json_t *state = json_object_ensure(json_object_ensure(all, "services"), name);
+        json_object_set_new(state, "gated", json_boolean(json_at(m->gated, name)));
+        json_array_foreach(json_object_get(service, "ports"), i, port)
+        {
+            const struct port p = port_of(scope, m, name, port);
+            add_on_demand_port(json_object_ensure(all, ip_family_name(scope->family)), &p);
+            if (has_ready_endpoint(&p))
+                json_object_set_new(state, "ready", json_true());
+        }
+    }
 }
