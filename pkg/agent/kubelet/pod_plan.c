@@ -222,6 +222,8 @@ void pod_plan(struct pod_plan *out, const struct pod_plan_view *view)
             add(out, POD_ACTION_STOP_SANDBOX, 0, POD_KILL_OVER);
         return;
     }
+    if ((view->stopping && plan_kill_all(out, view, POD_KILL_OVER)) || view->asleep)
+        return;
     if (view->sandbox != POD_SANDBOX_READY) {
         plan_sandbox(out, view);
         return;

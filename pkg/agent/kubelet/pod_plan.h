@@ -59,6 +59,8 @@ struct pod_plan_view {
     bool deleting;       /* deletion requested, or the API object is gone */
     bool ended;          /* recorded as over before: never start anything again */
     bool halting;        /* the host goes down, or it is fenced: all is stopped, but it is not over */
+    bool asleep;         /* nothing is started */
+    bool stopping;       /* for a sleep: the containers are stopped, and the sandbox stays */
     bool clear;          /* once it has ended, nothing of it is to stay on the host */
     int64_t deadline_us; /* activeDeadlineSeconds; 0: none */
     enum pod_sandbox_state sandbox;

@@ -19,6 +19,7 @@
 #include "kubelet/migrator.h"
 #include "kubelet/partition/fence.h"
 #include "kubelet/pod_image.h"
+#include "kubelet/sleep/hibernate.h"
 #include "kubelet/slots.h"
 #include "volume/csi/csi.h"
 #include "volume/pod_user.h"
@@ -567,8 +568,8 @@ void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct k
     const json_t *spec = pod_container_spec(object, c);
     const char *reason = "CreateContainerConfigError";
     char *id = NULL;
-    bool restart = c->now.id != NULL;
-    uint32_t attempt = restart ? c->now.attempt + 1 : 0;
+    bool restart = c->now.id && !c->now.slept;
+    uint32_t attempt = c->now.id ? c->now.attempt + 1 : 0;
     Cri__ImageStatusResponse *image = NULL;
     int rc = image_volumes_mount(c, object, spec);
     if (rc == 0)
@@ -599,6 +600,7 @@ void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct k
     shift_instances(c, id, attempt);
     container_event(c, object, EVENT_NORMAL, "Created", "Container created");
     tell_unapplied(c, object, spec);
+    hibernate_order_restore(c);
     pod->kubelet->starting++;
     rc = fence_admit_container(pod, object, &err) ?: migrator_start_container(c, &err);
     pod->kubelet->starting--;
@@ -619,9 +621,9 @@ void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct k
         c->now.reason = mem_strdup("StartError");
         instance_set_message(&c->now, err.message, strlen(err.message));
     }
-    if (migrator_restores(pod))
+    if (migrator_restores(pod) || hibernate_finish_restore(c, object))
         return;
-    if (!rc && !restart && c->kind == POD_CONTAINER_APP)
+    if (!rc && !attempt && c->kind == POD_CONTAINER_APP)
         kubelet_metrics_container_started(pod);
     if (c->now.state == POD_STATE_RUNNING)
         probe_container_started(c, spec);
@@ -637,7 +639,7 @@ bool pod_finish_start(struct kubelet_container *c, const json_t *object)
         migrator_start_container(c, &err); /* refused while the earlier start goes on */
     host_logs_link(c->pod, c->name, &c->now);
     instance_refresh(c);
-    if (c->now.state == POD_STATE_RUNNING) {
+    if (!hibernate_finish_restore(c, object) && c->now.state == POD_STATE_RUNNING) {
         probe_container_started(c, spec);
         after_start(c, object, spec);
     }

@@ -6,6 +6,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "helpers/network.h"
+#include "helpers/sleep.h"
 #include "kubelet/restart_policy.h"
 #include "object/pod_size.h"
 #include "volume/fields.h"
@@ -154,14 +155,9 @@ static json_t *container_status(const struct kubelet_container *c, const struct 
     json_t *status = json_object();
     json_set_str(status, "name", c->name);
     json_t *state = current_state(c, context, pod_has_init);
-    json_t *last = json_object();
-    if (c->now.state == POD_STATE_EXITED && json_object_get(state, "waiting")) {
-        json_decref(last);
-        last = terminated_state(&c->now);
-    } else if (c->last.id) {
-        json_decref(last);
-        last = terminated_state(&c->last);
-    }
+    bool between_runs = c->now.state == POD_STATE_EXITED && json_object_get(state, "waiting");
+    const struct kubelet_instance *previous = between_runs ? &c->now : &c->last;
+    json_t *last = previous->id && !previous->slept ? terminated_state(previous) : json_object();
     json_object_set_new(status, "state", state);
     json_object_set_new(status, "lastState", last);
     json_object_set_new(status, "ready", json_boolean(container_ready(c)));
@@ -354,7 +350,12 @@ static json_t *pod_conditions(const struct kubelet_pod *pod, const struct pod_st
                   pod->sandbox == POD_SANDBOX_READY && pod->ip, unmet ? pod->unmet->reason : NULL, unmet);
     add_condition(conditions, context, "Initialized", initialized, "ContainersNotInitialized", init_text);
     bool open = gates_open(&gates, context);
-    if (ready && !open)
+    if (pod->sleep.saved || sleep_pod_is_asleep(context->object))
+        add_condition(conditions, context, "Ready", false, "Asleep", NULL);
+    else if (ready && pod->sleep.awaits_ports)
+        add_condition(conditions, context, "Ready", false, "NotListening",
+                      "it does not listen at the target ports of its Services");
+    else if (ready && !open)
         add_condition(conditions, context, "Ready", false, "ReadinessGatesNotReady", gates.data);
     else
         add_condition(conditions, context, "Ready", ready, reason, message);

@@ -21,6 +21,8 @@
 #include "kubelet/partition/suspicion_plan.h"
 #include "kubelet/pod_sync_internal.h"
 #include "kubelet/restart_policy.h"
+#include "kubelet/sleep/hibernate.h"
+#include "kubelet/sleep/listening.h"
 #include "kubelet/static_pod_plan.h"
 #include "quarantine/quarantine.h"
 #include "volume/volume.h"
@@ -347,6 +349,7 @@ static void decide(struct turn *turn, struct pod_plan *plan)
                                  .containers = containers,
                                  .container_count = pod->container_count,
                                  .now_us = clock_wall_us()};
+    hibernate_view(turn, &view);
     pod_plan(plan, &view);
     pod->initialized = plan->initialized || (plan->over && pod->initialized);
     if (plan->deadline_exceeded && !pod->end_reason)
@@ -663,6 +666,7 @@ static void run_rounds(struct turn *turn)
         if (!plan.over && grant_resize(turn, &plan))
             continue;
         report_waiting(turn, &plan);
+        listening_check(turn);
         if (!carry_out(turn, &plan))
             return;
     }
@@ -781,8 +785,9 @@ int64_t pod_sync(struct task *task)
         pod_containers_add(pod, turn.object);
     suspicion_resolve(&turn);
     enum move_verdict verdict = migrator_advance(pod, turn.object, turn_deleting(&turn), &turn.wake_us);
-    if (verdict == MOVE_RUN) {
+    if (verdict == MOVE_RUN && hibernate_recover(&turn)) {
         run_rounds(&turn);
+        hibernate_save(&turn);
         release_volumes(&turn);
         migrator_notice(pod, turn.object, &turn.wake_us);
     }
@@ -826,6 +831,7 @@ void pod_release(struct task *task)
         instance_clear(&pod->adopted[i].instance);
     }
     migrator_release(pod);
+    json_decref(pod->sleep.ports);
     free(pod->adopted);
     pod_resize_clear(&pod->resize);
     free(pod->containers);

@@ -61,6 +61,7 @@ struct kubelet_instance {
     json_t *user;      /* as the status shows it; NULL: the runtime does not tell */
     bool former;       /* it ran in a sandbox that another one has replaced */
     bool outgrown;     /* it has to start again to get those that are granted */
+    bool slept;        /* it was ended because its pod fell asleep */
 };
 
 enum probe_kind { PROBE_STARTUP, PROBE_LIVENESS, PROBE_READINESS, PROBE_KINDS };
@@ -130,6 +131,15 @@ struct pod_fence {
     bool ended;    /* by that */
 };
 
+/* See hibernate.h and listening.h. */
+struct pod_sleep {
+    bool recovered;    /* what an earlier kubelet left has been read */
+    bool saved;        /* the checkpoint was taken or has failed; what still runs is stopped */
+    bool awaits_ports; /* it is not ready before it listens */
+    json_t *ports;     /* at which it does not yet */
+    int64_t ports_since_us, ports_until_us; /* of that wait; monotonic */
+};
+
 struct kubelet_pod {
     struct task task;
     struct kubelet *kubelet;
@@ -183,6 +193,7 @@ struct kubelet_pod {
     struct pod_resize resize;
     struct pod_suspicion suspicion;
     struct pod_fence fence;
+    struct pod_sleep sleep;
     struct pod_move *move;           /* NULL: it has never moved */
     struct kubelet_adopted *adopted; /* runs found in the runtime, until the object says what they are */
     size_t adopted_count;
