@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/sleep.h"
 
 json_t *pod_from_template(const json_t *owner, json_t *reference)
 {
@@ -16,6 +17,8 @@ json_t *pod_from_template(const json_t *owner, json_t *reference)
         if (value)
             json_object_set_new(meta, copied[i], json_deep_copy(value));
     }
+    if (kube_annotation(owner, SLEEP_IDLE_AFTER))
+        json_set_str(json_object_ensure(meta, "annotations"), SLEEP_ON_DEMAND_POD, "true");
     mem_auto char *prefix = mem_printf("%s-", kube_name(owner));
     json_set_str(meta, "generateName", prefix);
     json_set_str(meta, "namespace", kube_namespace(owner));

@@ -6,6 +6,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "controller/pod_template.h"
+#include "helpers/sleep.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -56,6 +57,7 @@ static bool annotation_is_own(const char *name)
                                       ANNOTATION_HISTORY,
                                       ANNOTATION_DESIRED,
                                       ANNOTATION_MAX,
+                                      SLEEP_ASLEEP,
                                       "deprecated.deployment.rollback.to"};
     for (size_t i = 0; i < sizeof(own) / sizeof(own[0]); i++) {
         if (!strcmp(name, own[i]))
@@ -211,6 +213,18 @@ static void plan_recreate(const json_t *deployment, struct deployment_plan *plan
         clean_history(deployment, plan);
 }
 
+/* The sets of a sleeping deployment keep their sizes, and stop their pods (sleeping_pods.h). */
+static void annotate_sleep(const json_t *deployment, struct deployment_plan *plan)
+{
+    const char *mode = sleep_mode_now(deployment);
+    for (struct deployment_set *set = plan->sets; set < plan->sets + plan->count; set++) {
+        if (mode && set_active(set->rs))
+            set->dirty |= set_annotate(set->rs, SLEEP_ASLEEP, mode);
+        else
+            set->dirty |= json_object_del(json_at(set->rs, "metadata", "annotations"), SLEEP_ASLEEP) == 0;
+    }
+}
+
 void deployment_plan(struct deployment_plan *plan, const json_t *deployment, const json_t *sets,
                      bool old_pods, int64_t now_us)
 {
@@ -229,6 +243,7 @@ void deployment_plan(struct deployment_plan *plan, const json_t *deployment, con
         if (paused)
             clean_history(deployment, plan);
     }
+    annotate_sleep(deployment, plan);
     deployment_status(deployment, plan, rollout, now_us);
 }
 

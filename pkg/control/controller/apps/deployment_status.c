@@ -5,6 +5,7 @@
 #include "base/timefmt.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/sleep.h"
 
 #include <string.h>
 
@@ -209,6 +210,8 @@ static void note_pause(const json_t *deployment, struct deployment_plan *plan, i
 void deployment_status(const json_t *deployment, struct deployment_plan *plan, bool rollout, int64_t now_us)
 {
     plan->status = count_status(deployment, plan);
+    if (sleep_condition_is_stale(deployment))
+        condition_remove(plan->status, SLEEP_CONDITION);
     bool deadline = deployment_has_deadline(deployment);
     if (deadline && !kube_deleting(deployment))
         note_pause(deployment, plan, now_us);

@@ -6,10 +6,12 @@
 #include "client/partition.h"
 #include "codec/json.h"
 #include "controller/apps/replicaset_plan.h"
+#include "controller/apps/sleeping_pods.h"
 #include "controller/pod_allowance.h"
 #include "controller/pod_control.h"
 #include "controller/pod_template.h"
 #include "helpers/partition/eviction.h"
+#include "helpers/sleep.h"
 
 #include <string.h>
 
@@ -127,6 +129,11 @@ static int sync_set(struct adopter *self, const char *namespace, const char *nam
     rc = adopter_claim(self, &kube_pods, rs, &pods, err);
     if (rc)
         return rc;
+    const char *sleep_mode = kube_controller(rs) ? kube_annotation(rs, SLEEP_ASLEEP) : NULL;
+    if (sleep_mode)
+        return sleeping_pods_stop(base, rs, pods, sleep_mode, err);
+    if (sleeping_pods_resume(base, pods, err))
+        return err->code;
     struct replicaset_plan plan;
     replicaset_plan(&plan, rs, pods, now_us);
     json_auto_t *remove = plan.remove;

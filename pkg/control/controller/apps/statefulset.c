@@ -7,10 +7,12 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "controller/apps/history.h"
+#include "controller/apps/sleeping_pods.h"
 #include "controller/apps/statefulset_side.h"
 #include "controller/apps/statefulset_storage.h"
 #include "controller/pod_control.h"
 #include "helpers/partition/eviction.h"
+#include "helpers/sleep.h"
 
 #include <string.h>
 
@@ -180,6 +182,10 @@ static int sync_set(struct statefulset_controller *c, const char *namespace, con
         return 0;
     if (!rc)
         rc = adopter_claim(&c->adopter, &kube_pods, set, &pods, err);
+    if (!rc && sleep_mode_now(set))
+        return sleeping_pods_stop(&c->adopter.base, set, pods, sleep_mode_now(set), err);
+    if (!rc)
+        rc = sleeping_pods_resume(&c->adopter.base, pods, err);
     if (!rc)
         rc = sync_all(c, set, pods, now_us, again_us, err);
     return rc == ERR_NOT_FOUND ? 0 : rc;

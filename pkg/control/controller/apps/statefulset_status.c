@@ -3,6 +3,8 @@
 
 #include "client/kube.h"
 #include "codec/json.h"
+#include "controller/condition.h"
+#include "helpers/sleep.h"
 
 #include <string.h>
 
@@ -45,12 +47,22 @@ static bool is_complete(const json_t *set, const struct counts *n)
            n->updated == wanted && n->ready == wanted && n->all == wanted;
 }
 
+/* A new array of the conditions that stay; NULL: there are none. */
+static json_t *kept_conditions(const json_t *set)
+{
+    json_t *conditions = json_copy(json_at(set, "status", "conditions"));
+    json_auto_t *holder = json_pack("{s{sO*}}", "status", "conditions", conditions);
+    if (sleep_condition_is_stale(set))
+        condition_remove(holder, SLEEP_CONDITION);
+    return conditions;
+}
+
 json_t *statefulset_status(const struct statefulset_view *view, int64_t *due_us)
 {
     *due_us = 0;
     struct counts n = count_pods(view, due_us);
     bool complete = is_complete(view->set, &n);
-    const json_t *conditions = json_at(view->set, "status", "conditions");
+    json_auto_t *conditions = kept_conditions(view->set);
     return json_pack(
         "{sI sI sI sI sI sI ss ss sI sO*}", "observedGeneration",
         (json_int_t)json_int_or(0, view->set, "metadata", "generation"), "replicas", (json_int_t)n.all,

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "controller/autoscaling/autoscaler_plan.h"
+#include "helpers/sleep.h"
 #include "object/selector/selector.h"
 
 #define PERIOD_US 15000000LL
@@ -224,6 +225,19 @@ static void rescale(struct controller *self, struct autoscaler_plan *plan, const
     controller_record(self, view->autoscaler, EVENT_NORMAL, "SuccessfulRescale", "%s", what);
 }
 
+static bool target_sleeps(const struct controller *self, const json_t *autoscaler)
+{
+    const json_t *ref = json_at(autoscaler, "spec", "scaleTargetRef");
+    const char *kind = json_str_or_empty(ref, "kind");
+    bool stateful = !strcmp(kind, "StatefulSet");
+    const struct client_resource resource = {"apps", "v1", stateful ? "statefulsets" : "deployments"};
+    json_auto_t *target = NULL;
+    if (!strcmp(json_str_or_empty(ref, "apiVersion"), "apps/v1") && (stateful || !strcmp(kind, "Deployment")))
+        client_get_lean(self->client, &resource, kube_namespace(autoscaler), json_str_or_empty(ref, "name"),
+                        &target, NULL);
+    return sleep_mode_now(target) != NULL;
+}
+
 /* False: it waits for readings. */
 static bool look(struct autoscaler_controller *c, struct autoscaler_plan *plan, struct autoscaler_view view,
                  const char *key)
@@ -240,6 +254,11 @@ static bool look(struct autoscaler_controller *c, struct autoscaler_plan *plan, 
     }
     view.scale = scale;
     if (!autoscaler_plan_bounds(plan, &view)) {
+        if (target_sleeps(&c->base, view.autoscaler)) {
+            autoscaler_condition(plan, "ScalingActive", false, "ScalingDisabled",
+                                 "scaling is disabled while the target is asleep");
+            return true;
+        }
         view.answers = answers = read_metrics(c, &view, key);
         if (!answers)
             return false;
