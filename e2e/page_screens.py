@@ -187,4 +187,13 @@ def merges(page: Browser) -> None:
     page.sees("Lost value")
 
 
-SCENES = (observations, graphs, graphs_tour, helm, helm_chart, links, upgrades, reputation, locks, merges)
+def asleep(page: Browser) -> None:
+    page.sees("StatefulSet", "cannot scale to zero")
+    page.go(f"/statefulsets.apps/{NS}/db")
+    page.sees("Stays awake because", "A headless Service is not enough")
+    page.go(f"/deployments.apps/{NS}/web")
+    page.sees("Fell asleep", "Sleeps when idle for", "starting new pods")
+    look_everywhere(page, "asleep")
+
+
+SCENES = (asleep, observations, graphs, graphs_tour, helm, helm_chart, links, upgrades, reputation, locks, merges)

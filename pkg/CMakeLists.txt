@@ -50,6 +50,7 @@ katena_component(control/leader_election DEPS blob controller https)
 katena_component(control/witness DEPS controller https ledger)
 katena_component(control/rebalance DEPS blob controller ledger)
 katena_component(control/reputation DEPS controller)
+katena_component(control/sleep DEPS blob controller proxy)
 katena_component(control/helm DEPS cel pki helpers quarantine LIBS PkgConfig::ZLIB)
 katena_component(control/manifest DEPS quarantine)
 
@@ -101,4 +102,4 @@ katena_component(ops/import DEPS backup dns ingress pack volume)
 katena_component(ops/autoupgrade DEPS blob client)
 
 # The node, which starts and connects all other components
-katena_component(node DEPS server alert replication autoupgrade import leader_election witness rebalance reputation backup peer scheduler controller dns extdns hardware kubelet migration proxy vip ingress manifest helm https)
+katena_component(node DEPS server alert replication autoupgrade import leader_election witness rebalance sleep reputation backup peer scheduler controller dns extdns hardware kubelet migration proxy vip ingress manifest helm https)

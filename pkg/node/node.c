@@ -517,6 +517,8 @@ static int start_all(struct node *node, struct err *err)
         rc = node_await_acceptance(node, err) ?: start_runtime(node, err);
     if (!rc && !node->options.control_plane_only)
         rc = start_proxy(node, err);
+    if (!rc)
+        node_start_sleep(node);
     if (!rc && !node->options.control_plane_only)
         rc = start_containers(node, err);
     if (!rc && !node->options.control_plane_only)
@@ -635,6 +637,7 @@ static void stop(struct node *node, struct node_options *next)
     hardware_labeler_stop(node->hardware_labeler);
     ingress_stop(node->ingress);
     node_extdns_stop(node);
+    node_stop_sleep(node);
     findings_reporter_stop(node->findings);
     if (node->manager)
         manager_stop(node->manager);

@@ -76,6 +76,8 @@ struct node {
     struct client *witness_client;
     struct rebalance *balance;
     struct client *balance_client;
+    struct sleeper *sleeper;
+    struct client *sleep_client;
     struct proxy *proxy;
     struct dns *dns;
     struct ingress *ingress;
@@ -138,6 +140,10 @@ void node_stop_witness(struct node *node);
 /* After the kubelet, and before it (node_rebalance.c). */
 void node_start_balance(struct node *node);
 void node_stop_balance(struct node *node);
+
+/* After the proxy, and before it (node_sleep.c). */
+void node_start_sleep(struct node *node);
+void node_stop_sleep(struct node *node);
 
 /* Finds the address of the API; and, once the node knows its cluster, the networks and all addresses
  * (node_addresses.c). */

@@ -23,10 +23,22 @@ const pod = ({metadata: {namespace}, spec, status}) => ({
   sections: podSections(namespace, spec, status),
 });
 
+function scaleToZero({annotations = {}}, {conditions}) {
+  const condition = conditions?.find(({type}) => type === 'Asleep');
+  const blocked = condition && !['Active', 'FallingAsleep', 'Idle'].includes(condition.reason);
+  return condition && {
+    ...(condition.status === 'True' && {Ready: state('Asleep'), 'Fell asleep': ago(condition.lastTransitionTime)}),
+    'Sleeps when idle for': annotations['katena.io/idle-after'],
+    'Wakes by': annotations['katena.io/idle-mode'] === 'Memory' ? 'restoring its memory' : 'starting new pods',
+    'Stays awake because': blocked && condition.message,
+  };
+}
+
 const controller = ({metadata, spec, status}, facts, ...sections) => ({
   facts: {
     Ready: spec.replicas !== undefined && ready(status.readyReplicas, spec.replicas),
     'Up to date': status.updatedReplicas ?? status.updatedNumberScheduled,
+    ...scaleToZero(metadata, status),
     ...facts,
     Strategy: (spec.strategy ?? spec.updateStrategy)?.type,
     Images: chips(images(spec.template)),

@@ -86,6 +86,8 @@ static const struct step {
     {VALIDATE, CREATE, DRA_GROUP, "resourceclaims", admission_device_requests},
     {VALIDATE, CREATE, DRA_GROUP, "resourceclaimtemplates", admission_device_requests},
     {VALIDATE, UPDATE, DRA_GROUP, "resourceclaims/status", admission_device_results},
+    {VALIDATE, CREATE | UPDATE, "apps", "deployments", admission_sleep},
+    {VALIDATE, CREATE | UPDATE, "apps", "statefulsets", admission_sleep},
     {VALIDATE, UPDATE, "", "secrets", admission_helm_record},
     {VALIDATE, UPDATE, "", "configmaps", admission_helm_record},
     {VALIDATE, CREATE | UPDATE | DELETE, "", "*", admission_helm_object},

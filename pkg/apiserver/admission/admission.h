@@ -80,6 +80,9 @@ int admission_policies(struct api_call *call, json_t *object);
 int admission_policy_param_kind(struct api_call *call, json_t *policy);
 int admission_policy_param_ref(struct api_call *call, json_t *binding);
 
+/* Deployments and StatefulSets that scale to zero. */
+int admission_sleep(struct api_call *call, json_t *workload);
+
 /* Moves; and for evictions, which make some: what stands in the way of one, and a Node (NULL: there is none).
  */
 int admission_move(struct api_call *call, json_t *move);

@@ -4,7 +4,7 @@
  *     "classes"  the IngressClasses by name
  *     "served"   true: katena's ingress listens on some node
  *     "ports"    "NAMESPACE/SERVICE": {number or name of a port: its name}, or true for an ExternalName
- *     "serving"  "NAMESPACE/SERVICE": {name of a port: true} where an endpoint takes requests
+ *     "serving"  "NAMESPACE/SERVICE": {name of a port: true} where requests are taken, or wake a workload
  */
 #include "health/ingresses.h"
 
@@ -12,6 +12,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "health/problem.h"
+#include "helpers/sleep.h"
 #include "ingress/plan.h"
 
 static void add_class(json_t *index, const json_t *class)
@@ -41,6 +42,9 @@ static void add_service(json_t *index, const json_t *service)
             continue;
         json_set_str(ports, number, name);
         json_set_str(ports, name, name);
+        if (sleep_service_is_on_demand(service))
+            json_object_set_new(json_object_ensure(json_object_ensure(index, "serving"), key), name,
+                                json_true());
     }
 }
 

@@ -12,6 +12,7 @@
 #include "helpers/address_pool.h"
 #include "helpers/network.h"
 #include "helpers/objective.h"
+#include "helpers/sleep.h"
 #include "object/storage.h"
 
 #include <gnutls/x509.h>
@@ -49,6 +50,7 @@ static const char *const reason_names[PROBLEM_REASONS] = {
     [PROBLEM_INGRESS_UNAVAILABLE] = "IngressUnavailable",
     [PROBLEM_POD_WAITING] = "PodWaiting",
     [PROBLEM_WORKLOAD_SHORT] = "WorkloadShort",
+    [PROBLEM_CANNOT_SLEEP] = "CannotSleep",
     [PROBLEM_LOAD_BALANCER_PENDING] = "LoadBalancerPending",
     [PROBLEM_ERROR_BUDGET_EXHAUSTED] = "ErrorBudgetExhausted",
     [PROBLEM_OBSERVATION_FAILING] = "ObservationFailing",
@@ -244,7 +246,7 @@ static bool judge_pod(json_t *problems, const json_t *pod, int64_t now_us)
         !kube_deleting(pod))
         return unwell(problems, PROBLEM_JOB_FAILED, pod, "has failed",
                       json_str_or_empty(pod, "status", "message"));
-    if (!kube_pod_active(pod))
+    if (!kube_pod_active(pod) || sleep_pod_is_asleep(pod))
         return true;
     mem_auto char *fault = first_fault(json_at(pod, "status", "initContainerStatuses"), now_us)
                                ?: first_fault(json_at(pod, "status", "containerStatuses"), now_us);
@@ -274,6 +276,9 @@ static bool judge_workload(json_t *problems, const json_t *set, int64_t now_us)
     if (refused || (made < wanted && made == ready && now_us - kube_created(set) >= STARTING_US))
         return unwell(problems, PROBLEM_WORKLOAD_SHORT, set, "has too few pods",
                       refused ?: "See its Events for the reason.");
+    if (!strcmp(sleep_reason(set), SLEEP_REFUSED) || !strcmp(sleep_reason(set), SLEEP_NODE_UNABLE))
+        problem_of_object(problems, PROBLEM_CANNOT_SLEEP, set, "cannot scale to zero",
+                          condition_says(set, SLEEP_CONDITION, "False") ?: "");
     return ready >= wanted;
 }
 

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "helpers/move_policy.h"
+#include "helpers/sleep.h"
 #include "object/registry.h"
 #include "request/verbs.h"
 
@@ -57,7 +58,7 @@ int eviction_move_plan(struct api_call *call, json_t **move)
         return call->err.code;
     struct move_terms terms = move_terms_of(policies, pod);
     const char *wish = terms.mode;
-    if (!wish || !kube_pod_active(pod))
+    if (!wish || !kube_pod_active(pod) || sleep_pod_is_asleep(pod))
         return 0;
     bool cordoned = is_cordoned(call, json_str_or_empty(pod, "spec", "nodeName"));
     json_auto_t *all = NULL;

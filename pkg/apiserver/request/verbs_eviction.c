@@ -14,6 +14,7 @@
 #include "base/timefmt.h"
 #include "client/kube.h"
 #include "helpers/disruption_budget.h"
+#include "helpers/sleep.h"
 #include "object/registry.h"
 #include "request/eviction_move.h"
 
@@ -32,7 +33,7 @@ static const struct schema_kind *budgets(void)
 /* A pod that serves nobody, now or any more, is missed by nobody. */
 static bool goes_freely(const json_t *pod)
 {
-    return kube_deleting(pod) || kube_pod_terminal(pod) ||
+    return kube_deleting(pod) || kube_pod_terminal(pod) || sleep_pod_is_asleep(pod) ||
            !strcmp(json_str_or_empty(pod, "status", "phase"), "Pending");
 }
 

@@ -19,7 +19,7 @@ static bool is_in(const struct api_user *user, const char *group)
 /* The node's other components report on the node itself, keep it running, or apply the policy themselves. */
 static bool decides_for_cluster(const struct api_user *user)
 {
-    static const char *const users[] = {"system:kube-scheduler", "system:kube-balance",
+    static const char *const users[] = {"system:kube-scheduler", "system:kube-balance", "system:katena:sleep",
                                         "system:katena:manifests", "system:katena:helm"};
     for (size_t i = 0; i < sizeof(users) / sizeof(*users); i++)
         if (!strcmp(user->name, users[i]))

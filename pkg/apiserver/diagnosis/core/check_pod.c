@@ -2,6 +2,8 @@
  */
 #include "diagnosis/core/checks.h"
 
+#include "helpers/sleep.h"
+
 #define FAULTY_PODS_MAX 5 /* of one workload that are compared */
 #define PULL_US (15 * MINUTE_US)
 #define SANDBOX_US (30 * SECOND_US)
@@ -218,7 +220,7 @@ bool check_pod(struct finding *f, const json_t *pod)
         return !kube_deleting(pod) && check_failed(f, pod);
     if (check_own_node(f, pod))
         return true;
-    if (kube_deleting(pod))
+    if (kube_deleting(pod) || sleep_pod_is_asleep(pod))
         return false;
     if (waits_to_start(f->g, pod) && check_references(f, pod))
         return finding_effect(f, pod, "cannot start");

@@ -78,6 +78,13 @@ static json_t *cell_ratio(const struct table__call *call)
                         (long long)json_integer_value(call->values[1]));
 }
 
+/* ready_replicas(ready, wanted): as ratio, unless the workload is scaled to zero for being idle. */
+static json_t *cell_ready_replicas(const struct table__call *call)
+{
+    bool asleep = !strcmp(json_str_or_empty(table__condition(call->object, "Asleep"), "status"), "True");
+    return asleep ? json_string("Asleep") : cell_ratio(call);
+}
+
 /* count(a, b): how many members or items they have together. */
 static json_t *cell_count(const struct table__call *call)
 {
@@ -359,6 +366,7 @@ const struct table__function table__common_functions[] = {
     {"int", cell_int},
     {"bool", cell_bool},
     {"ratio", cell_ratio},
+    {"ready_replicas", cell_ready_replicas},
     {"count", cell_count},
     {"or_none", cell_or_none},
     {"or_unknown", cell_or_unknown},

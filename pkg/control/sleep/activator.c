@@ -1,0 +1,124 @@
+/*
+ * The activator, on each node that serves Services: gates the Services of sleeping workloads, wakes a
+ * workload for the packets in the kernel's queue, and releases them when the rules lead to a pod.
+ */
+#include "sleep/sleep_internal.h"
+
+#include "base/clock.h"
+#include "codec/json.h"
+#include "proxy/on_demand.h"
+
+#include <sys/param.h>
+
+#define READS_MAX 4096 /* in one pass, so that a flood does not keep it from the rest */
+#define RETRY_US SLEEP_SECOND
+#define OPEN_RETRY_US (10 * SLEEP_SECOND)
+#define PAUSE_PER_PACKET_US 10
+
+static bool open_queue(struct sleeper *s)
+{
+    struct err err = {0};
+    if (s->queue.fd >= 0)
+        return true;
+    nfqueue_open(&s->queue, proxy_queue_number(s->options.proxy), HELD_SLOTS + READS_MAX, &err);
+    pthread_mutex_lock(&s->lock);
+    s->queue_error = err;
+    pthread_mutex_unlock(&s->lock);
+    return s->queue.fd >= 0;
+}
+
+/* Returns how many there were. */
+static size_t read_packets(struct sleeper *s, const json_t *rules)
+{
+    struct nfqueue_packet packet;
+    int64_t now_us = clock_mono_us();
+    const char *service;
+    const json_t *slots;
+    size_t count = 0;
+    for (; count < READS_MAX && nfqueue_read(&s->queue, &packet); count++)
+        if (!held_packets_add(&s->held, &packet, rules, now_us))
+            nfqueue_drop(&s->queue, packet.id);
+    json_object_foreach(s->held.services, service, slots) activity_note(s, service, now_us);
+    return count;
+}
+
+static void give_verdict(void *queue, uint32_t id, bool pass)
+{
+    (pass ? nfqueue_repeat : nfqueue_drop)(queue, id);
+}
+
+static void gate_services(const struct sleeper *s, json_t *workloads)
+{
+    json_auto_t *gated = json_object();
+    const json_t *bound, *key;
+    const char *uid;
+    size_t i;
+    json_object_foreach(workloads, uid, bound)
+    {
+        if (!sleep_plan_gates(json_at(bound, "object")))
+            continue;
+        json_array_foreach(json_at(bound, "services"), i, key)
+            json_object_set_new(gated, json_string_value(key), json_true());
+    }
+    proxy_gate(s->options.proxy, gated);
+}
+
+static int64_t time_until_wake(struct sleeper *s, const json_t *bound, const json_t *rules)
+{
+    const json_t *services = json_at(bound, "services"), *key;
+    struct sleep_facts facts = {.workload = json_at(bound, "object"),
+                                .unchanged_us = clock_mono_us() - json_int_or(0, bound, "since"),
+                                .idle_us = activity_idle_us(s, services)};
+    size_t i;
+    json_array_foreach(services, i, key)
+    {
+        facts.holds |= json_object_get(s->held.services, json_string_value(key)) != NULL;
+        facts.has_endpoints |= json_bool_at(rules, "services", json_string_value(key), "ready");
+    }
+    return sleep_plan_wake(&facts);
+}
+
+/* Returns the record of the attempt. However many connections come, a version is tried once a second. */
+static json_t *wake(struct sleeper *s, const json_t *workload, json_t *last)
+{
+    json_t *version = json_at(workload, "metadata", "resourceVersion");
+    if (json_equal(version, json_at(last, "resourceVersion")) &&
+        clock_mono_us() - json_int_or(0, last, "at") < RETRY_US)
+        return json_incref(last);
+    sleeper_set_condition(s, workload, SLEEP_ACTIVE, SLEEP_ACTIVE_MESSAGE);
+    return json_pack("{sO sI}", "resourceVersion", version, "at", (json_int_t)clock_mono_us());
+}
+
+static int64_t wake_workloads(struct sleeper *s, json_t *workloads, const json_t *rules)
+{
+    json_auto_t *before = s->wakes;
+    int64_t next_us = SLEEP_NEVER;
+    const json_t *bound;
+    const char *uid;
+    s->wakes = json_object();
+    json_object_foreach(workloads, uid, bound)
+    {
+        int64_t left_us = time_until_wake(s, bound, rules);
+        if (left_us == 0)
+            json_object_set_new(s->wakes, uid,
+                                wake(s, json_at(bound, "object"), json_object_get(before, uid)));
+        next_us = MIN(next_us, left_us ?: RETRY_US);
+    }
+    return next_us;
+}
+
+int64_t activator_pass(void *sleeper)
+{
+    struct sleeper *s = sleeper;
+    json_auto_t *view = sleep_cache_read(s->cache), *rules = proxy_on_demand(s->options.proxy);
+    json_t *workloads = json_at(view, "workloads");
+    if (!open_queue(s))
+        return OPEN_RETRY_US;
+    gate_services(s, workloads);
+    size_t arrived = read_packets(s, rules);
+    int64_t release_us = held_packets_release(&s->held, rules, clock_mono_us(), give_verdict, &s->queue);
+    int64_t wake_us = wake_workloads(s, workloads, rules), next_us = MIN(release_us, wake_us);
+    /* A pass visits all held packets, so new ones are read in batches while they keep coming. */
+    s->activator.fd = arrived ? -1 : s->queue.fd;
+    return arrived ? MIN(next_us, (int64_t)s->held.count * PAUSE_PER_PACKET_US) : next_us;
+}

@@ -1,0 +1,230 @@
+/*
+ * The idler. On every node it samples connections. For the namespaces that this node is responsible for, it
+ * also marks Services as on demand, and puts workloads to sleep.
+ */
+#include "sleep/sleep_internal.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "base/thread.h"
+#include "blob/peer_rpc.h"
+#include "client/kube.h"
+#include "client/partition.h"
+#include "codec/json.h"
+#include "controller/condition.h"
+
+#include <string.h>
+#include <sys/param.h>
+
+#define SCAN_US \
+    (5 * SLEEP_SECOND) /* half of the time for which the kernel keeps a connection after a reset */
+#define RETRY_US (5 * SLEEP_SECOND)
+#define PATIENCE_S 3
+#define QUESTIONS_AT_ONCE 8
+#define MIXED_RELEASES "A node runs a release before 0.8.0, which cannot hold connections."
+
+/* Without a kind, the work goes to nodes of the newest release. */
+static bool is_responsible(const struct sleeper *s, const json_t *object)
+{
+    const char *namespace = kube_namespace(object);
+    return !s->idler.stopping && client_owns(s->options.reader, NULL, namespace, strlen(namespace)) &&
+           client_settled_in(s->options.reader, namespace);
+}
+
+/* ---- asking all nodes ---- */
+
+struct survey {
+    const struct sleeper *sleeper;
+    const json_t *nodes, *question;
+    struct answer {
+        int64_t idle_us;
+        struct err err;
+    } * answers;
+};
+
+static json_t *pick_name(void *arg, json_t *node)
+{
+    (void)arg;
+    return json_string(kube_name(node));
+}
+
+static void ask_node(void *arg, size_t i)
+{
+    const struct survey *survey = arg;
+    json_auto_t *result = NULL;
+    struct err err;
+    if (peer_rpc_ask_json(survey->sleeper->options.peers, json_string_value(json_array_get(survey->nodes, i)),
+                          SLEEP_RPC, survey->question, PATIENCE_S, &result, &err))
+        survey->answers[i].err = err;
+    survey->answers[i].idle_us = MAX(json_int_or(0, result, "idleMicros"), 0);
+}
+
+static int unreachable(struct err *err, const char *node)
+{
+    return err_set(err, ERR_UNAVAILABLE, "Node %s does not answer, and may have connections to it.", node);
+}
+
+static int check_reachable(struct client *client, const json_t *nodes, struct err *err)
+{
+    struct partition_view side;
+    const json_t *name;
+    size_t i;
+    json_array_foreach(nodes, i, name)
+    {
+        if (client_liveness(client, json_string_value(name)) == CLIENT_DOWN)
+            return unreachable(err, json_string_value(name));
+    }
+    client_partition(client, NULL, &side);
+    return side.reachable < side.members ? err_set(err, ERR_UNAVAILABLE, "A node is unreachable.") : 0;
+}
+
+/* Lowers *idle_us to the least answer. ERR_INVALID: a node could not hold connections. */
+static int ask_nodes(const struct sleeper *s, const json_t *bound, int64_t *idle_us, struct err *err)
+{
+    json_auto_t *nodes = NULL;
+    if (client_list_picked(s->options.reader, &kube_nodes, pick_name, NULL, &nodes, err) ||
+        check_reachable(s->options.reader, nodes, err))
+        return err->code;
+    json_auto_t *question = json_pack("{sO sb}", "services", json_at(bound, "services"), "gated",
+                                      sleep_plan_gates(json_at(bound, "object")));
+    mem_auto struct answer *answers = mem_calloc(json_array_size(nodes) + 1, sizeof(*answers));
+    struct survey survey = {s, nodes, question, answers};
+    thread_parallel_for(THREAD("idler-ask"), json_array_size(nodes), QUESTIONS_AT_ONCE, ask_node, &survey);
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const char *node = json_string_value(json_array_get(nodes, i));
+        if (answers[i].err.code == ERR_INVALID)
+            return err_set(err, ERR_INVALID, "Node %s cannot hold connections: %s", node,
+                           answers[i].err.message);
+        if (answers[i].err.code)
+            return unreachable(err, node);
+        *idle_us = MIN(*idle_us, answers[i].idle_us);
+    }
+    return 0;
+}
+
+/* The step may borrow err's message. */
+static struct sleep_step step_by_answers(const struct sleeper *s, const json_t *bound, struct err *err)
+{
+    int64_t idle_us = INT64_MAX;
+    int rc = ask_nodes(s, bound, &idle_us, err);
+    if (!rc)
+        return sleep_plan_answered(json_at(bound, "object"), idle_us);
+    return (struct sleep_step){rc == ERR_INVALID ? SLEEP_NODE_UNABLE : SLEEP_NODE_UNREACHABLE, err->message,
+                               .again_us = RETRY_US};
+}
+
+/* ---- each of these returns how long until it is due again ---- */
+
+static int64_t scan_if_due(struct sleeper *s)
+{
+    int64_t now_us = clock_mono_us();
+    if (now_us >= s->scan_due_us && activity_scan(s))
+        s->scan_due_us = now_us + SCAN_US;
+    return now_us < s->scan_due_us ? s->scan_due_us - now_us : SLEEP_NEVER;
+}
+
+/* *ask_at_us: the nodes are not asked before then, unless connections are being held. */
+static int64_t sync_workload(struct sleeper *s, const json_t *bound, bool mixed, int64_t *ask_at_us)
+{
+    const json_t *workload = json_at(bound, "object");
+    int64_t now_us = clock_mono_us();
+    const struct sleep_facts facts = {.workload = workload,
+                                      .refusal = mixed ? MIXED_RELEASES : json_str(bound, "refusal"),
+                                      .unchanged_us = now_us - json_int_or(0, bound, "since"),
+                                      .idle_us = activity_idle_us(s, json_at(bound, "services"))};
+    struct sleep_step step = sleep_plan_idle(&facts);
+    struct err err;
+    if (!step.ask)
+        *ask_at_us = 0;
+    if (!step.ask && !step.reason)
+        return step.again_us;
+    if (!is_responsible(s, workload))
+        return RETRY_US;
+    if (now_us < *ask_at_us && !sleep_plan_gates(workload))
+        return *ask_at_us - now_us;
+    if (step.ask) {
+        step = step_by_answers(s, bound, &err);
+        *ask_at_us = step.again_us == SLEEP_NEVER ? 0 : clock_mono_us() + step.again_us;
+    }
+    return sleeper_set_condition(s, workload, step.reason, step.message) ? RETRY_US : step.again_us;
+}
+
+/* The Services of a workload that has lost its annotation go on holding connections while its pods start. */
+static int64_t retire_workload(const struct sleeper *s, const json_t *bound)
+{
+    const json_t *workload = json_at(bound, "object");
+    int64_t linger_us = sleep_is_rolled_out(workload) ? RETRY_US : SLEEP_HOLD_S * SLEEP_SECOND;
+    int64_t left_us = json_int_or(0, bound, "since") + linger_us - clock_mono_us();
+    if (left_us > 0)
+        return left_us;
+    sleep_cache_forget(s->cache, kube_uid(workload));
+    return SLEEP_NEVER;
+}
+
+static int64_t sync_workloads(struct sleeper *s, json_t *workloads)
+{
+    json_auto_t *before = s->postponed;
+    int64_t next_us = SLEEP_NEVER;
+    const json_t *bound;
+    const char *uid;
+    bool mixed = json_object_size(workloads) && s->options.has_older_member(s->options.arg);
+    s->postponed = json_object();
+    json_object_foreach(workloads, uid, bound)
+    {
+        int64_t ask_at_us = json_int_or(0, before, uid);
+        int64_t again_us = sleep_idle_after_us(json_at(bound, "object"))
+                               ? sync_workload(s, bound, mixed, &ask_at_us)
+                               : retire_workload(s, bound);
+        json_set_int(s->postponed, uid, ask_at_us);
+        if (ask_at_us) /* a node may have been slow to answer */
+            scan_if_due(s);
+        next_us = MIN(next_us, again_us);
+    }
+    return mixed ? MIN(next_us, RETRY_US) : next_us;
+}
+
+static void mark_service(const struct sleeper *s, const json_t *service, bool on_demand)
+{
+    static const struct condition condition = {SLEEP_ON_DEMAND_SERVICE, true, "ScaleToZero",
+                                               "Connections wait while its workload wakes."};
+    json_auto_t *copy = json_deep_copy(service);
+    if (on_demand)
+        condition_set(copy, &condition, clock_wall_us());
+    else
+        condition_remove(copy, condition.type);
+    client_update(s->options.writer, &kube_services, "status", copy, NULL, NULL);
+}
+
+static int64_t sync_services(const struct sleeper *s, const json_t *view)
+{
+    json_auto_t *wanted = json_object();
+    int64_t next_us = SLEEP_NEVER;
+    const json_t *item, *name;
+    const char *key;
+    size_t i;
+    json_object_foreach(json_at(view, "workloads"), key, item)
+    {
+        json_array_foreach(json_at(item, "services"), i, name)
+            json_object_set_new(wanted, json_string_value(name), json_true());
+    }
+    json_object_foreach(json_at(view, "services"), key, item)
+    {
+        if (sleep_service_is_on_demand(item) == json_bool_at(wanted, key))
+            continue;
+        if (is_responsible(s, item))
+            mark_service(s, item, json_bool_at(wanted, key));
+        next_us = RETRY_US;
+    }
+    return next_us;
+}
+
+int64_t idler_pass(void *sleeper)
+{
+    struct sleeper *s = sleeper;
+    sleep_cache_watch_all(s->cache);
+    json_auto_t *view = sleep_cache_read(s->cache);
+    int64_t services_us = sync_services(s, view);
+    int64_t workloads_us = sync_workloads(s, json_at(view, "workloads"));
+    int64_t scan_us = scan_if_due(s);
+    return MIN(scan_us, MIN(services_us, workloads_us));
+}

@@ -1,0 +1,91 @@
+/* See sleep.h. */
+#include "sleep/sleep_internal.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "blob/peer_rpc.h"
+#include "client/kube.h"
+#include "codec/json.h"
+#include "controller/condition.h"
+#include "proxy/on_demand.h"
+
+#include <string.h>
+#include <unistd.h>
+
+int sleeper_set_condition(struct sleeper *s, const json_t *workload, const char *reason, const char *message)
+{
+    const struct condition condition = {SLEEP_CONDITION, !strcmp(reason, SLEEP_IDLE), reason, message};
+    const struct client_resource *resource = sleep_cache_resource(workload);
+    json_auto_t *copy = json_copy((json_t *)workload);
+    struct err err;
+    json_object_set_new(copy, "status", json_deep_copy(json_at(workload, "status")));
+    if (!condition_set(copy, &condition, clock_wall_us()))
+        return 0;
+    int rc = client_update(s->options.writer, resource, "status", copy, NULL, &err);
+    if (rc && rc != ERR_CONFLICT && rc != ERR_NOT_FOUND && rc != ERR_UNAVAILABLE)
+        log_warn("sleep", "cannot update %s %s/%s: %s", resource->resource, kube_namespace(workload),
+                 kube_name(workload), err.message);
+    return rc;
+}
+
+static void wake_workers(void *arg)
+{
+    struct sleeper *s = arg;
+    worker_wake(&s->activator);
+    worker_wake(&s->idler);
+}
+
+static void cache_changed(void *arg)
+{
+    struct sleeper *s = arg;
+    pthread_mutex_lock(&s->lock);
+    if (!s->started_us && !s->stopping) {
+        s->started_us = clock_mono_us();
+        worker_start(&s->idler, "idler");
+        if (s->options.proxy)
+            worker_start(&s->activator, "activator");
+    }
+    pthread_mutex_unlock(&s->lock);
+    wake_workers(s);
+}
+
+struct sleeper *sleeper_start(const struct sleeper_options *options)
+{
+    struct sleeper *s = mem_alloc(sizeof(*s));
+    *s = (struct sleeper){.options = *options, .queue.fd = -1, .used = json_object()};
+    pthread_mutex_init(&s->lock, NULL);
+    worker_init(&s->idler, idler_pass, s);
+    worker_init(&s->activator, activator_pass, s);
+    if (options->proxy)
+        proxy_follow_on_demand(options->proxy, wake_workers, s);
+    s->cache = sleep_cache_new(options->reader, cache_changed, s);
+    sleep_cache_watch_triggers(s->cache);
+    peer_rpc_serve(options->peers, SLEEP_RPC, activity_serve, s);
+    return s;
+}
+
+void sleeper_stop(struct sleeper *s)
+{
+    pthread_mutex_lock(&s->lock);
+    s->stopping = true;
+    pthread_mutex_unlock(&s->lock);
+    if (s->started_us)
+        worker_stop(&s->idler);
+    if (s->started_us && s->options.proxy)
+        worker_stop(&s->activator);
+    peer_rpc_withdraw(s->options.peers, SLEEP_RPC);
+    if (s->options.proxy)
+        proxy_follow_on_demand(s->options.proxy, NULL, NULL);
+    sleep_cache_free(s->cache);
+    if (s->queue.fd >= 0)
+        close(s->queue.fd);
+    held_packets_free(&s->held);
+    worker_free(&s->idler);
+    worker_free(&s->activator);
+    json_decref(s->postponed);
+    json_decref(s->wakes);
+    json_decref(s->used);
+    pthread_mutex_destroy(&s->lock);
+    free(s);
+}

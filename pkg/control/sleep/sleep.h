@@ -1,0 +1,32 @@
+/*
+ * Scale to zero (docs/internals/scale-to-zero.md): puts idle workloads to sleep, and wakes them for the next
+ * connection. Until a workload asks for that, there are three watches and no thread.
+ *
+ *     cache.c       the workloads, with their Services
+ *     activity.c    when each Service was last used on this node
+ *     idler.c       asks all nodes about that, and puts workloads to sleep as sleep_plan.c decides
+ *     activator.c   holds connections (held.c), and wakes workloads
+ */
+#ifndef KATENA_SLEEP_SLEEP_H
+#define KATENA_SLEEP_SLEEP_H
+
+#include "client/client.h"
+
+struct sleeper;
+
+/* All that it points to outlives the component. */
+struct sleeper_options {
+    struct client *reader;
+    struct client *writer; /* of SLEEP_USER */
+    struct peer_rpc *peers;
+    struct proxy *proxy;                 /* NULL: this node does not serve Services */
+    bool (*has_older_member)(void *arg); /* one below SLEEP_LEVEL; called on the component's threads */
+    void *arg;
+};
+
+struct sleeper *sleeper_start(const struct sleeper_options *options);
+
+/* Drops the packets that are held; TCP sends them again. Workloads stay as they are. */
+void sleeper_stop(struct sleeper *s);
+
+#endif

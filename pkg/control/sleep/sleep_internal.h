@@ -1,0 +1,55 @@
+/* What the files of the component share; see sleep.h. Times are of the monotonic clock. */
+#ifndef KATENA_SLEEP_SLEEP_INTERNAL_H
+#define KATENA_SLEEP_SLEEP_INTERNAL_H
+
+#include "base/worker.h"
+#include "pack/flow.h"
+#include "proxy/nfqueue.h"
+#include "sleep/cache.h"
+#include "sleep/held.h"
+#include "sleep/sleep.h"
+#include "sleep/sleep_plan.h"
+
+#define SLEEP_RPC "idle"
+
+struct sleeper {
+    struct sleeper_options options;
+    struct sleep_cache *cache;
+
+    struct worker idler;
+    int64_t scan_due_us;
+    json_t *postponed; /* a workload's UID to when the nodes may be asked about it again */
+
+    struct worker activator;
+    struct nfqueue queue;
+    struct held_packets held;
+    json_t *wakes; /* a workload's UID to {resourceVersion, at} of the last attempt to wake it */
+
+    pthread_mutex_t lock; /* everything below */
+    int64_t started_us;   /* when the threads started; 0: they have not */
+    bool stopping;
+    json_t *used; /* a Service's key to when it last had a connection here */
+    struct err queue_error;
+};
+
+/* ---- sleep.c; any thread ---- */
+
+/* Writes SLEEP_CONDITION unless it is so already. ERR_CONFLICT: the workload has changed meanwhile. */
+int sleeper_set_condition(struct sleeper *s, const json_t *workload, const char *reason, const char *message);
+
+/* ---- activity.c; any thread. services is an array of keys ---- */
+
+void activity_note(struct sleeper *s, const char *service, int64_t at_us);
+/* For how long none of them has been used here; INT64_MAX: no use is known. */
+int64_t activity_idle_us(struct sleeper *s, const json_t *services);
+/* Notes the connections to Services that are not gated. Returns whether there can be any. */
+bool activity_scan(struct sleeper *s);
+/* Serves SLEEP_RPC: {services, gated} is answered with {idleMicros}. */
+int activity_serve(void *sleeper, const json_t *question, struct sink answer, struct err *err);
+
+/* ---- the passes of the two workers ---- */
+
+int64_t idler_pass(void *sleeper);
+int64_t activator_pass(void *sleeper);
+
+#endif

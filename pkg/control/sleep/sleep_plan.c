@@ -1,0 +1,151 @@
+/* See sleep_plan.h. */
+#include "sleep/sleep_plan.h"
+
+#include "base/mem.h"
+#include "client/kube.h"
+#include "codec/json.h"
+#include "helpers/network.h"
+
+#include <string.h>
+#include <sys/param.h>
+
+/* ---- Services ---- */
+
+static bool ingress_uses(const json_t *ingress, const char *service)
+{
+    const json_t *rule, *path;
+    size_t i, k;
+    json_array_foreach(json_at(ingress, "spec", "rules"), i, rule)
+    {
+        json_array_foreach(json_at(rule, "http", "paths"), k, path)
+        {
+            if (!strcmp(json_str_or_empty(path, "backend", "service", "name"), service))
+                return true;
+        }
+    }
+    return !strcmp(json_str_or_empty(ingress, "spec", "defaultBackend", "service", "name"), service);
+}
+
+static bool is_backend(const json_t *service, json_t *ingresses)
+{
+    const char *name;
+    const json_t *ingress;
+    json_object_foreach(ingresses, name, ingress)
+    {
+        if (ingress_uses(ingress, kube_name(service)))
+            return true;
+    }
+    return false;
+}
+
+/* Why its clients would not be served after a sleep; NULL: they would, or they address pods. */
+static const char *obstacle_of(const json_t *service, json_t *ingresses)
+{
+    if (sleep_service_is_headless(service))
+        return is_backend(service, ingresses) ? "is headless and the backend of an Ingress" : NULL;
+    if (!strcmp(json_str_or_empty(service, "spec", "externalTrafficPolicy"), "Local"))
+        return "has spec.externalTrafficPolicy: Local";
+    if (!strcmp(json_str_or_empty(service, "spec", "internalTrafficPolicy"), "Local"))
+        return "has spec.internalTrafficPolicy: Local";
+    if (json_bool_at(service, "spec", "publishNotReadyAddresses"))
+        return "has spec.publishNotReadyAddresses";
+    if (strcmp(kube_label(service, NETWORK_PROXY_NAME) ?: NETWORK_OWN_PROXY, NETWORK_OWN_PROXY) != 0)
+        return "is served by another proxy";
+    return NULL;
+}
+
+static json_t *refused(json_t *workload, json_t *why)
+{
+    return json_pack("{sO s[] so}", "object", workload, "services", "refusal", why);
+}
+
+json_t *sleep_plan_bind(json_t *workload, json_t *services, json_t *ingresses)
+{
+    json_auto_t *keys = json_array();
+    size_t count = 0;
+    mem_auto const char **names = services ? json_sorted_keys(services, &count) : NULL;
+    for (size_t i = 0; i < count; i++) {
+        const json_t *service = json_object_get(services, names[i]);
+        if (!sleep_service_selects(service, json_at(workload, "spec", "template")))
+            continue;
+        const char *obstacle = obstacle_of(service, ingresses);
+        if (obstacle)
+            return refused(workload,
+                           json_sprintf("Service %s %s, so its connections could not wait for a pod.",
+                                        names[i], obstacle));
+        if (!sleep_service_is_headless(service))
+            json_array_append_new(keys, json_sprintf("%s/%s", kube_namespace(workload), names[i]));
+    }
+    if (json_array_size(keys) == 0)
+        return refused(workload,
+                       json_string("No Service with a cluster IP selects its pods, so nothing could "
+                                   "wake it. A headless Service is not enough."));
+    if (json_int_or(1, workload, "spec", "replicas") == 0)
+        json_array_clear(keys);
+    return json_pack("{sO sO}", "object", workload, "services", keys);
+}
+
+/* ---- states ---- */
+
+static bool has_reason(const json_t *workload, const char *reason)
+{
+    return !strcmp(sleep_reason(workload), reason);
+}
+
+bool sleep_plan_gates(const json_t *workload)
+{
+    return sleep_idle_after_us(workload) && sleep_is_rolled_out(workload) &&
+           (has_reason(workload, SLEEP_DRAINING) || has_reason(workload, SLEEP_IDLE));
+}
+
+bool sleep_plan_restarts_timer(const json_t *before, const json_t *now)
+{
+    static const char *const reasons[] = {SLEEP_DRAINING, SLEEP_IDLE, SLEEP_REFUSED};
+    for (size_t i = 0; i < sizeof(reasons) / sizeof(*reasons); i++)
+        if (has_reason(before, reasons[i]) != has_reason(now, reasons[i]))
+            return true;
+    return sleep_idle_after_us(before) != sleep_idle_after_us(now) ||
+           sleep_is_rolled_out(before) != sleep_is_rolled_out(now);
+}
+
+static struct sleep_step stay_active(int64_t again_us)
+{
+    return (struct sleep_step){SLEEP_ACTIVE, SLEEP_ACTIVE_MESSAGE, .again_us = again_us};
+}
+
+struct sleep_step sleep_plan_idle(const struct sleep_facts *facts)
+{
+    const json_t *workload = facts->workload;
+    if (facts->refusal)
+        return (struct sleep_step){SLEEP_REFUSED, facts->refusal, .again_us = SLEEP_NEVER};
+    if (sleep_mode_now(workload))
+        return (struct sleep_step){.again_us = SLEEP_NEVER};
+    if (!sleep_is_rolled_out(workload) || has_reason(workload, SLEEP_REFUSED))
+        return stay_active(SLEEP_NEVER);
+    int64_t left_us = sleep_idle_after_us(workload) - MIN(facts->unchanged_us, facts->idle_us);
+    return left_us <= 0 || sleep_plan_gates(workload) ? (struct sleep_step){.ask = true}
+                                                      : stay_active(left_us);
+}
+
+struct sleep_step sleep_plan_answered(const json_t *workload, int64_t idle_us)
+{
+    int64_t left_us = sleep_idle_after_us(workload) - idle_us;
+    if (left_us > 0)
+        return stay_active(left_us);
+    if (sleep_plan_gates(workload))
+        return (struct sleep_step){SLEEP_IDLE, "The next connection to one of its Services wakes it.",
+                                   .again_us = SLEEP_NEVER};
+    return (struct sleep_step){SLEEP_DRAINING, "The nodes confirm that it has no connections.",
+                               .again_us = SLEEP_NEVER};
+}
+
+/* A recent connection that is not held was served in a partition, whose merge has undone the wake-up. */
+int64_t sleep_plan_wake(const struct sleep_facts *facts)
+{
+    if (!sleep_plan_gates(facts->workload) ||
+        (!facts->holds && facts->idle_us >= sleep_idle_after_us(facts->workload)))
+        return SLEEP_NEVER;
+    /* Waking opens the gate, which would let connections through to pods that are about to stop. */
+    bool stopping = sleep_mode_now(facts->workload) && facts->holds && facts->has_endpoints;
+    return stopping ? MAX(SLEEP_STOPPING_US - facts->unchanged_us, 0) : 0;
+}

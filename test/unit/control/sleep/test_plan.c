@@ -1,0 +1,98 @@
+/* When a workload falls asleep and wakes. */
+#include "json_text.h"
+
+#include "codec/json.h"
+#include "sleep/sleep_plan.h"
+
+#define MINUTE (60 * SLEEP_SECOND)
+
+static json_t *workload(const char *reason)
+{
+    return jq("{'metadata':{'namespace':'t','generation':3,'annotations':{'katena.io/idle-after':'10m'}},"
+              "'spec':{'replicas':2,'template':{'metadata':{'labels':{'app':'web'}}}},"
+              "'status':{'observedGeneration':3,'replicas':2,'updatedReplicas':2,'availableReplicas':2,"
+              "'conditions':[{'type':'Asleep','reason':'%s'}]}}",
+              reason);
+}
+
+static void assert_bound(const char *spec, const char *backend, const char *refusal)
+{
+    json_auto_t *w = workload("Active"),
+                *services = jq("{'a':{'metadata':{'name':'a'},'spec':{'selector':{'app':'web'},%s}},"
+                               "'b':{'spec':{'selector':{'app':'db'}}},'c':{'spec':{}}}",
+                               spec);
+    json_auto_t *ingresses = jq("{'i':{'spec':{'defaultBackend':{'service':{'name':'%s'}}}}}", backend);
+    json_auto_t *bound = sleep_plan_bind(w, services, ingresses);
+    assert_int_equal(json_array_size(json_at(bound, "services")), !refusal);
+    assert_non_null(strstr(json_str(bound, "refusal") ?: "-", refusal ?: "-"));
+}
+
+static void test_services_that_can_wake_it(void **state)
+{
+    (void)state;
+    assert_bound("'clusterIP':'10.43.0.9'", "a", NULL);
+    assert_bound("'clusterIP':'None'", "b", "No Service");
+    assert_bound("'clusterIP':'None'", "a", "backend of an Ingress");
+    assert_bound("'type':'ExternalName'", "b", "No Service");
+    assert_bound("'externalTrafficPolicy':'Local'", "b", "spec.externalTrafficPolicy");
+    assert_bound("'internalTrafficPolicy':'Local'", "b", "spec.internalTrafficPolicy");
+    assert_bound("'publishNotReadyAddresses':true", "b", "spec.publishNotReadyAddresses");
+}
+
+static void test_it_falls_asleep_in_two_steps(void **state)
+{
+    json_auto_t *active = workload("Active"), *draining = workload("FallingAsleep");
+    struct sleep_facts facts = {active, .unchanged_us = 4 * MINUTE, .idle_us = 7 * MINUTE};
+    (void)state;
+    assert_int_equal(sleep_plan_idle(&facts).again_us, 6 * MINUTE);
+    facts.unchanged_us = 10 * MINUTE;
+    assert_int_equal(sleep_plan_idle(&facts).again_us, 3 * MINUTE);
+    facts.idle_us = INT64_MAX;
+    assert_true(sleep_plan_idle(&facts).ask);
+    assert_int_equal(sleep_plan_answered(active, MINUTE).again_us, 9 * MINUTE);
+    assert_string_equal(sleep_plan_answered(active, 10 * MINUTE).reason, "FallingAsleep");
+    assert_true(sleep_plan_idle(&(struct sleep_facts){.workload = draining}).ask);
+    assert_string_equal(sleep_plan_answered(draining, 0).reason, "Active");
+    assert_string_equal(sleep_plan_answered(draining, 10 * MINUTE).reason, "Idle");
+    json_set_int(json_at(active, "status"), "availableReplicas", 1);
+    assert_false(sleep_plan_idle(&facts).ask);
+}
+
+static void test_what_wakes_it(void **state)
+{
+    json_auto_t *asleep = workload("Idle"), *draining = workload("FallingAsleep");
+    struct sleep_facts facts = {asleep, .idle_us = 10 * MINUTE, .has_endpoints = true};
+    (void)state;
+    assert_int_equal(sleep_plan_wake(&facts), SLEEP_NEVER);
+    facts.idle_us = MINUTE; /* after a merge */
+    assert_int_equal(sleep_plan_wake(&facts), 0);
+    facts.holds = true;
+    assert_int_equal(sleep_plan_wake(&facts), SLEEP_STOPPING_US);
+    facts.workload = draining;
+    assert_int_equal(sleep_plan_wake(&facts), 0);
+    facts = (struct sleep_facts){asleep, .holds = true, .refusal = "no Service"};
+    assert_int_equal(sleep_plan_wake(&facts), 0);
+    assert_string_equal(sleep_plan_idle(&facts).reason, "Refused");
+
+    assert_false(sleep_condition_is_stale(asleep));
+    json_set_int(json_at(asleep, "metadata"), "generation", 4);
+    assert_true(sleep_condition_is_stale(asleep));
+    assert_false(sleep_plan_gates(asleep));
+}
+
+static void test_an_unreachable_node_does_not_restart_the_timer(void **state)
+{
+    json_auto_t *active = workload("Active"), *waiting = workload("NodeUnreachable"),
+                *asleep = workload("Idle");
+    (void)state;
+    assert_false(sleep_plan_restarts_timer(active, waiting));
+    assert_true(sleep_plan_restarts_timer(asleep, active));
+}
+
+static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_services_that_can_wake_it),
+    cmocka_unit_test(test_it_falls_asleep_in_two_steps),
+    cmocka_unit_test(test_what_wakes_it),
+    cmocka_unit_test(test_an_unreachable_node_does_not_restart_the_timer),
+};
+UNIT_MAIN(tests)
