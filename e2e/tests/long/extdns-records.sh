@@ -36,7 +36,7 @@ wait_equal 60 Degraded zone_status
 HOME=$TEST_DIR /usr/bin/python3 -B "$ROOT/e2e/page_extdns.py" "$(katena ui)"
 
 echo "nothing is written while nothing changes"
-versions() { dig "@$NAME_SERVER" +short shop.test SOA && nk 1 get dnszones,events -A -o 'jsonpath={..resourceVersion}'; }
+versions() { dig "@$NAME_SERVER" +short shop.test SOA && nk 1 get dnszones,events -A -o 'jsonpath={.items[*].metadata.resourceVersion}'; }
 refusals() { grep -c REFUSED name-server.log; }
 has_refused() { [ "$(refusals)" -ge "$1" ]; }
 before=$(versions)
