@@ -13,6 +13,7 @@
 #include "base/deadline.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "blockstore/hold.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -275,11 +276,13 @@ static void prune(struct blockstore *store)
         int64_t newest = INT64_MAX;
         if (!rc && oldest && oldest < pinned.end.segment)
             newest = segment_newest_us(store, oldest);
+        if (newest != INT64_MAX && newest + blockstore_margin_us(store) >= blockstore_held_us(store))
+            newest = INT64_MAX;
         struct err err;
         if (newest == INT64_MAX || newest + keep_us >= store->head_time_us ||
             blocklog_remove(store->log, oldest, &err) < 0) {
-            /* When it cannot be told yet (the segment is in use, or no checkpoint is past it), look again
-             * later. */
+            /* When it cannot be told yet (the segment is in use or held, or no checkpoint is past it), look
+             * again later. */
             store->prune_at_us =
                 newest == INT64_MAX ? store->head_time_us + keep_us / 8 : newest + keep_us + 1;
             return;

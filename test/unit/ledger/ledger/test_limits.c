@@ -4,6 +4,7 @@
 #include "ledger_fixture.h"
 
 #include "base/log.h"
+#include "blockstore/hold.h"
 #include "ledger/chain_verify.h"
 #include "validator/registry.h"
 
@@ -57,6 +58,30 @@ static void write_until_pruned(struct ledger *ledger, const char *first_segment)
         fixture_must_put(ledger, "configmaps", "busy", value);
         usleep(2000);
     }
+}
+
+static void test_a_hold_outlasts_the_retention_and_a_restart(void **state)
+{
+    (void)state;
+    struct scratch dir;
+    scratch_make(&dir);
+    struct ledger_options options = {
+        .data_dir = dir.path, .retention_us = 20000, .first_segment = 4096, .checkpoint_us = 5000};
+    struct ledger *ledger = open_or_fail(&options);
+    assert_int_equal(blockstore_hold(ledger_store(ledger), ledger_clock_us(ledger), NULL), 0);
+    ledger_close(ledger);
+    ledger = open_or_fail(&options);
+    fixture_must_put(ledger, "namespaces", FIXTURE_NAMESPACE, "x");
+    for (int i = 0; i < 200; i++) {
+        fixture_must_put(ledger, "configmaps", "busy", "value");
+        usleep(2000);
+    }
+    assert_int_equal(access(scratch_file(&dir, "chain/log-00000003.seg"), F_OK), 0);
+    assert_int_equal(access(scratch_file(&dir, "chain/log-00000001.seg"), F_OK), 0);
+    assert_int_equal(blockstore_hold(ledger_store(ledger), BLOCKSTORE_NO_HOLD, NULL), 0);
+    write_until_pruned(ledger, scratch_file(&dir, "chain/log-00000001.seg"));
+    ledger_close(ledger);
+    scratch_remove(&dir);
 }
 
 static void test_pruning(void **state)
@@ -254,6 +279,7 @@ static void test_a_later_program_on_a_full_disk(void **state)
 
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup(test_pruning, quiet),
+    cmocka_unit_test_setup(test_a_hold_outlasts_the_retention_and_a_restart, quiet),
     cmocka_unit_test_setup(test_replaced_body_is_gone, quiet),
     cmocka_unit_test_setup(test_full_disk, quiet),
     cmocka_unit_test_setup(test_a_later_program_on_a_full_disk, quiet),
