@@ -12,6 +12,7 @@
 #include "client/kube.h"
 #include "ledger/merging.h"
 #include "merge/replayer_batch.h"
+#include "merge/replayer_claims.h"
 
 #include <unistd.h>
 
@@ -236,6 +237,7 @@ static void draft_removal(struct round *r, struct move *m)
     bool in_sequence = by && step->in_sequence;
     struct tx *tx = orphan_removal(r->server, key_of(r, m), life_of(r, m)->uid, by);
     orphan_set_transient(tx);
+    orphan_record_claims(r->server, &r->pass->plan, life_of(r, m), tx);
     if (by && step->output_count == 1 && !replayer_is_included(r->o, orphan_root(by)))
         memcpy(tx->original, orphan_root(by), TX_ID_SIZE);
     else
