@@ -18,7 +18,7 @@ extern const struct help backup_help, capacity_help, chain_help, check_help, com
     ctr_help, demo_help, diagnose_help, diff_help, get_help, image_help, import_help, kubeconfig_help,
     kubectl_help, link_help, manifest_help, move_help, node_help, observations_help, partition_help,
     release_help, restore_help, server_help, support_bundle_help, token_help, ui_help, undo_help,
-    upgrade_help, version_help, volume_help, wait_help;
+    upgrade_help, usage_help, version_help, volume_help, wait_help;
 extern const struct help apply_help, approve_help, key_help, lock_help, unlock_help;
 
 int cmd_server(int argc, char **argv);
@@ -44,6 +44,7 @@ int cmd_backup_folder(int argc, char **argv);
 int cmd_restore(int argc, char **argv);
 int cmd_import(int argc, char **argv);
 int cmd_diagnose(int argc, char **argv);
+int cmd_usage(int argc, char **argv);
 int cmd_move(int argc, char **argv);
 int cmd_volume(int argc, char **argv);
 int cmd_image(int argc, char **argv);

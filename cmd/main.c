@@ -26,6 +26,7 @@ const struct command commands[] = {
     {cmd_diagnose, .help = &diagnose_help},
     {cmd_observations, .help = &observations_help},
     {cmd_capacity, .help = &capacity_help},
+    {cmd_usage, .help = &usage_help},
     {cmd_kubectl, .help = &kubectl_help},
     {cmd_ui, .help = &ui_help},
     {cmd_demo, .help = &demo_help},

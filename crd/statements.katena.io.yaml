@@ -102,7 +102,7 @@ spec:
                 refunded:
                   type: "integer"
                   format: "int64"
-                  description: "The part of it that was credited for breached objectives."
+                  description: "What was credited for breached objectives."
                 remainders:
                   type: "array"
                   x-kubernetes-list-type: "atomic"
@@ -153,7 +153,7 @@ spec:
                 refunded:
                   type: "integer"
                   format: "int64"
-                  description: "The part of it that was credited for breached objectives."
+                  description: "What was credited for breached objectives."
                 remainders:
                   type: "array"
                   x-kubernetes-list-type: "atomic"

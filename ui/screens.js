@@ -53,6 +53,7 @@ export const SCREENS = {
     list('namespaces', 'Namespaces'),
     list('events', 'Events'),
     {id: 'reputation', title: 'Reputation', when: mayList('reputations.katena.io'), view: lazy(() => import('./reputation.js'), 'Reputation')},
+    {id: 'billing', title: 'Usage and billing', view: lazy(() => import('./billing.js'), 'Billing')},
     {id: 'backups', title: 'Backups', when: () => may('*', {group: '*', resource: '*'}) && mayPath('get', '/katena/v1/backups'),
       view: lazy(() => import('./backups.js'), 'Backups', 'backups.css')},
     {id: 'upgrades', title: 'Upgrades', when: () => mayPath('get', '/katena/v1/upgrade'), view: lazy(() => import('./upgrades.js'), 'Upgrades')},

@@ -8,6 +8,7 @@
 #include "backup/service.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "billing/settler.h"
 #include "blob/blob.h"
 #include "cgroup/pod_freeze.h"
 #include "client/client.h"
@@ -511,6 +512,8 @@ static int start_all(struct node *node, struct err *err)
         node_start_reputation(node);
     if (!rc)
         node->alerts = alerts_start(node->api, &node->options.alerts);
+    if (!rc)
+        node->settler = settler_start(node->api, node->controller_client);
     if (!rc && !node->options.control_plane_only)
         rc = start_dns(node, err);
     if (!rc && !node->options.control_plane_only)
@@ -633,6 +636,7 @@ static void stop(struct node *node, struct node_options *next)
     updater_stop(node->updater);
     backup_service_stop(node->backup_service);
     backup_stop(node->backup);
+    settler_stop(node->settler);
     alerts_stop(node->alerts);
     hardware_labeler_stop(node->hardware_labeler);
     ingress_stop(node->ingress);

@@ -74,6 +74,7 @@ struct node {
     struct event_recorder *quarantine_events;
     struct witness *witness;
     struct client *witness_client;
+    struct settler *settler;
     struct rebalance *balance;
     struct client *balance_client;
     struct sleeper *sleeper;

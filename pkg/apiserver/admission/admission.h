@@ -112,6 +112,16 @@ int admission_dns_zone(struct api_call *call, json_t *zone);
 int admission_helm_record(struct api_call *call, json_t *record);
 int admission_helm_object(struct api_call *call, json_t *object);
 
+/* Billing. admission_funds refuses if the namespace's Account says so; the four after it only what is new or
+ * larger. */
+int admission_price_list(struct api_call *call, json_t *list);
+int admission_owner(struct api_call *call, json_t *object);
+int admission_funds(struct api_call *call, json_t *object);
+int admission_funds_pod(struct api_call *call, json_t *pod);
+int admission_funds_workload(struct api_call *call, json_t *object);
+int admission_funds_scale(struct api_call *call, json_t *scale);
+int admission_funds_claim(struct api_call *call, json_t *claim);
+
 /* ResourceQuotas, which have the last word. */
 int admission_quota(struct api_call *call, json_t *object);
 

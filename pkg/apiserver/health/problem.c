@@ -44,6 +44,8 @@ static const char *const reason_names[PROBLEM_REASONS] = {
     [PROBLEM_VOLUME_STALE] = "VolumeStale",
     [PROBLEM_VOLUME_RETAINED] = "VolumeRetained",
     [PROBLEM_OBJECTIVE_BREACHED] = "ObjectiveBreached",
+    [PROBLEM_ACCOUNT_DRY] = "AccountDry",
+    [PROBLEM_BILLING_STALLED] = "BillingStalled",
     [PROBLEM_CERTIFICATE_ENDS] = "CertificateEnds",
     [PROBLEM_DNS_ZONE_FAILING] = "DNSZoneFailing",
     [PROBLEM_POD_FAILING] = "PodFailing",
@@ -282,6 +284,20 @@ static bool judge_workload(json_t *problems, const json_t *set, int64_t now_us)
     return ready >= wanted;
 }
 
+static bool judge_account(json_t *problems, const json_t *account, int64_t now_us)
+{
+    const char *dry = condition_says(account, "Funded", "False");
+    (void)now_us;
+    return !dry || unwell(problems, PROBLEM_ACCOUNT_DRY, account, "has run dry", dry);
+}
+
+static bool judge_price_list(json_t *problems, const json_t *list, int64_t now_us)
+{
+    const char *stalled = condition_says(list, "Settling", "False");
+    (void)now_us;
+    return !stalled || unwell(problems, PROBLEM_BILLING_STALLED, list, "is not being charged", stalled);
+}
+
 static bool judge_job(json_t *problems, const json_t *job, int64_t now_us)
 {
     const char *failed = condition_says(job, "Failed", "True");
@@ -443,6 +459,8 @@ const struct problem_judge problem_judges[] = {
     {"katena.io", "dnszones", NULL, judge_dns_zone, true},
     {"katena.io", "serviceobjectives", NULL, judge_objective, true},
     {"katena.io", "oracles", NULL, judge_witnesses, true},
+    {"katena.io", "accounts", NULL, judge_account, true},
+    {"katena.io", "pricelists", "default", judge_price_list, true},
     {"", "persistentvolumes", NULL, judge_volume, false},
     {"apps", "deployments", NULL, judge_workload, false},
     {"apps", "statefulsets", NULL, judge_workload, false},

@@ -19,6 +19,9 @@ struct history *history_open_source(const struct history_source *source);
 /* The ahead_us of a running node. */
 int64_t history_ahead_us(const struct api_server *server);
 
+/* After history_start: whether a peer that did not answer may have older blocks. */
+bool history_has_silent_peer(const struct history *history);
+
 /* The block is the caller's. */
 int history_block_at(struct history *history, uint64_t height, struct block **out, struct err *err);
 

@@ -84,6 +84,11 @@ int history_start(struct history *history, struct history_start *out, struct err
     return 0;
 }
 
+bool history_has_silent_peer(const struct history *history)
+{
+    return older_silent_peer(history->older) != NULL;
+}
+
 void history_start_describe(struct buf *out, const struct history_start *start)
 {
     static const char *const causes[] = {

@@ -324,7 +324,8 @@ static int prepare(struct http_request *request)
         return 0;
     if (http_katena_public(request) || http_dashboard_handles(request) || request->route.what == ROUTE_UNDO)
         return 0;
-    return http_history_authorizes(request) ? 0 : authorize_path(request);
+    return http_history_authorizes(request) || request->route.what == ROUTE_BILLING ? 0
+                                                                                    : authorize_path(request);
 }
 
 /* JSON is laid out for whoever asks for it, and for the programs that people read it in. */

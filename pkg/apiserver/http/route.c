@@ -81,16 +81,27 @@ static void parse_katena(struct route *out, const struct parts *parts)
         const char *word;
         enum route_what what;
         size_t parts_max;
-    } known[] = {{"chain", ROUTE_CHAIN, 4},     {"ca", ROUTE_CA, 3},
-                 {"join", ROUTE_JOIN, 4},       {"link", ROUTE_LINK, 3},
-                 {"links", ROUTE_LINKS, 4},     {"locks", ROUTE_LOCKS, 3},
-                 {"status", ROUTE_STATUS, 3},   {"nodes", ROUTE_NODES, 4},
-                 {"tx", ROUTE_TX, 4},           {"usage", ROUTE_USAGE, 3},
-                 {"upgrade", ROUTE_UPGRADE, 3}, {"partition", ROUTE_PARTITION, 3},
-                 {"backups", ROUTE_BACKUPS, 4}, {"volumes", ROUTE_VOLUMES, 4},
-                 {"ui", ROUTE_PAGE_VIEW, 4},    {"neighbours", ROUTE_NEIGHBOURS, 4},
-                 {"images", ROUTE_IMAGES, 4},   {"undo", ROUTE_UNDO, 4},
-                 {"trash", ROUTE_TRASH, 3},     {"history", ROUTE_HISTORY, 4}};
+    } known[] = {{"chain", ROUTE_CHAIN, 4},
+                 {"billing", ROUTE_BILLING, 4},
+                 {"ca", ROUTE_CA, 3},
+                 {"join", ROUTE_JOIN, 4},
+                 {"link", ROUTE_LINK, 3},
+                 {"links", ROUTE_LINKS, 4},
+                 {"locks", ROUTE_LOCKS, 3},
+                 {"status", ROUTE_STATUS, 3},
+                 {"nodes", ROUTE_NODES, 4},
+                 {"tx", ROUTE_TX, 4},
+                 {"usage", ROUTE_USAGE, 3},
+                 {"upgrade", ROUTE_UPGRADE, 3},
+                 {"partition", ROUTE_PARTITION, 3},
+                 {"backups", ROUTE_BACKUPS, 4},
+                 {"volumes", ROUTE_VOLUMES, 4},
+                 {"ui", ROUTE_PAGE_VIEW, 4},
+                 {"neighbours", ROUTE_NEIGHBOURS, 4},
+                 {"images", ROUTE_IMAGES, 4},
+                 {"undo", ROUTE_UNDO, 4},
+                 {"trash", ROUTE_TRASH, 3},
+                 {"history", ROUTE_HISTORY, 4}};
     for (size_t i = 0; i < sizeof(known) / sizeof(*known); i++)
         if (parts->count >= 3 && parts->count <= known[i].parts_max && strcmp(part_at(parts, 1), "v1") == 0 &&
             strcmp(part_at(parts, 2), known[i].word) == 0) {

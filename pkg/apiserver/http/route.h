@@ -30,6 +30,7 @@ enum route_what {
     ROUTE_CHAIN,            /* /katena/v1/chain, /katena/v1/chain/SUBCOMMAND (its name) */
     ROUTE_HISTORY,          /* /katena/v1/history/NAME */
     ROUTE_LOCKS,            /* /katena/v1/locks */
+    ROUTE_BILLING,          /* /katena/v1/billing/NAME */
     ROUTE_CA,               /* /katena/v1/ca */
     ROUTE_JOIN,             /* /katena/v1/join */
     ROUTE_LINK,             /* /katena/v1/link */

@@ -25,6 +25,7 @@
 #define PROGRAM_LEVEL_LOST 4      /* a validator may be Lost */
 #define PROGRAM_LEVEL_PARTITION 5 /* partition policies; in force once all members have this level */
 #define PROGRAM_LEVEL_LOCKS 6     /* objects may be locked to user keys */
+#define PROGRAM_LEVEL_BILLING 6   /* all nodes keep unpaid blocks, and guard owners and funds */
 #define PROGRAM_VERSION_MAX 32
 #define PROGRAM_KINDS_MAX 2048
 

@@ -11,6 +11,7 @@
 #include "codec/json.h"
 #include "health/survey.h"
 #include "http/http_fairness.h"
+#include "http/paths/http_billing.h"
 #include "http/paths/http_history.h"
 #include "http/paths/http_locks.h"
 #include "http/paths/http_health.h"
@@ -321,6 +322,8 @@ enum MHD_Result http_paths_run(struct http_request *request)
         return reply_openid(request);
     case ROUTE_LOCKS:
         return http_locks_run(request);
+    case ROUTE_BILLING:
+        return http_billing_run(request);
     case ROUTE_HISTORY:
         return http_history_run(request);
     case ROUTE_CHAIN:
