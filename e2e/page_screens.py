@@ -151,7 +151,7 @@ def upgrades(page: Browser) -> None:
 def observations(page: Browser) -> None:
     enter(page, "Objectives")
     enter(page, "web")
-    page.sees("Met", "Error budget left", "Breaches", "Daily summaries", "node2")
+    page.sees("Met", "Error budget left", "Breaches", "Daily summaries", "node3")
     look_everywhere(page, "objective")
     enter(page, "Oracles")
     enter(page, "cellar")

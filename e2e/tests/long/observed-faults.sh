@@ -77,6 +77,12 @@ wait_equal 120 true field slo/web ".status.record.latest.values[1] > $observed"
 rm www/index.html
 await_state web Breached
 check_equal "$(field slo/web ".status.record.days[-1].values | .[1] > $observed and .[2] > 0")" true
+
+echo "observation goes on when the clocks are set back"
+dd if=/dev/zero of=ahead bs=8 count=1 conv=notrunc status=none
+await_probes 2
+echo hello >www/index.html
+await_state web Met
 katena observations slo/web
 for i in 1 2 3; do net_end "$i" TERM; done
 katena chain verify

@@ -48,7 +48,7 @@ for name in alias manual host; do objective $name "{service: \"$name\"}"; done
 for name in alias manual; do wait_contains 120 "only a Service that selects pods" condition slo/$name Degraded; done
 wait_contains 120 "hostNetwork are not probed" condition slo/host Degraded
 check_fails "nothing has been signed" katena observations slo/alias
-k delete slo alias manual host tcp
+k delete slo alias manual host stock tcp tls redirect slow
 
 echo "the author is who last changed the spec, and gains no rights"
 k label slo web seen=yes

@@ -12,7 +12,7 @@ responds() { in_net 2 curl -sf -m 1 --noproxy '*' -o /dev/null "http://$address/
 witness_lies 3
 objective web '{}'
 await_state web Met
-await_probes 2
+sleep 45 # the last write is followed by the seed of its epoch
 cpu=$(cpu_ms) blocks=$(height)
 sleep 60
 cpu=$(($(cpu_ms) - cpu)) blocks=$(($(height) - blocks))

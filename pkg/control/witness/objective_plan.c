@@ -147,15 +147,31 @@ json_t *objective_tolerances(const json_t *objective)
     return objective_values(objective, 0, NULL, worst);
 }
 
-/* Within a slot the greater totals win: a liar can lower the median of two values, but not raise it. */
+/* Within a day the greater totals win: a liar can lower the median of two values, but not raise it. */
 bool objective_supersedes(const json_t *a, const json_t *b)
 {
-    if (observation_slot(a) != observation_slot(b))
-        return observation_slot(a) > observation_slot(b);
+    if (observation_day(a) != observation_day(b))
+        return observation_day(a) > observation_day(b);
     for (size_t i = OBJECTIVE_OBSERVED_S; i < OBJECTIVE_VALUES; i++)
         if (observation_value(a, i) != observation_value(b, i))
             return observation_value(a, i) > observation_value(b, i);
     return false;
+}
+
+bool objective_is_trusted(const struct observation_subject *subject, const json_t *observation,
+                          const char *self)
+{
+    if (!observation_check(subject, observation, NULL))
+        return true;
+    mem_auto struct registry_validator *members =
+        mem_dup(subject->members, subject->member_count * sizeof(*members));
+    for (size_t i = 0; i < subject->member_count; i++)
+        if (!strcmp(members[i].name, self))
+            members[i].phase = REGISTRY_JOINING;
+    struct observation_subject before = *subject;
+    before.members = members;
+    return observation_witness_count(&before) == observation_witness_count(subject) &&
+           !observation_check(&before, observation, NULL);
 }
 
 /* ---- what is written ---- */

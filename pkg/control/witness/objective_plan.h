@@ -32,6 +32,9 @@ json_t *objective_values(const json_t *objective, int64_t slot, const json_t *pr
 json_t *objective_tolerances(const json_t *objective);
 /* Whether to continue from the totals of a rather than b. */
 bool objective_supersedes(const json_t *a, const json_t *b);
+/* Whether an observation is valid, or was before the node `self` joined and replaced one of its witnesses. */
+bool objective_is_trusted(const struct observation_subject *subject, const json_t *observation,
+                          const char *self);
 
 /* ---- what is written: see struct witness_kind ---- */
 

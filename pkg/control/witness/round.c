@@ -12,6 +12,7 @@
 #include "witness/objective_plan.h"
 
 #define HANDOVER_US SECOND_US       /* that a new witness waits for the day's totals */
+#define HANDOVER_SLOTS 12           /* in which a former witness sends them */
 #define NOTES_US (2 * SECOND_US)    /* that a note may take, in addition to the probe */
 #define ATTEMPT_US (10 * SECOND_US) /* between attempts within a slot */
 #define RETRY_US (2 * SECOND_US)
@@ -90,7 +91,7 @@ static void adopt(struct pass *pass, const json_t *observation, bool verified)
 {
     if (observation_slot(observation) < pass->round->slot &&
         objective_supersedes(observation, pass->observed->previous) &&
-        (verified || !observation_check(&pass->subject, observation, NULL)))
+        (verified || objective_is_trusted(&pass->subject, observation, pass->w->o.node_name)))
         replace(&pass->observed->previous, json_deep_copy(observation));
 }
 
@@ -163,7 +164,8 @@ static int attempt(struct pass *pass, struct err *err)
                              "previous", pass->observed->previous);
     if (is_witness)
         measure_and_sign(pass, note);
-    if (is_witness || has_totals)
+    if (is_witness ||
+        round->slot - observation_slot(pass->observed->previous) <= HANDOVER_SLOTS * interval_s(pass))
         send_note(pass, note);
     replace(&round->note, note);
     round->attempt_due_us = is_witness ? clock_mono_us() + ATTEMPT_US : POOL_NEVER;

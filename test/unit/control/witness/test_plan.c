@@ -119,6 +119,21 @@ static void test_figures_follow_the_window(void **state)
     assert_string_equal(json_str(status, "availability"), "100%");
 }
 
+static void test_a_new_member_trusts_the_witness_that_it_replaces(void **state)
+{
+    json_auto_t *objective = jq("{'spec': {'witnesses': 3}}"), *serving = jq("['n0']"),
+                *values = jq("[1, 60, 0, 1, 9]");
+    struct observation_subject subject = fixture_subject(OBSERVATION_OBJECTIVE, objective, 1);
+    json_auto_t *statement = observation_statement(&subject, 60, serving, NULL), *observation = NULL;
+    json_auto_t *signatures = json_pack("[o]", fixture_sign(objective, statement, 0, values));
+    (void)state;
+    assert_int_equal(observation_combine(&subject, statement, signatures, &observation, &err), 0);
+    subject.member_count = 2;
+    assert_true(objective_is_trusted(&subject, observation, "n1"));
+    subject.member_count = 3;
+    assert_false(objective_is_trusted(&subject, observation, "n1"));
+}
+
 static void test_a_remedy_waits_and_cools_down(void **state)
 {
     json_auto_t *objective =
@@ -238,6 +253,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_ports),
     cmocka_unit_test(test_most_pods_have_to_respond),
     cmocka_unit_test(test_figures_follow_the_window),
+    cmocka_unit_test(test_a_new_member_trusts_the_witness_that_it_replaces),
     cmocka_unit_test(test_a_remedy_waits_and_cools_down),
     cmocka_unit_test(test_a_remedy_has_to_fit),
     cmocka_unit_test(test_readings),
