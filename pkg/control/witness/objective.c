@@ -4,6 +4,7 @@
  */
 #include "witness/witness_internal.h"
 
+#include "helpers/sleep.h"
 #include "witness/objective_plan.h"
 #include "witness/probe.h"
 
@@ -73,7 +74,7 @@ static int choose_probes(struct probes *probes, const json_t *service, struct er
     size_t first = (size_t)(pass->round->slot / MAX(json_int_or(0, pass->object, "spec", "everySeconds"), 1));
     for (size_t i = 0, count = json_array_size(pods); i < count && probes->count < PROBES_MAX; i++) {
         const json_t *pod = json_array_get(pods, (first + i) % count);
-        if (!kube_pod_active(pod) || !kube_pod_ready(pod))
+        if (!kube_pod_active(pod) || !kube_pod_ready(pod) || sleep_pod_is_asleep(pod))
             continue;
         struct probe *probe = &probes->items[probes->count++];
         *probe = (struct probe){.pod = kube_name(pod), .port = objective_pod_port(port, pod)};
@@ -91,6 +92,24 @@ static void run_probe(void *arg, size_t i)
                                               probes->items[i].port, &probes->pass->w->stopping);
 }
 
+static int find_asleep(const struct pass *pass, const json_t *service, bool *asleep, struct err *err)
+{
+    const struct client_resource resources[] = {kube_deployments, {"apps", "v1", "statefulsets"}};
+    for (size_t i = 0; i < sizeof(resources) / sizeof(*resources); i++) {
+        json_auto_t *workloads = NULL;
+        if (client_list(pass->w->o.reader, &resources[i], pass->observed->namespace, NULL, NULL, &workloads,
+                        err))
+            return err->code;
+        for (size_t k = 0; k < json_array_size(workloads); k++) {
+            const json_t *workload = json_array_get(workloads, k);
+            /* A pod that has failed its probe is excused only if it was being put to sleep. */
+            *asleep |= objective_is_asleep(service, workload, clock_wall_us()) &&
+                       (!pass->round->suspect || sleep_mode_now(workload));
+        }
+    }
+    return 0;
+}
+
 static int measure(struct pass *pass, json_t **values, struct err *err)
 {
     struct probes probes = {.pass = pass};
@@ -104,6 +123,8 @@ static int measure(struct pass *pass, json_t **values, struct err *err)
         if (probes.latencies_us[i] < 0)
             pass->round->suspect = mem_strdup(probes.items[i].pod);
     struct objective_sample sample = objective_sample(probes.latencies_us, probes.count);
+    if (!sample.up && sleep_service_is_on_demand(service) && find_asleep(pass, service, &sample.up, err))
+        return err->code;
     *values = objective_values(pass->object, pass->round->slot, pass->observed->previous, sample);
     return 0;
 }

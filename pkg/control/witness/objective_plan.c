@@ -9,6 +9,7 @@
 #include "controller/condition.h"
 #include "helpers/network.h"
 #include "helpers/objective.h"
+#include "helpers/sleep.h"
 
 #include <string.h>
 #include <sys/param.h>
@@ -98,6 +99,14 @@ json_t *objective_serving_nodes(const json_t *pods)
     for (size_t i = 0; i < count; i++)
         json_array_append_new(nodes, json_string(names[i]));
     return nodes;
+}
+
+bool objective_is_asleep(const json_t *service, const json_t *workload, int64_t now_us)
+{
+    int64_t woken_us =
+        kube_time(json_str_or_empty(kube_condition(workload, SLEEP_CONDITION), "lastTransitionTime"));
+    return sleep_service_selects(service, json_at(workload, "spec", "template")) &&
+           (sleep_mode_now(workload) || llabs(now_us - woken_us) / 1000000 < SLEEP_HOLD_S);
 }
 
 /* ---- what is signed ---- */

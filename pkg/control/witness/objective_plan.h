@@ -17,6 +17,8 @@ int objective_pod_address(struct ip *out, const json_t *pod, const json_t *nodes
                           struct err *err);
 /* The sorted names of the nodes that have one of these pods. */
 json_t *objective_serving_nodes(const json_t *pods);
+/* Whether a Service has no ready pod because this workload is scaled to zero, or is just waking up. */
+bool objective_is_asleep(const json_t *service, const json_t *workload, int64_t now_us);
 
 /* ---- what is signed ---- */
 

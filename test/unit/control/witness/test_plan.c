@@ -69,6 +69,19 @@ static void test_most_pods_have_to_respond(void **state)
     assert_int_equal(objective_sample(latencies, 3).latency_us, 200);
 }
 
+static void test_waking_up_is_excused_for_a_while(void **state)
+{
+    json_auto_t *service = jq("{'spec': {'selector': {'app': 'web'}}}"),
+                *other = jq("{'spec': {'selector': {'app': 'db'}}}");
+    json_auto_t *workload =
+        jq("{'spec': {'template': {'metadata': {'labels': {'app': 'web'}}}}, 'status': {'conditions': "
+           "[{'type': 'Asleep', 'status': 'False', 'lastTransitionTime': '1970-01-01T01:00:00Z'}]}}");
+    (void)state;
+    assert_true(objective_is_asleep(service, workload, 3719000000));
+    assert_false(objective_is_asleep(service, workload, 3720000000));
+    assert_false(objective_is_asleep(other, workload, 3719000000));
+}
+
 static void record(json_t *objective, const json_t *observation)
 {
     json_object_set_new(json_at(objective, "status"), "record",
@@ -252,6 +265,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_only_pod_addresses_are_probed),
     cmocka_unit_test(test_ports),
     cmocka_unit_test(test_most_pods_have_to_respond),
+    cmocka_unit_test(test_waking_up_is_excused_for_a_while),
     cmocka_unit_test(test_figures_follow_the_window),
     cmocka_unit_test(test_a_new_member_trusts_the_witness_that_it_replaces),
     cmocka_unit_test(test_a_remedy_waits_and_cools_down),
