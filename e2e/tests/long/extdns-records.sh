@@ -92,6 +92,7 @@ wait_equal 60 10.99.0.1 lookup cluster
 echo "records that were left behind are found by their owner ID"
 wait_equal 60 Ready zone_status
 owner=$(nk 1 get dnszone shop -o 'jsonpath={.status.ownerID}')
+check_fails spec.ownerID zone_create copy "ownerID: $owner"
 name_server_stop
 nk 1 delete dnszone shop --wait=false
 nk 1 patch dnszone shop --type merge -p '{"metadata": {"finalizers": null}}'
@@ -107,6 +108,16 @@ zone_create child "domain: child.shop.test"
 wait_equal 60 ZoneNotServed zone_status child
 nk 1 delete dnszone child --wait=false
 nk 1 patch dnszone child --type merge -p '{"metadata": {"finalizers": null}}'
+
+echo "a narrower DNSZone takes a name over at once, and can be deleted after the name is delegated"
+zone_create shop
+balancer 1 default team www.team.shop.test 192.0.2.12
+wait_equal 60 192.0.2.12 lookup www.team
+zone_create team "domain: team.shop.test, intervalSeconds: 3600"
+wait_equal 60 1 nk 1 get dnszone team -o 'jsonpath={.status.published}'
+zone_edit "add www.team.shop.test 300 NS ns.shop.test"
+nk 1 delete service/team dnszone/team dnszone/shop --timeout 60s
+zone_edit "delete www.team.shop.test" "delete _katena.www.team.shop.test"
 
 echo "1,000 names, and one too many"
 zone_create shop

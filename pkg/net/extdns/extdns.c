@@ -2,9 +2,11 @@
 #include "extdns/extdns.h"
 
 #include "base/clock.h"
+#include "base/fnv.h"
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "extdns/request_plan.h"
 #include "extdns/zone_internal.h"
 
 #define BATCH_US 250000 /* each change makes the workers read the cluster's objects again */
@@ -18,6 +20,7 @@ struct extdns {
     struct client_watch *zones_watch;
     atomic_bool started;
     struct worker supervisor;
+    json_t *ingresses, *services; /* {UID: a hash of what it requests}; each belongs to its watch */
     /* The supervisor's: */
     struct client_watch *watches[WATCHES];
     struct zone_worker *workers[DNS_ZONES_MAX];
@@ -45,11 +48,44 @@ static void on_object(void *arg, enum client_event event, const json_t *object)
     worker_wake(&e->supervisor);
 }
 
+/* Takes the source over. */
+static void note_source(struct extdns *e, json_t *hashes, const char *uid, json_t *source)
+{
+    mem_auto char *text = source ? json_dumps(source, JSON_COMPACT) : NULL;
+    int64_t hash = text ? (int64_t)fnv64(FNV64_START, text, strlen(text)) : 0;
+    json_decref(source);
+    if (hash == json_int_or(0, hashes, uid))
+        return;
+    if (hash)
+        json_set_int(hashes, uid, hash);
+    else
+        json_object_del(hashes, uid);
+    worker_wake(&e->supervisor);
+}
+
+static void on_ingress(void *arg, enum client_event event, const json_t *object)
+{
+    struct extdns *e = arg;
+    if (object)
+        note_source(e, e->ingresses, kube_uid(object),
+                    event == CLIENT_DELETED ? NULL : request_source_of_ingress(NULL, (json_t *)object));
+}
+
+static void on_service(void *arg, enum client_event event, const json_t *object)
+{
+    struct extdns *e = arg;
+    if (object)
+        note_source(e, e->services, kube_uid(object),
+                    event == CLIENT_DELETED ? NULL : request_source_of_service(NULL, (json_t *)object));
+}
+
 static void start_watches(struct extdns *e)
 {
     struct client *client = e->options.client;
-    e->watches[0] = client_watch_start(client, &extdns_ingresses, NULL, NULL, on_object, e);
-    e->watches[1] = client_watch_start(client, &kube_services, NULL, NULL, on_object, e);
+    zone_remember(&e->ingresses, json_object());
+    zone_remember(&e->services, json_object());
+    e->watches[0] = client_watch_start(client, &extdns_ingresses, NULL, NULL, on_ingress, e);
+    e->watches[1] = client_watch_start(client, &kube_services, NULL, NULL, on_service, e);
     e->watches[2] = client_watch_start(client, &kube_secrets, ZONE_SECRET_NAMESPACE, NULL, on_object, e);
     e->watches[3] = client_watch_start_metadata(client, &kube_namespaces, on_object, e);
 }
@@ -134,5 +170,7 @@ void extdns_stop(struct extdns *e)
             zone_worker_stop(e->workers[i]);
         worker_free(&e->supervisor);
     }
+    json_decref(e->ingresses);
+    json_decref(e->services);
     free(e);
 }

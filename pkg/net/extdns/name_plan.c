@@ -6,8 +6,6 @@
 
 #include <stdio.h>
 
-#define TXT_TTL 60
-
 static const char *const address_types[IP_FAMILIES] = {"A", "AAAA"};
 
 struct planning {
@@ -71,6 +69,12 @@ static bool read_state(struct planning *p)
 
 /* ---- markers ---- */
 
+/* Empty for the markers that a quorum has written for namespaces. */
+static const char *writer_of(const struct marker *marker)
+{
+    return marker->of_node ? marker->holder : marker->pinned_by;
+}
+
 /* Whether this node removes a marker that it does not want itself. */
 static bool may_remove(const struct zone_view *view, const char *name, const struct marker *marker)
 {
@@ -80,9 +84,8 @@ static bool may_remove(const struct zone_view *view, const char *name, const str
         return !strcmp(marker->pinned_by, view->node);
     if (!view->coordinates || !view->stable)
         return false;
-    const json_t *reachable =
-        json_object_get(view->members, marker->of_node ? marker->holder : marker->pinned_by);
-    if (!marker->of_node && !*marker->pinned_by)
+    const json_t *reachable = json_object_get(view->members, writer_of(marker));
+    if (!marker->of_node && (!*marker->pinned_by || set_has(view->silent, marker->pinned_by)))
         return view->majority;
     if (!reachable) /* its writer was removed, or has joined on another side */
         return view->quorum;
@@ -119,6 +122,7 @@ static const char *choose_namespace(const struct planning *p, const json_t *requ
 static void merge_requests(struct planning *p, const json_t *requests)
 {
     int64_t ttl = 0;
+    json_auto_t *marked = addresses_of(p->before);
     for (size_t i = 0; i < json_array_size(requests); i++) {
         const json_t *request = json_array_get(requests, i);
         json_t *addresses = json_at(request, "addresses");
@@ -128,6 +132,8 @@ static void merge_requests(struct planning *p, const json_t *requests)
         if (own_ttl && (!ttl || own_ttl < ttl))
             ttl = own_ttl;
         set_foreach (addresses, address) {
+            if (p->view->stale && !set_has(marked, address) && !set_has(p->view->addresses, address))
+                continue;
             if (json_object_size(p->plan.addresses) < NAME_ADDRESSES_MAX)
                 set_add(p->plan.addresses, address);
         }
@@ -145,6 +151,8 @@ static bool find_wanted(struct planning *p)
         json_object_update(p->plan.addresses, p->view->addresses);
         return true;
     }
+    if (p->view->stale && p->plan.claims)
+        return false;
     p->plan.namespace = choose_namespace(p, requests);
     if (p->plan.namespace)
         merge_requests(p, requests);
@@ -169,6 +177,9 @@ static enum name_outcome plan_markers(struct planning *p, bool not_owned)
         struct marker marker = parsed(data);
         if (!may_remove(p->view, p->state->name, &marker))
             set_add(p->after, data);
+        else if (p->view->goal == ZONE_PUBLISH && p->view->quorum && *writer_of(&marker) &&
+                 !set_has(p->view->members, writer_of(&marker)))
+            set_add(p->plan.strangers, writer_of(&marker));
     }
     if (!find_wanted(p))
         return NAME_UNUSED;
@@ -259,6 +270,7 @@ struct name_plan name_plan(const struct zone_view *view, const struct name_state
     json_auto_t *before = json_object(), *after = json_object(), *foreign = json_object();
     struct planning p = {view, state, {.addresses = json_object()}, before, after, foreign, view->ttl};
     mem_auto char *markers_at = marker_name(state->name);
+    p.plan.strangers = json_object();
     bool not_owned = read_state(&p);
     p.plan.outcome = plan_markers(&p, not_owned);
     change_markers(&p, markers_at);
@@ -270,8 +282,16 @@ struct name_plan name_plan(const struct zone_view *view, const struct name_state
     return p.plan;
 }
 
+struct name_plan name_plan_unlist(const struct zone_view *view, const char *name, json_t *index)
+{
+    struct planning p = {.view = view, .state = &(struct name_state){.name = name}};
+    change_index(&p, index);
+    return p.plan;
+}
+
 void name_plan_free(struct name_plan *plan)
 {
     dns_update_free(&plan->update);
     json_decref(plan->addresses);
+    json_decref(plan->strangers);
 }

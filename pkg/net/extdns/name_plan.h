@@ -23,9 +23,11 @@ struct zone_view {
     const char *node;
     json_t *addresses; /* the set of this node's */
     json_t *members;   /* {name: whether it is reachable} */
+    json_t *silent;    /* the set of unreachable members without a heartbeat */
     json_t *requests;  /* see request_plan.h */
     bool coordinates;  /* this node handles the names of namespaces, and cleans up */
     bool quorum, majority;
+    bool stale;  /* this node has started after a long absence, and has not met a majority since */
     bool stable; /* the other side of a partition has had time to pin its records, or to merge its objects */
 };
 
@@ -53,11 +55,14 @@ struct name_plan {
     enum name_outcome outcome;
     const char *namespace; /* that gets the name, borrowed from the requests; or NULL */
     json_t *addresses;     /* the set of those that this node wants there */
+    json_t *strangers;     /* the set of non-members whose markers are gone */
     int page;              /* of the index; -1: it is not listed */
 };
 #define name_plan_auto __attribute__((cleanup(name_plan_free)))
 
 struct name_plan name_plan(const struct zone_view *view, const struct name_state *state, json_t *index);
+/* Only removes a name from the index. */
+struct name_plan name_plan_unlist(const struct zone_view *view, const char *name, json_t *index);
 void name_plan_free(struct name_plan *plan);
 
 #endif

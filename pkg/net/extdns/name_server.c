@@ -151,7 +151,7 @@ int name_server_query(struct name_server *server, struct rrset *out, const char 
         return err_set(err, ERR_FORBIDDEN, "the name server answers a query with %s",
                        message_rcode_name(response));
     if (!ldns_pkt_aa(response))
-        return err_set(err, ERR_FORBIDDEN, "the name server is not authoritative for the name");
+        return err_set(err, ERR_NOT_FOUND, "the name server is not authoritative for the name");
     *out = wire_rrset(response, name, type);
     return 0;
 }

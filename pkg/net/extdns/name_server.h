@@ -18,6 +18,7 @@ struct name_server {
 /* Errors of both:
  *   ERR_UNAVAILABLE  no verified response came, so other requests would fail too
  *   ERR_FORBIDDEN    the server refuses this request
+ *   ERR_NOT_FOUND    the queried name is delegated to another server
  *   ERR_CONFLICT     a prerequisite of the update is not met
  * A name that does not exist has an empty RRset. */
 int name_server_query(struct name_server *server, struct rrset *out, const char *name, const char *type,

@@ -10,6 +10,7 @@
 #include <jansson.h>
 
 #define OWNER_TAG_SIZE 17
+#define TXT_TTL 60
 #define TXT_STRING_SIZE 256
 #define PUBLISHED_NAME_MAX 238 /* with it, the name of the markers has 253 characters at most */
 #define NAME_INDEX_PAGES 16

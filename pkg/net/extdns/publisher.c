@@ -89,7 +89,7 @@ static int check_settled(const struct publisher *p, const struct name_state *sta
     set_foreach (state->markers.records, data) {
         struct marker marker;
         if (marker_parse(&marker, data) && !marker.of_node && !client_settled_in(p->client, marker.holder))
-            return err_set(err, ERR_CONFLICT, "the namespace of %s is being merged", state->name);
+            return err_set(err, ERR_TIMEOUT, "the namespace of %s is being merged", state->name);
     }
     return 0;
 }
@@ -97,9 +97,9 @@ static int check_settled(const struct publisher *p, const struct name_state *sta
 static int apply(struct publisher *p, const struct name_plan *plan, const char *name, struct err *err)
 {
     int rc = name_server_update(&p->server, &plan->update, err);
-    p->updated |= rc != ERR_CONFLICT;
     if (rc)
         return rc;
+    json_object_update(p->strangers, plan->strangers);
     log_info("external-dns", "%s %s", plan->page < 0 ? "removed" : "updated", name);
     if (plan->page < 0)
         json_object_del(p->index, name);
@@ -128,6 +128,21 @@ static int attempt(struct publisher *p, json_t **result, const char *name, bool 
     return rc;
 }
 
+/* The markers of a delegated name cannot be read, so only its index entry can go. */
+static int unlist_delegated(struct publisher *p, json_t **result, const char *name, struct err *err)
+{
+    const struct zone_view *view = &p->view;
+    bool wanted = view->goal == ZONE_PUBLISH &&
+                  (set_has(view->requests, name) || zone_view_is_name_of(view, name, view->node));
+    if (wanted || !view->majority)
+        return ERR_FORBIDDEN;
+    name_plan_auto struct name_plan plan = name_plan_unlist(view, name, p->index);
+    int rc = apply(p, &plan, name, err);
+    if (!rc)
+        *result = status_record(name, &plan);
+    return rc;
+}
+
 int publisher_sync(struct publisher *p, json_t **result, const char *name, struct err *err)
 {
     bool claim_failed = false;
@@ -135,6 +150,8 @@ int publisher_sync(struct publisher *p, json_t **result, const char *name, struc
         published_name_is_valid(name) ? ERR_CONFLICT : err_set(err, ERR_FORBIDDEN, "the name is too long");
     for (int i = 0; i < ATTEMPTS_MAX && rc == ERR_CONFLICT; i++)
         rc = attempt(p, result, name, &claim_failed, err);
+    if (rc == ERR_NOT_FOUND)
+        rc = unlist_delegated(p, result, name, err);
     if (rc != ERR_FORBIDDEN)
         return rc;
     *result = status_record_failed(name, RECORD_REFUSED, err->message);

@@ -10,8 +10,9 @@ struct publisher {
     struct name_server server;
     struct zone_view view;
     struct client *client;
-    json_t *index; /* the caller frees it */
-    bool updated;  /* it has sent an update that a prerequisite did not stop */
+    /* The caller frees these: */
+    json_t *index;
+    json_t *strangers; /* collects those of the applied plans */
 };
 
 /* All fail with ERR_UNAVAILABLE and server.reason if the server or the zone cannot be used. */
@@ -21,7 +22,8 @@ int publisher_read_soa(struct publisher *p, struct rrset *out, struct err *err);
 int publisher_read_index(struct publisher *p, struct err *err);
 
 /* Reconciles a name, after the index was read. *result is a DNSZoneRecord, the caller's; it also reports a
- * refusal by the server. ERR_CONFLICT: it has to be tried again soon. */
+ * refusal by the server. It has to be tried again soon after ERR_CONFLICT (its records keep changing) and
+ * ERR_TIMEOUT (a merge has not ended). */
 int publisher_sync(struct publisher *p, json_t **result, const char *name, struct err *err);
 
 /* Adds the addresses that this cluster has published under a name to a set. */

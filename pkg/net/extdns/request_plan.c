@@ -116,12 +116,14 @@ void request_warn(json_t *warnings, const json_t *request, const char *reason, c
 }
 
 /* A name belongs to the zones with the longest domain that contains it. */
-static bool is_in_zone(const struct request_world *world, const char *name)
+static bool is_in_zone(const struct request_world *world, const char *name, bool among_ready)
 {
     const char *domain = dns_zone_domain(world->zone);
     for (size_t i = 0; i < json_array_size(world->zones); i++) {
-        const char *other = dns_zone_domain(json_array_get(world->zones, i));
-        if (strlen(other) > strlen(domain) && dns_name_is_within(name, other))
+        const json_t *zone = json_array_get(world->zones, i);
+        const char *other = dns_zone_domain(zone);
+        if (strlen(other) > strlen(domain) && dns_name_is_within(name, other) &&
+            (!among_ready || (!kube_deleting(zone) && !strcmp(kube_condition_status(zone, "Ready"), "True"))))
             return false;
     }
     return dns_name_is_within(name, domain);
@@ -140,8 +142,8 @@ static bool is_selected(const struct request_world *world, const char *namespace
     return selected;
 }
 
-/* taken: the set of names that the namespace has requested so far. NULL: it is not refused. */
-static const char *refusal_of(const struct request_world *world, const char *name, const json_t *taken)
+/* NULL: it is not refused. */
+static const char *refusal_of(const struct request_world *world, const char *name)
 {
     if (!published_name_is_valid(name))
         return "it is not a valid host name of at most 238 characters";
@@ -149,13 +151,11 @@ static const char *refusal_of(const struct request_world *world, const char *nam
         if (dns_name_is_within(name,
                                json_str_or_empty(json_array_get(world->zones, i), "spec", "clusterName")))
             return "the name is reserved for the cluster and its nodes";
-    if (!set_has(taken, name) && json_object_size(taken) >= NAMESPACE_NAMES_MAX)
-        return "the namespace has too many names in the zone";
     return NULL;
 }
 
 static void add_source(json_t *requests, const struct request_world *world, const json_t *source,
-                       json_t *taken, json_t *warnings)
+                       json_t *warnings)
 {
     json_t *hosts = json_at(source, "hosts"), *request = json_at(source, "request");
     const char *error = is_selected(world, json_str_or_empty(request, "namespace"))
@@ -164,14 +164,13 @@ static void add_source(json_t *requests, const struct request_world *world, cons
     const char *accepted = NULL;
     bool warned = false;
     set_foreach (hosts, name) {
-        if (!is_in_zone(world, name))
+        if (!is_in_zone(world, name, true))
             continue;
-        const char *refusal = error ?: refusal_of(world, name, taken);
+        const char *refusal = error ?: refusal_of(world, name);
         if (!refusal) {
             accepted = name;
-            set_add(taken, name);
             json_array_append(json_array_ensure(requests, name), request);
-        } else if (!warned) {
+        } else if (!warned && is_in_zone(world, name, false)) {
             warned = true;
             request_warn(warnings, request, "NotAllowed", name, refusal);
         }
@@ -183,7 +182,7 @@ static void add_source(json_t *requests, const struct request_world *world, cons
 
 json_t *request_plan(const struct request_world *world, json_t *warnings)
 {
-    json_auto_t *by_age = json_object(), *taken = json_object();
+    json_auto_t *by_age = json_object();
     json_t *requests = json_object();
     size_t count;
     for (size_t i = 0; i < json_array_size(world->sources); i++) {
@@ -191,26 +190,62 @@ json_t *request_plan(const struct request_world *world, json_t *warnings)
         json_object_set(by_age, json_str_or_empty(source, "order"), source);
     }
     mem_auto const char **keys = json_sorted_keys(by_age, &count);
-    for (size_t i = 0; i < count; i++) {
-        const json_t *source = json_object_get(by_age, keys[i]);
-        add_source(requests, world, source,
-                   json_object_ensure(taken, json_str_or_empty(source, "request", "namespace")), warnings);
-    }
+    for (size_t i = 0; i < count; i++)
+        add_source(requests, world, json_object_get(by_age, keys[i]), warnings);
     return requests;
+}
+
+void request_plan_cede(json_t *requests, const struct request_world *world, const json_t *published)
+{
+    json_auto_t *all = json_copy(requests);
+    set_foreach (all, name) {
+        if (!set_has(published, name) && !is_in_zone(world, name, false))
+            json_object_del(requests, name);
+    }
+}
+
+/* ---- limits ---- */
+
+enum precedence { PUBLISHED, WITH_ADDRESS, WITHOUT_ADDRESS, PRECEDENCES };
+
+static enum precedence precedence_of(const json_t *request, bool published)
+{
+    if (published)
+        return PUBLISHED;
+    return json_object_size(json_at(request, "addresses")) ? WITH_ADDRESS : WITHOUT_ADDRESS;
+}
+
+/* taken: {namespace: the set of its names}. Returns why the request is not added, or NULL. */
+static const char *admit(json_t *requests, json_t *taken, const char *name, json_t *request)
+{
+    json_t *own = json_object_ensure(taken, json_str_or_empty(request, "namespace"));
+    if (!set_has(own, name) && json_object_size(own) >= NAMESPACE_NAMES_MAX)
+        return "the namespace has too many names in the zone";
+    if (!set_has(requests, name) && json_object_size(requests) >= ZONE_NAMES_MAX)
+        return "the zone has too many names";
+    set_add(own, name);
+    json_array_append(json_array_ensure(requests, name), request);
+    return NULL;
 }
 
 void request_plan_limit(json_t *requests, const json_t *published, json_t *warnings)
 {
-    json_auto_t *all = json_copy(requests);
-    size_t count = 0;
-    set_foreach (all, name) {
-        count += set_has(published, name);
-    }
-    set_foreach (all, name) {
-        if (set_has(published, name) || count++ < ZONE_NAMES_MAX)
-            continue;
-        request_warn(warnings, json_array_get(json_object_get(all, name), 0), "NotAllowed", name,
-                     "the zone has too many names");
-        json_object_del(requests, name);
+    json_auto_t *all = json_copy(requests), *taken = json_object(), *warned = json_object();
+    json_object_clear(requests);
+    for (enum precedence turn = PUBLISHED; turn < PRECEDENCES; turn++) {
+        set_foreach (all, name) {
+            const json_t *list = json_object_get(all, name);
+            for (size_t i = 0; i < json_array_size(list); i++) {
+                json_t *request = json_array_get(list, i);
+                if (precedence_of(request, set_has(published, name)) != turn)
+                    continue;
+                const char *refusal = admit(requests, taken, name, request);
+                const char *uid = kube_uid(json_at(request, "object"));
+                if (!refusal || set_has(warned, uid))
+                    continue;
+                set_add(warned, uid);
+                request_warn(warnings, request, "NotAllowed", name, refusal);
+            }
+        }
     }
 }

@@ -27,7 +27,12 @@ struct request_world {
  * with a name that is refused. */
 json_t *request_plan(const struct request_world *world, json_t *warnings);
 
-/* Removes the names beyond ZONE_NAMES_MAX, with warnings. Those in the set `published` have precedence. */
+/* Removes the names that belong to a narrower DNSZone which is not ready, except those in the set
+ * `published`. */
+void request_plan_cede(json_t *requests, const struct request_world *world, const json_t *published);
+
+/* Removes the requests beyond both limits, with warnings. Names in the set `published` have precedence, and
+ * then requests with an address. */
 void request_plan_limit(json_t *requests, const json_t *published, json_t *warnings);
 
 void request_warn(json_t *warnings, const json_t *request, const char *reason, const char *name,

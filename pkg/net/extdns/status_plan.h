@@ -6,6 +6,7 @@
 #include "extdns/name_plan.h"
 
 #define RECORD_REFUSED "Refused"
+#define RECORD_CONFLICT "Conflict"
 
 /* DNSZoneRecords. */
 json_t *status_record(const char *name, const struct name_plan *plan);

@@ -28,13 +28,19 @@ struct zone_worker {
 
     json_t *members;
     int64_t started_us, members_changed_us;
+    json_t *flapping;            /* {member: [the first, the last time of a series of changes]} */
+    json_t *roster;              /* its records as last read; NULL: to be read */
+    json_t *heartbeats, *silent; /* see roster_silent */
 
     /* What the last pass has worked with. A result stays valid until one of the others changes. */
-    json_t *settings, *requests, *warnings, *soa;
-    json_t *results;  /* {name: DNSZoneRecord} */
-    json_t *index;    /* as last read, with the changes of this node; NULL: to be read */
-    bool unfinished;  /* the last pass has left names without a result */
-    json_t *recorded; /* the set of Events that were written for current warnings */
+    json_t *settings, *side, *requests, *warnings, *soa;
+    json_t *results;   /* {name: DNSZoneRecord} */
+    json_t *index;     /* as last read, with the changes of this node; NULL: to be read */
+    json_t *recheck;   /* the set of names whose result may be outdated, as a queue */
+    json_t *deferred;  /* the set of names that changed while nothing could be removed */
+    json_t *conflicts; /* {name: how many passes in a row have failed} */
+    bool unfinished;   /* the last pass has left work */
+    json_t *recorded;  /* the set of Events that were written for current warnings */
 
     int64_t check_us, retry_us;           /* when the server is asked next; the backoff after failures */
     int64_t search_us, search_backoff_us; /* the same for the lookup of unreachable members */
@@ -69,8 +75,8 @@ void zone_write_events(struct zone_worker *z, const json_t *warnings);
 int zone_remove_finalizer(const struct zone_worker *z, struct err *err);
 
 /* zone_sync.c */
-/* Gets a result for each name that has none. With check, it first drops all if the zone has changed. Fails as
- * publisher_sync does. */
+/* Gets a result for each name that has none, and then works on z->recheck. With check, it first queues all if
+ * the zone has changed. ERR_CONFLICT: a name still has no result. ERR_UNAVAILABLE: as in publisher.h. */
 int zone_sync(struct zone_worker *z, struct zone_pass *pass, bool check, struct err *err);
 /* Looks up the unreachable members, and returns whether there are any. */
 bool zone_find_members(const struct zone_worker *z, struct zone_pass *pass);

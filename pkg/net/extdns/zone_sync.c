@@ -2,11 +2,16 @@
 #include "extdns/zone_internal.h"
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "codec/json.h"
 #include "extdns/request_plan.h"
+#include "extdns/roster_plan.h"
 
 #define SLICE_US 3000000 /* then the cluster is read again, so that no plan rests on an old view of it */
+#define CONFLICT_PASSES_MAX 5
+#define HEARTBEATS_MISSED_MAX 3
+#define HEARTBEAT_MARGIN_S 30
 
 /* This node's own come first: other nodes may be looking for it. */
 static json_t *names_to_sync(const struct publisher *p)
@@ -24,37 +29,114 @@ static json_t *names_to_sync(const struct publisher *p)
     return names;
 }
 
+/* Fails only with ERR_UNAVAILABLE. A name that has to be tried again goes to the end of the queue. */
+static int sync_name(struct zone_worker *z, struct publisher *p, const char *name, struct err *err)
+{
+    json_t *result = NULL;
+    int rc = publisher_sync(p, &result, name, err);
+    if (rc == ERR_UNAVAILABLE)
+        return rc;
+    int64_t conflicts = json_int_or(0, z->conflicts, name) + (rc == ERR_CONFLICT);
+    if (conflicts == CONFLICT_PASSES_MAX)
+        result =
+            status_record_failed(name, RECORD_CONFLICT,
+                                 "the name's records keep differing from what the name server has answered");
+    json_object_del(z->recheck, name);
+    if (!result) {
+        json_set_int(z->conflicts, name, conflicts);
+        set_add(z->recheck, name);
+        return 0;
+    }
+    if (!p->view.stable && !set_has(z->results, name))
+        set_add(z->deferred, name);
+    json_object_del(z->conflicts, name);
+    json_object_set_new(z->results, name, result);
+    return 0;
+}
+
+static void keep_only(json_t *map, const json_t *names)
+{
+    json_auto_t *all = json_copy(map);
+    set_foreach (all, name) {
+        if (!set_has(names, name))
+            json_object_del(map, name);
+    }
+}
+
 static int sync_names(struct zone_worker *z, struct publisher *p, struct err *err)
 {
-    json_auto_t *names = names_to_sync(p);
+    json_auto_t *names = names_to_sync(p), *queue = json_object();
     int64_t until_us = p->view.goal == ZONE_PUBLISH ? clock_mono_us() + SLICE_US : INT64_MAX;
-    int unfinished = 0;
+    keep_only(z->results, names);
+    keep_only(z->recheck, names);
+    keep_only(z->conflicts, names);
     set_foreach (names, name) {
-        json_t *result = NULL;
-        if (set_has(z->results, name))
-            continue;
-        if (clock_mono_us() > until_us)
-            return err_set(err, ERR_CONFLICT, "more names are left");
-        int rc = publisher_sync(p, &result, name, err);
-        if (rc == ERR_UNAVAILABLE)
-            return rc;
-        if (rc)
-            unfinished = rc;
-        else
-            json_object_set_new(z->results, name, result);
+        if (!set_has(z->results, name))
+            set_add(queue, name);
     }
-    return unfinished;
+    json_object_update(queue, z->recheck);
+    set_foreach (queue, name) {
+        if (clock_mono_us() > until_us)
+            break;
+        if (sync_name(z, p, name, err))
+            return ERR_UNAVAILABLE;
+    }
+    return json_object_size(z->results) < json_object_size(names)
+               ? err_set(err, ERR_CONFLICT, "more names are left")
+               : 0;
 }
 
 static int check_zone(struct zone_worker *z, struct publisher *p, struct err *err)
 {
     rrset_auto struct rrset soa = {0};
     int rc = publisher_read_soa(p, &soa, err);
-    if (!rc && zone_remember(&z->soa, json_incref(soa.records))) {
-        json_object_clear(z->results);
+    bool changed = !rc && zone_remember(&z->soa, json_incref(soa.records));
+    if (changed) {
         zone_remember(&p->index, NULL);
+        zone_remember(&z->roster, NULL);
+    }
+    set_foreach (z->results, name) {
+        const char *state = json_str_or_empty(z->results, name, "state");
+        if (changed || !strcmp(state, RECORD_REFUSED) || !strcmp(state, RECORD_CONFLICT))
+            set_add(z->recheck, name);
     }
     return rc;
+}
+
+/* Completes the view with what the roster says. */
+static int read_roster(struct zone_worker *z, struct publisher *p, struct err *err)
+{
+    int64_t timeout_s =
+        HEARTBEATS_MISSED_MAX * json_int_or(0, z->zone, "spec", "intervalSeconds") + HEARTBEAT_MARGIN_S;
+    if (!z->roster) {
+        mem_auto char *name = roster_name(&p->view);
+        struct rrset roster = {0};
+        if (name_server_query(&p->server, &roster, name, "TXT", err) == ERR_UNAVAILABLE)
+            return ERR_UNAVAILABLE;
+        z->roster = roster.records;
+    }
+    if (zone_remember(&z->silent, roster_silent(&p->view, z->roster, z->heartbeats, clock_mono_us(),
+                                                timeout_s * 1000000)))
+        json_object_update(z->recheck, z->results);
+    p->view.silent = z->silent;
+    if (roster_excludes(&p->view, z->roster))
+        p->view.goal = ZONE_WITHDRAW;
+    return 0;
+}
+
+static int write_roster(struct zone_worker *z, struct publisher *p, bool renew, struct err *err)
+{
+    struct dns_update update =
+        roster_plan(&p->view, z->roster, p->strangers, renew, clock_wall_us() / 1000000);
+    if (!update.count)
+        return 0;
+    int rc = name_server_update(&p->server, &update, err);
+    dns_update_free(&update);
+    zone_remember(&z->roster, NULL);
+    if (!rc || rc == ERR_UNAVAILABLE)
+        return rc;
+    log_warn("external-dns", "DNSZone %s: cannot update the roster: %s", z->name, err->message);
+    return 0;
 }
 
 int zone_sync(struct zone_worker *z, struct zone_pass *pass, bool check, struct err *err)
@@ -71,18 +153,24 @@ int zone_sync(struct zone_worker *z, struct zone_pass *pass, bool check, struct 
     int rc = check ? check_zone(z, p, err) : 0;
     if (!rc && !p->index)
         rc = publisher_read_index(p, err);
+    if (!rc)
+        rc = read_roster(z, p, err);
     if (!rc) {
+        request_plan_cede(p->view.requests, &(struct request_world){.zone = z->zone, .zones = pass->zones},
+                          p->index);
         request_plan_limit(p->view.requests, p->index, pass->warnings);
         rc = sync_names(z, p, err);
     }
+    if (rc != ERR_UNAVAILABLE)
+        rc = write_roster(z, p, check, err) ?: rc;
     /* Another node may have listed a name just before it saw the deletion. */
     if (!rc && p->view.goal == ZONE_PURGE)
         rc = publisher_read_index(p, err);
     z->index = p->index;
-    if (rc == ERR_UNAVAILABLE)
+    if (rc == ERR_UNAVAILABLE) {
         zone_remember(&z->index, NULL);
-    if (p->updated) /* the next check repeats refused updates, although they have not changed the serial */
-        zone_remember(&z->soa, NULL);
+        json_object_clear(z->heartbeats); /* the others may not reach the server either */
+    }
     return rc;
 }
 

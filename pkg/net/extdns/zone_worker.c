@@ -8,20 +8,46 @@
 #include "client/partition.h"
 #include "codec/json.h"
 #include "extdns/request_plan.h"
+#include "object/dns_names.h"
 
 #include <sys/param.h>
 
 #define STABLE_US INT64_C(15000000) /* longer than a connection takes to time out on the other side */
+#define FLAPPING_US INT64_C(60000000)
+#define STALE_US INT64_C(3600000000)
 #define BACKOFF_MAX_US INT64_C(30000000)
 
 /* ---- the view ---- */
+
+/* A member that has been coming and going for FLAPPING_US no longer delays removals. */
+static void note_changes(struct zone_worker *z, json_t *members, int64_t now_us)
+{
+    json_auto_t *all = json_copy(members);
+    json_object_update(all, z->members);
+    set_foreach (all, name) {
+        if (json_equal(json_object_get(members, name), json_object_get(z->members, name)))
+            continue;
+        const json_t *series = json_object_get(z->flapping, name);
+        bool continues =
+            series && now_us < json_integer_value(json_array_get(series, 1)) + STABLE_US + ZONE_RETRY_US;
+        json_int_t first_us = continues ? json_integer_value(json_array_get(series, 0)) : now_us;
+        if (now_us < first_us + FLAPPING_US)
+            z->members_changed_us = now_us;
+        if (set_has(members, name))
+            json_object_set_new(z->flapping, name, json_pack("[II]", first_us, (json_int_t)now_us));
+        else
+            json_object_del(z->flapping, name);
+    }
+}
 
 static void observe_cluster(struct zone_worker *z, struct zone_view *view, int64_t now_us)
 {
     struct partition_view side;
     client_partition(z->client, NULL, &side);
-    if (zone_remember(&z->members, z->options->members(z->options->arg))) {
-        z->members_changed_us = z->search_us = now_us;
+    json_t *members = z->options->members(z->options->arg);
+    note_changes(z, members, now_us);
+    if (zone_remember(&z->members, members)) {
+        z->search_us = now_us;
         z->search_backoff_us = 0;
     }
     view->node = z->options->node_name;
@@ -29,6 +55,8 @@ static void observe_cluster(struct zone_worker *z, struct zone_view *view, int64
     view->members = z->members;
     view->quorum = side.quorum;
     view->majority = side.majority;
+    view->stale =
+        !side.majority && side.minority_since_us && side.minority_since_us < z->started_us - STALE_US;
     view->stable = json_object_size(z->members) < 2 || now_us >= z->members_changed_us + STABLE_US;
     /* A node that has just started may have old objects: it first looks for the others. */
     view->coordinates = client_owns(z->client, &extdns_zones, z->name, strlen(z->name)) &&
@@ -54,6 +82,19 @@ static void configure(const struct zone_worker *z, struct zone_pass *pass, bool 
     }
 }
 
+/* It changes when a DNSZone with a wider domain hands names over to this one. */
+static json_int_t published_by_wider_zones(const struct zone_pass *pass)
+{
+    const char *domain = pass->publisher.view.domain;
+    json_int_t count = 0;
+    for (size_t i = 0; i < json_array_size(pass->zones); i++) {
+        const json_t *zone = json_array_get(pass->zones, i);
+        if (strcmp(domain, dns_zone_domain(zone)) != 0 && dns_name_is_within(domain, dns_zone_domain(zone)))
+            count += json_int_or(0, zone, "status", "published");
+    }
+    return count;
+}
+
 /* Drops the results that rest on something that has changed. Returns whether anything has. */
 static bool invalidate(struct zone_worker *z, const struct zone_pass *pass)
 {
@@ -62,13 +103,19 @@ static bool invalidate(struct zone_worker *z, const struct zone_pass *pass)
     set_foreach (results, name) {
         const json_t *before = json_object_get(z->requests, name),
                      *now = json_object_get(view->requests, name);
-        if (before != now && !json_equal(before, now))
+        if ((before != now && !json_equal(before, now)) || (view->stable && set_has(z->deferred, name)))
             json_object_del(z->results, name);
     }
-    bool changed =
-        zone_remember(&z->settings, json_pack("[O s? O i bbbb]", json_at(z->zone, "spec"),
-                                              pass->has_key ? z->secret : NULL, view->members, view->goal,
-                                              view->coordinates, view->quorum, view->majority, view->stable));
+    if (view->stable)
+        json_object_clear(z->deferred);
+    bool changed = zone_remember(&z->settings,
+                                 json_pack("[O s? i b]", json_at(z->zone, "spec"),
+                                           pass->has_key ? z->secret : NULL, view->goal, view->coordinates));
+    if (changed)
+        json_object_clear(z->results);
+    changed |= zone_remember(&z->side,
+                             json_pack("[O bbb I]", view->members, view->quorum, view->majority, view->stable,
+                                       view->coordinates ? published_by_wider_zones(pass) : 0));
     if (changed) {
         zone_remember(&z->soa, NULL);
         z->check_us = z->retry_us = z->search_us = 0;
@@ -107,10 +154,9 @@ static void reconcile(struct zone_worker *z, struct zone_pass *pass)
         log_warn("external-dns", "DNSZone %s: %s", z->name, failure.message);
     z->retry_us = rc == ERR_UNAVAILABLE ? worker_backoff(z->retry_us, ZONE_RETRY_US, BACKOFF_MAX_US) : 0;
     z->unfinished = rc == ERR_CONFLICT || report(z, pass, rc ? failure.message : NULL, &err) == ERR_CONFLICT;
+    z->unfinished |= !rc && json_object_size(z->recheck);
     if (z->retry_us)
         z->check_us = clock_mono_us() + MIN(z->retry_us, interval_us);
-    else if (rc) /* a check would drop the results so far */
-        z->check_us = clock_mono_us() + ZONE_RETRY_US + interval_us;
     else if (check)
         z->check_us = clock_mono_us() + interval_us;
 }
@@ -121,6 +167,7 @@ static int64_t withdraw(struct zone_worker *z, struct zone_pass *pass)
     struct err err;
     if (z->secret) {
         configure(z, pass, true);
+        json_object_clear(z->results);
         zone_remember(&z->soa, NULL);
         if (zone_sync(z, pass, true, &err))
             log_warn("external-dns", "records of the deleted DNSZone %s may be left: %s", z->name,
@@ -163,12 +210,14 @@ static int64_t run(struct zone_worker *z, struct zone_pass *pass)
 static int64_t pass_once(void *arg)
 {
     struct zone_worker *z = arg;
-    struct zone_pass pass = {
-        .publisher = {.server = {.fd = -1, .stop_fd = z->worker.stop_fd}, .client = z->client},
-        .warnings = json_array()};
+    struct zone_pass pass = {.publisher = {.server = {.fd = -1, .stop_fd = z->worker.stop_fd},
+                                           .client = z->client,
+                                           .strangers = json_object()},
+                             .warnings = json_array()};
     int64_t due_us = z->done ? WORKER_NEVER : run(z, &pass);
     name_server_close(&pass.publisher.server);
     json_decref(pass.publisher.view.requests);
+    json_decref(pass.publisher.strangers);
     json_decref(pass.zones);
     json_decref(pass.warnings);
     return due_us == WORKER_NEVER ? WORKER_NEVER : due_us - clock_mono_us();
@@ -200,6 +249,11 @@ struct zone_worker *zone_worker_start(const struct extdns_options *options, cons
     z->addresses = public_addresses(options->addresses);
     z->started_us = clock_mono_us();
     z->results = json_object();
+    z->recheck = json_object();
+    z->deferred = json_object();
+    z->conflicts = json_object();
+    z->flapping = json_object();
+    z->heartbeats = json_object();
     worker_init(&z->worker, pass_once, z);
     worker_start(&z->worker, "dns-zone");
     return z;
@@ -209,8 +263,9 @@ void zone_worker_stop(struct zone_worker *z)
 {
     worker_stop(&z->worker);
     worker_free(&z->worker);
-    json_t *const values[] = {z->addresses, z->zone, z->members, z->settings, z->requests,
-                              z->warnings,  z->soa,  z->results, z->index,    z->recorded};
+    json_t *const values[] = {z->addresses, z->zone,     z->members,    z->settings, z->requests, z->warnings,
+                              z->soa,       z->results,  z->index,      z->recorded, z->recheck,  z->deferred,
+                              z->conflicts, z->flapping, z->heartbeats, z->side,     z->roster,   z->silent};
     for (size_t i = 0; i < sizeof(values) / sizeof(json_t *); i++)
         json_decref(values[i]);
     free(z->name);

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "extdns/name_plan.h"
+#include "extdns/roster_plan.h"
 
 #define ALL "{'a': true, 'b': true, 'c': true}"
 #define WITHOUT_C "{'a': true, 'b': true, 'c': false}"
@@ -177,6 +178,59 @@ static void test_a_nodes_record_goes_with_its_membership(void **state)
     run(renamed, "3");
 }
 
+static void test_a_stale_node_revives_nothing(void **state)
+{
+    (void)state;
+    struct zone_view stale = view_of("c", ONLY_C, WANTS("shop", 3) "," WANTS("shop", 9));
+    stale.stale = true;
+    run(stale, "");
+    run(view_of("a", WITHOUT_C, WANTS("shop", 1)), "1");
+    run(stale, "13");
+}
+
+static void update_roster(json_t *roster, struct zone_view view, json_t *strangers, int64_t wall_s)
+{
+    struct dns_update update = roster_plan(&view, roster, strangers, true, wall_s);
+    for (size_t i = 0; i < update.count; i++) {
+        if (update.steps[i].operation == DNS_ADD)
+            set_add(roster, update.steps[i].data);
+        else
+            json_object_del(roster, update.steps[i].data);
+    }
+    dns_update_free(&update);
+}
+
+static void test_pins_go_when_the_heartbeat_stops(void **state)
+{
+    (void)state;
+    struct zone_view a = view_of("a", WITHOUT_C, WANTS("shop", 1)),
+                     c = view_of("c", ONLY_C, WANTS("shop", 3));
+    json_t *roster = keep(json_object()), *seen = keep(json_object());
+    run(c, "3");
+    for (int now = 0; now < 10; now++) {
+        if (now <= 5)
+            update_roster(roster, c, NULL, now);
+        a.silent = keep(roster_silent(&a, roster, seen, now, 3));
+        run(a, now < 8 ? "13" : "1");
+    }
+    update_roster(roster, view_of("c", ALL, ""), NULL, 10);
+    assert_int_equal(json_object_size(roster), 0);
+}
+
+static void test_a_removed_node_is_excluded_until_it_joins_again(void **state)
+{
+    (void)state;
+    struct zone_view a = view_of("a", "{'a': true}", ""), c = view_of("c", ONLY_C, WANTS("shop", 3));
+    json_t *roster = keep(json_object());
+    run(c, "3");
+    name_plan_auto struct name_plan plan = name_plan(&a, &name, listed);
+    update_roster(roster, a, plan.strangers, 1);
+    update_roster(roster, c, NULL, 2);
+    assert_true(roster_excludes(&c, roster));
+    update_roster(roster, view_of("a", ALL, ""), NULL, 3);
+    assert_false(roster_excludes(&c, roster));
+}
+
 static void test_no_page_of_the_index_overflows(void **state)
 {
     (void)state;
@@ -199,6 +253,9 @@ static const struct CMUnitTest tests[] = {
     CASE(test_the_sides_of_a_partition_keep_each_others_records),
     CASE(test_two_majorities_by_the_witness_keep_each_others_records),
     CASE(test_a_nodes_record_goes_with_its_membership),
+    CASE(test_a_stale_node_revives_nothing),
+    CASE(test_pins_go_when_the_heartbeat_stops),
+    CASE(test_a_removed_node_is_excluded_until_it_joins_again),
     CASE(test_no_page_of_the_index_overflows),
 };
 UNIT_MAIN(tests)

@@ -26,8 +26,12 @@ static json_t *plan(const struct example *e, json_t *warnings)
            e->namespace ?: "shop", e->hosts, e->annotations ?: "", e->type ?: "LoadBalancer",
            e->balancer ?: "{'ip': '10.0.0.1'}");
     json_array_append_new(sources, request_source_of_service(NULL, service));
-    return request_plan(&(struct request_world){json_array_get(zones, 0), zones, namespaces, sources},
-                        warnings);
+    const struct request_world world = {json_array_get(zones, 0), zones, namespaces, sources};
+    json_auto_t *published = jq("{'live.sub.a.test': 0, '200.a.test': 0}");
+    json_t *requests = request_plan(&world, warnings);
+    request_plan_cede(requests, &world, published);
+    request_plan_limit(requests, published, warnings);
+    return requests;
 }
 
 static void test_names_and_warnings(void **state)
@@ -36,6 +40,7 @@ static void test_names_and_warnings(void **state)
     static const struct example examples[] = {
         {"WWW.a.test., *.a.test,a.test", .names = "'*.a.test', 'a.test', 'www.a.test'"},
         {"b.test,aa.test,x.sub.a.test", .names = ""},
+        {"live.sub.a.test", .names = "'live.sub.a.test'"},
         {"k.a.test", .warning = "reserved"},
         {"*.k.a.test,kk.a.test", .names = "'kk.a.test'", .warning = "reserved"},
         {"_katena.www.a.test,x.*.a.test," LONG_LABEL ".a.test", .warning = "not a valid host name"},
@@ -65,15 +70,19 @@ static void test_limits(void **state)
     json_auto_t *warnings = json_array(), *requests = plan(&(struct example){.hosts = hosts.data}, warnings);
     assert_int_equal(json_object_size(requests), NAMESPACE_NAMES_MAX);
     assert_int_equal(json_array_size(warnings), 1);
+    assert_true(set_has(requests, "200.a.test"));
 
-    for (int i = NAMESPACE_NAMES_MAX; i <= ZONE_NAMES_MAX; i++) {
+    json_object_clear(requests);
+    for (int i = 0; i <= ZONE_NAMES_MAX; i++) {
         mem_auto char *name = mem_printf("%d.a.test", i);
-        json_object_set(requests, name, json_object_get(requests, "0.a.test"));
+        json_object_set_new(requests, name,
+                            jq("[{'namespace': 'n%d', 'object': {}, 'addresses': {%s}}]", i,
+                               i == 5 ? "" : "'10.0.0.1': true"));
     }
     json_auto_t *published = jq("{'1000.a.test': 0}");
     request_plan_limit(requests, published, warnings);
     assert_int_equal(json_object_size(requests), ZONE_NAMES_MAX);
-    assert_false(set_has(requests, "999.a.test"));
+    assert_false(set_has(requests, "5.a.test"));
     assert_int_equal(json_array_size(warnings), 2);
 }
 
