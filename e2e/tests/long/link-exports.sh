@@ -80,10 +80,13 @@ gone 2 namespace/extra
 mk 2 create clusterrolebinding deployer --clusterrole=cluster-admin --serviceaccount=default:deployer
 custom() { mk 2 get clusterlinks.shop.example -n extra -o name | wc -l; }
 wait_equal 90 1 custom
+check_equal "$(mk 2 get clusterlinks -n extra -o name --cache-dir fresh)" clusterlink.shop.example/custom
 manifests "$till"
 wait_equal 60 0 custom
 check_equal "$(mk 2 get namespace extra -o 'jsonpath={.status.phase}')" Active
 mk 2 delete crd clusterlinks.shop.example
+forgotten() { ! mk 2 api-resources | grep shop.example; } # also by kubectl's cache
+wait_for 60 forgotten
 
 echo "only a proof deletes"
 manifests 'a: ['

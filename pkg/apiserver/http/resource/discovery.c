@@ -38,7 +38,8 @@ static const char **versions_of(const struct kind_set *kinds, const char *group,
 }
 
 /* All groups as the members of an object; "" is the core group. Clients take a name that several groups have
- * for that of the first, so the built-in ones come before those of custom resources. */
+ * for that of the first, so Kubernetes' groups come before those of custom resources. katena's own comes
+ * last: `accounts` has to mean a user's kind here if it does so on Kubernetes. */
 static json_t *groups_of(const struct kind_set *kinds)
 {
     const struct kind_set *sets[] = {kind_set_built_in(), kinds};
@@ -46,6 +47,8 @@ static json_t *groups_of(const struct kind_set *kinds)
     for (size_t s = 0; s < 2; s++)
         for (size_t i = 0; i < kind_set_count(sets[s]); i++)
             json_object_set_new(groups, kind_set_at(sets[s], i)->group, json_true());
+    json_object_del(groups, "katena.io");
+    json_object_set_new(groups, "katena.io", json_true());
     return groups;
 }
 
