@@ -420,15 +420,25 @@ static void test_a_runtime_that_restarts_fails_no_probe(void **state)
     wait_for_sandboxes("steady", 0);
 }
 
+static int try_stop_sandboxes(const char *name, struct err *err)
+{
+    int rc = 0;
+    Cri__ListPodSandboxResponse *list = NULL;
+    assert_int_equal(fixture.rt->ops->list_sandboxes(fixture.rt, &list, err), 0);
+    for (size_t i = 0; !rc && i < list->n_items; i++)
+        if (!strcmp(list->items[i]->metadata->name, name))
+            rc = fixture.rt->ops->stop_sandbox(fixture.rt, list->items[i]->id, err);
+    cri_free(list);
+    return rc;
+}
+
+/* The kubelet sees the containers exit and stops the sandbox too. One of two concurrent stops may fail. */
 static void stop_sandboxes(const char *name)
 {
     struct err err;
-    Cri__ListPodSandboxResponse *list = NULL;
-    assert_int_equal(fixture.rt->ops->list_sandboxes(fixture.rt, &list, &err), 0);
-    for (size_t i = 0; i < list->n_items; i++)
-        if (!strcmp(list->items[i]->metadata->name, name))
-            assert_int_equal(fixture.rt->ops->stop_sandbox(fixture.rt, list->items[i]->id, &err), 0);
-    cri_free(list);
+    for (int tries = 1; try_stop_sandboxes(name, &err); tries++)
+        if (tries == 10)
+            fail_msg("%s", err.message);
 }
 
 static atomic_bool all_is_final;
