@@ -2,7 +2,7 @@
 . "$ROOT/e2e/paper.sh"
 . "$ROOT/e2e/billing.sh"
 trap members_finish EXIT
-tests=$(dirname "$KATENA")/test
+tests=$ROOT/build/test
 "$tests/unit_billing_payments"
 "$tests/unit_billing_histories" >histories
 member_start 1
