@@ -14,6 +14,7 @@ echo "usage grows on an idle chain"
 wait_for 60 holds '.rows[0].cpuHours >= 555' as ann
 check_contains "$(mkatena 1 usage)" "Usage from 20"
 check_lacks "$(cat /proc/"$(member_pid 1)"/task/*/comm)" billing
+check_fails "requires permission" as bob
 check_fails "by: must be" as ann --by node
 check_fails "--from:" as ann --from soon
 check_fails "no usage is known" as ann --to 2001-01-01
@@ -41,6 +42,8 @@ check_fails "has run dry" shop run more --image=web
 check_fails "has run dry" shop create deployment more --image=web
 check_fails "has run dry" shop scale deployment web --replicas=2
 check_fails "has run dry" shop set resources deployment web --requests=cpu=2
+check_fails "has run dry" shop patch deployment web -p '{"spec": {"template": {"spec": {"containers": [
+    {"name": "c", "resources": {"requests": null, "limits": {"cpu": 2}}}]}}}}'
 shop set image deployment/web c=web:2 --dry-run=server
 shop delete pods --all --force
 wait_contains 60 web- shop get pods
@@ -69,5 +72,7 @@ jq '.rows[0].charged -= 1' bill.json >edited.json
 check_fails "the field rows" mkatena 2 usage --verify edited.json
 mk 1 patch "$(mk 1 get statements -o name | tail -1)" --type json -p '[{"op": "add", "path": "/rows/0/namespace", "value": "other"}]'
 check_fails "the field rows does not match the blocks" mkatena 1 usage --verify
+mk 1 patch "$(mk 1 get statements -o name | sed 1q)" --type merge -p '{"previous": "00"}'
+check_fails "an older one was deleted" mkatena 1 usage --verify
 mk 1 patch account farm-a --subresource status --type merge -p '{"status": {"balance": 5}}'
 check_fails "Account farm-a: the field balance" mkatena 1 usage --verify

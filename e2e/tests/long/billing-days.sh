@@ -69,5 +69,15 @@ echo "their number is limited"
 member_end 1 TERM
 set_day 420
 member_start 1
+wait_contains 120 "more than 31 days" any get pricelist default -o json
+any annotate pricelist default "katena.io/confirmed-time=$(date -u -d '420 days' +%FT%TZ)"
 paid_until_day 420
 wait_for 60 holds '.items | length == 400' any get statements
+
+echo "turning billing off waives a gap, and ends the hold"
+member_end 1 TERM
+set_day 460
+member_start 1
+any delete pricelist default
+wait_for 60 test ! -e "$(member_dir 1)/chain/hold"
+holds '.items[-1] | .closed and (.to | fromdate) < now + 421 * 86400' any get statements

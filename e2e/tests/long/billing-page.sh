@@ -15,6 +15,7 @@ holds '.rows[0].charged > 0' mkatena 2 usage --prices draft
 member_end 1 TERM
 member_start 1
 wait_for 60 mkatena 1 upgrade finish
+mk 1 -n shop create job paused --image=web --dry-run=client -o json | jq '.spec.suspend = true' | mk 1 create -f -
 mk 1 create -f prices.yaml
 account farm-a 1 Refuse | mk 1 create -f -
 account farm-b 50 | mk 1 create -f -
@@ -29,6 +30,7 @@ wait_for 60 holds '.status | .paid > 0 and .balance < 0' mk 1 get account farm-a
 echo "what else a dry account refuses"
 shop() { mk 1 -n shop "$@"; }
 shop create rolebinding ann --clusterrole=admin --user=ann
+check_fails "has run dry" shop patch job paused -p '{"spec": {"suspend": false}}'
 check_fails "has run dry" shop create job once --image=web
 check_fails "has run dry" shop patch "$(shop get pods -o name)" --subresource resize \
     -p '{"spec": {"containers": [{"name": "c", "resources": {"requests": {"cpu": 2}}}]}}'

@@ -90,10 +90,25 @@ int admission_funds(struct api_call *call, json_t *object)
                  : 0;
 }
 
-static bool requests_grow(const json_t *spec, const json_t *old)
+/* In a template, requests have not been defaulted from limits yet. The caller's. */
+static json_t *with_default_requests(const json_t *spec)
 {
-    return pod_resources_total(spec, "requests", "cpu") > pod_resources_total(old, "requests", "cpu") ||
-           pod_resources_total(spec, "requests", "memory") > pod_resources_total(old, "requests", "memory");
+    json_t *copy = json_deep_copy(spec),
+           *lists[] = {json_at(copy, "containers"), json_at(copy, "initContainers")};
+    for (size_t k = 0; k < 2; k++)
+        for (size_t i = 0; i < json_array_size(lists[k]); i++) {
+            json_t *resources = json_object_ensure(json_array_get(lists[k], i), "resources");
+            json_object_update_missing(json_object_ensure(resources, "requests"),
+                                       json_at(resources, "limits"));
+        }
+    return copy;
+}
+
+static bool requests_grow(const json_t *spec, const json_t *old_spec)
+{
+    json_auto_t *now = with_default_requests(spec), *old = with_default_requests(old_spec);
+    return pod_resources_total(now, "requests", "cpu") > pod_resources_total(old, "requests", "cpu") ||
+           pod_resources_total(now, "requests", "memory") > pod_resources_total(old, "requests", "memory");
 }
 
 static bool count_grows(const json_t *object, const json_t *old, const char *field)
@@ -116,10 +131,11 @@ int admission_funds_pod(struct api_call *call, json_t *pod)
 int admission_funds_workload(struct api_call *call, json_t *object)
 {
     const json_t *old = call->admission.old, *template = kind_pod_template(call->kind, object);
-    if (!template || is_by_controller(call))
+    if (!template || is_by_controller(call) || !refusing_owner(call))
         return 0;
     bool grows =
-        !old || count_grows(object, old, "replicas") || count_grows(object, old, "parallelism") ||
+        !old || (json_bool_at(old, "spec", "suspend") && !json_bool_at(object, "spec", "suspend")) ||
+        count_grows(object, old, "replicas") || count_grows(object, old, "parallelism") ||
         requests_grow(json_at(template, "spec"), json_at(kind_pod_template(call->kind, old), "spec"));
     return grows ? admission_funds(call, object) : 0;
 }

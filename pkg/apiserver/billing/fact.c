@@ -51,8 +51,9 @@ json_t *fact_of_claim(const char *namespace, const struct tx_claim *claim)
 
 /* After a power failure, the runtime reports the time of the next boot as the end, with the reason Unknown.
  */
-static void add_run(json_t *fact, const json_t *state)
+static void add_run(json_t *fact, const json_t *container)
 {
+    const json_t *state = json_at(container, json_at(container, "state", "waiting") ? "lastState" : "state");
     const json_t *run = json_at(state, "running") ?: json_at(state, "terminated");
     int64_t from = billing_seconds(json_at(run, "startedAt"));
     int64_t until = json_at(state, "running") ? TIMEFMT_LAST_S : billing_seconds(json_at(run, "finishedAt"));
@@ -73,7 +74,7 @@ static json_t *of_pod(const json_t *pod)
                                           : json_pack("{sb}", "ended", true);
     json_set_int(fact, "created", kube_created(pod) / 1000000);
     for (size_t i = 0; i < json_array_size(statuses); i++)
-        add_run(fact, json_at(json_array_get(statuses, i), "state"));
+        add_run(fact, json_array_get(statuses, i));
     /* A kubelet always gives a reason, and the node controller never does. */
     bool lost = claim.node && !strcmp(json_str_or_empty(ready, "status"), "False") &&
                 !*json_str_or_empty(ready, "reason");

@@ -35,6 +35,13 @@ static const json_t *node_of(const struct meter *meter, const json_t *holding)
     return json_object_get(meter->facts[FACT_NODE], json_str_or_empty(holding, "node"));
 }
 
+/* A volume keeps its data on a node that is down, but a pod may not be running there. */
+static bool is_charged(const struct meter *meter, const json_t *holding)
+{
+    const json_t *node = node_of(meter, holding);
+    return json_at(holding, "storage") || (node && !json_bool_at(node, "down") && !json_at(holding, "lost"));
+}
+
 static struct tally_key key_of(const struct meter *meter, const json_t *holding)
 {
     const char *name = json_str_or_empty(holding, "namespace");
@@ -98,7 +105,7 @@ static json_t *join_breaches(const struct meter *meter)
 /* The hourly price of a pod whose node served in a breach of its namespace; otherwise 0. */
 static int64_t refundable(const struct meter *meter, const json_t *breach, const json_t *pod)
 {
-    if (!json_at(breach, "nodes", json_str_or_empty(pod, "node")) || !node_of(meter, pod))
+    if (!json_at(breach, "nodes", json_str_or_empty(pod, "node")) || !is_charged(meter, pod))
         return 0;
     return (int64_t)(cost_of(meter, pod, 3600) / PRICE_EXACT_UNIT);
 }
@@ -140,12 +147,10 @@ static int64_t advance(const struct meter *meter, json_t *holding, int64_t until
     return seconds;
 }
 
-/* A volume keeps its data on a node that is down, but a pod may not be running there. */
 static void accrue(struct meter *meter, json_t *holding)
 {
-    const json_t *node = node_of(meter, holding);
     int64_t seconds = advance(meter, holding, meter->now_s);
-    if (json_at(holding, "storage") || (node && !json_bool_at(node, "down") && !json_at(holding, "lost")))
+    if (is_charged(meter, holding))
         charge(meter, holding, seconds);
 }
 
@@ -177,17 +182,17 @@ static void set_time(struct meter *meter, int64_t time_s)
 /* ---- changes ---- */
 
 /* How long a pod ran since it was lost, according to the first change that shows it. */
-static int64_t seconds_while_lost(int64_t lost_s, const struct meter_change *change)
+static int64_t seconds_while_lost(int64_t lost_s, int64_t made_s, const struct meter_change *change)
 {
     if (!change->fact)
-        return MIN(change->accepted_s, change->time_s) - lost_s;
+        return change->accepted_s ? made_s - lost_s : 0;
     int64_t from_s = json_int_or(0, change->fact, "ranFrom"),
             until_s = json_int_or(0, change->fact, "ranUntil");
     int64_t reported_s = json_int_or(0, change->fact, "readyChanged");
     /* After clocks were set back, the chain's time is ahead of the times in objects. */
     if (!change->accepted_s && reported_s > lost_s)
         until_s = MIN(until_s, reported_s);
-    return MIN(until_s, change->time_s) - MAX(from_s, lost_s);
+    return MIN(until_s, made_s) - MAX(from_s, lost_s);
 }
 
 /* Charges the version that a change replaces. Returns the time from which the new one counts. */
@@ -204,10 +209,12 @@ static int64_t close_holding(struct meter *meter, const struct meter_change *cha
     }
     if (!old)
         return MAX(made_s, json_int_or(0, change->fact, "created"));
-    if (lost_s && !json_at(change->fact, "lost"))
-        charge(meter, old, seconds_while_lost(lost_s, change));
-    else
-        accrue(meter, old);
+    if (lost_s && !json_at(change->fact, "lost")) {
+        charge(meter, old, seconds_while_lost(lost_s, made_s, change));
+        return MAX(made_s, lost_s);
+    }
+
+    accrue(meter, old);
     return meter->now_s;
 }
 

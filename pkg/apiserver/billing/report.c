@@ -111,6 +111,19 @@ static bool sees_namespace(const struct report *report, const struct tally_key *
     return namespace && !strcmp(kube_uid(namespace), key->uid);
 }
 
+/* A scan is costly, so a user who would see no row cannot start one. */
+static bool sees_anything(const struct report *report)
+{
+    json_auto_t *namespaces = billing_names(report->sight.server, &kube_namespaces);
+    json_auto_t *accounts = billing_names(report->sight.server, &billing_accounts);
+    bool sees = sees_owner(report, "");
+    for (size_t i = 0; !sees && i < json_array_size(namespaces); i++)
+        sees = may(report, "list", &kube_pods, json_string_value(json_array_get(namespaces, i)), "");
+    for (size_t i = 0; !sees && i < json_array_size(accounts); i++)
+        sees = sees_owner(report, json_string_value(json_array_get(accounts, i)));
+    return sees;
+}
+
 /* namespace NULL: a line for all namespaces of the owner. */
 static json_t *ensure_line(json_t *lines, const char *namespace, const char *owner)
 {
@@ -174,6 +187,10 @@ int billing_report(struct api_server *server, const struct report_query *query, 
     __attribute__((cleanup(report_free))) struct report report = {.sight = {server, query->user},
                                                                   .query = query};
     json_auto_t *prices = NULL;
+    if (!sees_anything(&report))
+        return err_set(
+            err, ERR_FORBIDDEN,
+            "seeing usage requires permission to list the pods of a namespace, or to get an Account");
     if (*query->prices && !may(&report, "get", &kube_price_lists, "", query->prices))
         return err_set(err, ERR_FORBIDDEN, "prices: you have no permission to get the PriceList %s",
                        query->prices);

@@ -17,6 +17,7 @@
 
 #include <sodium.h>
 
+#define KUBELET_PREFIX "system:node:"
 #define SECOND_US 1000000
 #define REPLAY_DELAY_S 5 /* an unchanged replay can only be recognised by its age */
 #define STACK_BYTES_MAX ((size_t)128 << 20)
@@ -157,6 +158,10 @@ static int undo_output(struct scan *scan, const struct history_entry *entry, siz
     json_t *before = fact_of(kind, object), *after = json_object_get(scan->facts[kind], name);
     if (time_s < scan->period.to_s) {
         struct meter_change change = {kind, name, after, time_s, accepted_s(scan, entry->tx, time_s)};
+        /* Anybody can remove the pod of a dead node. Only its kubelet shows that it ran until then. */
+        if (!after && json_at(before, "lost") &&
+            strncmp(entry->tx->user, KUBELET_PREFIX, strlen(KUBELET_PREFIX)) != 0)
+            change.accepted_s = 0;
         if (before != after && !json_equal(before, after))
             push(scan, &change);
         if (kind == FACT_POD && output->op == TX_OUTPUT_DELETE)

@@ -2,6 +2,7 @@
 #include "billing/settle.h"
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "billing/fact.h"
 #include "billing/objects.h"
 #include "billing/scan.h"
@@ -10,6 +11,10 @@
 #include "codec/json.h"
 #include "context/partition.h"
 #include "controller/condition.h"
+
+#define GAP_MAX_S (INT64_C(31) * 86400)
+#define CONFIRMED_TIME "katena.io/confirmed-time"
+#define SKEW_MAX_S 60
 
 static int fail_not_final(struct err *err)
 {
@@ -68,12 +73,26 @@ static int delete_oldest(const struct settlement *s, struct err *err)
     return rc;
 }
 
-static int write_step(struct settlement *s, const struct settle_step *step, struct err *err)
+/* Shortens a step that has too many changes. */
+static int scan_step(const struct settlement *s, struct settle_step *step, struct tally *usage,
+                     json_t **up_to, struct err *err)
+{
+    for (;;) {
+        int rc = scan_period(s->server, step->period, NULL, usage, up_to, err);
+        int64_t half_s = (step->period.to_s - step->period.from_s) / 2;
+        if (rc != ERR_TOO_LARGE || !half_s)
+            return rc;
+        step->period.to_s -= half_s;
+        step->closes = false;
+    }
+}
+
+static int write_step(struct settlement *s, struct settle_step *step, struct err *err)
 {
     tally_auto struct tally usage = {0};
     json_auto_t *up_to = NULL, *next = NULL;
     json_t *written = NULL;
-    int rc = scan_period(s->server, step->period, NULL, &usage, &up_to, err)
+    int rc = scan_step(s, step, &usage, &up_to, err)
                  ?: statement_advance(&next, s->newest, step, &usage, up_to, err);
     if (!rc)
         rc = *kube_uid(next) ? client_update(s->client, &billing_statements, NULL, next, &written, err)
@@ -85,14 +104,30 @@ static int write_step(struct settlement *s, const struct settle_step *step, stru
     return delete_oldest(s, err);
 }
 
-int settle_pay(struct settlement *s, int64_t *wait_s, struct err *err)
+/* A wrong clock must not charge years, and push all real Statements out. */
+static int check_clock(const struct settle_input *in, int64_t paid_s, struct err *err)
+{
+    int64_t confirmed_s = kube_time(kube_annotation(in->prices, CONFIRMED_TIME) ?: "") / 1000000;
+    if (paid_s > in->now_s + SKEW_MAX_S)
+        return err_set(err, ERR_UNAVAILABLE,
+                       "the clock is behind the last payment; payments resume when it has caught up");
+    if (in->newest && in->now_s - paid_s > GAP_MAX_S && in->now_s - confirmed_s > GAP_MAX_S)
+        return err_set(
+            err, ERR_TOO_LARGE,
+            "more than 31 days are unpaid. If the clock is right, annotate the PriceList with " CONFIRMED_TIME
+            " and the present time to charge them, or delete it to waive them");
+    return 0;
+}
+
+static int pay(struct settlement *s, int64_t *wait_s, struct err *err)
 {
     struct settle_input in = {.prices = s->prices, .newest = s->newest, .now_s = scan_times(s->server).now_s};
     bool partial;
     int rc = s->prices ? 0 : closing_time(s->server, &in.now_s, err);
     const struct period unpaid = settle_next(&in).period;
     *wait_s = unpaid.to_s - in.now_s;
-    if (rc || *wait_s > 0 || (rc = scan_history_start(s->server, &in.history_s, &partial, err)))
+    if (rc || (rc = check_clock(&in, unpaid.from_s, err)) || *wait_s > 0 ||
+        (rc = scan_history_start(s->server, &in.history_s, &partial, err)))
         return rc;
     if (partial && in.history_s > unpaid.from_s)
         return err_set(err, ERR_UNAVAILABLE,
@@ -100,6 +135,20 @@ int settle_pay(struct settlement *s, int64_t *wait_s, struct err *err)
     struct settle_step step = settle_next(&in);
     *wait_s = step.period.to_s - in.now_s;
     return *wait_s > 0 ? 0 : await_end(s, step.period.to_s, err) ?: write_step(s, &step, err);
+}
+
+/* Turning billing off has to end the hold on pruning, so it waives what can never be paid. */
+int settle_pay(struct settlement *s, int64_t *wait_s, struct err *err)
+{
+    int rc = pay(s, wait_s, err);
+    if (rc != ERR_TOO_LARGE || s->prices)
+        return rc;
+    int64_t paid_s = statement_period(s->newest).to_s;
+    json_auto_t *closed = json_copy(s->newest);
+    json_object_set_new(closed, "closed", json_true());
+    log_warn("billing", "the last %lld s are not charged: %s",
+             (long long)(scan_times(s->server).now_s - paid_s), err->message);
+    return client_update(s->client, &billing_statements, NULL, closed, NULL, err);
 }
 
 int settle_accounts(const struct settlement *s, struct err *err)

@@ -65,8 +65,8 @@ static json_t *digest_of(const json_t *statement)
 {
     struct period period = statement_period(statement);
     json_auto_t *content = json_pack(
-        "[I, I, I, I, s, s, o, o]", (json_int_t)period.from_s, (json_int_t)period.to_s,
-        (json_int_t)json_int_or(0, statement, "missingSeconds"),
+        "[b, I, I, I, I, s, s, o, o]", json_bool_at(statement, "closed"), (json_int_t)period.from_s,
+        (json_int_t)period.to_s, (json_int_t)json_int_or(0, statement, "missingSeconds"),
         (json_int_t)json_int_or(0, statement, "upTo", "height"), json_str_or_empty(statement, "upTo", "hash"),
         json_str_or_empty(statement, "previous"), sum_rows(json_at(statement, "rows"), NULL, SIZE_MAX),
         sum_rows(json_at(statement, "totals"), NULL, SIZE_MAX));

@@ -51,6 +51,8 @@ static int check_statements(struct verification *v, struct err *err)
     for (size_t i = 0; !rc && i < json_array_size(names); i++) {
         json_t *statement =
             billing_get(v->server, &billing_statements, json_string_value(json_array_get(names, i)));
+        if (!i && json_at(statement, "previous") && json_array_size(names) < STATEMENTS_KEPT)
+            note(v, statement, "previous", "any Statement: an older one was deleted");
         rc = statement ? check_statement(v, statement, previous, err) : 0;
         json_decref(previous);
         previous = statement;

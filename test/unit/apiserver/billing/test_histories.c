@@ -16,7 +16,7 @@ static const char *const names[] = {"a", "b", "c", "d", "e"};
 struct pod {
     int namespace, node;
     int64_t cpu, memory;
-    bool runs, in_chain;
+    bool runs;
     int64_t began, ended; /* during the partition; 0: it did not */
     int64_t unseen_s;     /* for which it ran there */
 };
@@ -63,7 +63,7 @@ static void pass_second(struct world *w)
             owe(w, p->namespace, p->node, rate_of(w, p));
         else if (p->runs && !w->dead)
             p->unseen_s++;
-        if (p->in_chain && p->namespace == 0 && p->node == 1)
+        if (p->runs && p->node != w->away && p->namespace == 0 && p->node == 1)
             sum += hourly[i] = rate_of(w, p) / 1000 / GIB;
     }
     for (int i = 0; sum && i < PODS; i++)
@@ -112,7 +112,6 @@ static void end_pod(struct world *w, struct pod *p)
         p->ended = w->now;
         return;
     }
-    p->in_chain = false;
     put_pod(w, p, NULL);
 }
 
@@ -132,7 +131,6 @@ static void change_pod(struct world *w, struct pod *p)
                       .cpu = draw(w, 64000),
                       .memory = INT64_C(511) * draw(w, 1 << 30),
                       .runs = true,
-                      .in_chain = !away,
                       .began = away ? w->now : 0};
     if (!away)
         put_pod(w, p, object_of(p));
@@ -161,7 +159,6 @@ static void merge_pod(struct world *w, struct pod *p)
     owe(w, p->namespace, p->node, rate_of(w, p) * p->unseen_s);
     hidden_pods += p->began && p->ended;
     p->began = p->ended = p->unseen_s = 0;
-    p->in_chain = p->runs;
 }
 
 /* The node may be ready before or after its pods are merged. */
@@ -227,6 +224,7 @@ static void compare(const struct world *w, unsigned seed)
         json_auto_t *account = books_account(&w->books, names[owner], 0);
         int64_t paid = 0, earned = 0;
         for (int other = 0; other < PARTIES; other++) {
+            assert_true(payment(w, owner, other) >= 0);
             paid += payment(w, owner, other);
             earned += payment(w, other, owner);
         }

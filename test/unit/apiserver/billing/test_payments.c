@@ -88,6 +88,18 @@ static void test_a_power_failure_is_free(void **state)
     assert_int_equal(status_at(&b, 50, "paid"), 120);
 }
 
+static void test_each_replayed_step_of_a_lost_pod_counts(void **state)
+{
+    (void)state;
+    books_auto struct books b = {0};
+    begin(&b, "50s");
+    put(&b, 10, FACT_POD, "web", lost_at(pod_on("shop", "barn", 1000, 0), 10));
+    put(&b, 90, FACT_POD, "web", running_since(pod_on("shop", "barn", 1000, 0), 0))->accepted_s = T0 + 15;
+    put(&b, 90, FACT_POD, "web", running_since(pod_on("shop", "barn", 2000, 0), 20))->accepted_s = T0 + 20;
+    put(&b, 90, FACT_POD, "web", NULL)->accepted_s = T0 + 30;
+    assert_int_equal(status_at(&b, 100, "paid"), 20 * 12 + 10 * 24);
+}
+
 static void test_init_containers_count_and_unbound_pods_do_not(void **state)
 {
     (void)state;
@@ -213,6 +225,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_funds_are_promised_only_once),
     cmocka_unit_test(test_a_shutdown_is_settled),
     cmocka_unit_test(test_a_power_failure_is_free),
+    cmocka_unit_test(test_each_replayed_step_of_a_lost_pod_counts),
     cmocka_unit_test(test_init_containers_count_and_unbound_pods_do_not),
     cmocka_unit_test(test_breaches_cannot_be_turned_into_income),
     cmocka_unit_test(test_edits_are_found),
