@@ -11,7 +11,7 @@ k() { nk_inside "${AT:-1}" "$@"; }
 client_of() { "$@" | cut -d' ' -f1; }
 fetch_at() { in_net "$1" "${FETCH[@]}" "${@:2}"; }
 {
-    service web web '.spec |= . + {type: "NodePort", ipFamilyPolicy: "RequireDualStack",
+    service web web '.spec |= . + {type: "NodePort", externalIPs: ["10.98.0.1"], ipFamilyPolicy: "RequireDualStack",
         ports: [.ports[0] + {nodePort: 30080}, {name: "udp", protocol: "UDP", port: 81, targetPort: 8081, nodePort: 30081}]}'
     service pool web '.spec += {type: "LoadBalancer", loadBalancerIP: "10.99.0.105", loadBalancerSourceRanges: ["10.99.0.254/32"]}'
     workload web '.spec.template.spec.nodeSelector["kubernetes.io/hostname"] = "node3"'
@@ -26,7 +26,8 @@ address=$(cluster_ip web)
 idle_time_passes() { fetch_at 1 "$(cluster_ip timer)" && falls_asleep deploy/timer; }
 
 echo "each path wakes it, and the pod sees the client"
-for pair in 10.99.0.1:30080=10.99.0.254 '[fd00:99::2]:30080=fd00:99::fe' 10.99.0.105=10.99.0.254; do
+ip route add 10.98.0.1 via 10.99.0.2
+for pair in 10.98.0.1=10.99.0.254 10.99.0.1:30080=10.99.0.254 '[fd00:99::2]:30080=fd00:99::fe' 10.99.0.105=10.99.0.254; do
     falls_asleep deploy/web
     check_equal "$(client_of fetch "${pair%=*}")" "${pair#*=}"
 done
@@ -83,6 +84,12 @@ idle_time_passes
 kill "$denied"
 check_equal "$(<denied)" ""
 k delete networkpolicy web
+
+echo "the queue's rule is restored with the others"
+falls_asleep deploy/web
+in_net 2 nft flush ruleset
+wait_contains 120 "chain hold" in_net 2 nft list chains ip
+fetch 10.99.0.2:30080
 
 echo "a restarted node wakes it"
 falls_asleep deploy/web
