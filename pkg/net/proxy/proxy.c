@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/thread.h"
 #include "client/kube.h"
+#include "codec/json.h"
 #include "helpers/network.h"
 #include "proxy/kernel.h"
 #include "proxy/nft.h"
@@ -114,6 +115,16 @@ static bool is_ignored(const struct proxy *p, const struct source *source)
     return p->options.leaves_services && (source == &p->sources[SERVICES] || source == &p->sources[SLICES]);
 }
 
+/* Whether connections may be waiting for the endpoints of this slice. The lock is held. */
+static bool is_awaited(const struct proxy *p, const json_t *slice)
+{
+    char key[KUBE_KEY_MAX];
+    kube_key(key, slice);
+    const json_t *service =
+        json_at(p->on_demand, "services", json_str_or_empty(p->model.slice_services, key));
+    return service && !json_bool_at(service, "ready");
+}
+
 static void object_event(void *arg, enum client_event event, const json_t *object)
 {
     const struct source *source = arg;
@@ -126,7 +137,7 @@ static void object_event(void *arg, enum client_event event, const json_t *objec
         p->synced++;
         pthread_cond_signal(&p->wake);
     } else if (!is_ignored(p, source) && source->note(&p->model, object, gone)) {
-        changed(p, COALESCE_US);
+        changed(p, source == &p->sources[SLICES] && is_awaited(p, object) ? 0 : COALESCE_US);
     }
     pthread_mutex_unlock(&p->lock);
 }

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "controller/network/endpoints_plan.h"
+#include "helpers/sleep.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -377,6 +378,8 @@ static int endpoints_sync(struct controller *self, const struct sync_in *in, int
                           "Only %zu of %zu pods are endpoints: the number of ports times the number of pods "
                           "is limited to %d",
                           json_array_size(pods), json_array_size(selected), ENDPOINTS_PAIRS_MAX);
+    if (sleep_service_is_on_demand(service)) /* connections may be waiting for the slices */
+        return write_slices(self, service, pods, err) ?: write_endpoints(self, service, pods, err);
     return write_endpoints(self, service, pods, err) ?: write_slices(self, service, pods, err);
 }
 
