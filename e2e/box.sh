@@ -7,7 +7,7 @@
 . "$ROOT/e2e/box_kernel.sh"
 
 BOX_PHASES=(vm_boot box_install box_reload box_switch_off box_switch_on box_kernel box_host_settings
-    box_late_disk box_purge box_nothing_left)
+    box_scale_to_zero box_late_disk box_purge box_nothing_left)
 
 # box_root SUITE-KIND [COMMAND]: ./root, with katena installed, after which the command has run there. Unpacking what katena
 # depends on would take most of the time under emulation, so the archive does that before the boot.

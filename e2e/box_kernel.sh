@@ -101,3 +101,16 @@ kernel_oom_scores() {
     check_equal "$(vm katena kubectl exec deaf -- cat /proc/1/oom_score_adj)" 1000
     vm katena kubectl delete ingress scores
 }
+
+# This kernel holds packets with nft_queue; the host of the other tests may have only xt_NFQUEUE.
+box_scale_to_zero() {
+    local ip asleep='[ -z "$(katena kubectl get pods --selector app=idle --output name)" ]'
+    ip=$(vm 'katena kubectl create deployment idle --image katena.local/nginx:1 >/dev/null
+        katena kubectl expose deployment idle --port 80 --output "jsonpath={.spec.clusterIP}"')
+    vm katena kubectl annotate deployment idle katena.io/idle-after=2s
+    vm_wait "$asleep"
+    vm grep "'^nft_queue [0-9]* [1-9]'" /proc/modules
+    check_contains "$(vm "bash -c 'exec 3<>/dev/tcp/$ip/80; printf \"GET / HTTP/1.0\n\n\" >&3; cat <&3'")" "200 OK"
+    vm_wait "$asleep"
+    vm katena kubectl exec deaf -- wget -qO /dev/null "http://$ip/"
+}
