@@ -35,6 +35,7 @@ spec:
           spec:
             type: "object"
             description: "The desired state."
+            x-kubernetes-map-type: "atomic"
             required: ["links", "resources"]
             properties:
               links:

@@ -43,6 +43,7 @@ spec:
           spec:
             type: "object"
             description: "The desired state."
+            x-kubernetes-map-type: "atomic"
             required: ["link", "export", "serviceAccountName"]
             properties:
               link:

@@ -50,7 +50,7 @@ subjects: [{kind: ServiceAccount, name: deployer, namespace: default}]
 END
 }
 
-# disks_save I...: copies the data directories of a whole cluster. disks_roll_back puts them back.
+# disks_save I...: copies the data directories of a whole cluster. disks_roll_back swaps them with the current ones.
 disks_save() {
     local i
     for i; do member_end "$i" TERM; done
@@ -61,6 +61,11 @@ disks_save() {
 disks_roll_back() {
     local i
     for i; do member_end "$i" TERM; done
-    for i; do member_wipe "$i" && mv "old-$i" "$(member_dir "$i")"; done
+    for i; do
+        cp -a "$(member_dir "$i")" current
+        member_wipe "$i"
+        mv "old-$i" "$(member_dir "$i")"
+        mv current "old-$i"
+    done
     for i; do member_start "$i"; done
 }

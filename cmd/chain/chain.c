@@ -49,7 +49,8 @@ const struct help chain_help = {
         {"--limit NUMBER", "For log: list at most this many transactions. -n NUMBER does the same."},
         {"--oneline", "For log: print one line per transaction."},
         {"--user NAME", "For log: list only the transactions of this user, who may be a controller."},
-        {"--since TIME", "For log: list only later transactions. Examples: " TIMEPARSE_EXAMPLES "."},
+        {"--since TIME", "For log: list only later transactions. For verify --anchors: require proof by "
+                         "block headers back to then. Examples: " TIMEPARSE_EXAMPLES "."},
         {"--all", "For log: also list what controllers wrote, and Events. This is the default with -o json."},
         {"--people", "For log: list only what people changed. This is the default without -o json."},
         {"-o, --output json|FILE",
@@ -354,14 +355,15 @@ int cmd_chain(int argc, char **argv)
     log_set_level(LOG_LEVEL_WARN);
     if (a.output && strcmp(name, "prove") != 0 && output_set_format(a.output) >= 0)
         return 2;
-    if (strcmp(name, "log") != 0 && (a.since_us != HISTORY_ALL || a.authors == CHAIN_PEOPLE)) {
+    bool anchors = a.anchors || a.anchors_file;
+    if (strcmp(name, "log") != 0 && ((a.since_us != HISTORY_ALL && !anchors) || a.authors == CHAIN_PEOPLE)) {
         output_error("--since and --people are options of chain log");
         return 2;
     }
     /* Scripts rely on getting all transactions from the API and with -o json. */
     if (a.authors == CHAIN_DEFAULT_AUTHORS)
         a.authors = served || output_is_json() || a.user ? CHAIN_EVERYBODY : CHAIN_PEOPLE;
-    if (a.anchors || a.anchors_file)
+    if (anchors)
         return chain_verify_anchors(name, &a);
     if (!strcmp(name, "verify") && a.proof)
         return chain_verify_proof(&a);

@@ -7,7 +7,9 @@
 
 #include "base/file.h"
 #include "base/mem.h"
+#include "client/kube.h"
 #include "codec/json.h"
+#include "history/history.h"
 #include "ledger/chain_verify.h"
 #include "links/links.h"
 
@@ -86,6 +88,10 @@ static void print_series(const char *who, const json_t *series)
     }
     if (by_receipt)
         printf("; %d pruned and compared by receipt", by_receipt);
+    if (by_receipt && !differing && json_at(series, "provenSince"))
+        printf("; headers rule out a rewrite only since %.19sZ", json_str_or_empty(series, "provenSince"));
+    else if (by_receipt && !differing)
+        fputs("; no header is left to prove it", stdout);
     if (unknown)
         printf("; %d pruned and without a receipt", unknown);
     putchar('\n');
@@ -106,6 +112,17 @@ static void print_link(const json_t *link)
     }
 }
 
+/* Only an anchor that was recorded by then, and matches a header, rules out a later rewrite. */
+static void require_since(json_t *link, int64_t since_us)
+{
+    int64_t proven_us = kube_time(json_str(json_array_get(json_at(link, "series"), 0), "provenSince"));
+    if (!json_bool_at(link, "valid") || (proven_us && proven_us <= since_us))
+        return;
+    json_object_set_new(link, "valid", json_false());
+    if (!output_is_json())
+        puts("  not proven: no anchor from before --since matches a header");
+}
+
 int chain_verify_anchors(const char *subcommand, const struct chain_arguments *a)
 {
     if (strcmp(subcommand, "verify") != 0 || a->proof || a->state || a->word_count > 1 ||
@@ -122,9 +139,12 @@ int chain_verify_anchors(const char *subcommand, const struct chain_arguments *a
     const json_t *links = json_at(result, "links");
     bool valid = json_array_size(links);
     for (size_t i = 0; i < json_array_size(links); i++) {
-        valid &= json_bool_at(json_array_get(links, i), "valid");
+        json_t *link = json_array_get(links, i);
         if (!output_is_json())
-            print_link(json_array_get(links, i));
+            print_link(link);
+        if (a->since_us != HISTORY_ALL)
+            require_since(link, a->since_us);
+        valid &= json_bool_at(link, "valid");
     }
     json_object_set_new(result, "valid", json_boolean(valid));
     if (output_is_json())

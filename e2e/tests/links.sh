@@ -29,3 +29,10 @@ wait_equal 60 HistoryRewritten reason 2 linksubscription/apps Synced
 mkatena 1 chain verify
 check_fails 'is not as cluster "shop" saw it' mkatena 1 chain verify --anchors
 check_equal "$(value 2 prices) $(alerts 2 LinkNotAnchored)" "2 1"
+
+# The true history comes back, but only the shop's administrator can resume anchoring.
+held=$(anchors 2 office)
+disks_roll_back 1
+mkatena 1 chain verify --anchors --since 1s
+check_fails "not proven" mkatena 1 chain verify --anchors --since 1h
+check_equal "$(reason 2 clusterlink/office Anchored) $(anchors 2 office)" "HistoryRewritten $held"

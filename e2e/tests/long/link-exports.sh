@@ -84,11 +84,32 @@ check_equal "$(mk 2 get clusterlinks -n extra -o name --cache-dir fresh)" cluste
 manifests "$till"
 wait_equal 60 0 custom
 check_equal "$(mk 2 get namespace extra -o 'jsonpath={.status.phase}')" Active
+mk 2 get crd clusterlinks.shop.example -o json | jq '{apiVersion, kind, spec, metadata: {name: .metadata.name}}' | mk 1 create -f -
 mk 2 delete crd clusterlinks.shop.example
 forgotten() { ! mk 2 api-resources | grep shop.example; } # also by kubectl's cache
 wait_for 60 forgotten
 
+echo "a deleted definition does not empty an export"
+wait_for 60 create 1 LinkExport custom 'links: [shop], resources: [{group: shop.example, resource: clusterlinks}]'
+create 2 LinkSubscription custom 'link: office, export: default/custom, serviceAccountName: deployer'
+wait_equal 60 Synced reason 2 linksubscription/custom Synced
+mk 1 delete crd clusterlinks.shop.example
+wait_contains 60 "clusterlinks.shop.example, which is missing" sync_message 2 custom
+mk 2 delete linksubscription custom
+
+echo "nothing is pruned while its replacement fails, and a claim never is"
+manifests "${till//till/Till}
+---
+{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}}"
+wait_contains 60 "Deployment Till" sync_message 2
+mk 2 get deployment/till pvc/data
+manifests "$till"
+wait_equal 60 Synced reason 2 linksubscription/apps Synced
+check_equal "$(mk 2 get pvc data -o 'jsonpath={.metadata.name}{.metadata.deletionTimestamp}')" data
+
 echo "only a proof deletes"
+mk 1 delete configmap manifests
+wait_contains 60 "configmaps/manifests, which is missing" sync_message 2
 manifests 'a: ['
 wait_contains 60 "all.yaml in manifests" sync_message 2
 mk 1 patch linkexport apps --type=merge -p '{"spec": {"links": ["another"]}}'

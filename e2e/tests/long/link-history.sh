@@ -106,4 +106,4 @@ wait_equal 90 3 value 9 prices
 wait_for 60 gone 9 configmap/offer
 wait_for 60 anchored_from 9 office "$(height 5)"
 mkatena 5 chain verify --anchors | tee verified
-check_contains "$(head -1 verified)" "pruned and compared by receipt"
+check_contains "$(head -1 verified)" "pruned and compared by receipt; headers rule out a rewrite only since"

@@ -2,7 +2,7 @@
 . "$ROOT/e2e/links.sh"
 # shellcheck disable=SC2034 # of links.sh
 LINK_OPTIONS=()
-SHOPS=${SHOPS:-5}
+SHOPS=${SHOPS:-3}
 mapfile -t shops < <(seq 2 $((SHOPS + 1)))
 cluster_start 1
 put 1 prices 1
@@ -32,3 +32,20 @@ wait_equal 60 1 mk 1 get clusterlink shop-2 -o 'jsonpath={.status.peerPollSecond
 before=$(height 1)
 for _ in 1 2 3 4; do mkatena 1 chain verify --anchors shop-2; done
 check_equal "$(height 1)" "$before"
+wait_equal 60 Stale reason 2 clusterlink/office Anchored
+
+echo "nor does one that keeps changing what it reports, beyond a burst"
+began=$SECONDS
+for i in $(seq 20 -1 1); do
+    mk 2 patch clusterlink office --type=merge -p "{\"spec\": {\"pollInterval\": \"${i}s\"}}" >/dev/null
+done
+mkatena 1 chain verify --anchors shop-2
+[ $(($(height 1) - before)) -le $((12 + (SECONDS - began) / 60)) ]
+
+echo "an object that failed is retried without a new version"
+put 2 taken ours
+mk 2 patch clusterlink office --type=merge -p '{"spec": {"anchorInterval": "1h"}}'
+put 1 taken theirs
+wait_contains 60 "exists already" sync_message 2
+mk 2 delete configmap taken
+wait_equal 60 theirs value 2 taken

@@ -4,6 +4,7 @@ SHOPS=${SHOPS:-100}
 . "$ROOT/e2e/tests/long/link-shops.sh"
 report <figures
 mk 1 patch clusterlink shop-2 --type=merge -p '{"spec": {"anchorInterval": "1s"}}'
+mk 2 patch clusterlink office --type=merge -p '{"spec": {"anchorInterval": "1s"}}'
 disks_save 1
 put 1 prices 3
 wait_for 60 anchored_from 2 office "$(height 1)"

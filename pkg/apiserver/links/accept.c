@@ -7,6 +7,8 @@
 #include "ledger/quorum.h"
 
 #define SERIES_SENT_MAX 4
+#define ANCHORS_MISSED 3
+#define SLACK_US (5 * LINKS_SECOND_US)
 
 static struct link_record read_series(const struct link_peer *peer)
 {
@@ -29,7 +31,7 @@ static json_t *newest_anchor(const json_t *series)
 
 static bool is_due(const struct link_peer *peer, const json_t *series)
 {
-    return ledger_reach(peer->links->server->ledger).quorum &&
+    return ledger_reach(peer->links->server->ledger).quorum && !json_at(series, "rewritten") &&
            anchor_is_due(json_at(series, "anchors"), peer->anchor_us, clock_wall_us());
 }
 
@@ -60,10 +62,19 @@ const char *links_reason(int code)
     }
 }
 
-/* ERR_STALE: the offer has only validator sets. */
-static int verify(struct link_peer *peer, struct link_trust *trust, const json_t *offer, json_t *expected,
-                  struct err *err)
+static int rewritten(struct err *err)
 {
+    return err_set(err, ERR_EXPIRED,
+                   "the other cluster's history lacks a block that it had proven final; run `katena "
+                   "chain verify --anchors` there");
+}
+
+/* ERR_STALE: the offer has only validator sets. */
+static int verify(struct link_peer *peer, const json_t *series, struct link_trust *trust, const json_t *offer,
+                  json_t *expected, struct err *err)
+{
+    if (json_at(series, "rewritten"))
+        return rewritten(err);
     if (json_at(offer, "error"))
         return err_set(err, ERR_UNAVAILABLE, "the other cluster has no proof of finality: %s",
                        json_str_or_empty(offer, "error"));
@@ -82,9 +93,7 @@ static int verify(struct link_peer *peer, struct link_trust *trust, const json_t
     if (!statement)
         return ERR_CORRUPT;
     if (!json_bool_at(statement, "extends"))
-        return err_set(err, ERR_EXPIRED,
-                       "the other cluster's history lacks a block that it had proven final; run `katena "
-                       "chain verify --anchors` there");
+        return rewritten(err);
     return 0;
 }
 
@@ -93,7 +102,50 @@ const json_t *link_verify_offer(struct link_peer *peer, const json_t *offer, jso
 {
     link_record_auto struct link_record series = read_series(peer);
     struct link_trust trust = trust_of(peer, series.value);
-    return verify(peer, &trust, offer, expected, err) ? NULL : json_at(offer, "proof", "statement");
+    return verify(peer, series.value, &trust, offer, expected, err) ? NULL
+                                                                    : json_at(offer, "proof", "statement");
+}
+
+/* Only this cluster's own settings count, or the other could put off its anchors unnoticed. */
+static int64_t age_max_us(const struct link_peer *peer)
+{
+    return ANCHORS_MISSED * (peer->anchor_us + peer->poll_us) + SLACK_US;
+}
+
+static bool is_stale(const struct link_peer *peer, const json_t *anchors)
+{
+    return anchor_is_due(anchors, age_max_us(peer), clock_wall_us());
+}
+
+static void report_stale(struct link_peer *peer)
+{
+    link_report(
+        peer,
+        (struct condition){
+            "Anchored", false, "Stale",
+            "no anchor was recorded for three intervals; compare the intervals of the two ClusterLinks"},
+        NULL);
+}
+
+void link_check_anchor_age(struct link_peer *peer)
+{
+    if (!strcmp(kube_condition_status(peer->object, "Anchored"), "False") ||
+        !strcmp(kube_condition_status(peer->object, "Connected"), "False"))
+        return;
+    link_record_auto struct link_record series = read_series(peer);
+    const json_t *anchors = json_at(series.value, "anchors");
+    if (anchors ? is_stale(peer, anchors) : clock_mono_us() - peer->entry->assigned_us > age_max_us(peer))
+        report_stale(peer);
+}
+
+/* The signed proof closes the series, so that no later offer can displace the evidence. */
+static void record_rewrite(struct link_peer *peer, const struct link_record *series, json_t *proof)
+{
+    struct err err;
+    json_auto_t *value = json_deep_copy(series->value) ?: json_object();
+    json_object_set_new(value, "rewritten", json_deep_copy(proof));
+    if (link_record_write(peer->links, series, value, &err))
+        log_warn("links", "cannot record the rewrite of %s: %s", peer->entry->name, err.message);
 }
 
 static void report_anchored(struct link_peer *peer, const json_t *anchor)
@@ -128,7 +180,9 @@ void link_accept_anchor(struct link_peer *peer, const json_t *offer)
     struct err err;
     if (statement && !json_equal(json_at(statement, "anchor"), last))
         return; /* another exchange has overtaken this one */
-    int rc = verify(peer, &trust, offer, expected, &err);
+    int rc = verify(peer, series.value, &trust, offer, expected, &err);
+    if (rc == ERR_EXPIRED && !json_at(series.value, "rewritten"))
+        record_rewrite(peer, &series, json_at(offer, "proof"));
     if (rc && rc != ERR_STALE) {
         link_report(peer, (struct condition){"Anchored", false, links_reason(rc), err.message}, NULL);
         return;
@@ -142,6 +196,8 @@ void link_accept_anchor(struct link_peer *peer, const json_t *offer)
                   (json_int_t)trust.number, "digest", link_hex(trust.digest).text, "anchors", anchors);
     if ((adds || trust.number != before.number) && link_record_write(peer->links, &series, value, &err))
         log_warn("links", "cannot record an anchor of %s: %s", peer->entry->name, err.message);
+    else if (!rc && anchor_last(anchors) && is_stale(peer, anchors))
+        report_stale(peer);
     else if (!rc && anchor_last(anchors))
         report_anchored(peer, anchor_last(anchors));
 }

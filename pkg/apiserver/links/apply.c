@@ -11,7 +11,7 @@
 #define INVENTORY_MAX ((size_t)3 * BUNDLE_OBJECTS_MAX)
 
 struct applier {
-    struct links *links;
+    struct link_entry *entry;
     struct client *client;
     const struct kind_set *kinds;
     const char *namespace;
@@ -107,8 +107,6 @@ static int read_live(struct applier *a, const struct schema_kind *kind, const js
                      json_t **live, struct err *err)
 {
     const struct client_request get = request_for(CLIENT_GET, kind, reference);
-    if (a->links->stopping)
-        return err_set(err, ERR_UNAVAILABLE, "the node is stopping");
     int rc = client_do(a->client, &get, live, err);
     if (!rc && strcmp(kube_annotation(*live, BUNDLE_OWNER) ?: "", a->owner) != 0)
         return err_set(err, ERR_EXISTS,
@@ -144,11 +142,12 @@ static int rank_of(const struct schema_kind *kind)
     return resource ? revive_rank(resource) : REVIVE_RANKS - 1;
 }
 
-/* Deleting one of these would delete objects that the subscription did not make. */
+/* Deleting one of these would delete objects or data that the subscription did not make. */
 static bool contains_others(const struct schema_kind *kind)
 {
     return !kind->custom &&
-           (!strcmp(kind->kind, "Namespace") || !strcmp(kind->kind, "CustomResourceDefinition"));
+           (!strcmp(kind->kind, "Namespace") || !strcmp(kind->kind, "CustomResourceDefinition") ||
+            !strcmp(kind->kind, "PersistentVolumeClaim") || !strcmp(kind->kind, "PersistentVolume"));
 }
 
 static int prune_one(struct applier *a, const json_t *reference, struct err *err)
@@ -158,7 +157,8 @@ static int prune_one(struct applier *a, const json_t *reference, struct err *err
         return 0;
     struct client_request request = request_for(CLIENT_DELETE, kind, reference);
     /* The account may have no rights on an object that it failed to create. */
-    json_auto_t *live = links_object(a->links, &request.resource, request.namespace ?: "", request.name);
+    json_auto_t *live =
+        links_object(a->entry->links, &request.resource, request.namespace ?: "", request.name);
     if (strcmp(kube_annotation(live, BUNDLE_OWNER) ?: "", a->owner) != 0)
         return 0;
     json_auto_t *options =
@@ -182,7 +182,8 @@ static void apply_all(struct applier *a, const json_t *objects)
         for (size_t i = 0; i < json_array_size(objects); i++) {
             const json_t *object = json_array_get(objects, i);
             json_auto_t *reference = reference_to(a->kinds, object, a->namespace);
-            if (rank_of(stored_kind(a->kinds, reference)) == rank && apply_one(a, object, reference, &err))
+            if (rank_of(stored_kind(a->kinds, reference)) == rank && link_entry_is_current(a->entry) &&
+                apply_one(a, object, reference, &err))
                 note_failure(a, reference, &err);
         }
 }
@@ -190,7 +191,7 @@ static void apply_all(struct applier *a, const json_t *objects)
 static void prune_all(struct applier *a, const json_t *earlier)
 {
     struct err err;
-    for (size_t i = 0; i < json_array_size(earlier) && !a->links->stopping; i++) {
+    for (size_t i = 0; i < json_array_size(earlier) && link_entry_is_current(a->entry); i++) {
         json_t *reference = json_array_get(earlier, i);
         mem_auto char *key = key_of(a->kinds, reference);
         if (!json_object_get(a->inventory, key) && prune_one(a, reference, &err)) {
@@ -200,8 +201,9 @@ static void prune_all(struct applier *a, const json_t *earlier)
     }
 }
 
-int links_apply(struct links *links, json_t *subscription, const json_t *objects, struct err *err)
+int links_apply(struct link_entry *entry, json_t *subscription, const json_t *objects, struct err *err)
 {
+    struct links *links = entry->links;
     const char *namespace = kube_namespace(subscription);
     mem_auto char *user = mem_printf("system:serviceaccount:%s:%s", namespace,
                                      json_str_or_empty(subscription, "spec", "serviceAccountName"));
@@ -209,7 +211,7 @@ int links_apply(struct links *links, json_t *subscription, const json_t *objects
     const char *const groups[] = {"system:serviceaccounts", group, "system:authenticated"};
     kind_set_auto const struct kind_set *kinds = client_kinds(links->writer);
     json_auto_t *inventory = inventory_of(kinds, objects, namespace);
-    struct applier a = {.links = links,
+    struct applier a = {.entry = entry,
                         .client =
                             api_local_client(links->server, user, groups, sizeof(groups) / sizeof(*groups)),
                         .kinds = kinds,
@@ -218,9 +220,12 @@ int links_apply(struct links *links, json_t *subscription, const json_t *objects
                         .first = err};
     kube_key(a.owner, subscription);
     apply_all(&a, objects);
-    if (json_bool_at(subscription, "spec", "prune"))
+    if (!json_bool_at(subscription, "spec", "prune")) {
+        inventory_store(inventory, subscription);
+    } else if (!a.failures) { /* an object that failed may be the replacement of one that left */
         prune_all(&a, json_at(subscription, "status", "objects"));
-    inventory_store(inventory, subscription);
+        inventory_store(inventory, subscription);
+    }
     api_local_client_free(a.client);
     if (a.failures > 1)
         err_wrap(err, "%d objects failed, the first", a.failures);

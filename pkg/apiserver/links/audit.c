@@ -21,6 +21,7 @@ static json_t *describe(const json_t *anchor)
 static json_t *compare_series(struct blockstore *store, const json_t *receipts, const json_t *series)
 {
     const json_t *anchors = json_at(series, "anchors"), *matching = NULL, *differing = NULL;
+    const json_t *proven = NULL; /* from this anchor on, all match headers; receipts can be forged */
     int counts[ANCHOR_DIFFERS + 1] = {0}, total = (int)json_array_size(anchors);
     struct block_header genesis;
     if (blockstore_header_at(store, 0, &genesis, NULL) ||
@@ -30,15 +31,17 @@ static json_t *compare_series(struct blockstore *store, const json_t *receipts, 
         const json_t *anchor = json_array_get(anchors, i);
         enum anchor_verdict verdict = links_judge(store, receipts, anchor);
         counts[verdict]++;
+        proven = verdict == ANCHOR_MATCHES_HEADER ? proven ?: anchor : NULL;
         if (!differing && verdict == ANCHOR_DIFFERS)
             differing = anchor;
         if (!differing && verdict != ANCHOR_UNKNOWN)
             matching = anchor;
     }
-    return json_pack("{si si si si si so* so*}", "anchors", total, "byHeader", counts[ANCHOR_MATCHES_HEADER],
-                     "byReceipt", counts[ANCHOR_MATCHES_RECEIPT], "unknown", counts[ANCHOR_UNKNOWN],
-                     "differing", counts[ANCHOR_DIFFERS], "lastMatching", describe(matching),
-                     "firstDiffering", describe(differing));
+    mem_auto char *since = proven ? links_printable(json_str_or_empty(proven, "recorded")) : NULL;
+    return json_pack("{si si si si si so* so* ss*}", "anchors", total, "byHeader",
+                     counts[ANCHOR_MATCHES_HEADER], "byReceipt", counts[ANCHOR_MATCHES_RECEIPT], "unknown",
+                     counts[ANCHOR_UNKNOWN], "differing", counts[ANCHOR_DIFFERS], "lastMatching",
+                     describe(matching), "firstDiffering", describe(differing), "provenSince", since);
 }
 
 json_t *links_compare(struct blockstore *store, const json_t *holdings)
@@ -49,7 +52,7 @@ json_t *links_compare(struct blockstore *store, const json_t *holdings)
     for (size_t i = 0; i < json_array_size(all); i++)
         json_array_append_new(results, compare_series(store, receipts, json_array_get(all, i)));
     const json_t *current = json_array_get(results, 0);
-    bool valid = json_at(current, "lastMatching") && !json_at(current, "firstDiffering") &&
+    bool valid = json_at(current, "provenSince") && !json_at(current, "firstDiffering") &&
                  !json_int_or(0, current, "unknown");
     return json_pack("{sb so}", "valid", valid, "series", results);
 }

@@ -167,8 +167,8 @@ static bool is_selected(const json_t *rule, const char *resource, const json_t *
 {
     if (json_array_size(json_at(rule, "names")))
         return bundle_lists(json_at(rule, "names"), kube_name(object));
-    return !revive_is_derived(resource, object) && !is_credential(object) &&
-           !(kube_controller(object) && !strcmp(resource, "jobs.batch")) &&
+    return !revive_is_derived(resource, object) && !is_credential(object) && !kube_controller(object) &&
+           strcmp(json_str_or_empty(object, "type"), "helm.sh/release.v1") != 0 &&
            !(is_core(object, "ServiceAccount") && !strcmp(kube_name(object), "default"));
 }
 

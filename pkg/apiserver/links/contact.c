@@ -94,12 +94,17 @@ int64_t links_link_pass(struct link_entry *entry)
     link_peer_auto struct link_peer peer;
     if (link_peer_open(&peer, entry->links, entry->name, "", NULL))
         return SLACK_US;
-    if (peer.url)
-        return connect_pass(&peer);
+    if (peer.url) {
+        int64_t delay_us = connect_pass(&peer);
+        link_check_anchor_age(&peer);
+        return delay_us;
+    }
     if (strcmp(kube_condition_status(peer.object, "Connected"), "False") != 0 && is_silent(&peer))
         link_report(
             &peer,
             (struct condition){"Connected", false, "Unreachable", "the other cluster does not connect"},
             NULL);
-    return 2 * link_contact_period_us(&peer);
+    link_check_anchor_age(&peer);
+    int64_t delay_us = 2 * link_contact_period_us(&peer);
+    return delay_us < peer.anchor_us ? delay_us : peer.anchor_us;
 }

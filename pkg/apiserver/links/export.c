@@ -6,11 +6,15 @@
 #include "context/object_bytes.h"
 #include "links/bundle.h"
 
+#define REQUEST_BURST 60
+#define REQUEST_PERIOD_US (LINKS_SECOND_US / 2)
+
 struct rendering {
     struct link_peer *peer;
     const char *namespace, *name;
     uint64_t height;
     json_t *export;
+    json_t *missing;  /* as members: the sources that were not found yet */
     bool terminating; /* the namespace */
     bool confirmed;   /* the second reading has found the same export */
     struct bundle bundle;
@@ -21,6 +25,8 @@ struct rendering {
 static const struct resource_key own_kinds[] = {{LINKS_GROUP, "linkexports", NULL, NULL},
                                                 {"", "namespaces", NULL, NULL}};
 #define OWN_KINDS (sizeof(own_kinds) / sizeof(*own_kinds))
+static const struct resource_key definitions = {"apiextensions.k8s.io", "customresourcedefinitions", NULL,
+                                                NULL};
 
 static bool is_of(const struct resource_key *key, const struct resource_key *kind)
 {
@@ -48,6 +54,43 @@ static void note_definition(void *arg, const struct state_object *state)
         r->export = json_incref(object);
 }
 
+static char *source_name(const struct resource_key *kind, const char *name)
+{
+    return mem_printf("%s%s%s/%s", kind->resource, *kind->group ? "." : "", kind->group, name);
+}
+
+static void expect_source(struct rendering *r, const struct resource_key *kind, const char *name)
+{
+    mem_auto char *source = source_name(kind, name);
+    json_object_set_new(r->missing, source, json_true());
+}
+
+/* Without a named object, or the definition of a custom resource, subscribers would prune all that came from
+ * it. */
+static void expect_sources(struct rendering *r, const json_t *rule)
+{
+    const struct resource_key key = kind_of(rule);
+    const json_t *names = json_at(rule, "names");
+    kind_set_auto const struct kind_set *kinds = client_kinds(r->peer->links->writer);
+    const struct schema_kind *kind = kind_set_by_resource(kinds, key.group, NULL, key.resource);
+    mem_auto char *definition = mem_printf("%s.%s", key.resource, key.group);
+    if (!kind || kind->custom)
+        expect_source(r, &definitions, definition);
+    for (size_t i = 0; i < json_array_size(names); i++)
+        expect_source(r, &key, json_or_empty_(json_array_get(names, i)));
+}
+
+static void note_source(struct rendering *r, const struct state_object *state)
+{
+    mem_auto char *source = source_name(&state->key, state->key.name);
+    if (!json_object_get(r->missing, source))
+        return;
+    json_auto_t *definition =
+        is_of(&state->key, &definitions) ? object_parse(r->peer->links->server, state, NULL) : NULL;
+    if (!kube_deleting(definition))
+        json_object_del(r->missing, source);
+}
+
 static void note_object(void *arg, const struct state_object *state)
 {
     struct rendering *r = arg;
@@ -56,9 +99,11 @@ static void note_object(void *arg, const struct state_object *state)
     note_definition(r, state);
     if (*state->key.namespace && strcmp(state->key.namespace, r->namespace) != 0)
         return;
+    note_source(r, state);
     for (size_t i = 0; !r->code && i < json_array_size(rules); i++) {
         struct resource_key kind = kind_of(json_array_get(rules, i));
-        if (!is_of(&state->key, &kind))
+        const json_t *names = json_at(json_array_get(rules, i), "names");
+        if (!is_of(&state->key, &kind) || (json_array_size(names) && !bundle_lists(names, state->key.name)))
             continue;
         object = object ?: object_parse(r->peer->links->server, state, NULL);
         r->code = object ? bundle_add(&r->bundle, json_array_get(rules, i), object, r->err)
@@ -81,17 +126,20 @@ static int check_access(const struct rendering *r)
 static json_t *render(struct rendering *r)
 {
     const json_t *rules = json_at(r->export, "spec", "resources");
-    mem_auto struct resource_key *kinds = mem_calloc(OWN_KINDS + json_array_size(rules), sizeof(*kinds));
+    mem_auto struct resource_key *kinds = mem_calloc(OWN_KINDS + 1 + json_array_size(rules), sizeof(*kinds));
     buf_auto struct buf text = BUF_INIT;
-    json_auto_t *objects = json_object();
+    json_auto_t *objects = json_object(), *missing = json_object();
     size_t count = OWN_KINDS;
     memcpy(kinds, own_kinds, sizeof(own_kinds));
+    kinds[count++] = definitions;
+    r->missing = missing;
     for (size_t i = 0; i < json_array_size(rules); i++) {
         size_t first = 0;
         kinds[count] = kind_of(json_array_get(rules, i));
         while (!is_of(&kinds[first], &kinds[count]))
             first++;
         count += first == count;
+        expect_sources(r, json_array_get(rules, i));
     }
     r->bundle.objects = objects;
     if (blockstore_read_final(links_store(r->peer->links),
@@ -101,6 +149,11 @@ static json_t *render(struct rendering *r)
         return NULL;
     if (!r->confirmed) {
         err_set(r->err, ERR_UNAVAILABLE, "the export has just changed");
+        return NULL;
+    }
+    if (json_object_size(missing)) {
+        err_set(r->err, ERR_INVALID, "the export needs %s, which is missing",
+                json_object_iter_key(json_object_iter(missing)));
         return NULL;
     }
     json_put_identity(&text, objects);
@@ -168,7 +221,11 @@ json_t *link_serve_export(struct link_peer *peer, const json_t *request, struct 
 {
     json_auto_t *content = NULL;
     uint64_t height = 0;
-    if (read_export(peer, request, &content, &height, err))
+    if (!link_take_token(peer, &peer->entry->export_us, REQUEST_BURST, REQUEST_PERIOD_US)) {
+        err_set(err, ERR_TOO_MANY, "too many requests for exports; raise the link's pollInterval");
+        return NULL;
+    }
+    if (links_require_quorum(peer->links, err) || read_export(peer, request, &content, &height, err))
         return NULL;
     if (!content)
         return json_pack("{sb}", "unchanged", true);

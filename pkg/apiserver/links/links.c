@@ -28,12 +28,34 @@ static void entry_release(struct task *task)
         while (*at != entry)
             at = &(*at)->next;
         *at = entry->next;
+        json_decref(entry->pending);
         free(entry->holdings);
         free(entry->namespace);
         free(entry->name);
         free(entry);
     }
     pthread_mutex_unlock(&links->lock);
+}
+
+static bool is_assigned(const struct link_entry *entry)
+{
+    struct links *links = entry->links;
+    return links->ready && client_owns(links->writer, entry->resource, entry->name, strlen(entry->name));
+}
+
+int links_require_quorum(struct links *links, struct err *err)
+{
+    return ledger_reach(links->server->ledger).quorum
+               ? 0
+               : err_set(err, ERR_UNAVAILABLE, "the node has no quorum");
+}
+
+bool link_entry_is_current(struct link_entry *entry)
+{
+    struct links *links = entry->links;
+    if (links->stopping || !is_assigned(entry) || !ledger_reach(links->server->ledger).quorum)
+        entry->changed = true;
+    return !entry->changed;
 }
 
 static int64_t entry_run(struct task *task)
@@ -45,11 +67,12 @@ static int64_t entry_run(struct task *task)
     pthread_mutex_unlock(&links->lock);
     if (removed)
         return POOL_RELEASE;
-    bool assigned =
-        links->ready && client_owns(links->writer, entry->resource, entry->name, strlen(entry->name));
+    bool assigned = is_assigned(entry);
     /* Two sides of a partition could accept different versions, and their merge would mix them. */
     if (!assigned || !ledger_reach(links->server->ledger).quorum) {
         entry->changed = true;
+        json_decref(entry->pending);
+        entry->pending = NULL;
         return assigned ? clock_mono_us() + QUORUM_RETRY_US : POOL_NEVER;
     }
     if (atomic_exchange(&entry->changed, false)) {
@@ -192,6 +215,18 @@ void link_peer_close(struct link_peer *peer)
     json_decref(peer->object);
     if (peer->entry)
         entry_release(&peer->entry->task);
+}
+
+bool link_take_token(struct link_peer *peer, int64_t *full_us, int burst, int64_t period_us)
+{
+    int64_t now_us = clock_mono_us();
+    pthread_mutex_lock(&peer->links->lock);
+    int64_t debt_us = *full_us > now_us ? *full_us - now_us : 0;
+    bool taken = debt_us < burst * period_us;
+    if (taken)
+        *full_us = now_us + debt_us + period_us;
+    pthread_mutex_unlock(&peer->links->lock);
+    return taken;
 }
 
 /* ---- the component ---- */

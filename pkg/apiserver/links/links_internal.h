@@ -36,7 +36,7 @@ struct link_entry {
     struct link_hex key;     /* of the other cluster */
     char *holdings;          /* JSON, as the other cluster last sent them */
     struct link_hex holdings_digest;
-    int64_t hello_us; /* when its token bucket is full again */
+    int64_t hello_us, export_us, report_us; /* when each token bucket is full again */
 
     /* Times are monotonic; 0: never. */
     atomic_bool changed;
@@ -45,7 +45,8 @@ struct link_entry {
     _Atomic int64_t clock_offset_us; /* from the monotonic clock to the other cluster's wall clock */
 
     /* The task's own. */
-    int64_t assigned_us, backoff_us, reapply_us;
+    int64_t assigned_us, backoff_us, reapply_us, retry_us;
+    json_t *pending; /* the verified objects, while some of them cannot be applied */
     int failures;
     struct link_hex applied; /* the digest of the export */
 };
@@ -89,6 +90,12 @@ int link_peer_open(struct link_peer *peer, struct links *links, const char *name
                    struct err *err);
 void link_peer_close(struct link_peer *peer); /* also after a failure */
 #define link_peer_auto __attribute__((cleanup(link_peer_close)))
+
+/* Takes a token from one of the entry's buckets, which gains one in each period. */
+bool link_take_token(struct link_peer *peer, int64_t *full_us, int burst, int64_t period_us);
+/* Whether the task's pass may go on: the spec is unchanged, and this node is in charge and has a quorum. */
+bool link_entry_is_current(struct link_entry *entry);
+int links_require_quorum(struct links *links, struct err *err);
 
 json_t *links_names(struct links *links);
 bool links_sleep(struct links *links, int64_t us); /* false: the node is stopping */
@@ -158,6 +165,8 @@ const json_t *link_verify_offer(struct link_peer *peer, const json_t *offer, jso
 const char *links_reason(int code);
 /* Records the anchor in an offer, or sets the condition that says why not. */
 void link_accept_anchor(struct link_peer *peer, const json_t *offer);
+/* Reports it if anchors have stopped without an error. Only for the link's task. */
+void link_check_anchor_age(struct link_peer *peer);
 json_t *link_holdings(struct link_peer *peer);
 
 /* ---- status.c ---- */
@@ -192,7 +201,7 @@ int links_check_export(struct links *links, const json_t *statement, struct err 
 /* Adds the objects to status.objects. */
 int links_inventory_add(struct links *links, json_t *subscription, const json_t *objects, struct err *err);
 /* Applies the objects and prunes, as the subscription's account, and updates status.objects. It goes on after
- * an error, and returns the first. */
-int links_apply(struct links *links, json_t *subscription, const json_t *objects, struct err *err);
+ * an error, but then prunes nothing, and returns the first. */
+int links_apply(struct link_entry *entry, json_t *subscription, const json_t *objects, struct err *err);
 
 #endif

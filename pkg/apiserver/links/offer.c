@@ -59,7 +59,7 @@ json_t *link_offer(struct link_peer *peer, const json_t *view, json_t *claims, s
     json_auto_t *offer = json_pack("{ss}", "chain", links->chain.text);
     if (!knows_chain(peer, view))
         return json_incref(offer);
-    json_auto_t *set = links_current_set(links, err);
+    json_auto_t *set = links_require_quorum(links, err) ? NULL : links_current_set(links, err);
     if (!set)
         return NULL;
     bool complete;

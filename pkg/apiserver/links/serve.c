@@ -5,6 +5,7 @@
 
 #define REPLAY_WINDOW_US (60 * LINKS_SECOND_US)
 #define SERVING_MAX 16
+#define SERVING_EXPORTS_MAX 12 /* the rest is reserved for anchoring */
 #define SERVING_PER_LINK_MAX 4
 #define POLL_MAX_S 86400
 #define HELLO_BURST 10
@@ -21,23 +22,11 @@ static bool confirm_holdings(struct link_peer *peer, const char *digest)
     return current;
 }
 
-/* A token bucket, because a hello may change the link's status. */
-static bool admit_hello(struct link_peer *peer)
-{
-    int64_t now_us = clock_mono_us();
-    pthread_mutex_lock(&peer->links->lock);
-    int64_t full_us = peer->entry->hello_us > now_us ? peer->entry->hello_us : now_us;
-    bool admitted = full_us - now_us < HELLO_BURST * HELLO_PERIOD_US;
-    if (admitted)
-        peer->entry->hello_us = full_us + HELLO_PERIOD_US;
-    pthread_mutex_unlock(&peer->links->lock);
-    return admitted;
-}
-
 static json_t *serve_hello(struct link_peer *peer, const json_t *request, struct err *err)
 {
     int64_t poll_s = json_int_or(0, request, "pollSeconds");
-    if (poll_s < 1 || poll_s > POLL_MAX_S || !admit_hello(peer)) {
+    if (poll_s < 1 || poll_s > POLL_MAX_S ||
+        !link_take_token(peer, &peer->entry->hello_us, HELLO_BURST, HELLO_PERIOD_US)) {
         err_set(err, ERR_TOO_MANY, "the rate of requests is out of bounds");
         return NULL;
     }
@@ -122,7 +111,9 @@ int links_serve(struct links *links, const struct buf *request, struct buf *resp
     if (!message)
         return err->code;
     if (++peer.entry->serving <= SERVING_PER_LINK_MAX) {
-        reply = ++links->serving <= SERVING_MAX ? respond(&peer, message) : NULL;
+        int max =
+            strcmp(json_str_or_empty(message, "operation"), "export") ? SERVING_MAX : SERVING_EXPORTS_MAX;
+        reply = ++links->serving <= max ? respond(&peer, message) : NULL;
         links->serving--;
     }
     peer.entry->serving--;

@@ -6,6 +6,8 @@
 
 #define MESSAGE_MAX 600
 #define TRIES 3
+#define REPORT_BURST 10
+#define REPORT_PERIOD_MAX_US (60 * LINKS_SECOND_US)
 
 char *links_printable(const char *text)
 {
@@ -26,7 +28,15 @@ void links_condition_set(json_t *object, struct condition condition, bool exact)
     condition_set(object, &condition, clock_wall_us());
 }
 
-void link_report(struct link_peer *peer, struct condition condition, json_t *fields)
+/* The other cluster must not decide how fast this chain grows. A later contact makes up for a dropped write.
+ */
+static bool may_write(struct link_peer *peer)
+{
+    int64_t period_us = 2 * peer->poll_us < REPORT_PERIOD_MAX_US ? 2 * peer->poll_us : REPORT_PERIOD_MAX_US;
+    return link_take_token(peer, &peer->entry->report_us, REPORT_BURST, period_us);
+}
+
+static void report(struct link_peer *peer, struct condition condition, json_t *fields, bool rate_limited)
 {
     struct links *links = peer->links;
     struct err err;
@@ -41,12 +51,17 @@ void link_report(struct link_peer *peer, struct condition condition, json_t *fie
         links_condition_set(link, condition, false);
         json_object_update(json_at(link, "status"), fields);
         json_object_set(peer->object, "status", json_at(link, "status"));
-        rc = kube_equal(before, json_at(link, "status"))
+        rc = kube_equal(before, json_at(link, "status")) || (rate_limited && !may_write(peer))
                  ? 0
                  : client_update(links->writer, &links_cluster_links, "status", link, NULL, &err);
     }
     if (rc)
         log_warn("links", "cannot update the status of %s: %s", peer->entry->name, err.message);
+}
+
+void link_report(struct link_peer *peer, struct condition condition, json_t *fields)
+{
+    report(peer, condition, fields, false);
 }
 
 void link_report_contact(struct link_peer *peer, const json_t *view, json_t *fields)
@@ -63,9 +78,9 @@ void link_report_contact(struct link_peer *peer, const json_t *view, json_t *fie
         {"AnchoredByPeer", false, "Unavailable", "this cluster could not prove a block to be final"},
     };
     peer->entry->contact_us = clock_mono_us();
-    link_report(peer, (struct condition){"Connected", true, "Connected", "the clusters are in contact"},
-                fields);
+    report(peer, (struct condition){"Connected", true, "Connected", "the clusters are in contact"}, fields,
+           true);
     for (size_t i = 0; i < sizeof(states) / sizeof(*states); i++)
         if (!strcmp(json_str_or_empty(view, "state"), states[i].reason))
-            link_report(peer, states[i], NULL);
+            report(peer, states[i], NULL, true);
 }

@@ -115,26 +115,48 @@ static void note_revision(struct pass *pass, const json_t *statement)
     json_set_int(status, "height", json_int_or(0, statement, "height"));
 }
 
-/* The block and the objects are recorded first, so that a crash neither allows a rollback nor loses track of
- * an object. */
+/* Reports the result of applying, and returns the delay until the next pass. */
+static int64_t conclude(struct pass *pass, int rc)
+{
+    struct link_entry *entry = pass->entry;
+    if (!link_entry_is_current(entry))
+        return LINKS_SECOND_US;
+    bool failed =
+        report(pass, rc ? "ApplyFailed" : "Synced", rc ? pass->err.message : "the export is applied") || rc;
+    entry->backoff_us = failed ? worker_backoff(entry->backoff_us, LINKS_SECOND_US, REAPPLY_RETRY_MAX_US) : 0;
+    entry->retry_us = clock_mono_us() + entry->backoff_us;
+    if (!failed) {
+        json_decref(entry->pending);
+        entry->pending = NULL;
+    }
+    return failed && entry->backoff_us < pass->peer.poll_us ? entry->backoff_us : pass->peer.poll_us;
+}
+
+/* The objects are recorded first, with their block, so that a crash neither allows a rollback nor loses track
+ * of an object. */
 static int64_t apply(struct pass *pass)
+{
+    struct link_entry *entry = pass->entry;
+    int rc = links_inventory_add(entry->links, pass->subscription, entry->pending, &pass->err)
+                 ?: save_status(pass);
+    if (rc && pass->objects && rc != ERR_INVALID && rc != ERR_TOO_MANY) /* the block may not be recorded */
+        entry->reapply_us = 0;
+    return conclude(pass, rc ?: links_apply(entry, pass->subscription, entry->pending, &pass->err));
+}
+
+static int64_t accept_export(struct pass *pass)
 {
     struct link_entry *entry = pass->entry;
     const json_t *statement = json_at(pass->response, "proof", "statement");
     json_auto_t *live = links_object(entry->links, &links_subscriptions, entry->namespace, entry->name);
-    if (!json_equal(live, pass->subscription)) /* it has changed during the download */
-        return LINKS_SECOND_US;
+    if (!json_equal(live, pass->subscription) || !link_entry_is_current(entry))
+        return LINKS_SECOND_US; /* it has changed during the download */
     note_revision(pass, statement);
-    int rc =
-        links_inventory_add(entry->links, pass->subscription, pass->objects, &pass->err) ?: save_status(pass);
-    if (!rc)
-        rc = links_apply(entry->links, pass->subscription, pass->objects, &pass->err);
-    bool failed =
-        report(pass, rc ? "ApplyFailed" : "Synced", rc ? pass->err.message : "the export is applied") || rc;
-    entry->backoff_us = failed ? worker_backoff(entry->backoff_us, LINKS_SECOND_US, REAPPLY_RETRY_MAX_US) : 0;
-    entry->reapply_us = clock_mono_us() + (entry->backoff_us ?: pass->peer.anchor_us);
+    json_decref(entry->pending);
+    entry->pending = json_incref(pass->objects);
+    entry->reapply_us = clock_mono_us() + pass->peer.anchor_us;
     snprintf(entry->applied.text, sizeof(entry->applied.text), "%s", json_str_or_empty(statement, "digest"));
-    return failed && entry->backoff_us < pass->peer.poll_us ? entry->backoff_us : pass->peer.poll_us;
+    return apply(pass);
 }
 
 static int64_t fail(struct pass *pass, int code)
@@ -162,7 +184,10 @@ static int64_t run(struct pass *pass)
     if (rc)
         return fail(pass, rc);
     pass->entry->failures = 0;
-    return pass->objects ? apply(pass) : pass->peer.poll_us;
+    if (pass->objects)
+        return accept_export(pass);
+    return pass->entry->pending && clock_mono_us() >= pass->entry->retry_us ? apply(pass)
+                                                                            : pass->peer.poll_us;
 }
 
 int64_t links_subscription_pass(struct link_entry *entry)

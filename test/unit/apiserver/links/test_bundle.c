@@ -58,6 +58,11 @@ static void test_credentials_are_not_exported(void **state)
 {
     (void)state;
     check("{resource: secrets}", TOKEN, 0, NULL);
+    check("{resource: secrets}",
+          "{apiVersion: v1, kind: Secret, type: helm.sh/release.v1, metadata: {name: a}}", 0, NULL);
+    check("{resource: secrets}",
+          "{apiVersion: v1, kind: Secret, metadata: {name: a, ownerReferences: [{controller: true}]}}", 0,
+          NULL);
     check("{resource: secrets, names: [a]}", TOKEN, ERR_INVALID, NULL);
     check("{resource: configmaps, manifests: true}", "{data: {a: \"---\\n" TOKEN "\"}}", ERR_INVALID, NULL);
 }
