@@ -1,4 +1,4 @@
-# A node labels its real processor, and follows a GPU that comes and goes in a directory that stands in for the PCI bus.
+# A node labels its real processor, and follows a GPU that is added and exchanged in a directory that stands in for the PCI bus.
 . "$ROOT/e2e/netns.sh"
 trap net_finish EXIT
 NET_OPTIONS=(--disable ingress)
@@ -10,7 +10,7 @@ NET_PROGRAMS[1]=$PWD/with-bus
 prefix=feature.node.kubernetes.io/
 labels() { nk 1 get node node1 -o json | jq -r --arg p "$prefix$1" '[.metadata.labels | to_entries[] | select(.key | startswith($p)) | "\(.key | ltrimstr($p))=\(.value)"] | sort | join(" ")'; }
 # What the kernel would send. It stays in the node's network namespace.
-uevent() { in_net 1 python3 -c 'import socket; socket.socket(socket.AF_NETLINK, socket.SOCK_DGRAM, 15).sendto(b"change@/devices/pci0", (0, 1))'; }
+uevent() { in_net 1 python3 -c 'import socket; socket.socket(socket.AF_NETLINK, socket.SOCK_DGRAM, 15).sendto(b"add@/devices/pci0", (0, 1))'; }
 
 net_node_start 1 --hardware-labels --node-label "${prefix}kernel-version.major=mine"
 wait_contains 60 vendor_id= labels cpu-model.
@@ -25,9 +25,10 @@ echo 0x030000 >bus/devices/gpu/class
 echo 0x10de >bus/devices/gpu/vendor
 uevent
 wait_equal 40 0300_10de.present=true labels pci-
-rm -r bus/devices/gpu
+echo "the label of a missing device stays for a while"
+echo 0x1002 >bus/devices/gpu/vendor
 uevent
-wait_equal 40 '' labels pci-
+wait_equal 40 '0300_1002.present=true 0300_10de.present=true' labels pci-
 
 echo "without the option, only the labels of others remain"
 net_end 1 TERM

@@ -6,6 +6,7 @@
 #include "object/names.h"
 
 #include <ctype.h>
+#include <errno.h>
 #include <fnmatch.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -68,13 +69,27 @@ void hardware_sanitize(char *text)
             *text = '_';
 }
 
+/* Has the signature of glob's error function. */
+static int is_shortage(const char *path, int error)
+{
+    (void)path;
+    return error == EMFILE || error == ENFILE || error == ENOMEM;
+}
+
+void hardware_note_errno(const struct hardware_scan *scan)
+{
+    *scan->failed |= is_shortage(NULL, errno);
+}
+
 struct hardware_line hardware_read(const struct hardware_scan *scan, const char *dir, const char *file)
 {
     struct hardware_line line = {""};
     mem_auto char *path = mem_printf("%s%s/%s", scan->host->root, dir, file);
     FILE *stream = fopen(path, "re");
-    if (!stream)
+    if (!stream) {
+        hardware_note_errno(scan);
         return line;
+    }
     size_t len = fgets(line.text, sizeof(line.text), stream) ? strcspn(line.text, "\n") : 0;
     line.text[len] = '\0';
     fclose(stream);
@@ -85,7 +100,8 @@ glob_t hardware_find(const struct hardware_scan *scan, const char *pattern)
 {
     glob_t found = {0};
     mem_auto char *absolute = mem_printf("%s%s", scan->host->root, pattern);
-    glob(absolute, 0, NULL, &found);
+    int rc = glob(absolute, 0, is_shortage, &found);
+    *scan->failed |= rc && rc != GLOB_NOMATCH;
     for (size_t i = 0; i < found.gl_pathc; i++) {
         const char *relative = found.gl_pathv[i] + strlen(scan->host->root);
         memmove(found.gl_pathv[i], relative, strlen(relative) + 1);
@@ -111,7 +127,9 @@ bool hardware_any(const struct hardware_scan *scan, const char *pattern, const c
 json_t *hardware_discover(const struct hardware_host *host)
 {
     static const char siblings[] = "/sys/bus/cpu/devices/*/topology/thread_siblings_list";
-    const struct hardware_scan scan = {host, json_object()};
+    json_auto_t *labels = json_object();
+    bool failed = false;
+    const struct hardware_scan scan = {host, labels, &failed};
     if (host->cpuid)
         hardware_scan_amd64(&scan);
     else if (host->hwcap[0])
@@ -121,5 +139,5 @@ json_t *hardware_discover(const struct hardware_host *host)
                      "cpu-hardware_multithreading");
     hardware_scan_system(&scan);
     hardware_scan_devices(&scan);
-    return scan.labels;
+    return failed ? NULL : json_incref(labels);
 }

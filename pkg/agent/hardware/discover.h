@@ -21,7 +21,8 @@ struct hardware_host {
 
 struct hardware_host hardware_this_host(void);
 
-/* A new object such as {"cpu-cpuid.AVX2": "true"}. Each member is a valid label without its prefix. */
+/* A new object such as {"cpu-cpuid.AVX2": "true"}. Each member is a valid label without its prefix.
+ * NULL: the process is out of memory or file descriptors. */
 json_t *hardware_discover(const struct hardware_host *host);
 
 #endif

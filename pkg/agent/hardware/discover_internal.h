@@ -12,7 +12,11 @@
 struct hardware_scan {
     const struct hardware_host *host;
     json_t *labels;
+    bool *failed;
 };
+
+/* After a file could not be opened: fails the scan if errno does not tell whether the file exists. */
+void hardware_note_errno(const struct hardware_scan *scan);
 
 /* Adds a label, unless its name or value is invalid. */
 void hardware_put(const struct hardware_scan *scan, const char *value, const char *name_format, ...)

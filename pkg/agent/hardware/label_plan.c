@@ -20,6 +20,25 @@ static void add_items(json_t *labels, const char *list)
     }
 }
 
+void hardware_keep_missing(json_t *found, json_t *missing, const json_t *node, int64_t now_us)
+{
+    json_auto_t *recorded = json_object(), *before = json_copy(missing);
+    json_t *value;
+    const char *key;
+    json_object_clear(missing);
+    add_items(recorded, kube_annotation(node, HARDWARE_ANNOTATION));
+    json_object_foreach(recorded, key, value)
+    {
+        const char *name = key + strlen(HARDWARE_PREFIX);
+        if (json_at(found, name) || !kube_label(node, key))
+            continue;
+        int64_t since_us = json_int_or(now_us, before, name);
+        json_set_int(missing, name, since_us);
+        if (now_us - since_us < HARDWARE_GRACE_US)
+            json_object_set(found, name, value);
+    }
+}
+
 static json_t *claimed_by_nfd(const json_t *node)
 {
     json_t *claimed = json_object(), *list;

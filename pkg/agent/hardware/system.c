@@ -15,8 +15,10 @@ static bool each_line(const struct hardware_scan *scan, const char *path, line_f
     char line[512];
     mem_auto char *absolute = mem_printf("%s%s", scan->host->root, path);
     gzFile file = gzopen(absolute, "re");
-    if (!file)
+    if (!file) {
+        hardware_note_errno(scan);
         return false;
+    }
     while (gzgets(file, line, sizeof(line)))
         fn(scan, line);
     gzclose(file);

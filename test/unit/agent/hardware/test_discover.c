@@ -7,6 +7,7 @@
 #include "codec/json.h"
 #include "hardware/discover.h"
 
+#include <sys/resource.h>
 #include <sys/utsname.h>
 
 #define CPU "sys/devices/system/cpu/"
@@ -165,6 +166,18 @@ static void test_this_host(void **state)
 #endif
 }
 
+static void test_a_scan_fails_without_descriptors(void **state)
+{
+    (void)state;
+    const struct hardware_host host = hardware_this_host();
+    struct rlimit limit;
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &limit), 0);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){0, limit.rlim_max}), 0);
+    json_auto_t *labels = hardware_discover(&host);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &limit), 0);
+    assert_null(labels);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_raspberry_pi_4),
     cmocka_unit_test(test_amd64),
@@ -172,5 +185,6 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_system),
     cmocka_unit_test(test_invalid_labels_are_left_out),
     cmocka_unit_test(test_this_host),
+    cmocka_unit_test(test_a_scan_fails_without_descriptors),
 };
 UNIT_MAIN(tests)

@@ -47,9 +47,31 @@ static void test_labels_of_nfd_stay(void **state)
     check("", "'gpu.nfd.node.kubernetes.io/feature-labels':'a'", "'a':'1'", NULL, NULL);
 }
 
+static bool stays(json_t *missing, bool present, int64_t now_s)
+{
+    json_auto_t *node =
+        jq("{'metadata':{'labels':{%s},'annotations':{%s}}}", LABEL("a", "'1'"), RECORD("'a=1'"));
+    json_auto_t *found = present ? jq("{'a':'1'}") : json_object();
+    hardware_keep_missing(found, missing, node, now_s * 1000000);
+    json_auto_t *patch = hardware_label_patch(node, found);
+    return !patch;
+}
+
+static void test_a_label_goes_after_a_minute_of_absence(void **state)
+{
+    (void)state;
+    json_auto_t *missing = json_object();
+    assert_true(stays(missing, false, 100));
+    assert_true(stays(missing, true, 110));
+    assert_true(stays(missing, false, 200));
+    assert_true(stays(missing, false, 259));
+    assert_false(stays(missing, false, 260));
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_labels_follow_the_hardware),
     cmocka_unit_test(test_labels_of_users_stay),
     cmocka_unit_test(test_labels_of_nfd_stay),
+    cmocka_unit_test(test_a_label_goes_after_a_minute_of_absence),
 };
 UNIT_MAIN(tests)
