@@ -105,8 +105,7 @@ static bool add_scores(struct remote *remote, json_t *answer)
         return false;
     json_array_foreach(json_object_get(answer, "items"), i, node)
     {
-        json_t *record =
-            reputation_of_node(reputation, json_str_or_empty(node, "name"), json_str_or_empty(node, "key"));
+        json_t *record = reputation_of_node(reputation, json_str_or_empty(node, "name"));
         if (record)
             json_object_set(node, "reputation", record);
     }

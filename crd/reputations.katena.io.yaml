@@ -81,9 +81,10 @@ spec:
                     name:
                       type: "string"
                       description: "The node's name."
-                    key:
+                    leaveTime:
                       type: "string"
-                      description: "The beginning of the node's public key. A node with another key starts anew."
+                      format: "date-time"
+                      description: "When the node left the cluster. Its record is kept for a day, in which it counts as unreachable."
                     since:
                       type: "string"
                       format: "date-time"
@@ -122,7 +123,7 @@ spec:
                     microBreaches:
                       type: "integer"
                       format: "int64"
-                      description: "The witnessed breaches of Services that it served, in millionths. One in each hour counts."
+                      description: "The witnessed breaches of Services that it served, in millionths. One in each day counts."
                     lastJobTime:
                       type: "string"
                       format: "date-time"

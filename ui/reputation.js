@@ -21,7 +21,7 @@ const scores = ({spec, status: {updateTime, nodes = []} = {}}) => [
     Settings: linkTo({apiVersion: 'katena.io/v1alpha1', kind: 'Reputation', name: 'default'}),
   }),
   section('Scores', table(['Node', 'Score', 'State', 'Reachability', 'Finished work', 'Service objectives'],
-    [...nodes].sort((a, b) => b.score - a.score).map(row))),
+    nodes.filter(node => !node.leaveTime).sort((a, b) => b.score - a.score).map(row))),
 ];
 
 export const Reputation = () => h('div', null,

@@ -93,7 +93,8 @@ static json_t *add_case(json_t *cases, json_t *without)
 static int foretell(json_t *cases, json_t *advice, struct remote *remote, const struct capacity_arguments *a,
                     struct err *err)
 {
-    json_auto_t *losses = json_array(), *pods = json_array();
+    json_auto_t *losses = json_array(), *pods = json_array(), *claims = json_array();
+    const struct capacity_manifest manifest = {pods, claims};
     struct snapshot world, after;
     snapshot_init(&world, NULL);
     progress_show("Reading the cluster");
@@ -103,9 +104,9 @@ static int foretell(json_t *cases, json_t *advice, struct remote *remote, const 
     if (!rc)
         rc = find_losses(losses, &world, a->without ?: a->file ? "0" : "1", err);
     if (!rc && a->file)
-        rc = capacity_read_manifest(remote, &world, a->file, a->namespace, pods, err);
+        rc = capacity_read_manifest(remote, &world, a->file, a->namespace, &manifest, err);
     if (!rc && a->file)
-        capacity_advise(remote, &world, pods, add_case(cases, NULL), advice);
+        capacity_advise(remote, &world, &manifest, add_case(cases, NULL), advice);
     for (size_t i = 0; !rc && i < json_array_size(losses); i++) {
         progress_show("Simulating failure %zu of %zu", i + 1, json_array_size(losses));
         snapshot_init(&after, &world);

@@ -60,7 +60,7 @@ struct reading {
     struct remote *remote;
     struct snapshot *world;
     const char *namespace;
-    json_t *pods;
+    json_t *pods, *claims;
 };
 
 /* The object as it would be stored. It is tried under another name, as its own may be taken, and in `default`
@@ -136,6 +136,9 @@ static int add_object(const struct reading *r, const struct schema_kind *kind, c
     json_auto_t *stored = NULL;
     if (!strcmp(kind->kind, "Pod"))
         return add_pods(r, namespace, object, NULL, err);
+    if (!strcmp(kind->kind, "PersistentVolumeClaim"))
+        json_array_append_new(r->claims,
+                              json_pack("{ss ss}", "namespace", namespace, "name", kube_name(object)));
     if (!makes_pods && !is_news(r, kind->plural, namespace, kube_name(object)))
         return 0;
     int rc = dry_run(r, &resource, namespace, object, &stored, err);
@@ -170,10 +173,12 @@ static int add_all(const struct reading *r, const json_t *documents, struct err 
 }
 
 int capacity_read_manifest(struct remote *remote, struct snapshot *world, const char *path,
-                           const char *namespace, json_t *pods, struct err *err)
+                           const char *namespace, const struct capacity_manifest *manifest, struct err *err)
 {
     buf_auto struct buf text = BUF_INIT;
     int rc = file_read(&text, !strcmp(path, "-") ? "/dev/stdin" : path, err);
     json_auto_t *documents = rc ? NULL : yaml_parse_all(buf_str(&text), text.len, err);
-    return documents ? add_all(&(struct reading){remote, world, namespace, pods}, documents, err) : err->code;
+    return documents ? add_all(&(struct reading){remote, world, namespace, manifest->pods, manifest->claims},
+                               documents, err)
+                     : err->code;
 }

@@ -56,6 +56,19 @@ mkatena 1 capacity -f db.yaml | tee advice
 check_contains "$(cat advice)" 'Total: 4.210000 credits an hour, 3031.20 in 30 days.'
 check_equal "$(mkatena 1 capacity -f db.yaml -o json | jq -c '[.recommendations[].nodes[] | .node, .microcreditsPerHour]')" '["member-1",1105000,"member-2",3105000]'
 
+echo "an owner's own node is free, and claims cost what their volumes do"
+mk 1 label namespace/default node/member-2 katena.io/owner=farm
+echo "---
+{apiVersion: v1, kind: PersistentVolume, metadata: {name: large}, spec: {storageClassName: late, accessModes: [ReadWriteOnce],
+ capacity: {storage: 100Gi}, hostPath: {path: /none}}}
+---
+{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: spare}, spec: {storageClassName: '', accessModes: [ReadWriteOnce],
+ resources: {requests: {storage: 20Gi}}}}" >>db.yaml
+mkatena 1 capacity -f db.yaml | tee advice
+check_contains "$(cat advice)" 'runs best on member-2.'
+check_contains "$(cat advice)" 'Total: 4.325000 credits'
+check_contains "$(cat advice)" 'Of that, 1.225000 credits'
+
 echo "undo brings the scores back"
 mk 1 delete reputation default
 check_scheduled member-1

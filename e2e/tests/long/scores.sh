@@ -1,4 +1,4 @@
-# Node reputation with real Jobs and witnesses, through partitions, in the dashboard, and for a replaced node.
+# Node reputation with real Jobs and witnesses, through partitions, in the dashboard, and through a key rotation.
 . "$ROOT/e2e/page.sh"
 . "$ROOT/e2e/netns.sh"
 trap net_finish EXIT
@@ -51,13 +51,11 @@ for i in 1 2 3; do
 done
 check_equal "$(nk 1 get conflicts -A -o name)" ''
 
-echo "a replaced node begins anew"
-net_end 3 TERM
-wait_equal 120 '[true,true,false]' scores 1 .reachable
+echo "a record survives a key rotation, and begins anew when it is deleted"
 since=$(scores 1 .since | jq '.[2]')
-in_net 3 "$KATENA" server --cleanup --data-dir "$(net_dir 3)"
-mv "$(net_dir 3)" old-node3
-net_node_start 3 --replace node3
+in_net 3 "$KATENA" node rotate-keys --data-dir "$(net_dir 3)" --timeout 180s
+wait_equal 120 '[true,true,true]' scores 1 ".reachable and .since == $since"
+nk 1 patch reputation default --subresource status --type json -p '[{"op": "remove", "path": "/status/nodes/2"}]'
 wait_equal 120 '[false,false,true]' scores 3 ".since > $since"
 wait_equal 120 3 net_acting 1
 net_end 3 TERM

@@ -17,6 +17,8 @@
 #define TOTAL_MAX INT64_C(4000000000) /* more than any total reaches; no product with it overflows */
 #define DAILY_DECAY_PPB 977159968     /* the 30th root of a half */
 #define BILLION 1000000000
+#define NOTED_HOURS_MAX 48
+#define FORMER_MEMBER_S DAY_S /* how long its record is kept */
 
 #define REACHABILITY_POINTS 700
 #define OUTAGE_WEIGHT 4
@@ -53,14 +55,28 @@ static bool is_listed(const json_t *namespaces, const json_t *object)
     return false;
 }
 
-/* A time that is far ahead would hide all others. */
-static void note_time(json_t *latest, const char *node, int64_t time_s, int64_t now_s)
+/* Times that are ahead were noted before the clock was corrected, and would displace the others. */
+static void note_time(json_t *noted, const char *node, int64_t time_s, int64_t now_s)
 {
-    if (time_s > json_int_or(0, latest, node) && time_s <= now_s + REPUTATION_SAMPLE_S)
-        json_set_int(latest, node, time_s);
+    if (time_s > now_s + REPUTATION_SAMPLE_S)
+        return;
+    json_t *times = json_array_ensure(noted, node);
+    size_t at = json_array_size(times);
+    for (; at > 0; at--) {
+        int64_t other_s = json_integer_value(json_array_get(times, at - 1));
+        if (other_s / HOUR_S < time_s / HOUR_S)
+            break;
+        if (other_s > now_s + REPUTATION_SAMPLE_S || other_s < time_s)
+            json_array_remove(times, at - 1);
+        else if (other_s / HOUR_S == time_s / HOUR_S)
+            return;
+    }
+    json_array_insert_new(times, at, json_integer(time_s));
+    if (json_array_size(times) > NOTED_HOURS_MAX)
+        json_array_remove(times, 0);
 }
 
-void reputation_note_pod(json_t *latest, const json_t *namespaces, const json_t *pod, int64_t now_s)
+void reputation_note_pod(json_t *noted, const json_t *namespaces, const json_t *pod, int64_t now_s)
 {
     const json_t *container;
     size_t i;
@@ -69,19 +85,19 @@ void reputation_note_pod(json_t *latest, const json_t *namespaces, const json_t 
         return;
     json_array_foreach(json_at(pod, "status", "containerStatuses"), i, container)
     {
-        note_time(latest, json_str_or_empty(pod, "spec", "nodeName"),
+        note_time(noted, json_str_or_empty(pod, "spec", "nodeName"),
                   time_at(json_at(container, "state", "terminated"), "finishedAt"), now_s);
     }
 }
 
-void reputation_note_objective(json_t *latest, const json_t *namespaces, const json_t *objective,
+void reputation_note_objective(json_t *noted, const json_t *namespaces, const json_t *objective,
                                int64_t now_s)
 {
     struct objective_breach breaches[OBJECTIVE_BREACHES_MAX];
     size_t count = is_listed(namespaces, objective) ? objective_breaches(objective, breaches) : 0;
     for (size_t i = 0; i < count; i++)
         for (size_t k = 0; k < json_array_size(breaches[i].nodes); k++)
-            note_time(latest, json_or_empty_(json_array_get(breaches[i].nodes, k)),
+            note_time(noted, json_or_empty_(json_array_get(breaches[i].nodes, k)),
                       breaches[i].start_us / SECOND_US, now_s);
 }
 
@@ -119,15 +135,29 @@ static void age_record(json_t *record, struct period period, int64_t now_s)
             set_time(record, times[i], now_s);
 }
 
-/* One event counts in each hour of the clock, so none counts twice and a flood counts as one. */
-static bool count_event(json_t *record, const char *total, const char *last, int64_t time_s, int64_t now_s)
+struct event_rule {
+    const char *total, *last; /* members of a record */
+    int64_t window_s;         /* one event counts in each, so none counts twice and a flood counts as one */
+    int64_t count_max;        /* more would change no points, and only take longer to decay */
+};
+static const struct event_rule job_rule = {"microJobs", "lastJobTime", HOUR_S, WORK_POINTS / POINTS_PER_JOB};
+static const struct event_rule breach_rule = {"microBreaches", "lastBreachTime", DAY_S,
+                                              OBJECTIVE_POINTS / POINTS_PER_BREACH};
+
+static bool count_events(json_t *record, const struct event_rule *rule, const json_t *times, int64_t now_s)
 {
-    if (time_s < time_at(record, "since") || time_s > now_s ||
-        time_s / HOUR_S <= time_at(record, last) / HOUR_S)
-        return false;
-    add_to(record, total, REPUTATION_MICRO);
-    set_time(record, last, time_s);
-    return true;
+    bool counted = false;
+    for (size_t i = 0; i < json_array_size(times); i++) {
+        int64_t time_s = json_integer_value(json_array_get(times, i));
+        if (time_s < time_at(record, "since") || time_s > now_s ||
+            time_s / rule->window_s <= time_at(record, rule->last) / rule->window_s)
+            continue;
+        int64_t total = total_at(record, rule->total) + REPUTATION_MICRO;
+        json_set_int(record, rule->total, MIN(total, rule->count_max * REPUTATION_MICRO));
+        set_time(record, rule->last, time_s);
+        counted = true;
+    }
+    return counted;
 }
 
 static void set_score(json_t *record)
@@ -143,40 +173,63 @@ static void set_score(json_t *record)
     json_set_int(record, "score", reachability + work + objectives);
 }
 
-/* Appends a member's next record. Returns whether more has happened than the passing of time. */
+/* Appends a member's next record. Returns whether it has to be written before the interval ends. */
 static bool add_record(json_t *records, const json_t *reputation, const char *name,
                        const struct reputation_facts *facts, struct period period)
 {
-    const char *key = json_str_or_empty(facts->members, name, "key");
-    bool reachable = json_bool_at(facts->members, name, "reachable");
-    const json_t *old = reputation_of_node(reputation, name, key);
-    json_t *record = old ? json_deep_copy(old) : json_pack("{ss ss}", "name", name, "key", key);
+    bool reachable = json_bool_at(facts->members, name);
+    const json_t *old = reputation_of_node(reputation, name);
+    json_t *record = old ? json_deep_copy(old) : json_pack("{ss}", "name", name);
     if (old)
         age_record(record, period, facts->now_s);
     else
         set_time(record, "since", facts->now_s);
     json_object_set_new(record, "reachable", json_boolean(reachable));
-    bool changed = !old || reachable != json_bool_at(old, "reachable");
-    changed |=
-        count_event(record, "microJobs", "lastJobTime", json_int_or(0, facts->jobs, name), facts->now_s);
-    changed |= count_event(record, "microBreaches", "lastBreachTime", json_int_or(0, facts->breaches, name),
-                           facts->now_s);
+    json_object_del(record, "leaveTime");
+    bool changed = !old || json_at(old, "leaveTime") || reachable != json_bool_at(old, "reachable");
+    count_events(record, &job_rule, json_at(facts->jobs, name), facts->now_s);
+    changed |= count_events(record, &breach_rule, json_at(facts->breaches, name), facts->now_s);
     set_score(record);
     json_array_append_new(records, record);
     return changed;
 }
 
+/* To rotate its key, a node leaves and joins again. Returns whether one has just left. */
+static bool add_former_members(json_t *records, const json_t *reputation,
+                               const struct reputation_facts *facts, struct period period)
+{
+    bool changed = false;
+    const json_t *old;
+    size_t i;
+    json_array_foreach(json_at(reputation, "status", "nodes"), i, old)
+    {
+        bool had_left = json_at(old, "leaveTime");
+        int64_t left_s = had_left ? time_at(old, "leaveTime") : facts->now_s;
+        if (json_at(facts->members, json_str_or_empty(old, "name")) ||
+            llabs(facts->now_s - left_s) >= FORMER_MEMBER_S)
+            continue;
+        json_t *record = json_deep_copy(old);
+        age_record(record, period, facts->now_s);
+        json_object_set_new(record, "reachable", json_false());
+        set_time(record, "leaveTime", left_s);
+        set_score(record);
+        json_array_append_new(records, record);
+        changed |= !had_left;
+    }
+    return changed;
+}
+
 /* ---- the status ---- */
 
-static void set_condition(json_t *reputation, int64_t now_s)
+static void set_condition(json_t *reputation, size_t members, int64_t now_s)
 {
     const json_t *records = json_at(reputation, "status", "nodes");
-    size_t reachable = 0, all = json_array_size(records);
-    for (size_t i = 0; i < all; i++)
+    size_t reachable = 0;
+    for (size_t i = 0; i < json_array_size(records); i++)
         reachable += json_bool_at(json_array_get(records, i), "reachable");
-    mem_auto char *message = mem_printf("%zu of %zu nodes are reachable", reachable, all);
-    const struct condition condition = {"NodesReachable", reachable == all,
-                                        reachable == all ? "AllReachable" : "NodeUnreachable", message};
+    mem_auto char *message = mem_printf("%zu of %zu nodes are reachable", reachable, members);
+    const struct condition condition = {"NodesReachable", reachable == members,
+                                        reachable == members ? "AllReachable" : "NodeUnreachable", message};
     condition_set(reputation, &condition, now_s * SECOND_US);
 }
 
@@ -197,16 +250,16 @@ json_t *reputation_next(const json_t *reputation, const struct reputation_facts 
     size_t count;
     mem_auto const char **names = json_sorted_keys(facts->members, &count);
     json_auto_t *records = json_array();
-    bool due = elapsed_s < 0 || elapsed_s >= reputation_interval_s(reputation) ||
-               count != json_array_size(json_at(reputation, "status", "nodes"));
+    bool due = elapsed_s < 0 || elapsed_s >= reputation_interval_s(reputation);
     for (size_t i = 0; i < count; i++)
         due |= add_record(records, reputation, names[i], facts, period);
+    due |= add_former_members(records, reputation, facts, period);
     if (!due)
         return NULL;
     json_t *next = json_deep_copy(reputation), *status = json_object_ensure(next, "status");
     json_object_set(status, "nodes", records);
     set_time(status, "updateTime", facts->now_s);
     add_to(status, "countedSeconds", period.seconds);
-    set_condition(next, facts->now_s);
+    set_condition(next, count, facts->now_s);
     return next;
 }

@@ -14,14 +14,14 @@
 
 /* Objects by node name. */
 struct reputation_facts {
-    const json_t *members;         /* {key, reachable} */
-    const json_t *jobs, *breaches; /* the time of the latest, in seconds since 1970; may be NULL */
+    const json_t *members;         /* whether it is reachable */
+    const json_t *jobs, *breaches; /* ascending Unix times, the last of each hour; may be NULL */
     int64_t now_s;
 };
 
-/* Note a pod or a ServiceObjective in `latest`, if it counts. namespaces is spec.namespaces. */
-void reputation_note_pod(json_t *latest, const json_t *namespaces, const json_t *pod, int64_t now_s);
-void reputation_note_objective(json_t *latest, const json_t *namespaces, const json_t *objective,
+/* Note a pod or a ServiceObjective in `noted`, if it counts. namespaces is spec.namespaces. */
+void reputation_note_pod(json_t *noted, const json_t *namespaces, const json_t *pod, int64_t now_s);
+void reputation_note_objective(json_t *noted, const json_t *namespaces, const json_t *objective,
                                int64_t now_s);
 
 /* A copy with the new status; NULL if no write is due. */

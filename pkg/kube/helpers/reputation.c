@@ -7,15 +7,14 @@
 
 const struct client_resource kube_reputations = {"katena.io", "v1alpha1", "reputations"};
 
-json_t *reputation_of_node(const json_t *reputation, const char *name, const char *key)
+json_t *reputation_of_node(const json_t *reputation, const char *name)
 {
     const json_t *records = json_at(reputation, "status", "nodes");
     json_t *record;
     size_t i;
     json_array_foreach(records, i, record)
     {
-        if (!strcmp(json_str_or_empty(record, "name"), name) &&
-            (!key || !strncmp(json_str_or_empty(record, "key"), key, REPUTATION_KEY_DIGITS)))
+        if (!strcmp(json_str_or_empty(record, "name"), name))
             return record;
     }
     return NULL;

@@ -8,13 +8,11 @@
 #define REPUTATION_PATH "/apis/katena.io/v1alpha1/reputations/" REPUTATION_NAME
 #define REPUTATION_NEW_SCORE 500
 #define REPUTATION_MICRO INT64_C(1000000) /* one Job or breach */
-#define REPUTATION_KEY_DIGITS 16
 
 extern const struct client_resource kube_reputations;
 
-/* A node's item of status.nodes, borrowed; NULL if it has none. key is its public key in hex, or NULL for
- * any. */
-json_t *reputation_of_node(const json_t *reputation, const char *name, const char *key);
+/* A node's item of status.nodes, borrowed; NULL if it has none. */
+json_t *reputation_of_node(const json_t *reputation, const char *name);
 
 /* The scores by node name, in a new object; NULL unless the scheduler is to prefer higher ones. */
 json_t *reputation_preference(const json_t *reputation);

@@ -1,6 +1,7 @@
 /* The score of one node over months. */
 #include "json_text.h"
 
+#include "base/timefmt.h"
 #include "codec/json.h"
 #include "helpers/reputation.h"
 #include "reputation/score_plan.h"
@@ -11,16 +12,15 @@
 static struct {
     json_t *reputation;
     int64_t now_s, job_s, breach_s;
-    const char *key;
-    bool down;
+    bool down, left;
 } world;
 
 /* One sample after so many seconds. Returns whether it is written. */
 static bool step(int64_t seconds)
 {
-    json_auto_t *members = jq("{'a':{'key':'%s','reachable':%s}}", world.key, world.down ? "false" : "true");
-    json_auto_t *jobs = jq("{'a':%lld}", (long long)world.job_s),
-                *breaches = jq("{'a':%lld}", (long long)world.breach_s);
+    json_auto_t *members = world.left ? json_object() : json_pack("{sb}", "a", !world.down);
+    json_auto_t *jobs = jq("{'a':[%lld]}", (long long)world.job_s),
+                *breaches = jq("{'a':[%lld]}", (long long)world.breach_s);
     world.now_s += seconds;
     json_t *next =
         reputation_next(world.reputation, &(struct reputation_facts){members, jobs, breaches, world.now_s});
@@ -39,14 +39,14 @@ static void run(int64_t seconds)
 
 static int64_t field(const char *name)
 {
-    return json_int_or(0, reputation_of_node(world.reputation, "a", NULL), name);
+    return json_int_or(0, reputation_of_node(world.reputation, "a"), name);
 }
 
 static void begin(void **state)
 {
     (void)state;
     json_decref(world.reputation);
-    world = (typeof(world)){.reputation = json_object(), .now_s = 600 * MONTH, .key = "01"};
+    world = (typeof(world)){.reputation = json_object(), .now_s = 600 * MONTH};
     assert_true(step(0));
     assert_int_equal(field("score"), REPUTATION_NEW_SCORE);
 }
@@ -83,19 +83,23 @@ static void test_totals_halve_each_month(void **state)
     assert_int_equal(field("score"), 692 + 150);
 }
 
-static void test_a_flood_counts_once_an_hour(void **state)
+static void test_a_flood_is_bounded(void **state)
 {
     begin(state);
     world.job_s = world.now_s - 1; /* before the record began */
     assert_false(step(0));
-    for (int minute = 0; minute < 40 * 60; minute++) {
+    for (int minute = 0; minute < 10 * 24 * 60 - 1; minute++) {
         world.job_s = world.breach_s = world.now_s;
-        step(60);
+        assert_int_equal(step(60), minute % 60 == 0);
         if (minute == 119)
-            assert_int_equal(field("microJobs"), 2 * REPUTATION_MICRO);
+            assert_true(field("microJobs") == 2 * REPUTATION_MICRO &&
+                        field("microBreaches") == REPUTATION_MICRO);
     }
     assert_int_equal(field("workPoints"), 150);
     assert_int_equal(field("objectivePoints"), 0);
+    run(MONTH);
+    assert_in_range(field("workPoints"), 74, 76);
+    assert_in_range(field("objectivePoints"), 74, 76);
 }
 
 static void test_clock_jumps(void **state)
@@ -110,13 +114,21 @@ static void test_clock_jumps(void **state)
     assert_int_equal(field("microJobs"), 2 * REPUTATION_MICRO);
 }
 
-static void test_a_replaced_node_begins_anew(void **state)
+static void test_a_record_outlasts_membership_by_a_day(void **state)
 {
     begin(state);
     world.down = true;
     run(MONTH);
     assert_in_range(field("score"), 150, 160);
-    world.key = "02";
+    world.left = true;
+    assert_true(step(1));
+    assert_false(step(1));
+    world.left = false;
+    assert_true(step(1));
+    assert_in_range(field("score"), 150, 160);
+    world.left = true;
+    run(25 * HOUR);
+    world.left = false;
     assert_true(step(1));
     assert_int_equal(field("score"), REPUTATION_NEW_SCORE);
 }
@@ -125,7 +137,7 @@ static void test_absurd_totals(void **state)
 {
     begin(state);
     json_object_update_new(
-        reputation_of_node(world.reputation, "a", NULL),
+        reputation_of_node(world.reputation, "a"),
         jq("{'reachableSeconds':9223372036854775807,'unreachableSeconds':-5,'microBreaches':-9000000}"));
     run(48 * HOUR);
     assert_int_equal(field("score"), 699 + 150);
@@ -143,39 +155,68 @@ static void test_which_pods_count(void **state)
         {"shop", "Node", "Succeeded", HOUR, 0},   {"shop", "Job", "Succeeded", 0, 0},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
-        json_auto_t *latest = json_object(), *listed = jq("['%s']", cases[i].listed);
+        json_auto_t *noted = json_object(), *listed = jq("['%s']", cases[i].listed);
         json_auto_t *pod =
             jq("{'metadata':{'namespace':'shop','ownerReferences':[{'kind':'%s','controller':true}]},"
                "'spec':{'nodeName':'a'},'status':{'phase':'%s','containerStatuses':"
                "[{'state':{'terminated':{'finishedAt':'1970-01-01T01:00:00Z'}}}]}}",
                cases[i].owner, cases[i].phase);
-        reputation_note_pod(latest, listed, pod, cases[i].now_s);
-        assert_int_equal(json_int_or(0, latest, "a"), cases[i].expected);
+        reputation_note_pod(noted, listed, pod, cases[i].now_s);
+        assert_int_equal(json_integer_value(json_array_get(json_at(noted, "a"), 0)), cases[i].expected);
     }
+}
+
+static void note_job(json_t *noted, int64_t time_s, int64_t now_s)
+{
+    char text[TIMEFMT_MAX];
+    timefmt_seconds(text, time_s);
+    json_auto_t *all = jq("['*']");
+    json_auto_t *pod = jq("{'metadata':{'ownerReferences':[{'kind':'Job','controller':true}]},"
+                          "'spec':{'nodeName':'a'},'status':{'phase':'Succeeded','containerStatuses':"
+                          "[{'state':{'terminated':{'finishedAt':'%s'}}}]}}",
+                          text);
+    reputation_note_pod(noted, all, pod, now_s);
+}
+
+static void test_late_jobs_count_after_a_clock_correction(void **state)
+{
+    begin(state);
+    json_auto_t *jobs = json_object(), *members = jq("{'a':true}");
+    int64_t now_s = world.now_s + 20 * HOUR;
+    for (int i = 0; i < 100; i++)
+        note_job(jobs, now_s + MONTH - i * HOUR, now_s + MONTH);
+    assert_int_equal(json_array_size(json_at(jobs, "a")), 48);
+    for (int i = 0; i < 40; i++) /* two an hour, out of order */
+        note_job(jobs, world.now_s + i * 7 % 40 * HOUR / 2, now_s);
+    assert_int_equal(json_array_size(json_at(jobs, "a")), 20);
+    json_auto_t *next =
+        reputation_next(world.reputation, &(struct reputation_facts){members, jobs, NULL, now_s});
+    assert_int_equal(json_int_or(0, reputation_of_node(next, "a"), "workPoints"), 100);
 }
 
 static void test_which_breaches_count(void **state)
 {
     (void)state;
-    json_auto_t *latest = json_object(), *shop = jq("['shop']"), *other = jq("['other']"),
-                *expected = jq("{'a':60}");
+    json_auto_t *noted = json_object(), *shop = jq("['shop']"), *other = jq("['other']"),
+                *expected = jq("{'a':[60]}");
     json_auto_t *objective =
         jq("{'metadata':{'namespace':'shop'},'status':{'record':{'changes':["
            "{'slot':60,'values':[0],'nodes':['a']},{'slot':120,'values':[1],'nodes':['b']}]}}}");
-    reputation_note_objective(latest, other, objective, HOUR);
-    assert_int_equal(json_object_size(latest), 0);
-    reputation_note_objective(latest, shop, objective, HOUR);
-    assert_true(json_equal(latest, expected));
+    reputation_note_objective(noted, other, objective, HOUR);
+    assert_int_equal(json_object_size(noted), 0);
+    reputation_note_objective(noted, shop, objective, HOUR);
+    assert_true(json_equal(noted, expected));
 }
 
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_an_outage_counts_between_two_writes),
     cmocka_unit_test(test_totals_halve_each_month),
-    cmocka_unit_test(test_a_flood_counts_once_an_hour),
+    cmocka_unit_test(test_a_flood_is_bounded),
     cmocka_unit_test(test_clock_jumps),
-    cmocka_unit_test(test_a_replaced_node_begins_anew),
+    cmocka_unit_test(test_a_record_outlasts_membership_by_a_day),
     cmocka_unit_test(test_absurd_totals),
     cmocka_unit_test(test_which_pods_count),
     cmocka_unit_test(test_which_breaches_count),
+    cmocka_unit_test(test_late_jobs_count_after_a_clock_correction),
 };
 UNIT_MAIN(tests)
