@@ -5,6 +5,7 @@ member_start 1
 for i in 2 3; do member_join $i 1; done
 listed() { mkatena "$1" node list -o json | jq -c "[.items | sort_by(.name)[] | $2]"; }
 wait_equal 60 '[true,true,true]' listed 1 .acting
+mkatena 1 upgrade finish
 check_lacks "$(mkatena 1 node list)" SCORE
 check_lacks "$(cat "/proc/$(member_pid 1)"/task/*/comm)" reputation
 
