@@ -49,18 +49,6 @@ static void charge(struct cost *cost, const struct adviser *a, const char *names
         cost->to_others = MIN(cost->to_others + amount, PRICE_AMOUNT_MAX);
 }
 
-/* The only node that can reach a volume, as billing finds it; "": there is no such node. */
-static const char *node_of_volume(const json_t *volume)
-{
-    const json_t *terms = json_at(volume, "spec", "nodeAffinity", "required", "nodeSelectorTerms");
-    const json_t *rule = json_array_get(json_at(json_array_get(terms, 0), "matchExpressions"), 0);
-    if (json_array_size(terms) != 1 || json_array_size(json_at(rule, "values")) != 1 ||
-        strcmp(json_str_or_empty(rule, "key"), "kubernetes.io/hostname") != 0 ||
-        strcmp(json_str_or_empty(rule, "operator"), "In") != 0)
-        return "";
-    return json_or_empty_(json_array_get(json_at(rule, "values"), 0));
-}
-
 /* volume NULL: one of the requested size will be made, on the node made_on. */
 static void charge_claim(struct cost *cost, const struct adviser *a, const json_t *claim,
                          const json_t *volume, const char *made_on)
@@ -71,7 +59,7 @@ static void charge_claim(struct cost *cost, const struct adviser *a, const json_
     char key[KUBE_KEY_MAX];
     kube_key(key, claim);
     if (!json_at(a->claims, key) && quantity_value(size, &requests.storage_bytes))
-        charge(cost, a, kube_namespace(claim), volume ? node_of_volume(volume) : made_on, requests);
+        charge(cost, a, kube_namespace(claim), volume ? price_volume_node(volume) : made_on, requests);
 }
 
 /* A claim that several pods share counts for the first. */

@@ -82,18 +82,6 @@ static json_t *of_pod(const json_t *pod)
     return fact;
 }
 
-/* The only node that can reach a volume; "": there is no such node. */
-static const char *node_of_volume(const json_t *volume)
-{
-    const json_t *terms = json_at(volume, "spec", "nodeAffinity", "required", "nodeSelectorTerms");
-    const json_t *rule = json_array_get(json_at(json_array_get(terms, 0), "matchExpressions"), 0);
-    if (json_array_size(terms) != 1 || json_array_size(json_at(rule, "values")) != 1 ||
-        strcmp(json_str_or_empty(rule, "key"), "kubernetes.io/hostname") != 0 ||
-        strcmp(json_str_or_empty(rule, "operator"), "In") != 0)
-        return "";
-    return json_or_empty_(json_array_get(json_at(rule, "values"), 0));
-}
-
 /* Volumes are metered instead of their claims, because a tenant can edit a claim. */
 static json_t *of_volume(const json_t *volume)
 {
@@ -103,7 +91,7 @@ static json_t *of_volume(const json_t *volume)
         return NULL;
     return json_pack("{ss, ss, sI, sI}", "namespace",
                      json_str_or_empty(volume, "spec", "claimRef", "namespace"), "node",
-                     node_of_volume(volume), "storage", (json_int_t)bytes, "created",
+                     price_volume_node(volume), "storage", (json_int_t)bytes, "created",
                      (json_int_t)(kube_created(volume) / 1000000));
 }
 

@@ -71,3 +71,14 @@ const char *price_text(char out[PRICE_TEXT_MAX], int64_t millionths, int decimal
              rounded / scale, decimals, rounded % scale);
     return out;
 }
+
+const char *price_volume_node(const json_t *volume)
+{
+    const json_t *terms = json_at(volume, "spec", "nodeAffinity", "required", "nodeSelectorTerms");
+    const json_t *rule = json_array_get(json_at(json_array_get(terms, 0), "matchExpressions"), 0);
+    if (json_array_size(terms) != 1 || json_array_size(json_at(rule, "values")) != 1 ||
+        strcmp(json_str_or_empty(rule, "key"), "kubernetes.io/hostname") != 0 ||
+        strcmp(json_str_or_empty(rule, "operator"), "In") != 0)
+        return "";
+    return json_or_empty_(json_array_get(json_at(rule, "values"), 0));
+}

@@ -38,4 +38,7 @@ price_exact price_for(const struct prices *prices, const struct price_requests *
 #define PRICE_TEXT_MAX 32
 const char *price_text(char out[PRICE_TEXT_MAX], int64_t millionths, int decimals);
 
+/* The one node to which a PersistentVolume is tied, and whose prices apply; otherwise "". */
+const char *price_volume_node(const json_t *volume);
+
 #endif
