@@ -175,6 +175,18 @@ static int read_manifests(json_t *manifests, const char *path, struct err *err)
     return documents ? 0 : err_wrap(err, "%s", path);
 }
 
+/* Before any manifest is sent. The uid selects no object. */
+static int check_cluster(struct signing *s, struct err *err)
+{
+    json_auto_t *list = NULL;
+    if (remote_ask(&s->remote, "GET", "/katena/v1/locks?uid=none", NULL, TARGET_TIMEOUT_S, &list, err))
+        return err_wrap(err, "--chain");
+    const char *chain = json_str_or_empty(list, "chainID");
+    if (strcasecmp(s->chain, chain) != 0)
+        return err_set(err, ERR_FORBIDDEN, "--chain: the cluster has the chain %s", chain);
+    return 0;
+}
+
 static int run(struct signing *s, struct err *err)
 {
     json_auto_t *manifests = json_array();
@@ -185,6 +197,8 @@ static int run(struct signing *s, struct err *err)
         rc = read_manifests(manifests, s->files.items[i], err);
     if (!rc && !json_array_size(manifests))
         rc = err_set(err, ERR_BAD_REQUEST, "no objects passed to apply");
+    if (!rc && s->chain)
+        rc = check_cluster(s, err);
     for (size_t i = 0; !rc && i < json_array_size(manifests); i++)
         rc = apply_one(s, json_array_get(manifests, i), err);
     return rc;

@@ -28,6 +28,8 @@ static int run(struct signing *s, struct err *err)
                        "the change is for another cluster, or from before a reset or restore");
     if (memcmp(current.authorization.base, change.authorization.base, HASH_SIZE) != 0)
         return err_set(err, ERR_CONFLICT, "the object or its lock has changed since this change was signed");
+    if (change.authorization.action == LOCK_UNLOCK && signing_confirm_owners(s, current.before.object, err))
+        return err->code;
     return signing_finish(s, &change, false, s->words[0], err);
 }
 

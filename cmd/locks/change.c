@@ -145,7 +145,8 @@ int change_submit(const struct change *change, struct remote *remote, struct err
     buf_auto struct buf text = BUF_INIT;
     bool final =
         !lock_action_ends(authorization->action) &&
-        memcmp(&authorization->policy, &change->before.lock.policy, sizeof(authorization->policy)) != 0;
+        (!json_object_size(change->patch) ||
+         memcmp(&authorization->policy, &change->before.lock.policy, sizeof(authorization->policy)) != 0);
     const char *const parameters[] = {"lock", encode_authorization(&text, change), "commit",
                                       final ? "irreversible" : "included", NULL};
     if (authorization->action != LOCK_DELETE)

@@ -36,7 +36,7 @@ int change_begin(struct change *change, struct remote *remote, struct err *err);
 int change_propose(struct change *change, struct remote *remote, struct err *err);
 /* Adds the signature of a key (key_file.h), unless it has signed already. */
 int change_sign(struct change *change, const char *word, struct err *err);
-/* A new lock or policy is waited for until it is final. */
+/* Waits for finality of a new lock or policy, and of an empty change, which revokes pending ones. */
 int change_submit(const struct change *change, struct remote *remote, struct err *err);
 
 /* A change that waits for approvals, as a file that only its owner can read. */

@@ -7,6 +7,8 @@
 #include "codec/json.h"
 
 #define RECOVERY_KEY "recovery"
+#define CHOOSE_RECOVERY "choose --recovery KEY, --recovery admin or --recovery none"
+#define NO_WAY_OUT "one lost key would lock the object forever: " CHOOSE_RECOVERY
 
 const struct help lock_help = {
     .name = "lock",
@@ -99,15 +101,26 @@ static int default_recovery(const struct signing *s, struct lock_policy *policy,
     if (policy->threshold < policy->key_count)
         return 0;
     if (policy->key_count > 1 || did_parse(key.public_key, s->keys.items[0]))
-        return err_set(err, ERR_BAD_REQUEST,
-                       "one lost key would lock the object forever: choose --recovery KEY, --recovery admin "
-                       "or --recovery none");
+        return err_set(err, ERR_BAD_REQUEST, NO_WAY_OUT);
     int rc = key_file_create(&key, RECOVERY_KEY, err);
     if (rc && rc != ERR_EXISTS)
         return err_wrap(err, "--recovery");
     fprintf(stderr, "If your key is lost, %s can unlock the object. Keep a copy of it in another place.\n",
             path);
     return read_recovery(policy, RECOVERY_KEY, err);
+}
+
+/* The recovery that was chosen for other keys may not suit the new ones. */
+static int keep_recovery(const struct lock_policy *policy, const struct lock_policy *old, struct err *err)
+{
+    if (!memcmp(policy, old, sizeof(*policy)))
+        return 0;
+    if (policy->recovery == LOCK_RECOVERY_KEY)
+        return err_set(err, ERR_BAD_REQUEST, "%s alone could still unlock the object: " CHOOSE_RECOVERY,
+                       did_of(policy->recovery_key).text);
+    if (policy->recovery == LOCK_RECOVERY_NONE && policy->threshold == policy->key_count)
+        return err_set(err, ERR_BAD_REQUEST, NO_WAY_OUT);
+    return 0;
 }
 
 /* ---- lock ---- */
@@ -144,7 +157,9 @@ static int change_lock(struct signing *s, struct change *change, struct err *err
     if (s->to.count && read_keys(policy, &s->to, err))
         return err_wrap(err, "--to");
     if (read_threshold(policy, s->threshold, err) ||
-        (s->recovery && read_recovery(policy, s->recovery, err)) || change_propose(change, &s->remote, err))
+        (s->recovery ? read_recovery(policy, s->recovery, err)
+                     : keep_recovery(policy, &change->before.lock.policy, err)) ||
+        change_propose(change, &s->remote, err))
         return err->code;
     return signing_finish(s, change, lock_same_protected(change->before.object, change->after.object), NULL,
                           err);
@@ -220,6 +235,8 @@ static int run_unlock(struct signing *s, struct err *err)
     if (!change.before.locked)
         return err_set(err, ERR_CONFLICT, "the object is not locked");
     change.authorization.action = s->deletes ? LOCK_DELETE : LOCK_UNLOCK;
+    if (!s->deletes && signing_confirm_owners(s, change.before.object, err))
+        return err->code;
     if (!s->recover)
         return signing_finish(s, &change, true, NULL, err);
     int rc = signing_check_chain(s, &change, err) ?: change_submit(&change, &s->remote, err);

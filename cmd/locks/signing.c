@@ -132,20 +132,36 @@ void signing_report(struct signing *s, const json_t *target, const char *result,
 
 /* ---- the review ---- */
 
-static void describe_side(struct buf *out, const struct change_side *side, bool brief)
+/* Replaces the values of a Secret with whether they differ from the old ones. */
+static void hide_values(json_t *fields, const json_t *old)
+{
+    json_t *hidden = json_object(), *value;
+    const char *name;
+    json_object_foreach(json_at(fields, "data"), name, value)
+    {
+        json_set_str(hidden, name, json_equal(value, json_at(old, "data", name)) ? "(hidden)" : "(changed)");
+    }
+    json_object_set_new(fields, "data", hidden);
+    json_object_del(fields, "stringData");
+}
+
+static void describe_side(struct buf *out, const struct change_side *side, const json_t *old, bool brief,
+                          bool hides)
 {
     json_auto_t *fields = lock_protected(side->object), *policy = lock_policy_json(&side->lock.policy);
-    if (brief)
+    if (brief || hides)
         json_object_del(json_at(fields, "metadata", "annotations"), LAST_APPLIED);
+    if (hides)
+        hide_values(fields, old);
     json_auto_t *shown = lock_protected(fields); /* without empty annotations */
-    if (!brief || sodium_is_zero(side->lock.ciphertext, HASH_SIZE))
-        past_yaml(out, shown);
+    past_yaml(out, shown);
     buf_puts(out, "--- # the lock\n");
     describe_policy(out, policy);
 }
 
-/* brief: the user has written the change, so the values of a Secret stay out of logs. */
-static void show(const struct change *change, bool brief)
+/* brief: the user has written the change. The values of a Secret are shown only for a question on a terminal.
+ */
+static void show(const struct change *change, bool brief, bool asks)
 {
     const struct lock_authorization *authorization = &change->authorization;
     const struct resource_key key = target_key(change->target);
@@ -156,8 +172,10 @@ static void show(const struct change *change, bool brief)
     for (size_t i = 0; i < authorization->signature_count; i++)
         buf_printf(&text, "Signed by %s\n", did_of(authorization->signatures[i].key).text);
     if (authorization->action == LOCK_CHANGE) {
-        describe_side(&before, &change->before, brief);
-        describe_side(&after, &change->after, brief);
+        bool hides = !sodium_is_zero(change->before.lock.ciphertext, HASH_SIZE) &&
+                     !(asks && isatty(STDIN_FILENO) && isatty(STDERR_FILENO));
+        describe_side(&before, &change->before, change->before.object, brief, hides);
+        describe_side(&after, &change->after, change->before.object, brief, hides);
         line_diff(&text, before.data, after.data);
     }
     print_lines(stderr, text.data);
@@ -173,6 +191,23 @@ static int confirm(struct err *err)
     if (fgets(answer, sizeof(answer), stdin) && (!strcasecmp(answer, "y\n") || !strcasecmp(answer, "yes\n")))
         return 0;
     return err_set(err, ERR_FORBIDDEN, "nothing was signed");
+}
+
+int signing_confirm_owners(const struct signing *s, const json_t *object, struct err *err)
+{
+    buf_auto struct buf text = BUF_INIT;
+    const json_t *owner;
+    size_t i;
+    buf_puts(&text, "Once it is unlocked, the object is deleted if none of its owners exists:\n");
+    json_array_foreach(json_at(object, "metadata", "ownerReferences"), i, owner)
+    {
+        buf_printf(&text, "  %s/%s (uid %s)\n", json_str_or_empty(owner, "kind"),
+                   json_str_or_empty(owner, "name"), json_str_or_empty(owner, "uid"));
+    }
+    if (!i)
+        return 0;
+    print_lines(stderr, text.data);
+    return s->yes ? 0 : confirm(err);
 }
 
 int signing_check_chain(const struct signing *s, const struct change *change, struct err *err)
@@ -208,10 +243,11 @@ int signing_finish(struct signing *s, struct change *change, bool expected, cons
                            : err_set(err, ERR_BAD_REQUEST, "--key is required");
     if (rc)
         return rc;
-    show(change, expected);
     /* Otherwise only the node says that this is the object that the user means. */
     bool identified = change->before.object && !json_at(change->target, "shortName");
-    if (!(expected && identified) && !s->yes)
+    bool asks = !(expected && identified) && !s->yes;
+    show(change, expected, asks);
+    if (asks)
         rc = confirm(err);
     for (size_t i = 0; !rc && i < s->keys.count; i++)
         rc = change_sign(change, s->keys.items[i], err);

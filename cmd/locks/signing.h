@@ -45,6 +45,9 @@ int signing_main(const struct signing_command *command, int argc, char **argv);
 /* Fails if --chain names another cluster. */
 int signing_check_chain(const struct signing *s, const struct change *change, struct err *err);
 
+/* Asks before an object with owners is unlocked: anybody may have added one, to have it garbage collected. */
+int signing_confirm_owners(const struct signing *s, const json_t *object, struct err *err);
+
 /* Shows the change, and signs it. Then submits it, or saves it in path (NULL: a new file). expected: it is
  * exactly what the user asked for, so it needs no confirmation. */
 int signing_finish(struct signing *s, struct change *change, bool expected, const char *path,

@@ -20,6 +20,7 @@ check_fails "locked by $ANA" mk 2 delete cm/prices
 check_fails "cannot sign this" mkatena 2 apply --key bob -f <(prices 2)
 prices 2 | mkatena 2 apply --key ana -f -
 wait_equal 30 2 field 1 cm/prices .data.tea
+check_fails "could still unlock" mkatena 1 lock cm/prices --key ana --to "$BOB"
 mkatena 1 unlock cm/prices --key recovery
 mk 1 delete cm/prices
 
@@ -28,8 +29,10 @@ mkatena 1 lock secret/till --key ana --key "$BOB" --key "$EVA" --threshold 2
 mkatena 1 node rotate-sealing-key
 change=$(till 1234 | pending mkatena 1 apply --key ana -f -)
 check_equal "$(pin 1)" 4711
-wait_contains 30 "+  pin: MTIzNA==" bash -c '! "$@" 2>&1' - "$KATENA" approve "$change" --key bob --data-dir "$(member_dir 2)"
-mkatena 2 approve "$change" --key bob --yes
+wait_contains 30 "(changed)" bash -c '! "$@" 2>&1' - "$KATENA" approve "$change" --key bob --data-dir "$(member_dir 2)"
+check_fails "+  pin: MTIzNA==" script -qec "$KATENA approve $change --key bob --data-dir $(member_dir 2)" /dev/null <<<n
+mkatena 2 approve "$change" --key bob --yes 2>review
+check_equal "$(grep -c 'MTIzNA==\|NDcxMQ==\|stringData' review)" 0
 wait_equal 30 1234 pin 1
 check_fails "has changed since" mkatena 1 approve "$change" --key eva --yes
 

@@ -1,7 +1,9 @@
 /* Locked objects in a merge, in both directions, and the encryption of locked Secrets. */
 #include "replay_sides.h"
 
+#include "client/kube.h"
 #include "codec/base64.h"
+#include "context/encryption_keys.h"
 #include "context/locked_bytes.h"
 #include "validator/upgrade.h"
 
@@ -259,6 +261,94 @@ static void test_the_losers_lock_meets_a_deleted_namespace(void **state)
     merge_to(false, OLD, OLD, 0, 1);
 }
 
+static void make_with_finalizer(struct api_fixture *f)
+{
+    make_locked(f);
+    edit(f, FINALIZER);
+}
+
+static void test_a_signed_deletion_keeps_the_winners_finalizers(void **state)
+{
+    (void)state;
+    begin("configmaps", make_with_finalizer);
+    edit(&s.winner, "{'metadata':{'finalizers':['example.com/f','example.com/g']}}");
+    sign(&s.loser, LOCK_DELETE, NULL);
+    merge_to(false, OLD, OLD, 2, 0);
+}
+
+static void test_a_withdrawn_lock_is_not_rebased(void **state)
+{
+    (void)state;
+    begin("configmaps", make_unlocked);
+    edit(&s.winner, FINALIZER);
+    lock_it(&s.loser);
+    sign(&s.loser, LOCK_UNLOCK, "{}");
+    edit(&s.loser, SET("a"));
+    merge_to(false, NEW, OLD, 1, 1);
+}
+
+static void make_with_dependent(struct api_fixture *f)
+{
+    make_unlocked(f);
+    json_auto_t *owner = show(f);
+    json_auto_t *child = jq("{'metadata':{'name':'child','finalizers':['example.com/f'],'ownerReferences':"
+                            "[{'apiVersion':'v1','kind':'ConfigMap','name':'c','uid':'%s'}]}}",
+                            kube_uid(json_at(owner, "object")));
+    mem_auto char *body = json_dumps(child, 0);
+    api_do(f, 201, API_CREATE, resource, "shop", "", body);
+}
+
+static void test_a_refused_deletion_has_no_cascade(void **state)
+{
+    (void)state;
+    static const char *const groups[] = {"system:masters", CLIENT_CONTROLLERS};
+    for (int by_user = 0; by_user < 2; by_user++) {
+        begin("configmaps", make_with_dependent);
+        lock_it(&s.winner);
+        edit(&s.loser, NULL);
+        const struct api_user admin = s.loser.user;
+        if (!by_user)
+            s.loser.user =
+                (struct api_user){.name = "system:serviceaccount:kube-system:generic-garbage-collector",
+                                  .uid = "",
+                                  .groups = groups,
+                                  .group_count = 2};
+        api_do(&s.loser, 200, API_DELETE, resource, "shop", "child", NULL);
+        s.loser.user = admin;
+        s.loser.extra.content_type = "application/merge-patch+json";
+        api_do(&s.loser, 200, API_PATCH, resource, "shop", "child", "{\"metadata\":{\"finalizers\":null}}");
+        heal();
+        assert_conflicts(1);
+        if (by_user) {
+            api_do(&s.winner, 404, API_GET, resource, "shop", "child", NULL);
+        } else {
+            json_auto_t *child = api_ok(&s.winner, 200, API_GET, resource, "shop", "child", NULL);
+            assert_true(!kube_deleting(child) && kube_has_finalizer(child, "example.com/f"));
+        }
+        end();
+    }
+}
+
+/* The state after a merge has dropped a re-encryption. */
+static void make_with_old_key(struct api_fixture *f)
+{
+    char digits[2 * PKI_SEAL_KEY_SIZE + 1] = "";
+    struct err err;
+    make_locked(f);
+    memset(digits, '7', sizeof(digits) - 1);
+    assert_int_equal(encryption_keys_take(f->server->seal_keys, digits, true, &err), 0);
+}
+
+static void test_a_secret_with_an_old_key_stays_usable(void **state)
+{
+    (void)state;
+    begin("secrets", make_with_old_key);
+    assert_int_equal(encryption_keys_count(s.winner.server->seal_keys), 2);
+    rewrite(&s.winner);
+    sign(&s.loser, LOCK_CHANGE, SET("a"));
+    merge_to(true, NEW, OLD, 0, 0);
+}
+
 static void test_a_secret_cannot_be_guessed_or_replaced(void **state)
 {
     (void)state;
@@ -303,6 +393,10 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_the_losers_lock_is_rebased),
     cmocka_unit_test(test_the_losers_lock_meets_a_change),
     cmocka_unit_test(test_the_losers_lock_meets_a_deleted_namespace),
+    cmocka_unit_test(test_a_signed_deletion_keeps_the_winners_finalizers),
+    cmocka_unit_test(test_a_withdrawn_lock_is_not_rebased),
+    cmocka_unit_test(test_a_refused_deletion_has_no_cascade),
+    cmocka_unit_test(test_a_secret_with_an_old_key_stays_usable),
     cmocka_unit_test(test_a_secret_cannot_be_guessed_or_replaced),
 };
 

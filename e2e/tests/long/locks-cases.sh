@@ -14,6 +14,8 @@ check_fails "given twice" lock cm/prices --key ana --key "$ANA"
 check_fails "--key: did:key:z6 is not" lock cm/prices --key did:key:z6
 check_fails "choose --recovery" lock cm/prices --key ana --key bob --threshold 2
 check_fails "cannot be locked" lock ns/default --key ana
+prices 1 elsewhere | check_fails "--chain" apply --chain 00
+check_fails NotFound mk 1 get cm/elsewhere
 check_fails "resource type" lock nothing/a --key ana
 check_fails "lock: Invalid value" mk 1 delete --raw '/api/v1/namespaces/default/configmaps/prices?lock=AAAA'
 check_fails "lock: must be" mk 1 get --raw '/api/v1/configmaps?lock=show'
@@ -32,7 +34,7 @@ check_fails 'cannot lock resource "configmaps"' as tenant lock cm/prices --key a
 lock cm/prices --key "$ANA" --recovery admin
 prices 2 | check_fails "cannot patch" as viewer apply --key ana -f -
 prices 2 | check_fails "--chain" apply --chain 00
-prices 2 | as tenant apply --key ana -f -
+prices 2 | as tenant apply --key ana -f - --chain "$(mk 1 get --raw /katena/v1/locks | jq -r .chainID)"
 check_contains "$(prices 2 | apply)" unchanged
 check_contains "$(as viewer lock --list)" default/prices
 check_equal "$(as stranger lock --list)" ""
@@ -40,7 +42,8 @@ check_fails 'requires the verb "lock"' as tenant unlock cm/prices --recover
 mkatena 1 unlock cm/prices --recover
 lock cm/prices --key bob --recovery none
 locked mkatena 1 unlock cm/prices --recover
-lock cm/prices --key bob --to "$ANA"
+check_fails "choose --recovery" lock cm/prices --key bob --to "$ANA"
+lock cm/prices --key bob --to "$ANA" --recovery none
 check_fails "cannot sign" mkatena 1 unlock cm/prices --key bob
 
 for type in application/vnd.kubernetes.protobuf application/yaml 'application/json;as=Table;v=v1;g=meta.k8s.io'; do
@@ -67,6 +70,7 @@ owner="{apiVersion: v1, kind: ConfigMap, name: other, uid: $(field 1 cm/other .m
 mk 1 patch cm prices sibling -p "metadata: {ownerReferences: [$owner]}"
 mk 1 delete cm/other
 mk 1 wait --for=delete cm/sibling --timeout=60s
+check_fails "ConfigMap/other" mkatena 1 unlock cm/prices --key ana
 mk 1 patch cm/prices --type=merge -p 'metadata: {ownerReferences: null, finalizers: [example.com/hold]}'
 locked mk 1 delete cm/prices
 check_equal "$(field 1 cm/prices '.data.tea}{.metadata.deletionTimestamp')" 3
@@ -122,6 +126,12 @@ mkatena 1 approve "$change" --key eva --yes
 check_equal "$(stored '"\(.spec.size) \(.status.seen)"')" "2 1"
 
 echo "storage migration, and a new default"
+change=$(crate 3 | pending apply)
+define v2
+wait_equal 30 example.com/v2 migrate
+define v1
+wait_equal 30 example.com/v1 migrate
+check_fails "has changed since" mkatena 1 approve "$change" --key bob --yes
 define v2
 wait_equal 30 example.com/v2 migrate
 locked mk 1 label crate/a a=b

@@ -307,6 +307,17 @@ static void create_service_cidr(struct batch *batch)
         json_pack("{s{ss} s{so}}", "metadata", "name", "kubernetes", "spec", "cidrs", network_split(cidrs)));
 }
 
+/* They may be locked, and unlocking needs a node that runs. */
+static int publish_endpoints(struct api_server *server, struct err *err)
+{
+    int rc = endpoints_refresh(server, ENDPOINTS_MEMBERS, err);
+    if (rc != ERR_FORBIDDEN)
+        return rc;
+    log_warn("api", "cannot update the endpoints of the kubernetes Service: %s", err->message);
+    err_clear(err);
+    return 0;
+}
+
 int bootstrap_run(struct api_server *server, struct err *err)
 {
     static const char *const administrators[] = {"system:masters"};
@@ -330,5 +341,5 @@ int bootstrap_run(struct api_server *server, struct err *err)
     free(batch.calls);
     json_decref(batch.objects);
     api_local_client_free(client);
-    return rc ? rc : endpoints_refresh(server, ENDPOINTS_MEMBERS, err);
+    return rc ?: publish_endpoints(server, err);
 }

@@ -1,8 +1,10 @@
 /* See replayer_lock.h. */
 #include "merge/replayer_lock.h"
 
+#include "client/kube.h"
 #include "codec/base64.h"
 #include "lock/content.h"
+#include "merge/survey.h"
 
 static bool read_authorization(struct lock_authorization *out, const struct orphan_part *part)
 {
@@ -46,8 +48,46 @@ static const char *find_obstacle(const struct orphan_part *part,
                : NULL;
 }
 
-const char *orphan_lock_decide(struct replay_decision *out, const struct orphan_part *part,
-                               const json_t *current, const struct state_object *state)
+struct withdrawal {
+    const struct orphan_part *part;
+    const struct lock_policy *policy;
+    bool found;
+};
+
+static void find_withdrawal(void *arg, uint64_t number, const struct tx *tx)
+{
+    struct withdrawal *search = arg;
+    struct lock_authorization later;
+    (void)number;
+    if (tx->time_us > search->part->tx->time_us && !strcmp(tx->outputs[0].uid, search->part->output->uid) &&
+        lock_authorization_of(&later, tx, 0))
+        search->found |= lock_action_ends(later.action) ||
+                         memcmp(&later.policy, search->policy, sizeof(later.policy)) != 0;
+}
+
+/* Whether a later orphan ends a new lock or changes its keys. Its signatures would not fit the rebased lock.
+ */
+static bool is_withdrawn(struct api_server *server, const struct orphan_part *part,
+                         const struct lock_policy *policy)
+{
+    struct withdrawal search = {part, policy, false};
+    struct err err;
+    replayer_each(server, 0, UINT64_MAX, find_withdrawal, &search, &err);
+    return search.found;
+}
+
+static void keep_propagation_policy(json_t *merged, const json_t *orphan)
+{
+    const char *name = kube_has_finalizer(orphan, "orphan") ? "orphan" : "foregroundDeletion";
+    if (kube_has_finalizer(orphan, name) && !kube_has_finalizer(merged, "orphan") &&
+        !kube_has_finalizer(merged, "foregroundDeletion"))
+        json_array_append_new(json_array_ensure(json_at(merged, "metadata"), "finalizers"),
+                              json_string(name));
+}
+
+const char *orphan_lock_decide(struct api_server *server, struct replay_decision *out,
+                               const struct orphan_part *part, const json_t *current,
+                               const struct state_object *state)
 {
     struct lock_authorization authorization;
     *out = (struct replay_decision){.outcome = REPLAY_NOTHING};
@@ -60,15 +100,18 @@ const char *orphan_lock_decide(struct replay_decision *out, const struct orphan_
     const char *obstacle = find_obstacle(part, &authorization, current, state);
     if (obstacle)
         return obstacle;
+    if (authorization.action == LOCK_CREATE && is_withdrawn(server, part, &authorization.policy))
+        return "the lock was removed or its keys were changed before it was final, so the object is not "
+               "locked";
     if (!part->orphan) {
         out->outcome = REPLAY_REMOVE;
         return NULL;
     }
-    /* The signatures cover all of an encrypted object, and a deletion's finalizers are its propagation
-     * policy. */
-    bool whole =
-        authorization.action == LOCK_DELETE || (authorization.action == LOCK_CHANGE && part->kind->sealed);
+    /* The signatures cover all of an encrypted object. */
+    bool whole = authorization.action == LOCK_CHANGE && part->kind->sealed;
     json_auto_t *merged = whole ? json_incref(part->orphan) : lock_combine(part->orphan, current);
     *out = (struct replay_decision){.outcome = REPLAY_PUT, .merged = json_deep_copy(merged)};
+    if (authorization.action == LOCK_DELETE)
+        keep_propagation_policy(out->merged, part->orphan);
     return NULL;
 }

@@ -7,6 +7,7 @@
 #include "merge/replayer_draft.h"
 #include "merge/replayer_eviction.h"
 #include "merge/replayer_lease.h"
+#include "merge/replayer_spared.h"
 
 #include <string.h>
 
@@ -136,9 +137,10 @@ void orphan_part_open(struct api_server *server, struct orphan_part *part, const
         json_decref(part->orphan);
         part->orphan = NULL;
     }
-    part->policy = orphan_follows_from_removal(server, part) ? ORPHAN_DROP
-                   : orphan_lease_counts(server, part)       ? ORPHAN_QUIET
-                                                             : orphan_policy_of(part);
+    bool dropped = orphan_follows_from_removal(server, part) || orphan_is_spared(server, part);
+    part->policy = dropped                             ? ORPHAN_DROP
+                   : orphan_lease_counts(server, part) ? ORPHAN_QUIET
+                                                       : orphan_policy_of(part);
 }
 
 void orphan_part_close(struct orphan_part *part)

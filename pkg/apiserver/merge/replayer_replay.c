@@ -371,7 +371,8 @@ static void decide_and_write(struct orphan_attempt *a, struct outcome *o)
 {
     buf_auto struct buf authorization = BUF_INIT;
     if (orphan_lock_parameter(&authorization, &o->part)) {
-        const char *why = orphan_lock_decide(&o->decision, &o->part, o->current, &a->call.live_state);
+        const char *why =
+            orphan_lock_decide(a->server, &o->decision, &o->part, o->current, &a->call.live_state);
         if (why)
             lose(o, why);
     } else {

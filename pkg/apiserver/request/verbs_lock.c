@@ -69,9 +69,13 @@ static int prepare_unsigned(struct api_call *call, const struct call_write *writ
         buf_append(&out->ciphertext, call->live_state.content, call->live_state.content_len);
     } else {
         json_auto_t *object = lock_parse(call->text.data, call->text.len, call->rv_offset);
-        if (!lock_matches(&lock, object, NULL) && !is_migration(call, object))
-            return refuse_unsigned(call);
-        lock_digest(lock.digest, object, NULL);
+        if (!lock_matches(&lock, object, NULL)) {
+            const struct lock old = lock;
+            if (!is_migration(call, object))
+                return refuse_unsigned(call);
+            lock_id(lock.revision, &old);
+            lock_digest(lock.digest, object, NULL);
+        }
     }
     lock_encode(&out->lock, &lock);
     return 0;
@@ -121,6 +125,16 @@ static bool is_maintained_by_nodes(const struct resource_key *key)
     return !*key->group && (!strcmp(key->resource, "persistentvolumes") || !strcmp(key->resource, "events"));
 }
 
+static bool lists_api_servers(const struct resource_key *key, const json_t *object)
+{
+    const char *service = "";
+    if (!*key->group && !strcmp(key->resource, "endpoints"))
+        service = key->name;
+    else if (!strcmp(key->group, "discovery.k8s.io"))
+        service = json_str_or_empty(object, "metadata", "labels", "kubernetes.io/service-name");
+    return !strcmp(key->namespace, "default") && !strcmp(service, "kubernetes");
+}
+
 static int check_lockable(struct api_call *call)
 {
     const struct resource_key *key = &call->live_state.key;
@@ -139,6 +153,9 @@ static int check_lockable(struct api_call *call)
     if (!lock_is_allowed(key) || is_maintained_by_nodes(key))
         return call_forbidden(call, key->name, "%s cannot be locked, because the cluster has to change them",
                               key->resource);
+    if (lists_api_servers(key, call->live))
+        return call_forbidden(call, key->name,
+                              "it cannot be locked, because nodes publish their addresses in it");
     return call->live_state.lock_len ? call_conflict(call, key->name, "it is already locked") : 0;
 }
 

@@ -58,6 +58,12 @@ static bool matches_its_lock(const struct step *s)
         lock_ciphertext_hash(hash, output->content_hash, output->rv_offset);
         return !memcmp(hash, s->to.ciphertext, HASH_SIZE);
     }
+    if (rbac_is_policy_key(&output->key)) {
+        /* RBAC ignores an object with U+0000, even in a free field. */
+        json_auto_t *policy = json_parse_without_nul(output->content, output->content_len, NULL);
+        if (!policy)
+            return false;
+    }
     json_auto_t *object = lock_parse(output->content, output->content_len, output->rv_offset);
     return sodium_is_zero(s->to.ciphertext, HASH_SIZE) && lock_matches(&s->to, object, NULL);
 }
@@ -66,10 +72,13 @@ static bool matches_its_lock(const struct step *s)
 static int check_unsigned(const struct step *s, struct err *err)
 {
     struct lock migrated = s->from;
+    bool migrates = memcmp(s->from.digest, s->to.digest, HASH_SIZE) != 0;
     memcpy(migrated.digest, s->to.digest, HASH_SIZE);
+    if (migrates)
+        lock_id(migrated.revision, &s->from);
     if (!s->was_locked || memcmp(&migrated, &s->to, sizeof(migrated)) != 0)
         return refuse(s, "the change is not signed", err);
-    if (!memcmp(s->from.digest, s->to.digest, HASH_SIZE))
+    if (!migrates)
         return 0;
     buf_auto struct buf name = BUF_INIT;
     const struct resource_key key = lock_definition_key(&name, &s->output->key);
@@ -201,14 +210,14 @@ static void find_contained(void *arg, const struct state_object *object)
 int validator_check_container(struct validator *v, const struct tx_output *output, struct err *err)
 {
     struct search search = {&output->key, false};
-    if (lock_is_container(&output->key))
-        state_view_each(v->view, &(struct tx_index_term){LOCK_TERM, LOCK_TERM_VALUE}, find_contained,
-                        &search);
-    if (!search.found)
+    if (!lock_is_container(&output->key))
         return 0;
     bool plain_put = output->op == TX_OUTPUT_PUT && output->encoding == TX_CONTENT_PLAIN;
     json_auto_t *object = plain_put ? json_parse_stored(output->content, output->content_len, NULL) : NULL;
     if (object && !json_at(object, "metadata", "deletionTimestamp"))
+        return 0;
+    state_view_each(v->view, &(struct tx_index_term){LOCK_TERM, LOCK_TERM_VALUE}, find_contained, &search);
+    if (!search.found)
         return 0;
     return err_set(err, ERR_FORBIDDEN, "%s \"%s\" is forbidden: it has locked objects", output->key.resource,
                    output->key.name);

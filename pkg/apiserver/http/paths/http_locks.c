@@ -2,6 +2,7 @@
 #include "http/paths/http_locks.h"
 
 #include "admission/kubelets.h"
+#include "base/hex.h"
 #include "codec/json.h"
 #include "lock/lock.h"
 
@@ -28,7 +29,9 @@ static int list_locks(struct http_work *work)
     const struct state_store_ops *ops = ledger_store_ops(ledger);
     struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(ledger));
     struct state_iter *iter = ops->iter_index(snapshot, LOCK_TERM, LOCK_TERM_VALUE);
-    json_auto_t *list = json_pack("{s[]}", "items");
+    char chain[2 * TX_ID_SIZE + 1];
+    hex_encode(chain, ledger_chain_id(ledger), TX_ID_SIZE);
+    json_auto_t *list = json_pack("{ss s[]}", "chainID", chain, "items");
     for (struct state_object object; ops->iter_next(iter, &object);) {
         struct lock lock;
         if (!lock_decode(&lock, object.lock, object.lock_len) || !is_selected(work->request, &object))

@@ -329,6 +329,16 @@ static void test_namespaces_and_definitions(void **state)
     accepted(plain(space, NULL));
 }
 
+static void test_a_free_field_cannot_disable_a_role(void **state)
+{
+    (void)state;
+    const struct resource_key role = {"rbac.authorization.k8s.io", "clusterroles", "", "a"};
+    create(role, A);
+    accepted(locking(role));
+    accepted(unsigned_write(role, OBJECT("", "\"spec\":\"a\",\"status\":\"x\"")));
+    refused(unsigned_write(role, OBJECT("", "\"spec\":\"a\",\"status\":\"\\u0000\"")), "does not match");
+}
+
 static void confirm(json_t *intent, const struct write *w, const uint8_t secret[64])
 {
     uint8_t statement[LOCK_STATEMENT_SIZE], signature[TX_SIGNATURE_SIZE];
@@ -374,6 +384,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_recovery, setup, teardown),
     cmocka_unit_test_setup_teardown(test_what_can_be_locked, setup, teardown),
     cmocka_unit_test_setup_teardown(test_namespaces_and_definitions, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_a_free_field_cannot_disable_a_role, setup, teardown),
     cmocka_unit_test_setup_teardown(test_reencryption_needs_all_validators, setup, teardown),
 };
 
