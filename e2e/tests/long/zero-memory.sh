@@ -70,6 +70,13 @@ hibernates
 new_life
 wait_contains 60 FailedCheckpoint k get events
 
+echo "a container's own restart policy does not apply to a sleep"
+k patch deploy web -p '{"spec": {"template": {"spec": {"containers": [{"name": "c", "restartPolicy": "Never"}]}}}}'
+k rollout status deploy/web --timeout 180s
+wait_equal 120 Never pods_of web '.spec.containers[0].restartPolicy'
+hibernates
+new_life
+
 echo "a sleeping pod does not block a drain, and is replaced for the next connection"
 k create pdb web --selector app=web --min-available 1
 hibernates

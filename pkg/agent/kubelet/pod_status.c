@@ -51,7 +51,8 @@ static json_t *terminated_state(const struct kubelet_instance *instance)
 static bool will_restart(const struct kubelet_container *c, const struct pod_status_context *context)
 {
     struct pod_plan_container plan = {.kind = c->kind, .state = c->now.state, .exit_code = c->now.exit_code};
-    restart_policy_own(&plan, pod_container_spec(context->object, c));
+    if (!c->now.slept)
+        restart_policy_own(&plan, pod_container_spec(context->object, c));
     return !context->over && (pod_restarts(restart_policy_of(context->object), &plan) ||
                               pod_container_changed(c, context->object));
 }

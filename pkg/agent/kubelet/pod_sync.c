@@ -269,7 +269,8 @@ static void view_container(struct pod_plan_container *out, struct kubelet_contai
                                        .changed = pod_container_changed(c, object),
                                        .former = c->now.former,
                                        .retry_us = pod_image_may_have_come(c) ? 0 : c->retry_us};
-    restart_policy_own(out, pod_container_spec(object, c));
+    if (!c->now.slept) /* after a sleep the pod's policy applies, which is Always */
+        restart_policy_own(out, pod_container_spec(object, c));
     pthread_mutex_lock(&c->pod->lock);
     out->started = c->started;
     out->unhealthy = c->unhealthy;
