@@ -33,7 +33,8 @@ static const struct schema_kind *budgets(void)
 /* A pod that serves nobody, now or any more, is missed by nobody. */
 static bool goes_freely(const json_t *pod)
 {
-    return kube_deleting(pod) || kube_pod_terminal(pod) || sleep_pod_is_asleep(pod) ||
+    return kube_deleting(pod) || kube_pod_terminal(pod) ||
+           (sleep_pod_is_asleep(pod) && !kube_pod_ready(pod)) ||
            !strcmp(json_str_or_empty(pod, "status", "phase"), "Pending");
 }
 

@@ -17,6 +17,7 @@ json_t *pod_from_template(const json_t *owner, json_t *reference)
         if (value)
             json_object_set_new(meta, copied[i], json_deep_copy(value));
     }
+    json_object_del(json_at(meta, "annotations"), SLEEP_ASLEEP);
     if (kube_annotation(owner, SLEEP_IDLE_AFTER))
         json_set_str(json_object_ensure(meta, "annotations"), SLEEP_ON_DEMAND_POD, "true");
     mem_auto char *prefix = mem_printf("%s-", kube_name(owner));

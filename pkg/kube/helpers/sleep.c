@@ -49,10 +49,22 @@ bool sleep_condition_is_stale(const json_t *workload)
                                        : *reason && !sleep_idle_after_us(workload);
 }
 
-/* Only a controller would wake it again. */
+static bool is_controlled_by(const json_t *object, const char *kind)
+{
+    const json_t *owner = kube_controller(object);
+    return !strcmp(json_str_or_empty(owner, "apiVersion"), "apps/v1") &&
+           !strcmp(json_str_or_empty(owner, "kind"), kind);
+}
+
+const char *sleep_replicaset_mode(const json_t *set)
+{
+    return is_controlled_by(set, "Deployment") ? kube_annotation(set, SLEEP_ASLEEP) : NULL;
+}
+
 bool sleep_pod_is_asleep(const json_t *pod)
 {
-    return kube_annotation(pod, SLEEP_ASLEEP) && kube_controller(pod);
+    return kube_annotation(pod, SLEEP_ASLEEP) &&
+           (is_controlled_by(pod, "ReplicaSet") || is_controlled_by(pod, "StatefulSet"));
 }
 
 bool sleep_service_is_on_demand(const json_t *service)

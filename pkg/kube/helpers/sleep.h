@@ -32,6 +32,7 @@
 #define SLEEP_ACTIVE "Active"
 #define SLEEP_NODE_UNREACHABLE "NodeUnreachable"
 #define SLEEP_NODE_UNABLE "NodeCannotHold"
+#define SLEEP_UNTRACKED "UntrackedService"
 #define SLEEP_REFUSED "Refused"
 
 #define SLEEP_HOLD_S 120 /* for how long a connection waits for a pod */
@@ -51,7 +52,10 @@ const char *sleep_reason(const json_t *workload); /* "": it has no such conditio
 /* Whether the workload's controller has to remove the condition when it writes the status. */
 bool sleep_condition_is_stale(const json_t *workload);
 
+/* SLEEP_ASLEEP counts only under a controller that removes it while the workload is awake. */
+const char *sleep_replicaset_mode(const json_t *set);
 bool sleep_pod_is_asleep(const json_t *pod);
+
 bool sleep_service_is_on_demand(const json_t *service);
 bool sleep_service_is_headless(const json_t *service);
 

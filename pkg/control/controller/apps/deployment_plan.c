@@ -50,6 +50,13 @@ static int64_t set_revision(const json_t *rs)
     return text ? strtoll(text, NULL, 10) : 0;
 }
 
+/* value NULL removes it. */
+static void put_annotation(struct deployment_set *set, const char *name, const char *value)
+{
+    set->dirty |= value ? set_annotate(set->rs, name, value)
+                        : json_object_del(json_at(set->rs, "metadata", "annotations"), name) == 0;
+}
+
 static bool annotation_is_own(const char *name)
 {
     static const char *const own[] = {"kubectl.kubernetes.io/last-applied-configuration",
@@ -218,10 +225,10 @@ static void annotate_sleep(const json_t *deployment, struct deployment_plan *pla
 {
     const char *mode = sleep_mode_now(deployment);
     for (struct deployment_set *set = plan->sets; set < plan->sets + plan->count; set++) {
-        if (mode && set_active(set->rs))
-            set->dirty |= set_annotate(set->rs, SLEEP_ASLEEP, mode);
-        else
-            set->dirty |= json_object_del(json_at(set->rs, "metadata", "annotations"), SLEEP_ASLEEP) == 0;
+        put_annotation(set, SLEEP_ASLEEP, set_active(set->rs) ? mode : NULL);
+        /* `kubectl rollout undo` copies the annotations of an old set back. */
+        put_annotation(set, SLEEP_IDLE_AFTER, kube_annotation(deployment, SLEEP_IDLE_AFTER));
+        put_annotation(set, SLEEP_MODE, kube_annotation(deployment, SLEEP_MODE));
     }
 }
 

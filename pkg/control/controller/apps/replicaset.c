@@ -129,7 +129,7 @@ static int sync_set(struct adopter *self, const char *namespace, const char *nam
     rc = adopter_claim(self, &kube_pods, rs, &pods, err);
     if (rc)
         return rc;
-    const char *sleep_mode = kube_controller(rs) ? kube_annotation(rs, SLEEP_ASLEEP) : NULL;
+    const char *sleep_mode = sleep_replicaset_mode(rs);
     if (sleep_mode)
         return sleeping_pods_stop(base, rs, pods, sleep_mode, err);
     if (sleeping_pods_resume(base, pods, err))
