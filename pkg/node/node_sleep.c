@@ -22,6 +22,7 @@ void node_start_sleep(struct node *node)
     static const char *const groups[] = {"system:authenticated"};
     node->sleep_client = api_local_client(node->api, SLEEP_USER, groups, 1);
     const struct sleeper_options options = {
+        .node_name = node->name,
         .reader = node->controller_client,
         .writer = node->sleep_client,
         .peers = node->neighbours,

@@ -38,8 +38,8 @@ upgrade 2
 falls_asleep deploy/web
 fetch 10.99.0.2:30080
 
-echo "a node without the service proxy keeps it awake"
+echo "a node without the service proxy wakes it, and keeps it awake"
+falls_asleep deploy/web
 net_end 2 TERM
 net_node_start 2 --disable service-proxy
-k rollout restart deploy/web
 wait_equal 120 NodeCannotHold sleep_reason deploy/web

@@ -278,7 +278,8 @@ static bool judge_workload(json_t *problems, const json_t *set, int64_t now_us)
     if (refused || (made < wanted && made == ready && now_us - kube_created(set) >= STARTING_US))
         return unwell(problems, PROBLEM_WORKLOAD_SHORT, set, "has too few pods",
                       refused ?: "See its Events for the reason.");
-    if (!strcmp(sleep_reason(set), SLEEP_REFUSED) || !strcmp(sleep_reason(set), SLEEP_NODE_UNABLE))
+    if (!strcmp(sleep_reason(set), SLEEP_REFUSED) || !strcmp(sleep_reason(set), SLEEP_NODE_UNABLE) ||
+        !strcmp(sleep_reason(set), SLEEP_UNTRACKED))
         problem_of_object(problems, PROBLEM_CANNOT_SLEEP, set, "cannot scale to zero",
                           condition_says(set, SLEEP_CONDITION, "False") ?: "");
     return ready >= wanted;

@@ -13,6 +13,7 @@
 #define READS_MAX 4096 /* in one pass, so that a flood does not keep it from the rest */
 #define RETRY_US SLEEP_SECOND
 #define OPEN_RETRY_US (10 * SLEEP_SECOND)
+#define WAKE_PATIENCE_US (3 * SLEEP_SECOND)
 #define PAUSE_PER_PACKET_US 10
 
 static bool open_queue(struct sleeper *s)
@@ -24,7 +25,20 @@ static bool open_queue(struct sleeper *s)
     pthread_mutex_lock(&s->lock);
     s->queue_error = err;
     pthread_mutex_unlock(&s->lock);
+    worker_wake(&s->idler);
     return s->queue.fd >= 0;
+}
+
+int activator_check(struct sleeper *s, struct err *err)
+{
+    if (!s->options.proxy)
+        return err_set(err, ERR_INVALID, "its service proxy is disabled");
+    json_auto_t *rules = proxy_on_demand(s->options.proxy);
+    pthread_mutex_lock(&s->lock);
+    const char *why = s->queue_error.code ? s->queue_error.message : json_str(rules, "error");
+    int rc = why ? err_set(err, ERR_INVALID, "%s", why) : 0;
+    pthread_mutex_unlock(&s->lock);
+    return rc;
 }
 
 /* Returns how many there were. */
@@ -47,15 +61,18 @@ static void give_verdict(void *queue, uint32_t id, bool pass)
     (pass ? nfqueue_repeat : nfqueue_drop)(queue, id);
 }
 
+/* A workload that cannot be woken, as on a minority, must not keep clients from pods that are ready. */
 static void gate_services(const struct sleeper *s, json_t *workloads)
 {
     json_auto_t *gated = json_object();
+    int64_t now_us = clock_mono_us();
     const json_t *bound, *key;
     const char *uid;
     size_t i;
     json_object_foreach(workloads, uid, bound)
     {
-        if (!sleep_plan_gates(json_at(bound, "object")))
+        if (!sleep_plan_gates(json_at(bound, "object")) ||
+            now_us - json_int_or(now_us, s->due, uid, "since") >= WAKE_PATIENCE_US)
             continue;
         json_array_foreach(json_at(bound, "services"), i, key)
             json_object_set_new(gated, json_string_value(key), json_true());
@@ -78,32 +95,27 @@ static int64_t time_until_wake(struct sleeper *s, const json_t *bound, const jso
     return sleep_plan_wake(&facts);
 }
 
-/* Returns the record of the attempt. However many connections come, a version is tried once a second. */
-static json_t *wake(struct sleeper *s, const json_t *workload, json_t *last)
-{
-    json_t *version = json_at(workload, "metadata", "resourceVersion");
-    if (json_equal(version, json_at(last, "resourceVersion")) &&
-        clock_mono_us() - json_int_or(0, last, "at") < RETRY_US)
-        return json_incref(last);
-    sleeper_set_condition(s, workload, SLEEP_ACTIVE, SLEEP_ACTIVE_MESSAGE);
-    return json_pack("{sO sI}", "resourceVersion", version, "at", (json_int_t)clock_mono_us());
-}
-
 static int64_t wake_workloads(struct sleeper *s, json_t *workloads, const json_t *rules)
 {
-    json_auto_t *before = s->wakes;
+    json_auto_t *due = json_object();
     int64_t next_us = SLEEP_NEVER;
     const json_t *bound;
     const char *uid;
-    s->wakes = json_object();
     json_object_foreach(workloads, uid, bound)
     {
         int64_t left_us = time_until_wake(s, bound, rules);
+        json_int_t since_us = json_int_or(clock_mono_us(), s->due, uid, "since");
         if (left_us == 0)
-            json_object_set_new(s->wakes, uid,
-                                wake(s, json_at(bound, "object"), json_object_get(before, uid)));
+            json_object_set_new(due, uid,
+                                json_pack("{sO sI}", "object", json_at(bound, "object"), "since", since_us));
         next_us = MIN(next_us, left_us ?: RETRY_US);
     }
+    pthread_mutex_lock(&s->lock);
+    json_decref(s->due);
+    s->due = json_incref(due);
+    pthread_mutex_unlock(&s->lock);
+    if (json_object_size(due))
+        worker_wake(&s->waker);
     return next_us;
 }
 
@@ -114,10 +126,10 @@ int64_t activator_pass(void *sleeper)
     json_t *workloads = json_at(view, "workloads");
     if (!open_queue(s))
         return OPEN_RETRY_US;
-    gate_services(s, workloads);
     size_t arrived = read_packets(s, rules);
     int64_t release_us = held_packets_release(&s->held, rules, clock_mono_us(), give_verdict, &s->queue);
     int64_t wake_us = wake_workloads(s, workloads, rules), next_us = MIN(release_us, wake_us);
+    gate_services(s, workloads);
     /* A pass visits all held packets, so new ones are read in batches while they keep coming. */
     s->activator.fd = arrived ? -1 : s->queue.fd;
     return arrived ? MIN(next_us, (int64_t)s->held.count * PAUSE_PER_PACKET_US) : next_us;

@@ -47,6 +47,9 @@ struct scan {
     const json_t *rules, *services;
     int64_t time_wait_s, close_s;
     struct ifaddrs *here;
+    /* "PROTOCOL DESTINATION ENDPOINT" to the Service, for the flows of the last scan and of this one. A
+     * connection outlives an edit of its Service's ports. */
+    json_t *former_paths, *paths;
 };
 
 /* 0 if it cannot be read: a closed connection then counts for as long as the kernel keeps it. */
@@ -57,17 +60,49 @@ static int64_t tcp_timeout_s(const char *state)
     return file_read(&text, path, NULL) ? 0 : strtol(buf_str(&text), NULL, 10);
 }
 
+/* At any port. */
+static bool is_endpoint(const json_t *rules, const char *service, const struct conntrack_end *end)
+{
+    char text[CONNTRACK_END_MAX];
+    size_t len = strcspn(conntrack_print(text, end), " ") + 1;
+    const char *destination, *endpoint;
+    const json_t *route, *value;
+    json_object_foreach(json_object_get(rules, ip_family_name(end->ip.family)), destination, route)
+    {
+        if (strcmp(json_str_or_empty(route, "service"), service) != 0)
+            continue;
+        json_object_foreach(json_at(route, "endpoints"), endpoint, value)
+        {
+            if (!strncmp(endpoint, text, len))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* "": the flow is not one of an on-demand Service. */
+static const char *service_of(const struct scan *scan, const struct conntrack_flow *flow)
+{
+    char endpoint[CONNTRACK_END_MAX], destination[CONNTRACK_END_MAX], path[(2 * CONNTRACK_END_MAX) + 8];
+    snprintf(path, sizeof(path), "%u %s %s", flow->protocol, conntrack_print(destination, &flow->destination),
+             conntrack_print(endpoint, &flow->endpoint));
+    const json_t *route = packet_route(scan->rules, flow);
+    /* One that was not translated goes to a pod's address, at a port that a load balancer has too. */
+    if (!strcmp(endpoint, destination) && (!route || !host_interface(scan->here, &flow->destination.ip)))
+        return "";
+    const char *former = json_str(scan->former_paths, path);
+    if (json_at(route, "endpoints", endpoint))
+        json_object_set(scan->paths, path, json_at(route, "service"));
+    else if (former && !json_at(scan->paths, path) && is_endpoint(scan->rules, former, &flow->endpoint))
+        json_set_str(scan->paths, path, former);
+    return json_str_or_empty(scan->paths, path);
+}
+
 static uint32_t note_flow(void *arg, const struct conntrack_flow *flow)
 {
     const struct scan *scan = arg;
-    const json_t *route = packet_route(scan->rules, flow);
-    const char *service = json_str_or_empty(route, "service");
-    char endpoint[CONNTRACK_END_MAX], destination[CONNTRACK_END_MAX];
-    /* One that was not translated goes to a pod's address, at a port that a load balancer has too. */
-    if (!json_object_get(scan->services, service) ||
-        !json_at(route, "endpoints", conntrack_print(endpoint, &flow->endpoint)) ||
-        (!strcmp(endpoint, conntrack_print(destination, &flow->destination)) &&
-         !host_interface(scan->here, &flow->destination.ip)))
+    const char *service = service_of(scan, flow);
+    if (!json_object_get(scan->services, service))
         return CONNTRACK_KEEP;
     int64_t kept_s = !flow->closed ? 0 : flow->reset ? scan->close_s : scan->time_wait_s;
     int64_t age_s = MAX(kept_s - flow->timeout_s - 1, 0); /* the kernel rounds down */
@@ -78,7 +113,11 @@ static uint32_t note_flow(void *arg, const struct conntrack_flow *flow)
 /* services: their keys as members. */
 static int scan_flows(struct sleeper *s, const json_t *rules, const json_t *services, struct err *err)
 {
-    struct scan scan = {s, rules, services, tcp_timeout_s("time_wait"), tcp_timeout_s("close"), NULL};
+    pthread_mutex_lock(&s->lock);
+    json_auto_t *former = json_incref(s->paths), *paths = json_object();
+    pthread_mutex_unlock(&s->lock);
+    struct scan scan = {s,    rules,  services, tcp_timeout_s("time_wait"), tcp_timeout_s("close"),
+                        NULL, former, paths};
     int rc = 0;
     if (getifaddrs(&scan.here))
         return err_set_errno(err, "list the host's addresses");
@@ -86,7 +125,13 @@ static int scan_flows(struct sleeper *s, const json_t *rules, const json_t *serv
         if (json_object_get(rules, ip_family_name(family)))
             rc = conntrack_visit(family, note_flow, &scan, err);
     freeifaddrs(scan.here);
-    return rc;
+    if (rc)
+        return rc;
+    pthread_mutex_lock(&s->lock);
+    json_decref(s->paths);
+    s->paths = json_incref(paths);
+    pthread_mutex_unlock(&s->lock);
+    return 0;
 }
 
 static void forget_others(struct sleeper *s, const json_t *services)
@@ -144,8 +189,8 @@ static int scan_when_in_force(struct sleeper *s, const json_t *question, struct 
     for (int polls = 0; polls < RULES_POLLS; polls++) {
         json_auto_t *rules = proxy_on_demand(s->options.proxy),
                     *services = services_in_force(rules, question);
-        if (json_at(rules, "error"))
-            return err_set(err, ERR_INVALID, "%s", json_str_or_empty(rules, "error"));
+        if (activator_check(s, err))
+            return err->code;
         if (services)
             return scan_flows(s, rules, services, err);
         if (peer_rpc_linger(answer, RULES_POLL_MS, err))
@@ -157,15 +202,12 @@ static int scan_when_in_force(struct sleeper *s, const json_t *question, struct 
 int activity_serve(void *sleeper, const json_t *question, struct sink answer, struct err *err)
 {
     struct sleeper *s = sleeper;
-    if (!s->options.proxy)
-        return err_set(err, ERR_INVALID, "its service proxy is disabled");
-    if (scan_when_in_force(s, question, answer, err))
+    if (activator_check(s, err) || scan_when_in_force(s, question, answer, err))
         return err->code;
     pthread_mutex_lock(&s->lock);
     int64_t observed_us = s->started_us ? clock_mono_us() - s->started_us : 0;
-    int rc = s->queue_error.code ? err_set(err, ERR_INVALID, "%s", s->queue_error.message) : 0;
     pthread_mutex_unlock(&s->lock);
     int64_t idle_us = activity_idle_us(s, json_at(question, "services"));
     json_auto_t *result = json_pack("{sI}", "idleMicros", (json_int_t)MIN(idle_us, observed_us));
-    return rc ?: peer_rpc_write_json(answer, result, err);
+    return peer_rpc_write_json(answer, result, err);
 }

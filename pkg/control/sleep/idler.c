@@ -12,6 +12,7 @@
 #include "client/partition.h"
 #include "codec/json.h"
 #include "controller/condition.h"
+#include "object/selector/selector.h"
 
 #include <string.h>
 #include <sys/param.h>
@@ -21,6 +22,7 @@
 #define RETRY_US (5 * SLEEP_SECOND)
 #define PATIENCE_S 3
 #define QUESTIONS_AT_ONCE 8
+#define CANNOT_HOLD "Node %s cannot hold connections: %s"
 #define MIXED_RELEASES "A node runs a release before 0.8.0, which cannot hold connections."
 
 /* Without a kind, the work goes to nodes of the newest release. */
@@ -93,8 +95,7 @@ static int ask_nodes(const struct sleeper *s, const json_t *bound, int64_t *idle
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         const char *node = json_string_value(json_array_get(nodes, i));
         if (answers[i].err.code == ERR_INVALID)
-            return err_set(err, ERR_INVALID, "Node %s cannot hold connections: %s", node,
-                           answers[i].err.message);
+            return err_set(err, ERR_INVALID, CANNOT_HOLD, node, answers[i].err.message);
         if (answers[i].err.code)
             return unreachable(err, node);
         *idle_us = MIN(*idle_us, answers[i].idle_us);
@@ -102,11 +103,31 @@ static int ask_nodes(const struct sleeper *s, const json_t *bound, int64_t *idle
     return 0;
 }
 
+/* ERR_INVALID: a Service leads to its pods, but could not wake it. */
+static int check_tracked(struct client *client, const json_t *workload, struct err *err)
+{
+    json_auto_t *services = NULL, *pods = NULL;
+    buf_auto struct buf selector = BUF_INIT;
+    selector_write(&selector, json_at(workload, "spec", "selector"));
+    if (client_list(client, &kube_services, kube_namespace(workload), NULL, NULL, &services, err) ||
+        client_list(client, &kube_pods, kube_namespace(workload), buf_str(&selector), NULL, &pods, err))
+        return err->code;
+    const char *name = sleep_plan_untracked(workload, services, pods);
+    if (!name)
+        return 0;
+    return err_set(err, ERR_INVALID,
+                   "Service %s selects a label that the pod template lacks, so it could not wake the pods.",
+                   name);
+}
+
 /* The step may borrow err's message. */
 static struct sleep_step step_by_answers(const struct sleeper *s, const json_t *bound, struct err *err)
 {
     int64_t idle_us = INT64_MAX;
-    int rc = ask_nodes(s, bound, &idle_us, err);
+    int rc = check_tracked(s->options.reader, json_at(bound, "object"), err);
+    if (rc == ERR_INVALID)
+        return (struct sleep_step){SLEEP_UNTRACKED, err->message, .again_us = RETRY_US};
+    rc = rc ?: ask_nodes(s, bound, &idle_us, err);
     if (!rc)
         return sleep_plan_answered(json_at(bound, "object"), idle_us);
     return (struct sleep_step){rc == ERR_INVALID ? SLEEP_NODE_UNABLE : SLEEP_NODE_UNREACHABLE, err->message,
@@ -123,6 +144,15 @@ static int64_t scan_if_due(struct sleeper *s)
     return now_us < s->scan_due_us ? s->scan_due_us - now_us : SLEEP_NEVER;
 }
 
+/* For a node that cannot hold connections. A member without a Node has no clients. */
+static int64_t keep_awake(struct sleeper *s, const json_t *workload, const char *why)
+{
+    mem_auto char *message = mem_printf(CANNOT_HOLD, s->options.node_name, why);
+    int rc = client_get_lean(s->options.reader, &kube_nodes, NULL, s->options.node_name, NULL, NULL)
+                 ?: sleeper_set_condition(s, workload, SLEEP_NODE_UNABLE, message);
+    return rc && rc != ERR_NOT_FOUND ? RETRY_US : SLEEP_NEVER;
+}
+
 /* *ask_at_us: the nodes are not asked before then, unless connections are being held. */
 static int64_t sync_workload(struct sleeper *s, const json_t *bound, bool mixed, int64_t *ask_at_us)
 {
@@ -136,8 +166,8 @@ static int64_t sync_workload(struct sleeper *s, const json_t *bound, bool mixed,
     struct err err;
     if (!step.ask)
         *ask_at_us = 0;
-    if (!step.ask && !step.reason)
-        return step.again_us;
+    if (!step.ask && !step.reason) /* it sleeps */
+        return activator_check(s, &err) ? keep_awake(s, workload, err.message) : step.again_us;
     if (!is_responsible(s, workload))
         return RETRY_US;
     if (now_us < *ask_at_us && !sleep_plan_gates(workload))

@@ -13,20 +13,30 @@
 #include <string.h>
 #include <unistd.h>
 
-int sleeper_set_condition(struct sleeper *s, const json_t *workload, const char *reason, const char *message)
+json_t *sleeper_with_condition(const json_t *workload, const char *reason, const char *message)
 {
     const struct condition condition = {SLEEP_CONDITION, !strcmp(reason, SLEEP_IDLE), reason, message};
-    const struct client_resource *resource = sleep_cache_resource(workload);
     json_auto_t *copy = json_copy((json_t *)workload);
-    struct err err;
     json_object_set_new(copy, "status", json_deep_copy(json_at(workload, "status")));
-    if (!condition_set(copy, &condition, clock_wall_us()))
+    return condition_set(copy, &condition, clock_wall_us()) ? json_incref(copy) : NULL;
+}
+
+void sleeper_log_failure(const json_t *workload, const struct err *err)
+{
+    if (err->code != ERR_CONFLICT && err->code != ERR_NOT_FOUND && err->code != ERR_UNAVAILABLE)
+        log_warn("sleep", "cannot update %s %s/%s: %s", sleep_cache_resource(workload)->resource,
+                 kube_namespace(workload), kube_name(workload), err->message);
+}
+
+int sleeper_set_condition(struct sleeper *s, const json_t *workload, const char *reason, const char *message)
+{
+    json_auto_t *copy = sleeper_with_condition(workload, reason, message);
+    struct err err;
+    if (!copy ||
+        !client_update(s->options.writer, sleep_cache_resource(workload), "status", copy, NULL, &err))
         return 0;
-    int rc = client_update(s->options.writer, resource, "status", copy, NULL, &err);
-    if (rc && rc != ERR_CONFLICT && rc != ERR_NOT_FOUND && rc != ERR_UNAVAILABLE)
-        log_warn("sleep", "cannot update %s %s/%s: %s", resource->resource, kube_namespace(workload),
-                 kube_name(workload), err.message);
-    return rc;
+    sleeper_log_failure(workload, &err);
+    return err.code;
 }
 
 static void wake_workers(void *arg)
@@ -43,8 +53,10 @@ static void cache_changed(void *arg)
     if (!s->started_us && !s->stopping) {
         s->started_us = clock_mono_us();
         worker_start(&s->idler, "idler");
-        if (s->options.proxy)
+        if (s->options.proxy) {
             worker_start(&s->activator, "activator");
+            worker_start(&s->waker, "waker");
+        }
     }
     pthread_mutex_unlock(&s->lock);
     wake_workers(s);
@@ -57,6 +69,7 @@ struct sleeper *sleeper_start(const struct sleeper_options *options)
     pthread_mutex_init(&s->lock, NULL);
     worker_init(&s->idler, idler_pass, s);
     worker_init(&s->activator, activator_pass, s);
+    worker_init(&s->waker, waker_pass, s);
     if (options->proxy)
         proxy_follow_on_demand(options->proxy, wake_workers, s);
     s->cache = sleep_cache_new(options->reader, cache_changed, s);
@@ -72,8 +85,10 @@ void sleeper_stop(struct sleeper *s)
     pthread_mutex_unlock(&s->lock);
     if (s->started_us)
         worker_stop(&s->idler);
-    if (s->started_us && s->options.proxy)
+    if (s->started_us && s->options.proxy) {
         worker_stop(&s->activator);
+        worker_stop(&s->waker);
+    }
     peer_rpc_withdraw(s->options.peers, SLEEP_RPC);
     if (s->options.proxy)
         proxy_follow_on_demand(s->options.proxy, NULL, NULL);
@@ -83,6 +98,9 @@ void sleeper_stop(struct sleeper *s)
     held_packets_free(&s->held);
     worker_free(&s->idler);
     worker_free(&s->activator);
+    worker_free(&s->waker);
+    json_decref(s->due);
+    json_decref(s->paths);
     json_decref(s->postponed);
     json_decref(s->wakes);
     json_decref(s->used);

@@ -5,7 +5,8 @@
  *     cache.c       the workloads, with their Services
  *     activity.c    when each Service was last used on this node
  *     idler.c       asks all nodes about that, and puts workloads to sleep as sleep_plan.c decides
- *     activator.c   holds connections (held.c), and wakes workloads
+ *     activator.c   holds connections (held.c), and finds the workloads that have to wake
+ *     waker.c       wakes them
  */
 #ifndef KATENA_SLEEP_SLEEP_H
 #define KATENA_SLEEP_SLEEP_H
@@ -16,6 +17,7 @@ struct sleeper;
 
 /* All that it points to outlives the component. */
 struct sleeper_options {
+    const char *node_name;
     struct client *reader;
     struct client *writer; /* of SLEEP_USER */
     struct peer_rpc *peers;

@@ -23,17 +23,24 @@ struct sleeper {
     struct worker activator;
     struct nfqueue queue;
     struct held_packets held;
+
+    struct worker waker;
     json_t *wakes; /* a workload's UID to {resourceVersion, at} of the last attempt to wake it */
 
     pthread_mutex_t lock; /* everything below */
     int64_t started_us;   /* when the threads started; 0: they have not */
     bool stopping;
-    json_t *used; /* a Service's key to when it last had a connection here */
+    json_t *used;  /* a Service's key to when it last had a connection here */
+    json_t *paths; /* see activity.c; replaced, never modified */
+    json_t *due;   /* UID to {object, since} of the workloads to wake; the activator replaces it */
     struct err queue_error;
 };
 
 /* ---- sleep.c; any thread ---- */
 
+/* A copy of the workload with that SLEEP_CONDITION; NULL: it has it already. */
+json_t *sleeper_with_condition(const json_t *workload, const char *reason, const char *message);
+void sleeper_log_failure(const json_t *workload, const struct err *err);
 /* Writes SLEEP_CONDITION unless it is so already. ERR_CONFLICT: the workload has changed meanwhile. */
 int sleeper_set_condition(struct sleeper *s, const json_t *workload, const char *reason, const char *message);
 
@@ -47,9 +54,15 @@ bool activity_scan(struct sleeper *s);
 /* Serves SLEEP_RPC: {services, gated} is answered with {idleMicros}. */
 int activity_serve(void *sleeper, const json_t *question, struct sink answer, struct err *err);
 
-/* ---- the passes of the two workers ---- */
+/* ---- activator.c; any thread ---- */
+
+/* ERR_INVALID: this node cannot hold connections. */
+int activator_check(struct sleeper *s, struct err *err);
+
+/* ---- the passes of the workers ---- */
 
 int64_t idler_pass(void *sleeper);
 int64_t activator_pass(void *sleeper);
+int64_t waker_pass(void *sleeper);
 
 #endif

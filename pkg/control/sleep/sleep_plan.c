@@ -54,14 +54,9 @@ static const char *obstacle_of(const json_t *service, json_t *ingresses)
     return NULL;
 }
 
-static json_t *refused(json_t *workload, json_t *why)
-{
-    return json_pack("{sO s[] so}", "object", workload, "services", "refusal", why);
-}
-
 json_t *sleep_plan_bind(json_t *workload, json_t *services, json_t *ingresses)
 {
-    json_auto_t *keys = json_array();
+    json_auto_t *keys = json_array(), *refusal = NULL;
     size_t count = 0;
     mem_auto const char **names = services ? json_sorted_keys(services, &count) : NULL;
     for (size_t i = 0; i < count; i++) {
@@ -69,20 +64,36 @@ json_t *sleep_plan_bind(json_t *workload, json_t *services, json_t *ingresses)
         if (!sleep_service_selects(service, json_at(workload, "spec", "template")))
             continue;
         const char *obstacle = obstacle_of(service, ingresses);
-        if (obstacle)
-            return refused(workload,
-                           json_sprintf("Service %s %s, so its connections could not wait for a pod.",
-                                        names[i], obstacle));
-        if (!sleep_service_is_headless(service))
+        if (obstacle && !refusal)
+            refusal = json_sprintf("Service %s %s, so its connections could not wait for a pod.", names[i],
+                                   obstacle);
+        if (!obstacle && !sleep_service_is_headless(service))
             json_array_append_new(keys, json_sprintf("%s/%s", kube_namespace(workload), names[i]));
     }
-    if (json_array_size(keys) == 0)
-        return refused(workload,
-                       json_string("No Service with a cluster IP selects its pods, so nothing could "
-                                   "wake it. A headless Service is not enough."));
+    if (json_array_size(keys) == 0 && !refusal)
+        refusal = json_string("No Service with a cluster IP selects its pods, so nothing could wake it. "
+                              "A headless Service is not enough.");
     if (json_int_or(1, workload, "spec", "replicas") == 0)
         json_array_clear(keys);
-    return json_pack("{sO sO}", "object", workload, "services", keys);
+    return json_pack("{sO sO sO*}", "object", workload, "services", keys, "refusal", refusal);
+}
+
+const char *sleep_plan_untracked(const json_t *workload, const json_t *services, const json_t *pods)
+{
+    const json_t *service, *pod;
+    size_t i, k;
+    json_array_foreach(services, i, service)
+    {
+        if (sleep_service_is_headless(service) ||
+            sleep_service_selects(service, json_at(workload, "spec", "template")))
+            continue;
+        json_array_foreach(pods, k, pod)
+        {
+            if (sleep_service_selects(service, pod))
+                return kube_name(service);
+        }
+    }
+    return NULL;
 }
 
 /* ---- states ---- */

@@ -23,6 +23,9 @@
  * ingresses are those of its namespace, by name. */
 json_t *sleep_plan_bind(json_t *workload, json_t *services, json_t *ingresses);
 
+/* The name of a Service with a cluster IP that selects one of its pods but not its template; NULL: none. */
+const char *sleep_plan_untracked(const json_t *workload, const json_t *services, const json_t *pods);
+
 /* Whether the idle time begins anew with this change. */
 bool sleep_plan_restarts_timer(const json_t *before, const json_t *now);
 

@@ -39,6 +39,44 @@ static void test_services_that_can_wake_it(void **state)
     assert_bound("'publishNotReadyAddresses':true", "b", "spec.publishNotReadyAddresses");
 }
 
+static void test_a_refused_workload_keeps_its_other_services(void **state)
+{
+    json_auto_t *w = workload("Idle");
+    json_auto_t *services = jq("{'a':{'spec':{'selector':{'app':'web'},'publishNotReadyAddresses':true}},"
+                               "'b':{'spec':{'selector':{'app':'web'}}}}");
+    json_auto_t *bound = sleep_plan_bind(w, services, NULL), *expected = jq("['t/b']");
+    (void)state;
+    assert_non_null(json_str(bound, "refusal"));
+    assert_true(json_equal(json_at(bound, "services"), expected));
+}
+
+static void test_a_service_for_labels_outside_the_template(void **state)
+{
+    json_auto_t *w = workload("Active"), *pods = jq("[{'metadata':{'labels':{'app':'web','role':'a'}}}]");
+    json_auto_t *services = jq("[{'spec':{'selector':{'app':'web'}}},{'spec':{'selector':{'role':'b'}}},"
+                               "{'spec':{'selector':{'role':'a'},'clusterIP':'None'}}]");
+    (void)state;
+    assert_null(sleep_plan_untracked(w, services, pods));
+    json_array_append_new(services, jq("{'metadata':{'name':'primary'},'spec':{'selector':{'role':'a'}}}"));
+    assert_string_equal(sleep_plan_untracked(w, services, pods), "primary");
+}
+
+static bool sleeps_under(const char *version, const char *kind)
+{
+    json_auto_t *pod = jq("{'metadata':{'annotations':{'katena.io/asleep':'Memory'},"
+                          "'ownerReferences':[{'apiVersion':'%s','kind':'%s','controller':true}]}}",
+                          version, kind);
+    return sleep_pod_is_asleep(pod);
+}
+
+static void test_only_pods_of_workloads_sleep(void **state)
+{
+    (void)state;
+    assert_true(sleeps_under("apps/v1", "StatefulSet"));
+    assert_false(sleeps_under("apps/v1", "DaemonSet"));
+    assert_false(sleeps_under("example.com/v1", "StatefulSet"));
+}
+
 static void test_it_falls_asleep_in_two_steps(void **state)
 {
     json_auto_t *active = workload("Active"), *draining = workload("FallingAsleep");
@@ -91,6 +129,9 @@ static void test_an_unreachable_node_does_not_restart_the_timer(void **state)
 
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_services_that_can_wake_it),
+    cmocka_unit_test(test_a_refused_workload_keeps_its_other_services),
+    cmocka_unit_test(test_a_service_for_labels_outside_the_template),
+    cmocka_unit_test(test_only_pods_of_workloads_sleep),
     cmocka_unit_test(test_it_falls_asleep_in_two_steps),
     cmocka_unit_test(test_what_wakes_it),
     cmocka_unit_test(test_an_unreachable_node_does_not_restart_the_timer),
