@@ -3,6 +3,7 @@
 #include "output.h"
 #include "subcommand.h"
 
+#include "base/hex.h"
 #include "base/mem.h"
 #include "base/millionths.h"
 #include "base/timefmt.h"
@@ -21,7 +22,8 @@ const struct help observations_help = {
         "medians on this machine. If you may list the cluster's members, also compare the keys with theirs.",
     .usage = HELP_LIST({"KIND/NAME [OPTION...]", "KIND is serviceobjective (slo) or oracle."}),
     .options = HELP_LIST(HELP_NAMESPACE("object"), HELP_JSON, HELP_CONNECTION),
-    .notes = "The exit status is 1 if there is no observation yet, or if one is invalid.",
+    .notes = "The exit status is 1 if there is no observation yet, if one is invalid, or if the latest is "
+             "unverified.",
 };
 
 #define ASK_TIMEOUT_S 30L
@@ -103,6 +105,35 @@ static json_t *verify(const struct arguments *a, const json_t *object, const jso
                      witnesses, "error", observation_audit(object, observation, &err) ? err.message : NULL);
 }
 
+static int compare_keys(const void *left, const void *right)
+{
+    const struct registry_validator *a = left, *b = right;
+    return memcmp(a->key, b->key, TX_KEY_SIZE);
+}
+
+static int audit_latest(const struct arguments *a, const json_t *object, const json_t *members,
+                        struct err *err)
+{
+    const json_t *items = json_at(members, "items");
+    mem_auto struct registry_validator *acting = mem_alloc(REGISTRY_MAX * sizeof(*acting));
+    size_t count = 0;
+    for (size_t i = 0; i < json_array_size(items) && count < REGISTRY_MAX; i++) {
+        const json_t *item = json_array_get(items, i);
+        struct registry_validator member = {.phase = REGISTRY_ACTING};
+        snprintf(member.name, sizeof(member.name), "%s", json_str_or_empty(item, "name"));
+        if (!strcmp(json_str_or_empty(item, "phase"), registry_phase_name(REGISTRY_ACTING)) &&
+            hex_decode(member.key, TX_KEY_SIZE, json_str_or_empty(item, "key")))
+            acting[count++] = member;
+    }
+    qsort(acting, count, sizeof(*acting), compare_keys);
+    uint8_t chain_id[TX_ID_SIZE];
+    if (!hex_decode(chain_id, TX_ID_SIZE, json_str_or_empty(object, "status", "record", "latest", "cluster")))
+        return err_set(err, ERR_INVALID, "the latest observation names no cluster");
+    struct observation_subject subject = {a->is_oracle ? OBSERVATION_ORACLE : OBSERVATION_OBJECTIVE, object,
+                                          chain_id, members ? acting : NULL, count};
+    return observation_audit_latest(&subject, err);
+}
+
 /* In the order of time, each once. */
 static json_t *observations_of(const json_t *record)
 {
@@ -128,7 +159,9 @@ static void print_table(const json_t *items)
     for (size_t i = 0; i < json_array_size(items); i++) {
         const json_t *item = json_array_get(items, i), *witnesses = json_at(item, "witnesses");
         printf("%-20s  %-12s  %-10s ", json_str_or_empty(item, "time"), json_str_or_empty(item, "value"),
-               json_at(item, "error") ? "INVALID" : "valid");
+               json_at(item, "error")     ? "INVALID"
+               : json_at(item, "warning") ? "unverified"
+                                          : "valid");
         for (size_t k = 0; k < json_array_size(witnesses); k++) {
             const json_t *witness = json_array_get(witnesses, k);
             mem_auto char *node =
@@ -145,9 +178,12 @@ static int report(const struct arguments *a, const json_t *object, const json_t 
     json_auto_t *observations = observations_of(json_at(object, "status", "record")), *result = json_object();
     if (!json_array_size(observations))
         return err_set(err, ERR_NOT_FOUND, "nothing has been signed yet: see the object's conditions");
-    int rc = 0;
+    int rc = audit_latest(a, object, members, err);
+    json_auto_t *warning = rc ? json_string(err->message) : NULL;
     for (size_t i = 0; i < json_array_size(observations); i++) {
         json_t *item = verify(a, object, members, json_array_get(observations, i));
+        if (warning && i + 1 == json_array_size(observations))
+            json_object_set(item, "warning", warning);
         if (json_at(item, "error"))
             rc = err_set(err, ERR_INVALID, "%s: %s", json_str_or_empty(item, "time"),
                          json_str_or_empty(item, "error"));

@@ -238,6 +238,12 @@ spec:
                               type: "string"
                               description: "In hexadecimal."
                         description: "What each witness has signed."
+                      absent:
+                        type: "array"
+                        x-kubernetes-list-type: "atomic"
+                        items:
+                          type: "string"
+                        description: "The nodes that were down, and so were drawn last as witnesses of a ServiceObjective."
                   changes:
                     type: "array"
                     x-kubernetes-list-type: "atomic"
@@ -301,6 +307,12 @@ spec:
                                 type: "string"
                                 description: "In hexadecimal."
                           description: "What each witness has signed."
+                        absent:
+                          type: "array"
+                          x-kubernetes-list-type: "atomic"
+                          items:
+                            type: "string"
+                          description: "The nodes that were down, and so were drawn last as witnesses of a ServiceObjective."
                     description: "Of a ServiceObjective: the last 32 changes between up and down, oldest first."
                   days:
                     type: "array"
@@ -365,6 +377,12 @@ spec:
                                 type: "string"
                                 description: "In hexadecimal."
                           description: "What each witness has signed."
+                        absent:
+                          type: "array"
+                          x-kubernetes-list-type: "atomic"
+                          items:
+                            type: "string"
+                          description: "The nodes that were down, and so were drawn last as witnesses of a ServiceObjective."
                     description: "Of a ServiceObjective: the last observation of each of 30 earlier days, oldest first."
               conditions:
                 type: "array"

@@ -47,6 +47,7 @@ echo "a witness that is cut off records no breach, and a merge lends no author's
 breaches=$(field slo/web .status.breaches)
 net_cut "1 2" 3
 wait_contains 120 "node3: it is unreachable" condition slo/web Degraded
+AT=3 wait_contains 120 "no majority of the nodes" condition slo/web Witnessed
 k patch oracle cellar --type merge -p '{"spec": {"unit": "<img src=x onerror=alert(1)>"}}'
 nk 3 --as jane patch oracle cellar --type merge -p '{"spec": {"template": {"spec": {"hostname": "janes"}}}}'
 net_heal
@@ -54,6 +55,7 @@ wait_contains 120 cellar k get conflicts -o 'jsonpath={.items[*].object.name}'
 check_equal "$(field oracle/cellar '.spec | "\(.author.username) \(.template.spec.hostname)"')" "system:admin null"
 all_sign
 check_equal "$(field slo/web .status.breaches)" "$breaches"
+check_lacks "$(k get conflicts -o 'jsonpath={.items[*].object.name}')" web
 
 echo "two witnesses record a breach while the third is dead"
 net_end 2 KILL

@@ -103,10 +103,23 @@ k uncordon node2
 wait_equal 180 node2 field pod/deaf .spec.nodeName
 k delete slo deaf
 
-echo "of two nodes, one records that the other has failed"
+echo "of two nodes, one records that the other has failed only once it is the majority"
 echo hello >www/index.html
 objective web '{}'
 await_state web Met
+k label namespace default katena.io/partition-policy=Available
+net_lose_gateway 2
 net_end 1 KILL
 net_cut 1 2
-AT=2 await_state web Breached
+AT=2
+wait_contains 120 "no majority of the nodes" condition slo/web Witnessed
+check_contains "$(problems)" ObservationFailing
+check_equal "$(field slo/web .status.current)" Met
+nft flush chain bridge "$NET_SWITCH" gateway
+await_state web Breached
+
+echo "the breach ends when the survivor serves, since the dead node is drawn last"
+k patch deployment web -p '{"spec": {"template": {"spec": {"nodeSelector": null}}}}'
+await_state web Met
+check_equal "$(field slo/web '.status.record.latest.absent[]')" node1
+katena observations slo/web

@@ -29,6 +29,25 @@ static int read_service(const struct pass *pass, json_t **out, struct err *err)
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
+/* The witnesses have to agree on this list, so it is not enough that this node cannot reach a member. */
+static json_t *absent_members(const struct pass *pass)
+{
+    json_t *names = json_array();
+    if (observation_witness_count(&pass->subject) == pass->subject.member_count)
+        return names;
+    for (size_t i = 0; i < pass->subject.member_count; i++) {
+        const char *name = pass->subject.members[i].name;
+        json_auto_t *node = NULL;
+        struct err err;
+        if (pass->subject.members[i].phase != REGISTRY_ACTING || round_is_live(pass, name))
+            continue;
+        if (client_get_lean(pass->w->o.reader, &kube_nodes, NULL, name, &node, &err) ||
+            strcmp(kube_condition_status(node, "Ready"), "True") != 0)
+            json_array_append_new(names, json_string(name));
+    }
+    return names;
+}
+
 static int prepare(struct pass *pass, struct err *err)
 {
     json_auto_t *service = NULL;
@@ -45,6 +64,8 @@ static int prepare(struct pass *pass, struct err *err)
     json_auto_t *nodes = objective_serving_nodes(pass->round->targets),
                 *tolerances = objective_tolerances(pass->object);
     pass->round->statement = observation_statement(&pass->subject, pass->round->slot, nodes, tolerances);
+    json_auto_t *absent = absent_members(pass);
+    observation_set_absent(pass->round->statement, absent);
     return 0;
 }
 

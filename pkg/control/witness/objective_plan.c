@@ -15,6 +15,9 @@
 #include <sys/param.h>
 
 #define WHOLE 100000 /* thousandths of a percent */
+#define FLAPPING_CHANGES 8
+#define FLAPPING_WINDOW_S 3600
+#define FLAPPING_HOLD_S 300
 
 /* ---- what is probed ---- */
 
@@ -212,13 +215,24 @@ static struct figures figures_of(const json_t *spec, const json_t *record)
                             .within_budget = left >= 0};
 }
 
+/* Each change rewrites the record, so the breaches of a flapping Service are kept open for a while. */
+static bool is_damped(const json_t *changes, const json_t *observation)
+{
+    size_t count = json_array_size(changes);
+    int64_t slot = observation_slot(observation);
+    return observation_value(observation, OBJECTIVE_UP) && count >= FLAPPING_CHANGES &&
+           slot - observation_slot(json_array_get(changes, count - FLAPPING_CHANGES)) < FLAPPING_WINDOW_S &&
+           slot - observation_slot(json_array_get(changes, count - 1)) < FLAPPING_HOLD_S;
+}
+
 bool objective_is_change(const struct observation_subject *subject, const json_t *observation)
 {
     const json_t *spec = json_at(subject->object, "spec"),
                  *record = json_at(subject->object, "status", "record");
     json_auto_t *next = observation_append(subject, observation);
-    return observation_value(observation, OBJECTIVE_UP) !=
-               observation_value(json_at(record, "latest"), OBJECTIVE_UP) ||
+    bool flips = observation_value(observation, OBJECTIVE_UP) !=
+                 observation_value(json_at(record, "latest"), OBJECTIVE_UP);
+    return (flips && !is_damped(json_at(record, "changes"), observation)) ||
            figures_of(spec, record).within_budget != figures_of(spec, next).within_budget;
 }
 

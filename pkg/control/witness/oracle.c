@@ -45,7 +45,8 @@ static int prepare(struct pass *pass, struct err *err)
     if (client_list(reader, &kube_nodes, NULL, NULL, NULL, &all, err) ||
         kube_list_owned(reader, &kube_pods, pass->observed->namespace, uid, &pass->round->targets, err))
         return err->code;
-    json_auto_t *nodes = oracle_nodes(&pass->subject, all), *tolerances = oracle_tolerances(pass->object);
+    json_auto_t *nodes = oracle_nodes(&pass->subject, all, pass->round->targets),
+                *tolerances = oracle_tolerances(pass->object);
     pass->round->statement = observation_statement(&pass->subject, pass->round->slot, nodes, tolerances);
     if (client_owns(reader, &kube_oracles, uid, strlen(uid)))
         delete_unwanted(pass, nodes);

@@ -20,22 +20,33 @@ static const json_t *node_named(const json_t *nodes, const char *name)
     return NULL;
 }
 
-/* The draw does not change with the hour, so that the pods keep running. A node that is down stays a witness
- * unless another can replace it, and so is reported as missing. */
-json_t *oracle_nodes(const struct observation_subject *subject, const json_t *nodes)
+static bool runs_on(const json_t *pods, const json_t *node_name)
+{
+    for (size_t i = 0; i < json_array_size(pods); i++) {
+        const json_t *pod = json_array_get(pods, i);
+        if (kube_pod_active(pod) && json_equal(json_at(pod, "spec", "nodeName"), node_name))
+            return true;
+    }
+    return false;
+}
+
+/* The draw does not change with the hour, so that the pods keep running. A node that is down or drained stays
+ * a witness unless another can replace it, and so is reported as missing. */
+json_t *oracle_nodes(const struct observation_subject *subject, const json_t *nodes, const json_t *pods)
 {
     const json_t *template = json_at(subject->object, "spec", "template");
-    json_auto_t *drawn = observation_draw(subject, 0, NULL), *down = json_array();
+    json_auto_t *drawn = observation_draw(subject, NULL), *down = json_array();
     json_t *chosen = json_array();
     for (size_t i = 0; i < json_array_size(drawn); i++) {
         json_t *name = json_array_get(drawn, i);
         const json_t *node = node_named(nodes, json_string_value(name));
         if (!node || !placement_selects(template, kube_name(node), json_at(node, "metadata", "labels")))
             continue;
-        if (strcmp(kube_condition_status(node, "Ready"), "True") != 0)
-            json_array_append(down, name);
-        else if (placement_tolerates(template, json_at(node, "spec", "taints"), false))
+        bool ready = !strcmp(kube_condition_status(node, "Ready"), "True");
+        if (ready && placement_tolerates(template, json_at(node, "spec", "taints"), runs_on(pods, name)))
             json_array_append(chosen, name);
+        else if (!ready || json_bool_at(node, "spec", "unschedulable"))
+            json_array_append(down, name);
     }
     json_array_extend(chosen, down);
     for (size_t count = observation_witness_count(subject); json_array_size(chosen) > count;)

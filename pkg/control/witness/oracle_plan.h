@@ -6,8 +6,8 @@
 
 #define ORACLE_LABEL "katena.io/oracle" /* of its pods: its name */
 
-/* The names of the nodes that should run its pod, out of a list of Nodes. */
-json_t *oracle_nodes(const struct observation_subject *subject, const json_t *nodes);
+/* The names of the nodes that should run its pod, given the Nodes and its current pods. */
+json_t *oracle_nodes(const struct observation_subject *subject, const json_t *nodes, const json_t *pods);
 /* Its pod for a node. The name changes with the template and the author. */
 json_t *oracle_pod(const json_t *oracle, const char *node);
 

@@ -72,7 +72,7 @@ static int publish(struct pass *pass, const json_t *observation, bool with_condi
 {
     json_auto_t *next = json_deep_copy(pass->object);
     bool was_breached = objective_is_breached(next);
-    if (observation_slot(observation) > observation_slot(json_at(next, "status", "record", "latest")) &&
+    if (observation_follows(&pass->subject, observation) &&
         !observation_check(&pass->subject, observation, NULL))
         json_object_set_new(json_at(next, "status"), "record",
                             observation_append(&pass->subject, observation));
@@ -86,10 +86,11 @@ static int publish(struct pass *pass, const json_t *observation, bool with_condi
     return 0;
 }
 
+/* An observation of another spec or of other members is replaced, so that clients can verify the latest. */
 static bool is_change(const struct pass *pass, const json_t *observation)
 {
     const json_t *latest = json_at(pass->object, "status", "record", "latest");
-    return observation && (!json_equal(json_at(latest, "specHash"), json_at(observation, "specHash")) ||
+    return observation && (observation_check(&pass->subject, latest, NULL) ||
                            witness_kinds[pass->subject.kind]->is_change(&pass->subject, observation));
 }
 

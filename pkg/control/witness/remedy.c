@@ -6,6 +6,8 @@
 #include "scheduler/forecast.h"
 #include "witness/remedy_plan.h"
 
+#define BACKOFF_MAX_S 300
+
 static const struct client_resource stateful_sets = {"apps", "v1", "statefulsets"};
 static const struct client_resource autoscalers = {"autoscaling", "v2", "horizontalpodautoscalers"};
 
@@ -57,7 +59,8 @@ static int plan_scale(const struct pass *pass, struct snapshot *world, const jso
     if (!out->workload)
         return err_set(err, ERR_INVALID, "the failing pod belongs to no Deployment or StatefulSet");
     if (client_list(reader, &autoscalers, kube_namespace(pod), NULL, NULL, &scalers, err) ||
-        remedy_plan_scale(world, pass->object, out->workload, pod, scalers, &out->body, err))
+        remedy_check_scale(pass->object, out->workload, scalers, err) || read_world(reader, world, err) ||
+        remedy_plan_scale(world, out->workload, pod, &out->body, err))
         return err->code;
     out->request = (struct client_request){.verb = CLIENT_PATCH,
                                            .patch = CLIENT_PATCH_JSON,
@@ -70,9 +73,10 @@ static int plan_scale(const struct pass *pass, struct snapshot *world, const jso
     return 0;
 }
 
-static int plan_move(struct snapshot *world, const json_t *pod, struct remedy *out, struct err *err)
+static int plan_move(const struct pass *pass, struct snapshot *world, const json_t *pod, struct remedy *out,
+                     struct err *err)
 {
-    if (remedy_plan_move(world, pod, &out->body, err))
+    if (read_world(pass->w->o.reader, world, err) || remedy_plan_move(world, pod, &out->body, err))
         return err->code;
     out->request = (struct client_request){.verb = CLIENT_CREATE, .resource = kube_moves};
     out->reason = "MoveCreated";
@@ -89,9 +93,7 @@ static int plan(const struct pass *pass, struct remedy *out, struct err *err)
     bool scales = !strcmp(json_str_or_empty(pass->object, "spec", "onBreach", "action"), "Scale");
     struct snapshot world;
     snapshot_init(&world, NULL);
-    int rc = read_world(pass->w->o.reader, &world, err);
-    if (!rc)
-        rc = scales ? plan_scale(pass, &world, pod, out, err) : plan_move(&world, pod, out, err);
+    int rc = scales ? plan_scale(pass, &world, pod, out, err) : plan_move(pass, &world, pod, out, err);
     snapshot_free(&world);
     return rc;
 }
@@ -124,8 +126,10 @@ static int report_refusal(struct pass *pass, const char *message, struct err *er
     condition_set(next, &(struct condition){"Remediated", false, "Refused", message}, pass->now_us);
     if (publish_status(pass, next, err))
         return err->code;
-    pass->observed->remedy_due_us =
-        clock_mono_us() + SECOND_US * json_int_or(0, next, "spec", "onBreach", "cooldownSeconds");
+    struct observed *observed = pass->observed;
+    int64_t cooldown_s = json_int_or(0, next, "spec", "onBreach", "cooldownSeconds");
+    observed->remedy_backoff_s = MAX(cooldown_s, MIN(2 * observed->remedy_backoff_s, BACKOFF_MAX_S));
+    observed->remedy_due_us = clock_mono_us() + SECOND_US * observed->remedy_backoff_s;
     return 0;
 }
 
@@ -133,7 +137,12 @@ int remedy_run(struct pass *pass, struct err *err)
 {
     __attribute__((cleanup(remedy_free))) struct remedy remedy = {0};
     struct err refusal;
-    if (!remedy_is_due(pass->object, pass->now_us) || clock_mono_us() < pass->observed->remedy_due_us)
+    if (!remedy_is_due(pass->object, pass->now_us)) {
+        pass->observed->remedy_backoff_s = 0;
+        return 0;
+    }
+    if (observation_value(pass->round->observation, OBJECTIVE_UP) ||
+        clock_mono_us() < pass->observed->remedy_due_us)
         return 0;
     if (plan(pass, &remedy, &refusal) || submit(pass, &remedy, true, &refusal))
         return report_refusal(pass, refusal.message, err);

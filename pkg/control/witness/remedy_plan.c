@@ -81,8 +81,8 @@ static bool is_autoscaled(const json_t *workload, const json_t *autoscalers)
     return false;
 }
 
-int remedy_plan_scale(struct snapshot *world, const json_t *objective, const json_t *workload,
-                      const json_t *pod, const json_t *autoscalers, json_t **patch, struct err *err)
+int remedy_check_scale(const json_t *objective, const json_t *workload, const json_t *autoscalers,
+                       struct err *err)
 {
     int64_t replicas = json_int_or(1, workload, "spec", "replicas") + 1;
     if (replicas > json_int_or(0, objective, "spec", "onBreach", "maxReplicas"))
@@ -91,6 +91,13 @@ int remedy_plan_scale(struct snapshot *world, const json_t *objective, const jso
         return err_set(err, ERR_CONFLICT, "the workload was scaled to zero");
     if (is_autoscaled(workload, autoscalers))
         return err_set(err, ERR_CONFLICT, "a HorizontalPodAutoscaler scales the workload");
+    return 0;
+}
+
+int remedy_plan_scale(struct snapshot *world, const json_t *workload, const json_t *pod, json_t **patch,
+                      struct err *err)
+{
+    int64_t replicas = json_int_or(1, workload, "spec", "replicas") + 1;
     /* The pod has what admission has added to the template, such as default requests. */
     const json_t *template = json_at(workload, "spec", "template", "spec");
     json_auto_t *larger = json_deep_copy(workload), *sample = unbound_copy(pod), *outcomes = json_array();

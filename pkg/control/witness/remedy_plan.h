@@ -14,8 +14,11 @@ const json_t *remedy_failing_pod(const json_t *pods, const char *suspect);
 
 /* A Move to the node that the scheduler would choose. */
 int remedy_plan_move(struct snapshot *world, const json_t *pod, json_t **move, struct err *err);
+/* Whether the workload may have one more replica. */
+int remedy_check_scale(const json_t *objective, const json_t *workload, const json_t *autoscalers,
+                       struct err *err);
 /* A patch of the scale subresource for one more replica like `pod`. */
-int remedy_plan_scale(struct snapshot *world, const json_t *objective, const json_t *workload,
-                      const json_t *pod, const json_t *autoscalers, json_t **patch, struct err *err);
+int remedy_plan_scale(struct snapshot *world, const json_t *workload, const json_t *pod, json_t **patch,
+                      struct err *err);
 
 #endif

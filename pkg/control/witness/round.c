@@ -256,14 +256,22 @@ static int record_seed(struct pass *pass, const struct registry_seed *seed, stru
     return publish_status(pass, next, err);
 }
 
-/* What a minority sees says more about the network than about the object. */
-static bool may_observe(const struct observed *observed)
+/* What a minority sees says more about the network than about the object. It only tells its own clients that
+ * the status is out of date. */
+static int report_minority(struct pass *pass, enum partition_policy policy, struct err *err)
 {
-    const struct witness_options *o = &observed->w->o;
-    struct partition_view view;
-    client_partition(o->reader, observed->namespace, &view);
-    return (view.majority || (view.policy == PARTITION_AVAILABLE && 2 * view.reachable >= view.members)) &&
-           client_settled_in(o->reader, observed->namespace) && ledger_level(o->ledger) >= OBSERVATION_LEVEL;
+    static const struct condition stale = {"Witnessed", false, "NoMajority",
+                                           "no majority of the nodes is reachable"};
+    struct observed *observed = pass->observed;
+    observed->minority_since_us = observed->minority_since_us ?: clock_mono_us();
+    if (policy == PARTITION_STRICT ||
+        clock_mono_us() - observed->minority_since_us < 2 * interval_s(pass) * SECOND_US ||
+        !client_owns(pass->w->o.reader, NULL, observed->uid, strlen(observed->uid)))
+        return 0;
+    json_auto_t *next = json_deep_copy(pass->object);
+    condition_set(next, &stale, pass->now_us);
+    condition_remove(next, "Degraded");
+    return publish_status(pass, next, err);
 }
 
 static int run_pass(struct pass *pass, int64_t *due_us, struct err *err)
@@ -279,6 +287,11 @@ static int run_pass(struct pass *pass, int64_t *due_us, struct err *err)
     pass->subject = (struct observation_subject){pass->observed->kind, pass->object, ledger_chain_id(ledger),
                                                  members, count};
     pass->now_us = ledger_clock_us(ledger);
+    struct partition_view view;
+    client_partition(pass->w->o.reader, pass->observed->namespace, &view);
+    if (!view.majority)
+        return report_minority(pass, view.policy, err);
+    pass->observed->minority_since_us = 0;
     return json_at(pass->object, "status", "record") ? advance(pass, due_us, err)
                                                      : record_seed(pass, &seed, err);
 }
@@ -288,7 +301,8 @@ int64_t round_run(struct observed *observed)
     struct pass pass = {.w = observed->w, .observed = observed, .round = &observed->round};
     int64_t due_us = clock_mono_us() + RETRY_US;
     struct err err;
-    if (!may_observe(observed))
+    if (!client_settled_in(pass.w->o.reader, observed->namespace) ||
+        ledger_level(pass.w->o.ledger) < OBSERVATION_LEVEL)
         return due_us;
     int rc = client_get_lean(pass.w->o.reader, witness_kinds[observed->kind]->resource, observed->namespace,
                              observed->name, &pass.object, &err);

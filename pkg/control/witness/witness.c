@@ -2,12 +2,15 @@
 #include "witness/witness_internal.h"
 
 #include "base/file.h"
+#include "base/fnv.h"
 #include "base/hex.h"
 #include "base/log.h"
 
 #include <unistd.h>
 
 #define THREADS_MAX 64
+#define NAMESPACE_THREADS_MAX 8
+#define NAMESPACE_WAIT_US (SECOND_US / 4)
 #define THREAD_IDLE_US (5 * SECOND_US)
 #define NOTE_BYTES_MAX 16384
 #define SAVED_FILE "%s/observations.json"
@@ -52,6 +55,15 @@ static struct observed **find(struct witness *w, const char *uid)
     return at;
 }
 
+/* A probe blocks its thread, so one namespace must not take them all. */
+static bool has_free_thread(const struct witness *w, const char *namespace)
+{
+    size_t count = 0;
+    for (const struct observed *o = w->objects; o; o = o->next)
+        count += o->running && !strcmp(o->namespace, namespace);
+    return count < NAMESPACE_THREADS_MAX;
+}
+
 static int64_t run(struct task *task)
 {
     struct observed *o = (struct observed *)task;
@@ -59,8 +71,15 @@ static int64_t run(struct task *task)
     bool deleted = o->deleted;
     if (deleted)
         *find(o->w, o->uid) = o->next;
+    bool runs = o->running = !deleted && has_free_thread(o->w, o->namespace);
     pthread_mutex_unlock(&o->w->lock);
-    return deleted ? POOL_RELEASE : round_run(o);
+    if (!runs)
+        return deleted ? POOL_RELEASE : clock_mono_us() + NAMESPACE_WAIT_US;
+    int64_t due_us = round_run(o);
+    pthread_mutex_lock(&o->w->lock);
+    o->running = false;
+    pthread_mutex_unlock(&o->w->lock);
+    return due_us;
 }
 
 static void release(struct task *task)
@@ -85,13 +104,21 @@ static struct observed *observed_new(struct witness *w, enum observation_kind ki
                            .namespace = mem_strdup(kube_namespace(object)),
                            .name = mem_strdup(kube_name(object)),
                            .inbox = json_object(),
-                           .trigger = -1};
+                           .trigger = UINT64_MAX};
     task_init(&o->task, run, release);
     return o;
 }
 
-/* Of the changes to a status only the seed wakes the task, so that nodes which disagree cannot keep each
- * other writing. */
+/* Of the changes to a status only the seed and an Oracle's value, which may need correcting, wake the task.
+ * So nodes that disagree cannot keep each other writing. */
+static uint64_t trigger_of(const json_t *object)
+{
+    if (!json_at(object, "status", "record"))
+        return 0;
+    return fnv64_text(FNV64_START, json_str_or_empty(object, "status", "value")) +
+           (uint64_t)json_int_or(0, object, "metadata", "generation");
+}
+
 static void on_change(struct witness *w, enum observation_kind kind, enum client_event event,
                       const json_t *object)
 {
@@ -101,8 +128,7 @@ static void on_change(struct witness *w, enum observation_kind kind, enum client
         w->events = event_recorder_new(w->o.writer, "witness", w->o.node_name);
         w->saved = load_totals(w);
     }
-    int64_t trigger =
-        json_at(object, "status", "record") ? json_int_or(0, object, "metadata", "generation") : 0;
+    uint64_t trigger = trigger_of(object);
     pthread_mutex_lock(&w->lock);
     struct observed **at = find(w, kube_uid(object));
     struct observed *o = *at = *at ?: observed_new(w, kind, object);

@@ -51,11 +51,13 @@ struct observed {
     struct observed *next; /* under the lock */
     json_t *inbox;         /* under the lock: the last note of each member, by its key */
     bool deleted;          /* under the lock */
-    int64_t trigger;       /* under the lock: changes when the task has to look at the object at once */
+    bool running;          /* under the lock */
+    uint64_t trigger;      /* under the lock: changes when the task has to look at the object at once */
     struct round round;
-    json_t *previous;        /* the newest known observation of an earlier slot */
-    json_t *previous_health; /* of the round before */
-    int64_t remedy_due_us;
+    json_t *previous;          /* the newest known observation of an earlier slot */
+    json_t *previous_health;   /* of the round before */
+    int64_t minority_since_us; /* 0: this node is in the majority */
+    int64_t remedy_due_us, remedy_backoff_s;
 };
 
 /* What one run of a task works with. */

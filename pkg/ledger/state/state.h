@@ -52,6 +52,7 @@ void state_view_free(struct state_view *view);
 
 /* Starts the block of that time; the view must be fresh or rolled back. */
 void state_view_begin(struct state_view *view, int64_t time_us);
+int64_t state_view_time_us(const struct state_view *view);
 
 /* The newest version of an object, the block's earlier transactions included. 0 or ERR_NOT_FOUND (err not
  * filled), or another error of the store. */

@@ -81,6 +81,11 @@ void state_view_begin(struct state_view *view, int64_t time_us)
     view->time_us = time_us;
 }
 
+int64_t state_view_time_us(const struct state_view *view)
+{
+    return view->time_us;
+}
+
 void state_view_rollback(struct state_view *view)
 {
     bytemap_clear(&view->slot_map);

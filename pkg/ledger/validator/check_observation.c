@@ -46,5 +46,5 @@ int validator_check_observations(struct validator *v, const struct tx_output *ou
         return err_set(err, ERR_INVALID, "%s must be plain JSON objects", output->key.resource);
     struct observation_subject subject = {kind, before, v->chain->id, v->chain->registry,
                                           v->chain->registry_count};
-    return observation_check_update(&subject, next, seed.seed, err);
+    return observation_check_update(&subject, next, seed.seed, state_view_time_us(v->view), err);
 }

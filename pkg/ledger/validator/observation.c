@@ -14,6 +14,7 @@
 #include <sys/param.h>
 
 #define HOUR_S 3600
+#define AHEAD_MAX_S 60 /* of a slot, against the block's time */
 #define VALUE_MAX (INT64_C(1) << 53)
 #define DEFAULT_TOLERANCE_PART 10
 
@@ -87,7 +88,7 @@ static void put_value(struct buf *out, const json_t *value)
 static void put_signed(struct buf *out, const json_t *object, const json_t *statement,
                        const json_t *signature)
 {
-    static const char *const agreed[] = {"cluster", "specHash", "slot", "nodes", "tolerances"};
+    static const char *const agreed[] = {"cluster", "specHash", "slot", "nodes", "absent", "tolerances"};
     wire_put_string(out, "katena observation");
     wire_put_string(out, uid_of(object));
     for (size_t i = 0; i < sizeof(agreed) / sizeof(*agreed); i++)
@@ -99,7 +100,7 @@ static void put_signed(struct buf *out, const json_t *object, const json_t *stat
 /* ---- the witnesses ---- */
 
 struct ticket {
-    bool last;
+    bool absent, serves;
     uint8_t hash[HASH_SIZE];
     const char *name;
 };
@@ -107,11 +108,13 @@ struct ticket {
 static int compare_tickets(const void *left, const void *right)
 {
     const struct ticket *a = left, *b = right;
-    return a->last != b->last ? a->last - b->last : memcmp(a->hash, b->hash, HASH_SIZE);
+    if (a->absent != b->absent)
+        return a->absent - b->absent;
+    return a->serves != b->serves ? a->serves - b->serves : memcmp(a->hash, b->hash, HASH_SIZE);
 }
 
 /* Rendezvous hashing: a member that joins or leaves replaces at most one witness. */
-json_t *observation_draw(const struct observation_subject *subject, int64_t slot, const json_t *last)
+json_t *observation_draw(const struct observation_subject *subject, const json_t *statement)
 {
     struct ticket tickets[REGISTRY_MAX];
     size_t count = 0;
@@ -123,9 +126,11 @@ json_t *observation_draw(const struct observation_subject *subject, int64_t slot
         wire_put_string(&bytes, "katena witness");
         wire_put_string(&bytes, json_str_or_empty(subject->object, "status", "record", "seed"));
         wire_put_string(&bytes, uid_of(subject->object));
-        wire_put_u64(&bytes, (uint64_t)(slot / HOUR_S));
+        wire_put_u64(&bytes, (uint64_t)(observation_slot(statement) / HOUR_S));
         wire_put_string(&bytes, name);
-        tickets[count] = (struct ticket){.last = observation_place(last, name) >= 0, .name = name};
+        tickets[count] = (struct ticket){.absent = observation_place(json_at(statement, "absent"), name) >= 0,
+                                         .serves = observation_place(json_at(statement, "nodes"), name) >= 0,
+                                         .name = name};
         hash_content(tickets[count++].hash, bytes.data, bytes.len);
     }
     qsort(tickets, count, sizeof(*tickets), compare_tickets);
@@ -149,15 +154,26 @@ size_t observation_witness_count(const struct observation_subject *subject)
 json_t *observation_witnesses(const struct observation_subject *subject, const json_t *statement)
 {
     const json_t *nodes = json_at(statement, "nodes");
-    json_t *names = subject->kind == OBSERVATION_ORACLE
-                        ? json_deep_copy(nodes)
-                        : observation_draw(subject, observation_slot(statement), nodes);
+    json_t *names =
+        subject->kind == OBSERVATION_ORACLE ? json_deep_copy(nodes) : observation_draw(subject, statement);
     for (size_t count = observation_witness_count(subject); json_array_size(names) > count;)
         json_array_remove(names, json_array_size(names) - 1);
     return names ?: json_array();
 }
 
 /* ---- signatures ---- */
+
+static void set_names(json_t *statement, const char *member, const json_t *nodes)
+{
+    for (size_t i = 0; i < MIN(json_array_size(nodes), OBSERVATION_NODES_MAX); i++)
+        json_array_append_new(json_array_ensure(statement, member),
+                              json_string(json_or_empty_(json_array_get(nodes, i))));
+}
+
+void observation_set_absent(json_t *statement, const json_t *nodes)
+{
+    set_names(statement, "absent", nodes);
+}
 
 json_t *observation_statement(const struct observation_subject *subject, int64_t slot, const json_t *nodes,
                               const json_t *tolerances)
@@ -168,9 +184,7 @@ json_t *observation_statement(const struct observation_subject *subject, int64_t
     hash_content(hash, spec.data, spec.len);
     json_t *statement = json_pack("{so so sI}", "cluster", hex_string(subject->chain_id, TX_ID_SIZE),
                                   "specHash", hex_string(hash, HASH_SIZE), "slot", (json_int_t)slot);
-    for (size_t i = 0; i < MIN(json_array_size(nodes), OBSERVATION_NODES_MAX); i++)
-        json_array_append_new(json_array_ensure(statement, "nodes"),
-                              json_string(json_or_empty_(json_array_get(nodes, i))));
+    set_names(statement, "nodes", nodes);
     for (size_t i = 0; i < MIN(json_array_size(tolerances), value_counts[subject->kind]); i++)
         json_array_append_new(json_array_ensure(statement, "tolerances"),
                               json_integer(json_integer_value(json_array_get(tolerances, i))));
@@ -318,6 +332,7 @@ int observation_check(const struct observation_subject *subject, const json_t *o
         return err_set(err, ERR_INVALID, "the observation has no valid slot");
     json_auto_t *statement = observation_statement(subject, slot, json_at(observation, "nodes"),
                                                    json_at(observation, "tolerances"));
+    observation_set_absent(statement, json_at(observation, "absent"));
     json_auto_t *expected = NULL;
     if (observation_combine(subject, statement, json_at(observation, "signatures"), &expected, err))
         return ERR_INVALID;
@@ -343,6 +358,29 @@ int observation_audit(const json_t *object, const json_t *observation, struct er
 
 /* ---- the record ---- */
 
+static uint64_t spread_of(const json_t *signatures)
+{
+    int64_t low = INT64_MAX, high = INT64_MIN;
+    for (size_t i = 0; i < json_array_size(signatures); i++) {
+        int64_t value = observation_value(json_array_get(signatures, i), 0);
+        low = MIN(low, value);
+        high = MAX(high, value);
+    }
+    return (uint64_t)high - (uint64_t)low;
+}
+
+/* A liar that writes first can pair its own value with an honest one, so the others may correct a slot. */
+bool observation_follows(const struct observation_subject *subject, const json_t *observation)
+{
+    const json_t *latest = json_at(subject->object, "status", "record", "latest");
+    if (subject->kind != OBSERVATION_ORACLE || observation_slot(observation) != observation_slot(latest))
+        return observation_slot(observation) > observation_slot(latest);
+    const json_t *next = json_at(observation, "signatures"), *recorded = json_at(latest, "signatures");
+    if (json_array_size(next) != json_array_size(recorded))
+        return json_array_size(next) > json_array_size(recorded);
+    return spread_of(next) < spread_of(recorded);
+}
+
 static void append_bounded(json_t *list, const json_t *observation, size_t max)
 {
     json_array_append_new(list, json_deep_copy(observation));
@@ -365,7 +403,7 @@ json_t *observation_append(const struct observation_subject *subject, const json
 }
 
 static int check_record(const struct observation_subject *subject, const json_t *record,
-                        const uint8_t seed[VDF_SEED_SIZE], struct err *err)
+                        const uint8_t seed[VDF_SEED_SIZE], int64_t time_us, struct err *err)
 {
     const json_t *before = json_at(subject->object, "status", "record"), *latest = json_at(record, "latest");
     if ((!before && !record) || json_equal(before, record))
@@ -376,7 +414,9 @@ static int check_record(const struct observation_subject *subject, const json_t 
                    ? 0
                    : err_set(err, ERR_INVALID, "a record must begin with the current seed alone");
     }
-    if (observation_slot(latest) <= observation_slot(json_at(before, "latest")))
+    if (observation_slot(latest) > time_us / 1000000 + AHEAD_MAX_S)
+        return err_set(err, ERR_INVALID, "the observation is from the future");
+    if (!observation_follows(subject, latest))
         return err_set(err, ERR_INVALID, "a record can only change by a later observation");
     if (observation_check(subject, latest, err))
         return ERR_INVALID;
@@ -386,18 +426,33 @@ static int check_record(const struct observation_subject *subject, const json_t 
                : err_set(err, ERR_INVALID, "the history in a record cannot be changed");
 }
 
-int observation_check_update(const struct observation_subject *subject, const json_t *next,
-                             const uint8_t seed[VDF_SEED_SIZE], struct err *err)
+static int check_value(enum observation_kind kind, const json_t *object, struct err *err)
 {
-    const json_t *record = json_at(next, "status", "record"), *latest = json_at(record, "latest");
-    if (subject->object && strcmp(uid_of(subject->object), uid_of(next)) != 0)
-        return err_set(err, ERR_INVALID, "the UID cannot be changed");
-    if (check_record(subject, record, seed, err))
-        return ERR_INVALID;
+    const json_t *latest = json_at(object, "status", "record", "latest");
     char median[MILLIONTHS_TEXT_MAX];
     json_auto_t *expected = json_string(millionths_print(median, observation_value(latest, 0)));
-    const json_t *value = json_at(next, "status", "value");
-    if (subject->kind == OBSERVATION_ORACLE && (latest ? !json_equal(value, expected) : value != NULL))
+    const json_t *value = json_at(object, "status", "value");
+    if (kind == OBSERVATION_ORACLE && (latest ? !json_equal(value, expected) : value != NULL))
         return err_set(err, ERR_INVALID, "status.value is not the signed median");
     return 0;
+}
+
+int observation_check_update(const struct observation_subject *subject, const json_t *next,
+                             const uint8_t seed[VDF_SEED_SIZE], int64_t time_us, struct err *err)
+{
+    const json_t *record = json_at(next, "status", "record");
+    if (subject->object && strcmp(uid_of(subject->object), uid_of(next)) != 0)
+        return err_set(err, ERR_INVALID, "the UID cannot be changed");
+    return check_record(subject, record, seed, time_us, err) ?: check_value(subject->kind, next, err);
+}
+
+int observation_audit_latest(const struct observation_subject *subject, struct err *err)
+{
+    const json_t *latest = json_at(subject->object, "status", "record", "latest");
+    json_auto_t *current = observation_statement(subject, 0, NULL, NULL);
+    if (!json_equal(json_at(current, "specHash"), json_at(latest, "specHash")))
+        return err_set(err, ERR_INVALID, "the current spec has not been observed");
+    if (subject->members && observation_check(subject, latest, err))
+        return ERR_INVALID;
+    return check_value(subject->kind, subject->object, err);
 }

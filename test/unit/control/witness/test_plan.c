@@ -132,6 +132,22 @@ static void test_figures_follow_the_window(void **state)
     assert_string_equal(json_str(status, "availability"), "100%");
 }
 
+static void test_flapping_is_damped(void **state)
+{
+    json_auto_t *objective = jq("{'status': {'record': {}}}");
+    int writes = 0;
+    (void)state;
+    for (int i = 1; i <= 800; i++) { /* it flaps for an hour, and then stays up */
+        json_auto_t *next = jq("{'slot': %d, 'values': [%d]}", 5 * i, i % 2 || i > 720);
+        if (objective_is_change(&(struct observation_subject){.object = objective}, next)) {
+            record(objective, next);
+            writes++;
+        }
+    }
+    assert_in_range(writes, 24, 32);
+    assert_false(objective_is_breached(objective));
+}
+
 static void test_a_new_member_trusts_the_witness_that_it_replaces(void **state)
 {
     json_auto_t *objective = jq("{'spec': {'witnesses': 3}}"), *serving = jq("['n0']"),
@@ -183,10 +199,10 @@ static json_t *plan(int cpus, int max_replicas, const char *autoscalers)
                                i, i ? cpus : 2);
         snapshot_put(&world, "nodes", node);
     }
-    if (autoscalers)
-        remedy_plan_scale(&world, objective, workload, pod, scalers, &out, &err);
-    else
+    if (!autoscalers)
         remedy_plan_move(&world, pod, &out, &err);
+    else if (!remedy_check_scale(objective, workload, scalers, &err))
+        remedy_plan_scale(&world, workload, pod, &out, &err);
     snapshot_free(&world);
     return out;
 }
@@ -256,9 +272,14 @@ static void test_sensors_run_where_the_template_allows(void **state)
                                  "[%s]}, 'status': {'conditions': [{'type': 'Ready', 'status': '%s'}]}}",
                                  i, i ? "y" : "n", i == 1 ? "{'key': 'k', 'effect': 'NoSchedule'}" : "",
                                  i == 2 ? "Unknown" : "True"));
-    expect_json(oracle_nodes(&subject, nodes), "['n3', 'n2']");
+    expect_json(oracle_nodes(&subject, nodes, NULL), "['n3', 'n2']");
+    json_auto_t *pods = jq("[{'spec': {'nodeName': 'n1'}}]"), *kept = oracle_nodes(&subject, nodes, pods);
+    assert_in_range(observation_place(kept, "n1"), 0, 1);
+    json_object_set_new(json_at(json_array_get(nodes, 1), "spec"), "unschedulable", json_true());
+    json_auto_t *drained = oracle_nodes(&subject, nodes, NULL);
+    assert_in_range(observation_place(drained, "n1"), 1, 2);
     json_set_int(json_at(oracle, "spec"), "witnesses", 1);
-    expect_json(oracle_nodes(&subject, nodes), "['n3']");
+    expect_json(oracle_nodes(&subject, nodes, NULL), "['n3']");
 }
 
 static const struct CMUnitTest tests[] = {
@@ -267,6 +288,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_most_pods_have_to_respond),
     cmocka_unit_test(test_waking_up_is_excused_for_a_while),
     cmocka_unit_test(test_figures_follow_the_window),
+    cmocka_unit_test(test_flapping_is_damped),
     cmocka_unit_test(test_a_new_member_trusts_the_witness_that_it_replaces),
     cmocka_unit_test(test_a_remedy_waits_and_cools_down),
     cmocka_unit_test(test_a_remedy_has_to_fit),

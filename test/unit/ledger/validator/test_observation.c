@@ -7,6 +7,8 @@
 #include "validator/validator_internal.h"
 #include "validator_fixture.h"
 
+#define NOW_S (INT64_C(40) * OBSERVATION_DAY_S)
+
 static struct observation_subject subject;
 static json_t *object;
 static struct err err;
@@ -58,7 +60,7 @@ static json_t *with(const json_t *observation)
 
 static int update(const json_t *next)
 {
-    return observation_check_update(&subject, next, fixture_chain, &err);
+    return observation_check_update(&subject, next, fixture_chain, NOW_S * 1000000, &err);
 }
 
 static void test_one_liar_of_three_changes_nothing(void **state)
@@ -86,7 +88,7 @@ static void test_signatures_are_bound(void **state)
 {
     static const char *const edits[] = {"{'slot': 120}",       "{'values': [7]}",   "{'nodes': ['n0', 'n1']}",
                                         "{'tolerances': [9]}", "{'cluster': '00'}", "{'specHash': '00'}",
-                                        "{'signatures': []}"};
+                                        "{'signatures': []}",  "{'absent': ['n2']}"};
     (void)state;
     begin(OBSERVATION_ORACLE, 3);
     json_auto_t *observation = observe(60, "0,5, 1,5");
@@ -121,9 +123,9 @@ static void test_the_draw_is_fair_and_avoids_serving_nodes(void **state)
     for (int i = 1; i < FIXTURE_MEMBERS; i++)
         assert_in_range(drawn[i], 250, 350);
     expect_refusal("0,0, 1,0", "not from a witness");
-    json_auto_t *first = observation_draw(&subject, 0, NULL);
+    json_auto_t *first = observation_draw(&subject, NULL);
     json_set_str(json_at(object, "status", "record"), "seed", "01");
-    json_auto_t *second = observation_draw(&subject, 0, NULL);
+    json_auto_t *second = observation_draw(&subject, NULL);
     assert_false(json_equal(first, second));
     for (subject.member_count = 1; subject.member_count < 5; subject.member_count++)
         assert_int_equal(observation_witness_count(&subject), subject.member_count < 3 ? 1 : 3);
@@ -162,6 +164,63 @@ static void test_an_oracle_shows_its_median(void **state)
     assert_int_equal(update(next), 0);
 }
 
+static void test_absent_nodes_are_drawn_after_serving_ones(void **state)
+{
+    (void)state;
+    begin(OBSERVATION_OBJECTIVE, 5);
+    for (int hour = 0; hour < 20; hour++) {
+        json_auto_t *statement =
+            jq("{'slot': %d, 'nodes': ['n0', 'n1'], 'absent': ['n2', 'n3']}", hour * 3600);
+        json_auto_t *witnesses = observation_witnesses(&subject, statement);
+        assert_int_equal(observation_place(witnesses, "n4"), 0);
+        assert_true(observation_place(witnesses, "n0") > 0 && observation_place(witnesses, "n1") > 0);
+    }
+}
+
+static int write_reading(int64_t slot, const char *votes, const char *value)
+{
+    json_auto_t *observation = observe(slot, votes), *next = with(observation);
+    assert_non_null(observation);
+    json_set_str(json_at(next, "status"), "value", value);
+    return update(next) ?: json_object_update(object, next);
+}
+
+static void test_a_slot_is_not_in_the_future(void **state)
+{
+    (void)state;
+    begin(OBSERVATION_ORACLE, 1);
+    assert_int_equal(write_reading(NOW_S + 61, "0,0", "0"), ERR_INVALID);
+    assert_int_equal(write_reading(NOW_S + 60, "0,0", "0"), 0);
+}
+
+static void test_honest_witnesses_correct_a_reading(void **state)
+{
+    (void)state;
+    begin(OBSERVATION_ORACLE, 3);
+    assert_int_equal(write_reading(60, "0,100, 2,91", "0.000091"), 0);
+    assert_int_equal(write_reading(60, "0,100, 1,100", "0.0001"), 0);
+    assert_int_equal(write_reading(60, "0,100, 2,99", "0.000099"), ERR_INVALID);
+    assert_int_equal(write_reading(60, "0,100, 1,100, 2,91", "0.0001"), 0);
+    assert_int_equal(write_reading(60, "0,100, 1,100", "0.0001"), ERR_INVALID);
+}
+
+static void test_an_audit_needs_the_majority_the_spec_and_the_value(void **state)
+{
+    (void)state;
+    begin(OBSERVATION_ORACLE, 1);
+    assert_int_equal(write_reading(60, "0,0", "0"), 0);
+    assert_int_equal(observation_audit_latest(&subject, &err), 0);
+    subject.member_count = 3;
+    assert_int_equal(observation_audit_latest(&subject, &err), ERR_INVALID);
+    subject.members = NULL;
+    assert_int_equal(observation_audit_latest(&subject, &err), 0);
+    json_set_str(json_at(object, "status"), "value", "1");
+    assert_int_equal(observation_audit_latest(&subject, &err), ERR_INVALID);
+    json_set_str(json_at(object, "status"), "value", "0");
+    json_set_int(json_at(object, "spec"), "witnesses", 1);
+    assert_int_equal(observation_audit_latest(&subject, &err), ERR_INVALID);
+}
+
 static int create(struct validator_fixture *f, const char *group, const char *name, const char *seed)
 {
     char content[128];
@@ -196,6 +255,10 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_the_draw_is_fair_and_avoids_serving_nodes),
     cmocka_unit_test(test_history_is_bounded_and_only_appended_to),
     cmocka_unit_test(test_an_oracle_shows_its_median),
+    cmocka_unit_test(test_absent_nodes_are_drawn_after_serving_ones),
+    cmocka_unit_test(test_a_slot_is_not_in_the_future),
+    cmocka_unit_test(test_honest_witnesses_correct_a_reading),
+    cmocka_unit_test(test_an_audit_needs_the_majority_the_spec_and_the_value),
     cmocka_unit_test(test_blocks_are_bound_from_the_level_on),
 };
 UNIT_MAIN(tests)
