@@ -76,7 +76,9 @@ def repeated_work(h):
             yield from (f"{run} started after its Job had succeeded" for run in runs if run.start > r.heal + 2)
     ticks = [run for run in h.of("tick") if run.start > r.begin]
     for a, b in combinations(ticks, 2):
-        on_two_sides = a.node != b.node and b.start < r.heal + 2 and sum(map(h.may_take_over, r.sides)) > 1
+        # Nodes take some seconds to reconnect, so each side also schedules a minute that is due around the heal.
+        scheduled_apart = b.start < r.heal + 2 or abs(a.start - r.heal) < 10
+        on_two_sides = a.node != b.node and scheduled_apart and sum(map(h.may_take_over, r.sides)) > 1
         if a.pod.split("-")[1] == b.pod.split("-")[1] and not on_two_sides and not r.power_cuts:
             yield f"one minute of the CronJob ran as {a} and as {b}"
 
