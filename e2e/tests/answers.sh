@@ -48,11 +48,12 @@ apiVersion: v1
 kind: Pod
 metadata: {name: late}
 spec:
-  activeDeadlineSeconds: 1
   terminationGracePeriodSeconds: 2
   restartPolicy: Never
   containers: [{name: c, image: "katena.local/busybox:1", command: [sleep, "100"]}]
 EOF
+k wait --for=condition=Ready pod/late --timeout=60s
+k patch pod late -p 'spec: {activeDeadlineSeconds: 1}'
 k wait --for=jsonpath='{.status.phase}'=Failed pod/late --timeout=20s
 check_equal "$(k get pod late -o 'jsonpath={.status.reason} {.status.containerStatuses[0].state.terminated.exitCode}')" \
     "DeadlineExceeded 137"
