@@ -97,7 +97,7 @@ static void plan_family(struct family *f, const struct proxy_model *m, const jso
     json_object_foreach(m->stale_services, name, value)
     {
         /* proxy.c keeps a Service that is refused out of the model. */
-        quarantine_auto struct quarantine_mark mark =
+        quarantine_auto struct quarantine_mark mark __attribute__((unused)) =
             quarantine_begin(&(struct quarantine_work){"proxy", &kube_services, .key = name});
         if (json_object_get(m->services, name))
             json_object_set_new(f->services, name, ruleset_service(&f->scope, m, name));
