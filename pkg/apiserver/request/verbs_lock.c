@@ -99,7 +99,8 @@ static int commit_free_fields(struct api_call *call, const struct call_write *pl
         json_set_str(json_at(write.reply, "metadata"), "resourceVersion",
                      json_str_or_empty(stored, "metadata", "resourceVersion"));
     }
-    json_auto_t *object = write.object = lock_combine(stored, converted);
+    json_auto_t *object = lock_combine(stored, converted);
+    write.object = object;
     json_decref(call->live); /* the intent records what changes in the stored object */
     call->live = json_incref(stored);
     return commit_stored(call, &write);
