@@ -118,6 +118,7 @@ static void attempt_end(struct orphan_attempt *a)
         outcome_clear(&a->outcomes[i]);
     free(a->outcomes);
     kind_set_release(a->kinds);
+    free(a->call.subject.name);
 }
 
 /* ---- an object that was made twice ---- */
