@@ -132,6 +132,7 @@ static struct tx *marking(struct api_server *server, const struct kind_set *kind
     }
     call_snapshot_end(&call);
     buf_free(&call.text);
+    free(call.subject.name);
     return tx;
 }
 

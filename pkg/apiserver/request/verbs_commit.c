@@ -506,5 +506,6 @@ struct tx *commit_again(struct api_server *server, const struct buf *key_bytes)
     call_snapshot_end(&call);
     json_decref(call.live);
     buf_free(&call.text);
+    free(call.subject.name);
     return tx;
 }
