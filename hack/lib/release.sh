@@ -12,8 +12,10 @@ RELEASE_THIRD=7c5a7d5bef62990a6f9649769304a0586951e533
 RELEASE_SIXTH=c7261db00e5a0e4935876449bdab79dcabcadaab
 # 0.7.0, the last one of feature level 5.
 RELEASE_SEVENTH=f2baaf167889d1bbdac1a1a3abf4f4331c1c2d9c
+# 0.8.0, the only one of feature level 6.
+RELEASE_EIGHTH=1c602f953b7a433e62a19d77eebfe1786a7acc21
 # The newest one. What stands as it did then was found clean (./hack/test lint).
-RELEASE_NEWEST=f2baaf167889d1bbdac1a1a3abf4f4331c1c2d9c
+RELEASE_NEWEST=1c602f953b7a433e62a19d77eebfe1786a7acc21
 
 # release_fetch COMMIT: gets it, where a clone lacks the history. Tests have no way out, so this comes before them.
 release_fetch() {
