@@ -19,13 +19,17 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define PROGRAM_LEVEL 6           /* of this program */
+#define PROGRAM_LEVEL 7           /* of this program */
 #define PROGRAM_LEVEL_COUNTERS 2  /* limits of counters bind blocks, and rebased claims need not fit */
 #define PROGRAM_LEVEL_SEALING 3   /* Secrets may be sealed with later keys */
 #define PROGRAM_LEVEL_LOST 4      /* a validator may be Lost */
 #define PROGRAM_LEVEL_PARTITION 5 /* partition policies; in force once all members have this level */
 #define PROGRAM_LEVEL_LOCKS 6     /* objects may be locked to user keys */
 #define PROGRAM_LEVEL_BILLING 6   /* all nodes keep unpaid blocks, and guard owners and funds */
+#define PROGRAM_LEVEL_KEYS 7      /* the cluster's keys may be replaced, and certificates revoked */
+#define PROGRAM_LEVEL_AGENTS 7    /* nodes that are not members may join */
+#define PROGRAM_LEVEL_COMMITTEE 7 /* members need not vote, or be connected to each other */
+#define PROGRAM_LEVEL_POD_CIDRS 7 /* there may be several pod ranges */
 #define PROGRAM_VERSION_MAX 32
 #define PROGRAM_KINDS_MAX 2048
 
