@@ -315,7 +315,7 @@ void call_warn_of(struct api_call *call, const json_t *object)
         json_decref(all);
 }
 
-void call_free(struct api_call *call)
+void call_clear(struct api_call *call)
 {
     call_snapshot_end(call);
     if (call->reserved)
@@ -336,6 +336,11 @@ void call_free(struct api_call *call)
     buf_free(&call->text);
     buf_free(&call->guards.displaced);
     free(call->name);
+}
+
+void call_free(struct api_call *call)
+{
+    call_clear(call);
     free(call);
 }
 

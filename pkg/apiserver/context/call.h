@@ -208,6 +208,8 @@ void call_reply_error(struct api_call *call);
 /* The request has to be handled again from the start. */
 void call_reply_retry(struct api_call *call);
 void call_free(struct api_call *call);
+/* Releases what a call holds, for an internal call that is not on the heap. */
+void call_clear(struct api_call *call);
 
 /* Adds a group to a transaction's user, system:katena:WHAT, for what the API allows him and the chain would
  * not. Its role is in api/bootstrap/rbac.json. */

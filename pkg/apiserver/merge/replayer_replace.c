@@ -123,16 +123,14 @@ static struct tx *marking(struct api_server *server, const struct kind_set *kind
                             .now_us = clock_wall_us(),
                             .has_live = true,
                             .live_state = *state,
-                            .live = live};
+                            .live = json_incref(live)};
     const struct call_write write = {.verb = "delete", .subresource = "", .object = marked};
     struct tx *tx = commit_begin(&call, &write);
     if (commit_add(&call, &write, tx)) {
         tx_free(tx);
         tx = NULL;
     }
-    call_snapshot_end(&call);
-    buf_free(&call.text);
-    free(call.subject.name);
+    call_clear(&call);
     return tx;
 }
 

@@ -109,16 +109,11 @@ static void attempt_end(struct orphan_attempt *a)
 {
     tx_free(a->tx);
     json_decref(a->intent);
-    call_snapshot_end(&a->call);
-    buf_free(&a->call.text);
-    json_decref(a->call.live);
-    json_decref(a->call.causes);
-    allocate_release(a->server, a->call.reserved);
+    call_clear(&a->call);
     for (size_t i = 0; i < a->count; i++)
         outcome_clear(&a->outcomes[i]);
     free(a->outcomes);
     kind_set_release(a->kinds);
-    free(a->call.subject.name);
 }
 
 /* ---- an object that was made twice ---- */

@@ -503,9 +503,6 @@ struct tx *commit_again(struct api_server *server, const struct buf *key_bytes)
     struct api_call call = {.server = server, .request = &request, .kinds = kinds, .now_us = clock_wall_us()};
     struct resource_key key;
     struct tx *tx = key_decode(&key, key_bytes->data, key_bytes->len) ? make_again(&call, &key) : NULL;
-    call_snapshot_end(&call);
-    json_decref(call.live);
-    buf_free(&call.text);
-    free(call.subject.name);
+    call_clear(&call);
     return tx;
 }
