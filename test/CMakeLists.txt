@@ -186,6 +186,10 @@ target_link_libraries(x509_compare PRIVATE katena_https)
 add_test(NAME x509_beside_go COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/x509/run.sh $<TARGET_FILE:x509_compare>)
 set_tests_properties(x509_beside_go PROPERTIES LABELS "unit;long" TIMEOUT ${long_timeout})
 
+add_test(NAME billing_histories_more COMMAND unit_billing_histories)
+set_tests_properties(billing_histories_more PROPERTIES
+  ENVIRONMENT ALL_HISTORIES=1 LABELS "unit;long" TIMEOUT ${long_timeout})
+
 # The papers' tables and figures; hack/paper runs it.
 file(GLOB paper_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/paper/*.c)
 add_executable(paper ${paper_sources})

@@ -4,7 +4,7 @@
 trap members_finish EXIT
 tests=$ROOT/build/test
 "$tests/unit_billing_payments"
-"$tests/unit_billing_histories" >histories
+ALL_HISTORIES=1 "$tests/unit_billing_histories" >histories
 member_start 1
 farms_begin
 mk 1 -n shop scale deployment web --replicas=1000

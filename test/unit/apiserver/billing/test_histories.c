@@ -4,7 +4,6 @@
  */
 #include "books.h"
 
-#define HISTORIES 10000
 #define SECONDS 200
 #define PARTIES 3 /* owners, nodes and namespaces */
 #define PODS 5
@@ -243,7 +242,8 @@ static void compare(const struct world *w, unsigned seed)
 static void test_what_is_paid_is_what_ran_and_what_is_earned(void **state)
 {
     (void)state;
-    for (unsigned short seed = 1; seed <= HISTORIES; seed++) {
+    const unsigned histories = getenv("ALL_HISTORIES") ? 10000 : 500;
+    for (unsigned short seed = 1; seed <= histories; seed++) {
         struct world w = {.random = {seed, seed, seed}, .away = -1};
         change_prices(&w);
         for (int i = 0; i < PARTIES; i++)
@@ -259,9 +259,9 @@ static void test_what_is_paid_is_what_ran_and_what_is_earned(void **state)
         compare(&w, seed);
         books_free(&w.books);
     }
-    printf("%d histories with %u merges and %u pods that existed only on a losing side: no difference\n",
-           HISTORIES, merges, hidden_pods);
-    assert_true(merges > HISTORIES && hidden_pods > HISTORIES / 10);
+    printf("%u histories with %u merges and %u pods that existed only on a losing side: no difference\n",
+           histories, merges, hidden_pods);
+    assert_true(merges > histories && hidden_pods > histories / 10);
 }
 
 static const struct CMUnitTest tests[] = {cmocka_unit_test(test_what_is_paid_is_what_ran_and_what_is_earned)};
