@@ -12,7 +12,6 @@
 #include <string.h>
 
 #define RELIST_US (60 * INT64_C(1000000))
-#define REFRESH_TRIES 12
 #define CLOCK_JUMP_US INT64_C(2000000)
 
 struct pleg {
@@ -28,7 +27,7 @@ static void mark(struct kubelet_pod *pod, struct kubelet_container *c)
     pthread_mutex_lock(&pod->lock);
     if (c) {
         c->dirty = true;
-        c->refresh_tries = REFRESH_TRIES;
+        c->refresh_tries = 1;
     } else {
         pod->sandbox_dirty = true;
     }

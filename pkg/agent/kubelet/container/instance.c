@@ -16,7 +16,7 @@
 #define MESSAGE_LOST "The container could not be located when the pod was terminated"
 
 /* How often a container that an event calls ended is asked for until the runtime shows it so. */
-#define REFRESH_TRIES 12
+#define REFRESH_TRIES 72 /* about a minute, after which a relist notices the exit */
 
 void instance_clear(struct kubelet_instance *instance)
 {
@@ -141,11 +141,13 @@ int instance_refresh(struct kubelet_container *c)
         if (c->now.started_us > 0 && c->now.finished_us - c->now.started_us >= POD_BACKOFF_RESET_US)
             c->crashes = 0;
     }
-    if (c->now.state == POD_STATE_EXITED || c->refresh_tries == 0) {
+    if (c->now.state == POD_STATE_EXITED || c->refresh_tries == 0 || c->refresh_tries > REFRESH_TRIES) {
         c->refresh_tries = 0;
         return 0;
     }
-    return c->refresh_tries-- > REFRESH_TRIES / 2 ? 5 : 100;
+    /* containerd syncs the status to disk after the event, which takes seconds on a busy disk. */
+    int tries = c->refresh_tries++;
+    return tries <= 6 ? 5 : tries <= 12 ? 100 : 1000;
 }
 
 void container_set_wait(struct kubelet_container *c, const char *reason, const char *message)
