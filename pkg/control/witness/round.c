@@ -102,7 +102,7 @@ static bool update_totals(struct pass *pass)
     const char *name;
     const json_t *note;
     adopt(pass, json_at(pass->object, "status", "record", "latest"), true);
-    adopt(pass, json_at(pass->w->saved, pass->observed->uid), false);
+    adopt(pass, json_at(pass->w->saved, pass->observed->uid), true);
     json_object_foreach(notes, name, note) adopt(pass, json_at(note, "previous"), false);
     return observation_slot(pass->observed->previous) + interval_s(pass) >= pass->round->slot;
 }
