@@ -79,7 +79,7 @@ net_node_start 2
 await_probes 2
 rm www/index.html
 await_state web Breached
-check_equal "$(field slo/web ".status.record.latest | \"\(.signatures[].node) \(.values[1] > $observed + 10)\"")" "node2 true"
+check_equal "$(field slo/web ".status.record.latest | \"\(.signatures[].node) \([.values[1] - $observed, 10] | min)\"")" "node2 10"
 
 echo "Scale needs the author's rights, and stops at its bound"
 k create role prober --verb get --resource services/proxy
