@@ -89,9 +89,9 @@ k rollout status deploy/web --timeout 120s
 falls_asleep deploy/web
 k delete configmap settings
 python3 -c '
-import socket
+import contextlib, socket
 for port in range(20000, 21500):
-    with socket.socket(type=socket.SOCK_STREAM | socket.SOCK_NONBLOCK) as client:
+    with contextlib.suppress(OSError), socket.socket(type=socket.SOCK_STREAM | socket.SOCK_NONBLOCK) as client:
         client.bind(("", port))
         client.connect_ex(("192.0.2.1", 8088))'
 # shellcheck disable=SC2016 # awk's
