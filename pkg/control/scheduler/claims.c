@@ -2,6 +2,7 @@
 #include "scheduler/claims.h"
 
 #include "base/mem.h"
+#include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "helpers/node_features.h"
@@ -190,6 +191,11 @@ static bool has_topology(const struct sched_node *node, const json_t *term)
     return true;
 }
 
+static bool needs_copies(const json_t *claim, const json_t *class)
+{
+    return !strcmp(json_str_or_empty(class, "provisioner"), STORAGE_KEPT) || storage_snapshot_of(claim);
+}
+
 /* Whether a volume of the class can be made for the node. */
 static bool can_make(const json_t *claim, const json_t *class, const struct sched_node *node)
 {
@@ -198,8 +204,7 @@ static bool can_make(const json_t *claim, const json_t *class, const struct sche
     json_t *term;
     if (!strcmp(json_str_or_empty(class, "provisioner"), STORAGE_NONE))
         return false;
-    if ((!strcmp(json_str_or_empty(class, "provisioner"), STORAGE_KEPT) || storage_snapshot_of(claim)) &&
-        !needs_copies_met(node->told))
+    if (needs_copies(claim, class) && !needs_copies_met(node->told))
         return false;
     json_array_foreach(terms, i, term) if (has_topology(node, term)) return true;
     return !json_array_size(terms);
@@ -237,6 +242,9 @@ const char *sched_claims_refuse(const struct sched_claims *claims, const struct 
         return TAKEN;
     for (size_t i = 0; claims && i < claims->count; i++) {
         const struct sched_claim *item = &claims->items[i];
+        if (node_is_agent(node->told) &&
+            (item->class ? needs_copies(item->claim, item->class) : item->follows))
+            return "node(s) were agents, which have no replicated volumes or snapshots";
         if (!item->class) {
             if (!item->volume)
                 return NO_VOLUME;

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "base/timefmt.h"
+#include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "codec/json_texts.h"
@@ -166,6 +167,9 @@ static int unfit(struct err *err, const json_t *node, const char *why)
 
 static int check_node(const json_t *node, enum move_mode mode, struct err *err)
 {
+    if (node_is_agent(node))
+        return unfit(err, node,
+                     "is an agent, and pods migrate only between servers; delete or evict the pod instead");
     if (!declares(node, MOVE_FEATURE))
         return unfit(
             err, node,

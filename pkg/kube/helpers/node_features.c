@@ -2,6 +2,7 @@
 #include "helpers/node_features.h"
 
 #include "base/mem.h"
+#include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
 
@@ -258,7 +259,7 @@ static bool declares(const json_t *node, const char *feature)
 
 bool needs_copies_met(const json_t *node)
 {
-    return declares(node, NEEDS_COPIES);
+    return declares(node, NEEDS_COPIES) && !node_is_agent(node); /* whatever it declares */
 }
 
 static bool gives_users(const json_t *pod, const json_t *node)
@@ -414,9 +415,10 @@ const struct need *needs_unmet(unsigned needs, const json_t *pod, const json_t *
 
 json_t *needs_told(const json_t *node)
 {
-    return json_pack(
-        "{s:{s:{s:s*, s:s*}}, s:{s:O*, s:O*, s:O*}}", "metadata", "annotations", NEEDS_SYSCTLS,
-        kube_annotation(node, NEEDS_SYSCTLS), NEEDS_OWN_NODE, kube_annotation(node, NEEDS_OWN_NODE), "status",
-        "runtimeHandlers", json_at(node, "status", "runtimeHandlers"), "features",
-        json_at(node, "status", "features"), "declaredFeatures", json_at(node, "status", "declaredFeatures"));
+    return json_pack("{s:{s:{s:s*, s:s*, s:s*}}, s:{s:O*, s:O*, s:O*}}", "metadata", "annotations", AGENT_KEY,
+                     kube_annotation(node, AGENT_KEY), NEEDS_SYSCTLS, kube_annotation(node, NEEDS_SYSCTLS),
+                     NEEDS_OWN_NODE, kube_annotation(node, NEEDS_OWN_NODE), "status", "runtimeHandlers",
+                     json_at(node, "status", "runtimeHandlers"), "features",
+                     json_at(node, "status", "features"), "declaredFeatures",
+                     json_at(node, "status", "declaredFeatures"));
 }

@@ -2,6 +2,7 @@
 #include "ingress/plan.h"
 
 #include "base/mem.h"
+#include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
 
@@ -36,7 +37,7 @@ json_t *ingress_addresses(const struct ingress_world *world, const char **first)
     *first = NULL;
     for (size_t i = 0; i < count; i++) {
         const json_t *node = json_object_get(world->objects[INGRESS_NODES], names[i]);
-        if (!kube_annotation(node, NETWORK_INGRESS_PORTS) ||
+        if (!kube_annotation(node, NETWORK_INGRESS_PORTS) || !node_is_allowed(node, AGENT_ALLOW_INGRESS) ||
             strcmp(kube_condition_status(node, "Ready"), "True") != 0)
             continue;
         *first = *first ?: names[i];

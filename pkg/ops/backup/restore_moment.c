@@ -11,6 +11,7 @@
 #include "base/hex.h"
 #include "base/mem.h"
 #include "base/timefmt.h"
+#include "client/agent_node.h"
 #include "codec/base64.h"
 #include "codec/json.h"
 
@@ -163,13 +164,20 @@ int restore_check_moment(struct restore *r, int64_t point_us, struct err *err)
 
 /* ---- the first node ---- */
 
+/* Agents have no backups. */
+static bool is_agent(const struct state_object *object)
+{
+    json_auto_t *node = json_parse_stored(object->content, object->content_len, NULL);
+    return node_is_agent(node);
+}
+
 static void find_others(const struct restore *r, json_t *nodes)
 {
     struct err why;
     size_t count;
     mem_auto struct state_object *all = moment_objects(&r->moment, &count);
     for (const struct state_object *o = all; o < all + count && !*o->key.group; o++)
-        if (!strcmp(o->key.resource, "nodes"))
+        if (!strcmp(o->key.resource, "nodes") && !is_agent(o))
             json_object_set_new(nodes, o->key.name, json_true());
     if (find_nodes(r->vault, nodes, &why))
         warn_of_others(r, &why);

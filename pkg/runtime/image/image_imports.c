@@ -131,7 +131,7 @@ void image_announce(struct images *images, const char *written)
 {
     if (!images->sharing.neighbours)
         return;
-    json_auto_t *nodes = image_nodes(images, written);
+    json_auto_t *nodes = image_nodes_and_agents(images, written);
     json_auto_t *question =
         json_pack("{ss ss ss}", "action", "refresh", "image", written, "from", images->node);
     struct announcement all = {images, nodes, question};

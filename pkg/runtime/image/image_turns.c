@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
 
@@ -15,7 +16,7 @@
 #define GIVERS_TRIED 4
 #define TURN_MAX_US (INT64_C(24) * 3600 * 1000000) /* a slow line is not to carry an image twice */
 
-json_t *image_nodes(struct images *images, const char *key)
+static json_t *live_nodes(struct images *images, const char *key, bool with_agents)
 {
     json_auto_t *all = NULL, *by_lot = json_object();
     struct err err;
@@ -24,6 +25,8 @@ json_t *image_nodes(struct images *images, const char *key)
     client_list(images->sharing.client, &kube_nodes, NULL, NULL, NULL, &all, &err);
     json_array_foreach(all, i, node)
     {
+        if (!with_agents && node_is_agent(node) && strcmp(kube_name(node), images->node) != 0)
+            continue;
         mem_auto char *both = mem_printf("%s %s", key, kube_name(node));
         struct blob lot = blob_of(both, strlen(both));
         if (client_liveness(images->sharing.client, kube_name(node)) == CLIENT_LIVE)
@@ -33,6 +36,16 @@ json_t *image_nodes(struct images *images, const char *key)
     for (i = 0; i < count; i++)
         json_array_append(names, json_object_get(by_lot, lots[i]));
     return names;
+}
+
+json_t *image_nodes(struct images *images, const char *key)
+{
+    return live_nodes(images, key, false);
+}
+
+json_t *image_nodes_and_agents(struct images *images, const char *key)
+{
+    return live_nodes(images, key, true);
 }
 
 struct peer_rpc_call *image_turn_ask(struct images *images, const json_t *nodes, const char *key,

@@ -85,6 +85,8 @@ bool image_record_is_public(struct images *images, const json_t *image);
 
 /* The nodes that can be reached, this one too, in an order that all find for the key; the caller's. */
 json_t *image_nodes(struct images *images, const char *key);
+/* The same with other agents, from which nobody takes images. */
+json_t *image_nodes_and_agents(struct images *images, const char *key);
 /* In the cluster, until it is hung up. NULL: nobody gives turns. */
 struct peer_rpc_call *image_turn_ask(struct images *images, const json_t *nodes, const char *key,
                                      bool *waited);

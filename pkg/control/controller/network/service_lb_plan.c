@@ -3,6 +3,7 @@
 
 #include "base/ip_lenient.h"
 #include "base/mem.h"
+#include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "controller/condition.h"
@@ -118,7 +119,7 @@ static void gather_nodes(struct plan *plan)
     json_array_foreach(plan->view->nodes, i, node)
     {
         const char *own = kube_annotation(node, NETWORK_BALANCER), *enabled = kube_label(node, LABEL_ENABLED);
-        if (own)
+        if (own && node_is_allowed(node, AGENT_ALLOW_INGRESS))
             json_object_set_new(plan->taken, kube_name(node), ports_of_node(own));
         json_object_set_new(plan->ingress, kube_name(node), ports_of_ingress(node));
         plan->only_named |= enabled && !strcmp(enabled, "true");

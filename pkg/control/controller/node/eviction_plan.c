@@ -2,6 +2,7 @@
 #include "controller/node/eviction_plan.h"
 
 #include "base/timefmt.h"
+#include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "controller/node/node_plan.h"
@@ -122,6 +123,8 @@ static struct eviction_plan plan_unreachable(const json_t *pod, const struct evi
     if (!any_side && !view->partition.majority)
         return stay;
     /* A node that is no member stops nothing by itself. */
+    if (strict && workload == WORKLOAD_STATEFUL && node_is_agent(view->node))
+        return stay;
     if (strict && workload == WORKLOAD_STATEFUL && view->liveness == CLIENT_DOWN)
         return (struct eviction_plan){EVICTION_REMOVE, fenced_us(pod, taints, view)};
     if (kube_deleting(pod))

@@ -1,6 +1,7 @@
 /* See unreachable.h. */
 #include "helpers/partition/unreachable.h"
 
+#include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
 
@@ -18,7 +19,7 @@ json_t *unreachable_among(struct client *client, const json_t *nodes, bool *doub
         if (liveness == CLIENT_LIVE || (liveness == CLIENT_LIVENESS_UNKNOWN && !lost))
             continue;
         json_object_set_new(names, kube_name(node), json_true());
-        *doubtful |= !lost;
+        *doubtful |= !lost && !node_is_agent(node); /* an agent creates no pods while it is away */
     }
     return names;
 }

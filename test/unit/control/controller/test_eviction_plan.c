@@ -1,6 +1,7 @@
 /* Which pods leave a tainted node, by kind of workload, policy and side. */
 #include "json_text.h"
 
+#include "client/agent_node.h"
 #include "helpers/partition/eviction.h"
 #include "codec/json.h"
 #include "controller/node/eviction_plan.h"
@@ -157,7 +158,22 @@ static void test_a_pod_that_its_node_never_saw_is_replaced_at_once(void **state)
     assert_int_equal(eviction_plan(bare, &view).step, EVICTION_STAY);
 }
 
+static void test_strict_does_not_count_on_an_agent_to_stop_a_pod(void **state)
+{
+    (void)state;
+    json_auto_t *pod = pod_of("Job");
+    for (int off = 0; off < 2; off++) {
+        json_auto_t *node = node_with(off ? PARTITION_OUT_OF_SERVICE : EVICTION_UNREACHABLE_TAINT);
+        json_object_set_new(json_at(node, "metadata"), "annotations", jq("{'" AGENT_KEY "':'00'}"));
+        struct eviction_view strict = view_of(node, PARTITION_STRICT, true),
+                             safe = view_of(node, PARTITION_SAFE, true);
+        assert_int_equal(eviction_plan(pod, &strict).step, off ? EVICTION_REQUEST : EVICTION_STAY);
+        assert_int_equal(eviction_plan(pod, &safe).step, EVICTION_REQUEST);
+    }
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_strict_does_not_count_on_an_agent_to_stop_a_pod),
     cmocka_unit_test(test_the_table),
     cmocka_unit_test(test_a_node_that_returns_through_others_keeps_its_pods),
     cmocka_unit_test(test_live_and_autonomous_nodes_keep_their_pods),

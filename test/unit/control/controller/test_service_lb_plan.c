@@ -1,6 +1,7 @@
 /* Which nodes are the load balancer of a Service: beside the ingress, and with very many ports. */
 #include "json_text.h"
 
+#include "client/agent_node.h"
 #include "client/kube.h"
 #include "helpers/network.h"
 #include "codec/json.h"
@@ -85,7 +86,21 @@ static void test_the_status_is_bounded(void **state)
     assert_false(plan(huge, nodes));
 }
 
+static void test_an_agent_has_to_be_allowed(void **state)
+{
+    (void)state;
+    json_auto_t *nodes = make_nodes(2), *service = make_service(1);
+    json_t *agent = json_at(json_array_get(nodes, 0), "metadata");
+    json_set_str(json_at(agent, "annotations"), AGENT_KEY, "00");
+    assert_true(plan(service, nodes));
+    assert_int_equal(json_array_size(entries_of(service)), 1);
+    json_set_str(json_object_ensure(agent, "labels"), AGENT_ALLOW_INGRESS, "true");
+    assert_true(plan(service, nodes));
+    assert_int_equal(json_array_size(entries_of(service)), 2);
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_an_agent_has_to_be_allowed),
     cmocka_unit_test(test_a_port_on_one_node_does_not_displace_the_ingress_of_others),
     cmocka_unit_test(test_the_status_is_bounded),
 };
