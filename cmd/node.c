@@ -1,5 +1,6 @@
 /* katena node: the nodes of a cluster, as one of them sees them. */
 #include "commands.h"
+#include "node_agents.h"
 #include "node_volumes.h"
 #include "output.h"
 #include "progress.h"
@@ -30,7 +31,8 @@ const struct help node_help = {
          "Rotate the key for encryption at rest on all nodes, and encrypt all Secrets with the new key."}),
     .sections =
         {{"Phases", HELP_LIST({"Joining", "The node does not vote yet."}, {"Acting", "The node votes."},
-                              {"Leaving, Lost", "The node is being removed."})},
+                              {"Leaving, Lost", "The node is being removed."},
+                              {"Agent", "The node only runs pods, and is connected to one server."})},
          {"States",
           HELP_LIST({"here", "This is the node that you are connected to."},
                     {"live", "The node is reachable."}, {"down", "The node is unreachable."},
@@ -227,6 +229,7 @@ static int list_nodes(struct remote *remote, const void *arguments, const char *
                    : scored ? "  SCORE  REASONS"
                             : "");
     json_array_foreach(json_object_get(answer, "items"), i, node) print_node(node, wide, scored);
+    node_agents_print(answer);
     tell_held_back(remote, answer);
     return 0;
 }
@@ -322,6 +325,9 @@ static int remove_node(struct remote *remote, const void *arguments, const char 
         code = remote_ask(remote, "GET", "/katena/v1/nodes", NULL, ASK_TIMEOUT_S, &members, err);
     if (code)
         return code;
+    if (node_agents_has(members, word))
+        return node_agents_remove(remote, members, &(struct agent_removal){word, false, a->allow_data_loss},
+                                  err);
     /* Only the Node object is left after a cluster reset, or if an earlier command did not wait for the end.
      * An unknown name, and the only member, are left for the server to refuse. */
     bool member = find_node(members, word), object_only = !member && !ask_object(remote, "GET", word, err);

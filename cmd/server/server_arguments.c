@@ -110,6 +110,23 @@ static int check_reset(const struct parsing *p, struct err *err)
     return 0;
 }
 
+static int check_agent_token(const struct parsing *p, struct err *err)
+{
+    const char *text = p->arguments->node.agent_token, *secret, *for_servers = NULL;
+    if (!text)
+        return 0;
+    if (agent_token_parse(&secret, text, err))
+        return err_wrap(err, "--agent-token");
+    if (!secret)
+        return err_set(err, ERR_INVALID, "--agent-token takes a secret of your choice, and not a join token");
+    server_token_parse(&for_servers, p->arguments->node.token ?: "", NULL);
+    if (for_servers && !strcmp(secret, for_servers))
+        return err_set(
+            err, ERR_INVALID,
+            "--agent-token is the same as --token, so it could make a server: change or remove it");
+    return 0;
+}
+
 /* Also on a node that has joined: its start checks the token, and a reload must not end in that. */
 static int check_token(const struct parsing *p, struct err *err)
 {
@@ -185,7 +202,7 @@ static int check_kubelet_args(const struct parsing *p, struct err *err)
 /* They run after all options are parsed, also if some were refused. Their errors are whole sentences. */
 static int (*const final_steps[])(const struct parsing *p, struct err *err) = {
     check_reset,    check_token,        take_replaced,       take_backup,        check_own_cert,
-    take_interface, check_k3s_data_dir, check_soft_eviction, check_kubelet_args,
+    take_interface, check_k3s_data_dir, check_soft_eviction, check_kubelet_args, check_agent_token,
 };
 
 static void parse_all(struct parsing *p)

@@ -64,6 +64,8 @@ static const struct help_entry options[] = {
      "A join token from `katena token create`, or the server token: a secret of your choice, with which the "
      "first node admits others. With --join it can also be set as $KATENA_TOKEN."},
     {"--token-file FILE", "Read the token from this file."},
+    {"--agent-token TOKEN", "The agent token: a secret of your choice that admits agents, but no servers."},
+    {"--agent-token-file FILE", "Read the agent token from this file."},
     {"--replace NAME", "With --join: replace a lost node, and take over its name, labels and volumes."},
     {"--any-moment",
      "With --join: join even if the cluster and this node's data were restored to different points in time."},

@@ -27,7 +27,6 @@ struct rule {
 /* clang-format off */
 #define SAME(option) {.name = option}
 #define FLAG .is_flag = true
-#define NO_AGENTS "every node is a server; join it with token"
 #define NO_DATASTORE "the datastore is built in and replicated to every node; remove the option"
 #define NO_CLOUD "there is no cloud controller manager; remove the option"
 #define NO_PROVIDERS "there are no credential provider plugins; use imagePullSecrets"
@@ -64,8 +63,8 @@ static const struct rule rules[] = {
     {"token-file", WORKS, .note = "as token"},
     {"server", WORKS, .note = "the same as join", .becomes = "join"},
     {"cluster-init", ACCEPTED, .note = "every cluster can take more nodes", FLAG},
-    {"agent-token", REFUSED, .note = NO_AGENTS},
-    {"agent-token-file", REFUSED, .note = NO_AGENTS},
+    {"agent-token", WORKS, .note = "a secret of your choice, also as K10HASH::node:SECRET"},
+    {"agent-token-file", WORKS, .note = "as agent-token"},
     {"lb-server-port", REFUSED, .note = "nodes need no load balancer to reach each other; their port is peer-port"},
 
     /* Components */

@@ -129,7 +129,7 @@ static int parse_partition_witness(const struct option_value *value, struct err 
 }
 
 /* The first line that is not blank. */
-static int parse_token_file(const struct option_value *value, struct err *err)
+static int read_token_file(char out[TOKEN_TEXT_SIZE], const struct option_value *value, struct err *err)
 {
     char text[TOKEN_FILE_MAX] = "", *rest = text;
     FILE *file = fopen(value->text, "re");
@@ -139,9 +139,24 @@ static int parse_token_file(const struct option_value *value, struct err *err)
     fclose(file);
     if (!line)
         return err_set(err, ERR_IO, "is unusable: cannot read a token from %s: it is empty", value->text);
-    snprintf(value->arguments->token, sizeof(value->arguments->token), "%s", line);
-    value->node->token = value->arguments->token;
+    snprintf(out, TOKEN_TEXT_SIZE, "%s", line);
     return 0;
+}
+
+static int parse_token_file(const struct option_value *value, struct err *err)
+{
+    int rc = read_token_file(value->arguments->token, value, err);
+    if (!rc)
+        value->node->token = value->arguments->token;
+    return rc;
+}
+
+static int parse_agent_token_file(const struct option_value *value, struct err *err)
+{
+    int rc = read_token_file(value->arguments->agent_token, value, err);
+    if (!rc)
+        value->node->agent_token = value->arguments->agent_token;
+    return rc;
 }
 
 static int parse_release_key(const struct option_value *value, struct err *err)
@@ -373,6 +388,8 @@ const struct server_option server_options[] = {
     {"join", TEXT(node.join), .shape = SHAPE_LIST, .syntax = &syntax_servers, PUBLIC},
     {"token", TEXT(node.token)},
     {"token-file", parse_token_file, .shape = SHAPE_PATH, .syntax = &syntax_path},
+    {"agent-token", TEXT(node.agent_token)},
+    {"agent-token-file", parse_agent_token_file, .shape = SHAPE_PATH, .syntax = &syntax_path},
     {"replace", TEXT(replaced), PUBLIC},
     {"any-moment", FLAG(node.any_moment)},
     {"peer-port", PORT(node.peer_port), PUBLIC},

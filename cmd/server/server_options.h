@@ -10,6 +10,8 @@
 
 #include <jansson.h>
 #include <netinet/in.h>
+
+#define TOKEN_TEXT_SIZE (SERVER_TOKEN_MAX + 2) /* one that is too long stays so */
 #include <stddef.h>
 
 #define TLS_SAN_MAX 32
@@ -41,7 +43,7 @@ struct server_arguments {
     struct kubeconfig_copy kubeconfig;
     const char *interface;
     char interface_ips[2 * INET6_ADDRSTRLEN];
-    char token[SERVER_TOKEN_MAX + 2]; /* one that is too long stays so */
+    char token[TOKEN_TEXT_SIZE], agent_token[TOKEN_TEXT_SIZE];
     bool cleanup, cluster_reset;
     bool protect_kernel_defaults;
 };

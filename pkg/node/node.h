@@ -85,6 +85,7 @@ struct node_options {
                                           NULL-terminated; none: the advertised address */
     const char *join;                  /* https://HOST:PORT, several with commas; NULL: do not join */
     const char *token;                 /* for joining */
+    const char *agent_token;           /* for agents that join; NULL: none is set */
     bool replaces;                     /* joining, it takes the place of the node that has its name */
     bool any_moment;      /* joining, its data may be of another moment than a restored cluster */
     int64_t retention_us; /* of block bodies and history; 0: a day */

@@ -14,6 +14,7 @@
 #include "https/https.h"
 #include "katena_version.h"
 #include "ledger/node_key.h"
+#include "node/node_join_internal.h"
 #include "object/registry.h"
 
 #include <arpa/inet.h>
@@ -32,41 +33,15 @@
 #define AGAIN_US 300000
 #define WARNING_INTERVAL_US 5000000
 #define PROBE_TIMEOUT_MS 2000
-#define HOST_MAX 254
 #define PEM_BEGIN "-----BEGIN"
 #define OTHER_CLUSTER                                                                                 \
     "the data in %s belongs to a different cluster than %s. Choose another --data-dir, or move that " \
     "directory away"
 
-/* One address of one server, and what was heard there. */
-struct server {
-    char host[HOST_MAX];
-    char port[8];
-    char address[128]; /* this very one, with the port */
-};
-
-struct joiner {
-    const struct node_join_options *options;
-    const char *server_token; /* NULL: the user has given a join token */
-    struct join_token token;  /* its id is empty until a server token is exchanged for it */
-    struct server_token_verifier verifier;
-    bool has_verifier;
-    bool mismatched; /* a server has a different server token */
-    bool probes;     /* it only compares the server's CA with its own */
-    int warned_code;
-    int64_t warned_us;
-    uint8_t secret_key[NODE_KEY_SIZE];
-    struct restored_data data;
-    struct https_client *https;
-    bool pinned; /* it believes only the cluster's CA */
-    struct https_answer heard;
-    struct join_answer answer;
-};
-
 /* ---- HTTP ---- */
 
 /* The words of a refusal, which are meant for whoever starts this node. */
-static int refusal(const struct joiner *joiner, const struct server *server, struct err *err)
+static int refusal(const struct joiner *joiner, const struct join_server *server, struct err *err)
 {
     int status = joiner->heard.status;
     json_auto_t *value = json_parse(buf_str(&joiner->heard.body), joiner->heard.body.len, NULL);
@@ -76,6 +51,12 @@ static int refusal(const struct joiner *joiner, const struct server *server, str
                : status == 429                 ? ERR_TOO_MANY
                : status >= 400 && status < 500 ? ERR_BAD_REQUEST
                                                : ERR_UNAVAILABLE;
+    if (status == 404 && value && joiner->as_agent)
+        return err_set(
+            err, ERR_BAD_REQUEST,
+            "https://%s:%s does not support agents: upgrade all servers to katena 0.9.0 or later, and "
+            "run `katena upgrade finish`",
+            server->host, server->port);
     if (status == 404 || !value)
         return err_set(
             err, ERR_BAD_REQUEST,
@@ -91,12 +72,13 @@ static int trust(struct joiner *joiner, const char *ca, struct err *err)
 {
     struct https_options options = {.trust = ca ? HTTPS_TRUST_CA : HTTPS_TRUST_ANYBODY, .ca.text = ca};
     https_close(joiner->https);
-    joiner->pinned = ca != NULL;
+    free(joiner->ca);
+    joiner->ca = mem_strdup(ca);
     return https_open(&joiner->https, &options, err);
 }
 
-static int ask(struct joiner *joiner, const struct server *server, const char *path, const struct buf *post,
-               struct err *err)
+int joiner_ask(struct joiner *joiner, const struct join_server *server, const char *path,
+               const struct buf *post, struct err *err)
 {
     mem_auto char *url = mem_printf("https://%s:%s%s", server->host, server->port, path);
     struct https_request request = {.url = url,
@@ -112,7 +94,7 @@ static int ask(struct joiner *joiner, const struct server *server, const char *p
     /* For its name a node may show a certificate of another CA (pki/own_cert.h). */
     mem_auto char *nameless = mem_printf("https://%s%s", server->address, path);
     request.url = nameless;
-    if (code == ERR_UNAVAILABLE && joiner->pinned && strcmp(url, nameless) != 0)
+    if (code == ERR_UNAVAILABLE && joiner->ca && strcmp(url, nameless) != 0)
         code = https_do(joiner->https, &request, &joiner->heard, &why);
     if (code)
         return err_set(err, ERR_UNAVAILABLE, "cannot reach https://%s:%s: %s", server->host, server->port,
@@ -122,12 +104,13 @@ static int ask(struct joiner *joiner, const struct server *server, const char *p
 
 /* ---- the server token ---- */
 
-static int hash_server_token(struct joiner *joiner, const struct server *server, struct err *err)
+static int hash_server_token(struct joiner *joiner, const struct join_server *server, const char *path,
+                             struct err *err)
 {
     uint8_t salt[SERVER_TOKEN_SALT_SIZE];
-    int code = ask(joiner, server, JOIN_EXCHANGE_PATH, NULL, err);
+    int code = joiner_ask(joiner, server, path, NULL, err);
     int status = joiner->heard.status;
-    if (status == 401 || status == 403 || status == 404)
+    if (!joiner->as_agent && (status == 401 || status == 403 || status == 404))
         return err_set(
             err, ERR_BAD_REQUEST,
             "https://%s:%s runs a release before 0.6.0, which has no server tokens: upgrade it, or use "
@@ -146,16 +129,17 @@ static int hash_server_token(struct joiner *joiner, const struct server *server,
 }
 
 /* Afterwards the joiner has a join token, and the CA that it has pinned is the cluster's. */
-static int exchange_server_token(struct joiner *joiner, const struct server *server, struct err *err)
+static int exchange_server_token(struct joiner *joiner, const struct join_server *server, const char *path,
+                                 struct err *err)
 {
     struct join_exchange exchange;
     buf_auto struct buf request = BUF_INIT;
-    int code = hash_server_token(joiner, server, err);
+    int code = hash_server_token(joiner, server, path, err);
     if (code)
         return code;
     join_exchange_begin(&exchange, &request, &joiner->verifier, joiner->token.ca_hash,
                         joiner->secret_key + NODE_KEY_SIZE - TX_KEY_SIZE);
-    code = ask(joiner, server, JOIN_EXCHANGE_PATH, &request, err);
+    code = joiner_ask(joiner, server, path, &request, err);
     joiner->mismatched = !code && !join_exchange_finish(&exchange, &joiner->heard.body, &joiner->token);
     explicit_bzero(&exchange, sizeof(exchange));
     if (joiner->mismatched)
@@ -167,6 +151,27 @@ static int exchange_server_token(struct joiner *joiner, const struct server *ser
     return code;
 }
 
+/* The secret of an agent is the agent token or, as in k3s, the server token. */
+static int exchange_either_token(struct joiner *joiner, const struct join_server *server, struct err *err)
+{
+    joiner->mismatched = false;
+    int code = exchange_server_token(joiner, server, JOIN_AGENT_EXCHANGE_PATH, err);
+    if (!code)
+        memcpy(joiner->token.id, AGENT_TOKEN_ID, sizeof(joiner->token.id));
+    bool mismatched = joiner->mismatched, has_none = joiner->heard.status == 503;
+    if (!mismatched && !has_none)
+        return code;
+    code = exchange_server_token(joiner, server, JOIN_EXCHANGE_PATH, err);
+    joiner->mismatched = code && (mismatched || joiner->mismatched);
+    if (!joiner->mismatched)
+        return code;
+    return err_set(
+        err, ERR_UNAUTHORIZED,
+        "the cluster at https://%s:%s does not accept the token as its agent token or server token. "
+        "Check the token and the address, or use a token from `katena token create --agent`",
+        server->host, server->port);
+}
+
 /* ---- the three questions ---- */
 
 /* Only the first certificate is hashed, so no further one may be trusted with it. */
@@ -176,12 +181,12 @@ static bool is_one_certificate(const char *pem)
     return first && !strstr(first + 1, PEM_BEGIN);
 }
 
-static int pin_ca(struct joiner *joiner, const struct server *server, struct err *err)
+static int pin_ca(struct joiner *joiner, const struct join_server *server, struct err *err)
 {
     uint8_t hash[PKI_HASH_SIZE];
     int code = trust(joiner, NULL, err);
     if (!code)
-        code = ask(joiner, server, JOIN_CA_PATH, NULL, err);
+        code = joiner_ask(joiner, server, JOIN_CA_PATH, NULL, err);
     if (code)
         return code;
     if (!is_one_certificate(buf_str(&joiner->heard.body)) ||
@@ -189,7 +194,7 @@ static int pin_ca(struct joiner *joiner, const struct server *server, struct err
         return err_set(err, ERR_BAD_REQUEST,
                        "https://%s:%s responded, but not with the CA of a katena cluster", server->host,
                        server->port);
-    if (joiner->server_token && !*joiner->token.id) /* the exchange proves it */
+    if (joiner->renews || (joiner->server_token && !*joiner->token.id)) /* a later step proves it */
         memcpy(joiner->token.ca_hash, hash, sizeof(hash));
     if (memcmp(hash, joiner->token.ca_hash, sizeof(hash)) != 0)
         return err_set(
@@ -235,23 +240,26 @@ static int fill_request(struct joiner *joiner, struct join_request *request, con
     return code;
 }
 
-static int join_at(struct joiner *joiner, const struct server *server, struct err *err)
+static int join_at(struct joiner *joiner, const struct join_server *server, struct err *err)
 {
     buf_auto struct buf text = BUF_INIT;
     mem_auto struct join_request *request = mem_zalloc(sizeof(*request));
     int code = pin_ca(joiner, server, err);
     if (joiner->probes)
         return code;
-    if (!code && !*joiner->token.id)
-        code = exchange_server_token(joiner, server, err);
+    if (!code && !*joiner->token.id && !joiner->renews)
+        code = joiner->as_agent ? exchange_either_token(joiner, server, err)
+                                : exchange_server_token(joiner, server, JOIN_EXCHANGE_PATH, err);
     if (!code)
-        code = ask(joiner, server, JOIN_PATH, NULL, err);
+        code = joiner_ask(joiner, server, JOIN_PATH, NULL, err);
+    if (joiner->as_agent)
+        return code ?: joiner->as_agent(joiner, server, err);
     if (!code && (code = fill_request(joiner, request, joiner->options->addresses, err)) != 0)
         return err_wrap(err, "https://%s:%s: use the same release on both", server->host, server->port);
     if (code)
         return code;
     join_request_encode(&text, request);
-    code = ask(joiner, server, JOIN_PATH, &text, err);
+    code = joiner_ask(joiner, server, JOIN_PATH, &text, err);
     explicit_bzero(text.data, text.len);
     explicit_bzero(&request->token, sizeof(request->token));
     if (!code && (code = join_answer_decode(&joiner->answer, buf_str(&joiner->heard.body),
@@ -265,7 +273,7 @@ static int join_at(struct joiner *joiner, const struct server *server, struct er
 /* ---- which servers ---- */
 
 /* "https://HOST:PORT" or HOST, with [] around IPv6. */
-static int parse_server(struct server *out, const char *text, struct err *err)
+static int parse_server(struct join_server *out, const char *text, struct err *err)
 {
     static const char scheme[] = "https://";
     const char *p = strncmp(text, scheme, sizeof(scheme) - 1) == 0 ? text + sizeof(scheme) - 1 : text;
@@ -274,7 +282,7 @@ static int parse_server(struct server *out, const char *text, struct err *err)
     const char *close = *p == '[' ? memchr(p, ']', len) : NULL;
     const char *colon = close ? close + 1 : memchr(p, ':', len);
     size_t host = colon && colon < rest && *colon == ':' ? (size_t)(colon - p) : len;
-    *out = (struct server){.host = ""};
+    *out = (struct join_server){.host = ""};
     snprintf(out->port, sizeof(out->port), "%s", DEFAULT_PORT);
     if (host < len)
         snprintf(out->port, sizeof(out->port), "%.*s", (int)(len - host - 1), p + host + 1);
@@ -289,7 +297,7 @@ static int parse_server(struct server *out, const char *text, struct err *err)
     return 0;
 }
 
-static void set_address(struct server *server, const struct addrinfo *info)
+static void set_address(struct join_server *server, const struct addrinfo *info)
 {
     char ip[64] = "";
     getnameinfo(info->ai_addr, info->ai_addrlen, ip, sizeof(ip), NULL, 0, NI_NUMERICHOST);
@@ -300,8 +308,8 @@ static void set_address(struct server *server, const struct addrinfo *info)
 /* Tries all addresses of one server, looked up anew. Only a server that said no ends the search. */
 static int try_server(struct joiner *joiner, const char *text, bool *refused, struct err *err)
 {
-    struct server server;
-    char name[HOST_MAX];
+    struct join_server server;
+    char name[JOIN_HOST_MAX];
     int code = parse_server(&server, text, err);
     *refused = code != 0;
     if (code)
@@ -335,7 +343,7 @@ static void warn_at_intervals(struct joiner *joiner, int code, const char *text)
 }
 
 /* A mismatch of the server token ends the search, because an impostor could test one guess each time. */
-static int try_all(struct joiner *joiner, bool *refused, struct err *err)
+int joiner_try_all(struct joiner *joiner, bool *refused, struct err *err)
 {
     mem_auto char *list = mem_strdup(joiner->options->servers);
     buf_auto struct buf failures = BUF_INIT;
@@ -348,17 +356,17 @@ static int try_all(struct joiner *joiner, bool *refused, struct err *err)
             break;
         buf_printf(&failures, "%s%s", failures.len ? "; " : "", err->message);
     }
-    if (failures.len && !joiner->probes)
+    if (failures.len && !joiner->probes && !joiner->renews)
         warn_at_intervals(joiner, code, buf_str(&failures));
     return code;
 }
 
-static int ask_around(struct joiner *joiner, struct err *err)
+int joiner_try_patiently(struct joiner *joiner, struct err *err)
 {
     int64_t until_us = clock_mono_us() + (joiner->server_token ? FIRST_NODE_PATIENCE_US : PATIENCE_US);
     bool refused;
     int code;
-    while ((code = try_all(joiner, &refused, err)) != 0 && !refused && !node_is_interrupted()) {
+    while ((code = joiner_try_all(joiner, &refused, err)) != 0 && !refused && !node_is_interrupted()) {
         int64_t now_us = clock_mono_us();
         /* Nodes join one after the other, and the one before may have much to fetch. Any other response ends
          * the wait for the first node. */
@@ -368,7 +376,7 @@ static int ask_around(struct joiner *joiner, struct err *err)
             break;
         usleep(AGAIN_US);
     }
-    if (code && !refused && !joiner->heard.status) {
+    if (code && !refused && !joiner->heard.status && !joiner->as_agent) {
         mem_auto char *why = mem_strdup(err->message);
         err_set(err, code,
                 "%s. Is the node running, and does --join name its API (port " DEFAULT_PORT
@@ -430,10 +438,11 @@ int node_join_check(const char *data_dir, const char *token, struct err *err)
     return code;
 }
 
-static void joiner_free(struct joiner *joiner)
+void joiner_free(struct joiner *joiner)
 {
     https_close(joiner->https);
     https_answer_free(&joiner->heard);
+    free(joiner->ca);
     explicit_bzero(joiner, sizeof(*joiner));
 }
 
@@ -441,7 +450,7 @@ int node_join_probe(const char *data_dir, const char *servers, struct err *err)
 {
     struct joiner joiner = {.options = &(struct node_join_options){.servers = servers}, .probes = true};
     bool refused;
-    int code = pki_ca_hash_of(joiner.token.ca_hash, data_dir, err) ?: try_all(&joiner, &refused, err);
+    int code = pki_ca_hash_of(joiner.token.ca_hash, data_dir, err) ?: joiner_try_all(&joiner, &refused, err);
     joiner_free(&joiner);
     if (code == ERR_CONFLICT)
         err_set(err, code, OTHER_CLUSTER, data_dir, servers);
@@ -464,7 +473,7 @@ int node_join(struct node_record *record, const struct node_join_options *option
     if (!code)
         code = open_key(&joiner, err);
     if (!code)
-        code = ask_around(&joiner, err);
+        code = joiner_try_patiently(&joiner, err);
     if (!code) {
         code = keep_answer(&joiner, record, err);
         join_answer_free(&joiner.answer);

@@ -12,87 +12,118 @@
 #include <string.h>
 #include <unistd.h>
 
-#define APPLIED_FILE "%s/server-token.applied"
+#define APPLIED_FILE "%s/%s-token.applied"
 
-/* NULL: there is no --token, or it is a join token. */
-static const char *chosen_secret(const struct node *node)
+/* The server token or the agent token, as this node's options have it. */
+struct chosen {
+    const struct node *node;
+    bool for_agents;
+    const char *kind, *option, *rotate; /* for messages */
+    const char *secret;                 /* NULL: the option is not set, or has a join token */
+};
+
+static struct chosen server_token(const struct node *node)
 {
-    const char *secret = NULL;
-    if (node->options.token)
-        server_token_parse(&secret, node->options.token, NULL);
-    return secret;
+    struct chosen token = {node, false, "server", "--token", "katena token rotate", NULL};
+    server_token_parse(&token.secret, node->options.token ?: "", NULL);
+    return token;
 }
 
-static bool was_applied(const struct node *node)
+static struct chosen agent_token(const struct node *node)
 {
-    mem_auto char *path = mem_printf(APPLIED_FILE, node->data_dir);
+    struct chosen token = {node, true, "agent", "--agent-token", "katena token rotate --agent", NULL};
+    agent_token_parse(&token.secret, node->options.agent_token ?: "", NULL);
+    return token;
+}
+
+static bool was_applied(const struct chosen *token)
+{
+    mem_auto char *path = mem_printf(APPLIED_FILE, token->node->data_dir, token->kind);
     return access(path, F_OK) == 0;
 }
 
-void node_token_note_applied(const struct node *node)
+static void note_applied(struct chosen token)
 {
-    mem_auto char *path = mem_printf(APPLIED_FILE, node->data_dir);
+    mem_auto char *path = mem_printf(APPLIED_FILE, token.node->data_dir, token.kind);
     struct err err;
-    if (chosen_secret(node) && !was_applied(node) && file_replace_durably(path, "", 0, &err))
+    if (token.secret && !was_applied(&token) && file_replace_durably(path, "", 0, &err))
         log_warn("node", "%s", err.message);
 }
 
-static int create(const struct node *node, struct client *client, const char *secret, struct err *err)
+/* A new server with an old configuration must not bring back an agent token that was deleted after a theft.
+ */
+void node_token_note_applied(const struct node *node)
+{
+    note_applied(server_token(node));
+    note_applied(agent_token(node));
+}
+
+static int create(const struct chosen *token, struct client *client, struct err *err)
 {
     uint8_t public_key[SERVER_TOKEN_KEY_SIZE];
     json_auto_t *object = NULL;
-    server_token_public_key(public_key, pki_seal_key(node->pki));
-    int rc = server_token_make(&object, secret, public_key, err)
-                 ?: client_create(client, &kube_secrets, JOIN_TOKEN_NAMESPACE, object, NULL, err);
+    server_token_public_key(public_key, pki_seal_key(token->node->pki));
+    int rc = server_token_make(&object, token->secret, public_key, err);
+    if (!rc && token->for_agents)
+        server_token_for_agents(object, NULL, NULL);
+    rc = rc ?: client_create(client, &kube_secrets, JOIN_TOKEN_NAMESPACE, object, NULL, err);
     if (rc)
         return rc == ERR_EXISTS ? 0 : rc; /* another node was faster */
-    log_info("node", "--token is the server token of this cluster: other nodes join with it and --join");
-    if (strlen(secret) < SERVER_TOKEN_WEAK_BELOW)
-        log_warn("node", "the server token is short, and whoever guesses it controls the cluster: replace it "
-                         "with `katena token rotate`");
+    log_info("node", "%s is the %s token of this cluster: %s", token->option, token->kind,
+             token->for_agents ? "agents join with it" : "other nodes join with it and --join");
+    if (strlen(token->secret) < SERVER_TOKEN_WEAK_BELOW)
+        log_warn("node", "the %s token is short, and whoever guesses it %s: replace it with `%s`",
+                 token->kind, token->for_agents ? "can add agents" : "controls the cluster", token->rotate);
     return 0;
 }
 
-static int warn_if_different(const struct node *node, const json_t *stored, const char *secret,
-                             struct err *err)
+static int warn_if_different(const struct chosen *token, const json_t *stored, struct err *err)
 {
     struct server_token_verifier theirs = {0};
-    bool same = server_token_open(&theirs, stored, pki_seal_key(node->pki));
+    bool same = server_token_open(&theirs, stored, pki_seal_key(token->node->pki));
     struct server_token_verifier ours = theirs;
-    int rc = same ? server_token_hash(&ours, secret, err) : 0;
+    int rc = same ? server_token_hash(&ours, token->secret, err) : 0;
     if (!rc && (!same || sodium_memcmp(ours.hash, theirs.hash, sizeof(ours.hash)) != 0))
-        log_warn("node", "--token has no effect: this cluster has a different server token. To change that: "
-                         "katena token rotate --new-token TOKEN");
+        log_warn(
+            "node",
+            "%s has no effect: this cluster has a different %s token. To change that: %s --new-token TOKEN",
+            token->option, token->kind, token->rotate);
     explicit_bzero(&theirs, sizeof(theirs));
     explicit_bzero(&ours, sizeof(ours));
     return rc;
 }
 
-static int apply(const struct node *node, struct client *client, const char *secret, struct err *err)
+static int store(const struct chosen *token, struct client *client, struct err *err)
 {
     json_auto_t *stored = NULL;
-    int rc = client_get(client, &kube_secrets, JOIN_TOKEN_NAMESPACE, SERVER_TOKEN_NAME, &stored, err);
+    const char *name = token->for_agents ? AGENT_TOKEN_NAME : SERVER_TOKEN_NAME;
+    int rc = client_get(client, &kube_secrets, JOIN_TOKEN_NAMESPACE, name, &stored, err);
     if (rc != ERR_NOT_FOUND)
-        return rc ?: warn_if_different(node, stored, secret, err);
-    if (!was_applied(node))
-        return create(node, client, secret, err);
+        return rc ?: warn_if_different(token, stored, err);
+    if (!was_applied(token))
+        return create(token, client, err);
     log_warn("node",
-             "--token has no effect: the server token of this cluster was deleted. To set one: katena "
-             "token rotate --new-token TOKEN");
+             "%s has no effect: the %s token of this cluster was deleted%s. To set one: %s --new-token TOKEN",
+             token->option, token->kind, token->for_agents ? " or never set" : "", token->rotate);
     return 0;
+}
+
+static void apply(struct chosen token)
+{
+    static const char *const administrators[] = {"system:masters"};
+    struct err err;
+    if (!token.secret)
+        return;
+    struct client *client = api_local_client(token.node->api, "system:apiserver", administrators, 1);
+    if (store(&token, client, &err))
+        log_error("node", "%s is not applied: %s. The next start tries again", token.option, err.message);
+    else
+        note_applied(token);
+    api_local_client_free(client);
 }
 
 void node_token_apply(struct node *node)
 {
-    static const char *const administrators[] = {"system:masters"};
-    const char *secret = chosen_secret(node);
-    struct err err;
-    if (!secret)
-        return;
-    struct client *client = api_local_client(node->api, "system:apiserver", administrators, 1);
-    if (apply(node, client, secret, &err))
-        log_error("node", "--token is not applied: %s. The next start tries again", err.message);
-    else
-        node_token_note_applied(node);
-    api_local_client_free(client);
+    apply(server_token(node));
+    apply(agent_token(node));
 }

@@ -1,5 +1,5 @@
-/* Applies --token to the cluster, if it is a server token (pki/server_token.h). On the thread that starts the
- * node. Failures are logged, and do not stop it. */
+/* Applies --agent-token to the cluster, and --token if it is a server token (pki/server_token.h). On the
+ * thread that starts the node. Failures are logged, and do not stop it. */
 #ifndef KATENA_NODE_TOKEN_H
 #define KATENA_NODE_TOKEN_H
 

@@ -4,6 +4,7 @@
  */
 #include "admission/admission.h"
 #include "admission/admission_links.h"
+#include "admission/agent_scope.h"
 #include "admission/allocate.h"
 #include "admission/jobs.h"
 #include "admission/kubelets.h"
@@ -45,6 +46,10 @@ static const struct step {
     {FILL, ALL, "coordination.k8s.io", "leases", admission_kubelet_lease},
     {FILL, ALL, DRA_GROUP, "resourceslices", admission_kubelet_slice},
     {FILL, ALL, "storage.k8s.io", "csinodes", admission_kubelet_name},
+    {FILL, CREATE | UPDATE, "", "events", admission_agent_event},
+    {FILL, CREATE | UPDATE, "", "nodes/*", admission_agent_node},
+    {FILL, ALL, "", "persistentvolumes", admission_agent_volume},
+    {FILL, CREATE | UPDATE, "", "pods/*", admission_agent_pod},
     {FILL, CREATE, "", "pods", admission_limits},
     {FILL, CREATE, "", "pods", admission_service_account},
     {FILL, CREATE, "", "pods", admission_pod},
@@ -83,6 +88,7 @@ static const struct step {
     {VALIDATE, CREATE | UPDATE, "", "persistentvolumeclaims", admission_limits_claim},
     {VALIDATE, CREATE, "", "persistentvolumeclaims", admission_claim_source},
     {VALIDATE, CREATE, "katena.io", "claimsnapshots", admission_snapshot},
+    {VALIDATE, CREATE, "katena.io", "claimsnapshots", admission_agent_snapshot},
     {VALIDATE, CREATE, DRA_GROUP, "resourceclaims", admission_device_requests},
     {VALIDATE, CREATE, DRA_GROUP, "resourceclaimtemplates", admission_device_requests},
     {VALIDATE, UPDATE, DRA_GROUP, "resourceclaims/status", admission_device_results},
@@ -104,6 +110,7 @@ static const struct step {
     {VALIDATE, CREATE, "katena.io", "pricelists", admission_price_list},
     {VALIDATE, CREATE | UPDATE, "", "namespaces/*", admission_owner},
     {VALIDATE, CREATE | UPDATE, "", "nodes/*", admission_owner},
+    {VALIDATE, CREATE | UPDATE, "", "nodes/*", admission_agent_registration},
     {VALIDATE, CREATE, "", "pods", admission_funds_pod},
     {VALIDATE, UPDATE, "", "pods/resize", admission_funds_pod},
     {VALIDATE, CREATE, "batch", "jobs", admission_funds},

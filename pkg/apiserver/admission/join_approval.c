@@ -43,7 +43,7 @@ bool join_approved(struct api_server *server, const json_t *secret, const uint8_
     case JOIN_UNDECIDED:
         break;
     }
-    return writer_has_right(server, tx_id);
+    return !join_secret_is_for_agents(secret) && writer_has_right(server, tx_id);
 }
 
 static bool lets_join(const json_t *object)

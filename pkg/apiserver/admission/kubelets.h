@@ -19,6 +19,10 @@ const char *kubelet_node(const struct api_user *user);
 int kubelet_authorize(struct api_server *server, const struct api_user *user,
                       const struct rbac_attributes *attributes, const char *field_selector, struct err *err);
 
+/* Whether a request is about this node. */
+bool kubelet_is_in_scope(struct api_server *server, struct state_snapshot *snapshot, const char *node,
+                         const struct rbac_attributes *attributes, const char *field_selector);
+
 /* Whether a pod needs the object of a resource that has this name; name NULL: any. */
 bool kubelet_pod_needs(const json_t *pod, const char *resource, const char *name);
 

@@ -3,6 +3,8 @@
 
 #include "base/mem.h"
 #include "client/kube.h"
+#include "context/agent_identity.h"
+#include "context/object_mention.h"
 #include "object/registry.h"
 #include "object/selector/selector.h"
 
@@ -155,6 +157,8 @@ static bool some_pod_needs(const struct asked *a, const char *resource, const ch
     while (!needs && a->ops->iter_next(iter, &state)) {
         if (strcmp(state.key.resource, "pods") != 0 || strcmp(state.key.namespace, namespace) != 0)
             continue;
+        if (!object_may_mention(&state, name) && !object_may_mention(&state, "\"ephemeral\""))
+            continue;
         json_auto_t *pod = object_parse(a->server, &state, &err);
         needs = !kube_annotation(pod, KUBELET_MIRROR) && kubelet_pod_needs(pod, resource, name);
     }
@@ -174,6 +178,8 @@ static bool some_volume_needs(const struct asked *a)
     struct err err;
     bool needs = false;
     while (!needs && a->ops->iter_next(iter, &state)) {
+        if (!object_may_mention(&state, "claimName") && !object_may_mention(&state, "\"ephemeral\""))
+            continue;
         json_auto_t *pod = strcmp(state.key.resource, "pods") ? NULL : object_parse(a->server, &state, &err);
         json_auto_t *volumes =
             kube_annotation(pod, KUBELET_MIRROR) ? NULL : kubelet_pod_volumes(a->server, a->snapshot, pod);
@@ -295,6 +301,13 @@ static bool is_in_scope(const struct asked *a)
     return is_read(a);
 }
 
+bool kubelet_is_in_scope(struct api_server *server, struct state_snapshot *snapshot, const char *node,
+                         const struct rbac_attributes *attributes, const char *field_selector)
+{
+    return is_in_scope(&(struct asked){server, ledger_store_ops(server->ledger), snapshot, node,
+                                       field_selector, attributes});
+}
+
 /* A member may have joined under the name after the certificate was issued. Its kubelet needs none. */
 static bool passes_for_member(const struct asked *a, const struct api_user *user)
 {
@@ -313,7 +326,8 @@ int kubelet_authorize(struct api_server *server, const struct api_user *user,
         return 0;
     a.ops = ledger_store_ops(server->ledger);
     a.snapshot = a.ops->snapshot_begin(ledger_store(server->ledger));
-    bool within = *a.node && !passes_for_member(&a, user) && is_in_scope(&a);
+    json_auto_t *agent = agent_find_in(server, a.snapshot, a.node);
+    bool within = *a.node && !agent && !passes_for_member(&a, user) && is_in_scope(&a);
     a.ops->snapshot_end(a.snapshot);
     mem_auto const char **groups = mem_calloc(user->group_count, sizeof(*groups));
     struct api_user without = {.name = user->name, .groups = groups};

@@ -2,13 +2,15 @@
 #include "admission/kubelets.h"
 
 #include "client/kube.h"
+#include "context/agent_identity.h"
 #include "object/registry.h"
 #include "pki/csr.h"
 
 /* NULL: the writer is not confined. */
 static const char *writer(const struct api_call *call)
 {
-    return call->request->in_process ? NULL : kubelet_node(&call->request->user);
+    const struct api_request *request = call->request;
+    return agent_name(&request->user) ?: request->in_process ? NULL : kubelet_node(&request->user);
 }
 
 static int refuse(struct api_call *call, const json_t *object, const char *what, const char *detail)
@@ -119,7 +121,7 @@ int admission_kubelet_request(struct api_call *call, json_t *request)
 
 int admission_kubelet_node(struct api_call *call, json_t *node)
 {
-    if (!writer(call))
+    if (!writer(call) || agent_name(&call->request->user)) /* see admission_agent_node */
         return 0;
     const char *key = changed_key(call, node, "labels", is_trusted_label)
                           ?: changed_key(call, node, "annotations", is_katenas);

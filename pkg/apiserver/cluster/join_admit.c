@@ -12,6 +12,7 @@
 #include "cluster/join_exchange.h"
 #include "cluster/nodes.h"
 #include "codec/json.h"
+#include "context/agent_identity.h"
 #include "context/call.h"
 #include "context/encryption_keys.h"
 #include "katena_version.h"
@@ -34,7 +35,7 @@ static bool field_is(const json_t *secret, const char *name, const char *value)
 /* ---- guesses of the server token ---- */
 
 /* They belong to the process, so that they outlast a restart of its API server. */
-static struct guess_limit guesses;
+static struct guess_limit server_guesses, agent_guesses;
 static pthread_mutex_t guesses_lock = PTHREAD_MUTEX_INITIALIZER;
 
 static uint64_t short_hash(const struct api_server *server, const void *data, size_t len)
@@ -51,24 +52,32 @@ static struct guesser guesser_of(const struct api_server *server, const char *ad
                             short_hash(server, key, TX_KEY_SIZE)};
 }
 
-static int take_guess(struct guesser who, struct err *err)
+static bool is_agent_token(const char *id)
+{
+    return !strcmp(id, AGENT_TOKEN_ID);
+}
+
+static int take_guess(const char *id, struct guesser who, struct err *err)
 {
     pthread_mutex_lock(&guesses_lock);
-    int64_t wait_s = guess_limit_take(&guesses, who, clock_mono_us() / 1000000);
+    int64_t wait_s = guess_limit_take(is_agent_token(id) ? &agent_guesses : &server_guesses, who,
+                                      clock_mono_us() / 1000000);
     pthread_mutex_unlock(&guesses_lock);
     if (!wait_s)
         return 0;
-    return err_set(
-        err, ERR_TOO_MANY,
-        "there were too many attempts with a wrong server token; the next is allowed within %lld min. "
-        "A token from `katena token create` works at once",
-        (long long)(wait_s + 59) / 60);
+    return err_set(err, ERR_TOO_MANY,
+                   "there were too many attempts with a wrong %s token; the next is allowed within %lld min. "
+                   "A token from `katena token create` works at once",
+                   is_agent_token(id) ? "agent" : "server", (long long)(wait_s + 59) / 60);
 }
 
-static void forget_guesses(struct guesser who)
+/* Knowing the agent token must not give further guesses of the server token. */
+static void forget_guesses(const char *id, struct guesser who)
 {
     pthread_mutex_lock(&guesses_lock);
-    guess_limit_forget(&guesses, who);
+    guess_limit_forget(&agent_guesses, who);
+    if (!is_agent_token(id))
+        guess_limit_forget(&server_guesses, who);
     pthread_mutex_unlock(&guesses_lock);
 }
 
@@ -76,25 +85,23 @@ static void forget_guesses(struct guesser who)
 
 static bool is_granted(const struct join_token *token)
 {
-    return !strcmp(token->id, SERVER_TOKEN_ID);
+    return !strcmp(token->id, SERVER_TOKEN_ID) || is_agent_token(token->id);
 }
 
 static bool secret_matches(const struct api_server *server, const json_t *secret,
-                           const struct join_request *request)
+                           const struct join_token *token, const uint8_t *key)
 {
     mem_auto char *digest = join_secret_field(secret, JOIN_TOKEN_DIGEST);
-    return is_granted(&request->token)
-               ? server_token_granted(&request->token, secret, request->key, pki_seal_key(server->pki))
-               : join_token_matches(&request->token, digest);
+    return is_granted(token) ? server_token_granted(token, secret, key, pki_seal_key(server->pki))
+                             : join_token_matches(token, digest);
 }
 
 /* Whoever does not know the secret learns nothing but that the token does not hold. */
 static int check_token(const struct api_server *server, const json_t *secret, bool approved,
-                       const struct join_request *request, struct err *err)
+                       const struct join_token *token, const uint8_t *key, struct err *err)
 {
-    const struct join_token *token = &request->token;
     mem_auto char *until = NULL;
-    if (!join_secret_is_token(secret) || !secret_matches(server, secret, request))
+    if (!join_secret_is_token(secret) || !secret_matches(server, secret, token, key))
         return err_set(
             err, ERR_UNAUTHORIZED,
             "this cluster does not know the token %s: it was deleted, or was never created here. " NEW_TOKEN,
@@ -110,21 +117,18 @@ static int check_token(const struct api_server *server, const json_t *secret, bo
 }
 
 /* A token for one node belongs to the first that comes: of two at once, the chain takes one update. */
-static int claim_token(struct client *client, json_t *secret, const struct join_request *request,
-                       struct err *err)
+int join_admit_claim_token(struct client *client, json_t *secret, const char *user, struct err *err)
 {
-    char key[2 * TX_KEY_SIZE + 1];
     if (!field_is(secret, JOIN_TOKEN_SINGLE_USE, "true"))
         return 0;
-    hex_encode(key, request->key, sizeof(request->key));
     mem_auto char *used_by = join_secret_field(secret, JOIN_TOKEN_USED_BY);
-    if (strcmp(used_by, key) == 0)
+    if (strcmp(used_by, user) == 0)
         return 0;
     if (*used_by)
         return err_set(err, ERR_UNAUTHORIZED,
                        "the token %s was for one node, and another node has already used it. " NEW_TOKEN,
-                       request->token.id);
-    join_secret_set_field(secret, JOIN_TOKEN_USED_BY, key);
+                       kube_name(secret) + strlen(JOIN_TOKEN_NAME_PREFIX));
+    join_secret_set_field(secret, JOIN_TOKEN_USED_BY, user);
     return client_update(client, &kube_secrets, NULL, secret, NULL, err);
 }
 
@@ -152,63 +156,84 @@ static int read_token(struct api_server *server, const char *id, json_t **secret
 static int use_token(struct api_server *server, struct client *client, const struct join_request *request,
                      const char *address, const json_t *restore, struct err *err)
 {
+    char key[2 * TX_KEY_SIZE + 1];
+    hex_encode(key, request->key, sizeof(request->key));
     for (int tries = 0;; tries++) {
         json_auto_t *secret = NULL;
         bool approved = false;
         int code = read_token(server, request->token.id, &secret, &approved, err);
         if (!code)
-            code = check_token(server, secret, approved, request, err);
+            code = check_token(server, secret, approved, &request->token, request->key, err);
+        if (!code && join_secret_is_for_agents(secret))
+            code = err_set(err, ERR_UNAUTHORIZED,
+                           "the token %s is for `katena agent`, and cannot make a server. " NEW_TOKEN,
+                           request->token.id);
         if (!code && is_granted(&request->token))
-            forget_guesses(guesser_of(server, address, request->key));
+            forget_guesses(request->token.id, guesser_of(server, address, request->key));
         if (!code && restored_check(restore, request->name, &request->data, err))
             return err->code;
         if (!code)
-            code = claim_token(client, secret, request, err);
+            code = join_admit_claim_token(client, secret, key, err);
         if (code != ERR_CONFLICT || tries == CLAIM_TRIES)
             return code;
     }
 }
 
+int join_admit_agent_token(struct api_server *server, const struct join_token *token,
+                           const uint8_t key[TX_KEY_SIZE], const char *address, json_t **secret,
+                           struct err *err)
+{
+    bool approved = false;
+    int code = read_token(server, token->id, secret, &approved, err)
+                   ?: check_token(server, *secret, approved, token, key, err);
+    if (!code && is_granted(token))
+        forget_guesses(token->id, guesser_of(server, address, key));
+    return code;
+}
+
 /* ---- the exchange of the server token ---- */
 
-static int read_server_token(struct api_server *server, json_t **secret,
+static int read_server_token(struct api_server *server, const char *id, json_t **secret,
                              struct server_token_verifier *verifier, struct err *err)
 {
     bool approved = false;
-    int code = read_token(server, SERVER_TOKEN_ID, secret, &approved, err);
+    int code = read_token(server, id, secret, &approved, err);
     if (code || (approved && server_token_open(verifier, *secret, pki_seal_key(server->pki))))
         return code;
+    if (is_agent_token(id))
+        return err_set(err, ERR_UNAVAILABLE, "this cluster has no agent token");
     return err_set(
         err, ERR_UNAVAILABLE,
         "this cluster has no server token. Set one there with `katena token rotate`, or use a token "
         "from `katena token create`");
 }
 
-int join_admit_salt(struct api_server *server, struct buf *out, struct err *err)
+int join_admit_salt(struct api_server *server, const char *id, struct buf *out, struct err *err)
 {
     json_auto_t *secret = NULL;
     struct server_token_verifier verifier;
-    int code = read_server_token(server, &secret, &verifier, err);
+    int code = read_server_token(server, id, &secret, &verifier, err);
     if (!code)
         join_exchange_salt_encode(out, verifier.salt);
     explicit_bzero(&verifier, sizeof(verifier));
     return code;
 }
 
-int join_admit_exchange(struct api_server *server, const struct buf *body, const char *address,
-                        struct buf *out, struct err *err)
+int join_admit_exchange(struct api_server *server, const char *id, const struct buf *body,
+                        const char *address, struct buf *out, struct err *err)
 {
     json_auto_t *secret = NULL;
     struct join_exchange_request request;
     struct server_token_verifier verifier;
     struct join_token token;
     int code = join_exchange_request_decode(&request, body, err)
-                   ?: read_server_token(server, &secret, &verifier, err);
+                   ?: read_server_token(server, id, &secret, &verifier, err);
     if (!code)
         code = pki_ca_hash(token.ca_hash, pki_ca_cert(server->pki), err)
-                   ?: take_guess(guesser_of(server, address, request.key), err);
+                   ?: take_guess(id, guesser_of(server, address, request.key), err);
     if (!code) {
-        log_info("join", "%s tries to join with a server token", address);
+        log_info("join", "%s tries to join with %s token", address,
+                 is_agent_token(id) ? "an agent" : "a server");
         server_token_grant(&token, secret, request.key, pki_seal_key(server->pki));
         code = join_exchange_respond(out, &request, &verifier, &token, err);
     }
@@ -281,6 +306,12 @@ static int make_way(struct api_server *server, const struct join_request *reques
 
 static int register_node(struct api_server *server, const struct join_request *request, struct err *err)
 {
+    json_auto_t *agent = agent_find(server, request->name);
+    if (agent)
+        return err_set(err, ERR_EXISTS,
+                       "the cluster has an agent \"%s\". Choose another name with --node-name, or remove it "
+                       "first: katena node remove %s",
+                       request->name, request->name);
     size_t count;
     mem_auto struct registry_validator *list = load_validators(server, &count);
     int code = check_name(request, list, count, err);

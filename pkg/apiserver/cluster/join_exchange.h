@@ -18,6 +18,8 @@
 
 #define JOIN_EXCHANGE_NAME "exchange"
 #define JOIN_EXCHANGE_PATH "/katena/v1/join/" JOIN_EXCHANGE_NAME
+#define JOIN_AGENT_EXCHANGE_NAME "agent-exchange" /* the same for the agent token */
+#define JOIN_AGENT_EXCHANGE_PATH "/katena/v1/join/" JOIN_AGENT_EXCHANGE_NAME
 #define JOIN_EXCHANGE_SESSION_SIZE 16
 
 struct join_exchange_request {

@@ -2,6 +2,7 @@
 #include "context/call.h"
 
 #include "base/mem.h"
+#include "context/agent_identity.h"
 #include "object/quote.h"
 
 static int forbid_path(const struct rbac_attributes *a, struct err *err)
@@ -34,8 +35,8 @@ static int forbid_resource(const struct rbac_attributes *a, struct err *err)
                    *subresource ? "/" : "", subresource, a->group, buf_str(&where));
 }
 
-int api_authorize(struct api_server *server, const struct api_user *user,
-                  const struct rbac_attributes *attributes, struct err *err)
+int api_authorize_by_rbac(struct api_server *server, const struct api_user *user,
+                          const struct rbac_attributes *attributes, struct err *err)
 {
     struct rbac_attributes a = *attributes;
     a.user = user->name;
@@ -47,6 +48,30 @@ int api_authorize(struct api_server *server, const struct api_user *user,
     if (allowed)
         return 0;
     return a.path ? forbid_path(&a, err) : forbid_resource(&a, err);
+}
+
+int agent_refuse_unrelated(const struct api_user *user, const struct rbac_attributes *attributes,
+                           struct err *err)
+{
+    struct rbac_attributes a = *attributes;
+    struct err refusal;
+    if (!err)
+        return ERR_FORBIDDEN;
+    a.user = user->name;
+    forbid_resource(&a, &refusal);
+    return err_set(err, ERR_FORBIDDEN, "%s: no relationship found between node '%s' and this object",
+                   refusal.message, agent_name(user));
+}
+
+int api_authorize(struct api_server *server, const struct api_user *user,
+                  const struct rbac_attributes *attributes, struct err *err)
+{
+    int rc = api_authorize_by_rbac(server, user, attributes, err);
+    if (rc || !agent_name(user))
+        return rc;
+    if (!attributes->path)
+        return agent_refuse_unrelated(user, attributes, err);
+    return agent_is_registered(server, user) ? 0 : agent_refuse_removed(user, err);
 }
 
 const char *api_verb_name(enum api_verb verb)

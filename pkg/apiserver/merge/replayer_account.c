@@ -4,12 +4,14 @@
  * the fork for such deletions: by the uids in the intent, or by the account's name if that has none (release
  * 0.2.0 and earlier, an impersonated account).
  *
- * A token's pod or node does not count: the prevailing side deletes those for being unreachable.
+ * A token's pod or node does not count: the prevailing side deletes those for being unreachable. The Node of
+ * an agent does, for the agent's own writes and for the tokens that it was given.
  */
 #include "merge/replayer_internal.h"
 
 #include "base/mem.h"
 #include "blockstore/blockstore.h"
+#include "context/agent_identity.h"
 #include "context/tenant.h"
 #include "merge/replayer_draft.h"
 
@@ -35,7 +37,7 @@ static bool note_deletion(void *arg, const struct state_change *change)
     const struct resource_key *key = &change->object.key;
     bool is_account = !strcmp(key->resource, "serviceaccounts");
     if (change->type != STATE_DELETED || *key->group ||
-        (!is_account && strcmp(key->resource, "secrets") != 0) ||
+        (!is_account && strcmp(key->resource, "secrets") != 0 && strcmp(key->resource, "nodes") != 0) ||
         was_abandoned(search->server, change->object.tx_id))
         return true;
     mem_auto char *user = mem_printf(TENANT_ACCOUNT_PREFIX "%s:%s", key->namespace, key->name);
@@ -45,8 +47,8 @@ static bool note_deletion(void *arg, const struct state_change *change)
     return true;
 }
 
-/* The accounts and Secrets that were deleted in (fork_rv, head_rv]; borrowed from cache, which spares further
- * orphans from reading the same blocks. */
+/* The accounts, Secrets and Nodes that were deleted in (fork_rv, head_rv]; borrowed from cache, which spares
+ * further orphans from reading the same blocks. */
 static const json_t *deleted_since(struct api_server *server, json_t *cache, uint64_t fork_rv,
                                    uint64_t head_rv)
 {
@@ -114,9 +116,23 @@ static bool bound_was_deleted(const struct suspect *s, const json_t *token, cons
     return key.name && was_deleted(s, &key, json_str_or_empty(token, claim, "uid"));
 }
 
+static struct api_user user_of(const struct tx *tx)
+{
+    return (struct api_user){.name = tx->user, .groups = tx->groups, .group_count = tx->group_count};
+}
+
+static bool agent_was_removed(const struct suspect *s, const json_t *token)
+{
+    const struct api_user user = user_of(s->tx);
+    const json_t *node = json_at(token, "agent") ? json_at(token, "node") : NULL;
+    const struct resource_key key = {"", "nodes", "", json_str(node, "name") ?: agent_name(&user)};
+    return key.name && was_deleted(s, &key, json_str(node, "uid") ?: agent_uid(&user));
+}
+
 bool orphan_is_revocable(const struct tx *tx, const json_t *intent)
 {
-    return is_by_account(tx) || json_at(intent, "token");
+    const struct api_user user = user_of(tx);
+    return is_by_account(tx) || json_at(intent, "token") || agent_name(&user);
 }
 
 const char *orphan_revoked(struct api_server *server, struct orphan_conflicts *conflicts, const struct tx *tx,
@@ -126,6 +142,8 @@ const char *orphan_revoked(struct api_server *server, struct orphan_conflicts *c
     const json_t *token = json_at(intent, "token");
     if (!fork_rv)
         return NULL;
+    if (agent_was_removed(&s, token))
+        return "its agent was removed";
     if (user_was_deleted(&s, json_str(intent, "accountUID")) ||
         bound_was_deleted(&s, token, "serviceaccount", "serviceaccounts"))
         return "its service account was deleted";

@@ -158,8 +158,10 @@ static int check_bound(struct api_server *server, const json_t *claims, struct e
         return err_set(err, ERR_UNAUTHORIZED, "service account %s/%s has been deleted", namespace, account);
     for (size_t i = 0; i < sizeof(bound) / sizeof(*bound); i++) {
         const json_t *object = json_at(claims, "kubernetes.io", bound[i].claim);
-        /* A token of a pod also names its node for information; only a token without a pod depends on it. */
-        if (!object || (!bound[i].namespaced && json_at(claims, "kubernetes.io", "pod")))
+        /* A token of a pod also names its node for information, and depends on it only if that is an agent.
+         */
+        if (!object || (!bound[i].namespaced && json_at(claims, "kubernetes.io", "pod") &&
+                        !json_at(claims, "kubernetes.io", "agent")))
             continue;
         const char *name = json_str_or_empty(object, "name");
         if (!object_lives(server, bound[i].resource, bound[i].namespaced ? namespace : "", name,

@@ -10,8 +10,11 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "client/agent_node.h"
+#include "client/kube.h"
 #include "client/worker_group.h"
 #include "codec/json_lean.h"
+#include "context/agent_identity.h"
 #include "context/custom_kinds.h"
 #include "context/node_events.h"
 #include "ledger/merging.h"
@@ -386,7 +389,7 @@ static bool local_overlooks(struct client *base, const struct client_resource *k
     return ledger_overlooks(ledger_of(base), kind ? &on : NULL);
 }
 
-static enum client_liveness local_liveness(struct client *base, const char *node)
+static enum client_liveness member_liveness(struct client *base, const char *node)
 {
     struct ledger_validator *validators = mem_calloc(REGISTRY_MAX, sizeof(*validators));
     size_t count = ledger_validators(ledger_of(base), validators, REGISTRY_MAX);
@@ -397,6 +400,20 @@ static enum client_liveness local_liveness(struct client *base, const char *node
     }
     free(validators);
     return liveness;
+}
+
+/* An agent is reachable through the server that has its connection. */
+static enum client_liveness local_liveness(struct client *base, const char *node)
+{
+    enum client_liveness liveness = member_liveness(base, node);
+    if (liveness != CLIENT_LIVENESS_UNKNOWN)
+        return liveness;
+    struct api_server *server = ((struct local_client *)base)->server;
+    json_auto_t *agent = agent_find(server, node);
+    const char *through = kube_annotation(agent, AGENT_SERVER);
+    if (through && (!strcmp(through, server->node_name) || member_liveness(base, through) == CLIENT_LIVE))
+        return CLIENT_LIVE;
+    return agent ? CLIENT_DOWN : CLIENT_LIVENESS_UNKNOWN;
 }
 
 static bool local_settled(struct client *base)

@@ -2,6 +2,7 @@
 #include "request/verbs.h"
 
 #include "admission/admission.h"
+#include "admission/agent_scope.h"
 #include "admission/kubelets.h"
 #include "base/mem.h"
 #include "base/timefmt.h"
@@ -47,9 +48,10 @@ static int decide(struct api_call *call, json_t *review, const struct api_user *
     buf_auto struct buf reason = BUF_INIT;
     bool allowed = rbac_allows(policy, &attributes, &reason);
     rbac_policy_release(policy);
+    const char *selector = json_str(resource, "fieldSelector", "rawSelector");
     if (allowed && !path &&
-        kubelet_authorize(call->server, user, &attributes, json_str(resource, "fieldSelector", "rawSelector"),
-                          NULL)) {
+        (agent_name(user) ? agent_authorize : kubelet_authorize)(call->server, user, &attributes, selector,
+                                                                 NULL)) {
         allowed = false;
         buf_clear(&reason);
     }

@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "codec/json_plain.h"
+#include "context/agent_identity.h"
 #include "context/tenant.h"
 #include "ledger/quorum.h"
 #include "object/quote.h"
@@ -66,7 +67,7 @@ static void write_credentials(struct buf *out, const struct api_user *user)
         write_fact(out, "accountUID", account);
     bool impersonates =
         user->token && strcmp(json_str_or_empty(user->token, "serviceaccount", "uid"), account) != 0;
-    if (impersonates || json_at(user->token, "secret")) {
+    if (impersonates || json_at(user->token, "secret") || json_at(user->token, "agent")) {
         write_name(out, "token");
         object_write_value(out, user->token);
     }
@@ -150,6 +151,24 @@ static int add_claim(struct api_call *call, struct tx *tx, const json_t *object,
     if (!rc)
         add_indirect(tx, &node);
     return rc;
+}
+
+/* An agent's write reads its Node, so that the chain refuses the write once the agent is removed. */
+static int add_agent(struct api_call *call, struct tx *tx)
+{
+    const struct api_user *user = &call->request->user;
+    const struct resource_key key = {"", "nodes", "", agent_name(user)};
+    struct state_object node;
+    if (!key.name)
+        return 0;
+    if (ledger_store_ops(call->server->ledger)->get(call_snapshot(call), &key, &node, NULL) ||
+        strcmp(node.uid, agent_uid(user)) != 0)
+        return agent_refuse_removed(user, &call->err);
+    for (size_t i = 0; i < tx->input_count; i++)
+        if (!key_compare(&tx->inputs[i].key, &key))
+            return 0;
+    add_indirect(tx, &node);
+    return 0;
 }
 
 /* The output borrows terms and texts. */
@@ -425,8 +444,10 @@ static void submit(struct api_call *call, struct tx *tx)
 int commit_end(struct api_call *call, struct tx *tx)
 {
     call->request->submitted = true;
-    int rc =
-        call->quota.names ? quotas_encode(call, tx) : ledger_encode(call->server->ledger, tx, &call->err);
+    int rc = add_agent(call, tx);
+    if (!rc)
+        rc =
+            call->quota.names ? quotas_encode(call, tx) : ledger_encode(call->server->ledger, tx, &call->err);
     if (rc) {
         tx_free(tx);
         return rc;

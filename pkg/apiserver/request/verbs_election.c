@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "chain/block.h"
+#include "client/agent_node.h"
 #include "client/kube.h"
 #include "context/rv.h"
 #include "helpers/partition/partition_rule.h"
@@ -67,7 +68,7 @@ static bool can_pin(struct api_call *call, const char *name)
         !memmem(state.content, state.content_len, PARTITION_AUTONOMOUS, strlen(PARTITION_AUTONOMOUS)))
         return false;
     json_auto_t *node = object_parse(call->server, &state, NULL);
-    return node_is_autonomous(node) && !node_is_out_of_service(node);
+    return node_is_autonomous(node) && !node_is_out_of_service(node) && !node_is_agent(node);
 }
 
 /* A pod reaches any node through the kubernetes Service, and its token names its own. */

@@ -2,6 +2,7 @@
 #include "request/verbs.h"
 
 #include "admission/admission.h"
+#include "admission/agent_scope.h"
 #include "admission/kubelets.h"
 #include "base/mem.h"
 #include "context/external_call.h"
@@ -49,7 +50,9 @@ static int authorize(struct api_server *server, const struct api_request *reques
     /* The namespace of a namespace is itself, so that a Role in it can grant access to it. */
     if (request->kind->opens_namespace)
         attributes.namespace = request->name;
-    int rc = api_authorize(server, &request->user, &attributes, err);
+    int rc = agent_name(&request->user)
+                 ? agent_authorize(server, &request->user, &attributes, request->field_selector, err)
+                 : api_authorize(server, &request->user, &attributes, err);
     if (!rc && call)
         rc = guards_check_right(call, &attributes);
     return rc || request->in_process

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/rand.h"
 #include "base/timefmt.h"
+#include "context/agent_identity.h"
 #include "object/registry.h"
 
 #include <stdio.h>
@@ -68,6 +69,8 @@ static int bind_to(struct api_call *call, const json_t *ref, json_t *claims)
             "cannot bind token for serviceaccount \"%s\" to pod running with different serviceaccount name.",
             call->request->name);
     add_node(call, claims, object);
+    if (agent_name(&call->request->user)) /* the token then ends with the agent */
+        json_object_set_new(claims, "agent", json_true());
     return 0;
 }
 

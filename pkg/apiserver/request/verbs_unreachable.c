@@ -10,6 +10,7 @@
 #include "base/timefmt.h"
 #include "client/kube.h"
 #include "codec/json_clone.h"
+#include "context/agent_identity.h"
 #include "helpers/partition/eviction.h"
 #include "object/registry.h"
 
@@ -264,6 +265,15 @@ static int check_place(struct api_call *call, const json_t *pod)
     return 0;
 }
 
+/* An agent could send any pod, so only the record counts. */
+static int restore_for_agent(struct api_call *call, const struct record *record)
+{
+    const json_t *pod = json_object_get(record->stored, "data");
+    if (!pod || strcmp(kube_name(pod), call->request->name) != 0)
+        return err_set(&call->err, ERR_GONE, "the cluster has no record of it");
+    return check_place(call, pod) ?: reinstate(call, pod, record);
+}
+
 static int revoke_or_restore(struct api_call *call, bool may_restore)
 {
     const struct api_request *request = call->request;
@@ -275,11 +285,16 @@ static int revoke_or_restore(struct api_call *call, bool may_restore)
     json_auto_t *stored = record.stored;
     if (rc)
         return rc;
-    if (call->live && !strcmp(kube_uid(call->live), kube_uid(sent)))
+    bool exists = call->live && !strcmp(kube_uid(call->live), kube_uid(sent));
+    if (exists && agent_name(&request->user) && !asks_for_own_pod(call, call->live))
+        return refuse_stranger(call);
+    if (exists)
         return pod_evicted_as_unreachable(call->live) ? reinstate(call, call->live, &record)
                                                       : answer_live(call);
     if (!may_restore)
         return call_not_found(call, call->kind, request->name);
+    if (agent_name(&request->user))
+        return restore_for_agent(call, &record);
     /* One that has succeeded on its own side was counted there: the record's finalizer would count it again.
      */
     bool succeeded = !strcmp(json_str_or_empty(sent, "status", "phase"), "Succeeded");
@@ -289,7 +304,9 @@ static int revoke_or_restore(struct api_call *call, bool may_restore)
 
 bool unreachable_is_request(const struct api_call *call)
 {
-    return call->request->in_process && is_own_manager(call->manager) && ends_on_a_node(call);
+    const struct api_request *request = call->request;
+    return request->in_process && is_own_manager(call->manager) && ends_on_a_node(call) &&
+           !(request->verb == API_DELETE && agent_name(&request->user));
 }
 
 int verbs_unreachable(struct api_call *call)
@@ -323,7 +340,8 @@ int unreachable_guard_update(struct api_call *call, json_t *object)
 {
     if (!ends_on_a_node(call) || pod_evicted_as_unreachable(object) == pod_evicted_as_unreachable(call->live))
         return 0;
-    if (pod_evicted_as_unreachable(object) && !call->request->in_process)
+    if (pod_evicted_as_unreachable(object) &&
+        (!call->request->in_process || agent_name(&call->request->user)))
         return call_forbidden(call, call->request->name,
                               "a deleted pod cannot be marked as evicted from an unreachable node");
     json_object_set_new(object, "status", json_clone(json_object_get(object, "status")) ?: json_object());

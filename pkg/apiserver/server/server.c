@@ -3,6 +3,7 @@
 
 #include "aggregator/aggregator.h"
 #include "base/mem.h"
+#include "cluster/agent_confirm.h"
 #include "cluster/key_rotation.h"
 #include "cluster/partition_agent.h"
 #include "cluster/replay_request.h"
@@ -30,6 +31,7 @@ static void server_free(struct api_server *server)
     links_free(server->links);
     history_peers_stop(server);
     replay_requests_stop(server);
+    agent_confirm_stop(server);
     key_rotation_stop(server);
     peer_rpc_free(server->neighbours);
     api_bearers_stop(server);
@@ -72,6 +74,7 @@ int api_server_start(struct api_server **out, const struct api_options *options,
     server->kubelet = kubelet_gate_new(options->kubelet_comes);
     pthread_rwlock_init(&server->peers_lock, NULL);
     replay_requests_start(server);
+    agent_confirm_start(server);
     history_peers_start(server);
     server->links = links_new(server);
 

@@ -9,6 +9,8 @@
 #include <sodium.h>
 #include <string.h>
 
+#define FOR_AGENTS "agents"
+
 json_t *join_secret_make(const struct join_token *token, int64_t expires_s, bool single_use,
                          const char *description)
 {
@@ -33,6 +35,13 @@ json_t *join_secret_make(const struct join_token *token, int64_t expires_s, bool
         json_set_str(data, "expiration", expiration);
     }
     return secret;
+}
+
+void join_secret_limit_to_agents(json_t *secret, const char *labels, const char *taints)
+{
+    json_object_update_new(json_at(secret, "stringData"),
+                           json_pack("{ss ss* ss*}", JOIN_TOKEN_USAGE, FOR_AGENTS, JOIN_TOKEN_LABELS, labels,
+                                     JOIN_TOKEN_TAINTS, taints));
 }
 
 char *join_secret_field(const json_t *secret, const char *name)
@@ -60,20 +69,33 @@ void join_secret_set_field(json_t *secret, const char *name, const char *text)
 #define REFUSED "no"
 
 /* What a token can do. */
-static const char *const powers[] = {"token-id",   JOIN_TOKEN_DIGEST,     JOIN_TOKEN_USAGE,
-                                     "expiration", JOIN_TOKEN_SINGLE_USE, JOIN_TOKEN_USED_BY};
-#define POWER_COUNT (sizeof(powers) / sizeof(*powers))
+static const char *const powers[] = {"token-id",        JOIN_TOKEN_DIGEST,     JOIN_TOKEN_USAGE,
+                                     "expiration",      JOIN_TOKEN_SINGLE_USE, JOIN_TOKEN_USED_BY,
+                                     JOIN_TOKEN_LABELS, JOIN_TOKEN_TAINTS};
+#define AGENT_POWERS 2 /* the last ones, which other tokens do not have */
+
+bool join_secret_is_for_agents(const json_t *secret)
+{
+    mem_auto char *usage = join_secret_field(secret, JOIN_TOKEN_USAGE);
+    return !strcmp(usage, FOR_AGENTS);
+}
+
+static size_t power_count(const json_t *secret)
+{
+    return sizeof(powers) / sizeof(*powers) - (join_secret_is_for_agents(secret) ? 0 : AGENT_POWERS);
+}
 
 bool join_secret_is_token(const json_t *secret)
 {
     mem_auto char *usage = join_secret_field(secret, JOIN_TOKEN_USAGE);
-    return !strcmp(json_str_or_empty(secret, "type"), JOIN_TOKEN_SECRET_TYPE) && !strcmp(usage, "true");
+    return !strcmp(json_str_or_empty(secret, "type"), JOIN_TOKEN_SECRET_TYPE) &&
+           (!strcmp(usage, "true") || !strcmp(usage, FOR_AGENTS));
 }
 
 bool join_secret_same(const json_t *a, const json_t *b)
 {
     bool same = join_secret_is_token(a) == join_secret_is_token(b);
-    for (size_t i = 0; i < POWER_COUNT && same; i++) {
+    for (size_t i = 0; i < power_count(a) && same; i++) {
         mem_auto char *one = join_secret_field(a, powers[i]), *other = join_secret_field(b, powers[i]);
         same = !strcmp(one, other);
     }
@@ -89,7 +111,7 @@ static void approval_of(char out[2 * JOIN_TOKEN_HASH_SIZE + 1], const json_t *se
     crypto_generichash_init(&state, seal_key, PKI_SEAL_KEY_SIZE, sizeof(hash));
     crypto_generichash_update(&state, (const uint8_t *)domain, sizeof(domain));
     crypto_generichash_update(&state, (const uint8_t *)uid, strlen(uid) + 1);
-    for (size_t i = 0; i < POWER_COUNT; i++) {
+    for (size_t i = 0; i < power_count(secret); i++) {
         mem_auto char *text = join_secret_field(secret, powers[i]);
         crypto_generichash_update(&state, (const uint8_t *)text, strlen(text) + 1);
     }

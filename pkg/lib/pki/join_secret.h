@@ -11,12 +11,17 @@
 json_t *join_secret_make(const struct join_token *token, int64_t expires_s, bool single_use,
                          const char *description);
 
+/* Makes such a new Secret admit only agents. labels and taints may be NULL. */
+void join_secret_limit_to_agents(json_t *secret, const char *labels, const char *taints);
+
 /* A field of a Secret's data as text, "" when there is none; the caller frees it. */
 char *join_secret_field(const json_t *secret, const char *name);
 void join_secret_set_field(json_t *secret, const char *name, const char *text);
 
 /* Whether a Secret is a token with which nodes join, and not one of another use. */
 bool join_secret_is_token(const json_t *secret);
+/* Whether a token admits no servers. Releases before 0.9.0 do not take it for a token. */
+bool join_secret_is_for_agents(const json_t *secret);
 
 /* Whether two versions of a Secret let the same nodes join for the same time. */
 bool join_secret_same(const json_t *a, const json_t *b);

@@ -29,10 +29,12 @@
 
 /* What the Secret holds, beside Kubernetes' own fields (token-id, expiration, description). */
 #define JOIN_TOKEN_DIGEST "token-secret-sha256"
-#define JOIN_TOKEN_USAGE "usage-katena-join" /* "true" */
+#define JOIN_TOKEN_USAGE "usage-katena-join" /* "true", or "agents" */
 #define JOIN_TOKEN_SINGLE_USE "single-use"   /* "true": for one node */
 #define JOIN_TOKEN_USED_BY "used-by"         /* of a single-use token: the node key that it admitted */
 #define JOIN_TOKEN_APPROVAL "join-approval"  /* a node's word that its writer may let nodes join */
+#define JOIN_TOKEN_LABELS "node-labels"      /* that an agent gets, with commas */
+#define JOIN_TOKEN_TAINTS "node-taints"      /* likewise */
 
 struct join_token {
     uint8_t ca_hash[JOIN_TOKEN_HASH_SIZE];

@@ -16,6 +16,7 @@
 #define PARTIAL_HASH_DIGITS 16 /* "K1" and so many digits are a part of a token, and not a chosen secret */
 #define K3S_PREFIX "K10"
 #define K3S_SERVER "server:"
+#define K3S_AGENT "node:"
 
 /* Part of the protocol: a joining node does not take these from the server. */
 #define ARGON2_PASSES 3
@@ -49,7 +50,7 @@ int server_token_parse(const char **secret, const char *text, struct err *err)
     }
     if (credentials && strncmp(credentials, K3S_SERVER, strlen(K3S_SERVER)) != 0)
         return err_set(err, ERR_INVALID,
-                       "the token is one for agents of k3s, and every node of katena is a server: use the "
+                       "the token is one for agents of k3s, and cannot make a server: use the "
                        "server token, or one from `katena token create`");
     const char *chosen = credentials ? credentials + strlen(K3S_SERVER) : text;
     if (!*chosen)
@@ -58,6 +59,13 @@ int server_token_parse(const char **secret, const char *text, struct err *err)
         return err_set(err, ERR_INVALID, "the token is longer than %d bytes", SERVER_TOKEN_MAX);
     *secret = chosen;
     return 0;
+}
+
+int agent_token_parse(const char **secret, const char *text, struct err *err)
+{
+    const char *credentials = k3s_credentials(text);
+    bool for_agents = credentials && !strncmp(credentials, K3S_AGENT, strlen(K3S_AGENT));
+    return server_token_parse(secret, for_agents ? credentials + strlen(K3S_AGENT) : text, err);
 }
 
 /* ---- the verifier ---- */
@@ -116,6 +124,14 @@ int server_token_make(json_t **out, const char *secret, const uint8_t public_key
     json_set_str(json_at(*out, "stringData"), VERIFIER_FIELD, digits);
     json_set_str(json_at(*out, "stringData"), JOIN_TOKEN_DIGEST, digest);
     return 0;
+}
+
+void server_token_for_agents(json_t *secret, const char *labels, const char *taints)
+{
+    json_set_str(json_at(secret, "metadata"), "name", AGENT_TOKEN_NAME);
+    json_set_str(json_at(secret, "stringData"), "token-id", AGENT_TOKEN_ID);
+    json_set_str(json_at(secret, "stringData"), "description", "the agent token");
+    join_secret_limit_to_agents(secret, labels, taints);
 }
 
 bool server_token_open(struct server_token_verifier *out, const json_t *stored,

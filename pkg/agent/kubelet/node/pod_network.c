@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/timefmt.h"
+#include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "helpers/network.h"
@@ -80,13 +81,14 @@ static json_t *own_reference(const struct claim *claim)
                      "uid", kube_uid(claim->node));
 }
 
-/* Whether a Node of this name has the network. */
+/* Whether a Node of this name has the network, or is about to: many agents may join at the same time. */
 static int holder_has(const struct claim *claim, const char *holder, const char *network, bool *has,
                       struct err *err)
 {
     json_auto_t *node = NULL;
     int rc = client_get(claim->client, &kube_nodes, NULL, holder, &node, err);
-    *has = !rc && !strcmp(json_str_or_empty(node, "spec", "podCIDR"), network);
+    const char *own = json_str_or_empty(node, "spec", "podCIDR");
+    *has = *own ? !strcmp(own, network) : node_is_agent(node);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 

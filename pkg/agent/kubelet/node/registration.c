@@ -101,6 +101,15 @@ static void apply_new_items(json_t *node, const char *list, const char *annotati
     json_set_str(json_object_ensure(json_object_ensure(node, "metadata"), "annotations"), annotation, list);
 }
 
+void registration_set(json_t *node, const struct registration *wanted)
+{
+    mem_auto char *labels = mem_strdup(wanted->labels), *taints = mem_strdup(wanted->taints);
+    for (char *rest = labels, *item; (item = strsep(&rest, ","));)
+        set_label(node, item);
+    for (char *rest = taints, *item; (item = strsep(&rest, ","));)
+        set_taint(node, item);
+}
+
 /* "true" as in k3s, unless at least as many nodes have the empty value of releases up to 0.5.0. */
 static const char *cluster_role_value(const json_t *nodes)
 {

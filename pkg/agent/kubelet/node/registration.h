@@ -18,6 +18,9 @@ struct registration {
 int registration_check_labels(const char *list, struct err *err);
 int registration_check_taints(const char *list, struct err *err);
 
+/* Sets valid labels and taints on a Node in memory, without a record or a role label. */
+void registration_set(json_t *node, const struct registration *wanted);
+
 /* Changes a Node in memory. The lists have to be valid. Nodes are listed only if it has no role label. */
 int registration_apply(json_t *node, const struct registration *wanted, struct client *client,
                        struct err *err);

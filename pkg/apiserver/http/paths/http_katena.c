@@ -9,6 +9,9 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "blockstore/blockstore.h"
+#include "cluster/agent_admit.h"
+#include "cluster/agent_list.h"
+#include "cluster/agent_request.h"
 #include "cluster/forced_removal.h"
 #include "cluster/join_admit.h"
 #include "cluster/join_exchange.h"
@@ -90,17 +93,34 @@ static int admit(struct http_work *work)
     return 0;
 }
 
+static int admit_agent(struct http_work *work)
+{
+    struct http_request *request = work->request;
+    char address[HTTP_ADDRESS_MAX];
+    return agent_admit(request->http->server, &request->body, http_client_address(request, address),
+                       &work->body, &request->err);
+}
+
+/* The ID of the token whose exchange the path names; NULL: none. */
+static const char *exchanged_token(const struct http_request *request)
+{
+    if (!strcmp(request->route.name, JOIN_EXCHANGE_NAME))
+        return SERVER_TOKEN_ID;
+    return !strcmp(request->route.name, JOIN_AGENT_EXCHANGE_NAME) ? AGENT_TOKEN_ID : NULL;
+}
+
 static int get_salt(struct http_work *work)
 {
-    return join_admit_salt(work->request->http->server, &work->body, &work->request->err);
+    return join_admit_salt(work->request->http->server, exchanged_token(work->request), &work->body,
+                           &work->request->err);
 }
 
 static int exchange_token(struct http_work *work)
 {
     struct http_request *request = work->request;
     char address[HTTP_ADDRESS_MAX];
-    return join_admit_exchange(request->http->server, &request->body, http_client_address(request, address),
-                               &work->body, &request->err);
+    return join_admit_exchange(request->http->server, exchanged_token(request), &request->body,
+                               http_client_address(request, address), &work->body, &request->err);
 }
 
 /* ---- nodes ---- */
@@ -109,8 +129,10 @@ static enum MHD_Result reply_nodes(struct http_request *request)
 {
     const char *name = request->route.name;
     json_auto_t *list = nodes_list(request->http->server);
+    agent_list_add(request->http->server, list);
     if (!*name)
         return reply_value(request, list);
+    json_array_extend(json_at(list, "items"), json_at(list, "agents"));
     size_t i;
     const json_t *node;
     json_array_foreach(json_object_get(list, "items"), i, node)
@@ -375,7 +397,9 @@ static enum MHD_Result run_get(struct http_request *request)
 enum MHD_Result http_katena_run(struct http_request *request)
 {
     const struct route *route = &request->route;
-    if (route->what == ROUTE_JOIN && *route->name && strcmp(route->name, JOIN_EXCHANGE_NAME) != 0) {
+    if (route->what == ROUTE_JOIN && !strcmp(route->name, AGENT_JOIN_NAME) && method_is(request, "POST"))
+        return http_work_run(request, admit_agent);
+    if (route->what == ROUTE_JOIN && *route->name && !exchanged_token(request)) {
         err_set(&request->err, ERR_NOT_FOUND, "the server could not find the requested resource");
         return http_reply_err(request);
     }

@@ -1,0 +1,233 @@
+/* See agent_scope.h. */
+#include "admission/agent_scope.h"
+
+#include "admission/agent_write_plan.h"
+#include "admission/kubelets.h"
+#include "client/agent_node.h"
+#include "client/kube.h"
+#include "context/object_mention.h"
+#include "object/storage.h"
+
+struct access {
+    struct api_server *server;
+    const struct state_store_ops *ops;
+    struct state_snapshot *snapshot;
+    const json_t *node;
+    const struct rbac_attributes *what;
+    const char *field_selector;
+};
+
+static bool verb_is(const struct access *a, const char *verb)
+{
+    return !strcmp(a->what->verb, verb);
+}
+
+/* The caller's; NULL: there is none. */
+static json_t *read_requested(const struct access *a)
+{
+    const struct resource_key key = {a->what->group, a->what->resource, a->what->namespace, a->what->name};
+    struct state_object state;
+    return !*key.name || a->ops->get(a->snapshot, &key, &state, NULL) ? NULL
+                                                                      : object_parse_shown(a->server, &state);
+}
+
+/* Whether an object under a key prefix refers to the requested one. */
+static bool some_refers(const struct access *a, struct resource_key prefix,
+                        bool (*refers)(const struct access *a, const json_t *object))
+{
+    buf_auto struct buf bytes = BUF_INIT;
+    key_encode(&bytes, &prefix);
+    struct state_iter *iter = a->ops->iter_begin(a->snapshot, bytes.data, bytes.len, NULL, 0);
+    struct state_object state;
+    bool found = false;
+    while (!found && a->ops->iter_next(iter, &state)) {
+        json_auto_t *object =
+            object_may_mention(&state, a->what->name) ? object_parse(a->server, &state, NULL) : NULL;
+        found = object && refers(a, object);
+    }
+    a->ops->iter_end(iter);
+    return found;
+}
+
+/* ---- the rules ---- */
+
+static bool reads(const struct access *a)
+{
+    return (verb_is(a, "get") || verb_is(a, "list")) && !*a->what->subresource;
+}
+
+static bool creates(const struct access *a)
+{
+    return verb_is(a, "create") && !*a->what->subresource;
+}
+
+static bool as_kubelet(const struct access *a)
+{
+    return kubelet_is_in_scope(a->server, a->snapshot, kube_name(a->node), a->what, a->field_selector);
+}
+
+static bool reads_as_kubelet(const struct access *a)
+{
+    return reads(a) && as_kubelet(a);
+}
+
+static bool reads_for_ingress(const struct access *a)
+{
+    return reads(a) && node_is_allowed(a->node, AGENT_ALLOW_INGRESS);
+}
+
+static bool is_own_node(const struct access *a)
+{
+    return (reads(a) || verb_is(a, "patch") || verb_is(a, "update")) && as_kubelet(a);
+}
+
+/* An evicted pod is restored by such an update, when its replacement may have the name. Admission and
+ * request/verbs_unreachable.c check those. */
+static bool is_own_pod(const struct access *a)
+{
+    bool status = !strcmp(a->what->subresource, "status");
+    return (status && verb_is(a, "update")) || ((status || !*a->what->subresource) && as_kubelet(a));
+}
+
+static bool is_own_token(const struct access *a)
+{
+    return !strcmp(a->what->subresource, "token") && as_kubelet(a);
+}
+
+static bool is_own_event(const struct access *a)
+{
+    json_auto_t *event = read_requested(a);
+    if (event)
+        return !strcmp(json_str_or_empty(event, "source", "host"), kube_name(a->node));
+    return creates(a) || *a->what->name;
+}
+
+static bool is_needed_config(const struct access *a)
+{
+    static const char *const for_all[] = {"coredns-custom", "katena-update", NULL};
+    bool shared = schema_has_text(for_all, a->what->name) ||
+                  (reads_for_ingress(a) && !strcmp(a->what->name, "katena-ingress-claims"));
+    return reads(a) && ((shared && !strcmp(a->what->namespace, "kube-system")) || as_kubelet(a));
+}
+
+static bool ingress_refers(const struct access *a, const json_t *ingress)
+{
+    const json_t *entries = json_at(ingress, "spec", "tls");
+    for (size_t i = 0; i < json_array_size(entries); i++)
+        if (!strcmp(json_str_or_empty(json_array_get(entries, i), "secretName"), a->what->name))
+            return true;
+    return false;
+}
+
+/* The author of an Ingress may name a Secret that they cannot read, so it also has to be a certificate. */
+static bool is_ingress_certificate(const struct access *a)
+{
+    const struct resource_key ingresses = {"networking.k8s.io", "ingresses", a->what->namespace, ""};
+    if (!reads_for_ingress(a) || !*a->what->name || !*a->what->namespace ||
+        !some_refers(a, ingresses, ingress_refers))
+        return false;
+    json_auto_t *secret = read_requested(a);
+    return !secret || json_at(secret, "data", "tls.crt");
+}
+
+static bool is_needed_secret(const struct access *a)
+{
+    return reads_as_kubelet(a) || is_ingress_certificate(a);
+}
+
+static bool own_volume_refers(const struct access *a, const json_t *volume)
+{
+    return agent_owns_volume(volume, kube_name(a->node)) &&
+           !strcmp(json_str_or_empty(volume, "spec", "claimRef", "name"), a->what->name) &&
+           !strcmp(json_str_or_empty(volume, "spec", "claimRef", "namespace"), a->what->namespace);
+}
+
+/* The provisioner reads a claim before its pod is bound, and after that is gone. */
+static bool is_needed_claim(const struct access *a)
+{
+    if (!verb_is(a, "get") || !*a->what->name)
+        return as_kubelet(a);
+    json_auto_t *claim = read_requested(a);
+    return !claim || !strcmp(kube_annotation(claim, STORAGE_SELECTED_NODE) ?: "", kube_name(a->node)) ||
+           as_kubelet(a) ||
+           some_refers(a, (struct resource_key){"", "persistentvolumes", "", ""}, own_volume_refers);
+}
+
+static bool is_needed_volume(const struct access *a)
+{
+    json_auto_t *volume = read_requested(a);
+    if (*a->what->subresource)
+        return false;
+    if (!volume)
+        return creates(a) || *a->what->name;
+    return agent_owns_volume(volume, kube_name(a->node)) || reads_as_kubelet(a);
+}
+
+static bool is_own_attachment(const struct access *a)
+{
+    json_auto_t *attachment = read_requested(a);
+    return attachment ? as_kubelet(a) : verb_is(a, "get") && *a->what->name;
+}
+
+static const struct {
+    const char *group, *resource;
+    bool (*allows)(const struct access *a);
+} rules[] = {
+    {"", "configmaps", is_needed_config},
+    {"", "events", is_own_event},
+    {"", "namespaces", reads},
+    {"", "nodes", is_own_node},
+    {"", "persistentvolumeclaims", is_needed_claim},
+    {"", "persistentvolumes", is_needed_volume},
+    {"", "pods", is_own_pod},
+    {"", "secrets", is_needed_secret},
+    {"", "serviceaccounts", is_own_token},
+    {"", "serviceaccounts", reads_as_kubelet},
+    {"", "services", reads},
+    {"authentication.k8s.io", "selfsubjectreviews", creates},
+    {"authorization.k8s.io", "selfsubjectaccessreviews", creates},
+    {"coordination.k8s.io", "leases", as_kubelet},
+    {"discovery.k8s.io", "endpointslices", reads},
+    {"networking.k8s.io", "ingressclasses", reads_for_ingress},
+    {"networking.k8s.io", "ingresses", reads_for_ingress},
+    {"networking.k8s.io", "networkpolicies", reads},
+    {"networking.k8s.io", "servicecidrs", reads},
+    {"node.k8s.io", "runtimeclasses", reads},
+    {"resource.k8s.io", "resourceclaims", reads_as_kubelet},
+    {"resource.k8s.io", "resourceslices", as_kubelet},
+    {"storage.k8s.io", "csidrivers", reads},
+    {"storage.k8s.io", "csinodes", as_kubelet},
+    {"storage.k8s.io", "storageclasses", reads},
+    {"storage.k8s.io", "volumeattachments", is_own_attachment},
+};
+
+/* A watch would outlast the pod that needs its object. The agent's connection has its own, which are
+ * authorized for each event. */
+static bool is_in_scope(const struct access *a)
+{
+    if (verb_is(a, "watch") || verb_is(a, "deletecollection"))
+        return false;
+    for (size_t i = 0; i < sizeof(rules) / sizeof(*rules); i++)
+        if (!strcmp(rules[i].resource, a->what->resource) && !strcmp(rules[i].group, a->what->group) &&
+            rules[i].allows(a))
+            return true;
+    return false;
+}
+
+int agent_authorize(struct api_server *server, const struct api_user *user,
+                    const struct rbac_attributes *attributes, const char *field_selector, struct err *err)
+{
+    int rc = api_authorize_by_rbac(server, user, attributes, err);
+    if (rc)
+        return rc;
+    const struct state_store_ops *ops = ledger_store_ops(server->ledger);
+    struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(server->ledger));
+    json_auto_t *node = agent_find_in(server, snapshot, agent_name(user));
+    bool registered = node && !strcmp(kube_uid(node), agent_uid(user));
+    bool allowed =
+        registered && is_in_scope(&(struct access){server, ops, snapshot, node, attributes, field_selector});
+    ops->snapshot_end(snapshot);
+    if (!registered)
+        return agent_refuse_removed(user, err);
+    return allowed ? 0 : agent_refuse_unrelated(user, attributes, err);
+}

@@ -1,0 +1,32 @@
+/*
+ * Decides what an agent may write into the objects that concern it. Pure. Each check returns 0, or
+ * ERR_FORBIDDEN with a text that continues "the agent is not allowed to".
+ */
+#ifndef KATENA_ADMISSION_AGENT_WRITE_PLAN_H
+#define KATENA_ADMISSION_AGENT_WRITE_PLAN_H
+
+#include "base/err.h"
+
+#include <jansson.h>
+#include <stdbool.h>
+
+/* A change of its own Node, except for the addresses. */
+int agent_check_node(const json_t *node, const json_t *old, struct err *err);
+
+/* The addresses that its Node gains. nodes: all Nodes. ranges: the CIDRs of pods and Services, as strings. */
+int agent_check_addresses(const json_t *node, const json_t *old, const json_t *nodes, const json_t *ranges,
+                          struct err *err);
+
+/* A change of one of its pods; old NULL: a new mirror pod. */
+int agent_check_pod(const json_t *pod, const json_t *old, const json_t *node, struct err *err);
+
+/* Whether the built-in provisioner of a node has made a PersistentVolume. */
+bool agent_owns_volume(const json_t *volume, const char *node);
+/* claim is the one that the volume names, or NULL. */
+int agent_check_new_volume(const json_t *volume, const json_t *claim, const char *node, struct err *err);
+int agent_check_volume(const json_t *volume, const json_t *old, struct err *err);
+
+/* An annotation with AGENT_ANNOTATION_PREFIX that differs, borrowed; NULL: none. old may be NULL. */
+const char *agent_registration_change(const json_t *node, const json_t *old);
+
+#endif

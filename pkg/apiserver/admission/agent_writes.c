@@ -1,0 +1,114 @@
+/* The admission steps of agent_scope.h. They read what agent_write_plan.h needs to decide. */
+#include "admission/agent_scope.h"
+
+#include "admission/admission.h"
+#include "admission/agent_write_plan.h"
+#include "client/kube.h"
+#include "helpers/network.h"
+#include "object/registry.h"
+#include "object/storage.h"
+
+/* NULL: the writer is not an agent. */
+static const char *writer(const struct api_call *call)
+{
+    return agent_name(&call->request->user);
+}
+
+static int refuse(struct api_call *call, const json_t *object, const char *what)
+{
+    return call_forbidden(call, admission_name(object), "agent \"%s\" is not allowed to %s", writer(call),
+                          what);
+}
+
+/* The caller's; NULL: there is none. */
+static json_t *find(struct api_call *call, const char *resource, const char *namespace, const char *name)
+{
+    struct state_object state;
+    return !*name || call_find(call, registry_by_resource("", "v1", resource), namespace, name, &state)
+               ? NULL
+               : object_parse(call->server, &state, NULL);
+}
+
+int admission_agent_event(struct api_call *call, json_t *event)
+{
+    if (!writer(call) || !strcmp(json_str_or_empty(event, "source", "host"), writer(call)))
+        return 0;
+    return refuse(call, event, "record Events whose source.host is not its name");
+}
+
+static int check_addresses(struct api_call *call, const json_t *node)
+{
+    json_auto_t *nodes = NULL, *service_cidrs = NULL, *ranges = network_split(call->server->cluster_cidr);
+    struct err why;
+    int rc = call_find_all(call, call->kind, &nodes)
+                 ?: call_find_all(call, registry_by_resource("networking.k8s.io", "v1", "servicecidrs"),
+                                  &service_cidrs);
+    if (rc)
+        return rc;
+    for (size_t i = 0; i < json_array_size(service_cidrs); i++)
+        json_array_extend(ranges, json_at(json_array_get(service_cidrs, i), "spec", "cidrs"));
+    return agent_check_addresses(node, call->live, nodes, ranges, &why) ? refuse(call, node, why.message) : 0;
+}
+
+int admission_agent_node(struct api_call *call, json_t *node)
+{
+    struct err why;
+    if (!writer(call))
+        return 0;
+    if (agent_check_node(node, call->live, &why))
+        return refuse(call, node, why.message);
+    return kube_equal(json_at(node, "status", "addresses"), json_at(call->live, "status", "addresses"))
+               ? 0
+               : check_addresses(call, node);
+}
+
+int admission_agent_pod(struct api_call *call, json_t *pod)
+{
+    struct err why;
+    if (!writer(call))
+        return 0;
+    json_auto_t *node = find(call, "nodes", "", writer(call));
+    if (!node)
+        return agent_refuse_removed(&call->request->user, &call->err);
+    return agent_check_pod(pod, call->live, node, &why) ? refuse(call, pod, why.message) : 0;
+}
+
+int admission_agent_volume(struct api_call *call, json_t *volume)
+{
+    struct err why;
+    if (!writer(call))
+        return 0;
+    if (call->live && !agent_owns_volume(call->live, writer(call)))
+        return refuse(call, call->live, "write volumes of other nodes");
+    if (call->live)
+        return volume && agent_check_volume(volume, call->live, &why) ? refuse(call, volume, why.message) : 0;
+    const json_t *ref = json_at(volume, "spec", "claimRef");
+    json_auto_t *claim = find(call, "persistentvolumeclaims", json_str_or_empty(ref, "namespace"),
+                              json_str_or_empty(ref, "name"));
+    return agent_check_new_volume(volume, claim, writer(call), &why) ? refuse(call, volume, why.message) : 0;
+}
+
+int admission_agent_registration(struct api_call *call, json_t *node)
+{
+    const char *key = agent_registration_change(node, call->live);
+    if (!key || (call->request->in_process && !strcmp(call->request->user.name, AGENT_REGISTRAR)))
+        return 0;
+    return call_forbidden(
+        call, admission_name(node),
+        "metadata.annotations[%s]: only servers set this, when an agent joins or connects. To "
+        "remove an agent, run `katena node remove`",
+        key);
+}
+
+int admission_agent_snapshot(struct api_call *call, json_t *snapshot)
+{
+    json_auto_t *claim = find(call, "persistentvolumeclaims", call->request->namespace,
+                              json_str_or_empty(snapshot, "spec", "claim"));
+    json_auto_t *agent =
+        agent_find_in(call->server, call_snapshot(call), kube_annotation(claim, STORAGE_SELECTED_NODE) ?: "");
+    if (!agent)
+        return 0;
+    return call_forbidden(call, admission_name(snapshot),
+                          "spec.claim: its volume is on the agent %s, and only servers take snapshots",
+                          kube_name(agent));
+}
