@@ -13,6 +13,7 @@ static void probe(struct conn *established, uint64_t instance)
 {
     session_heartbeat(established, CONTROL_HEARTBEAT);
     established->probe = (struct probe){.instance = instance, .sent_us = established->last_stamp_us};
+    established->meter.probe_due = true;
 }
 
 void clone_note_stamp(struct conn *conn, const struct control_stamp *stamp)

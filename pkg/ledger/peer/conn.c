@@ -193,6 +193,18 @@ static void conn_frame(struct conn *conn, const struct frame *frame)
     }
 }
 
+static void conn_unwrap(struct conn *conn, struct frame frame)
+{
+    bool compressed = frame.channel == CHANNEL_COMPRESSED;
+    mem_auto void *plain = compressed ? decompress_frame(&frame, frame.bytes, frame.len) : NULL;
+    if (compressed && !plain) {
+        conn_fault(conn, "a compressed frame is malformed");
+        return;
+    }
+    meter_received(conn, frame.channel);
+    conn_frame(conn, &frame);
+}
+
 /* Two nodes that do not know each other both say so, and each is to hear the other. */
 static bool conn_listens(const struct conn *conn)
 {
@@ -213,7 +225,7 @@ static bool conn_next(struct conn *conn, const uint8_t **bytes, size_t *len)
         return false;
     }
     if (whole && conn->state != CONN_CLOSING)
-        conn_frame(conn, &frame);
+        conn_unwrap(conn, frame);
     else if (whole && frame.channel == PEER_CHANNEL_CONTROL)
         session_last_word(conn, frame.bytes, frame.len);
     return whole;
@@ -244,6 +256,8 @@ void conn_received(struct conn *conn, const uint8_t *bytes, size_t len)
 size_t conn_take(struct conn *conn, uint8_t *bytes, size_t size, bool *more)
 {
     uint64_t frames = 0;
+    if (conn->meter.on && size > METER_PIECE_MAX)
+        size = METER_PIECE_MAX;
     peers_lock(conn->peers);
     size_t n = outgoing_fill(&conn->out, bytes, size, &frames);
     *more = !outgoing_empty(&conn->out);
@@ -324,14 +338,16 @@ static int64_t conn_tick_up(struct conn *conn, int64_t now_us)
 int64_t conn_tick(struct conn *conn, int64_t now_us)
 {
     if (conn->state == CONN_UP)
-        return conn_tick_up(conn, now_us);
+        return conn->meter.on ? meter_tick(conn, silence_max(conn), now_us) : conn_tick_up(conn, now_us);
     if (conn->state == CONN_CLOSING) {
         if (now_us >= conn->deadline_us)
             net_kill(conn);
         return conn->deadline_us;
     }
     bool connecting = conn->dialed && !conn->reached;
-    int64_t due = connecting ? conn->created_us + CONNECT_US : conn->deadline_us;
+    bool metered = conn->route && conn->route->contact && conn->route->contact->metered;
+    int64_t due =
+        connecting ? conn->created_us + (metered ? METER_CONNECT_US : CONNECT_US) : conn->deadline_us;
     if (now_us < due)
         return due;
     if (connecting)

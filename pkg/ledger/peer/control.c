@@ -55,6 +55,9 @@ void control_encode(struct buf *out, const struct control *control)
         for (size_t i = 0; i < control->node_count; i++)
             put_node(out, &control->nodes[i]);
         break;
+    case CONTROL_METERED:
+    case CONTROL_UNMETERED:
+        break;
     }
 }
 
@@ -159,6 +162,9 @@ int control_decode(struct control *out, const void *bytes, size_t len, struct er
         break;
     case CONTROL_ADDRESSES:
         get_addresses(&in, out);
+        break;
+    case CONTROL_METERED:
+    case CONTROL_UNMETERED:
         break;
     default:
         return err_set(err, ERR_INVALID, "a control frame has the unknown type %d", (int)out->type);

@@ -33,6 +33,8 @@ enum control_type {
     CONTROL_HEARTBEAT = 5,
     CONTROL_ANSWER = 6, /* to a heartbeat, at once */
     CONTROL_ADDRESSES = 7,
+    CONTROL_METERED = 16,   /* the sender asks for a metered connection (meter.h) */
+    CONTROL_UNMETERED = 17, /* it no longer does */
 };
 
 enum control_refusal {

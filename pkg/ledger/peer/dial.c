@@ -10,6 +10,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #define NOT_ALLOWED_US 5000000 /* until a node that is not allowed is looked at again */
 #define REFUSED_US 1000000     /* at least, after a refusal */
@@ -47,12 +48,13 @@ static void route_note(struct peers *peers, struct route *route, const char *tex
     peers_unlock(peers);
 }
 
-static void route_pause(struct route *route, int64_t least_us)
+static void route_pause(const struct peers *peers, struct route *route, int64_t least_us)
 {
     int64_t now = clock_mono_us();
     int64_t pause = backoff_next(&route->backoff, now, random_32());
     if (route_is_bypassed(route) && now - route->contact->conn->up_us > BACKOFF_EARLY_US)
         least_us = RELAYED_US;
+    least_us = MAX(least_us, meter_dial_pause_us(peers, route, now));
     route->due_us = now + (pause > least_us ? pause : least_us);
     route->resolved.count = 0;
 }
@@ -62,21 +64,24 @@ void dial_ended(struct conn *conn, bool was_up)
     struct route *route = conn->route;
     struct peers *peers = conn->peers;
     int64_t now = clock_mono_us();
-    if (was_up)
+    if (was_up) {
         routes_hurry(peers, conn->contact, now);
+        meter_peer_lost(conn, now - conn->up_us > STEADY_US);
+    }
     if (route && route->conn == conn) {
         route->conn = NULL;
+        route->refused = conn->open && !was_up && conn->refusal != REFUSAL_DUPLICATE;
         bool more = route->resolved_next < route->resolved.count;
         if (was_up && now - conn->up_us > STEADY_US)
             backoff_reset(&route->backoff);
         if (was_up || conn->refusal == REFUSAL_DUPLICATE || route->self) {
-            route_pause(route, 0);
+            route_pause(peers, route, 0);
         } else {
             route_note(peers, route, conn->error);
             if (!conn->open && more)
                 route->due_us = now; /* the next of its addresses */
             else
-                route_pause(route, conn->open ? REFUSED_US : 0);
+                route_pause(peers, route, conn->open ? REFUSED_US : 0);
         }
     }
     conn->route = NULL;
@@ -103,7 +108,9 @@ void dial_hurry(struct peers *peers)
     peers->hurry_us = now;
     for (struct route *route = peers->routes; route; route = route->next) {
         struct conn *conn = route->conn;
-        if (conn && conn->state == CONN_OPENING && !conn->reached && now - conn->created_us > HURRY_SYN_US)
+        bool metered = route->contact && route->contact->metered; /* its first packet may take seconds */
+        if (conn && !metered && conn->state == CONN_OPENING && !conn->reached &&
+            now - conn->created_us > HURRY_SYN_US)
             conn_close(conn, "no response");
         if (!route->conn && route->due_us > now)
             route->due_us = now;
@@ -179,7 +186,7 @@ static int64_t route_try(struct peers *peers, struct route *route, int64_t now_u
     char text[CONTROL_REASON_MAX];
     snprintf(text, sizeof(text), "its name cannot be resolved: %.120s", route->resolved.error);
     route_note(peers, route, text);
-    route_pause(route, 0);
+    route_pause(peers, route, 0);
     return route->due_us;
 }
 

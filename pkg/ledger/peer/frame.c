@@ -22,11 +22,15 @@ static size_t frame_limit(const struct frame_reader *reader)
 {
     if (reader->channel == PEER_CHANNEL_CONTROL)
         return reader->known ? FRAME_CONTROL_MAX : FRAME_UNKNOWN_PEER_MAX;
+    if (reader->channel == CHANNEL_COMPRESSED)
+        return PEER_FRAME_MAX;
     return reader->channel >= CHANNEL_RELAY ? FRAME_CONTROL_MAX : PEER_FRAME_MAX;
 }
 
 static bool channel_allowed(const struct frame_reader *reader, uint8_t channel)
 {
+    if (channel == CHANNEL_COMPRESSED)
+        return reader->known && reader->compressed;
     int last = reader->tunnels ? CHANNEL_PACKETS : PEER_CHANNEL_SYNC;
     return channel == PEER_CHANNEL_CONTROL ||
            (reader->known && (channel <= last || channel == PEER_CHANNEL_NOTES));

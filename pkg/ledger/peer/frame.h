@@ -25,6 +25,8 @@
 /* With frames as small as channel 0. */
 enum tunnel_channel { CHANNEL_RELAY = 3, CHANNEL_STREAMS = 4, CHANNEL_PACKETS = 5 };
 
+#define CHANNEL_COMPRESSED 15 /* wraps a frame of another channel: compress.h */
+
 /* Writes a header; returns its length. len is below 2^28. */
 size_t frame_header(uint8_t out[FRAME_HEADER_MAX], uint8_t channel, size_t len);
 
@@ -43,8 +45,9 @@ enum frame_fault {
 
 /* Zeroed: at the start of a stream, of a peer that has not proved who it is. */
 struct frame_reader {
-    bool known;   /* all channels and sizes are allowed */
-    bool tunnels; /* those of the tunnel are among them */
+    bool known;      /* all channels and sizes are allowed */
+    bool tunnels;    /* those of the tunnel are among them */
+    bool compressed; /* so is CHANNEL_COMPRESSED */
     uint8_t header[FRAME_HEADER_MAX];
     size_t header_len;
     bool in_payload;

@@ -60,6 +60,7 @@ static void on_wake(struct peers *peers)
 {
     atomic_store(&peers->woken, false);
     peers_run_commands(peers);
+    meter_apply_marks(peers);
     for (struct conn *conn = peers->conns, *next; conn; conn = next) {
         next = conn->next;
         peers_lock(peers);

@@ -238,17 +238,19 @@ static bool send_frame(struct peers *peers, const uint8_t *key, enum peer_channe
     if (!anyone)
         return false;
     struct parcel *parcel = parcel_make((uint8_t)channel, bytes, len);
+    struct parcel *compressed = meter_compress(peers, key, &(struct frame){(uint8_t)channel, bytes, len});
     peers_lock(peers);
     for (struct contact *contact = peers->contacts; contact; contact = contact->next) {
         if (!wanted(contact, key) || (brief && net_backlog_us(contact->conn) > BRIEF_US))
             continue;
-        if (push_to(peers, contact->conn, parcel, in_loop))
+        if (push_to(peers, contact->conn, meter_sending(contact->conn, parcel, compressed), in_loop))
             sent = true;
         else
             full = true;
     }
     peers_unlock(peers);
     parcel_release(parcel);
+    parcel_release(compressed);
     if (full || (sent && !in_loop))
         peers_wake(peers);
     return sent;
@@ -322,6 +324,7 @@ static void peers_free(struct peers *peers)
         free(command);
     }
     address_book_free(peers);
+    buf_free(&peers->meter.keys);
     pthread_mutex_destroy(&peers->lock);
     pthread_mutex_destroy(&peers->listener_lock);
     sodium_memzero(peers->secret_key, sizeof(peers->secret_key));

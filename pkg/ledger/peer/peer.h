@@ -66,6 +66,8 @@ struct peers_callbacks {
     /* With each heartbeat of a peer that is far away or slow, its usual round trip; once 0 when it is no
      * longer. May be NULL. */
     void (*distance)(void *arg, const uint8_t key[PEER_KEY_SIZE], int64_t round_trip_us);
+    /* The connection of a peer that is up has become metered (meter.h), or ceased to be. May be NULL. */
+    void (*metered)(void *arg, const uint8_t key[PEER_KEY_SIZE], bool metered);
 };
 
 struct peers_options {
@@ -137,6 +139,8 @@ struct peer_info {
     char address[PEER_ADDRESS_MAX];
     bool connected;
     enum peer_way way;
+    bool metered;            /* the link is marked so */
+    bool cannot_meter;       /* it is connected, and its release ignores that mark */
     bool says_program;       /* see peers_say_program */
     int64_t since_us;        /* wall clock: of the connection, or of its end */
     int64_t clock_offset_us; /* of its clock against ours */

@@ -6,6 +6,7 @@
  *   conn.c                     the lifecycle of one connection: receiving, sending, timeouts, closing
  *   session.c                  control frames: the handshake, heartbeats and addresses
  *   clone.c                    two processes with one key
+ *   meter.c                    metered connections
  *   dial.c                     which address to try when
  *   search.c                   multicast discovery of missing nodes
  *   relay.c, relay_conn.c      connections that a third node relays
@@ -26,6 +27,7 @@
 #include "peer/control.h"
 #include "peer/estimate.h"
 #include "peer/frame.h"
+#include "peer/meter_internal.h"
 #include "peer/outgoing.h"
 #include "peer/pause.h"
 #include "peer/peer.h"
@@ -85,6 +87,8 @@ struct contact {
     uint64_t bytes_in, bytes_out, frames_in, frames_out;
     uint64_t connected; /* how often */
     int64_t clock_warned_us;
+    bool metered;         /* the link is marked so, by either end */
+    uint64_t bytes_saved; /* by compressing what was sent */
     enum peer_way way;
     int64_t heard_us;      /* the time in its latest beacon */
     int64_t relay_due_us;  /* monotonic: of an attempt by way of a hub; 0: there is none to make */
@@ -104,6 +108,7 @@ struct route {
 
     int64_t due_us; /* monotonic: of the next attempt */
     struct backoff backoff;
+    bool refused; /* the last attempt failed after TLS */
     struct resolution *resolution;
     struct resolved resolved;
     size_t resolved_next;
@@ -166,6 +171,7 @@ struct conn {
     struct buf hello_ours, hello_theirs;
     struct estimate estimate;
     struct probe probe;
+    struct conn_meter meter;
     bool far; /* as it was told last */
     struct frame_reader reader;
     struct outgoing out;          /* by the lock */
@@ -217,6 +223,7 @@ struct peers {
     SSL_CTX *client_tls;
     lws_sorted_usec_list_t timer;
     struct pause pause;
+    struct peers_meter meter;
     bool hurried;   /* the loop's: something became due */
     bool unflushed; /* the loop's: something was queued in a callback */
     struct resolver *resolver;

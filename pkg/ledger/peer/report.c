@@ -19,6 +19,8 @@ static void info_of_contact(const struct contact *contact, struct peer_info *inf
         .frames_in = contact->frames_in,
         .frames_out = contact->frames_out,
         .faults = contact->score.faults,
+        .metered = contact->metered,
+        .cannot_meter = contact->metered && contact->conn && !contact->conn->reader.compressed,
     };
     memcpy(info->key, contact->key, PEER_KEY_SIZE);
     memcpy(info->name, contact->name, sizeof(info->name));
@@ -158,6 +160,16 @@ static double value_refused(const struct contact *contact)
     return score_refused(&contact->score, clock_mono_us());
 }
 
+static double value_metered(const struct contact *contact)
+{
+    return contact->conn && contact->conn->meter.on;
+}
+
+static double value_saved(const struct contact *contact)
+{
+    return (double)contact->bytes_saved;
+}
+
 static const struct metric per_peer[] = {
     {"up", "gauge", "Whether the peer is connected.", value_up},
     {"received_bytes", "counter", "Bytes of frames received from the peer.", value_received},
@@ -169,6 +181,8 @@ static const struct metric per_peer[] = {
     {"connections", "counter", "Number of connections established with the peer.", value_connections},
     {"faults", "counter", "Protocol violations by the peer.", value_faults},
     {"refused", "gauge", "Whether the peer is banned for protocol violations.", value_refused},
+    {"metered", "gauge", "Whether the connection to the peer is metered.", value_metered},
+    {"saved_bytes", "counter", "Bytes that compression saved in frames for the peer.", value_saved},
 };
 
 static void metric_head(struct buf *out, const char *name, const char *type, const char *help)

@@ -104,6 +104,7 @@ int64_t search_tick(struct peers *peers, int64_t now_us)
     if (now_us >= search->due_us) {
         call(search);
         search->due_us = now_us + (now_us - search->since_us < BACKOFF_EARLY_US ? EARLY_US : LATE_US);
+        search->due_us += meter_beacon_pause_us(peers, now_us - search->since_us);
     }
     return search->due_us;
 }

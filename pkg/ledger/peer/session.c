@@ -55,6 +55,7 @@ void session_open(struct conn *conn)
     rand_bytes(hello.nonce, sizeof(hello.nonce));
     if (peers->node_address)
         memcpy(hello.nonce, tunnel_mark, sizeof(tunnel_mark));
+    meter_offer(&hello);
     control_encode(&conn->hello_ours, &hello);
     conn->state = CONN_GREETING;
     conn_send(conn, &hello);
@@ -295,6 +296,7 @@ static void session_admit(struct conn *conn, const struct control_node *self)
         return;
     routes_replace(peers, contact, self, ROUTE_CLAIMED);
     conn->state = CONN_WAITING;
+    meter_announce(conn);
     if (!session_decides(conn))
         session_ready(conn);
 }
@@ -349,6 +351,7 @@ static void on_hello(struct conn *conn, const struct control *hello, const uint8
     memcpy(conn->key, hello->self.key, PEER_KEY_SIZE);
     conn->instance = hello->instance;
     conn->reader.tunnels = peers->node_address && !memcmp(hello->nonce, tunnel_mark, sizeof(tunnel_mark));
+    conn->reader.compressed = meter_is_offered(hello);
     estimate_add(&conn->estimate, &hello->stamp, clock_wall_us(), clock_mono_us());
     session_prove(conn);
 }
@@ -450,6 +453,9 @@ static bool session_expects(const struct conn *conn, enum control_type type)
     case CONTROL_ANSWER:
     case CONTROL_ADDRESSES:
         return conn->state == CONN_UP;
+    case CONTROL_METERED:
+    case CONTROL_UNMETERED:
+        return conn->reader.compressed && (conn->state == CONN_WAITING || conn->state == CONN_UP);
     }
     return false;
 }
@@ -485,6 +491,10 @@ void session_control(struct conn *conn, const uint8_t *bytes, size_t len)
             break;
         case CONTROL_ADDRESSES:
             on_addresses(conn, &control);
+            break;
+        case CONTROL_METERED:
+        case CONTROL_UNMETERED:
+            meter_requested(conn, control.type == CONTROL_METERED);
             break;
         }
     }
