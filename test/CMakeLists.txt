@@ -117,7 +117,7 @@ foreach(first 41 281 521 761) # a thousand together, side by side
   add_test(NAME clustersim_from_${first} COMMAND clustersim --seed ${first} --seeds 240)
   set_tests_properties(clustersim_from_${first} PROPERTIES LABELS "sim;long" TIMEOUT ${long_timeout})
 endforeach()
-foreach(manner far starved lost back)
+foreach(manner far starved lost back committee)
   add_test(NAME clustersim_${manner} COMMAND clustersim --${manner} --seeds 6)
   set_tests_properties(clustersim_${manner} PROPERTIES LABELS sim TIMEOUT 600)
   add_test(NAME clustersim_${manner}_more COMMAND clustersim --${manner} --seed 7 --seeds 54)

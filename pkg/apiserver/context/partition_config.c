@@ -43,7 +43,7 @@ static void read_member(struct partition_config *config, const struct state_obje
     if (!registry_parse(&v, object->key.name, object->content, object->content_len, NULL))
         json_object_set_new(
             config->members, v.name,
-            json_pack("{s:I, s:b}", "level", (json_int_t)v.program.level, "voting", registry_acts(v.phase)));
+            json_pack("{s:I, s:b}", "level", (json_int_t)v.program.level, "voting", registry_votes(&v)));
 }
 
 static void read_object(void *arg, const struct state_object *object)

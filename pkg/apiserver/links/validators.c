@@ -39,7 +39,7 @@ static void note(void *arg, const struct state_object *object)
     if (!registry_is_key(&object->key))
         reading->count += !strncmp(object->key.name, reading->links->chain.text, 16);
     else if (!registry_parse(&validator, object->key.name, object->content, object->content_len, NULL) &&
-             registry_acts(validator.phase))
+             registry_votes(&validator))
         json_object_set_new(reading->keys, link_hex(validator.key).text, json_true());
 }
 

@@ -7,7 +7,7 @@
 
 #include "renewal/table.h"
 
-#define RENEWAL_MEMBERS_MAX 256
+#define RENEWAL_MEMBERS_MAX 1024
 
 /* The members at the table's head, in an order that all have. */
 struct renewal_members {

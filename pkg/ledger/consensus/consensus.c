@@ -137,6 +137,7 @@ void consensus_free(struct consensus *c)
     pending_free(c->pending);
     rbac_policy_release(c->policy);
     free(c->registry);
+    free(c->places);
     out_free(c);
     explicit_bzero(c->secret_key, sizeof(c->secret_key));
     free(c);
@@ -153,6 +154,7 @@ static void step_peer(struct consensus *c, const struct consensus_event *event)
     c->nodes[node].up = up;
     c->nodes[node].distance_us = 0;
     c->peers_up += up ? 1 : -1;
+    seating_note_peer(c, node);
     if (up)
         sync_peer_up(c, node);
     else
@@ -291,6 +293,7 @@ static int64_t wake_at(struct consensus *c)
     if (c->alone && !c->peers_up)
         return wake;
     wake = earlier(wake, sync_wake(c));
+    wake = earlier(wake, seating_wake(c));
     if (chain_is_active(c))
         wake = earlier(wake, wake_of_rounds(c));
     uint64_t slot = roles_slot(&c->settings.roles, c->now_us);
@@ -324,6 +327,7 @@ int consensus_step(struct consensus *c, const struct consensus_event *event, str
         sync_tick(c);
         change_certify(c);
         liar_expel(c);
+        seating_act(c);
         seed_ask(c);
         producer_update(c);
         forward_pending(c);
@@ -395,31 +399,46 @@ bool consensus_has_heard(const struct consensus *c)
     return heard;
 }
 
+static struct consensus_validator describe(const struct consensus *c, uint32_t place, const char *name,
+                                           bool full)
+{
+    const struct node *n = &c->nodes[place];
+    struct consensus_validator v = {
+        .name = name,
+        .acting = node_votes(c, place),
+        .standby = full && !node_votes(c, place),
+        .live = node_is_live(c, place),
+        .producer = place == c->producer,
+        .equivocated = n->equivocated,
+        .head_height = place == c->self ? c->head.height : n->have_height,
+    };
+    memcpy(v.key, n->key, TX_KEY_SIZE);
+    return v;
+}
+
 size_t consensus_validators(const struct consensus *c, struct consensus_validator *out, size_t max)
 {
     const struct member_set *set = c->sets[c->head_set];
-    for (size_t i = 0; i < set->count && i < max; i++) {
-        uint32_t place = set->members[i].place;
-        const struct node *n = &c->nodes[place];
-        out[i] = (struct consensus_validator){
-            .name = set->members[i].name,
-            .acting = registry_acts(set->members[i].phase),
-            .live = node_is_live(c, place),
-            .producer = place == c->producer,
-            .equivocated = n->equivocated,
-            .head_height = place == c->self ? c->head.height : n->have_height,
-        };
-        memcpy(out[i].key, n->key, TX_KEY_SIZE);
+    size_t count = set->count;
+    for (size_t i = 0; i < set->count && i < max; i++)
+        out[i] =
+            describe(c, set->members[i].place, set->members[i].name, registry_acts(set->members[i].phase));
+    for (size_t i = 0; set->standby && i < c->registry_count; i++) {
+        const struct registry_validator *v = &c->registry[i];
+        if (v->phase != REGISTRY_ACTING || v->seat != SEAT_STANDBY || c->places[i] == NO_NODE)
+            continue;
+        if (count < max)
+            out[count] = describe(c, c->places[i], v->name, true);
+        count++;
     }
-    return set->count;
+    return count;
 }
 
 uint64_t consensus_common_height(const struct consensus *c, const uint8_t key[TX_KEY_SIZE])
 {
-    for (uint32_t i = 0; i < c->node_count; i++)
-        if (!memcmp(c->nodes[i].key, key, TX_KEY_SIZE))
-            return c->nodes[i].common_height < c->head.height ? c->nodes[i].common_height : c->head.height;
-    return 0;
+    uint32_t node = node_find(c, key);
+    uint64_t height = node == NO_NODE ? 0 : c->nodes[node].common_height;
+    return height < c->head.height ? height : c->head.height;
 }
 
 struct rbac_policy *consensus_policy(struct consensus *c)

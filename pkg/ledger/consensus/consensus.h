@@ -214,6 +214,7 @@ struct consensus_validator {
     uint8_t key[TX_KEY_SIZE];
     const char *name;
     bool acting;          /* its vote counts for finality */
+    bool standby;         /* it is a full member outside the committee */
     bool live;            /* connected, or this node itself */
     bool producer;        /* of the slot at hand, as far as this node can see */
     bool equivocated;     /* it was proved to contradict itself */

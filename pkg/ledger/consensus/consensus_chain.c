@@ -214,7 +214,8 @@ static const char *fault_of(const struct consensus *c, const struct block_header
     uint32_t producer = node_find(c, header->producer);
     if (header->height != parent->height + 1 || header->time_us <= parent->time_us)
         return "a block that does not follow its parent";
-    if (producer == NO_NODE || !set_has(c, parent->tag, producer))
+    /* A set does not list its standby validators, so their blocks are checked only when they are applied. */
+    if (producer == NO_NODE || !(c->sets[parent->tag]->standby || set_find(c, parent->tag, producer)))
         return "a block whose producer is not a validator";
     return NULL;
 }

@@ -45,14 +45,9 @@ static void certificate_make(struct consensus *c)
     c->certified_time_us = fork_node_block(node)->time_us;
 }
 
-/* One that is lost goes before one that joins. */
 const struct registry_validator *pending_change(const struct consensus *c)
 {
-    const struct registry_validator *change = NULL;
-    for (size_t i = 0; i < c->registry_count; i++)
-        if (c->registry[i].phase != REGISTRY_ACTING && (!change || c->registry[i].phase == REGISTRY_LOST))
-            change = &c->registry[i];
-    return change;
+    return c->change;
 }
 
 bool change_waits(const struct consensus *c)
@@ -100,8 +95,10 @@ static struct tx *change_tx(const struct consensus *c, const struct registry_val
 {
     struct registry_validator after = *before;
     after.phase = REGISTRY_ACTING;
+    if (before->phase == REGISTRY_ACTING)
+        after.seat = before->seat == SEAT_PROMOTING ? SEAT_VOTER : SEAT_STANDBY;
     struct tx *tx =
-        before->phase == REGISTRY_JOINING ? registry_put_tx(&after, before) : registry_delete_tx(before);
+        before->phase < REGISTRY_LEAVING ? registry_put_tx(&after, before) : registry_delete_tx(before);
     registry_add_certificate(tx, c->certificate.data, c->certificate.len);
     return tx;
 }
@@ -114,6 +111,8 @@ static bool has_come(const struct consensus *c, const struct registry_validator 
     if (place == NO_NODE || place == c->self)
         return place == c->self;
     const struct node *node = &c->nodes[place];
+    if (joining->seat == SEAT_STANDBY) /* no quorum will depend on it */
+        return node->up;
     return node->up && node->have_height > 0 && node->have_height + READY_BLOCKS >= c->head.height;
 }
 

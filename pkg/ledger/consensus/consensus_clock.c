@@ -16,6 +16,7 @@ static void node_forget_times(struct consensus *c, uint32_t i)
     struct node *n = &c->nodes[i];
     n->silent_until_us = n->asked_until_us = n->avoid_until_us = n->lacks_until_us = n->lags_since_us = 0;
     n->unknown_since_us = c->now_us;
+    seating_note_peer(c, i);
     if (n->attestation.round <= round_at(c, c->now_us) + rounds_of_skew(c))
         return;
     n->attestation.kind = 0;

@@ -241,9 +241,10 @@ static void block_landed(struct consensus *c, struct flight *f)
     rbac_policy_release(c->policy);
     c->policy = policy;
     if (block_changes_registry(block))
-        order_reload(c);
+        order_reload(c, block);
     else
         c->used_us = c->head.time_us;
+    seating_note_block(c, block);
     /* Nobody else is left to vote for a block by which this node became the only validator. */
     tree_follow(c, f->persist.final || c->alone);
     if (c->peers_up)

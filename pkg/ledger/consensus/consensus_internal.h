@@ -12,6 +12,7 @@
  *   consensus_votes.c       attestations, checkpoint votes, finalization, certificates
  *   consensus_pace.c        when this node votes, and in which round; the quorum RTT
  *   consensus_changes.c     certificates, validator set changes
+ *   consensus_committee.c   ballots for the next change of the committee
  *   consensus_shares.c      aggregate certificates for many validators
  *   consensus_seed.c        the seeds of epochs
  *   consensus_record.c      the voting state that must survive a restart
@@ -34,10 +35,11 @@
 #include "consensus/membership.h"
 #include "factory/factory.h"
 #include "pending/pending.h"
+#include "validator/committee.h"
 #include "validator/registry.h"
 #include "validator/validator.h"
 
-#define NODES_MAX 1024 /* known in the life of this process */
+#define NODES_MAX 2048 /* known in the life of this process */
 #define NO_NODE UINT32_MAX
 #define SETS_MAX 65536               /* of validators, in the tree */
 #define BODIES_BYTES_MAX (64u << 20) /* of blocks that are not on the current chain */
@@ -74,19 +76,33 @@
 struct member {
     uint32_t place;
     enum registry_phase phase;
+    enum registry_seat seat;
     char name[REGISTRY_NAME_MAX];
 };
 
+/* Validators that are Acting and Standby are only counted, so that the size of a set, and of the vote record,
+ * depends on the committee and not on the cluster. */
 struct member_set {
     struct membership acting;
+    uint32_t standby;
     size_t count;
     struct member members[];
 };
 
 /* ---- who is known ---- */
 
+/* What the draw of the committee needs to know of a node. */
+struct traits {
+    int64_t since_us; /* when it last became reachable or unreachable */
+    uint64_t node_rv; /* of the Node that zone and metered are from; 0: there is none */
+    uint64_t zone;
+    bool metered, stuck;
+};
+
 struct node {
     uint8_t key[TX_KEY_SIZE];
+    bool registered, standby; /* at the head; the second: with the seat Standby */
+    struct traits traits;
     bool up;
     bool equivocated;
     struct vote cast[2];  /* its last attestation and checkpoint vote, as it sent them on this connection */
@@ -182,6 +198,13 @@ struct spare {
     int64_t lead_us;   /* of the steady clock; 0: the wall clock will do */
 };
 
+struct seating {
+    struct committee settings; /* at the head */
+    bool in_use;               /* committee_is_in_use */
+    int64_t due_us;            /* when to plan; 0: not before something changes */
+    uint8_t tx_id[TX_ID_SIZE]; /* of this node's newest ballot or change of a seat */
+};
+
 struct consensus {
     struct consensus_settings settings;
     struct validator_chain chain;
@@ -199,6 +222,9 @@ struct consensus {
     struct rbac_policy *policy;
     struct registry_validator *registry;
     size_t registry_count;
+    uint32_t *places;                        /* of the registry's validators */
+    const struct registry_validator *change; /* see pending_change */
+    struct seating seating;
     struct registry_seed seed;
     bool has_seed; /* as an object */
     uint32_t head_set;
@@ -206,6 +232,7 @@ struct consensus {
 
     struct node *nodes;
     uint32_t node_count, self, peers_up;
+    uint16_t nodes_by_key[2 * NODES_MAX]; /* a hash table of places plus one; 0: free */
     struct member_set **sets;
     uint32_t set_count;
 
@@ -406,7 +433,7 @@ int produce(struct consensus *c, struct err *err);
 /* When a block may be made; INT64_MAX: not before something happens. */
 int64_t produce_at(struct consensus *c);
 /* After a block that changes the registry: reads that; the order of the block's slot stays. */
-void order_reload(struct consensus *c);
+void order_reload(struct consensus *c, const struct block *block);
 uint32_t producer_of(struct consensus *c, uint64_t slot);
 void producer_update(struct consensus *c);
 void receive_take(struct consensus *c, uint32_t from, const struct message *message);
@@ -487,6 +514,15 @@ void liar_expel(struct consensus *c);
 /* Signs a transaction of this node's own, and lets it wait for a block. Takes it. tx_id may be NULL. */
 void own_submit(struct consensus *c, struct tx *tx, uint8_t tx_id[TX_ID_SIZE]);
 
+/* ---- consensus_committee.c ---- */
+
+/* After the registry was read; after a block has become the head; after a node has come or gone. */
+void seating_reload(struct consensus *c, struct state_snapshot *snapshot);
+void seating_note_block(struct consensus *c, const struct block *block);
+void seating_note_peer(struct consensus *c, uint32_t node);
+void seating_act(struct consensus *c);
+int64_t seating_wake(const struct consensus *c);
+
 /* ---- consensus_shares.c ---- */
 
 /* Sends this node's share in a certificate, beside its vote, where one is needed. */
@@ -549,13 +585,18 @@ uint32_t node_find(const struct consensus *c, const uint8_t key[TX_KEY_SIZE]);
 uint32_t node_ensure(struct consensus *c, const uint8_t key[TX_KEY_SIZE]);
 /* Reads the registry and the seed at the head. */
 void registry_reload(struct consensus *c);
+void seed_reload(struct consensus *c);
+/* Whether it changes a validator or the committee's settings; and whether those, the seed or a ballot. */
+bool block_changes_members(const struct block *block);
 bool block_changes_registry(const struct block *block);
 /* The set after a block from the one before it. */
 uint32_t set_after(struct consensus *c, uint32_t before, const struct block *block);
-uint32_t set_add(struct consensus *c, const struct member *members, size_t count);
+uint32_t set_add(struct consensus *c, const struct member *members, size_t count, uint32_t standby);
 /* The one validator of a set; NO_NODE: there are several. */
 uint32_t set_sole(const struct consensus *c, uint32_t set);
-bool set_has(const struct consensus *c, uint32_t set, uint32_t node);
+/* NULL: it is no member, or one that is only counted. */
+const struct member *set_find(const struct consensus *c, uint32_t set, uint32_t node);
+bool node_votes(const struct consensus *c, uint32_t node); /* at the head */
 /* Registered at the head and connected, or this node. */
 bool node_is_live(const struct consensus *c, uint32_t node);
 /* Live, not far behind, and not silent when it was its turn: it can make blocks. */

@@ -21,11 +21,6 @@ static uint64_t later(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
-static bool acts(const struct consensus *c, uint32_t node)
-{
-    return membership_has(&c->sets[c->head_set]->acting, node);
-}
-
 uint32_t consensus_quorum(const struct consensus *c)
 {
     return finality_quorum(c->sets[c->head_set]->acting.count, c->chain.byzantine);
@@ -50,11 +45,12 @@ int64_t pace_distance_us(const struct consensus *c)
     uint64_t distances[REGISTRY_MAX];
     uint32_t count = 0;
     bool far = false;
-    for (uint32_t i = 0; i < c->node_count; i++) {
-        if (!acts(c, i) || !node_is_live(c, i))
+    const struct member_set *set = c->sets[c->head_set];
+    for (const struct member *m = set->members; m < set->members + set->count; m++) {
+        if (!node_votes(c, m->place) || !node_is_live(c, m->place))
             continue;
-        distances[count++] = (uint64_t)c->nodes[i].distance_us;
-        far |= c->nodes[i].distance_us > 0;
+        distances[count++] = (uint64_t)c->nodes[m->place].distance_us;
+        far |= c->nodes[m->place].distance_us > 0;
     }
     return far ? (int64_t)least_of_quorum(c, distances, count) : 0;
 }
@@ -69,8 +65,9 @@ uint64_t pace_beat(const struct consensus *c)
 static bool quorum_is_live(const struct consensus *c)
 {
     uint32_t live = 0;
-    for (uint32_t i = 0; i < c->node_count; i++)
-        live += acts(c, i) && node_is_live(c, i);
+    const struct member_set *set = c->sets[c->head_set];
+    for (const struct member *m = set->members; m < set->members + set->count; m++)
+        live += node_votes(c, m->place) && node_is_live(c, m->place);
     return live >= consensus_quorum(c);
 }
 
@@ -98,10 +95,11 @@ static struct standing standing_of(const struct consensus *c, uint64_t round)
 {
     struct standing s = {0};
     uint64_t rounds[REGISTRY_MAX];
-    for (uint32_t i = 0; i < c->node_count; i++) {
-        const struct node *n = &c->nodes[i];
+    const struct member_set *set = c->sets[c->head_set];
+    for (const struct member *m = set->members; m < set->members + set->count; m++) {
+        const struct node *n = &c->nodes[m->place];
         bool liar = c->chain.byzantine && n->equivocated;
-        if (!acts(c, i))
+        if (!node_votes(c, m->place))
             continue;
         if (liar || n->voted_round >= round)
             rounds[s.passed++] = liar ? round : n->voted_round;

@@ -8,6 +8,7 @@
 
 #define AHEAD_US (9 * 1000 * 1000) /* of the clock, at most */
 #define SPARING_US (100 * 1000)    /* between two blocks while somebody catches up; well below a turn */
+#define STANDBY_TURNS_MAX 16       /* or the last of 1,000 would wait minutes for a silent producer */
 
 /* ---- turns ---- */
 
@@ -16,7 +17,7 @@ static uint64_t slot_now(const struct consensus *c)
     return roles_slot(&c->settings.roles, c->now_us);
 }
 
-/* Those who make blocks, shuffled for the slot. Who is still joining may be far behind, and comes last: for a
+/* Those who make blocks, shuffled for the slot. Those who do not vote come last: for a
  * part of the network in which there is nobody else. */
 static void order_make(struct consensus *c, uint64_t slot)
 {
@@ -24,45 +25,42 @@ static void order_make(struct consensus *c, uint64_t slot)
         return;
     uint32_t places[REGISTRY_MAX], order[REGISTRY_MAX], n = 0;
     for (size_t i = 0; i < c->registry_count; i++)
-        if (registry_acts(c->registry[i].phase))
-            places[n++] = node_find(c, c->registry[i].key);
+        if (node_votes(c, c->places[i]))
+            places[n++] = c->places[i];
     if (c->registry_count == 0)
         places[n++] = node_find(c, c->genesis.producer);
     roles_order(order, n, c->seed.seed, slot);
     for (uint32_t i = 0; i < n; i++)
         c->order[i] = places[order[i]];
     for (size_t i = 0; i < c->registry_count; i++)
-        if (!registry_acts(c->registry[i].phase))
-            c->order[n++] = node_find(c, c->registry[i].key);
+        if (!node_votes(c, c->places[i]))
+            c->order[n++] = c->places[i];
     c->order_count = n;
     c->order_slot = slot;
     c->order_valid = true;
 }
 
-static bool is_ordered(const struct consensus *c, uint32_t node)
-{
-    for (uint32_t i = 0; i < c->order_count; i++)
-        if (c->order[i] == node)
-            return true;
-    return false;
-}
-
 /* Turned about in the middle of a slot, the order could put somebody first who has yielded the slot to
  * another, and each would take the other for the producer. Who is new comes last until the next slot. */
-void order_reload(struct consensus *c)
+void order_reload(struct consensus *c, const struct block *block)
 {
-    uint32_t kept = 0;
     order_make(c, roles_slot(&c->settings.roles, c->head.time_us));
-    registry_reload(c);
-    for (uint32_t i = 0; i < c->order_count; i++)
-        if (c->order[i] != NO_NODE && node_is_registered(c, c->order[i]))
-            c->order[kept++] = c->order[i];
-    c->order_count = kept;
-    for (size_t i = 0; i < c->registry_count; i++) {
-        uint32_t node = node_find(c, c->registry[i].key);
-        if (!is_ordered(c, node))
-            c->order[c->order_count++] = node;
+    if (!block_changes_members(block)) {
+        seed_reload(c);
+        return;
     }
+    registry_reload(c);
+    bool ordered[NODES_MAX] = {0};
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < c->order_count; i++)
+        if (node_is_registered(c, c->order[i])) {
+            ordered[c->order[i]] = true;
+            c->order[kept++] = c->order[i];
+        }
+    c->order_count = kept;
+    for (size_t i = 0; i < c->registry_count; i++)
+        if (c->places[i] != NO_NODE && !ordered[c->places[i]])
+            c->order[c->order_count++] = c->places[i];
     c->order_valid = c->order_count > 0;
 }
 
@@ -92,6 +90,8 @@ static uint32_t turn_of_self(struct consensus *c, uint64_t slot)
         if (c->order[i] == c->self)
             return before || producer_of(c, slot) == c->self ? before : 1;
         before += c->order[i] != NO_NODE && node_is_ready(c, c->order[i]);
+        if (before == STANDBY_TURNS_MAX && c->nodes[c->self].standby)
+            return before;
     }
     return NO_NODE;
 }

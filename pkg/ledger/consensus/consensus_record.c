@@ -6,7 +6,8 @@
  *   u8 version | u8 flags (1: the checkpoints are known to others)
  *   lock: u64 source round | u64 target round | u64 up to which round attestations may have been sent
  *   finalized, justified: u64 round | hash
- *   u16 number of validators at the finalized block: key | u8 phase | name NUL
+ *   u16 number of validators at the finalized block: key | u8 phase + 16 * seat | name NUL
+ *     If that number has its top bit set, the u16 number of those that are only counted follows it.
  *   u8 number of proofs | each u16 length and a MESSAGE_PROOF: the justified checkpoint may depend on them
  *   u16 number of votes | votes
  */
@@ -18,6 +19,7 @@
 #include <string.h>
 
 #define RECORD_VERSION 2
+#define RECORD_HAS_STANDBY 0x8000
 #define RECORD_PROOFS_MAX 64
 #define RECORD_VOTES_MAX 1024
 #define DERIVE_MAX 100000 /* blocks that are read where there is no record */
@@ -37,10 +39,12 @@ static void get_checkpoint(struct wire_reader *in, struct checkpoint *checkpoint
 static void put_members(struct consensus *c, struct buf *out)
 {
     const struct member_set *set = c->sets[fork_node_block(fork_choice_root(c->tree))->tag];
-    wire_put_u16(out, (uint16_t)set->count);
+    wire_put_u16(out, (uint16_t)(set->count | (set->standby ? RECORD_HAS_STANDBY : 0)));
+    if (set->standby)
+        wire_put_u16(out, (uint16_t)set->standby);
     for (size_t i = 0; i < set->count; i++) {
         buf_append(out, c->nodes[set->members[i].place].key, TX_KEY_SIZE);
-        wire_put_u8(out, (uint8_t)set->members[i].phase);
+        wire_put_u8(out, (uint8_t)(set->members[i].phase + 16 * set->members[i].seat));
         wire_put_string(out, set->members[i].name);
     }
 }
@@ -111,21 +115,27 @@ struct record {
     struct checkpoint finalized, justified;
     struct member members[REGISTRY_MAX];
     size_t member_count;
+    uint32_t standby;
 };
 
 static bool get_members(struct consensus *c, struct wire_reader *in, struct record *r)
 {
-    r->member_count = wire_get_u16(in);
+    uint16_t count = wire_get_u16(in);
+    r->member_count = count & (RECORD_HAS_STANDBY - 1);
+    r->standby = count & RECORD_HAS_STANDBY ? wire_get_u16(in) : 0;
     if (in->bad || r->member_count == 0 || r->member_count > REGISTRY_MAX)
         return false;
     for (size_t i = 0; i < r->member_count; i++) {
         uint8_t key[TX_KEY_SIZE];
         wire_get_copy(in, key, TX_KEY_SIZE);
-        r->members[i].phase = wire_get_u8(in);
+        uint8_t both = wire_get_u8(in);
+        r->members[i].phase = both % 16;
+        r->members[i].seat = both / 16;
         const char *name = wire_get_string(in, REGISTRY_NAME_MAX - 1);
         memcpy(r->members[i].name, name, strlen(name) + 1);
         r->members[i].place = node_ensure(c, key);
-        if (in->bad || r->members[i].phase > REGISTRY_LOST || r->members[i].place == NO_NODE)
+        if (in->bad || r->members[i].phase > REGISTRY_LOST || r->members[i].seat > SEAT_DEMOTING ||
+            r->members[i].place == NO_NODE)
             return false;
     }
     return true;
@@ -227,7 +237,7 @@ void record_derive(struct consensus *c)
     struct err err;
     if (c->head.height == 0)
         tree_ensure(c);
-    else if (c->head.height <= DERIVE_MAX && tree_load(c, 0, set_add(c, &first, 1), &err) == 0)
+    else if (c->head.height <= DERIVE_MAX && tree_load(c, 0, set_add(c, &first, 1, 0), &err) == 0)
         finality_load(c, NULL, NULL);
     else
         record_forget(c);
@@ -266,7 +276,7 @@ int record_load(struct consensus *c, const void *bytes, size_t len, struct err *
     /* Either may be absent: the block, when this store was fetched anew from a node that was not as far; what
      * follows it, when it was pruned, since this node acted alone for a long time. The lock holds in any
      * case. */
-    if (rc || tree_load(c, height, set_add(c, r->members, r->member_count), err) != 0) {
+    if (rc || tree_load(c, height, set_add(c, r->members, r->member_count, r->standby), err) != 0) {
         record_forget(c);
         return 0;
     }

@@ -12,9 +12,11 @@
 static bool is_evaluator(const struct consensus *c, uint64_t epoch)
 {
     uint32_t order[REGISTRY_MAX], places[REGISTRY_MAX], n = 0;
+    if (!node_votes(c, c->self))
+        return false;
     for (size_t i = 0; i < c->registry_count; i++)
-        if (c->registry[i].phase == REGISTRY_ACTING)
-            places[n++] = node_find(c, c->registry[i].key);
+        if (node_votes(c, c->places[i]) && c->registry[i].phase == REGISTRY_ACTING)
+            places[n++] = c->places[i];
     roles_order(order, n, c->seed.seed, epoch * c->settings.roles.epoch_slots);
     for (uint32_t i = 0; i < n && i < EVALUATORS; i++)
         if (places[order[i]] == c->self)

@@ -36,7 +36,7 @@ static bool has_quorum(const struct consensus *c, const struct vote_share *share
     const struct member_set *set = c->sets[c->head_set];
     uint32_t count = 0;
     for (size_t i = 0; i < set->count; i++)
-        count += registry_acts(set->members[i].phase) && share_like(c, set->members[i].place, share);
+        count += node_votes(c, set->members[i].place) && share_like(c, set->members[i].place, share);
     return count >= finality_quorum(set->acting.count, c->chain.byzantine);
 }
 
@@ -70,11 +70,11 @@ static void share_refuse(struct consensus *c, uint32_t node)
  * not enough, without the wrong ones. */
 static bool add_up(struct consensus *c, const struct vote_share *like, struct vote_aggregate *out)
 {
-    const uint8_t *keys[REGISTRY_MAX], *signatures[REGISTRY_MAX];
+    const uint8_t *keys[REGISTRY_MAX] = {0}, *signatures[REGISTRY_MAX] = {0};
     uint32_t sender[REGISTRY_MAX]; /* NO_NODE: it has sent none */
     size_t count = 0;
     for (size_t i = 0; i < c->registry_count; i++) {
-        if (!registry_acts(c->registry[i].phase))
+        if (!registry_votes(&c->registry[i]))
             continue;
         uint32_t node = node_find(c, c->registry[i].key);
         const struct vote_share *share = share_like(c, node, like);
@@ -92,7 +92,7 @@ static bool add_up(struct consensus *c, const struct vote_share *like, struct vo
 
 static bool is_wanted(const struct consensus *c)
 {
-    return validator_wants_aggregate(&c->chain) && change_waits(c);
+    return change_waits(c) && validator_wants_aggregate(&c->chain);
 }
 
 static void share_keep(struct consensus *c, uint32_t node, const struct vote_share *share)

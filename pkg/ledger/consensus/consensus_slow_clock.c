@@ -105,6 +105,9 @@ static void hear(struct consensus *c, const struct consensus_event *event)
     const struct message *m = event->message;
     if (from == NO_NODE || from == c->self || !m->verified)
         return;
+    if (c->chain.byzantine &&
+        c->nodes[from].standby) /* only among the voters is the number of liars bounded */
+        return;
     if (m->type == MESSAGE_STATUS)
         hear_agreed(c, &c->nodes[from], beginning_of(m->justified.round, c->settings.round_us));
     else if (c->spare.lead_us)

@@ -269,6 +269,17 @@ static void attestation(struct consensus *c, uint32_t node, const struct vote *v
     c->head_stale = true;
 }
 
+/* Votes from outside the committee must neither steer the fork choice nor fill the store of votes. Branches
+ * may disagree about a seat until its change is final, so attestations count until then. */
+static bool is_from_standby(const struct consensus *c, uint32_t node, const struct vote *vote)
+{
+    if (!c->nodes[node].standby)
+        return false;
+    const struct fork_node *at =
+        vote->kind == VOTE_CHECKPOINT ? fork_choice_find(c->tree, vote->target) : fork_choice_root(c->tree);
+    return !at || !membership_has(&c->sets[fork_node_block(at)->tag]->acting, node);
+}
+
 void receive_votes(struct consensus *c, uint32_t from, const struct message *message)
 {
     uint64_t at_hand = round_at(c, c->now_us), latest = at_hand + ROUNDS_AHEAD;
@@ -282,6 +293,8 @@ void receive_votes(struct consensus *c, uint32_t from, const struct message *mes
             continue;
         if (node == from && message->vote_count == 1) /* what is repeated or passed on comes in batches */
             check_cast(c, node, vote);
+        if (is_from_standby(c, node, vote))
+            continue;
         if (node != c->self)
             clock_heard(c, (int64_t)vote->round * c->settings.round_us);
         if (vote->round > c->seen_round && vote->round <= at_hand + rounds_of_skew(c) &&

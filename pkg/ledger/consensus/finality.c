@@ -114,8 +114,10 @@ static bool has_quorum(const struct finality *f, const struct link *link)
     if (!target)
         return false;
     const struct membership *members = f->members_at(f->members_arg, fork_node_block(target));
-    for (uint32_t i = 0; i < f->validators; i++)
-        votes += (link->voted[i] || f->proven[i]) && membership_has(members, i);
+    for (uint32_t first = 0; first < f->validators && first < MEMBERSHIP_MAX; first += 8)
+        for (uint32_t i = first, bits = members->members[first / 8]; bits && i < f->validators;
+             i++, bits >>= 1)
+            votes += (bits & 1) && (link->voted[i] || f->proven[i]);
     return votes >= finality_quorum(members->count, f->byzantine);
 }
 

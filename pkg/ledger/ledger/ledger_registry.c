@@ -4,7 +4,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "validator/registry.h"
+#include "validator/committee.h"
 #include "validator/upgrade.h"
 
 #include <string.h>
@@ -105,6 +105,16 @@ static void set_bls(const struct ledger *ledger, struct registry_validator *put,
     }
 }
 
+static enum registry_seat first_seat(struct ledger *ledger, const struct registry_validator *all,
+                                     size_t count)
+{
+    const struct state_store_ops *ops = blockstore_ops();
+    struct state_snapshot *snapshot = ops->snapshot_begin(ledger->store);
+    const struct committee committee = committee_load(ops, snapshot);
+    ops->snapshot_end(snapshot);
+    return committee_first_seat(&committee, all, count);
+}
+
 /* Tries once. ERR_STALE: things have changed meanwhile. */
 static int try_change(struct ledger *ledger, const struct wanted *wanted, struct err *err)
 {
@@ -115,6 +125,7 @@ static int try_change(struct ledger *ledger, const struct wanted *wanted, struct
     int rc = change == CHANGE_REFUSED ? err->code : 0;
     if (change == CHANGE_PUT) {
         set_bls(ledger, put, before);
+        put->seat = before ? before->seat : first_seat(ledger, all, count);
         rc = submit(ledger, registry_put_tx(put, before), err);
     } else if (change == CHANGE_DELETE) {
         rc = submit(ledger, make_removal(ledger, before, err), err);
@@ -194,7 +205,7 @@ static enum change decide_lose(struct ledger *ledger, const struct wanted *wante
                                struct registry_validator *put, const struct registry_validator *before,
                                size_t count, struct err *err)
 {
-    if (!before || !registry_acts(before->phase))
+    if (!before || !registry_votes(before))
         return decide_remove(ledger, wanted, put, before, count, err);
     *put = *before;
     put->phase = REGISTRY_LOST;

@@ -1,12 +1,13 @@
 /*
  * Handles a node whose disk accepts no blocks. It stays connected, but sees no new state and cannot write
  * anything, not even a report of this condition. It notifies its peers, which count it as down meanwhile:
- * they take over its work, and consider its Node lost. The consensus is not affected. Releases that do not
+ * they take over its work, and consider its Node lost. A committee replaces it. Releases that do not
  * know these frames drop them.
  */
 #include "ledger/ledger_internal.h"
 
 #include "base/log.h"
+#include "consensus/seats.h"
 #include "ledger/sync_frame.h"
 
 #include <string.h>
@@ -49,6 +50,9 @@ void ledger_stuck_note(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], bo
     if (stuck == (noted != NULL))
         return;
     ledger->members_changed = true;
+    consensus_set_stuck(ledger->core, key, stuck);
+    if (consensus_has_committee(ledger->core))
+        ledger->core_wake_us = 0;
     if (stuck) {
         log_warn("ledger",
                  "the disk of %s is full or failing: the node counts as down until it has caught up",

@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "ledger/returns.h"
+#include "validator/committee.h"
 #include "validator/registry.h"
 #include "validator/upgrade.h"
 
@@ -368,7 +369,7 @@ bool ledger_refuse(struct ledger *ledger, struct work *submission)
 static bool is_about_members(const struct state_change *change)
 {
     const struct resource_key *key = &change->object.key;
-    return *key->group && (registry_is_key(key) || upgrade_is_key(key));
+    return *key->group && (registry_is_key(key) || upgrade_is_key(key) || committee_is_key(key));
 }
 
 /* What transactions of a block mean for those who remember them. */

@@ -5,6 +5,7 @@
 #include "validator/validator_internal.h"
 
 #include "chain/vote_aggregate.h"
+#include "validator/committee.h"
 
 #include <string.h>
 
@@ -16,7 +17,7 @@ static size_t quorum(size_t n, bool byzantine)
 
 static bool acts(const struct registry_validator *validator)
 {
-    return registry_acts(validator->phase);
+    return registry_votes(validator);
 }
 
 static size_t acting_count(const struct validator_chain *chain)
@@ -27,7 +28,19 @@ static size_t acting_count(const struct validator_chain *chain)
     return count;
 }
 
-static int check_no_change(const struct validator_chain *chain, struct err *err)
+static int check_voters_rest(const struct validator_chain *chain, struct err *err)
+{
+    for (size_t i = 0; i < chain->registry_count; i++)
+        if (registry_changes_voters(&chain->registry[i]))
+            return err_set(
+                err, ERR_CONFLICT,
+                "validator \"%s\" is gaining or losing its vote: only one such change at a time is allowed",
+                chain->registry[i].name);
+    return 0;
+}
+
+/* Before a validator with this seat joins or leaves. */
+static int check_no_change(const struct validator_chain *chain, enum registry_seat seat, struct err *err)
 {
     for (size_t i = 0; i < chain->registry_count; i++)
         if (chain->registry[i].phase != REGISTRY_ACTING)
@@ -35,7 +48,7 @@ static int check_no_change(const struct validator_chain *chain, struct err *err)
                            "validator \"%s\" is %s: only one membership change at a time is allowed",
                            chain->registry[i].name,
                            chain->registry[i].phase == REGISTRY_JOINING ? "joining" : "leaving");
-    return 0;
+    return seat == SEAT_STANDBY ? 0 : check_voters_rest(chain, err);
 }
 
 /* Votes from the source to the round after it make the source final. */
@@ -149,10 +162,22 @@ static int check_new(const struct validator_chain *chain, const struct tx *tx,
         return err_set(err, ERR_INVALID, "a new validator begins as Joining");
     if (chain->registry_count >= REGISTRY_MAX)
         return err_set(err, ERR_CONFLICT, "there are already %d validators", REGISTRY_MAX);
+    if (chain->registry_count >= REGISTRY_VOTERS_MAX && validator->seat == SEAT_VOTER)
+        return err_set(err, ERR_CONFLICT,
+                       "there are already %d validators, and more need a committee (katena committee enable)",
+                       REGISTRY_VOTERS_MAX);
     if (registry_find(chain->registry, chain->registry_count, validator->key))
         return err_set(err, ERR_CONFLICT, "another validator has this key");
-    int rc = check_no_change(chain, err);
+    int rc = check_no_change(chain, validator->seat, err);
     return rc ? rc : check_bls(chain, validator, err);
+}
+
+/* To the set of voters, a demotion is a departure, and the departure of a standby validator is nothing. */
+static enum registry_phase voting_phase(const struct registry_validator *validator)
+{
+    if (validator->seat == SEAT_STANDBY)
+        return REGISTRY_ACTING;
+    return validator->seat == SEAT_DEMOTING && acts(validator) ? REGISTRY_LEAVING : validator->phase;
 }
 
 /* Whether another one than this is in a phase, or in a later one. */
@@ -160,7 +185,7 @@ static int check_none_from(const struct validator_chain *chain, const struct reg
                            enum registry_phase phase, struct err *err)
 {
     for (size_t i = 0; i < chain->registry_count; i++)
-        if (&chain->registry[i] != this && chain->registry[i].phase >= phase)
+        if (&chain->registry[i] != this && voting_phase(&chain->registry[i]) >= phase)
             return err_set(err, ERR_CONFLICT,
                            "validator \"%s\" is leaving: only one membership change at a time is allowed",
                            chain->registry[i].name);
@@ -195,11 +220,32 @@ static int check_phase(const struct validator_chain *chain, const struct tx *tx,
     if (acts(old) && validator->phase == REGISTRY_LOST)
         return check_lost(chain, old, err);
     if (old->phase == REGISTRY_ACTING && validator->phase == REGISTRY_LEAVING) {
-        if (acting_count(chain) < 2)
+        if (acts(old) && acting_count(chain) < 2)
             return err_set(err, ERR_INVALID, "the last validator cannot leave");
-        return check_no_change(chain, err);
+        return check_no_change(chain, old->seat, err);
     }
     return err_set(err, ERR_INVALID, "a validator is Joining, then Acting, then Leaving or Lost");
+}
+
+static int check_seat(struct validator *v, const struct tx *tx, const struct registry_validator *validator,
+                      const struct registry_validator *old, struct err *err)
+{
+    static const enum registry_seat next[] = {[SEAT_STANDBY] = SEAT_PROMOTING,
+                                              [SEAT_PROMOTING] = SEAT_VOTER,
+                                              [SEAT_VOTER] = SEAT_DEMOTING,
+                                              [SEAT_DEMOTING] = SEAT_STANDBY};
+    const struct validator_chain *chain = v->chain;
+    if (validator->seat == old->seat)
+        return 0;
+    if (old->phase != REGISTRY_ACTING || validator->phase != REGISTRY_ACTING ||
+        validator->seat != next[old->seat])
+        return err_set(err, ERR_INVALID, "the seat %s is followed by %s, and only in the phase Acting",
+                       registry_seat_name(old->seat), registry_seat_name(next[old->seat]));
+    if (registry_changes_voters(old))
+        return check_none_from(chain, old, REGISTRY_LOST, err) ?: check_certificate(chain, tx, old, err);
+    if (acts(old) ? acting_count(chain) <= 2 : acting_count(chain) >= REGISTRY_VOTERS_MAX)
+        return err_set(err, ERR_INVALID, "a committee keeps between 2 and %d voters", REGISTRY_VOTERS_MAX);
+    return check_voters_rest(chain, err) ?: validator_check_ballots(v, old, err);
 }
 
 static int check_removal(const struct validator_chain *chain, const struct tx *tx,
@@ -233,17 +279,21 @@ static int check_validator(struct validator *v, const struct tx *tx, const struc
     int rc = registry_parse(&validator, output->key.name, output->content, output->content_len, err);
     if (rc)
         return rc;
-    return old ? check_phase(v->chain, tx, &validator, old, err) : check_new(v->chain, tx, &validator, err);
+    if (old)
+        return check_phase(v->chain, tx, &validator, old, err) ?: check_seat(v, tx, &validator, old, err);
+    return check_new(v->chain, tx, &validator, err) ?: validator_check_first_seat(v, &validator, err);
 }
 
 int validator_check_registry(struct validator *v, const struct tx *tx, struct err *err)
 {
     const struct tx_output *output = NULL;
     for (size_t i = 0; i < tx->output_count; i++)
-        if (registry_is_ruled(&tx->outputs[i].key))
+        if (registry_is_ruled(&tx->outputs[i].key) || committee_is_key(&tx->outputs[i].key))
             output = &tx->outputs[i];
     if (!output)
         return 0;
+    if (committee_is_key(&output->key) || ballot_is_key(&output->key))
+        return validator_check_committee(v, tx, output, err);
     if (!registry_is_key(&output->key))
         return validator_check_seed(v, tx, output, err);
     if (tx->output_count != 1 || output->lock_len || output->claim.node)

@@ -10,10 +10,32 @@
 #include <string.h>
 
 static const char *const phase_names[] = {"Joining", "Acting", "Leaving", "Lost"};
+static const char *const seat_names[] = {"Voter", "Standby", "Promoting", "Demoting"};
 
 const char *registry_phase_name(enum registry_phase phase)
 {
     return phase_names[phase];
+}
+
+const char *registry_seat_name(enum registry_seat seat)
+{
+    return seat_names[seat];
+}
+
+bool registry_has_standby(const struct registry_validator *validators, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (validators[i].seat != SEAT_VOTER)
+            return true;
+    return false;
+}
+
+static enum registry_seat parse_seat(const char *name)
+{
+    for (enum registry_seat seat = SEAT_STANDBY; name && seat <= SEAT_DEMOTING; seat++)
+        if (!strcmp(name, seat_names[seat]))
+            return seat;
+    return SEAT_VOTER;
 }
 
 static bool name_is_sane(const char *name)
@@ -44,6 +66,7 @@ static int parse_fields(struct registry_validator *out, const json_t *object, st
     const char *bls = json_str(object, "bls"); /* whether there has to be one is for the rules */
     out->has_bls = bls && hex_decode((uint8_t *)&out->bls, sizeof(out->bls), bls);
     program_parse(&out->program, json_at(object, "program"));
+    out->seat = parse_seat(json_str(object, "seat"));
     const char *phase = json_str(object, "phase");
     for (out->phase = REGISTRY_JOINING; out->phase <= REGISTRY_LOST; out->phase++)
         if (phase && strcmp(phase, phase_names[out->phase]) == 0)
@@ -112,7 +135,8 @@ bool registry_is_key(const struct resource_key *key)
 bool registry_is_ruled(const struct resource_key *key)
 {
     return strcmp(key->group, REGISTRY_GROUP) == 0 &&
-           (strcmp(key->resource, REGISTRY_VALIDATORS) == 0 || strcmp(key->resource, REGISTRY_SEEDS) == 0);
+           (strcmp(key->resource, REGISTRY_VALIDATORS) == 0 || strcmp(key->resource, REGISTRY_SEEDS) == 0 ||
+            strcmp(key->resource, REGISTRY_BALLOTS) == 0);
 }
 
 static json_t *content_of(const struct registry_validator *v)
@@ -132,6 +156,8 @@ static json_t *content_of(const struct registry_validator *v)
     json_t *program = program_dump(&v->program);
     if (program)
         json_object_set_new(object, "program", program);
+    if (v->seat != SEAT_VOTER)
+        json_set_str(object, "seat", seat_names[v->seat]);
     return object;
 }
 

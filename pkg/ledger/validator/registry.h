@@ -16,6 +16,9 @@
  *
  *   {"certificate":"base64 of vote.h's encoding"}
  *
+ * With a committee (committee.h), a validator also has a "seat", and only some seats vote. A seat changes in
+ * the same two steps: from Standby through Promoting to Voter, and back through Demoting.
+ *
  * Transactions that change these objects are signed by a validator for the user REGISTRY_USER. The validator
  * component enforces the rules (docs/internals/chain-format.md numbers them).
  */
@@ -36,19 +39,29 @@
 #define REGISTRY_GROUP "katena.io"
 #define REGISTRY_VALIDATORS "validators"
 #define REGISTRY_SEEDS "seeds"
+#define REGISTRY_BALLOTS "ballots" /* committee.h */
 #define REGISTRY_SEED_NAME "current"
 #define REGISTRY_USER "system:katena"
 #define REGISTRY_USER_GROUP "system:masters"
-#define REGISTRY_MAX 256 /* validators */
+#define REGISTRY_MAX 1024 /* validators */
+#define REGISTRY_VOTERS_MAX 256
 #define REGISTRY_ADDRESSES_MAX 8
 #define REGISTRY_ADDRESS_MAX 272 /* HOST:PORT */
 #define REGISTRY_NAME_MAX 254
 
 enum registry_phase { REGISTRY_JOINING, REGISTRY_ACTING, REGISTRY_LEAVING, REGISTRY_LOST };
 
-const char *registry_phase_name(enum registry_phase phase);
+enum registry_seat { SEAT_VOTER, SEAT_STANDBY, SEAT_PROMOTING, SEAT_DEMOTING };
 
-/* Whether votes count for finality in a phase. */
+const char *registry_phase_name(enum registry_phase phase);
+const char *registry_seat_name(enum registry_seat seat);
+
+static inline bool registry_is_seated(enum registry_seat seat)
+{
+    return seat == SEAT_VOTER || seat == SEAT_DEMOTING;
+}
+
+/* Whether a validator is a full member in a phase. It votes if it is also seated. */
 static inline bool registry_acts(enum registry_phase phase)
 {
     return phase == REGISTRY_ACTING || phase == REGISTRY_LEAVING;
@@ -58,6 +71,7 @@ struct registry_validator {
     char name[REGISTRY_NAME_MAX];
     uint8_t key[TX_KEY_SIZE];
     enum registry_phase phase;
+    enum registry_seat seat;
     bool has_bls;
     struct bls_identity bls; /* with which its votes are added up (vote_aggregate.h) */
     char addresses[REGISTRY_ADDRESSES_MAX][REGISTRY_ADDRESS_MAX];
@@ -67,6 +81,20 @@ struct registry_validator {
     uint8_t tx_id[TX_ID_SIZE];
     uint64_t rv;
 };
+
+static inline bool registry_votes(const struct registry_validator *v)
+{
+    return registry_acts(v->phase) && registry_is_seated(v->seat);
+}
+
+/* Whether it waits for a certificate that changes the set of voters. */
+static inline bool registry_changes_voters(const struct registry_validator *v)
+{
+    return v->seat == SEAT_VOTER ? v->phase != REGISTRY_ACTING : v->seat != SEAT_STANDBY;
+}
+
+/* Whether any of them has another seat than Voter. */
+bool registry_has_standby(const struct registry_validator *validators, size_t count);
 
 /* Reads an object's content. ERR_INVALID says what is wrong with it. */
 int registry_parse(struct registry_validator *out, const char *name, const void *content, size_t len,
@@ -81,7 +109,7 @@ size_t registry_load(struct registry_validator **out, const struct state_store_o
 const struct registry_validator *registry_find(const struct registry_validator *validators, size_t count,
                                                const uint8_t key[TX_KEY_SIZE]);
 
-/* Whether a key is that of a validator's object; and whether it is that of one or of a seed. */
+/* Whether a key is that of a validator's object; and whether it is that of one, a seed or a ballot. */
 bool registry_is_key(const struct resource_key *key);
 bool registry_is_ruled(const struct resource_key *key);
 

@@ -24,6 +24,13 @@ bool validator_is_registered(const struct validator_chain *chain, const uint8_t 
 int validator_check_registry(struct validator *v, const struct tx *tx, struct err *err);
 int validator_check_seed(struct validator *v, const struct tx *tx, const struct tx_output *output,
                          struct err *err);
+/* For an output that is the committee's settings or a ballot. */
+int validator_check_committee(struct validator *v, const struct tx *tx, const struct tx_output *output,
+                              struct err *err);
+int validator_check_first_seat(struct validator *v, const struct registry_validator *joining,
+                               struct err *err);
+/* Whether enough voters support a change of this validator's seat. */
+int validator_check_ballots(struct validator *v, const struct registry_validator *subject, struct err *err);
 /* Any other output than a ServiceObjective or an Oracle holds. old is what it replaces, or NULL. */
 int validator_check_observations(struct validator *v, const struct tx_output *output,
                                  const struct state_object *old, struct err *err);

@@ -72,17 +72,18 @@ struct cluster_options {
     uint64_t seed;
     uint32_t nodes;
     uint32_t liars;
-    uint32_t phases;  /* of trouble; 0: two or three */
-    bool churn;       /* validators come and go by transactions */
-    bool serial_disk; /* the edge steps the core only between writes */
-    bool verify_each; /* each receiver checks the signatures, as for measuring; else the first one does */
-    bool evaluates;   /* delay functions are evaluated, which costs a while */
-    bool bare;        /* no validators in the genesis: the genesis' producer alone */
-    bool aggregates;  /* votes for certificates are added up */
-    bool lost;        /* half of the nodes declare one of the others lost */
-    bool back;        /* all clocks are set back by hours, and right again */
-    bool deep;        /* branches part long after the last final block */
-    int trace;        /* 1: what happens, 2: messages too */
+    uint32_t committee; /* its size; 0: all vote */
+    uint32_t phases;    /* of trouble; 0: two or three */
+    bool churn;         /* validators come and go by transactions */
+    bool serial_disk;   /* the edge steps the core only between writes */
+    bool verify_each;   /* each receiver checks the signatures, as for measuring; else the first one does */
+    bool evaluates;     /* delay functions are evaluated, which costs a while */
+    bool bare;          /* no validators in the genesis: the genesis' producer alone */
+    bool aggregates;    /* votes for certificates are added up */
+    bool lost;          /* half of the nodes declare one of the others lost */
+    bool back;          /* all clocks are set back by hours, and right again */
+    bool deep;          /* branches part long after the last final block */
+    int trace;          /* 1: what happens, 2: messages too */
     enum cluster_mutation mutation;
     int64_t latency_min_us, latency_max_us;
     int64_t write_min_us, write_max_us;
@@ -351,6 +352,11 @@ bool cluster_lose(struct cluster_world *w, struct cluster_node *by, const struct
 /* A transaction by one node that lets another one join or leave. */
 void cluster_change(struct cluster_world *w, struct cluster_node *by, const struct cluster_node *who);
 bool cluster_change_is_over(const struct cluster_node *node); /* nobody is joining or leaving */
+
+/* Committees. A world begins with the settings, and with all validators still voting. */
+void cluster_committee_setup(const struct cluster_world *w, struct tx *setup);
+bool cluster_committee_rests(const struct cluster_world *w, const struct cluster_node *node);
+void cluster_committee_phase(struct cluster_world *w); /* in a converged world without churn and liars */
 
 /* Mixed versions. The library stays loaded; false, with a message: it can't be. */
 bool cluster_program_load(struct cluster_program *out, const char *library);

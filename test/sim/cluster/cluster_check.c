@@ -346,6 +346,10 @@ bool cluster_is_converged(const struct cluster_world *w, const char **why)
         *why = "a change of the validators is not over";
         return false;
     }
+    if (w->o.committee && !cluster_committee_rests(w, &w->nodes[0])) {
+        *why = "the committee is not the one that was drawn";
+        return false;
+    }
     for (uint32_t i = 0; i < w->submission_count; i++) {
         const struct cluster_submission *s = &w->submissions[i];
         if (w->nodes[s->node].liar || is_left_out(w, &w->nodes[s->node]))

@@ -1,6 +1,6 @@
 /* clustersim [--seed N] [--seeds N] [--random N] [--nodes N] [--mutate NAME] [--phases N] [--skew-ms N]
- * [--trace | --messages] [--earlier LIBRARY] [--far] [--starved] [--lost] [--back] [--aggregates] [--cost];
- * see cluster.h. */
+ * [--trace | --messages] [--earlier LIBRARY] [--far] [--starved] [--lost] [--back] [--aggregates] [--cost]
+ * [--committee]; see cluster.h. */
 #include "cluster.h"
 
 #include "base/rand.h"
@@ -31,7 +31,7 @@ struct arguments {
     int64_t skew_us; /* at most that in place of what the seed says; -1: as it says */
     int trace;
     bool cost;
-    bool far, starved, lost, back;
+    bool far, starved, lost, back, committee;
     struct cluster_program earlier; /* zeros: none */
     bool aggregates;
 };
@@ -42,7 +42,7 @@ static int usage(const char *program)
             "usage: %s [--seed N] [--seeds N] [--random N] [--nodes N] [--mutate NAME] [--phases N] "
             "[--skew-ms N] "
             "[--trace | --messages] [--earlier LIBRARY] [--far] [--starved] [--lost] [--back] [--aggregates] "
-            "[--cost]\nmutations:",
+            "[--committee] [--cost]\nmutations:",
             program);
     for (size_t i = 1; i < sizeof(mutations) / sizeof(mutations[0]); i++)
         fprintf(stderr, " %s", mutations[i]);
@@ -69,6 +69,8 @@ static bool arguments_parse(struct arguments *a, int argc, char **argv)
             a->cost = true;
         } else if (strcmp(argv[i], "--aggregates") == 0) {
             a->aggregates = true;
+        } else if (strcmp(argv[i], "--committee") == 0) {
+            a->committee = true;
         } else if (strcmp(argv[i], "--lost") == 0) {
             a->lost = true;
         } else if (strcmp(argv[i], "--back") == 0) {
@@ -119,6 +121,19 @@ static void options_slow(struct cluster_options *o, const struct arguments *a, s
     }
 }
 
+/* There are enough standby nodes to replace a quorum. An exchange may leave one voter less than the size, and
+ * four tolerate one liar. Seats change one at a time, so convergence takes longer. */
+static void options_committee(struct cluster_options *o, const struct arguments *a,
+                              struct cluster_world *dice)
+{
+    o->liars = o->liars > 0;
+    o->committee = o->liars ? 5 : 3 + cluster_draw(dice, 3);
+    uint32_t least = o->committee + finality_quorum(o->committee, false);
+    o->nodes = a->nodes > least ? a->nodes : least + cluster_draw(dice, 2);
+    o->slowness *= 2;
+    o->deep = false;
+}
+
 /* A world's size and manners come from its seed too. */
 static struct cluster_options options_draw(const struct arguments *a, uint64_t seed)
 {
@@ -160,6 +175,8 @@ static struct cluster_options options_draw(const struct arguments *a, uint64_t s
         o.churn = o.bare = o.deep = false;
         o.liars = 0;
     }
+    if (a->committee && !a->lost)
+        options_committee(&o, a, &dice);
     if (a->aggregates) {
         o.aggregates = o.churn = true;
         o.bare = false;

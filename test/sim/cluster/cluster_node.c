@@ -30,7 +30,7 @@ static bool is_among(const struct cluster_node *node, bool must_act)
     size_t count = node->program->validators(node->core, validators, CLUSTER_NODES_MAX);
     for (size_t i = 0; i < count; i++)
         if (memcmp(validators[i].key, node->key, TX_KEY_SIZE) == 0)
-            return validators[i].acting || !must_act;
+            return validators[i].acting || validators[i].standby || !must_act;
     return false;
 }
 

@@ -514,6 +514,10 @@ bool cluster_play(struct cluster_world *w)
         lost_phase(w);
         all_up(w);
     }
+    if (w->o.committee && !w->o.churn && !w->o.liars && converge_wait(w)) {
+        cluster_committee_phase(w);
+        all_up(w);
+    }
     if (w->o.deep && !w->failed) {
         deep_phase(w);
         cluster_check_answered(w);

@@ -1,7 +1,7 @@
 /* Which nodes are validators: in the block that a world begins with, and by transactions later. */
 #include "cluster.h"
 
-#include "validator/registry.h"
+#include "validator/committee.h"
 
 #include <assert.h>
 #include <sodium.h>
@@ -49,6 +49,8 @@ static struct tx *setup_tx(struct cluster_world *w, uint32_t validators)
         uint32_t id = w->o.aggregates ? w->o.nodes - 1 - i : i; /* liars are the last: there they act */
         validator_put(w, tx, &w->nodes[id]);
     }
+    if (w->o.committee)
+        cluster_committee_setup(w, tx);
     cluster_tx_sign(&w->nodes[0], tx);
     return tx;
 }
@@ -176,6 +178,7 @@ static struct tx *churn_tx(struct cluster_world *w, struct cluster_node *by, con
     struct state_snapshot *snapshot = ops->snapshot_begin(&by->store);
     struct registry_validator *all;
     size_t count = registry_load(&all, ops, snapshot), found = 0;
+    const struct committee committee = committee_load(ops, snapshot);
     ops->snapshot_end(snapshot);
     while (found < count && memcmp(all[found].key, who->key, TX_KEY_SIZE) != 0)
         found++;
@@ -185,6 +188,7 @@ static struct tx *churn_tx(struct cluster_world *w, struct cluster_node *by, con
         tx = registry_put_tx(&v, NULL);
     } else if (found == count) {
         struct registry_validator v = validator_of(w, who, REGISTRY_JOINING);
+        v.seat = committee_first_seat(&committee, all, count);
         tx = registry_put_tx(&v, NULL);
         w->stats.joins++;
     } else if (all[found].phase == REGISTRY_ACTING && count > w->members_min && who->id != by->id) {

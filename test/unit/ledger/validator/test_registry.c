@@ -4,6 +4,8 @@
 #include "validator_fixture.h"
 
 #include "chain/vote_aggregate.h"
+#include "validator/committee.h"
+#include "validator/upgrade.h"
 
 #define NODES 5
 
@@ -499,7 +501,126 @@ static void test_aggregates(void **state)
     assert_int_equal(act_with(&aggregate), 0);
 }
 
+/* ---- the committee ---- */
+
+static int configure(uint32_t size)
+{
+    const struct committee before = committee_load(state_mem_ops(), f.snapshot);
+    return run(committee_tx(&(struct committee){.size = size, .absent_s = 60}, &before));
+}
+
+static void finish_upgrade(void)
+{
+    assert_int_equal(run(upgrade_tx(PROGRAM_LEVEL_COMMITTEE, 0, NULL)), 0);
+    commit();
+}
+
+static struct tx *seat_tx(unsigned i, enum registry_phase phase, enum registry_seat seat)
+{
+    struct registry_validator v = validator_of(i, phase);
+    v.seat = seat;
+    return registry_put_tx(&v, current(i));
+}
+
+static int cast(unsigned signer, unsigned voter, unsigned subject)
+{
+    const struct motion motion = committee_motion(registry, f.chain.registry_count, current(subject));
+    const struct resource_key key = ballot_key(current(voter)->name);
+    struct state_object before;
+    bool exists = !state_mem_ops()->get(f.snapshot, &key, &before, NULL);
+    struct tx *tx = ballot_tx(key.name, &motion, exists ? before.tx_id : NULL);
+    memcpy(tx->chain_id, f.chain.id, TX_ID_SIZE);
+    tx->time_us = f.tx.now_us;
+    assert_int_equal(tx_sign(tx, secret_keys[signer], &err), 0);
+    return validator_fixture_run(&f, tx, &err);
+}
+
+static int complete(unsigned i, enum registry_seat seat, const unsigned *signers, size_t count)
+{
+    struct tx *tx = seat_tx(i, REGISTRY_ACTING, seat);
+    certify_by(tx, signers, count, 10);
+    return run(tx);
+}
+
+/* Nodes 0 to 2 vote, and node 3 does not. */
+static void join_with_standby(void)
+{
+    join(3);
+    finish_upgrade();
+    assert_int_equal(run(seat_tx(3, REGISTRY_JOINING, SEAT_STANDBY)), ERR_CONFLICT);
+    assert_int_equal(configure(3), 0);
+    assert_int_equal(put(3, REGISTRY_JOINING), ERR_CONFLICT);
+    assert_int_equal(run(seat_tx(3, REGISTRY_JOINING, SEAT_STANDBY)), 0);
+    commit();
+    assert_int_equal(complete(3, SEAT_VOTER, (unsigned[]){0, 1}, 2), ERR_INVALID);
+    assert_int_equal(complete(3, SEAT_STANDBY, (unsigned[]){0, 1}, 2), 0);
+    commit();
+}
+
+static void test_committee_settings(void **state)
+{
+    (void)state;
+    join(2);
+    assert_int_equal(configure(15), ERR_INVALID);
+    assert_int_equal(cast(0, 0, 1), ERR_INVALID);
+    finish_upgrade();
+    assert_int_equal(configure(2), ERR_INVALID);
+    assert_int_equal(configure(256), ERR_INVALID);
+    f.chain.byzantine = true;
+    assert_int_equal(configure(14), ERR_INVALID);
+    assert_int_equal(configure(31), 0);
+    commit();
+    assert_int_equal(configure(30), ERR_INVALID);
+    f.chain.byzantine = false;
+    assert_int_equal(configure(3), 0);
+}
+
+static void test_a_minority_cannot_change_a_seat(void **state)
+{
+    (void)state;
+    join_with_standby();
+    assert_int_equal(cast(3, 3, 3), ERR_FORBIDDEN);
+    assert_int_equal(cast(0, 1, 3), ERR_FORBIDDEN);
+    assert_int_equal(cast(0, 0, 3), 0);
+    assert_int_equal(cast(1, 1, 2), 0);
+    assert_int_equal(run(seat_tx(3, REGISTRY_ACTING, SEAT_PROMOTING)), ERR_FORBIDDEN);
+    assert_int_equal(run(seat_tx(2, REGISTRY_ACTING, SEAT_DEMOTING)), ERR_FORBIDDEN);
+    assert_int_equal(complete(3, SEAT_VOTER, (unsigned[]){0, 1, 2}, 3), ERR_INVALID);
+    assert_int_equal(complete(2, SEAT_STANDBY, (unsigned[]){0, 1, 2}, 3), ERR_INVALID);
+    assert_int_equal(put(3, REGISTRY_LEAVING), ERR_INVALID); /* as a voter */
+    assert_int_equal(cast(2, 2, 3), 0);
+    assert_int_equal(run(seat_tx(3, REGISTRY_ACTING, SEAT_PROMOTING)), 0);
+}
+
+static void test_seats_change_one_at_a_time(void **state)
+{
+    (void)state;
+    join_with_standby();
+    assert_int_equal(run(seat_tx(4, REGISTRY_JOINING, SEAT_STANDBY)), 0); /* it never comes */
+    commit();
+    assert_int_equal(cast(0, 0, 3) ?: cast(1, 1, 3), 0);
+    assert_int_equal(run(seat_tx(3, REGISTRY_ACTING, SEAT_PROMOTING)), 0);
+    commit();
+    assert_false(registry_votes(current(3)));
+    assert_int_equal(cast(0, 0, 2) ?: cast(1, 1, 2) ?: cast(2, 2, 2), 0);
+    assert_int_equal(run(seat_tx(2, REGISTRY_ACTING, SEAT_DEMOTING)), ERR_CONFLICT);
+    assert_int_equal(put(3, REGISTRY_ACTING), ERR_INVALID);
+    assert_int_equal(complete(3, SEAT_VOTER, (unsigned[]){0, 3, 4}, 3), ERR_INVALID);
+    assert_int_equal(complete(3, SEAT_VOTER, (unsigned[]){0, 1}, 2), 0);
+    commit();
+    assert_int_equal(run(seat_tx(2, REGISTRY_ACTING, SEAT_DEMOTING)), ERR_FORBIDDEN); /* old ballots */
+    assert_int_equal(cast(0, 0, 2) ?: cast(1, 1, 2) ?: cast(3, 3, 2), 0);
+    assert_int_equal(run(seat_tx(2, REGISTRY_ACTING, SEAT_DEMOTING)), 0);
+    commit();
+    assert_int_equal(put(1, REGISTRY_LOST), ERR_CONFLICT);
+    assert_int_equal(complete(2, SEAT_STANDBY, (unsigned[]){0, 1}, 2), ERR_INVALID);
+    assert_int_equal(complete(2, SEAT_STANDBY, (unsigned[]){0, 1, 2}, 3), 0);
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test_setup_teardown(test_committee_settings, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_a_minority_cannot_change_a_seat, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_seats_change_one_at_a_time, setup, teardown),
     cmocka_unit_test_setup_teardown(test_form, setup, teardown),
     cmocka_unit_test_setup_teardown(test_the_first_is_the_producer_of_the_genesis, setup, teardown),
     cmocka_unit_test_setup_teardown(test_names_and_keys_are_unique, setup, teardown),

@@ -1,0 +1,140 @@
+/* Worlds with a committee: its settings, the loss of its voters, and where it has to come to rest. */
+#include "cluster.h"
+
+#include "consensus/committee_plan.h"
+#include "validator/upgrade.h"
+
+#define ABSENT_S 2
+#define NOTICE_US 4000000 /* a silent peer is noticed */
+#define REPLACE_US 20000000
+
+static struct committee settings_of(const struct cluster_world *w)
+{
+    struct committee committee = {.size = w->o.committee, .absent_s = ABSENT_S};
+    hash_content(committee.seed, &w->o.seed, sizeof(w->o.seed));
+    return committee;
+}
+
+void cluster_committee_setup(const struct cluster_world *w, struct tx *setup)
+{
+    const struct committee none = {0}, committee = settings_of(w);
+    struct tx *parts[] = {upgrade_tx(PROGRAM_LEVEL_COMMITTEE, 0, NULL), committee_tx(&committee, &none)};
+    for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++) {
+        tx_add_output(setup, &parts[i]->outputs[0]);
+        tx_free(parts[i]);
+    }
+}
+
+static size_t load(const struct cluster_node *node, struct registry_validator **out)
+{
+    struct state_snapshot *snapshot = state_mem_ops()->snapshot_begin(node->store.state);
+    size_t count = registry_load(out, state_mem_ops(), snapshot);
+    state_mem_ops()->snapshot_end(snapshot);
+    return count;
+}
+
+/* Liars may be refused by some nodes and not by others, so with them no particular draw is expected. */
+bool cluster_committee_rests(const struct cluster_world *w, const struct cluster_node *node)
+{
+    mem_auto struct registry_validator *all = NULL;
+    size_t count = load(node, &all);
+    mem_auto struct candidate *candidates = mem_calloc(count + 1, sizeof(*candidates));
+    for (size_t i = 0; i < count; i++) {
+        uint32_t id = cluster_node_of_key(w, all[i].key);
+        if (registry_changes_voters(&all[i]))
+            return false;
+        candidates[i] = (struct candidate){.name = all[i].name,
+                                           .votes = registry_votes(&all[i]),
+                                           .reachable = id != CLUSTER_NONE && w->nodes[id].up};
+    }
+    const struct committee committee = settings_of(w);
+    size_t drawn = committee_draw(candidates, count, &committee);
+    for (size_t i = 0; i < count && !w->o.liars; i++)
+        if (candidates[i].votes != (i < drawn))
+            return false;
+    return true;
+}
+
+static bool votes(const struct cluster_node *seen_by, const struct cluster_node *node)
+{
+    mem_auto struct registry_validator *all = NULL;
+    size_t count = load(seen_by, &all);
+    const struct registry_validator *v = registry_find(all, count, node->key);
+    return v && registry_votes(v);
+}
+
+static void await_rest(struct cluster_world *w, const struct cluster_node *node)
+{
+    int64_t until = w->now + w->o.slowness * REPLACE_US;
+    while (!w->failed && w->now < until && !cluster_committee_rests(w, node))
+        cluster_run(w, 100000);
+    if (!w->failed && !cluster_committee_rests(w, node))
+        cluster_fail(w, "an absent voter is not replaced");
+}
+
+static void separate_groups(struct cluster_world *w)
+{
+    for (uint32_t a = 0; a < w->o.nodes; a++)
+        for (uint32_t b = 0; b < w->o.nodes; b++)
+            if (a != b)
+                cluster_block(w, a, b, w->group[a] != w->group[b]);
+}
+
+/* Every node writes, and only the writes of one group become final. */
+static void check_sides(struct cluster_world *w, uint32_t final_group)
+{
+    mem_auto uint32_t *probes = mem_calloc(w->o.nodes, sizeof(*probes));
+    cluster_run(w, NOTICE_US);
+    for (uint32_t i = 0; i < w->o.nodes && !w->failed; i++)
+        probes[i] = cluster_submit_create(w, &w->nodes[i]);
+    cluster_run(w, w->o.slowness * NOTICE_US);
+    for (uint32_t i = 0; i < w->o.nodes && !w->failed; i++) {
+        const struct cluster_submission *probe = &w->submissions[probes[i]];
+        if (probe->fate != FATE_INCLUDED)
+            cluster_fail(w, "a live node does not answer: node %u in group %u", i, w->group[i]);
+        else if (cluster_is_final_at(&w->nodes[i], probe->tx_id) != (w->group[i] == final_group))
+            cluster_fail(w, "finality does not follow the committee: node %u in group %u", i, w->group[i]);
+    }
+}
+
+/* A quorum of the voters fails one by one, and then returns together on a side of its own. */
+static void lose_gradually(struct cluster_world *w)
+{
+    const struct cluster_node *survivor = w->nodes;
+    while (votes(&w->nodes[0], survivor))
+        survivor++;
+    uint32_t left = finality_quorum(w->o.committee, false);
+    for (uint32_t i = 0; i < w->o.nodes; i++) {
+        w->group[i] = left && votes(survivor, &w->nodes[i]);
+        left -= w->group[i];
+    }
+    for (uint32_t i = 0; i < w->o.nodes && !w->failed; i++)
+        if (w->group[i]) {
+            cluster_crash(w, &w->nodes[i], -1);
+            await_rest(w, survivor);
+        }
+    separate_groups(w);
+    for (uint32_t i = 0; i < w->o.nodes && !w->failed; i++)
+        if (w->group[i])
+            cluster_node_start(w, &w->nodes[i]);
+    check_sides(w, 0);
+}
+
+/* All standby nodes are on one side, and each voter is alone. */
+static void lose_at_once(struct cluster_world *w)
+{
+    for (uint32_t i = 0; i < w->o.nodes; i++)
+        w->group[i] = votes(&w->nodes[0], &w->nodes[i]) ? i + 1 : 0;
+    separate_groups(w);
+    check_sides(w, CLUSTER_NONE);
+}
+
+void cluster_committee_phase(struct cluster_world *w)
+{
+    cluster_trace(w, "phase: the committee loses its voters");
+    w->o.write_fails = 0;
+    if (cluster_draw(w, 3))
+        lose_gradually(w);
+    else
+        lose_at_once(w);
+}
