@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/timefmt.h"
+#include "client/agent_node.h"
 #include "client/event.h"
 #include "client/kube.h"
 #include "client/partition.h"
@@ -84,6 +85,7 @@ struct scheduler {
     size_t binding; /* pods whose bindings are under way */
     bool pods_synced, nodes_synced, namespaces_synced, budgets_synced;
     bool liveness_stale; /* a node's may be other than the model says */
+    json_t *agents;      /* from the name of each connected one to that of its server; may be NULL */
     atomic_bool stopping;
 };
 
@@ -99,6 +101,20 @@ static void count_failure(struct scheduler *s, const char *key, enum sched_resul
     sched_metrics_attempt(&s->metrics, &tries, result, clock_mono_us());
 }
 
+/* Returns whether an agent's connection has changed, which only its Node shows. The lock is held. */
+static bool note_agent(struct scheduler *s, enum client_event event, const json_t *node)
+{
+    const char *server = event == CLIENT_DELETED ? NULL : kube_annotation(node, AGENT_SERVER);
+    if (!strcmp(server ?: "", json_str_or_empty(s->agents, kube_name(node))))
+        return false;
+    s->agents = s->agents ?: json_object();
+    if (server)
+        json_set_str(s->agents, kube_name(node), server);
+    else
+        json_object_del(s->agents, kube_name(node));
+    return true;
+}
+
 static void node_event(void *arg, enum client_event event, const json_t *node)
 {
     struct scheduler *s = arg;
@@ -111,6 +127,8 @@ static void node_event(void *arg, enum client_event event, const json_t *node)
     else
         helps = sched_model_set_node(&s->model, node);
     s->liveness_stale |= event == CLIENT_ADDED;
+    if (note_agent(s, event, node))
+        helps = s->liveness_stale = true;
     if (helps) {
         queue_wake(&s->pending, clock_mono_us());
         wake(s);
@@ -757,6 +775,7 @@ static void scheduler_free(struct scheduler *s)
     start_gate_free(&s->gate);
     pthread_cond_destroy(&s->wake);
     pthread_mutex_destroy(&s->lock);
+    json_decref(s->agents);
     free(s);
 }
 
