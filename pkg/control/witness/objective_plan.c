@@ -10,6 +10,7 @@
 #include "helpers/network.h"
 #include "helpers/objective.h"
 #include "helpers/sleep.h"
+#include "object/pod_ranges.h"
 
 #include <string.h>
 #include <sys/param.h>
@@ -78,11 +79,9 @@ int objective_pod_address(struct ip *out, const json_t *pod, const json_t *nodes
 {
     if (json_bool_at(pod, "spec", "hostNetwork"))
         return err_set(err, ERR_FORBIDDEN, "pods with hostNetwork are not probed");
-    struct ip_pair networks;
-    const struct ip *network = NULL;
-    if (ip_parse(out, json_str(pod, "status", "podIP")) && ip_pair_parse_networks(&networks, cluster_cidr))
-        network = ip_pair_find(&networks, out->family);
-    bool allowed = network && ip_within(out, network);
+    struct pod_ranges ranges;
+    bool allowed = ip_parse(out, json_str(pod, "status", "podIP")) &&
+                   pod_ranges_parse(&ranges, cluster_cidr) && pod_ranges_find(&ranges, out);
     for (size_t i = 0; allowed && i < json_array_size(nodes); i++)
         allowed = !node_has_address(json_array_get(nodes, i), out);
     return allowed ? 0 : err_set(err, ERR_FORBIDDEN, "only pod addresses within --cluster-cidr are probed");

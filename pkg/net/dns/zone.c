@@ -55,10 +55,11 @@ void zone_free(struct zone *z)
 
 void zone_add_network(struct zone *z, const char *cidr)
 {
-    struct ip_pair pair;
-    ip_pair_parse_networks(&pair, cidr);
-    for (size_t i = 0; i < pair.count && z->network_count < ZONE_NETWORKS_MAX; i++)
-        z->networks[z->network_count++] = pair.items[i];
+    struct pod_ranges ranges;
+    pod_ranges_parse(&ranges, cidr);
+    for (const struct ip_pair *pair = ranges.items; pair < ranges.items + ranges.count; pair++)
+        for (size_t i = 0; i < pair->count && z->network_count < ZONE_NETWORKS_MAX; i++)
+            z->networks[z->network_count++] = pair->items[i];
 }
 
 static void object_key(char out[KUBE_KEY_MAX + 2], enum zone_kind kind, const json_t *object)

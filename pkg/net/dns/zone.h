@@ -7,11 +7,12 @@
 
 #include "dns/name.h"
 #include "dns/resolver.h"
+#include "object/pod_ranges.h"
 
 #include <jansson.h>
 #include <stdbool.h>
 
-#define ZONE_NETWORKS_MAX 4
+#define ZONE_NETWORKS_MAX ((size_t)IP_FAMILIES * (POD_RANGES_MAX + 1))
 
 struct zone {
     json_t *names;   /* name: {object: [record]} */
@@ -23,7 +24,7 @@ struct zone {
 void zone_init(struct zone *zone);
 void zone_free(struct zone *zone);
 
-/* Addresses of pods and Services, a network or one of each family, whose names nobody else knows. */
+/* Addresses of pods and Services, in the form of object/pod_ranges.h, whose names nobody else knows. */
 void zone_add_network(struct zone *zone, const char *cidr);
 
 enum zone_kind { ZONE_SERVICE, ZONE_SLICE, ZONE_POD, ZONE_NODE };

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "codec/json.h"
+#include "object/pod_ranges.h"
 #include "proxy/nft.h"
 
 #include <stdlib.h>
@@ -78,10 +79,10 @@ static int list_rules(json_t **out, const char *family, const char *table, struc
 
 /* The pods' network of a family, if a table for this one ("ip", "ip6", "inet") sees its packets. */
 static bool network_for(char out[IP_TEXT_MAX], const char *table_family, enum ip_family family,
-                        const struct firewall_options *options)
+                        const struct ip_pair *range)
 {
     return (!strcmp(table_family, "inet") || !strcmp(table_family, family == IP_V6 ? "ip6" : "ip")) &&
-           ip_network_of(out, options->cluster_cidr, family);
+           pod_range_print(out, range, family);
 }
 
 static void put_port(struct buf *out, const char *start, const char *cidr, const char *protocol, int port)
@@ -91,13 +92,13 @@ static void put_port(struct buf *out, const char *start, const char *cidr, const
 }
 
 /* What the chain says. Only what iptables-nft can say, too: it refuses to read a table with anything else. */
-static void put_chain(struct buf *out, const char *table_family, const char *table, const char *name,
-                      const struct firewall_hook *hook, const struct firewall_options *options)
+static void put_range(struct buf *out, const struct ip_pair *range, const char *table_family,
+                      const char *table, const char *name, const struct firewall_hook *hook,
+                      const struct firewall_options *options)
 {
     char cidr[IP_TEXT_MAX];
-    buf_printf(out, "add chain %s %s\nflush chain %s %s\n", table, name, table, name);
     for (enum ip_family family = IP_V4; family <= IP_V6; family++) {
-        if (!network_for(cidr, table_family, family, options))
+        if (!network_for(cidr, table_family, family, range))
             continue;
         mem_auto char *start = mem_printf("add rule %s %s %s", table, name, family == IP_V6 ? "ip6" : "ip");
         if (!strcmp(hook->hook, "forward")) {
@@ -109,6 +110,16 @@ static void put_chain(struct buf *out, const char *table_family, const char *tab
         put_port(out, start, cidr, "udp", options->dns_port);
         put_port(out, start, cidr, "tcp", options->dns_port);
     }
+}
+
+static void put_chain(struct buf *out, const char *table_family, const char *table, const char *name,
+                      const struct firewall_hook *hook, const struct firewall_options *options)
+{
+    struct pod_ranges ranges;
+    pod_ranges_parse(&ranges, options->cluster_cidr);
+    buf_printf(out, "add chain %s %s\nflush chain %s %s\n", table, name, table, name);
+    for (size_t i = 0; i < ranges.count; i++)
+        put_range(out, &ranges.items[i], table_family, table, name, hook, options);
 }
 
 /* firewalld refuses by interface, too, so there the jump comes first of all, as its zone for trusted sources
@@ -159,10 +170,13 @@ static bool is_foreign(const json_t *chain, const struct firewall_hook *hook,
                        const struct firewall_options *options)
 {
     char cidr[IP_TEXT_MAX];
+    struct pod_ranges ranges;
     const char *family = json_str_or_empty(chain, "family");
     return !strcmp(json_str_or_empty(chain, "hook"), hook->hook) &&
            !strcmp(json_str_or_empty(chain, "type"), "filter") &&
-           (network_for(cidr, family, IP_V4, options) || network_for(cidr, family, IP_V6, options)) &&
+           pod_ranges_parse(&ranges, options->cluster_cidr) &&
+           (network_for(cidr, family, IP_V4, ranges.items) ||
+            network_for(cidr, family, IP_V6, ranges.items)) &&
            strncmp(json_str_or_empty(chain, "table"), "katena-", 7) != 0;
 }
 

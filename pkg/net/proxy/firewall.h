@@ -20,7 +20,7 @@
 
 struct firewall_options {
     const char *table;        /* the node's own: names the chains */
-    const char *cluster_cidr; /* the addresses of pods, of one family or of both */
+    const char *cluster_cidr; /* all pod ranges (object/pod_ranges.h) */
     int api_port;             /* 0: none */
     int kubelet_port;         /* 0: none */
     int dns_port;             /* 0: none */

@@ -8,6 +8,7 @@
 #include "base/ip.h"
 #include "base/log.h"
 #include "codec/json.h"
+#include "object/pod_ranges.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -108,10 +109,9 @@ static void put_port(struct buf *out, const char *own, const char *cidr, const c
         buf_printf(out, "-A %s -s %s -p %s --dport %d -j ACCEPT\n", own, cidr, protocol, port);
 }
 
-static void put_chain(struct buf *out, const char *own, const char *cidr, const struct firewall_hook *hook,
+static void put_range(struct buf *out, const char *own, const char *cidr, const struct firewall_hook *hook,
                       const struct firewall_options *options)
 {
-    buf_printf(out, ":%s - [0:0]\n", own);
     if (!strcmp(hook->hook, "forward")) {
         buf_printf(out, "-A %s -s %s -j ACCEPT\n-A %s -d %s -j ACCEPT\n", own, cidr, own, cidr);
         return;
@@ -122,8 +122,19 @@ static void put_chain(struct buf *out, const char *own, const char *cidr, const 
     put_port(out, own, cidr, "tcp", options->dns_port);
 }
 
-static int open_family(enum ip_family family, const char *cidr, const struct firewall_options *options,
-                       struct err *err)
+static void put_chain(struct buf *out, const char *own, enum ip_family family,
+                      const struct firewall_hook *hook, const struct firewall_options *options)
+{
+    struct pod_ranges ranges;
+    char cidr[IP_TEXT_MAX];
+    pod_ranges_parse(&ranges, options->cluster_cidr);
+    buf_printf(out, ":%s - [0:0]\n", own);
+    for (size_t i = 0; i < ranges.count; i++)
+        if (pod_range_print(cidr, &ranges.items[i], family))
+            put_range(out, own, cidr, hook, options);
+}
+
+static int open_family(enum ip_family family, const struct firewall_options *options, struct err *err)
 {
     json_auto_t *rules = NULL;
     struct buf lines buf_auto = BUF_INIT;
@@ -136,7 +147,7 @@ static int open_family(enum ip_family family, const char *cidr, const struct fir
         /* The kernel tells of no change of these tables, so what a policy may refuse later counts already. */
         bool closed = firewall_find(&place, rules, hook->legacy, true, own);
         if (closed || (options->renew && json_object_get(rules, own)))
-            put_chain(&lines, own, cidr, hook, options);
+            put_chain(&lines, own, family, hook, options);
         if (closed && place.rule)
             buf_printf(&lines, "-I %s %lld -j %s\n", place.chain, place.rule, own);
         else if (closed)
@@ -149,11 +160,12 @@ static int open_family(enum ip_family family, const char *cidr, const struct fir
 
 int firewall_legacy_open(const struct firewall_options *options, struct err *err)
 {
-    char cidr[IP_TEXT_MAX];
+    struct pod_ranges ranges;
     int rc = 0;
+    pod_ranges_parse(&ranges, options->cluster_cidr);
     for (enum ip_family family = IP_V4; !rc && family <= IP_V6; family++)
-        if (ip_network_of(cidr, options->cluster_cidr, family))
-            rc = open_family(family, cidr, options, err);
+        if (ranges.count && ip_pair_find(ranges.items, family))
+            rc = open_family(family, options, err);
     return rc;
 }
 

@@ -430,8 +430,8 @@ static const char *find_dns_host(struct kernel *k)
 
 int kernel_open(struct kernel **out, const struct proxy_options *options, struct err *err)
 {
-    struct ip_pair clusters;
-    if (!ip_pair_parse_networks(&clusters, options->cluster_cidr))
+    struct pod_ranges ranges;
+    if (!pod_ranges_parse(&ranges, options->cluster_cidr))
         return err_set(err, ERR_INVALID, "\"%s\" is not a CIDR", options->cluster_cidr);
     struct kernel *k = mem_zalloc(sizeof(*k));
     k->options = options;
@@ -457,8 +457,8 @@ int kernel_open(struct kernel **out, const struct proxy_options *options, struct
                                             .dns_port = options->dns_port,
                                             .renew = true};
     int rc = 0;
-    for (size_t i = 0; !rc && i < clusters.count; i++)
-        rc = prepare_family(k, clusters.items[i].family, err);
+    for (size_t i = 0; !rc && i < ranges.items[0].count; i++)
+        rc = prepare_family(k, ranges.items[0].items[i].family, err);
     if (rc) {
         free(k);
         return rc;

@@ -58,17 +58,18 @@ static void add_answer_rules(struct routes *routes, const struct ip *guest, cons
 void migrated_ips_add_routes(struct routes *routes, const struct proxy_model *m,
                              const struct ruleset_options *options, const json_t *ways)
 {
-    struct ip own, cluster;
+    struct ip own;
+    struct pod_ranges ranges;
     const char *address;
     json_t *host;
-    if (!ip_parse_network(&own, options->pod_cidr) || !ip_parse_network(&cluster, options->cluster_cidr))
+    if (!ip_parse_network(&own, options->pod_cidr) || !pod_ranges_parse(&ranges, options->cluster_cidr))
         return;
     routes->bridge = ip_part(&own, ip_family_bits(own.family), 1);
     json_object_foreach(m->guests, address, host)
     {
         const char *name = json_string_value(host);
         struct route route = {.kind = ROUTE_PODS, .gateway = routes->bridge};
-        if (!ip_parse(&route.network, address) || !ip_within(&route.network, &cluster))
+        if (!ip_parse(&route.network, address) || !pod_ranges_find(&ranges, &route.network))
             continue;
         if (!strcmp(name, options->node_name))
             add_answer_rules(routes, &route.network, ways);

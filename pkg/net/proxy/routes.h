@@ -92,7 +92,8 @@ const char *routes_packet_to(const struct far_networks *far, uint32_t interface,
 
 /* The interface by which a node's packet comes in; -1: it is dropped. */
 struct routes_home {
-    struct ip_pair pods, cluster;
+    struct ip_pair pods;
+    struct pod_ranges cluster;
 };
 int routes_packet_from(const struct far_networks *far, const struct routes_home *home, const char *node,
                        const uint8_t *bytes, size_t len);

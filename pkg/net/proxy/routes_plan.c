@@ -14,12 +14,14 @@ void routes_add(struct routes *routes, const struct route *route)
 }
 
 /* The route to a node's pods; false when there is none to make. */
-static bool route_to(struct route *out, const json_t *node, const struct ip *cluster)
+static bool route_to(struct route *out, const json_t *node, const struct pod_ranges *ranges,
+                     enum ip_family family)
 {
-    const char *gateway = proxy_model_ip(node, "inner", cluster->family);
+    const char *gateway = proxy_model_ip(node, "inner", family);
     *out = (struct route){.kind = ROUTE_PODS};
-    return ip_parse_network(&out->network, proxy_model_ip(node, "pods", cluster->family)) &&
-           ip_within(&out->network, cluster) && ip_parse(&out->gateway, gateway) && !ip_is_loopback(gateway);
+    return ip_parse_network(&out->network, proxy_model_ip(node, "pods", family)) &&
+           pod_ranges_find(ranges, &out->network) && ip_parse(&out->gateway, gateway) &&
+           !ip_is_loopback(gateway);
 }
 
 static bool same_pods(const json_t *a, const json_t *b)
@@ -28,12 +30,12 @@ static bool same_pods(const json_t *a, const json_t *b)
 }
 
 /* A node's number follows from its network, so it stays while others come and go. 0: it has none. */
-static uint32_t number_of(const json_t *node, const struct ip *cluster)
+static uint32_t number_of(const json_t *node, const struct pod_ranges *ranges, enum ip_family family)
 {
     struct route route;
-    if (!route_to(&route, node, cluster) || ip_part_index(cluster, &route.network) >= RULESET_VIA)
+    if (!route_to(&route, node, ranges, family) || pod_ranges_index(ranges, &route.network) >= RULESET_VIA)
         return 0;
-    return (uint32_t)ip_part_index(cluster, &route.network) + 1;
+    return (uint32_t)pod_ranges_index(ranges, &route.network) + 1;
 }
 
 /* Whether there is a Service that keeps its clients' addresses, and has this member. */
@@ -52,7 +54,8 @@ static bool any_keeps(const struct proxy_model *m, const char *member)
 /* What decides about the ways of one family. */
 struct way_terms {
     const json_t *own;
-    const struct ip *cluster;
+    const struct pod_ranges *ranges;
+    enum ip_family family;
     const char *tunnel;
     bool balancers, node_ports; /* older programs have ways only while there are such */
     bool hosts;                 /* a Service asks for them */
@@ -65,46 +68,45 @@ static json_t *way_through_neighbour(const struct way_terms *t, const json_t *no
     if (!json_at(t->own, "link") || !json_at(node, "link") ||
         !(all || t->balancers || (t->node_ports && json_bool_at(node, "nodePorts"))))
         return NULL;
-    return json_pack("{si ss ss ss sb sb}", "number", (int)number_of(node, t->cluster), "pods",
-                     proxy_model_ip(node, "pods", t->cluster->family), "link", json_str(node, "link"),
-                     "gateway", proxy_model_ip(node, "inner", t->cluster->family), "allWays", all, "hosts",
+    return json_pack("{si ss ss ss sb sb}", "number", (int)number_of(node, t->ranges, t->family), "pods",
+                     proxy_model_ip(node, "pods", t->family), "link", json_str(node, "link"), "gateway",
+                     proxy_model_ip(node, "inner", t->family), "allWays", all, "hosts",
                      t->hosts && json_bool_at(node, "hosts"));
 }
 
 static json_t *way_through_tunnel(const struct way_terms *t, const json_t *node)
 {
     char interface[IFNAMSIZ];
-    uint32_t number = number_of(node, t->cluster);
+    uint32_t number = number_of(node, t->ranges, t->family);
     if (!json_bool_at(node, "allWays"))
         return NULL;
-    return json_pack("{si ss ss}", "number", (int)number, "pods",
-                     proxy_model_ip(node, "pods", t->cluster->family), "interface",
-                     routes_interface(interface, t->tunnel, number));
+    return json_pack("{si ss ss}", "number", (int)number, "pods", proxy_model_ip(node, "pods", t->family),
+                     "interface", routes_interface(interface, t->tunnel, number));
 }
 
 json_t *routes_ways_back(const struct proxy_model *m, const struct ruleset_options *options,
                          routes_able_fn *able, void *arg)
 {
     json_t *ways = json_pack("[[][]]"), *node;
-    struct ip_pair clusters;
+    struct pod_ranges ranges;
     const char *name;
-    if (!options->pod_cidr || !any_keeps(m, "keeps") ||
-        !ip_pair_parse_networks(&clusters, options->cluster_cidr))
+    if (!options->pod_cidr || !any_keeps(m, "keeps") || !pod_ranges_parse(&ranges, options->cluster_cidr))
         return ways;
     struct way_terms t = {.own = json_object_get(m->nodes, options->node_name),
+                          .ranges = &ranges,
                           .tunnel = options->tunnel,
                           .balancers = any_keeps(m, "onNodes"),
                           .node_ports = any_keeps(m, "nodePorts"),
                           .hosts = any_keeps(m, "hosts")};
-    for (t.cluster = clusters.items; t.cluster < clusters.items + clusters.count; t.cluster++) {
-        if (!number_of(t.own, t.cluster))
+    for (t.family = IP_V4; t.family <= IP_V6; t.family++) {
+        if (!number_of(t.own, &ranges, t.family))
             continue;
         json_object_foreach(m->nodes, name, node)
         {
-            if (number_of(node, t.cluster) && !same_pods(node, t.own) && (!able || able(arg, name)))
-                json_array_append_new(json_array_get(ways, t.cluster->family),
-                                      json_at(m->far, name) ? way_through_tunnel(&t, node)
-                                                            : way_through_neighbour(&t, node));
+            if (number_of(node, &ranges, t.family) && !same_pods(node, t.own) && (!able || able(arg, name)))
+                json_array_append_new(json_array_get(ways, t.family), json_at(m->far, name)
+                                                                          ? way_through_tunnel(&t, node)
+                                                                          : way_through_neighbour(&t, node));
         }
     }
     return ways;
@@ -143,17 +145,20 @@ struct routes routes_plan(const struct proxy_model *m, const struct ruleset_opti
 {
     const json_t *own = json_object_get(m->nodes, options->node_name);
     struct routes routes = {.count = 0};
-    struct ip_pair clusters, pods;
+    struct pod_ranges ranges;
+    struct ip_pair pods;
     struct route route;
     const char *name;
     json_t *node;
     if (!ip_pair_parse_networks(&pods, options->pod_cidr) ||
-        !ip_pair_parse_networks(&clusters, options->cluster_cidr))
+        !pod_ranges_parse(&ranges, options->cluster_cidr))
         return routes;
+    const struct ip_pair *families = ranges.items;
     json_object_foreach(m->nodes, name, node)
     {
-        for (size_t i = 0; i < clusters.count; i++)
-            if (!json_at(m->far, name) && !same_pods(node, own) && route_to(&route, node, &clusters.items[i]))
+        for (size_t i = 0; i < families->count; i++)
+            if (!json_at(m->far, name) && !same_pods(node, own) &&
+                route_to(&route, node, &ranges, families->items[i].family))
                 routes_add(&routes, &route);
     }
     struct far_networks far = routes_far(m, options, ways);
@@ -215,22 +220,23 @@ struct far_networks routes_far(const struct proxy_model *m, const struct ruleset
 {
     const json_t *own = json_object_get(m->nodes, options->node_name);
     struct far_networks far = {.count = 0};
-    struct ip_pair clusters;
+    struct pod_ranges ranges;
     const char *name;
     json_t *value;
-    if (!options->pod_cidr || !ip_pair_parse_networks(&clusters, options->cluster_cidr))
+    if (!options->pod_cidr || !pod_ranges_parse(&ranges, options->cluster_cidr))
         return far;
-    far.items = mem_calloc(json_object_size(m->far) * clusters.count + 1, sizeof(*far.items));
+    const struct ip_pair *families = ranges.items;
+    far.items = mem_calloc(json_object_size(m->far) * families->count + 1, sizeof(*far.items));
     json_object_foreach(m->far, name, value)
     {
         const json_t *node = json_object_get(m->nodes, name);
-        for (size_t i = 0; i < clusters.count && !same_pods(node, own); i++) {
+        for (size_t i = 0; i < families->count && !same_pods(node, own); i++) {
             struct far_network *next = &far.items[far.count];
             snprintf(next->node, sizeof(next->node), "%s", name);
-            next->way = far_way_of(node, ways, clusters.items[i].family);
+            next->way = far_way_of(node, ways, families->items[i].family);
             far.count +=
-                ip_parse_network(&next->network, proxy_model_ip(node, "pods", clusters.items[i].family)) &&
-                ip_within(&next->network, &clusters.items[i]);
+                ip_parse_network(&next->network, proxy_model_ip(node, "pods", families->items[i].family)) &&
+                pod_ranges_find(&ranges, &next->network);
         }
     }
     return far;
@@ -299,6 +305,6 @@ int routes_packet_from(const struct far_networks *far, const struct routes_home 
     const char *sender = node_with(far, &from), *host = node_with(far, &to);
     bool for_pod = host ? !*host : is_in(&to, &home->pods);
     if (sender && !strcmp(sender, node))
-        return for_pod || (way && !is_in(&to, &home->cluster)) ? 0 : -1;
-    return for_pod && way && !is_in(&from, &home->cluster) ? (int)way : -1;
+        return for_pod || (way && !pod_ranges_find(&home->cluster, &to)) ? 0 : -1;
+    return for_pod && way && !pod_ranges_find(&home->cluster, &from) ? (int)way : -1;
 }

@@ -12,9 +12,24 @@
  */
 #include "proxy/ruleset.h"
 
+#include "base/buf.h"
 #include "base/mem.h"
 
+#include <stdio.h>
 #include <string.h>
+
+static bool print_cluster(struct ruleset_scope *s)
+{
+    buf_auto struct buf list = BUF_INIT;
+    struct pod_ranges ranges;
+    char text[IP_TEXT_MAX];
+    pod_ranges_parse(&ranges, s->options->cluster_cidr);
+    for (size_t i = 0; i < ranges.count; i++)
+        if (pod_range_print(text, &ranges.items[i], s->family))
+            buf_printf(&list, "%s%s", list.len ? ", " : "", text);
+    snprintf(s->cluster, sizeof(s->cluster), ranges.count > 1 ? "{ %s }" : "%s", buf_str(&list));
+    return list.len;
+}
 
 bool ruleset_scope(struct ruleset_scope *out, const struct ruleset_options *options, enum ip_family family)
 {
@@ -26,7 +41,7 @@ bool ruleset_scope(struct ruleset_scope *out, const struct ruleset_options *opti
                                   .dns = dns && ip_family_of(dns) == family ? dns : NULL};
     ip_network_of(out->pods, options->pod_cidr, family);
     ip_network_of(out->services, options->service_cidr, family);
-    return ip_network_of(out->cluster, options->cluster_cidr, family);
+    return print_cluster(out);
 }
 
 static void add_sets(json_t *t, const struct ruleset_scope *s)

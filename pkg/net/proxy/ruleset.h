@@ -10,6 +10,7 @@
 #ifndef KATENA_PROXY_RULESET_H
 #define KATENA_PROXY_RULESET_H
 
+#include "object/pod_ranges.h"
 #include "proxy/model.h"
 #include "proxy/table.h"
 
@@ -36,7 +37,7 @@ struct ruleset_options {
     /* Of this node. What its pods send out of the cluster is masqueraded. NULL: the pods' network is somebody
      * else's work. */
     const char *pod_cidr;
-    const char *cluster_cidr; /* of all nodes: says which families there are */
+    const char *cluster_cidr; /* all pod ranges (object/pod_ranges.h): says which families there are */
     const char *service_cidr; /* may be NULL */
     /* Port 53 of this address leads to a port of this host, unless a Service with that address has endpoints
      * for it (dns/dns.h). NULL: there is no such address. */
@@ -59,10 +60,11 @@ struct ruleset_options {
 struct ruleset_scope {
     const struct ruleset_options *options;
     enum ip_family family;
-    const char *ip;   /* as nftables calls the family: "ip", "ip6" */
-    const char *type; /* and its addresses */
-    char pods[IP_TEXT_MAX], cluster[IP_TEXT_MAX], services[IP_TEXT_MAX]; /* "": none */
-    const char *dns;                                                     /* NULL: none */
+    const char *ip;                                /* as nftables calls the family: "ip", "ip6" */
+    const char *type;                              /* and its addresses */
+    char cluster[POD_RANGES_MAX * IP_TEXT_MAX];    /* a network, or an anonymous set of them */
+    char pods[IP_TEXT_MAX], services[IP_TEXT_MAX]; /* "": none */
+    const char *dns;                               /* NULL: none */
 };
 /* False: the cluster does not have the family. options outlives out. */
 bool ruleset_scope(struct ruleset_scope *out, const struct ruleset_options *options, enum ip_family family);

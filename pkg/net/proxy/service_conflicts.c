@@ -4,6 +4,7 @@
 #include "base/ip_lenient.h"
 #include "base/mem.h"
 #include "codec/json.h"
+#include "object/pod_ranges.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -14,7 +15,7 @@
 struct claims {
     const struct proxy_model *model;
     const struct service_conflicts_host *host;
-    struct ip_pair pods;
+    struct pod_ranges pods;
     json_t *own;         /* claims that hold against all Services */
     json_t *shared;      /* and against external IPs */
     json_t *nodes;       /* their addresses, as members */
@@ -174,7 +175,7 @@ static void gather(struct claims *c)
     const char *name;
     json_t *item;
     size_t i;
-    ip_pair_parse_networks(&c->pods, c->host->options->cluster_cidr);
+    pod_ranges_parse(&c->pods, c->host->options->cluster_cidr);
     json_object_foreach(c->model->nodes, name, item) claim_for_node(c, item);
     claim_for_host(c, SERVICE_CONFLICTS_HOST, c->own);
     json_array_foreach(c->host->addresses, i, item) claim_for_host(c, json_or_empty_(item), c->shared);
@@ -216,8 +217,7 @@ static char *address_use(const struct check *s, const char *address)
         return mem_strdup("another Service's address from the load balancer pool");
     if (!ip_parse(&ip, address) || ip_is_special(&ip))
         return mem_strdup("a loopback, link-local or unspecified address");
-    const struct ip *pods = ip_pair_find(&c->pods, ip.family);
-    if (pods && ip_within(&ip, pods))
+    if (pod_ranges_find(&c->pods, &ip))
         return mem_strdup("in the pod CIDR");
     if (owner)
         return strcmp(owner, s->name) ? mem_printf("the cluster IP of the Service %s", owner) : NULL;

@@ -235,7 +235,7 @@ struct tun *tun_new(const char *name, const struct proxy_options *options)
     struct tun *tun = mem_alloc(sizeof(*tun));
     *tun = (struct tun){.name = name, .options = options, .poller = -1};
     ip_pair_parse_networks(&tun->home.pods, options->pod_cidr);
-    ip_pair_parse_networks(&tun->home.cluster, options->cluster_cidr);
+    pod_ranges_parse(&tun->home.cluster, options->cluster_cidr);
     pthread_mutex_init(&tun->lock, NULL);
     return tun;
 }

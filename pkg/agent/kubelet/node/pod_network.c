@@ -9,6 +9,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "helpers/network.h"
+#include "object/pod_ranges.h"
 
 #include <stdint.h>
 #include <stdio.h>
@@ -24,8 +25,7 @@ struct claim {
     const char *node_name;
     const struct registration *registration;
     json_t *node; /* NULL as long as there is none */
-    struct ip_pair cluster;
-    uint32_t count; /* of networks in the cluster's */
+    struct pod_ranges ranges;
 };
 
 /* What became of the wish for a network. */
@@ -33,36 +33,32 @@ enum outcome { CLAIM_OURS, CLAIM_TAKEN, CLAIM_FAILED };
 
 int pod_network_bits(enum ip_family family)
 {
-    return family == IP_V6 ? 64 : 24;
+    return pod_range_node_bits(family);
 }
 
 static int parse_cluster(struct claim *claim, const char *cidr, struct err *err)
 {
-    ip_pair_parse_networks(&claim->cluster, cidr);
-    for (size_t i = 0; i < claim->cluster.count; i++) {
-        const struct ip *network = &claim->cluster.items[i];
-        uint32_t count = ip_part_count(network, pod_network_bits(network->family));
-        claim->count = i && claim->count < count ? claim->count : count;
-    }
-    return claim->count ? 0
-                        : err_set(err, ERR_INVALID,
-                                  "\"%s\" is not a CIDR that is large enough for a node's pods", cidr);
+    return pod_ranges_parse(&claim->ranges, cidr) && pod_range_capacity(claim->ranges.items)
+               ? 0
+               : err_set(err, ERR_INVALID, "\"%s\" is not a CIDR that is large enough for a node's pods",
+                         cidr);
 }
 
 /* That of the first family, which stands for both. */
-static void print_network(char out[POD_NETWORK_MAX], const struct claim *claim, uint32_t index)
+static void print_network(char out[POD_NETWORK_MAX], const struct ip_pair *range, uint32_t index)
 {
-    const struct ip *cluster = claim->cluster.items;
+    const struct ip *cluster = range->items;
     const struct ip network = ip_part(cluster, pod_network_bits(cluster->family), index);
     ip_print_network(out, &network);
 }
 
 static void add_second_family(char network[POD_NETWORK_MAX], const struct claim *claim)
 {
-    const struct ip *cluster = claim->cluster.items;
-    struct ip_pair both = {.count = claim->cluster.count};
+    struct ip_pair both = {.count = claim->ranges.items[0].count};
     if (both.count < IP_FAMILIES || !ip_parse_network(&both.items[0], network))
         return;
+    const struct ip *cluster =
+        (pod_ranges_find(&claim->ranges, &both.items[0]) ?: claim->ranges.items)->items;
     both.items[1] =
         ip_part(&cluster[1], pod_network_bits(cluster[1].family), ip_part_index(&cluster[0], &both.items[0]));
     ip_pair_print_networks(network, &both);
@@ -170,15 +166,21 @@ static int take_first_free(const struct claim *claim, char out[POD_NETWORK_MAX],
 {
     json_auto_t *taken = json_object();
     int rc = read_taken(claim, taken, err);
-    for (uint32_t i = 0; !rc && i < claim->count; i++) {
-        print_network(out, claim, i);
-        enum outcome outcome = json_object_get(taken, out) ? CLAIM_TAKEN : take(claim, out, err);
-        if (outcome == CLAIM_OURS)
-            return 0;
-        if (outcome == CLAIM_FAILED)
-            rc = err->code;
+    for (size_t k = 0; k < claim->ranges.count; k++) {
+        const struct ip_pair *range = &claim->ranges.items[k];
+        for (uint32_t i = 0; !rc && i < pod_range_capacity(range); i++) {
+            print_network(out, range, i);
+            enum outcome outcome = json_object_get(taken, out) ? CLAIM_TAKEN : take(claim, out, err);
+            if (outcome == CLAIM_OURS)
+                return 0;
+            if (outcome == CLAIM_FAILED)
+                rc = err->code;
+        }
     }
-    return rc ? rc : err_set(err, ERR_UNAVAILABLE, "no pod CIDR is left for node %s", claim->node_name);
+    return rc ? rc
+              : err_set(err, ERR_UNAVAILABLE,
+                        "no pod CIDR is left for node %s: add a range with `katena pod-range add CIDR`",
+                        claim->node_name);
 }
 
 static int write_network(struct claim *claim, const char *networks, struct err *err)

@@ -24,7 +24,7 @@
 int pod_network_bits(enum ip_family family);
 
 /* Finds the node's network or takes one, and registers the Node with it. client may write Leases, and delete
- * and create Nodes. */
+ * and create Nodes. cluster_cidr may have several ranges (object/pod_ranges.h). */
 int pod_network_claim(char out[POD_NETWORK_MAX], struct client *client, const char *node_name,
                       const char *cluster_cidr, const struct registration *registration, struct err *err);
 

@@ -162,7 +162,7 @@ static void test_what_the_tunnel_takes(void **state)
     struct routes_home home;
     ip_parse_network(&barn.network, "10.42.1.0/24");
     ip_pair_parse_networks(&home.pods, "10.42.0.0/24");
-    ip_pair_parse_networks(&home.cluster, "10.42.0.0/16");
+    pod_ranges_parse(&home.cluster, "10.42.0.0/16");
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
         uint8_t packet[20] = {0x45};
         memcpy(packet + 12, cases[i].ends, sizeof(cases[i].ends));
