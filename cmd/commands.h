@@ -19,7 +19,8 @@ extern const struct help backup_help, capacity_help, chain_help, check_help, com
     kubectl_help, link_help, manifest_help, move_help, node_help, observations_help, partition_help,
     release_help, restore_help, server_help, support_bundle_help, token_help, ui_help, undo_help,
     upgrade_help, usage_help, version_help, volume_help, wait_help;
-extern const struct help apply_help, approve_help, key_help, lock_help, unlock_help;
+extern const struct help apply_help, approve_help, certificate_help, key_help, lock_help, pod_range_help,
+    unlock_help;
 
 int cmd_server(int argc, char **argv);
 int cmd_check(int argc, char **argv);
@@ -27,6 +28,8 @@ int cmd_kubectl(int argc, char **argv);
 int cmd_ui(int argc, char **argv);
 int cmd_demo(int argc, char **argv);
 int cmd_kubeconfig(int argc, char **argv);
+int cmd_certificate(int argc, char **argv);
+int cmd_pod_range(int argc, char **argv);
 int cmd_capacity(int argc, char **argv);
 int cmd_get(int argc, char **argv);
 int cmd_diff(int argc, char **argv);

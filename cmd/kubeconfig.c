@@ -31,8 +31,8 @@ const struct help kubeconfig_help = {
                      "of the node. Further contexts use NODE.local, and the address of each node."},
         {"--user NAME", "User name in the new client certificate."},
         {"--group GROUP", "Group of the user. Can be repeated."},
-        {"--ttl DURATION",
-         "How long the certificate is valid, such as 30d (default 365d). It cannot be revoked."},
+        {"--ttl DURATION", "How long the certificate is valid, such as 30d (default 365d). See also `katena "
+                           "certificate revoke`."},
         HELP_DATA_DIR, {"-o, --output json", "Print the kubeconfig as JSON instead of YAML."}),
 };
 

@@ -85,6 +85,18 @@ void output_result(json_t *value, const char *format, ...)
     json_decref(value);
 }
 
+void output_line(const char *format, ...)
+{
+    buf_auto struct buf shown = BUF_INIT;
+    va_list args;
+    va_start(args, format);
+    json_auto_t *text = json_vsprintf(format, args);
+    va_end(args);
+    chain_print_json(&shown, json_string_value(text) ?: "(not valid UTF-8)");
+    progress_end();
+    puts(buf_str(&shown));
+}
+
 json_t *output_string(const char *text)
 {
     buf_auto struct buf valid = BUF_INIT;

@@ -24,6 +24,9 @@ void output_json_item(const json_t *value, int depth);
 /* Prints the value under -o json, and otherwise the text and a newline. Takes ownership of the value. */
 __attribute__((format(printf, 2, 3))) void output_result(json_t *value, const char *format, ...);
 
+/* Prints a line with names that others have chosen, escaping what a terminal would hide or obey. */
+__attribute__((format(printf, 1, 2))) void output_line(const char *format, ...);
+
 /* New JSON strings: of text that need not be valid UTF-8, such as a path; of bytes; of a time. */
 json_t *output_string(const char *text);
 json_t *output_hex(const uint8_t *bytes, size_t len);

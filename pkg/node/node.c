@@ -36,6 +36,7 @@
 #include "manifest/manifest.h"
 #include "migration/migration.h"
 #include "node/node_extdns.h"
+#include "node/node_follow.h"
 #include "node/node_merges.h"
 #include "node/node_scheduler.h"
 #include "node/node_token.h"
@@ -131,6 +132,7 @@ static int start_api(struct node *node, struct err *err)
     if (rc)
         return rc;
     open_kubelet_port(node);
+    node_follow_start(node);
     node->neighbours = api_server_peer_rpc(node->api);
     node->blobs = blobs_new(node->data_dir, node->neighbours);
     api_server_set_peers(node->api, node_peers_handle(node->peers));
@@ -186,7 +188,7 @@ static int start_dns(struct node *node, struct err *err)
     node->dns_client = make_client(node, "system:katena:dns");
     struct dns_options options = {.client = node->dns_client,
                                   .address = node->dns_address,
-                                  .cluster_cidr = node->cluster_cidr,
+                                  .cluster_cidr = node->pod_ranges,
                                   .service_cidr = node->service_cidr,
                                   .data_dir = node->data_dir,
                                   .datagrams_fd = node->options.dns_fd};
@@ -199,7 +201,7 @@ static int claim_pod_network(struct node *node, struct err *err)
 {
     static const char *const groups[] = {"system:masters", "system:authenticated"};
     struct client *client = api_local_client(node->api, "system:katena", groups, 2);
-    int rc = pod_network_claim(node->pod_cidr, client, node->name, node->cluster_cidr,
+    int rc = pod_network_claim(node->pod_cidr, client, node->name, node->pod_ranges,
                                &node->options.registration, err);
     api_local_client_free(client);
     return rc;
@@ -401,7 +403,7 @@ static int start_proxy(struct node *node, struct err *err)
                                     .node_name = node->name,
                                     .data_dir = node->data_dir,
                                     .pod_cidr = own_network(node),
-                                    .cluster_cidr = node->cluster_cidr,
+                                    .cluster_cidr = node->pod_ranges,
                                     .service_cidr = leaves_services ? NULL : node->service_cidr,
                                     .leaves_services = leaves_services,
                                     .api_port = node->options.port,
@@ -697,6 +699,7 @@ static void stop(struct node *node, struct node_options *next)
     node_leave_network(node);
     close(node->watch_lost_fd);
     backup_free(node->backup);
+    node_follow_free(node);
     free(node->kubeconfig);
     free(node->data_dir);
     free(node);

@@ -11,6 +11,7 @@
 #include "base/host_ip.h"
 #include "base/log.h"
 #include "dns/mdns.h"
+#include "node/node_follow.h"
 #include "node/node_vip.h"
 #include "pki/pki.h"
 #include "proxy/proxy.h"
@@ -31,13 +32,14 @@
 #define VIP_RETRY_MS 2000
 #define SETTLE_MS 1000 /* addresses and routes come one after the other */
 
-enum { SIGNALS, CLOCK, ADDRESSES, QUESTIONS, WATCH_LOST, VIP, SOURCES };
+enum { SIGNALS, CLOCK, ADDRESSES, QUESTIONS, WATCH_LOST, VIP, FOLLOW, SOURCES };
 
 struct host {
     struct pollfd sources[SOURCES];
     struct mdns *mdns; /* NULL: the node has no such name */
     bool changed;      /* its network, since the last look */
     struct node_vip *vip;
+    int follow_fd;
     int64_t vip_retry_ms; /* INT64_MAX: none is due */
 };
 
@@ -71,6 +73,7 @@ static void open_sources(struct host *host, const sigset_t *ending, bool six, in
         [QUESTIONS] = host->mdns ? mdns_fd(host->mdns) : -1,
         [WATCH_LOST] = watch_lost_fd,
         [VIP] = node_vip_fd(host->vip),
+        [FOLLOW] = host->follow_fd,
     };
     for (int i = 0; i < SOURCES; i++)
         host->sources[i] = (struct pollfd){.fd = fds[i], .events = POLLIN};
@@ -118,7 +121,7 @@ static int wait_for_host(struct host *host)
         if (ready > 0 && sources[SIGNALS].revents &&
             read(sources[SIGNALS].fd, &caught, sizeof(caught)) == sizeof(caught))
             return (int)caught.ssi_signo;
-        if (ready > 0 && sources[WATCH_LOST].revents)
+        if (ready > 0 && (sources[WATCH_LOST].revents || sources[FOLLOW].revents))
             return 0;
         if (ready > 0 && sources[CLOCK].revents) {
             uint64_t times;
@@ -177,7 +180,7 @@ static bool is_outdated(struct node *node)
         return true;
     }
     if (!check_certificates(node))
-        return has_moved(node);
+        return has_moved(node) || node_follow_is_outdated(node);
     log_info("node", "restarting with new certificates");
     return true;
 }
@@ -187,6 +190,7 @@ int node_await(struct node *node, const sigset_t *ending)
     struct host host = {.mdns = *node->local_name ? mdns_open(node->local_name, node->options.bind_address)
                                                   : NULL,
                         .vip = node->vip,
+                        .follow_fd = node->follow_fd,
                         .vip_retry_ms = INT64_MAX};
     int caught = 0;
     open_sources(&host, ending, strchr(node->cluster_cidr, ':') || strchr(node->options.bind_address, ':'),

@@ -32,6 +32,9 @@ struct node {
     /* One, or one of each family with a comma; external_ips may be empty. */
     char ips[IP_PAIR_MAX], external_ips[IP_PAIR_MAX];
     char cluster_cidr[IP_PAIR_MAX], service_cidr[IP_PAIR_MAX], pod_cidr[IP_PAIR_MAX];
+    char *pod_ranges;      /* cluster_cidr and the added ones (object/pod_ranges.h) */
+    int follow_fd;         /* node_follow.h */
+    int64_t follow_due_us; /* of the restart for a further range; 0: none */
     char service_address[NODE_ADDRESS_MAX];
     char
         dns_address[NODE_ADDRESS_MAX]; /* of the cluster's DNS, which this node answers; empty: it does not */

@@ -48,7 +48,7 @@ void node_start_witness(struct node *node)
                                                             .kubelet = node->kubelet,
                                                             .data_dir = node->data_dir,
                                                             .node_name = node->name,
-                                                            .cluster_cidr = node->cluster_cidr,
+                                                            .cluster_cidr = node->pod_ranges,
                                                             .send = send_note,
                                                             .request_as = request_as,
                                                             .arg = node});

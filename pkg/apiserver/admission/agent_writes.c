@@ -3,7 +3,9 @@
 
 #include "admission/admission.h"
 #include "admission/agent_write_plan.h"
+#include "base/mem.h"
 #include "client/kube.h"
+#include "context/pod_range_settings.h"
 #include "helpers/network.h"
 #include "object/registry.h"
 #include "object/storage.h"
@@ -36,9 +38,18 @@ int admission_agent_event(struct api_call *call, json_t *event)
     return refuse(call, event, "record Events whose source.host is not its name");
 }
 
+static json_t *pod_networks(struct api_server *server)
+{
+    mem_auto char *ranges = pod_ranges_load(server->ledger, server->cluster_cidr);
+    json_t *networks = json_array();
+    for (char *rest = ranges; rest;)
+        json_array_append_new(networks, json_string(strsep(&rest, ", ")));
+    return networks;
+}
+
 static int check_addresses(struct api_call *call, const json_t *node)
 {
-    json_auto_t *nodes = NULL, *service_cidrs = NULL, *ranges = network_split(call->server->cluster_cidr);
+    json_auto_t *nodes = NULL, *service_cidrs = NULL, *ranges = pod_networks(call->server);
     struct err why;
     int rc = call_find_all(call, call->kind, &nodes)
                  ?: call_find_all(call, registry_by_resource("networking.k8s.io", "v1", "servicecidrs"),

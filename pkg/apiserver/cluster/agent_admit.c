@@ -12,6 +12,7 @@
 #include "codec/json.h"
 #include "context/agent_identity.h"
 #include "context/partition.h"
+#include "context/pod_range_settings.h"
 #include "kubelet/node/pod_network.h"
 #include "pki/client_key.h"
 #include "pki/join_secret.h"
@@ -151,8 +152,8 @@ static int join(struct admission *a, const char *address, struct err *err)
         return err->code;
     if (json_at(a->node, "spec", "podCIDR"))
         return 0;
-    return pod_network_claim(network, a->client, a->request.name, a->server->cluster_cidr,
-                             &(struct registration){0}, err);
+    mem_auto char *ranges = pod_ranges_load(a->server->ledger, a->server->cluster_cidr);
+    return pod_network_claim(network, a->client, a->request.name, ranges, &(struct registration){0}, err);
 }
 
 /* ---- renewing ---- */

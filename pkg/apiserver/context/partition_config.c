@@ -2,6 +2,7 @@
 #include "context/partition_config.h"
 
 #include "codec/json.h"
+#include "context/internal_object.h"
 #include "helpers/partition/partition_rule.h"
 #include "validator/registry.h"
 
@@ -153,25 +154,10 @@ json_t *partition_config_witness_users(struct ledger *ledger, int64_t after_us)
 
 /* ---- writing ---- */
 
-/* The caller's; NULL: there is none. */
-static json_t *read_current(struct ledger *ledger, const struct resource_key *key, uint8_t tx_id[TX_ID_SIZE])
-{
-    const struct state_store_ops *ops = ledger_store_ops(ledger);
-    struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(ledger));
-    struct state_object object;
-    json_t *value = NULL;
-    if (!ops->get(snapshot, key, &object, NULL)) {
-        value = json_parse_without_nul(object.content, object.content_len, NULL) ?: json_object();
-        memcpy(tx_id, object.tx_id, TX_ID_SIZE);
-    }
-    ops->snapshot_end(snapshot);
-    return value;
-}
-
 static int try_update(struct ledger *ledger, const struct resource_key *key, json_t *members, struct err *err)
 {
     uint8_t tx_id[TX_ID_SIZE];
-    json_auto_t *before = read_current(ledger, key, tx_id);
+    json_auto_t *before = internal_object_get(ledger, key->resource, key->name, tx_id);
     json_auto_t *after = before ? json_copy(before) : json_object();
     const char *name;
     json_t *value;
@@ -184,13 +170,7 @@ static int try_update(struct ledger *ledger, const struct resource_key *key, jso
     }
     if (before ? json_equal(before, after) : !json_object_size(after))
         return 0;
-    struct tx *tx = registry_object_tx(key, after, before ? tx_id : NULL);
-    int rc = ledger_encode(ledger, tx, err);
-    if (rc < 0) {
-        tx_free(tx);
-        return rc;
-    }
-    return ledger_submit_wait(ledger, tx, NULL, err);
+    return internal_object_put(ledger, key->resource, key->name, after, before ? tx_id : NULL, err);
 }
 
 int partition_config_update(struct ledger *ledger, const char *resource, const char *name, json_t *members,

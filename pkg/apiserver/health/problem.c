@@ -48,6 +48,7 @@ static const char *const reason_names[PROBLEM_REASONS] = {
     [PROBLEM_BILLING_STALLED] = "BillingStalled",
     [PROBLEM_CERTIFICATE_ENDS] = "CertificateEnds",
     [PROBLEM_DNS_ZONE_FAILING] = "DNSZoneFailing",
+    [PROBLEM_POD_RANGES_FULL] = "PodRangesFull",
     [PROBLEM_POD_FAILING] = "PodFailing",
     [PROBLEM_INGRESS_UNAVAILABLE] = "IngressUnavailable",
     [PROBLEM_POD_WAITING] = "PodWaiting",

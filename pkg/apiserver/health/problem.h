@@ -38,6 +38,7 @@ enum problem_reason {
     PROBLEM_BILLING_STALLED,
     PROBLEM_CERTIFICATE_ENDS,
     PROBLEM_DNS_ZONE_FAILING,
+    PROBLEM_POD_RANGES_FULL,
     PROBLEM_POD_FAILING,
     PROBLEM_INGRESS_UNAVAILABLE,
     PROBLEM_POD_WAITING, /* from here on they are not urgent: the dashboard shows them as warnings */

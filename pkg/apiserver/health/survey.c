@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "cluster/nodes.h"
+#include "context/pod_range_settings.h"
 #include "codec/json.h"
 #include "context/object_bytes.h"
 #include "context/partition_state.h"
@@ -306,6 +307,19 @@ static void look_at_certificates(struct api_server *server, json_t *problems)
     }
 }
 
+static void look_at_pod_ranges(struct api_server *server, json_t *problems)
+{
+    json_auto_t *status = pod_ranges_shortage(server);
+    if (!status)
+        return;
+    long long left = json_int_or(0, status, "free");
+    mem_auto char *detail = mem_printf(
+        "Free pod CIDRs: %lld. Nodes without one: %lld. Add a range with: katena pod-range add CIDR", left,
+        (long long)json_int_or(0, status, "waiting"));
+    problem_add(problems, PROBLEM_POD_RANGES_FULL, "cluster", detail, "The pod ranges are %s",
+                left ? "almost full" : "full");
+}
+
 static void look_at_quarantine(struct api_server *server, json_t *problems)
 {
     json_auto_t *entries = quarantine_list();
@@ -327,6 +341,7 @@ void survey_node(struct api_server *server, json_t *problems)
     look_at_members(server, problems);
     look_at_disk(server, problems);
     look_at_volume_disks(server, problems);
+    look_at_pod_ranges(server, problems);
     look_at_certificates(server, problems);
     look_at_quarantine(server, problems);
     late_judge_self(problems, server->node_name);

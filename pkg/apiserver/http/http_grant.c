@@ -9,7 +9,7 @@
 
 struct http_grant {
     struct api_http *http;
-    json_t *claims; /* of a service account token; NULL: there is none */
+    json_t *claims; /* of a service account token or a certificate; may be NULL */
     struct api_identity user, impersonator;
     struct rbac_attributes *rights;
     size_t right_count;

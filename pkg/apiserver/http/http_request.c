@@ -26,6 +26,7 @@
 #include "http/proxy/http_aggregate.h"
 #include "http/proxy/http_relay.h"
 #include "object/custom/crd.h"
+#include "request/revocations.h"
 
 #include <ctype.h>
 #include <netdb.h>
@@ -130,6 +131,8 @@ static const struct api_identity *certificate_identity(struct http_request *requ
         connection->identity_known = true;
         connection->has_identity = info && authn_certificate(info->tls_session, &connection->identity);
     }
+    if (revocations_has(request->http->server, revocations_serial(connection->identity.claims)))
+        connection->has_identity = false;
     return connection->has_identity ? &connection->identity : NULL;
 }
 

@@ -43,6 +43,9 @@ enum route_what {
     ROUTE_BACKUPS,          /* /katena/v1/backups, /katena/v1/backups/NODE */
     ROUTE_VOLUMES,          /* /katena/v1/volumes/NAME */
     ROUTE_TRASH,            /* /katena/v1/trash */
+    ROUTE_REVOCATIONS,      /* /katena/v1/revocations */
+    ROUTE_POD_RANGES,       /* /katena/v1/podranges */
+    ROUTE_EXPOSURE,         /* /katena/v1/exposure/NODE */
     ROUTE_IMAGES,           /* /katena/v1/images, /katena/v1/images/NODE */
     ROUTE_UPGRADE,          /* /katena/v1/upgrade */
     ROUTE_TX,               /* /katena/v1/tx, /katena/v1/tx/ID (its name) */

@@ -6,12 +6,15 @@
  *
  * A token's pod or node does not count: the prevailing side deletes those for being unreachable. The Node of
  * an agent does, for the agent's own writes and for the tokens that it was given.
+ *
+ * A write with a client certificate has its serial number in place of a token.
  */
 #include "merge/replayer_internal.h"
 
 #include "base/mem.h"
 #include "blockstore/blockstore.h"
 #include "context/agent_identity.h"
+#include "context/internal_object.h"
 #include "context/tenant.h"
 #include "merge/replayer_draft.h"
 
@@ -129,6 +132,14 @@ static bool agent_was_removed(const struct suspect *s, const json_t *token)
     return key.name && was_deleted(s, &key, json_str(node, "uid") ?: agent_uid(&user));
 }
 
+static bool certificate_was_revoked(struct api_server *server, const char *serial)
+{
+    uint8_t tx_id[TX_ID_SIZE];
+    json_auto_t *record =
+        serial ? internal_object_get(server->ledger, INTERNAL_REVOCATIONS, serial, tx_id) : NULL;
+    return record && !was_abandoned(server, tx_id);
+}
+
 bool orphan_is_revocable(const struct tx *tx, const json_t *intent)
 {
     const struct api_user user = user_of(tx);
@@ -140,6 +151,8 @@ const char *orphan_revoked(struct api_server *server, struct orphan_conflicts *c
 {
     const struct suspect s = {server, server->ledger, conflicts, tx, fork_rv};
     const json_t *token = json_at(intent, "token");
+    if (certificate_was_revoked(server, json_str(token, "certificate")))
+        return "its client certificate was revoked";
     if (!fork_rv)
         return NULL;
     if (agent_was_removed(&s, token))

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "ledger/versions.h"
+#include "request/revocations.h"
 
 #include <string.h>
 
@@ -174,7 +175,8 @@ static int check_bound(struct api_server *server, const json_t *claims, struct e
 
 bool authn_still_bound(struct api_server *server, const json_t *claims)
 {
-    return !check_bound(server, claims, NULL);
+    const char *serial = revocations_serial(claims);
+    return serial ? !revocations_has(server, serial) : !check_bound(server, claims, NULL);
 }
 
 static void add_extra_claim(struct api_identity *out, const json_t *claims, const char *object,

@@ -15,7 +15,7 @@ struct api_identity {
     size_t group_count;
     json_t *extra;     /* object of string arrays, or NULL */
     json_t *audiences; /* of a token: which of those asked for it is good for; or NULL */
-    json_t *claims;    /* of a service account token; or NULL */
+    json_t *claims;    /* of a service account token or a certificate (revocations.h); or NULL */
 };
 void api_identity_free(struct api_identity *identity);
 /* A view of identity, valid as long as it is. */
@@ -27,7 +27,8 @@ struct api_user api_identity_user(const struct api_identity *identity);
 int api_authn_token(struct api_server *server, const char *token, const char *const *audiences,
                     size_t audience_count, int64_t now_s, struct api_identity *out, struct err *err);
 
-/* Whether the account, and the object that a token with these claims is bound to, still live. */
+/* Whether the account, and the object that a token with these claims is bound to, still live; for a
+ * certificate, whether it is not revoked. */
 bool authn_still_bound(struct api_server *server, const json_t *claims);
 
 /* api_authn_token for a bearer token of any sort (authn_bearer.c). ERR_TOO_MANY: it can be told in a moment.

@@ -4,7 +4,9 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "https/certificate.h"
+#include "pki/client_cert.h"
 #include "pki/dn.h"
+#include "request/revocations.h"
 
 #include <gnutls/crypto.h>
 #include <gnutls/x509.h>
@@ -80,10 +82,13 @@ bool authn_certificate(gnutls_session_t session, struct api_identity *out)
     unsigned count = 0;
     const gnutls_datum_t *chain = gnutls_certificate_get_peers(session, &count);
     struct certificates own = {0};
+    char serial[CLIENT_CERT_SERIAL_MAX];
     bool known = chain && count && peer_verified(session) && certificates_add_der(&own, &chain[0]) &&
                  read_subject(own.items->x509, out);
     if (known)
         add_credential_id(out, &chain[0]);
+    if (known && client_cert_serial(serial, own.items->x509))
+        out->claims = revocations_claims(serial);
     certificates_free(&own);
     return known;
 }

@@ -11,9 +11,10 @@
 
 /* What the verbs keep in a server. */
 struct api_verbs {
-    pthread_mutex_t lock; /* guards calls */
-    pthread_cond_t idle;  /* calls became 0 */
-    unsigned calls;       /* writes in the ledger's hands */
+    struct revocations *revocations; /* request/revocations.h */
+    pthread_mutex_t lock;            /* guards calls */
+    pthread_cond_t idle;             /* calls became 0 */
+    unsigned calls;                  /* writes in the ledger's hands */
 
     _Atomic int64_t election_refused_us; /* monotonic: when one was last, for lack of a majority */
 };

@@ -19,6 +19,7 @@
 #include "request/renewals.h"
 #include "request/verbs_lock.h"
 #include "request/verbs_partition.h"
+#include "validator/program.h"
 
 #include <sodium.h>
 #include <stdio.h>
@@ -60,14 +61,17 @@ static const char *patch_type(const struct api_call *call)
 }
 
 /* By which replay finds that they were revoked: merge/replayer_account.c. */
-static void write_credentials(struct buf *out, const struct api_user *user)
+static void write_credentials(struct buf *out, const struct ledger *ledger, const struct api_user *user)
 {
     const char *account = user->uid && tenant_is_namespace(user->name) ? user->uid : "";
     if (*account)
         write_fact(out, "accountUID", account);
     bool impersonates =
         user->token && strcmp(json_str_or_empty(user->token, "serviceaccount", "uid"), account) != 0;
-    if (impersonates || json_at(user->token, "secret") || json_at(user->token, "agent")) {
+    bool revocable = json_at(user->token, "certificate")
+                         ? ledger_level(ledger) >= PROGRAM_LEVEL_KEYS
+                         : impersonates || json_at(user->token, "secret") || json_at(user->token, "agent");
+    if (revocable) {
         write_name(out, "token");
         object_write_value(out, user->token);
     }
@@ -83,7 +87,7 @@ static void write_intent(struct api_call *call, const struct call_write *write, 
     write_fact(out, "session", call->request->session);
     write_fact(out, "fieldManager", call->manager);
     write_fact(out, "uid", uid);
-    write_credentials(out, write->user ?: &call->request->user);
+    write_credentials(out, call->server->ledger, write->user ?: &call->request->user);
     if (*patch_type(call))
         write_fact(out, "patchType", patch_type(call));
     size_t short_len = out->len;

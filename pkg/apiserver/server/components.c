@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "cluster/bootstrap.h"
 #include "merge/report/report.h"
+#include "request/revocations.h"
 #include "server/components.h"
 #include "watch/await.h"
 
@@ -30,6 +31,7 @@ int api_verbs_start(struct api_server *server, struct err *err)
     pthread_mutex_init(&verbs->lock, NULL);
     pthread_cond_init(&verbs->idle, NULL);
     server->verbs = verbs;
+    verbs->revocations = revocations_start(server->ledger); /* before the dispatcher ends any stream */
     server->kinds = kinds_new();
     server->own_outside = https_pool_new();
     server->outside = https_pool_new();
@@ -102,6 +104,7 @@ void api_verbs_stop(struct api_server *server)
     allocator_free(server->allocator);
     list_counts_free(server->counts);
     list_indexes_free(server->indexes);
+    revocations_free(verbs->revocations);
     pthread_mutex_destroy(&verbs->lock);
     pthread_cond_destroy(&verbs->idle);
     free(verbs);

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "context/internal_object.h"
 #include "context/object_bytes.h"
 #include "validator/rbac_policy.h"
 #include "watch/await.h"
@@ -165,7 +166,8 @@ static bool may_revoke(const struct state_change *change)
     for (size_t i = 0; gone && i < sizeof(bound_to) / sizeof(*bound_to); i++)
         if (!strcmp(key->resource, bound_to[i]))
             return true;
-    return change->type != STATE_ADDED && rbac_is_policy_key(key);
+    return change->type == STATE_ADDED ? internal_object_is_key(key, INTERNAL_REVOCATIONS)
+                                       : rbac_is_policy_key(key);
 }
 
 static void on_block(void *arg, uint64_t height, uint64_t head_rv, const struct state_change *changes,

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "dashboard/session_replicator.h"
+#include "request/revocations.h"
 
 #include <sodium.h>
 #include <strings.h>
@@ -76,7 +77,12 @@ int http_bearer_identify(struct http_request *request, const char *token, struct
         token = json_str(credential, "token");
     if (token)
         return api_authn_bearer(request->http->server, token, NULL, 0, now_s(), &request->own, err);
+    /* A session that 0.8.0 has begun does not name its certificate, so any revocation ends it. */
+    const char *serial = json_str(credential, "certificate");
+    if (serial ? revocations_has(request->http->server, serial) : revocations_exist(request->http->server))
+        return err_set(err, ERR_UNAUTHORIZED, "the certificate of the session was revoked");
     read_user_info(&request->own, credential);
+    request->own.claims = serial ? revocations_claims(serial) : NULL;
     return 0;
 }
 
@@ -102,6 +108,8 @@ json_t *http_session_link(struct http_request *request)
                 "impersonation");
         return NULL;
     }
+    if (by_certificate && request->who->claims)
+        json_set_str(credential, "certificate", revocations_serial(request->who->claims));
     mem_auto char *secret =
         sessions_link(request->http->sessions, credential,
                       by_certificate ? certificate_end_s(request) : INT64_MAX, now_s(), &request->err);

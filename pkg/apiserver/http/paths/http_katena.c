@@ -21,6 +21,7 @@
 #include "cluster/replay_request.h"
 #include "cluster/upgrade.h"
 #include "codec/json.h"
+#include "http/paths/http_admin.h"
 #include "http/paths/http_backups.h"
 #include "http/paths/http_images.h"
 #include "http/paths/http_trash.h"
@@ -36,7 +37,8 @@ bool http_katena_handles(const struct http_request *request)
     enum route_what what = request->route.what;
     return what == ROUTE_CA || what == ROUTE_JOIN || what == ROUTE_STATUS || what == ROUTE_NODES ||
            what == ROUTE_TX || what == ROUTE_USAGE || what == ROUTE_UPGRADE || what == ROUTE_PARTITION ||
-           what == ROUTE_BACKUPS || what == ROUTE_VOLUMES || what == ROUTE_TRASH || what == ROUTE_IMAGES;
+           what == ROUTE_BACKUPS || what == ROUTE_VOLUMES || what == ROUTE_TRASH || what == ROUTE_IMAGES ||
+           what == ROUTE_REVOCATIONS || what == ROUTE_POD_RANGES;
 }
 
 bool http_katena_public(const struct http_request *request)
@@ -382,6 +384,10 @@ static enum MHD_Result run_get(struct http_request *request)
         return http_work_run(request, http_volumes_diff);
     case ROUTE_TRASH:
         return http_work_run(request, http_trash_list);
+    case ROUTE_REVOCATIONS:
+        return http_work_run(request, http_revocations_list);
+    case ROUTE_POD_RANGES:
+        return http_work_run(request, http_pod_ranges_list);
     case ROUTE_IMAGES:
         return http_work_run(request, http_images_list);
     case ROUTE_USAGE:
@@ -427,6 +433,10 @@ enum MHD_Result http_katena_run(struct http_request *request)
         return http_work_run(request, change_partition);
     if (route->what == ROUTE_TRASH && method_is(request, "DELETE"))
         return http_work_run(request, http_trash_purge);
+    if (route->what == ROUTE_REVOCATIONS && method_is(request, "POST"))
+        return http_work_run(request, http_revocations_add);
+    if (route->what == ROUTE_POD_RANGES && method_is(request, "POST"))
+        return http_work_run(request, http_pod_ranges_add);
     if (route->what == ROUTE_IMAGES && method_is(request, "POST"))
         return http_work_run(request, http_images_change);
     err_set(&request->err, ERR_METHOD, "the server does not allow this method on the requested resource");

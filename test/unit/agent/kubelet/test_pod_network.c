@@ -120,7 +120,8 @@ static void test_no_network_is_left(void **state)
     assert_int_equal(
         pod_network_claim(network, &api->base, "c", "10.42.6.0/23", &(struct registration){0}, &err),
         ERR_UNAVAILABLE);
-    assert_string_equal(err.message, "allocate a pod CIDR for node c: no pod CIDR is left for node c");
+    assert_string_equal(err.message, "allocate a pod CIDR for node c: no pod CIDR is left for node c: add a "
+                                     "range with `katena pod-range add CIDR`");
     static const char *const bad[] = {"10.42.0.0/25", "10.42.0.0", "x", "10.42.0.0/16x", "300.0.0.0/8"};
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
         assert_int_equal(pod_network_claim(network, &api->base, "c", bad[i], &(struct registration){0}, &err),
