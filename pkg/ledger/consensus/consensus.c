@@ -153,6 +153,7 @@ static void step_peer(struct consensus *c, const struct consensus_event *event)
         return;
     c->nodes[node].up = up;
     c->nodes[node].distance_us = 0;
+    c->nodes[node].metered = c->nodes[node].caught_up = false;
     c->peers_up += up ? 1 : -1;
     seating_note_peer(c, node);
     if (up)
@@ -169,6 +170,14 @@ static void step_distance(struct consensus *c, const struct consensus_event *eve
     if (node != NO_NODE)
         c->nodes[node].distance_us =
             event->round_trip_us < DISTANCE_MAX_US ? event->round_trip_us : DISTANCE_MAX_US;
+}
+
+static void step_metered(struct consensus *c, const struct consensus_event *event)
+{
+    uint32_t node = node_find(c, event->peer);
+    if (node != NO_NODE)
+        c->nodes[node].metered = event->type == CONSENSUS_METERED;
+    answers_release(c);
 }
 
 static void message_dispatch(struct consensus *c, uint32_t from, struct message *m)
@@ -245,6 +254,10 @@ static int step_event(struct consensus *c, const struct consensus_event *event, 
     case CONSENSUS_PEER_UP:
     case CONSENSUS_PEER_DOWN:
         step_peer(c, event);
+        return 0;
+    case CONSENSUS_METERED:
+    case CONSENSUS_UNMETERED:
+        step_metered(c, event);
         return 0;
     case CONSENSUS_DISTANCE:
         step_distance(c, event);

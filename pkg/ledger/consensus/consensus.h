@@ -105,6 +105,8 @@ enum consensus_event_type {
     CONSENSUS_DISTANCE,  /* how long a peer usually takes to answer: peer, round_trip_us */
     CONSENSUS_MESSAGE,   /* peer, message (verified; what it owns is consensus' from here on) */
     CONSENSUS_EVALUATED, /* what an update asked to evaluate: proof */
+    CONSENSUS_METERED,   /* the link to a peer that is up may be very slow: peer */
+    CONSENSUS_UNMETERED, /* not any more: peer */
 };
 
 struct consensus_event {

@@ -107,6 +107,8 @@ struct node {
     bool equivocated;
     struct vote cast[2];  /* its last attestation and checkpoint vote, as it sent them on this connection */
     int64_t distance_us;  /* its usual round trip; 0: not worth mentioning */
+    bool metered;         /* the link to it */
+    bool caught_up;       /* at some time since it has connected */
     uint64_t voted_round; /* the latest in which it has voted for a checkpoint */
     int64_t agreed_us, lead_us; /* as in struct spare, by its word alone */
     /* The newest block that it said to have, and how far its chain is ours. */

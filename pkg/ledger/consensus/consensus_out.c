@@ -162,7 +162,8 @@ uint64_t answers_safe_height(const struct consensus *c)
         uint32_t node = node_find(c, c->registry[i].key);
         if (node == NO_NODE || node == c->self || !c->nodes[node].up)
             continue;
-        others = true;
+        /* Catching up over a metered link can take hours. */
+        others |= !c->nodes[node].metered || c->nodes[node].caught_up;
         if (c->nodes[node].have_known && c->nodes[node].common_height > safe)
             safe = c->nodes[node].common_height;
     }

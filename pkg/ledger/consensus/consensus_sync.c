@@ -8,6 +8,7 @@
 #define BODIES_QUEUED_MAX 256 /* while more blocks wait to be written, none are asked for */
 #define LOCATOR_DENSE 32
 #define LOCATOR_TIPS 6
+#define ASK_METERED_US 30000000 /* instead of ASK_US: asking again would send the same blocks twice */
 
 /* ---- who has what ---- */
 
@@ -22,6 +23,7 @@ static bool have_update(struct consensus *c, struct node *n)
         n->common_height = n->have_height;
     else
         return n->have_known = false;
+    n->caught_up |= n->common_height + READY_BLOCKS >= c->head.height;
     return n->have_known = true;
 }
 
@@ -205,22 +207,40 @@ void receive_status(struct consensus *c, uint32_t from, const struct message *me
 
 /* ---- asking ---- */
 
-static bool is_asking(const struct consensus *c)
+static int64_t answer_deadline(const struct consensus *c, const struct node *n)
+{
+    return c->now_us + (n->metered ? ASK_METERED_US : ASK_US) + n->distance_us;
+}
+
+/* Whether a question to this peer has to wait for another. One over a metered link delays no faster one. */
+static bool is_asking(const struct consensus *c, const struct node *next)
 {
     for (uint32_t i = 0; i < c->node_count; i++)
-        if (c->nodes[i].up && c->nodes[i].asked_until_us > c->now_us)
+        if (c->nodes[i].up && c->nodes[i].asked_until_us > c->now_us &&
+            (next->metered || !c->nodes[i].metered))
             return true;
     return false;
 }
 
+static bool has_unmetered_quorum(const struct consensus *c)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < c->node_count; i++)
+        count +=
+            node_is_live(c, i) && !c->nodes[i].metered && membership_has(&c->sets[c->head_set]->acting, i);
+    return count >= consensus_quorum(c);
+}
+
 /* A validator has more than so many blocks beyond our head that are not known here: who makes blocks now
- * makes them in vain. One that does not send what it announces does not count. */
+ * makes them in vain. One that does not send what it announces does not count, nor does a metered one whose
+ * branch the others outvote. */
 bool sync_is_behind(const struct consensus *c, uint64_t blocks)
 {
     for (uint32_t i = 0; c->peers_up && i < c->node_count; i++) {
         const struct node *n = &c->nodes[i];
         if (n->up && !n->have_known && n->have_height > c->head.height + blocks &&
-            n->avoid_until_us <= c->now_us && node_is_registered(c, i))
+            n->avoid_until_us <= c->now_us && node_is_registered(c, i) &&
+            !(n->metered && has_unmetered_quorum(c)))
             return true;
     }
     return false;
@@ -234,7 +254,7 @@ void sync_brought(struct consensus *c, uint32_t node)
         return;
     n->brought++;
     if (n->asked_until_us)
-        n->asked_until_us = c->now_us + ASK_US + n->distance_us;
+        n->asked_until_us = answer_deadline(c, n);
 }
 
 /* Who does not answer is left alone for a while. */
@@ -343,7 +363,7 @@ static size_t locator(const struct consensus *c, uint32_t node, uint8_t (*hashes
 void sync_ask_chain(struct consensus *c, uint32_t node)
 {
     struct node *n = &c->nodes[node];
-    if (is_asking(c) || n->avoid_until_us > c->now_us || has_enough(c))
+    if (is_asking(c, n) || n->avoid_until_us > c->now_us || has_enough(c))
         return;
     tree_ensure(c);
     uint8_t hashes[MESSAGE_LOCATOR_MAX][HASH_SIZE];
@@ -352,7 +372,7 @@ void sync_ask_chain(struct consensus *c, uint32_t node)
     memcpy(c->asked, hashes, sizeof(hashes[0]) * message.hash_count);
     c->asked_count = message.hash_count;
     c->asked_of = node;
-    n->asked_until_us = c->now_us + ASK_US + n->distance_us;
+    n->asked_until_us = answer_deadline(c, n);
     n->progress = false;
     n->brought = 0;
     out_send(c, node, &message);

@@ -211,6 +211,11 @@ static void do_work(struct ledger *ledger, struct work *work)
     case WORK_PEER_MERGING:
         ledger->any_busy = true; /* the end of the round finds out */
         break;
+    case WORK_METERED:
+    case WORK_UNMETERED:
+        event.type = work->type == WORK_METERED ? CONSENSUS_METERED : CONSENSUS_UNMETERED;
+        handle(ledger, &event);
+        break;
     case WORK_DISTANCE:
         event.type = CONSENSUS_DISTANCE;
         event.round_trip_us = work->round_trip_us;

@@ -5,6 +5,7 @@
 #include "ledger/ledger_internal.h"
 
 #include "base/mem.h"
+#include "ledger/metered.h"
 
 #include <string.h>
 
@@ -42,6 +43,11 @@ void ledger_peer_down(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE])
 void ledger_peer_stuck(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], bool stuck)
 {
     ledger_give(ledger, peer_work(stuck ? WORK_PEER_STUCK : WORK_PEER_FOLLOWS, key));
+}
+
+void ledger_peer_metered(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], bool metered)
+{
+    ledger_give(ledger, peer_work(metered ? WORK_METERED : WORK_UNMETERED, key));
 }
 
 void ledger_peer_merging(struct ledger *ledger)

@@ -13,6 +13,7 @@
  *   u8 6 STUCK, u8 7 FOLLOWS: the sender's disk accepts no blocks, or does again (ledger_stuck.c)
  *   u8 8 MERGING    u8 flags (1: all scopes, 2: busy) | u64 height | u64 for each scope: what the sender has
  *                   yet to merge when its head is at that height (merging.h)
+ *   u8 9 HOLD       keep the snapshot: the sender is still fetching it, over a metered link
  *
  * The server is ledger_peer_sync. This is the client, which runs while there is no ledger. It asks every peer
  * for its manifest, takes the highest, and requests chunks round-robin from the peers that have the same one,
@@ -46,6 +47,7 @@ struct ledger_sync_options {
     void (*send)(void *arg, const uint8_t key[TX_KEY_SIZE], const void *bytes, size_t len);
     void (*progress)(void *arg, const struct ledger_sync_progress *progress); /* may be NULL */
     int64_t patience_us; /* a peer that does not answer in this time is passed over; 0: 5 s */
+    bool (*is_metered)(void *arg, const uint8_t key[TX_KEY_SIZE]); /* may be NULL */
 };
 
 int ledger_sync_start(struct ledger_sync **out, const struct ledger_sync_options *options, struct err *err);

@@ -15,6 +15,7 @@
 #define SOURCES_MAX 256
 #define ASKED_MAX 4 /* chunks of one peer under way */
 #define PATIENCE_US (5ll * 1000 * 1000)
+#define METERED_PATIENCE_FACTOR 6
 #define TICK_US (200 * 1000)
 #define NO_SOURCE UINT32_MAX
 
@@ -25,6 +26,8 @@ struct source {
     int64_t asked_us; /* for a manifest; 0: not */
     int64_t away_us;  /* passed over until then */
     size_t under_way;
+    bool metered;
+    int64_t held_us; /* when it was last sent HOLD */
 };
 
 struct chunk {
@@ -113,11 +116,36 @@ static struct source *find_source(struct ledger_sync *sync, const uint8_t key[TX
     return NULL;
 }
 
+static bool is_in_use(const struct source *source)
+{
+    return source->up && (source->has || source->asked_us);
+}
+
+static int64_t patience_us(const struct ledger_sync *sync, const struct source *source)
+{
+    return sync->options.patience_us * (source->metered ? METERED_PATIENCE_FACTOR : 1);
+}
+
+/* Over a slow link, requests are too far apart to make a source keep its snapshot. */
+static void renew_hold(struct ledger_sync *sync, struct source *source, int64_t now_us)
+{
+    if (!source->metered || !is_in_use(source) || now_us - source->held_us < SYNC_HOLD_US / 3)
+        return;
+    source->held_us = now_us;
+    queue(sync, source, SYNC_HOLD, 0);
+}
+
+/* A manifest is large, so a metered source is asked only while there is no other. */
 static void ask_manifest(struct ledger_sync *sync, struct source *source, int64_t now_us)
 {
     source->has = false;
+    source->asked_us = 0;
+    for (size_t i = 0; source->metered && i < sync->source_count; i++)
+        if (is_in_use(&sync->sources[i]))
+            return;
     source->asked_us = now_us;
     queue(sync, source, SYNC_GET_MANIFEST, 0);
+    renew_hold(sync, source, now_us);
 }
 
 /* Chunks that a source was asked for are anybody's again. */
@@ -178,15 +206,16 @@ static void look_around(struct ledger_sync *sync, int64_t now_us)
     for (size_t i = 0; i < sync->chunk_count; i++) {
         const struct chunk *chunk = &sync->chunks[i];
         if (!chunk->have && chunk->source != NO_SOURCE &&
-            now_us - chunk->asked_us > sync->options.patience_us)
+            now_us - chunk->asked_us > patience_us(sync, &sync->sources[chunk->source]))
             pass_over(sync, &sync->sources[chunk->source], now_us);
     }
     for (size_t i = 0; i < sync->source_count; i++) {
         struct source *source = &sync->sources[i];
-        if (source->asked_us && now_us - source->asked_us > sync->options.patience_us)
+        if (source->asked_us && now_us - source->asked_us > patience_us(sync, source))
             pass_over(sync, source, now_us);
         if (source->up && !source->has && !source->asked_us && source->away_us <= now_us)
             ask_manifest(sync, source, now_us);
+        renew_hold(sync, source, now_us);
     }
     ask_chunks(sync, now_us);
 }
@@ -312,6 +341,7 @@ void ledger_sync_frame(struct ledger_sync *sync, const uint8_t key[TX_KEY_SIZE],
 
 void ledger_sync_peer_up(struct ledger_sync *sync, const uint8_t key[TX_KEY_SIZE])
 {
+    bool metered = sync->options.is_metered && sync->options.is_metered(sync->options.arg, key);
     pthread_mutex_lock(&sync->lock);
     struct source *source = find_source(sync, key);
     if (!source && sync->source_count < SOURCES_MAX) {
@@ -321,6 +351,7 @@ void ledger_sync_peer_up(struct ledger_sync *sync, const uint8_t key[TX_KEY_SIZE
     }
     if (source) {
         source->up = true;
+        source->metered = metered;
         source->away_us = 0;
         ask_manifest(sync, source, clock_mono_us());
     }

@@ -31,7 +31,7 @@ bool sync_frame_decode(struct sync_frame *out, const void *bytes, size_t len)
 {
     struct wire_reader in = wire_reader(bytes, len);
     *out = (struct sync_frame){.type = wire_get_u8(&in)};
-    if (out->type < SYNC_GET_MANIFEST || out->type > SYNC_MERGING)
+    if (out->type < SYNC_GET_MANIFEST || out->type > SYNC_HOLD)
         return false;
     if (has_id(out->type))
         wire_get_copy(&in, out->id, HASH_SIZE);

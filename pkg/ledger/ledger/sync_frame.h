@@ -18,7 +18,10 @@ enum sync_frame_type {
     SYNC_STUCK = 6,
     SYNC_FOLLOWS = 7,
     SYNC_MERGING = 8,
+    SYNC_HOLD = 9,
 };
+
+#define SYNC_HOLD_US INT64_C(30000000) /* how long a HOLD lasts */
 
 struct sync_frame {
     enum sync_frame_type type;

@@ -14,12 +14,13 @@
 
 #include <string.h>
 
-#define LIFE_US (60ll * 1000 * 1000)      /* of a snapshot */
-#define LIFE_MAX_US (600ll * 1000 * 1000) /* of a snapshot that is being fetched */
-#define FETCHING_US (10ll * 1000 * 1000)  /* since the last chunk, or request */
-#define FETCHED_US (1ll * 1000 * 1000)    /* since the last request, when all chunks were fetched */
-#define UNWANTED_US (3ll * 1000 * 1000)   /* since the last request, when none was */
-#define REQUESTS_MAX 64                   /* who asks for more than that asks again */
+#define LIFE_US (60ll * 1000 * 1000)       /* of a snapshot */
+#define LIFE_MAX_US (600ll * 1000 * 1000)  /* of a snapshot that is being fetched */
+#define FETCHING_US (10ll * 1000 * 1000)   /* since the last chunk, or request */
+#define FETCHED_US (1ll * 1000 * 1000)     /* since the last request, when all chunks were fetched */
+#define UNWANTED_US (3ll * 1000 * 1000)    /* since the last request, when none was */
+#define HELD_MAX_US (3600ll * 1000 * 1000) /* of a snapshot that is fetched over a metered link */
+#define REQUESTS_MAX 64                    /* who asks for more than that asks again */
 
 struct request {
     uint8_t key[TX_KEY_SIZE];
@@ -42,7 +43,7 @@ struct sync_server {
     uint8_t id[HASH_SIZE];
     struct buf manifest;
     uint64_t final_height; /* when it was begun: it is of that block or a later one */
-    int64_t made_us, used_us;
+    int64_t made_us, used_us, held_until_us;
     bool *fetched; /* by chunk: whether anybody has got it */
     size_t unfetched_count;
 };
@@ -107,8 +108,8 @@ static bool leads_nowhere(const struct sync_server *server)
 static bool is_outworn(const struct sync_server *server, int64_t now_us)
 {
     int64_t age = now_us - server->made_us;
-    return leads_nowhere(server) || age > LIFE_MAX_US ||
-           (age > LIFE_US && now_us - server->used_us > FETCHING_US);
+    bool old = age > LIFE_MAX_US || (age > LIFE_US && now_us - server->used_us > FETCHING_US);
+    return leads_nowhere(server) || (old && now_us >= server->held_until_us);
 }
 
 static int ensure_export(struct sync_server *server, struct err *err)
@@ -170,6 +171,14 @@ static void answer_chunk(struct sync_server *server, const struct request *reque
     reply(server, request->key, &frame);
 }
 
+static void hold(struct sync_server *server)
+{
+    int64_t now_us = clock_mono_us();
+    server->held_until_us = now_us + SYNC_HOLD_US;
+    if (now_us - server->made_us > HELD_MAX_US)
+        drop_export(server);
+}
+
 /* ---- the thread ---- */
 
 /* How long somebody may still go on with the snapshot. A node that joins asks several for what they have, and
@@ -187,6 +196,8 @@ static int64_t patience_us(const struct sync_server *server)
 static bool wait_for_request(struct sync_server *server, struct request *out)
 {
     int64_t until = clock_mono_us() + patience_us(server);
+    if (until < server->held_until_us)
+        until = server->held_until_us;
     struct timespec at = {.tv_sec = until / 1000000, .tv_nsec = until % 1000000 * 1000};
     int rc = 0;
     pthread_mutex_lock(&server->lock);
@@ -211,6 +222,8 @@ static void *serve(void *arg)
     while (wait_for_request(server, &request)) {
         if (request.frame.type == SYNC_GET_MANIFEST)
             answer_manifest(server, request.key);
+        else if (request.frame.type == SYNC_HOLD)
+            hold(server);
         else
             answer_chunk(server, &request);
     }
@@ -239,7 +252,8 @@ void ledger_peer_sync(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], con
         ledger_peer_stuck(ledger, key, request.frame.type == SYNC_STUCK);
     if (request.frame.type == SYNC_MERGING)
         ledger_merging_receive(ledger, key, request.frame.bytes, request.frame.len);
-    if (request.frame.type != SYNC_GET_MANIFEST && request.frame.type != SYNC_GET_CHUNK)
+    if (request.frame.type != SYNC_GET_MANIFEST && request.frame.type != SYNC_GET_CHUNK &&
+        request.frame.type != SYNC_HOLD)
         return;
     memcpy(request.key, key, TX_KEY_SIZE);
     pthread_mutex_lock(&server->lock);
