@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "blob/bandwidth.h"
 #include "codec/json.h"
 
 #include <fcntl.h>
@@ -57,18 +58,30 @@ struct batch {
     json_t *wishes;
     struct blob *wanted;
     size_t count;
-    struct source answer;
+    struct peer_rpc_call *call;
     int64_t tell_us; /* when who waits is next told that bytes come */
 };
 
-static int read_and_tell(void *arg, void *out, size_t len, struct err *err)
+static int read_piece(struct batch *batch, void *out, size_t len, struct err *err)
 {
-    struct batch *batch = arg;
-    int rc = batch->answer.read(batch->answer.arg, out, len, err);
+    struct source answer = peer_rpc_source(batch->call);
+    int rc = answer.read(answer.arg, out, len, err);
     if (rc || !batch->waiting || clock_mono_us() < batch->tell_us)
         return rc;
     batch->tell_us = clock_mono_us() + TELL_US;
     return batch->waiting->write(batch->waiting->arg, "", 0, err);
+}
+
+/* Under a bandwidth limit, one read could take longer than the timeout of the node that waits. */
+static int read_and_tell(void *arg, void *out, size_t len, struct err *err)
+{
+    struct batch *batch = arg;
+    int rc = 0;
+    for (size_t done = 0, piece; !rc && done < len; done += piece) {
+        piece = peer_rpc_piece(batch->call, len - done);
+        rc = read_piece(batch, (char *)out + done, piece, err);
+    }
+    return rc;
 }
 
 static void wish_for(struct batch *batch, const struct blob *blob)
@@ -108,10 +121,10 @@ static int fetch_batch(struct batch *batch, bool *again, struct err *err)
     struct peer_rpc_call *call = NULL;
     json_auto_t *question = json_pack("{ss sO}", "shelf", batch->shelf, "blobs", batch->wishes);
     size_t whole = 0;
-    int rc = n ? peer_rpc_ask(n, batch->node, batch->service, question, PATIENCE_S, &call, err)
+    int rc = n ? peer_rpc_ask_bulk(n, batch->node, batch->service, question, PATIENCE_S, &call, err)
                : err_set(err, ERR_UNAVAILABLE, "there are no other nodes");
     while (!rc && whole < batch->count) {
-        batch->answer = peer_rpc_source(call);
+        batch->call = call;
         rc = receive_one(batch, &batch->wanted[whole], (struct source){read_and_tell, batch}, err);
         whole += !rc;
     }

@@ -29,6 +29,7 @@ struct answer {
     struct peer_rpc_service *service;
     json_t *question;
     int fd;
+    struct bandwidth_flow flow;
 };
 
 struct peer_rpc *peer_rpc_new(const char *own_name, peer_rpc_dial_fn dial, void *arg)
@@ -58,6 +59,7 @@ void peer_rpc_free(struct peer_rpc *n)
     assert(!n->services);
     pthread_cond_destroy(&n->answered);
     pthread_mutex_destroy(&n->lock);
+    bandwidth__free(n);
     free(n->own_name);
     free(n);
 }
@@ -114,9 +116,12 @@ static int send_all(struct answer *a, const void *data, size_t len, struct err *
     int rc = 0;
     for (size_t done = 0; !rc && done < len;) {
         rc = peer_rpc__wait(a->n, a->fd, POLLOUT, WRITE_MS, err);
-        ssize_t n = rc ? 0 : send(a->fd, (const char *)data + done, len - done, MSG_DONTWAIT | MSG_NOSIGNAL);
+        size_t piece = bandwidth_piece(&a->flow, len - done);
+        ssize_t n = rc ? 0 : send(a->fd, (const char *)data + done, piece, MSG_DONTWAIT | MSG_NOSIGNAL);
         if (n < 0 && errno != EAGAIN && errno != EINTR)
             rc = err_set(err, ERR_UNAVAILABLE, "the requesting node has disconnected");
+        if (n > 0)
+            bandwidth_spend(&a->flow, (size_t)n);
         done += n > 0 ? (size_t)n : 0;
     }
     if (rc)
@@ -195,7 +200,10 @@ int peer_rpc_answer(struct peer_rpc *n, const char *service, const json_t *quest
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0)
         rc = err_set(err, ERR_UNAVAILABLE, "%s", strerror(errno));
     struct answer *a = mem_alloc(sizeof(*a));
-    *a = (struct answer){n, found, json_deep_copy(question), pair[1]};
+    *a = (struct answer){n, found, json_deep_copy(question), .fd = pair[1]};
+    const char *peer = json_str(a->question, BULK_FOR);
+    if (peer)
+        a->flow = (struct bandwidth_flow){.n = n, .peer = peer, .direction = BANDWIDTH_SENT};
     rc = rc ?: thread_start(NULL, THREAD("neighbour"), answer_main, a, err);
     if (rc) {
         flow_close(&pair[0]);

@@ -15,6 +15,7 @@ struct peer_rpc_call {
     struct peer_rpc *n;
     int fd, patience_ms;
     uint64_t left; /* of the frame; FRAME_END behind the last */
+    struct bandwidth_flow flow;
 };
 
 int peer_rpc_ask(struct peer_rpc *n, const char *node, const char *service, const json_t *question,
@@ -30,6 +31,26 @@ int peer_rpc_ask(struct peer_rpc *n, const char *node, const char *service, cons
     return rc;
 }
 
+int peer_rpc_ask_bulk(struct peer_rpc *n, const char *node, const char *service, const json_t *question,
+                      int patience_s, struct peer_rpc_call **out, struct err *err)
+{
+    bool remote = strcmp(node, n->own_name) != 0;
+    json_auto_t *named = json_copy((json_t *)question);
+    struct peer_rpc_call *call = NULL;
+    if (remote)
+        json_set_str(named, BULK_FOR, n->own_name);
+    int rc = peer_rpc_ask(n, node, service, named, patience_s, &call, err);
+    if (call && remote)
+        call->flow = (struct bandwidth_flow){.n = n, .peer = node, .direction = BANDWIDTH_RECEIVED};
+    *out = call;
+    return rc;
+}
+
+size_t peer_rpc_piece(struct peer_rpc_call *call, size_t len)
+{
+    return bandwidth_piece(&call->flow, len);
+}
+
 void peer_rpc_hang_up(struct peer_rpc_call *call)
 {
     if (call)
@@ -42,11 +63,13 @@ static int receive(void *arg, void *out, size_t len, struct err *err)
     struct peer_rpc_call *call = arg;
     int rc = 0;
     for (size_t done = 0; !rc && done < len;) {
-        ssize_t n = recv(call->fd, (char *)out + done, len - done, MSG_DONTWAIT);
+        ssize_t n = recv(call->fd, (char *)out + done, peer_rpc_piece(call, len - done), MSG_DONTWAIT);
         if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR))
             rc = err_set(err, ERR_UNAVAILABLE, "the response of the other node was interrupted");
         else if (n < 0 || call->n->interrupted)
             rc = peer_rpc__wait(call->n, call->fd, POLLIN, call->patience_ms, err);
+        if (n > 0)
+            bandwidth_spend(&call->flow, (size_t)n);
         done += n > 0 ? (size_t)n : 0;
     }
     return rc;

@@ -5,12 +5,20 @@
 #ifndef KATENA_BLOB_PEER_RPC_INTERNAL_H
 #define KATENA_BLOB_PEER_RPC_INTERNAL_H
 
-#include "blob/peer_rpc.h"
+#include "blob/bandwidth.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
 
 #define FRAME_END UINT64_MAX
+#define BULK_FOR "bulkFor" /* in the question of a bulk transfer: the node that asks */
+
+struct bandwidth_account {
+    struct bandwidth_account *next;
+    char *peer;
+    uint64_t bytes[BANDWIDTH_DIRECTIONS];
+    int64_t busy_until_us[BANDWIDTH_DIRECTIONS];
+};
 
 struct peer_rpc {
     char *own_name;
@@ -19,10 +27,15 @@ struct peer_rpc {
     atomic_bool interrupted;
     pthread_mutex_t lock;
     pthread_cond_t answered;
-    struct peer_rpc_service *services; /* under lock */
+    struct peer_rpc_service *services;               /* under lock */
+    struct bandwidth_account own_account, *accounts; /* under lock */
+    bandwidth_limits_fn limits;
+    void *limits_arg;
 };
 
 /* Until fd is ready. ERR_TIMEOUT; ERR_UNAVAILABLE: interrupted. */
 int peer_rpc__wait(struct peer_rpc *n, int fd, short events, int ms, struct err *err);
+
+void bandwidth__free(struct peer_rpc *n);
 
 #endif

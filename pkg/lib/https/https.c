@@ -200,6 +200,17 @@ static int is_given_up(void *flag, curl_off_t to_get, curl_off_t got, curl_off_t
     return atomic_load((atomic_bool *)flag);
 }
 
+static int pace(void *arg, curl_off_t to_get, curl_off_t got, curl_off_t to_send, curl_off_t sent)
+{
+    struct transfer *transfer = arg;
+    const struct https_request *request = transfer->paced;
+    (void)to_get, (void)got, (void)to_send;
+    if (sent > transfer->paced_bytes)
+        request->pace(request->pace_arg, (size_t)(sent - transfer->paced_bytes));
+    transfer->paced_bytes = sent;
+    return atomic_load(request->give_up);
+}
+
 /* libcurl would refuse a space, send other bytes unescaped, and resolve dots in the path. */
 static void set_url(CURL *curl, const char *url)
 {
@@ -233,6 +244,11 @@ static void set_request(struct transfer *transfer, const struct https_request *r
         curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
         curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, is_given_up);
         curl_easy_setopt(curl, CURLOPT_XFERINFODATA, request->give_up);
+    }
+    if (request->pace) {
+        transfer->paced = request;
+        curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, pace);
+        curl_easy_setopt(curl, CURLOPT_XFERINFODATA, transfer);
     }
     set_url(curl, request->url);
     curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request->method);

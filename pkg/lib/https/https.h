@@ -60,6 +60,10 @@ struct https_request {
     void *sink_arg;
     const struct https_signer *signer; /* NULL: none */
     const atomic_bool *give_up;        /* ends the request within a second of being set; may be NULL */
+    /* Is given the number of bytes of the body that were just sent, and may wait, to limit the rate. Needs
+     * give_up; not for a pool. May be NULL. */
+    void (*pace)(void *arg, size_t len);
+    void *pace_arg;
 };
 
 /* As much of it as has come. */

@@ -23,6 +23,8 @@ struct transfer {
     size_t answer_max;
     bool (*sink)(void *arg, const char *bytes, size_t len);
     void *sink_arg;
+    const struct https_request *paced; /* borrowed, if it has `pace` */
+    curl_off_t paced_bytes;
     struct https_answer *answer;
     struct https_judge *judge; /* NULL: libcurl is */
     char *host;                /* that the judge wants */

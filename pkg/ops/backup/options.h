@@ -19,7 +19,8 @@ struct backup_options {
     const char *target; /* a folder, or s3://BUCKET[/PREFIX]; NULL: there is no backup */
     const char *key, *keep, *every;
     const char *endpoint, *region, *access_key, *secret_key, *ca_file;
-    bool by_helper; /* a folder is used through target_helper */
+    bool by_helper;              /* a folder is used through target_helper */
+    struct peer_rpc *limited_by; /* has the bandwidth limit of uploads to S3; NULL: there is none */
 
     /* What backup_options_check makes of them. */
     uint8_t key_bytes[BACKUP_KEY_SIZE];

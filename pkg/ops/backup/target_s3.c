@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/rand.h"
 #include "base/url.h"
+#include "blob/bandwidth.h"
 #include "codec/base64.h"
 #include "https/https.h"
 
@@ -34,6 +35,7 @@ struct s3 {
     const struct backup_options *options;
     const atomic_bool *give_up;
     struct https_client *https;
+    struct bandwidth_flow upload;
     char *bucket; /* its URL */
     char *prefix; /* "" or "a/b/" */
 
@@ -42,6 +44,16 @@ struct s3 {
     bool keeps_versions;           /* it has refused to delete one, so only `purge` tries again */
     char *last_key, *last_version; /* of the last put */
 };
+
+static void pace_upload(void *arg, size_t len)
+{
+    struct s3 *s3 = arg;
+    s3->upload.n = s3->options->limited_by;
+    for (size_t piece; len && !*s3->give_up; len -= piece) {
+        piece = bandwidth_piece(&s3->upload, len);
+        bandwidth_spend(&s3->upload, piece);
+    }
+}
 
 /* ---- requests ---- */
 
@@ -125,6 +137,8 @@ static int ask(struct s3 *s3, const char *method, const char *url, const struct 
                                           .connect_timeout_ms = CONNECT_TIMEOUT_MS,
                                           .answer_max = TARGET_FILE_MAX,
                                           .signer = &signer,
+                                          .pace = o->limited_by ? pace_upload : NULL,
+                                          .pace_arg = s3,
                                           .give_up = s3->give_up};
     https_answer_auto struct https_answer answer = {0};
     int rc = send_patiently(s3, &request, &answer, err);

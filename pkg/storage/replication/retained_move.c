@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "base/tree_remove.h"
+#include "blob/bandwidth.h"
 #include "pack/disk_reserve.h"
 #include "pack/pack.h"
 #include "replication/baseline.h"
@@ -61,8 +62,8 @@ static int download(struct kept_pass *p, const char *folder, struct err *err)
     struct peer_rpc_call *call = NULL;
     uint64_t bytes = 0;
     int rc = volume_make_dirs(folder, 0755, err)
-                 ?: peer_rpc_ask(p->keep->neighbours, local_volume_node(p->view.volume),
-                                 REPLICATION_PACK_SERVICE, question, PATIENCE_S, &call, err);
+                 ?: peer_rpc_ask_bulk(p->keep->neighbours, local_volume_node(p->view.volume),
+                                      REPLICATION_PACK_SERVICE, question, PATIENCE_S, &call, err);
     rc = rc ?: flow_read_number(peer_rpc_source(call), &bytes, err);
     if (!rc && disk_reserve_lacking(folder, bytes))
         rc = err_set(err, ERR_TOO_LARGE, "the disk of node %s has not enough space for it", p->keep->node);

@@ -1,9 +1,12 @@
 /* Two nodes' blobs, joined by sockets in place of their APIs. */
 #include "unit.h"
 
+#include "base/clock.h"
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/rand.h"
+#include "base/thread.h"
+#include "blob/bandwidth.h"
 #include "blob/blob.h"
 #include "scratch.h"
 
@@ -120,6 +123,45 @@ static void blobs_are_fetched_and_stay_as_told(void **state)
     assert_int_equal(json_array_size(shelves), 0);
 }
 
+static struct bandwidth_limits limits_of(void *limits, const char *peer)
+{
+    (void)peer;
+    return *(struct bandwidth_limits *)limits;
+}
+
+static void fetch_one(void *list, size_t i)
+{
+    blob_fetch(here.blobs, "there", "s", (struct blob *)list + i, 1, NULL);
+}
+
+/* A second's worth, of which a burst and the last piece of each transfer are not waited for. */
+static void check_limit(struct side *side, struct bandwidth_limits *limits)
+{
+    struct blob list[2] = {make_there(MIB), make_there(MIB)};
+    bandwidth_limit_by(side->neighbours, limits_of, limits);
+    int64_t begin_us = clock_mono_us();
+    thread_parallel_for(THREAD("fetch"), 2, 2, fetch_one, list);
+    assert_true(clock_mono_us() - begin_us > 500000);
+    assert_true(blob_has(here.blobs, "s", &list[0]) && blob_has(here.blobs, "s", &list[1]));
+}
+
+static void a_sender_keeps_the_limit_of_its_peer(void **state)
+{
+    (void)state;
+    static struct bandwidth_limits limits = {.peer = 2 * MIB};
+    check_limit(&there, &limits);
+}
+
+static void a_receiver_keeps_its_own_limit(void **state)
+{
+    (void)state;
+    static struct bandwidth_limits limits = {.own = 2 * MIB};
+    buf_auto struct buf text = BUF_INIT;
+    check_limit(&here, &limits);
+    bandwidth_metrics(here.neighbours, &text);
+    assert_non_null(strstr(text.data, "{peer=\"there\",direction=\"received\"} 2097"));
+}
+
 static void no_byte_is_sent_twice(void **state)
 {
     (void)state;
@@ -198,6 +240,8 @@ static void nobody_waits_for_ever(void **state)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 static const struct CMUnitTest tests[] = {
     TEST(blobs_are_fetched_and_stay_as_told),
+    TEST(a_sender_keeps_the_limit_of_its_peer),
+    TEST(a_receiver_keeps_its_own_limit),
     TEST(no_byte_is_sent_twice),
     TEST(who_waits_hears_before_a_blob_is_whole),
     TEST(damage_is_found_on_either_side),
