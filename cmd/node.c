@@ -154,6 +154,22 @@ static void print_node(const json_t *node, bool wide, bool scored)
     putchar('\n');
 }
 
+/* On stderr, so that the table stays as scripts know it. */
+static void print_metered(const json_t *nodes)
+{
+    buf_auto struct buf names = BUF_INIT;
+    size_t i;
+    const json_t *node;
+    json_array_foreach(nodes, i, node)
+    {
+        if (!strcmp(json_str_or_empty(node, "metered"), "Enabled"))
+            buf_printf(&names, "%s%s", names.len ? ", " : "", json_str_or_empty(node, "name"));
+    }
+    fflush(stdout);
+    if (names.len)
+        fprintf(stderr, "\nMetered links, where a failure shows after up to 90 s: %s\n", names.data);
+}
+
 /* How many nodes vote and are not there, and their names. */
 static size_t missing_voters(const json_t *answer, size_t *voting, struct buf *names)
 {
@@ -230,6 +246,7 @@ static int list_nodes(struct remote *remote, const void *arguments, const char *
                             : "");
     json_array_foreach(json_object_get(answer, "items"), i, node) print_node(node, wide, scored);
     node_agents_print(answer);
+    print_metered(json_object_get(answer, "items"));
     tell_held_back(remote, answer);
     return 0;
 }

@@ -49,11 +49,11 @@ net_behind_router() {
     in_net "router$1" nft 'table ip router { chain out { type nat hook postrouting priority 100; oifname eth0 masquerade; }; }'
 }
 
-# net_far I MILLISECONDS: what node I sends, and what it is sent, takes that long. Before net_behind_router.
+# net_far I MILLISECONDS [KBIT/S]: what node I sends, and what it is sent, takes that long. Before net_behind_router.
 net_far() {
     local node=$NET_SWITCH-$1
     ip link del "ke2e$1"
-    python3 "$ROOT/e2e/slow_link.py" "$2" "ke2e$1" "far$1" &
+    python3 "$ROOT/e2e/slow_link.py" "$2" "ke2e$1" "far$1" "${@:3}" &
     wait_for 60 ip link set "far$1" netns "$node"
     ip link set "ke2e$1" master $NET_SWITCH up
     printf '%s\n' "link set far$1 name eth0" "addr add 10.99.0.$1/24 dev eth0" "link set eth0 up" \

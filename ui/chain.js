@@ -15,7 +15,7 @@ function nodeTile(node, index) {
   const about = node.self ? 'This node'
     : !node.live ? (node.lastSeen ? ['Last seen ', ago(node.lastSeen)] : 'Not seen since this node started')
     : node.behind ? `${counted(node.behind, 'block')} behind`
-    : `In sync, round trip ${((node.roundTripUs ?? 0) / 1000).toFixed(1)} ms`;
+    : `In sync, round trip ${((node.roundTripUs ?? 0) / 1000).toFixed(1)} ms${node.metered === 'Enabled' ? ', metered link' : ''}`;
   return h('div.card.tile', {key: node.key},
     h('div.spread', null,
       h(`strong.hue${index % 6}`, null, node.name),

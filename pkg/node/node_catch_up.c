@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "ledger/catch_up.h"
+#include "peer/meter.h"
 
 #include <signal.h>
 #include <string.h>
@@ -154,8 +155,16 @@ static void note_senders(struct node_peers *p, struct ledger_sync *sync)
                 continue;
             peer->bytes_in = list[i].bytes_in;
             ledger_sync_peer_sends(sync, peer->key);
+            if (list[i].metered)
+                p->moved_us = clock_mono_us();
         }
     pthread_rwlock_unlock(&p->target_lock);
+}
+
+static bool is_metered(void *arg, const uint8_t key[TX_KEY_SIZE])
+{
+    const struct node_peers *p = arg;
+    return peers_is_metered(p->peers, key);
 }
 
 static int set_sync(struct node_peers *p, struct ledger_sync *sync)
@@ -171,8 +180,11 @@ static int set_sync(struct node_peers *p, struct ledger_sync *sync)
 int node_peers_fetch(struct node_peers *p, const char *into, int64_t patience_us, struct err *err)
 {
     struct ledger_sync *sync;
-    struct ledger_sync_options options = {
-        .data_dir = into, .arg = p, .send = node_peers_send_sync, .progress = tell_progress};
+    struct ledger_sync_options options = {.data_dir = into,
+                                          .arg = p,
+                                          .send = node_peers_send_sync,
+                                          .progress = tell_progress,
+                                          .is_metered = is_metered};
     memcpy(options.chain_id, p->options.record->chain_id, sizeof(options.chain_id));
     int64_t begin_us = clock_mono_us();
     p->told_us = p->moved_us = begin_us;

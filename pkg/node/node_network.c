@@ -300,6 +300,7 @@ int node_start_peers(struct node *node, struct err *err)
                                          .node_address =
                                              node->options.disabled & NODE_TUNNEL ? NULL : address,
                                          .api_address = api,
+                                         .labels = node->options.registration.labels,
                                          .pki = node->pki,
                                          .secret_key = secret_key,
                                          .record = &node->record,

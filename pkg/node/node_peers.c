@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/thread.h"
 #include "consensus/message.h"
+#include "peer/meter.h"
 #include "validator/upgrade.h"
 
 #include <errno.h>
@@ -61,6 +62,7 @@ static void on_block(void *arg, uint64_t height, uint64_t head_rv, const struct 
     (void)head_rv;
     for (size_t i = 0; i < count; i++) {
         const struct resource_key *key = &changes[i].object.key;
+        node_metered_note(p, &changes[i].object);
         if (registry_is_key(key) || upgrade_is_key(key)) {
             node_peers_wake(p, true);
             return;
@@ -182,6 +184,7 @@ static void on_up(void *arg, const uint8_t key[PEER_KEY_SIZE])
     pthread_rwlock_rdlock(&p->target_lock);
     if (p->ledger)
         ledger_peer_up(p->ledger, key);
+    node_metered_peer_up(p, key);
     if (p->sync)
         ledger_sync_peer_up(p->sync, key);
     pthread_rwlock_unlock(&p->target_lock);
@@ -284,6 +287,7 @@ void node_peers_attach(struct node_peers *p, struct ledger *ledger)
     for (size_t i = 0; i < p->connected_count; i++) {
         struct connected *peer = &p->connected[i];
         ledger_peer_up(ledger, peer->key);
+        node_metered_peer_up(p, peer->key);
         if (peer->status.len)
             ledger_peer_message(ledger, peer->key, peer->status.data, peer->status.len);
         if (peer->have.len)
@@ -445,6 +449,8 @@ static void *thread_main(void *arg)
     while (wait_for_work(p, (lonely || p->options.record->removed) && !ended)) {
         bool changed = take_changed(p);
         bool gone = changed && apply_members(p);
+        if (changed || p->marks_changed)
+            node_metered_apply(p);
         pthread_rwlock_rdlock(&p->target_lock);
         bool attached = p->ledger != NULL;
         bool connected = p->connected_count > 0;
@@ -578,6 +584,7 @@ static int start_peers(struct node_peers *p, struct err *err)
                       .down = on_down,
                       .frame = on_frame,
                       .denied = node_peers_on_denied,
+                      .metered = node_metered_on_change,
                       .distance = on_distance},
     };
     memcpy(options.chain_id, o->record->chain_id, sizeof(options.chain_id));
@@ -606,8 +613,11 @@ int node_peers_start(struct node_peers **out, const struct node_peers_options *o
     pthread_condattr_destroy(&monotonic);
     members_from_record(p);
     int code = start_peers(p, err);
-    if (!code)
+    if (!code) {
+        peers_compress_by(p->peers, node_metered_segment_end);
+        node_metered_apply(p);
         code = thread_start(&p->thread, THREAD("node-members"), thread_main, p, err);
+    }
     p->thread_runs = !code;
     if (code) {
         node_peers_stop(p);

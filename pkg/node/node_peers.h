@@ -37,6 +37,7 @@ struct node_peers_options {
     bool searches;                          /* as in struct peers_options, … */
     const char *node_address, *api_address; /* … and needed only for the start */
     const struct pki *pki;
+    const char *labels;                          /* of --node-label; may be NULL */
     const uint8_t *secret_key;                   /* of the node: 64 bytes */
     struct node_record *record;                  /* kept current by the thread; has_chain is set */
     void (*ended)(void *arg, enum node_end why); /* on the thread: asks for the node's end */

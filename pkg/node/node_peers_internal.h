@@ -13,6 +13,7 @@
 #include "ledger/sync.h"
 #include "node/node_clone.h"
 #include "node/node_peers.h"
+#include "peer/frame.h"
 
 #include <pthread.h>
 
@@ -56,6 +57,7 @@ struct node_peers {
     uint64_t told_height;
     _Atomic int64_t moved_us; /* something was fetched */
     size_t had;
+    _Atomic bool has_marks, marks_changed; /* of metered links */
 };
 
 /* The list of members as the chain has it now. Both locks are held, target_lock for reading at least. */
@@ -99,5 +101,17 @@ bool node_peers_have_others(struct node_peers *p);
 
 /* A frame to a peer, for struct ledger_sync_options. */
 void node_peers_send_sync(void *arg, const uint8_t *key, const void *bytes, size_t len);
+
+/* ---- node_metered.c ---- */
+
+/* Reads the marks; no lock is held. */
+void node_metered_apply(struct node_peers *p);
+/* A block has changed an object. */
+void node_metered_note(struct node_peers *p, const struct state_object *object);
+/* After ledger_peer_up; target_lock is held. */
+void node_metered_peer_up(struct node_peers *p, const uint8_t key[TX_KEY_SIZE]);
+/* For the peer manager. */
+void node_metered_on_change(void *arg, const uint8_t key[TX_KEY_SIZE], bool metered);
+size_t node_metered_segment_end(const struct frame *message, size_t offset);
 
 #endif

@@ -9,6 +9,7 @@
 #include "base/ip.h"
 #include "base/mem.h"
 #include "base/timefmt.h"
+#include "blob/bandwidth.h"
 #include "codec/json.h"
 #include "pki/server_token.h"
 #include "peer/peer.h"
@@ -110,6 +111,8 @@ static void put_peer(json_t *node, const struct peer_info *peer)
         return;
     json_set_int(node, "faults", peer->faults);
     set_bool(node, "tunnel", peer->way == PEER_WAY_TUNNEL);
+    if (peer->metered)
+        json_set_str(node, "metered", peer->cannot_meter ? "Unsupported" : "Enabled");
     if (peer->connected) {
         json_set_int(node, "clockOffsetUs", peer->clock_offset_us);
         json_set_int(node, "roundTripUs", peer->round_trip_us);
@@ -312,6 +315,7 @@ void nodes_metrics(struct api_server *server, struct buf *out)
               "Member nodes that are reachable from this node, including itself.",
               (uint64_t)json_int_or(0, status, "live"));
     quorum_metrics(server, out);
+    bandwidth_metrics(server->neighbours, out);
     pthread_rwlock_rdlock(&server->peers_lock);
     if (server->peers)
         peers_metrics(server->peers, out);

@@ -520,6 +520,18 @@ void api_partition_view(struct api_server *server, const char *namespace, struct
     pthread_mutex_unlock(&p->lock);
 }
 
+bool api_majority_is_current(struct api_server *server, int64_t age_us)
+{
+    struct api_partition *p = server->partition;
+    pthread_mutex_lock(&p->lock);
+    if (clock_mono_us() - p->decided_us > HEARD_AGE_US)
+        decide(p);
+    bool old = p->lenient.majority && clock_mono_us() - p->lenient.heard_us >= age_us;
+    bool probing = old && p->link.probe_idle && p->link.probe_idle(p->link.arg, age_us);
+    pthread_mutex_unlock(&p->lock);
+    return !probing;
+}
+
 bool api_created_on_this_side(struct api_server *server, const json_t *object)
 {
     struct api_partition *p = server->partition;

@@ -31,6 +31,7 @@
 static const char *const reason_names[PROBLEM_REASONS] = {
     [PROBLEM_NODE_AWAY] = "NodeAway",
     [PROBLEM_NODE_CLONED] = "NodeCloned",
+    [PROBLEM_LINK_NOT_METERED] = "LinkNotMetered",
     [PROBLEM_NODE_PRESSURE] = "NodePressure",
     [PROBLEM_DISK_FILLS] = "DiskFills",
     [PROBLEM_DISK_FORGETS] = "DiskForgets",

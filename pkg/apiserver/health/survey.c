@@ -156,6 +156,18 @@ static void look_for_clone(const struct api_server *server, const json_t *node, 
                  "node", server->node_name);
 }
 
+static void look_at_metering(const struct api_server *server, const json_t *node, json_t *problems)
+{
+    const char *name = json_str_or_empty(node, "name");
+    if (strcmp(json_str_or_empty(node, "metered"), "Unsupported") != 0)
+        return;
+    json_set_str(
+        problem_add(problems, PROBLEM_LINK_NOT_METERED, name,
+                    "It carries the traffic of an unmetered link. Upgrade that node to 0.9.0 or later.",
+                    "The link to node %s is marked as metered, which its release ignores", name),
+        "node", server->node_name);
+}
+
 static bool is_out_of_service(struct api_server *server, const char *name)
 {
     struct partition_state state = api_partition_state(server);
@@ -197,6 +209,7 @@ static void look_at_members(struct api_server *server, json_t *problems)
     {
         const char *name = json_str_or_empty(node, "name");
         look_for_clone(server, node, problems);
+        look_at_metering(server, node, problems);
         if (json_bool_at(node, "live") || strcmp(json_str_or_empty(node, "phase"), "Acting") != 0)
             continue;
         mem_auto char *detail = describe_absence(server, name);

@@ -11,10 +11,11 @@
 /* A Lease that is held through an autonomous node is pinned to that node. */
 enum election_pin {
     ELECTION_UNPINNED,
-    ELECTION_PIN_OURS,  /* to the node through which the write comes, and that is final */
-    ELECTION_PIN_NEW,   /* the same, but the other nodes may not know */
-    ELECTION_PIN_OTHER, /* to another node, which is reachable */
-    ELECTION_PIN_AWAY,  /* to an unreachable node */
+    ELECTION_PIN_OURS,    /* to the node through which the write comes, and that is final */
+    ELECTION_PIN_NEW,     /* the same, but the other nodes may not know */
+    ELECTION_PIN_OTHER,   /* to another node, which is reachable */
+    ELECTION_PIN_METERED, /* the same over a metered link, whose failure is noticed later */
+    ELECTION_PIN_AWAY,    /* to an unreachable node */
 };
 
 /* A client's write that renews, takes over, releases or deletes a Lease. */

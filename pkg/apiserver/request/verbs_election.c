@@ -9,9 +9,11 @@
 #include "chain/block.h"
 #include "client/agent_node.h"
 #include "client/kube.h"
+#include "codec/metered.h"
 #include "context/rv.h"
 #include "helpers/partition/partition_rule.h"
 #include "kind/minority.h"
+#include "ledger/metered.h"
 #include "ledger/quorum.h"
 #include "object/registry.h"
 #include "renewal/election.h"
@@ -95,6 +97,13 @@ static bool is_unreachable(const struct api_call *call, const char *node)
     return false;
 }
 
+static bool is_metered(const struct api_server *server, const char *node)
+{
+    json_auto_t *self = ledger_read_node(server->ledger, server->node_name, false);
+    json_auto_t *other = ledger_read_node(server->ledger, node, false);
+    return strcmp(node, server->node_name) != 0 && metered_link(self, other);
+}
+
 static enum election_pin pin_of(struct api_call *call, const struct ledger_reach *reach)
 {
     const char *pin = live_term(call, PIN_TERM);
@@ -103,7 +112,7 @@ static enum election_pin pin_of(struct api_call *call, const struct ledger_reach
     if (reach->reachable < reach->members && is_unreachable(call, pin))
         return ELECTION_PIN_AWAY;
     if (strcmp(pin, node_of_client(call)) != 0)
-        return ELECTION_PIN_OTHER;
+        return is_metered(call->server, pin) ? ELECTION_PIN_METERED : ELECTION_PIN_OTHER;
     struct ledger_state state;
     ledger_state(call->server->ledger, &state);
     return block_time_of_rv(pinned_since(call)) <= state.final_time_us ? ELECTION_PIN_OURS : ELECTION_PIN_NEW;
@@ -121,7 +130,7 @@ static int64_t informed_us(const struct api_call *call, const struct partition_v
                            const struct ledger_reach *reach, enum election_pin pin)
 {
     int64_t since_us = reach->regained_us;
-    if (pin == ELECTION_PIN_OTHER)
+    if (pin == ELECTION_PIN_OTHER || pin == ELECTION_PIN_METERED)
         since_us = later(since_us, reach->returned_us);
     if (view->by_witness)
         since_us = later(since_us, atomic_load(&call->server->verbs->election_refused_us));

@@ -3,10 +3,12 @@
 
 #include "aggregator/aggregator.h"
 #include "base/mem.h"
+#include "blob/bandwidth.h"
 #include "cluster/agent_confirm.h"
 #include "cluster/key_rotation.h"
 #include "cluster/partition_agent.h"
 #include "cluster/replay_request.h"
+#include "codec/metered.h"
 #include "context/partition_state.h"
 #include "diagnosis/diagnosis.h"
 #include "history/peers.h"
@@ -14,7 +16,9 @@
 #include "http/paths/http_peer_rpc.h"
 #include "http/proxy/kubelet_gate.h"
 #include "https/pool.h"
+#include "ledger/metered.h"
 #include "links/links.h"
+#include "peer/meter.h"
 #include "peer/pause.h"
 #include "peer/peer.h"
 #include "request/authn.h"
@@ -49,6 +53,16 @@ static void server_free(struct api_server *server)
     free(server);
 }
 
+static struct bandwidth_limits bandwidth_limits(void *arg, const char *peer)
+{
+    const struct api_server *server = arg;
+    json_auto_t *self = ledger_read_node(server->ledger, server->node_name, !peer);
+    json_auto_t *other = peer ? ledger_read_node(server->ledger, peer, false) : NULL;
+    if (peer && !metered_link(self, other))
+        return (struct bandwidth_limits){0};
+    return (struct bandwidth_limits){metered_limit(self), metered_limit(other)};
+}
+
 int api_server_start(struct api_server **out, const struct api_options *options, struct err *err)
 {
     struct api_server *server = mem_zalloc(sizeof(*server));
@@ -64,6 +78,7 @@ int api_server_start(struct api_server **out, const struct api_options *options,
     server->dns_address = mem_strdup(options->dns_address);
     server->advertise_address = mem_strdup(options->advertise_address);
     server->neighbours = peer_rpc_new(server->node_name, http_peer_rpc_dial, server);
+    bandwidth_limit_by(server->neighbours, bandwidth_limits, server);
     server->has_release_key = options->has_release_key;
     server->not_ready_toleration_s = toleration_seconds(options->tolerations.not_ready);
     server->unreachable_toleration_s = toleration_seconds(options->tolerations.unreachable);
@@ -200,6 +215,11 @@ static bool runs_first_release(void *peers, const uint8_t key[PEER_KEY_SIZE])
     return peers_runs_first_release(peers, key);
 }
 
+static bool probe_idle(void *peers, int64_t idle_us)
+{
+    return peers_probe_idle(peers, idle_us);
+}
+
 static void on_note(void *server, const uint8_t key[PEER_KEY_SIZE], const void *bytes, size_t len)
 {
     if (len == 1 && *(const uint8_t *)bytes == PARTITION_WITNESS_NOTE)
@@ -213,8 +233,8 @@ void api_server_set_peers(struct api_server *server, struct peers *peers)
     if (server->peers)
         peers_on_note(server->peers, NULL, NULL);
     renewals_attach(server, peers ? &(struct renewals_link){peers, reaches, send_note, pause_us} : NULL);
-    api_partition_attach(server,
-                         peers ? &(struct partition_link){peers, heard_us, runs_first_release} : NULL);
+    api_partition_attach(
+        server, peers ? &(struct partition_link){peers, heard_us, runs_first_release, probe_idle} : NULL);
     if (peers)
         peers_on_note(peers, on_note, server);
     pthread_rwlock_wrlock(&server->peers_lock);

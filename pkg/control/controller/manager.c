@@ -464,7 +464,8 @@ static void sync_item(struct manager *m, struct work_item *item)
     int64_t again_us = 0;
     int rc = 0;
     bool owns = manager_owns(c, item->key) && !is_read_only(c, item->key);
-    if (owns && is_being_merged(m, c, item->key)) {
+    if (owns && (is_being_merged(m, c, item->key) ||
+                 !client_majority_is_current(m->options.client, PARTITION_CURRENT_US))) {
         again_us = PARTITION_SETTLE_POLL_US;
     } else if (owns) {
         rc = sync_key(c, item->key, &again_us, &err);

@@ -18,6 +18,12 @@ bool client_created_on_this_side(struct client *client, const json_t *object)
     return client->ops->partition && client->ops->partition->created_on_this_side(client, object);
 }
 
+bool client_majority_is_current(struct client *client, int64_t age_us)
+{
+    const struct client_partition_ops *ops = client->ops->partition;
+    return !ops || !ops->majority_is_current || ops->majority_is_current(client, age_us);
+}
+
 bool client_is_final(struct client *client, const json_t *object)
 {
     return !client->ops->partition || client->ops->partition->is_final(client, object);

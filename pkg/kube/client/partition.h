@@ -43,6 +43,12 @@ static inline bool partition_may_take_over(const struct partition_view *view)
     return view->policy == PARTITION_AVAILABLE || view->majority;
 }
 
+/* False while this side is the majority only over metered links that have been idle for age_us, and may have
+ * failed unnoticed. They are probed then, so within seconds this is true again, with a view that is current.
+ */
+#define PARTITION_CURRENT_US INT64_C(3000000)
+bool client_majority_is_current(struct client *client, int64_t age_us);
+
 /* Whether an object was created on this side since the fork: its creation is not final, and no unreachable
  * member is known to have it. */
 bool client_created_on_this_side(struct client *client, const json_t *object);
@@ -64,7 +70,8 @@ struct client_partition_ops {
     void (*view)(struct client *client, const char *namespace, struct partition_view *out);
     bool (*created_on_this_side)(struct client *client, const json_t *object);
     bool (*is_final)(struct client *client, const json_t *object);
-    bool (*settled_in)(struct client *client, const char *scope); /* NULL: client_settled does */
+    bool (*settled_in)(struct client *client, const char *scope);       /* NULL: client_settled does */
+    bool (*majority_is_current)(struct client *client, int64_t age_us); /* NULL: always */
 };
 
 #endif

@@ -121,6 +121,8 @@ static int check_still_lost(const struct kept_pass *p, struct err *err)
 {
     const char *holder = local_volume_node(p->view.volume);
     struct partition_view now;
+    while (!client_majority_is_current(p->keep->watcher, PARTITION_CURRENT_US))
+        usleep(PARTITION_SETTLE_POLL_US);
     client_partition(p->keep->watcher, json_str(p->view.volume, "spec", "claimRef", "namespace"), &now);
     if (client_liveness(p->keep->watcher, holder) == CLIENT_LIVE)
         return err_set(err, ERR_CONFLICT, "node %s is back", holder);

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "codec/metered.h"
 #include "object/names.h"
 
 #include <string.h>
@@ -45,6 +46,14 @@ static bool set_label(json_t *node, char *key)
     return true;
 }
 
+/* The API would refuse the Node. */
+static bool has_valid_mark(json_t *node, char *key)
+{
+    const char *value = split_at(key, '=');
+    (void)node;
+    return strcmp(key, METERED_LABEL) != 0 || metered_label_is_valid(value);
+}
+
 static bool set_taint(json_t *node, char *key)
 {
     const char *effect = split_at(key, ':'), *value = split_at(key, '=');
@@ -77,6 +86,8 @@ static int check(const char *list, item_setter *set, const char *form, struct er
 
 int registration_check_labels(const char *list, struct err *err)
 {
+    if (check(list, has_valid_mark, METERED_LABEL " as true, zone or false", err))
+        return ERR_INVALID;
     return check(list, set_label, "labels as KEY=VALUE, except kubernetes.io/hostname, os and arch", err);
 }
 

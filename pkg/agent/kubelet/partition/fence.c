@@ -14,6 +14,7 @@
 
 #include <string.h>
 
+#define CONTACTS_PER_TOLERATION 5
 #define PROBE_ANNOTATION "katena.io/majority-probe"
 #define PROBE_POLL_US 100000
 #define PROBE_LIMIT_US 10000000 /* one that is not final by then is written anew */
@@ -148,6 +149,22 @@ static bool visit_pods(struct fence *f, bool wake)
     return has;
 }
 
+/* A metered link can be idle for longer than a pod's toleration. */
+static void refresh_contact(struct fence *f)
+{
+    int64_t shortest_us = FENCE_NEVER;
+    const char *uid;
+    json_t *entry;
+    pthread_mutex_lock(&f->lock);
+    json_object_foreach(f->pods, uid, entry)
+    {
+        int64_t toleration_us = json_int_or(FENCE_NEVER, entry, "toleration");
+        shortest_us = toleration_us < shortest_us ? toleration_us : shortest_us;
+    }
+    pthread_mutex_unlock(&f->lock);
+    client_majority_is_current(f->kubelet->client, shortest_us / CONTACTS_PER_TOLERATION);
+}
+
 static int64_t fence_task(struct task *task)
 {
     struct fence *f = (struct fence *)task;
@@ -156,6 +173,7 @@ static int64_t fence_task(struct task *task)
     wake |= follow_autonomy(f);
     if (!visit_pods(f, wake))
         return POOL_NEVER;
+    refresh_contact(f);
     return clock_mono_us() + (f->probe_us ? PROBE_POLL_US : FENCE_POLL_US);
 }
 

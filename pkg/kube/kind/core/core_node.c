@@ -1,5 +1,6 @@
 /* Nodes. */
 #include "kind/table/table_internal.h"
+#include "codec/metered.h"
 #include "kind/validate/validate_internal.h"
 
 #include "codec/json.h"
@@ -69,12 +70,36 @@ static void check_autonomous(struct field_errors *errors, const struct where *me
         error_invalid_text(errors, AT_KEY(annotations, key), text, "must be \"true\" or \"false\"");
 }
 
+static void check_metered(struct field_errors *errors, const struct where *metadata, const json_t *node,
+                          const json_t *old)
+{
+    static const struct {
+        const char *map, *key;
+        bool (*is_valid)(const char *value);
+        const char *message;
+    } marks[] = {
+        {"labels", METERED_LABEL, metered_label_is_valid, "must be \"true\", \"zone\" or \"false\""},
+        {"annotations", METERED_PEERS, metered_peers_are_valid,
+         "must list nodes and zones, such as \"node1,zone:north\""},
+        {"annotations", METERED_LIMIT, metered_limit_is_valid,
+         "must be a whole number of bits per second, at least 16k, such as \"256k\" or \"2M\""},
+    };
+    for (size_t i = 0; i < sizeof(marks) / sizeof(*marks); i++) {
+        const json_t *value = json_at(node, "metadata", marks[i].map, marks[i].key);
+        const struct where *map = AT(metadata, marks[i].map);
+        if (value && !marks[i].is_valid(json_or_empty_(value)) &&
+            !json_equal(value, json_at(old, "metadata", marks[i].map, marks[i].key)))
+            error_invalid_text(errors, AT_KEY(map, marks[i].key), json_or_empty_(value), marks[i].message);
+    }
+}
+
 static void validate(struct field_errors *errors, const json_t *object, const json_t *old)
 {
     const struct where *metadata = AT(NULL, "metadata"); /* where Kubernetes reports taints */
     if (old)
         check_node_update(errors, object, old);
     check_autonomous(errors, metadata, object, old);
+    check_metered(errors, metadata, object, old);
     check_taints(errors, AT(metadata, "taints"), json_at(object, "spec", "taints"));
     const struct where *spec = AT(NULL, "spec");
     const struct where *cidrs = AT(spec, "podCIDRs");

@@ -37,6 +37,10 @@ static void test_verdicts(void **state)
          {true, false, false, ELECTION_PIN_OTHER, S(3), S(12), NEVER},
          ELECTION_TOO_EARLY},
         {"it is not", {true, false, false, ELECTION_PIN_OTHER, S(3), S(13), NEVER}, ELECTION_CONFIRM},
+        {"its link is metered",
+         {true, false, false, ELECTION_PIN_METERED, S(3), S(102), NEVER},
+         ELECTION_TOO_EARLY},
+        {"and still up", {true, false, false, ELECTION_PIN_METERED, S(3), S(103), NEVER}, ELECTION_CONFIRM},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++)
         if (election_decide(&cases[i].c) != cases[i].verdict)

@@ -1,0 +1,57 @@
+/* The size of a compressed message does not reveal whether one of its items repeats the text of another. */
+#include "unit.h"
+
+#include "chain/wire.h"
+#include "consensus/message.h"
+#include "ledger/sync_frame.h"
+#include "node/node_peers_internal.h"
+#include "peer/compress.h"
+
+#define PASSWORD "kq83-Zm1x-94Lw-pp0e-Tr7b-Yc25-hh6N"
+#define ANOTHER "J2d9+uuA4+s0Vg+8Exi+3oRf+Wl5n+B7zQ"
+
+struct format {
+    uint8_t channel, type;
+    size_t header_len; /* after the type */
+};
+
+/* 0: it is not compressed. */
+static size_t size_with(const struct format *format, const char *secret, const char *guess)
+{
+    buf_auto struct buf message = BUF_INIT, packed = BUF_INIT;
+    wire_put_u8(&message, format->type);
+    buf_printf(&message, "%*s", (int)format->header_len, "");
+    for (int i = 0; i < 2; i++) {
+        wire_put_u32(&message, 300);
+        buf_printf(&message, "%300s", i ? guess : secret);
+    }
+    const struct frame frame = {format->channel, (const uint8_t *)message.data, message.len};
+    return compress_frame(&packed, &frame, node_metered_segment_end) ? packed.len : 0;
+}
+
+static void test_a_right_guess_saves_nothing(void **state)
+{
+    (void)state;
+    static const struct format formats[] = {{PEER_CHANNEL_CONSENSUS, MESSAGE_TXS, 2},
+                                            {PEER_CHANNEL_CONSENSUS, MESSAGE_BLOCK, BLOCK_HEADER_SIZE},
+                                            {PEER_CHANNEL_SYNC, SYNC_CHUNK, HASH_SIZE + 4}};
+    for (const struct format *f = formats; f < formats + sizeof(formats) / sizeof(*f); f++) {
+        assert_in_range(size_with(f, PASSWORD, PASSWORD), 1, 300);
+        assert_int_equal(size_with(f, PASSWORD, PASSWORD) + size_with(f, ANOTHER, ANOTHER),
+                         size_with(f, PASSWORD, ANOTHER) + size_with(f, ANOTHER, PASSWORD));
+    }
+}
+
+static void test_other_messages_stay_as_they_are(void **state)
+{
+    (void)state;
+    assert_int_equal(size_with(&(struct format){PEER_CHANNEL_CONSENSUS, MESSAGE_REJECT, 2}, "", ""), 0);
+    assert_int_equal(size_with(&(struct format){PEER_CHANNEL_CONSENSUS, MESSAGE_TXS, 9}, "", ""), 0);
+    assert_int_equal(size_with(&(struct format){PEER_CHANNEL_NOTES, MESSAGE_TXS, 2}, "", ""), 0);
+}
+
+static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_a_right_guess_saves_nothing),
+    cmocka_unit_test(test_other_messages_stay_as_they_are),
+};
+UNIT_MAIN(tests)
