@@ -16,7 +16,7 @@
 #include <string.h>
 
 #define CLUSTER_MAX 8
-#define CLUSTER_TOKENS_MAX 512
+#define CLUSTER_TOKENS_MAX 2048
 #define CLUSTER_DELAY_US 1000           /* of a message */
 #define CLUSTER_BOOT_US TX_FIXTURE_TIME /* when the steady clocks began */
 #define CLUSTER_DISK_US 500             /* of a write */

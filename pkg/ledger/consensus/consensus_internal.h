@@ -321,7 +321,8 @@ struct consensus {
     uint64_t liar_sent_rv;
 
     /* The next epoch's seed. */
-    int64_t used_us; /* time of the newest block that somebody needed */
+    int64_t used_us;                  /* time of the newest block that somebody needed */
+    uint64_t seen_epoch, seen_height; /* the current seed, and the head when this node first had it */
     struct consensus_evaluate evaluate;
     uint64_t evaluating; /* the epoch; 0: none */
 

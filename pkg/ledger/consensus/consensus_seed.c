@@ -1,13 +1,15 @@
 /*
- * The seeds of epochs. In each epoch in which the chain is used, the first validators in the order of its
- * first slot evaluate the verifiable delay function (VDF) on the previous seed and submit the result to the
- * chain. One result is enough, and the first to be included counts. See consensus_internal.h.
+ * The seeds of epochs. In an epoch in which the chain is used and a seed is due, the first validators in the
+ * order of its first slot evaluate the verifiable delay function (VDF) on the previous seed and submit the
+ * result to the chain. One result is enough, and the first to be included counts. See consensus_internal.h.
  */
 #include "consensus/consensus_internal.h"
 
 #include <string.h>
 
 #define EVALUATORS 3
+#define SEED_BLOCKS 1024
+#define SEED_AGE_US INT64_C(3600000000)
 
 static bool is_evaluator(const struct consensus *c, uint64_t epoch)
 {
@@ -24,12 +26,27 @@ static bool is_evaluator(const struct consensus *c, uint64_t epoch)
     return false;
 }
 
+/* A seed costs more CPU time than hundreds of blocks, so a quiet chain keeps one for longer. The order still
+ * changes with each slot, but is known further ahead, which only a Byzantine validator could exploit. */
+static bool is_due(const struct consensus *c, uint64_t epoch)
+{
+    const struct roles_settings *roles = &c->settings.roles;
+    if (epoch <= c->seed.epoch)
+        return false;
+    return !c->has_seed || c->chain.byzantine || c->head.height >= c->seen_height + SEED_BLOCKS ||
+           c->now_us - roles_slot_start_us(roles, c->seed.epoch * roles->epoch_slots) >= SEED_AGE_US;
+}
+
 void seed_ask(struct consensus *c)
 {
     const struct roles_settings *roles = &c->settings.roles;
     uint64_t slot = roles_slot(roles, c->now_us), epoch = roles_epoch(roles, slot);
     int64_t begin = roles_slot_start_us(roles, epoch * roles->epoch_slots);
-    if (c->alone || c->registry_count < 2 || epoch <= c->seed.epoch || epoch <= c->evaluating ||
+    if (c->seen_epoch != c->seed.epoch) {
+        c->seen_epoch = c->seed.epoch;
+        c->seen_height = c->head.height;
+    }
+    if (c->alone || c->registry_count < 2 || !is_due(c, epoch) || epoch <= c->evaluating ||
         c->used_us < begin || c->switching || pace_is_stalled(c) || !is_evaluator(c, epoch))
         return;
     c->evaluating = epoch;

@@ -1246,9 +1246,9 @@ static void tell_seed(struct cluster *c, uint32_t at, const uint8_t proof[REGIST
     cluster_step(c, at, (struct consensus_event){.type = CONSENSUS_EVALUATED, .proof = proof});
 }
 
-static void test_epochs_get_seeds(void **state)
+/* Ends some epochs later. */
+static void get_first_seed(struct cluster *c)
 {
-    struct cluster *c = *state;
     struct registry_seed seed, other;
     uint8_t proof[REGISTRY_SEED_PROOF_SIZE];
     uint32_t at = evaluator(c);
@@ -1261,17 +1261,49 @@ static void test_epochs_get_seeds(void **state)
     assert_memory_equal(seed.seed, other.seed, VDF_SEED_SIZE);
     assert_true(cluster_agrees(c));
     /* An epoch in which nobody needs anything gets none, for a seed alone is no use of the chain. */
-    memset(&c->nodes[at].evaluate, 0, sizeof(c->nodes[at].evaluate));
+    for (at = 0; at < c->count; at++)
+        memset(&c->nodes[at].evaluate, 0, sizeof(c->nodes[at].evaluate));
     uint64_t height = consensus_head(c->nodes[0].core)->height;
     cluster_run(c, 100000000);
     assert_int_equal(consensus_head(c->nodes[0].core)->height, height);
     assert_true(c->nodes[0].wake_us == INT64_MAX);
-    cluster_submit(c, 1, cluster_create(c, 1, "configmaps", "default", "late"));
-    cluster_run(c, 1000000);
+}
+
+/* How many nodes evaluate the next seed after a write. */
+static size_t evaluators_after(struct cluster *c, const char *name)
+{
+    cluster_submit(c, 1, cluster_create(c, 1, "configmaps", "default", name));
+    cluster_run(c, 20000);
     size_t asked = 0;
-    for (at = 0; at < 3; at++)
+    for (uint32_t at = 0; at < c->count; at++)
         asked += c->nodes[at].evaluate.difficulty != 0;
-    assert_int_equal(asked, 3);
+    return asked;
+}
+
+static void test_epochs_get_seeds(void **state)
+{
+    struct cluster *c = *state;
+    get_first_seed(c);
+    assert_int_equal(evaluators_after(c, "soon"), 0);
+    cluster_run(c, HOUR_US);
+    assert_int_equal(evaluators_after(c, "late"), 3);
+}
+
+static void test_a_busy_chain_gets_seeds_sooner(void **state)
+{
+    struct cluster *c = *state;
+    char name[16] = "first";
+    int writes = 1;
+    get_first_seed(c);
+    for (; writes < 2000 && !evaluators_after(c, name); writes++)
+        snprintf(name, sizeof(name), "c%d", writes);
+    assert_in_range(writes, 1024, 1100);
+}
+
+static void test_a_byzantine_chain_gets_a_seed_in_each_epoch(void **state)
+{
+    get_first_seed(*state);
+    assert_int_equal(evaluators_after(*state, "soon"), 3);
 }
 
 /* The first nodes are left by the others, of which the last has a change of its own. While nothing is final
@@ -1497,6 +1529,9 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_refusal_of_a_producer_that_lags, setup_joined, teardown),
     cmocka_unit_test_setup_teardown(test_return_under_load, setup_joined, teardown),
     cmocka_unit_test_setup_teardown(test_epochs_get_seeds, setup_joined, teardown),
+    cmocka_unit_test_setup_teardown(test_a_busy_chain_gets_seeds_sooner, setup_joined, teardown),
+    cmocka_unit_test_setup_teardown(test_a_byzantine_chain_gets_a_seed_in_each_epoch, setup_byzantine,
+                                    teardown),
     cmocka_unit_test_setup_teardown(test_one_of_two_writes_nothing_by_itself, setup_two, teardown),
     cmocka_unit_test_setup_teardown(test_two_of_four_write_little_by_themselves, setup_four, teardown),
     cmocka_unit_test_setup_teardown(test_new_seed_in_a_slot, setup_joined, teardown),
