@@ -24,7 +24,7 @@ nk 3 -n heal create configmap after-healing >/dev/null
 echo "one letter of an object changes on node 2's disk"
 nk 1 -n heal create configmap letters --from-literal=text=as-it-was-written >/dev/null
 wait_for 20 net_agree
-net_end 2 KILL
+net_end 2 TERM # which writes the object to data.mdb
 python3 - "$(net_dir 2)/chain/data.mdb" <<'PYTHON'
 import sys
 with open(sys.argv[1], "r+b") as file:

@@ -449,7 +449,9 @@ int blocklog_finish(struct blocklog *log, struct err *err)
     log->end += log->pending;
     log->pending = 0;
     log->next_seq++;
-    if (log->end > log->current.size / 2 && log->prepared != log->current.number + 1)
+    /* Creating a cluster fills nearly half of the first segment, so the second one is part of that work. */
+    if (log->end > log->current.size / (log->current.number == 1 ? 3 : 2) &&
+        log->prepared != log->current.number + 1)
         log->wants_next = true;
     return 0;
 }

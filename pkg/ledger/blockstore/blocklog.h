@@ -100,8 +100,8 @@ struct blocklog_pos blocklog_end(const struct blocklog *log);
 int blocklog_read(struct blocklog *log, struct blocklog_pos pos, struct blocklog_record *out, struct buf *buf,
                   struct err *err);
 
-/* True when the current segment is more than half full and no next one is there; then some thread should
- * call prepare_next, which takes as long as writing a segment does. */
+/* True when the current segment is more than half full (the first: a third) and no next one is there; then
+ * some thread should call prepare_next, which takes as long as writing a segment does. */
 bool blocklog_wants_next(const struct blocklog *log);
 int blocklog_prepare_next(struct blocklog *log, struct err *err);
 

@@ -55,8 +55,8 @@ struct blockstore *blockstore_new(const struct blockstore_options *options)
 void blockstore_free(struct blockstore *store)
 {
     bool ran = store->maintenance_started; /* so `recent` is whole */
-    lmdb_batch_stop(store);
     maintenance_stop(store);
+    lmdb_batch_stop(store);
     if (ran && store->pin)
         lmdb_ids_leave(store);
     struct err err;
@@ -257,6 +257,7 @@ static int load_recent(struct blockstore *store, struct err *err)
     struct state_snapshot *snapshot = lmdb_snapshot_begin(store);
     int rc = lmdb_head_get(store, snapshot->txn, &head, err);
     uint64_t height = lmdb_number_get(store, snapshot->txn, "indexed") + 1;
+    head.height += overlay_growth(snapshot->overlay, head.height).blocks;
     lmdb_snapshot_end(snapshot);
     if (rc < 0)
         return rc == ERR_NOT_FOUND ? 0 : rc;
@@ -271,6 +272,18 @@ static int load_recent(struct blockstore *store, struct err *err)
         block_free(block);
     }
     return rc;
+}
+
+/* On a full disk the replayed blocks stay in the overlay, so that the node can serve reads. */
+static int replay_log(struct blockstore *store, bool has_head, struct err *err)
+{
+    struct blocklog_pos from = has_head ? store->head.end : (struct blocklog_pos){0, 0};
+    int rc = lmdb_batch_start(store, err)
+                 ?: blocklog_recover(store->log, from, store->head.next_seq, blockstore_replay, store, err);
+    if (rc)
+        return rc;
+    rc = lmdb_batch_settle(store, err);
+    return rc == ERR_CORRUPT ? rc : 0;
 }
 
 static int open_log(struct blockstore *store, struct err *err)
@@ -289,14 +302,11 @@ static int open_log(struct blockstore *store, struct err *err)
         if (!rc)
             rc = check_record(store, store->head.note, UINT64_MAX, err);
     }
+    if (!rc && store->options.read_only)
+        blockstore_read_tail(store);
     if (!rc)
         rc = load_recent(store, err);
-    if (rc < 0 || store->options.read_only)
-        return rc;
-    struct blocklog_pos from = {0, 0};
-    if (found)
-        from = store->head.end;
-    return blocklog_recover(store->log, from, store->head.next_seq, blockstore_replay, store, err);
+    return rc < 0 || store->options.read_only ? rc : replay_log(store, found, err);
 }
 
 /* Files of another format are reported before anything is touched. */
@@ -349,8 +359,6 @@ static int open_writable(struct blockstore *store, struct err *err)
         rc = open_log(store, err);
     if (!rc)
         rc = salvage_adopt(store, err);
-    if (!rc)
-        rc = lmdb_batch_start(store, err);
     return rc < 0 ? rc : maintenance_start(store, err);
 }
 

@@ -9,7 +9,7 @@
  *   DIR/lock          held by the process that writes
  *
  * A commit appends the block to the log, calls fdatasync, and shows its changes to readers in an overlay on
- * LMDB (overlay.h). Some milliseconds later several blocks go into LMDB in one transaction. A killed process
+ * LMDB (overlay.h). Up to a minute later several blocks go into LMDB in one transaction. A killed process
  * leaves LMDB consistent, some blocks behind the log. A power loss can leave LMDB's pages written in any
  * order; then the checkpoint is restored and the log after it is replayed. See docs/internals/datastore.md.
  *
@@ -44,7 +44,7 @@ struct blockstore_options {
 };
 
 /* Opens the store and recovers: afterwards the state is that of the last whole block in the log. With
- * read_only, what the writing process has in LMDB is seen, now and in later snapshots. ERR_CONFLICT when
+ * read_only, later snapshots also show what the writing process puts into LMDB meanwhile. ERR_CONFLICT when
  * another process writes to it, ERR_NOT_FOUND when there is nothing to read. */
 int blockstore_open(struct blockstore **out, const struct blockstore_options *options, struct err *err);
 void blockstore_close(struct blockstore *store); /* takes NULL; writes a checkpoint when one is due */
@@ -228,7 +228,7 @@ int blockstore_undo_at(struct blockstore *store, uint64_t rv, struct buf *record
 /* History is kept back to this time. */
 int64_t blockstore_horizon_us(struct blockstore *store);
 
-/* Writes a checkpoint now when anything changed since the last. */
+/* Writes a checkpoint now when LMDB has changed since the last. */
 int blockstore_checkpoint(struct blockstore *store, struct err *err);
 
 struct blockstore_stats {

@@ -52,6 +52,11 @@ struct lmdb_head {
 };
 #define LMDB_HEAD_SIZE 72
 
+/* A batch is written when it has reached one of these. */
+#define BATCH_US INT64_C(60000000)
+#define BATCH_BLOCKS 64
+#define BATCH_BYTES (256u << 10)
+
 /* lmdb_batch.c: the thread that brings blocks, and the consensus manager's records, from the log into LMDB.
  */
 struct lmdb_batch {
@@ -63,11 +68,11 @@ struct lmdb_batch {
     size_t count, cap, bytes;
     struct log_place record; /* the newest of the records that wait */
     size_t record_count;
-    int64_t oldest_us, newest_us; /* monotonic: since when they wait */
-    int64_t tried_us;             /* the last attempt */
-    uint64_t added, written;      /* blocks and records ever */
-    uint64_t wanted;              /* somebody waits until so many are written */
-    uint64_t failures;            /* attempts ever */
+    int64_t oldest_us;       /* monotonic: since when they wait */
+    int64_t tried_us;        /* the last attempt */
+    uint64_t added, written; /* blocks and records ever */
+    uint64_t wanted;         /* somebody waits until so many are written */
+    uint64_t failures;       /* attempts ever */
     bool stopping;
     int rc; /* of the last attempt */
     struct err err;
@@ -203,6 +208,7 @@ uint64_t lmdb_oldest_body(struct blockstore *store, MDB_txn *txn, uint64_t head)
 int lmdb_block_get(struct blockstore *store, MDB_txn *txn, uint64_t height, struct lmdb_block *out,
                    struct err *err);
 
+int lmdb_snapshot_head(struct state_snapshot *snapshot, struct blockstore_head *out, struct err *err);
 int lmdb_base_get(struct blockstore *store, MDB_txn *txn);
 int lmdb_hash_get(struct blockstore *store, MDB_txn *txn, struct lthash *out, struct err *err);
 /* Reads and decodes the block whose record is at pos. */
@@ -302,11 +308,15 @@ int import_complete(int dir_fd, struct err *err);
 int salvage_adopt(struct blockstore *store, struct err *err);
 /* blockstore_write.c; the committing thread. Whether a record is the last of the log, and synced. */
 bool blockstore_is_synced(const struct blockstore *store, const struct log_place *place);
+/* Makes a block of the log the head, and adds it to the batch. Takes the reference to `late`. */
+void blockstore_advance(struct blockstore *store, const struct block *block, struct late_block *late);
 /* One orphan, durably. */
 int blockstore_put_orphan(struct blockstore *store, const struct tx *tx, struct err *err);
 
 /* blockstore_replay.c: a record that is in the log and not yet in LMDB; a blocklog_record_fn. */
 int blockstore_replay(void *store, const struct blocklog_record *record, struct err *err);
+/* For a read-only store: puts the blocks that the writer has not written to LMDB yet into the overlay. */
+void blockstore_read_tail(struct blockstore *store);
 void blockstore_note_head(struct blockstore *store, const struct block_header *header);
 /* One block into LMDB, under commit_lock. */
 int blockstore_commit_to_lmdb(struct blockstore *store, const struct block *block,
@@ -332,12 +342,16 @@ void lmdb_pool_drain(struct blockstore *store);
 void lmdb_batch_init(struct lmdb_batch *batch);
 int lmdb_batch_start(struct blockstore *store, struct err *err);
 /* Before a block is put into the log: waits while too many wait. Fails when LMDB takes none: ERR_UNAVAILABLE
- * when the disk is full. */
-int lmdb_batch_make_room(struct blockstore *store, struct err *err);
+ * when the disk is full. A replay goes on even then, for as long as the overlay can hold its blocks. */
+int lmdb_batch_make_room(struct blockstore *store, bool replaying, struct err *err);
+/* Whether the next record of the log may wait in the batch. */
+bool lmdb_batch_takes(struct blockstore *store, enum log_record_type type, struct blocklog_pos pos);
 /* Shows a block, which is durable in the log, to readers, and takes it (a reference). */
 void lmdb_batch_add(struct blockstore *store, struct late_block *block);
 /* The same with a record of the consensus manager. */
 void lmdb_batch_add_record(struct blockstore *store, const struct log_place *place);
+/* The newest such record that waits; nowhere: none. */
+struct blocklog_pos lmdb_batch_record(struct blockstore *store);
 /* Waits until all that was committed so far is in LMDB. */
 int lmdb_batch_settle(struct blockstore *store, struct err *err);
 void lmdb_batch_stop(struct blockstore *store);
@@ -345,6 +359,7 @@ void lmdb_batch_stop(struct blockstore *store);
 /* maintenance.c */
 int maintenance_start(struct blockstore *store, struct err *err);
 void maintenance_stop(struct blockstore *store);
+/* Of the log or of LMDB. log_bytes: how much of the log LMDB has taken. */
 void maintenance_note_commit(struct blockstore *store, uint64_t log_bytes);
 void maintenance_note_failure(struct blockstore *store);
 /* ERR_IO when the state is lost. */

@@ -20,7 +20,7 @@ static int begin(struct blockstore *store, enum log_record_type type, const void
     bool may_wait = skip || type == LOG_RECORD_TENTATIVE || type == LOG_RECORD_NOTE;
     int rc = maintenance_check(store, err);
     if (!rc)
-        rc = may_wait ? lmdb_batch_make_room(store, err) : lmdb_batch_settle(store, err);
+        rc = may_wait ? lmdb_batch_make_room(store, false, err) : lmdb_batch_settle(store, err);
     if (rc < 0)
         return rc;
     *place = (struct log_place){.final = store->final_height, .pending = true};
@@ -68,6 +68,16 @@ static void renew_record(struct blockstore *store)
         log_warn("blockstore", "%s", err.message);
 }
 
+void blockstore_advance(struct blockstore *store, const struct block *block, struct late_block *late)
+{
+    if (!late->tentative)
+        store->final_height = block->header.height;
+    /* Before the rest, so that whoever sees the block finds its transactions. */
+    recent_add(store->recent, block, late->tentative);
+    lmdb_batch_add(store, late);
+    blockstore_note_head(store, &block->header);
+}
+
 /* With its update in the overlay, and later in LMDB. */
 static int commit_late(struct blockstore *store, const struct block *block, const struct log_place *place,
                        const struct state_update *update, bool tentative, struct err *err)
@@ -79,12 +89,9 @@ static int commit_late(struct blockstore *store, const struct block *block, cons
         late_block_release(late);
         return settle(store, rc, block->encoded_len);
     }
-    if (!tentative)
-        store->final_height = block->header.height;
-    /* Before the rest, so that whoever sees the block finds its transactions. */
-    recent_add(store->recent, block, tentative);
-    lmdb_batch_add(store, late);
-    blockstore_note_head(store, &block->header);
+    assert(blockstore_is_synced(store, place));
+    blockstore_advance(store, block, late);
+    maintenance_note_commit(store, 0);
     return 0;
 }
 
@@ -96,12 +103,6 @@ static int commit_at_once(struct blockstore *store, const struct block *block, c
     if (!rc)
         renew_record(store);
     return rc;
-}
-
-/* What begins a segment changes more than the state. */
-static bool may_be_late(const struct blockstore *store, const struct log_place *place)
-{
-    return store->batch.started && place->pos.offset != BLOCKLOG_HEADER_SIZE;
 }
 
 static bool extends_head(const struct blockstore *store, const struct block_header *header)
@@ -120,12 +121,11 @@ static int commit(struct blockstore *store, const struct block *block, const str
     assert(update->height == block->header.height &&
            !memcmp(update->block_hash, block->header.hash, HASH_SIZE));
     struct log_place place;
-    int rc = begin(store, tentative ? LOG_RECORD_TENTATIVE : LOG_RECORD_BLOCK, block->encoded,
-                   block->encoded_len, &place, err);
+    enum log_record_type type = tentative ? LOG_RECORD_TENTATIVE : LOG_RECORD_BLOCK;
+    int rc = begin(store, type, block->encoded, block->encoded_len, &place, err);
     if (rc < 0)
         return rc;
-    /* And so does what may have been an orphan. */
-    if (block->header.height > 0 && may_be_late(store, &place) && !lmdb_has_abandoned(store))
+    if (lmdb_batch_takes(store, type, place.pos))
         return commit_late(store, block, &place, update, tentative, err);
     rc = lmdb_batch_settle(store, err);
     if (rc < 0)
@@ -201,10 +201,11 @@ int blockstore_put_record(struct blockstore *store, const void *record, size_t l
     int rc = begin(store, LOG_RECORD_NOTE, record, len, &place, err);
     if (rc < 0)
         return rc;
-    if (may_be_late(store, &place)) {
+    if (lmdb_batch_takes(store, LOG_RECORD_NOTE, place.pos)) {
         rc = blocklog_finish(store->log, err);
         if (rc < 0)
             return settle(store, rc, len);
+        assert(blockstore_is_synced(store, &place));
         lmdb_batch_add_record(store, &place);
         return 0;
     }
@@ -232,14 +233,11 @@ int blockstore_put_orphan(struct blockstore *store, const struct tx *tx, struct 
 int blockstore_get_record(struct blockstore *store, struct buf *record, struct err *err)
 {
     buf_auto struct buf bytes = BUF_INIT;
-    struct lmdb_head head = {0};
+    struct lmdb_head head = {.note = lmdb_batch_record(store)};
     struct blocklog_record found;
     struct log_record note;
-    int rc = lmdb_batch_settle(store, err);
-    if (rc < 0)
-        return rc;
     struct state_snapshot *snapshot = lmdb_snapshot_begin(store);
-    rc = lmdb_head_get(store, snapshot->txn, &head, err);
+    int rc = head.note.segment ? 0 : lmdb_head_get(store, snapshot->txn, &head, err);
     lmdb_snapshot_end(snapshot);
     if (rc == ERR_NOT_FOUND || (!rc && !head.note.segment))
         return err_set(err, ERR_NOT_FOUND, "there is no record");

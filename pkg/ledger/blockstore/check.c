@@ -171,7 +171,10 @@ int blockstore_check_state(struct blockstore *store, struct blockstore_checked *
         rc = check_digest(&check, &out->height, err);
     if (!rc)
         rc = check_indexes(&check, err);
-    out->objects = check.objects;
+    /* The state hash of each block in the overlay was checked when it was applied. */
+    struct overlay_growth late = overlay_growth(snapshot->overlay, out->height);
+    out->height += late.blocks;
+    out->objects = (uint64_t)((int64_t)check.objects + late.objects);
     claim_sums_free(&check.claims);
     lmdb_snapshot_end(snapshot);
     return rc;

@@ -414,6 +414,8 @@ int blockstore_export_begin(struct blockstore *store, struct blockstore_export *
     int rc = lmdb_head_get(store, export->snapshot->txn, &export->head, err);
     if (rc == ERR_NOT_FOUND)
         err_set(err, rc, "there is no chain in %s yet", store->dir);
+    if (final > export->head.height) /* the disk is too full for the batch */
+        final = export->head.height;
     export->final = final > export->head.final ? final : export->head.final;
     export->manifest.transactions = export->head.transactions;
     if (!rc)

@@ -10,6 +10,7 @@
 #include "codec/json.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 struct reading {
     const struct blockstore_final_read *read;
@@ -109,13 +110,14 @@ int blockstore_read_final(struct blockstore *store, const struct blockstore_fina
 {
     struct lmdb_head head = {0};
     json_auto_t *changed = json_object();
+    uint64_t known = store->final_height; /* before the snapshot, which then has that block */
     struct reading r = {read, lmdb_snapshot_begin(store), changed};
     int rc = lmdb_head_get(store, r.snapshot->txn, &head, err);
     if (rc == ERR_NOT_FOUND)
         err_set(err, rc, "there is no chain in %s yet", store->dir);
     const struct late_block *newest = overlay_newest(r.snapshot->overlay);
     uint64_t top = newest ? newest->header.height : head.height;
-    uint64_t final = *height > head.final ? *height : head.final;
+    uint64_t final = MAX(*height, MAX(known, head.final));
     *height = final < top ? final : top;
     for (uint64_t at = *height + 1; !rc && at <= top; at++)
         rc = note_block(&r, at, err);

@@ -3,6 +3,9 @@
  * readers see them in the overlay, and a process that is killed reads them from the log again. The consensus
  * manager's records are part of the batch; LMDB stores only the position of the newest one.
  *
+ * A transaction copies every page on its paths, and the checkpoint's pin keeps it from reusing any, so all of
+ * them reach the disk. The interval is long to spare flash memory; the batch's size bounds a replay.
+ *
  * Any other write to the log waits until the batch is in LMDB, so LMDB always reflects a prefix of the log.
  */
 #include "blockstore/blockstore_internal.h"
@@ -15,11 +18,8 @@
 #include <assert.h>
 #include <string.h>
 
-#define PAUSE_US 3000              /* blocks wait until none has come for so long */
-#define LATE_US 20000              /* at most so long */
-#define LATE_COUNT 64              /* or until there are so many */
-#define LATE_BYTES (1u << 20)      /* or so much */
-#define LATE_BYTES_MAX (16u << 20) /* a commit waits when there is more */
+#define BACKLOG_BYTES (16u << 20) /* a commit waits when there is more */
+#define BACKLOG_BLOCKS 1024
 #define RETRY_US 1000000
 
 static bool is_empty(const struct lmdb_batch *batch)
@@ -29,16 +29,13 @@ static bool is_empty(const struct lmdb_batch *batch)
 
 static bool is_full(const struct lmdb_batch *batch)
 {
-    return batch->count >= LATE_COUNT || batch->bytes >= LATE_BYTES;
+    return batch->count >= BATCH_BLOCKS || batch->bytes >= BATCH_BYTES;
 }
 
 /* When what waits is to be written, if nothing happens until then. */
 static int64_t due_at(const struct lmdb_batch *batch)
 {
-    if (batch->rc)
-        return batch->tried_us + RETRY_US;
-    int64_t pause = batch->newest_us + PAUSE_US, latest = batch->oldest_us + LATE_US;
-    return pause < latest ? pause : latest;
+    return batch->rc ? batch->tried_us + RETRY_US : batch->oldest_us + BATCH_US;
 }
 
 /* Waits for a reason to write; false: to end. The lock is held. */
@@ -140,9 +137,8 @@ static void *run(void *arg)
 static bool note_added(struct lmdb_batch *batch)
 {
     bool first = is_empty(batch);
-    batch->newest_us = clock_mono_us();
     if (first)
-        batch->oldest_us = batch->newest_us;
+        batch->oldest_us = clock_mono_us();
     batch->added++;
     return first;
 }
@@ -150,11 +146,10 @@ static bool note_added(struct lmdb_batch *batch)
 void lmdb_batch_add(struct blockstore *store, struct late_block *block)
 {
     struct lmdb_batch *batch = &store->batch;
-    assert(blockstore_is_synced(store, &block->place));
     lmdb_pool_cover(store, block);
     pthread_mutex_lock(&batch->lock);
     if (batch->count == batch->cap) {
-        batch->cap = batch->cap ? 2 * batch->cap : 2 * LATE_COUNT;
+        batch->cap = batch->cap ? 2 * batch->cap : 2 * BATCH_BLOCKS;
         batch->queue = mem_reallocarray(batch->queue, batch->cap, sizeof(*batch->queue));
     }
     bool was_full = is_full(batch), wake = note_added(batch);
@@ -169,7 +164,6 @@ void lmdb_batch_add(struct blockstore *store, struct late_block *block)
 void lmdb_batch_add_record(struct blockstore *store, const struct log_place *place)
 {
     struct lmdb_batch *batch = &store->batch;
-    assert(blockstore_is_synced(store, place));
     pthread_mutex_lock(&batch->lock);
     bool wake = note_added(batch);
     batch->record = *place;
@@ -178,6 +172,25 @@ void lmdb_batch_add_record(struct blockstore *store, const struct log_place *pla
     pthread_mutex_unlock(&batch->lock);
     if (wake)
         pthread_cond_signal(&batch->wake);
+}
+
+struct blocklog_pos lmdb_batch_record(struct blockstore *store)
+{
+    struct lmdb_batch *batch = &store->batch;
+    pthread_mutex_lock(&batch->lock);
+    struct blocklog_pos pos = batch->record_count ? batch->record.pos : (struct blocklog_pos){0, 0};
+    pthread_mutex_unlock(&batch->lock);
+    return pos;
+}
+
+bool lmdb_batch_takes(struct blockstore *store, enum log_record_type type, struct blocklog_pos pos)
+{
+    /* What begins a segment changes more than the state, and so does a block that may have an orphan. */
+    if (pos.offset == BLOCKLOG_HEADER_SIZE || !store->batch.started)
+        return false;
+    if (type == LOG_RECORD_BLOCK || type == LOG_RECORD_TENTATIVE)
+        return store->head_time_us != INT64_MIN && !lmdb_has_abandoned(store);
+    return type == LOG_RECORD_NOTE;
 }
 
 int lmdb_batch_settle(struct blockstore *store, struct err *err)
@@ -201,11 +214,12 @@ int lmdb_batch_settle(struct blockstore *store, struct err *err)
     return rc;
 }
 
-int lmdb_batch_make_room(struct blockstore *store, struct err *err)
+int lmdb_batch_make_room(struct blockstore *store, bool replaying, struct err *err)
 {
     struct lmdb_batch *batch = &store->batch;
     pthread_mutex_lock(&batch->lock);
-    bool waits = batch->bytes > LATE_BYTES_MAX || batch->rc;
+    bool waits =
+        batch->bytes > BACKLOG_BYTES || (replaying ? batch->count >= BACKLOG_BLOCKS : batch->rc != 0);
     pthread_mutex_unlock(&batch->lock);
     return waits ? lmdb_batch_settle(store, err) : 0;
 }

@@ -4,6 +4,7 @@
 
 #include "base/hex.h"
 #include "base/mem.h"
+#include "state/record.h"
 
 #include <dirent.h>
 #include <string.h>
@@ -23,13 +24,12 @@ int lmdb_hash_get(struct blockstore *store, MDB_txn *txn, struct lthash *out, st
     return 0;
 }
 
-int blockstore_head(struct blockstore *store, struct blockstore_head *out, struct err *err)
+int lmdb_snapshot_head(struct state_snapshot *snapshot, struct blockstore_head *out, struct err *err)
 {
-    struct state_snapshot *snapshot = lmdb_snapshot_begin(store);
+    struct blockstore *store = snapshot->store;
     const struct late_block *late = overlay_newest(snapshot->overlay);
     if (late) {
         *out = (struct blockstore_head){late->header, late->hash};
-        lmdb_snapshot_end(snapshot);
         return 0;
     }
     struct lmdb_head head;
@@ -43,6 +43,13 @@ int blockstore_head(struct blockstore *store, struct blockstore_head *out, struc
         rc = block_header_decode(&out->header, block.header, sizeof(block.header), err);
     if (!rc)
         rc = lmdb_hash_get(store, snapshot->txn, &out->state_hash, err);
+    return rc;
+}
+
+int blockstore_head(struct blockstore *store, struct blockstore_head *out, struct err *err)
+{
+    struct state_snapshot *snapshot = lmdb_snapshot_begin(store);
+    int rc = lmdb_snapshot_head(snapshot, out, err);
     lmdb_snapshot_end(snapshot);
     return rc;
 }
@@ -311,14 +318,17 @@ int blockstore_height_at_time(struct blockstore *store, int64_t time_us, uint64_
 
 int blockstore_undo_at(struct blockstore *store, uint64_t rv, struct buf *record, struct err *err)
 {
-    lmdb_batch_settle(store, NULL);
     struct state_snapshot *snapshot = lmdb_snapshot_begin(store);
     uint8_t rv_be[8];
     bytes_put64_be(rv_be, rv);
     MDB_val key = lmdb_val(rv_be, 8), value;
-    int rc = mdb_get(snapshot->txn, store->dbs.undo, &key, &value);
+    const struct state_change *late = overlay_change_at(snapshot->overlay, rv);
+    bool in_overlay = late && late->has_old;
+    int rc = in_overlay ? 0 : mdb_get(snapshot->txn, store->dbs.undo, &key, &value);
     buf_clear(record);
-    if (!rc)
+    if (in_overlay)
+        state_record_encode(record, &late->old);
+    else if (!rc)
         buf_append(record, value.mv_data, value.mv_size);
     lmdb_snapshot_end(snapshot);
     if (rc == MDB_NOTFOUND)
@@ -372,20 +382,20 @@ uint64_t lmdb_oldest_body(struct blockstore *store, MDB_txn *txn, uint64_t head)
 int blockstore_stats(struct blockstore *store, struct blockstore_stats *out, struct err *err)
 {
     memset(out, 0, sizeof(*out));
-    lmdb_batch_settle(store, NULL);
     struct lmdb_head head = {0};
     struct state_snapshot *snapshot = lmdb_snapshot_begin(store);
     const MDB_dbi *all = (const MDB_dbi *)&store->dbs;
     MDB_stat stat;
     int rc = mdb_stat(snapshot->txn, store->dbs.objects, &stat);
-    out->objects = stat.ms_entries;
     uint64_t pages = 2;
     for (size_t i = 0; i < sizeof(store->dbs) / sizeof(MDB_dbi); i++)
         pages += tree_pages(snapshot->txn, all[i]);
     out->state_bytes = pages * stat.ms_psize;
     if (!rc && lmdb_head_get(store, snapshot->txn, &head, NULL) == 0)
         out->oldest_body = lmdb_oldest_body(store, snapshot->txn, head.height);
-    out->transactions = head.transactions;
+    struct overlay_growth late = overlay_growth(snapshot->overlay, head.height);
+    out->objects = (uint64_t)((int64_t)stat.ms_entries + late.objects);
+    out->transactions = head.transactions + late.transactions;
     out->final_height = head.final > store->final_height ? head.final : store->final_height;
     out->orphans = count_of(snapshot->txn, store->dbs.orphans);
     out->side_blocks = count_of(snapshot->txn, store->dbs.sides);
@@ -444,6 +454,19 @@ static void find_recent(struct blockstore *store, const uint8_t *prefix, size_t 
     }
 }
 
+/* The same among the blocks of the overlay, some of which LMDB may have too. */
+static void find_late_block(const struct overlay *overlay, const uint8_t *prefix, size_t digits,
+                            uint8_t out[HASH_SIZE], int *matches)
+{
+    for (size_t i = 0; overlay && i < overlay->block_count; i++) {
+        const uint8_t *hash = overlay->blocks[i]->header.hash;
+        if (begins_with(hash, prefix, digits) && (!*matches || memcmp(out, hash, HASH_SIZE) != 0)) {
+            memcpy(out, hash, HASH_SIZE);
+            ++*matches;
+        }
+    }
+}
+
 int blockstore_find_id(struct blockstore *store, const char *text, uint8_t out[HASH_SIZE], bool *is_block,
                        struct err *err)
 {
@@ -456,7 +479,6 @@ int blockstore_find_id(struct blockstore *store, const char *text, uint8_t out[H
     if (digits < 4 || digits > 2 * HASH_SIZE || !hex_decode(prefix, HASH_SIZE, padded))
         return err_set(err, ERR_BAD_REQUEST, "\"%s\" is not a valid id: ids are 4 to 64 hexadecimal digits",
                        text);
-    lmdb_batch_settle(store, NULL);
     struct state_snapshot *snapshot = lmdb_snapshot_begin(store);
     int matches = 0;
     uint64_t height;
@@ -466,6 +488,7 @@ int blockstore_find_id(struct blockstore *store, const char *text, uint8_t out[H
     int txs = matches;
     if (!rc)
         rc = find_block(store, snapshot->txn, UINT64_MAX, prefix, digits, &height, out, &matches);
+    find_late_block(snapshot->overlay, prefix, digits, out, &matches);
     lmdb_snapshot_end(snapshot);
     *is_block = !txs;
     if (rc)

@@ -255,18 +255,18 @@ static int put_rollback(struct blockstore *store, MDB_txn *txn, const struct sta
     return mdb_put(txn, store->dbs.rollback, &key, &value, MDB_APPEND);
 }
 
-/* Drops what blocks have that are final by now: their undo records, a few per commit, and side blocks. */
-static int trim_final(struct blockstore *store, MDB_txn *txn, uint64_t final)
+/* Drops what blocks have that are final by now: their undo records, a few per new block, and side blocks. */
+static int trim_final(struct blockstore *store, MDB_txn *txn, uint64_t final, size_t blocks)
 {
-    size_t room = 64;
+    size_t room = 64 * (blocks + 1);
     int rc = lmdb_drop_below(txn, store->dbs.rollback, final + 1, &room);
     if (!rc && final > store->trimmed)
         rc = lmdb_trim_sides(store, txn, final);
     return rc == MDB_NOTFOUND ? 0 : rc;
 }
 
-/* A block and what it does to the state, within the transaction. */
-static int put_block(struct blockstore *store, MDB_txn *txn, const struct late_block *block)
+/* A block and what it does to the state, within the transaction, whose head has that final height. */
+static int put_block(struct blockstore *store, MDB_txn *txn, const struct late_block *block, uint64_t final)
 {
     const struct state_update *update = &block->update;
     int rc = lmdb_put_block(store, txn, &block->header, block->place.pos);
@@ -274,14 +274,14 @@ static int put_block(struct blockstore *store, MDB_txn *txn, const struct late_b
         rc = keep_undo(store, txn, &update->changes[i], block);
     if (!rc)
         rc = lmdb_put_update(store, txn, update);
-    return rc || !block->tentative ? rc : put_rollback(store, txn, update, &block->parent);
+    return rc || block->header.height <= final ? rc : put_rollback(store, txn, update, &block->parent);
 }
 
 /* What is to be done once for all blocks of a transaction. */
-static int put_rest(struct blockstore *store, MDB_txn *txn, const struct late_block *newest,
+static int put_rest(struct blockstore *store, MDB_txn *txn, const struct late_block *newest, size_t blocks,
                     struct id_sweep *sweep)
 {
-    size_t room = 16; /* so that no block pays for many */
+    size_t room = 16 * blocks; /* so that no block pays for many */
     int rc = lmdb_ids_put(store, txn, &newest->header, sweep);
     if (!rc)
         rc = lmdb_trim_undo(store, txn, &room);
@@ -293,7 +293,7 @@ static int commit_concealed(struct blockstore *store, MDB_txn *txn, int rc, cons
                             struct err *err)
 {
     if (!rc)
-        rc = trim_final(store, txn, head->final);
+        rc = trim_final(store, txn, head->final, 0);
     if (!rc)
         rc = lmdb_put_head(store, txn, head);
     if (rc) {
@@ -362,11 +362,11 @@ int lmdb_commit(struct blockstore *store, const struct block *block, const struc
     head_take(&head, &at_once);
     rc = lmdb_put_segment(store, txn, place);
     if (!rc)
-        rc = put_block(store, txn, &at_once);
+        rc = put_block(store, txn, &at_once, head.final);
     if (!rc)
         rc = lmdb_adopt_block(store, txn, block);
     if (!rc)
-        rc = put_rest(store, txn, &at_once, &sweep);
+        rc = put_rest(store, txn, &at_once, 1, &sweep);
     rc = lmdb_finish(store, txn, rc, &end, err);
     if (!rc)
         lmdb_ids_committed(store, &sweep);
@@ -390,17 +390,18 @@ int lmdb_commit_late(struct blockstore *store, struct late_block *const *blocks,
     int rc = mdb_txn_begin(store->env, NULL, 0, &txn);
     if (rc)
         return lmdb_error(err, rc, "write to the state store");
-    for (size_t i = 0; !rc && i < count; i++) {
+    for (size_t i = 0; i < count; i++) {
         assert(blocks[i]->place.next_seq > head.next_seq);
-        rc = put_block(store, txn, blocks[i]);
         head_take(&head, blocks[i]);
     }
     if (record)
         head_take_record(&head, record);
+    for (size_t i = 0; !rc && i < count; i++)
+        rc = put_block(store, txn, blocks[i], head.final);
     if (!rc && newest)
-        rc = put_rest(store, txn, newest, &sweep);
+        rc = put_rest(store, txn, newest, count, &sweep);
     if (!rc)
-        rc = trim_final(store, txn, head.final);
+        rc = trim_final(store, txn, head.final, count);
     if (!rc)
         rc = lmdb_put_head(store, txn, &head);
     if (rc)

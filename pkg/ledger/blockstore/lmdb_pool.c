@@ -76,6 +76,15 @@ static struct state_snapshot *take(struct blockstore *store)
     return snapshot;
 }
 
+/* The overlay of a read-only store stays as it was opened, while the writing process advances LMDB. */
+static bool has_passed_overlay(const struct state_snapshot *snapshot)
+{
+    struct blockstore *store = snapshot->store;
+    struct lmdb_head head;
+    return store->options.read_only && store->overlay && !lmdb_head_get(store, snapshot->txn, &head, NULL) &&
+           head.next_seq >= overlay_newest(store->overlay)->place.next_seq;
+}
+
 struct state_snapshot *lmdb_snapshot_begin(void *handle)
 {
     struct blockstore *store = handle;
@@ -83,7 +92,7 @@ struct state_snapshot *lmdb_snapshot_begin(void *handle)
     pthread_mutex_lock(&store->pool_lock);
     while (!(snapshot = take(store)))
         pthread_cond_wait(&store->pool_changed, &store->pool_lock);
-    snapshot->overlay = overlay_retain(store->overlay);
+    snapshot->overlay = has_passed_overlay(snapshot) ? NULL : overlay_retain(store->overlay);
     pthread_mutex_unlock(&store->pool_lock);
     return snapshot;
 }

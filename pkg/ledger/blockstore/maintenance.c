@@ -145,12 +145,10 @@ static int save_final(struct blockstore *store, struct err *err)
 }
 
 /* Whether a checkpoint that could not be made durable took its place all the same. The disk has this one
- * then, or the one before: LMDB must keep the pages of both, unless they are of the same state. */
+ * then, or the one before: LMDB must keep the pages of both. */
 static bool is_in_place(struct blockstore *store, const struct checkpoint *checkpoint)
 {
     struct checkpoint found = {0};
-    if (store->pin && mdb_txn_id(store->pin) == checkpoint->txn_id)
-        return false;
     bool same = !checkpoint_load(&found, store->dir_fd, NULL) && found.txn_id == checkpoint->txn_id;
     checkpoint_free(&found);
     return same;
@@ -188,6 +186,14 @@ static int complete_or_distrust(struct blockstore *store, const struct checkpoin
     return checkpoint_distrust(store->dir_fd, err);
 }
 
+/* Whether the last checkpoint has all that LMDB has. No commit is going on. */
+static bool is_pinned(struct blockstore *store)
+{
+    MDB_envinfo info;
+    mdb_env_info(store->env, &info);
+    return store->pin && mdb_txn_id(store->pin) == info.me_last_txnid;
+}
+
 int blockstore_checkpoint(struct blockstore *store, struct err *err)
 {
     struct checkpoint checkpoint = {0};
@@ -201,6 +207,10 @@ int blockstore_checkpoint(struct blockstore *store, struct err *err)
     store->urgent = false;
     pthread_mutex_unlock(&store->maintenance_lock);
     int rc = due && !ahead ? save_final(store, err) : 0;
+    if (due && !ahead && is_pinned(store)) { /* the changes are still in the batch */
+        forget_pages(store);
+        due = false;
+    }
     if (due && !ahead && !rc)
         rc = capture(store, &checkpoint, &pin, err);
     pthread_mutex_unlock(&store->commit_lock);
@@ -261,6 +271,22 @@ static void note_oldest(struct blockstore *store, uint32_t segment)
         store->pruned_us = begun_us;
 }
 
+/* A recovery reads the bodies whose ids the checkpoint has not indexed. The block that makes them prunable
+ * also has them indexed, so it goes into a checkpoint first. */
+static int remove_segment(struct blockstore *store, uint32_t segment, struct err *err)
+{
+    struct lmdb_block first;
+    pthread_mutex_lock(&store->checkpoint_lock);
+    uint64_t indexed = lmdb_number_get(store, store->pin, "indexed");
+    bool needed =
+        !lmdb_block_get(store, store->pin, indexed + 1, &first, NULL) && first.pos.segment <= segment;
+    pthread_mutex_unlock(&store->checkpoint_lock);
+    int rc = 0;
+    if (needed)
+        rc = lmdb_batch_settle(store, err) ?: blockstore_checkpoint(store, err) ?: maintenance_check(store, err);
+    return rc ?: blocklog_remove(store->log, segment, err);
+}
+
 /* Removes segments all of whose bodies are older than twice the retention. What later changes need of them
  * was copied by keep_undo in lmdb_commit.c. */
 static void prune(struct blockstore *store)
@@ -280,7 +306,7 @@ static void prune(struct blockstore *store)
             newest = INT64_MAX;
         struct err err;
         if (newest == INT64_MAX || newest + keep_us >= store->head_time_us ||
-            blocklog_remove(store->log, oldest, &err) < 0) {
+            remove_segment(store, oldest, &err) < 0) {
             /* When it cannot be told yet (the segment is in use or held, or no checkpoint is past it), look
              * again later. */
             store->prune_at_us =
@@ -362,6 +388,7 @@ static int64_t tend_log(struct blockstore *store)
     if (failed)
         log_warn("blockstore", "%s", err.message);
     if (store->head_time_us >= store->prune_at_us) {
+        lmdb_batch_settle(store, NULL); /* what may go is decided by what LMDB has */
         prune(store);
         lmdb_forget_plan(store);
         store->prune_again = true;

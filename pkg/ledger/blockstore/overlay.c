@@ -234,3 +234,29 @@ bool overlay_claimed(const struct overlay *overlay, const char *node, struct tx_
     }
     return false;
 }
+
+const struct state_change *overlay_change_at(const struct overlay *overlay, uint64_t rv)
+{
+    for (size_t i = overlay ? overlay->block_count : 0;
+         i-- > 0 && overlay->blocks[i]->update.head_rv >= rv;) {
+        const struct state_update *update = &overlay->blocks[i]->update;
+        for (size_t k = 0; k < update->change_count && update->changes[k].object.rv <= rv; k++)
+            if (update->changes[k].object.rv == rv)
+                return &update->changes[k];
+    }
+    return NULL;
+}
+
+struct overlay_growth overlay_growth(const struct overlay *overlay, uint64_t height)
+{
+    struct overlay_growth growth = {0};
+    for (const struct late_block *block; (block = overlay_at(overlay, ++height));) {
+        growth.blocks++;
+        growth.transactions += block->header.tx_count;
+        for (size_t i = 0; i < block->update.change_count; i++) {
+            const struct state_change *change = &block->update.changes[i];
+            growth.objects += (change->type != STATE_DELETED) - change->has_old;
+        }
+    }
+    return growth;
+}

@@ -85,6 +85,16 @@ const struct state_change *overlay_find(const struct overlay *overlay, const voi
 /* The sum of claims on a node; false: none of the blocks says it. */
 bool overlay_claimed(const struct overlay *overlay, const char *node, struct tx_claim *out);
 
+/* The change with that resourceVersion; NULL: none here. */
+const struct state_change *overlay_change_at(const struct overlay *overlay, uint64_t rv);
+
+/* What the blocks above a height add to the chain and the state. */
+struct overlay_growth {
+    uint64_t blocks, transactions;
+    int64_t objects;
+};
+struct overlay_growth overlay_growth(const struct overlay *overlay, uint64_t height);
+
 /* LMDB's order of keys. */
 int overlay_compare(const void *a, size_t a_len, const void *b, size_t b_len);
 

@@ -119,15 +119,19 @@ static int keep_note(void *arg, const struct blocklog_record *found, struct err 
     return 0;
 }
 
-/* The newest that can be read; where LMDB does not tell its place, the log is read up to its damage. */
+/* The newest that can be read. The log is read up to its damage, from where LMDB ends if that is known. */
 static void read_note(struct blockstore *store, bool has_state, struct buf *out)
 {
     struct err err;
+    struct lmdb_head head = {0};
     buf_auto struct buf note = BUF_INIT, record = BUF_INIT;
-    if (has_state && blockstore_get_record(store, &record, &err) == 0)
+    if (has_state && blockstore_get_record(store, &record, &err) == 0) {
         save(&note, LOG_RECORD_NOTE, buf_str(&record), record.len);
-    else
-        blocklog_recover(store->log, (struct blocklog_pos){0, 0}, 0, keep_note, &note, &err);
+        struct state_snapshot *snapshot = lmdb_snapshot_begin(store);
+        lmdb_head_get(store, snapshot->txn, &head, &err);
+        lmdb_snapshot_end(snapshot);
+    }
+    blocklog_recover(store->log, head.end, head.next_seq, keep_note, &note, &err);
     buf_append(out, buf_str(&note), note.len);
 }
 
@@ -172,6 +176,7 @@ static int adopt_all(struct blockstore *store, const struct buf *saved, struct e
     struct block_header genesis;
     const uint8_t *note = NULL;
     uint32_t note_len = 0;
+    buf_auto struct buf own = BUF_INIT;
     struct wire_reader in = wire_reader(saved->data, saved->len);
     int rc = blockstore_header_at(store, 0, &genesis, err);
     while (!rc && wire_left(&in)) {
@@ -188,7 +193,7 @@ static int adopt_all(struct blockstore *store, const struct buf *saved, struct e
         }
     }
     /* The last is the newest; one that the store has itself is newer. */
-    if (!rc && note && !store->head.note.segment)
+    if (!rc && note && blockstore_get_record(store, &own, err) == ERR_NOT_FOUND)
         rc = blockstore_put_record(store, note, note_len, err);
     return rc;
 }

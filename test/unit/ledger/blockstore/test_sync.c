@@ -340,7 +340,7 @@ static void test_refused_state(void **state)
     }
 }
 
-/* Without room for a checkpoint there is the one before, which may be of the same state. */
+/* Without room for a checkpoint there is the one before. */
 static void test_no_room_for_a_checkpoint(void **state)
 {
     (void)state;
@@ -356,7 +356,7 @@ static void test_no_room_for_a_checkpoint(void **state)
     const char *in_the_way = scratch_file(&dir, "checkpoint.tmp");
     unlink(in_the_way);
     assert_int_equal(mkdir(in_the_way, 0700), 0);
-    maintenance_note_commit(store, 0);
+    assert_int_equal(put(&f, store, "b", false, &err) ?: lmdb_batch_settle(store, &err), 0);
     assert_true(blockstore_checkpoint(store, &err) < 0);
     assert_int_equal(rmdir(in_the_way), 0);
     assert_int_equal(put(&f, store, "a", false, &err), 0);
