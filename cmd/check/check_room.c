@@ -2,6 +2,7 @@
 #include "check_room.h"
 
 #include "base/disk_size.h"
+#include "check_wear.h"
 #include "output.h"
 
 #include "base/clock.h"
@@ -197,6 +198,7 @@ json_t *check_room(const char *data_dir, const char *storage_path, int64_t reten
     int rc = blockstore_open(&store, &(struct blockstore_options){.dir = dir, .read_only = true}, &err);
     if (!rc) {
         json_object_set_new(usage, "growth", forecast(store, dir, retention_us ? retention_us : DAY_US));
+        json_object_set_new(usage, "writes", check_wear(store, dir));
         blockstore_close(store);
     } else if (rc != ERR_NOT_FOUND) {
         json_object_set_new(usage, "growth", json_pack("{so}", "error", output_string(err.message)));
@@ -209,4 +211,6 @@ void check_room_print(const json_t *usage)
     print_usage(usage);
     if (json_at(usage, "growth"))
         print_forecast(json_at(usage, "growth"));
+    if (json_at(usage, "writes"))
+        check_wear_print(json_at(usage, "writes"));
 }
