@@ -26,7 +26,7 @@ cluster_start_katena() {
     disown # that it is killed is no news
     until curl -ksf -o /dev/null "https://$(cluster_host "$i"):$katena_port/readyz"; do
         [ -e "/proc/${cluster_katena[i]}" ] || { tail "$work/cluster$i.log" >&2; die "node $i ended"; }
-        sleep 0.01
+        sleep 0.1 # curl takes CPU time from the nodes
     done
 }
 
@@ -107,6 +107,7 @@ cluster_stop() {
     cluster_stop_etcd
     for pid in "${cluster_katena[@]}"; do
         kill "$pid" 2>/dev/null || true
+        kill -CONT "$pid" 2>/dev/null || true
         while [ -e "/proc/$pid" ]; do sleep 0.02; done
     done
     cluster_katena=()
@@ -168,7 +169,7 @@ cluster_metric() {
 
 cluster_idle() {
     local pid=${cluster_katena[1]} bytes cpu disk
-    sleep 15 # a checkpoint has been written
+    sleep "$WEAR_REST_S" # a checkpoint has been written
     bytes=$(cluster_metric katena_peer_sent_bytes)
     cpu=$(awk '{print $14 + $15}' "/proc/$pid/stat")
     disk=$(awk '/^write_bytes/ {print $2}' "/proc/$pid/io")
@@ -181,16 +182,102 @@ cluster_idle() {
     row "idle: bytes written to disk" "$disk" - -
 }
 
-# cluster_join OBJECTS: the time until a fourth node that joins is ready, with all of the state.
-cluster_join() {
-    local began
-    began=$(date +%s%N)
-    cluster_start_katena 4
-    row "join with $1 ConfigMaps, ms" $((($(date +%s%N) - began) / 1000000)) - -
-    "$ROOT/build/katena" node remove bench4 --data-dir "$work/cluster1" >>"$work/cluster.log" 2>&1
-    while [ -e "/proc/${cluster_katena[4]}" ]; do sleep 0.02; done # it ends by itself
-    unset 'cluster_katena[4]'
-    rm -rf "$work/cluster4"
+# cluster_begin COUNT: a new cluster of so many nodes, with the namespace of the loads.
+cluster_begin() {
+    local i
+    for i in $(seq "$1"); do cluster_start_katena "$i"; done
+    use_kubeconfig "$work/cluster1/kubeconfig"
+    "$KUBECTL" create namespace bench >/dev/null
+    until "$KUBECTL" -n bench get serviceaccount default >/dev/null 2>&1; do sleep 0.1; done
+}
+
+cluster_end() {
+    cluster_stop
+    rm -rf "$work"/cluster[1-4]
+    use_kubeconfig "$data/kubeconfig"
+}
+
+# cluster_fill I COUNT
+cluster_fill() {
+    BENCH_HOST=$(cluster_host "$1") BENCH_PORT=$katena_port "$load" katena-fill "$2" >/dev/null
+}
+
+# cluster_get I PATH
+cluster_get() {
+    curl -sf --cacert "$BENCH_CA" --cert "$BENCH_CERT" --key "$BENCH_KEY" "https://$(cluster_host "$1"):$katena_port$2"
+}
+
+# cluster_count I: of the ConfigMaps that the loads have created. jq would take longer to start than the request.
+cluster_count() {
+    cluster_get "$1" '/api/v1/namespaces/bench/configmaps?limit=1' | sed -n 's/.*"remainingItemCount":\([0-9]*\).*/\1/p'
+}
+
+# cluster_timed COMMAND...: sets took_ms, and cpu_ms of all nodes together.
+cluster_timed() {
+    local began cpu
+    cpu=$(cpu_us "${cluster_katena[@]}")
+    began=$(date +%s%3N)
+    "$@"
+    took_ms=$(($(date +%s%3N) - began))
+    cpu_ms=$((($(cpu_us "${cluster_katena[@]}") - cpu) / 1000))
+}
+
+verify_state() {
+    "$ROOT/build/katena" chain verify --state --data-dir "$work/cluster1" >/dev/null
+}
+
+# Until a fourth node is ready, with all of the state. It has to hash that at least, as a verification does.
+bench_join() {
+    local count=${JOIN_OBJECTS:-200000} floor_ms
+    heading "a fourth node joins" verifying
+    cluster_begin 3
+    cluster_fill 1 "$count"
+    sleep 6 # a checkpoint has been written
+    cluster_timed verify_state
+    floor_ms=$took_ms
+    cluster_timed cluster_start_katena 4
+    pair "with $count ConfigMaps, ms" "$took_ms" "$floor_ms"
+    row "  CPU of all nodes, ms" "$cpu_ms" - -
+    cluster_end
+}
+
+# cluster_side I...: only these nodes run, and they have noticed that.
+cluster_side() {
+    local i
+    kill -STOP "${cluster_katena[@]}"
+    for i; do kill -CONT "${cluster_katena[i]}"; done
+    sleep 10
+}
+
+# cluster_heal COUNT: until each node has so many ConfigMaps.
+cluster_heal() {
+    local i deadline=$((SECONDS + 600))
+    kill -CONT "${cluster_katena[@]}"
+    for i in 1 2 3; do
+        until [ "$(cluster_count $i)" = "$1" ]; do
+            [ $SECONDS -lt $deadline ] || die "node $i has $(cluster_count $i) of $1 ConfigMaps"
+            sleep 0.1
+        done
+    done
+}
+
+# The sides of the partition run one after the other, so each has the whole machine for its writes.
+bench_merge() {
+    local count=${MERGE_CHANGES:-10000} total writing_ms writing_cpu_ms
+    heading "two nodes and one merge" writing
+    cluster_begin 3
+    until cluster_whole; do sleep 0.1; done
+    cluster_side 1 2
+    cluster_timed cluster_fill 1 "$count"
+    total=$(cluster_count 1) writing_ms=$took_ms writing_cpu_ms=$cpu_ms
+    sleep 1 # its blocks are final
+    cluster_side 3
+    cluster_timed cluster_fill 3 "$count"
+    total=$((total + $(cluster_count 3))) writing_ms=$((writing_ms + took_ms)) writing_cpu_ms=$((writing_cpu_ms + cpu_ms))
+    cluster_timed cluster_heal $total
+    pair "$count changes on each side, ms" "$took_ms" $writing_ms
+    pair "  CPU of all nodes, ms" "$cpu_ms" $writing_cpu_ms
+    cluster_end
 }
 
 bench_cluster() {
@@ -198,15 +285,9 @@ bench_cluster() {
     echo "each round through another node, of katena as of etcd:"
     stop_katena
     stop_etcd
-    local i saved=$KUBECONFIG
     cluster_secure_etcd
     cluster_start_all_etcd
-    for i in 1 2 3; do cluster_start_katena $i; done
-    export BENCH_HOST
-    BENCH_HOST=$(cluster_host 1)
-    use_kubeconfig "$work/cluster1/kubeconfig"
-    "$KUBECTL" create namespace bench >/dev/null
-    until "$KUBECTL" -n bench get serviceaccount default >/dev/null 2>&1; do sleep 0.1; done
+    cluster_begin 3
     local leader final round=1
     # The round is that of alternate.
     katena_load() {
@@ -236,12 +317,8 @@ bench_cluster() {
     row "irreversible, 1 client, p99 ms" "$(awk '{printf "%.0f", $3 / 1000}' <<<"$final")" - -
     cluster_failover
     cluster_idle
-    cluster_join "$("$KUBECTL" get --raw '/api/v1/configmaps?limit=1' | jq '(.metadata.remainingItemCount // 0) + (.items | length)')"
-    katena_load katena-fill 100000 >/dev/null
-    cluster_join "100,000 more"
-    cluster_stop
+    cluster_end
     one_node_loads
-    export KUBECONFIG=$saved BENCH_HOST=127.0.0.1
     echo
     echo "cost of a node by the size of the cluster, in the simulator:"
     "$BUILD/test/clustersim" --cost

@@ -233,6 +233,7 @@ scale_scheduling() {
     pair "  the last tenth" "${rates[last]}" "${rates[floor]}"
     pair "  then, spread over zones and hosts" "${rates[spread]}" "${rates[floor]}"
     pair "  then, one on a host by anti-affinity" "${rates[apart]}" "${rates[floor]}"
+    row "CPU per pod of all these, us" $(($(cpu_us "$katena_pid") / $(awk '{n += $2} END {print n}' "$work/waves"))) - -
     row "anonymous memory, MiB" $(($(anon_kib "$katena_pid") / 1024)) - -
     stop_katena
     rm -rf "$data"

@@ -16,7 +16,7 @@ from api import IMAGE, PATIENCE_S, call, connect, create_all, tls
 SECONDS, FIRST, DATA = int(sys.argv[1]), sys.argv[2], sys.argv[3]
 CORE, NETWORKING = "/api/v1/namespaces/default", "/apis/networking.k8s.io/v1/namespaces/default"
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
-LEADERS, RETRY_S, FLOOR_S, SETTLE_S, YEAR_S = 10, 2, 4, 20, 365 * 86400
+LEADERS, RETRY_S, FLOOR_S, SETTLE_S, YEAR_S = 10, 2, 4, 70, 365 * 86400
 VIP, KUBELET_PORT = "192.0.2.100", 10250
 WRITTEN_DURATION_S = 601  # renewals of such a Lease are ordinary writes
 floor_is_over = threading.Event()
