@@ -14,7 +14,7 @@
 #include "base/hex.h"
 #include "base/log.h"
 #include "blockstore/blocklog.h"
-#include "blockstore/blockstore.h"
+#include "blockstore/blockstore_internal.h"
 #include "blockstore/checkpoint.h"
 
 #include <errno.h>
@@ -141,6 +141,8 @@ static void churn(struct ledger *ledger, uint64_t *seed, int count)
         uint8_t tx_id[TX_ID_SIZE];
         bool remove_it = next_random(seed) % 4 == 0 && fixture_find(ledger, &key, tx_id, NULL);
         put(ledger, name, remove_it ? NULL : value);
+        if (next_random(seed) % 4 == 0) /* as if the batch's time had passed */
+            assert_int_equal(lmdb_batch_settle(ledger_store(ledger), NULL), 0);
     }
 }
 
