@@ -194,7 +194,7 @@ cluster_begin() {
 cluster_end() {
     cluster_stop
     rm -rf "$work"/cluster[1-4]
-    use_kubeconfig "$data/kubeconfig"
+    use_kubeconfig "$work/katena/kubeconfig"
 }
 
 # cluster_fill I COUNT
