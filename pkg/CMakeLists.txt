@@ -8,6 +8,7 @@ katena_component(lib/codec DEPS base LIBS PkgConfig::JANSSON PkgConfig::YAML)
 katena_component(lib/https DEPS base LIBS PkgConfig::CURL PkgConfig::GNUTLS)
 katena_component(lib/pack DEPS codec LIBS PkgConfig::ZSTD)
 katena_component(lib/blob DEPS pack LIBS PkgConfig::NETTLE)
+katena_component(lib/mux DEPS codec LIBS PkgConfig::ZLIB)
 katena_component(lib/pki DEPS codec LIBS PkgConfig::GNUTLS)
 katena_component(lib/stream DEPS codec LIBS PkgConfig::ZLIB)
 
