@@ -22,6 +22,8 @@ extern const struct help backup_help, capacity_help, chain_help, check_help, com
 extern const struct help apply_help, approve_help, certificate_help, key_help, lock_help, pod_range_help,
     unlock_help;
 
+extern const struct help agent_help;
+int cmd_agent(int argc, char **argv);
 int cmd_server(int argc, char **argv);
 int cmd_check(int argc, char **argv);
 int cmd_kubectl(int argc, char **argv);

@@ -22,6 +22,7 @@ static const struct help help_help = {
 
 const struct command commands[] = {
     {cmd_server, .help = &server_help},
+    {cmd_agent, .help = &agent_help},
     {cmd_check, .help = &check_help},
     {cmd_diagnose, .help = &diagnose_help},
     {cmd_observations, .help = &observations_help},

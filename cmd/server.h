@@ -34,6 +34,9 @@ enum server_next server_settings_allow(enum server_next next, const json_t *befo
 /* server.c. Reads the options as a node would, and has them used. Returns the exit status. */
 int server_with_options(int argc, char **argv, int (*use)(const struct node_options *options));
 
+/* agent.c. Whether an option of katena server applies to agents. */
+bool agent_takes_option(const char *name);
+
 /* backup.c. The options of the backup, whose texts are those of the settings. */
 int server_take_backup(struct backup_options *out, const json_t *settings, struct err *err);
 

@@ -69,6 +69,7 @@ katena_component(storage/replication DEPS blob volume)
 katena_component(agent/hardware DEPS client LIBS PkgConfig::ZLIB)
 katena_component(agent/kubelet DEPS blob image cri stream dns https volume quarantine)
 katena_component(agent/migration DEPS kubelet)
+katena_component(agent/uplink DEPS helpers mux stream)
 
 # The API server
 katena_component(apiserver/renewal DEPS chain)
@@ -94,7 +95,8 @@ katena_component(apiserver/dashboard DEPS diagnosis usage health)
 include(apiserver/dashboard/files.cmake)
 katena_component(apiserver/aggregator DEPS request)
 katena_component(apiserver/links DEPS request blob controller manifest)
-katena_component(apiserver/http DEPS request blob aggregator links audit billing fairness cluster dashboard undo stream LIBS PkgConfig::MICROHTTPD PkgConfig::ZLIB)
+katena_component(apiserver/agents DEPS request image mux peer)
+katena_component(apiserver/http DEPS request agents blob aggregator links audit billing fairness cluster dashboard undo stream LIBS PkgConfig::MICROHTTPD PkgConfig::ZLIB)
 katena_component(apiserver/server DEPS http merge)
 
 # Operations
@@ -104,4 +106,4 @@ katena_component(ops/import DEPS backup dns ingress pack volume)
 katena_component(ops/autoupgrade DEPS blob client)
 
 # The node, which starts and connects all other components
-katena_component(node DEPS server alert replication autoupgrade import leader_election witness rebalance sleep reputation backup peer scheduler controller dns extdns hardware kubelet migration proxy vip ingress manifest helm https)
+katena_component(node DEPS server alert replication autoupgrade import leader_election witness rebalance sleep reputation backup peer scheduler controller dns extdns hardware kubelet migration uplink proxy vip ingress manifest helm https)

@@ -271,7 +271,8 @@ static bool run_checks(struct check *c)
     }
     if (!(node->disabled & NODE_HELM))
         check_program(c, "helm", WANTED, "for HelmCharts: install katena's package, or put Helm on the PATH");
-    check_ports(c);
+    if (!c->node->agent)
+        check_ports(c);
     check_disk(c);
     if (node->storage_path && !node->control_plane_only)
         check_storage_path(c);

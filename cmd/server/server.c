@@ -123,8 +123,12 @@ static int run_once(struct server_arguments *arguments, const sigset_t *signals,
         report(&err);
         return err.code == ERR_GONE ? stop_workloads(options) : 1;
     }
-    server_copy_kubeconfig(node_kubeconfig(node), &arguments->kubeconfig);
-    log_info("server", "ready; export KUBECONFIG=%s", node_kubeconfig(node));
+    if (options->agent) {
+        log_info("agent", "ready");
+    } else {
+        server_copy_kubeconfig(node_kubeconfig(node), &arguments->kubeconfig);
+        log_info("server", "ready; export KUBECONFIG=%s", node_kubeconfig(node));
+    }
     *end = await_end(node, arguments, signals);
     if (end->next == SERVER_NEXT_TAKES_PORT || end->at_once)
         node_stop_for_next(node, options);
@@ -177,7 +181,8 @@ int cmd_server(int argc, char **argv)
     if (arguments.cleanup)
         return node_cleanup(arguments.node.data_dir, &err) ? report(&err) : 0;
     if (!arguments.node.control_plane_only && geteuid() != 0) {
-        output_error("running pods requires root. Run as root, or with --control-plane-only.");
+        output_error("running pods requires root. Run as root%s.",
+                     arguments.node.agent ? "" : ", or with --control-plane-only");
         return 1;
     }
     warn_of_k3s_file(arguments.settings);

@@ -86,6 +86,9 @@ static void parse_option(struct parsing *p, const char *name, const json_t *valu
         return;
     if (!option)
         refuse_unknown(p, name, first);
+    else if (settings_is_on(p->arguments->settings, "agent") && !agent_takes_option(name))
+        settings_refuse(p->mistakes, first, name,
+                        "is only for servers; `katena agent --help` lists the options of agents");
     else if (!on_command_line && option->traits & OPTION_COMMAND_LINE)
         settings_refuse(p->mistakes, first, name, "can be set only on the command line");
     else if (!on_command_line && json_array_size(values) > 1 &&
@@ -134,7 +137,7 @@ static int check_token(const struct parsing *p, struct err *err)
     if (!text || server_token_parse(&secret, text, err))
         return text ? err->code : 0;
     /* It would begin a cluster of its own, which no other lets in later. */
-    if (!secret && !joins(p))
+    if (!secret && !joins(p) && !p->arguments->node.agent)
         return err_set(err, ERR_INVALID,
                        "a token requires --join: specify a node of the cluster with --join "
                        "https://HOST:6443. The first node takes no token from `katena token create`");
@@ -232,7 +235,9 @@ int server_arguments_parse(struct server_arguments *arguments, int argc, char **
                                                     .tls_san = arguments->tls_san,
                                                     .peer_addresses = arguments->peer_addresses}};
     if (settings_last(settings, "help"))
-        return settings_print_mistakes(mistakes) ? USAGE_STATUS : help_exit(&server_help, true);
+        return settings_print_mistakes(mistakes)
+                   ? USAGE_STATUS
+                   : help_exit(settings_is_on(settings, "agent") ? &agent_help : &server_help, true);
     if (!json_array_size(mistakes))
         server_launch(settings, argc, argv);
     struct parsing p = {arguments, mistakes,

@@ -56,15 +56,15 @@ static const char *resolve(const char *word, bool *is_flag)
 }
 
 /* Reads the option that begins a list of words. Returns the number of its words. */
-static int read_option(json_t *given, char **words, json_t *mistakes)
+static int read_option(json_t *given, const char *command, char **words, json_t *mistakes)
 {
     const char *equals = strchr(words[0], '=');
     mem_auto char *written = mem_strndup(words[0], strcspn(words[0], "="));
     bool is_flag;
     const char *name = resolve(written, &is_flag);
     if (!name) {
-        settings_mistake(mistakes, "unrecognized option '%s'; `katena server --help` lists the options",
-                         written);
+        settings_mistake(mistakes, "unrecognized option '%s'; `katena %s --help` lists the options", written,
+                         command);
         return !equals && words[1] && *words[1] != '-' ? 2 : 1;
     }
     if (equals || is_flag) {
@@ -90,7 +90,9 @@ json_t *server_command_line_read(int argc, char **argv, json_t *mistakes)
         else if (!strcmp(argv[i], "--"))
             ended = true;
         else
-            words = read_option(given, argv + i, mistakes);
+            words = read_option(given, strcmp(argv[0], "agent") ? "server" : "agent", argv + i, mistakes);
     }
+    if (!strcmp(argv[0], "agent"))
+        settings_add(given, "agent", "true", NULL);
     return given;
 }

@@ -132,6 +132,8 @@ static const struct help_entry options[] = {
     {"--kubelet-root-dir DIR",
      "Directory in which CSI drivers and device plugins register (default: /var/lib/kubelet; with a "
      "non-default data directory, its subdirectory kubelet)."},
+    {"--agent",
+     "Run as `katena agent` does. In the configuration file, this makes the package's service an agent."},
     {"--control-plane-only", "Run without the kubelet and the service proxy. This does not require root."},
     {"--cluster-reset", "Make this stopped node the only member of its cluster, and exit. Use it for "
                         "disaster recovery after most nodes are permanently lost. All objects are kept; the "

@@ -99,7 +99,7 @@ static const struct rule rules[] = {
     {"tls-san-security", REFUSED, .note = "list the names of the certificate in tls-san", FLAG, .value = "false"},
     {"secrets-encryption", ACCEPTED, .note = "Secrets are always encrypted at rest", FLAG},
     {"secrets-encryption-provider", REFUSED, .note = "Secrets are always encrypted with XChaCha20-Poly1305; remove the option"},
-    {"egress-selector-mode", ACCEPTED, .note = "every API server runs on a node, and needs no tunnel to agents"},
+    {"egress-selector-mode", ACCEPTED, .note = "agents are always reached through their own connections"},
     {"flannel-backend", ACCEPTED, .note = "pods are routed directly within a subnet, and tunnelled between subnets", .value = "vxlan"},
     {"flannel-backend", ACCEPTED, .note = "pods are routed directly within a subnet", .value = "host-gw"},
     {"flannel-backend", WORKS, .note = "adds network to disable", .value = "none", .disables = "network"},
@@ -192,7 +192,6 @@ static const struct {
 static const struct {
     const char *name, *advice;
 } commands[] = {
-    {"agent", "every node is a server; run `katena server --join https://HOST:6443 --token TOKEN`"},
     {"etcd-snapshot", "use `katena backup` and `katena restore`"},
     {"secrets-encrypt", "Secrets are always encrypted; `katena node rotate-sealing-key` rotates the key"},
     {"certificate", "nodes renew their certificates by themselves"},

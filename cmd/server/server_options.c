@@ -333,6 +333,7 @@ const struct server_option server_options[] = {
     {"data-dir", PATH(node.data_dir), LASTING},
     {"node-name", TEXT(node.name), .syntax = &syntax_name, LASTING},
     {"disable", parse_disable, .shape = SHAPE_REPEATED, PUBLIC},
+    {"agent", FLAG(node.agent), LASTING},
     {"control-plane-only", FLAG(node.control_plane_only), PUBLIC},
 
     /* The API server */

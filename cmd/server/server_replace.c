@@ -76,16 +76,19 @@ int cmd_takes_port(int argc, char **argv)
 /* The arguments of the next program, with ours behind the command. The caller frees the array. */
 static char **next_arguments(const char *command, int argc, char **argv)
 {
-    char **all = mem_calloc((size_t)argc + 2, sizeof(char *));
+    char **all = mem_calloc((size_t)argc + 3, sizeof(char *));
     memcpy(all + 1, argv, (size_t)argc * sizeof(*argv));
     all[0] = (char *)(uintptr_t)child_installed();
     all[1] = (char *)(uintptr_t)command;
+    if (!strcmp(argv[0], "agent") && strcmp(command, "agent") != 0)
+        all[argc + 1] = (char *)(uintptr_t) "--agent";
     return all;
 }
 
 void server_launch(const json_t *settings, int argc, char **argv)
 {
-    bool starts = !strcmp(argv[0], "server"), asked = !strcmp(argv[0], "takes-port");
+    bool starts = !strcmp(argv[0], "server") || !strcmp(argv[0], "agent"),
+         asked = !strcmp(argv[0], "takes-port");
     bool launched = strcmp(child_installed(), child_program()) != 0;
     bool once = settings_last(settings, "cleanup") || settings_last(settings, "cluster-reset");
     unsetenv(CHILD_INSTALLED);

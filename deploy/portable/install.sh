@@ -1,7 +1,7 @@
 #!/bin/sh
 # Installs or upgrades katena from the portable archive that this script is in, and starts it as a service.
 #
-#   [VARIABLE=VALUE...] ./install.sh [server] [OPTION of katena server...]
+#   [VARIABLE=VALUE...] ./install.sh [server|agent] [OPTION...]
 #
 # The variables are those of k3s' installer. share/doc/katena/docs/install/portable.md describes them.
 
@@ -70,7 +70,7 @@ check_variables() {
 
 # Sets the variables that are stored in $record. Those of an earlier installation are the defaults.
 choose_places() {
-    bin_dir=/usr/local/bin systemd_dir=/etc/systemd/system type=simple symlink='' read_only=false arguments=server
+    bin_dir=/usr/local/bin systemd_dir=/etc/systemd/system type=simple symlink='' read_only=false arguments=$role
     if [ -d /opt/bin ] && [ ! -w $bin_dir ]; then bin_dir=/opt/bin; fi
     # shellcheck disable=SC1090
     [ ! -e "$record" ] || . "$record"
@@ -89,7 +89,7 @@ choose_places() {
     fi
 }
 
-# Sets $arguments, one in each line, from INSTALL_K3S_EXEC and the script's own.
+# Sets $given, one argument in each line, from INSTALL_K3S_EXEC and the script's own, and $role. As in k3s, K3S_URL implies an agent.
 choose_arguments() {
     given=$(printf %s "${INSTALL_K3S_EXEC:-}" | xargs -r "$tree/libexec/busybox" printf '%s\n') ||
         die "the quotes in INSTALL_K3S_EXEC do not match"
@@ -98,14 +98,17 @@ choose_arguments() {
         given=${given:+$given$NEWLINE}$argument
     done
     case ${given%%"$NEWLINE"*} in
-    server) arguments=$given ;;
-    agent) die "katena has no agents: every node is a server. Write 'server' in place of 'agent'." ;;
+    server | agent) role=${given%%"$NEWLINE"*} ;;
     '' | -*)
-        [ -z "${K3S_URL:-}" ] || die "K3S_URL without the argument 'server' installs an agent, and katena has no agents:" \
-            "every node is a server. To join this host as a server, run: ./install.sh server"
-        [ -z "$given" ] || arguments=server$NEWLINE$given
+        role=server
+        [ -z "${K3S_URL:-}" ] || role=agent
+        # An upgrade keeps the role.
+        installed=$PREFIX/services/katena${INSTALL_K3S_NAME:+-$INSTALL_K3S_NAME}
+        [ -e "$installed" ] || [ -n "${INSTALL_K3S_NAME:-}" ] || installed=$installed-agent
+        [ ! -e "$installed" ] || role=$(sed -n "s/^arguments='\([a-z]*\).*/\1/p" "$installed")
+        [ -z "$given" ] || given=$role$NEWLINE$given
         ;;
-    *) die "'${given%%"$NEWLINE"*}' cannot run as a service: the first argument is 'server' or an option of it" ;;
+    *) die "'${given%%"$NEWLINE"*}' cannot run as a service: the first argument is 'server', 'agent' or an option" ;;
     esac
 }
 
@@ -156,6 +159,7 @@ as_service() (
 # The new binary checks the configuration as it does before a reload. Its libraries are not installed yet.
 try_new_binary() {
     shift
+    [ "$role" = server ] || set -- --agent "$@"
     "$tree/lib/ld.so" --library-path "$tree/lib" "$tree/bin/katena" takes-port "$@"
 }
 
@@ -314,10 +318,14 @@ start_service() {
     rm -f "/run/$name.restart"
 }
 
+is_ready() {
+    $PREFIX/bin/katena agent status || { [ "$role" = server ] && $PREFIX/bin/katena kubectl get --raw /readyz --request-timeout 5s; }
+}
+
 # As with k3s, the next line of a script can use the API.
 await_service() {
     waited=0
-    until as_service $PREFIX/bin/katena kubectl get --raw /readyz --request-timeout 5s >/dev/null 2>&1; do
+    until as_service is_ready >/dev/null 2>&1; do
         if [ $((waited += 1)) -gt $READY_TIMEOUT_S ] || { [ $init = systemd ] && systemctl --quiet is-failed "$name.service"; }; then
             report_host
             die "katena is installed, but the node is not ready; see $log"
@@ -328,6 +336,7 @@ await_service() {
 
 check_as_service() {
     shift
+    [ "$role" = server ] || set -- --agent "$@"
     $PREFIX/bin/katena check "$@"
 }
 
@@ -339,11 +348,13 @@ report_host() {
 case ${1:-} in -h | --help) sed -n '2,/^[^#]/s/^# \{0,1\}//p' "$0" && exit ;; esac
 [ "$(id -u)" = 0 ] || die "install.sh needs root. Put the variables behind sudo: sudo K3S_TOKEN=... ./install.sh"
 check_variables
+choose_arguments "$@"
 name=katena${INSTALL_K3S_NAME:+-$INSTALL_K3S_NAME}
+[ "$name $role" != "katena agent" ] || name=katena-agent
 record=$PREFIX/services/$name
 [ -e "$record" ] && first='' || first=1
 choose_places
-choose_arguments "$@"
+arguments=${given:-$arguments}
 environment=$(environment_text)
 data_dir=$(with_arguments option_value data-dir d)
 config=$(with_arguments option_value config c)
@@ -363,4 +374,4 @@ init_is_running || die "$init is not running, so the service is not started. For
 start_service
 await_service
 [ -z "$first" ] || report_host
-say "the node is ready; try: katena kubectl get nodes"
+if [ "$role" = agent ]; then say "the agent is connected"; else say "the node is ready; try: katena kubectl get nodes"; fi

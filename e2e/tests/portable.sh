@@ -37,8 +37,8 @@ install=/given/archive/install.sh
 echo "what cannot be done is refused, and nothing is installed"
 refusals=$(on_host "
     refuse() { if env \"\$@\" 2>&1; then echo ACCEPTED; fi; }
-    refuse K3S_URL=https://127.0.0.1:1 K3S_TOKEN=x $install
-    refuse INSTALL_K3S_EXEC=agent $install
+    refuse K3S_URL=https://127.0.0.1:1 K3S_TOKEN=x $install --tls-san x.example
+    refuse INSTALL_K3S_EXEC=worker $install
     refuse INSTALL_K3S_VERSION=v1.31.4+k3s1 $install
     refuse INSTALL_K3S_TYPO=1 $install
     refuse CONTAINERD_HTTP_PROXY=http://127.0.0.1:1 $install
@@ -49,10 +49,16 @@ refusals=$(on_host "
     mkdir -p /etc/rancher/k3s; touch /etc/rancher/k3s/config.yaml; refuse $install; rm -r /etc/rancher
     find /opt -mindepth 1 -exec echo ACCEPTED {} +")
 check_lacks "$refusals" ACCEPTED
-for reason in "K3S_URL without the argument 'server'" "in place of 'agent'" "INSTALL_K3S_VERSION selects" "TYPO is unknown" \
+for reason in "only for servers" "cannot run as a service" "INSTALL_K3S_VERSION selects" "TYPO is unknown" \
     "no variables of its own" "does not notify" "neither systemd nor OpenRC" no-such-option "downloads nothing" "copy it to /etc/katena"; do
     check_contains "$refusals" "$reason"
 done
+
+echo "K3S_URL installs an agent, an upgrade keeps it one, and it has its own uninstaller"
+on_host "K3S_URL=https://127.0.0.1:1 K3S_TOKEN=a-long-enough-token $install --node-name till; $install"
+check_equal "$(on_host 'ls /opt/katena/services; . /opt/katena/services/*; . $environment_file; echo $arguments $K3S_URL' | xargs)" \
+    "katena-agent agent --node-name till https://127.0.0.1:1"
+check_equal "$(on_host 'katena-agent-uninstall.sh; find /opt /usr/local/bin -mindepth 1')" ""
 
 echo "the installer needs only a shell, and every binary runs"
 on_host "PATH=/nowhere K3S_NODE_NAME=bare HTTP_PROXY= NO_PROXY='a \"b\" \$c' INSTALL_K3S_EXEC=\"server --node-label 'a=b'\" $install --tls-san x.example"

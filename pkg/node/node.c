@@ -1,6 +1,7 @@
 /* See node.h. */
 #include "node/node_internal.h"
 
+#include "agents/agents.h"
 #include "aggregator/aggregator.h"
 #include "autoupgrade/updater.h"
 #include "backup/backup.h"
@@ -22,6 +23,7 @@
 #include "helpers/move.h"
 #include "helpers/network.h"
 #include "http/http.h"
+#include "http/proxy/kubelet_gate.h"
 #include "image/images.h"
 #include "import/reporter.h"
 #include "ingress/ingress.h"
@@ -35,6 +37,7 @@
 #include "links/links.h"
 #include "manifest/manifest.h"
 #include "migration/migration.h"
+#include "node/node_agent.h"
 #include "node/node_extdns.h"
 #include "node/node_follow.h"
 #include "node/node_merges.h"
@@ -141,18 +144,25 @@ static int start_api(struct node *node, struct err *err)
     return 0;
 }
 
+/* On an agent, every client has the agent's rights. */
+static struct client *client_of(struct node *node, const char *user, const char *const *groups, size_t count)
+{
+    return node->agent ? uplink_client(node->agent->uplink)
+                       : api_local_client(node->api, user, groups, count);
+}
+
 /* Each component acts with the rights that Kubernetes' built-in roles give its name, and no more. */
 static struct client *make_client(struct node *node, const char *user)
 {
     static const char *const groups[] = {"system:authenticated"};
-    return api_local_client(node->api, user, groups, 1);
+    return client_of(node, user, groups, 1);
 }
 
 static struct client *make_kubelet_client(struct node *node)
 {
     static const char *const groups[] = {"system:nodes", "system:authenticated"};
     mem_auto char *user = mem_printf("system:node:%s", node->name);
-    return api_local_client(node->api, user, groups, 2);
+    return client_of(node, user, groups, 2);
 }
 
 static int get_metrics(void *api, const char *path, json_t **out, struct err *err)
@@ -183,7 +193,7 @@ static int start_dns(struct node *node, struct err *err)
 {
     if (!*node->dns_address)
         return 0;
-    if (node->options.disabled & (NODE_NETWORK | NODE_SERVICE_PROXY))
+    if (!node->agent && node->options.disabled & (NODE_NETWORK | NODE_SERVICE_PROXY))
         node_reserve_dns_service(node);
     node->dns_client = make_client(node, "system:katena:dns");
     struct dns_options options = {.client = node->dns_client,
@@ -215,7 +225,7 @@ static const char *own_network(const struct node *node)
 
 static char *seal_key_path(const struct node *node)
 {
-    return mem_printf("%s/pki/seal.key", node->data_dir);
+    return node->agent ? mem_strdup(node->agent->key_file) : mem_printf("%s/pki/seal.key", node->data_dir);
 }
 
 static struct containerd_options containerd_wanted(const struct node *node, const char *bridge,
@@ -268,7 +278,7 @@ static char *api_endpoint(const struct node *node)
 static int start_runtime(struct node *node, struct err *err)
 {
     const char *endpoint = node->options.container_runtime_endpoint;
-    int rc = claim_pod_network(node, err);
+    int rc = node->agent ? 0 : claim_pod_network(node, err);
     return rc
                ?: endpoint ? cri_check_cgroup_driver(cri_endpoint_path(endpoint), err)
                            : start_own_containerd(node, err);
@@ -284,6 +294,7 @@ static json_t *network_annotations(const struct node *node)
                                       link ?: NETWORK_LINK_NONE)
                        : json_null();
     json_t *ports = o->disabled & NODE_LOAD_BALANCER ? json_null()
+                    : node->agent                    ? json_string("")
                                                      : json_sprintf("api=%d,peers=%d", o->port, o->peer_port);
     return json_pack("{s:o, s:o}", NETWORK_LINK, ways, NETWORK_BALANCER, ports);
 }
@@ -311,16 +322,17 @@ static void start_trash(struct node *node)
                                                       .node_name = node->name});
 }
 
-static int start_containers(struct node *node, struct err *err)
+static int start_kubelet(struct node *node, struct err *err)
 {
     const char *endpoint = runtime_socket(node);
     pod_thaw_left(node->data_dir);
     replication_find_reverted(node->data_dir);
     node_link_sample_image(node->data_dir);
     node->kubelet_client = make_kubelet_client(node);
-    api_local_client_measure(node->kubelet_client);
-    node->move_client = node->containerd ? make_client(node, MOVE_USER) : NULL;
-    mem_auto char *reached_at = api_endpoint(node);
+    if (!node->agent)
+        api_local_client_measure(node->kubelet_client);
+    node->move_client = node->containerd && !node->agent ? make_client(node, MOVE_USER) : NULL;
+    mem_auto char *reached_at = node->agent ? NULL : api_endpoint(node);
     json_auto_t *annotations = network_annotations(node);
     const struct images_sharing sharing = {node->neighbours, node->blobs, node->scheduler_client};
     struct kubelet_options options = {
@@ -331,7 +343,8 @@ static int start_containers(struct node *node, struct err *err)
         .imports_archives = true,
         .data_dir = node->data_dir,
         .node_name = node->name,
-        .copies_volumes = !(node->options.disabled & NODE_STORAGE),
+        .agent = node->agent != NULL,
+        .copies_volumes = !node->agent && !(node->options.disabled & NODE_STORAGE),
         .node_address = node->ips,
         .external_address = node->external_ips,
         .annotations = annotations,
@@ -350,18 +363,39 @@ static int start_containers(struct node *node, struct err *err)
         .unsafe_sysctls = node->options.unsafe_sysctls,
         .selinux = node->options.selinux,
         .cluster_dns = node->dns ? node->dns_address : node->options.cluster_dns,
-        .seal_key = node->containerd ? pki_seal_key(node->pki) : NULL};
+        .seal_key = !node->containerd ? NULL
+                    : node->agent     ? node->agent->key
+                                      : pki_seal_key(node->pki)};
     int rc = kubelet_start(&node->kubelet, &options, err);
     if (rc)
         return rc;
-    node->hardware_labeler =
-        hardware_labeler_start(node->kubelet_client, node->name, node->options.hardware_labels);
+    if (!node->agent || node->agent->allows_hardware_labels)
+        node->hardware_labeler =
+            hardware_labeler_start(node->kubelet_client, node->name, node->options.hardware_labels);
     node->kubelet_ops = *kubelet_api_ops();
     if (node->options.disabled & NODE_METRICS)
         node->kubelet_ops.usage = NULL;
+    peer_rpc_serve(node->neighbours, POD_INSPECTION_SERVICE, kubelet_inspection_serve, node->kubelet);
+    return 0;
+}
+
+static void start_local_volumes(struct node *node, struct local_volumes_copies copies)
+{
+    const struct local_volumes_options options = {.copies = copies,
+                                                  .trash = node->trash,
+                                                  .client = node->storage_client,
+                                                  .path = node->options.storage_path,
+                                                  .data_dir = node->data_dir,
+                                                  .node_name = node->name};
+    node->local_volumes = local_volumes_start(&options);
+}
+
+static int start_containers(struct node *node, struct err *err)
+{
+    int rc = start_kubelet(node, err);
+    if (rc)
+        return rc;
     api_server_set_kubelet(node->api, &node->kubelet_ops, node->kubelet);
-    peer_rpc_serve(api_server_peer_rpc(node->api), POD_INSPECTION_SERVICE, kubelet_inspection_serve,
-                   node->kubelet);
     if (!(node->options.disabled & NODE_GRAPHS))
         node->usage = usage_sampler_start(node->api, kubelet_take_readings, node->kubelet);
     node_settle_storage_class(node);
@@ -370,13 +404,7 @@ static int start_containers(struct node *node, struct err *err)
     node->keep = replication_start(&(struct replication_options){node->controller_client, node->neighbours,
                                                                  node->blobs, node->data_dir, node->name,
                                                                  node_merges_view(node)});
-    struct local_volumes_options storage = {.copies = replication_hooks(node->keep),
-                                            .trash = node->trash,
-                                            .client = node->storage_client,
-                                            .path = node->options.storage_path,
-                                            .data_dir = node->data_dir,
-                                            .node_name = node->name};
-    node->local_volumes = local_volumes_start(&storage);
+    start_local_volumes(node, replication_hooks(node->keep));
     return 0;
 }
 
@@ -422,10 +450,9 @@ static int start_proxy(struct node *node, struct err *err)
                                     .far_nodes = node_far_nodes,
                                     .send_packet = node_send_packet,
                                     .arg = node};
-    int rc = proxy_start(&node->proxy, &options, err);
-    if (!rc)
-        node_tunnel_start(node);
-    return rc;
+    if (node->agent)
+        node_agent_adapt_proxy(&options);
+    return proxy_start(&node->proxy, &options, err);
 }
 
 static void start_ingress(struct node *node)
@@ -461,7 +488,7 @@ static void start_backup(struct node *node)
 static void start_updater(struct node *node)
 {
     static const char *const groups[] = {"system:masters", "system:authenticated"};
-    node->update_client = api_local_client(node->api, "system:katena:update", groups, 2);
+    node->update_client = client_of(node, "system:katena:update", groups, 2);
     struct updater_options options = {.client = node->update_client,
                                       .blobs = node->blobs,
                                       .data_dir = node->data_dir,
@@ -503,6 +530,9 @@ static int start_all(struct node *node, struct err *err)
     if (!rc)
         rc = start_control_loops(node, err);
     if (!rc)
+        agents_start(node->api->agents,
+                     &(struct agents_options){node->controller_client, node_server_urls, node});
+    if (!rc)
         node->vip = node_vip_start(node, reloaded);
     if (!rc)
         node_extdns_start(node);
@@ -522,6 +552,8 @@ static int start_all(struct node *node, struct err *err)
         rc = node_await_acceptance(node, err) ?: start_runtime(node, err);
     if (!rc && !node->options.control_plane_only)
         rc = start_proxy(node, err);
+    if (!rc)
+        node_tunnel_start(node);
     if (!rc)
         node_start_sleep(node);
     if (!rc && !node->options.control_plane_only)
@@ -545,6 +577,25 @@ static int start_all(struct node *node, struct err *err)
     if (!rc)
         node_start_metrics(node);
     return rc;
+}
+
+static int start_agent(struct node *node, struct err *err)
+{
+    int rc = node_agent_connect(node, err);
+    if (rc)
+        return rc;
+    node->controller_client = node->scheduler_client = node->agent->client; /* for the trash and for images */
+    start_trash(node);
+    rc = start_dns(node, err) ?: start_runtime(node, err) ?: start_proxy(node, err) ?: start_kubelet(node, err);
+    if (rc)
+        return rc;
+    if (!(node->options.disabled & NODE_STORAGE))
+        start_local_volumes(node, (struct local_volumes_copies){0});
+    start_ingress(node);
+    if (node->options.release_key)
+        start_updater(node);
+    node_agent_serve(node);
+    return 0;
 }
 
 bool node_await_outcome(const struct node *node)
@@ -577,7 +628,7 @@ int node_start(struct node **out, const struct node_options *options, struct err
     struct node *node = mem_zalloc(sizeof(*node));
     node->options = *options;
     node->watch_lost_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    int rc = start_all(node, err);
+    int rc = options->agent ? start_agent(node, err) : start_all(node, err);
     peers_warm_end(&node->warmer);
     rc = rc && node_check_refusal(node, err) ? ERR_GONE : judge_start(node, rc, err);
     if (rc) {
@@ -585,7 +636,8 @@ int node_start(struct node **out, const struct node_options *options, struct err
         return rc;
     }
     node->ends_containerd = false;
-    log_info("node", "%s serves the API on %s:%d", node->name, options->bind_address, options->port);
+    if (!node->agent)
+        log_info("node", "%s serves the API on %s:%d", node->name, options->bind_address, options->port);
     *out = node;
     return 0;
 }
@@ -600,10 +652,12 @@ static void stop_kubelet(struct node *node)
 {
     usage_sampler_stop(node->usage);
     if (node->kubelet)
-        peer_rpc_withdraw(api_server_peer_rpc(node->api), POD_INSPECTION_SERVICE);
+        peer_rpc_withdraw(node->neighbours, POD_INSPECTION_SERVICE);
     kubelet_interrupt(node->kubelet);
     if (node->api)
         api_server_set_kubelet(node->api, NULL, NULL);
+    if (node->agent)
+        kubelet_gate_set(node->agent->gate, NULL, NULL);
     kubelet_stop(node->kubelet);
 }
 
@@ -615,6 +669,41 @@ static void hand_ports_over(struct node *node, struct node_options *next)
     kubelet_retire(node->kubelet);
     next->listen_fd = api_server_hand_over(node->api);
     next->kubelet_fd = api_server_take_kubelet_port(node->api);
+}
+
+static void stop_pod_components(struct node *node, struct node_options *next)
+{
+    proxy_stop(node->proxy);
+    containerd_end_ahead(node->containerd_ahead);
+    containerd_release(node->containerd);
+    if (next)
+        next->dns_fd = dns_stop_for_next(node->dns);
+    else
+        dns_stop(node->dns);
+    stop_kubelet(node);
+    trash_stop(node->trash);
+}
+
+static void stop_agent(struct node *node, struct node_options *next)
+{
+    node_agent_disconnect(node);
+    updater_stop(node->updater);
+    hardware_labeler_stop(node->hardware_labeler);
+    ingress_stop(node->ingress);
+    local_volumes_stop(node->local_volumes);
+    kubelet_retire(node->kubelet);
+    stop_pod_components(node, next);
+    if (node->ends_containerd)
+        containerd_end_if_unused(node->data_dir);
+    blobs_free(node->blobs);
+    node_agent_free(node);
+    if (node->options.dns_fd)
+        close(node->options.dns_fd);
+    close(node->watch_lost_fd);
+    node_record_free(&node->record);
+    free(node->kubeconfig);
+    free(node->data_dir);
+    free(node);
 }
 
 /* next: who takes the sockets over; NULL: nobody. */
@@ -657,15 +746,9 @@ static void stop(struct node *node, struct node_options *next)
         hand_ports_over(node, next);
     kubelet_retire(node->kubelet);
     node_tunnel_stop(node);
-    proxy_stop(node->proxy);
-    containerd_end_ahead(node->containerd_ahead);
-    containerd_release(node->containerd);
-    if (next)
-        next->dns_fd = dns_stop_for_next(node->dns);
-    else
-        dns_stop(node->dns);
-    stop_kubelet(node);
-    trash_stop(node->trash);
+    if (node->api)
+        agents_stop(node->api->agents);
+    stop_pod_components(node, next);
     node_stop_deadlines(node);
     if (node->ends_containerd)
         containerd_end_if_unused(node->data_dir);
@@ -707,12 +790,18 @@ static void stop(struct node *node, struct node_options *next)
 
 void node_stop(struct node *node)
 {
-    if (node)
+    if (node && node->agent)
+        stop_agent(node, NULL);
+    else if (node)
         stop(node, NULL);
 }
 
 void node_stop_for_next(struct node *node, struct node_options *next)
 {
+    if (node->agent) {
+        stop_agent(node, next);
+        return;
+    }
     api_server_await_lull(node->api);
     stop(node, next);
 }

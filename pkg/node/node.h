@@ -78,6 +78,7 @@ struct node_options {
     int kubelet_port;                         /* of the kubelet API; 0: it has none of its own */
     const char *host_log_dir;                 /* see kubelet.h */
     int listen_fd, kubelet_fd, dns_fd;        /* of node_stop_for_next, which become the node's; 0: none */
+    bool agent;                               /* only pods: no chain and no API. `join` names its servers */
     bool control_plane_only;                  /* no kubelet, no service proxy, no root */
     int64_t node_monitor_grace_us; /* how long a node may be out of reach before it counts as lost; 0: 10 s */
     int peer_port;                 /* 0: 6444 */
@@ -143,6 +144,9 @@ enum node_outcome node_outcome(const struct node *node);
 
 /* The line that users copy: <data-dir>/kubeconfig. Owned by node. */
 const char *node_kubeconfig(const struct node *node);
+
+/* {"server", "url"} or {"error"} of the agent that runs in a directory, the caller's; NULL: none does. */
+json_t *node_agent_status(const char *data_dir);
 
 /* Ends what the containers of a stopped node left on the host: pods, shims, containerd, mounts, network
  * namespaces, the bridge, the service proxy's nftables table, its entries in /var/log. Needs root. */

@@ -41,6 +41,7 @@ struct node {
     struct node_record record;
     char peer_addresses[REGISTRY_ADDRESSES_MAX][REGISTRY_ADDRESS_MAX];
     const char *advertise[REGISTRY_ADDRESSES_MAX + 1]; /* points to these */
+    struct node_agent *agent;                          /* node_agent.h; NULL: it is a server */
     struct ledger *ledger;
     struct pki *pki;
     struct peers_warmer warmer; /* during the start */
@@ -106,6 +107,9 @@ struct node {
  * ledger, fetches what it lacks, connects to the others (node_network.c). */
 int node_join_network(struct node *node, struct err *err);
 void node_leave_network(struct node *node);
+/* The first two steps of joining, which an agent takes too. */
+int node_open_directory(struct node *node, struct err *err);
+int node_resolve_name(struct node *node, struct err *err);
 
 /* ERR_GONE: it has been found removed, or a clone. The second waits while that is being decided, for some
  * seconds at most, so that no pod is started before. */
@@ -207,11 +211,13 @@ size_t node_load_members(const struct node *node, struct registry_validator **ou
 
 /* node_servers.c. vips is an array, or NULL. A failure is logged. */
 void node_note_servers(const struct node *node, const json_t *vips);
+/* A new object with the URL of each server's API, by name. */
+json_t *node_server_urls(void *node);
 
 /* node_tunnel.c. The first two are those of struct proxy_options; arg is the node. */
 json_t *node_far_nodes(void *arg);
 void node_send_packet(void *arg, const char *to, const void *bytes, size_t len);
-void node_tunnel_start(struct node *node); /* after the proxy */
+void node_tunnel_start(struct node *node); /* after the proxy, if there is one */
 void node_tunnel_stop(struct node *node);  /* before it */
 
 /* node_storage.c; when the kubelet has written its Node. A failure is logged. */

@@ -10,6 +10,7 @@
 #include "katena_version.h"
 #include "ledger/ledger.h"
 #include "ledger/node_key.h"
+#include "node/node_agent.h"
 #include "node/node_join.h"
 #include "node/node_token.h"
 #include "node/node_vip.h"
@@ -50,7 +51,7 @@ static int make_directory(const char *path, struct err *err)
     return rc ? rc : dir_make(part, err);
 }
 
-static int open_directory(struct node *node, struct err *err)
+int node_open_directory(struct node *node, struct err *err)
 {
     const char *path = node->options.data_dir;
     if (access(path, F_OK) != 0 && make_directory(path, err))
@@ -78,7 +79,7 @@ static int read_name(char out[NODE_NAME_MAX], const char *given, struct err *err
 }
 
 /* The chain knows a node's key by its name, so the name stays. */
-static int resolve_name(struct node *node, struct err *err)
+int node_resolve_name(struct node *node, struct err *err)
 {
     char name[NODE_NAME_MAX] = "";
     const char *given = node->options.name, *known = node->record.name;
@@ -370,6 +371,8 @@ int node_check_refusal(struct node *node, struct err *err)
 {
     if (node_outcome(node) != NODE_REMOVED)
         return 0;
+    if (node->agent)
+        return err_set(err, ERR_GONE, NODE_AGENT_REMOVED, node->data_dir);
     return node->cloned ? node_peers_cloned_err(node->peers, err) : node_removed_err(err, node->data_dir);
 }
 
@@ -407,9 +410,9 @@ int node_join_network(struct node *node, struct err *err)
 {
     if (!node->options.peer_port)
         node->options.peer_port = PEER_PORT;
-    int rc = open_directory(node, err);
+    int rc = node_open_directory(node, err) ?: node_agent_check_absent(node->data_dir, err);
     if (!rc)
-        rc = resolve_name(node, err);
+        rc = node_resolve_name(node, err);
     if (rc)
         return rc;
     if (node->record.peer_count)

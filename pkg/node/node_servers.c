@@ -40,12 +40,13 @@ static json_t *member_url(const struct node *node, const struct registry_validat
     return colon ? json_sprintf("https://%.*s:%d", (int)(colon - peer), peer, port) : NULL;
 }
 
-static json_t *member_urls(const struct node *node)
+/* Empty unless there are at least so many. */
+static json_t *member_urls(const struct node *node, size_t least)
 {
     mem_auto struct registry_validator *members = NULL;
     size_t count = node_load_members(node, &members);
     json_t *urls = json_object();
-    for (size_t i = 0; count > 1 && i < count; i++)
+    for (size_t i = 0; count >= least && i < count; i++)
         json_object_set_new(urls, members[i].name, member_url(node, &members[i]));
     return urls;
 }
@@ -65,9 +66,14 @@ void node_note_servers(const struct node *node, const json_t *vips)
     const char *vip = choose_vip(node, vips);
     mem_auto char *address = url_of(node->address, port), *floating = vip ? url_of(vip, port) : NULL;
     mem_auto char *name = *node->local_name ? url_of(node->local_name, port) : NULL;
-    json_auto_t *nodes = node->api ? member_urls(node) : NULL;
+    json_auto_t *nodes = node->api ? member_urls(node, 2) : NULL;
     const struct remote_servers servers = {.address = address, .name = name, .vip = floating, .nodes = nodes};
     struct err err;
     if (remote_servers_save(node->data_dir, &servers, &err))
         log_warn("node", "%s", err.message);
+}
+
+json_t *node_server_urls(void *node)
+{
+    return member_urls(node, 1);
 }

@@ -1,6 +1,7 @@
 /* Connects the pod network to the tunnel between peers; see node_internal.h. */
 #include "node/node_internal.h"
 
+#include "agents/agents.h"
 #include "base/mem.h"
 #include "peer/tunnel.h"
 #include "proxy/proxy.h"
@@ -16,35 +17,52 @@ json_t *node_far_nodes(void *arg)
     for (size_t i = 0; i < count && i < room; i++)
         if (list[i].way != PEER_WAY_DIRECT)
             json_object_set_new(far, list[i].name, json_boolean(list[i].way == PEER_WAY_TUNNEL));
+    if (!(node->options.disabled & NODE_TUNNEL))
+        agents_add_far(node->api->agents, far);
     return far;
 }
 
 void node_send_packet(void *arg, const char *to, const void *bytes, size_t len)
 {
     const struct node *node = arg;
-    tunnel_send_packet(node_peers_handle(node->peers), to, bytes, len);
+    if (!agents_send_packet(node->api->agents, to, bytes, len))
+        tunnel_send_packet(node_peers_handle(node->peers), to, bytes, len);
 }
 
-static void on_packet(void *proxy, const char *from, const void *bytes, size_t len)
+static void on_packet(void *arg, const char *from, const void *bytes, size_t len)
 {
-    proxy_receive_packet(proxy, from, bytes, len);
+    const struct node *node = arg;
+    if (node->proxy)
+        proxy_receive_packet(node->proxy, from, bytes, len);
 }
 
-static void on_ways_changed(void *proxy)
+/* A server without pods relays the packets of agents too. */
+static void on_peer_packet(void *node, const char *from, const void *bytes, size_t len)
 {
-    proxy_check_routes(proxy);
+    if (!agents_receive_packet(((struct node *)node)->api->agents, bytes, len))
+        on_packet(node, from, bytes, len);
+}
+
+static void on_ways_changed(void *arg)
+{
+    const struct node *node = arg;
+    if (node->proxy)
+        proxy_check_routes(node->proxy);
 }
 
 void node_tunnel_start(struct node *node)
 {
-    const struct tunnel_listener listener = {node->proxy, on_packet, on_ways_changed};
-    tunnel_listen(node_peers_handle(node->peers), &listener);
+    tunnel_listen(node_peers_handle(node->peers),
+                  &(struct tunnel_listener){node, on_peer_packet, on_ways_changed});
+    agents_listen(node->api->agents, &(struct agents_listener){node, on_packet, on_ways_changed});
     if (peers_list(node_peers_handle(node->peers), NULL, 0)) /* one may have come since the proxy asked */
-        proxy_check_routes(node->proxy);
+        on_ways_changed(node);
 }
 
 void node_tunnel_stop(struct node *node)
 {
     if (node->peers)
         tunnel_listen(node_peers_handle(node->peers), NULL);
+    if (node->api)
+        agents_listen(node->api->agents, NULL);
 }

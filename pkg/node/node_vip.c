@@ -356,7 +356,7 @@ struct node_vip *node_vip_start(struct node *node, bool reloaded)
 
 const json_t *node_vip_addresses(const struct node_vip *v)
 {
-    return v->vips;
+    return v ? v->vips : NULL;
 }
 
 void node_vip_serve(struct node_vip *v)
@@ -367,7 +367,7 @@ void node_vip_serve(struct node_vip *v)
 
 int node_vip_fd(const struct node_vip *v)
 {
-    return v->changed_fd;
+    return v ? v->changed_fd : -1;
 }
 
 void node_vip_stop(struct node_vip *v, bool reloads)

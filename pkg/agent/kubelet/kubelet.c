@@ -310,6 +310,7 @@ static struct kubelet *kubelet_new(const struct kubelet_options *options)
     k->node_addresses = mem_strdup(options->node_address);
     k->external_addresses = mem_strdup(options->external_address);
     k->annotations = json_deep_copy(options->annotations);
+    k->agent = options->agent;
     k->labels = mem_strdup(options->registration.labels);
     k->taints = mem_strdup(options->registration.taints);
     k->settings = options->settings;
@@ -365,7 +366,7 @@ static int register_first(struct kubelet *k, struct err *err)
 {
     int rc = kubelet_register_node(k, err);
     if (rc != ERR_INTERNAL && rc != ERR_FORBIDDEN && rc != ERR_INVALID && rc != ERR_BAD_REQUEST &&
-        rc != ERR_CONFLICT)
+        rc != ERR_CONFLICT && !(k->agent && rc == ERR_UNAVAILABLE))
         return rc;
     pool_schedule(k->pool, &k->node_task, 0);
     return 0;

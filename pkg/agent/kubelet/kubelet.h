@@ -34,7 +34,8 @@ struct kubelet_options {
     const char *host_log_dir;  /* see host_logs.h; absolute, or "none". NULL: the usual place */
     const char *sandbox_image; /* static; NULL: not known */
     const char *node_name;
-    bool copies_volumes;                  /* the Node is to declare NEEDS_COPIES */
+    bool agent;          /* the node is one: it may start without a server, and is not fenced */
+    bool copies_volumes; /* the Node is to declare NEEDS_COPIES */
     const struct images_sharing *sharing; /* image/images.h; NULL: no images from and to other nodes */
     const json_t *registries;             /* cri/registries.h; outlives the kubelet; may be NULL */
     bool imports_archives;                /* those in <data-dir>/images */

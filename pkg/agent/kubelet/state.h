@@ -102,7 +102,7 @@ struct kubelet_container {
     int64_t retry_us;
     bool backoff_reported;
     int refresh_tries; /* which query of the status after an exit event is next; 0: none */
-    size_t env_bytes; /* pod_env_size of the instance that was created last */
+    size_t env_bytes;  /* pod_env_size of the instance that was created last */
     /* under pod->lock: */
     bool dirty; /* ask the runtime for its state */
     bool started, ready, unhealthy;
@@ -230,6 +230,7 @@ struct kubelet {
     char *node_addresses, *external_addresses; /* with a comma; node_address is the first */
     bool copies_volumes;
     json_t *annotations;
+    bool agent;            /* see kubelet.h */
     char *labels, *taints; /* see registration.h */
     struct kubelet_settings settings;
     struct kubelet_guard guard;

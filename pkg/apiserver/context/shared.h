@@ -64,6 +64,7 @@ struct api_server {
     struct api_aggregator *aggregator; /* aggregator/aggregator.h; NULL: there is none */
     struct kubelet_gate *kubelet;      /* http/proxy/kubelet_gate.h */
     struct links *links;               /* links/links.h */
+    struct agents *agents;             /* agents/agents.h */
 
     void (*watch_lost)(void *arg); /* api_options */
     void *watch_lost_arg;

@@ -479,6 +479,7 @@ enum MHD_Result http_logs_stream(struct http_request *request, struct http_strea
 /* What the client offers to speak; ERR_BAD_REQUEST or ERR_FORBIDDEN in request->err when it is nothing known.
  */
 struct http_upgrade {
+    const char *protocol; /* one that is neither WebSocket nor SPDY; else NULL */
     bool websocket;
     enum stream_use use;
     int log_fd;                  /* for STREAM_LOG */
@@ -493,6 +494,9 @@ int http_upgrade_negotiate(struct http_request *request, enum stream_use use, st
 /* Answers 101 and connects the client to the runtime's streaming server at url. */
 enum MHD_Result http_upgrade_reply(struct http_request *request, const struct http_upgrade *upgrade,
                                    const char *url);
+
+/* Answers 101 and connects the client to fd, which is taken. */
+enum MHD_Result http_upgrade_join(struct http_request *request, const struct http_upgrade *upgrade, int fd);
 
 /* Answers with the 101 of another server, and connects the client to it. *link is taken as by link_detach. */
 struct link;

@@ -23,6 +23,7 @@
 #include "http/paths/http_undo.h"
 #include "http/paths/http_links.h"
 #include "http/paths/http_peer_rpc.h"
+#include "http/proxy/http_agent.h"
 #include "http/proxy/http_aggregate.h"
 #include "http/proxy/http_relay.h"
 #include "object/custom/crd.h"
@@ -378,6 +379,8 @@ static enum MHD_Result run(struct http_request *request)
         return http_resource_run(request);
     if (request->route.what == ROUTE_NEIGHBOURS)
         return http_peer_rpc_run(request);
+    if (request->route.what == ROUTE_AGENT)
+        return http_agent_connect(request);
     if (request->route.what == ROUTE_LINK || request->route.what == ROUTE_LINKS)
         return http_links_run(request);
     if (request->route.what == ROUTE_UNDO)

@@ -83,6 +83,7 @@ static void parse_katena(struct route *out, const struct parts *parts)
         size_t parts_max;
     } known[] = {{"chain", ROUTE_CHAIN, 4},
                  {"billing", ROUTE_BILLING, 4},
+                 {"agent", ROUTE_AGENT, 4},
                  {"ca", ROUTE_CA, 3},
                  {"join", ROUTE_JOIN, 4},
                  {"link", ROUTE_LINK, 3},

@@ -37,6 +37,7 @@ enum route_what {
     ROUTE_LINKS,            /* /katena/v1/links/NAME */
     ROUTE_STATUS,           /* /katena/v1/status */
     ROUTE_NODES,            /* /katena/v1/nodes, /katena/v1/nodes/NAME */
+    ROUTE_AGENT,            /* /katena/v1/agent/connect */
     ROUTE_NEIGHBOURS,       /* /katena/v1/neighbours/SERVICE (its name) */
     ROUTE_USAGE,            /* /katena/v1/usage */
     ROUTE_PARTITION,        /* /katena/v1/partition */

@@ -1,6 +1,7 @@
 /* Start and stop of the API server. */
 #include "server/server.h"
 
+#include "agents/agents.h"
 #include "aggregator/aggregator.h"
 #include "base/mem.h"
 #include "blob/bandwidth.h"
@@ -33,6 +34,7 @@ static void server_free(struct api_server *server)
 {
     audit_close(server->audit);
     links_free(server->links);
+    agents_free(server->agents);
     history_peers_stop(server);
     replay_requests_stop(server);
     agent_confirm_stop(server);
@@ -92,6 +94,7 @@ int api_server_start(struct api_server **out, const struct api_options *options,
     agent_confirm_start(server);
     history_peers_start(server);
     server->links = links_new(server);
+    server->agents = agents_new(server, http_peer_rpc_dial_server);
 
     int code = api_bearers_start(server, &options->authn, err);
     if (!code)

@@ -161,6 +161,15 @@ struct conn *tunnel_to(const struct peers *peers, const char *node)
     return NULL;
 }
 
+/* Packets of agents are relayed between nodes on one subnet too. */
+static struct conn *packet_conn(const struct peers *peers, const char *node)
+{
+    for (const struct contact *contact = peers->contacts; contact; contact = contact->next)
+        if (contact->conn && contact->conn->reader.tunnels && !strcmp(contact->name, node))
+            return contact->conn;
+    return NULL;
+}
+
 void tunnel_listen(struct peers *peers, const struct tunnel_listener *listener)
 {
     pthread_mutex_lock(&peers->listener_lock);
@@ -171,7 +180,7 @@ void tunnel_listen(struct peers *peers, const struct tunnel_listener *listener)
 void tunnel_send_packet(struct peers *peers, const char *node, const void *bytes, size_t len)
 {
     peers_lock(peers);
-    struct conn *conn = tunnel_to(peers, node);
+    struct conn *conn = packet_conn(peers, node);
     bool taken = conn && len <= FRAME_CONTROL_MAX &&
                  conn->out.channels[CHANNEL_PACKETS].bytes < PACKETS_MAX &&
                  push(conn, CHANNEL_PACKETS, bytes, len);

@@ -1,7 +1,7 @@
 /*
  * See ingress.h. Each node records on its Node the ports on which it serves Ingresses. Their status follows
  * from the Nodes and the virtual IPs, so it is the same whoever writes it: the first of those nodes does, or
- * all nodes while none serves Ingresses. That node also writes the record of claims.
+ * all nodes while none serves Ingresses. That node also writes the record of claims. Agents write neither.
  */
 #include "ingress/ingress.h"
 
@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/tree_remove.h"
+#include "client/agent_node.h"
 #include "client/event.h"
 #include "client/kube.h"
 #include "codec/json.h"
@@ -253,7 +254,8 @@ static void reconcile(struct pass *p)
     note_ports(p);
     const char *first;
     json_auto_t *addresses = ingress_addresses(&p->world, &first);
-    bool speaks_for_all = !first || !strcmp(first, in->node);
+    bool speaks_for_all =
+        first ? !strcmp(first, in->node) : !node_is_agent(json_at(p->world.objects[INGRESS_NODES], in->node));
     if (speaks_for_all) {
         record_claims(p, first != NULL);
         write_statuses(p, addresses);

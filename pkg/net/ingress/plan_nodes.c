@@ -40,7 +40,8 @@ json_t *ingress_addresses(const struct ingress_world *world, const char **first)
         if (!kube_annotation(node, NETWORK_INGRESS_PORTS) || !node_is_allowed(node, AGENT_ALLOW_INGRESS) ||
             strcmp(kube_condition_status(node, "Ready"), "True") != 0)
             continue;
-        *first = *first ?: names[i];
+        if (!*first && !node_is_agent(node))
+            *first = names[i];
         add_addresses(addresses, node);
         external |= has(json_at(node, "status", "addresses"), "type", "ExternalIP");
     }

@@ -2,6 +2,7 @@
 #include "proxy/model.h"
 
 #include "base/ip_lenient.h"
+#include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "helpers/address_pool.h"
@@ -413,13 +414,14 @@ static json_t *node_of(const json_t *node)
                            network_of(json_or_empty_(json_array_get(json_at(node, "spec", "podCIDRs"), 1))));
     const char *link = kube_annotation(node, NETWORK_LINK);
     return json_pack(
-        "{ss* so so so ss* so* sb sb sb sI so so so}", "lent", kube_annotation(node, NETWORK_LENT), "pods",
-        pods, "inner", node_ips(node, "InternalIP"), "outer", node_ips(node, "ExternalIP"), "zone",
-        kube_label(node, "topology.kubernetes.io/zone"), "link", link_of(link), "nodePorts",
-        link && strstr(link, NETWORK_LINK_NODE_PORTS), "allWays", link && strstr(link, NETWORK_LINK_ALL_WAYS),
-        "hosts", link && strstr(link, NETWORK_LINK_HOSTS), "created", (json_int_t)kube_created(node),
-        "addresses", all_addresses(node), "ownPorts", annotated_ports(node, NETWORK_BALANCER, "api"),
-        "ingressPorts", annotated_ports(node, NETWORK_INGRESS_PORTS, "ingress"));
+        "{ss* ss* so so so ss* so* sb sb sb sI so so so}", "site", kube_annotation(node, AGENT_SITE), "lent",
+        kube_annotation(node, NETWORK_LENT), "pods", pods, "inner", node_ips(node, "InternalIP"), "outer",
+        node_ips(node, "ExternalIP"), "zone", kube_label(node, "topology.kubernetes.io/zone"), "link",
+        link_of(link), "nodePorts", link && strstr(link, NETWORK_LINK_NODE_PORTS), "allWays",
+        link && strstr(link, NETWORK_LINK_ALL_WAYS), "hosts", link && strstr(link, NETWORK_LINK_HOSTS),
+        "created", (json_int_t)kube_created(node), "addresses", all_addresses(node), "ownPorts",
+        annotated_ports(node, NETWORK_BALANCER, "api"), "ingressPorts",
+        annotated_ports(node, NETWORK_INGRESS_PORTS, "ingress"));
 }
 
 bool proxy_model_node(struct proxy_model *m, const json_t *node, bool gone)

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 /* A token is made anew when 80 % of its life is over. */
+#define CACHED_TOKEN_US INT64_C(30000000) /* an offline agent's token may have expired */
 #define TOKEN_LIFE_S 3600
 
 static const json_t *pod_of(const struct volume_context *context)
@@ -182,7 +183,7 @@ static int request_token(const struct volume_context *context, const json_t *sou
     if (!text)
         return err_set(err, ERR_INTERNAL, "failed to fetch token: the response contains none");
     *token = mem_strdup(text);
-    *due_us = context->now_us + token_span_us(source);
+    *due_us = context->now_us + (json_bool_at(issued, "cached") ? CACHED_TOKEN_US : token_span_us(source));
     return 0;
 }
 

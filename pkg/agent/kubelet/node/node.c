@@ -263,7 +263,8 @@ static int ensure_node(struct kubelet *k, const struct utsname *host, json_t **n
         return registration_apply(object, &(struct registration){k->labels, k->taints}, k->client, err)
                    ?: client_create(k->client, &kube_nodes, NULL, object, node, err);
     }
-    rc = rc ?: apply_registration(k, node, err);
+    if (!rc && !k->agent) /* an agent's labels and taints are set when it joins */
+        rc = apply_registration(k, node, err);
     if (rc)
         return rc;
     json_auto_t *new_labels = missing_of(labels, json_at(*node, "metadata", "labels"));
@@ -357,7 +358,8 @@ int64_t kubelet_node_task(struct task *task)
     struct err err;
     if (k->stopping || !kubelet_register_node(k, &err))
         return POOL_NEVER;
-    log_warn("kubelet", "%s", err.message);
+    if (!k->agent || err.code != ERR_UNAVAILABLE) /* an agent may be offline for long */
+        log_warn("kubelet", "%s", err.message);
     return clock_mono_us() + RETRY_US;
 }
 

@@ -239,7 +239,7 @@ static bool applies(struct kubelet_pod *pod, const json_t *object)
     pthread_mutex_lock(&f->lock);
     bool autonomous = f->autonomous;
     pthread_mutex_unlock(&f->lock);
-    return view.policy == PARTITION_STRICT && view.members > 1 && !autonomous &&
+    return view.policy == PARTITION_STRICT && view.members > 1 && !autonomous && !pod->kubelet->agent &&
            fence_toleration_us(object) != FENCE_NEVER && is_stateful(pod, object);
 }
 

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "client/partition.h"
 #include "codec/json.h"
+#include "helpers/partition/eviction.h"
 #include "kubelet/partition/fence_plan.h"
 
 #include <string.h>
@@ -44,7 +45,9 @@ int64_t pod_commit_wait(struct kubelet_pod *pod, const json_t *object)
     client_partition(pod->kubelet->client, pod->namespace, &view);
     const char *level = json_str_or_empty(object, "metadata", "annotations", "katena.io/commit");
     bool irreversible = !strcmp(level, "irreversible");
-    bool waits = (irreversible || (pod->fence.enlisted && fence_needs_final_binding(&view))) &&
+    bool unique = pod->kubelet->agent ? view.policy == PARTITION_STRICT && pod_has_stateful_owner(object)
+                                      : pod->fence.enlisted;
+    bool waits = (irreversible || (unique && fence_needs_final_binding(&view))) &&
                  !has_started(pod, object) && !client_is_final(pod->kubelet->client, object);
     report(pod, object, waits && irreversible);
     return waits ? clock_wall_us() + (view.quorum ? ROUND_US : NO_QUORUM_US) : 0;

@@ -151,6 +151,18 @@ static int put_report(struct buf *out, const struct report *report, const struct
     return rc;
 }
 
+int http_kubelet_report(struct buf *out, const char *path, const struct api_kubelet_ops *ops, void *kubelet,
+                        struct err *err)
+{
+    const struct report *report = report_at(path);
+    if (!report->path || report->what == COMPONENT)
+        return err_set(
+            err, ERR_NOT_FOUND,
+            "an agent serves /healthz, /metrics, /metrics/cadvisor, /metrics/dns, /metrics/probes, "
+            "/metrics/resource, /metrics/volumes, /pods, /runningpods and /stats/summary");
+    return put_report(out, report, ops, kubelet, err);
+}
+
 static int work_on_report(struct http_work *work)
 {
     struct http_request *request = work->request;

@@ -6,6 +6,7 @@
 #ifndef KATENA_HTTP_HTTP_KUBELET_H
 #define KATENA_HTTP_HTTP_KUBELET_H
 
+#include "client/kubelet_ops.h"
 #include "http/http_internal.h"
 
 #define HTTP_METRICS_TYPE "text/plain; version=0.0.4; charset=utf-8"
@@ -26,5 +27,9 @@ enum MHD_Result http_kubelet_run(struct http_request *request);
 
 /* Appends the kubelet's /metrics, if one runs. On a thread that may block for a moment. */
 void http_kubelet_put_metrics(struct api_server *server, struct buf *out);
+
+/* For an agent: appends what its kubelet serves at a path. May block. */
+int http_kubelet_report(struct buf *out, const char *path, const struct api_kubelet_ops *ops, void *kubelet,
+                        struct err *err);
 
 #endif

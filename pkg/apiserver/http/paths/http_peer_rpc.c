@@ -1,10 +1,12 @@
 /* See http_peer_rpc.h. */
 #include "http/paths/http_peer_rpc.h"
 
+#include "agents/agents.h"
 #include "base/mem.h"
 #include "cluster/member_address.h"
 #include "codec/json.h"
 #include "http/http_internal.h"
+#include "http/proxy/http_agent.h"
 #include "http/proxy/node_link.h"
 #include "pki/pki.h"
 
@@ -26,6 +28,9 @@ static int begin_answer(struct http_request *request, int *fd, struct err *err)
     json_auto_t *question = json_parse_without_nul(buf_str(&request->body), request->body.len, err);
     if (!question)
         return err->code;
+    if (!strcmp(request->route.name, HTTP_AGENT_RELAY) && json_is_object(json_at(question, "request")))
+        return agents_open(request->http->server->agents, json_str_or_empty(question, "node"),
+                           json_at(question, "request"), false, fd, err);
     return peer_rpc_answer(request->http->server->neighbours, request->route.name, question, fd, err);
 }
 
@@ -69,8 +74,8 @@ json_t *http_peer_rpc_directions(struct api_server *server, const json_t *names)
 }
 
 /* By HTTP/1.0, whose answer has no framing of its own. */
-int http_peer_rpc_dial(void *server, const char *node, const char *service, const json_t *question, int *fd,
-                       struct err *err)
+int http_peer_rpc_dial_server(void *server, const char *node, const char *service, const json_t *question,
+                              int *fd, struct err *err)
 {
     char address[NODE_LINK_ADDRESS_MAX];
     buf_auto struct buf body = BUF_INIT, request = BUF_INIT;
@@ -91,4 +96,16 @@ int http_peer_rpc_dial(void *server, const char *node, const char *service, cons
         rc = status == MHD_HTTP_OK ? link_detach(&link, fd, err) : refusal(status, node, service, err);
     link_free(link);
     return rc;
+}
+
+int http_peer_rpc_dial(void *server, const char *node, const char *service, const json_t *question, int *fd,
+                       struct err *err)
+{
+    mem_auto char *holder = agents_server_of(((struct api_server *)server)->agents, node);
+    if (!holder)
+        return http_peer_rpc_dial_server(server, node, service, question, fd, err);
+    json_auto_t *request = json_pack("{ss ss sO*}", "op", "rpc", "service", service, "question", question);
+    struct err why;
+    int rc = http_agent_call(server, node, request, false, NULL, fd, &why);
+    return rc ? err_set(err, rc, "%s", why.message) : 0;
 }

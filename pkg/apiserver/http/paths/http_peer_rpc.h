@@ -21,4 +21,8 @@ int http_peer_rpc_dial(void *server, const char *node, const char *service, cons
  * certificate. */
 json_t *http_peer_rpc_directions(struct api_server *server, const json_t *names);
 
+/* As http_peer_rpc_dial, for a node that is not an agent. */
+int http_peer_rpc_dial_server(void *server, const char *node, const char *service, const json_t *question,
+                              int *fd, struct err *err);
+
 #endif

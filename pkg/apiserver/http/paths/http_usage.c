@@ -11,9 +11,11 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
+#include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "http/http.h"
+#include "http/proxy/http_agent.h"
 #include "http/proxy/kubelet_gate.h"
 #include "http/proxy/node_link.h"
 #include "object/selector/selector.h"
@@ -24,6 +26,7 @@
 struct question {
     struct api_server *server;
     char *node;
+    bool agent;
     json_t *labels; /* of the Node */
     json_t *usage;  /* the answer; NULL: none */
 };
@@ -68,8 +71,9 @@ static void ask(void *questions, size_t i)
 {
     struct question *q = (struct question *)questions + i;
     struct err err = {0};
-    int rc = strcmp(q->node, q->server->node_name) ? usage_elsewhere(q, &q->usage, &err)
-                                                   : own_usage(q->server, &q->usage, &err);
+    int rc = q->agent                                ? http_agent_usage(q->server, q->node, &q->usage, &err)
+             : strcmp(q->node, q->server->node_name) ? usage_elsewhere(q, &q->usage, &err)
+                                                     : own_usage(q->server, &q->usage, &err);
     if (rc)
         log_info("http", "cannot get the metrics of node %s: %s", q->node, err.message);
 }
@@ -92,6 +96,7 @@ static size_t make_questions(struct api_server *server, struct question **out)
             continue;
         *out = mem_reallocarray(*out, count + 1, sizeof(**out));
         (*out)[count++] = (struct question){.server = server,
+                                            .agent = node_is_agent(node),
                                             .node = mem_strdup(json_str_or_empty(node, "metadata", "name")),
                                             .labels = json_incref(json_at(node, "metadata", "labels"))};
     }

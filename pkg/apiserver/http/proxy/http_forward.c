@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/url.h"
+#include "cluster/member_address.h"
 #include "codec/json.h"
 #include "http/proxy/http_relay.h"
 #include "http/proxy/node_link.h"
@@ -154,6 +155,8 @@ void http_forward_ask(struct http_forward *f, struct api_server *server)
     char address[NODE_LINK_ADDRESS_MAX] = "";
     struct err err = {0};
     int rc = node_link_address(address, server, f->node, &err);
+    if (rc && member_address(address, sizeof(address), server, f->node))
+        rc = 0; /* an agent's server may have no Node */
     if (!rc)
         rc = node_link_open(&f->link, server, f->node, address, &err);
     if (!rc)

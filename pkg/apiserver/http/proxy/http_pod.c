@@ -8,12 +8,14 @@
  */
 #include "http/proxy/http_forward.h"
 
+#include "agents/agents.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/thread.h"
 #include "base/timefmt.h"
 #include "codec/json.h"
 #include "http/http_share.h"
+#include "http/proxy/http_agent.h"
 #include "http/proxy/kubelet_gate.h"
 
 #include <errno.h>
@@ -35,6 +37,7 @@ struct http_job {
     void *kubelet;
     bool here;             /* the pod is on this node */
     const char *elsewhere; /* the node that the pod is on, when that is another; part of pod */
+    char *holder; /* the server of the agent that the pod is on, which stands for that node; NULL: no agent */
     struct http_forward *forward;
     const char *container; /* part of pod, or an argument */
     struct api_pod_log_options log;
@@ -72,6 +75,7 @@ void http_pod_free(struct http_job *job)
         close(job->fd);
     http_forward_free(job->forward);
     json_decref(job->pod);
+    free(job->holder);
     free(job->url);
     free(job->stderr_url);
     free(job);
@@ -310,6 +314,9 @@ static int find_target(struct http_job *job)
         return job->kind == JOB_LOG ? 0
                                     : err_set(&request->err, ERR_BAD_REQUEST,
                                               "pod %s does not have a host assigned", request->route.name);
+    job->holder = agents_server_of(server->agents, node);
+    if (job->holder)
+        node = *job->holder ? job->holder : server->node_name;
     job->here = strcmp(node, server->node_name) == 0;
     job->elsewhere = job->here ? NULL : node;
     return 0;
@@ -318,13 +325,19 @@ static int find_target(struct http_job *job)
 /* ---- the work ---- */
 
 /* Where input can come more than once, stderr is attached to apart: see stream/attach.c. */
+static bool attaches_apart(const struct http_job *job)
+{
+    const struct http_upgrade *u = &job->upgrade;
+    return u->in && u->out && u->error &&
+           !json_bool_at(find_container(job->pod, job->container), "stdinOnce");
+}
+
 static int ask_attach(struct http_job *job)
 {
     const struct api_kubelet_ops *ops = job->ops;
     const struct http_upgrade *u = &job->upgrade;
     struct err *err = &job->request->err;
-    bool apart =
-        u->in && u->out && u->error && !json_bool_at(find_container(job->pod, job->container), "stdinOnce");
+    bool apart = attaches_apart(job);
     if (!ops->attach)
         return ERR_UNAVAILABLE;
     int code = ops->attach(job->kubelet, job->pod, job->container, u->in, u->out, u->error && !apart, u->tty,
@@ -369,13 +382,45 @@ static int ask_kubelet(struct http_job *job)
     return code;
 }
 
+/* As uplink/kubelet_service.h reads them; the caller's. */
+static json_t *agent_options(const struct http_job *job)
+{
+    const struct api_pod_log_options *log = &job->log;
+    const struct http_upgrade *u = &job->upgrade;
+    if (job->kind == JOB_LOG)
+        return json_pack("{sb sb sb sI sI sI}", "follow", log->follow, "previous", log->previous,
+                         "timestamps", log->timestamps, "tailLines", (json_int_t)log->tail_lines,
+                         "limitBytes", (json_int_t)log->limit_bytes, "sinceTime",
+                         (json_int_t)log->since_time_us);
+    return json_pack("{sb ss sb sb sb sb sb}", "websocket", u->websocket, "subprotocol", u->subprotocol,
+                     "stdin", u->in, "stdout", u->out, "stderr", u->error, "tty", u->tty, "stderrApart",
+                     job->kind == JOB_ATTACH && attaches_apart(job));
+}
+
+static int ask_agent(struct http_job *job)
+{
+    struct http_request *request = job->request;
+    json_auto_t *call = agent_options(job);
+    json_object_del(json_at(job->pod, "metadata"), "managedFields");
+    json_set_str(call, "op", request->route.subresource);
+    json_set_str(call, "container", job->container ?: "");
+    json_object_set(call, "pod", job->pod);
+    for (size_t i = 0; i < job->port_count; i++)
+        json_array_append_new(json_array_ensure(call, "ports"), json_integer(job->ports[i]));
+    for (size_t i = 0; i < job->command_count; i++)
+        if (json_array_append_new(json_array_ensure(call, "command"), json_string(job->command[i])))
+            return err_set(&request->err, ERR_BAD_REQUEST, "the command is not valid UTF-8");
+    return http_agent_call(request->http->server, json_str_or_empty(job->pod, "spec", "nodeName"), call,
+                           job->kind != JOB_LOG, NULL, &job->fd, &request->err);
+}
+
 static void *job_main(void *arg)
 {
     struct http_job *job = arg;
     if (job->forward)
         http_forward_ask(job->forward, job->request->http->server);
     else
-        job->code = ask_kubelet(job);
+        job->code = job->holder ? ask_agent(job) : ask_kubelet(job);
     if (job->code && !job->request->err.code)
         err_set(&job->request->err, job->code, "the kubelet does not support this request");
     http_meet_done(job->request); /* from here on the job may be gone */
@@ -433,9 +478,9 @@ enum MHD_Result http_pod_resume(struct http_request *request)
         http_spare(request);
     if (job->forward)
         return http_forward_reply(request, job->forward, !job->log.follow);
-    if (job->kind != JOB_LOG)
+    if (job->kind != JOB_LOG && !job->holder)
         return http_upgrade_reply(request, &job->upgrade, job->url);
     int fd = job->fd;
     job->fd = -1;
-    return reply_log(request, fd);
+    return job->kind == JOB_LOG ? reply_log(request, fd) : http_upgrade_join(request, &job->upgrade, fd);
 }

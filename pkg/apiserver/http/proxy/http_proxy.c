@@ -10,10 +10,12 @@
 #include "base/ip.h"
 #include "base/mem.h"
 #include "base/rand.h"
+#include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "http/paths/http_host_logs.h"
 #include "http/paths/http_kubelet.h"
+#include "http/proxy/http_agent.h"
 #include "http/proxy/node_link.h"
 #include "object/registry.h"
 
@@ -224,11 +226,23 @@ static int authorize_logs(const struct proxied *p)
     return api_authorize(p->request->http->server, &user, &attributes, &p->request->err);
 }
 
+/* An agent chooses the addresses of its Node itself, so they are never dialed. */
+static enum MHD_Result to_agent(const struct proxied *p, int64_t port)
+{
+    if (port == KUBELET_PORT && !strcmp(p->request->method, "GET"))
+        return http_agent_proxy(p->request);
+    err_set(&p->request->err, ERR_BAD_REQUEST,
+            "node %s is an agent: only GET requests to its kubelet are proxied", p->name);
+    return http_reply_err(p->request);
+}
+
 static enum MHD_Result to_node(const struct proxied *p, const json_t *node)
 {
     struct api_server *server = p->request->http->server;
     struct err *err = &p->request->err;
     int64_t port = *p->port ? port_number(p->port) : KUBELET_PORT;
+    if (node_is_agent(node))
+        return to_agent(p, port);
     if (port != KUBELET_PORT &&
         port != json_int_or(-1, node, "status", "daemonEndpoints", "kubeletEndpoint", "Port"))
         return pass_to(p, node_link_ip(node), port);

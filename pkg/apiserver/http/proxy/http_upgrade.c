@@ -167,6 +167,10 @@ static void *upgraded_main(void *arg)
 static void write_head(struct http_request *request, struct buf *head, const struct http_upgrade *upgrade)
 {
     buf_puts(head, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\n");
+    if (upgrade->protocol) {
+        buf_printf(head, "Upgrade: %s\r\n\r\n", upgrade->protocol);
+        return;
+    }
     if (!upgrade->websocket) {
         buf_printf(head, "Upgrade: SPDY/3.1\r\nX-Stream-Protocol-Version: %s\r\n\r\n", upgrade->subprotocol);
         return;
@@ -251,6 +255,14 @@ enum MHD_Result http_upgrade_reply(struct http_request *request, const struct ht
         .stop = &request->http->stopping,
         .client_fd = u->pair[0],
     };
+    write_head(request, &u->head, upgrade);
+    return leave_http(request, u);
+}
+
+enum MHD_Result http_upgrade_join(struct http_request *request, const struct http_upgrade *upgrade, int fd)
+{
+    struct upgraded *u = upgraded_new(request);
+    u->pair[1] = fd;
     write_head(request, &u->head, upgrade);
     return leave_http(request, u);
 }

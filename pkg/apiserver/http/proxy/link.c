@@ -154,7 +154,11 @@ static int shake_hands(struct link *link, const struct link_to *to, struct err *
 int link_open(struct link **out, const struct link_to *to, const atomic_bool *left, struct err *err)
 {
     struct link *link = mem_alloc(sizeof(*link));
-    *link = (struct link){.fd = to->fd ?: -1, .left = left, .answer_ms = left ? INT_MAX : ANSWER_MS};
+    *link = (struct link){.fd = to->fd ?: -1,
+                          .left = left,
+                          .answer_ms = to->answer_ms
+                                           ?: left ? INT_MAX
+                                                   : ANSWER_MS};
     int rc = to->fd ? 0 : dial(link, to->address, err);
     if (!rc && to->tls)
         rc = shake_hands(link, to, err);

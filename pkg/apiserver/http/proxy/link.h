@@ -20,6 +20,7 @@ struct link_to {
     const char *ca_pem;             /* NULL: anybody is believed */
     const char *server_name;        /* that its certificate must have */
     const char *cert_pem, *key_pem; /* of this side; NULL: none */
+    int answer_ms;                  /* how long an answer is waited for; 0: see link_open */
 };
 
 struct link;

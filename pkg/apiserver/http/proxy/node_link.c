@@ -2,6 +2,7 @@
 #include "http/proxy/node_link.h"
 
 #include "base/mem.h"
+#include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "http/http_internal.h"
@@ -38,6 +39,8 @@ int node_link_address(char out[NODE_LINK_ADDRESS_MAX], struct api_server *server
     json_auto_t *object = json_parse(text.data, text.len, err);
     if (!object)
         return err->code;
+    if (node_is_agent(object))
+        return err_set(err, ERR_UNAVAILABLE, "node %s is an agent, and serves no API", node);
     const char *told = kube_annotation(object, ANNOTATION_API);
     int64_t port = json_int_or(0, object, "status", "daemonEndpoints", "kubeletEndpoint", "Port");
     if (told && strrchr(told, ':'))

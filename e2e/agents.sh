@@ -1,0 +1,44 @@
+# Agents among the nodes of netns.sh. Node 1 is a server.
+. "$ROOT/e2e/netns.sh"
+
+# net_agent_spawn I OPTION...: the process alone.
+net_agent_spawn() {
+    local ENTER
+    net_enter "$1"
+    "${ENTER[@]}" "${NET_PROGRAMS[$1]:-$KATENA}" agent --data-dir "$(net_dir "$1")" --node-name "node$1" "${@:2}" \
+        >>"$TEST_DIR/node$1.log" 2>&1 &
+    echo $! >"$TEST_DIR/node$1.pid"
+    disown
+}
+
+net_agent_token() {
+    [ -e "$TEST_DIR/finished" ] || wait_for 60 "$KATENA" upgrade finish --data-dir "$(net_dir 1)" >"$TEST_DIR/finished"
+    "$KATENA" token create --agent --data-dir "$(net_dir 1)" | tail -1
+}
+
+# net_agent_start I OPTION...: joins through node 1, or $AGENT_SERVER, and waits until it is Ready.
+net_agent_start() {
+    net_agent_spawn "$1" --server "https://10.99.0.${AGENT_SERVER:-1}:6443" --token "$(net_agent_token)" "${@:2}"
+    wait_for 120 nk 1 wait --for=condition=Ready "node/node$1" --timeout 5s
+}
+
+# net_agent_server I: the server that it is connected to, or "none".
+net_agent_server() {
+    { "$KATENA" agent status --data-dir "$(net_dir "$1")" -o json || true; } | jq -r '.server // "none"'
+}
+
+# net_agent_cached I RESOURCE: how many files its cache has for that.
+net_agent_cached() {
+    find "$(net_dir "$1")/uplink/cache" -name "$2-*" | wc -l
+}
+
+# net_agent_power_off I SIGNAL: nothing is left but its disk.
+net_agent_power_off() {
+    net_end "$1" "$2"
+    in_net "$1" "$KATENA" agent --cleanup --data-dir "$(net_dir "$1")"
+}
+
+net_give_busybox() {
+    mkdir -p "$(net_dir "$1")/images"
+    ln -s "$ROOT/build/images/busybox.tar" "$(net_dir "$1")/images/"
+}

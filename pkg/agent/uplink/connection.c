@@ -1,0 +1,300 @@
+/*
+ * Keeps one connection to a server. The dialer tries the servers in rounds: while there is no connection, and
+ * also while the server is in a minority, since the majority would evict this agent's pods.
+ */
+#include "uplink/uplink_internal.h"
+
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/rand.h"
+#include "base/thread.h"
+#include "codec/json.h"
+#include "mux/reply.h"
+#include "uplink/uplink_plan.h"
+
+#include <sys/param.h>
+#include <unistd.h>
+
+#define STREAMS_MAX 256
+#define BACKOFF_MIN_US (SECOND_US / 2)
+#define BACKOFF_MAX_US (5 * SECOND_US)
+#define BACKOFF_SPARING_US (60 * SECOND_US) /* on a metered link, or while a server is connected */
+#define STABLE_US (5 * SECOND_US)           /* a shorter connection does not reset the backoff */
+#define SERVICE_S 30
+
+struct connection {
+    struct uplink *uplink;
+    struct mux *mux;
+    char *url;
+    int64_t round_trip_us, began_us;
+    bool refused;
+};
+
+/* ---- with the lock ---- */
+
+/* Takes the status. The file is in memory. */
+static void publish(const struct uplink *u, json_t *status)
+{
+    buf_auto struct buf text = BUF_INIT;
+    json_dump_buf(&text, status);
+    json_decref(status);
+    if (u->o.status_file)
+        file_replace(u->o.status_file, text.data, text.len, NULL);
+}
+
+static void report_failure(struct uplink *u, const char *url, const char *why)
+{
+    if (u->mux || u->dialer.stopping || !strcmp(json_str_or_empty(u->errors, url), why))
+        return;
+    json_set_str(u->errors, url, why);
+    log_warn("agent", "no connection to %s: %s", url, why);
+    publish(u, json_pack("{so*}", "error", json_sprintf("%s: %s", url, why)));
+}
+
+static void announce(struct uplink *u)
+{
+    u->members_changed = true;
+    worker_wake(&u->dispatcher);
+    worker_wake(&u->dialer);
+    pthread_cond_broadcast(&u->changed);
+}
+
+void uplink__hang_up(struct uplink *u)
+{
+    if (u->connection)
+        mux_close(u->connection->mux);
+    if (u->mux)
+        cache_hasten_saves(u);
+    u->connection = NULL;
+    u->mux = NULL;
+    announce(u);
+}
+
+static void ping(const struct connection *c)
+{
+    bool metered = json_bool_at(c->uplink->state, "metered");
+    json_auto_t *message = json_pack("{sb sb}", "ping", true, "metered", metered);
+    mux_tune(c->mux, &(struct mux_tuning){agent_heartbeat_us(metered),
+                                          agent_timeout_us(metered, c->round_trip_us), metered});
+    mux_send(c->mux, message);
+}
+
+static void on_state(struct connection *c, json_t *state)
+{
+    struct uplink *u = c->uplink;
+    u->starts_over |= json_bool_at(u->state, "majority") && !json_bool_at(state, "majority");
+    json_decref(u->state);
+    u->state = json_copy(state);
+    json_set_str(u->state, "url", c->url);
+    cache_put(u, cache_feed(u, CACHE_STATE), CACHE_STATE, u->state);
+    ping(c);
+    announce(u);
+    if (u->mux)
+        return;
+    u->mux = c->mux;
+    json_object_clear(u->errors);
+    log_info("agent", "connected to server %s at %s", json_str_or_empty(state, "server"), c->url);
+    publish(u, json_pack("{ss ss}", "server", json_str_or_empty(state, "server"), "url", c->url));
+    for (struct feed *f = u->feeds; f; f = f->next)
+        cache_subscribe(u, f);
+}
+
+static void take_message(struct connection *c, const json_t *message)
+{
+    if (json_str(message, "feed")) {
+        cache_apply(c->uplink, message);
+    } else if (json_is_object(json_at(message, "state"))) {
+        on_state(c, json_at(message, "state"));
+    } else if (json_at(message, "poll")) {
+        ping(c);
+    } else if (json_str(message, "refused")) {
+        c->refused = true;
+        report_failure(c->uplink, c->url, json_str(message, "refused"));
+    }
+}
+
+static json_t *make_hello(const struct uplink *u, const struct uplink_socket *socket)
+{
+    json_t *uids = json_object(), *text;
+    const char *key;
+    json_object_foreach(cache_feed(u, AGENT_OWN_PODS)->texts, key, text)
+    {
+        json_auto_t *pod = cache_parse(text);
+        if (kube_pod_active(pod))
+            json_object_set_new(uids, kube_uid(pod), json_true());
+    }
+    return json_pack("{s{ss ss sI ss* so}}", "hello", "address", socket->address, "gateway", socket->gateway,
+                     "roundTrip", (json_int_t)socket->round_trip_us, "previous", json_str(u->state, "server"),
+                     "pods", uids);
+}
+
+/* ---- the connection's thread ---- */
+
+static void on_message(void *arg, const json_t *message)
+{
+    struct connection *c = arg;
+    pthread_mutex_lock(&c->uplink->lock);
+    if (c->uplink->connection == c)
+        take_message(c, message);
+    pthread_mutex_unlock(&c->uplink->lock);
+}
+
+static void on_packet(void *arg, const void *bytes, size_t len)
+{
+    const struct uplink_options *o = &((struct connection *)arg)->uplink->o;
+    struct agent_packet packet;
+    if (agent_packet_decode(&packet, bytes, len))
+        o->packet(o->arg, packet.from, packet.bytes, packet.len);
+}
+
+static void on_stream(void *arg, const json_t *request, int fd)
+{
+    const struct uplink_options *o = &((struct connection *)arg)->uplink->o;
+    o->serve(o->arg, request, fd);
+}
+
+static void *connection_main(void *arg)
+{
+    struct connection *c = arg;
+    struct uplink *u = c->uplink;
+    struct err why;
+    mux_run(c->mux, &why);
+    pthread_mutex_lock(&u->lock);
+    if (u->connection == c) {
+        u->timed_out = why.code == ERR_TIMEOUT;
+        u->starts_over |= u->mux && clock_mono_us() > c->began_us + STABLE_US;
+        uplink__hang_up(u);
+        if (!c->refused)
+            report_failure(u, c->url, why.message);
+    }
+    pthread_mutex_unlock(&u->lock);
+    mux_free(c->mux);
+    free(c->url);
+    free(c);
+    pthread_mutex_lock(&u->lock);
+    u->threads--;
+    pthread_cond_broadcast(&u->changed);
+    pthread_mutex_unlock(&u->lock);
+    return NULL;
+}
+
+/* ---- the dialer ---- */
+
+/* With the lock. */
+static void adopt(struct uplink *u, const char *url, const struct uplink_socket *socket)
+{
+    struct connection *c = mem_alloc(sizeof(*c));
+    *c = (struct connection){.uplink = u,
+                             .url = mem_strdup(url),
+                             .round_trip_us = socket->round_trip_us,
+                             .began_us = clock_mono_us()};
+    c->mux =
+        mux_new(&(struct mux_options){.fd = socket->fd,
+                                      .dials = true,
+                                      .tuning = {agent_heartbeat_us(false), AGENT_HELLO_TIMEOUT_US, false},
+                                      .streams_max = STREAMS_MAX,
+                                      .arg = c,
+                                      .message = on_message,
+                                      .packet = on_packet,
+                                      .serve = on_stream});
+    json_auto_t *hello = make_hello(u, socket);
+    mux_send(c->mux, hello);
+    uplink__hang_up(u);
+    u->connection = c;
+    u->threads++;
+    thread_start_or_abort(NULL, THREAD("uplink"), connection_main, c);
+}
+
+json_t *uplink_urls(struct uplink *u)
+{
+    pthread_mutex_lock(&u->lock);
+    json_t *urls = uplink_plan_round(u->o.servers, u->state, u->timed_out && !u->mux, rand_below(UINT32_MAX));
+    pthread_mutex_unlock(&u->lock);
+    return urls;
+}
+
+static void try_next(struct uplink *u, bool online)
+{
+    struct uplink_socket socket = {.fd = -1};
+    struct err err;
+    if (!json_array_size(u->round)) {
+        json_decref(u->round);
+        u->round = uplink_urls(u);
+    }
+    const char *url = json_or_empty_(json_array_get(u->round, 0));
+    int rc = u->o.dial(u->o.arg, url, online, &u->dialer.stopping, &socket, &err);
+    pthread_mutex_lock(&u->lock);
+    if (rc)
+        report_failure(u, url, err.message);
+    else
+        adopt(u, url, &socket);
+    json_array_remove(u->round, 0);
+    if (!json_array_size(u->round)) {
+        bool sparing = online || json_bool_at(u->state, "metered");
+        if (!u->connection && u->backoff_us == BACKOFF_MIN_US) /* after the second round */
+            offline_avoid_tunnel(u);
+        u->backoff_us =
+            worker_backoff(u->backoff_us, BACKOFF_MIN_US, sparing ? BACKOFF_SPARING_US : BACKOFF_MAX_US);
+        u->next_dial_us = clock_mono_us() + u->backoff_us / 2 + rand_below((uint32_t)(u->backoff_us / 2));
+    }
+    pthread_mutex_unlock(&u->lock);
+}
+
+int64_t uplink__dial(void *uplink)
+{
+    struct uplink *u = uplink;
+    pthread_mutex_lock(&u->lock);
+    bool online = u->mux, content = online ? json_bool_at(u->state, "majority") : u->connection != NULL;
+    if (u->starts_over) {
+        json_array_clear(u->round);
+        u->backoff_us = u->next_dial_us = 0;
+        u->starts_over = false;
+    }
+    pthread_mutex_unlock(&u->lock);
+    int64_t report_us = online ? offline_report_ends(u) : WORKER_NEVER;
+    int64_t wait_us = content ? WORKER_NEVER : u->next_dial_us - clock_mono_us();
+    if (wait_us > 0)
+        return MIN(wait_us, report_us);
+    try_next(u, online);
+    return 0;
+}
+
+/* ---- other threads ---- */
+
+int uplink__call(struct uplink *u, const json_t *request, int timeout_s, json_t **result, int *fd,
+                 struct err *err)
+{
+    pthread_mutex_lock(&u->lock);
+    int stream = u->mux && request ? mux_open(u->mux, request, false) : -1;
+    pthread_mutex_unlock(&u->lock);
+    if (stream < 0)
+        return err_set(err, ERR_IO, "the agent is not connected to a server");
+    int rc = mux_read_reply(stream, timeout_s, result, err);
+    if (!rc && fd)
+        *fd = stream;
+    else
+        close(stream);
+    return rc;
+}
+
+int uplink_dial_service(void *uplink, const char *node, const char *service, const json_t *question, int *fd,
+                        struct err *err)
+{
+    json_auto_t *request =
+        json_pack("{ss ss ss sO*}", "op", "rpc", "node", node, "service", service, "question", question);
+    int rc = uplink__call(uplink, request, SERVICE_S, NULL, fd, err);
+    return rc == ERR_IO ? err_set(err, ERR_UNAVAILABLE, "no server responds") : rc;
+}
+
+void uplink_send_packet(void *uplink, const char *node, const void *bytes, size_t len)
+{
+    struct uplink *u = uplink;
+    buf_auto struct buf packet = BUF_INIT;
+    agent_packet_encode(&packet, &(struct agent_packet){"", node, bytes, len});
+    pthread_mutex_lock(&u->lock);
+    if (u->mux)
+        mux_send_packet(u->mux, packet.data, packet.len);
+    pthread_mutex_unlock(&u->lock);
+}

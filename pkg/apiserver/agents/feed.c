@@ -1,0 +1,170 @@
+/*
+ * Serves the feeds of an agent from watches that have all rights. The agent's own rights are checked for each
+ * object that is sent, and an object is sent only if its digest differs from that of the agent's copy.
+ */
+#include "agents/agents_internal.h"
+
+#include "admission/agent_scope.h"
+#include "agents/feed_plan.h"
+#include "base/mem.h"
+#include "codec/json.h"
+
+#define FEEDS_MAX 4096
+
+struct served_feed {
+    struct served_feed *next;
+    struct agent_session *session;
+    char *id;
+    struct agent_feed what;
+    struct client_watch *watch;
+    json_t *has;         /* the digests of the agent's copies, by key */
+    json_t *unconfirmed; /* the same for copies whose objects the watch has not shown yet */
+    bool refused;
+};
+
+static int authorize(const struct served_feed *f, const char *namespace, const char *name, struct err *err)
+{
+    if (f->what.own_pods || feed_is_reduced(&f->what))
+        return 0;
+    const struct api_user user = api_identity_user(&f->session->who);
+    const struct rbac_attributes attributes = {.verb = "get",
+                                               .group = f->what.resource->group,
+                                               .resource = f->what.resource->resource,
+                                               .subresource = "",
+                                               .namespace = namespace,
+                                               .name = name};
+    return agent_authorize(f->session->agents->server, &user, &attributes, NULL, err);
+}
+
+/* Takes the value. */
+static void send_event(const struct agent_session *s, const char *id, const char *event, json_t *value)
+{
+    json_auto_t *message = json_pack("{ss so}", "feed", id, event, value);
+    if (strncmp(id, "secrets/", strlen("secrets/")) != 0)
+        mux_send(s->mux, message);
+    else
+        mux_send_secret(s->mux, message);
+}
+
+/* ---- with the session's lock ---- */
+
+/* Whether the feed is of one object that the agent may not read. */
+static bool refuse(struct served_feed *f)
+{
+    struct err err;
+    if (!*f->what.name || !authorize(f, f->what.namespace, f->what.name, &err))
+        return false;
+    send_event(f->session, f->id, "refused", json_string(err.message));
+    return true;
+}
+
+static void withdraw(struct served_feed *f, const char *key)
+{
+    if (json_object_get(f->has, key))
+        send_event(f->session, f->id, "deleted", json_string(key));
+    json_object_del(f->has, key);
+}
+
+static void put(struct served_feed *f, const char *key, const json_t *object)
+{
+    struct agent_session *s = f->session;
+    json_auto_t *content = feed_content(&f->what, object);
+    buf_auto struct buf text = BUF_INIT;
+    char digest[AGENT_DIGEST_MAX];
+    if (f->what.own_pods && !json_object_get(s->namespaces, kube_namespace(object))) {
+        json_object_set_new(s->namespaces, kube_namespace(object), json_true());
+        agents__send_state(s); /* the partition policy comes before the pod */
+    }
+    json_dump_buf(&text, content);
+    agent_digest(digest, text.data, text.len);
+    if (strcmp(json_str(f->has, key) ?: json_str_or_empty(f->unconfirmed, key), digest) != 0)
+        send_event(s, f->id, "object", json_incref(content));
+    json_set_str(f->has, key, digest);
+    json_object_del(f->unconfirmed, key);
+}
+
+static void finish_sync(struct served_feed *f)
+{
+    const char *key;
+    json_t *digest;
+    json_object_foreach(f->unconfirmed, key, digest)
+        send_event(f->session, f->id, "deleted", json_string(key));
+    json_decref(f->unconfirmed);
+    f->unconfirmed = NULL;
+    send_event(f->session, f->id, "synced", json_true());
+}
+
+static void pass_on(struct served_feed *f, enum client_event event, const json_t *object)
+{
+    char key[KUBE_KEY_MAX];
+    struct err err;
+    kube_key(key, object);
+    if (event == CLIENT_SYNCED)
+        finish_sync(f);
+    else if (event == CLIENT_DELETED || authorize(f, kube_namespace(object), kube_name(object), &err))
+        withdraw(f, key);
+    else
+        put(f, key, object);
+}
+
+/* ---- without it ---- */
+
+static void on_event(void *arg, enum client_event event, const json_t *object)
+{
+    struct served_feed *f = arg;
+    pthread_mutex_lock(&f->session->lock);
+    f->refused = f->refused || refuse(f);
+    if (!f->refused)
+        pass_on(f, event, object);
+    pthread_mutex_unlock(&f->session->lock);
+}
+
+void agents__recheck(struct agent_session *s)
+{
+    pthread_mutex_lock(&s->lock);
+    for (struct served_feed *f = s->feeds; f; f = f->next)
+        f->refused = f->refused || refuse(f);
+    pthread_mutex_unlock(&s->lock);
+}
+
+void agents__unsubscribe(struct agent_session *s, const char *id)
+{
+    for (struct served_feed **at = &s->feeds, *f; (f = *at);) {
+        if (id && strcmp(f->id, id) != 0) {
+            at = &f->next;
+            continue;
+        }
+        *at = f->next;
+        s->feed_count--;
+        client_watch_stop(f->watch);
+        json_decref(f->has);
+        json_decref(f->unconfirmed);
+        free(f->id);
+        free(f);
+    }
+}
+
+void agents__subscribe(struct agent_session *s, const char *id, json_t *have)
+{
+    struct agent_feed what;
+    agents__unsubscribe(s, id);
+    if (!agent_feed_parse(&what, id) || s->feed_count == FEEDS_MAX ||
+        (*what.name && json_object_size(have) > 1)) {
+        send_event(s, id, "refused", json_string("the feed is unknown, or the agent has too many"));
+        return;
+    }
+    struct served_feed *f = mem_alloc(sizeof(*f));
+    *f = (struct served_feed){.next = s->feeds,
+                              .session = s,
+                              .id = mem_strdup(id),
+                              .what = what,
+                              .has = json_object(),
+                              .unconfirmed = json_incref(have)};
+    s->feeds = f;
+    s->feed_count++;
+    mem_auto char *selector = what.own_pods ? mem_printf("spec.nodeName=%s", s->name)
+                              : *what.name  ? mem_printf("metadata.name=%s", what.name)
+                                            : NULL;
+    f->watch = client_watch_start(s->agents->client, what.resource, *what.namespace ? what.namespace : NULL,
+                                  selector, on_event, f);
+}

@@ -1,0 +1,45 @@
+/* What both ends of an agent's connection agree on (docs/internals/agents.md). Pure. */
+#ifndef KATENA_HELPERS_AGENT_PROTOCOL_H
+#define KATENA_HELPERS_AGENT_PROTOCOL_H
+
+#include "base/buf.h"
+#include "client/kube.h"
+
+#define AGENT_CONNECT_PATH "/katena/v1/agent/connect"
+#define AGENT_PROTOCOL "katena-agent.v1"
+#define AGENT_HELLO_TIMEOUT_US INT64_C(20000000)
+
+int64_t agent_heartbeat_us(bool metered);
+int64_t agent_timeout_us(bool metered, int64_t round_trip_us);
+
+/* A feed is a set of objects that a server keeps current on an agent. Its ID is RESOURCE for all that the
+ * agent may see, RESOURCE/NAMESPACE/NAME for one object, or AGENT_OWN_PODS. */
+#define AGENT_OWN_PODS "own-pods"
+struct agent_feed {
+    const struct client_resource *resource; /* static */
+    char namespace[64], name[254];
+    bool own_pods;
+};
+/* False: there is no such feed. */
+bool agent_feed_parse(struct agent_feed *out, const char *id);
+
+/* Identifies the text of an object, so that it is not sent again. */
+#define AGENT_DIGEST_MAX 17
+void agent_digest(char out[AGENT_DIGEST_MAX], const char *text, size_t len);
+
+/* The caller's. */
+json_t *agent_api_encode(const struct client_request *request);
+/* The request borrows from the value. */
+int agent_api_decode(struct client_request *out, const json_t *value, struct err *err);
+
+/* An IP packet between the pod networks of two nodes. Its first byte is 0, which no IP packet's is. */
+struct agent_packet {
+    const char *from, *to;
+    const void *bytes;
+    size_t len;
+};
+void agent_packet_encode(struct buf *out, const struct agent_packet *packet);
+/* The packet points into the bytes. */
+bool agent_packet_decode(struct agent_packet *out, const void *bytes, size_t len);
+
+#endif
