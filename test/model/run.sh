@@ -1,5 +1,5 @@
 #!/bin/sh
-# run.sh DIR: checks finality.pml with Spin in DIR, and that it notices when a rule is left out.
+# run.sh DIR: checks the models with Spin in DIR, and that it notices when a rule is left out.
 set -eu
 model=$(cd "$(dirname "$0")" && pwd)/finality.pml
 mkdir -p "$1"
@@ -24,3 +24,12 @@ check() {
 check rules 0
 check change_at_once 1 -DAT_ONCE
 check no_lock 1 -DNO_LOCK
+
+model=$(dirname "$model")/committee.pml
+check committee 0
+check committee_one_liar 0 -DLIARS=4
+check committee_two_liars 1 -DLIARS=6
+check committee_at_once 1 -DAT_ONCE
+check committee_swap 1 -DSWAP
+check committee_standby_votes 1 -DSTANDBY_VOTES
+check committee_reach 1 -DREACH
