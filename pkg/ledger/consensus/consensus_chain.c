@@ -223,13 +223,15 @@ static const char *fault_of(const struct consensus *c, const struct block_header
 static void tree_add(struct consensus *c, struct block *block, uint32_t from, const struct fork_node *parent)
 {
     const char *fault = fault_of(c, &block->header, fork_node_block(parent));
+    uint32_t before = fork_node_block(parent)->tag, after = fault ? before : set_after(c, before, block);
+    if (!change_is_proven(c, block, before, after))
+        fault = "a block that changes the voters without a certificate";
     if (fault) {
         block_reject(c, block->header.hash, from, fault);
         block_free(block);
         return;
     }
-    struct fork_block added =
-        fork_block_of(&block->header, set_after(c, fork_node_block(parent)->tag, block));
+    struct fork_block added = fork_block_of(&block->header, after);
     enum fork_added result = fork_choice_add(c->tree, &added);
     assert(result == FORK_ADDED);
     c->head_stale = true;

@@ -8,13 +8,13 @@
 #include "base/mem.h"
 #include "chain/wire.h"
 #include "codec/json.h"
+#include "codec/metered.h"
 #include "consensus/committee_plan.h"
 #include "consensus/seats.h"
 
 #include <string.h>
 
 #define ZONE_LABEL "topology.kubernetes.io/zone"
-#define METERED_LABEL "katena.io/metered"
 #define SECOND_US INT64_C(1000000)
 #define GATHER_US 50000 /* ballots and lost peers come in bursts */
 
@@ -86,7 +86,7 @@ static void read_labels(const struct consensus *c, struct state_snapshot *snapsh
     hash_content(hash, zone, strlen(zone));
     traits->node_rv = rv;
     traits->zone = *zone ? wire_load_u64(hash) : 0;
-    traits->metered = !strcmp(json_str_or_empty(node, "metadata", "labels", METERED_LABEL), "true");
+    traits->metered = metered_node(node);
 }
 
 /* Also arranges to plan again when the result would change with time alone. */

@@ -510,6 +510,9 @@ const struct registry_validator *pending_change(const struct consensus *c);
  * come has come, and somebody has to put it in. */
 bool change_waits(const struct consensus *c);
 bool change_is_due(const struct consensus *c);
+/* Votes are counted against the set at their target before that block is validated. False if a Byzantine
+ * producer may have made up the committee in the set after this block. */
+bool change_is_proven(const struct consensus *c, const struct block *block, uint32_t before, uint32_t after);
 /* Puts it into pending, when this node is the producer. */
 void change_certify(struct consensus *c);
 /* Makes a validator leave that was proved to contradict itself. */

@@ -87,10 +87,15 @@ static inline bool registry_votes(const struct registry_validator *v)
     return registry_acts(v->phase) && registry_is_seated(v->seat);
 }
 
-/* Whether it waits for a certificate that changes the set of voters. */
+/* Whether a validator waits for a certificate that changes the set of voters. */
+static inline bool registry_seat_is_changing(enum registry_phase phase, enum registry_seat seat)
+{
+    return seat == SEAT_VOTER ? phase != REGISTRY_ACTING : seat != SEAT_STANDBY;
+}
+
 static inline bool registry_changes_voters(const struct registry_validator *v)
 {
-    return v->seat == SEAT_VOTER ? v->phase != REGISTRY_ACTING : v->seat != SEAT_STANDBY;
+    return registry_seat_is_changing(v->phase, v->seat);
 }
 
 /* Whether any of them has another seat than Voter. */

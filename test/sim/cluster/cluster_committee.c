@@ -138,3 +138,58 @@ void cluster_committee_phase(struct cluster_world *w)
     else
         lose_at_once(w);
 }
+
+/* ---- a liar that seats itself ---- */
+
+/* An invalid block after which the liar is the only voter. */
+static struct block *usurping_block(struct cluster_world *w, const struct cluster_node *liar)
+{
+    mem_auto struct registry_validator *all = NULL;
+    size_t count = load(liar, &all);
+    struct tx **txs = mem_calloc(1, sizeof(struct tx *));
+    *txs = cluster_tx_new(w, liar, "update");
+    for (size_t i = 0; i < count; i++) {
+        all[i].seat = memcmp(all[i].key, liar->key, TX_KEY_SIZE) ? SEAT_STANDBY : SEAT_VOTER;
+        struct tx *part = registry_put_tx(&all[i], NULL);
+        tx_add_output(*txs, &part->outputs[0]);
+        tx_free(part);
+    }
+    cluster_tx_sign(liar, *txs);
+    const struct block_header *head = &chain_store_head(&liar->store)->header;
+    struct block *block = block_new(txs, 1);
+    block->header.height = head->height + 1;
+    block->header.time_us = head->time_us + 1;
+    memcpy(block->header.parent, head->hash, HASH_SIZE);
+    block_seal(block, liar->secret_key);
+    return block;
+}
+
+static void broadcast(struct cluster_world *w, const struct cluster_node *from, const struct message *message)
+{
+    buf_auto struct buf bytes = BUF_INIT;
+    message_encode(&bytes, message);
+    struct cluster_packet *packet = cluster_packet(from->id, bytes.data, bytes.len);
+    for (uint32_t i = 0; i < w->o.nodes; i++)
+        if (i != from->id)
+            cluster_send(w, from->id, i, packet);
+    cluster_packet_drop(packet);
+}
+
+/* The vote comes first, so that it is counted as soon as the block is in the tree. */
+void cluster_committee_usurp(struct cluster_world *w, const struct cluster_node *liar)
+{
+    w->healed = true; /* no other lie has it refused before */
+    cluster_run(w, NOTICE_US);
+    w->healed = false;
+    struct block *block = usurping_block(w, liar);
+    uint64_t round = (uint64_t)(cluster_local_time(w, liar) / CONSENSUS_SETTINGS_DEFAULT.round_us) + 4;
+    struct vote vote = {.kind = VOTE_CHECKPOINT, .number = round, .round = round + 1};
+    memcpy(vote.chain, w->genesis->header.hash, HASH_SIZE);
+    memcpy(vote.source, block->header.hash, HASH_SIZE);
+    memcpy(vote.target, block->header.hash, HASH_SIZE);
+    vote_sign(&vote, liar->secret_key);
+    cluster_trace(w, "node %u lies: it seats itself", liar->id);
+    broadcast(w, liar, &(struct message){.type = MESSAGE_VOTES, .votes = &vote, .vote_count = 1});
+    broadcast(w, liar, &(struct message){.type = MESSAGE_BLOCK, .block = block});
+    block_free(block);
+}
