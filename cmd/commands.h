@@ -21,6 +21,7 @@ extern const struct help backup_help, capacity_help, chain_help, check_help, com
     upgrade_help, usage_help, version_help, volume_help, wait_help;
 extern const struct help apply_help, approve_help, certificate_help, key_help, lock_help, pod_range_help,
     unlock_help;
+extern const struct help committee_help;
 
 extern const struct help agent_help;
 int cmd_agent(int argc, char **argv);
@@ -40,6 +41,7 @@ int cmd_manifest(int argc, char **argv);
 int cmd_token(int argc, char **argv);
 int cmd_node(int argc, char **argv);
 int cmd_observations(int argc, char **argv);
+int cmd_committee(int argc, char **argv);
 int cmd_partition(int argc, char **argv);
 int cmd_link(int argc, char **argv);
 int cmd_upgrade(int argc, char **argv);

@@ -33,6 +33,7 @@ const struct command commands[] = {
     {cmd_demo, .help = &demo_help},
     {cmd_token, .help = &token_help},
     {cmd_node, .help = &node_help},
+    {cmd_committee, .help = &committee_help},
     {cmd_partition, .help = &partition_help},
     {cmd_pod_range, .help = &pod_range_help},
     {cmd_link, .help = &link_help},

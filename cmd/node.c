@@ -30,9 +30,11 @@ const struct help node_help = {
         {"rotate-sealing-key",
          "Rotate the key for encryption at rest on all nodes, and encrypt all Secrets with the new key."}),
     .sections =
-        {{"Phases", HELP_LIST({"Joining", "The node does not vote yet."}, {"Acting", "The node votes."},
-                              {"Leaving, Lost", "The node is being removed."},
-                              {"Agent", "The node only runs pods, and is connected to one server."})},
+        {{"Phases",
+          HELP_LIST({"Joining", "The node does not vote yet."}, {"Acting", "The node votes."},
+                    {"Standby", "The node is a full server outside the committee, and does not vote."},
+                    {"Leaving, Lost", "The node is being removed."},
+                    {"Agent", "The node only runs pods, and is connected to one server."})},
          {"States",
           HELP_LIST({"here", "This is the node that you are connected to."},
                     {"live", "The node is reachable."}, {"down", "The node is unreachable."},
@@ -82,6 +84,13 @@ static void millis(char out[24], const json_t *node, const char *member, bool si
         snprintf(out, 24, sign ? "%+.1fms" : "%.1fms", (double)json_integer_value(value) / 1000);
     else
         snprintf(out, 24, "-");
+}
+
+static const char *phase_of(const json_t *node)
+{
+    const char *phase = json_str_or_empty(node, "phase");
+    return !strcmp(phase, "Acting") && json_at(node, "seat") && !json_bool_at(node, "acting") ? "Standby"
+                                                                                              : phase;
 }
 
 /* What is to be known of a node at a glance. */
@@ -141,7 +150,7 @@ static void print_node(const json_t *node, bool wide, bool scored)
         snprintf(behind, sizeof(behind), "%lld", (long long)json_int_or(0, node, "behind"));
     const char *state = state_of(node);
     printf("%-20s  %-8.8s  %-7s  ", json_str_or_empty(node, "name"), json_str_or_empty(node, "key"),
-           json_str_or_empty(node, "phase"));
+           phase_of(node));
     output_colored(!strcmp(state, "here") || !strcmp(state, "live") ? COLOR_GOOD : COLOR_BAD, "%-7s", state);
     printf("  %8lld  %6s  %9s  %9s  %6lld  %-*s", (long long)json_int_or(0, node, "headHeight"), behind,
            offset, trip, (long long)json_int_or(0, node, "faults"), scored ? ADDRESS_WIDTH : 0,

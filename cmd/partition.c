@@ -94,9 +94,12 @@ static void print_minority_advice(const json_t *status)
     if (json_bool_at(status, "majority") || (!labels && !strcmp(policy, "Available")))
         return;
     puts("\nUnder Safe, this side does not take over StatefulSets, Jobs, CronJobs, volumes or Leases.\n"
-         "Under Strict, it also refuses writes and stops its stateful pods.\n"
-         "To continue without a node, make sure that it is powered off, and run:\n"
-         "  kubectl taint node NAME " PARTITION_OUT_OF_SERVICE "=nodeshutdown:NoExecute");
+         "Under Strict, it also refuses writes and stops its stateful pods.");
+    if (json_bool_at(status, "committee"))
+        puts("Only the side with the quorum of the committee is the majority. See: katena committee status");
+    else
+        puts("To continue without a node, make sure that it is powered off, and run:\n"
+             "  kubectl taint node NAME " PARTITION_OUT_OF_SERVICE "=nodeshutdown:NoExecute");
 }
 
 static int show_status(struct remote *remote, const void *arguments, const char *word, struct err *err)

@@ -20,7 +20,7 @@ function nodeTile(node, index) {
     h('div.spread', null,
       h(`strong.hue${index % 6}`, null, node.name),
       !node.live ? state('Unreachable', 'bad') : node.phase === 'Acting' ? state('Live', 'good') : state(node.phase, 'warn')),
-    h('span.muted', null, about));
+    h('span.muted', null, about, node.seat && !node.acting && '. Does not vote'));
 }
 
 function wasCut({cuts}, node, timeUs) {

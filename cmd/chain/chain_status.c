@@ -96,6 +96,10 @@ static void print_node(const json_t *value)
         printf("awaiting replay: %lld\n", (long long)json_int_or(0, value, "orphans"));
         printf("validators:      %lld, of which %lld are reachable\n", validators, live);
     }
+    if (json_at(value, "committee"))
+        printf("committee:       %lld voters, of which %lld are reachable\n",
+               (long long)json_int_or(0, value, "committee", "voters"),
+               (long long)json_int_or(0, value, "committee", "live"));
     if (json_int_or(0, value, "behind"))
         printf("behind:          catching up to block %lld\n", (long long)json_int_or(0, value, "behind"));
     if (json_bool_at(value, "switching"))

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "leader_election/component.h"
 #include "ledger/ledger.h"
+#include "ledger/quorum.h"
 #include "request/local.h"
 #include "validator/registry.h"
 
@@ -27,6 +28,11 @@ static json_t *directions(void *node, const json_t *names)
     return api_server_directions(((struct node *)node)->api, names);
 }
 
+static int64_t reseated_us(void *node)
+{
+    return ledger_reach(((struct node *)node)->ledger).reseated_us;
+}
+
 void node_start_components(struct node *node)
 {
     static const char *const groups[] = {"system:authenticated"};
@@ -40,6 +46,7 @@ void node_start_components(struct node *node)
                                          .checkpoint_limit = node->options.checkpoint_limit,
                                          .nodes = describe_nodes,
                                          .directions = directions,
+                                         .reseated_us = reseated_us,
                                          .arg = node};
     node->components = components_start(&options);
 }

@@ -22,9 +22,11 @@ static void count_in(struct rest *rest, const json_t *node)
     const char *name = json_str_or_empty(node, "name");
     bool votes = json_bool_at(node, "acting"), live = json_bool_at(node, "live");
     int64_t level = json_int_or(0, node, "program", "level");
+    if (nodes_has_seat(node, SEAT_STANDBY))
+        return;
     rest->voters += votes;
     rest->present += votes && live;
-    if (nodes_is_leaving(node) || (!votes && !live))
+    if (nodes_is_leaving(node) || nodes_has_seat(node, SEAT_DEMOTING) || (!votes && !live))
         rest->unsure = name;
     if (votes && (!rest->earlier || level < rest->level)) { /* who joins has not said it yet */
         rest->earlier = name;

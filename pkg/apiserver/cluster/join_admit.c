@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/kube.h"
+#include "cluster/committee_settings.h"
 #include "cluster/forced_removal.h"
 #include "cluster/guess_limit.h"
 #include "cluster/join_exchange.h"
@@ -326,6 +327,8 @@ static int register_node(struct api_server *server, const struct join_request *r
     new->has_bls = request->has_bls;
     new->bls = request->bls;
     new->program = request->binary; /* a voter without it would count as 0.1.0 until it has reported one */
+    if (!registry_find(list, count, request->key))
+        committee_settings_admit(server, request->binary.level);
     code = ledger_register_validator(server->ledger, new, err);
     if (code != ERR_CONFLICT)
         return code;

@@ -11,6 +11,7 @@
 #include "base/timefmt.h"
 #include "blob/bandwidth.h"
 #include "codec/json.h"
+#include "ledger/quorum.h"
 #include "pki/server_token.h"
 #include "peer/peer.h"
 #include "request/quorum.h"
@@ -149,6 +150,8 @@ static json_t *registered_node(const struct view *view, const struct registry_va
     json_set_str(node, "name", v->name);
     set_hex(node, "key", v->key, TX_KEY_SIZE);
     json_set_str(node, "phase", registry_phase_name(v->phase));
+    if (v->seat != SEAT_VOTER)
+        json_set_str(node, "seat", registry_seat_name(v->seat));
     put_acting(node, find_acting(view, v->key), view);
     json_t *addresses = json_array_ensure(node, "addresses");
     for (size_t i = 0; i < v->address_count; i++)
@@ -238,6 +241,11 @@ json_t *nodes_status(struct api_server *server)
     json_set_int(value, "validators", view.registered_count ? (int64_t)view.registered_count : 1);
     json_set_int(value, "quorum", state->quorum);
     json_set_int(value, "live", live ? (int64_t)live : 1);
+    const struct ledger_reach reach = ledger_reach(server->ledger);
+    if (reach.committee)
+        json_object_set_new(value, "committee",
+                            json_pack("{sI sI}", "voters", (json_int_t)reach.voters, "live",
+                                      (json_int_t)reach.voters_reachable));
     view_free(&view);
     return value;
 }
@@ -251,6 +259,11 @@ bool nodes_is_leaving(const json_t *node)
 {
     const char *phase = json_str_or_empty(node, "phase");
     return !strcmp(phase, "Leaving") || !strcmp(phase, "Lost");
+}
+
+bool nodes_has_seat(const json_t *node, enum registry_seat seat)
+{
+    return !strcmp(json_str(node, "seat") ?: registry_seat_name(SEAT_VOTER), registry_seat_name(seat));
 }
 
 int nodes_remove(struct api_server *server, const char *name, struct err *err)

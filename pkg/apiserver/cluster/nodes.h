@@ -6,6 +6,7 @@
 #define KATENA_CLUSTER_NODES_H
 
 #include "context/shared.h"
+#include "validator/registry.h"
 
 /* {"kind":"NodeStatusList",…,"items":[{"name","key","phase","self","live","producer",…}]}, by name. New. */
 json_t *nodes_list(struct api_server *server);
@@ -15,6 +16,7 @@ json_t *nodes_status(struct api_server *server);
 
 /* Of an item of the list: whether its removal has begun. */
 bool nodes_is_leaving(const json_t *node);
+bool nodes_has_seat(const json_t *node, enum registry_seat seat);
 /* Whether its process is known to run, be it with a disk that keeps it from being live. */
 bool nodes_is_running(const json_t *node);
 

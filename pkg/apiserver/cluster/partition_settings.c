@@ -7,6 +7,7 @@
 #include "context/partition_state.h"
 #include "helpers/partition/partition_rule.h"
 #include "ledger/member_view.h"
+#include "ledger/quorum.h"
 
 #include <string.h>
 
@@ -69,7 +70,7 @@ json_t *partition_settings_warnings(const struct partition_config *config, const
                           names),
              "upgrade katena there, or remove the node if it is permanently gone");
     }
-    if (!voters || voters % 2)
+    if (!voters || voters % 2 || partition_config_has_standby(config))
         return warnings;
     if (safe && !partition_config_witness(config))
         warn(warnings,
@@ -137,6 +138,8 @@ static json_t *describe(struct api_server *server, const struct partition_config
                                              "majority", view.majority, "byWitness", view.by_witness, "nodes",
                                              describe_members(&state), "warnings",
                                              partition_settings_warnings(final, outdated)));
+    if (ledger_reach(server->ledger).committee)
+        json_object_set_new(status, "committee", json_true());
     free(state.members);
     return status;
 }
@@ -175,11 +178,17 @@ static int check_members(struct api_server *server, const json_t *request, struc
     json_auto_t *outdated = outdated_now(&state);
     mem_auto char *names = join_names(outdated);
     free(state.members);
+    const struct ledger_reach reach = ledger_reach(server->ledger);
+    const char *witness = json_str(request, "witness");
+    if (reach.committee && witness && strcmp(witness, PARTITION_WITNESS_NONE) != 0)
+        return err_set(
+            err, ERR_CONFLICT,
+            "witness: with a committee only its quorum is the majority, so a witness would not count");
     if (!state.view.quorum)
         return err_set(err, ERR_UNAVAILABLE,
                        "a change takes effect once it is final, and this node reaches only %u of %u voting "
                        "nodes: use a node that has a quorum",
-                       state.view.reachable, state.view.members);
+                       reach.voters_reachable, reach.voters);
     if (json_array_size(outdated) &&
         !strcmp(json_str_or_empty(request, "policy"), partition_policy_name(PARTITION_STRICT)))
         return err_set(err, ERR_CONFLICT,

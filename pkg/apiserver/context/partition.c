@@ -38,8 +38,8 @@ struct api_partition {
     struct partition_config config;
     struct partition_member *members;
     size_t count;
-    uint32_t quorum;
-    bool withdrawn, catching_up;
+    uint32_t quorum, standby, standby_reachable;
+    bool committee, withdrawn, catching_up;
     bool suspended; /* by an outdated member */
     bool half, witness;
     int64_t witness_us, shared_us;
@@ -66,6 +66,9 @@ static struct partition_facts gather_facts(const struct api_partition *p, struct
     int64_t now_us = clock_mono_us();
     struct partition_facts facts = {.voters = voters,
                                     .quorum = p->quorum,
+                                    .committee = p->committee,
+                                    .standby = p->standby,
+                                    .standby_reachable = p->standby_reachable,
                                     .withdrawn = p->withdrawn,
                                     .catching_up = p->catching_up,
                                     .witness = p->witness,
@@ -160,7 +163,7 @@ static void refresh(struct api_partition *p)
 {
     struct partition_member *members = mem_calloc(p->roster.count, sizeof(*members));
     const struct partition_member *outdated = NULL;
-    uint32_t reachable = 0;
+    uint32_t reachable = 0, standby = 0, standby_reachable = 0;
     for (size_t i = 0; i < p->roster.count; i++) {
         const struct member_view_member *from = &p->roster.members[i];
         members[i] = (struct partition_member){
@@ -172,6 +175,8 @@ static void refresh(struct api_partition *p)
         memcpy(members[i].name, from->name, sizeof(members[i].name));
         memcpy(members[i].key, from->key, TX_KEY_SIZE);
         reachable += from->acting && from->live;
+        standby += from->standby;
+        standby_reachable += from->standby && from->live;
         outdated = members[i].outdated ? &members[i] : outdated;
     }
     log_suspension(p, outdated);
@@ -180,8 +185,12 @@ static void refresh(struct api_partition *p)
     p->members = members;
     p->count = p->roster.count;
     p->quorum = p->roster.quorum;
+    p->committee = p->roster.committee;
+    p->standby = standby;
+    p->standby_reachable = standby_reachable;
     p->suspended = outdated != NULL;
-    bool returns = reachable > p->strict.reachable || (p->withdrawn && !p->roster.given_up);
+    bool returns =
+        reachable + standby_reachable > p->strict.reachable || (p->withdrawn && !p->roster.given_up);
     p->catching_up |= returns && p->on_change && !p->strict.majority;
     p->withdrawn = p->roster.given_up;
     decide(p);

@@ -42,9 +42,9 @@ static void read_member(struct partition_config *config, const struct state_obje
 {
     struct registry_validator v;
     if (!registry_parse(&v, object->key.name, object->content, object->content_len, NULL))
-        json_object_set_new(
-            config->members, v.name,
-            json_pack("{s:I, s:b}", "level", (json_int_t)v.program.level, "voting", registry_votes(&v)));
+        json_object_set_new(config->members, v.name,
+                            json_pack("{s:I, s:b, s:b}", "level", (json_int_t)v.program.level, "voting",
+                                      registry_votes(&v), "standby", v.seat != SEAT_VOTER));
 }
 
 static void read_object(void *arg, const struct state_object *object)
@@ -126,8 +126,22 @@ static const char *shared_gateway(const struct partition_config *config)
     return json_str(shared, "gateway");
 }
 
+bool partition_config_has_standby(const struct partition_config *config)
+{
+    const char *name;
+    json_t *member;
+    json_object_foreach(config->members, name, member)
+    {
+        if (json_bool_at(member, "standby"))
+            return true;
+    }
+    return false;
+}
+
 const char *partition_config_witness(const struct partition_config *config)
 {
+    if (partition_config_has_standby(config))
+        return NULL;
     if (!strcmp(config->witness, PARTITION_WITNESS_GATEWAY))
         return shared_gateway(config);
     return strcmp(config->witness, PARTITION_WITNESS_NONE) != 0 ? config->witness : NULL;

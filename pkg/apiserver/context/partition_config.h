@@ -25,7 +25,7 @@ struct partition_config {
     enum partition_policy policy;
     char witness[PARTITION_WITNESS_MAX]; /* an address, or one of the two words above */
     json_t *namespaces;                  /* name -> policy's name; only those with a valid label */
-    json_t *members;                     /* name -> {"level", "voting"} */
+    json_t *members;                     /* name -> {"level", "voting", "standby"} */
     json_t *gateways;                    /* name -> {"subnet", "gateway"} */
 };
 
@@ -41,6 +41,9 @@ bool partition_config_concerns(const struct state_change *change);
 enum partition_policy partition_config_policy(const struct partition_config *config, const char *namespace);
 /* Whether the cluster or any namespace has this policy. */
 bool partition_config_uses(const struct partition_config *config, enum partition_policy policy);
+
+/* Whether a committee votes. It has no witness. */
+bool partition_config_has_standby(const struct partition_config *config);
 
 /* The configured address, or the gateway that all voting members share; NULL: there is none. Borrowed. */
 const char *partition_config_witness(const struct partition_config *config);

@@ -6,6 +6,7 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "client/kube.h"
+#include "cluster/committee_settings.h"
 #include "cluster/nodes.h"
 #include "context/pod_range_settings.h"
 #include "codec/json.h"
@@ -13,6 +14,7 @@
 #include "context/partition_state.h"
 #include "health/ingresses.h"
 #include "health/late.h"
+#include "ledger/quorum.h"
 #include "object/storage.h"
 #include "pki/own_cert.h"
 #include "quarantine/quarantine.h"
@@ -192,12 +194,20 @@ static char *describe_absence(struct api_server *server, const char *name)
                                                    : "takes over no StatefulSets, Jobs, volumes or Leases");
     if (is_out_of_service(server, name))
         buf_puts(&text, " It is tainted as out of service.");
-    else
+    else if (partition_may_take_over(&view) || !ledger_reach(server->ledger).committee)
         buf_printf(&text,
                    " If it is shut down, fail over its workloads with: kubectl taint node "
                    "%s " PARTITION_OUT_OF_SERVICE "=nodeshutdown:NoExecute",
                    name);
     return buf_steal(&text);
+}
+
+static void look_at_committee(struct api_server *server, json_t *problems)
+{
+    mem_auto char *remedy = committee_settings_remedy(server);
+    if (remedy)
+        problem_add(problems, PROBLEM_COMMITTEE_NO_QUORUM, "committee", remedy,
+                    "The committee has no quorum");
 }
 
 static void look_at_members(struct api_server *server, json_t *problems)
@@ -351,6 +361,7 @@ static void look_at_quarantine(struct api_server *server, json_t *problems)
 
 void survey_node(struct api_server *server, json_t *problems)
 {
+    look_at_committee(server, problems);
     look_at_members(server, problems);
     look_at_disk(server, problems);
     look_at_volume_disks(server, problems);

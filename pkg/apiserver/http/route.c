@@ -94,6 +94,7 @@ static void parse_katena(struct route *out, const struct parts *parts)
                  {"tx", ROUTE_TX, 4},
                  {"usage", ROUTE_USAGE, 3},
                  {"upgrade", ROUTE_UPGRADE, 3},
+                 {"committee", ROUTE_COMMITTEE, 3},
                  {"partition", ROUTE_PARTITION, 3},
                  {"backups", ROUTE_BACKUPS, 4},
                  {"volumes", ROUTE_VOLUMES, 4},

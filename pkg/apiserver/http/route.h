@@ -40,6 +40,7 @@ enum route_what {
     ROUTE_AGENT,            /* /katena/v1/agent/connect */
     ROUTE_NEIGHBOURS,       /* /katena/v1/neighbours/SERVICE (its name) */
     ROUTE_USAGE,            /* /katena/v1/usage */
+    ROUTE_COMMITTEE,        /* /katena/v1/committee */
     ROUTE_PARTITION,        /* /katena/v1/partition */
     ROUTE_BACKUPS,          /* /katena/v1/backups, /katena/v1/backups/NODE */
     ROUTE_VOLUMES,          /* /katena/v1/volumes/NAME */

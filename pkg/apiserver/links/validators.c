@@ -75,12 +75,28 @@ int links_check_set(struct links *links, const json_t *statement, struct err *er
     return json_equal(next, statement) ? 0 : err_set(err, ERR_CONFLICT, "the validator set has changed");
 }
 
+/* Those who have only lost their seats in the committee can still sign. */
+static size_t count_demoted(struct links *links, const json_t *last_keys, const json_t *next_keys)
+{
+    const struct state_store_ops *ops = ledger_store_ops(links->server->ledger);
+    struct state_snapshot *snapshot = ops->snapshot_begin(links_store(links));
+    mem_auto struct registry_validator *all = NULL;
+    size_t count = registry_load(&all, ops, snapshot), demoted = 0;
+    ops->snapshot_end(snapshot);
+    for (size_t i = 0; i < count; i++) {
+        const struct link_hex key = link_hex(all[i].key);
+        demoted += all[i].phase == REGISTRY_ACTING && bundle_lists(last_keys, key.text) &&
+                   !bundle_lists(next_keys, key.text);
+    }
+    return demoted;
+}
+
 /* If too few members of the last set are left, nobody can sign the next. It is recorded all the same, for new
  * identities; clusters that trust an earlier set refuse it. */
-static size_t signatures_needed(const json_t *last, const json_t *next)
+static size_t signatures_needed(struct links *links, const json_t *last, const json_t *next)
 {
     const json_t *keys = json_at(last, "keys");
-    size_t left = 0, needed = statement_handover_quorum(last);
+    size_t left = count_demoted(links, keys, json_at(next, "keys")), needed = statement_handover_quorum(last);
     for (size_t i = 0; i < json_array_size(keys); i++)
         left += bundle_lists(json_at(next, "keys"), json_or_empty_(json_array_get(keys, i)));
     return left < needed ? 0 : needed;
@@ -96,7 +112,7 @@ static json_t *record_set(struct links *links, struct err *err)
         return json_incref(last);
     mem_auto char *name = record_name(links, json_int_or(0, next, "number"));
     const struct link_record record = {.key = {LINKS_GROUP, LINKS_VALIDATORS, "", name}};
-    json_auto_t *proof = links_prove(links, next, last, signatures_needed(last, next), err);
+    json_auto_t *proof = links_prove(links, next, last, signatures_needed(links, last, next), err);
     return !proof || link_record_write(links, &record, proof, err) ? NULL : json_incref(next);
 }
 

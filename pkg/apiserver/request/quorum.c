@@ -6,15 +6,20 @@
 #include "helpers/partition/partition_rule.h"
 #include "ledger/quorum.h"
 
-#define NO_QUORUM "%s reaches %u of %u nodes and has no quorum"
+#define NO_QUORUM "%s reaches %u of %u %s and has no quorum"
 #define NOT_FINAL "changes made here are not final, and may be undone when the partition heals"
+
+const char *quorum_noun(const struct ledger_reach *reach)
+{
+    return reach->committee ? "voters of the committee" : "nodes";
+}
 
 char *quorum_warning(struct api_server *server)
 {
     struct ledger_reach reach = ledger_reach(server->ledger);
-    return reach.quorum
-               ? NULL
-               : mem_printf(NO_QUORUM ": " NOT_FINAL, server->node_name, reach.reachable, reach.members);
+    return reach.quorum ? NULL
+                        : mem_printf(NO_QUORUM ": " NOT_FINAL, server->node_name, reach.voters_reachable,
+                                     reach.voters, quorum_noun(&reach));
 }
 
 static const char *consequence(const struct partition_view *view)
@@ -34,8 +39,9 @@ char *quorum_report(struct api_server *server, const char *namespace)
     if (reach.quorum)
         return NULL;
     api_partition_view(server, namespace, &view);
-    return mem_printf(NO_QUORUM ". Under the partition policy %s, %s", server->node_name, reach.reachable,
-                      reach.members, partition_policy_name(view.policy), consequence(&view));
+    return mem_printf(NO_QUORUM ". Under the partition policy %s, %s", server->node_name,
+                      reach.voters_reachable, reach.voters, quorum_noun(&reach),
+                      partition_policy_name(view.policy), consequence(&view));
 }
 
 static void put_head(struct buf *out, const char *name, const char *help)

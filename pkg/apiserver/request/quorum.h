@@ -12,4 +12,8 @@ char *quorum_report(struct api_server *server, const char *namespace);
 /* Appends the gauges katena_partition_*. */
 void quorum_metrics(struct api_server *server, struct buf *out);
 
+/* What to call the voters in a message. */
+struct ledger_reach;
+const char *quorum_noun(const struct ledger_reach *reach);
+
 #endif

@@ -17,6 +17,7 @@
 #include "ledger/quorum.h"
 #include "object/registry.h"
 #include "renewal/election.h"
+#include "request/quorum.h"
 #include "validator/registry.h"
 
 #include <stdio.h>
@@ -167,6 +168,7 @@ static bool elects(const struct api_call *call, const struct call_write *write)
 static int answer(struct api_call *call, enum election_verdict verdict, const struct partition_view *view)
 {
     const char *name = call->live_state.key.name;
+    const struct ledger_reach reach = ledger_reach(call->server->ledger);
     switch (verdict) {
     case ELECTION_EXEMPT:
         break;
@@ -176,9 +178,9 @@ static int answer(struct api_call *call, enum election_verdict verdict, const st
     case ELECTION_NO_MAJORITY:
         atomic_store(&call->server->verbs->election_refused_us, clock_mono_us());
         return err_set(&call->err, ERR_UNAVAILABLE,
-                       "%s reaches %u of %u nodes, and the partition policy %s lets only the majority renew, "
+                       "%s reaches %u of %u %s, and the partition policy %s lets only the majority renew, "
                        "take over or delete the Lease %s",
-                       call->server->node_name, view->reachable, view->members,
+                       call->server->node_name, reach.voters_reachable, reach.voters, quorum_noun(&reach),
                        partition_policy_name(view->policy), name);
     case ELECTION_HOLDER_AWAY:
         return err_set(&call->err, ERR_UNAVAILABLE,

@@ -39,6 +39,12 @@ static int refuse(struct api_call *call, const struct partition_view *view)
     json_decref(call->warnings); /* nothing was changed */
     call->warnings = NULL;
     call->retry_after_s = 1;
+    const struct ledger_reach reach = ledger_reach(call->server->ledger);
+    if (reach.committee)
+        return err_set(&call->err, ERR_UNAVAILABLE,
+                       "%s reaches %u of %u %s, and " MINORITY_REFUSAL
+                       ". Use a node of the majority, or see `katena committee status`",
+                       call->server->node_name, reach.voters_reachable, reach.voters, quorum_noun(&reach));
     return err_set(&call->err, ERR_UNAVAILABLE,
                    "%s reaches %u of %u nodes, and " MINORITY_REFUSAL
                    ". Use a node of the majority, or, if the others are permanently down, taint them "
@@ -129,6 +135,6 @@ int partition_unconfirmed(struct api_call *call)
     struct ledger_reach reach = ledger_reach(call->server->ledger);
     return err_set(&call->err, ERR_UNAVAILABLE,
                    "the majority has not confirmed this write, as the partition policy requires: %s reaches "
-                   "%u of %u nodes. It may or may not take effect when the partition heals",
-                   call->server->node_name, reach.reachable, reach.members);
+                   "%u of %u %s. It may or may not take effect when the partition heals",
+                   call->server->node_name, reach.voters_reachable, reach.voters, quorum_noun(&reach));
 }

@@ -29,6 +29,8 @@ struct components_options {
      * "key", "addresses" by their names, and the "path" before a service's name. NULL: it can't. Any thread.
      */
     json_t *(*directions)(void *arg, const json_t *names);
+    /* clock_mono_us of the last change of the committee; 0: there was none. Any thread. May be NULL. */
+    int64_t (*reseated_us)(void *arg);
     void *arg;
 };
 

@@ -54,7 +54,9 @@ int lease_answer(void *arg, const json_t *question, struct sink answer, struct e
         if (!may_have_promised && agrees(c, key, json_or_empty_(holder)))
             json_object_set(granted, key, holder);
     }
+    int64_t reseated_us = c->o.reseated_us ? c->o.reseated_us(c->o.arg) : 0;
     pthread_mutex_lock(&c->lock);
+    promises_withhold(c->promises, granted, reseated_us, clock_mono_us());
     promises_grant(c->promises, question, granted, clock_mono_us());
     pthread_mutex_unlock(&c->lock);
     json_object_foreach(json_at(question, "ended"), key, holder)
@@ -147,7 +149,7 @@ void lease_claim(struct components *c, json_t *claims, const json_t *nodes)
     for (struct voter **at = &c->voters; *at;) {
         if (changed)
             worker_wake(&(*at)->worker);
-        if (json_at(nodes, (*at)->name))
+        if (json_bool_at(nodes, (*at)->name, "votes"))
             at = &(*at)->next;
         else
             voter_drop(at);

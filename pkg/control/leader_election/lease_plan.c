@@ -54,6 +54,20 @@ static bool has_ended(const json_t *question, const char *key, const json_t *pro
            json_equal(json_at(question, "process"), json_at(promise, "process"));
 }
 
+void promises_withhold(const json_t *promises, json_t *granted, int64_t reseated_us, int64_t now_us)
+{
+    const char *key;
+    json_t *holder;
+    void *next;
+    if (!reseated_us || now_us >= reseated_us + PROMISE_US)
+        return;
+    json_object_foreach_safe(granted, next, key, holder)
+    {
+        if (!json_equal(holder, json_at(promises, key, "holder")))
+            json_object_del(granted, key);
+    }
+}
+
 void promises_grant(json_t *promises, const json_t *question, json_t *granted, int64_t now_us)
 {
     const char *key;

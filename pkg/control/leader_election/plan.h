@@ -75,6 +75,9 @@ size_t lease_live_voters(const json_t *nodes);
  * promises.
  */
 void promises_grant(json_t *promises, const json_t *question, json_t *granted, int64_t now_us);
+/* After two changes of the committee, a majority need not include anyone who has promised the old leader. So
+ * for PROMISE_US after a change (0: there was none), this leaves only renewals in granted. */
+void promises_withhold(const json_t *promises, json_t *granted, int64_t reseated_us, int64_t now_us);
 
 /* ---- work_plan.c ---- */
 

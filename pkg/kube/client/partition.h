@@ -22,7 +22,7 @@ enum partition_policy { PARTITION_AVAILABLE, PARTITION_SAFE, PARTITION_STRICT };
 
 struct partition_view {
     enum partition_policy policy; /* in force for the namespace that was asked for */
-    uint32_t members, reachable;  /* voting members; this node is among both once it votes */
+    uint32_t members, reachable;  /* voters and standby servers, with this node once it has joined */
     bool quorum;                  /* enough are reachable to make blocks final */
     /* This side is the majority as the policy counts: without unreachable nodes that are out of service, and,
      * except under Strict, also with exactly half of the members and the witness. */

@@ -241,6 +241,7 @@ struct ledger {
 
     pthread_rwlock_t members_lock;
     struct ledger_reach reach;
+    uint64_t voters_digest; /* changes with the set of voters */
     struct member *members; /* live ones, this node included */
     _Atomic size_t member_count;
     _Atomic int64_t last_return_us;  /* returns.h */

@@ -3,7 +3,9 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "chain/wire.h"
 #include "consensus/holders.h"
+#include "consensus/seats.h"
 
 #include <string.h>
 
@@ -22,20 +24,27 @@ struct confirmation {
 struct voters {
     struct consensus_validator list[REGISTRY_MAX];
     uint32_t count, members;
-    bool has_self;
+    uint32_t standby, standby_reachable;
+    uint64_t digest; /* of the keys of all voters */
+    bool has_self;   /* among the voters or on standby */
 };
 
 static void read_voters(struct ledger *ledger, struct voters *out)
 {
     size_t found = consensus_validators(ledger->core, out->list, REGISTRY_MAX);
-    out->count = out->members = 0;
+    out->count = out->members = out->standby = out->standby_reachable = 0;
+    out->digest = 0;
     out->has_self = false;
     for (size_t i = 0; i < found && i < REGISTRY_MAX; i++) {
         const struct consensus_validator voter = out->list[i];
         bool self = !memcmp(voter.key, ledger_node_public(ledger), TX_KEY_SIZE);
+        bool live = self || ledger_counts_as_live(ledger, &voter);
         out->members += voter.acting;
-        out->has_self |= voter.acting && self;
-        if (voter.acting && (self || ledger_counts_as_live(ledger, &voter)))
+        out->digest ^= voter.acting ? wire_load_u64(voter.key) : 0;
+        out->standby += voter.standby;
+        out->standby_reachable += voter.standby && live;
+        out->has_self |= (voter.acting || voter.standby) && self;
+        if (voter.acting && live)
             out->list[out->count++] = voter;
     }
 }
@@ -47,14 +56,21 @@ void ledger_reach_refresh(struct ledger *ledger)
     struct voters voters;
     read_voters(ledger, &voters);
     bool quorum = voters.count == voters.members || voters.count >= consensus_quorum(ledger->core);
+    uint32_t members = voters.members + voters.standby, reachable = voters.count + voters.standby_reachable;
     pthread_rwlock_wrlock(&ledger->members_lock);
     struct ledger_reach *reach = &ledger->reach;
     if (quorum && !reach->quorum && reach->members && voters.has_self)
         reach->regained_us = clock_mono_us();
-    if (voters.members - voters.count < reach->members - reach->reachable)
+    if (members - reachable < reach->members - reach->reachable)
         reach->returned_us = clock_mono_us();
-    reach->members = voters.members;
-    reach->reachable = voters.count;
+    if (reach->committee && voters.digest != ledger->voters_digest)
+        reach->reseated_us = clock_mono_us();
+    ledger->voters_digest = voters.digest;
+    reach->committee = consensus_has_committee(ledger->core);
+    reach->members = members;
+    reach->reachable = reachable;
+    reach->voters = voters.members;
+    reach->voters_reachable = voters.count;
     reach->quorum = quorum;
     pthread_rwlock_unlock(&ledger->members_lock);
 }

@@ -2,6 +2,7 @@
 #include "ledger/member_view.h"
 
 #include "base/mem.h"
+#include "consensus/seats.h"
 #include "ledger/ledger_internal.h"
 
 #include <stdio.h>
@@ -20,6 +21,7 @@ struct member_view ledger_member_view(struct ledger *ledger)
     struct member_view roster = {.members = mem_calloc(count, sizeof(*roster.members)),
                                  .count = consensus_validators(ledger->core, found, count),
                                  .quorum = consensus_quorum(ledger->core),
+                                 .committee = consensus_has_committee(ledger->core),
                                  .given_up = ledger->stuck_said};
     for (size_t i = 0; i < count; i++) {
         struct member_view_member *member = &roster.members[i];
@@ -28,6 +30,7 @@ struct member_view ledger_member_view(struct ledger *ledger)
         snprintf(member->name, sizeof(member->name), "%s", v ? v->name : "");
         member->self = !memcmp(member->key, ledger_node_public(ledger), TX_KEY_SIZE);
         member->acting = found[i].acting;
+        member->standby = found[i].standby;
         member->live = ledger_counts_as_live(ledger, &found[i]);
         member->level = v ? v->program.level : 0;
         member->common_height = consensus_common_height(ledger->core, member->key);

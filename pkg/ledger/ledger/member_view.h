@@ -8,7 +8,7 @@
 struct member_view_member {
     char name[REGISTRY_NAME_MAX]; /* "": the first node, before it has registered */
     uint8_t key[TX_KEY_SIZE];
-    bool self, acting, live;
+    bool self, acting, standby, live;
     uint32_t level;         /* of its binary; 0: it has not reported one */
     uint64_t common_height; /* the newest block of this node's branch that it has acknowledged */
 };
@@ -17,7 +17,8 @@ struct member_view {
     struct member_view_member *members; /* registered at the head; the caller frees them */
     size_t count;
     uint32_t quorum;
-    bool given_up; /* this node has asked the others to count it as down, for its disk */
+    bool committee; /* is in use */
+    bool given_up;  /* this node has asked the others to count it as down, for its disk */
 };
 
 /* Only in a callback of the ledger, or of ledger_with_core. */

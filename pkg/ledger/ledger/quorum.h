@@ -5,11 +5,14 @@
 #include "ledger/ledger.h"
 
 struct ledger_reach {
-    uint32_t members, reachable; /* voting members; this node is reachable */
+    uint32_t members, reachable; /* voters and standby servers; this node is reachable */
+    uint32_t voters, voters_reachable;
     bool quorum;
+    bool committee; /* is in use */
     /* Monotonic; 0: never. When this node last regained a quorum, a start included, and when a member last
      * became reachable. */
     int64_t regained_us, returned_us;
+    int64_t reseated_us; /* the same for when the voters of a committee last changed */
 };
 /* Current when a submission is answered. Cheap; any thread. */
 struct ledger_reach ledger_reach(struct ledger *ledger);

@@ -50,7 +50,8 @@ static const char *title_of(const json_t *entry)
 static void begin(struct plan *plan, const char *id, const json_t *problem)
 {
     const char *reason = json_str_or_empty(problem, "reason");
-    bool away = !strcmp(reason, problem_reason_name(PROBLEM_NODE_AWAY));
+    bool away = !strcmp(reason, problem_reason_name(PROBLEM_NODE_AWAY)) ||
+                !strcmp(reason, problem_reason_name(PROBLEM_COMMITTEE_NO_QUORUM));
     json_auto_t *entry = json_pack("{s:s, s:s, s:s*, s:s*}", "reason", reason, title_member(reason),
                                    json_str_or_empty(problem, "title"), "node", json_str(problem, "node"),
                                    "by", away ? plan->facts->self : NULL);

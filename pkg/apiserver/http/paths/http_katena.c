@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "blockstore/blockstore.h"
+#include "cluster/committee_settings.h"
 #include "cluster/agent_admit.h"
 #include "cluster/agent_list.h"
 #include "cluster/agent_request.h"
@@ -38,7 +39,7 @@ bool http_katena_handles(const struct http_request *request)
     return what == ROUTE_CA || what == ROUTE_JOIN || what == ROUTE_STATUS || what == ROUTE_NODES ||
            what == ROUTE_TX || what == ROUTE_USAGE || what == ROUTE_UPGRADE || what == ROUTE_PARTITION ||
            what == ROUTE_BACKUPS || what == ROUTE_VOLUMES || what == ROUTE_TRASH || what == ROUTE_IMAGES ||
-           what == ROUTE_REVOCATIONS || what == ROUTE_POD_RANGES;
+           what == ROUTE_REVOCATIONS || what == ROUTE_POD_RANGES || what == ROUTE_COMMITTEE;
 }
 
 bool http_katena_public(const struct http_request *request)
@@ -213,6 +214,18 @@ static int change_partition(struct http_work *work)
     return code;
 }
 
+/* ---- the committee ---- */
+
+static int change_committee(struct http_work *work)
+{
+    struct http_request *request = work->request;
+    json_auto_t *change = json_parse_without_nul(buf_str(&request->body), request->body.len, NULL);
+    int code = committee_settings_change(request->http->server, change, &request->err);
+    if (!code)
+        put_success(&work->body);
+    return code;
+}
+
 /* ---- transactions ---- */
 
 static int replay_txs(struct http_work *work)
@@ -378,6 +391,9 @@ static enum MHD_Result run_get(struct http_request *request)
         return reply_value(request, value);
     case ROUTE_BACKUPS:
         return http_work_run(request, http_backups_get);
+    case ROUTE_COMMITTEE:
+        value = committee_settings_status(request->http->server);
+        return reply_value(request, value);
     case ROUTE_PARTITION:
         return http_work_run(request, get_partition);
     case ROUTE_VOLUMES:
@@ -429,6 +445,8 @@ enum MHD_Result http_katena_run(struct http_request *request)
         return http_work_run(request, finish_upgrade);
     if (route->what == ROUTE_BACKUPS && method_is(request, "POST"))
         return http_work_run(request, http_backups_post);
+    if (route->what == ROUTE_COMMITTEE && method_is(request, "POST"))
+        return http_work_run(request, change_committee);
     if (route->what == ROUTE_PARTITION && method_is(request, "POST"))
         return http_work_run(request, change_partition);
     if (route->what == ROUTE_TRASH && method_is(request, "DELETE"))

@@ -193,6 +193,7 @@ static enum MHD_Result reply_index(struct http_request *request)
                                         "/apis",
                                         "/healthz",
                                         HTTP_CHAIN_PATH,
+                                        "/katena/v1/committee",
                                         "/katena/v1/nodes",
                                         "/katena/v1/partition",
                                         "/katena/v1/status",

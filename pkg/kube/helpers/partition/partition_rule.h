@@ -14,8 +14,10 @@ struct partition_voter {
 struct partition_facts {
     const struct partition_voter *voters;
     uint32_t count;
-    uint32_t quorum;    /* votes that make a block final */
-    bool withdrawn;     /* this node has asked the others to count it as down */
+    uint32_t quorum; /* votes that make a block final */
+    bool committee;  /* only its quorum is the majority, whatever taints and the witness say */
+    uint32_t standby, standby_reachable; /* servers outside of it */
+    bool withdrawn;                      /* this node has asked the others to count it as down */
     bool catching_up;   /* it has just reached others, and may still be on a branch that loses */
     bool witness;       /* this side reaches the witness, … */
     int64_t witness_us; /* … and when it last did; 0: not since it has been a half */

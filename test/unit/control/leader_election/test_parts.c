@@ -275,7 +275,21 @@ static void test_a_node_that_lags_keeps_all_checkpoints(void **state)
 
 #define NETWORK_TEST(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
 
+static void test_a_new_committee_only_renews(void **state)
+{
+    (void)state;
+    json_auto_t *promises = json_pack("{s{ss} s{ss}}", "same", "holder", "a 1", "other", "holder", "a 1");
+    json_auto_t *granted = json_pack("{ss ss ss}", "same", "a 1", "other", "b 2", "new", "c 1");
+    promises_withhold(promises, granted, 0, 1);
+    promises_withhold(promises, granted, 1, 1 + PROMISE_US);
+    assert_int_equal(json_object_size(granted), 3);
+    promises_withhold(promises, granted, 1, PROMISE_US);
+    assert_int_equal(json_object_size(granted), 1);
+    assert_non_null(json_object_get(granted, "same"));
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_a_new_committee_only_renews),
     NETWORK_TEST(test_who_leads),
     NETWORK_TEST(test_a_member_that_flaps_waits_longer),
     cmocka_unit_test(test_terms_of_both_sides_are_used_up),

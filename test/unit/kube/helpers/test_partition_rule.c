@@ -44,6 +44,30 @@ static void test_who_is_the_majority(void **state)
         }
 }
 
+static void test_with_a_committee_only_its_quorum_counts(void **state)
+{
+    static const struct {
+        const char *side;
+        uint32_t quorum, standby_reachable;
+        bool majority;
+    } cases[] = {{"rru", 2, 0, true},    {"ruu", 2, 100, false},  {"uuu", 2, 100, false},
+                 {"rUU", 2, 100, false}, {"rruu", 3, 100, false}, {"rrruu", 4, 100, false},
+                 {"rrrru", 4, 0, true}};
+    struct partition_voter voters[VOTERS_MAX];
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        struct partition_facts facts = facts_of(voters, cases[i].side);
+        facts.committee = facts.witness = true;
+        facts.quorum = cases[i].quorum;
+        facts.standby = 100;
+        facts.standby_reachable = cases[i].standby_reachable;
+        struct partition_view view = partition_decide(&facts, PARTITION_SAFE, 0);
+        assert_int_equal(view.majority, cases[i].majority);
+        assert_int_equal(view.quorum, cases[i].majority);
+        assert_int_equal(view.members, facts.count + 100);
+    }
+}
+
 static void test_a_larger_quorum_leaves_the_majority(void **state)
 {
     struct partition_voter voters[VOTERS_MAX];
@@ -107,6 +131,7 @@ static void test_the_minority_begins_with_the_last_contact(void **state)
 
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_who_is_the_majority),
+    cmocka_unit_test(test_with_a_committee_only_its_quorum_counts),
     cmocka_unit_test(test_a_larger_quorum_leaves_the_majority),
     cmocka_unit_test(test_a_node_that_has_withdrawn_is_no_majority),
     cmocka_unit_test(test_a_minority_stays_one_until_it_has_caught_up),
