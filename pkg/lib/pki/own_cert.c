@@ -86,7 +86,7 @@ int own_cert_load(struct pki *pki, const char *cert_file, const char *key_file, 
     struct pki_own *own = read_pair(cert_file, key_file, err);
     if (!own)
         return ERR_INVALID;
-    int rc = gnutls_certificate_set_x509_trust(own->credentials, &pki->ca, 1); /* for clients' certificates */
+    int rc = pki_trust_clients(pki, own->credentials);
     if (rc < 0) {
         pki_own_free(own);
         return pki_gnutls_error(err, "trust the cluster's CA", rc);

@@ -265,8 +265,8 @@ static int serving_open(struct pki *pki, const struct pki_options *options, int6
     if (!code)
         code = node_cert_open(pki, &peer, now_s, NULL, NULL, err);
     if (!code)
-        pki->serving_pem = mem_printf("%s%s", pem, pki->ca_pem);
-    return code;
+        pki->serving_pem = mem_printf("%s%s", pem, pki->issuers_pem);
+    return code ?: pki_history_write_peer_files(pki, err);
 }
 
 int pki_serving_make(const struct pki *pki, gnutls_x509_crt_t *out, gnutls_x509_privkey_t key,
@@ -332,8 +332,9 @@ int pki_open(struct pki **out, const struct pki_options *options, struct err *er
     pki->peer_key_path = mem_printf("%s/peer.key", pki->dir);
     int code = directory_lock(options->data_dir, pki->dir, &lock, err);
     if (!code) {
-        code = ca_open(pki, now_s, err);
+        code = pki_history_open(pki, now_s, err) ?: ca_open(pki, now_s, err);
         if (!code) {
+            pki_history_derive(pki, now_s);
             pki_cert_keep(pki, pki->ca);
             pki->expires_s = ca_signs_until_s(pki);
         }
@@ -363,10 +364,7 @@ void pki_close(struct pki *pki)
         gnutls_x509_crt_deinit(pki->ca);
     if (pki->ca_key)
         gnutls_x509_privkey_deinit(pki->ca_key);
-    if (pki->token_public)
-        gnutls_pubkey_deinit(pki->token_public);
-    if (pki->token_key)
-        gnutls_privkey_deinit(pki->token_key);
+    pki_token_close(pki);
     explicit_bzero(pki->seal_key, sizeof(pki->seal_key));
     pki_own_free(pki->own);
     pki_reissued_free(pki->reissued);
@@ -381,8 +379,10 @@ void pki_close(struct pki *pki)
     free(pki->ca_pem);
     free(pki->serving_pem);
     free(pki->serving_key_pem);
-    free(pki->token_kid);
-    free(pki->token_header);
+    free(pki->trusted_pem);
+    free(pki->issuers_pem);
+    json_decref(pki->history);
+    json_decref(pki->overlapping);
     free(pki);
 }
 

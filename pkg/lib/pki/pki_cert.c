@@ -15,6 +15,9 @@
 
 /* Certificates begin a little in the past, for clients whose clock is behind. */
 #define BACKDATE_S 3600
+/* All generations have this name, and differ in their key identifiers (RFC 4210, 4.4). With different names,
+ * GnuTLS finds its trusted CA only at the end of a chain of cross-signed ones. */
+#define CA_NAME "katena-ca"
 #define SERIAL_SIZE 16
 #define NUMBER_SIZE 32 /* of P-256 */
 
@@ -159,8 +162,9 @@ static int set_ca_serial(gnutls_x509_crt_t cert, const struct pki_period *valid)
     return rc < 0 ? rc : set_serial(cert, serial);
 }
 
+/* issuer NULL: it is self-signed. */
 static int make_ca(gnutls_x509_crt_t *out, const char *name, gnutls_x509_privkey_t key,
-                   const struct pki_period *valid, struct err *err)
+                   const struct pki *issuer, const struct pki_period *valid, struct err *err)
 {
     gnutls_x509_crt_t cert;
     int rc = gnutls_x509_crt_init(&cert);
@@ -180,9 +184,10 @@ static int make_ca(gnutls_x509_crt_t *out, const char *name, gnutls_x509_privkey
         rc = gnutls_x509_crt_set_key_usage(cert, GNUTLS_KEY_KEY_CERT_SIGN | GNUTLS_KEY_CRL_SIGN |
                                                      GNUTLS_KEY_DIGITAL_SIGNATURE);
     if (rc >= 0)
-        rc = set_key_ids(cert, NULL);
+        rc = set_key_ids(cert, issuer ? issuer->ca : NULL);
     if (rc >= 0)
-        rc = sign(cert, cert, key, GNUTLS_PRIVKEY_FLAG_REPRODUCIBLE);
+        rc = sign(cert, issuer ? issuer->ca : cert, issuer ? issuer->ca_key : key,
+                  GNUTLS_PRIVKEY_FLAG_REPRODUCIBLE);
     if (rc < 0) {
         gnutls_x509_crt_deinit(cert);
         return pki_gnutls_error(err, "create the CA", rc);
@@ -200,7 +205,21 @@ static int make_ca(gnutls_x509_crt_t *out, const char *name, gnutls_x509_privkey
 int pki_ca_make(gnutls_x509_crt_t *out, gnutls_x509_privkey_t key, const struct pki_period *valid,
                 struct err *err)
 {
-    return make_ca(out, "katena-ca", key, valid, err);
+    return make_ca(out, CA_NAME, key, NULL, valid, err);
+}
+
+/* It begins with the old CA, so that it is valid by every clock by which that is. */
+int pki_ca_make_next(const struct pki *pki, gnutls_x509_privkey_t key, int64_t now_s, char **ca_pem,
+                     char **cross_pem, struct err *err)
+{
+    const struct pki_period valid = {gnutls_x509_crt_get_activation_time(pki->ca), now_s + PKI_CA_LIFETIME_S};
+    gnutls_x509_crt_t ca = NULL, cross = NULL;
+    int rc = make_ca(&ca, CA_NAME, key, NULL, &valid, err) ?: make_ca(&cross, CA_NAME, key, pki, &valid, err);
+    if (!rc)
+        rc = pki_cert_export(ca, ca_pem, err) ?: pki_cert_export(cross, cross_pem, err);
+    gnutls_x509_crt_deinit(ca);
+    gnutls_x509_crt_deinit(cross);
+    return rc;
 }
 
 /* Certificates are chained by the name of their issuer, so one key will do for two CAs. */
@@ -211,7 +230,7 @@ int pki_issue_front_proxy(struct pki *pki, const char *user, char **ca, char **c
     struct pki_period valid = {gnutls_x509_crt_get_activation_time(pki->ca),
                                gnutls_x509_crt_get_expiration_time(pki->ca)};
     mem_auto char *pem = NULL;
-    int code = make_ca(&front.ca, "katena-front-proxy-ca", front.ca_key, &valid, err);
+    int code = make_ca(&front.ca, "katena-front-proxy-ca", front.ca_key, NULL, &valid, err);
     if (code)
         return code;
     code = pki_cert_export(front.ca, &pem, err);

@@ -10,11 +10,21 @@
 #include <gnutls/abstract.h>
 #include <gnutls/gnutls.h>
 #include <gnutls/x509.h>
+#include <jansson.h>
+#include <string.h>
 
 #define PKI_RENEW_BEFORE_S (30LL * 24 * 3600)
 #define PKI_RENEW_SPREAD_S (7LL * 24 * 3600)
 #define PKI_CA_LIFETIME_S (10LL * 365 * 24 * 3600)
 #define PKI_CERT_LIFETIME_S (365LL * 24 * 3600)
+#define PKI_HISTORY_FILE "key-history.json"
+
+/* The public half of a service account key. */
+struct pki_verifier {
+    gnutls_pubkey_t key;
+    char *kid;    /* base64url of the SHA-256 of the public key */
+    char *header; /* base64url of the one JOSE header that is made and accepted for it */
+};
 
 struct pki {
     char *dir; /* <data-dir>/pki */
@@ -23,7 +33,13 @@ struct pki {
     gnutls_x509_crt_t ca;
     char *ca_pem;
 
-    char *serving_pem; /* the certificate, then the CA */
+    json_t *history;     /* see pki_history.c; NULL: generation 0 */
+    json_t *overlapping; /* its former generations that are still trusted */
+    char *trusted_pem;   /* the CA, and theirs */
+    char *issuers_pem;   /* the CA, or its cross-signed certificates */
+    _Atomic bool retired;
+
+    char *serving_pem; /* the certificate, then issuers_pem */
     char *serving_key_pem;
     char *serving_name;                      /* its common name */
     struct address_list *serving_names;      /* those of pki_open */
@@ -33,9 +49,8 @@ struct pki {
     char *ca_path, *peer_cert_path, *peer_key_path;
 
     gnutls_privkey_t token_key;
-    gnutls_pubkey_t token_public;
-    char *token_kid;    /* base64url of the SHA-256 of the public key */
-    char *token_header; /* base64url of the one JOSE header that is made and accepted */
+    struct pki_verifier *verifiers; /* that of token_key, then those of overlapping */
+    size_t verifier_count;
 
     uint8_t seal_key[PKI_SEAL_KEY_SIZE];
 
@@ -49,6 +64,25 @@ int pki_gnutls_error(struct err *err, const char *what, int code);
 /* A serving certificate for the names of pki_open, and more (NULL-terminated). */
 int pki_serving_make(const struct pki *pki, gnutls_x509_crt_t *out, gnutls_x509_privkey_t key,
                      const char *const *more, int64_t now_s, struct err *err);
+
+static inline gnutls_datum_t pki_datum(const char *text)
+{
+    return (gnutls_datum_t){(unsigned char *)text, (unsigned)strlen(text)};
+}
+
+/* ---- pki_history.c ---- */
+
+/* Before the CA is opened, after that, and after the peer certificate. */
+int pki_history_open(struct pki *pki, int64_t now_s, struct err *err);
+void pki_history_derive(struct pki *pki, int64_t now_s);
+int pki_history_write_peer_files(struct pki *pki, struct err *err);
+/* Adds pki_trusted_cas. Returns a code of GnuTLS. */
+int pki_trust_clients(const struct pki *pki, gnutls_certificate_credentials_t credentials);
+
+/* ---- pki_share.c ---- */
+
+/* Whether its keys can be read, and the CA's belongs to the certificate. */
+int pki_shared_check(const struct pki_shared *shared, struct err *err);
 
 /* ---- pki_file.c ---- */
 
@@ -82,6 +116,10 @@ struct pki_period pki_period_from(int64_t now_s, int64_t lifetime_s);
  * have one. */
 int pki_ca_make(gnutls_x509_crt_t *out, gnutls_x509_privkey_t key, const struct pki_period *valid,
                 struct err *err);
+/* The CA of a new generation: self-signed, and signed by that of pki. The caller frees both, whatever is
+ * returned. */
+int pki_ca_make_next(const struct pki *pki, gnutls_x509_privkey_t key, int64_t now_s, char **ca_pem,
+                     char **cross_pem, struct err *err);
 int pki_cert_make(const struct pki *pki, gnutls_x509_crt_t *out, gnutls_x509_privkey_t key,
                   enum pki_purpose purpose, const struct pki_subject *subject, int64_t now_s,
                   int64_t lifetime_s, struct err *err);
@@ -113,6 +151,7 @@ void pki_reissued_free(struct pki_reissued *reissued); /* takes NULL */
 /* ---- pki_token.c ---- */
 
 int pki_token_open(struct pki *pki, struct err *err);
+void pki_token_close(struct pki *pki);
 
 /* base64 of RFC 4648: with padding (standard alphabet), or url-safe without. Appends. */
 void pki_base64(struct buf *out, const void *bytes, size_t len);

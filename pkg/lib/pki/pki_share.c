@@ -5,6 +5,8 @@
 #include "pki/pki_internal.h"
 
 #include "base/mem.h"
+#include "codec/json.h"
+#include "pki/rotation.h"
 
 #include <errno.h>
 #include <gnutls/crypto.h>
@@ -66,7 +68,7 @@ static int store_file(const char *dir, const char *name, const void *bytes, size
                           name);
 }
 
-static int check_shared(const struct pki_shared *shared, struct err *err)
+int pki_shared_check(const struct pki_shared *shared, struct err *err)
 {
     struct buf cert_text = {shared->ca_cert, strlen(shared->ca_cert), 0};
     struct buf key_text = {shared->ca_key, strlen(shared->ca_key), 0};
@@ -92,7 +94,7 @@ static int check_shared(const struct pki_shared *shared, struct err *err)
 int pki_shared_store(const struct pki_shared *shared, const char *data_dir, struct err *err)
 {
     mem_auto char *dir = mem_printf("%s/pki", data_dir);
-    int code = check_shared(shared, err);
+    int code = pki_shared_check(shared, err);
     if (code)
         return code;
     if (mkdir(dir, 0700) != 0 && errno != EEXIST)
@@ -106,6 +108,19 @@ int pki_shared_store(const struct pki_shared *shared, const char *data_dir, stru
     if (!code)
         code = store_file(dir, "ca.crt", shared->ca_cert, strlen(shared->ca_cert), err);
     return code;
+}
+
+json_t *pki_history(const struct pki *pki)
+{
+    return json_deep_copy(pki->history);
+}
+
+int pki_history_store(const char *data_dir, const json_t *history, struct err *err)
+{
+    mem_auto char *dir = mem_printf("%s/pki", data_dir);
+    buf_auto struct buf text = BUF_INIT;
+    json_dump_buf(&text, history);
+    return pki_file_write(dir, PKI_HISTORY_FILE, text.data, text.len, err);
 }
 
 int pki_ca_hash(uint8_t out[PKI_HASH_SIZE], const char *ca_pem, struct err *err)

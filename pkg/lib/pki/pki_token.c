@@ -1,12 +1,14 @@
 /*
  * Service account tokens: JSON Web Tokens (RFC 7519) signed with ES256 (RFC 7518, 3.4).
  *
- * One key signs them all, so one header is ever made, and only that header is accepted: there is no choice of
+ * Each key has one header, and only the headers of the trusted keys are accepted: there is no choice of
  * algorithm for an attacker to make, and no parser in front of the signature.
  */
 #include "pki/pki_internal.h"
 
 #include "base/mem.h"
+#include "codec/json.h"
+#include "pki/rotation.h"
 
 #include <gnutls/crypto.h>
 #include <string.h>
@@ -96,19 +98,25 @@ static int token_key_load(struct pki *pki, struct err *err)
         rc = gnutls_privkey_import_x509(pki->token_key, key, GNUTLS_PRIVKEY_IMPORT_COPY);
     gnutls_x509_privkey_deinit(key);
     if (rc >= 0)
-        rc = gnutls_pubkey_init(&pki->token_public);
+        rc = gnutls_pubkey_init(&pki->verifiers->key);
     if (rc >= 0)
-        rc = gnutls_pubkey_import_privkey(pki->token_public, pki->token_key, 0, 0);
+        rc = gnutls_pubkey_import_privkey(pki->verifiers->key, pki->token_key, 0, 0);
     return rc < 0 ? pki_gnutls_error(err, "load the service account key", rc) : 0;
 }
 
-int pki_token_open(struct pki *pki, struct err *err)
+static int former_key_load(struct pki_verifier *verifier, const json_t *former, struct err *err)
 {
-    int code = token_key_load(pki, err);
-    if (code)
-        return code;
+    const gnutls_datum_t pem = pki_datum(json_str_or_empty(former, "serviceAccountPublicKey"));
+    int rc = gnutls_pubkey_init(&verifier->key);
+    if (rc >= 0)
+        rc = gnutls_pubkey_import(verifier->key, &pem, GNUTLS_X509_FMT_PEM);
+    return rc < 0 ? pki_gnutls_error(err, "load a service account key of " PKI_HISTORY_FILE, rc) : 0;
+}
+
+static int derive_header(struct pki_verifier *verifier, struct err *err)
+{
     gnutls_datum_t der;
-    int rc = gnutls_pubkey_export2(pki->token_public, GNUTLS_X509_FMT_DER, &der);
+    int rc = gnutls_pubkey_export2(verifier->key, GNUTLS_X509_FMT_DER, &der);
     if (rc < 0)
         return pki_gnutls_error(err, "export the service account key", rc);
     uint8_t digest[32];
@@ -118,12 +126,40 @@ int pki_token_open(struct pki *pki, struct err *err)
         return pki_gnutls_error(err, "hash the service account key", rc);
     struct buf kid = BUF_INIT;
     pki_base64url(&kid, digest, sizeof(digest));
-    pki->token_kid = buf_steal(&kid);
-    mem_auto char *header = mem_printf("{\"alg\":\"ES256\",\"kid\":\"%s\"}", pki->token_kid);
+    verifier->kid = buf_steal(&kid);
+    mem_auto char *header = mem_printf("{\"alg\":\"ES256\",\"kid\":\"%s\"}", verifier->kid);
     struct buf encoded = BUF_INIT;
     pki_base64url(&encoded, header, strlen(header));
-    pki->token_header = buf_steal(&encoded);
+    verifier->header = buf_steal(&encoded);
     return 0;
+}
+
+int pki_token_open(struct pki *pki, struct err *err)
+{
+    pki->verifier_count = 1 + json_array_size(pki->overlapping);
+    pki->verifiers = mem_calloc(pki->verifier_count, sizeof(*pki->verifiers));
+    int rc = token_key_load(pki, err);
+    for (size_t i = 1; !rc && i < pki->verifier_count; i++)
+        rc = former_key_load(&pki->verifiers[i], json_array_get(pki->overlapping, i - 1), err);
+    for (size_t i = 0; !rc && i < pki->verifier_count; i++)
+        rc = derive_header(&pki->verifiers[i], err);
+    return rc;
+}
+
+void pki_token_close(struct pki *pki)
+{
+    for (size_t i = 0; i < pki->verifier_count; i++) {
+        gnutls_pubkey_deinit(pki->verifiers[i].key);
+        free(pki->verifiers[i].kid);
+        free(pki->verifiers[i].header);
+    }
+    free(pki->verifiers);
+    gnutls_privkey_deinit(pki->token_key);
+}
+
+const char *pki_token_prefix(const struct pki *pki)
+{
+    return pki->verifiers->header;
 }
 
 /* A coordinate of a DER integer as exactly 32 bytes: without its sign byte, with leading zeros. */
@@ -143,7 +179,7 @@ static void put_coordinate(uint8_t out[COORDINATE_SIZE], const gnutls_datum_t *i
 int pki_sign_token(struct pki *pki, const char *claims, struct buf *token, struct err *err)
 {
     size_t start = token->len;
-    buf_puts(token, pki->token_header);
+    buf_puts(token, pki->verifiers->header);
     buf_putc(token, '.');
     pki_base64url(token, claims, strlen(claims));
     gnutls_datum_t text = {(unsigned char *)token->data + start, (unsigned)(token->len - start)};
@@ -166,7 +202,8 @@ int pki_sign_token(struct pki *pki, const char *claims, struct buf *token, struc
     return rc < 0 ? pki_gnutls_error(err, "sign a token", rc) : 0;
 }
 
-static bool signature_holds(struct pki *pki, const char *text, size_t len, const uint8_t raw[SIGNATURE_SIZE])
+static bool signature_holds(const struct pki_verifier *verifier, const char *text, size_t len,
+                            const uint8_t raw[SIGNATURE_SIZE])
 {
     gnutls_datum_t r = {(unsigned char *)raw, COORDINATE_SIZE};
     gnutls_datum_t s = {(unsigned char *)raw + COORDINATE_SIZE, COORDINATE_SIZE};
@@ -174,53 +211,71 @@ static bool signature_holds(struct pki *pki, const char *text, size_t len, const
     if (gnutls_encode_rs_value(&der, &r, &s) < 0)
         return false;
     gnutls_datum_t data = {(unsigned char *)text, (unsigned)len};
-    int rc = gnutls_pubkey_verify_data2(pki->token_public, GNUTLS_SIGN_ECDSA_SHA256, 0, &data, &der);
+    int rc = gnutls_pubkey_verify_data2(verifier->key, GNUTLS_SIGN_ECDSA_SHA256, 0, &data, &der);
     gnutls_free(der.data);
     return rc >= 0;
+}
+
+static const struct pki_verifier *verifier_of(const struct pki *pki, const char *token)
+{
+    for (size_t i = 0; i < pki->verifier_count; i++) {
+        size_t len = strlen(pki->verifiers[i].header);
+        if (!strncmp(token, pki->verifiers[i].header, len) && token[len] == '.')
+            return &pki->verifiers[i];
+    }
+    return NULL;
 }
 
 int pki_verify_token(struct pki *pki, const char *token, struct buf *claims, struct err *err)
 {
     buf_clear(claims);
-    size_t header_len = strlen(pki->token_header);
     size_t len = strnlen(token, TOKEN_MAX + 1);
     if (len > TOKEN_MAX)
         return err_set(err, ERR_UNAUTHORIZED, "the token is too long");
-    const char *payload = token + header_len + 1;
-    if (len <= header_len || strncmp(token, pki->token_header, header_len) != 0 || token[header_len] != '.')
+    const struct pki_verifier *verifier = verifier_of(pki, token);
+    if (!verifier)
         return err_set(err, ERR_UNAUTHORIZED, "the token was not issued by this cluster");
+    const char *payload = token + strlen(verifier->header) + 1;
     const char *dot = strchr(payload, '.');
     buf_auto struct buf signature = BUF_INIT;
     if (!dot || !pki_base64url_decode(&signature, dot + 1, strlen(dot + 1)) ||
         signature.len != SIGNATURE_SIZE)
         return err_set(err, ERR_UNAUTHORIZED, "the token is malformed");
-    if (!signature_holds(pki, token, (size_t)(dot - token), (const uint8_t *)signature.data))
+    if (!signature_holds(verifier, token, (size_t)(dot - token), (const uint8_t *)signature.data))
         return err_set(err, ERR_UNAUTHORIZED, "the token's signature is invalid");
     if (!pki_base64url_decode(claims, payload, (size_t)(dot - payload)))
         return err_set(err, ERR_UNAUTHORIZED, "the token is malformed");
     return 0;
 }
 
-void pki_jwks(struct pki *pki, struct buf *out)
+static void put_jwk(struct buf *out, const struct pki_verifier *verifier)
 {
     gnutls_ecc_curve_t curve;
     gnutls_datum_t x = {NULL, 0};
     gnutls_datum_t y = {NULL, 0};
     uint8_t raw[COORDINATE_SIZE];
-    if (gnutls_pubkey_export_ecc_raw2(pki->token_public, &curve, &x, &y, 0) < 0) {
-        buf_puts(out, "{\"keys\":[]}");
+    if (gnutls_pubkey_export_ecc_raw2(verifier->key, &curve, &x, &y, 0) < 0)
         return;
-    }
+    if (out->data[out->len - 1] != '[')
+        buf_putc(out, ',');
     buf_printf(out,
-               "{\"keys\":[{\"use\":\"sig\",\"kty\":\"EC\",\"kid\":\"%s\",\"crv\":\"P-256\",\"alg\":"
+               "{\"use\":\"sig\",\"kty\":\"EC\",\"kid\":\"%s\",\"crv\":\"P-256\",\"alg\":"
                "\"ES256\",\"x\":\"",
-               pki->token_kid);
+               verifier->kid);
     put_coordinate(raw, &x);
     pki_base64url(out, raw, sizeof(raw));
     buf_puts(out, "\",\"y\":\"");
     put_coordinate(raw, &y);
     pki_base64url(out, raw, sizeof(raw));
-    buf_puts(out, "\"}]}");
+    buf_puts(out, "\"}");
     gnutls_free(x.data);
     gnutls_free(y.data);
+}
+
+void pki_jwks(struct pki *pki, struct buf *out)
+{
+    buf_puts(out, "{\"keys\":[");
+    for (size_t i = 0; i < pki->verifier_count; i++)
+        put_jwk(out, &pki->verifiers[i]);
+    buf_puts(out, "]}");
 }

@@ -51,14 +51,19 @@ static bool is_covered(const struct pki *pki, const char *const *names)
     return covered;
 }
 
-static int load(struct pki_reissued *out, struct pki *pki, gnutls_x509_privkey_t key, struct err *err)
+static int load(struct pki_reissued *out, struct pki *pki, struct err *err)
 {
-    gnutls_x509_crt_t chain[] = {out->cert, pki->ca};
-    int rc = gnutls_certificate_allocate_credentials(&out->credentials);
+    mem_auto char *leaf = NULL;
+    int rc = pki_cert_export(out->cert, &leaf, err);
+    if (rc)
+        return rc;
+    mem_auto char *pem = mem_printf("%s%s", leaf, pki->issuers_pem);
+    const gnutls_datum_t chain = pki_datum(pem), key = pki_datum(pki->serving_key_pem);
+    rc = gnutls_certificate_allocate_credentials(&out->credentials);
     if (rc >= 0)
-        rc = gnutls_certificate_set_x509_key(out->credentials, chain, sizeof(chain) / sizeof(*chain), key);
+        rc = gnutls_certificate_set_x509_key_mem(out->credentials, &chain, &key, GNUTLS_X509_FMT_PEM);
     if (rc >= 0)
-        rc = gnutls_certificate_set_x509_trust(out->credentials, &pki->ca, 1); /* for clients' certificates */
+        rc = pki_trust_clients(pki, out->credentials);
     return rc < 0 ? pki_gnutls_error(err, "load the serving certificate", rc) : 0;
 }
 
@@ -71,7 +76,7 @@ static int issue(struct pki_reissued *out, struct pki *pki, const char *const *n
     explicit_bzero(pem.data, pem.len);
     if (rc)
         return rc;
-    rc = pki_serving_make(pki, &out->cert, key, names, time(NULL), err) ?: load(out, pki, key, err);
+    rc = pki_serving_make(pki, &out->cert, key, names, time(NULL), err) ?: load(out, pki, err);
     gnutls_x509_privkey_deinit(key);
     return rc;
 }

@@ -85,7 +85,7 @@ static void test_second_start_keeps_everything(void **state)
     assert_string_equal(pki_serving_cert(a), pki_serving_cert(b));
     assert_string_equal(pki_serving_key(a), pki_serving_key(b));
     assert_memory_equal(pki_seal_key(a), pki_seal_key(b), PKI_SEAL_KEY_SIZE);
-    assert_string_equal(a->token_kid, b->token_kid);
+    assert_string_equal(a->verifiers->kid, b->verifiers->kid);
     pki_close(a);
     pki_close(b);
     directory_remove(dir);

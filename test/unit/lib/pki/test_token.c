@@ -121,7 +121,7 @@ static void test_jwks_names_the_key(void **state)
     (void)state;
     struct buf out = BUF_INIT;
     pki_jwks(test_pki, &out);
-    assert_non_null(strstr(out.data, test_pki->token_kid));
+    assert_non_null(strstr(out.data, test_pki->verifiers->kid));
     assert_non_null(strstr(out.data, "\"crv\":\"P-256\""));
     buf_free(&out);
 }
