@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/rand.h"
 #include "blockstore/dir.h"
+#include "ledger/stamp.h"
 #include "validator/rbac_policy.h"
 #include "validator/registry.h"
 
@@ -180,11 +181,25 @@ static int64_t ledger_time_us(struct ledger *ledger)
     return now > newest || newest > now + LEDGER_AHEAD_MAX_US ? now : newest + 1;
 }
 
+void ledger_set_stamp(struct ledger *ledger, uint32_t generation, const uint8_t secret[ROTATION_SECRET_SIZE])
+{
+    if (!generation)
+        return;
+    rotation_stamp(ledger->stamp, generation, secret);
+    ledger->stamp_len = ROTATION_STAMP_SIZE;
+}
+
+bool ledger_has_stamp(const struct ledger *ledger, const struct tx *tx)
+{
+    return !memcmp(tx->nonce, ledger->stamp, ledger->stamp_len);
+}
+
 int ledger_encode(struct ledger *ledger, struct tx *tx, struct err *err)
 {
     memcpy(tx->chain_id, ledger->chain_id, TX_ID_SIZE);
     tx->time_us = ledger_time_us(ledger);
     rand_id(tx->nonce, sizeof(tx->nonce));
+    memcpy(tx->nonce, ledger->stamp, ledger->stamp_len);
     return tx_encode(tx, ledger_node_public(ledger), err);
 }
 

@@ -34,6 +34,7 @@
 #include "ledger/vdf_worker.h"
 #include "ledger/versions.h"
 #include "validator/registry.h"
+#include "validator/rotation.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -229,6 +230,9 @@ struct ledger {
     pthread_rwlock_t ops_lock; /* held for reading while peers are called */
     const struct ledger_peer_ops *ops;
     struct ledger_peer_ops ops_copy;
+
+    uint8_t stamp[ROTATION_STAMP_SIZE]; /* see stamp.h */
+    _Atomic size_t stamp_len;
 
     pthread_rwlock_t subscribers_lock;
     struct subscriber *subscribers;

@@ -37,6 +37,15 @@ bool net_tls_export(const struct conn *conn, uint8_t out[32], const char **why)
     return SSL_export_keying_material(ssl, out, 32, label, sizeof(label) - 1, NULL, 0, 0) == 1;
 }
 
+bool net_tls_has_former_ca(const struct conn *conn)
+{
+    SSL *ssl = conn->relay ? conn->relay->tls : lws_get_ssl(conn->wsi);
+    STACK_OF(X509) *chain = SSL_get0_verified_chain(ssl);
+    X509 *root = sk_X509_value(chain, sk_X509_num(chain) - 1);
+    X509 *own = SSL_CTX_get0_certificate(conn->peers->client_tls);
+    return root && X509_check_issued(root, own) != X509_V_OK;
+}
+
 static int tls_error(struct err *err, const char *what, const char *file)
 {
     char text[128];

@@ -159,6 +159,7 @@ struct conn {
     struct contact *contact; /* once it has proved its key */
     uint8_t key[PEER_KEY_SIZE];
     uint64_t instance;
+    bool former_ca;                /* see net_tls_has_former_ca */
     bool other_live;               /* it says that another connection between us works */
     char remote[PEER_ADDRESS_MAX]; /* host and port in digits */
     size_t remote_host_len;
@@ -390,6 +391,8 @@ void net_tls_serve(struct peers *peers, SSL_CTX *context);
 void net_tls_verdict(struct conn *conn, X509_STORE_CTX *store);
 /* 32 bytes that only the two ends of this TLS session know; false: it is not as it must be, *why says. */
 bool net_tls_export(const struct conn *conn, uint8_t out[32], const char **why);
+/* Whether the peer's verified certificate is from a CA that this node has replaced, and a thief may have. */
+bool net_tls_has_former_ca(const struct conn *conn);
 bool net_is_alone(const struct peers *peers);
 /* Runs commands until another node is known or comes, and calls net_open then. False: the peers stop. */
 bool net_await_others(struct peers *peers);

@@ -44,6 +44,7 @@ void session_open(struct conn *conn)
         conn_close(conn, "%s", why);
         return;
     }
+    conn->former_ca = net_tls_has_former_ca(conn);
     struct control hello = {
         .type = CONTROL_HELLO,
         .version = CONTROL_VERSION,
@@ -376,7 +377,7 @@ static void tell_denied(struct conn *conn, const struct control *refuse)
 {
     const struct peers_callbacks *callbacks = &conn->peers->callbacks;
     bool denies = refuse->refusal == REFUSAL_FORBIDDEN || !strcmp(refuse->reason, PEER_CLONE_SUSPECTED);
-    if (denies && callbacks->denied)
+    if (denies && !conn->former_ca && callbacks->denied)
         callbacks->denied(callbacks->arg, conn->key, refuse->reason);
 }
 

@@ -408,6 +408,8 @@ int validator_check(struct validator *v, const struct tx *tx, struct err *err)
     if (!rc)
         rc = check_fresh(v, tx, err);
     if (!rc)
+        rc = validator_check_stamp(v, tx, err);
+    if (!rc)
         rc = check_predecessors(v, tx, err);
     if (!rc)
         rc = check_indirect_inputs(v, tx, err);

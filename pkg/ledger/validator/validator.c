@@ -96,6 +96,7 @@ bool validator_is_verdict(int code)
 {
     switch (code) {
     case ERR_FORBIDDEN:
+    case ERR_TOO_MANY: /* its node may try again */
     case ERR_STALE:
     case ERR_EXISTS:
     case ERR_NOT_FOUND:

@@ -16,6 +16,8 @@ struct validator {
     struct bytemap applied; /* ids of the block's transactions so far, and what they are rebased forms of */
     bool registry_changed;  /* by one of them */
     bool checks_block;      /* somebody's block is checked, not what may go into one */
+    bool knows_enforced;
+    uint32_t enforced; /* the generation of keys (rotation.h), read once for a block */
 };
 
 bool validator_is_registered(const struct validator_chain *chain, const uint8_t key[TX_KEY_SIZE]);
@@ -41,6 +43,8 @@ int validator_check_plan(struct validator *v, const struct tx *tx, const struct 
 int validator_check_lock(struct validator *v, const struct tx *tx, const struct tx_output *output,
                          const struct tx_input *input, const struct state_object *old, bool may_lock,
                          struct err *err);
+/* Keeps out of this node's own blocks what another node accepted with compromised keys (rotation.h). */
+int validator_check_stamp(struct validator *v, const struct tx *tx, struct err *err);
 /* Refuses the deletion of a namespace or a CustomResourceDefinition that has locked objects. */
 int validator_check_container(struct validator *v, const struct tx_output *output, struct err *err);
 

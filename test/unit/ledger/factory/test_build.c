@@ -1,8 +1,10 @@
 /* The block factory: what gets in, what is left out, and that what is made holds. */
 #include "unit.h"
 
+#include "base/hex.h"
 #include "chain/order.h"
 #include "factory/factory.h"
+#include "validator/rotation.h"
 #include "validator_fixture.h"
 
 static struct validator_fixture f;
@@ -255,7 +257,32 @@ static void test_store_error_loses_nothing(void **state)
     factory_batch_free(&batch);
 }
 
+static void test_a_node_with_replaced_keys_is_refused(void **state)
+{
+    (void)state;
+    static struct registry_validator members[2];
+    char chain[2 * TX_ID_SIZE + 1], content[128];
+    struct factory_batch batch;
+    hex_encode(chain, f.chain.id, TX_ID_SIZE);
+    snprintf(content, sizeof(content), "{\"chain\":\"%s\",\"generation\":1}", chain);
+    assert_int_equal(
+        validator_fixture_run(&f, tx_fixture_create(&f.tx, rotation_enforced_key, content), &err), 0);
+    validator_fixture_commit(&f);
+    memcpy(members[1].key, f.chain.producer, TX_KEY_SIZE);
+    f.chain.registry = members;
+    f.chain.registry_count = 2;
+    struct tx *stamped = tx_fixture_create(&f.tx, ns_key("new"), "{}");
+    rotation_stamp(stamped->nonce, 1, f.chain.id);
+    add(stamped, 1);
+    add(tx_fixture_create(&f.tx, ns_key("old"), "{}"), 2);
+    build(&batch);
+    assert_int_equal(item_of(&batch, 1)->code, 0);
+    assert_int_equal(item_of(&batch, 2)->code, ERR_TOO_MANY);
+    factory_batch_free(&batch);
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test_setup_teardown(test_a_node_with_replaced_keys_is_refused, setup, teardown),
     cmocka_unit_test_setup_teardown(test_children_submitted_before_parents, setup, teardown),
     cmocka_unit_test_setup_teardown(test_rejected_are_left_out, setup, teardown),
     cmocka_unit_test_setup_teardown(test_nothing_holds, setup, teardown),
