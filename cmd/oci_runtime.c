@@ -2,21 +2,22 @@
 #include "commands.h"
 
 #include "base/err.h"
+#include "base/file.h"
+#include "base/mem.h"
 #include "cri/oci_runtime.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
-static bool read_key(uint8_t key[ENCRYPTED_ENV_KEY_SIZE], const char *path)
+/* A container may be older than the key (pki/pki_bundle.c). */
+static bool read_keys(struct buf *keys, const char *path)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t n = fd < 0 ? -1 : read(fd, key, ENCRYPTED_ENV_KEY_SIZE);
-    if (fd >= 0)
-        close(fd);
-    return n == ENCRYPTED_ENV_KEY_SIZE;
+    mem_auto char *former = mem_printf("%s.former", path);
+    if (file_read(keys, path, NULL) || keys->len != ENCRYPTED_ENV_KEY_SIZE)
+        return false;
+    file_read(keys, former, NULL);
+    return true;
 }
 
 int cmd_oci_runtime(int argc, char **argv)
@@ -30,14 +31,14 @@ int cmd_oci_runtime(int argc, char **argv)
             stderr);
         return 2;
     }
-    uint8_t key[ENCRYPTED_ENV_KEY_SIZE];
+    buf_auto struct buf keys = BUF_INIT;
     struct err err;
     bool sealed = *argv[2];
-    if (sealed && !read_key(key, argv[2])) {
+    if (sealed && !read_keys(&keys, argv[2])) {
         fprintf(stderr, "katena oci-runtime: cannot read %s: %s\n", argv[2], strerror(errno));
         return 1;
     }
-    oci_runtime_exec(argv[1], sealed ? key : NULL, argv + 2, &err);
+    oci_runtime_exec(argv[1], &keys, argv + 2, &err);
     fprintf(stderr, "katena oci-runtime: %s\n", err.message);
     return 1;
 }

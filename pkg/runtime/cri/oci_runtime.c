@@ -129,7 +129,15 @@ static int point_bundle(char **bundle, const struct buf *json, struct err *err)
     return 0;
 }
 
-static int open_create(char **argv, const uint8_t *key, struct err *err)
+static int open_with_any(struct buf *json, const struct buf *keys, const char *bundle, struct err *err)
+{
+    int rc = ERR_CORRUPT;
+    for (size_t at = 0; rc && at + ENCRYPTED_ENV_KEY_SIZE <= keys->len; at += ENCRYPTED_ENV_KEY_SIZE)
+        rc = oci_runtime_open(json, (const uint8_t *)keys->data + at, bundle, err);
+    return rc;
+}
+
+static int open_create(char **argv, const struct buf *keys, struct err *err)
 {
     char **bundle = option_value(argv, "--bundle", "-b");
     if (!bundle)
@@ -139,11 +147,11 @@ static int open_create(char **argv, const uint8_t *key, struct err *err)
     int rc = read_file(&json, config, err);
     if (rc || !json.len || !memmem(json.data, json.len, ENCRYPTED_ENV_PREFIX, strlen(ENCRYPTED_ENV_PREFIX)))
         return rc;
-    rc = oci_runtime_open(&json, key, *bundle, err);
+    rc = open_with_any(&json, keys, *bundle, err);
     return rc ? rc : point_bundle(bundle, &json, err);
 }
 
-static int open_exec(char **argv, const uint8_t *key, struct err *err)
+static int open_exec(char **argv, const struct buf *keys, struct err *err)
 {
     char **process = option_value(argv, "--process", "-p");
     if (!process)
@@ -152,7 +160,7 @@ static int open_exec(char **argv, const uint8_t *key, struct err *err)
     int rc = read_file(&json, *process, err);
     if (rc || !json.len || !memmem(json.data, json.len, ENCRYPTED_ENV_PREFIX, strlen(ENCRYPTED_ENV_PREFIX)))
         return rc;
-    rc = oci_runtime_open(&json, key, NULL, err);
+    rc = open_with_any(&json, keys, NULL, err);
     int fd = rc ? rc : memory_file(&json, err);
     if (fd < 0)
         return fd;
@@ -160,8 +168,7 @@ static int open_exec(char **argv, const uint8_t *key, struct err *err)
     return 0;
 }
 
-int oci_runtime_exec(const char *runc, const uint8_t key[ENCRYPTED_ENV_KEY_SIZE], char **argv,
-                     struct err *err)
+int oci_runtime_exec(const char *runc, const struct buf *keys, char **argv, struct err *err)
 {
     const char *order = getenv(CRIU_ORDER_VARIABLE);
     char **bundle = option_value(argv, "--bundle", "-b");
@@ -171,11 +178,11 @@ int oci_runtime_exec(const char *runc, const uint8_t key[ENCRYPTED_ENV_KEY_SIZE]
         _exit(0);
     char **pid_file = option_value(argv, "--pid-file", "--pid-file");
     int rc = pid_file ? oci_hold_streams(*pid_file, err) : 0;
-    for (char **arg = argv + 1; *arg && !rc && key; arg++) {
+    for (char **arg = argv + 1; *arg && !rc && keys->len; arg++) {
         if (!strcmp(*arg, "create") || !strcmp(*arg, "run") || !strcmp(*arg, "restore"))
-            rc = open_create(arg, key, err);
+            rc = open_create(arg, keys, err);
         else if (!strcmp(*arg, "exec"))
-            rc = open_exec(arg, key, err);
+            rc = open_exec(arg, keys, err);
         else
             continue;
         break;

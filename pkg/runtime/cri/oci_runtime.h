@@ -25,8 +25,7 @@ int oci_runtime_open(struct buf *json, const uint8_t key[ENCRYPTED_ENV_KEY_SIZE]
                      struct err *err);
 
 /* Becomes runc with these arguments (NULL-terminated, the first one a placeholder for runc's name). Returns
- * only when that fails. key: NULL where nothing is sealed. */
-int oci_runtime_exec(const char *runc, const uint8_t key[ENCRYPTED_ENV_KEY_SIZE], char **argv,
-                     struct err *err);
+ * only when that fails. keys: those to try, concatenated; empty where nothing is encrypted. */
+int oci_runtime_exec(const char *runc, const struct buf *keys, char **argv, struct err *err);
 
 #endif
