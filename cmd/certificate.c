@@ -2,6 +2,7 @@
 #include "commands.h"
 #include "output.h"
 #include "progress.h"
+#include "rotation.h"
 #include "subcommand.h"
 
 #include "base/clock.h"
@@ -15,13 +16,21 @@
 
 const struct help certificate_help = {
     .name = "certificate",
-    .summary = "Revoke client certificates",
-    .description = "Revoke client certificates.",
-    .usage = HELP_LIST({"revoke FILE|SERIAL",
-                        "Permanently revoke a client certificate: that of a kubeconfig's current context, "
-                        "of a PEM file, or with this serial number. A node replaces its own kubeconfig."},
-                       {"list-revoked", "List the revoked certificates."}),
-    .options = HELP_LIST(HELP_JSON, HELP_CONNECTION),
+    .summary = "Revoke client certificates, and rotate the CA",
+    .description = "Revoke client certificates, and rotate the CA.",
+    .usage = HELP_LIST(
+        {"revoke FILE|SERIAL",
+         "Permanently revoke a client certificate: that of a kubeconfig's current context, "
+         "of a PEM file, or with this serial number. A node replaces its own kubeconfig."},
+        {"list-revoked", "List the revoked certificates."},
+        {"rotate-ca", "Replace the CA, the service account key and the encryption key on all nodes."}),
+    .options = HELP_LIST(
+        {"--overlap DURATION",
+         "For rotate-ca: how long old certificates and tokens stay valid (default 720h)."},
+        {"--compromised",
+         "For rotate-ca: the keys have leaked, so refuse all old credentials at once. Run it on a "
+         "node. For a stolen member, use `katena node remove --compromised`."},
+        {"--timeout DURATION", "For rotate-ca: how long to wait (default 5m)."}, HELP_JSON, HELP_CONNECTION),
 };
 
 #define PATH "/katena/v1/revocations"
@@ -29,10 +38,6 @@ const struct help certificate_help = {
 #define PEM_END "-----END CERTIFICATE-----"
 #define TIMEOUT_S 60L
 #define LOOK_US 100000
-
-struct certificate_arguments {
-    struct remote_options remote;
-};
 
 static int ask(struct remote *remote, const char *method, const json_t *body, json_t **out, struct err *err)
 {
@@ -151,11 +156,10 @@ static int list_revoked(struct remote *remote, const void *arguments, const char
 
 int cmd_certificate(int argc, char **argv)
 {
-    static const struct option none[] = {{0}};
     static const struct subcommands all = {
-        .options = {&certificate_help, "", none, NULL},
+        .options = {&certificate_help, "", rotate_ca_options, rotate_ca_take_option},
         .words_max = 1,
-        .list = {{"revoke", revoke_certificate}, {"list-revoked", list_revoked}}};
-    struct certificate_arguments a = {0};
+        .list = {{"revoke", revoke_certificate}, {"list-revoked", list_revoked}, {"rotate-ca", rotate_ca}}};
+    struct certificate_arguments a = {.overlap_us = -1, .timeout_us = ROTATION_TIMEOUT_US};
     return subcommand_run(&all, &a.remote, &a, argc, argv);
 }

@@ -4,6 +4,7 @@
 #include "node_volumes.h"
 #include "output.h"
 #include "progress.h"
+#include "rotation.h"
 #include "subcommand.h"
 
 #include "base/clock.h"
@@ -46,8 +47,14 @@ const struct help node_help = {
         {"--force",
          "For remove: the node is permanently down, so continue without its vote, as in a cluster of two "
          "nodes. This may also finish the current upgrade. Never use it on both sides of a partition."},
+        {"--compromised",
+         "For remove: the node was stolen or broken into. Also replace the CA, the service account key and "
+         "the "
+         "encryption key, and refuse all old credentials. Run it on a node that stays. NODE may be several "
+         "names, separated by commas."},
         {"--allow-data-loss", "For remove: remove the node even if it has the only copy of a volume."},
-        {"--timeout DURATION", "For remove and rotate-keys: how long to wait (default 60s)."},
+        {"--timeout DURATION",
+         "For remove and rotate-keys: how long to wait (default 60s; 5m with --compromised)."},
         HELP_CONNECTION),
 };
 
@@ -58,12 +65,13 @@ const struct help node_help = {
 #define LOOK_US 200000
 #define TELL_US 2000000
 
-enum { OPT_TIMEOUT = 256, OPT_FORCE, OPT_ALLOW_DATA_LOSS };
+enum { OPT_TIMEOUT = 256, OPT_FORCE, OPT_COMPROMISED, OPT_ALLOW_DATA_LOSS };
 
 static const struct option own_options[] = {
     {"output", required_argument, NULL, 'o'},
     {"timeout", required_argument, NULL, OPT_TIMEOUT},
     {"force", no_argument, NULL, OPT_FORCE},
+    {"compromised", no_argument, NULL, OPT_COMPROMISED},
     {"allow-data-loss", no_argument, NULL, OPT_ALLOW_DATA_LOSS},
     {0},
 };
@@ -72,7 +80,7 @@ struct node_arguments {
     struct remote_options remote;
     bool wide;
     int64_t timeout_us;
-    bool force, allow_data_loss;
+    bool force, allow_data_loss, compromised, has_timeout;
 };
 
 /* ---- list ---- */
@@ -257,6 +265,7 @@ static int list_nodes(struct remote *remote, const void *arguments, const char *
     node_agents_print(answer);
     print_metered(json_object_get(answer, "items"));
     tell_held_back(remote, answer);
+    rotation_print_progress(remote);
     return 0;
 }
 
@@ -340,6 +349,25 @@ static int remove_member(struct remote *remote, const struct node_arguments *a, 
     return code || itself ? code : delete_object(remote, name, err);
 }
 
+static int remove_compromised(struct remote *remote, const struct node_arguments *a, const json_t *members,
+                              const char *names, struct err *err)
+{
+    json_auto_t *request = json_pack("{sb sb}", "compromised", true, "force", a->force), *result = NULL;
+    mem_auto char *copy = mem_strdup(names);
+    int code = 0;
+    for (char *rest = copy, *name; !code && (name = strsep(&rest, ","));) {
+        json_array_append_new(json_array_ensure(request, "nodes"), output_string(name));
+        if (!a->allow_data_loss && find_node(members, name))
+            code = node_volumes_check(remote, members, name, err);
+    }
+    if (!code)
+        code = rotation_run(remote, &a->remote, request, a->has_timeout ? a->timeout_us : ROTATION_TIMEOUT_US,
+                            &result, err);
+    if (!code)
+        rotation_print(result);
+    return code;
+}
+
 static int remove_node(struct remote *remote, const void *arguments, const char *word, struct err *err)
 {
     const struct node_arguments *a = arguments;
@@ -352,8 +380,10 @@ static int remove_node(struct remote *remote, const void *arguments, const char 
     if (code)
         return code;
     if (node_agents_has(members, word))
-        return node_agents_remove(remote, members, &(struct agent_removal){word, false, a->allow_data_loss},
-                                  err);
+        return node_agents_remove(remote, members,
+                                  &(struct agent_removal){word, a->compromised, a->allow_data_loss}, err);
+    if (a->compromised)
+        return remove_compromised(remote, a, members, word, err);
     /* Only the Node object is left after a cluster reset, or if an earlier command did not wait for the end.
      * An unknown name, and the only member, are left for the server to refuse. */
     bool member = find_node(members, word), object_only = !member && !ask_object(remote, "GET", word, err);
@@ -452,6 +482,10 @@ static int take_option(void *arguments, int option)
         *(option == OPT_FORCE ? &a->force : &a->allow_data_loss) = true;
         return -1;
     }
+    if (option == OPT_COMPROMISED) {
+        a->compromised = true;
+        return -1;
+    }
     if (option == 'o') {
         a->wide = !strcmp(optarg, "wide");
         if (a->wide || !strcmp(optarg, "json"))
@@ -459,6 +493,7 @@ static int take_option(void *arguments, int option)
         output_error("-o takes json or wide, not \"%s\"", optarg);
         return 2;
     }
+    a->has_timeout = true;
     if (timefmt_duration(optarg, &a->timeout_us))
         return -1;
     output_error("--timeout takes a duration such as 60s or 5m, not \"%s\"", optarg);

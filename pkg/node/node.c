@@ -40,12 +40,14 @@
 #include "node/node_agent.h"
 #include "node/node_extdns.h"
 #include "node/node_follow.h"
+#include "node/node_keys.h"
 #include "node/node_merges.h"
 #include "node/node_scheduler.h"
 #include "node/node_token.h"
 #include "node/node_vip.h"
 #include "pki/pki.h"
 #include "pki/remote_kubeconfig.h"
+#include "pki/rotation.h"
 #include "proxy/host_settings.h"
 #include "proxy/proxy.h"
 #include "replication/replication.h"
@@ -57,6 +59,7 @@
 #include "base/listener.h"
 #include "kubelet/host_logs.h"
 #include "volume/trash/trash.h"
+#include "volume/volume.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -179,7 +182,9 @@ static int start_control_loops(struct node *node, struct err *err)
         return rc;
     node->controller_client = make_client(node, "system:kube-controller-manager");
     struct manager_options manager = {.client = node->controller_client,
-                                      .ca_pem = pki_ca_cert(node->pki),
+                                      .ca_pem = pki_trusted_cas(node->pki),
+                                      .token_prefix =
+                                          pki_generation(node->pki) ? pki_token_prefix(node->pki) : NULL,
                                       .metrics = {get_metrics, node->api},
                                       .signer = node_signer(node),
                                       .other_servers = aggregator_other_servers(node->api),
@@ -326,6 +331,7 @@ static int start_kubelet(struct node *node, struct err *err)
 {
     const char *endpoint = runtime_socket(node);
     pod_thaw_left(node->data_dir);
+    volume_tokens_set_generation(pki_generation(node->pki));
     replication_find_reverted(node->data_dir);
     node_link_sample_image(node->data_dir);
     node->kubelet_client = make_kubelet_client(node);
@@ -522,6 +528,8 @@ static int start_all(struct node *node, struct err *err)
     if (!rc)
         node_report_quarantine(node);
     if (!rc)
+        node_keys_start(node);
+    if (!rc)
         node_token_apply(node);
     if (!rc)
         node_start_deadlines(node);
@@ -630,6 +638,8 @@ int node_start(struct node **out, const struct node_options *options, struct err
     node->watch_lost_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     int rc = options->agent ? start_agent(node, err) : start_all(node, err);
     peers_warm_end(&node->warmer);
+    if (rc) /* its writes are refused if it has just heard of new keys */
+        rc = node_keys_check(node, err) ?: rc;
     rc = rc && node_check_refusal(node, err) ? ERR_GONE : judge_start(node, rc, err);
     if (rc) {
         node_stop(node);
@@ -711,6 +721,7 @@ static void stop(struct node *node, struct node_options *next)
 {
     if (!next)
         node_vip_stop(node->vip, false);
+    node_keys_stop(node);
     if (node->api)
         api_server_end_waits(node->api);
     if (node->api && !node->kubelet)
@@ -780,6 +791,7 @@ static void stop(struct node *node, struct node_options *next)
     if (node->options.dns_fd)
         close(node->options.dns_fd);
     node_leave_network(node);
+    node_keys_free(node);
     close(node->watch_lost_fd);
     backup_free(node->backup);
     node_follow_free(node);

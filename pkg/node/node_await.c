@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "dns/mdns.h"
 #include "node/node_follow.h"
+#include "node/node_keys.h"
 #include "node/node_vip.h"
 #include "pki/pki.h"
 #include "proxy/proxy.h"
@@ -175,6 +176,8 @@ static bool check_certificates(struct node *node)
 static bool is_outdated(struct node *node)
 {
     eventfd_t lost;
+    if (node_keys_restart(node))
+        return true;
     if (eventfd_read(node->watch_lost_fd, &lost) == 0) {
         log_warn("node", "a component may have missed deletions: restarting");
         return true;
@@ -208,5 +211,8 @@ int node_await(struct node *node, const sigset_t *ending)
         if (host.sources[i].fd >= 0)
             close(host.sources[i].fd);
     mdns_close(host.mdns);
+    if (!caught && node_keys_restart(node) == NODE_KEYS_AT_ONCE &&
+        atomic_compare_exchange_strong(&node->outcome, &(enum node_outcome){NODE_RUNS}, NODE_AGAIN))
+        return SIGTERM;
     return caught;
 }

@@ -44,6 +44,7 @@ struct node {
     struct node_agent *agent;                          /* node_agent.h; NULL: it is a server */
     struct ledger *ledger;
     struct pki *pki;
+    struct node_keys *keys;
     struct peers_warmer warmer; /* during the start */
     struct node_peers *peers;
     struct state_check *check; /* of the state on the disk, at the start */

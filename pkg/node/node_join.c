@@ -16,6 +16,7 @@
 #include "ledger/node_key.h"
 #include "node/node_join_internal.h"
 #include "object/registry.h"
+#include "pki/rotation.h"
 
 #include <arpa/inet.h>
 #include <assert.h>
@@ -184,9 +185,13 @@ static bool is_one_certificate(const char *pem)
 static int pin_ca(struct joiner *joiner, const struct join_server *server, struct err *err)
 {
     uint8_t hash[PKI_HASH_SIZE];
+    char digits[2 * PKI_HASH_SIZE + 1];
+    hex_encode(digits, joiner->token.ca_hash, PKI_HASH_SIZE);
+    mem_auto char *path =
+        mem_printf(JOIN_CA_PATH "%s%s", *joiner->token.id ? "?hash=" : "", *joiner->token.id ? digits : "");
     int code = trust(joiner, NULL, err);
     if (!code)
-        code = joiner_ask(joiner, server, JOIN_CA_PATH, NULL, err);
+        code = joiner_ask(joiner, server, path, NULL, err);
     if (code)
         return code;
     if (!is_one_certificate(buf_str(&joiner->heard.body)) ||
@@ -200,7 +205,7 @@ static int pin_ca(struct joiner *joiner, const struct join_server *server, struc
         return err_set(
             err, ERR_CONFLICT,
             "https://%s:%s does not belong to the cluster that the token is for: it has a different CA. "
-            "Check the address; if the cluster was recreated, create a new token there",
+            "Check the address; if the cluster was recreated or its CA replaced, create a new token there",
             server->host, server->port);
     return trust(joiner, buf_str(&joiner->heard.body), err);
 }
@@ -405,6 +410,8 @@ static int keep_answer(const struct joiner *joiner, struct node_record *record, 
 {
     const struct join_answer *answer = &joiner->answer;
     int code = pki_shared_store(&answer->shared, joiner->options->data_dir, err);
+    if (!code && answer->history)
+        code = pki_history_store(joiner->options->data_dir, answer->history, err);
     if (!code && answer->later_keys)
         code = encryption_keys_store(joiner->options->data_dir, answer->later_keys, err);
     if (!code)
@@ -432,7 +439,7 @@ int node_join_check(const char *data_dir, const char *token, struct err *err)
     if (join_token_parse(&parsed, token, NULL))
         return 0;
     int code = pki_ca_hash_of(hash, data_dir, err);
-    if (!code && memcmp(hash, parsed.ca_hash, sizeof(hash)) != 0)
+    if (!code && memcmp(hash, parsed.ca_hash, sizeof(hash)) != 0 && !pki_had_ca(data_dir, parsed.ca_hash))
         code = err_set(err, ERR_CONFLICT, OTHER_CLUSTER, data_dir, "the token");
     explicit_bzero(&parsed, sizeof(parsed));
     return code;

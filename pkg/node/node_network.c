@@ -11,11 +11,14 @@
 #include "ledger/ledger.h"
 #include "ledger/node_key.h"
 #include "node/node_agent.h"
+#include "ledger/stamp.h"
 #include "node/node_join.h"
+#include "node/node_keys.h"
 #include "node/node_token.h"
 #include "node/node_vip.h"
 #include "object/names.h"
 #include "pki/own_cert.h"
+#include "pki/rotation.h"
 #include "pki/server_token.h"
 #include "server/server.h"
 
@@ -387,6 +390,7 @@ int node_await_acceptance(struct node *node, struct err *err)
 
 static int connect_chain(struct node *node, bool fresh, struct err *err)
 {
+    ledger_set_stamp(node->ledger, pki_compromised_generation(node->pki), pki_seal_key(node->pki));
     int rc = node->peers ? 0 : node_start_peers(node, err);
     if (rc)
         return rc;
@@ -398,7 +402,7 @@ static int connect_chain(struct node *node, bool fresh, struct err *err)
     if (rc == ERR_GONE && node_await_outcome(node) && node_outcome(node) == NODE_AGAIN)
         rc = err_set(err, ERR_EXPIRED, "the node has to restart");
     if (!rc)
-        rc = node_check_refusal(node, err) ?: node_await_check(node, err);
+        rc = node_check_refusal(node, err) ?: node_await_check(node, err) ?: node_keys_check(node, err);
     if (!rc)
         rc = check_level(node, err) ?: node_apply_partition_options(node, err);
     return rc ? rc : register_self(node, err);
@@ -411,6 +415,8 @@ int node_join_network(struct node *node, struct err *err)
     if (!node->options.peer_port)
         node->options.peer_port = PEER_PORT;
     int rc = node_open_directory(node, err) ?: node_agent_check_absent(node->data_dir, err);
+    if (!rc)
+        rc = pki_install_staged(node->data_dir, err);
     if (!rc)
         rc = node_resolve_name(node, err);
     if (rc)

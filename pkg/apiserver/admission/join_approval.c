@@ -17,6 +17,7 @@
 #include "object/quote.h"
 #include "pki/join_secret.h"
 #include "pki/pki.h"
+#include "pki/rotation.h"
 
 static const struct rbac_attributes right = {.verb = "post", .path = JOIN_TOKENS_PATH};
 
@@ -43,7 +44,9 @@ bool join_approved(struct api_server *server, const json_t *secret, const uint8_
     case JOIN_UNDECIDED:
         break;
     }
-    return !join_secret_is_for_agents(secret) && writer_has_right(server, tx_id);
+    /* An approval by a stolen key looks like none. */
+    return !pki_compromised_generation(server->pki) && !join_secret_is_for_agents(secret) &&
+           writer_has_right(server, tx_id);
 }
 
 static bool lets_join(const json_t *object)

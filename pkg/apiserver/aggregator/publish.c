@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "kind/groups/api_service.h"
+#include "pki/rotation.h"
 
 #define MANAGED "kube-aggregator.kubernetes.io/automanaged"
 #define CONFIG_MAP "extension-apiserver-authentication"
@@ -75,7 +76,7 @@ int aggregator__publish_authentication(struct api_aggregator *a, struct err *err
     json_auto_t *map = json_pack("{s{ss ss}}", "metadata", "namespace", "kube-system", "name", CONFIG_MAP),
                 *old = NULL;
     json_t *data = json_object_ensure(map, "data");
-    json_set_str(data, "client-ca-file", pki_ca_cert(a->server->pki));
+    json_set_str(data, "client-ca-file", pki_trusted_cas(a->server->pki));
     json_set_str(data, "requestheader-client-ca-file", a->ca_pem);
     json_set_str(data, "requestheader-allowed-names", "[\"" AGGREGATOR_USER "\"]");
     json_set_str(data, "requestheader-username-headers", "[\"X-Remote-User\"]");

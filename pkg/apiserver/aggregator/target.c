@@ -6,6 +6,7 @@
 #include "codec/base64.h"
 #include "context/backend.h"
 #include "context/object_bytes.h"
+#include "pki/rotation.h"
 
 #define TIMEOUT_MS 10000
 
@@ -53,7 +54,7 @@ int aggregator_target(struct aggregator_target *out, struct api_server *server, 
     buf_auto struct buf ca = BUF_INIT;
     base64_decode(&ca, json_str_or_empty(spec, "caBundle"));
     if (!json_bool_at(spec, "insecureSkipTLSVerify"))
-        out->ca_pem = mem_strdup(ca.len ? ca.data : pki_ca_cert(server->pki));
+        out->ca_pem = mem_strdup(ca.len ? ca.data : pki_trusted_cas(server->pki));
     out->cert_pem = server->aggregator->cert_pem;
     out->key_pem = server->aggregator->key_pem;
     return backend_address(&out->address, server, namespace, name, json_int_or(443, spec, "service", "port"),

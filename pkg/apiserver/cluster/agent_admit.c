@@ -11,11 +11,13 @@
 #include "cluster/join_admit.h"
 #include "codec/json.h"
 #include "context/agent_identity.h"
+#include "context/cluster_keys.h"
 #include "context/partition.h"
 #include "context/pod_range_settings.h"
 #include "kubelet/node/pod_network.h"
 #include "pki/client_key.h"
 #include "pki/join_secret.h"
+#include "pki/rotation.h"
 #include "request/local.h"
 
 #include <string.h>
@@ -183,6 +185,9 @@ static int respond(const struct admission *a, struct buf *out, struct err *err)
     if (client_key_certify(a->server->pki, request->certificate_key, user, groups, 2, &cert, err) ||
         agent_confirm_current(a->server, &trust, err))
         return err->code;
+    /* During an overlap its token may name a former CA. It gets the current one at its next renewal. */
+    if (*request->token.id && pki_trusted_ca_by_hash(a->server->pki, request->token.ca_hash))
+        memcpy(trust.ca_hash, request->token.ca_hash, PKI_HASH_SIZE);
     json_auto_t *response = json_pack("{ss so}", "certificate", cert, "trust", agent_trust_encode(&trust));
     if (*request->token.id)
         json_set_int(response, "joined", head_rv(a->server->ledger));
@@ -203,6 +208,9 @@ static int serve(struct admission *a, const char *address, struct buf *out, stru
                        PROGRAM_LEVEL_AGENTS);
     if (!*a->request.token.id)
         return check_registered(a, err) ?: respond(a, out, err);
+    if (cluster_keys_distrusted(a->server))
+        return err_set(err, ERR_TOO_MANY,
+                       "the cluster's keys are being replaced; this node waits until then");
     int code = join(a, address, err) ?: respond(a, out, err);
     if (code)
         log_warn("join", "the agent %s was refused: %s", a->request.name, err->message);

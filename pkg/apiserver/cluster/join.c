@@ -248,6 +248,7 @@ void join_answer_encode(struct buf *out, const struct join_answer *answer)
     json_set_str(value, "serviceAccountKey", answer->shared.service_account_key);
     set_hex(value, "sealKey", answer->shared.seal_key, sizeof(answer->shared.seal_key));
     json_object_set(value, "laterSealKeys", answer->later_keys);
+    json_object_set(value, "keyHistory", answer->history);
     json_object_set(value, "restored", answer->restored);
     json_set_str(value, "clusterCIDR", answer->cluster_cidr);
     json_set_str(value, "serviceCIDR", answer->service_cidr);
@@ -273,7 +274,8 @@ void join_answer_free(struct join_answer *answer)
     pki_shared_free(&answer->shared);
     json_decref(answer->later_keys);
     json_decref(answer->restored);
-    answer->later_keys = answer->restored = NULL;
+    json_decref(answer->history);
+    answer->history = answer->later_keys = answer->restored = NULL;
     free(answer->peers);
     answer->peers = NULL;
 }
@@ -313,6 +315,7 @@ static bool read_answer(struct join_answer *out, const json_t *value)
     shared->ca_key = mem_strdup(json_str_or_empty(value, "caKey"));
     shared->service_account_key = mem_strdup(json_str_or_empty(value, "serviceAccountKey"));
     out->later_keys = json_incref(json_at(value, "laterSealKeys"));
+    out->history = json_incref(json_at(value, "keyHistory"));
     out->restored = json_incref(json_at(value, "restored"));
     out->ahead_us = json_int_or(0, value, "clockAheadMicroseconds");
     return *shared->ca_cert && *shared->ca_key && *shared->service_account_key &&

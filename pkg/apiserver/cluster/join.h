@@ -62,6 +62,7 @@ struct join_answer {
     int version;
     uint8_t chain_id[TX_ID_SIZE];
     struct pki_shared shared;
+    json_t *history;    /* pki/rotation.h; owned, may be NULL */
     json_t *later_keys; /* context/encryption_keys.h; owned, may be NULL */
     json_t *restored;   /* "cluster" of ledger/restored.h; owned, may be NULL */
     char cluster_cidr[JOIN_CIDR_MAX], service_cidr[JOIN_CIDR_MAX];

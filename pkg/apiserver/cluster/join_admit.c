@@ -15,9 +15,11 @@
 #include "codec/json.h"
 #include "context/agent_identity.h"
 #include "context/call.h"
+#include "context/cluster_keys.h"
 #include "context/encryption_keys.h"
 #include "katena_version.h"
 #include "pki/join_secret.h"
+#include "pki/rotation.h"
 #include "request/local.h"
 
 #include <sodium.h>
@@ -342,7 +344,6 @@ static int register_node(struct api_server *server, const struct join_request *r
 
 static int check_request(struct api_server *server, const struct join_request *request, struct err *err)
 {
-    uint8_t hash[PKI_HASH_SIZE];
     if (request->version != JOIN_VERSION)
         return err_set(err, ERR_CONFLICT,
                        "this node runs katena/" KATENA_VERSION
@@ -358,8 +359,11 @@ static int check_request(struct api_server *server, const struct join_request *r
         return err_set(err, ERR_CONFLICT,
                        "this cluster has the domain %s, which requires katena 0.6.0 or later",
                        server->cluster_domain);
-    int code = pki_ca_hash(hash, pki_ca_cert(server->pki), err);
-    if (!code && memcmp(hash, request->token.ca_hash, sizeof(hash)) != 0)
+    int code = 0;
+    if (cluster_keys_check_settled(server, NULL))
+        code =
+            err_set(err, ERR_TOO_MANY, "the cluster's keys are being replaced; this node waits until then");
+    if (!code && !pki_trusted_ca_by_hash(server->pki, request->token.ca_hash))
         code = err_set(err, ERR_UNAUTHORIZED, "the token belongs to another cluster. " NEW_TOKEN " here");
     if (!code &&
         !join_challenge_holds(request->challenge, pki_seal_key(server->pki), clock_wall_us() / 1000000))
@@ -381,6 +385,7 @@ static int fill_answer(struct api_server *server, json_t *restored, struct join_
     snprintf(out->node_port_range, sizeof(out->node_port_range), "%s", server->node_port_range);
     out->ahead_us = ledger_ahead_us(server->ledger);
     out->later_keys = encryption_keys_later(server->seal_keys);
+    out->history = pki_history(server->pki);
     out->peers = load_validators(server, &out->peer_count);
     int code = pki_shared_load(&out->shared, server->pki, err);
     if (code)

@@ -10,6 +10,7 @@
 #include "cluster/locked_rotation.h"
 #include "cluster/nodes.h"
 #include "codec/json.h"
+#include "context/cluster_keys.h"
 #include "context/encryption_keys.h"
 #include "request/local.h"
 #include "validator/program.h"
@@ -18,12 +19,11 @@
 #define PATIENCE_S 30
 #define ANNOTATION "katena.io/sealed-at" /* a write that changes nothing would not be one */
 
-/* {NAME: key}, the caller's. */
-static json_t *members_of(const json_t *nodes)
+json_t *key_rotation_members(const json_t *items)
 {
     json_t *members = json_object(), *node;
     size_t i;
-    json_array_foreach(json_at(nodes, "items"), i, node)
+    json_array_foreach(items, i, node)
         json_object_set(members, json_str_or_empty(node, "name"), json_at(node, "key"));
     return members;
 }
@@ -33,9 +33,10 @@ static int on_key(void *arg, const json_t *question, struct sink answer, struct 
 {
     struct api_server *server = arg;
     (void)answer;
-    int rc = encryption_keys_take(server->seal_keys, json_str_or_empty(question, "key"),
-                                  json_bool_at(question, "use"), err);
-    json_auto_t *nodes = nodes_list(server), *members = members_of(nodes);
+    int rc = cluster_keys_check_settled(server, err)
+                 ?: encryption_keys_take(server->seal_keys, json_str_or_empty(question, "key"),
+                                         json_bool_at(question, "use"), err);
+    json_auto_t *nodes = nodes_list(server), *members = key_rotation_members(json_at(nodes, "items"));
     if (!rc && !json_equal(members, json_at(question, "members")))
         rc = err_set(err, ERR_CONFLICT, "a node is joining or leaving: try again");
     return rc;
@@ -94,23 +95,31 @@ static int tell_all(struct api_server *server, json_t *members, const char *key,
     return 0;
 }
 
+int key_rotation_rewrite(struct api_server *server, json_t *members, struct client *client,
+                         const json_t *secret, const char *time, struct err *err)
+{
+    json_auto_t *patch = json_pack("{s{s{ss}}}", "metadata", "annotations", ANNOTATION, time);
+    int rc = locked_rotation_run(server, members, kube_namespace(secret), kube_name(secret), err);
+    if (rc == ERR_NOT_FOUND)
+        rc = client_patch(client, &kube_secrets, NULL, kube_namespace(secret), kube_name(secret),
+                          CLIENT_PATCH_MERGE, patch, NULL, err);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
 /* One that is refused keeps no other from it. */
 static int seal_again(struct api_server *server, json_t *members, struct client *client, struct err *err)
 {
     char now[TIMEFMT_MAX];
     timefmt_micro(now, clock_wall_us());
-    json_auto_t *secrets = NULL, *patch = json_pack("{s{s{ss}}}", "metadata", "annotations", ANNOTATION, now);
+    json_auto_t *secrets = NULL;
     const json_t *secret;
     size_t i;
     int rc = client_list(client, &kube_secrets, NULL, NULL, NULL, &secrets, err);
     json_array_foreach(secrets, i, secret)
     {
         struct err why;
-        int code = locked_rotation_run(server, members, kube_namespace(secret), kube_name(secret), &why);
-        if (code == ERR_NOT_FOUND)
-            code = client_patch(client, &kube_secrets, NULL, kube_namespace(secret), kube_name(secret),
-                                CLIENT_PATCH_MERGE, patch, NULL, &why);
-        if (code && code != ERR_NOT_FOUND)
+        int code = key_rotation_rewrite(server, members, client, secret, now, &why);
+        if (code)
             rc = err_set(err, code, "the new key is in use, but Secret %s/%s could not be re-encrypted: %s",
                          kube_namespace(secret), kube_name(secret), why.message);
     }
@@ -120,7 +129,7 @@ static int seal_again(struct api_server *server, json_t *members, struct client 
 int key_rotation_run(struct api_server *server, struct err *err)
 {
     static const char *const administrators[] = {"system:masters"};
-    json_auto_t *nodes = nodes_list(server), *members = members_of(nodes);
+    json_auto_t *nodes = nodes_list(server), *members = key_rotation_members(json_at(nodes, "items"));
     uint8_t key[PKI_SEAL_KEY_SIZE];
     char digits[2 * sizeof(key) + 1];
     rand_bytes(key, sizeof(key));

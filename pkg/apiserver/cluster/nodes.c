@@ -12,6 +12,7 @@
 #include "blob/bandwidth.h"
 #include "codec/json.h"
 #include "ledger/quorum.h"
+#include "context/cluster_keys.h"
 #include "pki/server_token.h"
 #include "peer/peer.h"
 #include "request/quorum.h"
@@ -293,6 +294,8 @@ int nodes_rotate(struct api_server *server, const char *name, struct err *err)
                        "a node can only rotate its own key, and this node is \"%s\". Send the request to "
                        "\"%s\" itself, for example by running the command there with --data-dir",
                        server->node_name, name);
+    if (cluster_keys_check_settled(server, err))
+        return ERR_CONFLICT;
     pthread_rwlock_rdlock(&server->peers_lock);
     int code = server->rotate ? server->rotate(server->rotate_arg, err)
                               : err_set(err, ERR_UNAVAILABLE, "this node is starting or stopping");

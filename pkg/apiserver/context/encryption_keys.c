@@ -11,7 +11,7 @@
 #include <stdatomic.h>
 
 #define FILE_PATH "%s/pki/seal-later.json"
-#define KEYS_MAX 256
+#define KEYS_MAX ENCRYPTION_KEYS_MAX
 
 struct encryption_keys {
     char *data_dir;
@@ -141,6 +141,19 @@ int encryption_keys_take(struct encryption_keys *k, const char *digits, bool use
     int rc = take(k, digits, use, err);
     pthread_mutex_unlock(&k->lock);
     return rc;
+}
+
+void encryption_keys_remember(struct encryption_keys *k, const json_t *later)
+{
+    const json_t *digits;
+    size_t i;
+    pthread_mutex_lock(&k->lock);
+    json_array_foreach(json_at(later, "keys"), i, digits)
+    {
+        if (k->count < KEYS_MAX && place(k, json_or_empty_(digits)) == k->count)
+            k->count++;
+    }
+    pthread_mutex_unlock(&k->lock);
 }
 
 json_t *encryption_keys_later(struct encryption_keys *k)

@@ -12,6 +12,8 @@
 
 #include <jansson.h>
 
+#define ENCRYPTION_KEYS_MAX 256
+
 struct encryption_keys;
 
 int encryption_keys_open(struct encryption_keys **out, const char *data_dir,
@@ -24,6 +26,9 @@ const uint8_t *encryption_keys_at(const struct encryption_keys *keys, size_t ind
 
 /* Adds one unless it is there, and perhaps seals with it from now on. It is on the disk before that. */
 int encryption_keys_take(struct encryption_keys *keys, const char *digits, bool use, struct err *err);
+
+/* Adds those of another node's file, only for decryption and only in memory. */
+void encryption_keys_remember(struct encryption_keys *keys, const json_t *later);
 
 /* What the file has, for a node that joins: the caller's; NULL: there are no later keys. */
 json_t *encryption_keys_later(struct encryption_keys *keys);

@@ -8,6 +8,7 @@
 #include "context/call.h"
 
 #include "codec/json_plain.h"
+#include "context/cluster_keys.h"
 #include "context/encryption_keys.h"
 #include "context/locked_bytes.h"
 #include "context/rv.h"
@@ -310,6 +311,8 @@ static int open_text(struct api_server *server, const struct state_object *state
     size_t start = out->len;
     if (state->encoding == TX_CONTENT_SEALED) {
         int rc = unseal(server, state, out, err);
+        if (rc && cluster_keys_learn(server))
+            rc = unseal(server, state, out, err);
         if (rc)
             return rc;
     } else {

@@ -11,6 +11,7 @@
 #include "context/node_events.h"
 #include "context/partition_state.h"
 #include "dashboard/session_file.h"
+#include "pki/rotation.h"
 
 #define SERVICE "sessions"
 #define SIGN_OUTS_SERVICE "sign-outs"
@@ -161,7 +162,7 @@ struct session_replicator *session_replicator_start(struct api_server *server, s
     r->sessions = sessions;
     r->pool = pool_new(&(struct pool_options){.thread = {.name = "sessions"}, .threads_max = 1});
     r->sent = json_object();
-    r->file = session_file_open(server->data_dir, pki_ca_cert(server->pki), sessions, now_s());
+    r->file = session_file_open(server->data_dir, pki_trusted_cas(server->pki), sessions, now_s());
     r->catch_up_until_us = clock_mono_us() + CATCH_UP_US;
     api_events_add(server, on_ledger_event, r);
     peer_rpc_serve(server->neighbours, SERVICE, serve, r);

@@ -49,6 +49,7 @@ static const char *const reason_names[PROBLEM_REASONS] = {
     [PROBLEM_ACCOUNT_DRY] = "AccountDry",
     [PROBLEM_BILLING_STALLED] = "BillingStalled",
     [PROBLEM_CERTIFICATE_ENDS] = "CertificateEnds",
+    [PROBLEM_KEY_ROTATION_STUCK] = "KeyRotationStuck",
     [PROBLEM_DNS_ZONE_FAILING] = "DNSZoneFailing",
     [PROBLEM_POD_RANGES_FULL] = "PodRangesFull",
     [PROBLEM_POD_FAILING] = "PodFailing",

@@ -5,8 +5,10 @@
 #include "base/disk_space.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/timefmt.h"
 #include "client/kube.h"
 #include "cluster/committee_settings.h"
+#include "cluster/ca_rotation.h"
 #include "cluster/nodes.h"
 #include "context/pod_range_settings.h"
 #include "codec/json.h"
@@ -343,6 +345,22 @@ static void look_at_pod_ranges(struct api_server *server, json_t *problems)
                 left ? "almost full" : "full");
 }
 
+static void look_at_key_rotation(struct api_server *server, json_t *problems)
+{
+    json_auto_t *status = ca_rotation_status(server);
+    int64_t start_us;
+    if (json_bool_at(status, "complete") ||
+        !timefmt_parse(json_str_or_empty(status, "startTime"), &start_us) ||
+        clock_wall_us() - start_us < CA_ROTATION_LATE_US)
+        return;
+    mem_auto char *detail = mem_printf("Current step: %s. See `katena node list`, and the nodes' logs.",
+                                       json_str_or_empty(status, "step"));
+    json_set_str(problem_add(problems, PROBLEM_KEY_ROTATION_STUCK, server->node_name, detail,
+                             "The rotation of the cluster's keys is not complete on node %s",
+                             server->node_name),
+                 "node", server->node_name);
+}
+
 static void look_at_quarantine(struct api_server *server, json_t *problems)
 {
     json_auto_t *entries = quarantine_list();
@@ -367,6 +385,7 @@ void survey_node(struct api_server *server, json_t *problems)
     look_at_volume_disks(server, problems);
     look_at_pod_ranges(server, problems);
     look_at_certificates(server, problems);
+    look_at_key_rotation(server, problems);
     look_at_quarantine(server, problems);
     late_judge_self(problems, server->node_name);
 }

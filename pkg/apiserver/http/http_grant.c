@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "object/selector/selector.h"
+#include "pki/rotation.h"
 
 #define RECHECK_US 500000 /* bounds the work while pods are deleted all the time */
 
@@ -62,7 +63,7 @@ bool http_grant_holds(struct http_grant *grant)
     pthread_mutex_lock(&grant->lock);
     if (!grant->revoked)
         check(grant);
-    bool holds = !grant->revoked;
+    bool holds = !grant->revoked && !pki_is_retired(grant->http->server->pki);
     pthread_mutex_unlock(&grant->lock);
     return holds;
 }

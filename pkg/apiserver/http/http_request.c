@@ -28,6 +28,7 @@
 #include "http/proxy/http_relay.h"
 #include "object/custom/crd.h"
 #include "request/revocations.h"
+#include "pki/rotation.h"
 
 #include <ctype.h>
 #include <netdb.h>
@@ -153,6 +154,10 @@ static bool shows_bad_certificate(struct http_request *request)
 
 static int authenticate(struct http_request *request)
 {
+    if (pki_is_retired(request->http->server->pki)) {
+        request->who = &request->own;
+        return err_set(&request->err, ERR_UNAVAILABLE, "this node is replacing its keys");
+    }
     request->who = certificate_identity(request);
     if (request->who)
         return 0;

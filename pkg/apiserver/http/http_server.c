@@ -13,6 +13,7 @@
 #include "https/x509_verify.h"
 #include "pki/own_cert.h"
 #include "http/http_kubelet_port.h"
+#include "pki/rotation.h"
 
 #include <arpa/inet.h>
 #include <assert.h>
@@ -253,7 +254,7 @@ static int daemon_start(struct api_http *http, struct err *err)
         (unsigned)HTTP_IDLE_S, MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)HTTP_CONNECTION_MEMORY,
         MHD_OPTION_NOTIFY_CONNECTION, on_connection, http, MHD_OPTION_NOTIFY_COMPLETED, http_completed, http,
         MHD_OPTION_UNESCAPE_CALLBACK, on_unescape, NULL, MHD_OPTION_HTTPS_MEM_KEY, pki_serving_key(pki),
-        MHD_OPTION_HTTPS_MEM_CERT, pki_serving_cert(pki), MHD_OPTION_HTTPS_MEM_TRUST, pki_ca_cert(pki),
+        MHD_OPTION_HTTPS_MEM_CERT, pki_serving_cert(pki), MHD_OPTION_HTTPS_MEM_TRUST, pki_trusted_cas(pki),
         MHD_OPTION_HTTPS_PRIORITIES, TLS_PRIORITIES, MHD_OPTION_URI_LOG_CALLBACK, on_uri, NULL,
         MHD_OPTION_END);
     return http->daemon ? 0 : err_set(err, ERR_INTERNAL, "cannot start the HTTP server");

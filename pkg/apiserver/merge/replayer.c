@@ -7,6 +7,7 @@
 #include "context/node_events.h"
 #include "ledger/merging.h"
 #include "merge/replayer_draft.h"
+#include "merge/replayer_keys.h"
 #include "merge/survey.h"
 
 #include <errno.h>
@@ -150,7 +151,7 @@ static bool survey(struct api_orphans *o)
 {
     struct err err = {0};
     o->switches = ledger_switches(o->server->ledger);
-    if (!o->switches)
+    if (!o->switches || !replayer_refuse_unstamped(o))
         return false;
     if (!replayer_survey(o->server, &o->aliases, &o->surveyed, &err))
         return true;

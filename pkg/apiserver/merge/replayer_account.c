@@ -16,6 +16,7 @@
 #include "context/agent_identity.h"
 #include "context/internal_object.h"
 #include "context/tenant.h"
+#include "ledger/stamp.h"
 #include "merge/replayer_draft.h"
 
 struct search {
@@ -153,6 +154,8 @@ const char *orphan_revoked(struct api_server *server, struct orphan_conflicts *c
     const json_t *token = json_at(intent, "token");
     if (certificate_was_revoked(server, json_str(token, "certificate")))
         return "its client certificate was revoked";
+    if (!ledger_has_stamp(server->ledger, tx))
+        return "it was accepted with compromised keys, which the cluster has replaced";
     if (!fork_rv)
         return NULL;
     if (agent_was_removed(&s, token))

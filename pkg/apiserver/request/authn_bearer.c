@@ -11,6 +11,7 @@
 #include "base/trim.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "context/cluster_keys.h"
 #include "object/registry.h"
 #include "pki/join_secret.h"
 #include "request/handle.h"
@@ -156,7 +157,7 @@ static bool identify_bootstrap(struct api_server *server, const char *token, int
     if (strcmp(json_str_or_empty(secret, "type"), JOIN_TOKEN_SECRET_TYPE) != 0 || kube_deleting(secret) ||
         !has_field(secret, "token-id", id) || !has_field(secret, "token-secret", token + BOOTSTRAP_ID + 1) ||
         !has_field(secret, "usage-bootstrap-authentication", "true") ||
-        join_secret_expired(secret, now_s * 1000000, &until))
+        join_secret_expired(secret, now_s * 1000000, &until) || cluster_keys_distrusted(server))
         return false;
     mem_auto char *groups = join_secret_field(secret, "auth-extra-groups");
     *out = (struct api_identity){.name = mem_printf("system:bootstrap:%s", id), .uid = mem_strdup("")};

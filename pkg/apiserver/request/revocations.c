@@ -8,6 +8,7 @@
 #include "codec/json.h"
 #include "context/internal_object.h"
 #include "pki/client_cert.h"
+#include "pki/rotation.h"
 #include "request/verbs.h"
 #include "validator/registry.h"
 
@@ -115,7 +116,7 @@ static int read_request(struct client_cert *out, struct api_server *server, cons
                    ? 0
                    : err_set(err, ERR_INVALID,
                              "serial takes the 32 hexadecimal digits that `openssl x509 -serial` prints");
-    int rc = client_cert_read(out, pem, pki_ca_cert(server->pki), err);
+    int rc = client_cert_read(out, pem, pki_trusted_cas(server->pki), err);
     if (!rc && !strncmp(out->user, PEER_PREFIX, strlen(PEER_PREFIX)))
         return err_set(
             err, ERR_INVALID,

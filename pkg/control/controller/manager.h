@@ -40,6 +40,9 @@ struct certificate_signer {
 
 struct manager_options {
     struct client *client; /* borrowed; outlives the manager */
+    /* How tokens of the current key begin; others in Secrets are replaced. Outlives the manager. May be NULL.
+     */
+    const char *token_prefix;
     const char *ca_pem;    /* for the ConfigMap kube-root-ca.crt of each namespace; NULL: none is published */
     const char *node_name; /* this node: alive as long as the process; NULL: none */
     int workers;           /* 0: four */

@@ -113,6 +113,13 @@ static int add_downward(struct payload *payload, const struct volume_context *co
     return 0;
 }
 
+static _Atomic uint32_t token_generation;
+
+void volume_tokens_set_generation(uint32_t generation)
+{
+    token_generation = generation;
+}
+
 /* From the making of a token until it is due. */
 static int64_t token_span_us(const json_t *source)
 {
@@ -198,7 +205,9 @@ static int add_token(struct payload *payload, const struct volume_context *conte
     /* On a tmpfs of the pod, so that a token never reaches the disk; see volume.c. */
     uint8_t digest[crypto_generichash_BYTES_MIN];
     char hash[17];
-    crypto_generichash(digest, sizeof(digest), (const unsigned char *)audience, strlen(audience), NULL, 0);
+    uint32_t generation = token_generation;
+    crypto_generichash(digest, sizeof(digest), (const unsigned char *)audience, strlen(audience),
+                       (const uint8_t *)&generation, generation ? sizeof(generation) : 0);
     hex_encode(hash, digest, 8);
     int64_t span_us = token_span_us(source);
     char *file mem_auto = mem_printf("%s/tokens/%s-%lld", context->pod_dir, hash, (long long)span_us);

@@ -13,6 +13,7 @@
 #include "cluster/agent_admit.h"
 #include "cluster/agent_list.h"
 #include "cluster/agent_request.h"
+#include "cluster/ca_rotation.h"
 #include "cluster/forced_removal.h"
 #include "cluster/join_admit.h"
 #include "cluster/join_exchange.h"
@@ -27,6 +28,7 @@
 #include "http/paths/http_images.h"
 #include "http/paths/http_trash.h"
 #include "http/paths/http_volumes.h"
+#include "pki/rotation.h"
 
 #include <string.h>
 
@@ -62,10 +64,14 @@ static enum MHD_Result reply_value(struct http_request *request, const json_t *v
 
 /* ---- joining ---- */
 
+/* ?hash= asks for the former CA that a join token names, during its overlap. */
 static enum MHD_Result reply_ca(struct http_request *request)
 {
     struct buf body = BUF_INIT;
-    buf_puts(&body, pki_ca_cert(request->http->server->pki));
+    const struct pki *pki = request->http->server->pki;
+    uint8_t hash[PKI_HASH_SIZE];
+    bool named = hex_decode(hash, sizeof(hash), http_argument(request, "hash") ?: "");
+    buf_puts(&body, (named ? pki_trusted_ca_by_hash(pki, hash) : NULL) ?: pki_ca_cert(pki));
     return http_reply(request, MHD_HTTP_OK, PEM_TYPE, &body);
 }
 
@@ -182,6 +188,14 @@ static int rotate_sealing_key(struct http_work *work)
     if (!code)
         put_success(&work->body);
     return code;
+}
+
+static int rotate_ca(struct http_work *work)
+{
+    struct http_request *request = work->request;
+    const struct api_user user = api_identity_user(request->who);
+    json_auto_t *body = json_parse_without_nul(buf_str(&request->body), request->body.len, NULL);
+    return ca_rotation_request(request->http->server, &user, body, &work->body, &request->err);
 }
 
 static int finish_upgrade(struct http_work *work)
@@ -410,6 +424,7 @@ static enum MHD_Result run_get(struct http_request *request)
         return http_work_run(request, http_usage_own);
     case ROUTE_STATUS:
         value = nodes_status(request->http->server);
+        json_object_set_new(value, "keyRotation", ca_rotation_status(request->http->server));
         return reply_value(request, value);
     default:
         return run_tx(request);
@@ -437,6 +452,9 @@ enum MHD_Result http_katena_run(struct http_request *request)
     if (route->what == ROUTE_NODES && !*route->name && method_is(request, "POST") &&
         !strcmp(argument_or_empty(request, "action"), "rotate-sealing-key"))
         return http_work_run(request, rotate_sealing_key);
+    if (route->what == ROUTE_NODES && !*route->name && method_is(request, "POST") &&
+        !strcmp(argument_or_empty(request, "action"), "rotate-ca"))
+        return http_work_run(request, rotate_ca);
     if (route->what == ROUTE_TX && !*route->name && method_is(request, "POST") &&
         !strcmp(argument_or_empty(request, "action"), "replay"))
         return http_work_run(request, replay_txs);

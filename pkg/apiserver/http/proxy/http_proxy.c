@@ -18,6 +18,7 @@
 #include "http/proxy/http_agent.h"
 #include "http/proxy/node_link.h"
 #include "object/registry.h"
+#include "pki/rotation.h"
 
 #include <arpa/inet.h>
 
@@ -259,7 +260,7 @@ static enum MHD_Result to_node(const struct proxied *p, const json_t *node)
                                                               .target = target,
                                                               .tls = true,
                                                               .prefix = logs ? p->prefix : NULL,
-                                                              .ca_pem = pki_ca_cert(server->pki),
+                                                              .ca_pem = pki_trusted_cas(server->pki),
                                                               .server_name = p->name,
                                                               .node = p->name,
                                                               .cert_pem = cert,

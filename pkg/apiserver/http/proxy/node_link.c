@@ -9,6 +9,7 @@
 #include "object/registry.h"
 #include "peer/tunnel.h"
 #include "pki/pki.h"
+#include "pki/rotation.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -76,7 +77,7 @@ int node_link_open(struct link **out, struct api_server *server, const char *nod
     struct link_to to = {.address = address,
                          .fd = node_link_socket(server, node),
                          .tls = true,
-                         .ca_pem = pki_ca_cert(server->pki),
+                         .ca_pem = pki_trusted_cas(server->pki),
                          .server_name = node,
                          .cert_pem = cert,
                          .key_pem = key};

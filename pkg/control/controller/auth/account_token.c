@@ -9,6 +9,7 @@
 #include "controller/manager_internal.h"
 
 #include "base/mem.h"
+#include "codec/base64.h"
 #include "codec/json.h"
 
 #include <sodium.h>
@@ -124,6 +125,14 @@ static bool set_data(json_t *secret, const char *name, const char *text)
     return true;
 }
 
+static bool needs_token(const json_t *secret, const char *prefix)
+{
+    const char *encoded = json_str_or_empty(secret, "data", "token");
+    buf_auto struct buf token = BUF_INIT;
+    base64_decode(&token, encoded);
+    return !*encoded || strncmp(buf_str(&token), prefix, strlen(prefix)) != 0;
+}
+
 static int complete(struct controller *self, json_t *secret, const json_t *account, struct err *err)
 {
     bool changed = set_data(secret, "namespace", kube_namespace(secret));
@@ -133,7 +142,7 @@ static int complete(struct controller *self, json_t *secret, const json_t *accou
         json_set_str(json_at(secret, "metadata", "annotations"), ACCOUNT_UID, kube_uid(account));
         changed = true;
     }
-    if (!*json_str_or_empty(secret, "data", "token")) {
+    if (needs_token(secret, self->options->token_prefix ?: "")) {
         json_auto_t *answer = NULL;
         int rc = request_token(self, secret, &answer, err);
         if (rc)

@@ -1,0 +1,105 @@
+/* See ca_rotation_cleanup.h. */
+#include "cluster/ca_rotation_cleanup.h"
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "client/kube.h"
+#include "cluster/key_rotation.h"
+#include "codec/json.h"
+#include "pki/join_secret.h"
+#include "request/local.h"
+
+#include <string.h>
+
+#define WARNINGS_MAX 20
+
+static const struct client_resource signing_requests = {"certificates.k8s.io", "v1",
+                                                        "certificatesigningrequests"};
+
+struct cleanup {
+    struct api_server *server;
+    const struct ca_rotation_view *view;
+    struct client *client;
+    const atomic_bool *stopping;
+    json_t *members; /* {NAME: KEY} */
+    json_t *warnings;
+};
+
+static void warn(struct cleanup *c, const json_t *object, const char *what, const struct err *why)
+{
+    mem_auto char *text = mem_printf("%s %s%s%s", what, kube_namespace(object),
+                                     *kube_namespace(object) ? "/" : "", kube_name(object));
+    log_warn("keys", "%s: %s", text, why->message);
+    if (json_array_size(c->warnings) < WARNINGS_MAX)
+        json_array_append_new(c->warnings, json_string(text));
+}
+
+/* Regardless of its finalizers. */
+static int delete_object(struct cleanup *c, const struct client_resource *resource, const json_t *object,
+                         struct err *err)
+{
+    json_auto_t *patch = json_pack("{s{sn}}", "metadata", "finalizers");
+    const char *namespace = json_str(object, "metadata", "namespace"), *name = kube_name(object);
+    int rc =
+        json_at(object, "metadata", "finalizers")
+            ? client_patch(c->client, resource, NULL, namespace, name, CLIENT_PATCH_MERGE, patch, NULL, err)
+            : 0;
+    rc = rc ?: client_delete(c->client, resource, namespace, name, NULL, err);
+    if (!rc || rc == ERR_NOT_FOUND)
+        return 0;
+    return err_wrap(err, "cannot delete %s %s", resource->resource, name);
+}
+
+static int delete_node(struct cleanup *c, const json_t *node, struct err *err)
+{
+    return ca_rotation_names(c->view, kube_name(node)) ? delete_object(c, &kube_nodes, node, err) : 0;
+}
+
+/* The new CA would sign it. */
+static int delete_request(struct cleanup *c, const json_t *request, struct err *err)
+{
+    return json_at(request, "status", "certificate") ? 0 : delete_object(c, &signing_requests, request, err);
+}
+
+static int delete_token(struct cleanup *c, const json_t *secret, struct err *err)
+{
+    bool old = !strcmp(json_str_or_empty(secret, "type"), JOIN_TOKEN_SECRET_TYPE) &&
+               join_secret_approval(secret, pki_seal_key(c->server->pki)) != JOIN_APPROVED;
+    return old ? delete_object(c, &kube_secrets, secret, err) : 0;
+}
+
+static int encrypt_again(struct cleanup *c, const json_t *secret, struct err *err)
+{
+    const char *time = json_str_or_empty(c->view->chain.current.value, "startTime");
+    if (key_rotation_rewrite(c->server, c->members, c->client, secret, time, err))
+        warn(c, secret, "the old key still encrypts the Secret", err);
+    return 0;
+}
+
+static int for_each(struct cleanup *c, const struct client_resource *resource, const char *namespace,
+                    int (*fn)(struct cleanup *c, const json_t *object, struct err *err), struct err *err)
+{
+    json_auto_t *items = NULL;
+    int rc = client_list(c->client, resource, namespace, NULL, NULL, &items, err);
+    for (size_t i = 0; !rc && !*c->stopping && i < json_array_size(items); i++)
+        rc = fn(c, json_array_get(items, i), err);
+    return *c->stopping ? err_set(err, ERR_UNAVAILABLE, "this node is stopping") : rc;
+}
+
+int ca_rotation_clean_up(struct api_server *server, const struct ca_rotation_view *view,
+                         const atomic_bool *stopping, json_t *warnings, struct err *err)
+{
+    static const char *const administrators[] = {"system:masters"};
+    json_auto_t *members = key_rotation_members(view->members);
+    struct cleanup c = {server,   view,    api_local_client(server, "system:apiserver", administrators, 1),
+                        stopping, members, warnings};
+    int rc = 0;
+    if (cluster_keys_is_compromise(&view->chain)) {
+        rc = for_each(&c, &kube_nodes, NULL, delete_node, err);
+        rc = rc ?: for_each(&c, &signing_requests, NULL, delete_request, err);
+        rc = rc ?: for_each(&c, &kube_secrets, JOIN_TOKEN_NAMESPACE, delete_token, err);
+    }
+    rc = rc ?: for_each(&c, &kube_secrets, NULL, encrypt_again, err);
+    api_local_client_free(c.client);
+    return rc;
+}

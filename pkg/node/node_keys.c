@@ -1,0 +1,144 @@
+/* See node_keys.h. */
+#include "node/node_keys.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/thread_pool.h"
+#include "base/worker.h"
+#include "cluster/ca_rotation.h"
+#include "context/cluster_keys.h"
+#include "node/node_internal.h"
+#include "pki/rotation.h"
+#include "validator/rotation.h"
+
+#include <sys/eventfd.h>
+#include <sys/param.h>
+
+#define SECOND_US INT64_C(1000000)
+#define WAIT_MIN_US INT64_C(50000)
+#define WAIT_MAX_US SECOND_US
+#define RETRY_MAX_US (30 * SECOND_US)
+#define OVERLAP_CHECK_S 60 /* the wall clock may be set meanwhile */
+
+struct node_keys {
+    struct task task; /* first */
+    struct node *node;
+    struct pool *pool;
+    atomic_bool stopping;
+    _Atomic enum node_keys_restart restart;
+    _Atomic int64_t pause_us;
+};
+
+static int stage(struct node *node, const struct cluster_keys *state, struct err *err)
+{
+    json_auto_t *bundle = NULL;
+    if (cluster_keys_retire(state, node->pki))
+        pki_retire(node->pki);
+    int rc = cluster_keys_open(&bundle, state, node->data_dir, err)
+                 ?: pki_bundle_stage(node->data_dir, bundle, err);
+    if (!rc)
+        log_info("keys", "generation %u: restarting with the new keys", state->keys.generation);
+    return rc;
+}
+
+int node_keys_check(struct node *node, struct err *err)
+{
+    enum node_outcome runs = NODE_RUNS;
+    struct err why;
+    if (!node->ledger || !node->pki || node_outcome(node) != NODE_RUNS)
+        return 0;
+    cluster_keys_auto struct cluster_keys state;
+    cluster_keys_load(&state, node->ledger);
+    if (!cluster_keys_due(&state, pki_generation(node->pki)) || stage(node, &state, &why))
+        return 0; /* the task reports a failure, and tries again */
+    if (atomic_compare_exchange_strong(&node->outcome, &runs, NODE_AGAIN) && node->options.ended)
+        node->options.ended(node->options.arg);
+    return err_set(err, ERR_EXPIRED, "the node has to restart with new keys");
+}
+
+static int64_t restart(struct node_keys *k)
+{
+    k->restart = pki_is_retired(k->node->pki) ? NODE_KEYS_AT_ONCE : NODE_KEYS_GRACEFUL;
+    eventfd_write(k->node->watch_lost_fd, 1);
+    return POOL_NEVER;
+}
+
+/* Returns when to run again. failure may be NULL. */
+static int64_t back_off(struct node_keys *k, const struct err *failure)
+{
+    if (failure && !k->stopping)
+        log_warn("keys", "the rotation of the cluster's keys is retried later: %s", failure->message);
+    k->pause_us = worker_backoff(k->pause_us, WAIT_MIN_US, failure ? RETRY_MAX_US : WAIT_MAX_US);
+    return clock_mono_us() + k->pause_us;
+}
+
+static int64_t run(struct task *task)
+{
+    struct node_keys *k = (struct node_keys *)task;
+    struct node *node = k->node;
+    int64_t change_s = pki_trust_changes_s(node->pki), now_s = clock_wall_us() / SECOND_US;
+    struct err err;
+    if (k->restart)
+        return POOL_NEVER;
+    if (now_s >= change_s) {
+        log_info("keys", "the overlap has ended: restarting without the old keys");
+        return restart(k);
+    }
+    cluster_keys_auto struct cluster_keys state;
+    cluster_keys_load(&state, node->ledger);
+    if (cluster_keys_due(&state, pki_generation(node->pki)))
+        return stage(node, &state, &err) ? back_off(k, &err) : restart(k);
+    if (cluster_keys_in_progress(&state))
+        return back_off(k, ca_rotation_advance(node->api, &k->stopping, &err) ? &err : NULL);
+    return change_s == INT64_MAX ? POOL_NEVER
+                                 : clock_mono_us() + MIN(change_s - now_s, OVERLAP_CHECK_S) * SECOND_US;
+}
+
+static void on_block(void *arg, uint64_t height, uint64_t head_rv, const struct state_change *changes,
+                     size_t count)
+{
+    struct node_keys *k = arg;
+    (void)height;
+    (void)head_rv;
+    for (size_t i = 0; i < count; i++) {
+        if (rotation_is_key(&changes[i].object.key)) {
+            k->pause_us = 0;
+            pool_schedule(k->pool, &k->task, 0);
+        }
+    }
+}
+
+void node_keys_start(struct node *node)
+{
+    struct node_keys *k = node->keys = mem_zalloc(sizeof(*k));
+    k->node = node;
+    k->pool = pool_new(&(struct pool_options){.thread = {.name = "key-rotation"}, .threads_max = 1});
+    task_init(&k->task, run, NULL);
+    ledger_subscribe(node->ledger, on_block, k);
+    cluster_keys_auto struct cluster_keys state;
+    cluster_keys_load(&state, node->ledger);
+    if (state.current.value || pki_generation(node->pki))
+        pool_schedule(k->pool, &k->task, 0);
+}
+
+void node_keys_stop(struct node *node)
+{
+    if (!node->keys)
+        return;
+    node->keys->stopping = true;
+    api_server_end_waits(node->api);
+    pool_stop(node->keys->pool);
+}
+
+void node_keys_free(struct node *node)
+{
+    if (node->keys)
+        pool_free(node->keys->pool);
+    free(node->keys);
+}
+
+enum node_keys_restart node_keys_restart(const struct node *node)
+{
+    return node->keys ? node->keys->restart : NODE_KEYS_NO_RESTART;
+}
