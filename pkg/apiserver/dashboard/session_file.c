@@ -35,7 +35,8 @@ struct session_file *session_file_open(const char *data_dir, const char *ca, str
     if (!strcmp(json_str_or_empty(content, "ca"), ca))
         file->saved = json_incref(json_at(content, "items"));
     else
-        log_warn("dashboard", "%s is damaged or of another cluster: users have to sign in again", file->path);
+        log_warn("dashboard", "%s is damaged or was written under another CA: users have to sign in again",
+                 file->path);
     sessions_restore(sessions, file->saved, now_s);
     return file;
 }

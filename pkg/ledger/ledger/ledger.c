@@ -183,15 +183,17 @@ static int64_t ledger_time_us(struct ledger *ledger)
 
 void ledger_set_stamp(struct ledger *ledger, uint32_t generation, const uint8_t secret[ROTATION_SECRET_SIZE])
 {
-    if (!generation)
-        return;
-    rotation_stamp(ledger->stamp, generation, secret);
-    ledger->stamp_len = ROTATION_STAMP_SIZE;
+    memcpy(ledger->stamp_secret, secret, ROTATION_SECRET_SIZE);
+    ledger->stamp_generation = generation;
 }
 
 bool ledger_has_stamp(const struct ledger *ledger, const struct tx *tx)
 {
-    return !memcmp(tx->nonce, ledger->stamp, ledger->stamp_len);
+    uint8_t stamp[ROTATION_STAMP_SIZE];
+    if (!ledger->stamp_generation)
+        return true;
+    rotation_stamp(stamp, ledger->stamp_generation, ledger->stamp_secret, tx->node_key);
+    return !memcmp(tx->nonce, stamp, sizeof(stamp));
 }
 
 int ledger_encode(struct ledger *ledger, struct tx *tx, struct err *err)
@@ -199,7 +201,8 @@ int ledger_encode(struct ledger *ledger, struct tx *tx, struct err *err)
     memcpy(tx->chain_id, ledger->chain_id, TX_ID_SIZE);
     tx->time_us = ledger_time_us(ledger);
     rand_id(tx->nonce, sizeof(tx->nonce));
-    memcpy(tx->nonce, ledger->stamp, ledger->stamp_len);
+    if (ledger->stamp_generation)
+        rotation_stamp(tx->nonce, ledger->stamp_generation, ledger->stamp_secret, ledger_node_public(ledger));
     return tx_encode(tx, ledger_node_public(ledger), err);
 }
 

@@ -231,8 +231,8 @@ struct ledger {
     const struct ledger_peer_ops *ops;
     struct ledger_peer_ops ops_copy;
 
-    uint8_t stamp[ROTATION_STAMP_SIZE]; /* see stamp.h */
-    _Atomic size_t stamp_len;
+    uint8_t stamp_secret[ROTATION_SECRET_SIZE]; /* see stamp.h */
+    _Atomic uint32_t stamp_generation;
 
     pthread_rwlock_t subscribers_lock;
     struct subscriber *subscribers;

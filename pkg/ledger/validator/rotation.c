@@ -43,10 +43,11 @@ uint32_t rotation_compromised(const struct state_store_ops *ops, struct state_sn
 }
 
 void rotation_stamp(uint8_t out[ROTATION_STAMP_SIZE], uint32_t generation,
-                    const uint8_t secret[ROTATION_SECRET_SIZE])
+                    const uint8_t secret[ROTATION_SECRET_SIZE], const uint8_t signer[TX_KEY_SIZE])
 {
-    uint8_t tag[crypto_kdf_BYTES_MIN];
-    crypto_kdf_derive_from_key(tag, sizeof(tag), generation, "tx-stamp", secret);
+    uint8_t key[crypto_generichash_KEYBYTES], tag[crypto_generichash_BYTES_MIN];
+    crypto_kdf_derive_from_key(key, sizeof(key), generation, "tx-stamp", secret);
+    crypto_generichash(tag, sizeof(tag), signer, TX_KEY_SIZE, key, sizeof(key));
     memcpy(out, marker, sizeof(marker));
     out[sizeof(marker)] = (uint8_t)generation;
     memcpy(out + sizeof(marker) + 1, tag, ROTATION_STAMP_SIZE - sizeof(marker) - 1);

@@ -32,9 +32,10 @@ json_t *rotation_parse(const struct state_object *object, const uint8_t chain_id
 uint32_t rotation_compromised(const struct state_store_ops *ops, struct state_snapshot *snapshot,
                               const uint8_t chain_id[TX_ID_SIZE]);
 
-/* generation is that of the newest compromise, and secret a key that was created for it. */
+/* generation is that of the newest compromise, and secret a key that was created for it. The stamp is valid
+ * only for its signer, so that nobody can copy one from a block. */
 void rotation_stamp(uint8_t out[ROTATION_STAMP_SIZE], uint32_t generation,
-                    const uint8_t secret[ROTATION_SECRET_SIZE]);
+                    const uint8_t secret[ROTATION_SECRET_SIZE], const uint8_t signer[TX_KEY_SIZE]);
 
 /* Whether a producer may include the transaction while a generation is enforced; 0: none is. */
 bool rotation_admits(const struct tx *tx, uint32_t enforced);

@@ -175,7 +175,7 @@ static bool needs_stamp(struct tx *tx)
     bool needs = !rotation_admits(tx, 2);
     assert_true(rotation_admits(tx, 0));
     for (uint32_t generation = 1; generation <= 3; generation++) {
-        rotation_stamp(tx->nonce, generation, secret);
+        rotation_stamp(tx->nonce, generation, secret, tx->node_key);
         assert_int_equal(rotation_admits(tx, 2), !needs || generation >= 2);
     }
     tx_free(tx);
@@ -201,7 +201,20 @@ static void test_only_the_consensus_writes_without_a_stamp(void **state)
     assert_false(needs_stamp(removal));
 }
 
+static void test_a_stamp_needs_the_secret_and_names_its_signer(void **state)
+{
+    (void)state;
+    const uint8_t one[TX_KEY_SIZE] = {1}, other[TX_KEY_SIZE] = {2};
+    uint8_t stamp[ROTATION_STAMP_SIZE], forged[ROTATION_STAMP_SIZE];
+    rotation_stamp(stamp, 1, one, one);
+    rotation_stamp(forged, 1, other, one);
+    assert_memory_not_equal(stamp, forged, sizeof(stamp));
+    rotation_stamp(forged, 1, one, other);
+    assert_memory_not_equal(stamp, forged, sizeof(stamp));
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_a_stamp_needs_the_secret_and_names_its_signer),
     cmocka_unit_test_setup_teardown(test_steps_after_a_compromise, set_up, tear_down),
     cmocka_unit_test_setup_teardown(test_only_a_compromise_supersedes_a_rotation, set_up, tear_down),
     cmocka_unit_test_setup_teardown(test_another_member_takes_over, set_up, tear_down),

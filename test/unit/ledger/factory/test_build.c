@@ -272,7 +272,7 @@ static void test_a_node_with_replaced_keys_is_refused(void **state)
     f.chain.registry = members;
     f.chain.registry_count = 2;
     struct tx *stamped = tx_fixture_create(&f.tx, ns_key("new"), "{}");
-    rotation_stamp(stamped->nonce, 1, f.chain.id);
+    rotation_stamp(stamped->nonce, 1, f.chain.id, stamped->node_key);
     add(stamped, 1);
     add(tx_fixture_create(&f.tx, ns_key("old"), "{}"), 2);
     build(&batch);
