@@ -59,7 +59,6 @@
 #include "base/listener.h"
 #include "kubelet/host_logs.h"
 #include "volume/trash/trash.h"
-#include "volume/volume.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -331,7 +330,6 @@ static int start_kubelet(struct node *node, struct err *err)
 {
     const char *endpoint = runtime_socket(node);
     pod_thaw_left(node->data_dir);
-    volume_tokens_set_generation(pki_generation(node->pki));
     replication_find_reverted(node->data_dir);
     node_link_sample_image(node->data_dir);
     node->kubelet_client = make_kubelet_client(node);

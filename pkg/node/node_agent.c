@@ -14,6 +14,7 @@
 #include "codec/json.h"
 #include "http/proxy/kubelet_gate.h"
 #include "node/agent_dial.h"
+#include "volume/volume.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -128,6 +129,22 @@ static int find_identity(struct node *node, struct err *err)
 
 /* ---- the uplink ---- */
 
+/* The service account key changes with the CA. After a restart the kubelet looks at the tokens of all pods.
+ */
+static void follow_ca(struct node *node, const char *ca_pem)
+{
+    uint32_t hash[PKI_HASH_SIZE / sizeof(uint32_t)];
+    if (pki_ca_hash((uint8_t *)hash, ca_pem, NULL) || !volume_tokens_set_generation(hash[0]))
+        return;
+    pthread_mutex_lock(&node->agent->lock);
+    bool serving = node->agent->proxy != NULL;
+    pthread_mutex_unlock(&node->agent->lock);
+    if (!serving)
+        return;
+    log_info("agent", "the cluster has a new CA: restarting");
+    node_agent_end(node, NODE_AGAIN);
+}
+
 static int dial(void *arg, const char *url, bool needs_majority, const atomic_bool *stop,
                 struct uplink_socket *out, struct err *err)
 {
@@ -135,6 +152,7 @@ static int dial(void *arg, const char *url, bool needs_majority, const atomic_bo
     struct agent_credentials credentials = {0};
     if (agent_credentials_load(&credentials, node->data_dir, err))
         return err->code;
+    follow_ca(arg, credentials.ca);
     int rc = *url ? agent_dial(&credentials, url, needs_majority, stop, out, err)
                   : err_set(err, ERR_INVALID, "no server is known: set --server");
     agent_credentials_free(&credentials);

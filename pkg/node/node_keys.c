@@ -11,6 +11,7 @@
 #include "node/node_internal.h"
 #include "pki/rotation.h"
 #include "validator/rotation.h"
+#include "volume/volume.h"
 
 #include <sys/eventfd.h>
 #include <sys/param.h>
@@ -114,6 +115,7 @@ void node_keys_start(struct node *node)
     struct node_keys *k = node->keys = mem_zalloc(sizeof(*k));
     k->node = node;
     k->pool = pool_new(&(struct pool_options){.thread = {.name = "key-rotation"}, .threads_max = 1});
+    volume_tokens_set_generation(pki_generation(node->pki));
     task_init(&k->task, run, NULL);
     ledger_subscribe(node->ledger, on_block, k);
     cluster_keys_auto struct cluster_keys state;

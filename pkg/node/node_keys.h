@@ -21,7 +21,7 @@ enum node_keys_restart {
  */
 int node_keys_check(struct node *node, struct err *err);
 
-void node_keys_start(struct node *node); /* after the API */
+void node_keys_start(struct node *node); /* after the API, and before the kubelet */
 void node_keys_stop(struct node *node);  /* before it stops; also without a start */
 void node_keys_free(struct node *node);  /* after the ledger's subscriptions have ended */
 

@@ -1,10 +1,13 @@
-# Pods keep running through both kinds of rotation, and get new tokens and the new CA.
+# Pods on servers and agents keep running through both kinds of rotation, and get new tokens and the new CA.
 . "$ROOT/e2e/rotation.sh"
+. "$ROOT/e2e/agents.sh"
 trap net_finish EXIT
 NET_OPTIONS=()
-net_begin 3
-net_cluster_start --tls-san api.example
-on 1 upgrade finish
+net_begin 5
+NET_COUNT=3 net_cluster_start --tls-san api.example
+net_give_busybox 4
+net_agent_start 4
+agent_token=$(net_agent_token)
 nk 1 create secret generic password --from-literal=value=kept
 wait_for 60 nk 1 get serviceaccount default
 
@@ -35,7 +38,8 @@ check_pod() {
     check_contains "$(nk 1 exec "$1" -- env)" value=kept
 }
 
-pods=(on-server)
+pods=(on-server on-agent)
+pod_start on-agent node4
 pod_start on-server node2
 for pod in "${pods[@]}"; do pod_file "$pod" token >"$pod.token"; done
 pod_file on-server ca.crt >first-ca.crt
@@ -43,7 +47,12 @@ cp "$(net_config 1)" old.yaml
 before=$(containers)
 
 on 1 certificate rotate-ca
-for pod in "${pods[@]}"; do check_pod "$pod" 200; done
+check_pod on-server 200
+wait_for 120 pod_file on-agent token
+check_equal "$(token_status 2 "$(pod_file on-agent token)")" 200
+net_agent_spawn 5 --server https://10.99.0.1:6443 --token "$agent_token"
+wait_for 120 nk 1 wait --for=condition=Ready node/node5 --timeout 5s
+net_end 5 TERM
 check_equal "$(certificate_status old.yaml https://10.99.0.2:10250/pods)" 200
 
 net_end 3 KILL
@@ -54,5 +63,8 @@ check_equal "$(pod_file on-server ca.crt)" "$(cat "$(net_dir 1)/pki/ca.crt")"
 check_equal "$(containers)" "$before"
 check_fails NotFound nk 1 get node node3
 nk 2 --tls-server-name api.example get nodes
+net_give_busybox 5
+net_agent_spawn 5 --server https://10.99.0.1:6443 --token "$agent_token"
+pod_start on-returned-agent node5
 pod_start later node2
 check_contains "$(nk 1 exec later -- env)" value=kept

@@ -43,8 +43,9 @@ struct volume_origin {
 int volume_setup_all(const struct volume_context *context, const char **failed, struct err *err);
 
 /* A number that identifies the generation of the cluster's keys, for the whole process. Tokens that were
- * issued in another one are replaced at the next volume_setup_all. Any thread. */
-void volume_tokens_set_generation(uint32_t generation);
+ * issued in another one are replaced at the next volume_setup_all. Returns whether it has changed. Any
+ * thread. */
+bool volume_tokens_set_generation(uint32_t generation);
 
 /* Appends how long that has taken for each plugin, for /metrics. */
 void volume_put_metrics(struct buf *out);

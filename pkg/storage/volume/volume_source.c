@@ -8,6 +8,7 @@
 #include "volume/pod_user.h"
 
 #include <sodium.h>
+#include <stdatomic.h>
 #include <assert.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -115,9 +116,9 @@ static int add_downward(struct payload *payload, const struct volume_context *co
 
 static _Atomic uint32_t token_generation;
 
-void volume_tokens_set_generation(uint32_t generation)
+bool volume_tokens_set_generation(uint32_t generation)
 {
-    token_generation = generation;
+    return atomic_exchange(&token_generation, generation) != generation;
 }
 
 /* From the making of a token until it is due. */
