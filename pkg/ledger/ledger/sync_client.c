@@ -22,6 +22,7 @@
 struct source {
     uint8_t key[TX_KEY_SIZE];
     bool up;
+    bool late;        /* it was passed over while its manifest was awaited */
     bool has;         /* the snapshot that we fetch */
     int64_t asked_us; /* for a manifest; 0: not */
     int64_t away_us;  /* passed over until then */
@@ -194,6 +195,7 @@ static void ask_chunks(struct ledger_sync *sync, int64_t now_us)
 
 static void pass_over(struct ledger_sync *sync, struct source *source, int64_t now_us)
 {
+    source->late = source->asked_us != 0;
     source->away_us = now_us + sync->options.patience_us;
     source->has = false;
     source->asked_us = 0;
@@ -283,6 +285,9 @@ static void on_manifest(struct ledger_sync *sync, struct source *source, const s
         return;
     }
     source->has = true;
+    /* A large state takes long to hash, and the source soon drops a snapshot that nobody fetches. */
+    if (source->late)
+        source->away_us = 0;
 }
 
 static void on_chunk(struct ledger_sync *sync, struct source *source, const struct sync_frame *frame,
