@@ -209,7 +209,7 @@ cluster_get() {
 
 # cluster_count I: of the ConfigMaps that the loads have created. jq would take longer to start than the request.
 cluster_count() {
-    cluster_get "$1" '/api/v1/namespaces/bench/configmaps?limit=1' | sed -n 's/.*"remainingItemCount":\([0-9]*\).*/\1/p'
+    cluster_get "$1" '/api/v1/namespaces/bench/configmaps?limit=1' | sed -n 's/.*"remainingItemCount": *\([0-9]*\).*/\1/p'
 }
 
 # cluster_timed COMMAND...: sets took_ms, and cpu_ms of all nodes together.
