@@ -523,6 +523,8 @@ static int start_all(struct node *node, struct err *err)
     int rc = restore_check_finished(node->options.data_dir, err) ?: node_join_network(node, err);
     if (!rc)
         rc = start_api(node, err);
+    if (!rc && strcmp(node->pod_ranges, node->cluster_cidr) != 0)
+        rc = node_vip_check(node, err); /* again, with the added ranges */
     if (!rc)
         node_report_quarantine(node);
     if (!rc)

@@ -18,6 +18,7 @@
 #include "helpers/network.h"
 #include "ingress/ingress.h"
 #include "node/node_internal.h"
+#include "object/pod_ranges.h"
 #include "pki/serving_names.h"
 #include "proxy/proxy.h"
 #include "request/local.h"
@@ -60,15 +61,17 @@ static bool listens_at(const char *bind_address, enum ip_family family)
 
 static int check_vips(const struct node *node, struct err *err)
 {
-    struct ip_pair vips, own, networks[2];
+    struct ip_pair vips, own, services;
+    struct pod_ranges pods;
     char text[IP_TEXT_MAX];
     ip_pair_parse(&vips, node->options.vips);
     ip_pair_parse(&own, node->ips);
-    ip_pair_parse_networks(&networks[0], node->cluster_cidr);
-    ip_pair_parse_networks(&networks[1], node->service_cidr);
+    pod_ranges_parse(&pods, node->pod_ranges ?: node->cluster_cidr);
+    ip_pair_parse_networks(&services, node->service_cidr);
     for (const struct ip *vip = vips.items; vip < vips.items + vips.count; vip++) {
-        const struct ip *taken[] = {ip_pair_find(&own, vip->family), ip_pair_find(&networks[0], vip->family),
-                                    ip_pair_find(&networks[1], vip->family)};
+        const struct ip *taken[] = {ip_pair_find(&own, vip->family),
+                                    ip_pair_find(pod_ranges_find(&pods, vip) ?: pods.items, vip->family),
+                                    ip_pair_find(&services, vip->family)};
         for (size_t i = 0; i < sizeof(taken) / sizeof(*taken); i++)
             if (taken[i] && ip_within(vip, taken[i]))
                 return err_set(
@@ -85,10 +88,14 @@ static int check_vips(const struct node *node, struct err *err)
 
 static bool overlaps(const struct address_range *range, const char *networks)
 {
-    struct ip_pair pair;
-    ip_pair_parse_networks(&pair, networks);
-    const struct ip *network = ip_pair_find(&pair, range->first.family);
-    return network && (ip_within(&range->first, network) || address_range_has(range, network));
+    struct pod_ranges all;
+    pod_ranges_parse(&all, networks);
+    for (size_t i = 0; i < all.count; i++) {
+        const struct ip *network = ip_pair_find(&all.items[i], range->first.family);
+        if (network && (ip_within(&range->first, network) || address_range_has(range, network)))
+            return true;
+    }
+    return false;
 }
 
 static int check_pool(const struct node *node, const char *text, struct err *err)
@@ -101,7 +108,7 @@ static int check_pool(const struct node *node, const char *text, struct err *err
     const char *why = NULL;
     if (!ip_pair_find(&families, range.first.family))
         why = "is of an IP family that the cluster does not have";
-    else if (overlaps(&range, node->cluster_cidr) || overlaps(&range, node->service_cidr))
+    else if (overlaps(&range, node->pod_ranges ?: node->cluster_cidr) || overlaps(&range, node->service_cidr))
         why = "overlaps the network of pods or Services";
     else if (witness_find_gateway(node->address, &subnet, &gateway) && address_range_has(&range, &gateway))
         why = "contains the gateway";
