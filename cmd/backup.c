@@ -7,12 +7,12 @@
 #include "settings.h"
 
 #include "backup/backup.h"
+#include "backup/key.h"
 #include "backup/point.h"
 #include "backup/restore.h"
 #include "base/clock.h"
 #include "base/hex.h"
 #include "base/mem.h"
-#include "base/rand.h"
 #include "base/timeparse.h"
 #include "codec/json.h"
 #include "node/node_record.h"
@@ -42,7 +42,8 @@ const struct help backup_help = {
     .summary = "Inspect, verify and trigger backups",
     .description = "Manage the continuous backup of a node.",
     .usage = HELP_LIST(
-        {"key", "Generate an encryption key for the option backup-key."},
+        {"key",
+         "Generate an encryption key for the option backup-key. After a compromise, run it on a server."},
         {"now", "Back up the volumes and images of the local node now, and wait until that is complete."},
         {"list [KIND/NAME]", "List the namespaces and volumes in the backup, the objects of a namespace, or "
                              "the copies and files of a claim."},
@@ -436,11 +437,24 @@ static int run(int argc, char **argv, const struct help *help, enum form form, b
     return rc ? 1 : 0;
 }
 
-static int print_key(void)
+static int print_key(int argc, char **argv)
 {
+    static const struct option options[] = {
+        {"data-dir", required_argument, NULL, 'd'}, {"help", no_argument, NULL, 'h'}, {0}};
+    const char *data_dir = NULL;
+    for (int c; (c = getopt_long(argc, argv, "h", options, NULL)) != -1;) {
+        if (c != 'd')
+            return help_exit(&backup_help, c == 'h');
+        data_dir = settings_path_argument(optarg);
+    }
+    if (optind + 1 < argc)
+        return help_exit(&backup_help, false);
     uint8_t key[BACKUP_KEY_SIZE];
     char digits[2 * sizeof(key) + 1];
-    rand_bytes(key, sizeof(key));
+    if (!backup_key_make(key, data_dir ?: settings_data_dir()) && data_dir) {
+        output_error("cannot read the keys of a server in %s", data_dir);
+        return 1;
+    }
     hex_encode(digits, key, sizeof(key));
     fputs("Store a copy of this key outside the cluster: the backup cannot be read without it.\n", stderr);
     output_result(json_pack("{ss}", "key", digits), "%s", digits);
@@ -459,8 +473,8 @@ int cmd_backup(int argc, char **argv)
     if (code >= 0)
         return code;
     const char *word = argc > 1 ? argv[1] : "";
-    if (argc == 2 && !strcmp(word, "key"))
-        return print_key();
+    if (!strcmp(word, "key"))
+        return print_key(argc, argv);
     for (size_t i = 0; i < sizeof(all) / sizeof(*all); i++) {
         if (strcmp(word, all[i].name) != 0)
             continue;

@@ -4,6 +4,7 @@
 #include "backup/catalog.h"
 #include "backup/changes.h"
 #include "backup/journal.h"
+#include "backup/key.h"
 #include "backup/point.h"
 #include "backup/round_internal.h"
 #include "backup/run.h"
@@ -220,7 +221,7 @@ static int claim(struct backup *b, struct round *round, struct err *err)
 {
     if (round_hold_node(round, err))
         return err->code;
-    mem_auto char *cluster = journal_cluster(&b->setup, err);
+    mem_auto char *cluster = backup_key_check(&b->setup, err) ? NULL : journal_cluster(&b->setup, err);
     round_release_node(round);
     return cluster ? repository_claim(&b->vault, cluster, err) : err->code;
 }

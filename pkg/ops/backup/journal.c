@@ -2,6 +2,7 @@
 #include "backup/journal.h"
 
 #include "backup/changes.h"
+#include "backup/key.h"
 #include "backup/run.h"
 #include "backup/spool.h"
 #include "base/clock.h"
@@ -308,7 +309,7 @@ static int64_t pass(void *arg)
     int64_t now_us = clock_mono_us(), early_us = j->next_us - now_us;
     if (!awaited && early_us > 0 && (j->retry_us || !many))
         return early_us;
-    err.code = catch_up(j, changed, awaited || j->retry_us, &err);
+    err.code = backup_key_check(j->setup, &err) ?: catch_up(j, changed, awaited || j->retry_us, &err);
     if (!err.code) {
         note_caught_up(j, now_us);
         err.code = changes_write(&j->changes, &j->vault, j->setup->ledger, &err);
