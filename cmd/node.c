@@ -1,5 +1,6 @@
 /* katena node: the nodes of a cluster, as one of them sees them. */
 #include "commands.h"
+#include "exposure.h"
 #include "node_agents.h"
 #include "node_volumes.h"
 #include "output.h"
@@ -26,6 +27,8 @@ const struct help node_help = {
         {"list", "List the members of the cluster, whether they are reachable, their replication lag and, "
                  "with a Reputation, their scores."},
         {"remove NODE", "Permanently remove a node from the cluster, and wait until the removal is final."},
+        {"exposure NODE", "List the Secrets and other credentials that the thief of a node has, as remove "
+                          "--compromised does."},
         {"rotate-keys [NODE]",
          "Rotate the key of the node that you connect to, and wait until the new key is in use."},
         {"rotate-sealing-key",
@@ -52,6 +55,8 @@ const struct help node_help = {
          "the "
          "encryption key, and refuse all old credentials. Run it on a node that stays. NODE may be several "
          "names, separated by commas."},
+        {"--since TIME", "For exposure and remove --compromised: also list the members, bindings and "
+                         "workloads that were added or changed since then, such as 2d or 14:30."},
         {"--allow-data-loss", "For remove: remove the node even if it has the only copy of a volume."},
         {"--timeout DURATION",
          "For remove and rotate-keys: how long to wait (default 60s; 5m with --compromised)."},
@@ -65,13 +70,14 @@ const struct help node_help = {
 #define LOOK_US 200000
 #define TELL_US 2000000
 
-enum { OPT_TIMEOUT = 256, OPT_FORCE, OPT_COMPROMISED, OPT_ALLOW_DATA_LOSS };
+enum { OPT_TIMEOUT = 256, OPT_FORCE, OPT_COMPROMISED, OPT_SINCE, OPT_ALLOW_DATA_LOSS };
 
 static const struct option own_options[] = {
     {"output", required_argument, NULL, 'o'},
     {"timeout", required_argument, NULL, OPT_TIMEOUT},
     {"force", no_argument, NULL, OPT_FORCE},
     {"compromised", no_argument, NULL, OPT_COMPROMISED},
+    {"since", required_argument, NULL, OPT_SINCE},
     {"allow-data-loss", no_argument, NULL, OPT_ALLOW_DATA_LOSS},
     {0},
 };
@@ -80,6 +86,7 @@ struct node_arguments {
     struct remote_options remote;
     bool wide;
     int64_t timeout_us;
+    int64_t since_us; /* 0: not given */
     bool force, allow_data_loss, compromised, has_timeout;
 };
 
@@ -363,9 +370,14 @@ static int remove_compromised(struct remote *remote, const struct node_arguments
     if (!code)
         code = rotation_run(remote, &a->remote, request, a->has_timeout ? a->timeout_us : ROTATION_TIMEOUT_US,
                             &result, err);
-    if (!code)
-        rotation_print(result);
-    return code;
+    if (code)
+        return code;
+    /* All servers know the same, so the report on the first stands for all. */
+    exposure_attach(result, remote, json_or_empty_(json_array_get(json_at(request, "nodes"), 0)),
+                    a->since_us);
+    rotation_print(result);
+    exposure_print(json_at(result, "exposure"));
+    return 0;
 }
 
 static int remove_node(struct remote *remote, const void *arguments, const char *word, struct err *err)
@@ -374,14 +386,17 @@ static int remove_node(struct remote *remote, const void *arguments, const char 
     json_auto_t *status = NULL, *members = NULL;
     if (!word || !*word)
         return err_set(err, ERR_INVALID, "specify the node to remove; `katena node list` shows the names");
+    if (a->since_us && !a->compromised)
+        return err_set(err, ERR_INVALID, "--since requires --compromised");
     int code = remote_ask(remote, "GET", "/katena/v1/status", NULL, ASK_TIMEOUT_S, &status, err);
     if (!code)
         code = remote_ask(remote, "GET", "/katena/v1/nodes", NULL, ASK_TIMEOUT_S, &members, err);
     if (code)
         return code;
     if (node_agents_has(members, word))
-        return node_agents_remove(remote, members,
-                                  &(struct agent_removal){word, a->compromised, a->allow_data_loss}, err);
+        return node_agents_remove(
+            remote, members, &(struct agent_removal){word, a->compromised, a->allow_data_loss, a->since_us},
+            err);
     if (a->compromised)
         return remove_compromised(remote, a, members, word, err);
     /* Only the Node object is left after a cluster reset, or if an earlier command did not wait for the end.
@@ -405,6 +420,20 @@ static int remove_node(struct remote *remote, const void *arguments, const char 
                       "directory away and join with a new token.",
                       word);
     return 0;
+}
+
+static int show_exposure(struct remote *remote, const void *arguments, const char *word, struct err *err)
+{
+    const struct node_arguments *a = arguments;
+    json_auto_t *report = NULL;
+    if (!word || !*word)
+        return err_set(err, ERR_INVALID, "specify the node; `katena node list` shows the names");
+    int code = exposure_gather(remote, word, a->since_us, &report, err);
+    if (!code && output_is_json())
+        output_json(report);
+    else if (!code)
+        exposure_print(report);
+    return code;
 }
 
 /* ---- rotate-keys ---- */
@@ -482,6 +511,13 @@ static int take_option(void *arguments, int option)
         *(option == OPT_FORCE ? &a->force : &a->allow_data_loss) = true;
         return -1;
     }
+    if (option == OPT_SINCE) {
+        struct err err;
+        if (!exposure_since(&a->since_us, optarg, &err))
+            return -1;
+        output_error("%s", err.message);
+        return 2;
+    }
     if (option == OPT_COMPROMISED) {
         a->compromised = true;
         return -1;
@@ -506,6 +542,7 @@ int cmd_node(int argc, char **argv)
                                            .words_max = 1,
                                            .list = {{"list", list_nodes},
                                                     {"remove", remove_node},
+                                                    {"exposure", show_exposure},
                                                     {"rotate-keys", rotate_keys},
                                                     {"rotate-sealing-key", rotate_sealing_key}}};
     struct node_arguments a = {.timeout_us = DEFAULT_TIMEOUT_US};

@@ -1,5 +1,6 @@
 /* See node_agents.h. */
 #include "node_agents.h"
+#include "exposure.h"
 #include "node_volumes.h"
 #include "output.h"
 
@@ -96,9 +97,12 @@ int node_agents_remove(struct remote *remote, const json_t *members, const struc
     if (code)
         return code;
     note_unreachable(members, &notes);
+    if (removal->compromised)
+        exposure_attach(result, remote, name, removal->since_us);
     output_result(
         json_incref(result),
         "The agent %s is removed: its certificate and the tokens of its pods are no longer valid.%s", name,
         buf_str(&notes));
+    exposure_print(json_at(result, "exposure"));
     return 0;
 }

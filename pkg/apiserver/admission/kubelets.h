@@ -26,6 +26,9 @@ bool kubelet_is_in_scope(struct api_server *server, struct state_snapshot *snaps
 /* Whether a pod needs the object of a resource that has this name; name NULL: any. */
 bool kubelet_pod_needs(const json_t *pod, const char *resource, const char *name);
 
+/* Whether mounting a PersistentVolume takes a Secret. Those of a driver's controller are not for nodes. */
+bool kubelet_volume_needs(const json_t *volume, const char *namespace, const char *name);
+
 /* The PersistentVolumes that are bound to a pod's claims: an array, the caller's. */
 json_t *kubelet_pod_volumes(struct api_server *server, struct state_snapshot *snapshot, const json_t *pod);
 

@@ -111,8 +111,7 @@ json_t *kubelet_pod_volumes(struct api_server *server, struct state_snapshot *sn
     return found;
 }
 
-/* Whether mounting a PersistentVolume takes a Secret. Those of a driver's controller are not for nodes. */
-static bool volume_needs(const json_t *volume, const char *namespace, const char *name)
+bool kubelet_volume_needs(const json_t *volume, const char *namespace, const char *name)
 {
     static const char *const members[] = {"nodeExpandSecretRef", "nodePublishSecretRef", "nodeStageSecretRef",
                                           "secretRef"};
@@ -184,7 +183,7 @@ static bool some_volume_needs(const struct asked *a)
         json_auto_t *volumes =
             kube_annotation(pod, KUBELET_MIRROR) ? NULL : kubelet_pod_volumes(a->server, a->snapshot, pod);
         for (size_t i = 0; i < json_array_size(volumes); i++)
-            needs |= volume_needs(json_array_get(volumes, i), a->what->namespace, a->what->name);
+            needs |= kubelet_volume_needs(json_array_get(volumes, i), a->what->namespace, a->what->name);
     }
     a->ops->iter_end(iter);
     return needs;

@@ -105,6 +105,7 @@ static void parse_katena(struct route *out, const struct parts *parts)
                  {"trash", ROUTE_TRASH, 3},
                  {"revocations", ROUTE_REVOCATIONS, 3},
                  {"podranges", ROUTE_POD_RANGES, 3},
+                 {"exposure", ROUTE_EXPOSURE, 4},
                  {"history", ROUTE_HISTORY, 4}};
     for (size_t i = 0; i < sizeof(known) / sizeof(*known); i++)
         if (parts->count >= 3 && parts->count <= known[i].parts_max && strcmp(part_at(parts, 1), "v1") == 0 &&

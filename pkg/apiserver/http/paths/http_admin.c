@@ -1,9 +1,11 @@
 /* See http_admin.h. */
 #include "http/paths/http_admin.h"
 
+#include "base/timefmt.h"
 #include "context/pod_range_settings.h"
 #include "codec/json.h"
 #include "context/partition_state.h"
+#include "health/exposure.h"
 #include "request/revocations.h"
 
 int http_revocations_list(struct http_work *work)
@@ -52,4 +54,20 @@ int http_pod_ranges_add(struct http_work *work)
         return err_set(&request->err, ERR_BAD_REQUEST, "the body must be an object with the string \"cidr\"");
     return pod_ranges_add(request->http->server, json_str(body, "cidr"), &request->err)
                ?: http_pod_ranges_list(work);
+}
+
+int http_exposure_get(struct http_work *work)
+{
+    struct http_request *request = work->request;
+    const struct api_user user = api_identity_user(request->who);
+    const char *since = http_argument(request, "since");
+    json_auto_t *report = NULL;
+    int64_t since_us = 0;
+    if (since && (!timefmt_parse(since, &since_us) || since_us <= 0))
+        return err_set(&request->err, ERR_BAD_REQUEST, "since must be an RFC 3339 time after 1970");
+    int rc =
+        exposure_report(request->http->server, &user, request->route.name, since_us, &report, &request->err);
+    if (!rc)
+        json_dump_buf(&work->body, report);
+    return rc;
 }

@@ -41,7 +41,8 @@ bool http_katena_handles(const struct http_request *request)
     return what == ROUTE_CA || what == ROUTE_JOIN || what == ROUTE_STATUS || what == ROUTE_NODES ||
            what == ROUTE_TX || what == ROUTE_USAGE || what == ROUTE_UPGRADE || what == ROUTE_PARTITION ||
            what == ROUTE_BACKUPS || what == ROUTE_VOLUMES || what == ROUTE_TRASH || what == ROUTE_IMAGES ||
-           what == ROUTE_REVOCATIONS || what == ROUTE_POD_RANGES || what == ROUTE_COMMITTEE;
+           what == ROUTE_REVOCATIONS || what == ROUTE_POD_RANGES || what == ROUTE_COMMITTEE ||
+           what == ROUTE_EXPOSURE;
 }
 
 bool http_katena_public(const struct http_request *request)
@@ -416,6 +417,8 @@ static enum MHD_Result run_get(struct http_request *request)
         return http_work_run(request, http_trash_list);
     case ROUTE_REVOCATIONS:
         return http_work_run(request, http_revocations_list);
+    case ROUTE_EXPOSURE:
+        return http_work_run(request, http_exposure_get);
     case ROUTE_POD_RANGES:
         return http_work_run(request, http_pod_ranges_list);
     case ROUTE_IMAGES:

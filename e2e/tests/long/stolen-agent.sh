@@ -1,0 +1,47 @@
+# Agents in a further pod range, and the exposure report of an agent.
+. "$ROOT/e2e/agents.sh"
+trap net_finish EXIT
+net_begin 3
+nkatena() { "$KATENA" "$@" --data-dir "$(net_dir 1)"; }
+for i in 2 3; do net_give_busybox $i; done
+net_node_start 1 --cluster-cidr 10.42.0.0/24
+net_agent_start 2
+net_who_pod pod2 2 | nk 1 create -f -
+since=$(date -u +%FT%T.%6NZ)
+net_agent_spawn 3 --server https://10.99.0.1:6443 --token "$(net_agent_token)"
+wait_for 60 grep -q "katena pod-range add" "$TEST_DIR/node3.log"
+wait_contains 60 'PodRangesFull"} 1' nk 1 get --raw '/metrics?troubles=true' # retired-words: allow
+nkatena pod-range add 10.44.0.0/14
+wait_for 120 nk 1 wait --for=condition=Ready node/node3 --timeout 5s
+net_who_pod pod3 3 | nk 1 create -f -
+wait_for 120 nk 1 wait --for=condition=Ready pod --all
+address() { nk 1 get pod "pod$1" -o 'jsonpath={.status.podIP}'; }
+check_contains "$(address 3)" 10.44.0.
+for i in 2 3; do
+    wait_equal 60 "$(address $i)" nk 1 exec pod$i -- timeout 3 wget -qO- "http://$(address $((5 - i)))/cgi-bin/who"
+done
+
+echo "the Secrets of its present and former pods, and no others"
+for use in "present 3" "former 3" "other 2"; do
+    read -r name i <<<"$use"
+    nk 1 create secret generic "$name"
+    net_who_pod "$name" "$i" | sed "s/^    command:/    envFrom: [{secretRef: {name: $name}}]\n&/" | nk 1 create -f -
+done
+nk 1 delete pod/former secret/former --now
+nk 1 create secret generic certificate
+nk 1 create ingress web --rule 'web.test/=web:80,tls=certificate'
+secrets() { nkatena node exposure node3 -o json | jq -r '[.role, .secrets[].name, .serviceAccounts[]] | join(" ")'; }
+check_equal "$(secrets)" "agent former present default/default"
+nk 1 label node node3 katena.io/allow-ingress=true
+nk 1 label node node3 katena.io/allow-ingress-
+nkatena node remove node3 --compromised --since "$since" | tee report
+grep 'added .* nodes node3' report
+grep -x '  default/present' report
+check_equal "$(secrets)" "agent certificate former present default/default"
+
+echo "floating addresses stay out of an added range"
+net_end 1 TERM
+for option in --vip --load-balancer-pool; do
+    check_fails "network of pods" in_net 1 timeout 60 "$KATENA" server --data-dir "$(net_dir 1)" --node-name node1 \
+        --control-plane-only $option 10.45.0.9
+done
