@@ -21,6 +21,15 @@ for i in 2 3; do
     wait_equal 60 "$(address $i)" nk 1 exec pod$i -- timeout 3 wget -qO- "http://$(address $((5 - i)))/cgi-bin/who"
 done
 
+echo "an exec ends when its certificate is revoked; an agent has to be removed instead"
+nkatena kubeconfig --user=jane --group system:masters >jane
+("$KUBECTL" --kubeconfig jane exec pod2 -- sh -c 'echo begun; sleep 600' || true; echo ended) >exec.out &
+wait_for 60 grep -q begun exec.out
+nkatena certificate revoke jane
+wait_for 60 grep -q ended exec.out
+jq -r .certificate "$(net_dir 3)/agent-credentials.json" >agent.crt
+check_fails "katena node remove" nkatena certificate revoke agent.crt
+
 echo "the Secrets of its present and former pods, and no others"
 for use in "present 3" "former 3" "other 2"; do
     read -r name i <<<"$use"

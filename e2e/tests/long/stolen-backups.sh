@@ -30,8 +30,18 @@ wait_equal 120 1 generation 3
 wait_equal 120 3 net_acting 1
 
 echo "a compromise"
+restart 2 --control-plane-only "${old[@]}"
+wait_for 60 on 2 backup now
+wait_equal 120 3 net_acting 1
 net_end 3 KILL
-on 1 node remove node3 --compromised
+mkdir "$(net_dir 2)/pki/.staged-keys.json" # node 2 cannot store the new keys, and stops its backup without them
+on 1 node remove node3 --compromised &
+removal=$!
+is_stopped 2
+cmp "$(net_dir 2)/pki/ca.key" "$(net_dir 3)/pki/ca.key"
+rmdir "$(net_dir 2)/pki/.staged-keys.json"
+wait $removal
+wait_equal 120 2 generation 2
 frozen=$(contents)
 nk 1 create secret generic third --from-literal=value=3
 is_stopped 1

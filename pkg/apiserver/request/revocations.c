@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "codec/json.h"
+#include "context/agent_identity.h"
 #include "context/internal_object.h"
 #include "pki/client_cert.h"
 #include "pki/rotation.h"
@@ -117,10 +118,11 @@ static int read_request(struct client_cert *out, struct api_server *server, cons
                    : err_set(err, ERR_INVALID,
                              "serial takes the 32 hexadecimal digits that `openssl x509 -serial` prints");
     int rc = client_cert_read(out, pem, pki_trusted_cas(server->pki), err);
-    if (!rc && !strncmp(out->user, PEER_PREFIX, strlen(PEER_PREFIX)))
+    if (!rc &&
+        (!strncmp(out->user, PEER_PREFIX, strlen(PEER_PREFIX)) || !strcmp(out->organization, AGENTS_GROUP)))
         return err_set(
             err, ERR_INVALID,
-            "this is the certificate of a server, which can issue itself another: use `katena node "
+            "this is the certificate of a server or agent, which can get another: use `katena node "
             "remove NAME --compromised`");
     return rc;
 }

@@ -70,6 +70,10 @@ static int describe(struct client_cert *out, gnutls_x509_crt_t cert, const char 
         gnutls_x509_crt_get_dn_by_oid(cert, GNUTLS_OID_X520_COMMON_NAME, 0, 0, out->user, &size) < 0 ||
         !dn_unescape(out->user, size))
         return err_set(err, ERR_INVALID, "the certificate has no valid serial number or common name");
+    size = sizeof(out->organization);
+    if (gnutls_x509_crt_get_dn_by_oid(cert, GNUTLS_OID_X520_ORGANIZATION_NAME, 0, 0, out->organization,
+                                      &size) < 0)
+        *out->organization = '\0';
     out->expires_s = gnutls_x509_crt_get_expiration_time(cert);
     return 0;
 }

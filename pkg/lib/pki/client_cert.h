@@ -20,6 +20,7 @@ bool client_cert_parse_serial(char out[CLIENT_CERT_SERIAL_MAX], const char *text
 struct client_cert {
     char serial[CLIENT_CERT_SERIAL_MAX];
     char user[1024];
+    char organization[64]; /* the first; "" if there is none, or it is longer */
     int64_t expires_s;
 };
 
