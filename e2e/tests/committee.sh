@@ -26,7 +26,7 @@ wait_equal 60 3 net_acting 4
 wait_equal 60 minority net_side 4
 wait_equal 60 majority net_side 1
 check_contains "$(nk 4 create configmap on-minority 2>&1)" "node4 reaches 1 of 3 voters of the committee and has no quorum"
-check_fails "katena committee status" nk 4 -n bank create configmap refused
+check_contains "$(nk 4 get --raw '/katena/v1/ui/partition?namespace=bank')" "writes are refused here"
 check_fails "only a quorum can change" on 4 committee enable --size 5
 wait_contains 60 "katena server --cluster-reset" nk 4 get --raw /katena/v1/ui/troubles
 wait_for 60 nk 1 -n bank create configmap on-majority

@@ -29,6 +29,8 @@ check_fails "a witness would not count" on 1 partition witness 10.99.0.254
 
 echo "a side without voters accepts writes, also after a restart, and taints do not make it the majority"
 nk 1 label node node5 node6 katena.io/metered=true
+nk 1 create namespace bank
+nk 1 label namespace bank katena.io/partition-policy=Strict
 on 1 committee enable --size 4
 for i in 1 5 6; do wait_equal 90 "1 2 3 4" voters $i; done
 on 1 committee enable --replace-after 1h
@@ -40,6 +42,7 @@ nk 5 create configmap no-voter
 wait_for 60 nk 6 get configmap no-voter
 nk 6 taint node node1 node2 node3 node4 node.kubernetes.io/out-of-service=nodeshutdown:NoExecute
 check_equal "$(net_side 6)" minority
+check_fails "reaches 0 of 4 voters" nk 6 -n bank create configmap refused
 nk 1 create configmap all-voters
 net_heal
 wait_for 90 nk 1 get configmap no-voter

@@ -5,6 +5,7 @@
 #include "validator/upgrade.h"
 
 #define ABSENT_S 2
+#define LONGER_BLOCKS 5
 #define NOTICE_US 4000000 /* a silent peer is noticed */
 #define REPLACE_US 20000000
 
@@ -120,13 +121,25 @@ static void lose_gradually(struct cluster_world *w)
     check_sides(w, 0);
 }
 
-/* All standby nodes are on one side, and each voter is alone. */
+/* All standby nodes are on one side, and each voter is alone. The branch of a single voter wins. */
 static void lose_at_once(struct cluster_world *w)
 {
     for (uint32_t i = 0; i < w->o.nodes; i++)
         w->group[i] = votes(&w->nodes[0], &w->nodes[i]) ? i + 1 : 0;
     separate_groups(w);
     check_sides(w, CLUSTER_NONE);
+    struct cluster_node *standby = w->nodes;
+    while (w->group[standby->id])
+        standby++;
+    for (int i = 0; i < LONGER_BLOCKS && !w->failed; i++) {
+        cluster_submit_create(w, standby);
+        cluster_run(w, 500000);
+    }
+    const struct block_header head = chain_store_head(&standby->store)->header;
+    cluster_heal(w);
+    cluster_run(w, w->o.slowness * REPLACE_US);
+    if (head.height < w->final_count && !memcmp(w->finals[head.height], head.hash, HASH_SIZE))
+        cluster_fail(w, "the branch of a side without voters wins");
 }
 
 void cluster_committee_phase(struct cluster_world *w)
