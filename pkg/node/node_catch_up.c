@@ -129,7 +129,7 @@ static void tell_progress(void *arg, const struct ledger_sync_progress *progress
 
 static void tell_waiting(struct node_peers *p)
 {
-    mem_auto struct peer_info *list = mem_calloc(REGISTRY_MAX, sizeof(*list));
+    mem_auto struct peer_info *list = mem_alloc(REGISTRY_MAX * sizeof(*list));
     size_t count = peers_list(p->peers, list, REGISTRY_MAX);
     int64_t now_us = clock_mono_us();
     if (now_us - p->told_us < FETCH_TELL_US)
@@ -144,7 +144,7 @@ static void tell_waiting(struct node_peers *p)
 /* Who sends more than heartbeats is at it. */
 static void note_senders(struct node_peers *p, struct ledger_sync *sync)
 {
-    mem_auto struct peer_info *list = mem_calloc(REGISTRY_MAX, sizeof(*list));
+    mem_auto struct peer_info *list = mem_alloc(REGISTRY_MAX * sizeof(*list));
     size_t count = peers_list(p->peers, list, REGISTRY_MAX);
     pthread_rwlock_rdlock(&p->target_lock);
     for (size_t i = 0; i < count && i < REGISTRY_MAX; i++)

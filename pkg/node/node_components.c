@@ -12,7 +12,7 @@ static json_t *describe_nodes(void *node)
 {
     struct ledger *ledger = ((struct node *)node)->ledger;
     const struct ledger_kind kind = {component_networks.group, component_networks.resource};
-    mem_auto struct ledger_validator *all = mem_calloc(REGISTRY_MAX, sizeof(*all));
+    mem_auto struct ledger_validator *all = mem_alloc(REGISTRY_MAX * sizeof(*all));
     size_t count = ledger_validators(ledger, all, REGISTRY_MAX);
     json_t *nodes = json_object();
     for (size_t i = 0; i < count && i < REGISTRY_MAX; i++)

@@ -11,7 +11,7 @@
 static json_t *describe_members(void *arg)
 {
     const struct node *node = arg;
-    mem_auto struct ledger_validator *all = mem_calloc(REGISTRY_MAX, sizeof(*all));
+    mem_auto struct ledger_validator *all = mem_alloc(REGISTRY_MAX * sizeof(*all));
     size_t count = ledger_validators(node->ledger, all, REGISTRY_MAX);
     json_t *members = json_object();
     for (size_t i = 0; i < count && i < REGISTRY_MAX; i++)

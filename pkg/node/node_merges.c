@@ -66,7 +66,7 @@ static bool is_merged_with(const struct node *node, const char *member)
 
 static size_t list_members(const struct node *node, struct ledger_validator **out)
 {
-    *out = mem_calloc(REGISTRY_MAX, sizeof(**out));
+    *out = mem_alloc(REGISTRY_MAX * sizeof(**out));
     size_t count = ledger_validators(node->ledger, *out, REGISTRY_MAX);
     return count < REGISTRY_MAX ? count : REGISTRY_MAX;
 }

@@ -105,7 +105,7 @@ static void write_patches(struct agents *a, json_t *patches)
 static json_t *describe_cluster(const struct agents *a)
 {
     const struct api_server *server = a->server;
-    mem_auto struct ledger_validator *all = mem_calloc(REGISTRY_MAX, sizeof(*all));
+    mem_auto struct ledger_validator *all = mem_alloc(REGISTRY_MAX * sizeof(*all));
     size_t count = ledger_validators(server->ledger, all, REGISTRY_MAX);
     json_t *live = json_object();
     for (size_t i = 0; i < MIN(count, REGISTRY_MAX); i++)

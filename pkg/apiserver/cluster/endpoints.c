@@ -33,7 +33,7 @@ static void look_at_nodes(struct nodes *nodes, struct api_server *server)
     struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(server->ledger));
     nodes->member_count = registry_load(&nodes->members, ops, snapshot);
     ops->snapshot_end(snapshot);
-    nodes->validators = mem_calloc(REGISTRY_MAX, sizeof(*nodes->validators));
+    nodes->validators = mem_alloc(REGISTRY_MAX * sizeof(*nodes->validators));
     size_t count = ledger_validators(server->ledger, nodes->validators, REGISTRY_MAX);
     nodes->validator_count = count < REGISTRY_MAX ? count : REGISTRY_MAX;
 }

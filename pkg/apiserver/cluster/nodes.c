@@ -39,7 +39,7 @@ static void view_take(struct view *view, struct api_server *server)
     *view = (struct view){.registered = NULL};
     view->registered_count = registry_load(&view->registered, ops, snapshot);
     ops->snapshot_end(snapshot);
-    view->acting = mem_calloc(REGISTRY_MAX, sizeof(*view->acting));
+    view->acting = mem_alloc(REGISTRY_MAX * sizeof(*view->acting));
     view->acting_count = ledger_validators(server->ledger, view->acting, REGISTRY_MAX);
     if (view->acting_count > REGISTRY_MAX)
         view->acting_count = REGISTRY_MAX;
@@ -49,7 +49,7 @@ static void view_take(struct view *view, struct api_server *server)
     for (size_t i = 0; i < view->acting_count; i++)
         if (view->acting[i].head_height > view->highest)
             view->highest = view->acting[i].head_height;
-    view->peers = mem_calloc(REGISTRY_MAX, sizeof(*view->peers));
+    view->peers = mem_alloc(REGISTRY_MAX * sizeof(*view->peers));
     pthread_rwlock_rdlock(&server->peers_lock);
     if (server->peers)
         view->peer_count = peers_list(server->peers, view->peers, REGISTRY_MAX);

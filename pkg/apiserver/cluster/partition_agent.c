@@ -152,7 +152,7 @@ static json_t *describe_gateway(struct api_server *server)
     char subnet_text[IP_TEXT_MAX], gateway_text[IP_TEXT_MAX];
     struct ip subnet, gateway;
     bool shared = witness_find_gateway(server->advertise_address, &subnet, &gateway), connected = false;
-    mem_auto struct peer_info *peers = mem_calloc(REGISTRY_MAX, sizeof(*peers));
+    mem_auto struct peer_info *peers = mem_alloc(REGISTRY_MAX * sizeof(*peers));
     pthread_rwlock_rdlock(&server->peers_lock);
     size_t count = server->peers ? peers_list(server->peers, peers, REGISTRY_MAX) : 0;
     pthread_rwlock_unlock(&server->peers_lock);

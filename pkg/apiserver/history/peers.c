@@ -107,7 +107,7 @@ void history_peers_stop(struct api_server *server)
 
 static bool is_live(struct ledger *ledger, const char *node)
 {
-    mem_auto struct ledger_validator *all = mem_calloc(REGISTRY_MAX, sizeof(*all));
+    mem_auto struct ledger_validator *all = mem_alloc(REGISTRY_MAX * sizeof(*all));
     size_t count = ledger_validators(ledger, all, REGISTRY_MAX);
     for (size_t i = 0; i < count && i < REGISTRY_MAX; i++)
         if (!strcmp(all[i].name, node))

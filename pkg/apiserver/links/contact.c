@@ -39,7 +39,7 @@ int links_contact_serve(void *links, const json_t *question, struct sink answer,
 json_t *link_find_contact(struct link_peer *peer, int64_t since_us, bool holdings)
 {
     struct api_server *server = peer->links->server;
-    mem_auto struct ledger_validator *nodes = mem_calloc(REGISTRY_MAX, sizeof(*nodes));
+    mem_auto struct ledger_validator *nodes = mem_alloc(REGISTRY_MAX * sizeof(*nodes));
     size_t count = ledger_validators(server->ledger, nodes, REGISTRY_MAX);
     json_t *contact = own_contact(peer, since_us, holdings);
     for (size_t i = 0; !contact && i < count; i++) {

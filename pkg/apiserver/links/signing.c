@@ -94,7 +94,7 @@ static void collect(json_t *proof, struct signer *signers, size_t count)
 
 json_t *links_prove(struct links *links, json_t *statement, const json_t *set, size_t needed, struct err *err)
 {
-    mem_auto struct ledger_validator *nodes = mem_calloc(REGISTRY_MAX, sizeof(*nodes));
+    mem_auto struct ledger_validator *nodes = mem_alloc(REGISTRY_MAX * sizeof(*nodes));
     size_t count = ledger_validators(links->server->ledger, nodes, REGISTRY_MAX), next = 0;
     json_auto_t *proof = sign(links, statement, err);
     for (size_t have; proof && (have = statement_signers(proof, set)) < needed;) {

@@ -154,7 +154,7 @@ struct members {
 
 static void members_read(struct api_orphans *o, struct members *members)
 {
-    members->list = mem_calloc(REGISTRY_MAX, sizeof(*members->list));
+    members->list = mem_alloc(REGISTRY_MAX * sizeof(*members->list));
     members->count = ledger_validators(o->server->ledger, members->list, REGISTRY_MAX);
     if (members->count > REGISTRY_MAX)
         members->count = REGISTRY_MAX;

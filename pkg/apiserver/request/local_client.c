@@ -391,7 +391,7 @@ static bool local_overlooks(struct client *base, const struct client_resource *k
 
 static enum client_liveness member_liveness(struct client *base, const char *node)
 {
-    struct ledger_validator *validators = mem_calloc(REGISTRY_MAX, sizeof(*validators));
+    struct ledger_validator *validators = mem_alloc(REGISTRY_MAX * sizeof(*validators));
     size_t count = ledger_validators(ledger_of(base), validators, REGISTRY_MAX);
     enum client_liveness liveness = CLIENT_LIVENESS_UNKNOWN;
     for (size_t i = 0; i < count && i < REGISTRY_MAX; i++) {

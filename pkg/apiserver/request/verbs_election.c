@@ -90,7 +90,7 @@ static void choose_pin(struct api_call *call, const struct call_write *write)
 
 static bool is_unreachable(const struct api_call *call, const char *node)
 {
-    mem_auto struct ledger_validator *members = mem_calloc(REGISTRY_MAX, sizeof(*members));
+    mem_auto struct ledger_validator *members = mem_alloc(REGISTRY_MAX * sizeof(*members));
     size_t count = ledger_validators(call->server->ledger, members, REGISTRY_MAX);
     for (size_t i = 0; i < count && i < REGISTRY_MAX; i++)
         if (!strcmp(members[i].name, node))

@@ -21,7 +21,7 @@ bool round_is_fresh(int64_t number)
 static void find_live(struct cluster_view *cluster_view, struct ledger *ledger,
                       const uint8_t seed[ROLES_SEED_SIZE])
 {
-    mem_auto struct ledger_validator *all = mem_calloc(REGISTRY_MAX, sizeof(*all));
+    mem_auto struct ledger_validator *all = mem_alloc(REGISTRY_MAX * sizeof(*all));
     size_t count = ledger_validators(ledger, all, REGISTRY_MAX);
     bool live[PLAN_NODES_MAX + 1] = {false};
     for (size_t i = 0; i < count && i < REGISTRY_MAX; i++)

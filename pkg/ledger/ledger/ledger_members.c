@@ -41,7 +41,7 @@ static struct member *member_find(struct member *members, size_t count, const ui
 /* The live validators, this node first. */
 static size_t live_members(struct ledger *ledger, struct member *out)
 {
-    struct consensus_validator *validators = mem_calloc(REGISTRY_MAX, sizeof(*validators));
+    struct consensus_validator *validators = mem_alloc(REGISTRY_MAX * sizeof(*validators));
     size_t found = consensus_validators(ledger->core, validators, REGISTRY_MAX), count = 1;
     memcpy(out[0].key, ledger_node_public(ledger), TX_KEY_SIZE);
     for (size_t i = 0; i < found && i < REGISTRY_MAX; i++)
@@ -254,7 +254,7 @@ struct listing {
 static void list_validators(struct ledger *ledger, void *arg)
 {
     struct listing *listing = arg;
-    struct consensus_validator *found = mem_calloc(REGISTRY_MAX, sizeof(*found));
+    struct consensus_validator *found = mem_alloc(REGISTRY_MAX * sizeof(*found));
     const uint8_t *self = ledger_node_public(ledger);
     size_t count = consensus_validators(ledger->core, found, REGISTRY_MAX);
     for (size_t i = 0; i < count && i < listing->max && i < REGISTRY_MAX; i++) {
