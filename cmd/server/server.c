@@ -114,7 +114,7 @@ static int run_once(struct server_arguments *arguments, const sigset_t *signals,
     const struct timespec at_once = {0};
     *end = (struct ending){.outcome = NODE_RUNS, .next = SERVER_NEXT_NONE};
     int rc = node_start(&node, options, &err);
-    options->listen_fd = options->dns_fd = 0;
+    options->listen_fd = options->kubelet_fd = options->dns_fd = 0;
     if (rc) {
         if (err.code == ERR_EXPIRED && sigtimedwait(signals, NULL, &at_once) > 0) { /* see on_ended */
             end->outcome = NODE_AGAIN;

@@ -67,4 +67,6 @@ net_give_busybox 5
 net_agent_spawn 5 --server https://10.99.0.1:6443 --token "$agent_token"
 pod_start on-returned-agent node5
 pod_start later node2
-check_contains "$(nk 1 exec later -- env)" value=kept
+# The first restart has handed the kubelet's port over, and the second has not. Its stale descriptor must not be closed.
+for _ in $(seq 10); do check_contains "$(nk 1 exec later -- env)" value=kept; done
+check_lacks "$(cat node1.log)" "read: i/o timeout"
