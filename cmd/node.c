@@ -63,6 +63,7 @@ const struct help node_help = {
         HELP_CONNECTION),
 };
 
+#define ONLY_FOR_REMOVE "--compromised is for `katena node remove`; this rotation locks nobody out"
 #define ASK_TIMEOUT_S 60L
 #define SCORES_TIMEOUT_S 5L
 #define ADDRESS_WIDTH 21
@@ -473,6 +474,8 @@ static int rotate_keys(struct remote *remote, const void *arguments, const char 
 {
     const struct node_arguments *a = arguments;
     json_auto_t *status = NULL, *before = NULL;
+    if (a->compromised)
+        return err_set(err, ERR_INVALID, ONLY_FOR_REMOVE);
     int code = remote_ask(remote, "GET", "/katena/v1/status", NULL, ASK_TIMEOUT_S, &status, err);
     if (!code)
         code = remote_ask(remote, "GET", "/katena/v1/nodes", NULL, ASK_TIMEOUT_S, &before, err);
@@ -492,8 +495,10 @@ static int rotate_keys(struct remote *remote, const void *arguments, const char 
 
 static int rotate_sealing_key(struct remote *remote, const void *arguments, const char *word, struct err *err)
 {
+    const struct node_arguments *a = arguments;
     json_auto_t *nothing = json_object();
-    (void)arguments;
+    if (a->compromised)
+        return err_set(err, ERR_INVALID, ONLY_FOR_REMOVE);
     if (word)
         return err_set(err, ERR_INVALID, "rotate-sealing-key applies to all nodes, and takes no node name");
     progress_show("Encrypting all Secrets with a new key");

@@ -17,6 +17,7 @@ with first.yaml 2 get secret before
 check_equal "$(token_status 2 "$token")" 200
 
 cp "$(net_config 2)" second.yaml
+check_fails "locks nobody out" on 1 node rotate-keys --compromised
 check_fails 'no node "node9"' on 1 node remove node9 --compromised
 check_fails "a node that stays" on 1 node remove node1 --compromised
 check_fails "a node that stays" "$KATENA" node remove node3 --compromised --kubeconfig second.yaml
