@@ -111,3 +111,8 @@ rm -r "$(net_dir 1)/pki"
 cp -a stolen/pki "$(net_dir 1)"
 net_node_start 1
 for name in before later; do check_contains "$(nk 1 get secret $name -o json 2>&1 || true)" "cannot be decrypted"; done
+
+echo "a cluster that was reset can rotate again"
+on 2 server --cluster-reset
+net_node_start 2
+check_equal "$(on 2 certificate rotate-ca --compromised -o json | jq .generation) $(secret_value 2 later)" "2 unseen"

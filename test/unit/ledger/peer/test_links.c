@@ -192,6 +192,55 @@ static void test_both_deny(void **state)
     free_pair(&a, &b);
 }
 
+static void write_two(const char *path, X509 *first, X509 *second)
+{
+    FILE *file = fopen(path, "w");
+    PEM_write_X509(file, first);
+    PEM_write_X509(file, second);
+    fclose(file);
+}
+
+/* A CA that follows the common one, with the files that a rotation leaves. */
+static void make_next_authority(struct peer_authority *next)
+{
+    peer_authority_make(next);
+    X509_free(next->cert);
+    next->cert = peer_cert_make(next, next->key, "next", true);
+    EVP_PKEY *key = EVP_EC_gen("P-256");
+    X509 *cert = peer_cert_make(next, key, "node", false),
+         *cross = peer_cert_make(next, next->key, "next", true);
+    X509_set_issuer_name(cross, X509_get_subject_name(authority.cert));
+    X509_sign(cross, authority.key, EVP_sha256());
+    write_two(scratch_file(&next->scratch, "ca.crt"), next->cert, authority.cert);
+    write_two(scratch_file(&next->scratch, "peer.crt"), cert, cross);
+    peer_pem_write(scratch_file(&next->scratch, "peer.key"), NULL, key);
+    X509_free(cross);
+    X509_free(cert);
+    EVP_PKEY_free(key);
+}
+
+static void test_a_denial_with_a_former_ca_does_not_count(void **state)
+{
+    (void)state;
+    struct peer_authority next;
+    make_next_authority(&next);
+    for (int denier_is_new = 0; denier_is_new <= 1; denier_is_new++) {
+        struct peer_node a, b;
+        struct err err;
+        peer_node_init(&a, "a");
+        peer_node_init(&b, "b");
+        a.deny_all = true;
+        assert_int_equal(peer_node_start(&a, denier_is_new ? &next : &authority, NULL, &err), 0);
+        const struct peer_node_options options = {.seeds = {a.address}};
+        assert_int_equal(peer_node_start(&b, denier_is_new ? &authority : &next, &options, &err), 0);
+        assert_true(PEER_WAIT(error_says(&b, NULL, "the node is not registered"), PEER_PATIENCE_MS));
+        peer_node_stop(&b);
+        assert_int_equal(hears(&b, "the node is not registered"), denier_is_new);
+        free_pair(&a, &b);
+    }
+    peer_authority_free(&next);
+}
+
 static void test_removed(void **state)
 {
     (void)state;
@@ -626,6 +675,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_not_allowed_then_allowed),
         cmocka_unit_test(test_removed),
         cmocka_unit_test(test_both_deny),
+        cmocka_unit_test(test_a_denial_with_a_former_ca_does_not_count),
         cmocka_unit_test(test_blame_with_proof),
         cmocka_unit_test(test_blame_adds_up),
         cmocka_unit_test(test_other_authority),
