@@ -84,6 +84,9 @@ static int find_volume(struct undo *undo, struct step *step, int64_t deadline_us
     int rc = last && last->removes
                  ? write_log_before(&undo->log, last, &step->volume, err)
                  : history_object_at(undo->history, &key, undo->read_us, &step->volume, err);
+    /* The block that deletes it may be older than read_us, and have arrived after the log was read. */
+    if (!rc && !step->volume && last && !last->removes)
+        rc = write_log_after(&undo->log, last, &step->volume, err);
     if (rc)
         return rc;
     do
