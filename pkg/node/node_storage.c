@@ -6,6 +6,7 @@
 #include "node/node_internal.h"
 
 #include "base/log.h"
+#include "client/agent_node.h"
 #include "client/kube.h"
 #include "cluster/bootstrap.h"
 #include "codec/json.h"
@@ -27,7 +28,7 @@ static bool may_make_volumes(const json_t *node)
     json_array_foreach(json_at(node, "status", "declaredFeatures"), i, feature)
     {
         if (!strcmp(json_or_empty_(feature), NEEDS_CLAIMS))
-            return needs_copies_met(node);
+            return needs_copies_met(node) || node_is_agent(node);
     }
     return true;
 }

@@ -225,12 +225,23 @@ bool agent_owns_volume(const json_t *volume, const char *node)
            json_equal(json_at(volume, "spec", "nodeAffinity"), pinned);
 }
 
+/* A volume from the trash has its former labels and annotations. */
+static bool is_harmless_on_volume(const char *key, const void *arg)
+{
+    (void)arg;
+    return !strstr(key, "katena.io/") ||
+           is_listed(key, LIST(STORAGE_LIMITED_BY, TRASH_ANNOTATION, TRASH_RESTORED_FROM, "katena.io/backup",
+                               "katena.io/path-link"));
+}
+
+/* A claim that is restored from the trash names its volume. */
 static bool waits_for(const json_t *claim, const json_t *volume, const char *node)
 {
     mem_auto char *prefix = mem_printf("pvc-%s-", kube_uid(claim));
+    const char *named = json_str_or_empty(claim, "spec", "volumeName");
     return is_annotated(claim, STORAGE_SELECTED_NODE, node) &&
            is_annotated(claim, STORAGE_PROVISIONER, STORAGE_LOCAL) &&
-           !*json_str_or_empty(claim, "spec", "volumeName") && has_prefix(kube_name(volume), prefix) &&
+           (*named ? !strcmp(kube_name(volume), named) : has_prefix(kube_name(volume), prefix)) &&
            !strcmp(json_str_or_empty(volume, "spec", "claimRef", "uid"), kube_uid(claim));
 }
 
@@ -241,9 +252,8 @@ int agent_check_new_volume(const json_t *volume, const json_t *claim, const char
         return err_set(err, ERR_FORBIDDEN,
                        "create volumes other than local ones for claims that wait for it");
     const char *key =
-        forbidden_change(json_at(volume, "metadata", "annotations"), NULL, is_listed,
-                         LIST(STORAGE_MADE_BY, STORAGE_LIMITED_BY, TRASH_ANNOTATION, "katena.io/path-link"))
-            ?: forbidden_change(json_at(volume, "metadata", "labels"), NULL, is_listed, LIST(NULL));
+        forbidden_change(json_at(volume, "metadata", "annotations"), NULL, is_harmless_on_volume, NULL)
+            ?: forbidden_change(json_at(volume, "metadata", "labels"), NULL, is_harmless_on_volume, NULL);
     if (key)
         return err_set(err, ERR_FORBIDDEN, "set %s on a volume", key);
     return check_part(volume, NULL, "spec",

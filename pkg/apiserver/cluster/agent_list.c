@@ -37,8 +37,9 @@ static json_t *describe(const json_t *node, const json_t *members)
     const char *address =
         network_node_ip(node, "InternalIP", IP_V4) ?: network_node_ip(node, "InternalIP", IP_V6);
     return json_pack("{ss ss ss sb ss* ss* so*}", "name", kube_name(node), "key",
-                     kube_annotation(node, AGENT_KEY), "phase", "Agent", "live", is_live(members, server),
-                     "server", server, "address", address, "version", version_of(node));
+                     kube_annotation(node, AGENT_KEY), "phase", AGENT_LIST_PHASE, "live",
+                     is_live(members, server), "server", server, "address", address, "version",
+                     version_of(node));
 }
 
 void agent_list_add(struct api_server *server, json_t *list)

@@ -4,6 +4,8 @@
 
 #include "context/shared.h"
 
+#define AGENT_LIST_PHASE "Agent"
+
 /* Adds "agents": [{"name", "key", "phase", "live", "server", "address", "version"}] to a result of
  * nodes_list, if there are any. */
 void agent_list_add(struct api_server *server, json_t *list);

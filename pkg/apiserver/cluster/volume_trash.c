@@ -1,15 +1,23 @@
 /* See volume_trash.h. */
 #include "cluster/volume_trash.h"
 
+#include "base/mem.h"
+#include "base/thread.h"
 #include "blob/peer_rpc.h"
 #include "client/kube.h"
+#include "client/stack.h"
+#include "cluster/agent_list.h"
 #include "cluster/nodes.h"
 #include "codec/json.h"
+#include "context/agent_identity.h"
+#include "object/storage.h"
 #include "object/storage_trash.h"
+#include "request/local.h"
 #include "volume/local/local_volume_plan.h"
 
 #include <string.h>
 
+#define QUESTIONS_AT_ONCE 16
 #define READ_PATIENCE_S 30
 #define CHANGE_PATIENCE_S 600 /* millions of files, on an SD card */
 
@@ -25,9 +33,22 @@ static const json_t *member_named(const json_t *members, const char *name)
     return NULL;
 }
 
+static json_t *members_and_agents(struct api_server *server)
+{
+    json_t *list = nodes_list(server);
+    agent_list_add(server, list);
+    json_array_extend(json_at(list, "items"), json_at(list, "agents"));
+    return list;
+}
+
+static bool is_agent(const json_t *member)
+{
+    return !strcmp(json_str_or_empty(member, "phase"), AGENT_LIST_PHASE);
+}
+
 static bool predates_trash(const json_t *member)
 {
-    return !json_bool_at(member, "self") &&
+    return !is_agent(member) && !json_bool_at(member, "self") &&
            strverscmp(json_str_or_empty(member, "program", "version"), "0.7") < 0;
 }
 
@@ -54,7 +75,7 @@ static int ask_holder(struct api_server *server, const json_t *volume, const jso
         return err_set(err, ERR_GONE,
                        "volume %s was not of a built-in class, so its data is not in the trash",
                        kube_name(volume));
-    json_auto_t *members = nodes_list(server);
+    json_auto_t *members = members_and_agents(server);
     const json_t *member = member_named(members, node);
     if (!member)
         return err_set(err, ERR_GONE, "the data of volume %s was on node %s, which has left the cluster",
@@ -68,30 +89,86 @@ int volume_trash_check(struct api_server *server, const json_t *old_volume, stru
     return ask_holder(server, old_volume, question, READ_PATIENCE_S, err);
 }
 
+/* An agent may create volumes only for claims that are assigned to it. */
+static int assign_to_agent(struct api_server *server, const json_t *claim, const char *node, struct err *err)
+{
+    static const char *const administrators[] = {"system:masters"};
+    static const struct client_resource claims = {"", "v1", "persistentvolumeclaims"};
+    json_auto_t *agent = agent_find(server, node);
+    if (!agent)
+        return 0;
+    json_auto_t *patch = json_pack("{s{ss s{ss ss}}}", "metadata", "uid", kube_uid(claim), "annotations",
+                                   STORAGE_SELECTED_NODE, node, STORAGE_PROVISIONER, STORAGE_LOCAL);
+    struct client *client = api_local_client(server, AGENT_REGISTRAR, administrators, 1);
+    int rc = client_patch(client, &claims, NULL, kube_namespace(claim), kube_name(claim), CLIENT_PATCH_MERGE,
+                          patch, NULL, err);
+    api_local_client_free(client);
+    return rc;
+}
+
 int volume_trash_restore(struct api_server *server, const json_t *old_volume, const json_t *new_claim,
                          struct err *err)
 {
     json_auto_t *question =
         json_pack("{ss sO sO}", "action", "restore", "volume", old_volume, "claim", new_claim);
-    return ask_holder(server, old_volume, question, CHANGE_PATIENCE_S, err);
+    return assign_to_agent(server, new_claim, local_volume_node(old_volume), err)
+               ?: ask_holder(server, old_volume, question, CHANGE_PATIENCE_S, err);
+}
+
+struct survey {
+    struct api_server *server;
+    const json_t *nodes, *question;
+    int patience_s;
+    struct reply {
+        json_t *items;
+        int rc;
+        struct err err;
+    } * replies;
+};
+
+/* An agent is not trusted, and terminals show what it sends. */
+static bool is_plain_and_own(json_t *item, const json_t *agent)
+{
+    const char *key;
+    json_t *value;
+    json_object_foreach(item, key, value)
+    {
+        for (const uint8_t *c = (const uint8_t *)json_or_empty_(value); *c; c++)
+            if (*c < ' ' || *c == 0x7f || (*c == 0xc2 && c[1] < 0xa0)) /* control characters */
+                return false;
+    }
+    return json_equal(json_at(item, "node"), json_at(agent, "name"));
+}
+
+static void ask_one(void *arg, size_t i)
+{
+    const struct survey *s = arg;
+    const json_t *node = json_array_get(s->nodes, i);
+    struct reply *reply = &s->replies[i];
+    json_auto_t *question = json_deep_copy(s->question);
+    reply->rc = ask(s->server, node, question, s->patience_s, &reply->items, &reply->err);
+    for (size_t k = 0; is_agent(node) && !reply->rc && k < json_array_size(reply->items); k++)
+        if (!is_plain_and_own(json_array_get(reply->items, k), node))
+            reply->rc = err_set(&reply->err, ERR_CORRUPT, "the agent has sent a malformed list");
 }
 
 static json_t *ask_all(struct api_server *server, const char *action, const json_t *filter, int patience_s)
 {
-    json_auto_t *members = nodes_list(server),
+    json_auto_t *members = members_and_agents(server),
                 *question = json_pack("{ss sO*}", "action", action, "filter", filter);
-    json_t *items = json_array(), *failures = json_array(), *member;
-    size_t i;
-    json_array_foreach(json_at(members, "items"), i, member)
-    {
-        json_auto_t *answer = NULL;
-        struct err err;
-        int rc = ask(server, member, question, patience_s, &answer, &err);
-        if (!rc)
-            json_array_extend(items, answer);
-        else if (rc != ERR_GONE)
-            json_array_append_new(failures, json_pack("{sO so*}", "node", json_at(member, "name"), "message",
-                                                      json_string(err.message)));
+    json_t *items = json_array(), *failures = json_array(), *nodes = json_at(members, "items");
+    mem_auto struct reply *replies = mem_calloc(json_array_size(nodes), sizeof(*replies));
+    thread_parallel_for(THREAD("trash-ask", .stack_size = CLIENT_STACK_SIZE), json_array_size(nodes),
+                        QUESTIONS_AT_ONCE, ask_one,
+                        &(struct survey){server, nodes, question, patience_s, replies});
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        if (!replies[i].rc)
+            json_array_extend(items, replies[i].items);
+        else if (replies[i].rc != ERR_GONE)
+            json_array_append_new(failures,
+                                  json_pack("{sO so*}", "node", json_at(json_array_get(nodes, i), "name"),
+                                            "message", json_string(replies[i].err.message)));
+        json_decref(replies[i].items);
     }
     return json_pack("{so so}", "items", items, "failures", failures);
 }
