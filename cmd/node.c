@@ -364,6 +364,9 @@ static int remove_compromised(struct remote *remote, const struct node_arguments
     mem_auto char *copy = mem_strdup(names);
     int code = 0;
     for (char *rest = copy, *name; !code && (name = strsep(&rest, ","));) {
+        if (node_agents_has(members, name))
+            return err_set(err, ERR_INVALID,
+                           "\"%s\" is an agent: remove each agent with a command of its own", name);
         json_array_append_new(json_array_ensure(request, "nodes"), output_string(name));
         if (!a->allow_data_loss && find_node(members, name))
             code = node_volumes_check(remote, members, name, err);

@@ -78,7 +78,8 @@ static bool reads_for_ingress(const struct access *a)
 
 static bool is_own_node(const struct access *a)
 {
-    return (reads(a) || verb_is(a, "patch") || verb_is(a, "update")) && as_kubelet(a);
+    bool whole_or_status = !*a->what->subresource || !strcmp(a->what->subresource, "status");
+    return whole_or_status && !verb_is(a, "create") && !verb_is(a, "delete") && as_kubelet(a);
 }
 
 /* An evicted pod is restored by such an update, when its replacement may have the name. Admission and

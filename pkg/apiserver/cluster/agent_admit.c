@@ -10,6 +10,7 @@
 #include "cluster/agent_confirm.h"
 #include "cluster/join_admit.h"
 #include "codec/json.h"
+#include "codec/metered.h"
 #include "context/agent_identity.h"
 #include "context/cluster_keys.h"
 #include "context/partition.h"
@@ -21,8 +22,6 @@
 #include "request/local.h"
 
 #include <string.h>
-
-#define METERED_LABEL "katena.io/metered"
 
 struct admission {
     struct api_server *server;
