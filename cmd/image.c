@@ -59,9 +59,26 @@ static int get_nodes(struct remote *remote, const struct arguments *a, json_t **
     mem_auto char *name = remote_segment(a->node ?: "");
     mem_auto char *path = mem_printf("/katena/v1/nodes%s%s", a->node ? "/" : "", name);
     int rc = remote_ask(remote, "GET", path, NULL, ASK_TIMEOUT_S, &answer, err);
+    json_array_extend(json_at(answer, "items"), json_at(answer, "agents"));
     if (!rc)
         *out = a->node ? json_pack("[O]", answer) : json_incref(json_at(answer, "items"));
     return rc;
+}
+
+/* What an agent has written must not control the terminal. */
+static int check_agent_text(int rc, const json_t *answer, struct err *err)
+{
+    buf_auto struct buf text = BUF_INIT;
+    for (char *c = err->message; rc && *c; c++)
+        if (*c < ' ' || *c > '~')
+            *c = '?';
+    if (rc || !answer)
+        return rc;
+    json_dump_buf(&text, answer);
+    for (const char *c = buf_str(&text); *c; c++)
+        if (*c < ' ' || *c > '~' || *c == '\\')
+            return err_set(err, ERR_CORRUPT, "its response has characters that no image name has");
+    return 0;
 }
 
 /* request NULL: list. ERR_NOT_ACCEPTABLE: the node takes no part in this. */
@@ -72,7 +89,10 @@ static int ask_node(struct remote *remote, const json_t *node, const json_t *req
                   *path = mem_printf(PATH "/%s", name);
     if (!nodes_is_running(node))
         return err_set(err, ERR_NOT_ACCEPTABLE, "it is unreachable");
-    return remote_ask(remote, request ? "POST" : "GET", path, request, request ? 0 : ASK_TIMEOUT_S, out, err);
+    int rc =
+        remote_ask(remote, request ? "POST" : "GET", path, request, request ? 0 : ASK_TIMEOUT_S, out, err);
+    return strcmp(json_str_or_empty(node, "phase"), "Agent") ? rc
+                                                             : check_agent_text(rc, out ? *out : NULL, err);
 }
 
 /* Prints what happened on a node, and adds it to the results of -o json. */
@@ -241,7 +261,8 @@ static int list(struct remote *remote, const void *arguments, const char *word, 
         good &= !rc || rc == ERR_NOT_ACCEPTABLE;
         if (rc)
             output_error("node %s is not listed: %s", json_str_or_empty(node, "name"), err->message);
-        add_rows(rows, answer);
+        else
+            add_rows(rows, answer);
     }
     mem_auto const char **keys = json_sorted_keys(rows, &count);
     for (size_t i = 0; i < count; i++)
