@@ -69,7 +69,7 @@ katena_component(storage/replication DEPS blob volume)
 katena_component(agent/hardware DEPS client LIBS PkgConfig::ZLIB)
 katena_component(agent/kubelet DEPS blob image cri stream dns https volume quarantine)
 katena_component(agent/migration DEPS kubelet)
-katena_component(agent/uplink DEPS helpers mux stream)
+katena_component(agent/uplink DEPS helpers mux quarantine stream)
 
 # The API server
 katena_component(apiserver/renewal DEPS chain)

@@ -208,10 +208,11 @@ static void start_uplink(struct node *node)
     worker_start(&a->renewer, "agent-renewal");
 }
 
-/* Pods that were deleted while the host was off should not start again, if a server can say so. */
+/* Pods that were deleted while the host was off should not start again, if a server can say so. In a reload
+ * the cache is fresh, and DNS queries are waiting. */
 static int await_cluster(struct node *node, struct err *err)
 {
-    int64_t until_us = clock_mono_us() + CURRENT_US;
+    int64_t until_us = clock_mono_us() + (node->options.dns_fd ? 0 : CURRENT_US);
     for (;; usleep(LOOK_US)) {
         enum uplink_readiness readiness = uplink_readiness(node->agent->uplink);
         if (node_is_interrupted())

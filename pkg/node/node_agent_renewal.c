@@ -41,6 +41,8 @@ int64_t node_agent_renew(void *arg)
     json_auto_t *state = uplink_state(a->uplink);
     json_t *servers = json_at(state, "urls");
     struct err err;
+    if (node_outcome(node) == NODE_REMOVED)
+        return WORKER_NEVER;
     int64_t wait_us = a->renew_after_us - clock_mono_us();
     a->servers = a->servers ?: json_incref(servers);
     if (!a->rejected && (!servers || json_equal(servers, a->servers)) && !is_due(node))

@@ -2,6 +2,8 @@
 #include "uplink/uplink_internal.h"
 
 #include "base/mem.h"
+#include "codec/json.h"
+#include "quarantine/quarantine.h"
 
 #include <assert.h>
 
@@ -20,18 +22,21 @@ struct uplink_watch {
 struct delivery {
     struct delivery *next;
     struct uplink_watch *watch;
+    const struct client_resource *resource; /* static; NULL without an object */
     enum client_event event;
     json_t *text;
 };
 
-static void enqueue(struct uplink *u, struct uplink_watch *w, enum client_event event, json_t *text)
+static void enqueue(struct uplink *u, struct uplink_watch *w, const struct feed *f, enum client_event event,
+                    json_t *text)
 {
     if (event == CLIENT_SYNCED && w->synced)
         return;
     w->synced |= event == CLIENT_SYNCED;
     if (!u->deliveries)
         worker_wake(&u->dispatcher);
-    struct delivery *d = mem_dup(&(struct delivery){NULL, w, event, json_incref(text)}, sizeof(*d));
+    struct delivery *d = mem_dup(
+        &(struct delivery){NULL, w, text ? f->what.resource : NULL, event, json_incref(text)}, sizeof(*d));
     *u->deliveries_end = d;
     u->deliveries_end = &d->next;
 }
@@ -45,7 +50,7 @@ void uplink__notify(struct uplink *u, const struct feed *feed, enum client_event
 {
     for (struct uplink_watch *w = u->watches; w; w = w->next)
         if (covers(w, feed))
-            enqueue(u, w, event, text);
+            enqueue(u, w, feed, event, text);
 }
 
 bool uplink__is_watched(const struct uplink *u, const struct feed *feed)
@@ -85,9 +90,9 @@ struct client_watch *uplink__watch_start(struct client *client, const struct cli
     assert(!own || own->what.resource); /* else the table of feeds lacks it */
     for (const struct feed *f = u->feeds; f; f = f->next)
         if (covers(w, f))
-            json_object_foreach(f->texts, key, text) enqueue(u, w, CLIENT_ADDED, text);
+            json_object_foreach(f->texts, key, text) enqueue(u, w, f, CLIENT_ADDED, text);
     if (!own || own->known || (*own->what.name && !u->mux))
-        enqueue(u, w, CLIENT_SYNCED, NULL);
+        enqueue(u, w, own, CLIENT_SYNCED, NULL);
     pthread_mutex_unlock(&u->lock);
     return &w->base;
 }
@@ -123,9 +128,20 @@ void uplink__watch_stop(struct client_watch *watch)
     free(w);
 }
 
+/* A change lifts it. The reduced copies of pods and Nodes, which have no version, would look like one. */
+static void lift_quarantine(const struct delivery *d, const json_t *object)
+{
+    char key[KUBE_KEY_MAX];
+    kube_key(key, object);
+    if (json_at(object, "metadata", "resourceVersion"))
+        quarantine_observe(d->resource, key, d->event == CLIENT_DELETED ? NULL : object);
+}
+
 static void deliver(struct delivery *d)
 {
     json_auto_t *object = cache_parse(d->text);
+    if (object && quarantine_has(d->resource, object, NULL))
+        lift_quarantine(d, object);
     if (object || d->event == CLIENT_SYNCED)
         d->watch->fn(d->watch->arg, d->event, object);
     json_decref(d->text);

@@ -21,14 +21,22 @@ static bool reports_upgrade(const struct client_request *r)
            !strcmp(r->namespace ?: "", ORDER_NAMESPACE) && !strcmp(r->name, ORDER_NAME);
 }
 
+/* `katena upgrade status` prints it. */
+static char *printable(const char *text)
+{
+    char *copy = mem_printf("%.*s", PROGRESS_MAX, text);
+    for (char *c = copy; *c; c++)
+        if (*c < ' ' || *c > '~')
+            *c = '?';
+    return copy;
+}
+
 /* Of an automatic upgrade, an agent writes only its own progress, and that it has rolled back. */
 static int report_upgrade(const struct agent_session *s, const json_t *order, struct err *err)
 {
     mem_auto char *key = mem_printf("node.%s", s->name), *own = mem_printf("on %s, ", s->name);
-    const char *progress = json_str_or_empty(order, "data", key),
-               *failed = json_str_or_empty(order, "data", "failed");
-    if (strlen(progress) > PROGRESS_MAX || strlen(failed) > PROGRESS_MAX)
-        return err_set(err, ERR_TOO_LARGE, "the progress of an upgrade has at most %d bytes", PROGRESS_MAX);
+    mem_auto char *progress = printable(json_str_or_empty(order, "data", key));
+    mem_auto char *failed = printable(json_str_or_empty(order, "data", "failed"));
     json_auto_t *patch = json_pack("{s{ss*} s{ss ss*}}", "metadata", "resourceVersion",
                                    json_str(order, "metadata", "resourceVersion"), "data", key, progress,
                                    "failed", strncmp(failed, own, strlen(own)) ? NULL : failed);
