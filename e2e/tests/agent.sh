@@ -46,9 +46,23 @@ wait_equal 60 "$(address till)" nk 1 exec till -- timeout 5 wget -qO- "$(address
 wait_equal 60 1 net_agent_cached 2 secrets
 check_equal "$(grep -rlE 'swordfish|c3dvcmRmaXNo' "$(net_dir 2)/uplink" || true)" ""
 
-echo "a reboot without a server"
+echo "its connection gives it only what its pod needs"
 net_agent_power_off 2 TERM
 check_fails "belongs to an agent" in_net 2 "$KATENA" server --data-dir "$(net_dir 2)"
+mapfile -t got < <(python3 "$ROOT/e2e/agent_client.py" "$(net_dir 2)" 10.99.0.1 <<'JSON'
+{"subscribe": "secrets/default/till"}
+{"subscribe": "secrets/default/other"}
+{"subscribe": "pods/default/centre"}
+{"op": "api", "verb": "list", "patch": "json", "version": "v1", "resource": "secrets"}
+{"op": "rpc", "node": "node1", "service": "image-offer", "question": {"name": "katena.local/busybox:1"}}
+{"op": "rpc", "node": "node1", "service": "image-offer", "question": {"name": "katena.local/other:1"}}
+{"op": "rpc", "node": "node1", "service": "blobs", "question": {"shelf": "kept"}}
+JSON
+)
+wanted=(c3dvcmRmaXNo '"refused"' '"refused"' forbidden 'reply {}' "may not" "may not")
+for i in "${!wanted[@]}"; do check_contains "${got[$i]}" "${wanted[$i]}"; done
+
+echo "a reboot without a server"
 net_cut
 rm fetched
 net_agent_spawn 2
