@@ -61,7 +61,7 @@ target_link_options(integration_trash PRIVATE -Wl,--wrap=fsync) # for its crashe
 # What the thread sanitizer looks at.
 get_property(threaded DIRECTORY PROPERTY TESTS)
 list(FILTER threaded INCLUDE REGEX
-  "^(unit_(ledger|rebalance|blob|blockstore|server|context|https|controller|client|helpers|quarantine|stream|peer|node|kubelet|volume|replication|backup|proxy|dns|leader_election|scheduler|alert)_|unit_base_(deadline|thread|keyed)|unit_cri_grpc|integration_(retention|trash|webhooks|switch_))")
+  "^(unit_(ledger|rebalance|blob|blockstore|server|context|https|controller|client|helpers|quarantine|stream|peer|mux|node|kubelet|volume|replication|backup|proxy|dns|leader_election|scheduler|alert)_|unit_base_(deadline|thread|keyed)|unit_cri_grpc|integration_(retention|trash|webhooks|switch_))")
 set_property(TEST ${threaded} APPEND PROPERTY LABELS threads)
 add_custom_target(threads_tests DEPENDS ${threaded})
 list(FILTER threaded INCLUDE REGEX "^unit_(kubelet|volume|replication|backup|proxy|dns|leader_election|scheduler|alert)_")

@@ -7,7 +7,8 @@ net_behind_router 2
 net_give_busybox 1
 net_node_start 1
 check_fails "only for servers" "$KATENA" agent --data-dir unused --cluster-cidr 10.1.0.0/16
-check_fails "needs --server" "$KATENA" agent --data-dir unused
+echo "agent: true" >package.yaml
+check_fails "an agent needs --server" in_net 2 "$KATENA" server --config package.yaml --data-dir unused
 check_fails "belongs to a server" "$KATENA" agent --data-dir "$(net_dir 1)"
 K3S_URL=https://10.99.0.1:6443 K3S_TOKEN=$(net_agent_token) net_agent_spawn 2
 wait_for 120 nk 1 wait --for=condition=Ready node/node2 --timeout 5s
