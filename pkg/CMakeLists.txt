@@ -23,9 +23,10 @@ katena_component(ledger/lock DEPS chain)
 katena_component(ledger/validator DEPS lock state vdf)
 katena_component(ledger/pending DEPS chain)
 katena_component(ledger/factory DEPS pending validator)
-katena_component(ledger/consensus DEPS factory state)
+katena_component(ledger/gossip DEPS chain)
+katena_component(ledger/consensus DEPS factory state gossip)
 katena_component(ledger/blockstore DEPS state LIBS PkgConfig::LMDB)
-katena_component(ledger/peer DEPS chain LIBS PkgConfig::WEBSOCKETS PkgConfig::OPENSSL PkgConfig::ZSTD)
+katena_component(ledger/peer DEPS chain gossip LIBS PkgConfig::WEBSOCKETS PkgConfig::OPENSSL PkgConfig::ZSTD)
 katena_component(ledger/ledger DEPS consensus blockstore)
 
 # Kubernetes objects, their rules, and the client that components use
