@@ -162,7 +162,9 @@ static void print_node(const json_t *node, bool wide, bool scored)
         address = json_str_or_empty(node, "address");
     millis(offset, node, "clockOffsetUs", true);
     millis(trip, node, "roundTripUs", false);
-    if (json_bool_at(node, "live") || json_bool_at(node, "self"))
+    if (json_bool_at(node, "indirect"))
+        snprintf(trip, sizeof(trip), "indirect");
+    else if (json_bool_at(node, "live") || json_bool_at(node, "self"))
         snprintf(behind, sizeof(behind), "%lld", (long long)json_int_or(0, node, "behind"));
     const char *state = state_of(node);
     printf("%-20s  %-8.8s  %-7s  ", json_str_or_empty(node, "name"), json_str_or_empty(node, "key"),

@@ -14,6 +14,7 @@ const MOMENTS = {
 function nodeTile(node, index) {
   const about = node.self ? 'This node'
     : !node.live ? (node.lastSeen ? ['Last seen ', ago(node.lastSeen)] : 'Not seen since this node started')
+    : node.indirect ? 'Reached through other servers'
     : node.behind ? `${counted(node.behind, 'block')} behind`
     : `In sync, round trip ${((node.roundTripUs ?? 0) / 1000).toFixed(1)} ms${node.metered === 'Enabled' ? ', metered link' : ''}`;
   return h('div.card.tile', {key: node.key},

@@ -5,7 +5,9 @@
 #include "base/mem.h"
 #include "base/thread.h"
 #include "consensus/message.h"
+#include "ledger/indirect.h"
 #include "peer/meter.h"
+#include "peer/overlay.h"
 #include "validator/upgrade.h"
 
 #include <errno.h>
@@ -174,10 +176,23 @@ static void keep_said(struct node_peers *p, const uint8_t *key, const uint8_t *b
     }
 }
 
+static void set_indirect(struct node_peers *p, const uint8_t *key, bool indirect)
+{
+    struct buf *keys = &p->indirect;
+    for (size_t at = 0; at < keys->len; at += TX_KEY_SIZE)
+        if (!memcmp(keys->data + at, key, TX_KEY_SIZE)) {
+            keys->len -= TX_KEY_SIZE;
+            memmove(keys->data + at, keys->data + keys->len, TX_KEY_SIZE);
+        }
+    if (indirect)
+        buf_append(keys, key, TX_KEY_SIZE);
+}
+
 static void on_up(void *arg, const uint8_t key[PEER_KEY_SIZE])
 {
     struct node_peers *p = arg;
     pthread_rwlock_wrlock(&p->target_lock);
+    set_indirect(p, key, false);
     if (p->connected_count < REGISTRY_MAX)
         memcpy(p->connected[p->connected_count++].key, key, TX_KEY_SIZE);
     pthread_rwlock_unlock(&p->target_lock);
@@ -191,10 +206,10 @@ static void on_up(void *arg, const uint8_t key[PEER_KEY_SIZE])
     node_peers_wake(p, false);
 }
 
-static void on_down(void *arg, const uint8_t key[PEER_KEY_SIZE])
+static void disconnected(struct node_peers *p, const uint8_t *key, bool indirect)
 {
-    struct node_peers *p = arg;
     pthread_rwlock_wrlock(&p->target_lock);
+    set_indirect(p, key, indirect);
     for (size_t i = 0; i < p->connected_count; i++)
         if (memcmp(p->connected[i].key, key, TX_KEY_SIZE) == 0) {
             forget_said(&p->connected[i]);
@@ -205,17 +220,29 @@ static void on_down(void *arg, const uint8_t key[PEER_KEY_SIZE])
     pthread_rwlock_unlock(&p->target_lock);
     pthread_rwlock_rdlock(&p->target_lock);
     if (p->ledger)
-        ledger_peer_down(p->ledger, key);
+        (indirect ? ledger_peer_indirect : ledger_peer_down)(p->ledger, key);
     if (p->sync)
         ledger_sync_peer_down(p->sync, key);
     pthread_rwlock_unlock(&p->target_lock);
     node_peers_wake(p, false);
 }
 
+static void on_down(void *arg, const uint8_t key[PEER_KEY_SIZE])
+{
+    disconnected(arg, key, false);
+}
+
+static void on_indirect(void *arg, const uint8_t key[PEER_KEY_SIZE])
+{
+    disconnected(arg, key, true);
+}
+
 static void on_frame(void *arg, const uint8_t key[PEER_KEY_SIZE], enum peer_channel channel,
                      const void *bytes, size_t len)
 {
     struct node_peers *p = arg;
+    if (gossip_is_frame(bytes, len)) /* the block that enables the overlay has not arrived yet */
+        return;
     pthread_rwlock_rdlock(&p->target_lock);
     if (channel == PEER_CHANNEL_CONSENSUS && p->ledger)
         ledger_peer_message(p->ledger, key, bytes, len);
@@ -242,8 +269,13 @@ static void on_distance(void *arg, const uint8_t key[PEER_KEY_SIZE], int64_t rou
 static void send_message(void *arg, const uint8_t *key, const void *bytes, size_t len)
 {
     struct node_peers *p = arg;
+    enum message_audience audience = key ? MESSAGE_FOR_ALL : message_audience(bytes, len);
     /* Votes are said again while they matter, so they leave a full link to the blocks. */
-    if (len && *(const uint8_t *)bytes == MESSAGE_VOTES)
+    if (audience == MESSAGE_FOR_VOTERS && p->gossips)
+        peers_send_voters(p->peers, PEER_CHANNEL_CONSENSUS, bytes, len);
+    else if (audience == MESSAGE_FOR_CONNECTED)
+        peers_send_connected(p->peers, PEER_CHANNEL_CONSENSUS, bytes, len);
+    else if (len && *(const uint8_t *)bytes == MESSAGE_VOTES)
         peers_send_brief(p->peers, key, PEER_CHANNEL_CONSENSUS, bytes, len);
     else
         peers_send(p->peers, key, PEER_CHANNEL_CONSENSUS, bytes, len);
@@ -294,6 +326,8 @@ void node_peers_attach(struct node_peers *p, struct ledger *ledger)
             ledger_peer_message(ledger, peer->key, peer->have.data, peer->have.len);
         forget_said(peer);
     }
+    for (size_t at = 0; at < p->indirect.len; at += TX_KEY_SIZE)
+        ledger_peer_indirect(ledger, (const uint8_t *)p->indirect.data + at);
     pthread_rwlock_unlock(&p->target_lock);
     ledger_subscribe(ledger, on_block, p);
     ledger_subscribe_events(ledger, on_event, p);
@@ -318,6 +352,28 @@ static void learn(struct node_peers *p, const struct registry_validator *v)
         addresses[i] = v->addresses[i];
     if (memcmp(v->key, p->own_key, TX_KEY_SIZE) != 0)
         peers_learn(p->peers, v->key, v->name, addresses, v->address_count);
+}
+
+/* The list of the record lacks this node itself. */
+static bool uses_overlay(const struct node_peers *p, const struct registry_validator *list, size_t count)
+{
+    size_t others = 0;
+    for (size_t i = 0; i < count; i++)
+        others += memcmp(list[i].key, p->own_key, TX_KEY_SIZE) != 0;
+    return others >= GOSSIP_MESH_MAX && registry_has_standby(list, count);
+}
+
+static void learn_all(struct node_peers *p, const struct registry_validator *list, size_t count)
+{
+    mem_auto struct gossip_member *members = mem_calloc(count + 1, sizeof(*members));
+    for (size_t i = 0; i < count; i++) {
+        memcpy(members[i].key, list[i].key, TX_KEY_SIZE);
+        members[i].votes = list[i].seat != SEAT_STANDBY;
+    }
+    p->gossips = uses_overlay(p, list, count);
+    peers_set_overlay(p->peers, members, count, p->gossips);
+    for (size_t i = 0; i < count; i++)
+        learn(p, &list[i]);
 }
 
 static void save_record(struct node_peers *p)
@@ -348,8 +404,7 @@ static bool apply_members(struct node_peers *p)
     uint32_t level = p->level;
     pthread_mutex_unlock(&p->members_lock);
     pthread_rwlock_unlock(&p->target_lock);
-    for (size_t i = 0; i < count; i++)
-        learn(p, &list[i]);
+    learn_all(p, list, count);
     peers_require_program(p->peers, level > 0);
     p->outgrown = level > PROGRAM_LEVEL;
     peers_recheck(p->peers);
@@ -561,7 +616,7 @@ static int start_peers(struct node_peers *p, struct err *err)
     const char *seeds[REGISTRY_MAX * 2 + 1];
     const struct node_peers_options *o = &p->options;
     struct pki_peer_files files = pki_peer_files(o->pki);
-    collect_seeds(o->record, seeds, REGISTRY_MAX * 2);
+    collect_seeds(o->record, seeds, uses_overlay(p, p->members, p->member_count) ? 0 : REGISTRY_MAX * 2);
     char *hints[HINTS_MAX + 1] = {NULL};
     size_t hint_count = node_record_hints(hints, HINTS_MAX, o->record);
     struct peers_options options = {
@@ -582,6 +637,7 @@ static int start_peers(struct node_peers *p, struct err *err)
                       .allowed = on_allowed,
                       .up = on_up,
                       .down = on_down,
+                      .indirect = on_indirect,
                       .frame = on_frame,
                       .denied = node_peers_on_denied,
                       .metered = node_metered_on_change,
@@ -593,8 +649,8 @@ static int start_peers(struct node_peers *p, struct err *err)
     explicit_bzero(options.secret_key, sizeof(options.secret_key));
     for (size_t i = 0; i < hint_count; i++)
         free(hints[i]);
-    for (size_t i = 0; !code && i < p->member_count; i++)
-        learn(p, &p->members[i]);
+    if (!code)
+        learn_all(p, p->members, p->member_count);
     return code;
 }
 
@@ -640,6 +696,7 @@ void node_peers_stop(struct node_peers *p)
     }
     node_peers_detach(p);
     peers_stop(p->peers);
+    buf_free(&p->indirect);
     free(p->members);
     for (size_t i = 0; i < p->connected_count; i++)
         forget_said(&p->connected[i]);

@@ -28,12 +28,15 @@ struct node_peers {
     struct node_peers_options options;
     struct peers *peers;
     uint8_t own_key[TX_KEY_SIZE];
+    _Atomic bool gossips; /* the cluster uses the overlay */
 
     pthread_rwlock_t target_lock;
     struct ledger *ledger;
     struct ledger_sync *sync;
     struct connected connected[REGISTRY_MAX]; /* changed by the peer manager's thread only */
     size_t connected_count;
+    struct buf
+        indirect;     /* the keys of the peers that are live without a connection; changed like `connected` */
     char reason[128]; /* why it refused another one last; the peer manager's thread's */
 
     pthread_mutex_t members_lock;

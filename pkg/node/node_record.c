@@ -69,6 +69,8 @@ void node_record_encode(struct buf *out, const struct node_record *record)
         json_t *peer = json_object();
         json_set_str(peer, "name", v->name);
         set_hex(peer, "key", v->key, sizeof(v->key));
+        if (v->seat == SEAT_STANDBY)
+            json_object_set_new(peer, "standby", json_true());
         json_t *addresses = json_array_ensure(peer, "addresses");
         for (size_t k = 0; k < v->address_count; k++)
             json_array_append_new(addresses, json_string(v->addresses[k]));
@@ -96,6 +98,7 @@ static bool read_peer(struct registry_validator *out, const json_t *value)
         !hex_decode(out->key, sizeof(out->key), json_str_or_empty(value, "key")) ||
         json_array_size(json_at(value, "addresses")) > REGISTRY_ADDRESSES_MAX)
         return false;
+    out->seat = json_bool_at(value, "standby") ? SEAT_STANDBY : SEAT_VOTER;
     json_array_foreach(json_at(value, "addresses"), i, address)
     {
         if (!copy_text(out->addresses[i], REGISTRY_ADDRESS_MAX, json_or_empty_(address)))

@@ -264,6 +264,8 @@ void join_answer_encode(struct buf *out, const struct join_answer *answer)
         json_set_str(peer, "name", answer->peers[i].name);
         set_hex(peer, "key", answer->peers[i].key, TX_KEY_SIZE);
         set_addresses(peer, answer->peers[i].addresses, answer->peers[i].address_count);
+        if (answer->peers[i].seat == SEAT_STANDBY)
+            json_object_set_new(peer, "standby", json_true());
         json_array_append_new(peers, peer);
     }
     json_dump_buf(out, value);
@@ -282,6 +284,7 @@ void join_answer_free(struct join_answer *answer)
 
 static bool read_peer(struct registry_validator *out, const json_t *value)
 {
+    out->seat = json_bool_at(value, "standby") ? SEAT_STANDBY : SEAT_VOTER;
     return copy_text(out->name, sizeof(out->name), json_str_or_empty(value, "name")) &&
            hex_decode(out->key, sizeof(out->key), json_str_or_empty(value, "key")) &&
            read_addresses(out->addresses, &out->address_count, json_at(value, "addresses"));

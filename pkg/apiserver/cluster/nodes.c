@@ -115,7 +115,9 @@ static void put_peer(json_t *node, const struct peer_info *peer)
     set_bool(node, "tunnel", peer->way == PEER_WAY_TUNNEL);
     if (peer->metered)
         json_set_str(node, "metered", peer->cannot_meter ? "Unsupported" : "Enabled");
-    if (peer->connected) {
+    if (peer->indirect) {
+        set_bool(node, "indirect", true);
+    } else if (peer->connected) {
         json_set_int(node, "clockOffsetUs", peer->clock_offset_us);
         json_set_int(node, "roundTripUs", peer->round_trip_us);
     }

@@ -147,21 +147,29 @@ void consensus_free(struct consensus *c)
 
 static void step_peer(struct consensus *c, const struct consensus_event *event)
 {
-    bool up = event->type == CONSENSUS_PEER_UP;
+    bool up = event->type != CONSENSUS_PEER_DOWN, indirect = event->type == CONSENSUS_PEER_INDIRECT;
     uint32_t node = node_ensure(c, event->peer);
-    if (node == NO_NODE || node == c->self || c->nodes[node].up == up)
+    if (node == NO_NODE || node == c->self ||
+        (c->nodes[node].up == up && c->nodes[node].indirect == indirect))
         return;
-    c->nodes[node].up = up;
-    c->nodes[node].distance_us = 0;
-    c->nodes[node].metered = c->nodes[node].caught_up = false;
-    c->peers_up += up ? 1 : -1;
-    seating_note_peer(c, node);
-    if (up)
+    struct node *n = &c->nodes[node];
+    if (n->indirect && !up) /* it acknowledges nothing, so it may have every block */
+        n->common_height = c->head.height;
+    if (n->up != up) {
+        n->up = up;
+        c->peers_up += up ? 1 : -1;
+        seating_note_peer(c, node);
+    }
+    n->indirect = indirect;
+    n->distance_us = 0;
+    n->metered = n->caught_up = false;
+    spread_set_direct(c, node, up && !indirect);
+    if (up) {
         sync_peer_up(c, node);
-    else
+    } else {
         answers_release(c);
-    if (!up)
         sync_peer_down(c, node);
+    }
 }
 
 static void step_distance(struct consensus *c, const struct consensus_event *event)
@@ -253,6 +261,7 @@ static int step_event(struct consensus *c, const struct consensus_event *event, 
         return flight_failed(c, err);
     case CONSENSUS_PEER_UP:
     case CONSENSUS_PEER_DOWN:
+    case CONSENSUS_PEER_INDIRECT:
         step_peer(c, event);
         return 0;
     case CONSENSUS_METERED:
@@ -343,6 +352,7 @@ int consensus_step(struct consensus *c, const struct consensus_event *event, str
         seating_act(c);
         seed_ask(c);
         producer_update(c);
+        spread_act(c);
         forward_pending(c);
         pending_refuse(c);
     }
@@ -393,9 +403,9 @@ bool consensus_is_switching(const struct consensus *c)
 uint64_t consensus_behind(const struct consensus *c)
 {
     uint64_t behind = 0;
-    for (uint32_t i = 0; i < c->node_count; i++) {
-        const struct node *n = &c->nodes[i];
-        if (n->up && !n->have_known && n->have_height > c->head.height && n->have_height > behind)
+    for (uint32_t i = 0; i < c->direct_count; i++) {
+        const struct node *n = &c->nodes[c->direct[i]];
+        if (!n->have_known && n->have_height > c->head.height && n->have_height > behind)
             behind = n->have_height;
     }
     return behind;
@@ -403,13 +413,10 @@ uint64_t consensus_behind(const struct consensus *c)
 
 bool consensus_has_heard(const struct consensus *c)
 {
-    bool heard = false;
-    for (uint32_t i = 0; i < c->node_count; i++) {
-        if (c->nodes[i].up && c->nodes[i].have_height == 0)
+    for (uint32_t i = 0; i < c->direct_count; i++)
+        if (c->nodes[c->direct[i]].have_height == 0)
             return false;
-        heard |= c->nodes[i].up;
-    }
-    return heard;
+    return c->direct_count > 0;
 }
 
 static struct consensus_validator describe(const struct consensus *c, uint32_t place, const char *name,
@@ -423,7 +430,7 @@ static struct consensus_validator describe(const struct consensus *c, uint32_t p
         .live = node_is_live(c, place),
         .producer = place == c->producer,
         .equivocated = n->equivocated,
-        .head_height = place == c->self ? c->head.height : n->have_height,
+        .head_height = place == c->self || n->indirect ? c->head.height : n->have_height,
     };
     memcpy(v.key, n->key, TX_KEY_SIZE);
     return v;

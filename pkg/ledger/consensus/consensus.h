@@ -107,6 +107,8 @@ enum consensus_event_type {
     CONSENSUS_EVALUATED, /* what an update asked to evaluate: proof */
     CONSENSUS_METERED,   /* the link to a peer that is up may be very slow: peer */
     CONSENSUS_UNMETERED, /* not any more: peer */
+    /* Live, but reached through other nodes: peer. It may precede or follow CONSENSUS_PEER_UP. */
+    CONSENSUS_PEER_INDIRECT,
 };
 
 struct consensus_event {

@@ -17,6 +17,7 @@
  *   consensus_seed.c        the seeds of epochs
  *   consensus_record.c      the voting state that must survive a restart
  *   consensus_sync.c        fetching missing data from peers, and serving their requests
+ *   consensus_gossip.c      what differs when messages travel over the overlay
  *   consensus_lag.c         detection of nodes that are far behind
  *   consensus_invariant.c   the invariants that are asserted after each step
  *   consensus_validators.c  known nodes, the registry at the head, the sets at the blocks of the tree
@@ -104,6 +105,7 @@ struct node {
     bool registered, standby; /* at the head; the second: with the seat Standby */
     struct traits traits;
     bool up;
+    bool indirect; /* up, without a connection: it does not report its head */
     bool equivocated;
     struct vote cast[2];  /* its last attestation and checkpoint vote, as it sent them on this connection */
     int64_t distance_us;  /* its usual round trip; 0: not worth mentioning */
@@ -207,6 +209,13 @@ struct seating {
     uint8_t tx_id[TX_ID_SIZE]; /* of this node's newest ballot or change of a seat */
 };
 
+struct spread {
+    uint64_t final_height; /* that was acted on */
+    int64_t waiting_us;    /* since when finality has made no progress; 0: it need not */
+    int64_t resent_us;
+    uint32_t resends; /* in a row */
+};
+
 struct consensus {
     struct consensus_settings settings;
     struct validator_chain chain;
@@ -235,6 +244,9 @@ struct consensus {
     struct node *nodes;
     uint32_t node_count, self, peers_up;
     uint16_t nodes_by_key[2 * NODES_MAX]; /* a hash table of places plus one; 0: free */
+    uint16_t direct[NODES_MAX]; /* the places of the nodes that are up and not indirect, ascending */
+    uint32_t direct_count;
+    struct spread spread;
     struct member_set **sets;
     uint32_t set_count;
 
@@ -572,6 +584,14 @@ void receive_status(struct consensus *c, uint32_t from, const struct message *me
 void receive_lack(struct consensus *c, uint32_t from, const struct message *message);
 void answer_chain(struct consensus *c, uint32_t to, const struct message *message);
 void answer_blocks(struct consensus *c, uint32_t to, const struct message *message);
+
+/* ---- consensus_gossip.c ---- */
+
+bool spread_is_on(const struct consensus *c);
+void spread_set_direct(struct consensus *c, uint32_t node, bool direct);
+int64_t spread_distance_us(const struct consensus *c, uint32_t node); /* estimated, for an indirect node */
+void spread_act(struct consensus *c);
+void spread_repair(struct consensus *c); /* in the middle of an active round */
 
 /* ---- consensus_lag.c ---- */
 

@@ -10,6 +10,8 @@
 #include <assert.h>
 #include <string.h>
 
+#define COUNTED_MAX 256 /* a pass over more nodes would be most of the cost of a step */
+
 static bool same_hash(const uint8_t a[HASH_SIZE], const uint8_t b[HASH_SIZE])
 {
     return memcmp(a, b, HASH_SIZE) == 0;
@@ -18,9 +20,11 @@ static bool same_hash(const uint8_t a[HASH_SIZE], const uint8_t b[HASH_SIZE])
 static void assert_nodes(const struct consensus *c)
 {
     uint32_t up = 0;
-    for (uint32_t i = 0; i < c->node_count; i++)
+    for (uint32_t i = 0; i < c->direct_count; i++)
+        assert(c->nodes[c->direct[i]].up && !c->nodes[c->direct[i]].indirect);
+    for (uint32_t i = 0; c->node_count <= COUNTED_MAX && i < c->node_count; i++)
         up += c->nodes[i].up;
-    assert(up == c->peers_up);
+    assert(up == c->peers_up || c->node_count > COUNTED_MAX);
     assert(!c->nodes[c->self].up && !c->nodes[c->self].equivocated);
     assert(c->producer == NO_NODE || c->producer < c->node_count);
     assert(c->head_set < c->set_count);

@@ -7,7 +7,7 @@
 
 void lag_note(const struct consensus *c, struct node *n)
 {
-    if (!n->up || n->common_height + READY_BLOCKS >= c->head.height)
+    if (n->common_height + READY_BLOCKS >= c->head.height)
         n->lags_since_us = 0;
     else if (!n->lags_since_us && n->common_height + LAG_BLOCKS < c->head.height)
         n->lags_since_us = c->now_us;
@@ -15,10 +15,10 @@ void lag_note(const struct consensus *c, struct node *n)
 
 bool lag_has_straggler(const struct consensus *c)
 {
-    for (uint32_t i = 0; i < c->node_count; i++) {
-        const struct node *n = &c->nodes[i];
+    for (uint32_t i = 0; i < c->direct_count; i++) {
+        const struct node *n = &c->nodes[c->direct[i]];
         int64_t lag_us = c->now_us - n->lags_since_us;
-        if (n->lags_since_us && lag_us >= LAG_MIN_US && lag_us < LAG_MAX_US && node_is_live(c, i))
+        if (n->lags_since_us && lag_us >= LAG_MIN_US && lag_us < LAG_MAX_US)
             return true;
     }
     return false;
@@ -39,12 +39,12 @@ uint64_t consensus_outrun(const struct consensus *c)
 {
     uint64_t least = UINT64_MAX;
     uint32_t count = 0;
-    for (uint32_t i = 0; c->tree && !c->alone && i < c->node_count; i++) {
-        const struct node *n = &c->nodes[i];
-        if (!n->up || !has_outrun(c, n))
+    for (uint32_t i = 0; c->tree && !c->alone && i < c->direct_count; i++) {
+        const struct node *n = &c->nodes[c->direct[i]];
+        if (!has_outrun(c, n))
             continue;
         count++;
         least = n->final_height < least ? n->final_height : least;
     }
-    return 2 * count > c->peers_up ? least : 0;
+    return 2 * count > c->direct_count ? least : 0;
 }

@@ -163,7 +163,7 @@ uint64_t answers_safe_height(const struct consensus *c)
         if (node == NO_NODE || node == c->self || !c->nodes[node].up)
             continue;
         /* Catching up over a metered link can take hours. */
-        others |= !c->nodes[node].metered || c->nodes[node].caught_up;
+        others |= !c->nodes[node].indirect && (!c->nodes[node].metered || c->nodes[node].caught_up);
         if (c->nodes[node].have_known && c->nodes[node].common_height > safe)
             safe = c->nodes[node].common_height;
     }

@@ -49,8 +49,8 @@ int64_t pace_distance_us(const struct consensus *c)
     for (const struct member *m = set->members; m < set->members + set->count; m++) {
         if (!node_votes(c, m->place) || !node_is_live(c, m->place))
             continue;
-        distances[count++] = (uint64_t)c->nodes[m->place].distance_us;
-        far |= c->nodes[m->place].distance_us > 0;
+        distances[count] = (uint64_t)spread_distance_us(c, m->place);
+        far |= distances[count++] > 0;
     }
     return far ? (int64_t)least_of_quorum(c, distances, count) : 0;
 }

@@ -88,21 +88,34 @@ static bool is_concerned(const struct consensus *c, uint32_t node, const struct 
     return node == c->producer;
 }
 
+/* The nodes that accepted the transactions may be waiting for a quorum of the voters to have them. */
+static void have_send_indirect(struct consensus *c, const struct block *block)
+{
+    if (c->direct_count == c->peers_up || !node_votes(c, c->self))
+        return;
+    for (uint32_t i = 0; i < block->header.tx_count; i++) {
+        uint32_t signer = node_find(c, block->txs[i]->node_key);
+        if (signer != NO_NODE && c->nodes[signer].indirect && c->nodes[signer].told_height != c->head.height)
+            have_send(c, signer);
+    }
+}
+
 void sync_have(struct consensus *c, const struct block *block)
 {
-    for (uint32_t i = 0; i < c->node_count; i++) {
-        uint64_t told = c->nodes[i].told_height;
-        if (c->nodes[i].up &&
-            (is_concerned(c, i, block) || told > c->head.height || c->head.height - told >= HAVE_BLOCKS))
-            have_send(c, i);
+    for (uint32_t i = 0; i < c->direct_count; i++) {
+        uint32_t node = c->direct[i];
+        uint64_t told = c->nodes[node].told_height;
+        if (is_concerned(c, node, block) || told > c->head.height || c->head.height - told >= HAVE_BLOCKS)
+            have_send(c, node);
     }
+    have_send_indirect(c, block);
 }
 
 void sync_have_rest(struct consensus *c)
 {
-    for (uint32_t i = 0; i < c->node_count; i++)
-        if (c->nodes[i].up && c->nodes[i].told_height != c->head.height)
-            have_send(c, i);
+    for (uint32_t i = 0; i < c->direct_count; i++)
+        if (c->nodes[c->direct[i]].told_height != c->head.height)
+            have_send(c, c->direct[i]);
 }
 
 /* Whoever makes blocks may be gone in the middle of sending one: nobody else sends it unasked. */
@@ -143,6 +156,8 @@ void sync_peer_up(struct consensus *c, uint32_t node)
     n->answered_height = 0;
     memset(n->newest, 0, HASH_SIZE);
     memset(n->cast, 0, sizeof(n->cast));
+    if (n->indirect)
+        return;
     c->recovery.since_us = c->now_us;
     sync_status(c, node);
     votes_send(c, node, true);
@@ -215,9 +230,9 @@ static int64_t answer_deadline(const struct consensus *c, const struct node *n)
 /* Whether a question to this peer has to wait for another. One over a metered link delays no faster one. */
 static bool is_asking(const struct consensus *c, const struct node *next)
 {
-    for (uint32_t i = 0; i < c->node_count; i++)
-        if (c->nodes[i].up && c->nodes[i].asked_until_us > c->now_us &&
-            (next->metered || !c->nodes[i].metered))
+    for (uint32_t i = 0; i < c->direct_count; i++)
+        if (c->nodes[c->direct[i]].asked_until_us > c->now_us &&
+            (next->metered || !c->nodes[c->direct[i]].metered))
             return true;
     return false;
 }
@@ -225,9 +240,12 @@ static bool is_asking(const struct consensus *c, const struct node *next)
 static bool has_unmetered_quorum(const struct consensus *c)
 {
     uint32_t count = 0;
+    bool all_metered = true; /* and so are the paths to indirect nodes */
+    for (uint32_t i = 0; i < c->direct_count; i++)
+        all_metered &= c->nodes[c->direct[i]].metered;
     for (uint32_t i = 0; i < c->node_count; i++)
-        count +=
-            node_is_live(c, i) && !c->nodes[i].metered && membership_has(&c->sets[c->head_set]->acting, i);
+        count += node_is_live(c, i) && !(c->nodes[i].indirect ? all_metered : c->nodes[i].metered) &&
+                 membership_has(&c->sets[c->head_set]->acting, i);
     return count >= consensus_quorum(c);
 }
 
@@ -236,11 +254,10 @@ static bool has_unmetered_quorum(const struct consensus *c)
  * branch the others outvote. */
 bool sync_is_behind(const struct consensus *c, uint64_t blocks)
 {
-    for (uint32_t i = 0; c->peers_up && i < c->node_count; i++) {
-        const struct node *n = &c->nodes[i];
-        if (n->up && !n->have_known && n->have_height > c->head.height + blocks &&
-            n->avoid_until_us <= c->now_us && node_is_registered(c, i) &&
-            !(n->metered && has_unmetered_quorum(c)))
+    for (uint32_t i = 0; i < c->direct_count; i++) {
+        const struct node *n = &c->nodes[c->direct[i]];
+        if (!n->have_known && n->have_height > c->head.height + blocks && n->avoid_until_us <= c->now_us &&
+            node_is_registered(c, c->direct[i]) && !(n->metered && has_unmetered_quorum(c)))
             return true;
     }
     return false;
@@ -363,7 +380,7 @@ static size_t locator(const struct consensus *c, uint32_t node, uint8_t (*hashes
 void sync_ask_chain(struct consensus *c, uint32_t node)
 {
     struct node *n = &c->nodes[node];
-    if (is_asking(c, n) || n->avoid_until_us > c->now_us || has_enough(c))
+    if (n->indirect || is_asking(c, n) || n->avoid_until_us > c->now_us || has_enough(c))
         return;
     tree_ensure(c);
     uint8_t hashes[MESSAGE_LOCATOR_MAX][HASH_SIZE];
@@ -383,12 +400,12 @@ void sync_ask_blocks(struct consensus *c, const struct fork_node *last, uint8_t 
                      size_t count)
 {
     uint32_t chosen = NO_NODE;
-    for (uint32_t i = 0; i < c->node_count; i++) {
-        if (!c->nodes[i].up || c->nodes[i].lacks_until_us > c->now_us)
+    for (uint32_t i = 0; i < c->direct_count; i++) {
+        if (c->nodes[c->direct[i]].lacks_until_us > c->now_us)
             continue;
-        const struct fork_node *have = fork_choice_find(c->tree, c->nodes[i].have);
+        const struct fork_node *have = fork_choice_find(c->tree, c->nodes[c->direct[i]].have);
         if (chosen == NO_NODE || (have && fork_node_leads_to(last, have)))
-            chosen = i;
+            chosen = c->direct[i];
     }
     if (chosen == NO_NODE)
         return;
@@ -399,14 +416,14 @@ void sync_ask_blocks(struct consensus *c, const struct fork_node *last, uint8_t 
 /* What was announced and has not come by itself is asked for. */
 void sync_tick(struct consensus *c)
 {
-    for (uint32_t i = 0; c->peers_up && i < c->node_count; i++) {
-        struct node *n = &c->nodes[i];
+    for (uint32_t i = 0; i < c->direct_count; i++) {
+        struct node *n = &c->nodes[c->direct[i]];
         question_expire(c, n);
         lag_note(c, n);
-        if (!n->up || n->have_known || n->have_height == 0 || have_update(c, n))
+        if (n->have_known || n->have_height == 0 || have_update(c, n))
             continue;
         if (c->now_us - n->unknown_since_us >= patience(c))
-            sync_ask_chain(c, i);
+            sync_ask_chain(c, c->direct[i]);
     }
 }
 
@@ -414,9 +431,9 @@ void sync_tick(struct consensus *c)
 static int64_t answer_due(const struct consensus *c)
 {
     int64_t due = INT64_MAX;
-    for (uint32_t i = 0; i < c->node_count; i++) {
-        const struct node *n = &c->nodes[i];
-        if (n->up && n->asked_until_us > c->now_us && n->asked_until_us < due)
+    for (uint32_t i = 0; i < c->direct_count; i++) {
+        const struct node *n = &c->nodes[c->direct[i]];
+        if (n->asked_until_us > c->now_us && n->asked_until_us < due)
             due = n->asked_until_us;
     }
     return due;
@@ -425,9 +442,9 @@ static int64_t answer_due(const struct consensus *c)
 int64_t sync_wake(const struct consensus *c)
 {
     int64_t wake = INT64_MAX, due = answer_due(c);
-    for (uint32_t i = 0; c->peers_up && i < c->node_count; i++) {
-        const struct node *n = &c->nodes[i];
-        if (!n->up || n->have_known || n->have_height == 0)
+    for (uint32_t i = 0; i < c->direct_count; i++) {
+        const struct node *n = &c->nodes[c->direct[i]];
+        if (n->have_known || n->have_height == 0)
             continue;
         int64_t at = n->unknown_since_us + patience(c);
         if (n->avoid_until_us > at)

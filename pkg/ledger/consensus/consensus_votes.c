@@ -412,6 +412,10 @@ static void say_again(struct consensus *c)
         return;
     c->middle_round = c->round;
     sync_have_rest(c);
+    if (spread_is_on(c)) {
+        spread_repair(c);
+        return;
+    }
     if (c->round < c->repeated_round + pace_beat(c))
         return;
     c->repeated_round = c->round;

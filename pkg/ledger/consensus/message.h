@@ -81,6 +81,14 @@ struct message {
 
 void message_encode(struct buf *out, const struct message *message);
 
+/* Who needs an encoded message that the core sends to all. */
+enum message_audience {
+    MESSAGE_FOR_ALL,
+    MESSAGE_FOR_VOTERS,    /* a vote as it is cast, or its share */
+    MESSAGE_FOR_CONNECTED, /* each receiver passes it on */
+};
+enum message_audience message_audience(const uint8_t *bytes, size_t len);
+
 /* On failure there is nothing to free; ERR_INVALID says what is wrong. */
 int message_decode(struct message *out, const void *bytes, size_t len, struct err *err);
 

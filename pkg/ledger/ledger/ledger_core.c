@@ -203,6 +203,11 @@ static void do_work(struct ledger *ledger, struct work *work)
         ledger_stuck_note(ledger, work->peer, false);
         handle(ledger, &event);
         break;
+    case WORK_PEER_INDIRECT:
+        event.type = CONSENSUS_PEER_INDIRECT;
+        ledger->members_changed = true;
+        handle(ledger, &event);
+        break;
     case WORK_PEER_STUCK:
     case WORK_PEER_FOLLOWS:
         ledger_stuck_note(ledger, work->peer, work->type == WORK_PEER_STUCK);

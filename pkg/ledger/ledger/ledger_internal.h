@@ -43,6 +43,7 @@
 enum work_type {
     WORK_SUBMIT,
     WORK_PEER_UP,
+    WORK_PEER_INDIRECT,
     WORK_PEER_DOWN,
     WORK_PEER_STUCK,
     WORK_PEER_FOLLOWS,

@@ -5,6 +5,7 @@
 #include "ledger/ledger_internal.h"
 
 #include "base/mem.h"
+#include "ledger/indirect.h"
 #include "ledger/metered.h"
 
 #include <string.h>
@@ -33,6 +34,12 @@ static struct work *peer_work(enum work_type type, const uint8_t key[TX_KEY_SIZE
 void ledger_peer_up(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE])
 {
     ledger_give(ledger, peer_work(WORK_PEER_UP, key));
+}
+
+/* They come by the hundred, and one round of the ledger's thread takes them together. */
+void ledger_peer_indirect(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE])
+{
+    ledger_enqueue(ledger, peer_work(WORK_PEER_INDIRECT, key));
 }
 
 void ledger_peer_down(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE])

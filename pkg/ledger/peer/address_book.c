@@ -57,7 +57,7 @@ bool contact_is_direct(const struct contact *contact)
 bool address_book_misses(const struct peers *peers)
 {
     for (const struct contact *contact = peers->contacts; contact; contact = contact->next)
-        if (!contact_is_direct(contact))
+        if (!contact_is_direct(contact) && !contact->indirect)
             return true;
     return false;
 }
@@ -198,6 +198,8 @@ static void contact_forget(struct peers *peers, struct contact **at)
     routes_prune(peers);
     *at = contact->next;
     peers->contact_count--;
+    if (contact->indirect)
+        peers->overlay->indirect--;
     peers_unlock(peers);
     free(contact);
     tunnel_tell_ways(peers);

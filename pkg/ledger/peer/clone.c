@@ -28,6 +28,12 @@ bool clone_refused(struct conn *conn)
 {
     struct contact *contact = conn->contact;
     struct conn *established = contact->conn;
+    struct gossip_route route;
+    /* Only the peers of the other instance can probe it. */
+    if (!established && overlay_route(conn->peers, conn->key, &route) && route.instance != conn->instance) {
+        conn_refuse(conn, REFUSAL_DUPLICATE, PEER_CLONE_SUSPECTED);
+        return true;
+    }
     if (!established || established->instance == conn->instance)
         return false;
     if (!established->probe.sent_us || established->probe.instance != conn->instance)

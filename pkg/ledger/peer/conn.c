@@ -90,13 +90,13 @@ static void conn_retire(struct conn *conn, const char *reason)
         tunnel_down(conn);
     if (atomic_load(&peers->stopping))
         return;
-    if (was_up)
+    if (was_up && !(overlay_is_enabled(peers) && conn->refusal == REFUSAL_DUPLICATE))
         log_info("peer", "lost %s at %s: %s", contact_label(contact), conn->remote, reason);
     else
         log_debug("peer", "%s %s: %s", conn->dialed ? "to" : "from", conn->remote, reason);
     dial_ended(conn, was_up);
     if (was_up)
-        peers->callbacks.down(peers->callbacks.arg, contact->key);
+        overlay_conn_down(conn);
 }
 
 void conn_close(struct conn *conn, const char *format, ...)
@@ -169,6 +169,12 @@ void conn_fault(struct conn *conn, const char *format, ...)
 
 /* ---- bytes ---- */
 
+static bool is_of_overlay(const struct frame *frame)
+{
+    return (frame->channel == PEER_CHANNEL_CONSENSUS || frame->channel == PEER_CHANNEL_NOTES) &&
+           gossip_is_frame(frame->bytes, frame->len);
+}
+
 static void conn_frame(struct conn *conn, const struct frame *frame)
 {
     struct peers *peers = conn->peers;
@@ -178,13 +184,10 @@ static void conn_frame(struct conn *conn, const struct frame *frame)
             conn_fault(conn, "it sends too many control frames");
         else
             session_control(conn, frame->bytes, frame->len);
+    } else if (peers->overlay && is_of_overlay(frame)) {
+        overlay_received(conn, frame);
     } else if (frame->channel == PEER_CHANNEL_NOTES) {
-        pthread_mutex_lock(&peers->listener_lock);
-        if (peers->on_diverted && frame->len && *frame->bytes == peers->diverted_type)
-            peers->on_diverted(peers->diverted_arg, conn->key, frame->bytes, frame->len);
-        else if (peers->on_note)
-            peers->on_note(peers->note_arg, conn->key, frame->bytes, frame->len);
-        pthread_mutex_unlock(&peers->listener_lock);
+        peers_deliver_note(peers, conn->key, frame);
     } else if (frame->channel >= CHANNEL_RELAY) {
         tunnel_received(conn, frame);
     } else {

@@ -38,7 +38,8 @@ static void route_note(struct peers *peers, struct route *route, const char *tex
 {
     int64_t now = clock_mono_us();
     bool news = strcmp(route->last_error, text) != 0;
-    if (!route_is_bypassed(route) && now - route->logged_us > (news ? LOG_AGAIN_US / 6 : LOG_AGAIN_US)) {
+    bool reachable = route_is_bypassed(route) || (route->contact && route->contact->indirect);
+    if (!reachable && now - route->logged_us > (news ? LOG_AGAIN_US / 6 : LOG_AGAIN_US)) {
         log_info("peer", "cannot reach %s: %s", route->text, text);
         route->logged_us = now;
     }
@@ -57,6 +58,7 @@ static void route_pause(const struct peers *peers, struct route *route, int64_t 
     least_us = MAX(least_us, meter_dial_pause_us(peers, route, now));
     route->due_us = now + (pause > least_us ? pause : least_us);
     route->resolved.count = 0;
+    route->wanted = false;
 }
 
 void dial_ended(struct conn *conn, bool was_up)
@@ -103,7 +105,7 @@ void dial_answered(struct conn *conn)
 void dial_hurry(struct peers *peers)
 {
     int64_t now = clock_mono_us();
-    if (now - peers->hurry_us < HURRY_US)
+    if (now - peers->hurry_us < HURRY_US || overlay_is_enabled(peers))
         return;
     peers->hurry_us = now;
     for (struct route *route = peers->routes; route; route = route->next) {
@@ -139,6 +141,8 @@ static int64_t route_ready(struct peers *peers, struct route *route, int64_t now
     const char *reason;
     if (route->self || route->conn || (contact && contact_is_direct(contact)))
         return INT64_MAX; /* its end makes it due */
+    if (!overlay_allows_dial(peers, route, now_us))
+        return INT64_MAX;
     if (route->sources == ROUTE_HINT && !address_book_misses(peers))
         return INT64_MAX;
     if (route->due_us > now_us)

@@ -254,7 +254,7 @@ void meter_peer_lost(const struct conn *conn, bool steady)
 static bool misses_only_metered(const struct peers *peers)
 {
     for (const struct contact *contact = peers->contacts; contact; contact = contact->next)
-        if (!contact_is_direct(contact) && !contact->metered)
+        if (!contact_is_direct(contact) && !contact->indirect && !contact->metered)
             return false;
     return address_book_misses(peers);
 }

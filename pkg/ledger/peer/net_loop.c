@@ -261,6 +261,8 @@ int64_t net_silence_us(const struct conn *conn)
     struct tcp_info info;
     socklen_t size = sizeof(info);
     int waiting = 0;
+    if (conn_is_routed(conn))
+        return INT64_MAX;
     if (conn->relay) /* what the hub has sent may not be read yet */
         return net_silence_us(conn->relay->hub) ? INT64_MAX : 0;
     if (!conn->wsi)
@@ -330,7 +332,8 @@ void net_tick(struct peers *peers)
 {
     int64_t now = clock_mono_us();
     peers->hurried = false;
-    int64_t next = dial_tick(peers, now);
+    int64_t next = overlay_tick(peers, now);
+    next = earlier(next, dial_tick(peers, now));
     next = earlier(next, search_tick(peers, now));
     next = earlier(next, relay_tick(peers, now));
     for (struct conn *conn = peers->conns, *following; conn; conn = following) {
@@ -395,6 +398,9 @@ static void context_close(struct peers *peers)
     for (struct conn *conn = peers->conns; conn; conn = conn->next)
         if (conn->state == CONN_UP) /* with what it carries */
             conn_close(conn, "this node is shutting down");
+    for (struct conn *conn = peers->conns; conn; conn = conn->next)
+        if (conn_is_routed(conn)) /* no hub takes it along */
+            relay_conn_kill(conn);
     relay_sweep(peers);
     lws_sul_cancel(&peers->timer);
     lws_context_destroy(peers->context);

@@ -136,6 +136,11 @@ void peers_run_commands(struct peers *peers)
         case COMMAND_STREAM:
             stream_open(peers, command->node.name, command->fd);
             break;
+        case COMMAND_OVERLAY:
+        case COMMAND_MESH:
+            overlay_configure(peers, &command->members, command->type == COMMAND_OVERLAY);
+            buf_free(&command->members);
+            break;
         case COMMAND_BLAME:
             command_blame(peers, command);
             break;
@@ -198,7 +203,8 @@ void peers_blame(struct peers *peers, const uint8_t key[PEER_KEY_SIZE], bool pro
 
 static bool wanted(const struct contact *contact, const uint8_t *key)
 {
-    return contact->conn && (!key || memcmp(contact->key, key, PEER_KEY_SIZE) == 0);
+    return contact->conn && !conn_is_routed(contact->conn) &&
+           (!key || memcmp(contact->key, key, PEER_KEY_SIZE) == 0);
 }
 
 static bool anyone_wanted(const struct peers *peers, const uint8_t *key)
@@ -224,8 +230,8 @@ static bool push_to(struct peers *peers, struct conn *conn, struct parcel *parce
     return true;
 }
 
-static bool send_frame(struct peers *peers, const uint8_t *key, enum peer_channel channel, const void *bytes,
-                       size_t len, bool brief)
+bool peers_queue(struct peers *peers, const uint8_t *key, enum peer_channel channel, const void *bytes,
+                 size_t len, bool brief)
 {
     assert(channel != PEER_CHANNEL_CONTROL);
     bool in_loop = peers_in_loop(peers);
@@ -256,6 +262,20 @@ static bool send_frame(struct peers *peers, const uint8_t *key, enum peer_channe
     return sent;
 }
 
+static bool send_frame(struct peers *peers, const uint8_t *key, enum peer_channel channel, const void *bytes,
+                       size_t len, bool brief)
+{
+    const struct frame frame = {(uint8_t)channel, bytes, len};
+    if (!overlay_is_needed(peers))
+        return peers_queue(peers, key, channel, bytes, len, brief);
+    if (key)
+        return peers_queue(peers, key, channel, bytes, len, brief) ||
+               overlay_send(peers, key, brief ? GOSSIP_BRIEF : GOSSIP_NORMAL, &frame);
+    /* The announcements of the sync channel are rare, and nobody asks for one that was lost. */
+    overlay_broadcast(peers, channel == PEER_CHANNEL_SYNC ? GOSSIP_FLOOD : GOSSIP_ALL, &frame);
+    return true;
+}
+
 bool peers_send(struct peers *peers, const uint8_t *key, enum peer_channel channel, const void *bytes,
                 size_t len)
 {
@@ -266,6 +286,16 @@ bool peers_send_brief(struct peers *peers, const uint8_t *key, enum peer_channel
                       size_t len)
 {
     return send_frame(peers, key, channel, bytes, len, true);
+}
+
+void peers_deliver_note(struct peers *peers, const uint8_t *key, const struct frame *frame)
+{
+    pthread_mutex_lock(&peers->listener_lock);
+    if (peers->on_diverted && frame->len && *frame->bytes == peers->diverted_type)
+        peers->on_diverted(peers->diverted_arg, key, frame->bytes, frame->len);
+    else if (peers->on_note)
+        peers->on_note(peers->note_arg, key, frame->bytes, frame->len);
+    pthread_mutex_unlock(&peers->listener_lock);
 }
 
 void peers_on_note(struct peers *peers, peers_note_fn fn, void *arg)
@@ -313,6 +343,7 @@ static void peers_free(struct peers *peers)
 {
     resolver_close(peers->resolver); /* nobody wakes the loop any more */
     net_close(peers);
+    overlay_free(peers);
     if (peers->listen_fd >= 0)
         close(peers->listen_fd);
     if (peers->alone_fd >= 0)
@@ -321,6 +352,7 @@ static void peers_free(struct peers *peers)
         next = command->next;
         if (command->type == COMMAND_STREAM)
             close(command->fd);
+        buf_free(&command->members);
         free(command);
     }
     address_book_free(peers);

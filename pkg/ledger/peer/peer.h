@@ -22,6 +22,8 @@
  * A node with missing peers also searches for them by multicast. Two nodes that cannot reach each other
  * connect through a third as a relay. See tunnel.h for the other traffic between nodes on different subnets.
  *
+ * A large cluster replaces the full mesh with an overlay (overlay.h).
+ *
  * One thread of its own runs libwebsockets' loop; callbacks run on it and must not block for long. Everything
  * else may be called from any thread.
  */
@@ -68,6 +70,8 @@ struct peers_callbacks {
     void (*distance)(void *arg, const uint8_t key[PEER_KEY_SIZE], int64_t round_trip_us);
     /* The connection of a peer that is up has become metered (meter.h), or ceased to be. May be NULL. */
     void (*metered)(void *arg, const uint8_t key[PEER_KEY_SIZE], bool metered);
+    /* Only with overlay.h: the peer is live without a connection. This may precede or follow `up`. */
+    void (*indirect)(void *arg, const uint8_t key[PEER_KEY_SIZE]);
 };
 
 struct peers_options {
@@ -138,6 +142,7 @@ struct peer_info {
     char name[PEER_NAME_MAX];
     char address[PEER_ADDRESS_MAX];
     bool connected;
+    bool indirect; /* connected through the overlay, so its clock and round trip are not measured */
     enum peer_way way;
     bool metered;            /* the link is marked so */
     bool cannot_meter;       /* it is connected, and its release ignores that mark */

@@ -11,6 +11,7 @@
  *   search.c                   multicast discovery of missing nodes
  *   relay.c, relay_conn.c      connections that a third node relays
  *   tunnel.c, tunnel_stream.c  packets and API connections between nodes on different subnets
+ *   overlay.c, overlay_tunnel.c  the gossip overlay of a large cluster
  *   report.c                   reports to users and operators
  *   net_alone.c                the loop of a node that knows no peer
  *   net_loop.c                 libwebsockets' context, its callbacks and its timer
@@ -29,6 +30,7 @@
 #include "peer/frame.h"
 #include "peer/meter_internal.h"
 #include "peer/outgoing.h"
+#include "peer/overlay_internal.h"
 #include "peer/pause.h"
 #include "peer/peer.h"
 #include "peer/resolve.h"
@@ -42,7 +44,7 @@
 #include <stdatomic.h>
 
 #define CONTACTS_MAX 4096
-#define ROUTES_MAX 1024
+#define ROUTES_MAX 8192
 #define CONNS_MAX 256
 #define UNPROVED_MAX 64          /* connections from others that have not proved who they are */
 #define UNPROVED_PER_HOST_MAX 16 /* of these, from one address */
@@ -94,7 +96,9 @@ struct contact {
     int64_t relay_due_us;  /* monotonic: of an attempt by way of a hub; 0: there is none to make */
     int64_t clone_seen_us; /* monotonic: when a second machine with its key was refused; 0: never */
     char clone_address[PEER_ADDRESS_MAX];
-    bool relay_tried; /* since it was connected last */
+    bool live, indirect; /* as the overlay has reported */
+    int64_t unplaced_us; /* monotonic: when to settle for the tunnel; 0: the way is decided */
+    bool relay_tried;    /* since it was connected last */
     char last_error[CONTROL_REASON_MAX];
 };
 
@@ -104,7 +108,8 @@ struct route {
     char text[PEER_ADDRESS_MAX];
     struct contact *contact; /* NULL: nobody has answered there yet */
     unsigned sources;
-    bool self; /* our own key was at the other end */
+    bool wanted; /* by the overlay, for one round of attempts */
+    bool self;   /* our own key was at the other end */
 
     int64_t due_us; /* monotonic: of the next attempt */
     struct backoff backoff;
@@ -131,6 +136,8 @@ struct relay {
     struct conn *hub;           /* NULL: it has ended, and goes with the next sweep */
     uint8_t key[PEER_KEY_SIZE]; /* of the other end, as the hub says */
     uint64_t stream;
+    bool routed;     /* through the overlay; `hub` is then the connection itself */
+    int64_t used_us; /* monotonic: when its latest stream ended */
     SSL *tls;
     size_t sent, got; /* without a credit for it yet */
 };
@@ -187,13 +194,27 @@ struct conn {
     int64_t bulk_us; /* by the lock: when the tunnel queued a large frame last */
 };
 
-enum command_type { COMMAND_LEARN, COMMAND_PUBLISHED, COMMAND_RECHECK, COMMAND_BLAME, COMMAND_STREAM };
+static inline bool conn_is_routed(const struct conn *conn)
+{
+    return conn->relay && conn->relay->routed;
+}
+
+enum command_type {
+    COMMAND_LEARN,
+    COMMAND_PUBLISHED,
+    COMMAND_RECHECK,
+    COMMAND_BLAME,
+    COMMAND_STREAM,
+    COMMAND_OVERLAY,
+    COMMAND_MESH
+};
 
 struct command {
     struct command *next;
     enum command_type type;
     struct control_node node; /* LEARN, PUBLISHED; BLAME: its key; STREAM: its name */
     int fd;                   /* STREAM; owned */
+    struct buf members;       /* OVERLAY, MESH: an array of struct gossip_member */
     bool proof;
     char reason[CONTROL_REASON_MAX];
 };
@@ -228,6 +249,7 @@ struct peers {
     bool hurried;   /* the loop's: something became due */
     bool unflushed; /* the loop's: something was queued in a callback */
     struct resolver *resolver;
+    struct overlay *_Atomic overlay; /* NULL: it has never been used */
 
     pthread_mutex_t listener_lock; /* held during its calls, and taken before the lock */
     struct tunnel_listener listener;
@@ -260,6 +282,10 @@ struct peers {
 void peers_wake(struct peers *peers);
 bool peers_in_loop(const struct peers *peers);
 void peers_command(struct peers *peers, struct command *command); /* takes it over */
+/* Queues a frame on the connection to one peer, or with key NULL on all. Any thread. */
+bool peers_queue(struct peers *peers, const uint8_t *key, enum peer_channel channel, const void *bytes,
+                 size_t len, bool brief);
+void peers_deliver_note(struct peers *peers, const uint8_t *key, const struct frame *frame);
 /* What other threads left. */
 void peers_run_commands(struct peers *peers);
 /* A warning that others can provoke: at most a few a minute. */
@@ -355,6 +381,7 @@ void search_end(struct peers *peers);
 void tunnel_up(struct conn *conn);
 void tunnel_down(struct conn *conn);
 void tunnel_received(struct conn *conn, const struct frame *outer);
+void tunnel_deliver_packet(struct peers *peers, const struct contact *from, const struct frame *frame);
 void tunnel_tell_ways(struct peers *peers);
 /* Queues a frame. A connection that has no room for it is closed, but not within this call. */
 void tunnel_send(struct conn *conn, const struct tunnel_frame *frame);
@@ -364,6 +391,7 @@ bool tunnel_offer(struct conn *conn, const struct tunnel_frame *frame, size_t wa
 struct conn *tunnel_to(const struct peers *peers, const char *node);
 
 void stream_open(struct peers *peers, const char *node, int fd); /* takes fd */
+void stream_open_on(struct conn *conn, int fd);
 void stream_received(struct conn *conn, const struct tunnel_frame *frame);
 void streams_end(struct conn *conn);
 
@@ -375,7 +403,9 @@ void relay_received(struct conn *conn, const struct tunnel_frame *frame);
 int64_t relay_tick(struct peers *peers, int64_t now_us);
 void relay_sweep(struct peers *peers); /* frees the connections that have ended */
 
-void relay_conn_open(struct conn *hub, const uint8_t key[PEER_KEY_SIZE], uint64_t stream, bool dialed);
+/* hub NULL: through the overlay. */
+void relay_conn_open(struct peers *peers, struct conn *hub, const uint8_t key[PEER_KEY_SIZE], uint64_t stream,
+                     bool dialed);
 void relay_conn_received(struct conn *conn, const struct tunnel_frame *frame);
 void relay_conn_flush(struct conn *conn);
 void relay_conn_kill(struct conn *conn);

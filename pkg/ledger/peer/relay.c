@@ -108,7 +108,7 @@ static void on_passed(struct conn *hub, const struct tunnel_frame *frame)
         unproved += !conn->dialed && conn->state != CONN_UP;
     }
     if (frame->type == TUNNEL_OPEN && unproved < UNPROVED_PER_HOST_MAX && hub->peers->conn_count < CONNS_MAX)
-        relay_conn_open(hub, frame->key, frame->stream, false);
+        relay_conn_open(hub->peers, hub, frame->key, frame->stream, false);
     else
         turn_down(hub, frame);
 }
@@ -167,7 +167,7 @@ static int64_t try_contact(struct peers *peers, struct contact *contact, int64_t
         uint64_t stream;
         rand_bytes(&stream, sizeof(stream));
         contact->relay_tried = true;
-        relay_conn_open(hub, contact->key, stream, true);
+        relay_conn_open(peers, hub, contact->key, stream, true);
     }
     return contact->relay_due_us = later_us;
 }
@@ -185,6 +185,8 @@ int64_t relay_tick(struct peers *peers, int64_t now_us)
 {
     int64_t next = INT64_MAX;
     relay_sweep(peers);
+    if (overlay_is_enabled(peers))
+        return next;
     for (struct contact *contact = peers->contacts; contact; contact = contact->next) {
         int64_t due = try_contact(peers, contact, now_us);
         next = due < next ? due : next;

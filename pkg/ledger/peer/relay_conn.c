@@ -16,9 +16,11 @@
 
 static void say(const struct relay *relay, enum tunnel_type type, const uint8_t *bytes, size_t len)
 {
-    if (relay->hub)
-        tunnel_send(relay->hub,
-                    &(struct tunnel_frame){type, TUNNEL_TO, relay->key, relay->stream, bytes, len});
+    const struct tunnel_frame frame = {type, TUNNEL_TO, relay->key, relay->stream, bytes, len};
+    if (relay->hub && relay->routed)
+        overlay_send_tunnel_frame(relay->hub->peers, &frame);
+    else if (relay->hub)
+        tunnel_send(relay->hub, &frame);
 }
 
 static void send_records(struct relay *relay)
@@ -83,26 +85,28 @@ void relay_conn_received(struct conn *conn, const struct tunnel_frame *frame)
     }
 }
 
-void relay_conn_open(struct conn *hub, const uint8_t key[PEER_KEY_SIZE], uint64_t stream, bool dialed)
+void relay_conn_open(struct peers *peers, struct conn *hub, const uint8_t key[PEER_KEY_SIZE], uint64_t stream,
+                     bool dialed)
 {
-    SSL *tls = SSL_new(hub->peers->client_tls);
+    SSL *tls = SSL_new(peers->client_tls);
     if (!tls)
         return;
     SSL_set_bio(tls, BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
     SSL_set_verify(tls, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
     (dialed ? SSL_set_connect_state : SSL_set_accept_state)(tls);
-    struct conn *conn = conn_make(hub->peers, dialed, "", 0);
-    snprintf(conn->remote, sizeof(conn->remote), "relay %.253s", contact_label(hub->contact));
+    struct conn *conn = conn_make(peers, dialed, "", 0);
+    snprintf(conn->remote, sizeof(conn->remote), "relay %.253s",
+             hub ? contact_label(hub->contact) : "overlay");
     conn->fd = conn->accepted_fd = -1;
     conn->reached = true;
     conn->deadline_us = conn->created_us + RELAYED_HANDSHAKE_US;
     conn->relay = mem_alloc(sizeof(*conn->relay));
-    *conn->relay = (struct relay){.hub = hub, .stream = stream, .tls = tls};
+    *conn->relay = (struct relay){.hub = hub ?: conn, .routed = !hub, .stream = stream, .tls = tls};
     memcpy(conn->relay->key, key, PEER_KEY_SIZE);
     if (dialed)
         say(conn->relay, TUNNEL_OPEN, NULL, 0);
     advance(conn);
-    net_rearm(hub->peers);
+    net_rearm(peers);
 }
 
 void relay_conn_kill(struct conn *conn)

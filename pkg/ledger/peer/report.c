@@ -5,11 +5,18 @@
 
 #include <stdio.h>
 
+/* Every release that has the overlay does. */
+static bool says_program(const struct contact *contact)
+{
+    return contact->indirect || (contact->conn && contact->says_program);
+}
+
 static void info_of_contact(const struct contact *contact, struct peer_info *info, int64_t to_wall)
 {
     *info = (struct peer_info){
-        .connected = contact->conn != NULL,
-        .says_program = contact->conn && contact->says_program,
+        .connected = contact->conn || contact->indirect,
+        .indirect = contact->indirect,
+        .says_program = says_program(contact),
         .way = contact->way,
         .since_us = contact->since_us,
         .clock_offset_us = contact->clock_offset_us,
@@ -25,7 +32,8 @@ static void info_of_contact(const struct contact *contact, struct peer_info *inf
     memcpy(info->key, contact->key, PEER_KEY_SIZE);
     memcpy(info->name, contact->name, sizeof(info->name));
     memcpy(info->address, contact->address, sizeof(info->address));
-    memcpy(info->last_error, contact->last_error, sizeof(info->last_error));
+    if (!contact->indirect)
+        memcpy(info->last_error, contact->last_error, sizeof(info->last_error));
     memcpy(info->clone_address, contact->clone_address, sizeof(info->clone_address));
     if (contact->clone_seen_us)
         info->clone_seen_us = contact->clone_seen_us + to_wall;
@@ -57,7 +65,7 @@ bool peers_say_program(struct peers *peers, const uint8_t key[PEER_KEY_SIZE])
 {
     peers_lock(peers);
     const struct contact *contact = contact_find(peers, key);
-    bool says = contact && contact->conn && contact->says_program;
+    bool says = contact && says_program(contact);
     peers_unlock(peers);
     return says;
 }
@@ -76,8 +84,10 @@ int64_t peers_heard_us(struct peers *peers, const uint8_t key[PEER_KEY_SIZE])
     peers_lock(peers);
     const struct contact *contact = contact_find(peers, key);
     int64_t heard_us = contact ? contact->last_in_us : 0;
+    bool indirect = contact && contact->indirect;
     peers_unlock(peers);
-    return heard_us;
+    int64_t routed_us = indirect ? overlay_heard_us(peers, key) : 0;
+    return routed_us > heard_us ? routed_us : heard_us;
 }
 
 size_t peers_list(struct peers *peers, struct peer_info *out, size_t max)
@@ -112,7 +122,12 @@ struct metric {
 
 static double value_up(const struct contact *contact)
 {
-    return contact->conn != NULL;
+    return contact->conn || contact->indirect;
+}
+
+static double value_indirect(const struct contact *contact)
+{
+    return contact->indirect;
 }
 
 static double value_received(const struct contact *contact)
@@ -172,6 +187,7 @@ static double value_saved(const struct contact *contact)
 
 static const struct metric per_peer[] = {
     {"up", "gauge", "Whether the peer is connected.", value_up},
+    {"indirect", "gauge", "Whether the peer is connected only through other servers.", value_indirect},
     {"received_bytes", "counter", "Bytes of frames received from the peer.", value_received},
     {"sent_bytes", "counter", "Bytes of frames sent to the peer.", value_sent},
     {"received_frames", "counter", "Frames received from the peer.", value_frames_received},

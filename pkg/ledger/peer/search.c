@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/multicast.h"
+#include "base/rand.h"
 #include "peer/beacon.h"
 
 #include <stdio.h>
@@ -15,6 +16,7 @@
 #define FIRST_US 300000 /* mostly the known addresses have answered by then */
 #define EARLY_US 1000000
 #define LATE_US 30000000 /* who comes back calls by itself */
+#define CALLERS 8
 #define TURN_MAX 32
 #define CHECKS_PER_S 100.0
 
@@ -33,7 +35,7 @@ static void hear(struct search *search, const struct multicast_datagram *in)
     if (!beacon_decode(&beacon, in->bytes, in->len, clock_wall_us()))
         return;
     struct contact *contact = contact_find(peers, beacon.key);
-    if (!contact || contact_is_direct(contact) || beacon.wall_us <= contact->heard_us ||
+    if (!contact || contact_is_direct(contact) || contact->indirect || beacon.wall_us <= contact->heard_us ||
         !bucket_take(&search->checks, CHECKS_PER_S, CHECKS_PER_S, clock_mono_us()) ||
         !beacon_holds(&beacon, in->bytes, in->len, peers->chain_id))
         return;
@@ -42,6 +44,7 @@ static void hear(struct search *search, const struct multicast_datagram *in)
     contact->heard_us = beacon.wall_us;
     routes_replace(peers, contact, &node, ROUTE_HEARD);
     routes_hurry(peers, contact, clock_mono_us());
+    overlay_sighted(peers, contact);
     net_rearm(peers);
 }
 
@@ -102,7 +105,9 @@ int64_t search_tick(struct peers *peers, int64_t now_us)
         peers->search = search_begin(peers, now_us);
     struct search *search = peers->search;
     if (now_us >= search->due_us) {
-        call(search);
+        /* Those that reach each other share the work. */
+        if (!overlay_is_needed(peers) || rand_below(peers->overlay->indirect + 1) < CALLERS)
+            call(search);
         search->due_us = now_us + (now_us - search->since_us < BACKOFF_EARLY_US ? EARLY_US : LATE_US);
         search->due_us += meter_beacon_pause_us(peers, now_us - search->since_us);
     }

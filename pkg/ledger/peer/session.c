@@ -136,7 +136,7 @@ static void share_all(struct conn *conn)
     struct control addresses = {.type = CONTROL_ADDRESSES};
     addresses.nodes = mem_calloc(CONTROL_NODES_MAX, sizeof(*addresses.nodes));
     for (const struct contact *contact = peers->contacts; contact; contact = contact->next) {
-        if (contact == conn->contact)
+        if (contact == conn->contact || (overlay_is_enabled(peers) && !routes_are_news(peers, contact)))
             continue;
         struct control_node *node = &addresses.nodes[addresses.node_count];
         routes_describe(peers, contact, node);
@@ -206,7 +206,9 @@ static void session_up(struct conn *conn)
     log_info("peer", "connected %s %s at %s, round trip %.1f ms, clock offset %+.1f ms",
              conn->dialed ? "to" : "by", contact_label(contact), conn->remote,
              (double)contact->round_trip_us / 1e3, (double)contact->clock_offset_us / 1e3);
-    peers->callbacks.up(peers->callbacks.arg, contact->key);
+    overlay_conn_up(conn);
+    if (conn->state != CONN_UP) /* the overlay is full */
+        return;
     session_report_distance(conn);
     tunnel_up(conn);
     if (!conn->relay)

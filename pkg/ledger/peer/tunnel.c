@@ -66,6 +66,8 @@ void tunnel_tell_ways(struct peers *peers)
 
 static void set_way(struct conn *conn, enum peer_way way)
 {
+    if (conn->peers->overlay) /* it publishes the verdict */
+        net_rearm(conn->peers);
     if (conn->contact->way == way)
         return;
     if (way == PEER_WAY_TUNNEL)
@@ -122,12 +124,12 @@ void tunnel_down(struct conn *conn)
 
 /* ---- what comes ---- */
 
-static void on_packet(const struct conn *conn, const struct frame *frame)
+void tunnel_deliver_packet(struct peers *peers, const struct contact *from, const struct frame *frame)
 {
-    struct peers *peers = conn->peers;
+    overlay_demand(peers, from->key);
     pthread_mutex_lock(&peers->listener_lock);
     if (peers->listener.packet)
-        peers->listener.packet(peers->listener.arg, conn->contact->name, frame->bytes, frame->len);
+        peers->listener.packet(peers->listener.arg, from->name, frame->bytes, frame->len);
     pthread_mutex_unlock(&peers->listener_lock);
 }
 
@@ -135,7 +137,7 @@ void tunnel_received(struct conn *conn, const struct frame *outer)
 {
     struct tunnel_frame frame;
     if (outer->channel == CHANNEL_PACKETS)
-        on_packet(conn, outer);
+        tunnel_deliver_packet(conn->peers, conn->contact, outer);
     else if (!tunnel_frame_decode(&frame, outer->bytes, outer->len))
         conn_fault(conn, "a frame of the tunnel is malformed");
     else if (frame.hop == TUNNEL_HERE && frame.type >= TUNNEL_OPEN)
@@ -179,6 +181,8 @@ void tunnel_listen(struct peers *peers, const struct tunnel_listener *listener)
 
 void tunnel_send_packet(struct peers *peers, const char *node, const void *bytes, size_t len)
 {
+    if (overlay_send_packet(peers, node, bytes, len))
+        return;
     peers_lock(peers);
     struct conn *conn = packet_conn(peers, node);
     bool taken = conn && len <= FRAME_CONTROL_MAX &&
@@ -195,6 +199,7 @@ int tunnel_connect(struct peers *peers, const char *node)
     peers_lock(peers);
     bool there = tunnel_to(peers, node) != NULL;
     peers_unlock(peers);
+    there = there || overlay_tunnels_to(peers, node);
     if (!there || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, pair))
         return -1;
     struct command *command = mem_zalloc(sizeof(*command));

@@ -5,6 +5,7 @@
  */
 #include "peer/peer_internal.h"
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "base/rand.h"
 
@@ -45,6 +46,8 @@ static struct stream **find(struct conn *conn, uint64_t id)
 static void stream_free(struct stream *s)
 {
     s->conn->stream_count--;
+    if (s->conn->relay)
+        s->conn->relay->used_us = clock_mono_us();
     net_unwatch(s->conn->peers, &s->source);
     close(s->source.fd);
     buf_free(&s->waiting);
@@ -107,6 +110,8 @@ static bool stream_add(struct conn *conn, uint64_t id, int fd)
     if (++conn->stream_count <= STREAMS_MAX &&
         net_watch(conn->peers, &s->source, EPOLLIN | EPOLLOUT | EPOLLET)) {
         conn->streams = s;
+        if (!conn->relay)
+            overlay_demand(conn->peers, conn->key);
         return true;
     }
     peers_warn(conn->peers, "too many connections in the tunnel to %s: one is closed",
@@ -115,15 +120,21 @@ static bool stream_add(struct conn *conn, uint64_t id, int fd)
     return false;
 }
 
+void stream_open_on(struct conn *conn, int fd)
+{
+    uint64_t id;
+    rand_bytes(&id, sizeof(id));
+    if (stream_add(conn, id, fd))
+        say(conn, id, TUNNEL_OPEN);
+}
+
 void stream_open(struct peers *peers, const char *node, int fd)
 {
     struct conn *conn = tunnel_to(peers, node);
-    uint64_t id;
-    rand_bytes(&id, sizeof(id));
-    if (!conn)
-        close(fd);
-    else if (stream_add(conn, id, fd))
-        say(conn, id, TUNNEL_OPEN);
+    if (conn)
+        stream_open_on(conn, fd);
+    else
+        overlay_await_stream(peers, node, fd);
 }
 
 /* The one place that a stream can lead to. */

@@ -1,0 +1,155 @@
+/*
+ * What the core does differently in a cluster that uses the overlay (docs/internals/gossip.md). See
+ * consensus_internal.h.
+ *
+ * There, most peers are indirect: messages to them are relayed and may be lost, and their heads are unknown.
+ * Blocks are announced to direct peers and fetched from them. Single votes reach only the voters, and the
+ * others get those that finalize a block. Nothing is repeated unless finality is late.
+ */
+#include "consensus/consensus_internal.h"
+
+#include "base/mem.h"
+#include "gossip/gossip.h"
+
+#include <string.h>
+
+#define LATE_US 750000
+#define REPAIR_ROUNDS 6   /* well below ATTESTATION_ROUNDS */
+#define STATUS_BLOCKS 64  /* so that a peer can see that it is being left behind */
+#define RESEND_US 1500000 /* longer than a slot, whose end usually makes it unnecessary */
+#define RESEND_DOUBLINGS 3
+#define USUAL_HOPS 3
+
+bool spread_is_on(const struct consensus *c)
+{
+    return c->registry_count > GOSSIP_MESH_MAX &&
+           (c->sets[c->head_set]->standby || c->direct_count < c->peers_up);
+}
+
+/* ---- peers ---- */
+
+void spread_set_direct(struct consensus *c, uint32_t node, bool direct)
+{
+    uint32_t at = 0;
+    while (at < c->direct_count && c->direct[at] < node)
+        at++;
+    uint16_t *entry = &c->direct[at];
+    if (direct == (at < c->direct_count && *entry == node))
+        return;
+    if (direct) {
+        memmove(entry + 1, entry, (c->direct_count++ - at) * sizeof(*entry));
+        *entry = (uint16_t)node;
+    } else {
+        memmove(entry, entry + 1, (--c->direct_count - at) * sizeof(*entry));
+    }
+}
+
+int64_t spread_distance_us(const struct consensus *c, uint32_t node)
+{
+    if (!c->nodes[node].indirect || !c->direct_count)
+        return c->nodes[node].distance_us;
+    int64_t sum_us = 0;
+    for (uint32_t i = 0; i < c->direct_count; i++)
+        sum_us += c->nodes[c->direct[i]].distance_us;
+    int64_t guess_us = USUAL_HOPS * sum_us / c->direct_count;
+    return guess_us < DISTANCE_MAX_US ? guess_us : DISTANCE_MAX_US;
+}
+
+static uint32_t direct_in_turn(struct consensus *c)
+{
+    return c->direct[c->repeated_count++ % c->direct_count];
+}
+
+/* ---- finality ---- */
+
+static bool is_late(const struct consensus *c)
+{
+    return c->spread.waiting_us && c->now_us - c->spread.waiting_us >= LATE_US + 2 * pace_distance_us(c);
+}
+
+/* The votes from the finalized checkpoint to the next round, which are all that it takes to accept it. */
+static void send_finalizing_votes(struct consensus *c)
+{
+    const struct checkpoint *final = finality_finalized(c->finality);
+    mem_auto struct vote *votes = mem_calloc(c->vote_count + 1, sizeof(*votes));
+    struct message message = {.type = MESSAGE_VOTES, .votes = votes};
+    for (size_t i = 0; i < c->vote_count && message.vote_count < MESSAGE_VOTES_MAX; i++)
+        if (c->votes[i].number == final->round && c->votes[i].round == final->round + 1)
+            votes[message.vote_count++] = c->votes[i];
+    if (message.vote_count)
+        out_send(c, NO_NODE, &message);
+}
+
+/* Its producer answers for a block, because voters may differ on who produces now. */
+static bool announces_finality(const struct consensus *c)
+{
+    struct block_header header;
+    if (c->chain_ops->header_at(c->store, c->final_height, &header, NULL))
+        return false;
+    uint32_t maker = node_find(c, header.producer);
+    bool able = maker != NO_NODE && node_votes(c, maker) && node_is_live(c, maker);
+    return c->self == (able ? maker : c->producer);
+}
+
+static void finalized(struct consensus *c)
+{
+    if (announces_finality(c))
+        send_finalizing_votes(c);
+    if (is_late(c) || c->final_height / STATUS_BLOCKS != c->spread.final_height / STATUS_BLOCKS)
+        for (uint32_t i = 0; i < c->direct_count; i++)
+            sync_status(c, c->direct[i]);
+    sync_have_rest(c);
+    c->spread.final_height = c->final_height;
+    c->spread.waiting_us = 0;
+}
+
+/* Without finality, all need the attestations to choose a branch. */
+void spread_repair(struct consensus *c)
+{
+    if (!is_late(c) || c->round < c->repeated_round + REPAIR_ROUNDS || !c->direct_count)
+        return;
+    c->repeated_round = c->round;
+    uint32_t peer = direct_in_turn(c);
+    sync_status(c, peer);
+    if (node_votes(c, c->self))
+        votes_send(c, c->producer == c->self ? NO_NODE : peer, false);
+}
+
+/* ---- transactions ---- */
+
+static int64_t resend_after_us(const struct consensus *c)
+{
+    uint32_t doublings = c->spread.resends < RESEND_DOUBLINGS ? c->spread.resends : RESEND_DOUBLINGS;
+    return (RESEND_US + 2 * pace_distance_us(c)) << doublings;
+}
+
+/* If a relay keeps dropping them, this node's own turn to produce comes within seconds. */
+static void resend(struct consensus *c)
+{
+    size_t place = 0;
+    struct pending_item *item = pending_next(c->pending, &place);
+    if (!item || c->producer == c->self || c->now_us - item->since_us < RESEND_US) {
+        c->spread.resends = 0;
+        return;
+    }
+    if (c->now_us - c->spread.resent_us < resend_after_us(c))
+        return;
+    c->spread.resent_us = c->now_us;
+    c->spread.resends++;
+    for (; item; item = pending_next(c->pending, &place))
+        item->sent_to = 0;
+    c->forward_due = true;
+}
+
+void spread_act(struct consensus *c)
+{
+    if (!spread_is_on(c) || !c->tree)
+        return;
+    if (c->final_height != c->spread.final_height)
+        finalized(c);
+    if (!chain_is_active(c))
+        c->spread.waiting_us = 0;
+    else if (!c->spread.waiting_us)
+        c->spread.waiting_us = c->now_us;
+    resend(c);
+}
