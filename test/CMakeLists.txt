@@ -157,6 +157,9 @@ add_test(NAME clustersim_mutate_early-level
 set_tests_properties(clustersim_mutate_early-level PROPERTIES LABELS sim TIMEOUT 300
   PASS_REGULAR_EXPRESSION "violated: an honest node is blamed.*others have taken")
 
+# The gossip simulator: the core and the overlay of up to 1,024 servers.
+add_subdirectory(sim/gossip)
+
 # The workload simulator: whole nodes on fibers, which sanitizers cannot follow.
 if(NOT KATENA_SANITIZE)
   add_subdirectory(sim/workloads)

@@ -141,9 +141,8 @@ bool paper_figure_8(const char *svg_path, uint32_t nodes, uint32_t slots)
     printf("\nFigure 8: %u nodes, a committee of %d, slots of 16 s, delays of 1 to 80 ms, 2 %% up to 800 "
            "ms, 1 %% lost\n",
            nodes, ROLES_COMMITTEE_MAX);
-    printf("This is the simulator's model of the paper. A katena cluster has no committee: it has at most "
-           "256 validators,\n"
-           "and all attest. The paper awaits votes for two thirds of a slot in its text, for one third in "
+    printf("This is the simulator's model of the paper. gossipsim runs katena's own committee.\n"
+           "The paper awaits votes for two thirds of a slot in its text, for one third in "
            "algorithm 3.\n");
     printf("%-44s %12s %28s\n", "", "printed", "simulated");
     printf("%-44s %12s %22u of %u\n", "blocks accepted by more than half", "all", accepted, slots);

@@ -1,0 +1,17 @@
+file(GLOB sources CONFIGURE_DEPENDS *.c)
+add_executable(gossipsim ${sources})
+set_target_properties(gossipsim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/test)
+target_include_directories(gossipsim PRIVATE ${CMAKE_SOURCE_DIR}/test/lib)
+target_link_libraries(gossipsim PRIVATE katena_consensus katena_gossip m)
+target_link_options(gossipsim PRIVATE -Wl,--wrap=crypto_sign_verify_detached,--wrap=registry_load,--wrap=free) # shared.c
+
+foreach(run faults liars nat metered traffic)
+  add_test(NAME gossipsim_${run} COMMAND gossipsim ${run} 32)
+  set_tests_properties(gossipsim_${run} PROPERTIES LABELS sim TIMEOUT 600)
+  add_test(NAME gossipsim_${run}_more COMMAND gossipsim ${run} 60 2 10)
+  set_tests_properties(gossipsim_${run}_more PROPERTIES LABELS "sim;long" TIMEOUT ${long_timeout})
+endforeach()
+foreach(run figure7 figure8 table3)
+  add_test(NAME gossipsim_${run} COMMAND gossipsim ${run} 60)
+  set_tests_properties(gossipsim_${run} PROPERTIES LABELS "sim;long" TIMEOUT ${long_timeout})
+endforeach()
