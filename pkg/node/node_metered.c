@@ -4,13 +4,29 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "codec/metered.h"
+#include "gossip/gossip.h"
 #include "ledger/metered.h"
 #include "peer/meter.h"
 
 #include <stdatomic.h>
 
+/* The overlay's header goes with the first segment, and its signature with the last. */
+static size_t broadcast_segment_end(const struct frame *broadcast, size_t offset)
+{
+    struct gossip_payload payload = gossip_broadcast_payload(broadcast->bytes, broadcast->len);
+    if (payload.channel != PEER_CHANNEL_CONSENSUS)
+        return 0;
+    size_t header_len = (size_t)((const uint8_t *)payload.bytes - broadcast->bytes);
+    size_t end = ledger_message_segment_end(payload.bytes, payload.len, offset ? offset - header_len : 0);
+    if (!end)
+        return 0;
+    return end == payload.len ? broadcast->len : header_len + end;
+}
+
 size_t node_metered_segment_end(const struct frame *message, size_t offset)
 {
+    if (gossip_is_frame(message->bytes, message->len))
+        return broadcast_segment_end(message, offset);
     return message->channel == PEER_CHANNEL_SYNC
                ? ledger_sync_segment_end(message->bytes, message->len, offset)
                : ledger_message_segment_end(message->bytes, message->len, offset);

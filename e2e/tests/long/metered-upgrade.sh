@@ -46,9 +46,13 @@ YAML
 restart 2 "$KATENA" --config "$PWD/backup.yaml"
 back_up() { in_net 2 "$KATENA" backup now --data-dir "$(net_dir 2)"; }
 back_up
-nk 2 annotate node node2 katena.io/bandwidth-limit=240k
-begin=$SECONDS
-write_maps 2 large 1 600000
+nk 2 annotate node node2 katena.io/bandwidth-limit=400k
+# The bucket refuses some requests, which are then sent again.
+uploaded() { in_net 2 ip -j -s link show lo | jq '.[0].stats64.tx.bytes'; }
+sleep 1 # until a transfer reads the limit again
+begin=$SECONDS before=$(uploaded)
+write_maps 1 large 1 600000
 back_up
-echo "a backup of 600 kB at 240 kbit/s: $((SECONDS - begin)) s"
-[ $((SECONDS - begin)) -ge 18 ] || fail "the backup was sent too fast"
+rate=$((($(uploaded) - before) / (SECONDS - begin + 1)))
+echo "a backup at 50,000 bytes/s: $((SECONDS - begin)) s, $rate bytes/s"
+[ "$rate" -le 60000 ] || fail "the backup was sent too fast"

@@ -46,7 +46,7 @@ static inline bool partition_may_take_over(const struct partition_view *view)
 /* False while this side is the majority only over metered links that have been idle for age_us, and may have
  * failed unnoticed. They are probed then, so within seconds this is true again, with a view that is current.
  */
-#define PARTITION_CURRENT_US INT64_C(3000000)
+#define PARTITION_CURRENT_US INT64_C(6000000) /* more than the age of any contact over unmetered links */
 bool client_majority_is_current(struct client *client, int64_t age_us);
 
 /* Whether an object was created on this side since the fork: its creation is not final, and no unreachable

@@ -257,7 +257,8 @@ bool sync_is_behind(const struct consensus *c, uint64_t blocks)
     for (uint32_t i = 0; i < c->direct_count; i++) {
         const struct node *n = &c->nodes[c->direct[i]];
         if (!n->have_known && n->have_height > c->head.height + blocks && n->avoid_until_us <= c->now_us &&
-            node_is_registered(c, c->direct[i]) && !(n->metered && has_unmetered_quorum(c)))
+            node_is_registered(c, c->direct[i]) &&
+            !(n->metered && n->final_height <= c->final_height && has_unmetered_quorum(c)))
             return true;
     }
     return false;

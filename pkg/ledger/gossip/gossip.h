@@ -104,6 +104,9 @@ void gossip_broadcast(struct gossip *g, enum gossip_scope scope, struct gossip_p
 bool gossip_send(struct gossip *g, const uint8_t *key, enum gossip_priority priority,
                  struct gossip_payload payload);
 
+/* What a broadcast carries, unverified; of length 0 for any other frame. */
+struct gossip_payload gossip_broadcast_payload(const uint8_t *bytes, size_t len);
+
 /* Whether the first byte marks a frame of the overlay. */
 static inline bool gossip_is_frame(const void *bytes, size_t len)
 {
@@ -149,6 +152,8 @@ bool gossip_next_event(struct gossip *g, struct gossip_event *out);
 struct gossip_route {
     uint8_t next_hop[GOSSIP_KEY_SIZE];
     uint32_t hops;
+    bool metered; /* some link of the path */
+    bool votes;   /* the member */
     uint64_t instance;
     char address[GOSSIP_ADDRESS_MAX];
 };

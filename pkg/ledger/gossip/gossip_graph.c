@@ -98,6 +98,16 @@ void gossip_graph_update(struct gossip *g)
     }
 }
 
+static bool path_is_metered(const struct gossip *g, uint32_t member)
+{
+    const struct graph *graph = &g->graph;
+    for (uint32_t at = member; at != SELF; at = g->routes.parent[at])
+        for (uint32_t i = graph->first[at]; i < graph->first[at + 1]; i++)
+            if (graph->edges[i].to == g->routes.parent[at] && graph->edges[i].flags & GOSSIP_LINK_METERED)
+                return true;
+    return false;
+}
+
 bool gossip_route(const struct gossip *g, const uint8_t *key, struct gossip_route *out)
 {
     uint32_t at = gossip_find(g, key);
@@ -105,6 +115,8 @@ bool gossip_route(const struct gossip *g, const uint8_t *key, struct gossip_rout
         return false;
     out->instance = g->members[at].record->instance;
     snprintf(out->address, sizeof(out->address), "%s", g->members[at].record->address);
+    out->metered = path_is_metered(g, at);
+    out->votes = g->members[at].votes;
     for (out->hops = 1; g->routes.parent[at] != SELF; out->hops++)
         at = g->routes.parent[at];
     memcpy(out->next_hop, g->members[at].key, GOSSIP_KEY_SIZE);

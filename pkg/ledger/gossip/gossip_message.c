@@ -16,6 +16,7 @@
 #include <string.h>
 
 #define ID_SIZE sizeof(uint64_t)
+#define BROADCAST_HEADER_SIZE (3 + 3 * sizeof(uint64_t) + sizeof(uint32_t))
 #define PATH_MAX_MEMBERS 255
 #define TAG_SIZE crypto_aead_xchacha20poly1305_ietf_ABYTES
 #define FRESH_S 120 /* bounds what can be replayed to a process that has just started */
@@ -114,6 +115,14 @@ void gossip_broadcast(struct gossip *g, enum gossip_scope scope, struct gossip_p
         if (!reached)
             ops->send_bare(ops->arg, m->key, payload.channel, payload.bytes, payload.len);
     }
+}
+
+struct gossip_payload gossip_broadcast_payload(const uint8_t *bytes, size_t len)
+{
+    if (len < BROADCAST_HEADER_SIZE + SIGNATURE_SIZE || bytes[0] != FRAME_BROADCAST)
+        return (struct gossip_payload){0};
+    return (struct gossip_payload){bytes[2], bytes + BROADCAST_HEADER_SIZE,
+                                   len - BROADCAST_HEADER_SIZE - SIGNATURE_SIZE};
 }
 
 enum gossip_verdict gossip_broadcast_receive(struct gossip *g, uint32_t from, const uint8_t *bytes,

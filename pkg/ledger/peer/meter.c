@@ -184,7 +184,7 @@ void meter_received(struct conn *conn, uint8_t channel)
 
 /* ---- time ---- */
 
-bool peers_probe_idle(struct peers *peers, int64_t idle_us)
+static bool probe_connections(struct peers *peers, int64_t idle_us)
 {
     bool any = false;
     if (!peers->meter.used)
@@ -201,6 +201,14 @@ bool peers_probe_idle(struct peers *peers, int64_t idle_us)
     if (any)
         peers_wake(peers);
     return any;
+}
+
+bool peers_probe_idle(struct peers *peers, int64_t idle_us)
+{
+    bool any = probe_connections(peers, idle_us);
+    any |= meter_path_probe(peers, idle_us);
+    int64_t lost_us = peers->meter.lost_us; /* the caller may not have learned of that yet */
+    return any || (lost_us && clock_mono_us() - lost_us < SILENT_HEARTBEATS * peers->heartbeat_us);
 }
 
 static struct meter_times times_of(const struct conn *conn, int64_t silence_us)
@@ -226,6 +234,7 @@ int64_t meter_tick(struct conn *conn, int64_t silence_us, int64_t now_us)
     const struct meter_times times = times_of(conn, silence_us);
     enum meter_step step = meter_plan(&times, now_us);
     if (step == METER_CLOSE && net_silence_us(conn) >= silence_us) { /* or bytes wait to be read */
+        conn->peers->meter.lost_us = now_us;
         conn_close(conn, "it sent nothing for %.1f s", (double)(now_us - conn->last_in_us) / 1e6);
         return INT64_MAX;
     }
@@ -243,7 +252,7 @@ int64_t meter_tick(struct conn *conn, int64_t silence_us, int64_t now_us)
 void meter_peer_lost(const struct conn *conn, bool steady)
 {
     struct peers *peers = conn->peers;
-    peers_probe_idle(peers, SILENT_HEARTBEATS * peers->heartbeat_us); /* the failure may affect them, too */
+    probe_connections(peers, SILENT_HEARTBEATS * peers->heartbeat_us); /* the failure may affect them, too */
     if (!steady || !conn->contact->metered)
         return;
     for (struct route *route = peers->routes; route; route = route->next)

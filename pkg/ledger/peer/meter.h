@@ -19,7 +19,8 @@ void peers_compress_by(struct peers *peers, compress_segment_fn segment_end);
 bool peers_is_metered(struct peers *peers, const uint8_t key[PEER_KEY_SIZE]);
 
 /* Probes the metered connections on which nothing has arrived for so long, and returns whether there are any.
- * Within seconds, each of them has answered or is closed. */
+ * Within seconds, each of them has answered or is closed. The same goes for the overlay's metered paths to
+ * voters. */
 bool peers_probe_idle(struct peers *peers, int64_t idle_us);
 
 #endif

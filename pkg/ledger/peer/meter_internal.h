@@ -12,6 +12,8 @@
 #define METER_CONNECT_US 4500000 /* instead of CONNECT_US */
 
 struct conn;
+struct contact;
+struct gossip_route;
 struct parcel;
 struct route;
 
@@ -23,10 +25,17 @@ struct conn_meter {
     int64_t awaited_us;
 };
 
+/* Of the overlay's path to a contact, as of the last peers_heard_us. By the lock. */
+struct meter_path {
+    bool metered, votes;
+    int64_t pinged_us;
+};
+
 struct peers_meter {
     struct buf keys; /* by the lock */
     atomic_bool changed;
-    atomic_bool used; /* some connection is metered, or has been */
+    atomic_bool used;        /* some connection is metered, or has been */
+    _Atomic int64_t lost_us; /* when such a connection has last timed out; 0: never */
     _Atomic compress_segment_fn segment_end;
 };
 
@@ -57,5 +66,15 @@ void meter_peer_lost(const struct conn *conn, bool steady);
 /* The least pauses before the next attempt at an address, and before the next beacon. */
 int64_t meter_dial_pause_us(const struct peers *peers, const struct route *route, int64_t now_us);
 int64_t meter_beacon_pause_us(const struct peers *peers, int64_t searched_us);
+
+/* ---- meter_path.c ---- */
+
+/* Returns whether the path to a member crosses a metered link; with route NULL, whether the last one did. Any
+ * thread. */
+bool meter_path_update(struct peers *peers, const uint8_t *key, const struct gossip_route *route);
+/* For each message that the overlay delivers. True: it was a probe or its answer. */
+bool meter_path_received(struct peers *peers, struct contact *from, const struct frame *frame);
+/* peers_probe_idle for the voters behind such paths. Any thread. */
+bool meter_path_probe(struct peers *peers, int64_t idle_us);
 
 #endif

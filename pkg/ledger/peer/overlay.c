@@ -117,8 +117,9 @@ static void set_state(struct peers *peers, struct contact *contact, enum gossip_
     contact->live = state != GOSSIP_DOWN;
     if (was_down || !contact->live)
         contact->since_us = clock_wall_us();
-    contact->last_in_us =
-        MAX(contact->last_in_us, clock_mono_us() - LIVE_STALE_HEARTBEATS * peers->heartbeat_us);
+    if (!contact->metered && !contact->path.metered)
+        contact->last_in_us =
+            MAX(contact->last_in_us, clock_mono_us() - LIVE_STALE_HEARTBEATS * peers->heartbeat_us);
     peers_unlock(peers);
     if (indirect && (was_down || !contact->way))
         overlay_place(peers, contact, false);
@@ -252,7 +253,10 @@ bool overlay_route(struct peers *peers, const uint8_t *key, struct gossip_route 
 int64_t overlay_heard_us(struct peers *peers, const uint8_t *key)
 {
     struct gossip_route route;
-    if (!overlay_route(peers, key, &route))
+    bool found = overlay_route(peers, key, &route);
+    if (meter_path_update(peers, key, found ? &route : NULL))
+        return 0;
+    if (!found)
         return clock_mono_us() - LIVE_STALE_HEARTBEATS * peers->heartbeat_us;
     peers_lock(peers);
     const struct contact *hop = contact_find(peers, route.next_hop);
@@ -265,9 +269,9 @@ int64_t overlay_heard_us(struct peers *peers, const uint8_t *key)
 
 static void deliver(struct peers *peers, const struct gossip_delivery *delivery)
 {
-    const struct contact *from = contact_find(peers, delivery->origin);
+    struct contact *from = contact_find(peers, delivery->origin);
     struct frame frame = {delivery->payload.channel, delivery->payload.bytes, delivery->payload.len};
-    if (!from || score_refused(&from->score, clock_mono_us()))
+    if (!from || score_refused(&from->score, clock_mono_us()) || meter_path_received(peers, from, &frame))
         return;
     peers_flush(peers); /* the next hop does not wait for this node's disk */
     if (frame.channel == PEER_CHANNEL_CONSENSUS || frame.channel == PEER_CHANNEL_SYNC)

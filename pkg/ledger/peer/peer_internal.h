@@ -89,6 +89,7 @@ struct contact {
     uint64_t bytes_in, bytes_out, frames_in, frames_out;
     uint64_t connected; /* how often */
     int64_t clock_warned_us;
+    struct meter_path path;
     bool metered;         /* the link is marked so, by either end */
     uint64_t bytes_saved; /* by compressing what was sent */
     enum peer_way way;

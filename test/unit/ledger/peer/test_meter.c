@@ -5,6 +5,7 @@
 
 #include "peer/meter.h"
 #include "peer/meter_plan.h"
+#include "peer/peer_internal.h"
 
 #define SECOND_US INT64_C(1000000)
 
@@ -151,7 +152,7 @@ static void hang_unnoticed(void)
     peers_on_note(b.peers, hang, NULL);
     peers_send(a.peers, NULL, PEER_CHANNEL_NOTES, "x", 1);
     await_silence();
-    assert_string_equal(peer_node_events(&a), "+");
+    assert_true(peers_is_metered(a.peers, b.public_key));
 }
 
 static void test_a_message_reveals_a_silent_peer(void **state)
@@ -171,11 +172,67 @@ static void test_a_probe_reveals_a_silent_peer(void **state)
     assert_true(peer_node_wait_events(&a, "+-", PEER_PATIENCE_MS));
 }
 
+static void ignore(void *arg, const uint8_t key[PEER_KEY_SIZE])
+{
+    (void)arg, (void)key;
+}
+
+static void enable_overlay(struct peer_node *const nodes[3])
+{
+    struct gossip_member members[3];
+    for (size_t i = 0; i < 3; i++) {
+        members[i] = (struct gossip_member){.votes = true};
+        memcpy(members[i].key, nodes[i]->public_key, PEER_KEY_SIZE);
+    }
+    for (size_t i = 0; i < 3; i++) {
+        peers_lock(nodes[i]->peers);
+        struct peers_callbacks *callbacks = &nodes[i]->peers->callbacks;
+        callbacks->up = callbacks->down = callbacks->indirect = ignore;
+        peers_unlock(nodes[i]->peers);
+        peers_set_overlay(nodes[i]->peers, members, 3, true);
+    }
+}
+
+static bool reaches_b(struct peer_node *node)
+{
+    struct peer_info info;
+    return peer_node_info(node, b.public_key, &info) && info.indirect;
+}
+
+/* c - a - b, where c keeps hearing a. */
+static void test_a_metered_link_further_along_a_path(void **state)
+{
+    (void)state;
+    static struct peer_node c;
+    struct err err;
+    peer_node_init(&c, "c");
+    assert_int_equal(peer_node_start(&c, &authority, &(struct peer_node_options){.seeds = {a.address}}, &err),
+                     0);
+    assert_true(peer_node_wait_events(&a, "++", PEER_PATIENCE_MS));
+    assert_true(peer_node_wait_events(&c, "+", PEER_PATIENCE_MS));
+    enable_overlay((struct peer_node *[]){&a, &b, &c});
+    assert_true(PEER_WAIT(reaches_b(&c), PEER_PATIENCE_MS));
+    assert_true(
+        PEER_WAIT(clock_mono_us() - peers_heard_us(c.peers, b.public_key) > 5 * SECOND_US, PEER_PATIENCE_MS));
+    int64_t probed_us = clock_mono_us();
+    assert_true(PEER_WAIT(!peers_probe_idle(c.peers, SECOND_US), PEER_PATIENCE_MS));
+    assert_true(peers_heard_us(c.peers, b.public_key) > probed_us);
+
+    await_silence();
+    hang_unnoticed();
+    int64_t heard_us = peers_heard_us(c.peers, b.public_key);
+    assert_true(peers_probe_idle(c.peers, SECOND_US));
+    assert_true(PEER_WAIT(!reaches_b(&c), PEER_PATIENCE_MS));
+    assert_int_equal(peers_heard_us(c.peers, b.public_key), heard_us);
+    peer_node_free(&c);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_timers),
     cmocka_unit_test(test_malformed_frames_are_refused),
     cmocka_unit_test_setup_teardown(test_quiet_and_compressed_until_unmarked, connect_pair, free_pair),
     cmocka_unit_test_setup_teardown(test_a_message_reveals_a_silent_peer, connect_pair, free_pair),
     cmocka_unit_test_setup_teardown(test_a_probe_reveals_a_silent_peer, connect_pair, free_pair),
+    cmocka_unit_test_setup_teardown(test_a_metered_link_further_along_a_path, connect_pair, free_pair),
 };
 UNIT_MAIN(tests)
