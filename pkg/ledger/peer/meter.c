@@ -56,10 +56,10 @@ static void update_mode(struct conn *conn)
     struct conn_meter *meter = &conn->meter;
     bool was_on = meter->on;
     peers_lock(peers);
-    conn->contact->metered = meter->ours || meter->theirs;
-    meter->on = conn->contact->metered && conn->reader.compressed;
-    conn->contact->metered |=
-        conn->contact->conn && conn->contact->conn->meter.on; /* this may be a duplicate */
+    bool marked = meter->ours || meter->theirs;
+    meter->on = marked && conn->reader.compressed;
+    if (conn->state == CONN_UP) /* any other may turn out to be a duplicate */
+        conn->contact->metered = marked;
     peers_unlock(peers);
     if (meter->on == was_on)
         return;

@@ -195,6 +195,7 @@ static void session_up(struct conn *conn)
     peers_lock(peers);
     conn->state = CONN_UP;
     contact->conn = conn;
+    contact->metered = conn->meter.ours || conn->meter.theirs;
     contact->says_program = instance_says_program(conn->instance, contact->key);
     contact->connected++;
     contact->last_in_us = conn->last_in_us;
