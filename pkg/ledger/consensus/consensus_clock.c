@@ -50,7 +50,7 @@ static void clock_ran_back(struct consensus *c)
     c->retry_us = c->lost_us = c->take_until_us = c->avoided_until_us = 0;
     missing_forget(c);
     slots_forget(c);
-    c->spread.waiting_us = c->spread.resent_us = 0;
+    c->spread.waiting_us = c->spread.resent_us = c->spread.block_us = 0;
     rounds_forget(c);
     c->head_stale = true;
 }

@@ -12,12 +12,20 @@
 #include "gossip/gossip.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #define LATE_US 750000
-#define REPAIR_ROUNDS 6   /* well below ATTESTATION_ROUNDS */
-#define STATUS_BLOCKS 64  /* so that a peer can see that it is being left behind */
-#define RESEND_US 1500000 /* longer than a slot, whose end usually makes it unnecessary */
+#define REPAIR_ROUNDS 6 /* well below ATTESTATION_ROUNDS */
+#define REPAIR_DOUBLINGS 4
+#define STATUS_BLOCKS 64               /* so that a peer can see that it is being left behind */
+#define RESEND_US 1500000              /* longer than a slot, whose end usually makes it unnecessary */
+#define RESEND_JITTER_US INT64_C(3000) /* times a byte of the key */
 #define RESEND_DOUBLINGS 3
+#define TURNS_DELAY_US 2000000    /* by then two other producers have had a slot */
+#define STAGGER_US INT64_C(12000) /* times a byte of the key, since all standby servers have the same turn \
+                                   */
+#define IGNORED_MAX_US 300000000  /* for which the blocks of others may lack this node's transactions */
+#define BACK_OFF_RESENDS 2
 #define USUAL_HOPS 3
 
 bool spread_is_on(const struct consensus *c)
@@ -99,15 +107,19 @@ static void finalized(struct consensus *c)
         for (uint32_t i = 0; i < c->direct_count; i++)
             sync_status(c, c->direct[i]);
     sync_have_rest(c);
+    c->spread.repair_doublings = is_late(c) ? c->spread.repair_doublings / 2 : 0;
     c->spread.final_height = c->final_height;
     c->spread.waiting_us = 0;
 }
 
-/* Without finality, all need the attestations to choose a branch. */
+/* Without finality, all need the attestations to choose a branch. If a quorum is live, the cause is more
+ * likely overload than loss, and repeating at a constant rate would keep it so. */
 void spread_repair(struct consensus *c)
 {
-    if (!is_late(c) || c->round < c->repeated_round + REPAIR_ROUNDS || !c->direct_count)
+    uint32_t *doublings = &c->spread.repair_doublings;
+    if (!is_late(c) || c->round < c->repeated_round + (REPAIR_ROUNDS << *doublings) || !c->direct_count)
         return;
+    *doublings = pace_quorum_is_live(c) ? *doublings + (*doublings < REPAIR_DOUBLINGS) : 0;
     c->repeated_round = c->round;
     uint32_t peer = direct_in_turn(c);
     sync_status(c, peer);
@@ -120,10 +132,28 @@ void spread_repair(struct consensus *c)
 static int64_t resend_after_us(const struct consensus *c)
 {
     uint32_t doublings = c->spread.resends < RESEND_DOUBLINGS ? c->spread.resends : RESEND_DOUBLINGS;
-    return (RESEND_US + 2 * pace_distance_us(c)) << doublings;
+    return (RESEND_US + c->nodes[c->self].key[0] * RESEND_JITTER_US + 2 * pace_distance_us(c)) << doublings;
 }
 
-/* If a relay keeps dropping them, this node's own turn to produce comes within seconds. */
+/* Overloaded voters read a transaction only after their slot. If all servers sent theirs to each new
+ * producer, that would never end. */
+bool spread_backs_off(const struct consensus *c)
+{
+    return spread_is_on(c) && c->spread.resends >= BACK_OFF_RESENDS && c->producer != c->self;
+}
+
+/* After a reorg, hundreds of servers have transactions to replay. If each produced a block when its turn
+ * came, that would cause the next reorg. So turns begin late, and anew with each block. */
+int64_t spread_turns_begin_us(const struct consensus *c, int64_t pending_since_us)
+{
+    if (!spread_is_on(c))
+        return pending_since_us;
+    int64_t quiet_us = MIN(MAX(pending_since_us, c->spread.block_us), pending_since_us + IGNORED_MAX_US);
+    return quiet_us + TURNS_DELAY_US +
+           (c->nodes[c->self].standby ? c->nodes[c->self].key[0] * STAGGER_US : 0);
+}
+
+/* If a relay keeps dropping them, this node's own turn to produce comes. */
 static void resend(struct consensus *c)
 {
     size_t place = 0;

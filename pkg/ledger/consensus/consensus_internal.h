@@ -210,8 +210,10 @@ struct seating {
 };
 
 struct spread {
-    uint64_t final_height; /* that was acted on */
-    int64_t waiting_us;    /* since when finality has made no progress; 0: it need not */
+    uint64_t final_height;     /* that was acted on */
+    int64_t waiting_us;        /* since when finality has made no progress; 0: it need not */
+    uint32_t repair_doublings; /* of the pause between two repairs */
+    int64_t block_us;          /* when a new block arrived last */
     int64_t resent_us;
     uint32_t resends; /* in a row */
 };
@@ -502,6 +504,7 @@ void pace_note_status(struct consensus *c, const struct message *status);
  * connected. That may last for a year, and nothing is pruned meanwhile: so the node writes little by itself.
  */
 bool pace_is_stalled(const struct consensus *c);
+bool pace_quorum_is_live(const struct consensus *c);
 void pace_round_began(struct consensus *c);
 /* After how many rounds to repeat oneself: the further the votes are behind the clock, the more. */
 uint64_t pace_beat(const struct consensus *c);
@@ -590,6 +593,8 @@ void answer_blocks(struct consensus *c, uint32_t to, const struct message *messa
 bool spread_is_on(const struct consensus *c);
 void spread_set_direct(struct consensus *c, uint32_t node, bool direct);
 int64_t spread_distance_us(const struct consensus *c, uint32_t node); /* estimated, for an indirect node */
+int64_t spread_turns_begin_us(const struct consensus *c, int64_t pending_since_us);
+bool spread_backs_off(const struct consensus *c); /* from forwarding to each new producer */
 void spread_act(struct consensus *c);
 void spread_repair(struct consensus *c); /* in the middle of an active round */
 

@@ -62,7 +62,7 @@ uint64_t pace_beat(const struct consensus *c)
     return beat < BEAT_ROUNDS_MAX ? beat : BEAT_ROUNDS_MAX;
 }
 
-static bool quorum_is_live(const struct consensus *c)
+bool pace_quorum_is_live(const struct consensus *c)
 {
     uint32_t live = 0;
     const struct member_set *set = c->sets[c->head_set];
@@ -73,13 +73,13 @@ static bool quorum_is_live(const struct consensus *c)
 
 bool pace_is_stalled(const struct consensus *c)
 {
-    return c->rounds_in_vain >= ROUNDS_STALLED && !quorum_is_live(c);
+    return c->rounds_in_vain >= ROUNDS_STALLED && !pace_quorum_is_live(c);
 }
 
 /* Counted, not read from the clock, which may leap. */
 void pace_round_began(struct consensus *c)
 {
-    c->rounds_in_vain = chain_is_active(c) && !quorum_is_live(c) ? c->rounds_in_vain + 1 : 0;
+    c->rounds_in_vain = chain_is_active(c) && !pace_quorum_is_live(c) ? c->rounds_in_vain + 1 : 0;
 }
 
 /* ---- how a round stands ---- */

@@ -101,7 +101,7 @@ void producer_update(struct consensus *c)
     uint32_t producer = producer_of(c, slot_now(c));
     if (producer == c->producer)
         return;
-    c->forward_due = true;
+    c->forward_due |= !spread_backs_off(c);
     c->producer = producer;
     if (producer == c->self)
         passed_recall(c);
@@ -241,7 +241,8 @@ int64_t produce_at(struct consensus *c)
     if (since == INT64_MAX)
         return INT64_MAX;
     /* Twice to a producer and back: the first one's slot may have been over. */
-    int64_t at = since + (int64_t)turn * c->settings.turn_us + 2 * pace_distance_us(c);
+    int64_t at =
+        spread_turns_begin_us(c, since) + (int64_t)turn * c->settings.turn_us + 2 * pace_distance_us(c);
     at += lag_has_straggler(c) ? SPARING_US : 0;
     return at > c->now_us ? at : c->now_us;
 }

@@ -121,6 +121,7 @@ void sync_have_rest(struct consensus *c)
 /* Whoever makes blocks may be gone in the middle of sending one: nobody else sends it unasked. */
 void sync_peer_down(struct consensus *c, uint32_t node)
 {
+    c->spread.resends = 0; /* this, and not overload, may be why transactions wait */
     if (node != c->producer && node != node_find(c, c->head.producer))
         return;
     c->lost_us = c->now_us;
@@ -268,6 +269,7 @@ bool sync_is_behind(const struct consensus *c, uint64_t blocks)
 void sync_brought(struct consensus *c, uint32_t node)
 {
     struct node *n = &c->nodes[node];
+    c->spread.block_us = c->now_us;
     if (n->brought == SEND_BLOCKS_MAX)
         return;
     n->brought++;

@@ -5,7 +5,7 @@ target_include_directories(gossipsim PRIVATE ${CMAKE_SOURCE_DIR}/test/lib)
 target_link_libraries(gossipsim PRIVATE katena_consensus katena_gossip m)
 target_link_options(gossipsim PRIVATE -Wl,--wrap=crypto_sign_verify_detached,--wrap=registry_load,--wrap=free) # shared.c
 
-foreach(run faults liars nat metered traffic)
+foreach(run faults liars starved nat metered traffic)
   add_test(NAME gossipsim_${run} COMMAND gossipsim ${run} 32)
   set_tests_properties(gossipsim_${run} PROPERTIES LABELS sim TIMEOUT 600)
   add_test(NAME gossipsim_${run}_more COMMAND gossipsim ${run} 60 2 10)

@@ -174,6 +174,29 @@ void run_liars(struct settings settings)
     world_end();
 }
 
+/* What is repeated because finality is late must not keep it from ever coming. */
+void run_starved(struct settings settings)
+{
+    double worst_s = 0;
+    begin_settled(settings);
+    world.settings.starved = true;
+    for (int i = 0; i < 10; i++) {
+        for (int k = 0; k < 5; k++, world_run(draw(SECOND)))
+            server_write(any_server());
+        double final_s = world_await(chains_agree, 60, "overloaded servers finalize");
+        worst_s = MAX(worst_s, final_s);
+    }
+    world.standby_blocks = 0;
+    each_server (s) {
+        server_write(s);
+    }
+    world_await(chains_agree, 240, "overloaded servers agree after all have written at once");
+    require(world.standby_blocks <= settings.servers / 8, "standby servers have produced %ju rival blocks",
+            (uintmax_t)world.standby_blocks);
+    printf("%u overloaded servers finalize within %.1f s\n", settings.servers, worst_s);
+    world_end();
+}
+
 void run_nat(struct settings settings)
 {
     settings.public_servers = MAX(3, settings.servers / 50);

@@ -9,9 +9,11 @@ static const struct run {
     const char *name;
     void (*run)(struct settings settings);
 } runs[] = {
-    {"faults", run_faults},    {"liars", run_liars},     {"nat", run_nat},
-    {"metered", run_metered},  {"traffic", run_traffic}, {"figure7", run_figure_7},
-    {"figure8", run_figure_8}, {"table3", run_table_3},  {NULL, NULL},
+    {"faults", run_faults},    {"liars", run_liars},
+    {"starved", run_starved},  {"nat", run_nat},
+    {"metered", run_metered},  {"traffic", run_traffic},
+    {"figure7", run_figure_7}, {"figure8", run_figure_8},
+    {"table3", run_table_3},   {NULL, NULL},
 };
 
 int main(int argc, char **argv)

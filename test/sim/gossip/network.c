@@ -117,13 +117,25 @@ static void establish(struct connection *c)
         server_link(c->end[end], c->end[!end], true);
 }
 
+static void read_later(const struct event *frame)
+{
+    struct server *s = frame->server;
+    struct event read = *frame;
+    read.type = FRAME_READ;
+    read.bytes = mem_dup(frame->bytes, frame->len);
+    s->busy_until_us = MAX(s->busy_until_us, world.now_us) + 25 * MS + 15 * (int64_t)frame->len;
+    schedule(s, s->busy_until_us, read);
+}
+
 void network_event(const struct event *event)
 {
     struct connection *c = event->connection;
     int end = end_of(c, event->server);
     if (event->type == CONNECTED && can_connect(c->end[0], c->end[1]))
         establish(c);
-    else if (event->type == FRAME && c->open[end])
+    else if (event->type == FRAME && world.settings.starved)
+        read_later(event);
+    else if ((event->type == FRAME || event->type == FRAME_READ) && c->open[end])
         server_receive(event->server, c->end[!end], event->bytes, event->len);
     else if (event->type == CLOSED && c->open[end])
         close_end(c, end);

@@ -138,7 +138,9 @@ static void step(struct server *s, struct consensus_event event)
     }
     if (update.persist) {
         s->writing = update.persist;
-        schedule(s, world.now_us + 200 + draw(2800), (struct event){.type = WRITTEN});
+        world.standby_blocks += update.persist->block && !update.persist->received && !s->votes;
+        schedule(s, world.now_us + 200 + draw(world.settings.starved ? 300 * MS : 2800),
+                 (struct event){.type = WRITTEN});
     }
     wake(s, CORE_TICK, &s->core_wake_us, update.wake_us);
 }

@@ -5,8 +5,9 @@
  * What is a model:
  *   connections  take five round trips to open, keep their order, have unlimited bandwidth, and time out
  * after 2 to 3 s of silence; a server behind NAT can be dialed only from its own site disks        a write
- * takes 0.2 to 3 ms processors   take no time; the servers share signature checks and the parsed list of
- * members (shared.c) the ledger   steps the core, and submits its own rolled-back transactions again
+ * takes 0.2 to 3 ms processors   take no time, unless they are starved; the servers share signature checks
+ * and the parsed list of members (shared.c) the ledger   steps the core, and submits its own rolled-back
+ * transactions again
  */
 #ifndef KATENA_SIM_GOSSIP_WORLD_H
 #define KATENA_SIM_GOSSIP_WORLD_H
@@ -26,6 +27,7 @@ struct settings {
     uint64_t seed;
     uint32_t servers;
     bool byzantine;
+    bool starved; /* a frame takes 25 ms and 15 ms for each KiB of the processor, and a write up to 300 ms */
     bool wide_area; /* delays of 1 to 80 ms, and for 2 % of the frames up to 800 ms; otherwise up to 2 ms */
     uint32_t public_servers; /* the others are behind NAT, in sites of four; 0: all are public */
     uint32_t metered;        /* the last so many servers */
@@ -55,12 +57,13 @@ struct server {
     uint64_t resubmitted;                 /* the number of the latest rolled-back transaction */
     struct connection *connections[GOSSIP_LINKS_MAX];
     uint32_t connection_count;
+    int64_t busy_until_us;
     bool sees[REGISTRY_MAX], banned[REGISTRY_MAX]; /* by id */
     bool receiving;                                /* so what it sends is relayed */
     uint64_t relayed;                              /* messages of others */
 };
 
-enum event_type { CONNECTED, FRAME, CLOSED, CORE_TICK, GOSSIP_TICK, WRITTEN };
+enum event_type { CONNECTED, FRAME, FRAME_READ, CLOSED, CORE_TICK, GOSSIP_TICK, WRITTEN };
 
 struct event {
     int64_t at_us;
@@ -94,8 +97,9 @@ struct world {
     struct write *writes;
     struct buf finals; /* the hashes of the final blocks, by height */
     uint64_t frames, bytes;
-    uint64_t false_deaths; /* a server was reported down while it could be reached */
-    uint64_t forgeries;    /* that were detected */
+    uint64_t standby_blocks; /* that servers outside the committee have produced */
+    uint64_t false_deaths;   /* a server was reported down while it could be reached */
+    uint64_t forgeries;      /* that were detected */
 };
 
 extern struct world world;
@@ -156,6 +160,7 @@ double heal(void); /* ends the partition and starts all servers; the seconds unt
 
 void run_faults(struct settings settings);
 void run_liars(struct settings settings);
+void run_starved(struct settings settings);
 void run_nat(struct settings settings);
 void run_metered(struct settings settings);
 void run_traffic(struct settings settings);
