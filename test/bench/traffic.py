@@ -20,6 +20,7 @@ from pathlib import Path
 
 IDLE_S = 20
 WRITES = 15
+COMMITTEE = 15
 CONFIGMAPS = "/api/v1/namespaces/default/configmaps"
 SIDE_GROUPS = (64000, 64001)  # all servers dial from one address, so the firewall knows the sides by these
 
@@ -70,6 +71,9 @@ class Cluster:
         wait(f"server {number} is ready", lambda: self.request(number, "/readyz"))
         if number == 1:
             self.log_in()
+        elif number == COMMITTEE + 1:  # or new servers would be drawn into the committee during the measurement
+            command = [self.katena, "committee", "enable", "--replace-after", "1h", "--data-dir", self.folder / "1"]
+            wait("the committee is set", lambda: subprocess.run(command, stdout=subprocess.DEVNULL).returncode == 0)
 
     def log_in(self):
         pems = re.findall(r'client-(?:certificate|key)-data: "?([^"\s]+)', (self.folder / "1/kubeconfig").read_text())
@@ -178,6 +182,9 @@ def main():
             for size in sizes:
                 measure(cluster, size)
             partition(cluster)
+        except SystemExit:
+            print((cluster.folder / f"{len(cluster.processes)}.log").read_text()[-3000:], file=sys.stderr)
+            raise
         finally:
             for process in cluster.processes:
                 process.kill()
