@@ -73,7 +73,7 @@ class Cluster:
             self.log_in()
         elif number == COMMITTEE + 1:  # or new servers would be drawn into the committee during the measurement
             command = [self.katena, "committee", "enable", "--replace-after", "1h", "--data-dir", self.folder / "1"]
-            wait("the committee is set", lambda: subprocess.run(command, stdout=subprocess.DEVNULL).returncode == 0)
+            wait("the committee is set", lambda: subprocess.run(command, stdout=subprocess.DEVNULL, check=False).returncode == 0)
 
     def log_in(self):
         pems = re.findall(r'client-(?:certificate|key)-data: "?([^"\s]+)', (self.folder / "1/kubeconfig").read_text())

@@ -21,10 +21,9 @@
 #define RESEND_US 1500000              /* longer than a slot, whose end usually makes it unnecessary */
 #define RESEND_JITTER_US INT64_C(3000) /* times a byte of the key */
 #define RESEND_DOUBLINGS 3
-#define TURNS_DELAY_US 2000000    /* by then two other producers have had a slot */
-#define STAGGER_US INT64_C(12000) /* times a byte of the key, since all standby servers have the same turn \
-                                   */
-#define IGNORED_MAX_US 300000000  /* for which the blocks of others may lack this node's transactions */
+#define TURNS_DELAY_US 2000000     /* by then two other producers have had a slot */
+#define STAGGER_US INT64_C(100000) /* times a byte of the key: standby servers share one turn */
+#define IGNORED_MAX_US 300000000   /* for which the blocks of others may lack this node's transactions */
 #define BACK_OFF_RESENDS 2
 #define USUAL_HOPS 3
 

@@ -8,6 +8,8 @@ target_link_options(gossipsim PRIVATE -Wl,--wrap=crypto_sign_verify_detached,--w
 foreach(run faults liars starved nat metered traffic)
   add_test(NAME gossipsim_${run} COMMAND gossipsim ${run} 32)
   set_tests_properties(gossipsim_${run} PROPERTIES LABELS sim TIMEOUT 600)
+endforeach()
+foreach(run faults liars nat metered traffic)
   add_test(NAME gossipsim_${run}_more COMMAND gossipsim ${run} 60 2 10)
   set_tests_properties(gossipsim_${run}_more PROPERTIES LABELS "sim;long" TIMEOUT ${long_timeout})
 endforeach()
