@@ -271,19 +271,27 @@ static void note_oldest(struct blockstore *store, uint32_t segment)
         store->pruned_us = begun_us;
 }
 
-/* A recovery reads the bodies whose ids the checkpoint has not indexed. The block that makes them prunable
- * also has them indexed, so it goes into a checkpoint first. */
-static int remove_segment(struct blockstore *store, uint32_t segment, struct err *err)
+/* A recovery reads what the checkpoint's state refers to, and the bodies whose ids it has not indexed. */
+static bool checkpoint_needs(struct blockstore *store, uint32_t segment)
 {
     struct lmdb_block first;
     pthread_mutex_lock(&store->checkpoint_lock);
     uint64_t indexed = lmdb_number_get(store, store->pin, "indexed");
     bool needed =
-        !lmdb_block_get(store, store->pin, indexed + 1, &first, NULL) && first.pos.segment <= segment;
+        lmdb_oldest_needed(store, store->pin) <= segment ||
+        (!lmdb_block_get(store, store->pin, indexed + 1, &first, NULL) && first.pos.segment <= segment);
     pthread_mutex_unlock(&store->checkpoint_lock);
+    return needed;
+}
+
+/* Removes a segment that the current state does not need, after a new checkpoint if the last one needs it. */
+static int remove_segment(struct blockstore *store, uint32_t segment, struct err *err)
+{
     int rc = 0;
-    if (needed)
-        rc = lmdb_batch_settle(store, err) ?: blockstore_checkpoint(store, err) ?: maintenance_check(store, err);
+    if (checkpoint_needs(store, segment))
+        rc = lmdb_batch_settle(store, err) ?: blockstore_checkpoint(store, err);
+    if (!rc && checkpoint_needs(store, segment)) /* after an I/O error, no new checkpoint is made */
+        rc = err_set(err, ERR_UNAVAILABLE, "the last checkpoint needs segment %u of the block log", segment);
     return rc ?: blocklog_remove(store->log, segment, err);
 }
 
