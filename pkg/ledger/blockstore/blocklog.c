@@ -125,10 +125,19 @@ static int missing_segment(uint32_t number, struct err *err)
                    number);
 }
 
-/* Looks for a whole record with a number beyond seq behind offset. Such a one means that what stands at
- * offset was not torn by a crash but damaged later. */
-static int find_later(const struct segment *segment, uint64_t offset, uint64_t seq, bool *found,
-                      struct err *err)
+static struct blocklog_record record_of(const struct frame *frame, uint32_t segment, uint64_t offset,
+                                        const struct buf *bytes)
+{
+    return (struct blocklog_record){.seq = frame->seq,
+                                    .type = frame->type,
+                                    .pos = {segment, (uint32_t)offset},
+                                    .bytes = (const uint8_t *)bytes->data,
+                                    .len = bytes->len};
+}
+
+/* Calls fn for each whole record from offset on, whatever lies between them, until it returns non-zero. */
+static int each_intact(const struct segment *segment, uint64_t offset, blocklog_record_fn fn, void *arg,
+                       struct err *err)
 {
     buf_auto struct buf record = BUF_INIT;
     uint8_t chunk[4096];
@@ -141,15 +150,31 @@ static int find_later(const struct segment *segment, uint64_t offset, uint64_t s
             if (bytes_get32(chunk + i) != FRAME_MAGIC)
                 continue;
             int rc = record_load(segment, at + i, &frame, &record, err);
-            if (rc < 0)
-                return rc;
-            if (rc && frame.seq > seq) {
-                *found = true;
-                return 0;
+            if (rc > 0) {
+                struct blocklog_record found = record_of(&frame, segment->number, at + i, &record);
+                rc = fn(arg, &found, err);
             }
+            if (rc)
+                return rc;
         }
     }
     return 0;
+}
+
+static int is_later(void *seq, const struct blocklog_record *record, struct err *err)
+{
+    (void)err;
+    return record->seq > *(const uint64_t *)seq;
+}
+
+/* Looks for a whole record with a number beyond seq behind offset. Such a one means that what stands at
+ * offset was not torn by a crash but damaged later. */
+static int find_later(const struct segment *segment, uint64_t offset, uint64_t seq, bool *found,
+                      struct err *err)
+{
+    int rc = each_intact(segment, offset, is_later, &seq, err);
+    *found = rc > 0;
+    return rc < 0 ? rc : 0;
 }
 
 /* Whether the bytes from offset to the end of the file are all zero. */
@@ -261,11 +286,7 @@ static int scan_segment(struct scan *scan, const struct segment *segment, uint64
         if (!rc || (frame.seq != scan->next_seq && !scan->any_seq))
             return 0;
         scan->any_seq = false;
-        struct blocklog_record found = {.seq = frame.seq,
-                                        .type = frame.type,
-                                        .pos = {segment->number, (uint32_t)*offset},
-                                        .bytes = (uint8_t *)record.data,
-                                        .len = record.len};
+        struct blocklog_record found = record_of(&frame, segment->number, *offset, &record);
         if (scan->fn && (rc = scan->fn(scan->arg, &found, err)))
             return rc;
         *offset += record_size(frame.len);
@@ -307,6 +328,21 @@ int blocklog_recover(struct blocklog *log, struct blocklog_pos from, uint64_t ne
         log->previous = 0;
         log->recovered = true;
         return 0;
+    }
+}
+
+void blocklog_salvage(struct blocklog *log, struct blocklog_pos from, blocklog_record_fn fn, void *arg)
+{
+    struct err err;
+    uint32_t lowest, highest;
+    if (segment_range(log->dir_fd, &lowest, &highest, &err) < 0)
+        return;
+    for (uint64_t number = from.segment ?: lowest; number <= highest; number++) {
+        struct segment segment;
+        if (segment_open(&segment, log->dir_fd, (uint32_t)number, false, &err) < 0)
+            continue;
+        each_intact(&segment, number == from.segment ? from.offset : BLOCKLOG_HEADER_SIZE, fn, arg, &err);
+        segment_close(&segment);
     }
 }
 
@@ -522,11 +558,7 @@ int blocklog_read(struct blocklog *log, struct blocklog_pos pos, struct blocklog
                          pos.segment, pos.offset);
     }
     pthread_mutex_unlock(&log->read_lock);
-    *out = (struct blocklog_record){.seq = frame.seq,
-                                    .type = frame.type,
-                                    .pos = pos,
-                                    .bytes = (const uint8_t *)buf->data,
-                                    .len = buf->len};
+    *out = record_of(&frame, pos.segment, pos.offset, buf);
     return rc;
 }
 

@@ -66,6 +66,10 @@ typedef int (*blocklog_record_fn)(void *arg, const struct blocklog_record *recor
 int blocklog_recover(struct blocklog *log, struct blocklog_pos from, uint64_t next_seq, blocklog_record_fn fn,
                      void *arg, struct err *err);
 
+/* Calls fn for each whole record from `from` on ({0, 0}: all), oldest first. Damaged records and unreadable
+ * segments are skipped. fn returns 0. */
+void blocklog_salvage(struct blocklog *log, struct blocklog_pos from, blocklog_record_fn fn, void *arg);
+
 /* Writes one record, the bytes of at most BLOCKLOG_PARTS_MAX parts in a row, and has the disk begin with it;
  * what else there is to do is done meanwhile, and then blocklog_finish returns when the record is durable. On
  * failure nothing was appended; ERR_UNAVAILABLE when the disk is full, ERR_IO when it failed (the log then

@@ -12,7 +12,6 @@
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -231,25 +230,6 @@ static int load_head(struct blockstore *store, bool *found, struct err *err)
     return rc;
 }
 
-/* A record that LMDB knows of has to be whole in the log: otherwise files were lost or mixed. */
-static int check_record(struct blockstore *store, struct blocklog_pos pos, uint64_t seq, struct err *err)
-{
-    buf_auto struct buf bytes = BUF_INIT;
-    struct blocklog_record found;
-    if (!pos.segment)
-        return 0;
-    int rc = blocklog_read(store->log, pos, &found, &bytes, err);
-    if (!rc && seq != UINT64_MAX && found.seq != seq)
-        rc = ERR_CORRUPT;
-    if (rc == ERR_GONE || rc == ERR_CORRUPT)
-        rc = err_set(err, ERR_CORRUPT,
-                     "the block log in %s is older than the state store: the record of block %llu is missing "
-                     "or damaged (segment %u, offset %u); restore the whole data directory from a backup, or "
-                     "rejoin the node to the cluster",
-                     store->dir, (unsigned long long)store->head.height, pos.segment, pos.offset);
-    return rc;
-}
-
 /* Reads the blocks whose transactions are not in LMDB's index yet. */
 static int load_recent(struct blockstore *store, struct err *err)
 {
@@ -297,11 +277,8 @@ static int open_log(struct blockstore *store, struct err *err)
                                        .existing = found,
                                        .first_segment = store->options.first_segment};
     rc = blocklog_open(&store->log, &options, err);
-    if (!rc && found && !store->options.read_only) {
-        rc = check_record(store, store->head.newest, store->head.next_seq - 1, err);
-        if (!rc)
-            rc = check_record(store, store->head.note, UINT64_MAX, err);
-    }
+    if (!rc && found && !store->options.read_only)
+        rc = blockstore_check_head_records(store, err);
     if (!rc && store->options.read_only)
         blockstore_read_tail(store);
     if (!rc)
@@ -365,13 +342,9 @@ static int open_writable(struct blockstore *store, struct err *err)
 /* Whether reading needs a recovery first: nobody writes, and LMDB's pages may be mixed. */
 static bool needs_recovery(struct blockstore *store)
 {
-    int fd = openat(store->dir_fd, "lock", O_RDONLY | O_CLOEXEC);
-    bool running = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) < 0;
-    if (fd >= 0)
-        close(fd);
     struct checkpoint checkpoint = {0};
     enum trust trust;
-    if (running || judge(store, &checkpoint, &trust, NULL) < 0)
+    if (blockstore_has_writer(store) || judge(store, &checkpoint, &trust, NULL) < 0)
         return false;
     bool needed = trust != TRUST_AS_IS;
     if (trust == TRUST_CHECKPOINT) {

@@ -107,6 +107,9 @@ struct blockstore {
     struct id_sweep sweep;
     uint64_t trimmed; /* side blocks were looked at when this height was final */
 
+    int tail_rc; /* of a read-only store; negative: an intact record of the log could not be applied */
+    struct err tail_err;
+
     /* Belong to the committing thread. */
     struct block_header head_header;
     bool ahead; /* LMDB has what the log failed to make durable. That is never seen, nothing is written on
@@ -312,6 +315,11 @@ bool blockstore_is_synced(const struct blockstore *store, const struct log_place
 void blockstore_advance(struct blockstore *store, const struct block *block, struct late_block *late);
 /* One orphan, durably. */
 int blockstore_put_orphan(struct blockstore *store, const struct tx *tx, struct err *err);
+
+/* log_check.c: whether a process has the store open for writing; whether the log has the records that
+ * store->head names. */
+bool blockstore_has_writer(struct blockstore *store);
+int blockstore_check_head_records(struct blockstore *store, struct err *err);
 
 /* blockstore_replay.c: a record that is in the log and not yet in LMDB; a blocklog_record_fn. */
 int blockstore_replay(void *store, const struct blocklog_record *record, struct err *err);

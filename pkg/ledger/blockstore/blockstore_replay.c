@@ -233,25 +233,26 @@ int blockstore_replay(void *arg, const struct blocklog_record *found, struct err
 
 /* ---- the tail of the log, for a read-only store ---- */
 
-/* Adds a record to what the snapshot shows. False if it is none that waits in a batch. */
-static bool tail_add(struct state_snapshot *snapshot, const struct blocklog_record *found)
+/* Adds a record to what the snapshot shows. 1: the tail may go on; 0: it ends here; or an error. */
+static int tail_add(struct state_snapshot *snapshot, const struct blocklog_record *found, struct err *err)
 {
     struct log_record record;
     struct blockstore_head head;
     struct block *block;
     struct late_block *late = NULL;
-    struct err err;
-    if (log_record_decode(&record, found, &err) || lmdb_snapshot_head(snapshot, &head, &err))
-        return false;
+    int rc = log_record_decode(&record, found, err) ?: lmdb_snapshot_head(snapshot, &head, err);
+    if (rc)
+        return rc;
     raise_final(snapshot->store, record.final);
     if (record.type != LOG_RECORD_BLOCK && record.type != LOG_RECORD_TENTATIVE)
-        return record.type == LOG_RECORD_NOTE;
-    if (block_decode(&block, record.bytes, record.len, &err))
-        return false;
-    apply(&late, snapshot, &head, block, record.type == LOG_RECORD_TENTATIVE, &err);
+        return record.type == LOG_RECORD_NOTE; /* no other type waits in a batch */
+    rc = block_decode(&block, record.bytes, record.len, err);
+    if (rc)
+        return rc;
+    rc = apply(&late, snapshot, &head, block, record.type == LOG_RECORD_TENTATIVE, err);
     block_free(block);
     if (!late)
-        return false;
+        return rc;
     late->place = place_of(found, &record);
     if (!late->tentative)
         raise_final(snapshot->store, late->header.height);
@@ -271,7 +272,7 @@ void blockstore_read_tail(struct blockstore *store)
     struct state_snapshot *snapshot = lmdb_snapshot_begin(store);
     if (!lmdb_head_get(store, snapshot->txn, &head, NULL)) {
         while (!blocklog_read(store->log, head.end, &found, &bytes, NULL) && found.seq == head.next_seq++ &&
-               tail_add(snapshot, &found))
+               (store->tail_rc = tail_add(snapshot, &found, &store->tail_err)) > 0)
             head.end = blocklog_behind(found.pos, found.len);
     }
     store->overlay = overlay_retain(snapshot->overlay);

@@ -119,7 +119,7 @@ static int keep_note(void *arg, const struct blocklog_record *found, struct err 
     return 0;
 }
 
-/* The newest that can be read. The log is read up to its damage, from where LMDB ends if that is known. */
+/* The newest that can be read, also after damage. The log is read from where LMDB ends if that is known. */
 static void read_note(struct blockstore *store, bool has_state, struct buf *out)
 {
     struct err err;
@@ -131,7 +131,7 @@ static void read_note(struct blockstore *store, bool has_state, struct buf *out)
         lmdb_head_get(store, snapshot->txn, &head, &err);
         lmdb_snapshot_end(snapshot);
     }
-    blocklog_recover(store->log, head.end, head.next_seq, keep_note, &note, &err);
+    blocklog_salvage(store->log, head.end, keep_note, &note);
     buf_append(out, buf_str(&note), note.len);
 }
 

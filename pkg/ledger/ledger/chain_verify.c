@@ -1,6 +1,7 @@
 /* See chain_verify.h. */
 #include "ledger/chain_verify.h"
 
+#include "blockstore/log_check.h"
 #include "chain/order.h"
 #include "chain/tx_batch.h"
 #include "state/state_mem.h"
@@ -270,7 +271,7 @@ int chain_verify(struct blockstore *store, chain_verify_progress_fn progress, vo
     }
     struct blockstore_checked checked = {0};
     if (!rc)
-        rc = blockstore_check_state(store, &checked, err);
+        rc = blockstore_check_state(store, &checked, err) ?: blockstore_check_log(store, err);
     report->objects = checked.objects;
     report->state_height = checked.height;
     end_replay(&v);

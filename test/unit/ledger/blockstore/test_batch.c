@@ -5,6 +5,7 @@
 
 #include "blockstore/blockstore_internal.h"
 #include "blockstore/final_state.h"
+#include "blockstore/log_check.h"
 #include "blockstore/wear.h"
 #include "state/record.h"
 
@@ -207,12 +208,67 @@ static void test_a_recovery_needs_no_free_space(void **state)
     put("d", "1");
 }
 
+/* Flips a bit in a block of the tail, which has to be in the first segment. */
+static void damage_block(uint64_t height)
+{
+    uint8_t byte;
+    open_store(true);
+    off_t at = overlay_at(store->overlay, height)->place.pos.offset + BLOCKLOG_FRAME_SIZE;
+    blockstore_close(store);
+    store = NULL;
+    int fd = open(scratch_file(&dir, "log-00000001.seg"), O_RDWR);
+    assert_int_equal(pread(fd, &byte, 1, at), 1);
+    byte ^= 1;
+    assert_int_equal(pwrite(fd, &byte, 1, at), 1);
+    close(fd);
+}
+
+static int check_log(void)
+{
+    open_store(true);
+    int rc = blockstore_check_log(store, &err);
+    blockstore_close(store);
+    store = NULL;
+    return rc;
+}
+
+static void test_damage_in_the_tail_is_reported(void **state)
+{
+    (void)state;
+    crash_after(write_chain);
+    assert_int_equal(check_log(), 0);
+    damage_block(5); /* the last record: a torn write */
+    assert_int_equal(check_log(), 0);
+    damage_block(3);
+    assert_int_equal(check_log(), ERR_CORRUPT);
+}
+
+static void write_a_block_twice(void)
+{
+    struct block *block;
+    struct blocklog_pos pos;
+    write_chain();
+    assert_int_equal(blockstore_block_at(store, 5, &block, &err), 0);
+    struct iovec part = {.iov_base = (void *)block->encoded, .iov_len = block->encoded_len};
+    assert_int_equal(blocklog_append(store->log, LOG_RECORD_BLOCK, &part, 1, &pos, &err), 0);
+    block_free(block);
+}
+
+static void test_a_tail_that_does_not_apply_is_reported(void **state)
+{
+    (void)state;
+    crash_after(write_a_block_twice);
+    assert_int_equal(check_log(), ERR_CORRUPT);
+    assert_non_null(strstr(err.message, "does not follow block 5"));
+}
+
 /* With an older lock the node could contradict its votes. */
 static void test_salvage_keeps_the_newest_record(void **state)
 {
     (void)state;
     struct scratch aside;
     crash_after(write_chain);
+    damage_block(3);
     assert_int_equal(blockstore_set_aside(dir.path, aside.path, sizeof(aside.path), &err), 0);
     scratch_remove(&aside);
     open_store(false);
@@ -222,21 +278,34 @@ static void test_salvage_keeps_the_newest_record(void **state)
     assert_record("new");
 }
 
-static void prune_after_idle_days(void)
+static void fill_until_segment(uint32_t segment)
 {
     static char value[100000];
     memset(value, 'v', sizeof(value) - 1);
-    begin_chain();
-    for (int i = 0; i < 4; i++)
+    while (blocklog_end(store->log).segment < segment)
         put("a", value);
-    vote("new");
-    assert_int_equal(lmdb_batch_settle(store, &err) ?: blockstore_checkpoint(store, &err), 0);
-    f.now_us += 3 * (int64_t)store->options.retention_us;
+    assert_int_equal(blockstore_finalize(store, store->head_height, &err), 0);
+}
+
+static void prune_and_lose_power(void)
+{
     store->prune_at_us = f.now_us;
     put("a", "1");
+    alarm(60);
     while (blocklog_oldest(store->log) == 1)
         usleep(1000);
     assert_int_equal(checkpoint_distrust(store->dir_fd, &err), 0); /* as another boot would */
+}
+
+static void prune_after_idle_days(void)
+{
+    begin_chain();
+    fill_until_segment(2);
+    put("a", "2");
+    vote("new");
+    assert_int_equal(lmdb_batch_settle(store, &err) ?: blockstore_checkpoint(store, &err), 0);
+    f.now_us += 3 * (int64_t)store->options.retention_us;
+    prune_and_lose_power();
 }
 
 static void test_power_fails_right_after_pruning(void **state)
@@ -247,13 +316,36 @@ static void test_power_fails_right_after_pruning(void **state)
     assert_int_equal(store->head_height, 6);
 }
 
+/* The checkpoint needs the first segment only for the record, which is rewritten when the third begins. */
+static void prune_after_rewriting_the_record(void)
+{
+    begin_chain();
+    fill_until_segment(2);
+    f.now_us += 3 * (int64_t)store->options.retention_us;
+    put("a", "2");
+    assert_int_equal(lmdb_batch_settle(store, &err) ?: blockstore_checkpoint(store, &err), 0);
+    fill_until_segment(3);
+    prune_and_lose_power();
+}
+
+static void test_pruning_keeps_the_record_of_the_checkpoint(void **state)
+{
+    (void)state;
+    crash_after(prune_after_rewriting_the_record);
+    open_store(false);
+    assert_record("old");
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_few_blocks_write_only_the_log, setup, teardown),
     cmocka_unit_test_setup_teardown(test_a_full_batch_is_written, setup, teardown),
     cmocka_unit_test_setup_teardown(test_a_reader_sees_the_tail_until_lmdb_passes_it, setup, teardown),
     cmocka_unit_test_setup_teardown(test_a_recovery_needs_no_free_space, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_damage_in_the_tail_is_reported, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_a_tail_that_does_not_apply_is_reported, setup, teardown),
     cmocka_unit_test_setup_teardown(test_salvage_keeps_the_newest_record, setup, teardown),
     cmocka_unit_test_setup_teardown(test_power_fails_right_after_pruning, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_pruning_keeps_the_record_of_the_checkpoint, setup, teardown),
 };
 
 UNIT_MAIN(tests)
