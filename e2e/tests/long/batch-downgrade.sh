@@ -8,9 +8,16 @@ for i in 1 2 3; do
     member_end $i TERM
     member_start $i
 done
+mk 1 create configmap first # the first block after a start triggers pruning, which writes the batch
+for i in 2 3; do wait_for 30 mk $i get configmap first; done
 for i in 1 2 3 4 5; do mk 1 create configmap "late-$i"; done
 for i in 2 3; do wait_for 30 mk $i get configmap late-5; done
 for i in 1 2 3; do member_end $i KILL; done
+for i in 1 2; do # the commands of 0.8.0 see only LMDB
+    check_contains "$(mkatena $i chain log)" late-5
+    in_lmdb=$(KATENA=$old mkatena $i chain log)
+    [[ $in_lmdb != *late-5* ]] || fail "node $i has written its batch already"
+done
 # A copy is recovered from its checkpoint, as after a power failure.
 mv "$(member_dir 2)" original
 cp -a original "$(member_dir 2)"

@@ -18,7 +18,8 @@ for members in 1 3; do
     read -r kib flushes _ <"new$members.txt"
     read -r old_kib _ <"old$members.txt"
     is_true "$kib <= $old_kib / 2"
-    is_true "$flushes >= ($members == 1 ? 1 : 3)" # the block, and the two votes that finalize it
+    # The file system's journal accounts for 0.9, the block for 1, and votes for 3 or more.
+    is_true "$flushes >= ($members == 1 ? 1.5 : 4.5)"
     estimate=$(jq ".disk.writes.datastoreBytesLastDay / 1024 / $WEAR_WRITES" "new$members/check.json")
     echo "katena check estimates $estimate KiB per write, including up to 3 MiB in all for creating the cluster"
     is_true "$estimate > $kib * 0.7 && $estimate < $kib * 1.5 + 3072 / $WEAR_WRITES"
