@@ -246,7 +246,7 @@ static int advance(struct pass *pass, int64_t *due_us, struct err *err)
     return round->health ? publish_round(pass, due_us, err) : 0;
 }
 
-/* The chain's seed changes with each epoch, so the object keeps the one that it began with. */
+/* The chain's seed changes over time, so the object keeps the one that it began with. */
 static int record_seed(struct pass *pass, const struct registry_seed *seed, struct err *err)
 {
     char digits[2 * VDF_SEED_SIZE + 1];
