@@ -22,6 +22,8 @@ wait_for 120 net_agree
 PORT=10250 as ann 1 get --raw /metrics >/dev/null
 
 net_cut "1 2" "3"
+check_fails "needs a quorum" nkatena 3 pod-range add 10.44.0.0/16 # usually before it has noticed the partition
+check_lacks "$(nkatena 3 pod-range list)" 10.44.
 wait_equal 60 minority net_side 3
 wait_equal 60 2 net_acting 1
 check_contains "$(nkatena 1 certificate revoke ann 2>&1)" "node3 is unreachable"
@@ -32,7 +34,6 @@ nkatena 3 certificate revoke bob
 for i in 1 3; do nkatena $i certificate revoke eve; done
 cp "$(net_config 3)" admin3
 nkatena 1 certificate revoke admin3
-check_fails "needs a quorum" nkatena 3 pod-range add 10.44.0.0/16
 
 net_heal
 for i in 1 2 3; do
@@ -42,6 +43,7 @@ wait_for 120 nk 3 get configmap by-bob
 wait_contains 120 "its client certificate was revoked" nk 1 get conflicts -A -o yaml
 check_fails NotFound nk 1 get configmap by-ann
 wait_for 120 net_agree
+check_contains "$(nkatena 2 pod-range add 10.44.0.0/16)" 10.44.
 
 echo "a reset keeps them"
 for i in 1 2 3; do net_end $i TERM; done

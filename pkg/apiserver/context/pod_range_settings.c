@@ -1,6 +1,7 @@
 /* See pod_range_settings.h. */
 #include "context/pod_range_settings.h"
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
@@ -12,8 +13,11 @@
 #include "validator/registry.h"
 
 #include <string.h>
+#include <unistd.h>
 
 #define RESERVE_PART 32 /* of all pod CIDRs; fewer free ones are a shortage */
+#define ADD_TIMEOUT_US 20000000
+#define POLL_US 20000
 
 static const struct resource_key all_nodes = {"", "nodes", NULL, NULL};
 
@@ -201,7 +205,6 @@ static int check_unused(struct api_server *server, const struct ip_pair *range, 
     return o.found.code ? err_set(err, ERR_INVALID, "%s", o.found.message) : 0;
 }
 
-/* Without a quorum, two sides could add ranges that overlap. */
 static int check_cluster(struct api_server *server, struct err *err)
 {
     struct partition_view view;
@@ -219,27 +222,53 @@ static int check_cluster(struct api_server *server, struct err *err)
     return 0;
 }
 
-int pod_ranges_add(struct api_server *server, const char *text, struct err *err)
+/* For a transaction whose output is in the state. One that the ledger no longer knows has been pruned. */
+static bool is_final(struct ledger *ledger, const uint8_t tx_id[TX_ID_SIZE])
+{
+    struct ledger_tx_status status;
+    ledger_tx_status(ledger, tx_id, &status);
+    return status.level != LEDGER_ACCEPTED && status.level != LEDGER_INCLUDED;
+}
+
+/* Reserves the range, or activates the reserved one once that is final. Another range that is reserved comes
+ * first, since a server that is cut off may have activated it. ERR_EXISTS: the range is active. */
+static int advance(struct api_server *server, const char *text, struct err *err)
 {
     struct pod_ranges ranges;
     struct ip_pair range;
     uint8_t tx_id[TX_ID_SIZE];
     char canonical[IP_PAIR_MAX];
     json_auto_t *stored = internal_object_get(server->ledger, INTERNAL_POD_RANGES, INTERNAL_CURRENT, tx_id);
-    read_ranges(&ranges, server->cluster_cidr, stored);
-    int rc = pod_ranges_check_next(&range, &ranges, text, err) ?: check_unused(server, &range, err) ?: check_cluster(server, err);
-    if (rc == ERR_EXISTS) {
-        err_clear(err);
-        return 0;
-    }
-    if (rc)
-        return rc;
     json_auto_t *next = json_is_object(stored) ? json_incref(stored) : json_object();
-    json_array_append_new(json_array_ensure(next, "ranges"),
-                          json_string(ip_pair_print_networks(canonical, &range)));
+    json_t *reserved = json_at(next, "reserved");
+    read_ranges(&ranges, server->cluster_cidr, stored);
+    int rc = pod_ranges_check_next(&range, &ranges, text, err);
+    if (!rc && !reserved)
+        rc = check_unused(server, &range, err) ?: check_cluster(server, err);
+    if (rc || (reserved && !is_final(server->ledger, tx_id)))
+        return rc;
+    if (reserved) {
+        json_array_append(json_array_ensure(next, "ranges"), reserved);
+        json_object_del(next, "reserved");
+    } else {
+        json_set_str(next, "reserved", ip_pair_print_networks(canonical, &range));
+    }
     rc = internal_object_put(server->ledger, INTERNAL_POD_RANGES, INTERNAL_CURRENT, next,
                              stored ? tx_id : NULL, err);
-    return rc == ERR_STALE || rc == ERR_EXISTS
-               ? err_set(err, ERR_CONFLICT, "another pod range was added at the same time: try again")
-               : rc;
+    return rc == ERR_STALE || rc == ERR_EXISTS ? 0 : rc;
+}
+
+int pod_ranges_add(struct api_server *server, const char *text, struct err *err)
+{
+    for (int64_t until_us = clock_mono_us() + ADD_TIMEOUT_US; clock_mono_us() < until_us; usleep(POLL_US)) {
+        int rc = advance(server, text, err);
+        if (rc && rc != ERR_EXISTS)
+            return rc;
+        err_clear(err);
+        if (rc)
+            return 0;
+    }
+    return err_set(
+        err, ERR_UNAVAILABLE,
+        "a pod range is reserved, but that is not final yet, which needs a quorum: repeat this command");
 }

@@ -14,7 +14,8 @@ json_t *pod_ranges_status(struct api_server *server);
 /* The same if the ranges are used up or nearly so; otherwise NULL, usually without parsing a Node. */
 json_t *pod_ranges_shortage(struct api_server *server);
 
-/* Waits until the change is included. Adding a range again does nothing. */
+/* Waits until the range is active, which it becomes only when its reservation is final. Adding a range again
+ * does nothing. */
 int pod_ranges_add(struct api_server *server, const char *text, struct err *err);
 
 #endif
