@@ -78,3 +78,13 @@ is_blocked() { kc exec pod3 -- sh -c "! timeout 3 wget -qO- http://$(address 1 0
 wait_for 60 is_blocked
 wait_equal 60 "$(address 2 0)" fetch 2 "$(address 1 0)"
 check_equal "$(kc get pods -o 'jsonpath={..restartCount}')" "0 0 0"
+
+echo "a connection through the node port of a deleted Service is reset when its pod's node goes silent"
+in_net 1 timeout 240 bash -c 'exec </dev/tcp/10.99.0.1/30082; echo connected; cat' >client.log 2>&1 &
+wait_for 60 grep -q connected client.log
+kc delete service pod2
+in_net 2 nft 'table inet silent {
+    chain in { type filter hook prerouting priority 0; policy drop; }
+    chain out { type filter hook postrouting priority 0; policy drop; }
+}'
+wait_for 120 grep -q "Connection reset" client.log

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "codec/json.h"
+#include "object/pod_ranges.h"
 #include "proxy/flows.h"
 #include "proxy/host_settings.h"
 #include "proxy/probes.h"
@@ -28,7 +29,7 @@ struct host {
 struct family {
     struct dead_flows *all;
     struct ruleset_scope scope;
-    struct ip cluster, services;
+    struct ip services;
     /* from a plan to the end of its sweep */
     json_t *destinations;
     struct host *hosts;
@@ -39,6 +40,7 @@ struct family {
 
 struct dead_flows {
     struct client *client;
+    struct pod_ranges pod_ranges;
     struct family families[IP_FAMILIES];
     size_t count;
     struct probes probes;
@@ -51,12 +53,12 @@ struct dead_flows *dead_flows_new(const struct ruleset_options *options, struct 
 {
     struct dead_flows *d = mem_zalloc(sizeof(*d));
     d->client = client;
+    pod_ranges_parse(&d->pod_ranges, options->cluster_cidr);
     for (enum ip_family family = IP_V4; family <= IP_V6; family++) {
         struct family *f = &d->families[d->count];
         if (!ruleset_scope(&f->scope, options, family))
             continue;
         f->all = d;
-        ip_parse_network(&f->cluster, f->scope.cluster);
         ip_parse_network(&f->services, f->scope.services);
         d->count++;
     }
@@ -71,7 +73,7 @@ static void drop_plan(struct dead_flows *d)
         free(f->hosts);
         free(f->dead);
         json_decref(f->destinations);
-        *f = (struct family){.all = d, .scope = f->scope, .cluster = f->cluster, .services = f->services};
+        *f = (struct family){.all = d, .scope = f->scope, .services = f->services};
     }
     json_decref(d->guests);
     d->guests = NULL;
@@ -145,7 +147,8 @@ static bool is_silent(const struct family *f, const struct host *host, const str
 /* Others translate addresses, too. The Service of a flow may be deleted by now. */
 static bool is_of_service(const struct family *f, const struct conntrack_flow *flow, const char *port)
 {
-    return port || contains(&f->services, &flow->destination.ip) || contains(&f->cluster, &flow->endpoint.ip);
+    return port || contains(&f->services, &flow->destination.ip) ||
+           pod_ranges_find(&f->all->pod_ranges, &flow->endpoint.ip);
 }
 
 static bool is_dead(const struct family *f, const struct conntrack_flow *flow)
