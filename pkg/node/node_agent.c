@@ -14,6 +14,7 @@
 #include "codec/json.h"
 #include "http/proxy/kubelet_gate.h"
 #include "node/agent_dial.h"
+#include "node/node_follow.h"
 #include "volume/volume.h"
 
 #include <fcntl.h>
@@ -236,6 +237,7 @@ static int learn_cluster(struct node *node, struct err *err)
     snprintf(node->pod_cidr, sizeof(node->pod_cidr), "%s%s%s", json_str_or_empty(own, "spec", "podCIDR"),
              second ? "," : "", second ?: "");
     node->pod_ranges = mem_strdup(json_str_or_empty(state, "podRanges"));
+    node_follow_start(node);
     a->allows_ingress = node_is_allowed(own, AGENT_ALLOW_INGRESS);
     a->allows_hardware_labels = node_is_allowed(own, AGENT_ALLOW_HARDWARE_LABELS);
     if (node->options.hardware_labels && !a->allows_hardware_labels)
@@ -253,7 +255,6 @@ int node_agent_connect(struct node *node, struct err *err)
     *node->agent =
         (struct node_agent){.lock_fd = -1, .gate = kubelet_gate_new(true), .lock = PTHREAD_MUTEX_INITIALIZER};
     node->options.disabled |= NODE_MULTICAST | NODE_GRAPHS;
-    node->follow_fd = -1;
     node->options.port = node->options.kubelet_port = 0;
     int rc = node_open_directory(node, err) ?: open_files(node, err) ?: find_identity(node, err);
     if (rc)
@@ -301,16 +302,6 @@ static void on_node(void *arg, enum client_event event, const json_t *own)
     node_agent_end(node, NODE_AGAIN);
 }
 
-static void on_state(void *arg)
-{
-    struct node *node = arg;
-    json_auto_t *state = uplink_state(node->agent->uplink);
-    if (!strcmp(json_str_or_empty(state, "podRanges"), node->pod_ranges))
-        return;
-    log_info("agent", "restarting with the pod ranges %s", json_str_or_empty(state, "podRanges"));
-    node_agent_end(node, NODE_AGAIN);
-}
-
 void node_agent_serve(struct node *node)
 {
     struct node_agent *a = node->agent;
@@ -318,8 +309,7 @@ void node_agent_serve(struct node *node)
     set_proxy(a, node->proxy);
     kubelet_gate_set(a->gate, &node->kubelet_ops, node->kubelet);
     a->watch = client_watch_start(a->client, &kube_nodes, NULL, selector, on_node, node);
-    client_on_members(uplink_client(a->uplink), on_state, node);
-    on_state(node);
+    client_on_members(uplink_client(a->uplink), node_follow_wake, node);
 }
 
 void node_agent_disconnect(struct node *node)
@@ -349,7 +339,7 @@ void node_agent_free(struct node *node)
     kubelet_gate_free(a->gate);
     flow_close(&a->lock_fd);
     json_decref(a->servers);
-    free(node->pod_ranges);
+    node_follow_free(node);
     free(a->dir);
     free(a->cache_dir);
     free(a->key_file);

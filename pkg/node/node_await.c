@@ -182,9 +182,7 @@ static bool is_outdated(struct node *node)
         log_warn("node", "a component may have missed deletions: restarting");
         return true;
     }
-    if (node->agent)
-        return has_moved(node);
-    if (!check_certificates(node))
+    if (node->agent || !check_certificates(node))
         return has_moved(node) || node_follow_is_outdated(node);
     log_info("node", "restarting with new certificates");
     return true;

@@ -5,9 +5,12 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/rand.h"
 #include "client/kubeconfig.h"
+#include "codec/json.h"
 #include "context/pod_range_settings.h"
 #include "context/internal_object.h"
+#include "node/node_agent.h"
 #include "pki/client_cert.h"
 #include "request/revocations.h"
 
@@ -18,13 +21,19 @@
 #include <unistd.h>
 
 #define SECOND_US INT64_C(1000000)
-#define SPREAD_MAX_S 30
+#define ANSWER_US (2 * SECOND_US) /* for the command that has added a range */
+#define SPREAD_US (30 * SECOND_US)
 #define RETRY_US (10 * SECOND_US)
 
 static void wake_in(const struct node *node, int64_t us)
 {
     const struct itimerspec when = {.it_value = {us / SECOND_US, us % SECOND_US * 1000}};
     timerfd_settime(node->follow_fd, 0, &when, NULL);
+}
+
+void node_follow_wake(void *node)
+{
+    wake_in(node, 1);
 }
 
 static void on_block(void *node, uint64_t height, uint64_t head_rv, const struct state_change *changes,
@@ -35,12 +44,14 @@ static void on_block(void *node, uint64_t height, uint64_t head_rv, const struct
     for (size_t i = 0; i < count; i++)
         if (internal_object_is_key(&changes[i].object.key, INTERNAL_POD_RANGES) ||
             internal_object_is_key(&changes[i].object.key, INTERNAL_REVOCATIONS))
-            wake_in(node, 1);
+            node_follow_wake(node);
 }
 
 void node_follow_start(struct node *node)
 {
     node->follow_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
+    if (node->agent)
+        return;
     ledger_subscribe(node->ledger, on_block, node);
     node->pod_ranges = pod_ranges_load(node->ledger, node->cluster_cidr);
 }
@@ -52,21 +63,32 @@ void node_follow_free(struct node *node)
     free(node->pod_ranges);
 }
 
-/* Members restart two seconds apart, or closer in a large cluster, so that the quorum stays. */
+/* Servers restart in turn, so that the quorum stays, and agents at random times. */
 static int64_t restart_delay_us(const struct node *node)
 {
+    if (node->agent)
+        return rand_below(SPREAD_US);
     mem_auto struct registry_validator *members = NULL;
     int64_t count = (int64_t)node_load_members(node, &members), place = 0;
     while (place < count && strcmp(members[place].name, node->name) != 0)
         place++;
-    return (place + 1) * MIN(2 * SECOND_US, SPREAD_MAX_S * SECOND_US / MAX(count, 1));
+    return ANSWER_US + place * SPREAD_US / MAX(count, 1);
 }
 
+static char *current_pod_ranges(const struct node *node)
+{
+    if (!node->agent)
+        return pod_ranges_load(node->ledger, node->cluster_cidr);
+    json_auto_t *state = uplink_state(node->agent->uplink);
+    return mem_strdup(json_str_or_empty(state, "podRanges"));
+}
+
+/* Ranges are only appended, so a shorter list is that of a server or branch that is behind. */
 static bool has_other_pod_ranges(struct node *node)
 {
-    mem_auto char *ranges = pod_ranges_load(node->ledger, node->cluster_cidr);
+    mem_auto char *ranges = current_pod_ranges(node);
     int64_t now_us = clock_mono_us();
-    if (!strcmp(ranges, node->pod_ranges)) {
+    if (!strncmp(ranges, node->pod_ranges, strlen(ranges))) {
         node->follow_due_us = 0;
         return false;
     }
@@ -117,5 +139,5 @@ bool node_follow_is_outdated(struct node *node)
 {
     uint64_t expirations;
     (void)!read(node->follow_fd, &expirations, sizeof(expirations));
-    return has_other_pod_ranges(node) || replace_revoked_kubeconfig(node);
+    return has_other_pod_ranges(node) || (!node->agent && replace_revoked_kubeconfig(node));
 }
