@@ -451,10 +451,16 @@ static int print_key(int argc, char **argv)
         return help_exit(&backup_help, false);
     uint8_t key[BACKUP_KEY_SIZE];
     char digits[2 * sizeof(key) + 1];
-    if (!backup_key_make(key, data_dir ?: settings_data_dir()) && data_dir) {
+    bool on_server = backup_key_make(key, data_dir ?: settings_data_dir());
+    if (!on_server && data_dir) {
         output_error("cannot read the keys of a server in %s", data_dir);
         return 1;
     }
+    if (!on_server)
+        fputs(
+            "If you have replaced the cluster's keys with --compromised, this key will be refused: run this "
+            "command as root on a server.\n",
+            stderr);
     hex_encode(digits, key, sizeof(key));
     fputs("Store a copy of this key outside the cluster: the backup cannot be read without it.\n", stderr);
     output_result(json_pack("{ss}", "key", digits), "%s", digits);

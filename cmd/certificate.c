@@ -121,6 +121,10 @@ static int revoke_certificate(struct remote *remote, const void *arguments, cons
     fflush(stdout);
     json_array_foreach(json_at(item, "unreachable"), i, name) fprintf(
         stderr, "Warning: %s is unreachable, and accepts it until it reconnects.\n", json_or_empty_(name));
+    if (!json_at(item, "user"))
+        fputs("Warning: katena cannot check whose serial number this is. To shut out a server or agent, use "
+              "`katena node remove NAME --compromised`.\n",
+              stderr);
     if (!uses(remote, serial))
         return 0;
     fputs("This command has used that certificate. `katena kubeconfig` on a server prints a valid "
