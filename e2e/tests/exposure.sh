@@ -22,6 +22,8 @@ mk 1 set image deployment/altered web=miner
 mk 1 patch deployment calm --subresource=status --type=merge -p '{"status": {"collisionCount": 1}}'
 mk 1 run brief --image=miner
 mk 1 delete pod brief
+serial=5e0c41d7a9b3f2688c1d04e7b95a3f10
+check_contains "$(mkatena 1 certificate revoke $serial 2>&1)" "cannot check"
 
 mkatena 1 kubeconfig --user=monitor >monitor
 mk 1 create clusterrole urls --verb=get --non-resource-url='*'
@@ -38,6 +40,7 @@ grep 'added .* validators member-3' report
 grep 'added .* clusterrolebindings back\\u001b\[2Kdoor, at member-2' report
 grep 'changed .* deployments default/altered' report
 grep 'added .* pods default/brief (deleted)' report
+grep "added .* revocations $serial" report
 for part in default/calm "secrets default/kept" Warning; do check_lacks "$(<report)" "$part"; done
 
 failure() { ! "$@"; }

@@ -12,6 +12,7 @@ net_agent_spawn 3 --server https://10.99.0.1:6443 --token "$(net_agent_token)"
 wait_for 60 grep -q "katena pod-range add" "$TEST_DIR/node3.log"
 wait_contains 60 'PodRangesFull"} 1' nk 1 get --raw '/metrics?troubles=true' # retired-words: allow
 nkatena pod-range add 10.44.0.0/14
+wait_contains 120 10.44.0.0/14 in_net 2 nft list ruleset
 wait_for 120 nk 1 wait --for=condition=Ready node/node3 --timeout 5s
 net_who_pod pod3 3 | nk 1 create -f -
 wait_for 120 nk 1 wait --for=condition=Ready pod --all
@@ -37,16 +38,34 @@ for use in "present 3" "former 3" "other 2"; do
     net_who_pod "$name" "$i" | sed "s/^    command:/    envFrom: [{secretRef: {name: $name}}]\n&/" | nk 1 create -f -
 done
 nk 1 delete pod/former secret/former --now
+for claim in gone-data unused; do
+    nk 1 create secret generic $claim
+    nk 1 create -f - <<YAML
+apiVersion: v1
+kind: PersistentVolume
+metadata: {name: $claim}
+spec:
+  accessModes: [ReadWriteOnce]
+  capacity: {storage: 1Mi}
+  claimRef: {namespace: default, name: $claim}
+  csi: {driver: disks.test, volumeHandle: $claim, nodeStageSecretRef: {namespace: default, name: $claim}}
+YAML
+done
+nk 1 run gone --image=none --overrides \
+    '{"spec": {"nodeName": "node3", "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "gone-data"}}]}}'
+nk 1 delete pod/gone pv/gone-data --now
 nk 1 create secret generic certificate
 nk 1 create ingress web --rule 'web.test/=web:80,tls=certificate'
 secrets() { nkatena node exposure node3 -o json | jq -r '[.role, .secrets[].name, .serviceAccounts[]] | join(" ")'; }
-check_equal "$(secrets)" "agent former present default/default"
+check_equal "$(secrets)" "agent former gone-data present default/default"
 nk 1 label node node3 katena.io/allow-ingress=true
 nk 1 label node node3 katena.io/allow-ingress-
 nkatena node remove node3 --compromised --since "$since" | tee report
 grep 'added .* nodes node3' report
+grep 'added .* podranges current' report
+grep 'added .* persistentvolumes unused' report
 grep -x '  default/present' report
-check_equal "$(secrets)" "agent certificate former present default/default"
+check_equal "$(secrets)" "agent certificate former gone-data present default/default"
 
 echo "floating addresses stay out of an added range"
 net_end 1 TERM

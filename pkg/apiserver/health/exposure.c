@@ -19,9 +19,10 @@ struct search {
     bool was_server, was_agent, had_ingress, incomplete;
     json_t *secrets;      /* NAMESPACE/NAME -> its item in the report */
     json_t *pods;         /* of the node: namespace -> UID -> the newest version */
-    json_t *volumes;      /* of those pods, by name */
+    json_t *volumes;      /* NAMESPACE/NAME of a claim -> UID -> a PersistentVolume that was bound to it */
+    json_t *mounted;      /* those of the pods' claims, by UID */
     json_t *certificates; /* NAMESPACE/NAME of the Secrets that Ingresses name */
-    size_t deleted_count, pod_count;
+    size_t deleted_count, pod_count, volume_count;
 };
 
 static bool is(const struct resource_key *key, const char *group, const char *resource)
@@ -55,6 +56,17 @@ static void note_pod(struct search *s, json_t *pod)
     json_object_set(json_object_ensure(s->pods, kube_namespace(pod)), kube_uid(pod), pod);
 }
 
+static void note_volume(struct search *s, json_t *volume)
+{
+    const json_t *ref = json_at(volume, "spec", "claimRef");
+    mem_auto char *claim =
+        mem_printf("%s/%s", json_str_or_empty(ref, "namespace"), json_str_or_empty(ref, "name"));
+    if (!ref || json_at(s->volumes, claim, kube_uid(volume)) || !has_room(s, &s->volume_count))
+        return;
+    history_strip(volume, false);
+    json_object_set(json_object_ensure(s->volumes, claim), kube_uid(volume), volume);
+}
+
 static void note_ingress(struct search *s, const json_t *ingress)
 {
     const json_t *tls;
@@ -75,13 +87,15 @@ static bool note_key(struct search *s, const struct resource_key *key, bool in_h
     if (is(key, "", "secrets"))
         note_secret(s, key, in_history);
     return !s->was_server && ((own && is(key, "", "nodes")) || is(key, "", "pods") ||
-                              is(key, "networking.k8s.io", "ingresses"));
+                              is(key, "", "persistentvolumes") || is(key, "networking.k8s.io", "ingresses"));
 }
 
 static void note_object(struct search *s, const struct resource_key *key, json_t *object)
 {
     if (is(key, "", "pods")) {
         note_pod(s, object);
+    } else if (is(key, "", "persistentvolumes")) {
+        note_volume(s, object);
     } else if (!is(key, "", "nodes")) {
         note_ingress(s, object);
     } else if (node_is_agent(object)) {
@@ -121,6 +135,7 @@ static void gather(struct search *s, json_t *report)
                                                {"", "nodes"},
                                                {"", "secrets"},
                                                {"", "pods"},
+                                               {"", "persistentvolumes"},
                                                {"networking.k8s.io", "ingresses"}};
     json_t *warnings = json_at(report, "warnings");
     struct err err;
@@ -132,8 +147,8 @@ static void gather(struct search *s, json_t *report)
             warnings,
             json_sprintf("Secrets and pods that were deleted earlier are not known: %s", err.message));
     if (s->incomplete)
-        json_array_append_new(warnings, json_string("the list of Secrets is incomplete: deleted Secrets or "
-                                                    "pods are too many, or cannot be read"));
+        json_array_append_new(warnings, json_string("the list of Secrets is incomplete: deleted Secrets, "
+                                                    "pods or volumes are too many, or cannot be read"));
 }
 
 /* ---- the report ---- */
@@ -150,13 +165,18 @@ static json_t *sorted_values(const json_t *object)
 
 static void note_needs(struct search *s, const json_t *pod, json_t *accounts)
 {
-    const struct state_store_ops *ops = ledger_store_ops(s->server->ledger);
-    struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(s->server->ledger));
-    json_auto_t *volumes = kubelet_pod_volumes(s->server, snapshot, pod);
-    ops->snapshot_end(snapshot);
-    json_t *volume;
+    const json_t *volume;
     size_t i;
-    json_array_foreach(volumes, i, volume) json_object_set(s->volumes, kube_name(volume), volume);
+    json_array_foreach(json_at(pod, "spec", "volumes"), i, volume)
+    {
+        mem_auto char *claim =
+            json_at(volume, "ephemeral")
+                ? mem_printf("%s/%s-%s", kube_namespace(pod), kube_name(pod),
+                             json_str_or_empty(volume, "name"))
+                : mem_printf("%s/%s", kube_namespace(pod),
+                             json_str_or_empty(volume, "persistentVolumeClaim", "claimName"));
+        json_object_update(s->mounted, json_at(s->volumes, claim));
+    }
     const char *account = json_str(pod, "spec", "serviceAccountName");
     mem_auto char *name = account ? mem_printf("%s/%s", kube_namespace(pod), account) : NULL;
     if (name)
@@ -170,7 +190,7 @@ static bool agent_could_read(const struct search *s, const json_t *secret)
     bool found = false;
     json_object_foreach(json_at(s->pods, namespace), key, object) found =
         found || kubelet_pod_needs(object, "secrets", name);
-    json_object_foreach(s->volumes, key, object) found =
+    json_object_foreach(s->mounted, key, object) found =
         found || kubelet_volume_needs(object, namespace, name);
     return found;
 }
@@ -218,7 +238,8 @@ static json_t *other_credentials(struct api_server *server, bool of_agent)
     json_t *list = json_array();
     add_credential(list, "registries.yaml", "change the passwords and client certificates of the registries");
     add_credential(list, "token",
-                   of_agent ? "delete the token with which it joined: `katena token delete`"
+                   of_agent ? "`katena node remove --compromised` deletes the one with which it joined; "
+                              "delete any other that was on the host"
                             : "never use the former server token or agent token again");
     if (of_agent)
         return list;
@@ -250,13 +271,14 @@ int exposure_report(struct api_server *server, const struct api_user *user, cons
         return err_set(err, ERR_BAD_REQUEST, "specify the name of a node");
     history_auto struct history *history = history_open(server);
     json_auto_t *secrets = json_object(), *pods = json_object(), *volumes = json_object(),
-                *certificates = json_object();
+                *mounted = json_object(), *certificates = json_object();
     struct search s = {server,
                        history,
                        node,
                        .secrets = secrets,
                        .pods = pods,
                        .volumes = volumes,
+                       .mounted = mounted,
                        .certificates = certificates};
     gather(&s, report);
     bool agent = s.was_agent && !s.was_server;

@@ -9,8 +9,8 @@
 
 #include "history/history.h"
 
-#define EXPOSURE_ITEMS_MAX \
-    20000 /* of deleted Secrets, of an agent's pods, and of the changes of each resource */
+/* Of deleted Secrets, of an agent's pods, of volumes, and of the deleted objects of each resource. */
+#define EXPOSURE_ITEMS_MAX 20000
 
 /* The report on a present or former node, the caller's. since_us 0: without changes. The user has to be
  * allowed to list everything. */

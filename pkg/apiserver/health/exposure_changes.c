@@ -5,7 +5,10 @@
 #include "base/timefmt.h"
 #include "client/agent_node.h"
 #include "codec/json.h"
+#include "context/internal_object.h"
+#include "context/partition_config.h"
 #include "health/visible_objects.h"
+#include "validator/committee.h"
 #include "validator/registry.h"
 
 #include <string.h>
@@ -19,6 +22,10 @@ static const struct {
 } watched[] = {
     {"members", REGISTRY_GROUP, REGISTRY_VALIDATORS},
     {"members", "", "nodes"},
+    {"settings", REGISTRY_GROUP, COMMITTEE_SETTINGS},
+    {"settings", REGISTRY_GROUP, PARTITION_SETTINGS},
+    {"settings", REGISTRY_GROUP, INTERNAL_POD_RANGES},
+    {"settings", REGISTRY_GROUP, INTERNAL_REVOCATIONS},
     {"access", RBAC, "clusterrolebindings"},
     {"access", RBAC, "clusterroles"},
     {"access", RBAC, "rolebindings"},
@@ -47,13 +54,16 @@ static const struct {
     {"workloads", "batch", "cronjobs"},
     {"workloads", "batch", "jobs"},
     {"workloads", "", "pods"},
+    {"workloads", "", "persistentvolumes"},
 };
 #define WATCHED (sizeof(watched) / sizeof(*watched))
 
 struct changes {
+    struct ledger *ledger;
     struct history *history;
     uint64_t since_rv;
     json_t *items[WATCHED]; /* NAMESPACE/NAME -> its item in the report */
+    bool truncated[WATCHED];
 };
 
 /* WATCHED: it is none of them. */
@@ -66,12 +76,27 @@ static size_t row_of(const struct resource_key *key)
     return row;
 }
 
-/* Borrowed; a new one is "unknown". NULL: there are too many. */
+/* An object that still exists is always listed, so that later changes cannot hide it. */
+static bool has_room(struct changes *c, const struct resource_key *key)
+{
+    size_t row = row_of(key);
+    mem_auto char *name = mem_printf("%s/%s", key->namespace, key->name);
+    if (json_object_size(c->items[row]) < EXPOSURE_ITEMS_MAX || json_at(c->items[row], name))
+        return true;
+    const struct state_store_ops *ops = ledger_store_ops(c->ledger);
+    struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(c->ledger));
+    bool exists = !ops->get(snapshot, key, &(struct state_object){0}, NULL);
+    ops->snapshot_end(snapshot);
+    c->truncated[row] |= !exists;
+    return exists;
+}
+
+/* Borrowed; a new one is "unknown". */
 static json_t *ensure_item(struct changes *c, const struct resource_key *key)
 {
     size_t row = row_of(key);
     mem_auto char *name = mem_printf("%s/%s", key->namespace, key->name);
-    if (!json_at(c->items[row], name) && json_object_size(c->items[row]) < EXPOSURE_ITEMS_MAX)
+    if (!json_at(c->items[row], name))
         json_object_set_new(c->items[row], name,
                             json_pack("{ss ss ss ss ss ss}", "category", watched[row].category, "group",
                                       key->group, "resource", key->resource, "namespace", key->namespace,
@@ -116,9 +141,9 @@ static bool note_transaction(void *arg, const struct history_entry *entry)
         if (row_of(&output->key) == WATCHED)
             continue;
         bool deletes = output->op == TX_OUTPUT_DELETE, adds = !history_input_of(entry->tx, i);
-        json_t *item = deletes || adds || is_change(c, entry, i) ? ensure_item(c, &output->key) : NULL;
-        if (!item)
+        if (!(deletes || adds || is_change(c, entry, i)) || !has_room(c, &output->key))
             continue;
+        json_t *item = ensure_item(c, &output->key);
         if (!json_at(item, "time"))
             json_object_set_new(item, "deleted", json_boolean(deletes));
         timefmt_seconds(time, entry->time_us / 1000000);
@@ -144,7 +169,8 @@ static void note_if_written(void *arg, const struct state_object *state)
 void exposure_add_changes(json_t *report, struct api_server *server, struct history *history,
                           int64_t since_us)
 {
-    struct changes c = {history, history_rv_at(history, since_us), {0}};
+    struct changes c = {
+        .ledger = server->ledger, .history = history, .since_rv = history_rv_at(history, since_us)};
     json_t *all = json_array_ensure(report, "changes"), *warnings = json_at(report, "warnings");
     char since[TIMEFMT_MAX];
     struct err err;
@@ -166,9 +192,12 @@ void exposure_add_changes(json_t *report, struct api_server *server, struct hist
         mem_auto const char **names = json_sorted_keys(c.items[row], &count);
         for (size_t i = 0; i < count; i++)
             json_array_append(all, json_at(c.items[row], names[i]));
-        if (count == EXPOSURE_ITEMS_MAX)
-            json_array_append_new(warnings, json_sprintf("only %zu of the changed %s are listed", count,
-                                                         watched[row].resource));
+        if (c.truncated[row])
+            json_array_append_new(
+                warnings,
+                json_sprintf(
+                    "too many %s have changed: the oldest deleted ones are only in `katena chain log`",
+                    watched[row].resource));
         json_decref(c.items[row]);
     }
 }
