@@ -188,14 +188,22 @@ static void finish_aside(struct http_request *request)
     http_meet_done(request);
 }
 
+/* The request may have decrypted a Secret with keys that its credentials must not reach. The request that has
+ * started the rotation still gets its response. */
+static bool is_withheld(struct http_request *request)
+{
+    return request->answer.status != MHD_HTTP_SERVICE_UNAVAILABLE && request->route.what != ROUTE_NODES &&
+           http_check_keys(request);
+}
+
 enum MHD_Result http_answer_send(struct http_request *request)
 {
     struct http_answer *answer = &request->answer;
     size_t len = answer->body.len;
     http_offload_end(request);
-    /* The answer to a write is not refused: its client would repeat the write. */
-    if (len > LARGE_ANSWER && !strcmp(request->method, MHD_HTTP_METHOD_GET) &&
-        http_share_hold(request, HTTP_POOL_ANSWERS, len)) {
+    /* The answer to a write is not refused for its size: its client would repeat the write. */
+    if (is_withheld(request) || (len > LARGE_ANSWER && !strcmp(request->method, MHD_HTTP_METHOD_GET) &&
+                                 http_share_hold(request, HTTP_POOL_ANSWERS, len))) {
         buf_free(&answer->body);
         request->lasting = false;
         return http_reply_err(request);

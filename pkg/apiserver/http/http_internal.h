@@ -278,6 +278,10 @@ enum MHD_Result http_reply_made(struct http_request *request, const char *conten
 enum MHD_Result http_answer_send(struct http_request *request);
 /* Queues a response of libmicrohttpd with the headers that all answers have, and releases it. */
 enum MHD_Result http_queue(struct http_request *request, int status, struct MHD_Response *response);
+
+/* Fails, with request->err, once this node knows that its keys were stolen (pki_retire). */
+int http_check_keys(struct http_request *request);
+
 /* Whether the client reads gzip, and how it is told that a body is. */
 bool http_reads_gzip(struct http_request *request);
 void http_tell_gzip(struct MHD_Response *response);

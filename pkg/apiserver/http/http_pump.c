@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "http/http_gzip.h"
+#include "pki/rotation.h"
 
 #include <assert.h>
 #include <string.h>
@@ -95,10 +96,8 @@ static size_t read_ready(struct http_pump *pump, char *out, size_t max)
     return (size_t)n;
 }
 
-static ssize_t read_front(void *cls, uint64_t position, char *out, size_t max)
+static ssize_t read_front(struct http_pump *pump, char *out, size_t max)
 {
-    struct http_pump *pump = cls;
-    (void)position;
     max = MIN(max, CHUNK);
     if (pump->front.sent == pump->front.len) {
         if (pump->front.end)
@@ -122,6 +121,15 @@ static ssize_t read_front(void *cls, uint64_t position, char *out, size_t max)
     pump->front.sent += n;
     pump->sender->more = pump->front.sent < pump->front.len;
     return (ssize_t)n;
+}
+
+/* The keys are checked last, since reading a Secret may retire them. */
+static ssize_t read_chunk(void *cls, uint64_t position, char *out, size_t max)
+{
+    struct http_pump *pump = cls;
+    (void)position;
+    ssize_t n = read_front(pump, out, max);
+    return n > 0 && pki_is_retired(pump->http->server->pki) ? MHD_CONTENT_READER_END_WITH_ERROR : n;
 }
 
 /* What the source has made already leaves while the first block is made. */
@@ -165,7 +173,7 @@ enum MHD_Result http_pump_reply(struct http_request *request, int status, const 
         take_made(pump, made);
     begin_block(pump);
     struct MHD_Response *response =
-        MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, HTTP_BLOCK_SIZE, read_front, pump, pump_free);
+        MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, HTTP_BLOCK_SIZE, read_chunk, pump, pump_free);
     MHD_add_response_header(response, "Content-Type", content_type);
     if (packed)
         http_tell_gzip(response);

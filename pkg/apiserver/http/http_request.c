@@ -152,11 +152,18 @@ static bool shows_bad_certificate(struct http_request *request)
     return info && authn_shows_certificate(info->tls_session) && !http_katena_public(request);
 }
 
+int http_check_keys(struct http_request *request)
+{
+    if (!pki_is_retired(request->http->server->pki))
+        return 0;
+    return err_set(&request->err, ERR_UNAVAILABLE, "this node is replacing its keys");
+}
+
 static int authenticate(struct http_request *request)
 {
-    if (pki_is_retired(request->http->server->pki)) {
+    if (http_check_keys(request)) {
         request->who = &request->own;
-        return err_set(&request->err, ERR_UNAVAILABLE, "this node is replacing its keys");
+        return request->err.code;
     }
     request->who = certificate_identity(request);
     if (request->who)
@@ -376,7 +383,7 @@ static struct http_request *request_new(struct api_http *http, struct MHD_Connec
 
 static enum MHD_Result run(struct http_request *request)
 {
-    if (request->err.code)
+    if (request->err.code || http_check_keys(request))
         return http_reply_err(request);
     if (request->elsewhere)
         return http_aggregate_run(request);

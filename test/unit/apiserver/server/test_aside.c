@@ -7,6 +7,8 @@
 #include "http/http.h"
 #include "http_fixture.h"
 #include "json_text.h"
+#include "pki/pki_internal.h"
+#include "pki/rotation.h"
 
 #include <errno.h>
 #include <semaphore.h>
@@ -177,6 +179,36 @@ static void test_a_list_ends_with_its_budget(void **state)
     http_disconnect(&c);
 }
 
+static void retire_keys_at_gate(void)
+{
+    sem_wait(&arrived);
+    pki_retire(f.server->pki);
+    open_gate();
+}
+
+static void test_retired_keys_end_requests_in_flight(void **state)
+{
+    (void)state;
+    mem_auto char *large = large_configmap("retired");
+    struct http_client c;
+    atomic_store(&gated, true);
+    begin(&c, f.admin, "POST", CONFIGMAPS, NULL, large);
+    retire_keys_at_gate();
+    assert_true(http_receive(&c));
+    assert_int_equal(c.status, 503);
+    http_disconnect(&c);
+    f.server->pki->retired = false;
+
+    atomic_store(&gated, true);
+    begin(&c, f.admin, "GET", CONFIGMAPS, NULL, NULL);
+    assert_true(http_receive_head(&c));
+    retire_keys_at_gate();
+    while (http_line(&c, &c.body))
+        assert_null(strstr(buf_str(&c.body), "retired"));
+    http_disconnect(&c);
+    f.server->pki->retired = false;
+}
+
 static void configure(const char *resource, json_t *object)
 {
     mem_auto char *path = mem_printf("/apis/admissionregistration.k8s.io/v1/%s", resource),
@@ -274,6 +306,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_work_ends_when_its_client_leaves),
         cmocka_unit_test(test_work_ends_with_its_budget),
         cmocka_unit_test(test_a_list_ends_with_its_budget),
+        cmocka_unit_test(test_retired_keys_end_requests_in_flight),
         cmocka_unit_test(test_a_costly_rule_is_computed_aside),
         cmocka_unit_test(test_a_stop_waits_for_a_request_that_computes),
         cmocka_unit_test(test_the_port_stays_for_a_slow_request),
