@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "node/node_internal.h"
+#include "pki/rotation.h"
 #include "pki/server_token.h"
 
 #include <sodium.h>
@@ -100,7 +101,8 @@ static int store(const struct chosen *token, struct client *client, struct err *
     int rc = client_get(client, &kube_secrets, JOIN_TOKEN_NAMESPACE, name, &stored, err);
     if (rc != ERR_NOT_FOUND)
         return rc ?: warn_if_different(token, stored, err);
-    if (!was_applied(token))
+    /* The option may be the stolen token, and a restored or new server has no record of having applied it. */
+    if (!was_applied(token) && !pki_compromised_generation(token->node->pki))
         return create(token, client, err);
     log_warn("node",
              "%s has no effect: the %s token of this cluster was deleted%s. To set one: %s --new-token TOKEN",

@@ -57,7 +57,6 @@ for file in ca.key service-account.key seal.key; do
     cmp "$(net_dir 1)/pki/$file" "$(net_dir 3)/pki/$file"
     check_fails differ cmp "$(net_dir 1)/pki/$file" "stolen/pki/$file"
 done
-check_equal "$(on 1 node remove node5 --compromised -o json | jq .generation)" 1
 
 echo "old tokens admit no node"
 join_is_refused 7 "$join_token" "different CA"
@@ -104,7 +103,10 @@ echo "the stolen keys do not decrypt a later copy of the datastore"
 for i in 1 2 3 4 7; do net_end $i TERM; done
 on 1 chain verify
 on 1 server --cluster-reset
-net_node_start 1
+rm "$(net_dir 1)/server-token.applied" # as after a restore
+: >node1.log
+net_node_start 1 --token $server_token
+wait_contains 60 "the server token of this cluster was deleted" cat node1.log
 check_equal "$(secret_value 1 later)" unseen
 net_end 1 TERM
 rm -r "$(net_dir 1)/pki"
