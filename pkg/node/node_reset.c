@@ -2,7 +2,10 @@
 #include "node/node_reset.h"
 
 #include "base/mem.h"
+#include "codec/json.h"
+#include "context/cluster_keys.h"
 #include "node/node_record.h"
+#include "pki/rotation.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,6 +24,18 @@ static int check_orphans(const struct node_record *record, const struct ledger_r
         (unsigned long long)chain->orphans);
 }
 
+/* The new chain ignores the keys of the old one, but Secrets may already be encrypted with them. Keys that
+ * this node cannot use do not prevent the reset, which is the way to get rid of them. */
+static int stage_pending_keys(json_t *keys, const char *data_dir, struct err *err)
+{
+    json_auto_t *bundle = NULL;
+    if (json_int_or(0, keys, "generation") <= pki_stored_generation(data_dir))
+        return 0;
+    int rc = cluster_keys_open(&bundle, &(struct cluster_keys){.keys.value = keys}, data_dir, err)
+                 ?: pki_bundle_stage(data_dir, bundle, err);
+    return rc == ERR_IO ? err_wrap(err, "cannot store the cluster's new keys") : 0;
+}
+
 /* What was true of the old cluster. Without a chain in the record, a node goes on with the one that is in its
  * directory, whichever that is. */
 static void forget_cluster(struct node_record *record)
@@ -34,7 +49,7 @@ static void forget_cluster(struct node_record *record)
 static int replace_chain(struct ledger_reset *reset, struct node_record *record,
                          const struct ledger_reset_report *chain, const char *data_dir, struct err *err)
 {
-    int rc = check_orphans(record, chain, err);
+    int rc = check_orphans(record, chain, err) ?: stage_pending_keys(chain->keys, data_dir, err);
     if (rc)
         return rc;
     forget_cluster(record);

@@ -7,6 +7,7 @@
 #include "blockstore/blockstore.h"
 #include "blockstore/dir.h"
 #include "ledger/node_key.h"
+#include "validator/rotation.h"
 
 #include <fcntl.h>
 #include <stdlib.h>
@@ -24,6 +25,7 @@ struct ledger_reset {
 void ledger_reset_report_free(struct ledger_reset_report *report)
 {
     free(report->dropped);
+    json_decref(report->keys);
     *report = (struct ledger_reset_report){.dropped_count = 0};
 }
 
@@ -46,6 +48,17 @@ static int find_dropped(const struct ledger_reset *reset, struct blockstore *sto
     return err_set(err, ERR_EXISTS, "there is nothing to reset: this node is the only member of its cluster");
 }
 
+static json_t *find_keys(struct blockstore *store, const uint8_t chain_id[HASH_SIZE])
+{
+    const struct state_store_ops *ops = blockstore_ops();
+    struct state_snapshot *snapshot = ops->snapshot_begin(store);
+    struct state_object object;
+    json_t *keys =
+        ops->get(snapshot, &rotation_keys_key, &object, NULL) ? NULL : rotation_parse(&object, chain_id);
+    ops->snapshot_end(snapshot);
+    return keys;
+}
+
 static int look(const struct ledger_reset *reset, struct blockstore *store,
                 struct ledger_reset_report *report, struct err *err)
 {
@@ -64,6 +77,7 @@ static int look(const struct ledger_reset *reset, struct blockstore *store,
     report->head = head.header;
     report->orphans = stats.orphans;
     memcpy(report->old_chain, genesis.hash, HASH_SIZE);
+    report->keys = find_keys(store, genesis.hash);
     return find_dropped(reset, store, report, err);
 }
 

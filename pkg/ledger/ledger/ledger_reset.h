@@ -12,6 +12,7 @@
 #include "chain/block.h"
 #include "validator/registry.h"
 
+#include <jansson.h>
 #include <limits.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -24,6 +25,7 @@ struct ledger_reset_report {
     uint8_t new_chain[HASH_SIZE];
     uint64_t objects;     /* that were carried over */
     uint64_t orphans;     /* changes of an abandoned branch that were not replayed yet: not carried over */
+    json_t *keys;         /* of the old chain (rotation_keys_key); owned, may be NULL */
     char aside[PATH_MAX]; /* where the old chain is once that is finished */
 };
 void ledger_reset_report_free(struct ledger_reset_report *report);

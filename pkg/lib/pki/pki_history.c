@@ -99,6 +99,13 @@ uint32_t pki_generation(const struct pki *pki)
     return (uint32_t)json_int_or(0, pki->history, "generation");
 }
 
+uint32_t pki_stored_generation(const char *data_dir)
+{
+    mem_auto char *dir = mem_printf("%s/pki", data_dir);
+    json_auto_t *history = NULL;
+    return read_history(&history, dir, NULL) ? 0 : (uint32_t)json_int_or(0, history, "generation");
+}
+
 uint32_t pki_compromised_generation(const struct pki *pki)
 {
     return (uint32_t)json_int_or(0, pki->history, "compromisedGeneration");

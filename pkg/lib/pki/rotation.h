@@ -13,6 +13,7 @@
 #include <jansson.h>
 
 uint32_t pki_generation(const struct pki *pki);
+uint32_t pki_stored_generation(const char *data_dir);
 /* The newest generation that was created because of a compromise; 0: none. pki_seal_key changes with it. */
 uint32_t pki_compromised_generation(const struct pki *pki);
 
