@@ -111,6 +111,10 @@ static int add_members(struct remote *remote, const json_t *request, json_t *res
         if (!json_bool_at(member, "live"))
             json_array_append(json_array_ensure(result, "unreachable"), name);
     }
+    json_array_foreach(json_at(list, "agents"), i, member)
+    {
+        json_array_append(json_array_ensure(result, "agents"), json_at(member, "name"));
+    }
     if (rc || !json_bool_at(request, "compromised") ||
         (knows_issuer && !kept_node && json_bool_at(result, "compromised")))
         return rc;
@@ -175,6 +179,9 @@ void rotation_print(const json_t *result)
     print_names("Members that get the new keys: ", json_at(result, "members"));
     print_names("Unreachable, and may use the old keys until they reconnect: ",
                 json_at(result, "unreachable"));
+    print_names("Agents that get new certificates: ", json_at(result, "agents"));
+    if (json_at(result, "agents") && json_bool_at(result, "compromised"))
+        puts("Remove any agent that is not yours: katena node remove NAME --compromised");
     if (kubeconfig)
         printf("New kubeconfig: %s\n", kubeconfig);
     puts("For other machines, run on a node: katena kubeconfig --remote");

@@ -86,7 +86,7 @@ follows_ca
 echo "a server is stolen while the agent is off"
 net_end 4 TERM
 net_end 3 TERM
-at 1 node remove node3 --compromised
+check_contains "$(at 1 node remove node3 --compromised)" "Agents that get new certificates: node4"
 net_agent_spawn 4
 follows_ca
 check_equal "$(agent_credential 4 '.trust.servers | length')" 2

@@ -36,6 +36,8 @@ wait_equal 120 readable secret_value 1 early
 check_equal "$(alerts)" 0
 python3 -S -c 'import sys; open("ahead", "r+b").write((400_000_000).to_bytes(8, sys.byteorder))'
 check_equal "$(alerts)" 1
+wait_equal 120 5 net_acting 2
+check_equal "$(on 2 certificate rotate-ca -o json | jq .generation)" 1
 rmdir "$(net_dir 1)/pki/.staged-keys.json"
 wait_equal 180 1 generation 1
 check_equal "$(alerts)" 0
@@ -65,3 +67,15 @@ grep -q "this node needs a snapshot" "node$away.log"
 wait_contains 120 unseen nk 1 get conflicts
 check_fails NotFound nk 1 get configmap unseen
 check_equal "$(secret_value "$away" early)" readable
+
+echo "a reset keeps the keys that the node could not store"
+mkdir "$(net_dir "$away")/pki/.staged-keys.json"
+on 1 certificate rotate-ca
+nk 1 create secret generic last --from-literal=value=readable
+wait_equal 120 readable secret_value "$away" last
+net_end "$away" TERM
+check_fails "cannot store the cluster's new keys" on "$away" server --cluster-reset
+rmdir "$(net_dir "$away")/pki/.staged-keys.json"
+on "$away" server --cluster-reset
+net_node_start "$away"
+check_equal "$(secret_value "$away" last)" readable

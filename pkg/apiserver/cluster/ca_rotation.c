@@ -29,6 +29,7 @@ static void view_take(struct ca_rotation_view *view, struct api_server *server)
     ledger_state(server->ledger, &state);
     view->members = json_incref(json_at(list, "items"));
     view->quorum = state.quorum;
+    view->encryption_keys = encryption_keys_count(server->seal_keys);
     view->generation = pki_generation(server->pki);
     view->compromised_generation = pki_compromised_generation(server->pki);
 }
@@ -74,9 +75,6 @@ static int check_cluster(struct api_server *server, struct err *err)
             err, ERR_CONFLICT,
             "releases before 0.9.0 cannot replace their keys: exclude them first with `katena upgrade "
             "finish`, also in a new cluster");
-    /* Two for this rotation, and two for one that it may supersede. */
-    if (encryption_keys_count(server->seal_keys) + 4 > ENCRYPTION_KEYS_MAX)
-        return err_set(err, ERR_CONFLICT, "a cluster can have up to %d encryption keys", ENCRYPTION_KEYS_MAX);
     return 0;
 }
 

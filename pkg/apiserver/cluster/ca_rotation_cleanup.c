@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "cluster/key_rotation.h"
+#include "cluster/locked_rotation.h"
 #include "codec/json.h"
 #include "pki/join_secret.h"
 #include "request/local.h"
@@ -23,6 +24,7 @@ struct cleanup {
     const atomic_bool *stopping;
     json_t *members; /* {NAME: KEY} */
     json_t *warnings;
+    size_t warning_count;
 };
 
 static void warn(struct cleanup *c, const json_t *object, const char *what, const struct err *why)
@@ -30,7 +32,7 @@ static void warn(struct cleanup *c, const json_t *object, const char *what, cons
     mem_auto char *text = mem_printf("%s %s%s%s", what, kube_namespace(object),
                                      *kube_namespace(object) ? "/" : "", kube_name(object));
     log_warn("keys", "%s: %s", text, why->message);
-    if (json_array_size(c->warnings) < WARNINGS_MAX)
+    if (c->warning_count++ < WARNINGS_MAX)
         json_array_append_new(c->warnings, json_string(text));
 }
 
@@ -68,10 +70,18 @@ static int delete_token(struct cleanup *c, const json_t *secret, struct err *err
     return old ? delete_object(c, &kube_secrets, secret, err) : 0;
 }
 
+/* A transient error repeats the step, except for a locked Secret, which would wait for offline members. */
 static int encrypt_again(struct cleanup *c, const json_t *secret, struct err *err)
 {
     const char *time = json_str_or_empty(c->view->chain.current.value, "startTime");
-    if (key_rotation_rewrite(c->server, c->members, c->client, secret, time, err))
+    int rc = locked_rotation_run(c->server, c->members, kube_namespace(secret), kube_name(secret), err);
+    if (rc == ERR_NOT_FOUND) {
+        rc = key_rotation_rewrite(c->client, secret, time, err);
+        if (rc == ERR_UNAVAILABLE || rc == ERR_TIMEOUT || rc == ERR_TOO_MANY)
+            return err_wrap(err, "cannot rewrite the Secret %s/%s", kube_namespace(secret),
+                            kube_name(secret));
+    }
+    if (rc)
         warn(c, secret, "the old key still encrypts the Secret", err);
     return 0;
 }
@@ -92,7 +102,8 @@ int ca_rotation_clean_up(struct api_server *server, const struct ca_rotation_vie
     static const char *const administrators[] = {"system:masters"};
     json_auto_t *members = key_rotation_members(view->members);
     struct cleanup c = {server,   view,    api_local_client(server, "system:apiserver", administrators, 1),
-                        stopping, members, warnings};
+                        stopping, members, warnings,
+                        0};
     int rc = 0;
     if (cluster_keys_is_compromise(&view->chain)) {
         rc = for_each(&c, &kube_nodes, NULL, delete_node, err);
@@ -100,6 +111,9 @@ int ca_rotation_clean_up(struct api_server *server, const struct ca_rotation_vie
         rc = rc ?: for_each(&c, &kube_secrets, JOIN_TOKEN_NAMESPACE, delete_token, err);
     }
     rc = rc ?: for_each(&c, &kube_secrets, NULL, encrypt_again, err);
+    if (c.warning_count > WARNINGS_MAX)
+        json_array_append_new(warnings, json_sprintf("and %zu more; see the log of %s",
+                                                     c.warning_count - WARNINGS_MAX, server->node_name));
     api_local_client_free(c.client);
     return rc;
 }

@@ -4,6 +4,7 @@
 #include "base/timefmt.h"
 #include "cluster/nodes.h"
 #include "codec/json.h"
+#include "context/encryption_keys.h"
 #include "validator/registry.h"
 #include "validator/rotation.h"
 
@@ -94,17 +95,16 @@ static int64_t overlap_of(const json_t *request)
                : json_int_or(CA_ROTATION_OVERLAP_S, request, "overlapSeconds");
 }
 
-/* A member that has the name of a removed one, after that rotation, is another machine. */
+/* After a rotation is complete, the same name may stand for another machine. */
 static bool repeats(const struct ca_rotation_view *view, const json_t *request)
 {
     const json_t *nodes = json_at(request, "nodes");
-    bool in_progress = cluster_keys_in_progress(&view->chain);
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         const char *name = json_or_empty_(json_array_get(nodes, i));
-        if (!ca_rotation_names(view, name) || (!in_progress && ca_rotation_member(view, name)))
+        if (!ca_rotation_names(view, name))
             return false;
     }
-    return (in_progress || json_array_size(nodes)) &&
+    return cluster_keys_in_progress(&view->chain) &&
            json_bool_at(request, "compromised") == cluster_keys_is_compromise(&view->chain) &&
            overlap_of(request) == json_int_or(0, view->chain.current.value, "overlapSeconds");
 }
@@ -150,6 +150,27 @@ static json_t *nodes_to_remove(const struct ca_rotation_view *view, const json_t
     return nodes;
 }
 
+/* The driver may be reachable, but unable to install the keys that this node already has. */
+static bool takes_over(const struct ca_rotation_view *view)
+{
+    return view->generation == view->chain.current.generation && ca_rotation_has_quorum(view) &&
+           !ca_rotation_is_driver(view);
+}
+
+static int check_limits(const struct ca_rotation_view *view, uint32_t generation, bool compromised,
+                        struct err *err)
+{
+    /* Two keys for this rotation, and two for one that it may supersede. */
+    if (generation > ROTATION_GENERATION_MAX || view->encryption_keys + 4 > ENCRYPTION_KEYS_MAX)
+        return err_set(err, ERR_CONFLICT,
+                       "this cluster's keys were replaced too often: move its workloads to a new cluster");
+    if (!compromised && view->encryption_keys >= ENCRYPTION_KEYS_PLANNED_MAX)
+        return err_set(err, ERR_CONFLICT,
+                       "a cluster with %d or more encryption keys can replace them only with --compromised",
+                       ENCRYPTION_KEYS_PLANNED_MAX);
+    return 0;
+}
+
 int ca_rotation_declare(json_t **out, const struct ca_rotation_view *view, const json_t *request,
                         int64_t now_us, struct err *err)
 {
@@ -158,16 +179,15 @@ int ca_rotation_declare(json_t **out, const struct ca_rotation_view *view, const
     uint32_t generation = MAX(view->generation, view->chain.current.generation) + 1;
     char now[TIMEFMT_MAX];
     *out = NULL;
-    if (repeats(view, request))
+    if (repeats(view, request)) {
+        *out = takes_over(view) ? json_deep_copy(view->chain.current.value) : NULL;
         return 0;
+    }
     if (!compromised && cluster_keys_in_progress(&view->chain))
         return err_set(err, ERR_CONFLICT, "another rotation is in progress: try again when that is complete");
     if (view->chain.keys.generation > view->generation)
         return err_set(err, ERR_CONFLICT, "this node lacks the newest keys: run the command on another node");
-    if (generation > ROTATION_GENERATION_MAX)
-        return err_set(err, ERR_CONFLICT, "a cluster's keys can be replaced at most %d times",
-                       ROTATION_GENERATION_MAX);
-    int rc = choose_members(members, view, request, err);
+    int rc = check_limits(view, generation, compromised, err) ?: choose_members(members, view, request, err);
     if (rc)
         return rc;
     timefmt_micro(now, now_us);

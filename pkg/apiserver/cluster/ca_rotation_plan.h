@@ -11,7 +11,7 @@
 struct ca_rotation_view {
     struct cluster_keys chain;
     json_t *members; /* the items of nodes_list */
-    size_t quorum;
+    size_t quorum, encryption_keys;
     uint32_t generation, compromised_generation; /* of this node's keys */
 };
 
@@ -24,7 +24,7 @@ bool ca_rotation_names(const struct ca_rotation_view *view, const char *name);
 int ca_rotation_check_request(const json_t *request, struct err *err);
 
 /* The new content of `current` for a valid request, the caller's; NULL if the request repeats the current
- * rotation. ERR_CONFLICT: it is refused. The quorum is not checked. */
+ * rotation, unless this node takes it over. ERR_CONFLICT: it is refused. The quorum is not checked. */
 int ca_rotation_declare(json_t **out, const struct ca_rotation_view *view, const json_t *request,
                         int64_t now_us, struct err *err);
 

@@ -95,13 +95,10 @@ static int tell_all(struct api_server *server, json_t *members, const char *key,
     return 0;
 }
 
-int key_rotation_rewrite(struct api_server *server, json_t *members, struct client *client,
-                         const json_t *secret, const char *time, struct err *err)
+int key_rotation_rewrite(struct client *client, const json_t *secret, const char *time, struct err *err)
 {
     json_auto_t *patch = json_pack("{s{s{ss}}}", "metadata", "annotations", ANNOTATION, time);
-    int rc = locked_rotation_run(server, members, kube_namespace(secret), kube_name(secret), err);
-    if (rc == ERR_NOT_FOUND)
-        rc = client_patch(client, &kube_secrets, NULL, kube_namespace(secret), kube_name(secret),
+    int rc = client_patch(client, &kube_secrets, NULL, kube_namespace(secret), kube_name(secret),
                           CLIENT_PATCH_MERGE, patch, NULL, err);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
@@ -118,7 +115,9 @@ static int seal_again(struct api_server *server, json_t *members, struct client 
     json_array_foreach(secrets, i, secret)
     {
         struct err why;
-        int code = key_rotation_rewrite(server, members, client, secret, now, &why);
+        int code = locked_rotation_run(server, members, kube_namespace(secret), kube_name(secret), &why);
+        if (code == ERR_NOT_FOUND)
+            code = key_rotation_rewrite(client, secret, now, &why);
         if (code)
             rc = err_set(err, code, "the new key is in use, but Secret %s/%s could not be re-encrypted: %s",
                          kube_namespace(secret), kube_name(secret), why.message);

@@ -18,8 +18,7 @@ int key_rotation_run(struct api_server *server, struct err *err);
 
 /* {NAME: key} for the items of nodes_list, the caller's. */
 json_t *key_rotation_members(const json_t *items);
-/* Encrypts one Secret with the key in use, and annotates it with the time. A locked one needs all members. */
-int key_rotation_rewrite(struct api_server *server, json_t *members, struct client *client,
-                         const json_t *secret, const char *time, struct err *err);
+/* Writes an unlocked Secret again, with the key in use. Repeating it with the same time changes nothing. */
+int key_rotation_rewrite(struct client *client, const json_t *secret, const char *time, struct err *err);
 
 #endif

@@ -36,6 +36,11 @@ static void read_all(struct cluster_keys *out, struct ledger *ledger, int64_t fi
     out->keys = read_object(ledger, snapshot, &rotation_keys_key, final_us);
     out->enforced = read_object(ledger, snapshot, &rotation_enforced_key, final_us);
     ops->snapshot_end(snapshot);
+    if (out->keys.generation > out->current.generation) { /* nobody has requested them */
+        json_decref(out->keys.value);
+        out->keys.value = NULL;
+        out->keys.generation = 0;
+    }
 }
 
 /* Finality is read first, so that the snapshot is of a branch which contains that block. */
@@ -131,7 +136,7 @@ bool cluster_keys_learn(struct api_server *server)
     if (state.keys.generation <= pki_generation(server->pki) ||
         cluster_keys_open(&bundle, &state, server->data_dir, &err))
         return false;
-    /* First, so that no holder of old credentials reads what these keys decrypt. */
+    /* First: no response with what these keys decrypt is sent after that (http_check_keys). */
     if (cluster_keys_retire(&state, server->pki))
         pki_retire(server->pki);
     encryption_keys_remember(server->seal_keys, json_at(bundle, "laterSealKeys"));

@@ -117,9 +117,9 @@ static int take(struct encryption_keys *k, const char *digits, bool use, struct 
 {
     json_auto_t *later = json_deep_copy(k->later) ?: json_object();
     size_t at = place(k, digits);
-    if (at == KEYS_MAX)
+    if (at == KEYS_MAX || (at == k->count && at >= ENCRYPTION_KEYS_PLANNED_MAX))
         return err_set(err, ERR_INVALID, "a cluster can have up to %d encryption keys of %d bytes each",
-                       KEYS_MAX, PKI_SEAL_KEY_SIZE);
+                       ENCRYPTION_KEYS_PLANNED_MAX, PKI_SEAL_KEY_SIZE);
     if (at == k->count)
         json_array_append_new(json_array_ensure(later, "keys"), json_string(digits));
     if (use)

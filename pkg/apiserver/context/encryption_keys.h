@@ -12,7 +12,8 @@
 
 #include <jansson.h>
 
-#define ENCRYPTION_KEYS_MAX 256
+#define ENCRYPTION_KEYS_MAX 1024
+#define ENCRYPTION_KEYS_PLANNED_MAX 256 /* the rest is reserved for compromises */
 
 struct encryption_keys;
 

@@ -8,6 +8,7 @@
 #include "merge/replayer_eviction.h"
 #include "merge/replayer_lease.h"
 #include "merge/replayer_spared.h"
+#include "validator/rotation.h"
 
 #include <string.h>
 
@@ -120,7 +121,8 @@ void orphan_part_open(struct api_server *server, struct orphan_part *part, const
         .kind = kind_set_by_resource(kinds, output->key.group, NULL, output->key.resource),
     };
     if (!part->kind) {
-        part->policy = ORPHAN_AS_IS;
+        /* A late key rotation would remove the members that have joined since its request. */
+        part->policy = rotation_is_key(&output->key) ? ORPHAN_DROP : ORPHAN_AS_IS;
         return;
     }
     const struct tx_input *input = orphan_direct_input(tx, &output->key);

@@ -1,5 +1,4 @@
-/* See rotation.h. A stamp is a marker, the generation in one byte, and a tag that is derived from the secret.
- */
+/* See rotation.h. A stamp is a marker, the generation in two bytes, and a tag derived from the secret. */
 #include "validator/rotation.h"
 
 #include "base/hex.h"
@@ -12,7 +11,7 @@
 
 #define RESOURCE "keyrotations"
 
-static const char marker[] = "keys";
+static const char marker[] = {'k', 'e', 'y', 's'};
 
 const struct resource_key rotation_current_key = {REGISTRY_GROUP, RESOURCE, "", "current"},
                           rotation_keys_key = {REGISTRY_GROUP, RESOURCE, "", "keys"},
@@ -49,8 +48,9 @@ void rotation_stamp(uint8_t out[ROTATION_STAMP_SIZE], uint32_t generation,
     crypto_kdf_derive_from_key(key, sizeof(key), generation, "tx-stamp", secret);
     crypto_generichash(tag, sizeof(tag), signer, TX_KEY_SIZE, key, sizeof(key));
     memcpy(out, marker, sizeof(marker));
-    out[sizeof(marker)] = (uint8_t)generation;
-    memcpy(out + sizeof(marker) + 1, tag, ROTATION_STAMP_SIZE - sizeof(marker) - 1);
+    out[sizeof(marker)] = (uint8_t)(generation >> 8);
+    out[sizeof(marker) + 1] = (uint8_t)generation;
+    memcpy(out + sizeof(marker) + 2, tag, ROTATION_STAMP_SIZE - sizeof(marker) - 2);
 }
 
 /* The consensus makes its own transactions, without a stamp. None of them admits a node, or makes one leave
@@ -70,7 +70,9 @@ static bool may_be_of_consensus(const struct tx *tx)
 
 bool rotation_admits(const struct tx *tx, uint32_t enforced)
 {
-    uint32_t generation = memcmp(tx->nonce, marker, sizeof(marker)) ? 0 : tx->nonce[sizeof(marker)];
+    const uint8_t *number = tx->nonce + sizeof(marker);
+    uint32_t generation =
+        memcmp(tx->nonce, marker, sizeof(marker)) ? 0 : (uint32_t)number[0] << 8 | number[1];
     return generation >= enforced || may_be_of_consensus(tx);
 }
 

@@ -16,7 +16,7 @@
 
 #include <jansson.h>
 
-#define ROTATION_GENERATION_MAX 255
+#define ROTATION_GENERATION_MAX UINT16_MAX
 #define ROTATION_STAMP_SIZE 11 /* the beginning of a transaction's nonce */
 #define ROTATION_SECRET_SIZE 32
 

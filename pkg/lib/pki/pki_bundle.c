@@ -18,6 +18,7 @@
 
 #define STAGED_FILE ".staged-keys.json" /* backups skip names that begin with a dot */
 #define FORMER_SEAL_KEYS_FILE "seal.key.former"
+#define FORMER_MAX 256 /* generations in the history, so that a bundle fits pki_file_read */
 
 /* ---- creating ---- */
 
@@ -106,6 +107,7 @@ static json_t *add_history(json_t *bundle, const struct pki *pki, const struct p
     }
     former = json_pack("{sI sI}", "replacedAt", (json_int_t)rotation->now_s, "trustedUntil", until_s);
     json_array_insert_new(all, 0, former);
+    json_array_remove(all, FORMER_MAX);
     return former;
 }
 

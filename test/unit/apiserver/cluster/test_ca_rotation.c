@@ -5,6 +5,7 @@
 #include "base/hex.h"
 #include "cluster/ca_rotation_plan.h"
 #include "codec/json.h"
+#include "context/encryption_keys.h"
 #include "context/key_envelope.h"
 #include "validator/registry.h"
 #include "validator/rotation.h"
@@ -91,8 +92,6 @@ static void test_steps_after_a_compromise(void **state)
     assert_next(WAIT);
     json_object_set_new(view.chain.current.value, "complete", json_true());
     assert_next(NONE);
-    assert_int_equal(request("c"), 1);
-    add_member("c", "Acting");
     assert_int_equal(request("c"), 2);
 }
 
@@ -120,6 +119,30 @@ static void test_another_member_takes_over(void **state)
     assert_false(ca_rotation_is_driver(&view));
     json_object_del(json_array_get(view.members, 1), "live");
     assert_true(ca_rotation_is_driver(&view));
+}
+
+static void test_a_repeated_request_takes_over_with_the_new_keys(void **state)
+{
+    (void)state;
+    request("c");
+    json_set_str(view.chain.current.value, "coordinator", "b");
+    for (view.generation = 0; view.generation <= 1; view.generation++) {
+        view.chain.current.final = true;
+        assert_int_equal(request("c"), 1);
+        bool written = !view.chain.current.final;
+        assert_int_equal(written, view.generation == 1);
+    }
+}
+
+static void test_planned_rotations_leave_room_for_compromises(void **state)
+{
+    (void)state;
+    view.generation = 255;
+    view.encryption_keys = ENCRYPTION_KEYS_PLANNED_MAX;
+    assert_int_equal(request(NULL), ERR_CONFLICT);
+    assert_int_equal(request("c"), 256);
+    view.encryption_keys = ENCRYPTION_KEYS_MAX;
+    assert_int_equal(request("b"), ERR_CONFLICT);
 }
 
 static void test_invalid_requests(void **state)
@@ -174,7 +197,7 @@ static bool needs_stamp(struct tx *tx)
     const uint8_t secret[ROTATION_SECRET_SIZE] = {1};
     bool needs = !rotation_admits(tx, 2);
     assert_true(rotation_admits(tx, 0));
-    for (uint32_t generation = 1; generation <= 3; generation++) {
+    for (uint32_t generation = 1; generation <= 257; generation++) {
         rotation_stamp(tx->nonce, generation, secret, tx->node_key);
         assert_int_equal(rotation_admits(tx, 2), !needs || generation >= 2);
     }
@@ -218,6 +241,8 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_steps_after_a_compromise, set_up, tear_down),
     cmocka_unit_test_setup_teardown(test_only_a_compromise_supersedes_a_rotation, set_up, tear_down),
     cmocka_unit_test_setup_teardown(test_another_member_takes_over, set_up, tear_down),
+    cmocka_unit_test_setup_teardown(test_a_repeated_request_takes_over_with_the_new_keys, set_up, tear_down),
+    cmocka_unit_test_setup_teardown(test_planned_rotations_leave_room_for_compromises, set_up, tear_down),
     cmocka_unit_test(test_invalid_requests),
     cmocka_unit_test(test_only_recipients_open_an_envelope),
     cmocka_unit_test(test_only_the_consensus_writes_without_a_stamp),
