@@ -168,7 +168,7 @@ WRAP(int, api_server_start, struct api_server **out, const struct api_options *o
 }
 
 /* The real one is made with GnuTLS' own randomness, and would be in the chain. */
-WRAP(const char *, pki_ca_cert, const struct pki *keys)
+WRAP(const char *, pki_trusted_cas, const struct pki *keys)
 {
     (void)keys;
     return "a certificate\n";
