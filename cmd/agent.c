@@ -4,6 +4,7 @@
 #include "output.h"
 #include "server.h"
 #include "settings.h"
+#include "volume.h"
 
 #include "codec/json.h"
 
@@ -59,7 +60,9 @@ const struct help agent_help = {
     .usage = HELP_LIST(
         {"[OPTION...]", "Run the agent."},
         {"status [--data-dir DIR] [-o json]",
-         "Show the server that the agent on this host is connected to. Exits with 1 if there is none."}),
+         "Show the server that the agent on this host is connected to. Exits with 1 if there is none."},
+        {"replicas [VOLUME NEW-DIR] [--data-dir DIR] [-o json]",
+         "List the replicas of volumes on this agent, or extract the files of one. Needs no server."}),
     .options = options,
     .notes =
         "Options can also be set in the configuration file, or in the environment, as K3S_URL, K3S_TOKEN or "
@@ -102,5 +105,7 @@ static int show_status(int argc, char **argv)
 
 int cmd_agent(int argc, char **argv)
 {
+    if (argc > 1 && !strcmp(argv[1], "replicas"))
+        return volume_agent_replicas(argc - 1, argv + 1);
     return argc > 1 && !strcmp(argv[1], "status") ? show_status(argc - 1, argv + 1) : cmd_server(argc, argv);
 }

@@ -29,6 +29,9 @@ void volume_print_table(const json_t *rows);
 /* A new string that is safe for a terminal; "-" for NULL or "". */
 json_t *volume_text_cell(const char *text);
 
+/* katena agent replicas. Returns the exit status. */
+int volume_agent_replicas(int argc, char **argv);
+
 /* As struct subcommand has them. */
 int volume_list(struct remote *remote, const void *arguments, const char *word, struct err *err);
 int volume_diff(struct remote *remote, const void *arguments, const char *word, struct err *err);

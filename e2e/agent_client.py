@@ -1,6 +1,7 @@
 """agent_client.py DATA_DIR HOST: speaks the protocol of a stopped agent to its server.
 
-Each line of the input is a subscription or a request. For each, it prints what the server sends.
+Each line of the input is a subscription or a request. For each, it prints what the server sends. With "stream": true
+in a request, that is the whole stream, and not only its reply.
 """
 
 import json
@@ -11,7 +12,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-MESSAGE, OPEN, DATA = 1, 3, 4
+MESSAGE, OPEN, DATA, END, CLOSE = 1, 3, 4, 6, 7
 
 
 def connect(data_dir, host):
@@ -43,12 +44,23 @@ def response(link, number):
             return payload.decode()
 
 
+def whole_stream(link, number):
+    received = b""
+    while True:
+        kind, stream, length = struct.unpack("<BII", link.read(9))
+        payload = link.read(length)
+        if stream == number and kind == DATA:
+            received += payload
+        if stream == number and kind in (END, CLOSE):
+            return received
+
+
 def main():
     link = connect(*sys.argv[1:])
     send(link, MESSAGE, 0, '{"hello": {}}')
     for i, line in enumerate(sys.stdin):
         send(link, OPEN if "op" in json.loads(line) else MESSAGE, 2 * i + 1, line)
-        print(response(link, 2 * i + 1))
+        print((whole_stream if json.loads(line).get("stream") else response)(link, 2 * i + 1))
 
 
 main()

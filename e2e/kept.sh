@@ -13,6 +13,10 @@ kept_begin() {
         net_node_start "$i"
     done
     wait_equal 120 "$1" net_acting 1
+    kept_class
+}
+
+kept_class() {
     nk 1 create -f - <<EOF
 apiVersion: storage.k8s.io/v1
 kind: StorageClass

@@ -348,7 +348,7 @@ static int start_kubelet(struct node *node, struct err *err)
         .data_dir = node->data_dir,
         .node_name = node->name,
         .agent = node->agent != NULL,
-        .copies_volumes = !node->agent && !(node->options.disabled & NODE_STORAGE),
+        .copies_volumes = !(node->options.disabled & NODE_STORAGE),
         .node_address = node->ips,
         .external_address = node->external_ips,
         .annotations = annotations,

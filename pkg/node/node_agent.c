@@ -15,6 +15,7 @@
 #include "http/proxy/kubelet_gate.h"
 #include "node/agent_dial.h"
 #include "node/node_follow.h"
+#include "replication/agent_store.h"
 #include "volume/volume.h"
 
 #include <fcntl.h>
@@ -302,10 +303,24 @@ static void on_node(void *arg, enum client_event event, const json_t *own)
     node_agent_end(node, NODE_AGAIN);
 }
 
+static void start_replicas(struct node *node)
+{
+    struct node_agent *a = node->agent;
+    json_auto_t *own = uplink_node(a->uplink);
+    a->replicas = agent_store_start(
+        &(struct agent_store_options){.client = uplink_client(a->uplink),
+                                      .rpc = node->neighbours,
+                                      .blobs = node->blobs,
+                                      .data_dir = node->data_dir,
+                                      .allowed = node_is_allowed(own, AGENT_ALLOW_REPLICAS)});
+}
+
 void node_agent_serve(struct node *node)
 {
     struct node_agent *a = node->agent;
     mem_auto char *selector = mem_printf("metadata.name=%s", node->name);
+    if (!(node->options.disabled & NODE_STORAGE))
+        start_replicas(node);
     set_proxy(a, node->proxy);
     kubelet_gate_set(a->gate, &node->kubelet_ops, node->kubelet);
     a->watch = client_watch_start(a->client, &kube_nodes, NULL, selector, on_node, node);
@@ -323,6 +338,7 @@ void node_agent_disconnect(struct node *node)
     worker_stop(&a->renewer);
     uplink_disconnect(a->uplink);
     peer_rpc_interrupt(node->neighbours);
+    agent_store_stop(a->replicas);
     set_proxy(a, NULL);
 }
 

@@ -21,6 +21,7 @@ struct node_agent {
     uint8_t key[UPLINK_KEY_SIZE]; /* of this machine alone: for the cache, and for containers' variables */
     struct uplink *uplink;
     struct kubelet_gate *gate;
+    struct agent_store *replicas;
     struct client *client;
     struct client_watch *watch;                  /* of its Node */
     bool allows_ingress, allows_hardware_labels; /* when it started */

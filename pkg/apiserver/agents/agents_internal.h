@@ -82,6 +82,12 @@ void agents__unsubscribe(struct agent_session *session, const char *id); /* NULL
 /* Takes back what the agent may no longer read. */
 void agents__recheck(struct agent_session *session);
 
+/* ---- replicas.c ---- */
+
+/* Whether this is a request about replicas that the agent may make. If so, it is rewritten for its target. */
+bool agents__admit_replica_request(const struct agent_session *session, const char **service,
+                                   json_t *question);
+
 /* ---- requests.c and packets.c: callbacks of the mux ---- */
 
 void agents__serve(void *session, const json_t *request, int fd);

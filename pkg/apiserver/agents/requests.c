@@ -128,7 +128,7 @@ static int open_service(const struct agent_session *s, const json_t *request, in
     pthread_mutex_lock(&s->agents->lock);
     bool is_server = json_at(s->agents->cluster, "live", node) != NULL;
     pthread_mutex_unlock(&s->agents->lock);
-    if (!may_ask(s, service, question))
+    if (!may_ask(s, service, question) && !agents__admit_replica_request(s, &service, question))
         return err_set(err, ERR_METHOD, "agents may not make this request to \"%.40s\"", service);
     if (!is_server)
         return err_set(err, ERR_NOT_FOUND, "agents download only from servers");

@@ -16,7 +16,7 @@ struct search {
     struct api_server *server;
     struct history *history;
     const char *node;
-    bool was_server, was_agent, had_ingress, incomplete;
+    bool was_server, was_agent, had_ingress, had_replicas, incomplete;
     json_t *secrets;      /* NAMESPACE/NAME -> its item in the report */
     json_t *pods;         /* of the node: namespace -> UID -> the newest version */
     json_t *volumes;      /* NAMESPACE/NAME of a claim -> UID -> a PersistentVolume that was bound to it */
@@ -101,6 +101,7 @@ static void note_object(struct search *s, const struct resource_key *key, json_t
     } else if (node_is_agent(object)) {
         s->was_agent = true;
         s->had_ingress |= node_is_allowed(object, AGENT_ALLOW_INGRESS);
+        s->had_replicas |= node_is_allowed(object, AGENT_ALLOW_REPLICAS);
     }
 }
 
@@ -211,6 +212,11 @@ static void narrow_to_agent(struct search *s, json_t *report)
             json_object_del(s->secrets, name);
     }
     json_object_set_new(report, "serviceAccounts", sorted_values(accounts));
+    if (s->had_replicas) /* a volume does not list an agent that has taken a copy without confirming it */
+        json_array_append_new(
+            json_at(report, "warnings"),
+            json_string(
+                "this agent was allowed to hold replicas, so it may have the data of any replicated volume"));
 }
 
 static void add_credential(json_t *list, const char *name, const char *remedy)

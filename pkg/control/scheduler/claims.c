@@ -244,7 +244,7 @@ const char *sched_claims_refuse(const struct sched_claims *claims, const struct 
         const struct sched_claim *item = &claims->items[i];
         if (node_is_agent(node->told) &&
             (item->class ? needs_copies(item->claim, item->class) : item->follows))
-            return "node(s) were agents, which have no replicated volumes or snapshots";
+            return "node(s) were agents, which cannot mount replicated volumes or snapshots";
         if (!item->class) {
             if (!item->volume)
                 return NO_VOLUME;

@@ -262,6 +262,11 @@ bool needs_copies_met(const json_t *node)
     return declares(node, NEEDS_COPIES) && !node_is_agent(node); /* whatever it declares */
 }
 
+bool needs_replicas_met(const json_t *node)
+{
+    return declares(node, NEEDS_COPIES) && node_is_allowed(node, AGENT_ALLOW_REPLICAS);
+}
+
 static bool gives_users(const json_t *pod, const json_t *node)
 {
     (void)pod;

@@ -46,6 +46,8 @@ bool needs_volumes(const json_t *pod);
 bool needs_source_met(const json_t *source, const json_t *node);
 
 bool needs_copies_met(const json_t *node);
+/* Whether it can and may hold replicas of other nodes' volumes. */
+bool needs_replicas_met(const json_t *node);
 
 /* The first of them that the node does not meet; NULL: it meets all. Static. */
 const struct need *needs_unmet(unsigned needs, const json_t *pod, const json_t *node);

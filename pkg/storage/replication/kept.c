@@ -116,8 +116,10 @@ static int play_part(struct kept_pass *p, struct err *err)
     deadline_set(kept->deadline, DEADLINE_NONE);
     if (!over)
         return kept_mind_copy(p, err) ?: goes_on ? kept_take_over(p, err) : 0;
-    if (!volume) /* until then its holder may retain it */
+    if (!volume) { /* until then its holder may retain it */
         kept_drop_copies(p);
+        kept_delete_from_agents(p);
+    }
     return 0;
 }
 

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "blob/blob.h"
+#include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "helpers/move.h"
@@ -48,6 +49,11 @@ bool kept_node_lost(const struct kept_view *v, const char *node)
                                                strcmp(kube_condition_status(object, "Ready"), "True") != 0);
 }
 
+bool kept_is_barred(const struct kept_view *v, const char *node)
+{
+    return !node_is_allowed(json_object_get(v->nodes, node), AGENT_ALLOW_REPLICAS);
+}
+
 /* The values of an object in the order of its names. */
 static json_t *in_order(const json_t *by_key)
 {
@@ -69,8 +75,9 @@ static json_t *candidates(const struct kept_view *v, const json_t *preferred)
     {
         mem_auto char *both = mem_printf("%s %s", holder, name);
         struct blob lot = blob_of(both, strlen(both));
-        mem_auto char *key = mem_printf("%d%s", !json_object_get(preferred, name), lot.digest);
-        if (strcmp(name, holder) != 0 && json_object_get(v->live, name) && needs_copies_met(node))
+        mem_auto char *key =
+            mem_printf("%d%d%s", node_is_agent(node), !json_object_get(preferred, name), lot.digest);
+        if (strcmp(name, holder) != 0 && json_object_get(v->live, name) && needs_replicas_met(node))
             json_set_str(by_lot, key, name);
     }
     return in_order(by_lot);
@@ -81,15 +88,18 @@ json_t *kept_keepers(const struct kept_view *v)
     return candidates(v, json_object_get(v->state, "on"));
 }
 
-static json_t *newest_first(const json_t *on)
+/* Of equal copies those on servers come first, so that no agent can hold up a failover that does not need it.
+ */
+static json_t *newest_first(const struct kept_view *v)
 {
     json_auto_t *by_age = json_object();
     const char *name;
     json_t *copy;
-    json_object_foreach((json_t *)on, name, copy)
+    json_object_foreach(json_object_get(v->state, "on"), name, copy)
     {
         uint64_t age = (uint64_t)INT64_MAX - (uint64_t)json_int_or(0, copy, "number");
-        mem_auto char *key = mem_printf("%016jx %s", (uintmax_t)age, name);
+        mem_auto char *key =
+            mem_printf("%016jx %d %s", (uintmax_t)age, node_is_agent(json_object_get(v->nodes, name)), name);
         json_set_str(by_age, key, name);
     }
     return in_order(by_age);
@@ -97,7 +107,7 @@ static json_t *newest_first(const json_t *on)
 
 json_t *kept_newest_copy(const struct kept_view *v)
 {
-    json_auto_t *order = newest_first(json_object_get(v->state, "on"));
+    json_auto_t *order = newest_first(v);
     return json_at(v->state, "on", json_or_empty_(json_array_get(order, 0)));
 }
 
@@ -121,7 +131,7 @@ void kept_set_copies(struct kept_view *v, json_t *on)
 void kept_note_copies(struct kept_view *v, const json_t *nodes, const json_t *copy, size_t wanted)
 {
     const json_t *old = json_object_get(v->state, "on");
-    json_auto_t *order = newest_first(old);
+    json_auto_t *order = newest_first(v);
     const json_t *newest = kept_newest_copy(v);
     bool known = says(newest, "id", json_str_or_empty(copy, "id"));
     json_auto_t *made = json_deep_copy(known ? newest : copy);
@@ -189,7 +199,7 @@ static bool suits(const struct kept_view *v, const json_t *node)
             !placement_tolerates(pod, json_at(node, "spec", "taints"), false))
             return false;
     }
-    return !json_bool_at(node, "spec", "unschedulable");
+    return !node_is_agent(node) && !json_bool_at(node, "spec", "unschedulable");
 }
 
 const char *kept_follows_to(const struct kept_view *v)
@@ -232,7 +242,7 @@ int kept_rank(const struct kept_view *v, const char *node)
 json_t *kept_sources(const struct kept_view *v)
 {
     const char *last = kept_node_lost(v, local_volume_node(v->volume)) ? NULL : json_str(v->state, "last");
-    json_t *names = newest_first(json_object_get(v->state, "on"));
+    json_t *names = newest_first(v);
     for (size_t i = json_array_size(names); i-- > 0;) {
         const char *name = json_or_empty_(json_array_get(names, i));
         if (!json_object_get(v->live, name) || (last && !says(json_at(v->state, "on", name), "id", last)))
@@ -306,7 +316,7 @@ json_t *kept_note(const json_t *volume, const char *base, bool held)
 
 json_t *kept_condition(const struct kept_view *v, const char *problem)
 {
-    json_auto_t *order = newest_first(json_object_get(v->state, "on"));
+    json_auto_t *order = newest_first(v);
     buf_auto struct buf text = BUF_INIT;
     size_t reached = 0;
     buf_printf(&text, "On node %s", local_volume_node(v->volume));

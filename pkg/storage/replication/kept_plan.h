@@ -42,7 +42,9 @@ json_t *kept_ids(const json_t *state); /* of the copies */
 
 bool kept_node_lost(const struct kept_view *v, const char *node);
 
-/* The nodes that may keep a copy, the best first. */
+/* Whether it is an agent without the permission to hold replicas. */
+bool kept_is_barred(const struct kept_view *v, const char *node);
+/* The nodes that may keep a copy, the best first. Agents come after all servers. */
 json_t *kept_keepers(const struct kept_view *v);
 /* Borrowed; NULL: there is none. */
 json_t *kept_newest_copy(const struct kept_view *v);

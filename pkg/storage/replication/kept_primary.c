@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "base/worker.h"
+#include "client/agent_node.h"
 #include "helpers/partition/eviction.h"
 
 #define PATIENCE_S 120
@@ -42,6 +43,13 @@ static int end_lost_pods(struct kept_pass *p, struct err *err)
 
 /* ---- one round ---- */
 
+static int send_copy(struct kept_pass *p, const char *node, const json_t *question, struct err *err)
+{
+    if (node_is_agent(json_object_get(p->view.nodes, node)))
+        return kept_send_to_agent(p, node, json_str(question, "id"), err);
+    return peer_rpc_ask_json(p->keep->neighbours, node, KEPT_SERVICE, question, PATIENCE_S, NULL, err);
+}
+
 /* Adds those who have it to `have`. An error: they are fewer than they could be. */
 static int spread(struct kept_pass *p, const json_t *keepers, const char *id, json_t *have, struct err *err)
 {
@@ -52,7 +60,7 @@ static int spread(struct kept_pass *p, const json_t *keepers, const char *id, js
     for (size_t i = 0; i < json_array_size(keepers) && json_array_size(have) < p->keeping.copies; i++) {
         const char *node = json_string_value(json_array_get(keepers, i));
         if (!strcmp(json_str_or_empty(p->view.state, "on", node, "id"), id) ||
-            !peer_rpc_ask_json(p->keep->neighbours, node, KEPT_SERVICE, question, PATIENCE_S, NULL, err))
+            !send_copy(p, node, question, err))
             json_array_append_new(have, json_string(node));
         else
             rc = err_wrap(err, "copy to node %s", node);
@@ -183,6 +191,8 @@ int kept_hold(struct kept_pass *p, struct err *err)
         kept_waited(p, &(int64_t){0}, LOOK_US);
     if (!last && json_object_del(p->view.state, "last") == 0)
         return kept_write(p, err);
+    if (kept_reconcile_agents(p, err))
+        return err->code;
     int rc = note_held(p, err) ?: end_lost_pods(p, err);
     rc = rc ?: kept_show(p, err);
     json_auto_t *keepers = kept_keepers(&p->view);

@@ -7,16 +7,13 @@
 #define BUSY_MS 100
 #define BUSY_LOOKS 300
 
-/* What either node believes to be here stays until the volume says otherwise. */
-static int take_copy(struct replication *k, const struct copy_place *at, const json_t *question,
-                     const json_t *state, struct sink answer, struct err *err)
+int kept_take_copy(const struct copy_place *at, const json_t *question, json_t *old, struct sink answer,
+                   struct err *err)
 {
     const char *holder = json_str_or_empty(question, "holder"), *id = json_str(question, "id");
     struct blob index;
     if (!copy_named(&index, id))
         return err_set(err, ERR_BAD_REQUEST, "the request does not describe a volume copy");
-    json_auto_t *old = json_pack("[s* s*]", json_str(state, "on", k->node, "id"),
-                                 json_str(question, "state", "on", k->node, "id"));
     json_auto_t *all = json_pack("[s]", id);
     json_array_extend(all, old);
     int rc = blob_fetch_for(at->blobs, holder, at->shelf, &index, 1, &answer, err);
@@ -27,6 +24,15 @@ static int take_copy(struct replication *k, const struct copy_place *at, const j
     if (rc == ERR_TOO_LARGE)
         copy_keep_only(at, old);
     return rc;
+}
+
+/* What either node believes to be here stays until the volume says otherwise. */
+static int take_copy(struct replication *k, const struct copy_place *at, const json_t *question,
+                     const json_t *state, struct sink answer, struct err *err)
+{
+    json_auto_t *old = json_pack("[s* s*]", json_str(state, "on", k->node, "id"),
+                                 json_str(question, "state", "on", k->node, "id"));
+    return kept_take_copy(at, question, old, answer, err);
 }
 
 /* A node that comes back may believe for a moment that the volume is still its own. */

@@ -199,6 +199,7 @@ static void release(struct task *task)
     deadline_free(kept->deadline);
     retained_unlock(kept);
     copy_forget(&kept->memory);
+    json_decref(kept->agents);
     free(kept->name);
     free(kept->shelf);
     free(kept);
@@ -221,8 +222,10 @@ static void wake(struct replication *k, const char *name, const json_t *volume)
     struct kept **place = place_of(k, name);
     if (!*place) {
         *place = mem_alloc(sizeof(**place));
-        **place =
-            (struct kept){.keep = k, .name = mem_strdup(name), .shelf = mem_printf(KEPT_SHELF "%s", name)};
+        **place = (struct kept){.keep = k,
+                                .name = mem_strdup(name),
+                                .shelf = mem_printf(KEPT_SHELF "%s", name),
+                                .agents = json_object()};
         task_init(&(*place)->task, run, release);
         (*place)->deadline = deadline_new("VolumeReplication", name, on_deadline, *place);
     }
@@ -290,6 +293,8 @@ static const struct {
     peer_rpc_service_fn fn;
 } services[] = {
     {KEPT_SERVICE, kept_serve},
+    {AGENT_REPLICAS_BLOBS, kept_serve_agent_blobs},
+    {AGENT_REPLICAS_CHECK, kept_serve_agent_check},
     {REPLICATION_REPLICAS_SERVICE, split_brain_serve_replicas},
     {REPLICATION_CHANGES_SERVICE, split_brain_serve_changes},
     {REPLICATION_BASELINE_SERVICE, split_brain_serve_baseline},

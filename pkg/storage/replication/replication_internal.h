@@ -8,6 +8,7 @@
  *     kept_primary.c        the primary makes copies
  *     kept_condition.c      the claim's condition, which shows whether the copies are on time
  *     kept_secondary.c      secondaries store the copies
+ *     kept_agents.c         agents as secondaries; agent_store.c is their side
  *     kept_failover.c       failover to a secondary
  *     kept_stale.c          a directory that is older than the copies
  *     kept_stray.c          a directory that the volume no longer points to
@@ -25,6 +26,7 @@
 #include "client/event.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/agent_replicas.h"
 #include "object/storage.h"
 #include "replication/baseline.h"
 #include "replication/copy.h"
@@ -47,7 +49,6 @@
 /* Nothing waits longer for the end of a merge. */
 #define REPLICATION_MERGE_MAX_US (120 * REPLICATION_SECOND)
 #define KEPT_LOCKS 2
-#define KEPT_SHELF "volume-"
 #define SNAPSHOT_SHELF "snapshots-"
 /* A failure of replication_copy that has cost the pods their time, and would again. */
 #define REPLICATION_TOO_SLOW                                                                        \
@@ -105,6 +106,10 @@ struct kept {
     int64_t stale_since_us;
     char run[16];        /* of the copies that this process makes (volume/local/kept_lineage.h) */
     struct blob checked; /* the copy that was found whole here */
+
+    const char *recipient; /* under the lock: the agent that is being sent a copy, or NULL */
+    json_t *agents;        /* a member for each agent that may have a copy from this node */
+    bool replaces_agent;   /* a copy was started because an agent has lost its permission */
 };
 
 struct kept_pass {
@@ -166,6 +171,9 @@ void replication_plain(char *message); /* makes it fit for an object */
 int kept_hold(struct kept_pass *p, struct err *err);
 int kept_mind_copy(struct kept_pass *p, struct err *err);
 void kept_drop_copies(struct kept_pass *p);
+/* Fetches the copy "id" from the request's "holder", and removes all others except the ids in old. */
+int kept_take_copy(const struct copy_place *at, const json_t *question, json_t *old, struct sink answer,
+                   struct err *err);
 int kept_serve(void *keep, const json_t *question, struct sink answer, struct err *err);
 int kept_take_over(struct kept_pass *p, struct err *err);
 /* For a further directory of the volume on this node; the caller's. */
@@ -176,6 +184,16 @@ int kept_put_in_place(struct kept_pass *p, const char *unfinished, const char *p
 /* Makes that directory, with its note, from the first of these nodes that has its copy. *copy is borrowed. */
 int kept_restore(struct kept_pass *p, const json_t *sources, const char *path, const json_t **copy,
                  struct err *err);
+
+/* ---- kept_agents.c ---- */
+
+int kept_send_to_agent(struct kept_pass *p, const char *agent, const char *id, struct err *err);
+/* For the primary, before it copies: moves replicas away from agents that have lost their permission. */
+int kept_reconcile_agents(struct kept_pass *p, struct err *err);
+/* From those agents once the volume no longer lists them; from all if the volume is gone. */
+void kept_delete_from_agents(struct kept_pass *p);
+int kept_serve_agent_blobs(void *keep, const json_t *question, struct sink answer, struct err *err);
+int kept_serve_agent_check(void *keep, const json_t *question, struct sink answer, struct err *err);
 
 /* ---- kept_stale.c ---- */
 

@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "replication/baseline.h"
+#include "client/agent_node.h"
 #include "replication/split_brain_plan.h"
 
 #include <unistd.h>
@@ -180,6 +181,8 @@ static int gather(struct kept_pass *p, json_t *volume, struct lineup *f, struct 
     json_object_set_new(nodes, p->keep->node, json_true());
     json_object_foreach(nodes, node, value)
     {
+        if (node_is_agent(json_object_get(p->view.nodes, node)))
+            continue; /* it has no directory, and a stolen one could claim the most changes */
         json_auto_t *found = NULL;
         int rc = peer_rpc_ask_json(p->keep->neighbours, node, REPLICATION_REPLICAS_SERVICE, question,
                                    PATIENCE_S, &found, err);

@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "client/agent_node.h"
 #include "json_text.h"
 #include "replication/replication_internal.h"
 #include "replication/retained_plan.h"
@@ -105,6 +106,32 @@ static void it_follows_an_evicted_pod_to_where_that_may_run(void **state)
     assert_int_equal(kept_rank(&v, "c"), -1);
     local_volume_place(v.volume, "a", "/a/v_0x");
     assert_false(kept_drained(&v));
+}
+
+static void assert_nodes(json_t *names, const char *expected)
+{
+    json_auto_t *wanted = jq("%s", expected);
+    assert_true(json_equal(names, wanted));
+    json_decref(names);
+}
+
+static void an_allowed_agent_holds_copies_after_servers_and_never_the_volume(void **state)
+{
+    (void)state;
+    json_t *agent = json_object_ensure(json_at(v.nodes, "b"), "metadata"), *on = json_at(v.state, "on");
+    json_set_str(json_object_ensure(agent, "annotations"), AGENT_KEY, "00");
+    json_object_del(on, "c");
+    assert_true(kept_is_barred(&v, "b"));
+    assert_false(kept_is_barred(&v, "c"));
+    assert_nodes(kept_keepers(&v), "['c']");
+    assert_nodes(kept_sources(&v), "['b']");
+
+    json_set_str(json_object_ensure(agent, "labels"), AGENT_ALLOW_REPLICAS, "true");
+    assert_nodes(kept_keepers(&v), "['c','b']");
+    assert_int_equal(kept_rank(&v, "b"), -1);
+    assert_int_equal(kept_rank(&v, "c"), 0);
+    json_object_set(on, "c", json_at(on, "b"));
+    assert_nodes(kept_sources(&v), "['c','b']");
 }
 
 static void the_policy_says_which_side_fails_over(void **state)
@@ -252,6 +279,7 @@ static void a_retained_replica_keeps_its_tenant_and_policy(void **state)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_second_copy_adds_what_has_changed),
     TEST(it_follows_an_evicted_pod_to_where_that_may_run),
+    TEST(an_allowed_agent_holds_copies_after_servers_and_never_the_volume),
     TEST(the_policy_says_which_side_fails_over),
     TEST(under_strict_a_pod_counts_until_it_is_gone),
     TEST(an_own_directory_counts_unless_a_copy_is_newer),

@@ -1,0 +1,35 @@
+/*
+ * The replicas that an agent holds for servers (docs/internals/agents.md#replicas). It stores the copies that
+ * primaries send, and deletes those that no volume lists any more. It does nothing while it holds none.
+ *
+ * <data-dir>/replicas/volume-NAME records the newest complete copy of each volume, so that the data can be
+ * recovered without a server.
+ */
+#ifndef KATENA_REPLICATION_AGENT_STORE_H
+#define KATENA_REPLICATION_AGENT_STORE_H
+
+#include "blob/blob.h"
+#include "client/client.h"
+
+struct agent_store;
+
+/* All of these outlive the store. */
+struct agent_store_options {
+    struct client *client; /* the store takes its client_on_members */
+    struct peer_rpc *rpc;
+    struct blobs *blobs;
+    const char *data_dir;
+    bool allowed; /* the agent has the permission, so volumes may list copies that it has lost */
+};
+
+struct agent_store *agent_store_start(const struct agent_store_options *options);
+void agent_store_stop(struct agent_store *store); /* after peer_rpc_interrupt; NULL is fine */
+
+/* ---- for another process, whether or not the agent runs ---- */
+
+/* [{"volume", "namespace", "claim", "time", "id"}], the caller's. */
+json_t *agent_store_list(const char *data_dir);
+/* Writes the files of the newest copy into a new directory. A failure leaves none. */
+int agent_store_extract(const char *data_dir, const char *volume, const char *directory, struct err *err);
+
+#endif
