@@ -16,13 +16,17 @@
 #define ASK_TIMEOUT_S 60L
 #define TOKEN_PATH "/api/v1/namespaces/" JOIN_TOKEN_NAMESPACE "/secrets/" JOIN_TOKEN_NAME_PREFIX "%s"
 
-bool node_agents_has(const json_t *members, const char *name)
+static bool has_name(const json_t *nodes, const char *name)
 {
-    const json_t *agents = json_at(members, "agents");
-    for (size_t i = 0; i < json_array_size(agents); i++)
-        if (!strcmp(json_str_or_empty(json_array_get(agents, i), "name"), name))
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        if (!strcmp(json_str_or_empty(json_array_get(nodes, i), "name"), name))
             return true;
     return false;
+}
+
+bool node_agents_has(const json_t *members, const char *name)
+{
+    return has_name(json_at(members, "agents"), name) && !has_name(json_at(members, "items"), name);
 }
 
 void node_agents_print(const json_t *members)
@@ -80,6 +84,16 @@ static void note_unreachable(const json_t *members, struct buf *notes)
     }
 }
 
+/* Only once the Node is gone are its pods deleted, and its writes dropped in a merge. */
+static int delete_node(struct remote *remote, const char *path, struct err *err)
+{
+    json_auto_t *left = NULL, *patch = json_pack("{s{sn}}", "metadata", "finalizers");
+    int code = remote_ask(remote, "DELETE", path, NULL, ASK_TIMEOUT_S, &left, err);
+    if (!code && json_at(left, "metadata", "finalizers"))
+        code = remote_ask(remote, "PATCH", path, patch, ASK_TIMEOUT_S, NULL, err);
+    return code == ERR_NOT_FOUND ? 0 : code;
+}
+
 /* The Node goes last, so that an interrupted command can be repeated. */
 int node_agents_remove(struct remote *remote, const json_t *members, const struct agent_removal *removal,
                        struct err *err)
@@ -93,9 +107,14 @@ int node_agents_remove(struct remote *remote, const json_t *members, const struc
         code = delete_token(remote, kube_annotation(node, AGENT_TOKEN) ?: "", result, &notes, err);
     else if (!code && !removal->allow_data_loss)
         code = node_volumes_check(remote, members, name, err);
-    code = code ?: remote_ask(remote, "DELETE", path, NULL, ASK_TIMEOUT_S, NULL, err);
+    code = code ?: delete_node(remote, path, err);
     if (code)
         return code;
+    if (removal->compromised)
+        buf_puts(&notes,
+                 "\nIf you gave it another token after its join, delete that too: see `katena token list`."
+                 "\nNo keys were replaced, because an agent has none. If this machine or this name "
+                 "ever was a server, run: katena certificate rotate-ca --compromised");
     note_unreachable(members, &notes);
     if (removal->compromised)
         exposure_attach(result, remote, name, removal->since_us);

@@ -30,8 +30,11 @@ pod_gets() { curl -s -o /dev/null -w '%{http_code}' --cacert agent.ca -H "Author
 check_equal "$(pod_gets)" 200
 
 check_fails "is an agent" at 1 node remove node2,node1 --compromised
+nk 1 patch node node2 -p '{"metadata": {"finalizers": ["example.com/stay"]}}'
 report=$(at 1 node remove node2 --compromised)
 check_contains "$report" "katena token rotate --agent"
+check_contains "$report" "No keys were replaced"
+check_fails NotFound nk 1 get node node2
 check_contains "$report" default/own
 check_lacks "$report" default/other
 check_fails "was removed" as_agent 1 get --raw /api/v1/namespaces/default/secrets/own

@@ -3,6 +3,8 @@
 
 #include "client/agent_node.h"
 #include "client/kube.h"
+#include "cluster/agent_list.h"
+#include "cluster/upgrade.h"
 #include "context/agent_identity.h"
 #include "helpers/move.h"
 #include "helpers/node_features.h"
@@ -11,6 +13,7 @@
 #include "object/storage.h"
 #include "request/authn.h"
 #include "request/local.h"
+#include "validator/registry.h"
 #include "volume/local/local_volume_plan.h"
 
 #define CONTAINERS "'containers':[{'name':'c','image':'i'}]"
@@ -62,6 +65,15 @@ static void add_agent(const char *name, int index)
             "'spec':{'podCIDRs':['10.42.%d.0/24','fd00:0:0:%d::/64']},'status':{'capacity':{'pods':'9'},"
             "'addresses':[{'type':'InternalIP','address':'192.0.2.%d'}]}}",
             name, index, index, index);
+}
+
+/* Makes the server a member, which has no Node. */
+static void register_server(void)
+{
+    struct registry_validator self = {
+        .name = "node", .addresses = {"192.0.2.50:6444"}, .address_count = 1, .program.level = PROGRAM_LEVEL};
+    memcpy(self.key, ledger_node_public(side->ledger), TX_KEY_SIZE);
+    assert_int_equal(ledger_ensure_registered(side->ledger, &self, &err), 0);
 }
 
 /* The pod, its Secret and its ConfigMap are named after the node. */
@@ -398,6 +410,28 @@ static void test_a_removal_on_the_losing_side_stays(void **state)
     reads(403, "secrets", "barn");
 }
 
+static void test_a_planted_annotation_makes_no_agent(void **state)
+{
+    (void)state;
+#define UNREGISTER "{'metadata':{'annotations':{'" AGENT_KEY "':null,'" AGENT_SERVER "':null}}}"
+    assert_int_equal(upgrade_raise_level(side->server, PROGRAM_LEVEL_AGENTS, &err), ERR_CONFLICT);
+    assert_non_null(strstr(err.message, "kubectl annotate node barn katena.io/agent-"));
+    patches(&admin, 200, "nodes", "barn", UNREGISTER);
+    patches(&admin, 200, "nodes", "shed", UNREGISTER);
+    assert_int_equal(upgrade_raise_level(side->server, PROGRAM_LEVEL_AGENTS, &err), 0);
+
+    register_server();
+    const char *member = side->server->node_name;
+    json_auto_t *list = json_object();
+    add_agent("silo", 3);
+    add_agent(member, 4);
+    agent_list_add(side->server, list);
+    assert_int_equal(json_array_size(json_at(list, "agents")), 1);
+    assert_null(agent_find(side->server, member));
+    patches(&admin, 200, "nodes", member, UNREGISTER);
+    patches(&admin, 403, "nodes", "silo", UNREGISTER);
+}
+
 #define CASE(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 static const struct CMUnitTest tests[] = {
     CASE(test_it_reads_what_its_pods_need_whatever_is_bound),
@@ -413,5 +447,6 @@ static const struct CMUnitTest tests[] = {
     CASE(test_a_merge_keeps_its_writes),
     CASE(test_a_merge_drops_them_after_its_removal),
     CASE(test_a_removal_on_the_losing_side_stays),
+    CASE(test_a_planted_annotation_makes_no_agent),
 };
 UNIT_MAIN(tests)

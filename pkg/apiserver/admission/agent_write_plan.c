@@ -84,16 +84,16 @@ int agent_check_node(const json_t *node, const json_t *old, struct err *err)
                ?: check_part(node, old, "spec", LIST(NULL), err);
 }
 
-static bool is_unreserved(const char *key, const void *arg)
+/* node is NULL if a removal counts, too. */
+static bool is_unreserved_or_removed(const char *key, const void *node)
 {
-    (void)arg;
-    return !has_prefix(key, AGENT_ANNOTATION_PREFIX);
+    return !has_prefix(key, AGENT_ANNOTATION_PREFIX) || (node && !kube_annotation(node, key));
 }
 
-const char *agent_registration_change(const json_t *node, const json_t *old)
+const char *agent_registration_change(const json_t *node, const json_t *old, bool ignore_removals)
 {
     return forbidden_change(json_at(node, "metadata", "annotations"), json_at(old, "metadata", "annotations"),
-                            is_unreserved, NULL);
+                            is_unreserved_or_removed, ignore_removals ? node : NULL);
 }
 
 /* ---- addresses ---- */

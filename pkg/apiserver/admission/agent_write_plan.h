@@ -27,6 +27,6 @@ int agent_check_new_volume(const json_t *volume, const json_t *claim, const char
 int agent_check_volume(const json_t *volume, const json_t *old, struct err *err);
 
 /* An annotation with AGENT_ANNOTATION_PREFIX that differs, borrowed; NULL: none. old may be NULL. */
-const char *agent_registration_change(const json_t *node, const json_t *old);
+const char *agent_registration_change(const json_t *node, const json_t *old, bool ignore_removals);
 
 #endif

@@ -9,6 +9,7 @@
 #include "helpers/network.h"
 #include "object/registry.h"
 #include "object/storage.h"
+#include "validator/program.h"
 
 /* NULL: the writer is not an agent. */
 static const char *writer(const struct api_call *call)
@@ -101,7 +102,10 @@ int admission_agent_volume(struct api_call *call, json_t *volume)
 
 int admission_agent_registration(struct api_call *call, json_t *node)
 {
-    const char *key = agent_registration_change(node, call->live);
+    const char *key = agent_registration_change(node, call->live, false);
+    if (key && (ledger_level(call->server->ledger) < PROGRAM_LEVEL_AGENTS ||
+                agent_name_is_member(call->server, call_snapshot(call), kube_name(node))))
+        key = agent_registration_change(node, call->live, true); /* it cannot be an agent */
     if (!key || (call->request->in_process && !strcmp(call->request->user.name, AGENT_REGISTRAR)))
         return 0;
     return call_forbidden(

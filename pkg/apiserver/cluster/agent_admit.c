@@ -41,7 +41,11 @@ static int read_node(struct admission *a, struct err *err)
 
 static bool is_registered(const struct admission *a)
 {
-    return !strcmp(kube_annotation(a->node, AGENT_KEY) ?: "", a->key) && !kube_deleting(a->node);
+    const struct state_store_ops *ops = ledger_store_ops(a->server->ledger);
+    struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(a->server->ledger));
+    bool member = agent_name_is_member(a->server, snapshot, a->request.name);
+    ops->snapshot_end(snapshot);
+    return !member && !strcmp(kube_annotation(a->node, AGENT_KEY) ?: "", a->key) && !kube_deleting(a->node);
 }
 
 /* Whether no other side of a partition can know better which agents there are. */
@@ -139,12 +143,9 @@ static int create_node(struct admission *a, json_t *token, struct err *err)
 }
 
 /* Each step finds what an interrupted join has done. */
-static int join(struct admission *a, const char *address, struct err *err)
+static int join(struct admission *a, json_t *token, struct err *err)
 {
-    json_auto_t *token = NULL;
     char network[POD_NETWORK_MAX];
-    if (join_admit_agent_token(a->server, &a->request.token, a->request.key, address, &token, err))
-        return err->code;
     if (!is_current(a)) /* two sides could give away one name or pod CIDR */
         return err_set(err, ERR_UNAVAILABLE,
                        "%s has no quorum, so no agent can join there; see `katena node list`",
@@ -210,7 +211,10 @@ static int serve(struct admission *a, const char *address, struct buf *out, stru
     if (cluster_keys_distrusted(a->server))
         return err_set(err, ERR_TOO_MANY,
                        "the cluster's keys are being replaced; this node waits until then");
-    int code = join(a, address, err) ?: respond(a, out, err);
+    json_auto_t *token = NULL;
+    if (join_admit_agent_token(a->server, &a->request.token, a->request.key, address, &token, err))
+        return err->code; /* not logged, since anybody can cause it */
+    int code = join(a, token, err) ?: respond(a, out, err);
     if (code)
         log_warn("join", "the agent %s was refused: %s", a->request.name, err->message);
     else

@@ -1,9 +1,11 @@
 /* See agent_list.h. */
 #include "cluster/agent_list.h"
 
+#include "admission/agent_write_plan.h"
 #include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "context/agent_identity.h"
 #include "context/object_bytes.h"
 #include "context/object_mention.h"
 #include "helpers/network.h"
@@ -42,18 +44,47 @@ static json_t *describe(const json_t *node, const json_t *members)
                      version_of(node));
 }
 
-void agent_list_add(struct api_server *server, json_t *list)
+/* The Nodes that have an annotation of agents, as a new array. */
+static json_t *annotated_nodes(struct api_server *server, bool with_members)
 {
     const struct state_store_ops *ops = ledger_store_ops(server->ledger);
     struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(server->ledger));
     buf_auto struct buf prefix = BUF_INIT;
+    json_t *nodes = json_array();
     key_encode(&prefix, &(struct resource_key){"", kube_nodes.resource, "", ""});
     struct state_iter *iter = ops->iter_begin(snapshot, prefix.data, prefix.len, NULL, 0);
     for (struct state_object state; ops->iter_next(iter, &state);) {
-        json_auto_t *node = object_may_mention(&state, AGENT_KEY) ? object_parse(server, &state, NULL) : NULL;
-        if (node_is_agent(node))
-            json_array_append_new(json_array_ensure(list, "agents"), describe(node, json_at(list, "items")));
+        json_auto_t *node =
+            with_members || object_may_mention(&state, AGENT_KEY) ? object_parse(server, &state, NULL) : NULL;
+        if (agent_registration_change(node, NULL, false) &&
+            (with_members || !agent_name_is_member(server, snapshot, kube_name(node))))
+            json_array_append(nodes, node);
     }
     ops->iter_end(iter);
     ops->snapshot_end(snapshot);
+    return nodes;
+}
+
+void agent_list_add(struct api_server *server, json_t *list)
+{
+    json_auto_t *nodes = annotated_nodes(server, false);
+    const json_t *node;
+    size_t i;
+    json_array_foreach(nodes, i, node)
+    {
+        if (node_is_agent(node))
+            json_array_append_new(json_array_ensure(list, "agents"), describe(node, json_at(list, "items")));
+    }
+}
+
+int agent_list_check_empty(struct api_server *server, struct err *err)
+{
+    json_auto_t *nodes = annotated_nodes(server, true);
+    const json_t *node = json_array_get(nodes, 0);
+    if (!node)
+        return 0;
+    return err_set(
+        err, ERR_CONFLICT,
+        "a Node has an annotation that is reserved for agents. Remove it first: kubectl annotate node %s %s-",
+        kube_name(node), agent_registration_change(node, NULL, false));
 }

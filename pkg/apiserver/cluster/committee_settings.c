@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/nodes.h"
+#include "cluster/upgrade.h"
 #include "codec/json.h"
 #include "context/partition_config.h"
 #include "ledger/quorum.h"
@@ -158,15 +159,15 @@ int committee_settings_change(struct api_server *server, const json_t *request, 
     return require_quorum(ledger, err) ?: store_settings(ledger, &wanted, &stored, err);
 }
 
-static int raise_level(struct ledger *ledger, const json_t *members, int64_t level, struct err *err)
+static int raise_level(struct api_server *server, const json_t *members, int64_t level, struct err *err)
 {
-    if (ledger_level(ledger) >= PROGRAM_LEVEL_COMMITTEE)
+    if (ledger_level(server->ledger) >= PROGRAM_LEVEL_COMMITTEE)
         return 0;
     for (size_t i = 0; i < json_array_size(members) && level >= PROGRAM_LEVEL_COMMITTEE; i++)
         level = json_int_or(0, json_array_get(members, i), "program", "level");
     if (level < PROGRAM_LEVEL_COMMITTEE)
         return err_set(err, ERR_CONFLICT, "a server runs a release before 0.9.0");
-    return ledger_finish_upgrade(ledger, PROGRAM_LEVEL_COMMITTEE, err);
+    return upgrade_raise_level(server, PROGRAM_LEVEL_COMMITTEE, err);
 }
 
 void committee_settings_admit(struct api_server *server, uint32_t level)
@@ -178,7 +179,7 @@ void committee_settings_admit(struct api_server *server, uint32_t level)
     struct err err;
     if (json_array_size(members) < wanted.size)
         return;
-    if (require_quorum(ledger, &err) || raise_level(ledger, members, level, &err) ||
+    if (require_quorum(ledger, &err) || raise_level(server, members, level, &err) ||
         store_settings(ledger, &wanted, &stored, &err))
         log_warn("committee", "cannot enable the committee (see `katena committee status`): %s", err.message);
     else

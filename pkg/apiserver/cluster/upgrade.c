@@ -2,6 +2,7 @@
 #include "cluster/upgrade.h"
 
 #include "base/mem.h"
+#include "cluster/agent_list.h"
 #include "cluster/nodes.h"
 #include "codec/json.h"
 #include "validator/program.h"
@@ -88,6 +89,15 @@ json_t *upgrade_status(struct api_server *server)
                      server->has_release_key);
 }
 
+/* Earlier releases let users write the annotations that register an agent. */
+int upgrade_raise_level(struct api_server *server, uint32_t level, struct err *err)
+{
+    bool enables_agents =
+        ledger_level(server->ledger) < PROGRAM_LEVEL_AGENTS && level >= PROGRAM_LEVEL_AGENTS;
+    int rc = enables_agents ? agent_list_check_empty(server, err) : 0;
+    return rc ?: ledger_finish_upgrade(server->ledger, level, err);
+}
+
 int upgrade_finish(struct api_server *server, struct err *err)
 {
     json_auto_t *status = upgrade_status(server);
@@ -106,7 +116,7 @@ int upgrade_finish(struct api_server *server, struct err *err)
             err, ERR_CONFLICT,
             "an earlier release runs on %s: upgrade it, or remove the node if it is permanently gone",
             buf_str(&names));
-    return ledger_finish_upgrade(server->ledger, (uint32_t)json_int_or(0, status, "next"), err);
+    return upgrade_raise_level(server, (uint32_t)json_int_or(0, status, "next"), err);
 }
 
 bool upgrade_all_serve(struct api_server *server, const char *group, const char *resource)

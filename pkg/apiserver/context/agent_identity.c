@@ -4,6 +4,7 @@
 #include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "validator/registry.h"
 
 #include <string.h>
 
@@ -30,6 +31,13 @@ const char *agent_uid(const struct api_user *user)
     return uid ?: "";
 }
 
+bool agent_name_is_member(struct api_server *server, struct state_snapshot *snapshot, const char *name)
+{
+    const struct resource_key key = {REGISTRY_GROUP, REGISTRY_VALIDATORS, "", name};
+    struct state_object state;
+    return !ledger_store_ops(server->ledger)->get(snapshot, &key, &state, NULL);
+}
+
 json_t *agent_find_in(struct api_server *server, struct state_snapshot *snapshot, const char *name)
 {
     const struct resource_key key = {"", kube_nodes.resource, "", name};
@@ -38,7 +46,8 @@ json_t *agent_find_in(struct api_server *server, struct state_snapshot *snapshot
         return NULL;
     json_auto_t *node =
         json_parse_beginning(state.content, state.content_len, "metadata", "managedFields", NULL);
-    return node_is_agent(node) && !kube_deleting(node) ? json_incref(node) : NULL;
+    bool found = node_is_agent(node) && !kube_deleting(node) && !agent_name_is_member(server, snapshot, name);
+    return found ? json_incref(node) : NULL;
 }
 
 json_t *agent_find(struct api_server *server, const char *name)

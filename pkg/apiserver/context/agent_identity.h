@@ -20,6 +20,9 @@ const char *agent_uid(const struct api_user *user);
 /* Whether the user is an agent that has not been removed. */
 bool agent_is_registered(struct api_server *server, const struct api_user *user);
 
+/* A member is never an agent, whatever an earlier release or a stolen server has written on its Node. */
+bool agent_name_is_member(struct api_server *server, struct state_snapshot *snapshot, const char *name);
+
 /* The Node of an agent, the caller's, of which only the metadata is certain to be there. NULL: there is no
  * such agent, or it is being deleted. */
 json_t *agent_find(struct api_server *server, const char *name);

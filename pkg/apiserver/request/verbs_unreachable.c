@@ -107,19 +107,33 @@ static int record_write(struct api_call *call, const struct record *record, json
     return rc;
 }
 
+/* As in a token of an agent's pod, so that replay drops the write if the agent was removed. NULL: no agent.
+ */
+static json_t *agent_claims(const struct api_user *user)
+{
+    if (!agent_name(user))
+        return NULL;
+    return json_pack("{sb s{ss ss}}", "agent", true, "node", "name", agent_name(user), "uid",
+                     agent_uid(user));
+}
+
 /* Commits a write of the pod, after which its record has this content, or is gone. */
-static int commit(struct api_call *call, struct call_write *write, const struct record *record,
+static int commit(struct api_call *call, const struct call_write *change, const struct record *record,
                   json_t *content)
 {
-    write->subresource = "";
-    write->status = 200;
-    write->user = &writer;
+    json_auto_t *claims = agent_claims(&call->request->user);
+    struct api_user user = writer;
+    struct call_write write = *change;
+    user.token = claims;
+    write.subresource = "";
+    write.status = 200;
+    write.user = &user;
     call->name = mem_strdup(call->request->name);
     call->creating = !call->has_live;
-    struct tx *tx = commit_begin(call, write);
+    struct tx *tx = commit_begin(call, &write);
     int rc = content || record->stored ? record_write(call, record, content, tx) : 0;
     if (!rc)
-        rc = commit_add(call, write, tx);
+        rc = commit_add(call, &write, tx);
     if (!rc)
         return commit_end(call, tx);
     tx_free(tx);
