@@ -190,6 +190,7 @@ static void test_it_cannot_attract_pods(void **state)
         "{'metadata':{'annotations':{'katena.io/agent-key':null}}}",
         "{'metadata':{'annotations':{'katena.io/autonomous':'true'}}}",
         "{'metadata':{'annotations':{'katena.io/ingress-ports':'80'}}}",
+        "{'metadata':{'annotations':{'katena.io/load-balancer':'api=443'}}}",
         "{'metadata':{'finalizers':['example.com/stay']}}",
     };
     patches(&barn, 200, "nodes", "barn", "{'metadata':{'labels':{'kubernetes.io/arch':'amd64'}}}");
@@ -217,8 +218,13 @@ static void claims(int status, const char *address)
 static void test_it_claims_no_addresses_of_others(void **state)
 {
     (void)state;
-    static const char *const foreign[] = {"192.0.2.2", "::ffff:192.0.2.2", "10.42.9.1", "10.43.0.1",
-                                          "fd00:0:0:2::5"};
+    static const char *const foreign[] = {"192.0.2.2",     "::ffff:192.0.2.2", "10.42.9.1",   "10.43.0.1",
+                                          "fd00:0:0:2::5", "192.0.2.100",      "192.0.2.205", "192.0.2.50",
+                                          "169.254.7.7",   "ff05::1"};
+    json_decref(api_ok(side, 201, API_CREATE, "configmaps", "kube-system", "",
+                       "{\"metadata\":{\"name\":\"katena-addresses\"},\"data\":{\"node\":"
+                       "\"vip: 192.0.2.100\\nload-balancer-pool: 192.0.2.200-192.0.2.209\\n\"}}"));
+    register_server();
     for (size_t i = 0; i < sizeof(foreign) / sizeof(*foreign); i++) {
         claims(403, foreign[i]);
         patches(&barn, 403, "pods/status", "barn", "{'status':{'podIP':'%s'}}", foreign[i]);
@@ -227,9 +233,14 @@ static void test_it_claims_no_addresses_of_others(void **state)
     patches(&barn, 200, "pods/status", "barn",
             "{'status':{'podIP':'10.42.1.5','podIPs':[{'ip':'10.42.1.5'},{'ip':'fd00:0:0:1::5'}]}}");
     claims(200, "192.0.2.9");
+    claims(403, "192.0.2.1"); /* the endpoint of the API */
     patches(&server, 200, "nodes", "shed",
             "{'metadata':{'annotations':{'" AGENT_SITE "':'198.51.100.1 a'}}}");
     claims(200, "192.0.2.2");
+    claims(200, "127.0.0.9");
+    creates(&admin, 201, "pods",
+            "{'metadata':{'name':'host'},'spec':{'nodeName':'barn','hostNetwork':true," CONTAINERS "}}");
+    patches(&barn, 403, "pods/status", "host", "{'status':{'podIP':'127.0.0.9'}}");
 }
 
 static void test_it_writes_only_its_own_pods_and_events(void **state)
@@ -253,7 +264,13 @@ static void test_it_writes_only_its_own_pods_and_events(void **state)
     creates(&barn, 201, "events", EVENT, "own", "barn");
     creates(&barn, 403, "events", EVENT, "other", "shed");
     creates(&admin, 201, "events", EVENT, "other", "shed");
-    patches(&barn, 200, "events", "own", "{'count':2}");
+    patches(&barn, 200, "events", "own", "{'count':2,'lastTimestamp':'2200-01-01T00:00:00Z'}");
+    json_auto_t *event = stored("events", "own");
+    assert_in_range(kube_time(json_str(event, "lastTimestamp")), 1, kube_time("2199-01-01T00:00:00Z"));
+    patches(&barn, 403, "events", "own", "{'metadata':{'finalizers':['example.com/stay']}}");
+    patches(&barn, 403, "events", "own", "{'series':{'lastObservedTime':'2200-01-01T00:00:00.000000Z'}}");
+    json_decref(ask(&barn, 403, API_PATCH, "events", "own",
+                    json_pack("{so}", "message", json_sprintf("%20000s", "long"))));
     patches(&barn, 403, "events", "other", "{'source':{'host':'barn'}}");
 }
 
@@ -277,6 +294,11 @@ static void test_it_provisions_only_what_waits_for_it(void **state)
     }
     patches(&barn, 200, "persistentvolumes", kube_name(volume), "{'spec':{'capacity':{'storage':'2Gi'}}}");
     patches(&barn, 403, "persistentvolumes", kube_name(volume), "{'spec':{'claimRef':null}}");
+    patches(&barn, 403, "persistentvolumes", kube_name(volume),
+            "{'metadata':{'finalizers':['example.com/stay']}}");
+    json_t *second = json_deep_copy(volume);
+    json_object_set_new(json_at(second, "metadata"), "name", json_sprintf("%s0", kube_name(volume)));
+    json_decref(ask(&barn, 403, API_CREATE, "persistentvolumes", "", second));
     json_decref(ask(&barn, 200, API_UPDATE, "persistentvolumes", kube_name(volume),
                     stored("persistentvolumes", kube_name(volume))));
     deletes(&barn, 200, "persistentvolumes", kube_name(volume));

@@ -2,9 +2,13 @@
 #include "admission/agent_write_plan.h"
 
 #include "base/mem.h"
+#include "base/timefmt.h"
 #include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/address_pool.h"
+#include "helpers/cluster_addresses.h"
+#include "helpers/local_volume_name.h"
 #include "helpers/network.h"
 #include "helpers/node_features.h"
 #include "object/schema.h"
@@ -14,6 +18,8 @@
 #include <string.h>
 
 #define ADDRESSES_MAX 8
+#define SHARED_ANNOTATION_MAX 1024 /* of those that all agents are sent */
+#define EVENT_MAX_KIB 16           /* the output of a probe may have 10 */
 #define LIST(...) ((const char *const[]){__VA_ARGS__, NULL})
 
 static bool has_prefix(const char *text, const char *prefix)
@@ -50,6 +56,44 @@ static int check_part(const json_t *object, const json_t *old, const char *part,
     return key ? err_set(err, ERR_FORBIDDEN, "modify %s.%s", part, key) : 0;
 }
 
+int agent_check_finalizers(const json_t *object, const json_t *old, bool is_volume, struct err *err)
+{
+    const json_t *finalizers = json_at(object, "metadata", "finalizers");
+    for (size_t i = 0; i < json_array_size(finalizers); i++) {
+        const char *name = json_or_empty_(json_array_get(finalizers, i));
+        if (!kube_has_finalizer(old, name) &&
+            !(is_volume && is_listed(name, LIST(STORAGE_DATA_FINALIZER, STORAGE_VOLUME_FINALIZER))))
+            return err_set(err, ERR_FORBIDDEN, "add to metadata.finalizers");
+    }
+    return 0;
+}
+
+/* ---- its Events ---- */
+
+int agent_check_event(const json_t *event, const char *node, struct err *err)
+{
+    buf_auto struct buf text = BUF_INIT;
+    if (strcmp(json_str_or_empty(event, "source", "host"), node) != 0)
+        return err_set(err, ERR_FORBIDDEN, "record Events whose source.host is not its name");
+    if (json_is_object(json_at(event, "series")) ||
+        json_array_size(json_at(event, "metadata", "ownerReferences")))
+        return err_set(err, ERR_FORBIDDEN, "record Events with series or metadata.ownerReferences");
+    json_dump_buf(&text, event);
+    if (text.len > (size_t)EVENT_MAX_KIB * 1024)
+        return err_set(err, ERR_FORBIDDEN, "record Events of more than %d KiB", EVENT_MAX_KIB);
+    return 0;
+}
+
+void agent_clamp_event_times(json_t *event, int64_t now_us)
+{
+    static const char *const fields[] = {"firstTimestamp", "lastTimestamp"};
+    char now[TIMEFMT_MAX];
+    timefmt_seconds(now, now_us / 1000000);
+    for (size_t i = 0; i < sizeof(fields) / sizeof(*fields); i++)
+        if (kube_time(json_str(event, fields[i])) > now_us)
+            json_set_str(event, fields[i], now);
+}
+
 /* ---- its Node ---- */
 
 static bool may_label(const char *key, const void *old)
@@ -62,10 +106,15 @@ static bool may_label(const char *key, const void *old)
 
 static bool may_annotate(const char *key, const void *node)
 {
+    size_t len = json_string_length(json_at(node, "metadata", "annotations", key));
+    if (!strcmp(key, NETWORK_BALANCER)) /* the ports of a server, which Services cannot have */
+        return !len;
+    if (len > SHARED_ANNOTATION_MAX && is_listed(key, LIST(NETWORK_LINK, NETWORK_INGRESS_PORTS)))
+        return false;
     if (!strcmp(key, NETWORK_INGRESS_PORTS))
         return node_is_allowed(node, AGENT_ALLOW_INGRESS) || !kube_annotation(node, key);
-    return is_listed(key, LIST(NEEDS_OWN_NODE, NEEDS_SYSCTLS, NETWORK_BALANCER, NETWORK_LINK,
-                               "katena.io/hardware-labels", "csi.volume.kubernetes.io/nodeid",
+    return is_listed(key, LIST(NEEDS_OWN_NODE, NEEDS_SYSCTLS, NETWORK_LINK, "katena.io/hardware-labels",
+                               "csi.volume.kubernetes.io/nodeid",
                                "volumes.kubernetes.io/controller-managed-attach-detach"));
 }
 
@@ -141,7 +190,24 @@ static bool belongs_to_other(const json_t *node, const json_t *other, const stru
            (kube_annotation(other, AGENT_SERVER) && (!strcmp(site, other_site) || !*other_site));
 }
 
-static int check_address(const json_t *entry, const json_t *old, const json_t *nodes, const json_t *ranges,
+/* What an address is, if no agent may have it; else NULL. */
+static const char *reserved_as(const struct agent_addresses *taken, const struct ip *address)
+{
+    json_auto_t *vips = cluster_addresses_vips(taken->floating);
+    struct address_pools pools;
+    char text[IP_TEXT_MAX];
+    for (size_t i = 0; i < json_array_size(vips); i++)
+        if (is_address(json_string_value(json_array_get(vips, i)), address))
+            return "a virtual IP";
+    address_pools_read(&pools, taken->floating);
+    if (address_pools_have(&pools, NULL, address))
+        return "in a load balancer pool";
+    if (!cluster_address_can_float(address) && !ip_is_loopback(ip_print(text, address)))
+        return "link-local or not unicast";
+    return is_in_ranges(taken->ranges, address) ? "for pods or Services" : NULL;
+}
+
+static int check_address(const json_t *entry, const json_t *old, const struct agent_addresses *taken,
                          struct err *err)
 {
     const char *type = json_str_or_empty(entry, "type"), *text = json_str_or_empty(entry, "address");
@@ -154,9 +220,11 @@ static int check_address(const json_t *entry, const json_t *old, const json_t *n
         return err_set(err, ERR_FORBIDDEN, "have anything but its name and IP addresses in status.addresses");
     if (has_address(old, &address))
         return 0;
-    if (is_in_ranges(ranges, &address))
-        return err_set(err, ERR_FORBIDDEN,
-                       "have %s in status.addresses, which is for pods or Services: see --node-ip", text);
+    const char *use = reserved_as(taken, &address);
+    const json_t *nodes = taken->nodes;
+    if (use)
+        return err_set(err, ERR_FORBIDDEN, "have %s in status.addresses, which is %s: see --node-ip", text,
+                       use);
     for (size_t i = 0; i < json_array_size(nodes); i++)
         if (belongs_to_other(old, json_array_get(nodes, i), &address))
             return err_set(err, ERR_FORBIDDEN,
@@ -165,7 +233,7 @@ static int check_address(const json_t *entry, const json_t *old, const json_t *n
     return 0;
 }
 
-int agent_check_addresses(const json_t *node, const json_t *old, const json_t *nodes, const json_t *ranges,
+int agent_check_addresses(const json_t *node, const json_t *old, const struct agent_addresses *taken,
                           struct err *err)
 {
     const json_t *addresses = json_at(node, "status", "addresses");
@@ -173,7 +241,7 @@ int agent_check_addresses(const json_t *node, const json_t *old, const json_t *n
         return err_set(err, ERR_FORBIDDEN, "have more than %d entries in status.addresses", ADDRESSES_MAX);
     int rc = 0;
     for (size_t i = 0; !rc && i < json_array_size(addresses); i++)
-        rc = check_address(json_array_get(addresses, i), old, nodes, ranges, err);
+        rc = check_address(json_array_get(addresses, i), old, taken, err);
     return rc;
 }
 
@@ -185,6 +253,8 @@ static int check_pod_ip(const char *text, const json_t *old, const json_t *node,
     struct ip address;
     if (!*text)
         return 0;
+    if (ip_is_loopback(text)) /* it would make the whole EndpointSlice invalid */
+        return err_set(err, ERR_FORBIDDEN, "put a loopback address into status.podIPs: see --node-ip");
     if (ip_parse(&address, text) && (is_address(network_pod_ip(old, address.family), &address) ||
                                      (json_bool_at(old, "spec", "hostNetwork")
                                           ? has_address(node, &address)
@@ -237,11 +307,11 @@ static bool is_harmless_on_volume(const char *key, const void *arg)
 /* A claim that is restored from the trash names its volume. */
 static bool waits_for(const json_t *claim, const json_t *volume, const char *node)
 {
-    mem_auto char *prefix = mem_printf("pvc-%s-", kube_uid(claim));
+    mem_auto char *usual = local_volume_name(claim, node);
     const char *named = json_str_or_empty(claim, "spec", "volumeName");
     return is_annotated(claim, STORAGE_SELECTED_NODE, node) &&
            is_annotated(claim, STORAGE_PROVISIONER, STORAGE_LOCAL) &&
-           (*named ? !strcmp(kube_name(volume), named) : has_prefix(kube_name(volume), prefix)) &&
+           !strcmp(kube_name(volume), *named ? named : usual) &&
            !strcmp(json_str_or_empty(volume, "spec", "claimRef", "uid"), kube_uid(claim));
 }
 

@@ -9,12 +9,26 @@
 
 #include <jansson.h>
 #include <stdbool.h>
+#include <stdint.h>
+
+/* Of any object; old may be NULL. A finalizer would outlast the agent, and keep a namespace from ending. */
+int agent_check_finalizers(const json_t *object, const json_t *old, bool is_volume, struct err *err);
+
+int agent_check_event(const json_t *event, const char *node, struct err *err);
+/* An Event from the future would not expire. */
+void agent_clamp_event_times(json_t *event, int64_t now_us);
 
 /* A change of its own Node, except for the addresses. */
 int agent_check_node(const json_t *node, const json_t *old, struct err *err);
 
-/* The addresses that its Node gains. nodes: all Nodes. ranges: the CIDRs of pods and Services, as strings. */
-int agent_check_addresses(const json_t *node, const json_t *old, const json_t *nodes, const json_t *ranges,
+/* The addresses that others have. */
+struct agent_addresses {
+    const json_t *nodes;    /* all Nodes, and in their form the servers */
+    const json_t *ranges;   /* the CIDRs of pods and Services, as strings */
+    const json_t *floating; /* the ConfigMap of helpers/cluster_addresses.h, or NULL */
+};
+/* The addresses that its Node gains. */
+int agent_check_addresses(const json_t *node, const json_t *old, const struct agent_addresses *taken,
                           struct err *err);
 
 /* A change of one of its pods; old NULL: a new mirror pod. */

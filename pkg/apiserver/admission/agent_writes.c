@@ -6,10 +6,12 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "context/pod_range_settings.h"
+#include "helpers/cluster_addresses.h"
 #include "helpers/network.h"
 #include "object/registry.h"
 #include "object/storage.h"
 #include "validator/program.h"
+#include "validator/registry.h"
 
 /* NULL: the writer is not an agent. */
 static const char *writer(const struct api_call *call)
@@ -32,11 +34,55 @@ static json_t *find(struct api_call *call, const char *resource, const char *nam
                : object_parse(call->server, &state, NULL);
 }
 
+int admission_agent_finalizers(struct api_call *call, json_t *object)
+{
+    struct err why;
+    if (!writer(call))
+        return 0;
+    return agent_check_finalizers(object, call->live, false, &why) ? refuse(call, object, why.message) : 0;
+}
+
 int admission_agent_event(struct api_call *call, json_t *event)
 {
-    if (!writer(call) || !strcmp(json_str_or_empty(event, "source", "host"), writer(call)))
+    struct err why;
+    if (!writer(call))
         return 0;
-    return refuse(call, event, "record Events whose source.host is not its name");
+    agent_clamp_event_times(event, call->now_us);
+    return agent_check_event(event, writer(call), &why) ? refuse(call, event, why.message) : 0;
+}
+
+static void add_host(json_t *nodes, const char *name, const char *address)
+{
+    json_array_append_new(nodes, json_pack("{s{ss} s{s[{ss}]}}", "metadata", "name", name, "status",
+                                           "addresses", "address", address));
+}
+
+/* A server that runs no pods has no Node, but is a member and an endpoint of the API. */
+static void add_servers(struct api_call *call, json_t *nodes)
+{
+    const struct state_store_ops *ops = ledger_store_ops(call->server->ledger);
+    buf_auto struct buf prefix = BUF_INIT;
+    const json_t *item, *subset;
+    size_t i, k;
+    key_encode(&prefix, &(struct resource_key){REGISTRY_GROUP, REGISTRY_VALIDATORS, "", ""});
+    struct state_iter *iter = ops->iter_begin(call_snapshot(call), prefix.data, prefix.len, NULL, 0);
+    for (struct state_object state; ops->iter_next(iter, &state);) {
+        json_auto_t *member = json_parse_stored(state.content, state.content_len, NULL);
+        json_array_foreach(json_at(member, "addresses"), i, item)
+        {
+            const char *text = json_or_empty_(item);
+            mem_auto char *host = *text == '[' ? mem_strndup(text + 1, strcspn(text + 1, "]"))
+                                               : mem_strndup(text, strcspn(text, ":"));
+            add_host(nodes, state.key.name, host);
+        }
+    }
+    ops->iter_end(iter);
+    json_auto_t *api = find(call, "endpoints", "default", "kubernetes");
+    json_array_foreach(json_at(api, "subsets"), k, subset)
+    {
+        json_array_foreach(json_at(subset, "addresses"), i, item)
+            add_host(nodes, json_str_or_empty(item, "ip"), json_str_or_empty(item, "ip"));
+    }
 }
 
 static json_t *pod_networks(struct api_server *server)
@@ -59,7 +105,10 @@ static int check_addresses(struct api_call *call, const json_t *node)
         return rc;
     for (size_t i = 0; i < json_array_size(service_cidrs); i++)
         json_array_extend(ranges, json_at(json_array_get(service_cidrs, i), "spec", "cidrs"));
-    return agent_check_addresses(node, call->live, nodes, ranges, &why) ? refuse(call, node, why.message) : 0;
+    add_servers(call, nodes);
+    json_auto_t *floating = find(call, "configmaps", CLUSTER_ADDRESSES_NAMESPACE, CLUSTER_ADDRESSES_NAME);
+    const struct agent_addresses taken = {nodes, ranges, floating};
+    return agent_check_addresses(node, call->live, &taken, &why) ? refuse(call, node, why.message) : 0;
 }
 
 int admission_agent_node(struct api_call *call, json_t *node)
@@ -92,6 +141,8 @@ int admission_agent_volume(struct api_call *call, json_t *volume)
         return 0;
     if (call->live && !agent_owns_volume(call->live, writer(call)))
         return refuse(call, call->live, "write volumes of other nodes");
+    if (agent_check_finalizers(volume, call->live, true, &why))
+        return refuse(call, volume, why.message);
     if (call->live)
         return volume && agent_check_volume(volume, call->live, &why) ? refuse(call, volume, why.message) : 0;
     const json_t *ref = json_at(volume, "spec", "claimRef");

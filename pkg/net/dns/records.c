@@ -3,6 +3,7 @@
 
 #include "base/ip_lenient.h"
 #include "base/mem.h"
+#include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "dns/name.h"
@@ -200,6 +201,8 @@ json_t *records_of_node(const json_t *node)
     const json_t *addresses = json_at(node, "status", "addresses"), *item;
     json_t *records = json_object();
     size_t i;
+    if (node_is_agent(node) && strchr(kube_name(node), '.')) /* it could have chosen the name of any host */
+        return records;
     add_node_name(records, addresses, kube_name(node));
     json_array_foreach(addresses, i, item)
     {

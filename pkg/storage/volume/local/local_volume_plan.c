@@ -5,13 +5,13 @@
 #include "base/timefmt.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/local_volume_name.h"
 #include "object/storage.h"
 #include "object/storage_trash.h"
 #include "volume/local/path_link.h"
 
 #include <fnmatch.h>
 #include <libgen.h>
-#include <sodium.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -132,15 +132,6 @@ static int check_claim(const json_t *claim, const json_t *class, struct err *err
     return local_volume_check_class(class, err);
 }
 
-/* Two parts of a cut cluster may each make a volume for one claim. Neither takes the other's name, so both
- * are there afterwards. */
-static char *volume_name(const json_t *claim, const char *node)
-{
-    uint8_t digest[crypto_generichash_BYTES_MIN];
-    crypto_generichash(digest, sizeof(digest), (const unsigned char *)node, strlen(node), NULL, 0);
-    return mem_printf("pvc-%s-%02x%02x%02x%02x", kube_uid(claim), digest[0], digest[1], digest[2], digest[3]);
-}
-
 /* The beginning is what tells it apart. */
 static char *directory_of(const json_t *claim, const json_t *class, const char *root, const char *name)
 {
@@ -176,7 +167,7 @@ json_t *local_volume_new(const json_t *claim, const json_t *class, const char *r
 {
     if (check_claim(claim, class, err))
         return NULL;
-    mem_auto char *name = volume_name(claim, node), *path = directory_of(claim, class, root, name);
+    mem_auto char *name = local_volume_name(claim, node), *path = directory_of(claim, class, root, name);
     const char *pattern = json_str(class, "parameters", "pathPattern");
     mem_auto char *link = pattern ? path_link_expand(pattern, claim, name, err) : NULL;
     if (pattern && !link)

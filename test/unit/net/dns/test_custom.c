@@ -104,6 +104,14 @@ static void test_nodes(void **state)
     zone_set(&zone, ZONE_NODE, odd);
     assert_answer("barn", "A", "barn. at host");
     assert_address(WEB, "10.43.0.5");
+    for (int dotted = 0; dotted < 2; dotted++) {
+        json_auto_t *agent = jq("{'metadata':{'name':'%s','annotations':{'katena.io/agent-key':'00'}},"
+                                "'status':{'addresses':[{'type':'InternalIP','address':'192.0.2.7'}]}}",
+                                dotted ? "db.example" : "shed");
+        zone_set(&zone, ZONE_NODE, agent);
+    }
+    assert_address("shed", "192.0.2.7");
+    assert_answer("db.example", "A", "db.example. at host");
 }
 
 static void test_hosts(void **state)
