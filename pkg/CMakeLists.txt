@@ -96,7 +96,7 @@ katena_component(apiserver/dashboard DEPS diagnosis usage health)
 include(apiserver/dashboard/files.cmake)
 katena_component(apiserver/aggregator DEPS request)
 katena_component(apiserver/links DEPS request blob controller manifest)
-katena_component(apiserver/agents DEPS request image mux peer)
+katena_component(apiserver/agents DEPS request audit image mux peer)
 katena_component(apiserver/http DEPS request agents blob aggregator links audit billing fairness cluster dashboard undo stream LIBS PkgConfig::MICROHTTPD PkgConfig::ZLIB)
 katena_component(apiserver/server DEPS http merge)
 

@@ -4,7 +4,8 @@ trap net_finish EXIT
 net_begin 2
 secret=only-for-the-agents-here
 check_fails "same as --token" in_net 1 "$KATENA" server --data-dir unused --token $secret --agent-token $secret
-K3S_AGENT_TOKEN=$secret net_node_start 1
+echo '{apiVersion: audit.k8s.io/v1, kind: Policy, rules: [{level: Metadata, users: ["system:node:node2"]}]}' >policy
+K3S_AGENT_TOKEN=$secret net_node_start 1 --kube-apiserver-arg={audit-policy-file="$PWD/policy",audit-log-path="$PWD/audit.jsonl"}
 check_fails "katena upgrade finish" at 1 token create --agent
 check_fails "require --agent" at 1 token create --node-label a=b
 check_fails "cannot make a server" in_net 2 "$KATENA" server --data-dir refused --join https://10.99.0.1:6443 \
@@ -18,6 +19,9 @@ nk 1 create -f - <<<'{apiVersion: v1, kind: Pod, metadata: {name: till}, spec: {
     containers: [{name: c, image: "katena.local/busybox:1", command: [sleep, "9999"], envFrom: [{secretRef: {name: own}}]}]}}'
 nk 1 wait --for=condition=Ready pod/till --timeout=120s
 check_equal "$(at 1 node list | awk '$1 == "node2" { print $3, $4, $5, $7 }')" "Agent live node1 10.99.0.2"
+audited() { jq -r '[.verb, .objectRef.resource, .objectRef.name, .responseStatus.code] | join(" ")' audit.jsonl; }
+for line in "get secrets own 200" "create serviceaccounts default 201"; do wait_contains 60 "$line" audited; done
+wait_contains 60 Started nk 1 get events
 
 agent_copy 2
 as_agent 1 get secret own

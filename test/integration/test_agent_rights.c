@@ -1,6 +1,7 @@
 /* What an agent may read and write, and what a merge does with its writes. It acts on the losing side. */
 #include "replay_sides.h"
 
+#include "agents/agents.h"
 #include "client/agent_node.h"
 #include "client/kube.h"
 #include "cluster/agent_list.h"
@@ -454,6 +455,15 @@ static void test_a_planted_annotation_makes_no_agent(void **state)
     patches(&admin, 403, "nodes", "silo", UNREGISTER);
 }
 
+static void test_its_requests_are_limited(void **state)
+{
+    (void)state;
+    struct agents *agents = side->server->agents;
+    assert_int_equal(agents_charge(agents, "barn", 64 << 20, false, &err), 0);
+    assert_int_equal(agents_charge(agents, "barn", 0, true, &err), ERR_TOO_MANY);
+    assert_int_equal(agents_charge(agents, "shed", 0, false, &err), 0);
+}
+
 #define CASE(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 static const struct CMUnitTest tests[] = {
     CASE(test_it_reads_what_its_pods_need_whatever_is_bound),
@@ -470,5 +480,6 @@ static const struct CMUnitTest tests[] = {
     CASE(test_a_merge_drops_them_after_its_removal),
     CASE(test_a_removal_on_the_losing_side_stays),
     CASE(test_a_planted_annotation_makes_no_agent),
+    CASE(test_its_requests_are_limited),
 };
 UNIT_MAIN(tests)

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "client/agent_node.h"
 #include "codec/json.h"
+#include "context/rate_limit.h"
 #include "request/local.h"
 
 struct agent_session *agents__find(const struct agents *a, const char *name)
@@ -124,6 +125,7 @@ struct agents *agents_new(struct api_server *server, peer_rpc_dial_fn dial)
                          .ended = PTHREAD_COND_INITIALIZER,
                          .listener_lock = PTHREAD_RWLOCK_INITIALIZER,
                          .nodes = json_object()};
+    agents__init_limits(a);
     return a;
 }
 
@@ -157,6 +159,8 @@ void agents_stop(struct agents *a)
 
 void agents_free(struct agents *a)
 {
+    rate_limit_free(a->requests);
+    rate_limit_free(a->renewals);
     json_decref(a->nodes);
     json_decref(a->own_node);
     json_decref(a->absent);

@@ -2,7 +2,7 @@
  * The server's end of the connections of agents (docs/internals/agents.md). It runs their requests, feeds
  * their caches, records on their Nodes that they are connected here, and relays their pods' packets.
  *
- * No thread runs in a cluster without agents. Any thread may call; only agents_stop blocks.
+ * No thread runs in a cluster without agents. Any thread may call; only agents_stop and agents_charge block.
  */
 #ifndef KATENA_AGENTS_AGENTS_H
 #define KATENA_AGENTS_AGENTS_H
@@ -30,6 +30,12 @@ void agents_stop(struct agents *agents);
  * the connection's bytes to and from *fd, and closes it. */
 int agents_accept(struct agents *agents, const struct api_identity *who, const char *name,
                   const char *address, int *fd, struct err *err);
+
+/* Charges an API request of that size to an agent's rate limit, and delays it if may_block; else
+ * ERR_TOO_MANY. */
+int agents_charge(struct agents *agents, const char *name, size_t bytes, bool may_block, struct err *err);
+/* For cluster/agent_admit.h; borrowed. */
+struct rate_limit *agents_renewal_limit(struct agents *agents);
 
 /* The server that a node is connected to, which the caller frees; "": none. NULL: it is not an agent. */
 char *agents_server_of(struct agents *agents, const char *node);

@@ -37,6 +37,7 @@ struct agents {
     struct api_server *server;
     peer_rpc_dial_fn dial;
     struct agents_options options;
+    struct rate_limit *requests, *renewals;
     struct client_watch *watch;
     struct client *client; /* has all rights. It and the worker exist from the first agent on */
     struct worker worker;
@@ -62,6 +63,15 @@ struct agents {
 struct agent_session *agents__find(const struct agents *agents, const char *name);
 /* An annotation of an agent's Node; "": none. */
 const char *agents__annotation(const struct agents *agents, const char *name, const char *annotation);
+
+/* ---- request_limits.c and request_audit.c ---- */
+
+void agents__init_limits(struct agents *agents);
+void agents__audit(const struct agent_session *session, const char *verb,
+                   const struct client_request *request, int rc);
+/* Of the objects that feeds send, only Secrets are recorded. */
+void agents__audit_sent(const struct agent_session *session, const struct agent_feed *feed,
+                        const json_t *object);
 
 /* ---- presence.c ---- */
 

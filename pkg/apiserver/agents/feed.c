@@ -77,8 +77,10 @@ static void put(struct served_feed *f, const char *key, const json_t *object)
     }
     json_dump_buf(&text, content);
     agent_digest(digest, text.data, text.len);
-    if (strcmp(json_str(f->has, key) ?: json_str_or_empty(f->unconfirmed, key), digest) != 0)
+    if (strcmp(json_str(f->has, key) ?: json_str_or_empty(f->unconfirmed, key), digest) != 0) {
+        agents__audit_sent(s, &f->what, object);
         send_event(s, f->id, "object", json_incref(content));
+    }
     json_set_str(f->has, key, digest);
     json_object_del(f->unconfirmed, key);
 }

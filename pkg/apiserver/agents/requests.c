@@ -47,11 +47,14 @@ static int report_upgrade(const struct agent_session *s, const json_t *order, st
 static int run_request(const struct agent_session *s, const json_t *value, json_t **out, struct err *err)
 {
     struct client_request request;
-    if (agent_api_decode(&request, value, err))
+    if (agents_charge(s->agents, s->name, json_dumpb(value, NULL, 0, JSON_COMPACT), true, err) ||
+        agent_api_decode(&request, value, err))
         return err->code;
-    if (reports_upgrade(&request))
-        return report_upgrade(s, request.body, err);
-    return client_do(s->client, &request, json_bool_at(value, "quiet") ? NULL : out, err);
+    int rc = reports_upgrade(&request)
+                 ? report_upgrade(s, request.body, err)
+                 : client_do(s->client, &request, json_bool_at(value, "quiet") ? NULL : out, err);
+    agents__audit(s, json_str(value, "verb"), &request, rc);
+    return rc;
 }
 
 static int answer(const struct agent_session *s, const json_t *request, json_t **out, struct err *err)

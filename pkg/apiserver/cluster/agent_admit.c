@@ -23,8 +23,11 @@
 
 #include <string.h>
 
+#define RENEWAL_COST_US 5000000
+
 struct admission {
     struct api_server *server;
+    struct rate_limit *renewals;
     struct client *client;
     struct agent_join_request request;
     char key[2 * TX_KEY_SIZE + 1];
@@ -173,6 +176,15 @@ static int check_registered(struct admission *a, struct err *err)
                    a->server->node_name, a->request.name);
 }
 
+/* A renewal may cause a request to each of the servers that the agent knows. */
+static int charge_renewal(const struct admission *a, struct err *err)
+{
+    if (rate_limit_charge(a->renewals, a->request.name, RENEWAL_COST_US, 0, clock_mono_us()) < 0)
+        return err_set(err, ERR_TOO_MANY, "the agent \"%s\" renews too often: try again later",
+                       a->request.name);
+    return 0;
+}
+
 /* ---- both ---- */
 
 static int respond(const struct admission *a, struct buf *out, struct err *err)
@@ -207,7 +219,7 @@ static int serve(struct admission *a, const char *address, struct buf *out, stru
                        "agents require feature level %d: run `katena upgrade finish` on a server",
                        PROGRAM_LEVEL_AGENTS);
     if (!*a->request.token.id)
-        return check_registered(a, err) ?: respond(a, out, err);
+        return check_registered(a, err) ?: charge_renewal(a, err) ?: respond(a, out, err);
     if (cluster_keys_distrusted(a->server))
         return err_set(err, ERR_TOO_MANY,
                        "the cluster's keys are being replaced; this node waits until then");
@@ -222,14 +234,15 @@ static int serve(struct admission *a, const char *address, struct buf *out, stru
     return code;
 }
 
-int agent_admit(struct api_server *server, const struct buf *body, const char *address, struct buf *out,
-                struct err *err)
+int agent_admit(struct api_server *server, struct rate_limit *renewals, const struct buf *body,
+                const char *address, struct buf *out, struct err *err)
 {
     static const char *const administrators[] = {"system:masters"};
     mem_auto struct admission *a = mem_zalloc(sizeof(*a));
     int code = agent_join_request_decode(&a->request, body->data ?: "", body->len, err);
     if (!code) {
         a->server = server;
+        a->renewals = renewals;
         a->client = api_local_client(server, AGENT_REGISTRAR, administrators, 1);
         hex_encode(a->key, a->request.key, TX_KEY_SIZE);
         code = serve(a, address, out, err);

@@ -4,6 +4,7 @@
  */
 #include "http/http_internal.h"
 
+#include "agents/agents.h"
 #include "base/clock.h"
 #include "base/hex.h"
 #include "base/mem.h"
@@ -107,8 +108,9 @@ static int admit_agent(struct http_work *work)
 {
     struct http_request *request = work->request;
     char address[HTTP_ADDRESS_MAX];
-    return agent_admit(request->http->server, &request->body, http_client_address(request, address),
-                       &work->body, &request->err);
+    struct api_server *server = request->http->server;
+    return agent_admit(server, agents_renewal_limit(server->agents), &request->body,
+                       http_client_address(request, address), &work->body, &request->err);
 }
 
 /* The ID of the token whose exchange the path names; NULL: none. */

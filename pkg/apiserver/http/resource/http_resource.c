@@ -4,11 +4,13 @@
  */
 #include "http/http_internal.h"
 
+#include "agents/agents.h"
 #include "base/clock.h"
 #include "base/hex.h"
 #include "base/mem.h"
 #include "cel/time_slice.h"
 #include "codec/json.h"
+#include "context/agent_identity.h"
 #include "context/guards.h"
 #include "http/http_audit.h"
 #include "kind/kind.h"
@@ -336,6 +338,9 @@ enum MHD_Result http_resource_run(struct http_request *request)
         .session = session_of(request),
         .lock = options ? NULL : http_argument(request, "lock"),
     };
+    const char *agent = agent_name(&request->api.user);
+    if (agent && agents_charge(request->http->server->agents, agent, request->body.len, false, &request->err))
+        return http_reply_err(request);
     const char *level = http_header(request, "Katena-Commit");
     if (level && query_put_commit(&request->query, level, &request->err))
         return http_reply_err(request);
