@@ -40,6 +40,16 @@ bool upgrade_order_done(const json_t *data, const json_t *nodes)
     return true;
 }
 
+static void print_agents(const json_t *data)
+{
+    json_auto_t *states = order_other_agents(data, "");
+    const char *name;
+    json_t *state;
+    json_object_foreach(states, name, state) printf("  %s (agent): %s\n", name, json_or_empty_(state));
+    if (json_at(data, ORDER_AGENT_FAILED))
+        printf("The upgrade of agents has stopped: %s.\n", json_str_or_empty(data, ORDER_AGENT_FAILED));
+}
+
 void upgrade_print_order(const json_t *data, const json_t *nodes)
 {
     json_auto_t *release = release_of(data), *states = order_others(data, "");
@@ -53,6 +63,7 @@ void upgrade_print_order(const json_t *data, const json_t *nodes)
         printf("  %s: %s\n", name,
                *state ? state : "no status yet; a node without a release-key is not upgraded");
     }
+    print_agents(data);
     if (json_at(data, "failed"))
         printf("The upgrade has stopped: %s.\n", json_str_or_empty(data, "failed"));
 }

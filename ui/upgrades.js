@@ -10,6 +10,8 @@ const mayOrder = verb => may(verb, kinds.get('configmaps'), ...ORDER);
 const orderPath = () => pathOf(kinds.get('configmaps'), ...ORDER);
 const versionOf = ({level, version, phase}) => (level ? version : phase === 'Joining' ? '(joining)' : '0.1.0');
 const progressOf = (order, {name}) => order.data?.[`node.${name}`];
+const entriesOf = (order, prefix) => Object.entries(order?.data ?? {})
+  .filter(([key]) => key.startsWith(prefix)).map(([key, progress]) => [key.slice(prefix.length), progress]);
 const isUnfinished = ({nodes}, order) => order && nodes.some(node => progressOf(order, node) !== 'done');
 
 function targetOf(order) {
@@ -45,7 +47,7 @@ const finish = ({level, next}) => confirmDialog({
   danger: true,
   async run() {
     const order = await ask(orderPath()).catch(error => (error.code === 404 ? {} : Promise.reject(error)));
-    if (Object.values(order.data ?? {}).includes('trying')) throw new Error('A node is still in its trial of a new release, and may have to roll back.');
+    if (entriesOf(order, 'node.').some(([, progress]) => progress === 'trying')) throw new Error('A node is still in its trial of a new release, and may have to roll back.');
     await request(STATUS, {method: 'POST', params: {action: 'finish'}, body: {}});
     return 'The upgrade is finished.';
   },
@@ -61,12 +63,14 @@ const nodeRow = (node, order) => [
 function show(status, order) {
   const {nodes, level, next, waitsFor, hasReleaseKey} = status;
   const running = isUnfinished(status, order);
+  const agents = entriesOf(order, 'agent.');
   const mayFinish = level < next && !waitsFor.length && !running && mayPath('post', STATUS) && mayOrder('get');
   return [
     heading('Upgrades', verdictOf(status, order),
-      running && mayOrder('delete') && button('Stop the upgrade', stop),
+      (running || agents.some(([, progress]) => progress !== 'done')) && mayOrder('delete') && button('Stop the upgrade', stop),
       mayFinish && button('Finish the upgrade', () => finish(status), order && 'primary')),
     order?.data?.failed && problem({message: `The upgrade has stopped: ${order.data.failed}.`}),
+    order?.data?.agentFailed && problem({message: `The upgrade of agents has stopped: ${order.data.agentFailed}.`}),
     facts({
       'Feature level of the cluster': level < next ? `${level} of ${next}` : level,
       'Release key on this node': hasReleaseKey ? 'Set' : 'Not set',
@@ -77,6 +81,7 @@ function show(status, order) {
     }),
     section('Nodes', table(['Name', 'State', 'Version', 'Level', 'Unsupported kinds', ...(order ? ['Progress'] : [])],
       nodes.map(node => nodeRow(node, order)))),
+    agents.length > 0 && section('Agents', table(['Name', 'Progress'], agents)),
     h('p.muted.toolbar', null, !mayOrder('list') ? `Seeing an automatic upgrade requires permission to list the ConfigMap ${ORDER.join('/')}.`
       : !running && ['To start an automatic upgrade, run ', h('code', null, 'katena upgrade start DIR'), ' on a node that has the signed release.']),
   ];

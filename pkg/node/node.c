@@ -497,7 +497,8 @@ static void start_updater(struct node *node)
                                       .blobs = node->blobs,
                                       .data_dir = node->data_dir,
                                       .node_name = node->name,
-                                      .release_key = node->options.release_key};
+                                      .release_key = node->options.release_key,
+                                      .is_agent = node->agent != NULL};
     node->updater = updater_start(&options);
 }
 

@@ -118,8 +118,9 @@ mkdir release
 { cat katena && echo later; } | tee later >"release/katena-$(dpkg --print-architecture)"
 "$KATENA" release sign ours 99.0 release
 upgrade start release --trial 2s
-states() { upgrade status -o json | jq -r '.update | [.["node.node1"], .["node.node2"]] | join(" ")'; }
+states() { upgrade status -o json | jq -r '.update | [.["node.node1"], .["agent.node2"]] | join(" ")'; }
 wait_equal 240 "done done" states
+check_contains "$(upgrade status)" "node2 (agent): done"
 cmp "/proc/$(net_pid 2)/exe" later
 wait_equal 60 "swordfish swordfish " nk 1 exec db-0 -- cat /www/starts
 

@@ -6,6 +6,7 @@
 
 #include "admission/agent_scope.h"
 #include "agents/feed_plan.h"
+#include "agents/upgrade_plan.h"
 #include "base/mem.h"
 #include "codec/json.h"
 
@@ -75,6 +76,8 @@ static void put(struct served_feed *f, const char *key, const json_t *object)
         json_object_set_new(s->namespaces, kube_namespace(object), json_true());
         agents__send_state(s); /* the partition policy comes before the pod */
     }
+    if (!strcmp(f->what.resource->resource, "configmaps"))
+        upgrade_plan_trim(content, s->name);
     json_dump_buf(&text, content);
     agent_digest(digest, text.data, text.len);
     if (strcmp(json_str(f->has, key) ?: json_str_or_empty(f->unconfirmed, key), digest) != 0) {

@@ -1,17 +1,12 @@
 /* Serves the streams that an agent opens: requests to the API, and downloads of images and binaries. */
 #include "agents/agents_internal.h"
 
+#include "agents/upgrade_plan.h"
 #include "base/mem.h"
 #include "client/partition.h"
 #include "codec/json.h"
 #include "image/image_name.h"
 #include "mux/reply.h"
-
-/* As autoupgrade/order.h has them. */
-#define ORDER_NAMESPACE "kube-system"
-#define ORDER_NAME "katena-update"
-#define ORDER_SHELF "update"
-#define PROGRESS_MAX 1024
 
 /* ---- the API ---- */
 
@@ -21,25 +16,9 @@ static bool reports_upgrade(const struct client_request *r)
            !strcmp(r->namespace ?: "", ORDER_NAMESPACE) && !strcmp(r->name, ORDER_NAME);
 }
 
-/* `katena upgrade status` prints it. */
-static char *printable(const char *text)
-{
-    char *copy = mem_printf("%.*s", PROGRESS_MAX, text);
-    for (char *c = copy; *c; c++)
-        if (*c < ' ' || *c > '~')
-            *c = '?';
-    return copy;
-}
-
-/* Of an automatic upgrade, an agent writes only its own progress, and that it has rolled back. */
 static int report_upgrade(const struct agent_session *s, const json_t *order, struct err *err)
 {
-    mem_auto char *key = mem_printf("node.%s", s->name), *own = mem_printf("on %s, ", s->name);
-    mem_auto char *progress = printable(json_str_or_empty(order, "data", key));
-    mem_auto char *failed = printable(json_str_or_empty(order, "data", "failed"));
-    json_auto_t *patch = json_pack("{s{ss*} s{ss ss*}}", "metadata", "resourceVersion",
-                                   json_str(order, "metadata", "resourceVersion"), "data", key, progress,
-                                   "failed", strncmp(failed, own, strlen(own)) ? NULL : failed);
+    json_auto_t *patch = upgrade_plan_report(order, s->name);
     return client_patch(s->agents->client, &kube_configmaps, NULL, ORDER_NAMESPACE, ORDER_NAME,
                         CLIENT_PATCH_MERGE, patch, NULL, err);
 }

@@ -181,7 +181,7 @@ static bool judge_node(json_t *problems, const json_t *node, int64_t now_us)
 
 static bool judge_update(json_t *problems, const json_t *map, int64_t now_us)
 {
-    const char *failed = json_str_or_empty(map, "data", "failed");
+    const char *failed = json_str(map, "data", "failed") ?: json_str_or_empty(map, "data", "agentFailed");
     (void)now_us;
     if (!*failed || strcmp(kube_namespace(map), "kube-system") != 0)
         return true;

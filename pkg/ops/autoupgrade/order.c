@@ -46,15 +46,50 @@ int order_wait_s(const struct order_times *times, int now_s)
     return !length_s || since_s < length_s ? 0 : DAY_S - since_s;
 }
 
-json_t *order_others(const json_t *data, const char *node)
+static json_t *add_others(json_t *others, const json_t *data, const char *prefix, const char *node)
 {
-    json_t *others = json_pack("{ss}", json_str_or_empty(data, "source"), ""), *state;
     const char *key;
+    json_t *state;
     json_object_foreach((json_t *)(uintptr_t)data, key, state)
     {
-        if (!strncmp(key, ORDER_NODE, strlen(ORDER_NODE)))
-            json_object_set(others, key + strlen(ORDER_NODE), state);
+        if (!strncmp(key, prefix, strlen(prefix)))
+            json_object_set(others, key + strlen(prefix), state);
     }
     json_object_del(others, node);
     return others;
+}
+
+json_t *order_others(const json_t *data, const char *node)
+{
+    return add_others(json_pack("{ss}", json_str_or_empty(data, "source"), ""), data, ORDER_NODE, node);
+}
+
+json_t *order_other_agents(const json_t *data, const char *node)
+{
+    return add_others(json_object(), data, ORDER_AGENT, node);
+}
+
+bool order_has_failed(const json_t *data, bool for_agent)
+{
+    return json_at(data, "failed") || (for_agent && json_at(data, ORDER_AGENT_FAILED));
+}
+
+bool order_agent_waits(const json_t *data, const char *agent, const json_t *live)
+{
+    json_auto_t *servers = order_others(data, agent), *agents = order_other_agents(data, agent);
+    const char *name;
+    json_t *state;
+    json_object_foreach(servers, name, state)
+    {
+        const char *text = json_or_empty_(state);
+        bool ended = !strcmp(text, ORDER_DONE) || !strncmp(text, ORDER_REFUSES, strlen(ORDER_REFUSES));
+        if (!ended && json_object_get(live, name))
+            return true;
+    }
+    json_object_foreach(agents, name, state)
+    {
+        if (!strcmp(json_or_empty_(state), ORDER_TRYING) && json_object_get(live, name))
+            return true;
+    }
+    return false;
 }

@@ -18,7 +18,8 @@
 
 #define SECOND_US INT64_C(1000000)
 #define RETRY_US (30 * SECOND_US)
-#define CLOCK_LOOK_S 600 /* it may be set meanwhile */
+#define AGENT_LOOK_US (300 * SECOND_US) /* no event says that another agent is down */
+#define CLOCK_LOOK_S 600                /* it may be set meanwhile */
 
 struct updater {
     struct updater_options o;
@@ -115,6 +116,14 @@ static bool another_tries(const struct step *s)
     return false;
 }
 
+static bool agent_waits(const struct step *s)
+{
+    json_auto_t *nodes = order_other_agents(s->data, s->u->o.node_name);
+    json_object_update(nodes, s->others);
+    json_auto_t *live = live_among(s->u, nodes);
+    return order_agent_waits(s->data, s->u->o.node_name, live);
+}
+
 static int time_of_day_s(void)
 {
     time_t now = time(NULL);
@@ -125,7 +134,8 @@ static int time_of_day_s(void)
 
 static int64_t give_up(const struct step *s, const char *why)
 {
-    json_object_set_new(s->data, "failed", json_sprintf("on %s, the new binary %s", s->u->o.node_name, why));
+    json_object_set_new(s->data, s->u->o.is_agent ? ORDER_AGENT_FAILED : "failed",
+                        json_sprintf("on %s, the new binary %s", s->u->o.node_name, why));
     return rest(s, "went back", WORKER_NEVER);
 }
 
@@ -151,9 +161,9 @@ static int64_t begin(const struct step *s)
 static int64_t follow(struct step *s, const json_t *state)
 {
     const char *said = json_str_or_empty(s->data, s->u->key);
-    bool has_turn = !strcmp(said, ORDER_TRYING);
+    bool has_turn = !strcmp(said, ORDER_TRYING), failed = order_has_failed(s->data, s->u->o.is_agent);
     struct err err;
-    if (!strcmp(said, ORDER_DONE) || (json_at(s->data, "failed") && !has_turn))
+    if (!strcmp(said, ORDER_DONE) || (failed && !has_turn))
         return WORKER_NEVER;
     if (!strcmp(json_str_or_empty(state, "failed", "order"), kube_uid(s->order)))
         return give_up(s, json_str_or_empty(state, "failed", "why"));
@@ -161,7 +171,7 @@ static int64_t follow(struct step *s, const json_t *state)
     if (*s->program.digest && !strcmp(json_str_or_empty(state, "current", "digest"), s->program.digest))
         return rest(s, ORDER_DONE, WORKER_NEVER);
     if (rc) {
-        err_wrap(&err, "refuses");
+        err_wrap(&err, ORDER_REFUSES);
         return rest(s, err.message, WORKER_NEVER);
     }
     if (!fetch(s))
@@ -169,14 +179,16 @@ static int64_t follow(struct step *s, const json_t *state)
     int wait_s = order_wait_s(&s->times, time_of_day_s());
     if (wait_s)
         return rest(s, "waits for the window", MIN(wait_s, CLOCK_LOOK_S) * SECOND_US);
-    if (another_tries(s) || json_at(s->data, "failed"))
+    if (another_tries(s) || failed)
         return rest(s, ORDER_READY, WORKER_NEVER);
+    if (s->u->o.is_agent && agent_waits(s))
+        return rest(s, ORDER_READY, AGENT_LOOK_US);
     return has_turn ? begin(s) : rest(s, ORDER_TRYING, WORKER_NEVER);
 }
 
 /* ---- in a trial ---- */
 
-/* It has lasted, and if there were other nodes, it gets on with one. */
+/* It has lasted, and if there were other servers, it gets on with one. */
 static int64_t judge(struct updater *u, const json_t *trial)
 {
     int64_t left_us = u->started_us + json_int_or(0, trial, "us") - clock_mono_us();
@@ -227,7 +239,9 @@ struct updater *updater_start(const struct updater_options *options)
 {
     struct updater *u = mem_alloc(sizeof(*u));
     *u = (struct updater){
-        .o = *options, .key = mem_printf(ORDER_NODE "%s", options->node_name), .started_us = clock_mono_us()};
+        .o = *options,
+        .key = mem_printf("%s%s", options->is_agent ? ORDER_AGENT : ORDER_NODE, options->node_name),
+        .started_us = clock_mono_us()};
     worker_init(&u->worker, pass, u);
     client_on_members(u->o.client, on_members, &u->worker);
     u->watch = client_watch_start(u->o.client, &kube_configmaps, ORDER_NAMESPACE, "metadata.name=" ORDER_NAME,

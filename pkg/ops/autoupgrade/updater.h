@@ -16,6 +16,7 @@ struct updater_options {
     struct client *client;
     struct blobs *blobs;
     const char *data_dir, *node_name, *release_key;
+    bool is_agent;
 };
 
 struct updater;

@@ -42,8 +42,26 @@ static void a_window_may_go_over_midnight(void **state)
     assert_int_equal(hours_to_wait("02:00", 0), ERR_INVALID);
 }
 
+static void agents_wait_for_servers_but_no_server_for_them(void **state)
+{
+    (void)state;
+    json_auto_t *data =
+        json_pack("{ss ss ss}", "source", "s", "agent.b", ORDER_TRYING, ORDER_AGENT_FAILED, "why");
+    json_auto_t *peers = order_others(data, "s"), *live = json_pack("{sb}", "s", true);
+    assert_int_equal(json_object_size(peers), 0);
+    assert_false(order_has_failed(data, false));
+    assert_true(order_has_failed(data, true));
+    assert_true(order_agent_waits(data, "a", live));
+    json_object_set_new(data, "node.s", json_string(ORDER_DONE));
+    assert_false(order_agent_waits(data, "a", live));
+    json_object_set_new(live, "b", json_true());
+    assert_true(order_agent_waits(data, "a", live));
+    assert_false(order_agent_waits(data, "b", live));
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(only_what_the_key_has_signed_and_nothing_older),
     cmocka_unit_test(a_window_may_go_over_midnight),
+    cmocka_unit_test(agents_wait_for_servers_but_no_server_for_them),
 };
 UNIT_MAIN(tests)
