@@ -6,6 +6,8 @@
 
 #include <string.h>
 
+#define BALLOT_BYTES_MAX 128
+
 /* At this position of the block. */
 static int load_settings(struct validator *v, struct committee *out, struct err *err)
 {
@@ -34,9 +36,21 @@ static int check_settings(struct validator *v, const struct tx_output *output, s
     return 0;
 }
 
+static bool is_voter(const struct validator_chain *chain, const char *name)
+{
+    for (size_t i = 0; i < chain->registry_count; i++)
+        if (!strcmp(chain->registry[i].name, name))
+            return registry_votes(&chain->registry[i]);
+    return false;
+}
+
 static int check_ballot(const struct validator_chain *chain, const struct tx *tx,
                         const struct tx_output *output, struct err *err)
 {
+    if (output->op == TX_OUTPUT_DELETE && !is_voter(chain, output->key.name))
+        return 0;
+    if (output->content_len > BALLOT_BYTES_MAX)
+        return err_set(err, ERR_INVALID, "a ballot has at most %d bytes", BALLOT_BYTES_MAX);
     const struct registry_validator *signer =
         registry_find(chain->registry, chain->registry_count, tx->node_key);
     if (!signer || !registry_votes(signer) || strcmp(signer->name, output->key.name) != 0)
@@ -53,8 +67,10 @@ int validator_check_committee(struct validator *v, const struct tx *tx, const st
         return rc;
     if (level < PROGRAM_LEVEL_COMMITTEE)
         return err_set(err, ERR_INVALID, "a committee requires feature level %d", PROGRAM_LEVEL_COMMITTEE);
-    if (tx->output_count != 1 || output->op != TX_OUTPUT_PUT || output->lock_len || output->claim.node ||
-        output->encoding != TX_CONTENT_PLAIN || *output->key.namespace)
+    bool allowed = output->op == TX_OUTPUT_PUT
+                       ? output->encoding == TX_CONTENT_PLAIN
+                       : output->op == TX_OUTPUT_DELETE && ballot_is_key(&output->key);
+    if (tx->output_count != 1 || !allowed || output->lock_len || output->claim.node || *output->key.namespace)
         return err_set(err, ERR_INVALID, "%s must be plain objects, each the only one in its transaction",
                        output->key.resource);
     if (strcmp(tx->user, REGISTRY_USER) != 0)
@@ -70,7 +86,9 @@ int validator_check_first_seat(struct validator *v, const struct registry_valida
     if (rc)
         return rc;
     enum registry_seat seat = committee_first_seat(&committee, v->chain->registry, v->chain->registry_count);
-    if (joining->seat != seat)
+    /* A join that is replayed after a merge has the seat that its own side expected. The draw corrects it. */
+    bool plausible = joining->seat == SEAT_VOTER || (joining->seat == SEAT_STANDBY && committee.size);
+    if (joining->seat != seat && (v->chain->byzantine || !plausible))
         return err_set(err, ERR_CONFLICT, "the next validator joins with the seat %s",
                        registry_seat_name(seat));
     return 0;

@@ -549,7 +549,6 @@ static void join_with_standby(void)
     finish_upgrade();
     assert_int_equal(run(seat_tx(3, REGISTRY_JOINING, SEAT_STANDBY)), ERR_CONFLICT);
     assert_int_equal(configure(3), 0);
-    assert_int_equal(put(3, REGISTRY_JOINING), ERR_CONFLICT);
     assert_int_equal(run(seat_tx(3, REGISTRY_JOINING, SEAT_STANDBY)), 0);
     commit();
     assert_int_equal(complete(3, SEAT_VOTER, (unsigned[]){0, 1}, 2), ERR_INVALID);
@@ -573,6 +572,57 @@ static void test_committee_settings(void **state)
     assert_int_equal(configure(30), ERR_INVALID);
     f.chain.byzantine = false;
     assert_int_equal(configure(3), 0);
+}
+
+static void check_unexpected_seat(uint32_t size, enum registry_seat seat)
+{
+    join(3);
+    finish_upgrade();
+    assert_int_equal(configure(size), 0);
+    f.chain.byzantine = true;
+    assert_int_equal(run(seat_tx(3, REGISTRY_JOINING, seat)), ERR_CONFLICT);
+    f.chain.byzantine = false;
+    assert_int_equal(run(seat_tx(3, REGISTRY_JOINING, SEAT_PROMOTING)), ERR_CONFLICT);
+    assert_int_equal(run(seat_tx(3, REGISTRY_JOINING, seat)), 0);
+}
+
+static void test_replayed_join_of_a_voter(void **state)
+{
+    (void)state;
+    check_unexpected_seat(3, SEAT_VOTER);
+}
+
+static void test_replayed_join_of_a_standby(void **state)
+{
+    (void)state;
+    check_unexpected_seat(5, SEAT_STANDBY);
+}
+
+/* Signed by node 0. */
+static int delete_ballot(const char *name)
+{
+    const struct resource_key key = ballot_key(name);
+    struct state_object before;
+    assert_int_equal(state_mem_ops()->get(f.snapshot, &key, &before, NULL), 0);
+    struct tx *tx = ballot_tx(name, &(struct motion){0}, before.tx_id);
+    tx_set_verb(tx, "delete", "");
+    tx->output_count = 0;
+    tx_add_output(tx, &(struct tx_output){.op = TX_OUTPUT_DELETE, .key = key, .uid = ""});
+    return run(tx);
+}
+
+static void test_ballots_are_small_and_can_be_deleted(void **state)
+{
+    (void)state;
+    join_with_standby();
+    const struct resource_key key = ballot_key("node-0");
+    json_auto_t *large = json_pack("{so}", "motion", json_sprintf("%128s", ""));
+    assert_int_equal(run(registry_object_tx(&key, large, NULL)), ERR_INVALID);
+    assert_int_equal(cast(0, 0, 3) ?: cast(1, 1, 3) ?: cast(2, 2, 3) ?: put(2, REGISTRY_LOST), 0);
+    commit();
+    assert_int_equal(delete_ballot("node-0"), 0);
+    assert_int_equal(delete_ballot("node-1"), ERR_FORBIDDEN);
+    assert_int_equal(delete_ballot("node-2"), 0);
 }
 
 static void test_a_minority_cannot_change_a_seat(void **state)
@@ -618,6 +668,9 @@ static void test_seats_change_one_at_a_time(void **state)
 }
 
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test_setup_teardown(test_replayed_join_of_a_voter, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_replayed_join_of_a_standby, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_ballots_are_small_and_can_be_deleted, setup, teardown),
     cmocka_unit_test_setup_teardown(test_committee_settings, setup, teardown),
     cmocka_unit_test_setup_teardown(test_a_minority_cannot_change_a_seat, setup, teardown),
     cmocka_unit_test_setup_teardown(test_seats_change_one_at_a_time, setup, teardown),
