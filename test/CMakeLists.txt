@@ -169,9 +169,10 @@ endif()
 # Clusters that add up votes, and what else needs the library for it.
 if(KATENA_BLS)
   add_test(NAME clustersim_aggregates COMMAND clustersim --aggregates --seed 11)
-  set_tests_properties(clustersim_aggregates PROPERTIES LABELS sim TIMEOUT 600)
+  add_test(NAME clustersim_aggregates_liars COMMAND clustersim --aggregates --nodes 50 --seed 7 --phases 1)
+  set_tests_properties(clustersim_aggregates clustersim_aggregates_liars PROPERTIES LABELS sim TIMEOUT 600)
   set(bls_programs unit_chain_vote_aggregate unit_validator_registry unit_ledger_aggregates)
-  set_property(TEST ${bls_programs} clustersim_aggregates APPEND PROPERTY LABELS bls)
+  set_property(TEST ${bls_programs} clustersim_aggregates clustersim_aggregates_liars APPEND PROPERTY LABELS bls)
   add_custom_target(bls_tests DEPENDS ${bls_programs} clustersim)
 endif()
 

@@ -223,15 +223,18 @@ static const char *fault_of(const struct consensus *c, const struct block_header
 static void tree_add(struct consensus *c, struct block *block, uint32_t from, const struct fork_node *parent)
 {
     const char *fault = fault_of(c, &block->header, fork_node_block(parent));
-    uint32_t before = fork_node_block(parent)->tag, after = fault ? before : set_after(c, before, block);
-    if (!change_is_proven(c, block, before, after))
-        fault = "a block that changes the voters without a certificate";
-    if (fault) {
-        block_reject(c, block->header.hash, from, fault);
+    uint32_t set = fork_node_block(parent)->tag;
+    enum screening screening = fault ? SCREEN_INVALID : screen_block(c, block, from, &set);
+    if (screening == SCREEN_INVALID)
+        block_reject(c, block->header.hash, from,
+                     fault ?: "a block with an invalid change of the validators");
+    if (screening == SCREEN_UNDECIDED) /* it is fetched again, from another peer first */
+        c->nodes[from].progress = false;
+    if (screening != SCREEN_PASSED) {
         block_free(block);
         return;
     }
-    struct fork_block added = fork_block_of(&block->header, after);
+    struct fork_block added = fork_block_of(&block->header, set);
     enum fork_added result = fork_choice_add(c->tree, &added);
     assert(result == FORK_ADDED);
     c->head_stale = true;

@@ -74,51 +74,6 @@ void change_voted(struct consensus *c, const struct vote *vote)
         change_finalized(c);
 }
 
-/* Whether the voters of the second set are those of the first, once its pending change is in effect. */
-static bool is_successor(const struct member_set *set, const struct member_set *next)
-{
-    struct membership voters = set->acting;
-    for (const struct member *m = set->members; m < set->members + set->count; m++)
-        if (registry_seat_is_changing(m->phase, m->seat))
-            voters.members[m->place / 8] ^= (uint8_t)(1 << m->place % 8);
-    return !memcmp(voters.members, next->acting.members, sizeof(voters.members));
-}
-
-/* The set at the block that a transaction's certificate proves final, or at the root if that block is older.
- * NULL: it has no certificate of these voters. */
-static const struct member_set *certified_set(const struct consensus *c, const struct tx *tx,
-                                              const struct membership *voters)
-{
-    buf_auto struct buf bytes = BUF_INIT;
-    struct vote_certificate certificate;
-    if (tx->output_count != 1 || !registry_is_key(&tx->outputs[0].key) || !registry_certificate(tx, &bytes) ||
-        vote_certificate_decode(&certificate, (const uint8_t *)bytes.data, bytes.len, NULL) != 0)
-        return NULL;
-    const struct vote *vote = &certificate.votes[0];
-    uint32_t signers = 0;
-    for (size_t i = 0; i < certificate.count; i++)
-        signers += membership_has(voters, node_find(c, certificate.votes[i].validator));
-    bool holds = vote->kind == VOTE_CHECKPOINT && vote->round == vote->number + 1 &&
-                 signers >= finality_quorum(voters->count, true);
-    const struct fork_node *source = fork_choice_find(c->tree, vote->source) ?: fork_choice_root(c->tree);
-    vote_certificate_free(&certificate);
-    return holds ? c->sets[fork_node_block(source)->tag] : NULL;
-}
-
-bool change_is_proven(const struct consensus *c, const struct block *block, uint32_t before, uint32_t after)
-{
-    const struct membership *voters = &c->sets[before]->acting;
-    if (!c->chain.byzantine || !c->seating.in_use || (c->chain.aggregates && voters->count > VOTE_LIST_MAX) ||
-        !memcmp(voters->members, c->sets[after]->acting.members, sizeof(voters->members)))
-        return true;
-    for (uint32_t i = 0; i < block->header.tx_count; i++) {
-        const struct member_set *final = certified_set(c, block->txs[i], voters);
-        if (final)
-            return is_successor(final, c->sets[after]);
-    }
-    return false;
-}
-
 void own_submit(struct consensus *c, struct tx *tx, uint8_t tx_id[TX_ID_SIZE])
 {
     uint8_t nonce[HASH_SIZE];

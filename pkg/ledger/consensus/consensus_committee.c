@@ -16,7 +16,8 @@
 
 #define ZONE_LABEL "topology.kubernetes.io/zone"
 #define SECOND_US INT64_C(1000000)
-#define GATHER_US 50000 /* ballots and lost peers come in bursts */
+#define GATHER_US 50000              /* ballots and lost peers come in bursts */
+#define HEAD_WAIT_US (5 * SECOND_US) /* for a server to show that it has caught up */
 
 /* ---- when to plan ---- */
 
@@ -53,6 +54,7 @@ void seating_note_block(struct consensus *c, const struct block *block)
 void seating_note_peer(struct consensus *c, uint32_t node)
 {
     c->nodes[node].traits.since_us = c->now_us;
+    c->nodes[node].traits.first_asked_us = c->nodes[node].traits.asked_us = 0;
     plan_at(c, c->now_us + GATHER_US);
 }
 
@@ -68,6 +70,12 @@ void consensus_set_stuck(struct consensus *c, const uint8_t key[TX_KEY_SIZE], bo
 bool consensus_has_committee(const struct consensus *c)
 {
     return c->seating.in_use;
+}
+
+const struct registry_validator *consensus_registry(const struct consensus *c, size_t *count)
+{
+    *count = c->registry_count;
+    return c->registry;
 }
 
 /* ---- the plan ---- */
@@ -109,6 +117,27 @@ static struct candidate candidate_of(struct consensus *c, struct state_snapshot 
                               .arg = v};
 }
 
+static bool has_caught_up(const struct node *n)
+{
+    return n->caught_up || (n->traits.asked_us && n->have_known && n->have_height >= n->traits.asked_height);
+}
+
+/* A direct peer reports its head unasked. Returns whether the answer is still worth waiting for. */
+static bool ask_for_head(struct consensus *c, uint32_t place)
+{
+    struct traits *traits = &c->nodes[place].traits;
+    if (llabs(c->now_us - traits->asked_us) >= HEAD_WAIT_US) {
+        traits->asked_us = c->now_us;
+        traits->asked_height = c->final_height;
+        traits->first_asked_us = traits->first_asked_us ?: c->now_us;
+        if (c->nodes[place].indirect)
+            sync_status(c, place);
+    }
+    bool waits = traits->asked_us == traits->first_asked_us;
+    plan_at(c, c->now_us + (waits ? c->settings.round_us : HEAD_WAIT_US));
+    return waits;
+}
+
 /* Whose seat should change next; NULL: nobody's. */
 static const struct registry_validator *plan(struct consensus *c, struct state_snapshot *snapshot)
 {
@@ -117,9 +146,17 @@ static const struct registry_validator *plan(struct consensus *c, struct state_s
     for (size_t i = 0; i < c->registry_count; i++)
         if (c->registry[i].phase == REGISTRY_ACTING && c->places[i] != NO_NODE)
             candidates[count++] = candidate_of(c, snapshot, i);
-    const struct candidate *next =
-        committee_plan(candidates, count, &c->seating.settings, c->chain.byzantine);
-    return next ? next->arg : NULL;
+    const struct candidate *next;
+    while ((next = committee_plan(candidates, count, &c->seating.settings, c->chain.byzantine))) {
+        const struct registry_validator *subject = next->arg;
+        uint32_t place = c->places[subject - c->registry];
+        if (next->votes || has_caught_up(&c->nodes[place]))
+            return subject;
+        if (ask_for_head(c, place))
+            break;
+        candidates[next - candidates].reachable = false; /* it could not vote yet */
+    }
+    return NULL;
 }
 
 /* ---- acting on it ---- */

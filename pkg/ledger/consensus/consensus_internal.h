@@ -12,6 +12,7 @@
  *   consensus_votes.c       attestations, checkpoint votes, finalization, certificates
  *   consensus_pace.c        when this node votes, and in which round; the quorum RTT
  *   consensus_changes.c     certificates, validator set changes
+ *   consensus_screen.c      checks of validator changes in blocks that are not validated yet
  *   consensus_committee.c   ballots for the next change of the committee
  *   consensus_shares.c      aggregate certificates for many validators
  *   consensus_seed.c        the seeds of epochs
@@ -79,6 +80,7 @@ struct member {
     enum registry_phase phase;
     enum registry_seat seat;
     char name[REGISTRY_NAME_MAX];
+    uint8_t bls_key[BLS_KEY_SIZE]; /* as the block claims; zeros: unknown */
 };
 
 /* Validators that are Acting and Standby are only counted, so that the size of a set, and of the vote record,
@@ -98,11 +100,16 @@ struct traits {
     uint64_t node_rv; /* of the Node that zone and metered are from; 0: there is none */
     uint64_t zone;
     bool metered, stuck;
+    /* When it was first and last asked for its head, and what was final the last time; 0: never. */
+    int64_t first_asked_us, asked_us;
+    uint64_t asked_height;
 };
 
 struct node {
     uint8_t key[TX_KEY_SIZE];
     bool registered, standby; /* at the head; the second: with the seat Standby */
+    uint32_t introduced_by;   /* the sender of the block that named it, plus one; 0 once it is registered */
+    uint8_t bls_key[BLS_KEY_SIZE]; /* from a block that is known to be valid; zeros: unknown */
     struct traits traits;
     bool up;
     bool indirect; /* up, without a connection: it does not report its head */
@@ -444,6 +451,13 @@ bool chain_has(const struct consensus *c, uint64_t height, const uint8_t hash[HA
 int chain_advance(struct consensus *c, struct err *err);
 bool chain_is_active(const struct consensus *c); /* there is something that is not final */
 
+/* ---- consensus_screen.c ---- */
+
+enum screening { SCREEN_PASSED, SCREEN_INVALID, SCREEN_UNDECIDED };
+
+/* Whether a peer's block may enter the tree. *set is that of its parent, and becomes its own if it passes. */
+enum screening screen_block(struct consensus *c, const struct block *block, uint32_t from, uint32_t *set);
+
 /* ---- consensus_produce.c ---- */
 
 int produce(struct consensus *c, struct err *err);
@@ -525,9 +539,6 @@ const struct registry_validator *pending_change(const struct consensus *c);
  * come has come, and somebody has to put it in. */
 bool change_waits(const struct consensus *c);
 bool change_is_due(const struct consensus *c);
-/* Votes are counted against the set at their target before that block is validated. False if a Byzantine
- * producer may have made up the committee in the set after this block. */
-bool change_is_proven(const struct consensus *c, const struct block *block, uint32_t before, uint32_t after);
 /* Puts it into pending, when this node is the producer. */
 void change_certify(struct consensus *c);
 /* Makes a validator leave that was proved to contradict itself. */

@@ -134,6 +134,9 @@ static bool get_members(struct consensus *c, struct wire_reader *in, struct reco
         const char *name = wire_get_string(in, REGISTRY_NAME_MAX - 1);
         memcpy(r->members[i].name, name, strlen(name) + 1);
         r->members[i].place = node_ensure(c, key);
+        const struct registry_validator *v = registry_find(c->registry, c->registry_count, key);
+        if (v && v->has_bls)
+            memcpy(r->members[i].bls_key, v->bls.key, BLS_KEY_SIZE);
         if (in->bad || r->members[i].phase > REGISTRY_LOST || r->members[i].seat > SEAT_DEMOTING ||
             r->members[i].place == NO_NODE)
             return false;

@@ -205,6 +205,10 @@ static int status_compare(const struct consensus *c, const struct message *messa
  * final. Who is ahead learns from the answer what to send. */
 void receive_status(struct consensus *c, uint32_t from, const struct message *message)
 {
+    if (c->nodes[from].indirect) { /* a voter asks whether this node could take a seat */
+        have_send(c, from);
+        return;
+    }
     pace_note_status(c, message);
     c->nodes[from].final = message->finalized;
     c->nodes[from].final_height = message->finalized_height;

@@ -85,7 +85,8 @@ static bool same_members(const struct member_set *set, const struct member *memb
         return false;
     for (size_t i = 0; i < count; i++)
         if (set->members[i].place != members[i].place || set->members[i].phase != members[i].phase ||
-            set->members[i].seat != members[i].seat || strcmp(set->members[i].name, members[i].name) != 0)
+            set->members[i].seat != members[i].seat || strcmp(set->members[i].name, members[i].name) != 0 ||
+            memcmp(set->members[i].bls_key, members[i].bls_key, BLS_KEY_SIZE) != 0)
             return false;
     return true;
 }
@@ -143,6 +144,8 @@ static void draft_add(struct draft *draft, const struct registry_validator *v, u
         struct member *member = &draft->members[draft->count++];
         *member = (struct member){.place = place, .phase = v->phase, .seat = v->seat};
         memcpy(member->name, v->name, sizeof(member->name));
+        if (v->has_bls)
+            memcpy(member->bls_key, v->bls.key, BLS_KEY_SIZE);
     }
 }
 
@@ -220,6 +223,9 @@ static uint32_t head_add(struct consensus *c, struct draft *draft, const struct 
     if (place != NO_NODE) {
         c->nodes[place].registered = true;
         c->nodes[place].standby = v->seat == SEAT_STANDBY;
+        c->nodes[place].introduced_by = 0;
+        if (v->has_bls && registry_votes(v))
+            memcpy(c->nodes[place].bls_key, v->bls.key, BLS_KEY_SIZE);
     }
     return place;
 }

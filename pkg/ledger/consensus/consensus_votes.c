@@ -270,10 +270,11 @@ static void attestation(struct consensus *c, uint32_t node, const struct vote *v
 }
 
 /* Votes from outside the committee must neither steer the fork choice nor fill the store of votes. Branches
- * may disagree about a seat until its change is final, so attestations count until then. */
-static bool is_from_standby(const struct consensus *c, uint32_t node, const struct vote *vote)
+ * may disagree about a seat until its change is final, so attestations count until then. A key that is not
+ * registered may have been invented by a Byzantine node. */
+static bool lacks_seat(const struct consensus *c, uint32_t node, const struct vote *vote)
 {
-    if (!c->nodes[node].standby)
+    if (!c->nodes[node].standby && (c->nodes[node].registered || !c->chain.byzantine))
         return false;
     const struct fork_node *at =
         vote->kind == VOTE_CHECKPOINT ? fork_choice_find(c->tree, vote->target) : fork_choice_root(c->tree);
@@ -293,7 +294,7 @@ void receive_votes(struct consensus *c, uint32_t from, const struct message *mes
             continue;
         if (node == from && message->vote_count == 1) /* what is repeated or passed on comes in batches */
             check_cast(c, node, vote);
-        if (is_from_standby(c, node, vote))
+        if (lacks_seat(c, node, vote))
             continue;
         if (node != c->self)
             clock_heard(c, (int64_t)vote->round * c->settings.round_us);

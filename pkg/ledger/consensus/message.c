@@ -388,7 +388,7 @@ void message_free(struct message *message)
 
 enum message_audience message_audience(const uint8_t *bytes, size_t len)
 {
-    if (*bytes == MESSAGE_SHARE || (*bytes == MESSAGE_VOTES && len < 2 * (size_t)VOTE_SIZE))
+    if (*bytes == MESSAGE_VOTES && len < 2 * (size_t)VOTE_SIZE)
         return MESSAGE_FOR_VOTERS;
     return *bytes == MESSAGE_PROOF ? MESSAGE_FOR_CONNECTED : MESSAGE_FOR_ALL;
 }

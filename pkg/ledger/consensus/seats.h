@@ -3,6 +3,10 @@
 #define KATENA_CONSENSUS_SEATS_H
 
 #include "consensus/consensus.h"
+#include "validator/registry.h"
+
+/* The validators at the head, ascending by key. Borrowed until the next step. */
+const struct registry_validator *consensus_registry(const struct consensus *c, size_t *count);
 
 /* committee_is_in_use, at the head. */
 bool consensus_has_committee(const struct consensus *c);

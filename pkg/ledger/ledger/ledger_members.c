@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "consensus/seats.h"
 #include "ledger/returns.h"
 #include "validator/registry.h"
 #include "validator/upgrade.h"
@@ -82,10 +83,10 @@ static void note_program(struct member *member, const struct program *program)
 /* Returns whether any registered node runs the first release. */
 static bool read_programs(struct ledger *ledger, struct member *members, size_t count)
 {
-    struct registry_validator *registry;
+    size_t registered;
+    const struct registry_validator *registry = consensus_registry(ledger->core, &registered);
     const struct state_store_ops *ops = blockstore_ops();
     struct state_snapshot *snapshot = ops->snapshot_begin(ledger->store);
-    size_t registered = registry_load(&registry, ops, snapshot);
     ledger->only_member = registered < 2;
     bool any_first = false, unknown = false;
     atomic_store(&ledger->level, upgrade_level(ops, snapshot, NULL));
@@ -103,7 +104,6 @@ static bool read_programs(struct ledger *ledger, struct member *members, size_t 
         unknown |= member != members && (first || !knows_controllers(&registry[i]));
     }
     atomic_store(&ledger->controllers_unknown, unknown);
-    free(registry);
     return any_first;
 }
 

@@ -10,11 +10,8 @@
 
 struct member_view ledger_member_view(struct ledger *ledger)
 {
-    const struct state_store_ops *ops = blockstore_ops();
-    mem_auto struct registry_validator *registry = NULL;
-    struct state_snapshot *snapshot = ops->snapshot_begin(ledger->store);
-    size_t registered = registry_load(&registry, ops, snapshot);
-    ops->snapshot_end(snapshot);
+    size_t registered;
+    const struct registry_validator *registry = consensus_registry(ledger->core, &registered);
 
     size_t count = consensus_validators(ledger->core, NULL, 0);
     mem_auto struct consensus_validator *found = mem_calloc(count, sizeof(*found));

@@ -356,7 +356,7 @@ bool cluster_change_is_over(const struct cluster_node *node); /* nobody is joini
 /* Committees. A world begins with the settings, and with all validators still voting. */
 void cluster_committee_setup(const struct cluster_world *w, struct tx *setup);
 bool cluster_committee_rests(const struct cluster_world *w, const struct cluster_node *node);
-void cluster_committee_usurp(struct cluster_world *w, const struct cluster_node *liar);
+void cluster_committee_usurp(struct cluster_world *w, struct cluster_node *liar);
 void cluster_committee_phase(struct cluster_world *w); /* in a converged world without churn and liars */
 
 /* Mixed versions. The library stays loaded; false, with a message: it can't be. */

@@ -4,6 +4,8 @@
 #include "consensus/committee_plan.h"
 #include "validator/upgrade.h"
 
+#include <sodium.h>
+
 #define ABSENT_S 2
 #define LONGER_BLOCKS 5
 #define NOTICE_US 4000000 /* a silent peer is noticed */
@@ -152,57 +154,118 @@ void cluster_committee_phase(struct cluster_world *w)
         lose_at_once(w);
 }
 
-/* ---- a liar that seats itself ---- */
+/* ---- a liar that invents voters, also in worlds without a committee ---- */
 
-/* An invalid block after which the liar is the only voter. */
-static struct block *usurping_block(struct cluster_world *w, const struct cluster_node *liar)
-{
-    mem_auto struct registry_validator *all = NULL;
-    size_t count = load(liar, &all);
-    struct tx **txs = mem_calloc(1, sizeof(struct tx *));
-    *txs = cluster_tx_new(w, liar, "update");
-    for (size_t i = 0; i < count; i++) {
-        all[i].seat = memcmp(all[i].key, liar->key, TX_KEY_SIZE) ? SEAT_STANDBY : SEAT_VOTER;
-        struct tx *part = registry_put_tx(&all[i], NULL);
-        tx_add_output(*txs, &part->outputs[0]);
-        tx_free(part);
-    }
-    cluster_tx_sign(liar, *txs);
-    const struct block_header *head = &chain_store_head(&liar->store)->header;
-    struct block *block = block_new(txs, 1);
-    block->header.height = head->height + 1;
-    block->header.time_us = head->time_us + 1;
-    memcpy(block->header.parent, head->hash, HASH_SIZE);
-    block_seal(block, liar->secret_key);
-    return block;
-}
+struct forgery {
+    struct cluster_world *w;
+    struct cluster_node *liar, *victim;
+    struct block_header tip; /* of the invalid branch */
+    struct vote statement;   /* that the block below that branch is final */
+    size_t voters;
+};
 
-static void broadcast(struct cluster_world *w, const struct cluster_node *from, const struct message *message)
+static void forgery_send(const struct forgery *f, const struct message *message)
 {
     buf_auto struct buf bytes = BUF_INIT;
     message_encode(&bytes, message);
-    struct cluster_packet *packet = cluster_packet(from->id, bytes.data, bytes.len);
-    for (uint32_t i = 0; i < w->o.nodes; i++)
-        if (i != from->id)
-            cluster_send(w, from->id, i, packet);
+    struct cluster_packet *packet = cluster_packet(f->liar->id, bytes.data, bytes.len);
+    cluster_send(f->w, f->liar->id, f->victim->id, packet);
     cluster_packet_drop(packet);
 }
 
-/* The vote comes first, so that it is counted as soon as the block is in the tree. */
-void cluster_committee_usurp(struct cluster_world *w, const struct cluster_node *liar)
+/* Only the liar has signed it. An aggregate claims that all have. */
+static void forge_certificate(const struct forgery *f, struct tx *tx)
 {
+    buf_auto struct buf bytes = BUF_INIT;
+    struct vote vote = f->statement;
+    if (f->w->o.aggregates && f->voters > VOTE_LIST_MAX) {
+        struct vote_aggregate aggregate = {.statement = vote, .set_size = f->voters};
+        for (size_t i = 0; i < f->voters; i++)
+            aggregate.signers[i / 8] |= (uint8_t)(1 << i % 8);
+        vote_share_sign(aggregate.signature, &vote, f->liar->secret_key);
+        vote_aggregate_encode(&bytes, &aggregate);
+    } else {
+        vote_sign(&vote, f->liar->secret_key);
+        vote_certificate_encode(&bytes, (const struct vote *[]){&vote}, 1);
+    }
+    registry_add_certificate(tx, bytes.data, bytes.len);
+}
+
+static void forge_block(struct forgery *f, const struct registry_validator *validator)
+{
+    struct tx **txs = mem_calloc(1, sizeof(struct tx *));
+    *txs = registry_put_tx(validator, NULL);
+    forge_certificate(f, *txs);
+    cluster_tx_sign(f->liar, *txs);
+    struct block *block = block_new(txs, 1);
+    block->header.slot = block->header.height = f->tip.height + 1;
+    block->header.time_us = f->tip.time_us + 1;
+    memcpy(block->header.parent, f->tip.hash, HASH_SIZE);
+    block_seal(block, f->liar->secret_key);
+    f->tip = block->header;
+    forgery_send(f, &(struct message){.type = MESSAGE_BLOCK, .block = block});
+    block_free(block);
+}
+
+/* Each block gives one voter a key that the liar has made. Those keys then vote. */
+static void forge_branch(struct forgery *f)
+{
+    mem_auto struct registry_validator *all = NULL;
+    size_t count = load(f->victim, &all), forged = 0;
+    uint8_t secret_keys[CLUSTER_NODES_MAX][64];
+    for (size_t i = 0; i < count; i++)
+        f->voters += registry_votes(&all[i]);
+    for (size_t i = 0; i < count; i++) {
+        if (!registry_votes(&all[i]) || !memcmp(all[i].key, f->liar->key, TX_KEY_SIZE))
+            continue;
+        crypto_sign_seed_keypair(all[i].key, secret_keys[forged++], (uint8_t[32]){99, (uint8_t)i});
+        forge_block(f, &all[i]);
+    }
+    memcpy(f->statement.target, f->tip.hash, HASH_SIZE);
+    for (size_t i = 0; i < forged; i++) {
+        vote_sign(&f->statement, secret_keys[i]);
+        forgery_send(f, &(struct message){.type = MESSAGE_VOTES, .votes = &f->statement, .vote_count = 1});
+    }
+}
+
+/* The victim has attested a later block, so the invalid branch is never applied. */
+static void usurp(struct forgery *f)
+{
+    struct cluster_world *w = f->w;
+    for (int i = 0; i < 2; i++) {
+        f->tip = chain_store_head(&f->victim->store)->header;
+        cluster_submit_create(w, f->victim);
+        cluster_run(w, NOTICE_US);
+    }
+    uint64_t final = consensus_final_height(f->victim->core);
+    uint64_t round = (uint64_t)(cluster_local_time(w, f->liar) / CONSENSUS_SETTINGS_DEFAULT.round_us);
+    f->statement = (struct vote){.kind = VOTE_CHECKPOINT, .number = round, .round = round + 1};
+    memcpy(f->statement.chain, w->genesis->header.hash, HASH_SIZE);
+    memcpy(f->statement.source, f->tip.hash, HASH_SIZE);
+    cluster_trace(w, "node %u lies: it invents voters", f->liar->id);
+    forge_branch(f);
+    cluster_run(w, NOTICE_US);
+    if (!w->failed && consensus_final_height(f->victim->core) > final)
+        cluster_fail(w, "invented voters finalize a block");
+}
+
+/* The liar and one voter are cut off, while the others go on writing. */
+void cluster_committee_usurp(struct cluster_world *w, struct cluster_node *liar)
+{
+    if (!cluster_node_is_validator(liar))
+        return;
+    struct forgery f = {.w = w, .liar = liar, .victim = w->nodes};
     w->healed = true; /* no other lie has it refused before */
     cluster_run(w, NOTICE_US);
+    while (!votes(liar, f.victim))
+        f.victim++;
+    for (uint32_t i = 0; i < w->o.nodes; i++)
+        w->group[i] = i == liar->id || i == f.victim->id;
+    separate_groups(w);
+    cluster_run(w, NOTICE_US);
+    cluster_submit_create(w, f.victim + 1);
+    usurp(&f);
+    cluster_heal(w);
+    cluster_run(w, NOTICE_US);
     w->healed = false;
-    struct block *block = usurping_block(w, liar);
-    uint64_t round = (uint64_t)(cluster_local_time(w, liar) / CONSENSUS_SETTINGS_DEFAULT.round_us) + 4;
-    struct vote vote = {.kind = VOTE_CHECKPOINT, .number = round, .round = round + 1};
-    memcpy(vote.chain, w->genesis->header.hash, HASH_SIZE);
-    memcpy(vote.source, block->header.hash, HASH_SIZE);
-    memcpy(vote.target, block->header.hash, HASH_SIZE);
-    vote_sign(&vote, liar->secret_key);
-    cluster_trace(w, "node %u lies: it seats itself", liar->id);
-    broadcast(w, liar, &(struct message){.type = MESSAGE_VOTES, .votes = &vote, .vote_count = 1});
-    broadcast(w, liar, &(struct message){.type = MESSAGE_BLOCK, .block = block});
-    block_free(block);
 }

@@ -491,7 +491,7 @@ static void steady_check(struct cluster_world *w)
 
 bool cluster_play(struct cluster_world *w)
 {
-    if (w->o.committee && w->o.liars)
+    if (w->o.liars)
         cluster_committee_usurp(w, &w->nodes[w->o.nodes - 1]);
     cluster_run(w, 1500000);
     if (w->o.bare)
