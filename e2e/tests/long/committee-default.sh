@@ -2,11 +2,14 @@
 trap members_finish EXIT
 status() { mkatena 1 committee status -o json | jq -c '[.enabled, .servers, (.voters | length, (map(select(.live and .seat == "Voter")) | length))]'; }
 member_start 1
-for i in $(seq 2 15); do
+for i in $(seq 2 14); do
     member_join "$i" 1
     wait_equal 120 "[false,$i,$i,$i]" status
 done
-member_join 16 1
+echo "the last two join at once"
+tokens=([15]=$(member_token 1) [16]=$(member_token 1))
+for i in 15 16; do member_spawn $i --join "https://127.0.0.1:$MEMBER_PORT" --token "${tokens[i]}"; done
+for i in 15 16; do wait_for 120 member_ready $i; done
 wait_equal 120 '[true,16,15,15]' status
 wait_contains 120 Standby mkatena 1 node list
 

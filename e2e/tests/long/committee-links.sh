@@ -6,7 +6,7 @@ mkatena 1 committee enable --size 3 --replace-after 1h
 for i in 2 3 4 5; do member_join $i 1; done
 wait_equal 60 "1 2 3" voters
 
-# Without a link, the exporter does not record its validator sets. So one step has to bridge both exchanges.
+# Once it has given out an identity, the exporter records its validator sets even without a link.
 identity=$(mkatena 4 link identity)
 for i in 1 2; do
     mk 1 create -f - <<<"---
@@ -14,6 +14,7 @@ for i in 1 2; do
 done
 mkatena 1 committee enable --replace-after 1s
 wait_equal 90 "3 4 5" voters
+wait_for 60 grep -q "recorded validator set 2" "$TEST_DIR"/member-?.log
 
 cluster_start 6
 shop=$(mkatena 6 link add office --identity "$identity" --url "https://127.0.0.1:$MEMBER_PORT" "${LINK_OPTIONS[@]}" | grep -o 'katena1:[^ ]*')

@@ -12,6 +12,8 @@
 
 #include <string.h>
 
+#define RESET "stop one server and run there: katena server --cluster-reset"
+
 /* Without a committee, *wanted gets the defaults and the current seed. */
 static struct committee load_settings(struct ledger *ledger, struct committee *wanted)
 {
@@ -50,18 +52,35 @@ static bool is_default(struct ledger *ledger)
 
 /* ---- the status ---- */
 
+/* With half of the voters lost. A change of a seat limits whom lost_remove accepts. */
+static char *removal_advice(struct api_server *server)
+{
+    json_auto_t *members = nodes_list(server);
+    const json_t *member;
+    size_t i;
+    json_array_foreach(json_at(members, "items"), i, member)
+    {
+        const char *name = json_str_or_empty(member, "name");
+        bool live = json_bool_at(member, "live");
+        if (nodes_has_seat(member, SEAT_DEMOTING))
+            return live ? mem_strdup(RESET) : mem_printf("run: katena node remove --force %s", name);
+        if (nodes_has_seat(member, SEAT_PROMOTING) && !live)
+            return mem_printf("start %s. If it is lost too, " RESET, name);
+    }
+    return mem_strdup("run for one of them: katena node remove --force NAME");
+}
+
 char *committee_settings_remedy(struct api_server *server)
 {
     const struct ledger_reach reach = ledger_reach(server->ledger);
     if (!reach.committee || reach.quorum)
         return NULL;
     bool half = 2 * reach.voters_reachable == reach.voters && !ledger_is_byzantine(server->ledger);
+    mem_auto char *advice = half ? removal_advice(server) : mem_strdup(RESET);
     return mem_printf("%s reaches %u of %u voters, so nothing becomes final and no voter is replaced. Start "
                       "or reconnect the voters that `katena committee status` lists as down. If they are "
                       "permanently lost, and no other side has a quorum, %s",
-                      server->node_name, reach.voters_reachable, reach.voters,
-                      half ? "run for one of them: katena node remove --force NAME"
-                           : "stop one server and run there: katena server --cluster-reset");
+                      server->node_name, reach.voters_reachable, reach.voters, advice);
 }
 
 static json_t *describe_voter(struct ledger *ledger, const json_t *member)
@@ -170,14 +189,14 @@ static int raise_level(struct api_server *server, const json_t *members, int64_t
     return upgrade_raise_level(server, PROGRAM_LEVEL_COMMITTEE, err);
 }
 
-void committee_settings_admit(struct api_server *server, uint32_t level)
+void committee_settings_admit(struct api_server *server, uint32_t level, bool registered)
 {
     struct ledger *ledger = server->ledger;
     struct committee wanted, stored = load_settings(ledger, &wanted);
     json_auto_t *list = !stored.size && is_default(ledger) ? nodes_list(server) : NULL;
     const json_t *members = json_at(list, "items");
     struct err err;
-    if (json_array_size(members) < wanted.size)
+    if (json_array_size(members) + !registered <= wanted.size)
         return;
     if (require_quorum(ledger, &err) || raise_level(server, members, level, &err) ||
         store_settings(ledger, &wanted, &stored, &err))

@@ -12,9 +12,10 @@ json_t *committee_settings_status(struct api_server *server);
  * ERR_CONFLICT: the upgrade is not finished. ERR_UNAVAILABLE: this node has no quorum. */
 int committee_settings_change(struct api_server *server, const json_t *request, struct err *err);
 
-/* Before a server of this feature level is admitted. Enables the committee if the cluster was created with
- * that default and is about to outgrow it. If that fails, the server joins as a voter. */
-void committee_settings_admit(struct api_server *server, uint32_t level);
+/* Before a server of this feature level is registered, and again afterwards, since others may have joined
+ * meanwhile. Enables the committee if the cluster was created with that default and outgrows it. If that
+ * fails, the server joins as a voter. */
+void committee_settings_admit(struct api_server *server, uint32_t level, bool registered);
 
 /* What to do about a committee that has no quorum; NULL: it has one, or there is none. The caller's. */
 char *committee_settings_remedy(struct api_server *server);

@@ -13,9 +13,10 @@
 /* How things stand with all but the one. */
 struct rest {
     int64_t voters, present;
-    int64_t level;       /* the lowest of their programs */
-    const char *earlier; /* who has that */
-    const char *unsure;  /* one that leaves, or that joins and is away: it may know of other voters */
+    int64_t level;          /* the lowest of their programs */
+    const char *earlier;    /* who has that */
+    const char *unsure;     /* one that leaves, or that joins and is away: it may know of other voters */
+    const json_t *changing; /* an unreachable one whose seat is changing */
 };
 
 static void count_in(struct rest *rest, const json_t *node)
@@ -29,6 +30,8 @@ static void count_in(struct rest *rest, const json_t *node)
     rest->present += votes && live;
     if (nodes_is_leaving(node) || nodes_has_seat(node, SEAT_DEMOTING) || (!votes && !live))
         rest->unsure = name;
+    if (!live && (nodes_has_seat(node, SEAT_DEMOTING) || nodes_has_seat(node, SEAT_PROMOTING)))
+        rest->changing = node;
     if (votes && (!rest->earlier || level < rest->level)) { /* who joins has not said it yet */
         rest->earlier = name;
         rest->level = level;
@@ -45,6 +48,14 @@ static int check_rest(struct api_server *server, const struct rest *rest, const 
             err, ERR_CONFLICT,
             "only %lld of the %lld other voting nodes are reachable, too few to remove \"%s\". " WAY_OUT,
             (long long)rest->present, (long long)rest->voters, name);
+    const char *changing = json_str(rest->changing, "name");
+    if (changing && nodes_has_seat(rest->changing, SEAT_DEMOTING))
+        return err_set(err, ERR_CONFLICT,
+                       "\"%s\" is losing its seat, so remove it first: katena node remove --force %s",
+                       changing, changing);
+    if (changing)
+        return err_set(err, ERR_CONFLICT,
+                       "\"%s\" is gaining a seat and is unreachable: start it first. " WAY_OUT, changing);
     if (rest->unsure)
         return err_set(err, ERR_CONFLICT, "\"%s\" is leaving, or is joining and unreachable. " WAY_OUT,
                        rest->unsure);

@@ -330,8 +330,10 @@ static int register_node(struct api_server *server, const struct join_request *r
     new->bls = request->bls;
     new->program = request->binary; /* a voter without it would count as 0.1.0 until it has reported one */
     if (!registry_find(list, count, request->key))
-        committee_settings_admit(server, request->binary.level);
+        committee_settings_admit(server, request->binary.level, false);
     code = ledger_register_validator(server->ledger, new, err);
+    if (!code)
+        committee_settings_admit(server, request->binary.level, true);
     if (code != ERR_CONFLICT)
         return code;
     mem_auto char *why = mem_strdup(err->message);

@@ -94,13 +94,19 @@ static struct link_entry *entry_find(struct links *links, const char *namespace,
     return NULL;
 }
 
-static struct link_entry *entry_add(struct links *links, const json_t *object)
+/* With the lock held. */
+static void ensure_pool(struct links *links)
 {
     static const char *const groups[] = {"system:authenticated"};
     if (!links->pool) {
         links->pool = task_pool_new("links");
         links->writer = api_local_client(links->server, "system:katena:links", groups, 1);
     }
+}
+
+static struct link_entry *entry_add(struct links *links, const json_t *object)
+{
+    ensure_pool(links);
     struct link_entry *entry = mem_zalloc(sizeof(*entry));
     task_init(&entry->task, entry_run, entry_release);
     entry->links = links;
@@ -116,12 +122,16 @@ static struct link_entry *entry_add(struct links *links, const json_t *object)
 /* Runs the tasks of one resource, or with NULL of both. */
 static void wake(struct links *links, const struct client_resource *resource)
 {
+    /* A committee replaces voters by itself, so a log that has begun must keep up even without a link. */
+    bool logs = ledger_reach(links->server->ledger).committee && links_log_has_begun(links);
     pthread_mutex_lock(&links->lock);
     for (struct link_entry *entry = links->entries; entry; entry = entry->next)
         if (!entry->removed && (!resource || entry->resource == resource))
             pool_schedule(links->pool, &entry->task, 0);
-    if (links->entries)
+    if (links->entries || logs) {
+        ensure_pool(links);
         pool_schedule(links->pool, &links->log_task, 0);
+    }
     pthread_mutex_unlock(&links->lock);
 }
 

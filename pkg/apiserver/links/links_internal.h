@@ -133,6 +133,7 @@ json_t *links_current_set(struct links *links, struct err *err);
 /* A page of the log, from one number up to a set. *complete: it ends with that set. */
 json_t *links_log_page(struct links *links, int64_t from, const json_t *set, bool *complete);
 int links_check_set(struct links *links, const json_t *statement, struct err *err);
+bool links_log_has_begun(struct links *links);
 int64_t links_log_run(struct task *task);
 
 /* ---- signing.c ---- */

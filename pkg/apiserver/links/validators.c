@@ -5,8 +5,10 @@
 #include "links/links_internal.h"
 
 #include "base/hex.h"
+#include "base/log.h"
 #include "base/worker.h"
 #include "blockstore/final_state.h"
+#include "ledger/quorum.h"
 #include "links/bundle.h"
 #include "validator/registry.h"
 
@@ -24,6 +26,12 @@ static json_t *read_proof(struct links *links, int64_t number)
 {
     mem_auto char *name = record_name(links, number);
     return link_record_read(links_store(links), LINKS_VALIDATORS, name).value;
+}
+
+bool links_log_has_begun(struct links *links)
+{
+    json_auto_t *first = read_proof(links, 1);
+    return first != NULL;
 }
 
 struct reading {
@@ -113,7 +121,12 @@ static json_t *record_set(struct links *links, struct err *err)
     mem_auto char *name = record_name(links, json_int_or(0, next, "number"));
     const struct link_record record = {.key = {LINKS_GROUP, LINKS_VALIDATORS, "", name}};
     json_auto_t *proof = links_prove(links, next, last, signatures_needed(links, last, next), err);
-    return !proof || link_record_write(links, &record, proof, err) ? NULL : json_incref(next);
+    if (!proof && err->code == ERR_UNAVAILABLE && ledger_reach(links->server->ledger).committee)
+        err_wrap(err, "former voters have to sign (start those that are down, or use `katena node remove`)");
+    if (!proof || link_record_write(links, &record, proof, err))
+        return NULL;
+    log_info("links", "recorded validator set %lld", (long long)json_int_or(0, next, "number"));
+    return json_incref(next);
 }
 
 json_t *links_current_set(struct links *links, struct err *err)
