@@ -323,7 +323,7 @@ static inline void cluster_begin_with(struct cluster *c, uint32_t count, uint32_
     c->tx.genesis = block_genesis_with(TX_FIXTURE_TIME, flags, c->tx.secret_key);
     c->now_us = c->tx.now_us;
     c->count = count;
-    c->trace = getenv("CLUSTER_TRACE") ? atoi(getenv("CLUSTER_TRACE")) : 0;
+    c->trace = atoi(getenv("CLUSTER_TRACE") ?: "0");
     for (uint32_t i = 0; i < count; i++) {
         tx_fixture_key(c->nodes[i].public_key, c->nodes[i].secret_key, (uint8_t)(7 + i));
         chain_store_begin(&c->nodes[i].mem, c->tx.genesis);
