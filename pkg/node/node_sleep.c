@@ -2,7 +2,9 @@
 #include "node/node_internal.h"
 
 #include "base/mem.h"
+#include "codec/json.h"
 #include "helpers/sleep.h"
+#include "node/node_agent.h"
 #include "request/local.h"
 #include "sleep/sleep.h"
 #include "validator/registry.h"
@@ -17,10 +19,17 @@ static bool has_older_member(void *node)
     return false;
 }
 
+static char *server_of_agent(void *node)
+{
+    json_auto_t *state = uplink_state(((struct node *)node)->agent->uplink);
+    return mem_strdup(json_str_or_empty(state, "server"));
+}
+
 void node_start_sleep(struct node *node)
 {
     static const char *const groups[] = {"system:authenticated"};
-    node->sleep_client = api_local_client(node->api, SLEEP_USER, groups, 1);
+    if (!node->agent)
+        node->sleep_client = api_local_client(node->api, SLEEP_USER, groups, 1);
     const struct sleeper_options options = {
         .node_name = node->name,
         .reader = node->controller_client,
@@ -28,6 +37,7 @@ void node_start_sleep(struct node *node)
         .peers = node->neighbours,
         .proxy = node->options.disabled & NODE_SERVICE_PROXY ? NULL : node->proxy,
         .has_older_member = has_older_member,
+        .server = node->agent ? server_of_agent : NULL,
         .arg = node};
     node->sleeper = sleeper_start(&options);
 }
@@ -37,5 +47,6 @@ void node_stop_sleep(struct node *node)
     if (!node->sleeper)
         return;
     sleeper_stop(node->sleeper);
-    api_local_client_free(node->sleep_client);
+    if (node->sleep_client)
+        api_local_client_free(node->sleep_client);
 }

@@ -311,6 +311,7 @@ static struct kubelet *kubelet_new(const struct kubelet_options *options)
     k->external_addresses = mem_strdup(options->external_address);
     k->annotations = json_deep_copy(options->annotations);
     k->agent = options->agent;
+    k->own_containerd = options->own_containerd;
     k->labels = mem_strdup(options->registration.labels);
     k->taints = mem_strdup(options->registration.taints);
     k->settings = options->settings;

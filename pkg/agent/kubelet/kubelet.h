@@ -35,6 +35,7 @@ struct kubelet_options {
     const char *sandbox_image; /* static; NULL: not known */
     const char *node_name;
     bool agent;          /* the node is one: it may start without a server, and is not fenced */
+    bool own_containerd; /* not an external runtime */
     bool copies_volumes; /* the Node is to declare NEEDS_COPIES */
     const struct images_sharing *sharing; /* image/images.h; NULL: no images from and to other nodes */
     const json_t *registries;             /* cri/registries.h; outlives the kubelet; may be NULL */

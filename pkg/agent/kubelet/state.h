@@ -230,8 +230,8 @@ struct kubelet {
     char *node_addresses, *external_addresses; /* with a comma; node_address is the first */
     bool copies_volumes;
     json_t *annotations;
-    bool agent;            /* see kubelet.h */
-    char *labels, *taints; /* see registration.h */
+    bool agent, own_containerd; /* see kubelet.h */
+    char *labels, *taints;      /* see registration.h */
     struct kubelet_settings settings;
     struct kubelet_guard guard;
     bool seals; /* seal_key is set */

@@ -128,8 +128,10 @@ int64_t activator_pass(void *sleeper)
         return OPEN_RETRY_US;
     size_t arrived = read_packets(s, rules);
     int64_t release_us = held_packets_release(&s->held, rules, clock_mono_us(), give_verdict, &s->queue);
-    int64_t wake_us = wake_workloads(s, workloads, rules), next_us = MIN(release_us, wake_us);
-    gate_services(s, workloads);
+    int64_t wake_us = s->options.server ? remote_wake_follow(s, rules) : wake_workloads(s, workloads, rules);
+    int64_t next_us = MIN(release_us, wake_us);
+    if (!s->options.server)
+        gate_services(s, workloads);
     /* A pass visits all held packets, so new ones are read in batches while they keep coming. */
     s->activator.fd = arrived ? -1 : s->queue.fd;
     return arrived ? MIN(next_us, (int64_t)s->held.count * PAUSE_PER_PACKET_US) : next_us;

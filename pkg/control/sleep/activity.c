@@ -157,7 +157,8 @@ bool activity_scan(struct sleeper *s)
     forget_others(s, json_at(rules, "services"));
     json_object_foreach(json_at(rules, "services"), key, service)
     {
-        if (json_bool_at(service, "ready") && !json_bool_at(service, "gated"))
+        /* An agent's gate may outlast a sleep that was called off. */
+        if (json_bool_at(service, "ready") && (s->options.server || !json_bool_at(service, "gated")))
             json_object_set(open, key, service);
     }
     if (json_object_size(open))
@@ -202,6 +203,8 @@ static int scan_when_in_force(struct sleeper *s, const json_t *question, struct 
 int activity_serve(void *sleeper, const json_t *question, struct sink answer, struct err *err)
 {
     struct sleeper *s = sleeper;
+    if (s->options.server)
+        remote_wake_gate(s, question);
     if (activator_check(s, err) || scan_when_in_force(s, question, answer, err))
         return err->code;
     pthread_mutex_lock(&s->lock);

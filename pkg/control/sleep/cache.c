@@ -3,7 +3,6 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "sleep/sleep_plan.h"
@@ -34,7 +33,6 @@ struct sleep_cache {
     json_t *workloads;            /* UID to {object, since} */
     json_t *on_demand;            /* "ns/name" to Service */
     json_t *services, *ingresses; /* namespace to name to object */
-    json_t *agents;               /* their names, as members */
     json_t *view;                 /* NULL: it is out of date */
 };
 
@@ -85,24 +83,14 @@ static bool note_in_namespace(struct sleep_cache *c, json_t *all, const json_t *
     return false;
 }
 
-/* Any other Node may have joined with an earlier release. */
-static bool note_node(struct sleep_cache *c, const json_t *node, bool gone)
-{
-    if (gone || !node_is_agent(node))
-        json_object_del(c->agents, kube_name(node));
-    else
-        json_object_set_new(c->agents, kube_name(node), json_true());
-    return json_object_size(c->workloads) > 0;
-}
-
 static bool note(struct sleep_cache *c, enum source_id id, const json_t *object, bool gone)
 {
     if (id < ON_DEMAND)
         return note_workload(c, object, gone);
     if (id == ON_DEMAND)
         return note_on_demand(c, object, gone);
-    if (id == NODES)
-        return note_node(c, object, gone);
+    if (id == NODES) /* it may have joined with an earlier release */
+        return json_object_size(c->workloads) > 0;
     return note_in_namespace(c, id == SERVICES ? c->services : c->ingresses, object, gone);
 }
 
@@ -144,6 +132,11 @@ void sleep_cache_watch_triggers(struct sleep_cache *c)
     watch(c, ON_DEMAND, &kube_services);
 }
 
+void sleep_cache_watch_on_demand(struct sleep_cache *c)
+{
+    watch(c, ON_DEMAND, &kube_services);
+}
+
 void sleep_cache_watch_all(struct sleep_cache *c)
 {
     watch(c, SERVICES, &kube_services);
@@ -165,9 +158,6 @@ static json_t *make_view(const struct sleep_cache *c)
         json_t *bound =
             sleep_plan_bind(json_at(known, "object"), nearby, json_object_get(c->ingresses, namespace));
         json_object_set(bound, "since", json_at(known, "since"));
-        if (json_object_size(c->agents))
-            json_set_str(bound, "refusal",
-                         "The cluster has agents, which cannot hold connections while it wakes.");
         json_object_set_new(workloads, uid, bound);
         json_array_foreach(json_at(bound, "services"), i, key)
         {
@@ -203,7 +193,6 @@ struct sleep_cache *sleep_cache_new(struct client *client, void (*changed)(void 
                               .arg = arg,
                               .workloads = json_object(),
                               .on_demand = json_object(),
-                              .agents = json_object(),
                               .services = json_object(),
                               .ingresses = json_object()};
     pthread_mutex_init(&c->lock, NULL);
@@ -215,7 +204,7 @@ void sleep_cache_free(struct sleep_cache *c)
     for (size_t i = 0; i < SOURCES; i++)
         if (c->sources[i].watch)
             client_watch_stop(c->sources[i].watch);
-    json_t *all[] = {c->workloads, c->on_demand, c->agents, c->services, c->ingresses, c->view};
+    json_t *all[] = {c->workloads, c->on_demand, c->services, c->ingresses, c->view};
     for (size_t i = 0; i < sizeof(all) / sizeof(*all); i++)
         json_decref(all[i]);
     pthread_mutex_destroy(&c->lock);

@@ -13,6 +13,8 @@ void sleep_cache_free(struct sleep_cache *c);
 /* The first starts the watches that detect a use. The second starts the others, unless it has done so. */
 void sleep_cache_watch_triggers(struct sleep_cache *c);
 void sleep_cache_watch_all(struct sleep_cache *c);
+/* In place of both on an agent, which may not read workloads and so has no view. */
+void sleep_cache_watch_on_demand(struct sleep_cache *c);
 
 /* A new reference to a value that is never modified; NULL: some watches have not synced. Any thread.
  *

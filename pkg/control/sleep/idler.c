@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/thread.h"
 #include "blob/peer_rpc.h"
+#include "client/agent_node.h"
 #include "client/kube.h"
 #include "client/partition.h"
 #include "codec/json.h"
@@ -22,6 +23,7 @@
 #define RETRY_US (5 * SLEEP_SECOND)
 #define PATIENCE_S 3
 #define QUESTIONS_AT_ONCE 8
+#define ANSWER_MAX 4096 /* bytes; an agent is not trusted */
 #define CANNOT_HOLD "Node %s cannot hold connections: %s"
 #define MIXED_RELEASES "A node runs a release before 0.8.0, which cannot hold connections."
 
@@ -44,20 +46,52 @@ struct survey {
     } * answers;
 };
 
-static json_t *pick_name(void *arg, json_t *node)
+static json_t *pick_node(void *arg, json_t *node)
 {
     (void)arg;
-    return json_string(kube_name(node));
+    return json_pack("{ss sb}", "name", kube_name(node), "agent", node_is_agent(node));
+}
+
+static bool runs_any(const char *node, const json_t *pods)
+{
+    for (size_t i = 0; i < json_array_size(pods); i++) {
+        const json_t *pod = json_array_get(pods, i);
+        if (kube_pod_active(pod) && !strcmp(json_str_or_empty(pod, "spec", "nodeName"), node))
+            return true;
+    }
+    return false;
+}
+
+/* Appends the nodes to ask. Some agent of a fleet is always offline, so one counts only if it runs the pods.
+ */
+static int list_nodes(struct client *client, const json_t *pods, json_t *names, struct err *err)
+{
+    json_auto_t *nodes = NULL;
+    const json_t *node;
+    size_t i;
+    int rc = client_list_picked(client, &kube_nodes, pick_node, NULL, &nodes, err);
+    json_array_foreach(nodes, i, node)
+    {
+        const char *name = json_str_or_empty(node, "name");
+        if (!json_bool_at(node, "agent") || client_liveness(client, name) == CLIENT_LIVE ||
+            runs_any(name, pods))
+            json_array_append_new(names, json_string(name));
+    }
+    return rc;
 }
 
 static void ask_node(void *arg, size_t i)
 {
     const struct survey *survey = arg;
-    json_auto_t *result = NULL;
+    struct peer_rpc_call *call = NULL;
+    buf_auto struct buf text = BUF_INIT;
     struct err err;
-    if (peer_rpc_ask_json(survey->sleeper->options.peers, json_string_value(json_array_get(survey->nodes, i)),
-                          SLEEP_RPC, survey->question, PATIENCE_S, &result, &err))
+    if (peer_rpc_ask(survey->sleeper->options.peers, json_string_value(json_array_get(survey->nodes, i)),
+                     SLEEP_RPC, survey->question, PATIENCE_S, &call, &err) ||
+        flow_read_text(peer_rpc_source(call), &text, ANSWER_MAX, &err) || peer_rpc_finish(call, &err))
         survey->answers[i].err = err;
+    peer_rpc_hang_up(call);
+    json_auto_t *result = json_parse(buf_str(&text), text.len, NULL);
     survey->answers[i].idle_us = MAX(json_int_or(0, result, "idleMicros"), 0);
 }
 
@@ -81,11 +115,11 @@ static int check_reachable(struct client *client, const json_t *nodes, struct er
 }
 
 /* Lowers *idle_us to the least answer. ERR_INVALID: a node could not hold connections. */
-static int ask_nodes(const struct sleeper *s, const json_t *bound, int64_t *idle_us, struct err *err)
+static int ask_nodes(const struct sleeper *s, const json_t *bound, const json_t *pods, int64_t *idle_us,
+                     struct err *err)
 {
-    json_auto_t *nodes = NULL;
-    if (client_list_picked(s->options.reader, &kube_nodes, pick_name, NULL, &nodes, err) ||
-        check_reachable(s->options.reader, nodes, err))
+    json_auto_t *nodes = json_array();
+    if (list_nodes(s->options.reader, pods, nodes, err) || check_reachable(s->options.reader, nodes, err))
         return err->code;
     json_auto_t *question = json_pack("{sO sb}", "services", json_at(bound, "services"), "gated",
                                       sleep_plan_gates(json_at(bound, "object")));
@@ -103,16 +137,16 @@ static int ask_nodes(const struct sleeper *s, const json_t *bound, int64_t *idle
     return 0;
 }
 
-/* ERR_INVALID: a Service leads to its pods, but could not wake it. */
-static int check_tracked(struct client *client, const json_t *workload, struct err *err)
+/* ERR_INVALID: a Service leads to its pods, but could not wake it. *pods is the caller's. */
+static int check_tracked(struct client *client, const json_t *workload, json_t **pods, struct err *err)
 {
-    json_auto_t *services = NULL, *pods = NULL;
+    json_auto_t *services = NULL;
     buf_auto struct buf selector = BUF_INIT;
     selector_write(&selector, json_at(workload, "spec", "selector"));
     if (client_list(client, &kube_services, kube_namespace(workload), NULL, NULL, &services, err) ||
-        client_list(client, &kube_pods, kube_namespace(workload), buf_str(&selector), NULL, &pods, err))
+        client_list(client, &kube_pods, kube_namespace(workload), buf_str(&selector), NULL, pods, err))
         return err->code;
-    const char *name = sleep_plan_untracked(workload, services, pods);
+    const char *name = sleep_plan_untracked(workload, services, *pods);
     if (!name)
         return 0;
     return err_set(err, ERR_INVALID,
@@ -124,10 +158,11 @@ static int check_tracked(struct client *client, const json_t *workload, struct e
 static struct sleep_step step_by_answers(const struct sleeper *s, const json_t *bound, struct err *err)
 {
     int64_t idle_us = INT64_MAX;
-    int rc = check_tracked(s->options.reader, json_at(bound, "object"), err);
+    json_auto_t *pods = NULL;
+    int rc = check_tracked(s->options.reader, json_at(bound, "object"), &pods, err);
     if (rc == ERR_INVALID)
         return (struct sleep_step){SLEEP_UNTRACKED, err->message, .again_us = RETRY_US};
-    rc = rc ?: ask_nodes(s, bound, &idle_us, err);
+    rc = rc ?: ask_nodes(s, bound, pods, &idle_us, err);
     if (!rc)
         return sleep_plan_answered(json_at(bound, "object"), idle_us);
     return (struct sleep_step){rc == ERR_INVALID ? SLEEP_NODE_UNABLE : SLEEP_NODE_UNREACHABLE, err->message,
@@ -251,6 +286,8 @@ static int64_t sync_services(const struct sleeper *s, const json_t *view)
 int64_t idler_pass(void *sleeper)
 {
     struct sleeper *s = sleeper;
+    if (s->options.server)
+        return scan_if_due(s);
     sleep_cache_watch_all(s->cache);
     json_auto_t *view = sleep_cache_read(s->cache);
     int64_t services_us = sync_services(s, view);

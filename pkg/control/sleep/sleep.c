@@ -8,6 +8,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "controller/condition.h"
+#include "helpers/agent_protocol.h"
 #include "proxy/on_demand.h"
 
 #include <string.h>
@@ -65,15 +66,20 @@ static void cache_changed(void *arg)
 struct sleeper *sleeper_start(const struct sleeper_options *options)
 {
     struct sleeper *s = mem_alloc(sizeof(*s));
-    *s = (struct sleeper){.options = *options, .queue.fd = -1, .used = json_object()};
+    *s = (struct sleeper){.options = *options, .queue.fd = -1, .used = json_object(), .gates = json_object()};
     pthread_mutex_init(&s->lock, NULL);
     worker_init(&s->idler, idler_pass, s);
     worker_init(&s->activator, activator_pass, s);
-    worker_init(&s->waker, waker_pass, s);
+    worker_init(&s->waker, options->server ? remote_wake_pass : waker_pass, s);
     if (options->proxy)
         proxy_follow_on_demand(options->proxy, wake_workers, s);
     s->cache = sleep_cache_new(options->reader, cache_changed, s);
-    sleep_cache_watch_triggers(s->cache);
+    if (options->server) {
+        sleep_cache_watch_on_demand(s->cache);
+    } else {
+        sleep_cache_watch_triggers(s->cache);
+        peer_rpc_serve(options->peers, AGENT_WAKE_SERVICE, remote_wake_serve, s);
+    }
     peer_rpc_serve(options->peers, SLEEP_RPC, activity_serve, s);
     return s;
 }
@@ -90,6 +96,8 @@ void sleeper_stop(struct sleeper *s)
         worker_stop(&s->waker);
     }
     peer_rpc_withdraw(s->options.peers, SLEEP_RPC);
+    if (!s->options.server)
+        peer_rpc_withdraw(s->options.peers, AGENT_WAKE_SERVICE);
     if (s->options.proxy)
         proxy_follow_on_demand(s->options.proxy, NULL, NULL);
     sleep_cache_free(s->cache);
@@ -104,6 +112,8 @@ void sleeper_stop(struct sleeper *s)
     json_decref(s->postponed);
     json_decref(s->wakes);
     json_decref(s->used);
+    json_decref(s->gates);
+    json_decref(s->waiting);
     pthread_mutex_destroy(&s->lock);
     free(s);
 }

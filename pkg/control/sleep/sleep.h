@@ -7,6 +7,7 @@
  *     idler.c       asks all nodes about that, and puts workloads to sleep as sleep_plan.c decides
  *     activator.c   holds connections (held.c), and finds the workloads that have to wake
  *     waker.c       wakes them
+ *     remote_wake.c an agent has its server wake them
  */
 #ifndef KATENA_SLEEP_SLEEP_H
 #define KATENA_SLEEP_SLEEP_H
@@ -23,6 +24,8 @@ struct sleeper_options {
     struct peer_rpc *peers;
     struct proxy *proxy;                 /* NULL: this node does not serve Services */
     bool (*has_older_member)(void *arg); /* one below SLEEP_LEVEL; called on the component's threads */
+    /* Only on an agent, which needs neither writer nor has_older_member: its server's name, the caller's. */
+    char *(*server)(void *arg);
     void *arg;
 };
 

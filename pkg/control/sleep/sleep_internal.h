@@ -34,6 +34,8 @@ struct sleeper {
     json_t *paths; /* see activity.c; replaced, never modified */
     json_t *due;   /* UID to {object, since} of the workloads to wake; the activator replaces it */
     struct err queue_error;
+    json_t *gates;   /* on an agent: a Service's key to when it was gated */
+    json_t *waiting; /* on an agent: each held Service to whether it has endpoints; replaced */
 };
 
 /* ---- sleep.c; any thread ---- */
@@ -59,10 +61,22 @@ int activity_serve(void *sleeper, const json_t *question, struct sink answer, st
 /* ERR_INVALID: this node cannot hold connections. */
 int activator_check(struct sleeper *s, struct err *err);
 
+/* ---- remote_wake.c ---- */
+
+/* On an agent, any thread: gates the Services of a SLEEP_RPC question that expects that. */
+void remote_wake_gate(struct sleeper *s, const json_t *question);
+/* On an agent, for the activator: applies the gates, and passes the held Services to the waker. Returns how
+ * long until it is due again. */
+int64_t remote_wake_follow(struct sleeper *s, const json_t *rules);
+/* Serves AGENT_WAKE_SERVICE: {held: as `waiting`} is answered with {gated: those that stay gated}.
+ */
+int remote_wake_serve(void *sleeper, const json_t *question, struct sink answer, struct err *err);
+
 /* ---- the passes of the workers ---- */
 
 int64_t idler_pass(void *sleeper);
 int64_t activator_pass(void *sleeper);
 int64_t waker_pass(void *sleeper);
+int64_t remote_wake_pass(void *sleeper); /* an agent's waker */
 
 #endif

@@ -7,6 +7,7 @@
 
 #define AGENT_CONNECT_PATH "/katena/v1/agent/connect"
 #define AGENT_PROTOCOL "katena-agent.v1"
+#define AGENT_WAKE_SERVICE "wake" /* of a server, for scale to zero */
 #define AGENT_HELLO_TIMEOUT_US INT64_C(20000000)
 
 int64_t agent_heartbeat_us(bool metered);

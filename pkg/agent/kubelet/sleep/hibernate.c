@@ -145,7 +145,7 @@ static int checkpoint(const struct turn *turn, struct err *err)
 {
     if (for_running(turn, mark, err))
         return err->code;
-    if (!turn->pod->kubelet->migrator || !criu_possible())
+    if (!turn->pod->kubelet->own_containerd || !criu_possible())
         return err_set(err, ERR_INVALID, "the node has no CRIU, or uses an external container runtime");
     if (!sleep_can_checkpoint(turn->object))
         return err_set(err, ERR_INVALID, SLEEP_NO_CHECKPOINT);
