@@ -351,6 +351,9 @@ check_variables
 choose_arguments "$@"
 name=katena${INSTALL_K3S_NAME:+-$INSTALL_K3S_NAME}
 [ "$name $role" != "katena agent" ] || name=katena-agent
+case $name in katena) other=katena-agent ;; katena-agent) other=katena ;; *) other='' ;; esac
+[ ! -f "$PREFIX/services/$other" ] || [ -n "${INSTALL_K3S_NAME:-}" ] || [ -e "$PREFIX/services/$name" ] ||
+    die "this host has the service $other. To change its role, run $other-uninstall.sh first"
 record=$PREFIX/services/$name
 [ -e "$record" ] && first='' || first=1
 choose_places

@@ -58,6 +58,7 @@ echo "K3S_URL installs an agent, an upgrade keeps it one, and it has its own uni
 on_host "K3S_URL=https://127.0.0.1:1 K3S_TOKEN=a-long-enough-token $install --node-name till; $install"
 check_equal "$(on_host 'ls /opt/katena/services; . /opt/katena/services/*; . $environment_file; echo $arguments $K3S_URL' | xargs)" \
     "katena-agent agent --node-name till https://127.0.0.1:1"
+check_fails "katena-agent-uninstall.sh first" on_host "$install server"
 check_equal "$(on_host 'katena-agent-uninstall.sh; find /opt /usr/local/bin -mindepth 1')" ""
 
 echo "the installer needs only a shell, and every binary runs"
