@@ -50,7 +50,8 @@ check_equal "$(grep -rlE 'swordfish|c3dvcmRmaXNo' "$(net_dir 2)/uplink" || true)
 echo "its connection gives it only what its pod needs"
 net_agent_power_off 2 TERM
 check_fails "belongs to an agent" in_net 2 "$KATENA" server --data-dir "$(net_dir 2)"
-mapfile -t got < <(python3 "$ROOT/e2e/agent_client.py" "$(net_dir 2)" 10.99.0.1 <<'JSON'
+shelf=image-$(printf "katena.local/busybox:1 %s" "$(uname -m)" | sha256sum | cut -c-64)
+mapfile -t got < <(python3 "$ROOT/e2e/agent_client.py" "$(net_dir 2)" 10.99.0.1 <<JSON
 {"subscribe": "secrets/default/till"}
 {"subscribe": "secrets/default/other"}
 {"subscribe": "pods/default/centre"}
@@ -58,9 +59,11 @@ mapfile -t got < <(python3 "$ROOT/e2e/agent_client.py" "$(net_dir 2)" 10.99.0.1 
 {"op": "rpc", "node": "node1", "service": "image-offer", "question": {"name": "katena.local/busybox:1"}}
 {"op": "rpc", "node": "node1", "service": "image-offer", "question": {"name": "katena.local/other:1"}}
 {"op": "rpc", "node": "node1", "service": "blobs", "question": {"shelf": "kept"}}
+{"subscribe": "services", "have": {"default/till": []}}
+{"op": "rpc", "node": "node1", "service": "image-blobs", "stream": true, "question": {"shelf": "$shelf", "blobs": {"${shelf#image-}": {}}}}
 JSON
 )
-wanted=(c3dvcmRmaXNo '"refused"' '"refused"' forbidden 'reply {}' "may not" "may not")
+wanted=(c3dvcmRmaXNo '"refused"' '"refused"' forbidden 'reply {}' "may not" "may not" invalid "not of an image")
 for i in "${!wanted[@]}"; do check_contains "${got[$i]}" "${wanted[$i]}"; done
 
 echo "a reboot without a server"

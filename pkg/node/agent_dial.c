@@ -7,6 +7,7 @@
 #include "codec/json.h"
 #include "helpers/agent_protocol.h"
 #include "http/proxy/link.h"
+#include "mux/mux.h"
 
 #include <net/if.h>
 #include <net/if_arp.h>
@@ -89,6 +90,7 @@ int agent_dial(const struct agent_credentials *credentials, const char *url, boo
     if (rc) /* what is not a failure to dial is one of TLS */
         return strncmp(err->message, "dial ", strlen("dial ")) ? ERR_UNAUTHORIZED : rc;
     describe(out, link_fd(link));
+    setsockopt(link_fd(link), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &(int){MUX_SEND_BUFFER}, sizeof(int));
     rc = upgrade(link, address, needs_majority, err) ?: link_detach(&link, &out->fd, err);
     link_free(link);
     return rc;

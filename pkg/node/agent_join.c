@@ -47,6 +47,11 @@ static int read_stored(json_t **out, const char *data_dir, struct err *err)
     return err_set(err, ERR_CORRUPT, "%s is damaged: delete it, and start the agent with a token", path);
 }
 
+void agent_pins_fingerprint(char out[FINGERPRINT_MAX], const struct agent_trust *trust)
+{
+    fingerprint(out, (const char *)trust->servers, trust->server_count * TX_KEY_SIZE);
+}
+
 int agent_credentials_load(struct agent_credentials *out, const char *data_dir, struct err *err)
 {
     json_auto_t *stored = NULL;
@@ -58,6 +63,9 @@ int agent_credentials_load(struct agent_credentials *out, const char *data_dir, 
                                           .cert = mem_strdup(json_str_or_empty(stored, "certificate")),
                                           .key = mem_strdup(json_str_or_empty(stored, "key")),
                                           .renew_s = json_int_or(0, stored, "renewAt")};
+    struct agent_trust trust;
+    if (agent_trust_decode(&trust, json_at(stored, "trust")))
+        agent_pins_fingerprint(out->pins, &trust);
     return code;
 }
 

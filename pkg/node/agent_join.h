@@ -6,6 +6,7 @@
 #define KATENA_NODE_AGENT_JOIN_H
 
 #include "base/err.h"
+#include "base/fingerprint.h"
 
 #include <stdint.h>
 
@@ -20,10 +21,14 @@ struct agent_join_options {
 
 struct agent_credentials {
     char *name;
-    char *ca, *cert, *key; /* PEM */
-    int64_t renew_s;       /* when to renew the certificate, in seconds since 1970 */
+    char *ca, *cert, *key;      /* PEM */
+    int64_t renew_s;            /* when to renew the certificate, in seconds since 1970 */
+    char pins[FINGERPRINT_MAX]; /* of the keys of the servers that it trusts */
 };
 void agent_credentials_free(struct agent_credentials *credentials);
+
+struct agent_trust;
+void agent_pins_fingerprint(char out[FINGERPRINT_MAX], const struct agent_trust *trust);
 
 /* ERR_NOT_FOUND: the agent has not joined. */
 int agent_credentials_load(struct agent_credentials *out, const char *data_dir, struct err *err);

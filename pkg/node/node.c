@@ -348,6 +348,7 @@ static int start_kubelet(struct node *node, struct err *err)
         .data_dir = node->data_dir,
         .node_name = node->name,
         .agent = node->agent != NULL,
+        .own_containerd = node->containerd != NULL,
         .copies_volumes = !(node->options.disabled & NODE_STORAGE),
         .node_address = node->ips,
         .external_address = node->external_ips,
@@ -539,8 +540,8 @@ static int start_all(struct node *node, struct err *err)
     if (!rc)
         rc = start_control_loops(node, err);
     if (!rc)
-        agents_start(node->api->agents,
-                     &(struct agents_options){node->controller_client, node_server_urls, node});
+        agents_start(node->api->agents, &(struct agents_options){node->controller_client, node_server_urls,
+                                                                 node_agent_pins, node});
     if (!rc)
         node->vip = node_vip_start(node, reloaded);
     if (!rc)
@@ -603,6 +604,7 @@ static int start_agent(struct node *node, struct err *err)
     start_ingress(node);
     if (node->options.release_key)
         start_updater(node);
+    node_start_sleep(node);
     node_agent_serve(node);
     return 0;
 }
@@ -698,6 +700,7 @@ static void stop_pod_components(struct node *node, struct node_options *next)
 static void stop_agent(struct node *node, struct node_options *next)
 {
     node_agent_disconnect(node);
+    node_stop_sleep(node);
     updater_stop(node->updater);
     hardware_labeler_stop(node->hardware_labeler);
     ingress_stop(node->ingress);

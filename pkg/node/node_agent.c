@@ -7,11 +7,13 @@
 #include "base/mem.h"
 #include "base/rand.h"
 #include "base/tree_remove.h"
+#include "blob/bandwidth.h"
 #include "blob/blob.h"
 #include "blockstore/dir.h"
 #include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "codec/metered.h"
 #include "http/proxy/kubelet_gate.h"
 #include "node/agent_dial.h"
 #include "node/node_follow.h"
@@ -104,6 +106,9 @@ static int join(const struct node *node, struct err *err)
             err, ERR_INVALID,
             "an agent needs --server https://HOST:6443 and --token for its first start. Create a token "
             "on a server with `katena token create --agent`");
+    tree_remove(node->agent->cache_dir); /* it may be of another cluster */
+    if (dir_make(node->agent->cache_dir, err))
+        return err->code;
     for (int64_t wait_us = 0;;) {
         int rc = agent_join(&options, err);
         if (rc != ERR_UNAVAILABLE && rc != ERR_TOO_MANY)
@@ -190,10 +195,19 @@ static void on_servers(void *renewer)
     worker_wake(renewer);
 }
 
+/* Each server limits only what it sends itself. */
+static struct bandwidth_limits bandwidth_limits(void *agent, const char *peer)
+{
+    struct uplink *uplink = ((struct node_agent *)agent)->uplink;
+    json_auto_t *own = uplink_node(uplink), *state = uplink_state(uplink);
+    return (struct bandwidth_limits){.own = !peer || json_bool_at(state, "metered") ? metered_limit(own) : 0};
+}
+
 static void start_uplink(struct node *node)
 {
     struct node_agent *a = node->agent;
     node->neighbours = peer_rpc_new(node->name, dial_service, a);
+    bandwidth_limit_by(node->neighbours, bandwidth_limits, a);
     node->blobs = blobs_new(node->data_dir, node->neighbours);
     worker_init(&a->renewer, node_agent_renew, node);
     a->uplink = uplink_start(&(struct uplink_options){.cache_dir = a->cache_dir,
@@ -354,7 +368,7 @@ void node_agent_free(struct node *node)
     peer_rpc_free(node->neighbours);
     kubelet_gate_free(a->gate);
     flow_close(&a->lock_fd);
-    json_decref(a->servers);
+    json_decref(a->pins);
     node_follow_free(node);
     free(a->dir);
     free(a->cache_dir);

@@ -33,7 +33,8 @@ struct node_agent {
     /* node_agent_renewal.c */
     struct worker renewer;
     atomic_bool rejected; /* a certificate was, since the last renewal */
-    json_t *servers;      /* their URLs by name, at the last renewal */
+    json_t *pins;         /* the last that a server has announced */
+    int64_t pins_after_us, pins_backoff_us;
     int64_t renew_after_us, backoff_us;
 };
 
@@ -50,6 +51,9 @@ void node_agent_adapt_proxy(struct proxy_options *options);
 
 /* For a server: ERR_CONFLICT if the directory is an agent's. */
 int node_agent_check_absent(const char *data_dir, struct err *err);
+
+/* For a server: the pins of agents_options. */
+json_t *node_agent_pins(void *node);
 
 /* Asks for the node to be stopped, unless that has been done. Any thread. */
 void node_agent_end(struct node *node, enum node_outcome outcome);

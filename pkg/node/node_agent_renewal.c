@@ -1,23 +1,51 @@
-/* Renews an agent's certificate: when that is due, after a rejection, and when the servers are others. */
+/* Renews an agent's certificate: when that is due, after a rejection, and while its pins are outdated. */
 #include "node/node_agent.h"
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "cluster/agent_confirm.h"
 #include "codec/json.h"
+
+#include <sys/param.h>
 
 #define LOOK_US INT64_C(600000000) /* the clock may be set meanwhile */
 #define BACKOFF_MIN_US INT64_C(1000000)
 #define BACKOFF_MAX_US INT64_C(120000000)
+#define PINS_BACKOFF_MAX_US \
+    INT64_C(21600000000) /* the servers that could confirm them may be gone for good */
 
-static bool is_due(const struct node *node)
+json_t *node_agent_pins(void *node)
 {
+    struct agent_trust trust;
+    char pins[FINGERPRINT_MAX];
+    if (agent_confirm_current(((struct node *)node)->api, &trust, &(struct err){0}))
+        return NULL;
+    agent_pins_fingerprint(pins, &trust);
+    return json_string(pins);
+}
+
+static void follow_pins(struct node_agent *a)
+{
+    json_auto_t *state = uplink_state(a->uplink);
+    if (json_equal(json_at(state, "pins"), a->pins))
+        return;
+    json_decref(a->pins);
+    a->pins = json_incref(json_at(state, "pins"));
+    a->pins_after_us = a->pins_backoff_us = 0;
+}
+
+/* At most LOOK_US. */
+static int64_t time_until_due(const struct node *node)
+{
+    const struct node_agent *a = node->agent;
     struct agent_credentials credentials = {0};
     struct err err;
     if (agent_credentials_load(&credentials, node->data_dir, &err))
-        return false;
-    bool due = clock_wall_us() / 1000000 >= credentials.renew_s;
+        return LOOK_US;
+    bool expires = clock_wall_us() / 1000000 >= credentials.renew_s;
+    bool outdated = a->pins && strcmp(json_or_empty_(a->pins), credentials.pins) != 0;
     agent_credentials_free(&credentials);
-    return due;
+    return expires ? 0 : outdated ? MIN(a->pins_after_us - clock_mono_us(), LOOK_US) : LOOK_US;
 }
 
 /* One server at a time, so that a stop need not wait for all. */
@@ -38,15 +66,14 @@ int64_t node_agent_renew(void *arg)
 {
     struct node *node = arg;
     struct node_agent *a = node->agent;
-    json_auto_t *state = uplink_state(a->uplink);
-    json_t *servers = json_at(state, "urls");
     struct err err;
     if (node_outcome(node) == NODE_REMOVED)
         return WORKER_NEVER;
     int64_t wait_us = a->renew_after_us - clock_mono_us();
-    a->servers = a->servers ?: json_incref(servers);
-    if (!a->rejected && (!servers || json_equal(servers, a->servers)) && !is_due(node))
-        return LOOK_US;
+    follow_pins(a);
+    int64_t due_us = a->rejected ? 0 : time_until_due(node);
+    if (due_us > 0)
+        return due_us;
     if (wait_us > 0)
         return wait_us;
     int rc = renew(node, &err);
@@ -62,8 +89,8 @@ int64_t node_agent_renew(void *arg)
     if (rc) {
         log_warn("agent", "cannot renew the certificate: %s", err.message);
     } else {
-        json_decref(a->servers);
-        a->servers = json_incref(servers);
+        a->pins_backoff_us = worker_backoff(a->pins_backoff_us, BACKOFF_MIN_US, PINS_BACKOFF_MAX_US);
+        a->pins_after_us = clock_mono_us() + a->pins_backoff_us;
     }
     return a->backoff_us;
 }

@@ -49,9 +49,6 @@ original=$(container)
 echo "what needs a server is refused"
 check_fails "only copy" at 1 node remove node4
 nk 1 create deployment wiki --image katena.local/busybox:1 -- sleep 9999
-nk 1 expose deployment wiki --port 80
-nk 1 annotate deployment wiki katena.io/idle-after=1s
-wait_contains 60 "has agents" nk 1 get deployment wiki -o yaml
 nk 1 wait --for=condition=Ready pod -l app=wiki --timeout=120s
 check_fails "is an agent" at 1 move "$(nk 1 get pods -l app=wiki -o 'jsonpath={.items[0].metadata.name}')"
 nk 1 delete deployment wiki

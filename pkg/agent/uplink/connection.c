@@ -117,17 +117,17 @@ static void take_message(struct connection *c, const json_t *message)
 
 static json_t *make_hello(const struct uplink *u, const struct uplink_socket *socket)
 {
-    json_t *uids = json_object(), *text;
+    json_t *versions = json_object(), *text;
     const char *key;
     json_object_foreach(cache_feed(u, AGENT_OWN_PODS)->texts, key, text)
     {
         json_auto_t *pod = cache_parse(text);
         if (kube_pod_active(pod))
-            json_object_set_new(uids, kube_uid(pod), json_true());
+            json_set_str(versions, kube_uid(pod), json_str_or_empty(pod, "metadata", "resourceVersion"));
     }
     return json_pack("{s{ss ss sI ss* so}}", "hello", "address", socket->address, "gateway", socket->gateway,
                      "roundTrip", (json_int_t)socket->round_trip_us, "previous", json_str(u->state, "server"),
-                     "pods", uids);
+                     "pods", versions);
 }
 
 /* ---- the connection's thread ---- */

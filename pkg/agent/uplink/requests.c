@@ -112,8 +112,11 @@ static void keep_token(struct uplink *u, const struct client_request *r, const j
 static int answer_offline(struct uplink *u, const struct client_request *r, const char *id, json_t **out,
                           struct err *err)
 {
-    if (id)
-        return read_cached(cache_feed(u, id), r, out, err);
+    if (id) {
+        int rc = read_cached(cache_feed(u, id), r, out, err);
+        /* Only a server can confirm that a pod is gone: a merge may bring it back. */
+        return rc == ERR_NOT_FOUND && is(r, CLIENT_GET, "pods", "") ? offline(err) : rc;
+    }
     if (!u->mux && is(r, CLIENT_PATCH, "pods", "status") && r->patch == CLIENT_PATCH_STRATEGIC)
         return offline_patch_status(u, r, out, err);
     mem_auto char *key = is(r, CLIENT_CREATE, "serviceaccounts", "token") ? token_key(r) : NULL;

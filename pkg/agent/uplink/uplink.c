@@ -60,13 +60,17 @@ static void view(struct client *client, const char *namespace, struct partition_
     pthread_mutex_unlock(&u->lock);
 }
 
-/* Takes the question. */
+/* Takes the question. A server that is connected but does not respond has not said yes. */
 static bool ask(struct client *client, json_t *question, bool offline_answer)
 {
+    struct uplink *u = uplink_of(client);
     json_auto_t *answer = NULL;
-    int rc = uplink__call(uplink_of(client), question, QUESTION_S, &answer, NULL, NULL);
+    pthread_mutex_lock(&u->lock);
+    bool online = u->mux;
+    pthread_mutex_unlock(&u->lock);
+    int rc = uplink__call(u, question, QUESTION_S, &answer, NULL, NULL);
     json_decref(question);
-    return rc ? offline_answer : json_is_true(answer);
+    return rc ? !online && offline_answer : json_is_true(answer);
 }
 
 static json_t *question_about(const char *op, const json_t *object)

@@ -31,6 +31,7 @@ static void start_worker(struct agents *a)
 {
     static const char *const groups[] = {"system:masters", "system:authenticated"};
     a->client = api_local_client(a->server, "system:apiserver", groups, 2);
+    api_local_client_take_turns(a->client);
     a->members_changed = true;
     worker_init(&a->worker, agents__reconcile, a);
     client_on_members(a->client, on_members, a);

@@ -20,6 +20,7 @@ void agents_free(struct agents *agents);
 struct agents_options {
     struct client *watch_client;       /* may watch Nodes; outlives agents_stop */
     json_t *(*server_urls)(void *arg); /* a new object with the URL of each server by its name */
+    json_t *(*pins)(void *arg);        /* a new string that changes with the servers' keys */
     void *arg;
 };
 /* Connections are accepted between these two. */

@@ -6,6 +6,8 @@
 #include "base/worker.h"
 #include "mux/mux.h"
 
+#include <semaphore.h>
+
 struct agent_session {
     struct agent_session *next;
     struct agents *agents;
@@ -18,7 +20,13 @@ struct agent_session {
     struct served_feed *feeds;
     size_t feed_count;
     int64_t round_trip_us;
-    bool began; /* its hello was accepted */
+    int64_t hello_due_us;
+    int64_t recheck_us, rechecked_us; /* of the next recheck (0: none), and of the last */
+    int64_t lists_us, objects_us;     /* when the token buckets for starting feeds are full again */
+
+    atomic_bool began; /* its hello was accepted */
+    atomic_bool has_paused_feeds;
+    sem_t downloads; /* how many more it may have */
 
     /* Under agents->lock. */
     bool greeted;
@@ -89,8 +97,10 @@ void agents__send_state(struct agent_session *session);
 
 void agents__subscribe(struct agent_session *session, const char *id, json_t *have);
 void agents__unsubscribe(struct agent_session *session, const char *id); /* NULL: all */
-/* Takes back what the agent may no longer read. */
+/* Takes back, within a second, what the agent may no longer read. */
 void agents__recheck(struct agent_session *session);
+/* Does that, and starts new and paused feeds. Returns when it is due again. */
+int64_t agents__tend_feeds(struct agent_session *session);
 
 /* ---- replicas.c ---- */
 

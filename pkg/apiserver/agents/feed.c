@@ -1,16 +1,29 @@
 /*
  * Serves the feeds of an agent from watches that have all rights. The agent's own rights are checked for each
  * object that is sent, and an object is sent only if its digest differs from that of the agent's copy.
+ *
+ * A feed pauses while the connection is congested, and instead of taking something from the agent during a
+ * merge. It then starts again with a new watch, which sends only the differences.
  */
 #include "agents/agents_internal.h"
 
 #include "admission/agent_scope.h"
 #include "agents/feed_plan.h"
 #include "agents/upgrade_plan.h"
+#include "base/clock.h"
 #include "base/mem.h"
+#include "client/partition.h"
 #include "codec/json.h"
 
+#include <sys/param.h>
+
 #define FEEDS_MAX 4096
+#define UNCONFIRMED_MAX 250000 /* in all feeds of a session */
+#define RECHECK_US INT64_C(1000000)
+/* What starting a feed of many objects, or of one, takes from its token bucket. */
+#define LIST_US INT64_C(1000000)
+#define OBJECT_US INT64_C(10000)
+#define BURST_US INT64_C(30000000)
 
 struct served_feed {
     struct served_feed *next;
@@ -20,7 +33,8 @@ struct served_feed {
     struct client_watch *watch;
     json_t *has;         /* the digests of the agent's copies, by key */
     json_t *unconfirmed; /* the same for copies whose objects the watch has not shown yet */
-    bool refused;
+    bool refused, paused;
+    char merging[64]; /* the namespace for whose merge it has paused */
 };
 
 static int authorize(const struct served_feed *f, const char *namespace, const char *name, struct err *err)
@@ -49,11 +63,36 @@ static void send_event(const struct agent_session *s, const char *id, const char
 
 /* ---- with the session's lock ---- */
 
+static void pause_feed(struct served_feed *f)
+{
+    f->paused = true;
+    f->session->has_paused_feeds = true;
+    mux_wake(f->session->mux);
+}
+
+/* A merge removes objects until it has replayed them. Offline, the agent's pods could not start without. */
+static bool awaits_merge(const struct served_feed *f, const char *namespace)
+{
+    struct client *client = f->session->agents->client;
+    return (f->what.own_pods || *f->what.name) &&
+           (!client_settled(client) || (*namespace && !client_settled_in(client, namespace)));
+}
+
+static bool pause_for_merge(struct served_feed *f, const char *namespace)
+{
+    if (!awaits_merge(f, namespace))
+        return false;
+    snprintf(f->merging, sizeof(f->merging), "%s", namespace);
+    pause_feed(f);
+    return true;
+}
+
 /* Whether the feed is of one object that the agent may not read. */
 static bool refuse(struct served_feed *f)
 {
     struct err err;
-    if (!*f->what.name || !authorize(f, f->what.namespace, f->what.name, &err))
+    if (!*f->what.name || !authorize(f, f->what.namespace, f->what.name, &err) ||
+        pause_for_merge(f, f->what.namespace))
         return false;
     send_event(f->session, f->id, "refused", json_string(err.message));
     return true;
@@ -92,6 +131,8 @@ static void finish_sync(struct served_feed *f)
 {
     const char *key;
     json_t *digest;
+    if (json_object_size(f->unconfirmed) && pause_for_merge(f, f->what.namespace))
+        return;
     json_object_foreach(f->unconfirmed, key, digest)
         send_event(f->session, f->id, "deleted", json_string(key));
     json_decref(f->unconfirmed);
@@ -104,6 +145,8 @@ static void pass_on(struct served_feed *f, enum client_event event, const json_t
     char key[KUBE_KEY_MAX];
     struct err err;
     kube_key(key, object);
+    if (event == CLIENT_DELETED && pause_for_merge(f, kube_namespace(object)))
+        return;
     if (event == CLIENT_SYNCED)
         finish_sync(f);
     else if (event == CLIENT_DELETED || authorize(f, kube_namespace(object), kube_name(object), &err))
@@ -119,13 +162,22 @@ static void on_event(void *arg, enum client_event event, const json_t *object)
     struct served_feed *f = arg;
     pthread_mutex_lock(&f->session->lock);
     f->refused = f->refused || refuse(f);
-    if (!f->refused)
+    if (!f->paused && !f->unconfirmed && mux_is_congested(f->session->mux))
+        pause_feed(f);
+    if (!f->refused && !f->paused)
         pass_on(f, event, object);
     pthread_mutex_unlock(&f->session->lock);
 }
 
 void agents__recheck(struct agent_session *s)
 {
+    s->recheck_us = s->rechecked_us + RECHECK_US;
+}
+
+static void recheck(struct agent_session *s)
+{
+    s->recheck_us = 0;
+    s->rechecked_us = clock_mono_us();
     pthread_mutex_lock(&s->lock);
     for (struct served_feed *f = s->feeds; f; f = f->next)
         f->refused = f->refused || refuse(f);
@@ -141,7 +193,8 @@ void agents__unsubscribe(struct agent_session *s, const char *id)
         }
         *at = f->next;
         s->feed_count--;
-        client_watch_stop(f->watch);
+        if (f->watch)
+            client_watch_stop(f->watch);
         json_decref(f->has);
         json_decref(f->unconfirmed);
         free(f->id);
@@ -149,13 +202,30 @@ void agents__unsubscribe(struct agent_session *s, const char *id)
     }
 }
 
+static bool are_digests(struct agent_session *s, json_t *have)
+{
+    size_t count = json_object_size(have);
+    const char *key;
+    json_t *digest;
+    json_object_foreach(have, key, digest)
+    {
+        if (strlen(key) >= KUBE_KEY_MAX || json_string_length(digest) != AGENT_DIGEST_MAX - 1)
+            return false;
+    }
+    pthread_mutex_lock(&s->lock);
+    for (const struct served_feed *f = s->feeds; f; f = f->next)
+        count += json_object_size(f->unconfirmed);
+    pthread_mutex_unlock(&s->lock);
+    return (!have || json_is_object(have)) && count <= UNCONFIRMED_MAX;
+}
+
 void agents__subscribe(struct agent_session *s, const char *id, json_t *have)
 {
     struct agent_feed what;
     agents__unsubscribe(s, id);
-    if (!agent_feed_parse(&what, id) || s->feed_count == FEEDS_MAX ||
+    if (!agent_feed_parse(&what, id) || s->feed_count == FEEDS_MAX || !are_digests(s, have) ||
         (*what.name && json_object_size(have) > 1)) {
-        send_event(s, id, "refused", json_string("the feed is unknown, or the agent has too many"));
+        send_event(s, id, "refused", json_string("the subscription is invalid, or the agent has too many"));
         return;
     }
     struct served_feed *f = mem_alloc(sizeof(*f));
@@ -167,9 +237,54 @@ void agents__subscribe(struct agent_session *s, const char *id, json_t *have)
                               .unconfirmed = json_incref(have)};
     s->feeds = f;
     s->feed_count++;
-    mem_auto char *selector = what.own_pods ? mem_printf("spec.nodeName=%s", s->name)
-                              : *what.name  ? mem_printf("metadata.name=%s", what.name)
-                                            : NULL;
-    f->watch = client_watch_start(s->agents->client, what.resource, *what.namespace ? what.namespace : NULL,
-                                  selector, on_event, f);
+    pause_feed(f);
+}
+
+static void start(struct served_feed *f)
+{
+    const struct agent_feed *what = &f->what;
+    if (f->watch)
+        client_watch_stop(f->watch);
+    f->unconfirmed = f->unconfirmed ?: json_object();
+    json_object_update(f->unconfirmed, f->has);
+    json_object_clear(f->has);
+    f->paused = false;
+    mem_auto char *selector = what->own_pods ? mem_printf("spec.nodeName=%s", f->session->name)
+                              : *what->name  ? mem_printf("metadata.name=%s", what->name)
+                                             : NULL;
+    f->watch = client_watch_start(f->session->agents->client, what->resource,
+                                  *what->namespace ? what->namespace : NULL, selector, on_event, f);
+}
+
+static bool take_token(int64_t *full_us, int64_t cost_us)
+{
+    int64_t now_us = clock_mono_us();
+    if (*full_us > now_us + BURST_US)
+        return false;
+    *full_us = MAX(*full_us, now_us) + cost_us;
+    return true;
+}
+
+static void resume(struct served_feed *f)
+{
+    struct agent_session *s = f->session;
+    pthread_mutex_lock(&s->lock);
+    bool paused = f->paused && !f->refused, waits = paused && f->watch && awaits_merge(f, f->merging);
+    pthread_mutex_unlock(&s->lock);
+    if (!paused)
+        return;
+    if (!waits && (*f->what.name ? take_token(&s->objects_us, OBJECT_US) : take_token(&s->lists_us, LIST_US)))
+        start(f);
+    else
+        s->has_paused_feeds = true;
+}
+
+int64_t agents__tend_feeds(struct agent_session *s)
+{
+    if (s->recheck_us && s->recheck_us <= clock_mono_us())
+        recheck(s);
+    if (!mux_is_congested(s->mux) && atomic_exchange(&s->has_paused_feeds, false))
+        for (struct served_feed *f = s->feeds; f; f = f->next)
+            resume(f);
+    return s->has_paused_feeds ? clock_mono_us() + PARTITION_SETTLE_POLL_US : s->recheck_us ?: INT64_MAX;
 }

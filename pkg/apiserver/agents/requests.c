@@ -5,8 +5,12 @@
 #include "base/mem.h"
 #include "client/partition.h"
 #include "codec/json.h"
+#include "codec/metered.h"
 #include "image/image_name.h"
+#include "ledger/metered.h"
 #include "mux/reply.h"
+
+#include <poll.h>
 
 /* ---- the API ---- */
 
@@ -56,7 +60,9 @@ static int answer(const struct agent_session *s, const json_t *request, json_t *
 
 /* ---- downloads ---- */
 
-static bool uses_repository(const json_t *pod, const char *repository)
+#define DOWNLOAD_POLL_MS 100
+
+static void add_images(json_t *images, const json_t *pod)
 {
     static const char *const lists[] = {"containers", "initContainers", "ephemeralContainers", "volumes"};
     for (size_t k = 0; k < sizeof(lists) / sizeof(*lists); k++) {
@@ -65,19 +71,18 @@ static bool uses_repository(const json_t *pod, const char *repository)
         json_array_foreach(json_at(pod, "spec", lists[k]), i, item)
         {
             const char *image = json_str(item, "image") ?: json_str(item, "image", "reference");
-            mem_auto char *used = image ? image_name_repository(image) : NULL;
-            if (used && !strcmp(used, repository))
-                return true;
+            mem_auto char *used = image ? image_name_full(image) : NULL;
+            if (used)
+                json_object_set_new(images, used, json_true());
         }
     }
-    return false;
 }
 
-/* An agent chooses the images of its static pods itself, so those give it no right. */
-static bool runs_image(const struct agent_session *s, const char *image)
+/* The full names of its pods' images, as members of a new object. It chooses those of static pods itself. */
+static json_t *images_of(const struct agent_session *s)
 {
-    mem_auto char *selector = mem_printf("spec.nodeName=%s", s->name),
-                  *repository = image_name_repository(image);
+    mem_auto char *selector = mem_printf("spec.nodeName=%s", s->name);
+    json_t *images = json_object();
     json_auto_t *pods = NULL;
     struct err err;
     size_t i;
@@ -85,19 +90,43 @@ static bool runs_image(const struct agent_session *s, const char *image)
     client_list(s->agents->client, &kube_pods, NULL, NULL, selector, &pods, &err);
     json_array_foreach(pods, i, pod)
     {
-        if (!kube_annotation(pod, "kubernetes.io/config.mirror") && uses_repository(pod, repository))
-            return true;
+        if (!kube_annotation(pod, "kubernetes.io/config.mirror"))
+            add_images(images, pod);
     }
-    return false;
+    return images;
 }
 
-/* Layers are asked for by their digests, which an agent learns from an offer. */
+static bool runs_image(const struct agent_session *s, const char *name)
+{
+    json_auto_t *images = images_of(s);
+    return json_bool_at(images, name);
+}
+
+/* The server that has the layers checks them against the "images" of the question. */
 static bool may_ask(const struct agent_session *s, const char *service, const json_t *question)
 {
     if (!strcmp(service, "image-offer"))
         return json_bool_at(question, "imported") || runs_image(s, json_str_or_empty(question, "name"));
-    return !strcmp(service, "image-blobs") ||
+    return !strcmp(service, "image-blobs") || !strcmp(service, AGENT_WAKE_SERVICE) ||
            (!strcmp(service, "blobs") && !strcmp(json_str_or_empty(question, "shelf"), ORDER_SHELF));
+}
+
+static bool is_download(const json_t *request)
+{
+    const char *service = json_str_or_empty(request, "service");
+    return !strcmp(service, "blobs") || !strcmp(service, "image-blobs");
+}
+
+/* Whose bandwidth limit the source applies: this server's, if the download crosses a link that it limits. */
+static const char *limited_node(const struct agent_session *s, const char *source)
+{
+    const struct api_server *server = s->agents->server;
+    json_auto_t *self = ledger_read_node(server->ledger, server->node_name, false);
+    json_auto_t *other = ledger_read_node(server->ledger, source, false);
+    bool relays = strcmp(source, server->node_name) != 0;
+    return relays && metered_link(self, other) && (metered_limit(self) || metered_limit(other))
+               ? server->node_name
+               : s->name;
 }
 
 static int open_service(const struct agent_session *s, const json_t *request, int *fd, struct err *err)
@@ -105,8 +134,6 @@ static int open_service(const struct agent_session *s, const json_t *request, in
     struct api_server *server = s->agents->server;
     const char *node = json_str_or_empty(request, "node"), *service = json_str_or_empty(request, "service");
     json_auto_t *question = json_copy(json_at(request, "question"));
-    if (json_at(question, "bulkFor")) /* whose bandwidth limit applies */
-        json_set_str(question, "bulkFor", s->name);
     pthread_mutex_lock(&s->agents->lock);
     bool is_server = json_at(s->agents->cluster, "live", node) != NULL;
     pthread_mutex_unlock(&s->agents->lock);
@@ -114,11 +141,18 @@ static int open_service(const struct agent_session *s, const json_t *request, in
         return err_set(err, ERR_METHOD, "agents may not make this request to \"%.40s\"", service);
     if (!is_server)
         return err_set(err, ERR_NOT_FOUND, "agents download only from servers");
+    if (!json_is_object(question))
+        return err_set(err, ERR_BAD_REQUEST, "the question is not an object");
+    json_object_set_new(question, "forAgent", json_true());
+    if (!strcmp(service, "image-blobs"))
+        json_object_set_new(question, "images", images_of(s));
+    if (is_download(request) || json_at(question, "bulkFor"))
+        json_set_str(question, "bulkFor", limited_node(s, node));
     return strcmp(node, server->node_name) ? s->agents->dial(server, node, service, question, fd, err)
                                            : peer_rpc_answer(server->neighbours, service, question, fd, err);
 }
 
-void agents__serve(void *session, const json_t *request, int fd)
+static void serve(struct agent_session *session, const json_t *request, int fd)
 {
     json_auto_t *result = NULL;
     flow_auto_fd int source = -1;
@@ -128,4 +162,23 @@ void agents__serve(void *session, const json_t *request, int fd)
     mux_reply(fd, rc, result, &err);
     if (source >= 0)
         mux_copy(fd, source);
+}
+
+/* False: the agent has closed the stream meanwhile. */
+static bool await_download(struct agent_session *s, int fd)
+{
+    while (sem_trywait(&s->downloads))
+        if (poll(&(struct pollfd){.fd = fd}, 1, DOWNLOAD_POLL_MS) > 0)
+            return false;
+    return true;
+}
+
+void agents__serve(void *session, const json_t *request, int fd)
+{
+    struct agent_session *s = session;
+    if (!s->began || (is_download(request) && !await_download(s, fd)))
+        return;
+    serve(s, request, fd);
+    if (is_download(request))
+        sem_post(&s->downloads);
 }

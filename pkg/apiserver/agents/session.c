@@ -1,6 +1,7 @@
 /* The connection of one agent, on a thread of its own: its messages, and the state that it gets. */
 #include "agents/agents_internal.h"
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
@@ -16,7 +17,12 @@
 
 #define STREAMS_MAX 64
 #define SESSIONS_MAX 4 /* of one agent; all but one are beginning or ending */
+#define DOWNLOADS_MAX 4
+#define PROBE_US INT64_C(10000000)
 #define MAPPED_PREFIX "::ffff:"
+
+_Static_assert(PARTITION_AVAILABLE == 0 && PARTITION_SAFE == 1 && PARTITION_STRICT == 2,
+               "agents receive and store these numbers");
 
 /* ---- the state ---- */
 
@@ -58,25 +64,54 @@ void agents__update_session(struct agent_session *s)
 
 /* ---- messages ---- */
 
+/* Idle metered links may have failed unnoticed, so this waits for their probe. */
+static bool is_in_majority(struct api_server *server)
+{
+    struct partition_view view;
+    int64_t until_us = clock_mono_us() + PROBE_US;
+    while (!api_majority_is_current(server, PARTITION_CURRENT_US)) {
+        if (clock_mono_us() > until_us)
+            return false;
+        usleep(PARTITION_SETTLE_POLL_US);
+    }
+    api_partition_view(server, NULL, &view);
+    return view.majority;
+}
+
+/* versions: of the agent's pods, by UID. A missing pod whose version is final here was deleted. */
+static bool knows_pods(const struct agent_session *s, json_t *versions)
+{
+    mem_auto char *selector = mem_printf("spec.nodeName=%s", s->name);
+    json_auto_t *pods = NULL, *missing = json_copy(versions);
+    const char *uid;
+    json_t *version;
+    if (client_list(s->agents->client, &kube_pods, NULL, NULL, selector, &pods, NULL))
+        return false;
+    for (size_t i = 0; i < json_array_size(pods); i++)
+        json_object_del(missing, kube_uid(json_array_get(pods, i)));
+    json_object_foreach(missing, uid, version)
+    {
+        json_auto_t *pod =
+            json_pack("{s{ss ss}}", "metadata", "uid", uid, "resourceVersion", json_or_empty_(version));
+        if (!client_is_final(s->agents->client, pod))
+            return false;
+    }
+    return true;
+}
+
 /* An agent stops the pods that its server does not have. A server in a minority may lack pods that the agent
  * got from the other side. */
 static int check_current(const struct agent_session *s, const json_t *hello, struct err *err)
 {
     struct api_server *server = s->agents->server;
-    struct partition_view view;
-    api_partition_view(server, NULL, &view);
     if (api_partition_is_behind(server))
         return err_set(err, ERR_UNAVAILABLE, "it is catching up with the other servers");
-    if (view.majority || !strcmp(json_str_or_empty(hello, "previous"), server->node_name))
+    if (!strcmp(json_str_or_empty(hello, "previous"), server->node_name) ||
+        knows_pods(s, json_at(hello, "pods")) || is_in_majority(server))
         return 0;
-    mem_auto char *selector = mem_printf("spec.nodeName=%s", s->name);
-    json_auto_t *pods = NULL, *unknown = json_copy(json_at(hello, "pods"));
-    int rc = client_list(s->agents->client, &kube_pods, NULL, NULL, selector, &pods, err);
-    for (size_t i = 0; i < json_array_size(pods); i++)
-        json_object_del(unknown, kube_uid(json_array_get(pods, i)));
-    if (!rc && json_object_size(unknown))
-        return err_set(err, ERR_UNAVAILABLE, "it is in a minority that does not know all pods of this agent");
-    return rc;
+    return err_set(err, ERR_UNAVAILABLE,
+                   "it is in a minority that does not know all pods of this agent. To give those up, stop "
+                   "the agent, delete uplink/cache in its data directory, and start it");
 }
 
 /* Agents behind one router have one site. Carrier-grade NAT gives many routers one address. */
@@ -99,6 +134,7 @@ static void on_hello(struct agent_session *s, const json_t *hello)
         mux_close(s->mux);
         return;
     }
+    s->began = true;
     s->round_trip_us = json_int_or(0, hello, "roundTrip");
     pthread_mutex_lock(&a->lock);
     struct agent_session *earlier = agents__find(a, s->name);
@@ -111,7 +147,6 @@ static void on_hello(struct agent_session *s, const json_t *hello)
     agents__confirm(s);
     agents__update_session(s);
     pthread_mutex_unlock(&a->lock);
-    s->began = true;
     log_info("agents", "%s connected from %s", s->name, s->address);
 }
 
@@ -142,11 +177,22 @@ static void on_message(void *arg, const json_t *message)
         agents__recheck(s);
 }
 
+static int64_t on_tick(void *arg)
+{
+    struct agent_session *s = arg;
+    if (s->began)
+        return agents__tend_feeds(s);
+    if (clock_mono_us() >= s->hello_due_us)
+        mux_close(s->mux);
+    return s->hello_due_us;
+}
+
 /* ---- beginning and end ---- */
 
 static void session_free(struct agent_session *s)
 {
     mux_free(s->mux);
+    sem_destroy(&s->downloads);
     api_local_client_free(s->client);
     api_identity_free(&s->who);
     json_decref(s->cluster);
@@ -166,13 +212,17 @@ static void *session_main(void *arg)
     if (s->began)
         log_info("agents", "%s disconnected: %s", s->name, why.message);
     pthread_mutex_lock(&a->lock);
+    s->greeted = false;
+    pthread_mutex_unlock(&a->lock);
+    worker_wake(&a->worker);
+    agents__unsubscribe(s, NULL);
+    mux_await_streams(s->mux); /* until then it counts for SESSIONS_MAX */
+    pthread_mutex_lock(&a->lock);
     struct agent_session **at = &a->sessions;
     while (*at != s)
         at = &(*at)->next;
     *at = s->next;
     pthread_mutex_unlock(&a->lock);
-    worker_wake(&a->worker);
-    agents__unsubscribe(s, NULL);
     session_free(s);
     pthread_mutex_lock(&a->lock);
     a->threads--;
@@ -189,8 +239,10 @@ static struct agent_session *session_new(struct agents *a, const struct api_iden
     *s = (struct agent_session){.agents = a,
                                 .name = mem_strdup(name),
                                 .address = mem_strdup(address + (mapped ? strlen(MAPPED_PREFIX) : 0)),
+                                .hello_due_us = clock_mono_us() + AGENT_HELLO_TIMEOUT_US,
                                 .lock = PTHREAD_MUTEX_INITIALIZER,
                                 .namespaces = json_object()};
+    sem_init(&s->downloads, 0, DOWNLOADS_MAX);
     s->who = (struct api_identity){.name = mem_strdup(who->name), .uid = mem_strdup(who->uid)};
     for (size_t i = 0; i < who->group_count; i++)
         api_identity_add_group(&s->who, who->groups[i]);
@@ -202,6 +254,7 @@ static struct agent_session *session_new(struct agents *a, const struct api_iden
                                       .arg = s,
                                       .message = on_message,
                                       .packet = agents__packet,
+                                      .tick = on_tick,
                                       .serve = agents__serve});
     return s;
 }

@@ -9,6 +9,9 @@ struct client *api_local_client(struct api_server *server, const char *user, con
                                 size_t group_count);
 void api_local_client_free(struct client *client);
 
+/* Before its first watch: serves its watches in turn, instead of the newest first. */
+void api_local_client_take_turns(struct client *client);
+
 /* Makes a client count its requests, before its first one. Only such a client has the series rest_client_*,
  * which the second function appends, on any thread. */
 void api_local_client_measure(struct client *client);

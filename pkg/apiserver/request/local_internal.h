@@ -21,7 +21,7 @@ struct local_client {
     pthread_cond_t work; /* a watch may have events, or the end has come */
     pthread_cond_t idle; /* a callback has returned */
     pthread_t thread;
-    bool running, stopping;
+    bool running, stopping, takes_turns;
     struct local_watch *watches;
 
     /* Who is told when other nodes come and go; NULL: nobody. */

@@ -21,6 +21,7 @@
 #include "client/kube.h"
 #include "codec/json_lean.h"
 #include "quarantine/quarantine.h"
+#include "request/local.h"
 
 #define EVENTS_PER_TURN 64
 #define REOPEN_US (1000 * 1000)
@@ -192,6 +193,22 @@ static void wait_for_work(struct local_client *client, int64_t later_us)
     pthread_cond_clockwait(&client->work, &client->lock, CLOCK_MONOTONIC, &at);
 }
 
+void api_local_client_take_turns(struct client *client)
+{
+    ((struct local_client *)client)->takes_turns = true;
+}
+
+/* Rotates the list so that it ends with this watch. */
+static void rotate(struct local_client *client, struct local_watch *watch)
+{
+    struct local_watch *last = watch;
+    while (last->next)
+        last = last->next;
+    last->next = client->watches;
+    client->watches = watch->next;
+    watch->next = NULL;
+}
+
 static void *dispatch(void *arg)
 {
     struct local_client *client = arg;
@@ -203,6 +220,8 @@ static void *dispatch(void *arg)
             wait_for_work(client, later_us);
             continue;
         }
+        if (client->takes_turns)
+            rotate(client, watch);
         watch->ready = false;
         watch->later_us = 0;
         watch->busy = true;

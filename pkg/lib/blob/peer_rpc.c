@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #define ANSWERS_MAX 64
+#define FOR_AGENT "forAgent" /* an agent's server sets it in the question; agents leave room for servers */
 #define WRITE_MS 60000
 #define LOOK_MS 200 /* whether the node stops */
 
@@ -187,7 +188,7 @@ int peer_rpc_answer(struct peer_rpc *n, const char *service, const json_t *quest
 {
     pthread_mutex_lock(&n->lock);
     struct peer_rpc_service *found = *place_of(n, service);
-    bool room = found && found->answers < ANSWERS_MAX;
+    bool room = found && found->answers < (json_bool_at(question, FOR_AGENT) ? ANSWERS_MAX / 2 : ANSWERS_MAX);
     if (room)
         found->answers++;
     pthread_mutex_unlock(&n->lock);

@@ -66,3 +66,21 @@ ssize_t mux_frame_decode(struct mux_frame *out, struct buf *scratch, const void 
     *out = (struct mux_frame){*head & ~COMPRESSED, get_u32(head + 1), head + HEAD_SIZE, size};
     return *head & COMPRESSED && !decompress(out, scratch) ? -1 : (ssize_t)(HEAD_SIZE + size);
 }
+
+size_t mux_json_cost(const char *text, size_t len)
+{
+    enum { VALUE = 128, CONTAINER = 256 };
+    size_t cost = len;
+    bool quoted = false;
+    for (size_t i = 0; i < len && cost <= MUX_COST_MAX; i++) {
+        if (text[i] == '"')
+            quoted = !quoted;
+        else if (quoted)
+            i += text[i] == '\\';
+        else if (text[i] == ',')
+            cost += VALUE;
+        else if (text[i] == '{' || text[i] == '[')
+            cost += CONTAINER;
+    }
+    return cost;
+}

@@ -25,4 +25,8 @@ void mux_frame_encode(struct buf *out, const struct mux_frame *frame, bool compr
  * payload points into the bytes or into scratch. */
 ssize_t mux_frame_decode(struct mux_frame *out, struct buf *scratch, const void *bytes, size_t len);
 
+/* About how much memory a JSON text takes once it is parsed, which can be a hundred times its length. */
+size_t mux_json_cost(const char *text, size_t len);
+#define MUX_COST_MAX (32u << 20)
+
 #endif

@@ -22,6 +22,7 @@
 /* How much may be waiting for the connection before no more is taken of each kind. */
 #define QUEUE_STREAMS (32u << 10)
 #define QUEUE_PACKETS (256u << 10)
+#define QUEUE_CONGESTED (512u << 10)
 #define QUEUE_MAX (32u << 20)
 
 struct stream {
@@ -44,6 +45,7 @@ struct mux {
     pthread_mutex_t lock; /* for the rest */
     pthread_cond_t served;
     unsigned serving;
+    size_t serving_cost; /* of their requests */
     struct buf out;
     size_t out_at;
     struct stream *streams;
@@ -97,6 +99,19 @@ void mux_send_secret(struct mux *m, const json_t *message)
 void mux_send_packet(struct mux *m, const void *bytes, size_t len)
 {
     offer(m, &(struct mux_frame){MUX_PACKET, 0, bytes, len}, QUEUE_PACKETS, false);
+}
+
+bool mux_is_congested(struct mux *m)
+{
+    pthread_mutex_lock(&m->lock);
+    bool congested = m->out.len - m->out_at >= QUEUE_CONGESTED;
+    pthread_mutex_unlock(&m->lock);
+    return congested;
+}
+
+void mux_wake(struct mux *m)
+{
+    eventfd_write(m->wake_fd, 1);
 }
 
 /* With the lock. A connection that has failed is noticed by reading. */
@@ -174,6 +189,7 @@ struct job {
     struct mux *mux;
     json_t *request;
     int fd;
+    size_t cost;
 };
 
 static void job_free(struct job *job)
@@ -181,8 +197,9 @@ static void job_free(struct job *job)
     struct mux *m = job->mux;
     close(job->fd);
     json_decref(job->request);
-    free(job);
     pthread_mutex_lock(&m->lock);
+    m->serving_cost -= job->cost;
+    free(job);
     m->serving--;
     pthread_cond_signal(&m->served);
     pthread_mutex_unlock(&m->lock);
@@ -196,19 +213,20 @@ static void *job_main(void *arg)
     return NULL;
 }
 
-static void accept_stream(struct mux *m, uint32_t id, json_t *request)
+static void accept_stream(struct mux *m, uint32_t id, json_t *request, size_t cost)
 {
     pthread_mutex_lock(&m->lock);
-    bool fits = MAX(m->serving, m->accepted) < m->o.streams_max;
+    bool fits = MAX(m->serving, m->accepted) < m->o.streams_max && m->serving_cost + cost <= MUX_COST_MAX;
     int fd = fits ? add_stream(m, (struct stream){.id = id, .accepted = true}) : -1;
     m->serving += fd >= 0;
+    m->serving_cost += fd >= 0 ? cost : 0;
     pthread_mutex_unlock(&m->lock);
     if (fd < 0) {
         put(m, MUX_CLOSE, id, NULL, 0);
         return;
     }
     m->accepted++;
-    struct job *job = mem_dup(&(struct job){m, json_incref(request), fd}, sizeof(*job));
+    struct job *job = mem_dup(&(struct job){m, json_incref(request), fd, cost}, sizeof(*job));
     if (thread_start(NULL, THREAD("mux-stream"), job_main, job, NULL))
         job_free(job);
 }
@@ -289,11 +307,12 @@ static bool take_frame(struct mux *m, const struct mux_frame *frame)
         m->o.packet(m->o.arg, frame->payload, frame->len);
     if (frame->type != MUX_MESSAGE && frame->type != MUX_OPEN)
         return frame->type < MUX_DATA || take_for_stream(m, frame);
-    json_auto_t *value = json_parse_stored(frame->payload, frame->len, NULL);
+    size_t cost = m->o.dials ? 0 : mux_json_cost(frame->payload, frame->len);
+    json_auto_t *value = cost <= MUX_COST_MAX ? json_parse_stored(frame->payload, frame->len, NULL) : NULL;
     if (!json_is_object(value) || (frame->type == MUX_OPEN && frame->stream % 2 == m->o.dials))
         return false;
     if (frame->type == MUX_OPEN)
-        accept_stream(m, frame->stream, value);
+        accept_stream(m, frame->stream, value, cost);
     else
         m->o.message(m->o.arg, value);
     return true;
@@ -378,7 +397,8 @@ void mux_run(struct mux *m, struct err *err)
             err_set(err, strcmp(ended, TIMED_OUT) ? ERR_UNAVAILABLE : ERR_TIMEOUT, "%s", ended);
             break;
         }
-        wait_and_move(m, queued, run_timers(m, &tuning));
+        int64_t timers_us = run_timers(m, &tuning), tick_us = m->o.tick ? m->o.tick(m->o.arg) : INT64_MAX;
+        wait_and_move(m, queued, MIN(timers_us, tick_us));
     }
     shutdown(m->o.fd, SHUT_RDWR);
     for (struct stream *s; (s = first_stream(m));)
@@ -393,6 +413,7 @@ struct mux *mux_new(const struct mux_options *options)
                       .lock = PTHREAD_MUTEX_INITIALIZER,
                       .served = PTHREAD_COND_INITIALIZER,
                       .next_id = options->dials};
+    setsockopt(options->fd, SOL_SOCKET, SO_SNDBUF, &(int){MUX_SEND_BUFFER}, sizeof(int));
     if (m->wake_fd < 0)
         m->ended = "too many open files";
     return m;
@@ -410,12 +431,17 @@ void mux_close(struct mux *m)
     end(m, "the connection was closed by this node");
 }
 
-void mux_free(struct mux *m)
+void mux_await_streams(struct mux *m)
 {
     pthread_mutex_lock(&m->lock);
     while (m->serving)
         pthread_cond_wait(&m->served, &m->lock);
     pthread_mutex_unlock(&m->lock);
+}
+
+void mux_free(struct mux *m)
+{
+    mux_await_streams(m);
     close(m->o.fd);
     if (m->wake_fd >= 0)
         close(m->wake_fd);

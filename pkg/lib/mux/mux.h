@@ -14,6 +14,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* For the sockets that carry the connection: what they buffer of a download delays all else. */
+#define MUX_SEND_BUFFER 16384
+
 struct mux;
 
 struct mux_tuning {
@@ -24,13 +27,15 @@ struct mux_tuning {
 
 struct mux_options {
     int fd;     /* becomes the mux's */
-    bool dials; /* true at one end */
+    bool dials; /* true at one end. The other limits the memory that messages and requests take */
     struct mux_tuning tuning;
     unsigned streams_max; /* that the other end may have open; further ones are closed at once */
     void *arg;
     /* On the thread of mux_run. */
     void (*message)(void *arg, const json_t *message);
     void (*packet)(void *arg, const void *bytes, size_t len);
+    /* Before each wait; may be NULL. Returns the latest monotonic time for the next call. */
+    int64_t (*tick)(void *arg);
     /* On a new thread for each stream that the other end opens. The stream ends when it returns. */
     void (*serve)(void *arg, const json_t *request, int fd);
 };
@@ -41,11 +46,17 @@ struct mux *mux_new(const struct mux_options *options);
 void mux_run(struct mux *mux, struct err *err);
 /* Makes mux_run return. */
 void mux_close(struct mux *mux);
-/* After mux_run. Waits for the calls of serve. */
+/* After mux_run. Both wait for the calls of serve. */
+void mux_await_streams(struct mux *mux);
 void mux_free(struct mux *mux);
 
 /* Only from the message callback, so that earlier silence does not count against a shorter timeout. */
 void mux_tune(struct mux *mux, const struct mux_tuning *tuning);
+
+/* Causes a call of tick. */
+void mux_wake(struct mux *mux);
+/* Whether so much is waiting to be sent that messages should be held back. */
+bool mux_is_congested(struct mux *mux);
 
 /* The connection ends if 32 MiB are waiting to be sent. */
 void mux_send(struct mux *mux, const json_t *message);

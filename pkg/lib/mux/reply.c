@@ -56,8 +56,8 @@ int mux_read_reply(int fd, int timeout_s, json_t **result, struct err *err)
     uint32_t size = 0;
     size = read_all(fd, &size, sizeof(size), timeout_s) ? le32toh(size) : 0;
     mem_auto char *text = size && size <= MUX_FRAME_MAX ? mem_alloc(size) : NULL;
-    json_auto_t *reply =
-        text && read_all(fd, text, size, timeout_s) ? json_parse_stored(text, size, NULL) : NULL;
+    bool fits = text && read_all(fd, text, size, timeout_s) && mux_json_cost(text, size) <= MUX_COST_MAX;
+    json_auto_t *reply = fits ? json_parse_stored(text, size, NULL) : NULL;
     if (!reply)
         return err_set(err, ERR_IO, "the other node did not respond");
     int64_t code = json_int_or(0, reply, "code");

@@ -114,8 +114,42 @@ json_t *image_content(const struct images *images, const char *digest, const cha
                      platform_text(json_object_get(chosen, "platform")), "blobs", list);
 }
 
+/* The record of the shelf's image, if the agent's server has listed that or it is imported; the caller's. */
+static json_t *record_for_agent(struct images *images, const json_t *question)
+{
+    const char *shelf = json_str_or_empty(question, "shelf"), *name;
+    const json_t *listed;
+    json_object_foreach(json_at(question, "images"), name, listed)
+    {
+        mem_auto char *key = image_key(images, name);
+        if (!strcmp(key, shelf))
+            return image_record_find(images, name);
+    }
+    json_auto_t *pull = image_record_by_key(images, shelf);
+    return json_at(pull, "import") ? json_incref(pull) : NULL;
+}
+
+static bool agent_may_have(struct images *images, const json_t *question)
+{
+    json_auto_t *pull = record_for_agent(images, question);
+    json_auto_t *content =
+        image_content(images, json_str_or_empty(pull, "digest"), json_str_or_empty(pull, "id"));
+    json_auto_t *others = json_copy(json_at(question, "blobs"));
+    const json_t *descriptor;
+    struct blob blob;
+    size_t i;
+    json_array_foreach(json_at(content, "blobs"), i, descriptor)
+    {
+        if (described(&blob, descriptor))
+            json_object_del(others, blob.digest);
+    }
+    return !json_object_size(others);
+}
+
 int image_content_serve(void *images, const json_t *question, struct sink answer, struct err *err)
 {
+    if (json_at(question, "images") && !agent_may_have(images, question))
+        return err_set(err, ERR_FORBIDDEN, "the blobs are not of an image that this agent may have");
     return blob_send(((struct images *)images)->content_dir, question, answer, err);
 }
 

@@ -106,6 +106,20 @@ json_t *image_record_find(struct images *images, const char *name)
     return pull;
 }
 
+json_t *image_record_by_key(struct images *images, const char *key)
+{
+    const json_t *pulls = open_records(images);
+    json_t *found = NULL;
+    for (size_t i = 0; !found && i < json_array_size(pulls); i++) {
+        const char *name = json_str_or_empty(json_array_get(pulls, i), "name");
+        mem_auto char *own = image_key(images, name);
+        if (!strcmp(own, key))
+            found = json_deep_copy(image_pulls_find(pulls, name));
+    }
+    pthread_mutex_unlock(&images->lock);
+    return found;
+}
+
 /* Under the lock, or the list might lack an image that was recorded since. */
 static void forget_removed(struct images *images)
 {

@@ -75,6 +75,7 @@ int image_service_serve(void *images, const json_t *question, struct sink answer
 json_t *image_proofs_of(const struct images *images, const json_t *login);
 json_t *image_proofs(const struct images *images, const struct image_wish *wish);
 json_t *image_record_find(struct images *images, const char *name);
+json_t *image_record_by_key(struct images *images, const char *key);
 void image_record_add(struct images *images, const json_t *pull);
 void image_record_failed(struct images *images, const char *name);
 void image_record_removed(struct images *images, const char *name);

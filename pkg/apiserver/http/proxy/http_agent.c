@@ -8,8 +8,12 @@
 #include "context/partition.h"
 #include "http/paths/http_kubelet.h"
 #include "http/paths/http_peer_rpc.h"
+#include "mux/mux.h"
 #include "mux/reply.h"
 #include "object/registry.h"
+
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 
 #define REPLY_S 60
 
@@ -27,6 +31,8 @@ static int accept_agent(struct http_request *request, int *fd, struct err *err)
         return err_set(err, ERR_UNAUTHORIZED, "this server does not know agent %s", agent_name(&user));
     if (strcmp(http_header(request, "Upgrade") ?: "", AGENT_PROTOCOL) != 0)
         return err_set(err, ERR_BAD_REQUEST, "an upgrade to " AGENT_PROTOCOL " is required");
+    if (api_partition_is_behind(server))
+        return err_set(err, ERR_UNAVAILABLE, "this server is catching up with the others");
     api_partition_view(server, NULL, &view);
     if (!view.majority && http_argument(request, "majority"))
         return err_set(err, ERR_UNAVAILABLE, "this server is in a minority");
@@ -39,6 +45,7 @@ enum MHD_Result http_agent_connect(struct http_request *request)
     int fd = -1;
     if (accept_agent(request, &fd, &request->err))
         return http_reply_err(request);
+    setsockopt(request->connection->fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &(int){MUX_SEND_BUFFER}, sizeof(int));
     return http_upgrade_join(request, &(struct http_upgrade){.protocol = AGENT_PROTOCOL}, fd);
 }
 

@@ -118,6 +118,28 @@ static void streams_are_limited_and_break_with_the_connection(void **state)
     }
 }
 
+static int open_with_objects(size_t count, int expected)
+{
+    json_auto_t *request = json_pack("{sb s[]}", "echo", true, "items");
+    while (count--)
+        json_array_append_new(json_at(request, "items"), json_object());
+    int fd = mux_open(ends[0].mux, request, false);
+    assert_int_equal(mux_read_reply(fd, 60, NULL, NULL), expected);
+    return fd;
+}
+
+static void the_memory_of_requests_is_limited(void **state)
+{
+    (void)state;
+    int first = open_with_objects(50000, 0);
+    close(open_with_objects(50000, ERR_IO)); /* too much for both */
+    close(open_with_objects(1, 0));
+    close(open_with_objects(100000, ERR_IO)); /* too much to parse, which ends the connection */
+    assert_int_equal(read(first, &(char){0}, 1), -1);
+    close(first);
+    assert_int_equal(mux_json_cost("\"\\\"{,[\"", 7), 7);
+}
+
 static void expect_end(const struct buf *input, int64_t timeout_us, const char *why)
 {
     int pair[2];
@@ -147,6 +169,7 @@ static void silence_and_violations_end_the_connection(void **state)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(a_stream_that_is_not_read_holds_up_no_other, begin, finish),
     cmocka_unit_test_setup_teardown(streams_are_limited_and_break_with_the_connection, begin, finish),
+    cmocka_unit_test_setup_teardown(the_memory_of_requests_is_limited, begin, finish),
     cmocka_unit_test(silence_and_violations_end_the_connection),
 };
 UNIT_MAIN(tests)
