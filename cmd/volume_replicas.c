@@ -36,8 +36,9 @@ static int extract(const char *data_dir, const char *volume, const char *directo
         output_error("%s", err.message);
         return 1;
     }
-    output_result(json_pack("{ss so}", "volume", volume, "path", output_string(directory)),
-                  "the files of %s are in %s", volume, directory);
+    mem_auto char *data = mem_printf("%s/data", directory);
+    output_result(json_pack("{ss so}", "volume", volume, "path", output_string(data)),
+                  "the files of %s are in %s", volume, data);
     return 0;
 }
 

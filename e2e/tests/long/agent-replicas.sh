@@ -22,7 +22,7 @@ has_nothing() { ! compgen -G "$(net_dir "$1")/*/volume-*"; }
 SUMS="sha256sum rows noise; stat -c %u rows"
 # add_rows: sets $sums to what the volume has afterwards.
 add_rows() { sums=$(in_db 1 "cd /data; seq 5000 >>rows; head -c 3000000 /dev/urandom >noise; $SUMS"); }
-sums_on() { rm -rf files && replicas "$1" "$pv" files >/dev/null && (cd files && sh -c "$SUMS"); }
+sums_on() { rm -rf files && replicas "$1" "$pv" files >/dev/null && (cd files/data && sh -c "$SUMS"); }
 # as_stopped I: sends the requests on the standard input with the credentials of a stopped agent.
 as_stopped() { python3 "$ROOT/e2e/agent_client.py" "$(net_dir "$1")" 10.99.0.1; }
 # fetch_as I NODE SERVICE: requests the index of node 3's copy by its true digest.
@@ -87,6 +87,7 @@ net_end 4 TERM
 withdraw 4
 wait_equal 60 0 listed length
 wait_equal 60 NoCopy kept_reason
+wait_for 60 told 1 "ReplicaWithdrawn.*Copies left: 0"
 net_agent_spawn 4
 wait_for 60 has_nothing 4
 
@@ -101,7 +102,7 @@ wait_equal 60 "$sums" sums_on 3
 echo "the primary is lost, and only the agent has the data"
 add_rows
 wait_equal 60 "$sums" sums_on 3
-wait_equal 60 "$(replicas 3 -o json | jq -r '.items[].id')" listed .node3.id
+wait_equal 60 "$(replicas 3 -o json | jq -r '.items[0].id')" listed .node3.id
 net_end 2 KILL
 net_end 1 TERM
 check_equal "$(sums_on 3)" "$sums"

@@ -1,20 +1,25 @@
 /* The RPC client: sends a request to another node, and reads its response. See peer_rpc.h. */
 #include "blob/peer_rpc_internal.h"
 
+#include "base/clock.h"
 #include "base/mem.h"
+#include "blob/peer_rpc_timed.h"
 #include "codec/json.h"
 
 #include <errno.h>
 #include <poll.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #define JSON_MAX ((size_t)4 * 1024 * 1024)
+#define TIMED_SILENCE_MAX_S 120
 
 struct peer_rpc_call {
     struct peer_rpc *n;
     int fd, patience_ms;
-    uint64_t left; /* of the frame; FRAME_END behind the last */
+    int64_t deadline_us; /* monotonic; 0: none */
+    uint64_t left;       /* of the frame; FRAME_END behind the last */
     struct bandwidth_flow flow;
 };
 
@@ -58,16 +63,24 @@ void peer_rpc_hang_up(struct peer_rpc_call *call)
     free(call);
 }
 
+static int wait_ms(const struct peer_rpc_call *call)
+{
+    int64_t left_ms = call->deadline_us ? (call->deadline_us - clock_mono_us()) / 1000 : INT64_MAX;
+    return (int)MIN(left_ms, call->patience_ms);
+}
+
 static int receive(void *arg, void *out, size_t len, struct err *err)
 {
     struct peer_rpc_call *call = arg;
     int rc = 0;
     for (size_t done = 0; !rc && done < len;) {
+        if (call->deadline_us && clock_mono_us() > call->deadline_us)
+            return err_set(err, ERR_TIMEOUT, "the other node did not finish in time");
         ssize_t n = recv(call->fd, (char *)out + done, peer_rpc_piece(call, len - done), MSG_DONTWAIT);
         if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR))
             rc = err_set(err, ERR_UNAVAILABLE, "the response of the other node was interrupted");
         else if (n < 0 || call->n->interrupted)
-            rc = peer_rpc__wait(call->n, call->fd, POLLIN, call->patience_ms, err);
+            rc = peer_rpc__wait(call->n, call->fd, POLLIN, wait_ms(call), err);
         if (n > 0)
             bandwidth_spend(&call->flow, (size_t)n);
         done += n > 0 ? (size_t)n : 0;
@@ -126,6 +139,19 @@ int peer_rpc_finish(struct peer_rpc_call *call, struct err *err)
     return rc || call->left == FRAME_END
                ? rc
                : err_set(err, ERR_CORRUPT, "the response of the other node is too large");
+}
+
+int peer_rpc_ask_within(struct peer_rpc *n, const char *node, const char *service, const json_t *question,
+                        int limit_s, struct err *err)
+{
+    struct peer_rpc_call *call = NULL;
+    int rc = peer_rpc_ask(n, node, service, question, MIN(limit_s, TIMED_SILENCE_MAX_S), &call, err);
+    if (!call)
+        return rc;
+    call->deadline_us = clock_mono_us() + limit_s * INT64_C(1000000);
+    rc = peer_rpc_finish(call, err);
+    peer_rpc_hang_up(call);
+    return rc;
 }
 
 int peer_rpc_read_json(struct source from, json_t **out, struct err *err)

@@ -1,6 +1,7 @@
 /* See reply.h. */
 #include "mux/reply.h"
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "codec/json.h"
 #include "mux/frame.h"
@@ -25,10 +26,11 @@ static bool send_all(int fd, const void *bytes, size_t len)
     return true;
 }
 
-static bool read_all(int fd, void *out, size_t len, int timeout_s)
+static bool read_all(int fd, void *out, size_t len, int timeout_s, int64_t deadline_us)
 {
     for (size_t done = 0; done < len;) {
-        if (!poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, timeout_s * 1000))
+        int64_t ms = MIN((deadline_us - clock_mono_us()) / 1000, timeout_s * INT64_C(1000));
+        if (!poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, (int)MAX(ms, 0)))
             return false;
         ssize_t n = recv(fd, (char *)out + done, len - done, MSG_DONTWAIT);
         if (!n || (n < 0 && errno != EINTR && errno != EAGAIN))
@@ -54,9 +56,11 @@ void mux_reply(int fd, int rc, const json_t *result, const struct err *err)
 int mux_read_reply(int fd, int timeout_s, json_t **result, struct err *err)
 {
     uint32_t size = 0;
-    size = read_all(fd, &size, sizeof(size), timeout_s) ? le32toh(size) : 0;
+    int64_t deadline_us = result ? INT64_MAX : clock_mono_us() + timeout_s * INT64_C(1000000);
+    size = read_all(fd, &size, sizeof(size), timeout_s, deadline_us) ? le32toh(size) : 0;
     mem_auto char *text = size && size <= MUX_FRAME_MAX ? mem_alloc(size) : NULL;
-    bool fits = text && read_all(fd, text, size, timeout_s) && mux_json_cost(text, size) <= MUX_COST_MAX;
+    bool fits =
+        text && read_all(fd, text, size, timeout_s, deadline_us) && mux_json_cost(text, size) <= MUX_COST_MAX;
     json_auto_t *reply = fits ? json_parse_stored(text, size, NULL) : NULL;
     if (!reply)
         return err_set(err, ERR_IO, "the other node did not respond");

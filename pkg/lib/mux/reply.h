@@ -11,7 +11,7 @@
 void mux_reply(int fd, int rc, const json_t *result, const struct err *err);
 
 /* Returns the other side's error, or ERR_IO if the stream ends or is silent for timeout_s. *result is the
- * caller's, and NULL if there is none; result may be NULL. */
+ * caller's, and NULL if there is none. With result NULL, timeout_s limits the whole reply. */
 int mux_read_reply(int fd, int timeout_s, json_t **result, struct err *err);
 
 /* Copies from a descriptor to a stream until either ends. */

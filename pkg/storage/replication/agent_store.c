@@ -17,6 +17,8 @@
 
 #define CHECK_US (3600 * REPLICATION_SECOND)
 #define CHECK_TIMEOUT_S 60
+#define RETAINED "_retained" /* no name of a volume has an underscore */
+#define RETAINED_US (REPLICATION_SECOND * 3600 * 24 * 7)
 
 struct agent_store {
     struct task check;
@@ -55,17 +57,59 @@ static int record_write(const char *data_dir, const char *shelf, const json_t *r
     return volume_make_dirs(directory, 0700, err) ?: file_replace_durably(path, text.data, text.len, err);
 }
 
+static void record_remove(const char *data_dir, const char *shelf, const char *suffix)
+{
+    mem_auto char *name = mem_printf("%s%s", shelf, suffix), *path = record_path(data_dir, name);
+    unlink(path);
+}
+
+static json_t *retained_read(const char *data_dir, const char *shelf)
+{
+    mem_auto char *name = mem_printf("%s" RETAINED, shelf);
+    return record_read(data_dir, name);
+}
+
+/* A primary that neither lists nor has sent the copy here may have older data: it was cut off, or restored.
+ */
+static int retain_if_unknown(const char *data_dir, const char *shelf, const json_t *request, struct err *err)
+{
+    json_auto_t *record = record_read(data_dir, shelf);
+    const json_t *id = json_at(record, "id");
+    if (!id || json_equal(id, json_at(request, "id")) || json_equal(id, json_at(request, "last")) ||
+        json_equal(json_at(record, "run"), json_at(request, "run")))
+        return 0;
+    mem_auto char *name = mem_printf("%s" RETAINED, shelf);
+    json_set_str(record, "volume", name + strlen(KEPT_SHELF));
+    json_object_set(record, "retained", json_at(request, "time"));
+    log_warn("storage",
+             "%s: the primary does not know the copy of %s, so it is retained; see `katena agent replicas`",
+             shelf + strlen(KEPT_SHELF), json_str_or_empty(record, "time"));
+    return record_write(data_dir, name, record, err);
+}
+
+static void expire_retained(const char *data_dir, const char *shelf, const json_t *request)
+{
+    json_auto_t *record = retained_read(data_dir, shelf);
+    if (record &&
+        kube_time(json_str(request, "time")) - kube_time(json_str(record, "retained")) > RETAINED_US)
+        record_remove(data_dir, shelf, RETAINED);
+}
+
 json_t *agent_store_list(const char *data_dir)
 {
     struct blobs *blobs = blobs_new(data_dir, NULL);
     json_auto_t *shelves = blob_shelves(blobs, KEPT_SHELF);
     json_t *records = json_array();
-    for (size_t i = 0; i < json_array_size(shelves); i++)
-        json_array_append_new(records, record_read(data_dir, json_string_value(json_array_get(shelves, i))));
+    for (size_t i = 0; i < json_array_size(shelves); i++) {
+        const char *shelf = json_string_value(json_array_get(shelves, i));
+        json_array_append_new(records, record_read(data_dir, shelf));
+        json_array_append_new(records, retained_read(data_dir, shelf));
+    }
     blobs_free(blobs);
     return records;
 }
 
+/* The volume's own directory is usually open to all users, and a pod may have left setuid files in it. */
 int agent_store_extract(const char *data_dir, const char *volume, const char *directory, struct err *err)
 {
     mem_auto char *shelf = mem_printf(KEPT_SHELF "%s", volume);
@@ -77,8 +121,11 @@ int agent_store_extract(const char *data_dir, const char *volume, const char *di
                        volume);
     if (mkdir(directory, 0700) != 0)
         return err_set_errno(err, "create %s", directory);
+    mem_auto char *data = mem_printf("%s/data", directory);
+    shelf[strcspn(shelf, "_")] = '\0'; /* without RETAINED */
     const struct copy_place at = {.blobs = blobs_new(data_dir, NULL), .shelf = shelf, .stopping = &stopping};
-    int rc = copy_restore(&at, &index, directory, err);
+    int rc =
+        mkdir(data, 0700) != 0 ? err_set_errno(err, "create %s", data) : copy_restore(&at, &index, data, err);
     if (rc)
         tree_remove(directory);
     blobs_free(at.blobs);
@@ -89,7 +136,7 @@ int agent_store_extract(const char *data_dir, const char *volume, const char *di
 
 static int lock_shelf(struct agent_store *s, const char *shelf, struct err *err)
 {
-    if (strchr(shelf, '/'))
+    if (strpbrk(shelf, "/_"))
         return err_set(err, ERR_BAD_REQUEST, "the request does not name a volume");
     pthread_mutex_lock(&s->lock);
     bool busy = json_object_get(s->busy, shelf);
@@ -113,22 +160,25 @@ static int serve_store(void *store, const json_t *request, struct sink answer, s
     if (lock_shelf(s, shelf, err))
         return err->code;
     const struct copy_place at = {.blobs = s->o.blobs, .shelf = shelf, .stopping = &s->stopping};
-    json_auto_t *record = record_read(s->o.data_dir, shelf);
-    json_auto_t *old = json_pack("[s* s*]", json_str(record, "id"), json_str(request, "last"));
-    int rc =
-        kept_take_copy(&at, request, old, answer, err) ?: record_write(s->o.data_dir, shelf, request, err);
+    expire_retained(s->o.data_dir, shelf, request);
+    int rc = retain_if_unknown(s->o.data_dir, shelf, request, err);
+    json_auto_t *record = record_read(s->o.data_dir, shelf), *retained = retained_read(s->o.data_dir, shelf);
+    json_auto_t *old =
+        json_pack("[s* s* s*]", json_str(record, "id"), json_str(retained, "id"), json_str(request, "last"));
+    rc = rc ?: kept_take_copy(&at, request, old, answer, err);
+    rc = rc ?: record_write(s->o.data_dir, shelf, request, err);
     unlock_shelf(s, shelf);
     s->in_use = true;
-    pool_schedule(s->pool, &s->check, clock_mono_us() + CHECK_US);
+    pool_schedule(s->pool, &s->check, clock_mono_us() + s->o.check_us);
     return rc;
 }
 
 static int delete_replica(struct agent_store *s, const char *shelf, struct err *err)
 {
-    mem_auto char *record = record_path(s->o.data_dir, shelf);
     if (lock_shelf(s, shelf, err))
         return err->code;
-    unlink(record);
+    record_remove(s->o.data_dir, shelf, RETAINED);
+    record_remove(s->o.data_dir, shelf, "");
     blob_keep_only(s->o.blobs, shelf, NULL, 0);
     unlock_shelf(s, shelf);
     log_info("storage", "%s: the replica on this agent is deleted", shelf + strlen(KEPT_SHELF));
@@ -144,9 +194,9 @@ static int serve_delete(void *store, const json_t *request, struct sink answer, 
 
 /* ---- comparing the disk with what the volumes list ---- */
 
-static int ask_servers(struct agent_store *s, json_t *lost, json_t **response, struct err *err)
+static int ask_servers(struct agent_store *s, const json_t *request, json_t **response, struct err *err)
 {
-    json_auto_t *nodes = NULL, *request = json_pack("{sO*}", "lost", lost);
+    json_auto_t *nodes = NULL;
     json_t *node;
     size_t i;
     int rc = client_list(s->o.client, &kube_nodes, NULL, NULL, NULL, &nodes, err)
@@ -173,7 +223,8 @@ static int report_lost(struct agent_store *s, json_t *held, struct err *err)
             !copy_is_whole(&(struct copy_place){.blobs = s->o.blobs, .shelf = shelf}, &index))
             json_object_set(lost, volume, id);
     }
-    return json_object_size(lost) ? ask_servers(s, lost, &response, err) : 0;
+    json_auto_t *request = json_pack("{sO}", "lost", lost);
+    return json_object_size(lost) ? ask_servers(s, request, &response, err) : 0;
 }
 
 /* A new copy is listed only after it has arrived, and a merge may list an old one again. */
@@ -187,16 +238,21 @@ static bool has_expired(struct agent_store *s, const char *shelf, bool listed)
     else
         json_set_int(s->unlisted, shelf, since_us);
     pthread_mutex_unlock(&s->lock);
-    return !listed && now_us - since_us >= CHECK_US;
+    return !listed && now_us - since_us >= s->o.check_us;
 }
 
 static int check(struct agent_store *s, struct err *err)
 {
     json_auto_t *shelves = blob_shelves(s->o.blobs, KEPT_SHELF), *response = NULL;
-    int rc = ask_servers(s, NULL, &response, err);
+    json_auto_t *stored = json_object(), *request = json_pack("{sO}", "stored", stored);
+    for (size_t i = 0; i < json_array_size(shelves); i++)
+        json_object_set_new(stored, json_string_value(json_array_get(shelves, i)) + strlen(KEPT_SHELF),
+                            json_true());
+    int rc = ask_servers(s, request, &response, err);
     for (size_t i = 0; !rc && i < json_array_size(shelves); i++) {
         const char *shelf = json_string_value(json_array_get(shelves, i));
-        bool listed = json_at(response, "held", shelf + strlen(KEPT_SHELF));
+        const char *volume = shelf + strlen(KEPT_SHELF);
+        bool listed = json_at(response, "held", volume) || json_at(response, "needed", volume);
         if (has_expired(s, shelf, listed) || (!listed && !json_bool_at(response, "allowed")))
             rc = delete_replica(s, shelf, err);
     }
@@ -212,7 +268,7 @@ static int64_t run_check(struct task *task)
     s->in_use = false;
     if (!check(s, &err)) {
         s->retry_us = 0;
-        return s->in_use ? clock_mono_us() + CHECK_US : POOL_NEVER;
+        return s->in_use ? clock_mono_us() + s->o.check_us : POOL_NEVER;
     }
     log_debug("storage", "cannot check the replicas on this agent: %s", err.message);
     s->in_use = true;
@@ -240,6 +296,7 @@ struct agent_store *agent_store_start(const struct agent_store_options *options)
                               .lock = PTHREAD_MUTEX_INITIALIZER,
                               .busy = json_object(),
                               .unlisted = json_object()};
+    s->o.check_us = options->check_us ?: CHECK_US;
     task_init(&s->check, run_check, NULL);
     peer_rpc_serve(s->o.rpc, AGENT_REPLICAS_STORE, serve_store, s);
     peer_rpc_serve(s->o.rpc, AGENT_REPLICAS_DELETE, serve_delete, s);

@@ -3,7 +3,7 @@
  * primaries send, and deletes those that no volume lists any more. It does nothing while it holds none.
  *
  * <data-dir>/replicas/volume-NAME records the newest complete copy of each volume, so that the data can be
- * recovered without a server.
+ * recovered without a server. volume-NAME_retained records a copy that a primary replaced without knowing it.
  */
 #ifndef KATENA_REPLICATION_AGENT_STORE_H
 #define KATENA_REPLICATION_AGENT_STORE_H
@@ -19,7 +19,8 @@ struct agent_store_options {
     struct peer_rpc *rpc;
     struct blobs *blobs;
     const char *data_dir;
-    bool allowed; /* the agent has the permission, so volumes may list copies that it has lost */
+    bool allowed;     /* the agent has the permission, so volumes may list copies that it has lost */
+    int64_t check_us; /* the interval of the cleanup; 0: an hour */
 };
 
 struct agent_store *agent_store_start(const struct agent_store_options *options);
@@ -29,7 +30,7 @@ void agent_store_stop(struct agent_store *store); /* after peer_rpc_interrupt; N
 
 /* [{"volume", "namespace", "claim", "time", "id"}], the caller's. */
 json_t *agent_store_list(const char *data_dir);
-/* Writes the files of the newest copy into a new directory. A failure leaves none. */
+/* Writes the files of the newest copy into "data" in a new, private directory. A failure leaves none. */
 int agent_store_extract(const char *data_dir, const char *volume, const char *directory, struct err *err);
 
 #endif

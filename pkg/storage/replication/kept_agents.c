@@ -7,9 +7,13 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/timefmt.h"
+#include "blob/peer_rpc_timed.h"
 #include "client/agent_node.h"
 
-#define STORE_TIMEOUT_S 120
+#include <limits.h>
+#include <sys/param.h>
+
+#define STORE_MIN_S 10
 #define DELETE_TIMEOUT_S 10
 
 /* ---- sending a copy ---- */
@@ -21,6 +25,7 @@ static void set_recipient(struct kept *kept, const char *agent)
     pthread_mutex_unlock(&kept->keep->lock);
 }
 
+/* The next copy waits for this, so the time is limited. The agent keeps the chunks that it has received. */
 int kept_send_to_agent(struct kept_pass *p, const char *agent, const char *id, struct err *err)
 {
     const json_t *claim = json_at(p->view.volume, "spec", "claimRef");
@@ -31,10 +36,15 @@ int kept_send_to_agent(struct kept_pass *p, const char *agent, const char *id, s
                   "namespace", json_str(claim, "namespace"), "claim", json_str(claim, "name"), "time", now,
                   "last", json_str(p->view.state, "on", agent, "id"));
     json_object_set_new(p->kept->agents, agent, json_true());
+    json_set_str(request, "run", p->kept->run);
+    int limit_s = (int)MIN(MAX(p->keeping.every_us / REPLICATION_SECOND, STORE_MIN_S), INT_MAX);
     set_recipient(p->kept, agent);
-    int rc = peer_rpc_ask_json(p->keep->neighbours, agent, AGENT_REPLICAS_STORE, request, STORE_TIMEOUT_S,
-                               NULL, err);
+    int rc = peer_rpc_ask_within(p->keep->neighbours, agent, AGENT_REPLICAS_STORE, request, limit_s, err);
     set_recipient(p->kept, NULL);
+    if (rc == ERR_TIMEOUT)
+        return err_set(err, rc,
+                       "the agent did not finish in time. If its link is slow, raise the "
+                       "PersistentVolume's annotation kept.katena.io/every");
     return rc;
 }
 
@@ -66,10 +76,24 @@ void kept_delete_from_agents(struct kept_pass *p)
     {
         if (p->view.volume && (json_at(p->view.state, "on", agent) || !kept_is_barred(&p->view, agent)))
             continue;
-        peer_rpc_ask_json(p->keep->neighbours, agent, AGENT_REPLICAS_DELETE, request, DELETE_TIMEOUT_S, NULL,
-                          &(struct err){0}); /* an agent that misses this finds out at its next check */
+        peer_rpc_ask_within(p->keep->neighbours, agent, AGENT_REPLICAS_DELETE, request, DELETE_TIMEOUT_S,
+                            &(struct err){0}); /* an agent that misses this finds out at its next check */
         json_object_del(p->kept->agents, agent);
     }
+}
+
+static int withdraw(struct kept_pass *p, json_t *permitted, struct err *err)
+{
+    size_t left = json_object_size(permitted);
+    mem_auto char *text =
+        mem_printf("An agent has lost the label " AGENT_ALLOW_REPLICAS
+                   ", so its replica is deleted. No other node has taken it. Copies left: %zu",
+                   left);
+    kept_set_copies(&p->view, json_incref(permitted));
+    int rc = kept_write(p, err);
+    if (!rc)
+        kept_tell(p, EVENT_WARNING, "ReplicaWithdrawn", text);
+    return rc;
 }
 
 /* One round of copying comes first, so that the volume does not lack a replica if another node can take it.
@@ -97,8 +121,7 @@ int kept_reconcile_agents(struct kept_pass *p, struct err *err)
         p->due_us = clock_mono_us();
         return 0;
     }
-    kept_set_copies(&p->view, json_incref(permitted));
-    return kept_write(p, err);
+    return withdraw(p, permitted, err);
 }
 
 /* ---- an agent's check ---- */
@@ -118,13 +141,25 @@ static int forget_copy(struct replication *k, const json_t *volume, const char *
     return rc;
 }
 
+/* Whether a replica that the volume does not list may still be needed to recover it. */
+static bool is_needed(struct replication *k, const json_t *volume, const json_t *state, bool allowed)
+{
+    struct local_keeping keeping;
+    if (!storage_is_kept(volume) || kept_is_over(volume))
+        return false;
+    if (client_liveness(k->watcher, local_volume_node(volume)) != CLIENT_LIVE)
+        return true;
+    return allowed && (local_volume_keeping(volume, &keeping, NULL) ||
+                       json_object_size(json_at(state, "on")) < keeping.copies);
+}
+
 /* The agent deletes what the response omits, so a server that may be behind gives none. */
 int kept_serve_agent_check(void *keep, const json_t *question, struct sink answer, struct err *err)
 {
     struct replication *k = keep;
     const char *agent = json_str_or_empty(question, "agent");
     mem_auto char *named = mem_printf("metadata.name=%s", agent);
-    json_auto_t *nodes = NULL, *volumes = NULL, *held = json_object();
+    json_auto_t *nodes = NULL, *volumes = NULL, *held = json_object(), *needed = json_object();
     struct partition_view side;
     json_t *volume;
     size_t i;
@@ -134,10 +169,13 @@ int kept_serve_agent_check(void *keep, const json_t *question, struct sink answe
     if (client_list(k->client, &kube_nodes, NULL, NULL, named, &nodes, err) ||
         client_list(k->watcher, &keep_volumes, NULL, NULL, NULL, &volumes, err))
         return err->code;
+    bool allowed = node_is_allowed(json_array_get(nodes, 0), AGENT_ALLOW_REPLICAS);
     json_array_foreach(volumes, i, volume)
     {
         json_auto_t *state = kept_state(volume);
         json_t *id = json_at(state, "on", agent, "id");
+        if (json_at(question, "stored", kube_name(volume)) && is_needed(k, volume, state, allowed))
+            json_object_set_new(needed, kube_name(volume), json_true());
         if (!id)
             continue;
         json_object_set(held, kube_name(volume), id);
@@ -145,7 +183,6 @@ int kept_serve_agent_check(void *keep, const json_t *question, struct sink answe
             forget_copy(k, volume, agent, err))
             return err->code;
     }
-    bool allowed = node_is_allowed(json_array_get(nodes, 0), AGENT_ALLOW_REPLICAS);
-    json_auto_t *response = json_pack("{sb sO}", "allowed", allowed, "held", held);
+    json_auto_t *response = json_pack("{sb sO sO}", "allowed", allowed, "needed", needed, "held", held);
     return peer_rpc_write_json(answer, response, err);
 }

@@ -127,7 +127,16 @@ void kept_set_copies(struct kept_view *v, json_t *on)
         json_set_int(v->state, "number", last);
 }
 
-/* Copies are numbered, since clocks jump. One that is known keeps its time. */
+static size_t count_servers(const struct kept_view *v, const json_t *names)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < json_array_size(names); i++)
+        count += !node_is_agent(json_object_get(v->nodes, json_or_empty_(json_array_get(names, i))));
+    return count;
+}
+
+/* Copies are numbered, since clocks jump. One that is known keeps its time. An agent may only claim to have a
+ * copy, so it never takes the place of a server. */
 void kept_note_copies(struct kept_view *v, const json_t *nodes, const json_t *copy, size_t wanted)
 {
     const json_t *old = json_object_get(v->state, "on");
@@ -140,11 +149,16 @@ void kept_note_copies(struct kept_view *v, const json_t *nodes, const json_t *co
         json_set_int(made, "number", kept_last_number(v) + 1);
     for (size_t i = 0; i < json_array_size(nodes); i++)
         json_object_set(on, json_or_empty_(json_array_get(nodes, i)), made);
-    for (size_t i = 0; i < json_array_size(order) && json_object_size(on) < wanted; i++) {
+    size_t before_server = count_servers(v, nodes), before_agent = json_array_size(nodes);
+    for (size_t i = 0; i < json_array_size(order); i++) {
         const char *name = json_or_empty_(json_array_get(order, i));
-        if (!json_object_get(on, name) && json_object_get(v->nodes, name) &&
-            strcmp(name, local_volume_node(v->volume)) != 0)
-            json_object_set(on, name, json_object_get(old, name));
+        const json_t *node = json_object_get(v->nodes, name);
+        size_t *before = node_is_agent(node) ? &before_agent : &before_server;
+        if (*before >= wanted || !node || json_object_get(on, name) ||
+            !strcmp(name, local_volume_node(v->volume)))
+            continue;
+        json_object_set(on, name, json_object_get(old, name));
+        ++*before;
     }
     kept_set_copies(v, on);
 }

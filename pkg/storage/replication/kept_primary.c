@@ -50,8 +50,10 @@ static int send_copy(struct kept_pass *p, const char *node, const json_t *questi
     return peer_rpc_ask_json(p->keep->neighbours, node, KEPT_SERVICE, question, PATIENCE_S, NULL, err);
 }
 
-/* Adds those who have it to `have`. An error: they are fewer than they could be. */
-static int spread(struct kept_pass *p, const json_t *keepers, const char *id, json_t *have, struct err *err)
+/* Sends to the agents or to the servers among the keepers, and adds those who have it to `have`. An error:
+ * they are fewer than they could be. */
+static int spread(struct kept_pass *p, const json_t *keepers, bool agents, const char *id, json_t *have,
+                  struct err *err)
 {
     json_auto_t *question =
         json_pack("{ss ss ss sO so*}", "volume", p->kept->name, "holder", p->keep->node, "id", id, "state",
@@ -59,6 +61,8 @@ static int spread(struct kept_pass *p, const json_t *keepers, const char *id, js
     int rc = 0;
     for (size_t i = 0; i < json_array_size(keepers) && json_array_size(have) < p->keeping.copies; i++) {
         const char *node = json_string_value(json_array_get(keepers, i));
+        if (node_is_agent(json_object_get(p->view.nodes, node)) != agents)
+            continue;
         if (!strcmp(json_str_or_empty(p->view.state, "on", node, "id"), id) ||
             !send_copy(p, node, question, err))
             json_array_append_new(have, json_string(node));
@@ -75,10 +79,40 @@ static void clear_shelf(struct kept_pass *p, const json_t *but)
     copy_keep_only(&p->place, but);
 }
 
+static int publish(struct kept_pass *p, const json_t *have, const json_t *copy, bool last, struct err *err)
+{
+    json_auto_t *before = json_deep_copy(p->view.state);
+    kept_note_copies(&p->view, have, copy, p->keeping.copies);
+    if (last && json_array_size(have))
+        json_set_str(p->view.state, "last", json_str(copy, "id"));
+    return json_equal(before, p->view.state) ? 0 : kept_write(p, err);
+}
+
+/* The servers' copies are published first, so that neither a failover nor a drain waits for an agent. */
+static int distribute(struct kept_pass *p, const json_t *keepers, const json_t *copy, bool last,
+                      struct err *err)
+{
+    json_auto_t *have = json_array();
+    int rc = spread(p, keepers, false, json_str(copy, "id"), have, err);
+    size_t servers = json_array_size(have);
+    if (rc == ERR_CORRUPT)
+        clear_shelf(p, NULL);
+    if (publish(p, have, copy, last, err))
+        return err->code;
+    if (rc == ERR_CORRUPT || (last && servers))
+        return rc;
+    rc = spread(p, keepers, true, json_str(copy, "id"), have, err) ?: rc;
+    if (rc == ERR_CORRUPT)
+        clear_shelf(p, NULL);
+    if (json_array_size(have) > servers && publish(p, have, copy, last, err))
+        return err->code;
+    return json_array_size(have) < p->keeping.copies ? rc : 0;
+}
+
 static int copy_round(struct kept_pass *p, const json_t *keepers, bool last, struct err *err)
 {
     struct kept_view *v = &p->view;
-    json_auto_t *known = kept_ids(v->state), *have = json_array(), *before = json_deep_copy(v->state);
+    json_auto_t *known = kept_ids(v->state);
     json_auto_t *newest_file = kept_lineage_newest(local_volume_path(v->volume));
     struct blob index;
     char now[TIMEFMT_MAX];
@@ -92,15 +126,7 @@ static int copy_round(struct kept_pass *p, const json_t *keepers, bool last, str
     json_auto_t *copy = json_pack("{ss ss ss}", "id", id, "time", now, "of", local_volume_path(v->volume));
     json_auto_t *only = json_pack("[s]", id);
     copy_keep_only(&p->place, only);
-    if (kept_record_copy(p, copy, newest_file, err))
-        return err->code;
-    rc = spread(p, keepers, id, have, err);
-    if (rc == ERR_CORRUPT)
-        clear_shelf(p, NULL);
-    kept_note_copies(v, have, copy, p->keeping.copies);
-    if (last && json_array_size(have))
-        json_set_str(v->state, "last", id);
-    return json_equal(before, v->state) ? rc : kept_write(p, err) ?: rc;
+    return kept_record_copy(p, copy, newest_file, err) ?: distribute(p, keepers, copy, last, err);
 }
 
 /* Whether a node that should have the newest copy has not. */

@@ -1,13 +1,15 @@
 /* Three nodes with real directories and copies. A volume leaves node a and fails over twice before a is back.
- */
+ * In the last tests, node c is an agent. */
 #include "unit.h"
 
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "client/agent_node.h"
 #include "helpers/node_features.h"
 #include "fake_client.h"
 #include "json_text.h"
+#include "replication/agent_store.h"
 #include "replication/replication_internal.h"
 #include "replication/retained_plan.h"
 #include "scratch.h"
@@ -31,6 +33,8 @@ static struct {
     struct node nodes[NODES];
     char *volume;
     _Atomic int64_t last_return_us;
+    struct agent_store *store;
+    atomic_int checks, stalls, comparisons_with_c;
 } t;
 
 #define await(condition)                                                                \
@@ -53,8 +57,13 @@ static int dial(void *arg, const char *node, const char *service, const json_t *
 {
     (void)arg;
     *fd = -1;
+    t.checks += !strcmp(service, AGENT_REPLICAS_CHECK);
+    t.comparisons_with_c += *node == 'c' && !strcmp(service, REPLICATION_REPLICAS_SERVICE);
+    json_auto_t *named = json_deep_copy(question);
+    if (!strcmp(service, AGENT_REPLICAS_CHECK)) /* as the agent's server does */
+        json_set_str(named, "agent", "c");
     return node_named(node)->up
-               ? peer_rpc_answer(node_named(node)->options.neighbours, service, question, fd, err)
+               ? peer_rpc_answer(node_named(node)->options.neighbours, service, named, fd, err)
                : err_set(err, ERR_UNAVAILABLE, "it is down");
 }
 
@@ -124,9 +133,8 @@ static void make_volume(void)
     assert_int_equal(client_create(&t.api->base, &kube_pods, "n", pod, NULL, NULL), 0);
 }
 
-static int set_up(void **state)
+static void make_cluster(void)
 {
-    (void)state;
     memset(&t, 0, sizeof(t));
     t.api = fake_client_new();
     t.ops = fake_ops;
@@ -145,6 +153,12 @@ static int set_up(void **state)
         assert_int_equal(client_create(&t.api->base, &kube_nodes, NULL, object, NULL, NULL), 0);
     }
     make_volume();
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    make_cluster();
     for (size_t i = 0; i < NODES; i++)
         start(&t.nodes[i]);
     return 0;
@@ -325,11 +339,160 @@ static void a_failover_waits_for_the_holder_after_a_member_has_returned(void **s
     assert_true(clock_mono_us() >= t.last_return_us + REPLICATION_RECONNECT_US);
 }
 
+/* ---- with an agent ---- */
+
+static int set_up_agent(void **state)
+{
+    (void)state;
+    make_cluster();
+    struct node *c = node_named("c");
+    json_t *object = NULL;
+    assert_int_equal(client_get(&t.api->base, &kube_nodes, NULL, "c", &object, NULL), 0);
+    json_set_str(json_object_ensure(json_at(object, "metadata"), "annotations"), AGENT_KEY, "00");
+    json_set_str(json_object_ensure(json_at(object, "metadata"), "labels"), AGENT_ALLOW_REPLICAS, "true");
+    fake_put_back(t.api, "nodes", object);
+    t.store = agent_store_start(&(struct agent_store_options){.client = &t.api->base,
+                                                              .rpc = c->options.neighbours,
+                                                              .blobs = c->options.blobs,
+                                                              .data_dir = c->dir.path,
+                                                              .check_us = REPLICATION_SECOND / 10});
+    c->up = true;
+    return 0;
+}
+
+static int tear_down_agent(void **state)
+{
+    node_named("c")->up = false;
+    peer_rpc_interrupt(node_named("c")->options.neighbours);
+    agent_store_stop(t.store);
+    return tear_down(state);
+}
+
+static int stall(void *arg, const json_t *question, struct sink answer, struct err *err)
+{
+    (void)arg;
+    (void)question;
+    t.stalls++;
+    while (!peer_rpc_linger(answer, 50, err))
+        continue;
+    return err->code;
+}
+
+static int64_t number_on(const char *node)
+{
+    json_auto_t *volume = volume_now(), *state = kept_state(volume);
+    return json_int_or(0, state, "on", node, "number");
+}
+
+static void an_agent_that_never_finishes_does_not_stop_copies_to_servers(void **state)
+{
+    (void)state;
+    json_auto_t *volume = volume_now();
+    peer_rpc_withdraw(node_named("c")->options.neighbours, AGENT_REPLICAS_STORE);
+    peer_rpc_serve(node_named("c")->options.neighbours, AGENT_REPLICAS_STORE, stall, NULL);
+    node_named("a")->up = true;
+    start(node_named("b"));
+    start(node_named("a"));
+    await(t.stalls);
+    assert_int_equal(number_on("b"), 1);
+    append(local_volume_path(volume), 'a', 10);
+    await(number_on("b") > 1);
+    assert_int_equal(number_on("c"), 0);
+}
+
+static void an_agent_is_not_asked_in_a_comparison(void **state)
+{
+    (void)state;
+    struct node *a = node_named("a"), *b = node_named("b");
+    json_auto_t *original = volume_now();
+    start(a);
+    write_and_copy('0', 100);
+    stop(a);
+    append(local_volume_path(original), 'a', 50);
+    start(b);
+    await(holder() == b);
+    write_and_copy('b', 500);
+    start(a);
+    await(is_retained(150) || is_retained(600));
+    assert_holds(b, 600);
+    assert_int_equal(t.comparisons_with_c, 0);
+}
+
+/* Appends 10 bytes on node a, and sends the agent a copy that the volume does not list. */
+static void send_unlisted(const char *run, const char *time)
+{
+    const struct replication_options *a = &node_named("a")->options;
+    json_auto_t *volume = volume_now();
+    mem_auto char *shelf = mem_printf(KEPT_SHELF "%s", t.volume);
+    atomic_bool stopping = false;
+    struct copy_place at = {.blobs = a->blobs, .shelf = shelf, .stopping = &stopping};
+    struct copy_memory memory = {0};
+    struct blob index;
+    append(local_volume_path(volume), 'a', 10);
+    assert_int_equal(chmod(local_volume_path(volume), 0777), 0);
+    assert_int_equal(copy_make(&at, local_volume_path(volume), &memory, 0, &index, NULL), 0);
+    assert_int_equal(copy_commit(&at, &memory, NULL), 0);
+    copy_forget(&memory);
+    mem_auto char *id = copy_id(&index);
+    json_auto_t *question =
+        json_pack("{ss ss ss ss ss}", "volume", t.volume, "holder", "a", "id", id, "run", run, "time", time);
+    node_named("a")->up = true;
+    assert_int_equal(peer_rpc_ask_json(a->neighbours, "c", AGENT_REPLICAS_STORE, question, 120, NULL, NULL),
+                     0);
+    node_named("a")->up = false;
+}
+
+static size_t replicas_on_agent(void)
+{
+    json_auto_t *records = agent_store_list(node_named("c")->dir.path);
+    return json_array_size(records);
+}
+
+static void an_agent_retains_a_copy_that_the_primary_does_not_know(void **state)
+{
+    (void)state;
+    const char *dir = node_named("c")->dir.path;
+    mem_auto char *name = mem_printf("%s_retained", t.volume), *out = mem_printf("%s/out", dir);
+    mem_auto char *rows = mem_printf("%s/data/rows", out);
+    struct stat st;
+    send_unlisted("first", "2026-01-01T00:00:00Z");
+    for (int i = 0; i < 3; i++)
+        send_unlisted("second", "2026-01-02T00:00:00Z");
+    assert_int_equal(replicas_on_agent(), 2);
+    assert_int_equal(agent_store_extract(dir, name, out, &(struct err){0}), 0);
+    assert_int_equal(stat(rows, &st), 0);
+    assert_int_equal(st.st_size, 10);
+    assert_int_equal(stat(out, &st), 0);
+    assert_int_equal(st.st_mode & 0777, 0700);
+    send_unlisted("second", "2026-01-10T00:00:00Z");
+    assert_int_equal(replicas_on_agent(), 1);
+}
+
+static void the_cleanup_spares_an_unlisted_replica_while_the_primary_is_lost(void **state)
+{
+    (void)state;
+    send_unlisted("first", "2026-01-01T00:00:00Z");
+    start(node_named("b"));
+    t.checks = 0;
+    await(t.checks > 4 || !replicas_on_agent());
+    assert_int_equal(replicas_on_agent(), 1);
+    json_t *volume = volume_now();
+    json_object_del(json_at(volume, "metadata"), "finalizers");
+    fake_put_back(t.api, "persistentvolumes", volume);
+    assert_int_equal(client_delete(&t.api->base, &keep_volumes, NULL, t.volume, NULL, NULL), 0);
+    await(!replicas_on_agent());
+}
+
+#define AGENT_TEST(name) cmocka_unit_test_setup_teardown(name, set_up_agent, tear_down_agent)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 static const struct CMUnitTest tests[] = {
     TEST(an_original_with_more_changes_stays),
     TEST(an_original_with_fewer_changes_is_retained),
     TEST(a_failover_waits_for_the_holder_after_a_member_has_returned),
     TEST(without_a_copy_the_volume_returns_to_the_original),
+    AGENT_TEST(an_agent_that_never_finishes_does_not_stop_copies_to_servers),
+    AGENT_TEST(an_agent_is_not_asked_in_a_comparison),
+    AGENT_TEST(an_agent_retains_a_copy_that_the_primary_does_not_know),
+    AGENT_TEST(the_cleanup_spares_an_unlisted_replica_while_the_primary_is_lost),
 };
 UNIT_MAIN(tests)

@@ -134,6 +134,21 @@ static void an_allowed_agent_holds_copies_after_servers_and_never_the_volume(voi
     assert_nodes(kept_sources(&v), "['c','b']");
 }
 
+static void an_agent_does_not_take_the_place_of_a_server(void **state)
+{
+    (void)state;
+    json_auto_t *have = jq("['d']"), *copy = jq("{'id':'newer'}");
+    json_object_set_new(v.nodes, "d", jq("{'metadata':{'annotations':{'" AGENT_KEY "':'00'}}}"));
+    kept_note_copies(&v, have, copy, 1);
+    assert_nodes(kept_sources(&v), "['d','b']");
+    json_object_set(json_at(v.state, "on"), "b", json_at(v.state, "on", "d"));
+    kept_note_copies(&v, NULL, copy, 1); /* or each round would list the agent again */
+    assert_nodes(kept_sources(&v), "['b','d']");
+    json_array_set_new(have, 0, json_string("c"));
+    kept_note_copies(&v, have, copy, 1);
+    assert_nodes(kept_sources(&v), "['c']");
+}
+
 static void the_policy_says_which_side_fails_over(void **state)
 {
     (void)state;
@@ -280,6 +295,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_second_copy_adds_what_has_changed),
     TEST(it_follows_an_evicted_pod_to_where_that_may_run),
     TEST(an_allowed_agent_holds_copies_after_servers_and_never_the_volume),
+    TEST(an_agent_does_not_take_the_place_of_a_server),
     TEST(the_policy_says_which_side_fails_over),
     TEST(under_strict_a_pod_counts_until_it_is_gone),
     TEST(an_own_directory_counts_unless_a_copy_is_newer),
