@@ -457,6 +457,8 @@ size_t consensus_validators(const struct consensus *c, struct consensus_validato
 uint64_t consensus_common_height(const struct consensus *c, const uint8_t key[TX_KEY_SIZE])
 {
     uint32_t node = node_find(c, key);
+    if (node != NO_NODE && c->nodes[node].indirect) /* as in step_peer */
+        return c->head.height;
     uint64_t height = node == NO_NODE ? 0 : c->nodes[node].common_height;
     return height < c->head.height ? height : c->head.height;
 }

@@ -104,11 +104,13 @@ void forward_pending(struct consensus *c)
         bytes += item->tx->encoded_len;
         if (bytes > FORWARD_BYTES_MAX || count == MESSAGE_TXS_MAX) {
             send_txs(c, c->producer, txs, count);
+            spread_detour(c, txs, count);
             c->forward_due = true;
             return;
         }
     }
     send_txs(c, c->producer, txs, count);
+    spread_detour(c, txs, count);
     pending_drop(c->pending, is_handed_on, c);
 }
 

@@ -14,17 +14,19 @@
 #include <string.h>
 #include <sys/param.h>
 
+#define TERM_SLOTS 4 /* all servers must agree on this */
 #define LATE_US 750000
 #define REPAIR_ROUNDS 6 /* well below ATTESTATION_ROUNDS */
 #define REPAIR_DOUBLINGS 4
-#define STATUS_BLOCKS 64               /* so that a peer can see that it is being left behind */
-#define RESEND_US 1500000              /* longer than a slot, whose end usually makes it unnecessary */
+#define STATUS_BLOCKS 64 /* so that a peer can see that it is being left behind */
+#define RESEND_US 1500000
 #define RESEND_JITTER_US INT64_C(3000) /* times a byte of the key */
 #define RESEND_DOUBLINGS 3
-#define TURNS_DELAY_US 2000000     /* by then two other producers have had a slot */
+#define TURNS_DELAY_TERMS 2        /* by then another producer has had a whole term */
 #define STAGGER_US INT64_C(100000) /* times a byte of the key: standby servers share one turn */
 #define IGNORED_MAX_US 300000000   /* for which the blocks of others may lack this node's transactions */
 #define BACK_OFF_RESENDS 2
+#define DETOURS 3
 #define USUAL_HOPS 3
 
 bool spread_is_on(const struct consensus *c)
@@ -111,11 +113,25 @@ static void finalized(struct consensus *c)
     c->spread.waiting_us = 0;
 }
 
+/* Standby servers get attestations only from repairs. If those expired in between, the fork choice would
+ * alternate between the heaviest branch and the longest. */
+static void renew_attestations(struct consensus *c)
+{
+    const struct member_set *set = c->sets[c->head_set];
+    for (const struct member *m = set->members; m < set->members + set->count; m++) {
+        const struct node *n = &c->nodes[m->place];
+        if (n->up && n->attestation.kind && node_votes(c, m->place))
+            fork_choice_attest(c->tree, m->place, c->round, n->attestation.target);
+    }
+}
+
 /* Without finality, all need the attestations to choose a branch. If a quorum is live, the cause is more
  * likely overload than loss, and repeating at a constant rate would keep it so. */
 void spread_repair(struct consensus *c)
 {
     uint32_t *doublings = &c->spread.repair_doublings;
+    if (c->nodes[c->self].standby && pace_quorum_is_live(c))
+        renew_attestations(c);
     if (!is_late(c) || c->round < c->repeated_round + (REPAIR_ROUNDS << *doublings) || !c->direct_count)
         return;
     *doublings = pace_quorum_is_live(c) ? *doublings + (*doublings < REPAIR_DOUBLINGS) : 0;
@@ -126,6 +142,34 @@ void spread_repair(struct consensus *c)
         votes_send(c, c->producer == c->self ? NO_NODE : peer, false);
 }
 
+/* ---- producers ---- */
+
+/* This depends only on the chain, unlike spread_is_on. */
+bool spread_has_terms(const struct consensus *c)
+{
+    return c->registry_count > GOSSIP_MESH_MAX && c->sets[c->head_set]->standby;
+}
+
+/* If the producer changed faster than overloaded servers read their messages, each would build on a stale
+ * head. */
+uint64_t spread_term(const struct consensus *c, uint64_t slot)
+{
+    return spread_has_terms(c) ? slot / TERM_SLOTS : slot;
+}
+
+static int64_t term_us(const struct consensus *c)
+{
+    return TERM_SLOTS * c->settings.roles.slot_us;
+}
+
+/* While finality is late, an old head more likely means unread blocks than an idle producer. */
+int64_t spread_handover_us(const struct consensus *c)
+{
+    if (!spread_has_terms(c) || !chain_is_active(c) || !pace_quorum_is_live(c))
+        return 0;
+    return is_late(c) ? term_us(c) - c->settings.roles.slot_us : c->settings.roles.slot_us;
+}
+
 /* ---- transactions ---- */
 
 static int64_t resend_after_us(const struct consensus *c)
@@ -134,7 +178,7 @@ static int64_t resend_after_us(const struct consensus *c)
     return (RESEND_US + c->nodes[c->self].key[0] * RESEND_JITTER_US + 2 * pace_distance_us(c)) << doublings;
 }
 
-/* Overloaded voters read a transaction only after their slot. If all servers sent theirs to each new
+/* Overloaded voters read a transaction only after their term. If all servers sent theirs to each new
  * producer, that would never end. */
 bool spread_backs_off(const struct consensus *c)
 {
@@ -148,11 +192,21 @@ int64_t spread_turns_begin_us(const struct consensus *c, int64_t pending_since_u
     if (!spread_is_on(c))
         return pending_since_us;
     int64_t quiet_us = MIN(MAX(pending_since_us, c->spread.block_us), pending_since_us + IGNORED_MAX_US);
-    return quiet_us + TURNS_DELAY_US +
+    return quiet_us + TURNS_DELAY_TERMS * term_us(c) +
            (c->nodes[c->self].standby ? c->nodes[c->self].key[0] * STAGGER_US : 0);
 }
 
-/* If a relay keeps dropping them, this node's own turn to produce comes. */
+/* A relay on the path to the producer may be dropping them. Direct peers pass them on along their own paths.
+ */
+void spread_detour(struct consensus *c, struct tx **txs, size_t count)
+{
+    struct message message = {.type = MESSAGE_TXS, .txs = txs, .tx_count = count};
+    if (c->spread.detour_due && count && c->nodes[c->producer].indirect)
+        for (uint32_t i = 0; i < MIN(c->direct_count, DETOURS); i++)
+            out_send(c, direct_in_turn(c), &message);
+    c->spread.detour_due = false;
+}
+
 static void resend(struct consensus *c)
 {
     size_t place = 0;
@@ -165,6 +219,7 @@ static void resend(struct consensus *c)
         return;
     c->spread.resent_us = c->now_us;
     c->spread.resends++;
+    c->spread.detour_due = !is_late(c); /* or it would add to an overload */
     for (; item; item = pending_next(c->pending, &place))
         item->sent_to = 0;
     c->forward_due = true;

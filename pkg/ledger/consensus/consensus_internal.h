@@ -220,9 +220,10 @@ struct spread {
     uint64_t final_height;     /* that was acted on */
     int64_t waiting_us;        /* since when finality has made no progress; 0: it need not */
     uint32_t repair_doublings; /* of the pause between two repairs */
-    int64_t block_us;          /* when a new block arrived last */
+    int64_t block_us;          /* when a new block last arrived, or a voter named one */
     int64_t resent_us;
     uint32_t resends; /* in a row */
+    bool detour_due;  /* for the transactions that are forwarded next */
 };
 
 struct consensus {
@@ -604,8 +605,13 @@ void answer_blocks(struct consensus *c, uint32_t to, const struct message *messa
 bool spread_is_on(const struct consensus *c);
 void spread_set_direct(struct consensus *c, uint32_t node, bool direct);
 int64_t spread_distance_us(const struct consensus *c, uint32_t node); /* estimated, for an indirect node */
+bool spread_has_terms(const struct consensus *c);
+/* The slots of a term have the same order of producers. In a full mesh, each slot is a term. */
+uint64_t spread_term(const struct consensus *c, uint64_t slot);
+int64_t spread_handover_us(const struct consensus *c); /* how long to wait for one; 0: as in a full mesh */
 int64_t spread_turns_begin_us(const struct consensus *c, int64_t pending_since_us);
 bool spread_backs_off(const struct consensus *c); /* from forwarding to each new producer */
+void spread_detour(struct consensus *c, struct tx **txs, size_t count); /* after forwarding them */
 void spread_act(struct consensus *c);
 void spread_repair(struct consensus *c); /* in the middle of an active round */
 

@@ -9,6 +9,7 @@
 #define AHEAD_US (9 * 1000 * 1000) /* of the clock, at most */
 #define SPARING_US (100 * 1000)    /* between two blocks while somebody catches up; well below a turn */
 #define STANDBY_TURNS_MAX 16       /* or the last of 1,000 would wait minutes for a silent producer */
+#define STANDBY_STRIDE 7919        /* a prime above REGISTRY_MAX */
 
 /* ---- turns ---- */
 
@@ -29,12 +30,16 @@ static void order_make(struct consensus *c, uint64_t slot)
             places[n++] = c->places[i];
     if (c->registry_count == 0)
         places[n++] = node_find(c, c->genesis.producer);
-    roles_order(order, n, c->seed.seed, slot);
+    roles_order(order, n, c->seed.seed, spread_term(c, slot));
     for (uint32_t i = 0; i < n; i++)
         c->order[i] = places[order[i]];
-    for (size_t i = 0; i < c->registry_count; i++)
-        if (!node_votes(c, c->places[i]))
-            c->order[n++] = c->places[i];
+    /* Over the overlay, few would notice that the first of these lags. So they rotate too. */
+    uint64_t first = spread_has_terms(c) ? spread_term(c, slot) * STANDBY_STRIDE : 0;
+    for (size_t i = 0; i < c->registry_count; i++) {
+        uint32_t place = c->places[(first + i) % c->registry_count];
+        if (!node_votes(c, place))
+            c->order[n++] = place;
+    }
     c->order_count = n;
     c->order_slot = slot;
     c->order_valid = true;
@@ -130,12 +135,13 @@ static int64_t grant_at(struct consensus *c, uint64_t slot)
     uint32_t last = node_find(c, c->head.producer);
     if (c->granted_slot == slot)
         return c->now_us;
-    bool at_work =
-        last != NO_NODE && last != c->self && c->nodes[last].up && c->now_us - c->head.time_us < RECENT_US;
-    if (c->taken_slot != slot && at_work) {
+    int64_t patience_us = spread_handover_us(c);
+    bool at_work = last != NO_NODE && last != c->self && c->nodes[last].up &&
+                   (patience_us || c->now_us - c->head.time_us < RECENT_US);
+    if (spread_term(c, c->taken_slot) != spread_term(c, slot) && at_work) {
         struct message take = {.type = MESSAGE_TAKE, .slot = slot};
         c->taken_slot = slot;
-        c->take_until_us = take_until(c, slot);
+        c->take_until_us = patience_us ? c->now_us + patience_us : take_until(c, slot);
         c->handover_known = false;
         out_send(c, last, &take);
     }
@@ -162,7 +168,7 @@ void handover_send(struct consensus *c)
 void receive_take(struct consensus *c, uint32_t from, const struct message *message)
 {
     uint64_t slot = message->slot, now = slot_now(c);
-    if (slot < now || slot > now + 2 || slot <= c->yielded_slot)
+    if (spread_term(c, slot) < spread_term(c, now) || slot > now + 2 || slot <= c->yielded_slot)
         return;
     order_make(c, slot);
     uint32_t i = 0;
@@ -307,6 +313,8 @@ static struct factory_place place_next(struct consensus *c)
 static void silence_note(struct consensus *c)
 {
     uint64_t slot = slot_now(c);
+    if (spread_is_on(c) && pace_quorum_is_live(c))
+        return; /* overload is more likely, and this node would go on producing rival blocks */
     for (uint32_t i = 0; !c->alone && i < c->order_count && c->order[i] != c->self; i++) {
         uint32_t node = c->order[i];
         if (node != NO_NODE && node_is_ready(c, node) && c->yielded_slot < slot)

@@ -36,6 +36,8 @@ void sync_note_have(struct consensus *c, uint32_t node, uint64_t height, const u
     memcpy(n->have, hash, HASH_SIZE);
     if (have_update(c, n))
         return;
+    if (node_votes(c, node))
+        c->spread.block_us = c->now_us;
     if (was_known)
         n->unknown_since_us = c->now_us;
     if (ask_now)

@@ -190,10 +190,12 @@ void run_starved(struct settings settings)
     each_server (s) {
         server_write(s);
     }
-    world_await(chains_agree, 240, "overloaded servers agree after all have written at once");
+    double burst_s =
+        world_await(chains_agree, 240, "overloaded servers agree after all have written at once");
     require(world.standby_blocks <= settings.servers / 8, "standby servers have produced %ju rival blocks",
             (uintmax_t)world.standby_blocks);
-    printf("%u overloaded servers finalize within %.1f s\n", settings.servers, worst_s);
+    printf("%u overloaded servers finalize within %.1f s, and a write on each within %.1f s; %ju reorgs\n",
+           settings.servers, worst_s, burst_s, (uintmax_t)world.reorgs);
     world_end();
 }
 
@@ -237,6 +239,11 @@ void run_traffic(struct settings settings)
     begin_settled(settings);
     printf("\n%u servers\n", settings.servers);
     come_to_rest();
+    each_server (s) {
+        const struct consensus *core = world.servers->core;
+        require(!s->id || consensus_common_height(core, s->key) == consensus_head(core)->height,
+                "%s counts as lacking a block that it has", s->name);
+    }
     world.bytes = 0;
     for (int i = 0; i < writes; i++) {
         server_write(any_server());

@@ -5,6 +5,7 @@
 
 #include <math.h>
 
+#define TERM_US (4 * SECOND) /* of a producer */
 #define DRAWS 2000
 #define FIGURE_7_BLOCKS 150
 #define FIGURE_8_BLOCKS 30
@@ -56,7 +57,7 @@ void run_figure_7(struct settings settings)
     begin_settled(settings);
     for (int i = 0; i < FIGURE_7_BLOCKS; i++) {
         const struct write *write = server_write(any_server());
-        world_run(SECOND);
+        world_run(TERM_US);
         world_await(chains_agree, 5, "a write is final");
         const struct block *block = write->server->store.chain[height_of(write->server, write)].block;
         const struct server *producer = server_of(block->header.producer);
@@ -68,7 +69,7 @@ void run_figure_7(struct settings settings)
             blocks[voters++] = blocks[s->id];
     }
     count_seats(seats);
-    printf("\nFigure 7 with katena's own code: %u servers, %d slots, and the committees of %d seeds\n%65s "
+    printf("\nFigure 7 with katena's own code: %u servers, %d terms, and the committees of %d seeds\n%65s "
            "%8s %8s\n",
            settings.servers, FIGURE_7_BLOCKS, DRAWS, "least", "mean", "most");
     require_even("blocks that each voter has produced", blocks, voters);

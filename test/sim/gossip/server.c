@@ -246,7 +246,9 @@ void server_event(const struct event *event)
 {
     struct server *s = event->server;
     if (event->type == WRITTEN) {
+        size_t before = s->store.count;
         chain_store_persist(&s->store, s->writing);
+        world.reorgs += s->store.count < before;
         step(s, (struct consensus_event){.type = CONSENSUS_PERSISTED});
         resubmit(s);
     } else if (event->type == CORE_TICK && event->at_us == s->core_wake_us) {

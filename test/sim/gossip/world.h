@@ -4,10 +4,11 @@
  *
  * What is a model:
  *   connections  take five round trips to open, keep their order, have unlimited bandwidth, and time out
- * after 2 to 3 s of silence; a server behind NAT can be dialed only from its own site disks        a write
- * takes 0.2 to 3 ms processors   take no time, unless they are starved; the servers share signature checks
- * and the parsed list of members (shared.c) the ledger   steps the core, and submits its own rolled-back
- * transactions again
+ *                after 2 to 3 s of silence; a server behind NAT can be dialed only from its own site
+ *   disks        a write takes 0.2 to 3 ms
+ *   processors   take no time, unless they are starved; the servers share signature checks and the parsed
+ *                list of members (shared.c)
+ *   the ledger   steps the core, and submits its own rolled-back transactions again
  */
 #ifndef KATENA_SIM_GOSSIP_WORLD_H
 #define KATENA_SIM_GOSSIP_WORLD_H
@@ -98,6 +99,7 @@ struct world {
     struct buf finals; /* the hashes of the final blocks, by height */
     uint64_t frames, bytes;
     uint64_t standby_blocks; /* that servers outside the committee have produced */
+    uint64_t reorgs;         /* the sum over all servers */
     uint64_t false_deaths;   /* a server was reported down while it could be reached */
     uint64_t forgeries;      /* that were detected */
 };
