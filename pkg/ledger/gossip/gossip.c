@@ -92,6 +92,15 @@ void gossip_set_metered(struct gossip *g, bool metered)
     g->metered = metered;
 }
 
+void gossip_set_banned(struct gossip *g, const uint8_t *key, bool banned)
+{
+    uint32_t i = gossip_find(g, key);
+    if (i == NOBODY)
+        return;
+    g->changed |= banned != g->members[i].banned;
+    g->members[i].banned = banned;
+}
+
 /* ---- events ---- */
 
 void gossip_emit(struct gossip *g, enum gossip_event_type type, uint32_t member)
@@ -279,6 +288,7 @@ void gossip_tick(struct gossip *g, struct gossip_time now)
     g->due_us = NEVER;
     if (g->record_stale || now.mono_us >= g->outbid_us)
         gossip_record_publish(g);
+    gossip_digests_tick(g);
     gossip_records_flush(g);
     if (g->changed)
         gossip_graph_update(g);

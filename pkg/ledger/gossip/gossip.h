@@ -66,6 +66,8 @@ struct gossip_member {
 void gossip_set_members(struct gossip *g, const struct gossip_member *members, size_t count, bool mesh);
 /* A metered server relays only where there is no other path, and others do not choose it as a link. */
 void gossip_set_metered(struct gossip *g, bool metered);
+/* A banned member is reported as down although it has a path. It still relays for others. */
+void gossip_set_banned(struct gossip *g, const uint8_t *key, bool banned);
 
 /* ---- links ---- */
 

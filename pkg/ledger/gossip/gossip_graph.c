@@ -136,7 +136,7 @@ static bool was_seen_to_fail(const struct gossip *g, const struct member *m)
 static void judge(struct gossip *g, uint32_t member)
 {
     struct member *m = &g->members[member];
-    if (m->has_path) {
+    if (m->has_path && !m->banned) {
         gossip_set_state(g, member, GOSSIP_INDIRECT, m->record->instance);
         return;
     }
@@ -144,7 +144,7 @@ static void judge(struct gossip *g, uint32_t member)
         return;
     if (!m->grace_until_us)
         m->grace_until_us = g->now.mono_us + heartbeats(g, GRACE_HEARTBEATS);
-    if (!m->registered || was_seen_to_fail(g, m) || gossip_is_due(g, m->grace_until_us))
+    if (!m->registered || m->banned || was_seen_to_fail(g, m) || gossip_is_due(g, m->grace_until_us))
         gossip_set_state(g, member, GOSSIP_DOWN, 0);
 }
 
@@ -162,6 +162,8 @@ void gossip_liveness_update(struct gossip *g)
     tree_auto struct tree near = gossip_tree(g, SELF, is_near, 0);
     for (uint32_t i = 1; i < near.count; i++) {
         struct member *m = &g->members[near.order[i]];
+        if (m->banned)
+            continue;
         if (!m->near)
             gossip_emit(g, GOSSIP_NEAR, near.order[i]);
         m->near = true;

@@ -46,6 +46,7 @@ struct record {
 
 /* State that is shared with one instance of a member. */
 struct session {
+    uint64_t instance;
     uint64_t broadcasts[GOSSIP_SCOPES], unicasts[GOSSIP_CHANNELS]; /* the highest serials accepted */
     bool has_key;
     uint8_t key[32];
@@ -54,7 +55,7 @@ struct session {
 struct member {
     uint64_t id;
     struct record *record; /* NULL: none has arrived */
-    bool registered, votes, linked;
+    bool registered, votes, linked, banned;
     bool has_path;
     bool near;                    /* GOSSIP_NEAR was reported */
     enum gossip_event_type state; /* as last reported: DOWN, DIRECT or INDIRECT */
@@ -76,7 +77,9 @@ struct link {
     uint8_t flags;
     bool speaks; /* the other end uses the overlay too */
     int64_t since_us;
-    int64_t close_us;  /* it is retired: not in the record, and to be closed then; 0: it is in use */
+    int64_t close_us;    /* it is retired: not in the record, and to be closed then; 0: it is in use */
+    int64_t answered_us; /* a leaky bucket for the answers to its digests, which is empty at this time */
+    bool answer_owed;
     struct buf unsent; /* a FRAME_RECORDS */
 };
 
@@ -166,6 +169,7 @@ void gossip_record_publish(struct gossip *g);
 void gossip_records_flush(struct gossip *g);
 bool gossip_records_receive(struct gossip *g, const struct link *from, struct wire_reader *in);
 void gossip_digest_send(const struct gossip *g, const struct link *link);
+void gossip_digests_tick(struct gossip *g);
 bool gossip_digest_receive(struct gossip *g, struct link *from, struct wire_reader *in);
 
 /* ---- gossip_graph.c ---- */

@@ -2,8 +2,9 @@
  * Broadcasts and unicasts.
  *
  *   BROADCAST  u8 scope | u8 channel | u64 origin | u64 instance | u64 serial | u32 seconds | payload |
- * signature UNICAST    u8 position | u8 priority | u8 channel | u8 count | count ids, the origin first | u64
- * serial | encrypted payload
+ *              signature
+ *   UNICAST    u8 position | u8 priority | u8 channel | u8 count | count ids, the origin first |
+ *              u64 serial | encrypted payload
  *
  * A message is accepted only if its serial is above all earlier ones from that origin, in that scope or on
  * that channel. So none is delivered twice, and one that was overtaken on another path is lost.
@@ -24,7 +25,7 @@
 static struct session *session_of(struct member *m)
 {
     if (!m->session)
-        m->session = mem_zalloc(sizeof(*m->session));
+        m->session = mem_dup(&(struct session){.instance = m->record->instance}, sizeof(*m->session));
     return m->session;
 }
 
@@ -221,6 +222,15 @@ static enum gossip_verdict decrypt(struct gossip *g, struct member *origin, uint
     return GOSSIP_HANDLED;
 }
 
+static bool has_loop(const uint8_t *path, size_t count)
+{
+    for (size_t i = 1; i < count; i++)
+        for (size_t k = 0; k < i; k++)
+            if (!memcmp(path + i * ID_SIZE, path + k * ID_SIZE, ID_SIZE))
+                return true;
+    return false;
+}
+
 enum gossip_verdict gossip_unicast_receive(struct gossip *g, uint32_t from, const uint8_t *bytes, size_t len,
                                            struct gossip_delivery *out)
 {
@@ -235,7 +245,8 @@ enum gossip_verdict gossip_unicast_receive(struct gossip *g, uint32_t from, cons
         position >= count || (priority == GOSSIP_BULK && wire_left(&in) > GOSSIP_BULK_MAX + TAG_SIZE))
         return GOSSIP_INVALID;
     const uint8_t *here = path + position * ID_SIZE;
-    if (wire_load_u64(here) != g->members[SELF].id || wire_load_u64(here - ID_SIZE) != g->members[from].id)
+    if (wire_load_u64(here) != g->members[SELF].id || wire_load_u64(here - ID_SIZE) != g->members[from].id ||
+        has_loop(path, count))
         return GOSSIP_INVALID;
     if (position == count - 1)
         return decrypt(g, origin_of(g, wire_load_u64(path)), channel, serial, &in, out);

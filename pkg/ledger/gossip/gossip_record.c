@@ -19,6 +19,7 @@
 #define RECORD_METERED 1
 #define RECORD_MAX 8192
 #define LINK_SIZE 17
+#define ANSWERS_BURST 4      /* complete sets of records for one link; after these, one in each heartbeat */
 #define SETTLED_HEARTBEATS 5 /* by then a restarted member has superseded the record of its former life */
 
 const struct record_link *gossip_record_find(const struct record *record, uint32_t member)
@@ -101,7 +102,7 @@ static void install(struct gossip *g, uint32_t member, struct record *record, co
     gossip_record_resolve(g, record);
     if (m->record && m->record->instance == record->instance)
         note_dropped(g, member, m->record, record);
-    else
+    else if (m->session && m->session->instance != record->instance)
         gossip_session_end(m);
     free(m->record);
     m->record = record;
@@ -147,6 +148,14 @@ static void drop_clone(struct gossip *g, uint32_t member, const struct record *r
         gossip_emit(g, GOSSIP_CLOSE, member);
 }
 
+/* A liar may sign two records with one sequence number, and all have to keep the same one. */
+static bool supersedes(const struct record *known, uint64_t sequence, const uint8_t *bytes, size_t len)
+{
+    if (sequence != known->sequence)
+        return sequence > known->sequence;
+    return len != known->len ? len > known->len : memcmp(bytes, known->bytes, len) > 0;
+}
+
 static bool receive_one(struct gossip *g, const struct link *from, const uint8_t *bytes, size_t len)
 {
     struct wire_reader in = wire_reader(bytes, len);
@@ -158,7 +167,7 @@ static bool receive_one(struct gossip *g, const struct link *from, const uint8_t
         g->missed_record = true;
         return true;
     }
-    if (g->members[member].record && sequence <= g->members[member].record->sequence)
+    if (g->members[member].record && !supersedes(g->members[member].record, sequence, bytes, len))
         return true;
     struct record *record = decode(bytes, len);
     if (!record || !gossip_verify(g, FRAME_RECORDS, member, bytes, len)) {
@@ -203,10 +212,35 @@ void gossip_digest_send(const struct gossip *g, const struct link *link)
     gossip_transmit(g, link->member, GOSSIP_NORMAL, out.data, out.len);
 }
 
+/* theirs has a sequence number for each member; NULL: all records are sent. */
+static void answer_digest(struct gossip *g, struct link *link, const uint64_t *theirs)
+{
+    link->answered_us = MAX(link->answered_us, g->now.mono_us);
+    if (!gossip_is_due(g, link->answered_us - heartbeats(g, ANSWERS_BURST))) {
+        link->answer_owed = true;
+        return;
+    }
+    link->answer_owed = false;
+    for (uint32_t i = 0; i < g->count; i++) {
+        if (!g->members[i].record || (theirs && g->members[i].record->sequence <= theirs[i]))
+            continue;
+        enqueue(link, g->members[i].record);
+        link->answered_us += heartbeats(g, 1) / g->count;
+    }
+    flush(g, link);
+}
+
+void gossip_digests_tick(struct gossip *g)
+{
+    for (uint32_t i = 0; i < g->link_count; i++)
+        if (g->links[i].answer_owed)
+            answer_digest(g, &g->links[i], NULL);
+}
+
 bool gossip_digest_receive(struct gossip *g, struct link *from, struct wire_reader *in)
 {
     mem_auto uint64_t *theirs = mem_calloc(g->count, sizeof(*theirs));
-    bool asks = wire_get_u8(in);
+    bool asks = wire_get_u8(in) && !from->speaks;
     while (wire_left(in)) {
         uint32_t member = gossip_find_id(g, wire_get_u64(in));
         uint64_t sequence = wire_get_u64(in);
@@ -215,10 +249,7 @@ bool gossip_digest_receive(struct gossip *g, struct link *from, struct wire_read
     }
     if (!wire_done(in))
         return false;
-    for (uint32_t i = 0; i < g->count; i++)
-        if (g->members[i].record && g->members[i].record->sequence > theirs[i])
-            enqueue(from, g->members[i].record);
-    flush(g, from);
+    answer_digest(g, from, theirs);
     from->speaks = true;
     if (asks)
         gossip_digest_send(g, from);

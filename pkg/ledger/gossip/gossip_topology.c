@@ -137,7 +137,7 @@ void gossip_demand(struct gossip *g, const uint8_t *key, struct gossip_time now)
         return;
     struct member *m = &g->members[i];
     if (!m->demanded_until_us) {
-        if (g->demands == GOSSIP_DEMANDS_MAX)
+        if (!m->linked && g->demands >= GOSSIP_DEMANDS_MAX)
             return;
         g->demands++;
         g->due_us = now.mono_us;

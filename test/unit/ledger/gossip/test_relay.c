@@ -1,6 +1,7 @@
 /* What a relay cannot do, and what its failure does not mean. test/sim/gossip tests whole overlays. */
 #include "unit.h"
 
+#include "gossip/gossip_internal.h"
 #include "gossip_line.h"
 
 #define TEXT "a message from the first server"
@@ -161,6 +162,80 @@ static void test_record_that_came_before_the_admission_is_fetched_again(void **s
     assert_string_equal(reports(), "+");
 }
 
+static void test_reorg_does_not_allow_a_repeat(void **state)
+{
+    assert_true(gossip_send(line.servers[0], line.members[2].key, GOSSIP_NORMAL, text));
+    buf_auto struct buf frame = relayed();
+    assert_int_equal(line_receive(1, 2, frame.data, frame.len, NULL), GOSSIP_DELIVER);
+    test_record_that_came_before_the_admission_is_fetched_again(state);
+    assert_int_equal(line_receive(1, 2, frame.data, frame.len, NULL), GOSSIP_HANDLED);
+}
+
+static void test_banned_server_is_down(void **state)
+{
+    (void)state;
+    gossip_set_banned(line.servers[2], line.members[0].key, true);
+    line_run(1);
+    assert_string_equal(reports(), "-");
+    gossip_set_banned(line.servers[2], line.members[0].key, false);
+    line_run(1);
+    assert_string_equal(reports(), "+");
+}
+
+static void test_path_with_a_loop_is_refused(void **state)
+{
+    (void)state;
+    uint8_t frame[80] = {FRAME_UNICAST, 1, GOSSIP_NORMAL, 1, 4};
+    for (size_t i = 0; i < 4; i++)
+        memcpy(frame + 5 + 8 * i, line.members[i < 3 ? i : 1].key, 8);
+    assert_int_equal(line_receive(0, 1, frame, sizeof(frame), NULL), GOSSIP_INVALID);
+    frame[4] = 3;
+    assert_int_equal(line_receive(0, 1, frame, sizeof(frame), NULL), GOSSIP_HANDLED);
+}
+
+static void test_flood_of_digests_is_answered_later(void **state)
+{
+    (void)state;
+    size_t answers = 0;
+    for (int i = 0; i < 100; i++) {
+        line_receive(0, 1, (uint8_t[]){FRAME_DIGEST, 1}, 2, NULL);
+        answers += line.sent[1][0].len > 0;
+        buf_free(&line.sent[1][0]);
+    }
+    assert_in_range(answers, 1, 5);
+    line.now.mono_us += LINE_HEARTBEAT_US;
+    gossip_tick(line.servers[1], line.now);
+    assert_true(line.sent[1][0].len > 0);
+}
+
+static void test_greater_record_wins_at_one_sequence_number(void **state)
+{
+    (void)state;
+    struct gossip *liar = line.servers[0];
+    uint64_t sequence = liar->sequence + INT64_C(60) * LINE_HEARTBEAT_US;
+    for (const char *address = "acb"; *address; address++) {
+        liar->sequence = sequence;
+        liar->address[0] = *address;
+        gossip_record_publish(liar);
+        line_run(2);
+    }
+    struct gossip_route route;
+    assert_true(gossip_route(line.servers[2], line.members[0].key, &route));
+    assert_string_equal(route.address, "c");
+}
+
+static void test_limit_on_demands_spares_existing_links(void **state)
+{
+    (void)state;
+    struct gossip *g = line.servers[0];
+    for (uint8_t key[GOSSIP_KEY_SIZE] = {1}; key[0] <= GOSSIP_DEMANDS_MAX + 1; key[0]++) {
+        gossip_link_up(g, key, 1, line.now);
+        gossip_demand(g, key, line.now);
+    }
+    gossip_demand(g, line.members[2].key, line.now);
+    assert_int_equal(g->demands, GOSSIP_DEMANDS_MAX + 1);
+}
+
 int main(int argc, char **argv)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -174,6 +249,12 @@ int main(int argc, char **argv)
         CASE(test_restart_is_reported_although_the_clock_went_back),
         CASE(test_link_to_a_new_instance_does_not_revive_the_old_one),
         CASE(test_record_that_came_before_the_admission_is_fetched_again),
+        CASE(test_reorg_does_not_allow_a_repeat),
+        CASE(test_banned_server_is_down),
+        CASE(test_path_with_a_loop_is_refused),
+        CASE(test_flood_of_digests_is_answered_later),
+        CASE(test_greater_record_wins_at_one_sequence_number),
+        CASE(test_limit_on_demands_spares_existing_links),
     };
     if (argc > 1)
         cmocka_set_test_filter(argv[1]);
