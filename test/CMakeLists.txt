@@ -199,6 +199,7 @@ file(GLOB paper_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/paper/*.c)
 add_executable(paper ${paper_sources})
 target_include_directories(paper PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/lib)
 target_link_libraries(paper PRIVATE katena_netsim katena_vdf katena_rebalance katena_leader_election katena_migration m)
+target_link_options(paper PRIVATE -Wl,--wrap=thread_parallel_for,--wrap=peer_rpc_ask_json,--wrap=peer_rpc_write_json) # fleet_gather.c
 add_test(NAME paper_plans COMMAND paper plans 100 1)
 add_test(NAME paper_plans_1000 COMMAND paper plans)
 set_tests_properties(paper_plans PROPERTIES LABELS sim TIMEOUT 300)

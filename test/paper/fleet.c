@@ -1,9 +1,7 @@
 /* See fleet.h. */
 #include "fleet.h"
 
-#include "rebalance/overlay.h"
 #include "base/mem.h"
-#include "consensus/roles.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -144,40 +142,4 @@ double fleet_ask_s(struct fleet *f)
         ms += fleet_draw(f, 100) < 1 ? 1000 : 0;
     }
     return ms / 1000;
-}
-
-/* Returns how long the producer waits for it. */
-static double ask_group(struct fleet *f, struct fleet_gathering *out, const uint32_t *group, uint32_t size)
-{
-    bool came[OVERLAY_GROUP_MAX] = {true};
-    double group_s = 0;
-    enum fleet_manner manner = f->nodes[group[0]].manner;
-    for (uint32_t i = 1; i < size && manner == FLEET_HONEST; i++) {
-        double member_s = f->nodes[group[i]].manner == FLEET_SILENT ? OVERLAY_MEMBER_S : fleet_ask_s(f);
-        came[i] = member_s < OVERLAY_MEMBER_S;
-        group_s = fmax(group_s, fmin(member_s, OVERLAY_MEMBER_S));
-    }
-    out->groups_s = fmax(out->groups_s, group_s);
-    group_s += fleet_ask_s(f);
-    if (manner == FLEET_SILENT || group_s >= OVERLAY_GROUP_S)
-        return OVERLAY_GROUP_S;
-    for (uint32_t i = 0; i < size; i++)
-        out->count += out->heard[group[i]] = came[i];
-    return group_s;
-}
-
-void fleet_gather(struct fleet *f, struct fleet_gathering *out, int side, int64_t round)
-{
-    static const uint8_t seed[ROLES_SEED_SIZE] = "fleet";
-    uint32_t waiting[PLAN_NODES_MAX], count = 0;
-    *out = (struct fleet_gathering){0};
-    roles_order(waiting, f->count, seed, (uint64_t)round);
-    for (uint32_t i = 0; i < f->count; i++)
-        if (f->nodes[waiting[i]].side == side)
-            waiting[count++] = waiting[i];
-    for (uint32_t group = 0; group < overlay_groups(count); group++) {
-        uint32_t first = overlay_first(count, group);
-        out->all_s =
-            fmax(out->all_s, ask_group(f, out, waiting + first, overlay_first(count, group + 1) - first));
-    }
 }

@@ -1,7 +1,7 @@
 /*
  * Simulated nodes with applications, for the migration plan. Handovers are decided by the kubelet's code
- * (migration/move_plan.h) and groups by the producer's (rebalance/overlay.h); processes, measurements and the
- * network are a model.
+ * (migration/move_plan.h) and reports are collected by the rebalancer's (rebalance/gather.h); processes,
+ * measurements and the network are a model.
  */
 #ifndef KATENA_PAPER_FLEET_H
 #define KATENA_PAPER_FLEET_H
@@ -60,6 +60,8 @@ struct fleet_gathering {
     double groups_s,
         all_s; /* until the representatives have theirs, and until the producer has all that come */
 };
-void fleet_gather(struct fleet *f, struct fleet_gathering *out, int side, int64_t round);
+/* The node at place I of the round is named "nI", and answers with reports[I]. */
+void fleet_gather(struct fleet *f, struct fleet_gathering *out, int side, const struct plan_round *round,
+                  const struct plan_report *reports);
 
 #endif

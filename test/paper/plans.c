@@ -108,7 +108,7 @@ static void open_round(struct world *w)
 static json_t *produce(struct world *w, int side)
 {
     struct fleet_gathering gathering;
-    fleet_gather(&w->fleet, &gathering, side, w->round.number);
+    fleet_gather(&w->fleet, &gathering, side, &w->round, w->reports);
     w->heard_count = 0;
     for (uint32_t i = 0; i < w->fleet.count; i++)
         if (gathering.heard[i])

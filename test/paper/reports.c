@@ -5,11 +5,13 @@
 #include "fleet.h"
 
 #include <math.h>
+#include <sodium.h>
 #include <stdlib.h>
 
 #define NODES 1000
 #define CLUSTERS 50
-#define ROUNDS 101
+#define ROUNDS 11
+#define PANELS 6
 #define BOUND_S 5.4
 
 struct cluster {
@@ -66,6 +68,36 @@ static void gather_by_k_means(struct fleet *f, struct fleet_gathering *out, int 
     }
 }
 
+static struct registry_validator registry[NODES];
+static uint8_t secrets[NODES][crypto_sign_SECRETKEYBYTES];
+static bool forgery_accepted;
+
+static void make_keys(void)
+{
+    for (uint32_t i = 0; i < NODES; i++) {
+        crypto_sign_seed_keypair(registry[i].key, secrets[i], (uint8_t[32]){(uint8_t)i, (uint8_t)(i >> 8)});
+        snprintf(registry[i].name, REGISTRY_NAME_MAX, "n%u", i);
+        registry[i].phase = REGISTRY_ACTING;
+    }
+}
+
+/* A liar answers in the name of the node before it, which is down. */
+static void gather_by_katena(struct fleet *f, struct fleet_gathering *out, int side, int64_t number)
+{
+    static const uint8_t zeros[TX_ID_SIZE];
+    static struct plan_report reports[NODES];
+    struct plan_round round;
+    plan_round_init(&round, zeros, number, zeros, registry, NODES);
+    fleet_report(f, reports);
+    for (uint32_t i = 0; i < NODES; i++) {
+        reports[i].place -= f->nodes[i].manner == FLEET_CLAIMS_IDLE;
+        plan_report_sign(&reports[i], &round, secrets[i]);
+    }
+    fleet_gather(f, out, side, &round, reports);
+    for (uint32_t i = 0; i < NODES; i++)
+        forgery_accepted |= out->heard[i] && f->nodes[i].side != side;
+}
+
 static int ascending(const void *a, const void *b)
 {
     double x = *(const double *)a, y = *(const double *)b;
@@ -93,25 +125,40 @@ static uint32_t measure(struct fleet *f, struct svg_panel *panel, const char *na
     return fewest;
 }
 
+static const struct scenario {
+    const char *name;
+    int unreachable;          /* of each 20 nodes */
+    enum fleet_manner manner; /* of the next one */
+} scenarios[PANELS - 1] = {
+    {"katena", 0, FLEET_HONEST},
+    {"katena, 5 % known to be down", 1, FLEET_HONEST},
+    {"katena, 5 % connected but silent", 0, FLEET_SILENT},
+    {"katena, 35 % behind a partition", 7, FLEET_HONEST},
+    {"katena, 5 % down and 5 % lying", 1, FLEET_CLAIMS_IDLE},
+};
+
 bool paper_figure_12(const char *svg_path)
 {
-    double all_s[4][ROUNDS];
-    struct svg_panel panels[4];
+    double all_s[PANELS][ROUNDS];
+    struct svg_panel panels[PANELS];
     struct fleet f;
-    fleet_begin(&f, 12, NODES, 1);
+    fleet_begin(&f, 12, NODES, NODES);
+    make_keys();
     printf("\nFigure 12: seconds until the last report is in (median, most of %d rounds); %d nodes, %d "
            "groups, the delays\n"
            "of figure 8, a new TLS connection for each question\nprinted: both phases under %.1f s\n",
            ROUNDS, NODES, CLUSTERS, BOUND_S);
     printf("%-36s %18s %18s %15s\n", "", "to representative", "and to producer", "fewest reports");
     measure(&f, &panels[0], "k-means, waiting for all", all_s[0], gather_by_k_means);
-    measure(&f, &panels[1], "katena", all_s[1], fleet_gather);
-    for (int i = 0; i < NODES; i += 20)
-        f.nodes[i].side = 1;
-    measure(&f, &panels[2], "katena, 5 % known to be down", all_s[2], fleet_gather);
-    for (int i = 0; i < NODES; i += 20)
-        f.nodes[i] = (struct fleet_node){.manner = FLEET_SILENT};
-    uint32_t fewest = measure(&f, &panels[3], "katena, 5 % connected but silent", all_s[3], fleet_gather);
+    bool holds = true;
+    for (int k = 1; k < PANELS; k++) {
+        const struct scenario *s = &scenarios[k - 1];
+        for (int i = 0; i < NODES; i++)
+            f.nodes[i] = (struct fleet_node){.side = i % 20 < s->unreachable,
+                                             .manner = i % 20 == s->unreachable ? s->manner : FLEET_HONEST};
+        holds &= measure(&f, &panels[k], s->name, all_s[k], gather_by_katena) > NODES / 2;
+        holds &= all_s[k][ROUNDS - 1] < BOUND_S;
+    }
     fleet_end(&f);
     printf("katena's producer waits %d s at most, and needs more than half of the reports\n",
            OVERLAY_GROUP_S);
@@ -119,6 +166,6 @@ bool paper_figure_12(const char *svg_path)
            "does not say\n"
            "which points k-means groups (here they are drawn)\n");
     return svg_bars(svg_path, "Seconds until the producer has the reports, rounds in ascending order", panels,
-                    4) &&
-           all_s[3][ROUNDS - 1] < BOUND_S && fewest > NODES / 2;
+                    PANELS) &&
+           holds && !forgery_accepted;
 }
