@@ -156,7 +156,7 @@ static void print_score(const json_t *record)
 /* The score comes last, so that the other columns keep their places. */
 static void print_node(const json_t *node, bool wide, bool scored)
 {
-    char offset[24], trip[24], behind[24] = "-";
+    char offset[24], trip[24], head[24] = "-", behind[24] = "-";
     const char *address = json_or_empty_(json_array_get(json_at(node, "addresses"), 0));
     if (!*address)
         address = json_str_or_empty(node, "address");
@@ -166,12 +166,14 @@ static void print_node(const json_t *node, bool wide, bool scored)
         snprintf(trip, sizeof(trip), "indirect");
     else if (json_bool_at(node, "live") || json_bool_at(node, "self"))
         snprintf(behind, sizeof(behind), "%lld", (long long)json_int_or(0, node, "behind"));
+    if (!json_bool_at(node, "indirect"))
+        snprintf(head, sizeof(head), "%lld", (long long)json_int_or(0, node, "headHeight"));
     const char *state = state_of(node);
     printf("%-20s  %-8.8s  %-7s  ", json_str_or_empty(node, "name"), json_str_or_empty(node, "key"),
            phase_of(node));
     output_colored(!strcmp(state, "here") || !strcmp(state, "live") ? COLOR_GOOD : COLOR_BAD, "%-7s", state);
-    printf("  %8lld  %6s  %9s  %9s  %6lld  %-*s", (long long)json_int_or(0, node, "headHeight"), behind,
-           offset, trip, (long long)json_int_or(0, node, "faults"), scored ? ADDRESS_WIDTH : 0,
+    printf("  %8s  %6s  %9s  %9s  %6lld  %-*s", head, behind, offset, trip,
+           (long long)json_int_or(0, node, "faults"), scored ? ADDRESS_WIDTH : 0,
            scored && !*address ? "-" : address);
     if (wide)
         printf("  %s  %s", json_bool_at(node, "producer") ? "producer" : "-",

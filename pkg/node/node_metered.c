@@ -7,6 +7,7 @@
 #include "gossip/gossip.h"
 #include "ledger/metered.h"
 #include "peer/meter.h"
+#include "peer/overlay.h"
 
 #include <stdatomic.h>
 
@@ -52,6 +53,7 @@ static bool collect_keys(struct node_peers *p, struct buf *keys)
 {
     json_auto_t *self = read_node(p, p->options.record->name, p->options.labels);
     bool marked = metered_node(self) || json_at(self, "metadata", "annotations", METERED_PEERS), any = marked;
+    peers_set_self_metered(p->peers, metered_node(self));
     for (const struct registry_validator *v = p->members; v < p->members + p->member_count; v++) {
         json_auto_t *peer = marked      ? read_node(p, v->name, NULL)
                             : p->ledger ? ledger_read_node(p->ledger, v->name, true)

@@ -117,6 +117,9 @@ static void put_peer(json_t *node, const struct peer_info *peer)
         json_set_str(node, "metered", peer->cannot_meter ? "Unsupported" : "Enabled");
     if (peer->indirect) {
         set_bool(node, "indirect", true);
+        set_bool(node, "unresponsive", peer->unresponsive);
+        json_object_del(node, "headHeight"); /* unknown */
+        json_object_del(node, "behind");
     } else if (peer->connected) {
         json_set_int(node, "clockOffsetUs", peer->clock_offset_us);
         json_set_int(node, "roundTripUs", peer->round_trip_us);

@@ -541,6 +541,15 @@ bool api_majority_is_current(struct api_server *server, int64_t age_us)
     return !probing;
 }
 
+void api_require_proof_of_contact(struct api_server *server)
+{
+    struct api_partition *p = server->partition;
+    pthread_mutex_lock(&p->lock);
+    if (p->link.require_proof)
+        p->link.require_proof(p->link.arg);
+    pthread_mutex_unlock(&p->lock);
+}
+
 bool api_created_on_this_side(struct api_server *server, const json_t *object)
 {
     struct api_partition *p = server->partition;

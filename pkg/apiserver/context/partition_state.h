@@ -21,6 +21,7 @@ struct partition_link {
     int64_t (*heard_us)(void *arg, const uint8_t key[TX_KEY_SIZE]);        /* clock_mono_us; 0: never */
     bool (*runs_first_release)(void *arg, const uint8_t key[TX_KEY_SIZE]); /* and is connected */
     bool (*probe_idle)(void *arg, int64_t idle_us); /* as in peer/meter.h; may be NULL */
+    void (*require_proof)(void *arg);               /* as in peer/overlay.h; may be NULL */
 };
 /* Without a link (NULL), a peer counts as heard until it is down. Not from a callback of the ledger. */
 void api_partition_attach(struct api_server *server, const struct partition_link *link);

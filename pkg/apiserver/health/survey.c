@@ -160,6 +160,18 @@ static void look_for_clone(const struct api_server *server, const json_t *node, 
                  "node", server->node_name);
 }
 
+static void look_at_path(const struct api_server *server, const json_t *node, json_t *problems)
+{
+    const char *name = json_str_or_empty(node, "name");
+    if (!json_bool_at(node, "unresponsive"))
+        return;
+    json_set_str(problem_add(problems, PROBLEM_PATH_BROKEN, name,
+                             "A server in between is overloaded or drops messages. Open the peer port "
+                             "between the two, or restart this server's direct peers.",
+                             "Node %s has a path through other servers, but does not answer", name),
+                 "node", server->node_name);
+}
+
 static void look_at_metering(const struct api_server *server, const json_t *node, json_t *problems)
 {
     const char *name = json_str_or_empty(node, "name");
@@ -222,6 +234,7 @@ static void look_at_members(struct api_server *server, json_t *problems)
         const char *name = json_str_or_empty(node, "name");
         look_for_clone(server, node, problems);
         look_at_metering(server, node, problems);
+        look_at_path(server, node, problems);
         if (json_bool_at(node, "live") || strcmp(json_str_or_empty(node, "phase"), "Acting") != 0)
             continue;
         mem_auto char *detail = describe_absence(server, name);

@@ -32,6 +32,11 @@ static bool settled_in(struct client *client, const char *scope)
     return !api_partition_is_behind(server) && !ledger_merge_touches(server->ledger, scope);
 }
 
+static void require_proof(struct client *client)
+{
+    api_require_proof_of_contact(server_of(client));
+}
+
 static bool majority_is_current(struct client *client, int64_t age_us)
 {
     return api_majority_is_current(server_of(client), age_us);
@@ -41,4 +46,5 @@ const struct client_partition_ops local_partition_ops = {.view = view,
                                                          .created_on_this_side = created_on_this_side,
                                                          .is_final = is_final,
                                                          .majority_is_current = majority_is_current,
+                                                         .require_proof = require_proof,
                                                          .settled_in = settled_in};

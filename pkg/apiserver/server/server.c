@@ -20,6 +20,7 @@
 #include "ledger/metered.h"
 #include "links/links.h"
 #include "peer/meter.h"
+#include "peer/overlay.h"
 #include "peer/pause.h"
 #include "peer/peer.h"
 #include "request/authn.h"
@@ -223,6 +224,11 @@ static bool probe_idle(void *peers, int64_t idle_us)
     return peers_probe_idle(peers, idle_us);
 }
 
+static void require_proof(void *peers)
+{
+    peers_require_proof(peers);
+}
+
 static void on_note(void *server, const uint8_t key[PEER_KEY_SIZE], const void *bytes, size_t len)
 {
     if (len == 1 && *(const uint8_t *)bytes == PARTITION_WITNESS_NOTE)
@@ -236,8 +242,9 @@ void api_server_set_peers(struct api_server *server, struct peers *peers)
     if (server->peers)
         peers_on_note(server->peers, NULL, NULL);
     renewals_attach(server, peers ? &(struct renewals_link){peers, reaches, send_note, pause_us} : NULL);
-    api_partition_attach(
-        server, peers ? &(struct partition_link){peers, heard_us, runs_first_release, probe_idle} : NULL);
+    api_partition_attach(server, peers ? &(struct partition_link){peers, heard_us, runs_first_release,
+                                                                  probe_idle, require_proof}
+                                       : NULL);
     if (peers)
         peers_on_note(peers, on_note, server);
     pthread_rwlock_wrlock(&server->peers_lock);

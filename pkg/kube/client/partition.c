@@ -18,6 +18,13 @@ bool client_created_on_this_side(struct client *client, const json_t *object)
     return client->ops->partition && client->ops->partition->created_on_this_side(client, object);
 }
 
+void client_require_proof_of_contact(struct client *client)
+{
+    const struct client_partition_ops *ops = client->ops->partition;
+    if (ops && ops->require_proof)
+        ops->require_proof(client);
+}
+
 bool client_majority_is_current(struct client *client, int64_t age_us)
 {
     const struct client_partition_ops *ops = client->ops->partition;

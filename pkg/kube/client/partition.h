@@ -48,6 +48,9 @@ static inline bool partition_may_take_over(const struct partition_view *view)
  */
 #define PARTITION_CURRENT_US INT64_C(6000000) /* more than the age of any contact over unmetered links */
 bool client_majority_is_current(struct client *client, int64_t age_us);
+/* For some seconds, a voter behind other servers counts as heard only by its answers to the probes of
+ * client_majority_is_current. */
+void client_require_proof_of_contact(struct client *client);
 
 /* Whether an object was created on this side since the fork: its creation is not final, and no unreachable
  * member is known to have it. */
@@ -72,6 +75,7 @@ struct client_partition_ops {
     bool (*is_final)(struct client *client, const json_t *object);
     bool (*settled_in)(struct client *client, const char *scope);       /* NULL: client_settled does */
     bool (*majority_is_current)(struct client *client, int64_t age_us); /* NULL: always */
+    void (*require_proof)(struct client *client);                       /* may be NULL */
 };
 
 #endif

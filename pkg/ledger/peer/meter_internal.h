@@ -29,11 +29,13 @@ struct conn_meter {
 struct meter_path {
     bool metered, votes;
     int64_t pinged_us;
+    uint32_t unanswered; /* probes in a row */
 };
 
 struct peers_meter {
     struct buf keys; /* by the lock */
     atomic_bool changed;
+    atomic_bool self;        /* see peers_set_self_metered */
     atomic_bool used;        /* some connection is metered, or has been */
     _Atomic int64_t lost_us; /* when such a connection has last timed out; 0: never */
     _Atomic compress_segment_fn segment_end;
@@ -69,8 +71,10 @@ int64_t meter_beacon_pause_us(const struct peers *peers, int64_t searched_us);
 
 /* ---- meter_path.c ---- */
 
-/* Returns whether the path to a member crosses a metered link; with route NULL, whether the last one did. Any
- * thread. */
+/* Whether a path to it does not show that it is reachable. This and the next need the lock. */
+bool meter_path_needs_proof(const struct peers *peers, const struct contact *contact);
+bool meter_path_is_unresponsive(const struct peers *peers, const struct contact *contact);
+/* Returns meter_path_needs_proof for this route; with route NULL, for the last one. Any thread. */
 bool meter_path_update(struct peers *peers, const uint8_t *key, const struct gossip_route *route);
 /* For each message that the overlay delivers. True: it was a probe or its answer. */
 bool meter_path_received(struct peers *peers, struct contact *from, const struct frame *frame);

@@ -117,7 +117,8 @@ static void set_state(struct peers *peers, struct contact *contact, enum gossip_
     contact->live = state != GOSSIP_DOWN;
     if (was_down || !contact->live)
         contact->since_us = clock_wall_us();
-    if (!contact->metered && !contact->path.metered)
+    contact->path.unanswered = 0;
+    if (!contact->metered && !meter_path_needs_proof(peers, contact))
         contact->last_in_us =
             MAX(contact->last_in_us, clock_mono_us() - LIVE_STALE_HEARTBEATS * peers->heartbeat_us);
     peers_unlock(peers);
@@ -310,7 +311,13 @@ static uint8_t flags_of(const struct conn *conn)
            (conn->meter.on ? GOSSIP_LINK_METERED : 0);
 }
 
-static bool is_metered(const struct peers *peers)
+void peers_set_self_metered(struct peers *peers, bool metered)
+{
+    peers->meter.self = metered;
+}
+
+/* A server whose mark is "zone" may still have many unmetered links. */
+static bool has_few_unmarked(const struct peers *peers)
 {
     size_t marked = 0;
     for (const struct contact *contact = peers->contacts; contact; contact = contact->next)
@@ -326,7 +333,9 @@ int64_t overlay_tick(struct peers *peers, int64_t now_us)
     for (const struct conn *conn = peers->conns; conn; conn = conn->next)
         if (is_link(conn))
             gossip_link_set_flags(g, conn->key, flags_of(conn));
-    gossip_set_metered(g, peers->meter.used && is_metered(peers));
+    gossip_set_metered(g, peers->meter.self && has_few_unmarked(peers));
+    for (const struct contact *contact = peers->contacts; contact; contact = contact->next)
+        gossip_set_banned(g, contact->key, score_refused(&contact->score, now_us));
     gossip_tick(g, now());
     int64_t due_us = gossip_due_us(g);
     leave(peers);

@@ -22,6 +22,7 @@ struct overlay {
     atomic_bool enabled;  /* false: the cluster has returned to a full mesh */
     atomic_uint indirect; /* contacts */
     int64_t started_us;
+    _Atomic int64_t proof_until_us; /* see peers_require_proof */
     bool dispatching, ways_changed;
     struct waiting_stream *waiting;
 };

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #define WAITING_MAX 512
+#define ROUTED_PER_MEMBER_MAX 4 /* one from each end, and those that they replace */
 #define WAIT_HEARTBEATS 20
 #define ROUTED_IDLE_HEARTBEATS 60
 
@@ -120,6 +121,14 @@ static bool has_room(const struct peers *peers)
     return peers->conn_count < CONNS_MAX - UNPROVED_PER_HOST_MAX; /* the rest is for links */
 }
 
+static bool has_room_for(const struct peers *peers, const uint8_t *key)
+{
+    size_t count = 0;
+    for (const struct conn *conn = peers->conns; conn; conn = conn->next)
+        count += conn_is_routed(conn) && !memcmp(conn->relay->key, key, PEER_KEY_SIZE);
+    return count < ROUTED_PER_MEMBER_MAX && has_room(peers);
+}
+
 void overlay_send_tunnel_frame(struct peers *peers, const struct tunnel_frame *frame)
 {
     buf_auto struct buf bytes = BUF_INIT;
@@ -140,7 +149,7 @@ void overlay_tunnel_received(struct peers *peers, const struct contact *from, co
     struct conn *conn = find_routed(peers, from->key, &inner.stream);
     if (conn)
         relay_conn_received(conn, &inner);
-    else if (inner.type == TUNNEL_OPEN && has_room(peers))
+    else if (inner.type == TUNNEL_OPEN && has_room_for(peers, from->key))
         relay_conn_open(peers, NULL, from->key, inner.stream, false);
 }
 

@@ -142,7 +142,8 @@ struct peer_info {
     char name[PEER_NAME_MAX];
     char address[PEER_ADDRESS_MAX];
     bool connected;
-    bool indirect; /* connected through the overlay, so its clock and round trip are not measured */
+    bool indirect;     /* connected through the overlay, so its clock and round trip are not measured */
+    bool unresponsive; /* indirect, and it does not answer probes */
     enum peer_way way;
     bool metered;            /* the link is marked so */
     bool cannot_meter;       /* it is connected, and its release ignores that mark */

@@ -99,6 +99,7 @@ size_t peers_list(struct peers *peers, struct peer_info *out, size_t max)
         if (count < max) {
             info_of_contact(contact, &out[count], to_wall);
             info_add_routes(peers, contact, &out[count]);
+            out[count].unresponsive = meter_path_is_unresponsive(peers, contact);
         }
         count++;
     }

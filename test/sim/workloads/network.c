@@ -269,6 +269,17 @@ WRAP(int64_t, peers_heard_us, struct sim_node *node, const uint8_t *key)
     return at_us ? clock_mono_us() - (now_us() - at_us) - at_us % HEARTBEAT_US : 0;
 }
 
+WRAP(bool, peers_probe_idle, struct sim_node *node, int64_t idle_us)
+{
+    (void)node, (void)idle_us;
+    return false;
+}
+
+WRAP(void, peers_require_proof, struct sim_node *node)
+{
+    (void)node;
+}
+
 WRAP(int64_t, peers_pause_us, struct sim_node *node)
 {
     (void)node;

@@ -149,7 +149,7 @@ static bool visit_pods(struct fence *f, bool wake)
     return has;
 }
 
-/* A metered link can be idle for longer than a pod's toleration. */
+/* A metered link can be idle for longer than a pod's toleration, and a relay can hide a partition. */
 static void refresh_contact(struct fence *f)
 {
     int64_t shortest_us = FENCE_NEVER;
@@ -162,6 +162,8 @@ static void refresh_contact(struct fence *f)
         shortest_us = toleration_us < shortest_us ? toleration_us : shortest_us;
     }
     pthread_mutex_unlock(&f->lock);
+    if (shortest_us != FENCE_NEVER)
+        client_require_proof_of_contact(f->kubelet->client);
     client_majority_is_current(f->kubelet->client, shortest_us / CONTACTS_PER_TOLERATION);
 }
 

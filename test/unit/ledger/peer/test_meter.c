@@ -66,7 +66,7 @@ static void test_malformed_frames_are_refused(void **state)
 /* ---- two peers, of which `a` marks the link ---- */
 
 static struct peer_authority authority;
-static struct peer_node a, b;
+static struct peer_node a, b, c;
 static atomic_bool hanging;
 
 static void mark(bool metered)
@@ -200,10 +200,8 @@ static bool reaches_b(struct peer_node *node)
 }
 
 /* c - a - b, where c keeps hearing a. */
-static void test_a_metered_link_further_along_a_path(void **state)
+static void start_line(void)
 {
-    (void)state;
-    static struct peer_node c;
     struct err err;
     peer_node_init(&c, "c");
     assert_int_equal(peer_node_start(&c, &authority, &(struct peer_node_options){.seeds = {a.address}}, &err),
@@ -212,11 +210,17 @@ static void test_a_metered_link_further_along_a_path(void **state)
     assert_true(peer_node_wait_events(&c, "+", PEER_PATIENCE_MS));
     enable_overlay((struct peer_node *[]){&a, &b, &c});
     assert_true(PEER_WAIT(reaches_b(&c), PEER_PATIENCE_MS));
+}
+
+static void test_a_metered_link_further_along_a_path(void **state)
+{
+    (void)state;
+    start_line();
     assert_true(
         PEER_WAIT(clock_mono_us() - peers_heard_us(c.peers, b.public_key) > 5 * SECOND_US, PEER_PATIENCE_MS));
     int64_t probed_us = clock_mono_us();
     assert_true(PEER_WAIT(!peers_probe_idle(c.peers, SECOND_US), PEER_PATIENCE_MS));
-    assert_true(peers_heard_us(c.peers, b.public_key) > probed_us);
+    assert_true(peers_heard_us(c.peers, b.public_key) >= probed_us);
 
     await_silence();
     hang_unnoticed();
@@ -227,11 +231,43 @@ static void test_a_metered_link_further_along_a_path(void **state)
     peer_node_free(&c);
 }
 
+/* What the kubelet does while it runs a pod that it may have to fence. */
+static int64_t probe_b(void)
+{
+    peers_require_proof(c.peers);
+    peers_probe_idle(c.peers, 0);
+    return peers_heard_us(c.peers, b.public_key);
+}
+
+static bool b_is_unresponsive(void)
+{
+    struct peer_info info;
+    probe_b();
+    return peer_node_info(&c, b.public_key, &info) && info.unresponsive;
+}
+
+static void test_a_path_is_no_proof_of_contact(void **state)
+{
+    (void)state;
+    mark(false);
+    assert_true(PEER_WAIT(!peers_is_metered(b.peers, a.public_key), PEER_PATIENCE_MS));
+    start_line();
+    int64_t began_us = clock_mono_us();
+    assert_true(PEER_WAIT(probe_b() > began_us, PEER_PATIENCE_MS));
+    peers_blame(b.peers, c.public_key, true, "so that b ignores it");
+    assert_true(PEER_WAIT(b_is_unresponsive(), PEER_PATIENCE_MS));
+    assert_true(clock_mono_us() - probe_b() > 10 * c.peers->heartbeat_us);
+    struct peer_info info;
+    assert_true(peer_node_info(&b, c.public_key, &info) && !info.connected);
+    peer_node_free(&c);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_timers),
     cmocka_unit_test(test_malformed_frames_are_refused),
     cmocka_unit_test_setup_teardown(test_quiet_and_compressed_until_unmarked, connect_pair, free_pair),
     cmocka_unit_test_setup_teardown(test_a_message_reveals_a_silent_peer, connect_pair, free_pair),
+    cmocka_unit_test_setup_teardown(test_a_path_is_no_proof_of_contact, connect_pair, free_pair),
     cmocka_unit_test_setup_teardown(test_a_probe_reveals_a_silent_peer, connect_pair, free_pair),
     cmocka_unit_test_setup_teardown(test_a_metered_link_further_along_a_path, connect_pair, free_pair),
 };
