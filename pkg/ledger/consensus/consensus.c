@@ -208,6 +208,7 @@ static void message_dispatch(struct consensus *c, uint32_t from, struct message 
         receive_have(c, from, m);
         break;
     case MESSAGE_VOTES:
+        spread_note_votes(c, from, m);
         receive_votes(c, from, m);
         break;
     case MESSAGE_PROOF:

@@ -17,6 +17,7 @@
 #define TERM_SLOTS 4 /* all servers must agree on this */
 #define LATE_US 750000
 #define REPAIR_ROUNDS 6 /* well below ATTESTATION_ROUNDS */
+#define LAG_ROUNDS 4
 #define REPAIR_DOUBLINGS 4
 #define STATUS_BLOCKS 64 /* so that a peer can see that it is being left behind */
 #define RESEND_US 1500000
@@ -125,6 +126,29 @@ static void renew_attestations(struct consensus *c)
     }
 }
 
+void spread_note_votes(struct consensus *c, uint32_t from, const struct message *message)
+{
+    if (message->vote_count == 1 && message->votes->kind == VOTE_ATTESTATION)
+        c->nodes[from].attests_late = message->votes->round + LAG_ROUNDS < c->round;
+}
+
+/* Finality stays late although what arrives is fresh, so a relay may be dropping votes. */
+static bool suspects_loss(const struct consensus *c)
+{
+    const struct member_set *set = c->sets[c->head_set];
+    uint32_t late = 0;
+    for (const struct member *m = set->members; m < set->members + set->count; m++)
+        late += c->nodes[m->place].up && c->nodes[m->place].attests_late;
+    return node_votes(c, c->self) && c->spread.repair_doublings > 1 && 3 * late < set->acting.count;
+}
+
+static void send_votes_to_direct_voters(struct consensus *c)
+{
+    for (uint32_t i = 0; i < c->direct_count; i++)
+        if (node_votes(c, c->direct[i]))
+            votes_send(c, c->direct[i], true);
+}
+
 /* Without finality, all need the attestations to choose a branch. If a quorum is live, the cause is more
  * likely overload than loss, and repeating at a constant rate would keep it so. */
 void spread_repair(struct consensus *c)
@@ -132,6 +156,9 @@ void spread_repair(struct consensus *c)
     uint32_t *doublings = &c->spread.repair_doublings;
     if (c->nodes[c->self].standby && pace_quorum_is_live(c))
         renew_attestations(c);
+    if (is_late(c) && c->round % REPAIR_ROUNDS == c->nodes[c->self].key[0] % REPAIR_ROUNDS &&
+        suspects_loss(c))
+        send_votes_to_direct_voters(c);
     if (!is_late(c) || c->round < c->repeated_round + (REPAIR_ROUNDS << *doublings) || !c->direct_count)
         return;
     *doublings = pace_quorum_is_live(c) ? *doublings + (*doublings < REPAIR_DOUBLINGS) : 0;

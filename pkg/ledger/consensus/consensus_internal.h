@@ -140,6 +140,7 @@ struct node {
     uint32_t brought;               /* new ones since then */
     uint64_t answered_height;       /* of the last block of the newest answer to its GET_CHAIN */
     uint64_t status_round;          /* in which it was told that this node is behind */
+    bool attests_late;              /* its latest attestation was read long after its round */
     struct vote attestation;        /* the newest; kind 0: none */
     struct vote_share *shares;      /* SHARES_KEPT; NULL: it has sent none */
     bool shares_refused;            /* one was wrong */
@@ -612,6 +613,7 @@ int64_t spread_handover_us(const struct consensus *c); /* how long to wait for o
 int64_t spread_turns_begin_us(const struct consensus *c, int64_t pending_since_us);
 bool spread_backs_off(const struct consensus *c); /* from forwarding to each new producer */
 void spread_detour(struct consensus *c, struct tx **txs, size_t count); /* after forwarding them */
+void spread_note_votes(struct consensus *c, uint32_t from, const struct message *message);
 void spread_act(struct consensus *c);
 void spread_repair(struct consensus *c); /* in the middle of an active round */
 
