@@ -246,7 +246,8 @@ static void resend(struct consensus *c)
         return;
     c->spread.resent_us = c->now_us;
     c->spread.resends++;
-    c->spread.detour_due = !is_late(c); /* or it would add to an overload */
+    bool overloaded = is_late(c) && c->spread.block_us - c->head.time_us > c->settings.round_us;
+    c->spread.detour_due = !overloaded;
     for (; item; item = pending_next(c->pending, &place))
         item->sent_to = 0;
     c->forward_due = true;
