@@ -6,7 +6,7 @@ NET_OPTIONS=(--node-label katena.io/metered=true)
 kept_begin 3 "$ROOT/build/images/busybox.tar"
 wait_for 120 nk 1 annotate --overwrite node node1 node2 node3 katena.io/bandwidth-limit=800k
 nk 1 label namespace default katena.io/partition-policy=Strict
-TOLERATED=15 kept_set katena.local/busybox:1 0 'exec sleep 86399'
+kept_set katena.local/busybox:1 0 'exec sleep 86399'
 wait_for 180 runs_on 1
 holder=$(runs_on 1)
 others=$(seq 3 | grep -v "$holder" | xargs)
@@ -18,13 +18,19 @@ in_db 1 'head -c 2000000 /dev/urandom >/data/file'
 measure "$holder" "replicating 2 MB at 800 kbit/s" wait_for 180 has_sent
 [ $((SECONDS - begin)) -ge 19 ] || fail "the replica was sent too fast"
 
+sleep 25 # the last contact is now older than the new toleration
+nk "$holder" patch pod db-0 --type json -p '[{"op": "replace", "path": "/spec/tolerations/0/tolerationSeconds", "value": 15}]'
 sleep 40 # idle for longer than the toleration
 check_equal "$(db_container 1)" "$container"
 is_running() { pgrep -fx 'sleep 86399'; }
 is_fenced() { ! is_running; }
 is_running
 net_cut "$others" "$holder"
-measure "$holder" "fencing" wait_for 40 is_fenced
+cut=$SECONDS
+# The majority waits for the toleration, the grace period of 1 s and more than the watchdog's 5 s.
+measure "$holder" "fencing" wait_for 21 is_fenced
+[ $((SECONDS - cut)) -ge 10 ] || fail "the pod was stopped too early"
+check_equal "$(nk "${others%% *}" get pod db-0 -o 'jsonpath={.spec.nodeName}')" "node$holder"
 net_heal
 for i in 1 2 3; do wait_equal 120 3 net_acting "$i"; done
 nk 1 delete statefulset db --cascade=foreground

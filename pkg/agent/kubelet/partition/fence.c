@@ -27,6 +27,7 @@ struct fence {
     int64_t probe_us;     /* task: when the write was made that is to confirm the contact; 0: none */
     pthread_mutex_t lock; /* after the kubelet's; for the rest, and the file */
     struct fence_contact contact;
+    struct fence_deferral deferral;
     int64_t confirmed_us; /* when the contact was last confirmed */
     bool node_known;
     bool resumed;    /* the file had pods at the start, so the node was not autonomous */
@@ -89,7 +90,8 @@ static bool probe(struct fence *f, const struct partition_view *view)
            !is_tainted(node) && (!view->quorum || client_is_final(k->client, node));
 }
 
-/* Returns whether the contact has just been confirmed. */
+/* Returns whether the contact has just been confirmed, or renewed after so long that a new pod may be held.
+ */
 static bool poll_contact(struct fence *f)
 {
     struct partition_view view;
@@ -97,7 +99,9 @@ static bool poll_contact(struct fence *f)
     bool connected = view.majority && !view.by_witness && !f->node_tainted;
     int64_t now_us = fence_clock_us(), heard_us = now_us - (clock_mono_us() - view.heard_us);
     pthread_mutex_lock(&f->lock);
+    int64_t before_us = f->contact.last_us;
     fence_poll(&f->contact, connected, heard_us, now_us);
+    bool renewed = f->contact.last_us > before_us && now_us - before_us >= FENCE_TOLERATION_MIN_US;
     bool probes = connected && !f->contact.confirmed && json_object_size(f->pods);
     pthread_mutex_unlock(&f->lock);
     bool confirmed = probes && probe(f, &view);
@@ -109,7 +113,7 @@ static bool poll_contact(struct fence *f)
     pthread_mutex_unlock(&f->lock);
     if (confirmed || !probes)
         f->probe_us = 0;
-    return confirmed;
+    return confirmed || renewed;
 }
 
 /* An annotation that was set in a partition is unknown to the majority. Returns whether it has changed. */
@@ -315,12 +319,32 @@ static bool awaits_replacement(const struct turn *turn)
     return recent || !client_settled_in(pod->kubelet->client, pod->namespace);
 }
 
+static bool awaits_contact(struct kubelet_pod *pod, const json_t *object)
+{
+    struct fence *f = pod->kubelet->fence;
+    int64_t toleration_us = fence_toleration_us(object);
+    if (pod->fence.held || !pod_any_running(pod))
+        return false;
+    pthread_mutex_lock(&f->lock);
+    int64_t before_us = json_int_or(FENCE_NEVER, f->pods, pod->uid, "toleration");
+    bool defers = fence_defers(&f->deferral, &f->contact, before_us, toleration_us, fence_clock_us());
+    pthread_mutex_unlock(&f->lock);
+    if (defers)
+        client_majority_is_current(pod->kubelet->client, toleration_us / CONTACTS_PER_TOLERATION);
+    return defers;
+}
+
 /* Returns whether the pod must not run. One that was held goes on only if it is still wanted. */
 static bool must_hold(struct turn *turn)
 {
     struct kubelet_pod *pod = turn->pod;
     bool over = (pod->ended || turn_deleting(turn)) && !pod_any_running(pod);
-    int64_t deadline_us = enlist(pod, turn->object, !over && applies(pod, turn->object));
+    bool fenced = !over && applies(pod, turn->object);
+    if (fenced && awaits_contact(pod, turn->object)) {
+        turn_wake(turn, clock_wall_us() + FENCE_POLL_US);
+        return false;
+    }
+    int64_t deadline_us = enlist(pod, turn->object, fenced);
     int64_t left_us = deadline_us - fence_clock_us();
     if (left_us <= 0)
         return true;
@@ -368,6 +392,8 @@ int fence_admit_container(struct kubelet_pod *pod, const json_t *object, struct 
     struct fence *f = pod->kubelet->fence;
     if (!pod->fence.enlisted)
         return 0;
+    if (awaits_contact(pod, object))
+        return err_set(err, ERR_UNAVAILABLE, FENCE_MESSAGE);
     json_t *entry = entry_of(pod, object);
     pthread_mutex_lock(&f->lock);
     int rc = set_entry(f, pod->uid, entry, err);

@@ -61,6 +61,17 @@ int64_t fence_deadline_us(const struct fence_contact *contact, int64_t toleratio
     return contact->last_us ? contact->last_us + toleration_us : 0;
 }
 
+bool fence_defers(struct fence_deferral *deferral, const struct fence_contact *contact, int64_t before_us,
+                  int64_t toleration_us, int64_t now_us)
+{
+    if (!contact->confirmed || toleration_us >= before_us || now_us - contact->last_us < toleration_us / 2 ||
+        now_us >= fence_deadline_us(contact, before_us))
+        return false;
+    if (deferral->contact_us != contact->last_us)
+        *deferral = (struct fence_deferral){contact->last_us, now_us};
+    return now_us - deferral->since_us < toleration_us / 2;
+}
+
 int fence_watchdog_signal(const struct fence_contact *contact, int64_t toleration_us, int64_t grace_us,
                           int64_t now_us)
 {

@@ -52,4 +52,14 @@ int64_t fence_deadline_us(const struct fence_contact *contact, int64_t toleratio
 int fence_watchdog_signal(const struct fence_contact *contact, int64_t toleration_us, int64_t grace_us,
                           int64_t now_us);
 
+struct fence_deferral {
+    int64_t contact_us, since_us; /* which contact was found too old, and when */
+};
+
+/* Over an idle metered link, the contact is only as fresh as the tolerations so far have required. Returns
+ * whether a pod keeps its previous toleration (FENCE_NEVER: none) while the majority is probed, for at most
+ * half of the new one. */
+bool fence_defers(struct fence_deferral *deferral, const struct fence_contact *contact, int64_t before_us,
+                  int64_t toleration_us, int64_t now_us);
+
 #endif

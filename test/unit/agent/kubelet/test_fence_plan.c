@@ -92,7 +92,25 @@ static void test_only_survivors_start_a_pod_whose_binding_is_not_final(void **st
     assert_false(fence_needs_final_binding(&(struct partition_view){.quorum = false, .majority = true}));
 }
 
+static void test_a_shorter_toleration_waits_for_a_probe(void **state)
+{
+    (void)state;
+    struct fence_deferral deferral = {0};
+    struct fence_contact contact = {.confirmed = true, .last_us = 100 * S};
+    assert_false(fence_defers(&deferral, &contact, 300 * S, 16 * S, 102 * S));
+    assert_false(fence_defers(&deferral, &contact, 16 * S, 16 * S, 110 * S));
+    assert_false(fence_defers(&deferral, &contact, 40 * S, 16 * S, 150 * S));
+    assert_true(fence_defers(&deferral, &contact, 300 * S, 16 * S, 150 * S));
+    assert_true(fence_defers(&deferral, &contact, FENCE_NEVER, 16 * S, 157 * S));
+    assert_false(fence_defers(&deferral, &contact, 300 * S, 16 * S, 158 * S));
+    contact.last_us = 200 * S;
+    assert_true(fence_defers(&deferral, &contact, 300 * S, 16 * S, 250 * S));
+    contact.confirmed = false;
+    assert_false(fence_defers(&deferral, &contact, 300 * S, 16 * S, 251 * S));
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_a_shorter_toleration_waits_for_a_probe),
     cmocka_unit_test(test_the_first_fitting_toleration_counts),
     cmocka_unit_test(test_nothing_runs_before_the_first_contact),
     cmocka_unit_test(test_a_short_connection_does_not_restart_the_count),
