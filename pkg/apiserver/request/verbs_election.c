@@ -16,6 +16,7 @@
 #include "ledger/metered.h"
 #include "ledger/quorum.h"
 #include "object/registry.h"
+#include "peer/meter.h"
 #include "renewal/election.h"
 #include "request/quorum.h"
 #include "validator/registry.h"
@@ -98,11 +99,14 @@ static bool is_unreachable(const struct api_call *call, const char *node)
     return false;
 }
 
-static bool is_metered(const struct api_server *server, const char *node)
+static bool is_metered(struct api_server *server, const char *node)
 {
+    pthread_rwlock_rdlock(&server->peers_lock);
+    bool marked = server->peers && peers_is_marked(server->peers, node, true);
+    pthread_rwlock_unlock(&server->peers_lock);
     json_auto_t *self = ledger_read_node(server->ledger, server->node_name, false);
     json_auto_t *other = ledger_read_node(server->ledger, node, false);
-    return strcmp(node, server->node_name) != 0 && metered_link(self, other);
+    return strcmp(node, server->node_name) != 0 && (marked || metered_link(self, other));
 }
 
 static enum election_pin pin_of(struct api_call *call, const struct ledger_reach *reach)

@@ -56,12 +56,21 @@ static void server_free(struct api_server *server)
     free(server);
 }
 
+/* Only the connection shows the mark of a server that has no Node. */
+static bool is_marked(struct api_server *server, const char *peer)
+{
+    pthread_rwlock_rdlock(&server->peers_lock);
+    bool marked = server->peers && peers_is_marked(server->peers, peer, false);
+    pthread_rwlock_unlock(&server->peers_lock);
+    return marked;
+}
+
 static struct bandwidth_limits bandwidth_limits(void *arg, const char *peer)
 {
-    const struct api_server *server = arg;
+    struct api_server *server = arg;
     json_auto_t *self = ledger_read_node(server->ledger, server->node_name, !peer);
     json_auto_t *other = peer ? ledger_read_node(server->ledger, peer, false) : NULL;
-    if (peer && !metered_link(self, other))
+    if (peer && !metered_link(self, other) && !is_marked(server, peer))
         return (struct bandwidth_limits){0};
     return (struct bandwidth_limits){metered_limit(self), metered_limit(other)};
 }

@@ -227,6 +227,7 @@ static bool conn_next(struct conn *conn, const uint8_t **bytes, size_t *len)
         conn_fault(conn, "it sends too much data before authenticating");
         return false;
     }
+    meter_count(conn, whole ? &frame : NULL, before - *len);
     if (whole && conn->state != CONN_CLOSING)
         conn_unwrap(conn, frame);
     else if (whole && frame.channel == PEER_CHANNEL_CONTROL)

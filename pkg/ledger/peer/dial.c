@@ -72,7 +72,7 @@ void dial_ended(struct conn *conn, bool was_up)
     }
     if (route && route->conn == conn) {
         route->conn = NULL;
-        route->refused = conn->open && !was_up && conn->refusal != REFUSAL_DUPLICATE;
+        route->refused = conn->refusal && !was_up && conn->refusal != REFUSAL_DUPLICATE;
         bool more = route->resolved_next < route->resolved.count;
         if (was_up && now - conn->up_us > STEADY_US)
             backoff_reset(&route->backoff);

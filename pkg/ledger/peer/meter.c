@@ -141,6 +141,17 @@ bool peers_is_metered(struct peers *peers, const uint8_t key[PEER_KEY_SIZE])
     return has_metered(peers, key);
 }
 
+bool peers_is_marked(struct peers *peers, const char *name, bool or_path)
+{
+    bool found = false;
+    peers_lock(peers);
+    for (const struct contact *contact = peers->contacts; contact && !found; contact = contact->next)
+        found = (contact->metered || (or_path && contact->indirect && contact->path.metered)) &&
+                !strcmp(contact->name, name);
+    peers_unlock(peers);
+    return found;
+}
+
 /* ---- frames ---- */
 
 void peers_compress_by(struct peers *peers, compress_segment_fn segment_end)
@@ -180,6 +191,28 @@ void meter_received(struct conn *conn, uint8_t channel)
 {
     if (conn->meter.on && counts_as_use(channel))
         conn->meter.used_us = conn->last_in_us;
+}
+
+void meter_count(struct conn *conn, const struct frame *whole, size_t len)
+{
+    const struct frame_reader *reader = &conn->reader;
+    if (!conn->meter.on)
+        return;
+    struct frame frame =
+        whole ? *whole
+              : (struct frame){reader->channel, (const uint8_t *)reader->part.data, reader->part.len};
+    if (frame.len &&
+        (frame.channel == CHANNEL_COMPRESSED ? *frame.bytes : frame.channel) == PEER_CHANNEL_SYNC)
+        conn->meter.sync_bytes += len;
+}
+
+uint64_t peers_sync_bytes(struct peers *peers, const uint8_t key[PEER_KEY_SIZE])
+{
+    peers_lock(peers);
+    const struct contact *contact = contact_find(peers, key);
+    uint64_t bytes = contact && contact->conn ? contact->conn->meter.sync_bytes : 0;
+    peers_unlock(peers);
+    return bytes;
 }
 
 /* ---- time ---- */

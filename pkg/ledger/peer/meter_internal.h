@@ -23,6 +23,7 @@ struct conn_meter {
     atomic_bool probe_due;
     _Atomic int64_t used_us; /* this and the next as in meter_plan.h */
     int64_t awaited_us;
+    _Atomic uint64_t sync_bytes;
 };
 
 /* Of the overlay's path to a contact, as of the last peers_heard_us. By the lock. */
@@ -57,6 +58,8 @@ struct parcel *meter_compress(struct peers *peers, const uint8_t *key, const str
 /* Notes that a message is about to be queued, and returns the form to use. Any thread, with the lock. */
 struct parcel *meter_sending(struct conn *conn, struct parcel *plain, struct parcel *compressed);
 void meter_received(struct conn *conn, uint8_t channel);
+/* So many bytes of a frame were read. whole: that frame, or NULL while it is incomplete. */
+void meter_count(struct conn *conn, const struct frame *whole, size_t len);
 
 /* ---- time ---- */
 
