@@ -96,6 +96,8 @@ static int check_settled(const struct publisher *p, const struct name_state *sta
 
 static int apply(struct publisher *p, const struct name_plan *plan, const char *name, struct err *err)
 {
+    if (p->view.majority && !client_majority_is_current(p->client, PARTITION_CURRENT_US))
+        return err_set(err, ERR_TIMEOUT, "the update of %s waits for the majority to answer", name);
     int rc = name_server_update(&p->server, &plan->update, err);
     if (rc)
         return rc;

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "client/partition.h"
 #include "codec/json.h"
 #include "extdns/request_plan.h"
 #include "extdns/roster_plan.h"
@@ -130,6 +131,10 @@ static int write_roster(struct zone_worker *z, struct publisher *p, bool renew, 
         roster_plan(&p->view, z->roster, p->strangers, renew, clock_wall_us() / 1000000);
     if (!update.count)
         return 0;
+    if (p->view.quorum && !client_majority_is_current(p->client, PARTITION_CURRENT_US)) {
+        dns_update_free(&update);
+        return err_set(err, ERR_CONFLICT, "the roster waits for the majority to answer");
+    }
     int rc = name_server_update(&p->server, &update, err);
     dns_update_free(&update);
     zone_remember(&z->roster, NULL);
