@@ -14,6 +14,7 @@
 
 #include <unistd.h>
 
+#define PROBE_MAX_US 20000000
 #define RANK_US (300 * REPLICATION_SECOND) /* for each node that comes first, and may be unable to */
 
 char *kept_unfinished_path(const struct kept_pass *p)
@@ -121,8 +122,12 @@ static int check_still_lost(const struct kept_pass *p, struct err *err)
 {
     const char *holder = local_volume_node(p->view.volume);
     struct partition_view now;
-    while (!client_majority_is_current(p->keep->watcher, PARTITION_CURRENT_US))
+    int64_t deadline_us = clock_mono_us() + PROBE_MAX_US;
+    while (!client_majority_is_current(p->keep->watcher, PARTITION_CURRENT_US)) {
+        if (p->keep->stopping || clock_mono_us() > deadline_us)
+            return err_set(err, ERR_CONFLICT, "the majority does not answer");
         usleep(PARTITION_SETTLE_POLL_US);
+    }
     client_partition(p->keep->watcher, json_str(p->view.volume, "spec", "claimRef", "namespace"), &now);
     if (client_liveness(p->keep->watcher, holder) == CLIENT_LIVE)
         return err_set(err, ERR_CONFLICT, "node %s is back", holder);
