@@ -33,3 +33,23 @@ write_maps() {
         jq -R --arg prefix "$2" '{apiVersion: "v1", kind: "ConfigMap", metadata: {name: "\($prefix)-\(input_line_number)"}, data: {text: .}}' |
         nk_inside "$1" create --validate=false -f - >/dev/null
 }
+
+# rewrite_map COUNT BYTES: node 1 writes so many versions of one ConfigMap.
+rewrite_map() {
+    head -c $(($1 * $2)) /dev/urandom | base64 -w $(($2 * 4 / 3)) |
+        jq -R '{apiVersion: "v1", kind: "ConfigMap", metadata: {name: "rewritten"}, data: {text: .}}' |
+        nk 1 apply --server-side --validate=false -f - >/dev/null
+}
+
+start_far() { net_spawn_member 3 --node-label katena.io/metered=true; }
+
+# Three servers, the third behind 64 kbit/s and 600 ms.
+far_cluster_start() {
+    net_begin 3
+    net_far 3 600 64
+    net_node_start 1
+    net_node_start 2
+    start_far
+    wait_equal 300 3 net_acting 1
+    wait_for 120 nk_inside 3 get namespace default
+}

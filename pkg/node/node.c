@@ -630,7 +630,7 @@ static int judge_start(struct node *node, int rc, struct err *err)
         ledger_state(node->ledger, &state);
     if (!state.needs_snapshot || rc == ERR_EXPIRED || !node_await_outcome(node))
         return rc;
-    return err_set(err, ERR_EXPIRED, "the other nodes have pruned the blocks after %llu",
+    return err_set(err, ERR_EXPIRED, "a snapshot has to replace the blocks after %llu",
                    (unsigned long long)state.head_height);
 }
 

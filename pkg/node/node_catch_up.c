@@ -57,7 +57,7 @@ static int interrupted(struct node_peers *p, struct err *err)
     ledger_state(p->ledger, &state);
     if (!state.needs_snapshot)
         return 0;
-    return err_set(err, ERR_EXPIRED, "the other nodes have pruned the blocks after %llu",
+    return err_set(err, ERR_EXPIRED, "a snapshot has to replace the blocks after %llu",
                    (unsigned long long)state.head_height);
 }
 
@@ -141,7 +141,8 @@ static void tell_waiting(struct node_peers *p)
                      *list[i].last_error ? list[i].last_error : "connecting");
 }
 
-/* Who sends more than heartbeats is at it. */
+/* Who sends more than heartbeats is at it. A metered source is the only one, so only its sync frames count.
+ */
 static void note_senders(struct node_peers *p, struct ledger_sync *sync)
 {
     mem_auto struct peer_info *list = mem_alloc(REGISTRY_MAX * sizeof(*list));
@@ -150,12 +151,15 @@ static void note_senders(struct node_peers *p, struct ledger_sync *sync)
     for (size_t i = 0; i < count && i < REGISTRY_MAX; i++)
         for (size_t k = 0; k < p->connected_count; k++) {
             struct connected *peer = &p->connected[k];
-            if (memcmp(peer->key, list[i].key, TX_KEY_SIZE) != 0 ||
-                list[i].bytes_in < peer->bytes_in + SENDS_BYTES)
+            if (memcmp(peer->key, list[i].key, TX_KEY_SIZE) != 0)
                 continue;
-            peer->bytes_in = list[i].bytes_in;
+            bool metered = peers_is_metered(p->peers, peer->key);
+            uint64_t bytes_in = metered ? peers_sync_bytes(p->peers, peer->key) : list[i].bytes_in;
+            if (bytes_in >= peer->bytes_in && bytes_in < peer->bytes_in + SENDS_BYTES)
+                continue;
+            peer->bytes_in = bytes_in;
             ledger_sync_peer_sends(sync, peer->key);
-            if (list[i].metered)
+            if (metered)
                 p->moved_us = clock_mono_us();
         }
     pthread_rwlock_unlock(&p->target_lock);
@@ -177,10 +181,12 @@ static int set_sync(struct node_peers *p, struct ledger_sync *sync)
     return 0;
 }
 
-int node_peers_fetch(struct node_peers *p, const char *into, int64_t patience_us, struct err *err)
+int node_peers_fetch(struct node_peers *p, const char *into, const struct ledger_sync_range *range,
+                     int64_t patience_us, struct err *err)
 {
     struct ledger_sync *sync;
     struct ledger_sync_options options = {.data_dir = into,
+                                          .range = *range,
                                           .arg = p,
                                           .send = node_peers_send_sync,
                                           .progress = tell_progress,

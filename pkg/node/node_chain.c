@@ -7,15 +7,19 @@
 #include "blockstore/dir.h"
 #include "health/survey.h"
 #include "ledger/ledger.h"
+#include "ledger/shortcut.h"
 
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <unistd.h>
 
-#define HEALING "healing"    /* where a chain comes to be that replaces a damaged one */
+#define HEALING "healing"    /* where a chain comes to be that replaces a usable one */
 #define PATIENCE_US 10000000 /* for others who have it, while this node has one to go on with */
+#define METERED_PATIENCE_US 90000000
 #define CHECK_WAIT_US 300000 /* at the start, for the state to be checked */
+
+static const struct ledger_sync_range any_snapshot;
 
 static int open_ledger(struct node *node, struct err *err)
 {
@@ -39,12 +43,12 @@ static void keep_as_outdated(const struct node *node, char aside[PATH_MAX])
 
 /* Moves the chain out of the way, all but the node's key. Changes that only this node has are kept with it as
  * orphans, which the chain that comes in its place has, and replays. */
-static int set_chain_aside(struct node *node, struct err *err)
+static int set_chain_aside(struct node *node, bool outdated, struct err *err)
 {
     char aside[PATH_MAX];
     mem_auto char *dir = mem_printf("%s/chain", node->data_dir);
     int rc = blockstore_set_aside(dir, aside, sizeof(aside), err);
-    if (!rc && node->record.outdated && !node->record.damaged)
+    if (!rc && outdated && !node->record.damaged)
         keep_as_outdated(node, aside);
     if (!rc)
         log_warn("node", "the old chain is kept in %s; remove it when it is not needed any more", aside);
@@ -57,7 +61,7 @@ static int fetch_chain(struct node *node, struct err *err)
 {
     int rc = node->peers ? 0 : node_start_peers(node, err);
     if (!rc)
-        rc = node_peers_fetch(node->peers, node->data_dir, 0, err);
+        rc = node_peers_fetch(node->peers, node->data_dir, &any_snapshot, 0, err);
     if (rc)
         return rc;
     node->record.damaged = false;
@@ -74,25 +78,28 @@ static bool has_store(const struct node *node)
 /* A chain that this node cannot go on with makes way for the state that the others have now. */
 static int replace_chain(struct node *node, struct err *err)
 {
-    int rc = set_chain_aside(node, err);
+    int rc = set_chain_aside(node, node->record.outdated, err);
     return rc ? rc : fetch_chain(node, err);
 }
 
-/* ---- a damaged state ---- */
-
 /* Fetches a chain beside the one that is there, which makes way only then. */
-static int fetch_beside(struct node *node, struct err *err)
+static int fetch_beside(struct node *node, const struct ledger_sync_range *range, int64_t patience_us,
+                        struct err *err)
+{
+    mem_auto char *into = mem_printf("%s/" HEALING, node->data_dir);
+    mem_auto char *fetched = mem_printf("%s/chain", into);
+    int rc = node->peers ? 0 : node_start_peers(node, err);
+    if (!rc && blockstore_exists(fetched)) /* of a start that was broken off; it is old by now */
+        rc = dir_remove(AT_FDCWD, into, err);
+    return rc ?: node_peers_fetch(node->peers, into, range, patience_us, err);
+}
+
+static int adopt_fetched(struct node *node, bool outdated, struct err *err)
 {
     mem_auto char *into = mem_printf("%s/" HEALING, node->data_dir);
     mem_auto char *fetched = mem_printf("%s/chain", into);
     mem_auto char *ready = mem_printf("%s/chain/ready", node->data_dir);
-    int rc = node->peers ? 0 : node_start_peers(node, err);
-    if (!rc && blockstore_exists(fetched)) /* of a start that was broken off; it is old by now */
-        rc = dir_remove(AT_FDCWD, into, err);
-    if (!rc)
-        rc = node_peers_fetch(node->peers, into, PATIENCE_US, err);
-    if (!rc)
-        rc = set_chain_aside(node, err);
+    int rc = set_chain_aside(node, outdated, err);
     /* What is in "ready" becomes the store when it is opened. */
     if (!rc && rename(fetched, ready) != 0)
         rc = err_set_errno(err, "cannot move %s to %s", fetched, ready);
@@ -100,6 +107,23 @@ static int fetch_beside(struct node *node, struct err *err)
         rc = dir_sync_parent(ready, err);
     return rc ? rc : dir_remove(AT_FDCWD, into, err);
 }
+
+/* If no snapshot arrives, the node goes on with its chain. */
+static int take_shortcut(struct node *node, struct err *err)
+{
+    struct ledger_sync_range range;
+    buf_auto struct buf plan = BUF_INIT;
+    if (shortcut_take_plan(node->data_dir, &plan, &range, err) ||
+        fetch_beside(node, &range, METERED_PATIENCE_US, err) ||
+        shortcut_leave_chain(node->data_dir, &plan, err)) {
+        log_warn("node", "catching up without a snapshot: %s", err->message);
+        return 0;
+    }
+    node->found_chain = false;
+    return adopt_fetched(node, true, err);
+}
+
+/* ---- a damaged state ---- */
 
 /* Better a state with some damage than none: where nobody has a whole one, this node goes on with what it
  * has.
@@ -112,7 +136,7 @@ static void heal(struct node *node)
     if (!rc)
         log_info("node", "rebuilding the state from the block log");
     else if (node->has_others)
-        rc = fetch_beside(node, &err);
+        rc = fetch_beside(node, &any_snapshot, PATIENCE_US, &err) ?: adopt_fetched(node, false, &err);
     node->record.damaged = rc != 0;
     if (rc)
         log_error("node", "the damaged state could not be replaced: %s. The next start tries again",
@@ -169,9 +193,14 @@ int node_open_chain(struct node *node, struct err *err)
                          "snapshot of the state");
         return replace_chain(node, err);
     }
+    bool shortcut = others && shortcut_is_planned(node->data_dir);
+    if (shortcut && take_shortcut(node, err))
+        return err->code;
     if (record->damaged)
         heal(node);
     int rc = open_ledger(node, err);
+    if (!rc && shortcut)
+        shortcut_pause(node->ledger);
     if (rc != ERR_CORRUPT || !others)
         return rc;
     log_error("node", "the chain of this node is damaged: %s. Fetching it again from the other nodes",

@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "ledger/shortcut.h"
 #include "base/thread.h"
 #include "consensus/message.h"
 #include "ledger/indirect.h"
@@ -441,7 +442,7 @@ static void end_node(struct node_peers *p, enum node_end why)
     pthread_mutex_lock(&p->members_lock);
     record->removed = why == NODE_END_REMOVED || why == NODE_END_CLONED;
     record->rotation.left = why == NODE_END_ROTATES;
-    record->outdated = why == NODE_END_NEEDS_SNAPSHOT;
+    record->outdated = why == NODE_END_NEEDS_SNAPSHOT && !shortcut_is_planned(p->options.data_dir);
     record->damaged |= why == NODE_END_DAMAGED;
     save_record(p);
     pthread_mutex_unlock(&p->members_lock);

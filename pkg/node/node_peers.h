@@ -16,6 +16,7 @@
 #include "peer/peer.h"
 #include "pki/pki.h"
 
+struct ledger_sync_range;
 struct node_peers;
 
 /* Why a node cannot go on as it is. */
@@ -56,7 +57,8 @@ struct peers *node_peers_handle(struct node_peers *peers);
 /* Fetches a chain into the folder "chain" of a directory, where there is none, telling of its progress in the
  * log. Ends early with an error on SIGINT and SIGTERM (which are blocked), when the others do not know this
  * node any more, and, unless patience_us is 0, when nothing has come for so long (ERR_TIMEOUT). */
-int node_peers_fetch(struct node_peers *peers, const char *into, int64_t patience_us, struct err *err);
+int node_peers_fetch(struct node_peers *peers, const char *into, const struct ledger_sync_range *range,
+                     int64_t patience_us, struct err *err);
 
 /* Joins the ledger to the network. */
 void node_peers_attach(struct node_peers *peers, struct ledger *ledger);

@@ -1,5 +1,5 @@
-# A metered node behind 64 kbit/s, with 600 ms in each direction. It joins, and catches up from blocks and, as after a day
-# offline, from a snapshot, while the others go on writing.
+# A metered node behind 64 kbit/s, with 600 ms in each direction. It joins, and catches up from blocks and, once those are
+# pruned, from a snapshot, while the others go on writing.
 . "$ROOT/e2e/netns.sh"
 . "$ROOT/e2e/metered.sh"
 trap net_finish EXIT
@@ -7,7 +7,6 @@ net_begin 3
 net_far 3 600 64
 for i in 1 2; do net_node_start "$i"; done
 wait_equal 60 2 net_acting 1
-start_far() { net_spawn_member 3 --node-label katena.io/metered=true; }
 # while_writing COMMAND...
 while_writing() {
     local deadline=$((SECONDS + 900))

@@ -53,6 +53,7 @@ sleep 1 # until a transfer reads the limit again
 begin=$SECONDS before=$(uploaded)
 write_maps 1 large 1 600000
 back_up
+[ $(($(uploaded) - before)) -ge 600000 ] || fail "the backup lacks the new data"
 rate=$((($(uploaded) - before) / (SECONDS - begin + 1)))
 echo "a backup at 50,000 bytes/s: $((SECONDS - begin)) s, $rate bytes/s"
 [ "$rate" -le 60000 ] || fail "the backup was sent too fast"

@@ -2,6 +2,7 @@
 #include "consensus/consensus_internal.h"
 
 #include "base/mem.h"
+#include "consensus/backlog.h"
 
 #include <string.h>
 
@@ -9,6 +10,7 @@
 #define LOCATOR_DENSE 32
 #define LOCATOR_TIPS 6
 #define ASK_METERED_US 30000000 /* instead of ASK_US: asking again would send the same blocks twice */
+#define SEND_METERED_BYTES_MAX (128u << 10) /* votes and sync frames wait behind an answer */
 
 /* ---- who has what ---- */
 
@@ -271,6 +273,21 @@ bool sync_is_behind(const struct consensus *c, uint64_t blocks)
     return false;
 }
 
+bool consensus_has_metered_backlog(const struct consensus *c, const uint8_t key[TX_KEY_SIZE])
+{
+    uint64_t final_height = 0, unmetered_height = 0;
+    for (uint32_t i = 0; i < c->direct_count; i++) {
+        const struct node *n = &c->nodes[c->direct[i]];
+        if (n->have_known)
+            continue;
+        if (!n->metered && n->final_height > unmetered_height)
+            unmetered_height = n->final_height;
+        if (n->metered && !memcmp(n->key, key, TX_KEY_SIZE) && node_is_registered(c, c->direct[i]))
+            final_height = n->final_height;
+    }
+    return final_height > c->final_height + READY_BLOCKS && final_height > unmetered_height + READY_BLOCKS;
+}
+
 /* An answer that is coming in is waited for: another peer would send the same again. */
 void sync_brought(struct consensus *c, uint32_t node)
 {
@@ -527,7 +544,8 @@ void answer_chain(struct consensus *c, uint32_t to, const struct message *messag
         return;
     }
     height = answer_from(c, to, i, height);
-    for (size_t n = 0; n < SEND_BLOCKS_MAX && bytes < SEND_BYTES_MAX && height < c->head.height; n++)
+    size_t bytes_max = c->nodes[to].metered ? SEND_METERED_BYTES_MAX : SEND_BYTES_MAX;
+    for (size_t n = 0; n < SEND_BLOCKS_MAX && bytes < bytes_max && height < c->head.height; n++)
         if (!send_block(c, to, ++height, &bytes)) {
             send_lack(c, to, message->hashes[i]);
             return;

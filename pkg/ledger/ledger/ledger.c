@@ -110,6 +110,7 @@ int ledger_open(struct ledger **out, const struct ledger_options *options, struc
     int rc = dir_make(options->data_dir, err);
     atomic_store(&ledger->ahead_us, options->ahead_us);
     atomic_store(&ledger->versions_later, options->versions_later);
+    ledger->dir = mem_strdup(dir);
     ledger->forks_path = mem_printf("%s/forks", dir);
     ledger->shown_path = mem_printf("%s/shown", dir);
     ledger->marks_path = mem_printf("%s/marks", dir);
@@ -154,6 +155,7 @@ void ledger_close(struct ledger *ledger)
     explicit_bzero(ledger->secret_key, sizeof(ledger->secret_key));
     marks_clear(&ledger->marks);
     free(ledger->forks_path);
+    free(ledger->dir);
     free(ledger->shown_path);
     free(ledger->marks_path);
     free(ledger);

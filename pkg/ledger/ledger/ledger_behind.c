@@ -38,6 +38,11 @@ void ledger_note_lack(struct ledger *ledger, const struct message *message)
         return;
     log_warn("ledger", "the other nodes have pruned the blocks after %llu: this node needs a snapshot",
              (unsigned long long)head->height);
+    ledger_require_snapshot(ledger);
+}
+
+void ledger_require_snapshot(struct ledger *ledger)
+{
     atomic_store(&ledger->needs_snapshot, true);
     /* First: who is answered may be about to end, and with it those who listen. */
     ledger_emit(ledger, LEDGER_EVENT_NEEDS_SNAPSHOT);
@@ -48,6 +53,8 @@ void ledger_leave_behind(struct ledger *ledger)
 {
     struct err err;
     uint64_t height = atomic_load(&ledger->final_height);
+    if (ledger->shortcut.phase == SHORTCUT_PLANNED)
+        return;
     if (height < ledger->shared_height)
         height = ledger->shared_height;
     if (!atomic_load(&ledger->needs_snapshot) || consensus_head(ledger->core)->height <= height)

@@ -182,6 +182,21 @@ static void submission_begin(struct ledger *ledger, struct work *work)
     tx_memory_put(ledger->memory, work->tx->id, TX_MEMORY_PENDING, NULL);
 }
 
+static void receive_message(struct ledger *ledger, struct work *work, struct consensus_event *event)
+{
+    bool tells_head = work->message->type == MESSAGE_STATUS || work->message->type == MESSAGE_END;
+    ledger_note_lack(ledger, work->message);
+    event->type = CONSENSUS_MESSAGE;
+    event->message = work->message;
+    if (shortcut_withholds(ledger, work->message))
+        message_free(work->message);
+    else
+        handle(ledger, event);
+    free(work->message);
+    if (tells_head)
+        shortcut_consider(ledger, work->peer);
+}
+
 static void do_work(struct ledger *ledger, struct work *work)
 {
     struct consensus_event event = {.peer = work->peer};
@@ -201,6 +216,7 @@ static void do_work(struct ledger *ledger, struct work *work)
         event.type = work->type == WORK_PEER_UP ? CONSENSUS_PEER_UP : CONSENSUS_PEER_DOWN;
         ledger->members_changed = true;
         ledger_stuck_note(ledger, work->peer, false);
+        shortcut_peer_down(ledger, work->peer);
         handle(ledger, &event);
         break;
     case WORK_PEER_INDIRECT:
@@ -220,18 +236,19 @@ static void do_work(struct ledger *ledger, struct work *work)
     case WORK_UNMETERED:
         event.type = work->type == WORK_METERED ? CONSENSUS_METERED : CONSENSUS_UNMETERED;
         handle(ledger, &event);
+        shortcut_consider(ledger, work->peer);
         break;
     case WORK_DISTANCE:
         event.type = CONSENSUS_DISTANCE;
         event.round_trip_us = work->round_trip_us;
         handle(ledger, &event);
         break;
+    case WORK_ADVICE:
+        shortcut_receive_advice(ledger, work->peer, &work->advice);
+        buf_free(&work->advice);
+        break;
     case WORK_MESSAGE:
-        ledger_note_lack(ledger, work->message);
-        event.type = CONSENSUS_MESSAGE;
-        event.message = work->message;
-        handle(ledger, &event);
-        free(work->message);
+        receive_message(ledger, work, &event);
         break;
     case WORK_EVALUATED:
         event.type = CONSENSUS_EVALUATED;

@@ -17,6 +17,7 @@
  *   ledger_behind.c    whether this node can still catch up with its peers
  *   ledger_stuck.c     a node whose disk accepts no blocks
  *   ledger_merging.c   what merges are about to change, on this node and on peers
+ *   shortcut*.c        a snapshot instead of many blocks over a metered link
  *   sync_*.c           snapshots for and from other nodes
  */
 #ifndef KATENA_LEDGER_INTERNAL_H
@@ -30,6 +31,7 @@
 #include "ledger/marks.h"
 #include "ledger/node_key.h"
 #include "ledger/quorum.h"
+#include "ledger/shortcut_internal.h"
 #include "ledger/tx_memory.h"
 #include "ledger/vdf_worker.h"
 #include "ledger/versions.h"
@@ -51,6 +53,7 @@ enum work_type {
     WORK_DISTANCE,
     WORK_METERED,
     WORK_UNMETERED,
+    WORK_ADVICE,
     WORK_MESSAGE,
     WORK_EVALUATED,
     WORK_CALL
@@ -72,6 +75,7 @@ struct work {
     int64_t round_trip_us;
     struct message *message;
     size_t bytes; /* of the message */
+    struct buf advice;
     uint8_t *proof;
     void (*call)(struct ledger *ledger, void *arg);
 };
@@ -192,6 +196,7 @@ struct ledger {
     bool members_changed, orphans_new, backward_said;
     struct program *program; /* what this node says of its own; NULL: nothing yet */
     bool unsaid;             /* that could not be written: it is said again after the next block */
+    struct shortcut shortcut;
     int64_t lacked_us; /* monotonic: since when peers lack what follows on lacked_height; 0: they do not */
     uint64_t lacked_height;
     uint64_t shared_height; /* up to where, above what is final, their chains are the same; 0: not known */
@@ -212,7 +217,7 @@ struct ledger {
     _Atomic uint64_t unordered_branch, early_branch;
     _Atomic uint64_t shown_rv;
     _Atomic int64_t shown_until_us; /* monotonic */
-    char *shown_path, *marks_path, *forks_path;
+    char *dir, *shown_path, *marks_path, *forks_path;
 
     _Atomic int64_t newest_us;     /* of all positions that anybody was told */
     _Atomic int64_t ahead_us;      /* the core's clock, of this machine's */
@@ -350,12 +355,14 @@ void ledger_note_abandoned(struct ledger *ledger, const struct abandoned *abando
 
 /* ledger_behind.c; the caller has the core. A message that has come. */
 void ledger_note_lack(struct ledger *ledger, const struct message *message);
+void ledger_require_snapshot(struct ledger *ledger);
 /* When the ledger closes for a snapshot: what is not final becomes orphans, which outlive the store. */
 void ledger_leave_behind(struct ledger *ledger);
 
 /* ledger_peers.c */
 void ledger_peer_stuck(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], bool stuck);
 void ledger_peer_merging(struct ledger *ledger);
+void ledger_peer_advice(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], const void *bytes, size_t len);
 
 /* ledger_merging.c */
 struct ledger_merging *ledger_merging_new(void);

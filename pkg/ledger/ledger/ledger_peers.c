@@ -86,6 +86,16 @@ static bool has_too_much(struct ledger *ledger)
     return too_much;
 }
 
+void ledger_peer_advice(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], const void *bytes, size_t len)
+{
+    if (has_too_much(ledger))
+        return;
+    struct work *work = peer_work(WORK_ADVICE, key);
+    buf_append(&work->advice, bytes, len);
+    work->bytes = len;
+    ledger_enqueue(ledger, work);
+}
+
 static bool batch_known(void *arg, const struct tx_batch *batch)
 {
     return known_signed_has(arg, batch);

@@ -14,6 +14,10 @@
  *   u8 8 MERGING    u8 flags (1: all scopes, 2: busy) | u64 height | u64 for each scope: what the sender has
  *                   yet to merge when its head is at that height (merging.h)
  *   u8 9 HOLD       keep the snapshot: the sender is still fetching it, over a metered link
+ *   u8 10 COMPARE   id 32 | ids of 32 bytes: the sender's final block, then later blocks, oldest first, and
+ *                   transactions (shortcut.h)
+ *   u8 11 ADVICE    that id 32 | u64 height of the last shared block | u64 min_height (0: fetch the blocks) |
+ *                   u64 max_time_us | the ids of those transactions that are final here
  *
  * The server is ledger_peer_sync. This is the client, which runs while there is no ledger. It asks every peer
  * for its manifest, takes the highest, and requests chunks round-robin from the peers that have the same one,
@@ -40,9 +44,16 @@ struct ledger_sync_progress {
     size_t peers; /* that can be asked */
 };
 
+/* Which snapshots will do. Zeros: any. */
+struct ledger_sync_range {
+    uint64_t min_height;
+    int64_t max_time_us; /* a later one ends the sync with ERR_EXPIRED */
+};
+
 struct ledger_sync_options {
     const char *data_dir; /* the chain comes to be in its folder "chain" */
     uint8_t chain_id[TX_ID_SIZE];
+    struct ledger_sync_range range;
     void *arg;
     void (*send)(void *arg, const uint8_t key[TX_KEY_SIZE], const void *bytes, size_t len);
     void (*progress)(void *arg, const struct ledger_sync_progress *progress); /* may be NULL */

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "blockstore/blockstore.h"
 #include "blockstore/dir.h"
+#include "blockstore/snapshot.h"
 #include "ledger/sync_frame.h"
 
 #include <assert.h>
@@ -16,6 +17,7 @@
 #define ASKED_MAX 4 /* chunks of one peer under way */
 #define PATIENCE_US (5ll * 1000 * 1000)
 #define METERED_PATIENCE_FACTOR 6
+#define BEHIND_US (300ll * 1000 * 1000) /* a source whose snapshot is too old is passed over for so long */
 #define TICK_US (200 * 1000)
 #define NO_SOURCE UINT32_MAX
 
@@ -57,7 +59,8 @@ struct ledger_sync {
     struct outgoing *outgoing;
     size_t outgoing_count, outgoing_cap;
     bool finished;
-    bool told; /* of the newest progress */
+    bool expired; /* see struct ledger_sync_range */
+    bool told;    /* of the newest progress */
 };
 
 /* ---- speaking ---- */
@@ -172,8 +175,17 @@ static bool next_missing(struct ledger_sync *sync, size_t *index)
     return false;
 }
 
+static bool unmetered_has(const struct ledger_sync *sync)
+{
+    for (size_t i = 0; i < sync->source_count; i++)
+        if (sync->sources[i].up && sync->sources[i].has && !sync->sources[i].metered)
+            return true;
+    return false;
+}
+
 static void ask_chunks(struct ledger_sync *sync, int64_t now_us)
 {
+    bool skips_metered = unmetered_has(sync);
     bool asked = sync->import != NULL;
     /* In turn, so that all who have it give alike. */
     while (asked) {
@@ -182,7 +194,7 @@ static void ask_chunks(struct ledger_sync *sync, int64_t now_us)
             struct source *source = &sync->sources[i];
             size_t index;
             if (!source->up || !source->has || source->away_us > now_us || source->under_way >= ASKED_MAX ||
-                !next_missing(sync, &index))
+                (source->metered && skips_metered) || !next_missing(sync, &index))
                 continue;
             sync->chunks[index].source = (uint32_t)i;
             sync->chunks[index].asked_us = now_us;
@@ -239,8 +251,10 @@ static void forget_import(struct ledger_sync *sync)
     free(sync->chunks);
     sync->chunks = NULL;
     sync->chunk_count = sync->have_count = sync->first_missing = 0;
-    for (size_t i = 0; i < sync->source_count; i++)
+    for (size_t i = 0; i < sync->source_count; i++) {
         sync->sources[i].under_way = 0;
+        sync->sources[i].has = false;
+    }
 }
 
 /* A snapshot to fetch; what of it is on the disk already counts. */
@@ -262,16 +276,39 @@ static int begin_import(struct ledger_sync *sync, const struct sync_frame *frame
     return 0;
 }
 
+/* Returns whether the snapshot is outside of the range. The import refuses a malformed manifest. */
+static bool reject_by_range(struct ledger_sync *sync, struct source *source, const struct sync_frame *frame,
+                            int64_t now_us)
+{
+    const struct ledger_sync_range *range = &sync->options.range;
+    struct snapshot_manifest manifest;
+    struct err err;
+    if (!range->min_height || snapshot_manifest_decode(&manifest, frame->bytes, frame->len, &err))
+        return false;
+    const struct block_header *newest =
+        manifest.header_count ? &manifest.headers[manifest.header_count - 1] : &manifest.genesis;
+    bool early = newest->height<range->min_height, late = newest->time_us> range->max_time_us;
+    snapshot_manifest_free(&manifest);
+    if (!early && !late)
+        return false;
+    pass_over(sync, source, now_us);
+    source->away_us = now_us + BEHIND_US;
+    sync->expired |= late && !anybody_has(sync);
+    return true;
+}
+
 static void on_manifest(struct ledger_sync *sync, struct source *source, const struct sync_frame *frame,
                         int64_t now_us)
 {
     struct err err;
     uint8_t id[HASH_SIZE];
     source->asked_us = 0;
+    if (reject_by_range(sync, source, frame, now_us))
+        return;
     sync_manifest_id(id, frame->bytes, frame->len);
     bool right = !memcmp(id, frame->id, HASH_SIZE);
     bool other = sync->import && memcmp(id, sync->id, HASH_SIZE) != 0;
-    if (right && other && !anybody_has(sync)) {
+    if (right && other && !(source->metered ? anybody_has(sync) : unmetered_has(sync))) {
         forget_import(sync);
         other = false;
     }
@@ -437,8 +474,11 @@ int ledger_sync_wait(struct ledger_sync *sync, int64_t timeout_us, struct err *e
             return rc;
         }
         now = clock_mono_us();
+        bool expired = sync->expired;
         look_around(sync, now);
         unlock(sync);
+        if (expired)
+            return err_set(err, ERR_EXPIRED, "the peers no longer have the snapshot that was planned");
         if (now >= end)
             return err_set(err, ERR_TIMEOUT, "no snapshot of the chain is complete yet");
     }

@@ -6,14 +6,19 @@
 #include <sodium.h>
 #include <string.h>
 
+static bool lists_ids(enum sync_frame_type type)
+{
+    return type == SYNC_COMPARE || type == SYNC_ADVICE;
+}
+
 static bool has_id(enum sync_frame_type type)
 {
-    return type >= SYNC_MANIFEST && type <= SYNC_LACK;
+    return (type >= SYNC_MANIFEST && type <= SYNC_LACK) || lists_ids(type);
 }
 
 static bool has_bytes(enum sync_frame_type type)
 {
-    return type == SYNC_MANIFEST || type == SYNC_CHUNK || type == SYNC_MERGING;
+    return type == SYNC_MANIFEST || type == SYNC_CHUNK || type == SYNC_MERGING || lists_ids(type);
 }
 
 void sync_frame_encode(struct buf *out, const struct sync_frame *frame)
@@ -23,7 +28,12 @@ void sync_frame_encode(struct buf *out, const struct sync_frame *frame)
         buf_append(out, frame->id, HASH_SIZE);
     if (frame->type == SYNC_GET_CHUNK || frame->type == SYNC_CHUNK)
         wire_put_u32(out, frame->index);
-    if (has_bytes(frame->type))
+    if (frame->type == SYNC_ADVICE) {
+        wire_put_u64(out, frame->shared_height);
+        wire_put_u64(out, frame->min_height);
+        wire_put_u64(out, (uint64_t)frame->max_time_us);
+    }
+    if (has_bytes(frame->type) && frame->len)
         buf_append(out, frame->bytes, frame->len);
 }
 
@@ -31,16 +41,23 @@ bool sync_frame_decode(struct sync_frame *out, const void *bytes, size_t len)
 {
     struct wire_reader in = wire_reader(bytes, len);
     *out = (struct sync_frame){.type = wire_get_u8(&in)};
-    if (out->type < SYNC_GET_MANIFEST || out->type > SYNC_HOLD)
+    if (out->type < SYNC_GET_MANIFEST || out->type > SYNC_ADVICE)
         return false;
     if (has_id(out->type))
         wire_get_copy(&in, out->id, HASH_SIZE);
     if (out->type == SYNC_GET_CHUNK || out->type == SYNC_CHUNK)
         out->index = wire_get_u32(&in);
+    if (out->type == SYNC_ADVICE) {
+        out->shared_height = wire_get_u64(&in);
+        out->min_height = wire_get_u64(&in);
+        out->max_time_us = (int64_t)wire_get_u64(&in);
+    }
     if (has_bytes(out->type)) {
         out->len = wire_left(&in);
         out->bytes = wire_get_raw(&in, out->len);
     }
+    if (lists_ids(out->type) && (out->len % HASH_SIZE || out->len > SYNC_IDS_BYTES_MAX))
+        return false;
     return wire_done(&in);
 }
 

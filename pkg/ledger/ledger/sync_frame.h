@@ -19,16 +19,21 @@ enum sync_frame_type {
     SYNC_FOLLOWS = 7,
     SYNC_MERGING = 8,
     SYNC_HOLD = 9,
+    SYNC_COMPARE = 10,
+    SYNC_ADVICE = 11,
 };
 
 #define SYNC_HOLD_US INT64_C(30000000) /* how long a HOLD lasts */
+#define SYNC_IDS_BYTES_MAX (8u << 20)  /* in a COMPARE or an ADVICE */
 
 struct sync_frame {
     enum sync_frame_type type;
-    uint8_t id[HASH_SIZE]; /* of the snapshot */
+    uint8_t id[HASH_SIZE]; /* of the snapshot, or the COMPARE */
     uint32_t index;
-    const uint8_t *bytes; /* of a manifest, a chunk or an announcement; borrowed */
+    const uint8_t *bytes; /* of a manifest, a chunk, an announcement or ids; borrowed */
     size_t len;
+    uint64_t shared_height, min_height; /* these and the next: of an ADVICE */
+    int64_t max_time_us;
 };
 
 void sync_frame_encode(struct buf *out, const struct sync_frame *frame);

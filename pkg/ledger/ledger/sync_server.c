@@ -11,8 +11,10 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "blockstore/snapshot.h"
 
 #include <string.h>
+#include <sys/stat.h>
 
 #define LIFE_US (60ll * 1000 * 1000)       /* of a snapshot */
 #define LIFE_MAX_US (600ll * 1000 * 1000)  /* of a snapshot that is being fetched */
@@ -20,11 +22,13 @@
 #define FETCHED_US (1ll * 1000 * 1000)     /* since the last request, when all chunks were fetched */
 #define UNWANTED_US (3ll * 1000 * 1000)    /* since the last request, when none was */
 #define HELD_MAX_US (3600ll * 1000 * 1000) /* of a snapshot that is fetched over a metered link */
+#define HELD_GROWTH_MAX (256ll << 20)      /* of data.mdb meanwhile */
 #define REQUESTS_MAX 64                    /* who asks for more than that asks again */
 
 struct request {
     uint8_t key[TX_KEY_SIZE];
     struct sync_frame frame;
+    struct buf ids; /* the bytes of a COMPARE */
 };
 
 struct sync_server {
@@ -33,6 +37,7 @@ struct sync_server {
     pthread_cond_t wake;
     struct request requests[REQUESTS_MAX];
     size_t first, count;
+    size_t id_bytes; /* of those requests */
     pthread_t thread;
     bool started; /* the thread has to be joined */
     bool running; /* it takes requests */
@@ -44,7 +49,8 @@ struct sync_server {
     struct buf manifest;
     uint64_t final_height; /* when it was begun: it is of that block or a later one */
     int64_t made_us, used_us, held_until_us;
-    bool *fetched; /* by chunk: whether anybody has got it */
+    int64_t file_bytes; /* of data.mdb when it was made */
+    bool *fetched;      /* by chunk: whether anybody has got it */
     size_t unfetched_count;
 };
 
@@ -76,6 +82,8 @@ void sync_server_free(struct sync_server *server)
     pthread_mutex_unlock(&server->lock);
     if (started)
         pthread_join(server->thread, NULL);
+    for (size_t i = 0; i < server->count; i++)
+        buf_free(&server->requests[(server->first + i) % REQUESTS_MAX].ids);
     pthread_mutex_destroy(&server->lock);
     pthread_cond_destroy(&server->wake);
     free(server);
@@ -112,6 +120,13 @@ static bool is_outworn(const struct sync_server *server, int64_t now_us)
     return leads_nowhere(server) || (old && now_us >= server->held_until_us);
 }
 
+static int64_t state_file_bytes(const struct sync_server *server)
+{
+    struct stat st;
+    mem_auto char *path = mem_printf("%s/data.mdb", server->ledger->dir);
+    return stat(path, &st) ? 0 : (int64_t)st.st_blocks * S_BLKSIZE;
+}
+
 static int ensure_export(struct sync_server *server, struct err *err)
 {
     int64_t now = clock_mono_us();
@@ -130,6 +145,7 @@ static int ensure_export(struct sync_server *server, struct err *err)
     sync_manifest_id(server->id, server->manifest.data, server->manifest.len);
     server->unfetched_count = blockstore_export_chunks(server->export);
     server->fetched = mem_calloc(server->unfetched_count + 1, sizeof(*server->fetched));
+    server->file_bytes = state_file_bytes(server);
     server->made_us = server->used_us = clock_mono_us();
     return 0;
 }
@@ -175,8 +191,38 @@ static void hold(struct sync_server *server)
 {
     int64_t now_us = clock_mono_us();
     server->held_until_us = now_us + SYNC_HOLD_US;
-    if (now_us - server->made_us > HELD_MAX_US)
+    if (now_us - server->made_us > HELD_MAX_US ||
+        state_file_bytes(server) - server->file_bytes > HELD_GROWTH_MAX)
         drop_export(server);
+}
+
+static bool measure_snapshot(void *arg, uint64_t *bytes)
+{
+    struct sync_server *server = arg;
+    struct snapshot_manifest manifest;
+    struct err err;
+    if (ensure_export(server, &err) ||
+        snapshot_manifest_decode(&manifest, server->manifest.data, server->manifest.len, &err))
+        return false;
+    *bytes = server->manifest.len;
+    for (size_t i = 0; i < manifest.chunk_count; i++)
+        *bytes += manifest.chunks[i].len;
+    snapshot_manifest_free(&manifest);
+    return true;
+}
+
+static void answer_compare(struct sync_server *server, struct request *request)
+{
+    buf_auto struct buf known = BUF_INIT;
+    request->frame.bytes = (const uint8_t *)request->ids.data;
+    struct sync_frame advice =
+        shortcut_advise(server->ledger->store, &request->frame, measure_snapshot, server, &known);
+    if (advice.min_height > server->final_height) { /* the snapshot at hand is too old to help */
+        drop_export(server);
+        advice = shortcut_advise(server->ledger->store, &request->frame, measure_snapshot, server, &known);
+    }
+    reply(server, request->key, &advice);
+    buf_free(&request->ids);
 }
 
 /* ---- the thread ---- */
@@ -208,6 +254,7 @@ static bool wait_for_request(struct sync_server *server, struct request *out)
         *out = server->requests[server->first];
         server->first = (server->first + 1) % REQUESTS_MAX;
         server->count--;
+        server->id_bytes -= out->ids.len;
     } else {
         server->running = false;
     }
@@ -224,6 +271,8 @@ static void *serve(void *arg)
             answer_manifest(server, request.key);
         else if (request.frame.type == SYNC_HOLD)
             hold(server);
+        else if (request.frame.type == SYNC_COMPARE)
+            answer_compare(server, &request);
         else
             answer_chunk(server, &request);
     }
@@ -252,12 +301,18 @@ void ledger_peer_sync(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], con
         ledger_peer_stuck(ledger, key, request.frame.type == SYNC_STUCK);
     if (request.frame.type == SYNC_MERGING)
         ledger_merging_receive(ledger, key, request.frame.bytes, request.frame.len);
+    if (request.frame.type == SYNC_ADVICE)
+        ledger_peer_advice(ledger, key, bytes, len);
     if (request.frame.type != SYNC_GET_MANIFEST && request.frame.type != SYNC_GET_CHUNK &&
-        request.frame.type != SYNC_HOLD)
+        request.frame.type != SYNC_HOLD && request.frame.type != SYNC_COMPARE)
         return;
     memcpy(request.key, key, TX_KEY_SIZE);
     pthread_mutex_lock(&server->lock);
-    if (!server->stopping && server->count < REQUESTS_MAX) {
+    if (!server->stopping && server->count < REQUESTS_MAX &&
+        server->id_bytes + request.frame.len <= SYNC_IDS_BYTES_MAX) {
+        if (request.frame.len)
+            buf_append(&request.ids, request.frame.bytes, request.frame.len);
+        server->id_bytes += request.ids.len;
         ensure_thread(server);
         server->requests[(server->first + server->count++) % REQUESTS_MAX] = request;
         pthread_cond_signal(&server->wake);

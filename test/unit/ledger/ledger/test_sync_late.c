@@ -1,4 +1,4 @@
-/* A source of a snapshot that takes long to hash a large state. */
+/* Which source a snapshot is taken from: a slow one, a metered one, one that is behind. */
 #include "unit.h"
 #include "scratch.h"
 #include "store_fixture.h"
@@ -16,7 +16,7 @@ static void count_chunk_requests(void *count, const uint8_t key[TX_KEY_SIZE], co
     *(int *)count += frame.type == SYNC_GET_CHUNK;
 }
 
-static void make_manifest_frame(struct buf *out, struct tx_fixture *f)
+static void make_manifest_frame(struct buf *out, struct tx_fixture *f, const char *pod)
 {
     struct scratch dir;
     struct blockstore *store;
@@ -26,7 +26,7 @@ static void make_manifest_frame(struct buf *out, struct tx_fixture *f)
     scratch_make_in_memory(&dir);
     assert_int_equal(blockstore_open(&store, &(struct blockstore_options){.dir = dir.path}, &err), 0);
     assert_int_equal(store_fixture_genesis(f, store, &err), 0);
-    struct tx *tx = store_fixture_pod(f, store, "a", "1", NULL);
+    struct tx *tx = store_fixture_pod(f, store, pod, "1", NULL);
     assert_int_equal(store_fixture_commit(f, store, &tx, 1, false, &err), 0);
     assert_int_equal(blockstore_export_begin(store, &export, &err), 0);
     assert_int_equal(blockstore_export_manifest(export, &manifest, &err), 0);
@@ -50,7 +50,7 @@ static void test_a_late_manifest_is_used_at_once(void **state)
     buf_auto struct buf frame = BUF_INIT;
     tx_fixture_begin(&f);
     scratch_make_in_memory(&dir);
-    make_manifest_frame(&frame, &f);
+    make_manifest_frame(&frame, &f, "a");
     struct ledger_sync_options options = {
         .data_dir = dir.path, .send = count_chunk_requests, .arg = &requests, .patience_us = PATIENCE_US};
     memcpy(options.chain_id, f.genesis->header.hash, HASH_SIZE);
@@ -64,7 +64,59 @@ static void test_a_late_manifest_is_used_at_once(void **state)
     tx_fixture_end(&f);
 }
 
+static bool is_first(void *arg, const uint8_t key[TX_KEY_SIZE])
+{
+    (void)arg;
+    return key[0] == 1;
+}
+
+/* A metered source and then an unmetered one offer different snapshots. Returns the number of requests. */
+static int offer_two(struct ledger_sync_range range, int expected)
+{
+    struct scratch dir;
+    struct tx_fixture f;
+    struct ledger_sync *sync;
+    struct err err;
+    int requests = 0;
+    tx_fixture_begin(&f);
+    scratch_make_in_memory(&dir);
+    struct ledger_sync_options options = {.data_dir = dir.path,
+                                          .range = range,
+                                          .send = count_chunk_requests,
+                                          .arg = &requests,
+                                          .is_metered = is_first};
+    memcpy(options.chain_id, f.genesis->header.hash, HASH_SIZE);
+    assert_int_equal(ledger_sync_start(&sync, &options, &err), 0);
+    for (uint8_t key[TX_KEY_SIZE] = {1}; key[0] <= 2; key[0]++) {
+        buf_auto struct buf frame = BUF_INIT;
+        make_manifest_frame(&frame, &f, key[0] == 1 ? "a" : "b");
+        ledger_sync_peer_up(sync, key);
+        ledger_sync_frame(sync, key, frame.data, frame.len);
+    }
+    assert_int_equal(ledger_sync_wait(sync, 0, &err), expected);
+    ledger_sync_stop(sync);
+    scratch_remove(&dir);
+    tx_fixture_end(&f);
+    return requests;
+}
+
+static void test_an_unmetered_source_takes_over(void **state)
+{
+    (void)state;
+    assert_int_equal(offer_two((struct ledger_sync_range){0}, ERR_TIMEOUT), 2);
+}
+
+static void test_only_a_snapshot_in_the_range_is_taken(void **state)
+{
+    (void)state;
+    assert_int_equal(offer_two((struct ledger_sync_range){1, INT64_MAX}, ERR_TIMEOUT), 2);
+    assert_int_equal(offer_two((struct ledger_sync_range){2, INT64_MAX}, ERR_TIMEOUT), 0);
+    assert_int_equal(offer_two((struct ledger_sync_range){1, 1}, ERR_EXPIRED), 0);
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_an_unmetered_source_takes_over),
+    cmocka_unit_test(test_only_a_snapshot_in_the_range_is_taken),
     cmocka_unit_test(test_a_late_manifest_is_used_at_once),
 };
 
