@@ -7,7 +7,7 @@ far_cluster_start
 nk 1 create configmap shared --from-literal=land=old --from-literal=ship=old
 wait_for 60 nk_inside 3 get configmap shared
 
-# A stray vote or a stalled process causes a probe, which notices the failure sooner.
+# Any message, as in the first minutes after a join, reveals the failure sooner.
 for attempt in 1 2 3; do
     for i in 1 2; do wait_for 120 is_idle "$i" 3; done
     net_cut "1 2" 3
