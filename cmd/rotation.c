@@ -64,23 +64,29 @@ struct wait {
 static int wait_until_complete(struct remote *remote, const struct wait *wait, json_t **result,
                                struct err *err)
 {
-    for (;; usleep(POLL_US)) {
+    for (bool seen = false;; usleep(POLL_US)) {
         json_auto_t *status = NULL;
         struct err why;
         int rc = wait->kubeconfig ? reconnect(remote, wait->kubeconfig, wait->chain, &status, &why)
                                   : get_status(remote, &status, &why);
         json_t *rotation = json_at(status, "keyRotation");
-        if (!rc && json_bool_at(rotation, "complete") &&
-            json_int_or(0, rotation, "generation") >= wait->generation) {
+        bool known = !rc && json_int_or(0, rotation, "generation") >= wait->generation;
+        if (known && json_bool_at(rotation, "complete")) {
             *result = json_incref(rotation);
             return 0;
         }
         const char *step = json_str_or_empty(rotation, "step");
-        if (clock_mono_us() > wait->until_us)
+        bool timed_out = clock_mono_us() > wait->until_us;
+        if (!rc && !known && (seen || timed_out))
+            return err_set(err, ERR_CONFLICT,
+                           "the keys are not replaced: a partition has undone the request, or kept it from "
+                           "this node. Repeat the command");
+        seen |= known;
+        if (timed_out)
             return err_set(
                 err, ERR_TIMEOUT,
-                "the rotation is not complete yet, and continues by itself; see `katena node list` and "
-                "the nodes' logs. Last state: %s",
+                "the rotation is not complete yet, and continues by itself unless a partition undoes the "
+                "request; see `katena node list` and the nodes' logs. Last state: %s",
                 rc ? why.message : step);
         progress_show("Replacing the cluster's keys: %s", rc ? "the node restarts" : step);
     }
