@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "blockstore/blockstore.h"
 #include "blockstore/dir.h"
+#include "codec/json.h"
 #include "ledger/node_key.h"
 #include "validator/rotation.h"
 
@@ -48,15 +49,24 @@ static int find_dropped(const struct ledger_reset *reset, struct blockstore *sto
     return err_set(err, ERR_EXISTS, "there is nothing to reset: this node is the only member of its cluster");
 }
 
-static json_t *find_keys(struct blockstore *store, const uint8_t chain_id[HASH_SIZE])
+static json_t *read_rotation(struct blockstore *store, const struct resource_key *key,
+                             const uint8_t chain_id[HASH_SIZE])
 {
     const struct state_store_ops *ops = blockstore_ops();
     struct state_snapshot *snapshot = ops->snapshot_begin(store);
     struct state_object object;
-    json_t *keys =
-        ops->get(snapshot, &rotation_keys_key, &object, NULL) ? NULL : rotation_parse(&object, chain_id);
+    json_t *value = ops->get(snapshot, key, &object, NULL) ? NULL : rotation_parse(&object, chain_id);
     ops->snapshot_end(snapshot);
-    return keys;
+    return value;
+}
+
+/* Keys that no rotation has requested are ignored, as by a running node. */
+static json_t *find_keys(struct blockstore *store, const uint8_t chain_id[HASH_SIZE])
+{
+    json_auto_t *current = read_rotation(store, &rotation_current_key, chain_id);
+    json_auto_t *keys = read_rotation(store, &rotation_keys_key, chain_id);
+    return json_int_or(0, keys, "generation") <= json_int_or(0, current, "generation") ? json_incref(keys)
+                                                                                       : NULL;
 }
 
 static int look(const struct ledger_reset *reset, struct blockstore *store,

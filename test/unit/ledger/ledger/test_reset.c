@@ -3,10 +3,12 @@
 #include "scratch.h"
 #include "ledger_fixture.h"
 
+#include "base/hex.h"
 #include "base/log.h"
 #include "blockstore/blockstore.h"
 #include "ledger/chain_verify.h"
 #include "ledger/ledger_reset.h"
+#include "validator/rotation.h"
 
 #include <dirent.h>
 
@@ -203,7 +205,37 @@ static void test_without_a_key(void **state)
     expect_refused(ERR_NOT_FOUND, "there is no node key");
 }
 
+static bool reports_keys_after_writing(const struct resource_key *key)
+{
+    char chain[2 * TX_ID_SIZE + 1];
+    struct err err;
+    hex_encode(chain, old_chain, TX_ID_SIZE);
+    json_auto_t *value = json_pack("{ss si}", "chain", chain, "generation", 1);
+    struct ledger *ledger = open_or_fail(NULL);
+    struct tx *tx = registry_object_tx(key, value, NULL);
+    if (ledger_encode(ledger, tx, &err) || ledger_submit_wait(ledger, tx, NULL, &err))
+        fail_msg("%s", err.message);
+    ledger_close(ledger);
+
+    struct ledger_reset *reset;
+    struct ledger_reset_report report;
+    assert_int_equal(ledger_reset_begin(&reset, &report, dir.path, &err), 0);
+    bool reported = report.keys != NULL;
+    ledger_reset_free(reset);
+    ledger_reset_report_free(&report);
+    return reported;
+}
+
+static void test_only_requested_keys_are_kept(void **state)
+{
+    (void)state;
+    make_chain(true);
+    assert_false(reports_keys_after_writing(&rotation_keys_key));
+    assert_true(reports_keys_after_writing(&rotation_current_key));
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test_setup_teardown(test_only_requested_keys_are_kept, setup, teardown),
     cmocka_unit_test_setup_teardown(test_becomes_the_only_member, setup, teardown),
     cmocka_unit_test_setup_teardown(test_left_unfinished, setup, teardown),
     cmocka_unit_test_setup_teardown(test_nothing_to_reset, setup, teardown),
