@@ -131,7 +131,27 @@ static void test_invented_keys_are_few_and_have_no_votes(void **state)
     assert_int_equal(core->node_count, 4 + 256);
 }
 
+static void test_a_removed_key_signs_no_block(void **state)
+{
+    (void)state;
+    cluster_begin(c, 4);
+    cluster_join_all(c);
+    struct registry_validator before, leaving;
+    assert_true(cluster_lookup(c, 0, 3, &before));
+    leaving = before;
+    leaving.phase = REGISTRY_LEAVING;
+    submit(0, registry_put_tx(&leaving, &before));
+    assert_false(cluster_lookup(c, 0, 3, &before));
+
+    struct block_header tip = c->nodes[0].core->head;
+    uint8_t secret_key[64];
+    invent(&tip, 1, secret_key);
+    assert_string_equal(c->nodes[0].blame, "a block whose producer is not a validator");
+    assert_true(block_is_rejected(c->nodes[0].core, tip.hash));
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test_teardown(test_a_removed_key_signs_no_block, teardown),
     cmocka_unit_test_teardown(test_a_seat_waits_until_its_server_has_caught_up, teardown),
     cmocka_unit_test_teardown(test_invented_keys_are_few_and_have_no_votes, teardown),
 };
