@@ -109,7 +109,7 @@ static bool report_end(struct uplink *u, const json_t *pod)
                                                                      .patch = CLIENT_PATCH_STRATEGIC,
                                                                      .body = patch});
     int rc = uplink__call(u, request, REPORT_S, NULL, NULL, NULL);
-    return !rc || err_http_status(rc) < 500;
+    return !rc || (rc != ERR_TOO_MANY && err_http_status(rc) < 500);
 }
 
 int64_t offline_report_ends(struct uplink *u)
