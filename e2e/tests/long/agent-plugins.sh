@@ -40,3 +40,36 @@ net_heal
 wait_for 120 nk 1 wait --for=condition=Ready node/node2 pod/db-0 --timeout 5s
 nk 1 exec db-0 -- true
 check_equal "$(containers)" "$first"
+
+echo "after a reboot, a stateful pod waits for the majority, which may have replaced it"
+nk 1 create -f - <<YAML
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: till}
+spec:
+  replicas: 2
+  selector: {matchLabels: {app: till}}
+  template:
+    metadata: {labels: {app: till}}
+    spec:
+      terminationGracePeriodSeconds: 1
+      volumes: [{name: out, hostPath: {path: $TEST_DIR}}]
+      containers:
+      - name: c
+        image: katena.local/busybox:1
+        volumeMounts: [{name: out, mountPath: /out}]
+        command: [sh, -c, 'hostname >>/out/starts; exec sleep 9999']
+YAML
+starts() { sort starts | xargs; }
+wait_equal 120 "till-0 till-1" starts
+net_agent_power_off 2 TERM
+nk 1 cordon node2
+nk 1 delete pod till-1 --force
+net_cut
+: >node2.log
+net_agent_spawn 2
+for i in 0 1; do wait_contains 120 "till-$i starts once the majority confirms it" cat node2.log; done
+check_equal "$(starts)" "till-0 till-1"
+net_heal
+wait_for 120 nk 1 exec till-0 -- true
+wait_equal 60 "till-0 till-0 till-1" starts

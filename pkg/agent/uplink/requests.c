@@ -112,6 +112,8 @@ static void keep_token(struct uplink *u, const struct client_request *r, const j
 static int answer_offline(struct uplink *u, const struct client_request *r, const char *id, json_t **out,
                           struct err *err)
 {
+    if (u->mux && is(r, CLIENT_GET, "pods", "")) /* the cache must not pass for the server */
+        return offline(err);
     if (id) {
         int rc = read_cached(cache_feed(u, id), r, out, err);
         /* Only a server can confirm that a pod is gone: a merge may bring it back. */

@@ -89,6 +89,12 @@ static bool is_final(struct client *client, const json_t *object)
     return ask(client, question_about("final", object), false);
 }
 
+static bool majority_is_current(struct client *client, int64_t age_us)
+{
+    (void)age_us;
+    return ask(client, json_pack("{ss}", "op", "majority"), false);
+}
+
 static bool settled_in(struct client *client, const char *scope)
 {
     return ask(client, json_pack("{ss ss*}", "op", "settled", "scope", scope), true);
@@ -104,7 +110,8 @@ struct client *uplink_client(struct uplink *u)
     static const struct client_partition_ops partition = {.view = view,
                                                           .created_on_this_side = created_on_this_side,
                                                           .is_final = is_final,
-                                                          .settled_in = settled_in};
+                                                          .settled_in = settled_in,
+                                                          .majority_is_current = majority_is_current};
     static const struct client_ops ops = {.request = uplink__request,
                                           .watch_start = uplink__watch_start,
                                           .watch_stop = uplink__watch_stop,

@@ -40,6 +40,14 @@ static int run_request(const struct agent_session *s, const json_t *value, json_
     return rc;
 }
 
+static bool has_current_majority(struct client *client)
+{
+    struct partition_view view;
+    bool current = client_majority_is_current(client, PARTITION_CURRENT_US);
+    client_partition(client, NULL, &view);
+    return current && view.majority;
+}
+
 static int answer(const struct agent_session *s, const json_t *request, json_t **out, struct err *err)
 {
     const char *op = json_str_or_empty(request, "op");
@@ -49,6 +57,8 @@ static int answer(const struct agent_session *s, const json_t *request, json_t *
         *out = json_boolean(client_is_final(s->client, request));
     else if (!strcmp(op, "createdOnThisSide"))
         *out = json_boolean(client_created_on_this_side(s->client, request));
+    else if (!strcmp(op, "majority"))
+        *out = json_boolean(has_current_majority(s->client));
     else if (!strcmp(op, "settled"))
         *out =
             json_boolean(json_str(request, "scope") ? client_settled_in(s->client, json_str(request, "scope"))

@@ -401,3 +401,31 @@ int fence_admit_container(struct kubelet_pod *pod, const json_t *object, struct 
     pthread_mutex_unlock(&f->lock);
     return rc ?: late ? err_set(err, ERR_UNAVAILABLE, FENCE_MESSAGE) : 0;
 }
+
+/* ---- on an agent ---- */
+
+static bool majority_confirms(const struct kubelet_pod *pod)
+{
+    struct client *client = pod->kubelet->client;
+    struct partition_view view;
+    client_partition(client, pod->namespace, &view);
+    /* The last question fails if the connection was lost and the cache has answered the others. */
+    return view.majority && !view.by_witness && client_settled_in(client, pod->namespace) &&
+           is_still_wanted(pod) && client_majority_is_current(client, PARTITION_CURRENT_US);
+}
+
+bool fence_delays_agent(struct kubelet_pod *pod, const json_t *object)
+{
+    bool waited = pod->container_count && !strcmp(pod->containers[0]->wait_reason ?: "", FENCE_WAIT_REASON);
+    struct partition_view view;
+    client_partition(pod->kubelet->client, pod->namespace, &view);
+    bool waits = view.policy == PARTITION_STRICT && pod_has_stateful_owner(object) &&
+                 !pod->kubelet->fence->node_autonomous && fence_toleration_us(object) != FENCE_NEVER &&
+                 !majority_confirms(pod);
+    for (size_t i = 0; waits != waited && i < pod->container_count; i++)
+        container_set_wait(pod->containers[i], waits ? FENCE_WAIT_REASON : NULL,
+                           waits ? FENCE_MESSAGE : NULL);
+    if (waits && !waited)
+        log_info("fencing", "pod %s/%s starts once the majority confirms it", pod->namespace, pod->name);
+    return waits;
+}

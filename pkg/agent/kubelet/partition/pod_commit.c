@@ -5,6 +5,7 @@
 #include "client/partition.h"
 #include "codec/json.h"
 #include "helpers/partition/eviction.h"
+#include "kubelet/partition/fence.h"
 #include "kubelet/partition/fence_plan.h"
 
 #include <string.h>
@@ -41,6 +42,8 @@ static void report(struct kubelet_pod *pod, const json_t *object, bool waits)
 
 int64_t pod_commit_wait(struct kubelet_pod *pod, const json_t *object)
 {
+    if (pod->kubelet->agent && fence_delays_agent(pod, object))
+        return clock_wall_us() + NO_QUORUM_US;
     struct partition_view view;
     client_partition(pod->kubelet->client, pod->namespace, &view);
     const char *level = json_str_or_empty(object, "metadata", "annotations", "katena.io/commit");
