@@ -10,10 +10,9 @@
 
 #include <jansson.h>
 #include <netinet/in.h>
-
-#define TOKEN_TEXT_SIZE (SERVER_TOKEN_MAX + 2) /* one that is too long stays so */
 #include <stddef.h>
 
+#define TOKEN_TEXT_SIZE (SERVER_TOKEN_MAX + 2) /* one that is too long stays so */
 #define TLS_SAN_MAX 32
 #define POOLS_MAX 16
 #define PEER_ADDRESSES_MAX 8
