@@ -32,6 +32,19 @@ net_agent_cached() {
     find "$(net_dir "$1")/uplink/cache" -name "$2-*" | wc -l
 }
 
+# net_agent_saved_pod_phases I: the phases of its pods in the encrypted cache on its disk.
+net_agent_saved_pod_phases() {
+    python3 - "$(net_dir "$1")"/uplink/{key,cache/own-pods-*} <<'PYTHON' | jq -r '.texts[] | fromjson | .status.phase'
+import ctypes, ctypes.util, sys
+key, file = (open(path, "rb").read() for path in sys.argv[1:3])
+nonce, box = file[:24], file[24:]
+text = ctypes.create_string_buffer(len(box))
+sodium = ctypes.CDLL(ctypes.util.find_library("sodium"))
+assert not sodium.crypto_secretbox_open_easy(text, box, ctypes.c_ulonglong(len(box)), nonce, key)
+print(text.value.decode())
+PYTHON
+}
+
 # net_agent_power_off I SIGNAL: nothing is left but its disk.
 net_agent_power_off() {
     net_end "$1" "$2"

@@ -96,8 +96,7 @@ wait_equal 60 ran cat runs
 net_cut
 wait_for 120 nk 1 wait --for=condition=Ready=Unknown node/node2 --timeout 5s
 touch finish
-saved() { [ -n "$(find "$(net_dir 2)/uplink/cache" -name 'own-pods-*' -newer finish -not -newermt '-3 seconds')" ]; }
-wait_for 60 saved
+wait_contains 60 Succeeded net_agent_saved_pod_phases 2
 net_agent_power_off 2 KILL
 net_agent_spawn 2 --config agent.yaml
 wait_equal 120 "swordfish swordfish " shop 2

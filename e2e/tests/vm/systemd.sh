@@ -33,5 +33,15 @@ in_docker() {
     check_contains "$(vm docker logs katena)" "terminating its pods"
 }
 
+# The container is its server.
+install_agent() {
+    vm docker start katena
+    vm_wait docker exec katena katena upgrade finish
+    check_contains "$(vm 'K3S_URL=https://127.0.0.1:6443 K3S_TOKEN=$(docker exec katena katena token create --agent | tail -1) \
+        /root/archive/install.sh --node-name till --node-ip 172.17.0.1')" "the agent is connected"
+    check_equal "$(vm 'systemctl is-enabled katena-agent; systemctl is-active katena-agent')" $'enabled\nactive'
+    vm docker exec katena katena kubectl wait --for=condition=Ready node/till --timeout 10m
+}
+
 portable_life make_disk vm_boot install_archive portable_pods only_own_files "portable_upgrade journalctl --unit=katena" \
-    portable_uninstall in_docker
+    portable_uninstall in_docker install_agent

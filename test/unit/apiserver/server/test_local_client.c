@@ -347,6 +347,30 @@ static void test_search_for_ties_holds_up_nobody(void **state)
     api_fixture_close(&f);
 }
 
+static void test_a_long_list_takes_turns_with_older_watches(void **state)
+{
+    (void)state;
+    struct api_fixture f;
+    api_fixture_open(&f);
+    struct search search = {
+        .client = api_local_client(f.server, "system:test", api_masters, 1),
+        .secrets = {.lock = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER},
+        .maps = {.lock = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER}};
+    api_local_client_take_turns(search.client);
+    json_auto_t *any = make_object("");
+    json_set_str(json_at(any, "metadata"), "generateName", "many-");
+    for (int i = 0; i < 150; i++)
+        assert_int_equal(client_create(search.client, &configmaps, "default", any, NULL, NULL), 0);
+    client_watch_start(search.client, &(struct client_resource){"", "v1", "secrets"}, "default", NULL,
+                       on_event, &search.secrets);
+    wait_for(&search.secrets, &search.secrets.synced, 1);
+    client_watch_start(search.client, &configmaps, "default", NULL, on_searched, &search);
+    wait_for(&search.maps, &search.maps.synced, 1);
+    assert_int_equal(search.secrets_at_end, 1);
+    api_local_client_free(search.client);
+    api_fixture_close(&f);
+}
+
 static json_t *pick_other_name(void *unwanted, json_t *object)
 {
     assert_null(json_at(object, "metadata", "managedFields"));
@@ -389,6 +413,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_watch_of_metadata),
     cmocka_unit_test(test_clients_share_events),
     cmocka_unit_test(test_search_for_ties_holds_up_nobody),
+    cmocka_unit_test(test_a_long_list_takes_turns_with_older_watches),
 };
 
 UNIT_MAIN(tests)

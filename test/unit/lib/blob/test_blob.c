@@ -237,6 +237,22 @@ static void nobody_waits_for_ever(void **state)
     peer_rpc_withdraw(there.neighbours, "silent"); /* its answers have ended with those who asked */
 }
 
+static void agents_leave_room_for_servers(void **state)
+{
+    (void)state;
+    enum { HALF = 32 };
+    json_auto_t *of_agent = json_pack("{sb}", "forAgent", true);
+    struct peer_rpc_call *calls[HALF + 1];
+    peer_rpc_serve(there.neighbours, "silent", silent, NULL);
+    for (int i = 0; i <= HALF; i++)
+        assert_int_equal(peer_rpc_ask(here.neighbours, "there", "silent", of_agent, 60, &calls[i], NULL),
+                         i < HALF ? 0 : ERR_TOO_MANY);
+    assert_int_equal(peer_rpc_ask(here.neighbours, "there", "silent", NULL, 60, &calls[HALF], NULL), 0);
+    for (int i = 0; i <= HALF; i++)
+        peer_rpc_hang_up(calls[i]);
+    peer_rpc_withdraw(there.neighbours, "silent");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 static const struct CMUnitTest tests[] = {
     TEST(blobs_are_fetched_and_stay_as_told),
@@ -247,5 +263,6 @@ static const struct CMUnitTest tests[] = {
     TEST(damage_is_found_on_either_side),
     TEST(a_question_names_no_path),
     TEST(nobody_waits_for_ever),
+    TEST(agents_leave_room_for_servers),
 };
 UNIT_MAIN(tests)
