@@ -269,12 +269,20 @@ is_refused() {
     ! nk "$1" create configmap "filler-$RANDOM$RANDOM" --from-file filler --request-timeout 20s 2>refused &&
         grep 'the disk of this node is full' refused
 }
+# A node counts as down only while it cannot write a block. Small ones may fit again, into pages that have become free.
+is_left_out() {
+    local rest
+    read -ra rest <<<"$(others "$1")"
+    nk "${rest[0]}" create configmap "filler-$RANDOM$RANDOM" --from-file filler >/dev/null &&
+        web_on "${rest[0]}" "$(names "${rest[@]}")"
+}
 fault_full() {
     echo "the disk of node $1 is full"
     local ballast
     ballast=$(net_dir "$1")/ballast
     fallocate -l 1G "$ballast" 2>/dev/null || true
     wait_for 120 is_refused "$1"
+    wait_for 240 is_left_out "$1"
     # shellcheck disable=SC2046
     side_works $(others "$1")
     rm "$ballast"
