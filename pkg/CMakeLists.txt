@@ -38,7 +38,7 @@ katena_component(kube/helpers DEPS client)
 katena_component(kube/quarantine DEPS client)
 
 # Networking of pods and Services
-katena_component(net/dns DEPS client pattern LIBS PkgConfig::LDNS)
+katena_component(net/dns DEPS helpers pattern LIBS PkgConfig::LDNS)
 katena_component(net/extdns DEPS dns peer)
 katena_component(net/proxy DEPS helpers quarantine LIBS PkgConfig::NFTABLES PkgConfig::MICROHTTPD)
 katena_component(net/vip DEPS helpers)

@@ -8,6 +8,7 @@
 #include "codec/json.h"
 #include "dns/name.h"
 #include "dns/resolver.h"
+#include "helpers/network.h"
 
 #include <arpa/inet.h>
 #include <ctype.h>
@@ -196,11 +197,29 @@ static void add_node_name(json_t *records, const json_t *addresses, const char *
     }
 }
 
+static void add_ingress(json_t *records, const json_t *node)
+{
+    char ip[IP_TEXT_MAX];
+    const json_t *item;
+    size_t i;
+    if (!kube_annotation(node, NETWORK_INGRESS_PORTS) ||
+        strcmp(kube_condition_status(node, "Ready"), "True") != 0)
+        return;
+    json_array_foreach(json_at(node, "status", "addresses"), i, item)
+    {
+        if (!strcmp(json_str_or_empty(item, "type"), "InternalIP") &&
+            clean_address(ip, json_str(item, "address")))
+            add_address(records, RECORDS_INGRESS, ip);
+    }
+}
+
 json_t *records_of_node(const json_t *node)
 {
     const json_t *addresses = json_at(node, "status", "addresses"), *item;
     json_t *records = json_object();
     size_t i;
+    if (!node_is_agent(node)) /* others may not reach it */
+        add_ingress(records, node);
     if (node_is_agent(node) && strchr(kube_name(node), '.')) /* it could have chosen the name of any host */
         return records;
     add_node_name(records, addresses, kube_name(node));

@@ -23,6 +23,11 @@
 /* Before a name of a node. These are outside of the cluster domain, and come before those of endpoints. */
 #define RECORDS_NODE "="
 
+/* The addresses of the nodes that serve Ingresses are under this key. They answer for the name of k3s'
+ * Service, unless such a Service exists. */
+#define RECORDS_INGRESS "+"
+#define RECORDS_INGRESS_SERVICE "traefik.kube-system.svc."
+
 json_t *records_of_service(const json_t *service);
 json_t *records_of_slice(const json_t *slice);
 json_t *records_of_pod(const json_t *pod);

@@ -177,6 +177,10 @@ json_t *zone_find(const struct zone *z, const char *name)
         mem_auto char *theirs = mem_printf(RECORDS_ENDPOINTS "%s", name);
         there |= collect(out, z, theirs, &endpoints);
     }
+    const size_t len = strlen(RECORDS_INGRESS_SERVICE);
+    if (!there && !strncmp(name, RECORDS_INGRESS_SERVICE, len) &&
+        !strcmp(name + len, resolver_cluster_domain()))
+        there = collect(out, z, RECORDS_INGRESS, &endpoints);
     if (there)
         return out;
     json_decref(out);

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "dns/answer.h"
+#include "helpers/network.h"
 
 #define SOA \
     " 5 IN SOA kube-dns.kube-system.svc.cluster.local. hostmaster.cluster.local. 1 7200 1800 86400 5\n"
@@ -93,6 +94,28 @@ static void check(const struct zone *zone, const char *name, const char *type, c
 }
 
 #define DOMAIN "default.svc.cluster.local."
+
+static void test_the_name_of_traefik_leads_to_the_ingress(void **state)
+{
+#define TRAEFIK "traefik.kube-system.svc.cluster.local."
+#define NODE(name, annotation, ready, address)                                                       \
+    "{\"metadata\":{\"name\":\"" name "\",\"annotations\":{\"" annotation "\":\"80\"}},\"status\":{" \
+    "\"conditions\":[{\"type\":\"Ready\",\"status\":\"" ready "\"}],"                                \
+    "\"addresses\":[{\"type\":\"InternalIP\",\"address\":\"" address "\"}]}}"
+    (void)state;
+    struct zone zone;
+    fill(&zone);
+    put(&zone, ZONE_NODE, NODE("a", "other", "True", "192.0.2.1"));
+    put(&zone, ZONE_NODE, NODE("b", NETWORK_INGRESS_PORTS, "Unknown", "192.0.2.2"));
+    check(&zone, TRAEFIK, "A", NO_NAME);
+    put(&zone, ZONE_NODE, NODE("c", NETWORK_INGRESS_PORTS, "True", "192.0.2.3"));
+    check(&zone, TRAEFIK, "A", "NOERROR\n" TRAEFIK " 5 IN A 192.0.2.3\n");
+    put(&zone, ZONE_SERVICE,
+        "{\"metadata\":{\"namespace\":\"kube-system\",\"name\":\"traefik\"},\"spec\":{\"clusterIP\":\"10.43."
+        "0.8\"}}");
+    check(&zone, TRAEFIK, "A", "NOERROR\n" TRAEFIK " 5 IN A 10.43.0.8\n");
+    zone_free(&zone);
+}
 
 static void test_service(void **state)
 {
@@ -339,6 +362,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_pods),
     cmocka_unit_test(test_what_is_not_there),
     cmocka_unit_test(test_others_are_asked),
+    cmocka_unit_test(test_the_name_of_traefik_leads_to_the_ingress),
     cmocka_unit_test(test_truncation),
     cmocka_unit_test(test_bad_questions),
 };
