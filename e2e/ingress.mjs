@@ -1,7 +1,8 @@
-// Both ends of what passes an Ingress, for tests/ingress.sh and tests/ingress-access.sh.
+// Both ends of what passes an Ingress, for the tests of the ingress.
 //
 //   serve ADDRESS   tells who was asked at the ports 18001 (a) and 18002 (b), and answers gRPC at 18003
 //   versions ADDRESS KEY CERTIFICATE   tells the version of HTTP at 18004, and with TLS at 18005
+//   inspect ADDRESS answers with the request as JSON at 18006, and authenticates by the cookie "session" at 18007
 //   grpc HOST       prints the answer of a call and its status
 //   busy HOST FILE  asks over new and kept connections and a WebSocket until FILE is gone, and fails with the first
 //                   that fails. In the end it prints who answers a connection that was idle all the while.
@@ -33,6 +34,28 @@ function serve(address) {
     answer.addTrailers({ "grpc-status": "0" });
     request.pipe(answer);
   }).listen(18003, address);
+}
+
+// /hold answers when /release is requested, and /cookies sets 60 KB of them.
+function inspect(address) {
+  const held = [];
+  http.createServer({ maxHeaderSize: 1 << 20 }, async (request, answer) => {
+    const { url, headers } = request;
+    const body = await text(request).catch(() => "");
+    if (url === "/hold") await new Promise((resolve) => held.push(resolve));
+    if (url === "/release") held.splice(0).forEach((resolve) => resolve());
+    if (url === "/cookies") answer.setHeader("set-cookie", [...Array(150).keys()].map((i) => `c${i}=${"x".repeat(390)}`));
+    answer.setHeader("content-type", "application/json").setHeader("x-powered-by", "node");
+    answer.end(JSON.stringify({ url, headers, bytes: body.length, held: held.length }));
+  }).listen(18006, address);
+  http.createServer(({ method, url, headers }, answer) => {
+    const asked = `${method} ${url} ${headers["x-forwarded-method"]} ${headers["x-original-url"]}`;
+    const session = /session=(\w+)/.exec(headers.cookie)?.[1];
+    if (session === "ann") answer.writeHead(204, { "x-user": "ann", "x-asked": asked, "set-cookie": ["session=ann", "other=1"] });
+    else if (session === "expired") answer.writeHead(302, { location: "https://login.test/" });
+    else answer.writeHead(session ? 403 : 401, { "www-authenticate": "Bearer" }).write("who ");
+    answer.end("are you");
+  }).listen(18007, address);
 }
 
 // Like many servers, these take upgrades by HTTP/1.1 only. At 18004 the first bytes tell the versions apart.
@@ -91,4 +114,4 @@ async function busy(host, file) {
   process.exit();
 }
 
-await { serve, versions, grpc, busy }[process.argv[2]](...process.argv.slice(3));
+await { serve, inspect, versions, grpc, busy }[process.argv[2]](...process.argv.slice(3));

@@ -42,10 +42,10 @@ k create ingress blocked --rule='blocked.test/*=a:80' --annotation haproxy.org/d
 k create ingress secure --rule='secure.test/*=a:80' --annotation $nginx/force-ssl-redirect=true >/dev/null
 k create ingress shop --rule='shop.test/*=a:80,tls=shop' --rule='*.farm.test/*=a:80,tls=shop' --rule='shop.test/cart*=b:80' \
     --rule='plain.test/*=plain:80' --rule='h2c.test/*=h2c:80' --rule='tls.test/*=tls:80' \
-    --annotation $nginx/whitelist-source-range=0.0.0.0/0,::/0 --annotation $nginx/rewrite-target=/ >/dev/null
+    --annotation $nginx/whitelist-source-range=0.0.0.0/0,::/0 --annotation $nginx/proxy-buffering=on >/dev/null
 wait_equal 60 b get http://shop.test/cart
 wait_contains 30 "admin Refused its paths are blocked: $nginx/auth-type" events k
-wait_contains 30 "shop Unsupported $nginx/rewrite-target" events k
+wait_contains 30 "shop Unsupported $nginx/proxy-buffering" events k
 
 echo "spellings"
 for path in /admin /%61dmin/ //admin/ /./admin/ /%2e/admin /admin%2f /admin%2Fx /%2fadmin '/admin\x' /admin%5cx '/admin;x/' \

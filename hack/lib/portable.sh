@@ -8,6 +8,7 @@ PORTABLE_COMMANDS=(
     "libexec/katena containerd containerd containerd-shim-runc-v2 ctr"
     "libexec/katena runc runc"
     "libexec/katena haproxy haproxy"
+    "libexec/katena uacme uacme"
     "libexec/katena nftables nft"
     "libexec/katena iproute2 ip"
     "libexec/katena e2fsprogs mke2fs mkfs.ext2=mke2fs mkfs.ext3=mke2fs mkfs.ext4=mke2fs resize2fs"
@@ -71,6 +72,7 @@ portable_data() {
     awk 1 "$PORTABLE_PACKAGES"/ca-certificates/usr/share/ca-certificates/mozilla/*.crt >"$share/ca-certificates.crt"
     sed -n '/^\[Unit/,$p' "$ROOT/deploy/katena.service" >"$share/katena.service"
     install -m644 -t "$share" "$ROOT"/deploy/portable/{katena.openrc,common.sh}
+    install -Dm644 -t "$share" "$ROOT/deploy/middleware-crd.yaml"
     install -Dm644 -t "$share/monitoring" "$ROOT"/deploy/monitoring/*
     install -t "$1/libexec" "$ROOT"/deploy/portable/{uninstall,entrypoint}
     install -t "$1" "$ROOT/deploy/portable/install.sh"

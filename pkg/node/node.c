@@ -467,6 +467,7 @@ static void start_ingress(struct node *node)
                                       .data_dir = node->data_dir,
                                       .node_name = node->name,
                                       .disabled = node->options.disabled & NODE_INGRESS,
+                                      .on_agent = node->agent != NULL,
                                       .exclusive_hosts = node->options.ingress_exclusive_hosts,
                                       .virtual_ips = node_vip_addresses(node->vip)};
     node->ingress = ingress_start(&options);

@@ -53,7 +53,7 @@ report=$(import) || fail "$report"
 echo "$report"
 check_equal "${foretold%$'\n'*}" "${report%$'\n'*}"
 check_contains "$report" "nodes barn: apply its labels"
-check_contains "$report" "middlewares.traefik.io shop/login: this cluster does not serve its kind"
+check_equal "$(nk 1 -n shop get middleware login -o 'jsonpath={.spec.basicAuth.secret}')" login
 check_contains "$report" "helmcharts.helm.cattle.io kube-system/own: copy its archive"
 check_lacks "$report" ingresses
 check_equal "$(nk 1 get deployments,daemonsets,helmcharts,ingressclasses -A -o name | xargs)" "deployment.apps/web helmchart.helm.cattle.io/own"

@@ -67,7 +67,7 @@ static char *feed_id(const struct client_resource *resource, const char *namespa
     if (selector && !strncmp(selector, BY_NAME, strlen(BY_NAME)))
         return mem_printf("%s/%s/%s", resource->resource, namespace ?: "", selector + strlen(BY_NAME));
     assert(!namespace && (!selector || !strcmp(resource->resource, "pods")));
-    return mem_strdup(selector ? AGENT_OWN_PODS : resource->resource);
+    return selector ? mem_strdup(AGENT_OWN_PODS) : agent_feed_id(resource);
 }
 
 struct client_watch *uplink__watch_start(struct client *client, const struct client_resource *resource,

@@ -3,9 +3,15 @@
 
 #include "admission/agent_write_plan.h"
 #include "admission/kubelets.h"
+#include "base/mem.h"
 #include "client/agent_node.h"
 #include "client/kube.h"
 #include "context/object_mention.h"
+#include "ingress/acme/record.h"
+#include "ingress/claims.h"
+#include "ingress/filter/nginx.h"
+#include "ingress/filter/users.h"
+#include "ingress/settings.h"
 #include "object/storage.h"
 
 struct access {
@@ -106,8 +112,10 @@ static bool is_own_event(const struct access *a)
 static bool is_needed_config(const struct access *a)
 {
     static const char *const for_all[] = {"coredns-custom", "katena-update", NULL};
+    static const char *const for_ingress[] = {INGRESS_RECORD_NAME, INGRESS_SETTINGS_NAME, ACME_RECORD_NAME,
+                                              NULL};
     bool shared = schema_has_text(for_all, a->what->name) ||
-                  (reads_for_ingress(a) && !strcmp(a->what->name, "katena-ingress-claims"));
+                  (reads_for_ingress(a) && schema_has_text(for_ingress, a->what->name));
     return reads(a) && ((shared && !strcmp(a->what->namespace, "kube-system")) || as_kubelet(a));
 }
 
@@ -120,20 +128,60 @@ static bool ingress_refers(const struct access *a, const json_t *ingress)
     return false;
 }
 
-/* The author of an Ingress may name a Secret that they cannot read, so it also has to be a certificate. */
-static bool is_ingress_certificate(const struct access *a)
+static bool settings_refer(const struct access *a, const json_t *configmap)
 {
-    const struct resource_key ingresses = {"networking.k8s.io", "ingresses", a->what->namespace, ""};
-    if (!reads_for_ingress(a) || !*a->what->name || !*a->what->namespace ||
-        !some_refers(a, ingresses, ingress_refers))
-        return false;
-    json_auto_t *secret = read_requested(a);
-    return !secret || json_at(secret, "data", "tls.crt");
+    json_auto_t *settings = ingress_settings_read(configmap, NULL);
+    mem_auto char *key = mem_printf("%s/%s", a->what->namespace, a->what->name);
+    return !strcmp(kube_name(configmap), INGRESS_SETTINGS_NAME) &&
+           !strcmp(json_str_or_empty(settings, SETTING_DEFAULT_CERTIFICATE), key);
 }
 
+static bool annotation_refers(const struct access *a, const json_t *ingress)
+{
+    const char *secret = kube_annotation(ingress, NGINX_ANNOTATION "auth-secret") ?: "",
+               *slash = strchr(secret, '/');
+    return !strcmp(slash ? slash + 1 : secret, a->what->name);
+}
+
+static bool middleware_refers(const struct access *a, const json_t *middleware)
+{
+    return !strcmp(json_str_or_empty(middleware, "spec", "basicAuth", "secret"), a->what->name);
+}
+
+static bool is_ingress_certificate(const struct access *a, const json_t *secret)
+{
+    const struct resource_key ingresses = {"networking.k8s.io", "ingresses", a->what->namespace, ""};
+    const struct resource_key settings = {"", "configmaps", INGRESS_SETTINGS_NAMESPACE, ""};
+    if (secret ? kube_label(secret, ACME_SECRET_LABEL) != NULL
+               : !strncmp(a->what->name, ACME_SECRET_PREFIX, strlen(ACME_SECRET_PREFIX)))
+        return true;
+    return (!secret || json_at(secret, "data", "tls.crt")) &&
+           (some_refers(a, ingresses, ingress_refers) || some_refers(a, settings, settings_refer));
+}
+
+static bool is_ingress_user_list(const struct access *a, const json_t *secret)
+{
+    const char *namespace = a->what->namespace;
+    struct err err;
+    json_auto_t *users = secret ? ingress_users_of(secret, &err) : NULL;
+    return (!secret || users) &&
+           (some_refers(a, (struct resource_key){"networking.k8s.io", "ingresses", namespace, ""},
+                        annotation_refers) ||
+            some_refers(a, (struct resource_key){"traefik.io", "middlewares", namespace, ""},
+                        middleware_refers) ||
+            some_refers(a, (struct resource_key){"traefik.containo.us", "middlewares", namespace, ""},
+                        middleware_refers));
+}
+
+/* The author of an Ingress may name a Secret that they cannot read, so its content has to fit, too. */
 static bool is_needed_secret(const struct access *a)
 {
-    return reads_as_kubelet(a) || is_ingress_certificate(a);
+    if (reads_as_kubelet(a))
+        return true;
+    if (!reads_for_ingress(a) || !*a->what->name || !*a->what->namespace)
+        return false;
+    json_auto_t *secret = read_requested(a);
+    return is_ingress_certificate(a, secret) || is_ingress_user_list(a, secret);
 }
 
 static bool own_volume_refers(const struct access *a, const json_t *volume)
@@ -200,6 +248,8 @@ static const struct {
     {"storage.k8s.io", "csinodes", as_kubelet},
     {"storage.k8s.io", "storageclasses", reads},
     {"storage.k8s.io", "volumeattachments", is_own_attachment},
+    {"traefik.containo.us", "middlewares", reads_for_ingress},
+    {"traefik.io", "middlewares", reads_for_ingress},
 };
 
 /* A watch would outlast the pod that needs its object. The agent's connection has its own, which are

@@ -34,6 +34,8 @@ struct served_feed {
     json_t *has;         /* the digests of the agent's copies, by key */
     json_t *unconfirmed; /* the same for copies whose objects the watch has not shown yet */
     bool refused, paused;
+    struct kinds_follower follower; /* of a custom resource, whose watch ends when its definition changes */
+    atomic_bool kinds_changed;
     char merging[64]; /* the namespace for whose merge it has paused */
 };
 
@@ -193,6 +195,8 @@ void agents__unsubscribe(struct agent_session *s, const char *id)
         }
         *at = f->next;
         s->feed_count--;
+        if (f->follower.fn)
+            client_leave_kinds(s->agents->client, &f->follower);
         if (f->watch)
             client_watch_stop(f->watch);
         json_decref(f->has);
@@ -219,6 +223,13 @@ static bool are_digests(struct agent_session *s, json_t *have)
     return (!have || json_is_object(have)) && count <= UNCONFIRMED_MAX;
 }
 
+static void on_kinds(void *arg)
+{
+    struct served_feed *f = arg;
+    f->kinds_changed = f->session->has_paused_feeds = true;
+    mux_wake(f->session->mux);
+}
+
 void agents__subscribe(struct agent_session *s, const char *id, json_t *have)
 {
     struct agent_feed what;
@@ -237,7 +248,18 @@ void agents__subscribe(struct agent_session *s, const char *id, json_t *have)
                               .unconfirmed = json_incref(have)};
     s->feeds = f;
     s->feed_count++;
+    if (agent_feed_is_custom(what.resource)) {
+        f->follower = (struct kinds_follower){.fn = on_kinds, .arg = f};
+        client_follow_kinds(s->agents->client, &f->follower);
+    }
     pause_feed(f);
+}
+
+static bool is_served(const struct served_feed *f)
+{
+    const struct client_resource *r = f->what.resource;
+    kind_set_auto const struct kind_set *kinds = client_kinds(f->session->agents->client);
+    return kind_set_by_resource(kind_set_served(kinds), r->group, r->version, r->resource);
 }
 
 static void start(struct served_feed *f)
@@ -249,6 +271,11 @@ static void start(struct served_feed *f)
     json_object_update(f->unconfirmed, f->has);
     json_object_clear(f->has);
     f->paused = false;
+    f->watch = NULL;
+    if (!is_served(f)) {
+        on_event(f, CLIENT_SYNCED, NULL);
+        return;
+    }
     mem_auto char *selector = what->own_pods ? mem_printf("spec.nodeName=%s", f->session->name)
                               : *what->name  ? mem_printf("metadata.name=%s", what->name)
                                              : NULL;
@@ -269,6 +296,7 @@ static void resume(struct served_feed *f)
 {
     struct agent_session *s = f->session;
     pthread_mutex_lock(&s->lock);
+    f->paused |= atomic_exchange(&f->kinds_changed, false);
     bool paused = f->paused && !f->refused, waits = paused && f->watch && awaits_merge(f, f->merging);
     pthread_mutex_unlock(&s->lock);
     if (!paused)

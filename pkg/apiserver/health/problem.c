@@ -6,6 +6,7 @@
 #include "client/kube.h"
 #include "codec/base64.h"
 #include "codec/json.h"
+#include "ingress/acme/record.h"
 #include "helpers/reputation.h"
 #include "codec/utf8.h"
 #include "health/late.h"
@@ -50,6 +51,7 @@ static const char *const reason_names[PROBLEM_REASONS] = {
     [PROBLEM_ACCOUNT_DRY] = "AccountDry",
     [PROBLEM_BILLING_STALLED] = "BillingStalled",
     [PROBLEM_CERTIFICATE_ENDS] = "CertificateEnds",
+    [PROBLEM_CERTIFICATE_ORDER_FAILED] = "CertificateOrderFailed",
     [PROBLEM_KEY_ROTATION_STUCK] = "KeyRotationStuck",
     [PROBLEM_DNS_ZONE_FAILING] = "DNSZoneFailing",
     [PROBLEM_POD_RANGES_FULL] = "PodRangesFull",
@@ -455,7 +457,26 @@ static bool judge_secret(json_t *problems, const json_t *secret, int64_t now_us)
     return !problem;
 }
 
+static bool judge_orders(json_t *problems, const json_t *record, int64_t now_us)
+{
+    json_auto_t *failures = strcmp(kube_namespace(record), ACME_NAMESPACE) ? NULL : acme_failures(record);
+    const json_t *message;
+    const char *key;
+    (void)now_us;
+    json_object_foreach(failures, key, message)
+    {
+        const char *slash = strchrnul(key, '/');
+        json_auto_t *ingress =
+            json_pack("{ss ss s{ss% ss}}", "apiVersion", "networking.k8s.io/v1", "kind", "Ingress",
+                      "metadata", "namespace", key, (size_t)(slash - key), "name", slash + !!*slash);
+        problem_of_object(problems, PROBLEM_CERTIFICATE_ORDER_FAILED, ingress, "gets no certificate by ACME",
+                          json_or_empty_(message));
+    }
+    return !json_object_size(failures);
+}
+
 const struct problem_judge problem_judges[] = {
+    {"", "configmaps", ACME_RECORD_NAME, judge_orders, false},
     {"", "nodes", NULL, judge_node, true},
     {"", "configmaps", "katena-update", judge_update, false},
     {"", "secrets", NULL, judge_secret, false},

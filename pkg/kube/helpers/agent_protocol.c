@@ -2,6 +2,7 @@
 #include "helpers/agent_protocol.h"
 
 #include "base/fingerprint.h"
+#include "base/mem.h"
 #include "codec/json.h"
 #include "codec/metered.h"
 #include "object/registry.h"
@@ -50,7 +51,20 @@ static const struct {
     {{"storage.k8s.io", "v1", "csinodes"}, false, false},
     {{"storage.k8s.io", "v1", "storageclasses"}, false, false},
     {{"storage.k8s.io", "v1", "volumeattachments"}, false, false},
+    {{"traefik.containo.us", "v1alpha1", "middlewares"}, true, false},
+    {{"traefik.io", "v1alpha1", "middlewares"}, true, false},
 };
+
+bool agent_feed_is_custom(const struct client_resource *resource)
+{
+    return *resource->group && !strstr(resource->group, ".k8s.io");
+}
+
+char *agent_feed_id(const struct client_resource *resource)
+{
+    return agent_feed_is_custom(resource) ? mem_printf("%s.%s", resource->resource, resource->group)
+                                          : mem_strdup(resource->resource);
+}
 
 /* Reads "/NAME", where the name may be empty. */
 static bool take_name(char *out, size_t size, const char **text)
@@ -69,7 +83,8 @@ bool agent_feed_parse(struct agent_feed *out, const char *id)
     size_t len = strcspn(id, "/");
     const char *rest = id + len;
     for (size_t i = 0; i < COUNT(feeds); i++) {
-        if (strlen(feeds[i].resource.resource) != len || strncmp(feeds[i].resource.resource, id, len) != 0)
+        mem_auto char *name = agent_feed_id(&feeds[i].resource);
+        if (strlen(name) != len || strncmp(name, id, len) != 0)
             continue;
         out->resource = &feeds[i].resource;
         if (!*rest)

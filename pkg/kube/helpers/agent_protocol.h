@@ -23,6 +23,10 @@ struct agent_feed {
 };
 /* False: there is no such feed. */
 bool agent_feed_parse(struct agent_feed *out, const char *id);
+/* The ID for all objects, which the caller frees. That of a custom resource is RESOURCE.GROUP; its feed is
+ * empty while it is not served. */
+char *agent_feed_id(const struct client_resource *resource);
+bool agent_feed_is_custom(const struct client_resource *resource);
 
 /* Identifies the text of an object, so that it is not sent again. */
 #define AGENT_DIGEST_MAX 17

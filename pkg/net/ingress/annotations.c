@@ -4,16 +4,19 @@
  */
 #include "ingress/annotations.h"
 
-#include "base/ip.h"
 #include "base/mem.h"
 #include "client/kube.h"
-#include "codec/json.h"
+#include "codec/json_texts.h"
+#include "ingress/filter/middleware.h"
+#include "ingress/filter/nginx.h"
+#include "ingress/filter/snippet.h"
 #include "ingress/plan.h"
 
 #include <fnmatch.h>
 #include <strings.h>
 
-#define TRAEFIK "traefik.ingress.kubernetes.io/"
+#define MIDDLEWARES TRAEFIK_ANNOTATION "router.middlewares"
+#define RESOLVER TRAEFIK_ANNOTATION "router.tls.certresolver"
 #define SEPARATORS ", \t\r\n"
 
 enum meaning {
@@ -43,8 +46,9 @@ static const struct {
     const char *names;
     enum meaning meaning;
 } meanings[] = {
-    {"ingress.class", UNRELATED},
-    {"*limit-whitelist *limit-allowlist *ignored-cidrs *unauthenticated* auth-realm author *frame*deny",
+    {"ingress.class router.tls.certresolver", UNRELATED},
+    {"*limit-whitelist *limit-allowlist *ignored-cidrs *unauthenticated* auth-realm author *frame*deny "
+     "auth-cache-* auth-keepalive* auth-always-set-cookie auth-request-redirect",
      IGNORED},
     {"*whitelist-source-range *allowlist-source-range *whitelist.sourcerange whitelist allow-list "
      "inbound-cidrs",
@@ -96,61 +100,6 @@ static bool is_off(const char *value)
     return matches(value, "false f 0 off no none disabled");
 }
 
-/* Behind the semicolon or the line feed that ends it. */
-static const char *skip_statement(const char *at)
-{
-    char quote = 0;
-    for (; *at && *at != '\n' && (quote || *at != ';'); at++) {
-        if (*at == '\\' && at[1] && at[1] != '\n')
-            at++;
-        else if (*at == quote)
-            quote = 0;
-        else if (!quote && (*at == '"' || *at == '\''))
-            quote = *at;
-    }
-    return *at ? at + 1 : at;
-}
-
-/* Most snippets only set headers, sizes and timeouts. Any other statement might turn clients away. */
-static bool is_harmless(const char *snippet)
-{
-    static const char harmless[] =
-        "add_header more_set_headers more_clear_headers proxy_*_header proxy_buffer* "
-        "proxy_*_timeout proxy_http_version proxy_request_buffering client_*_size "
-        "client_*_timeout keepalive_timeout expires gzip* charset timeout";
-    for (const char *at = snippet; *(at += strspn(at, " \t\r\n"));) {
-        mem_auto char *word = mem_strndup(at, strcspn(at, " \t\r\n;"));
-        if (*at != '#' && !matches(word, harmless))
-            return false;
-        at = *at == '#' ? strchrnul(at, '\n') : skip_statement(at);
-    }
-    return true;
-}
-
-/* The caller's. NULL: it is not a list of addresses and networks, or too long. */
-static json_t *parse_networks(const char *value)
-{
-    json_auto_t *networks = json_array();
-    mem_auto char *list = mem_strdup(value);
-    char *rest = NULL, text[IP_TEXT_MAX];
-    struct ip network;
-    for (const char *one = strtok_r(list, SEPARATORS, &rest); one; one = strtok_r(NULL, SEPARATORS, &rest)) {
-        if (json_array_size(networks) == INGRESS_NETWORKS_MAX ||
-            (!ip_parse_network(&network, one) && !ip_parse(&network, one)))
-            return NULL;
-        json_array_append_new(networks, json_string(ip_print_network(text, &network)));
-    }
-    return json_array_size(networks) ? json_incref(networks) : NULL;
-}
-
-static bool has_network(const json_t *networks, const char *wanted)
-{
-    size_t i;
-    const json_t *one;
-    json_array_foreach(networks, i, one) if (!strcmp(json_or_empty_(one), wanted)) return true;
-    return false;
-}
-
 /* NULL: it is none that is spoken here. */
 static const char *protocol_named(const char *name)
 {
@@ -170,9 +119,9 @@ static void set_unmet(struct ingress_annotations *a, const char *name, const cha
 
 static void read_clients(struct ingress_annotations *a, const char *name, const char *value, const char *list)
 {
-    json_auto_t *networks = parse_networks(value);
+    json_auto_t *words = ingress_words(value), *networks = ingress_networks(words);
     const json_t *before = json_at(a->clients, list);
-    if (!strcmp(list, "allow") && has_network(networks, "0.0.0.0/0") && has_network(networks, "::/0"))
+    if (!strcmp(list, "allow") && json_has_text(networks, "0.0.0.0/0") && json_has_text(networks, "::/0"))
         return;
     if (!networks) {
         set_unmet(a, name, "is not a list of at most 1000 addresses and networks: correct it");
@@ -197,14 +146,15 @@ static bool mentions(const char *value, const char *patterns)
 }
 
 /* False: it has no effect. */
-static bool read_one(struct ingress_annotations *a, const char *name, const char *value)
+static bool read_one(struct ingress_annotations *a, const char *name, const char *value, bool *by_default)
 {
     const enum meaning meaning = meaning_of(name, value);
     switch (meaning) {
     case ACCESS_CONTROL:
     case REFERENCE:
     case SNIPPET:
-        if ((meaning == ACCESS_CONTROL && is_off(value)) || (meaning == SNIPPET && is_harmless(value)))
+        if ((meaning == ACCESS_CONTROL && is_off(value)) ||
+            (meaning == SNIPPET && ingress_snippet_is_harmless(value)))
             return meaning == ACCESS_CONTROL;
         set_unmet(a, name, "may restrict access, and needs its own controller: install that, or remove it");
         return true;
@@ -214,6 +164,7 @@ static bool read_one(struct ingress_annotations *a, const char *name, const char
         return true;
     case REDIRECT:
         a->redirects |= !is_off(value) && strcasecmp(value, "http") != 0;
+        *by_default = false;
         return true;
     case ALLOW_HTTP:
         a->http &= !is_off(value);
@@ -238,23 +189,49 @@ static bool read_one(struct ingress_annotations *a, const char *name, const char
 
 /* ---- objects ---- */
 
-void ingress_annotations_read(struct ingress_annotations *out, const json_t *ingress)
+/* The redirect and the lists of clients come before all others. */
+static void prepend_filters(struct ingress_annotations *a)
 {
+    json_auto_t *later = a->filters;
+    a->filters = json_array();
+    if (a->redirects)
+        ingress_filter_add(a->filters, FILTER_SCHEME, json_pack("{ss si}", "scheme", "https", "code", 308),
+                           NULL);
+    ingress_filter_add(a->filters, FILTER_ALLOW, json_pack("{sO}", "networks", json_at(a->clients, "allow")),
+                       NULL);
+    ingress_filter_add(a->filters, FILTER_DENY, json_pack("{sO}", "networks", json_at(a->clients, "deny")),
+                       NULL);
+    json_array_extend(a->filters, later);
+}
+
+void ingress_annotations_read(struct ingress_annotations *out, const json_t *ingress, bool redirects)
+{
+    json_auto_t *rest = json_copy(json_at(ingress, "metadata", "annotations"));
     const char *name;
     const json_t *value;
-    *out = (struct ingress_annotations){.http = true, .https = true, .ignored = json_array()};
-    json_object_foreach(json_at(ingress, "metadata", "annotations"), name, value)
+    *out = (struct ingress_annotations){.http = true,
+                                        .https = true,
+                                        .middlewares = kube_annotation(ingress, MIDDLEWARES),
+                                        .filters = json_array(),
+                                        .ignored = json_array(),
+                                        .unmet = json_object()};
+    json_object_del(rest, MIDDLEWARES);
+    ingress_nginx_read(out->filters, out->unmet, rest, ingress);
+    json_object_foreach(rest, name, value)
     {
-        if (!read_one(out, name, json_or_empty_(value)))
+        if (!read_one(out, name, json_or_empty_(value), &redirects))
             json_array_append_new(out->ignored, json_string(name));
     }
+    out->redirects |= redirects && out->https;
+    prepend_filters(out);
     if (!out->http && !out->https)
-        set_unmet(out, TRAEFIK "router.entrypoints",
+        set_unmet(out, TRAEFIK_ANNOTATION "router.entrypoints",
                   "does not name an existing entry point: use web without TLS, or websecure with TLS");
 }
 
 void ingress_annotations_free(struct ingress_annotations *annotations)
 {
+    json_decref(annotations->filters);
     json_decref(annotations->clients);
     json_decref(annotations->ignored);
     json_decref(annotations->unmet);
@@ -267,7 +244,7 @@ const char *ingress_service_restriction(const json_t *service)
     json_object_foreach(json_at(service, "metadata", "annotations"), name, value)
     {
         struct ingress_annotations one = {.unmet = NULL};
-        read_one(&one, name, json_or_empty_(value));
+        read_one(&one, name, json_or_empty_(value), &one.redirects);
         bool restricts = one.unmet || one.clients;
         ingress_annotations_free(&one);
         if (restricts)
@@ -276,9 +253,18 @@ const char *ingress_service_restriction(const json_t *service)
     return NULL;
 }
 
+bool ingress_asks_for_acme(const json_t *ingress)
+{
+    const char *own = kube_annotation(ingress, INGRESS_ACME_ANNOTATION);
+    if (kube_annotation(ingress, "cert-manager.io/issuer") ||
+        kube_annotation(ingress, "cert-manager.io/cluster-issuer"))
+        return false;
+    return own ? !strcasecmp(own, "true") : *(kube_annotation(ingress, RESOLVER) ?: "");
+}
+
 const char *ingress_service_protocol(const json_t *service, const json_t *port)
 {
-    const char *named = kube_annotation(service, TRAEFIK "service.serversscheme");
+    const char *named = kube_annotation(service, TRAEFIK_ANNOTATION "service.serversscheme");
     named = named && *named ? named : json_str(port, "appProtocol");
     if (named)
         return protocol_named(named) ?: "http";

@@ -130,6 +130,30 @@ char *ingress_certificate_of(const json_t *secret, json_t *names, struct err *er
     return pem;
 }
 
+static json_int_t seconds_of(const ASN1_TIME *time)
+{
+    struct tm parts;
+    return ASN1_TIME_to_tm(time, &parts) ? timegm(&parts) : 0;
+}
+
+json_t *ingress_certificate_summary(const json_t *secret)
+{
+    json_auto_t *names = json_array();
+    struct err err;
+    mem_auto char *pem = secret ? ingress_certificate_of(secret, names, &err) : NULL;
+    if (!pem)
+        return NULL;
+    BIO *in = BIO_new_mem_buf(pem, -1);
+    X509 *leaf = PEM_read_bio_X509(in, NULL, NULL, NULL);
+    json_t *summary =
+        leaf ? json_pack("{sO sI sI}", "names", names, "from", seconds_of(X509_get0_notBefore(leaf)), "until",
+                         seconds_of(X509_get0_notAfter(leaf)))
+             : NULL;
+    X509_free(leaf);
+    BIO_free(in);
+    return summary;
+}
+
 size_t ingress_certificate_count(const char *pem)
 {
     size_t count = 0;

@@ -12,6 +12,10 @@
  * wildcards that the certificate names, in lower case. */
 char *ingress_certificate_of(const json_t *secret, json_t *names, struct err *err);
 
+/* A new {"names", "from", "until"} with times in seconds; NULL for a Secret, or NULL, that cannot be served.
+ */
+json_t *ingress_certificate_summary(const json_t *secret);
+
 /* How many certificates such a text has. */
 size_t ingress_certificate_count(const char *pem);
 

@@ -9,6 +9,7 @@
 #include "base/subprocess.h"
 #include "codec/json.h"
 #include "ingress/certificate.h"
+#include "ingress/haproxy_filters.h"
 
 #include <errno.h>
 #include <glob.h>
@@ -122,7 +123,7 @@ static void remove_keys(const char *dir, json_t *files)
     json_object_foreach(files, name, text)
     {
         mem_auto char *path = mem_printf("%s/%s", dir, name);
-        if (strstr(name, ".pem"))
+        if (strstr(name, ".pem") || !strcmp(name, HAPROXY_USERS))
             unlink(path);
     }
 }

@@ -1,25 +1,40 @@
 /*
- * See haproxy_config.h. Hosts and paths go into a map and never into the configuration, where the only user
- * input is Service names and addresses.
+ * See haproxy_config.h. Hosts and paths go into a map. Apart from filters, the only user input in the
+ * configuration is Service names and addresses.
  */
 #include "ingress/haproxy_config.h"
 
 #include "base/mem.h"
 #include "codec/json.h"
+#include "ingress/filter/filter.h"
+#include "ingress/haproxy_clients.h"
+#include "ingress/haproxy_filters.h"
 #include "ingress/haproxy_routing.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 
 #define HOSTS_PER_LINE \
     100 /* of the list of certificates, for each line of which haproxy makes a TLS context */
 
 #define NOBODY "65534"
+#define OWN_DEFAULT_PEM "setting.pem"
+#define SCHEME_HEADER "X-Forwarded-Katena-Scheme"
+
+/* A connection that is stalled in both directions holds about two buffers. Together they may take a quarter
+ * of the memory. */
+#define CONNECTION_BYTES (160 << 10)
+#define CONNECTIONS_MIN 500
+#define CONNECTIONS_MAX 50000
 
 static const char general[] =
     "  expose-experimental-directives\n" /* normalize-uri */
     "  chroot " HAPROXY_ROOT "\n"
     "  nbthread 1\n"
-    "  maxconn 8000\n"
+    "  tune.bufsize 81920\n" /* 64 KiB of headers, their index, and what is added to them */
+    "  tune.maxrewrite 8192\n"
+    "  tune.http.maxhdr 1000\n"
+    "  tune.h2.initial-window-size 4194304\n" /* with the default, an upload waits for each round trip */
     "  no strict-limits\n"
     "  noreuseport\n"
     "  hard-stop-after 30m\n"
@@ -42,9 +57,6 @@ static const char general[] =
     "  retries 3\n"
     "  retry-on conn-failure empty-response\n"
     "backend " INGRESS_UNAVAILABLE "\n"
-    "backend " INGRESS_TO_HTTPS "\n"
-    "  http-request replace-header Host ^(.*):[0-9]*$ \\1\n"
-    "  http-request redirect scheme https code 308\n"
     "backend " INGRESS_NOT_FOUND "\n"
     "  http-request return status 404 content-type text/plain string \"404 page not found\\n\"\n"
     /* A process that was replaced hears of no changes. Closing its idle connections would lose the requests
@@ -52,21 +64,21 @@ static const char general[] =
     "backend successor\n"
     "  retry-on conn-failure\n"
     "  http-reuse never\n"
+    "  http-request set-header " SCHEME_HEADER " %[var(txn.scheme)]\n"
     "  server next unix@/next.sock proto h2\n"
     "backend successor" HAPROXY_FOR_UPGRADES "\n"
     "  retry-on conn-failure\n"
     "  http-reuse never\n"
+    "  http-request set-header " SCHEME_HEADER " %[var(txn.scheme)]\n"
     "  server next unix@/next.sock\n"
     "frontend predecessors\n";
 
-static const char reception[] =
-    "  http-request del-header Forwarded\n"
-    "  http-request del-header X-Forwarded- -m beg\n"
-    "  http-request set-header X-Forwarded-For %[src]\n"
-    "  http-request set-header X-Forwarded-Host %[req.fhdr(host)]\n"
-    "  http-request set-header X-Forwarded-Port %[dst_port]\n"
-    "  http-request set-header X-Forwarded-Proto %[ssl_fc,iif(https,http)]\n"
-    "  http-request set-header X-Real-Ip %[src]\n"
+/* A predecessor of release 0.8.0 or earlier does not send that header, and trusts no proxy. */
+static const char from_predecessors[] = "  http-request set-var(txn.scheme) req.fhdr(x-forwarded-proto)\n"
+                                        "  http-request set-var(txn.scheme) req.fhdr(" SCHEME_HEADER ")\n"
+                                        "  http-request del-header " SCHEME_HEADER "\n";
+
+static const char to_successor[] =
     "  use_backend successor" HAPROXY_FOR_UPGRADES " if { stopping } { req.hdr(upgrade) -m found }\n"
     "  use_backend successor if { stopping }\n";
 
@@ -74,13 +86,6 @@ static const char reception[] =
 static const char on_demand[] = "  http-reuse never\n"
                                 "  option http-server-close\n"
                                 "  timeout connect 30s\n";
-
-static void put_bind(struct buf *out, const struct haproxy_setup *setup, int port, const char *options)
-{
-    buf_printf(out, "  bind 0.0.0.0:%d%s\n", port, options);
-    if (setup->ipv6)
-        buf_printf(out, "  bind :::%d v6only%s\n", port, options);
-}
 
 /* Each backend of a plan is two of haproxy's: the second is for the requests that need the other version of
  * HTTP. Pods have no certificates that could be checked. */
@@ -98,34 +103,13 @@ static const struct variant *variants_of(const json_t *backend)
     return !strcmp(protocol, "h2c") ? h2c : !strcmp(protocol, "https") ? secure : plain;
 }
 
-/* The address is that of the header, since a request may come by way of a predecessor. The families are kept
- * apart: haproxy would find an address of IPv4 in ::/0. */
-static void put_clients(struct buf *out, const json_t *clients)
-{
-    const char *list;
-    const json_t *networks, *network;
-    size_t i;
-    if (!clients)
-        return;
-    buf_puts(out, "  acl six req.hdr(x-real-ip) -m sub :\n"
-                  "  http-request set-var(txn.client4) req.hdr_ip(x-real-ip) unless six\n"
-                  "  http-request set-var(txn.client6) req.hdr_ip(x-real-ip) if six\n");
-    json_object_foreach((json_t *)clients, list, networks)
-    {
-        json_array_foreach(networks, i, network)
-            buf_printf(out, "  acl %s-list var(txn.client%d) -m ip %s\n", list,
-                       strchr(json_or_empty_(network), ':') ? 6 : 4, json_or_empty_(network));
-        buf_printf(out, "  http-request deny %s %s-list\n", !strcmp(list, "allow") ? "unless" : "if", list);
-    }
-}
-
 static void put_backend(struct buf *out, const char *name, const json_t *backend, bool with_servers)
 {
     const char *server;
     const json_t *address;
     for (const struct variant *v = variants_of(backend), *end = v + VARIANTS; v < end; v++) {
         buf_printf(out, "backend %s%s\n  http-request disable-l7-retry unless METH_GET\n", name, v->suffix);
-        put_clients(out, json_at(backend, "clients"));
+        haproxy_put_filters(out, json_at(backend, "filters"));
         if (json_bool_at(backend, "onDemand"))
             buf_puts(out, on_demand);
         json_object_foreach(with_servers ? json_at(backend, "servers") : NULL, server, address)
@@ -133,25 +117,38 @@ static void put_backend(struct buf *out, const char *name, const json_t *backend
     }
 }
 
+/* The answer to an HTTP-01 challenge follows from its token and the account (RFC 8555, 8.1). */
+static void put_challenges(struct buf *out, const json_t *thumbprint)
+{
+    if (thumbprint)
+        buf_printf(out,
+                   "backend " INGRESS_CHALLENGE "\n"
+                   "  http-request return status 404 unless { path -m reg "
+                   "'^/[.]well-known/acme-challenge/[\\w-]{1,128}$' }\n"
+                   "  http-request return status 200 content-type application/octet-stream lf-string "
+                   "%%[path,field(-1,/)].%s\n",
+                   json_string_value(thumbprint));
+}
+
 static void put_proxies(struct buf *out, const struct haproxy_setup *setup, bool with_servers)
 {
-    const char *name;
+    const char *name, *private = setup->as_nobody ? "uid " NOBODY " mode 600" : "user haproxy mode 600";
     const json_t *backend;
     buf_puts(out,
              setup->as_nobody ? "  uid " NOBODY "\n  gid " NOBODY "\n" : "  user haproxy\n  group haproxy\n");
+    buf_printf(out, "  maxconn %d\n",
+               (int)MIN(MAX(setup->memory / 4 / CONNECTION_BYTES, CONNECTIONS_MIN), CONNECTIONS_MAX));
+    if (haproxy_needs_lua(setup->plan))
+        buf_puts(out, "  lua-load " HAPROXY_LUA "\n");
     buf_puts(out, general);
-    buf_printf(out, "  bind unix@" HAPROXY_ROOT "/next.sock %s mode 600\n",
-               setup->as_nobody ? "uid " NOBODY : "user haproxy");
+    buf_printf(out, "  bind unix@" HAPROXY_ROOT "/next.sock %s\n%s", private, from_predecessors);
     haproxy_put_checks(out);
     haproxy_put_routing(out);
-    buf_puts(out, "frontend clients\n");
-    if (setup->ports.http)
-        put_bind(out, setup, INGRESS_HTTP_PORT, "");
-    if (setup->ports.https)
-        put_bind(out, setup, INGRESS_HTTPS_PORT, " ssl crt-list certificates.list alpn h2,http/1.1");
-    haproxy_put_checks(out);
-    buf_puts(out, reception);
+    haproxy_put_clients(out, setup);
+    buf_puts(out, to_successor);
     haproxy_put_routing(out);
+    put_challenges(out, setup->plan->thumbprint);
+    haproxy_put_filter_sections(out, setup->plan, private);
     json_object_foreach(setup->plan->backends, name, backend) put_backend(out, name, backend, with_servers);
 }
 
@@ -179,7 +176,7 @@ static json_t *data_files(const struct ingress_plan *plan)
     buf_auto struct buf list = BUF_INIT;
     json_t *files = json_object(), *certificate;
     const char *secret;
-    buf_puts(&list, HAPROXY_DEFAULT_PEM " !*");
+    buf_printf(&list, "%s !*", plan->default_pem ? OWN_DEFAULT_PEM : HAPROXY_DEFAULT_PEM);
     json_object_foreach(plan->certificates, secret, certificate)
     {
         mem_auto char *name = mem_printf("%zu.pem", json_object_size(files));
@@ -188,7 +185,10 @@ static json_t *data_files(const struct ingress_plan *plan)
     }
     buf_putc(&list, '\n');
     json_set_str(files, "certificates.list", list.data);
+    json_object_set(files, OWN_DEFAULT_PEM, plan->default_pem);
     haproxy_add_maps(files, plan);
+    haproxy_add_client_files(files, plan);
+    haproxy_add_filter_files(files, plan);
     return files;
 }
 
@@ -242,19 +242,22 @@ static json_t *read_servers(const char *answer)
     return all;
 }
 
-/* running: {server: whether it is enabled} of the backend with that name. */
-static void add_commands(json_t *commands, const char *name, const char *options, json_t *servers,
+/* running: {server: whether it is enabled} of haproxy's backend with that name. */
+static void add_commands(json_t *commands, const char *name, const char *options, const json_t *backend,
                          json_t *running)
 {
+    json_t *servers = json_at(backend, "servers");
     const char *server;
     const json_t *value;
     json_object_foreach(servers, server, value)
     {
-        /* A server that is added keeps no idle connections unless it is told to. */
+        /* A server that is added keeps no idle connections unless it is told to, and has no cookie yet. */
         if (!json_at(running, server))
             json_array_append_new(commands,
                                   json_sprintf("add server %s/%s %s%s pool-max-conn -1 pool-purge-delay 5s",
                                                name, server, json_or_empty_(value), options));
+        if (!json_at(running, server) && ingress_filters_count(json_at(backend, "filters"), FILTER_STICKY))
+            json_array_append_new(commands, json_sprintf("enable dynamic-cookie backend %s", name));
         if (!json_bool_at(running, server))
             json_array_append_new(commands, json_sprintf("enable server %s/%s", name, server));
     }
@@ -277,7 +280,7 @@ json_t *haproxy_config_commands(const struct ingress_plan *plan, const char *ans
     {
         for (const struct variant *v = variants_of(backend), *end = v + VARIANTS; v < end; v++) {
             mem_auto char *full = mem_printf("%s%s", name, v->suffix);
-            add_commands(commands, full, v->options, json_at(backend, "servers"), json_at(running, full));
+            add_commands(commands, full, v->options, backend, json_at(running, full));
         }
     }
     return commands;

@@ -10,7 +10,8 @@
 
 #define HAPROXY_CONFIG "haproxy.cfg"
 #define HAPROXY_DEFAULT_PEM "default.pem"
-#define HAPROXY_ROOT "root" /* an empty directory, which is all that it sees once it runs */
+#define HAPROXY_ROOT "root"            /* an empty directory, which is all that it sees once it runs */
+#define HAPROXY_LOG_SOCKET "/log.sock" /* in that directory */
 
 struct haproxy_ports {
     bool http, https;
@@ -19,8 +20,9 @@ struct haproxy_ports {
 struct haproxy_setup {
     const struct ingress_plan *plan;
     struct haproxy_ports ports;
-    bool ipv6;      /* the host has it */
-    bool as_nobody; /* the host has no user haproxy */
+    bool ipv6;       /* the host has it */
+    bool as_nobody;  /* the host has no user haproxy */
+    uint64_t memory; /* of the host, in bytes */
 };
 
 /* What a process tells of itself. */
@@ -33,8 +35,8 @@ struct haproxy_info {
 /* Differs where setups do in anything but their servers, which are changed while it runs. */
 void haproxy_config_digest(char out[FINGERPRINT_MAX], const struct haproxy_setup *setup);
 
-/* The texts of its files by their names, the caller's; those with keys end in .pem. It takes commands at the
- * socket `admin`. */
+/* The texts of its files by their names, the caller's; those with keys end in .pem, and passwords are in
+ * HAPROXY_USERS. It takes commands at the socket `admin`. */
 json_t *haproxy_config_files(const struct haproxy_setup *setup, const char *admin);
 
 /* Reads the answer to "show info"; false when it is none. */

@@ -13,7 +13,6 @@
 #include "codec/json.h"
 #include "ingress/path.h"
 
-#define ROUTES "routes.map"
 #define FOLDED "folded.map"
 
 /* Converters. What is cut off a path before it is encoded lies behind the longest route. */
@@ -48,11 +47,10 @@ static void put_look_up(struct buf *out, const char *variable, const char *map, 
     static const char *const steps[][2] = {
         {":,txn.host", ""}, {":*.,txn.domain", ""}, {":", "," INGRESS_NOT_FOUND ":0"}};
     for (size_t i = 0; i < sizeof(steps) / sizeof(*steps); i++)
-        buf_printf(
-            out,
-            "  http-request set-var(txn.%s) req.hdr(x-forwarded-proto),concat(%s),concat(,txn.path,/?),"
-            "map_beg(%s%s) if %s !{ var(txn.%s) -m found }\n",
-            variable, steps[i][0], map, steps[i][1], condition, variable);
+        buf_printf(out,
+                   "  http-request set-var(txn.%s) var(txn.scheme),concat(%s),concat(,txn.path,/?),"
+                   "map_beg(%s%s) if %s !{ var(txn.%s) -m found }\n",
+                   variable, steps[i][0], map, steps[i][1], condition, variable);
 }
 
 /* Only paths that are `unusual` pay for the converters. */
@@ -104,9 +102,9 @@ void haproxy_put_routing(struct buf *out)
         "  http-request set-var(txn.host) req.fhdr(host),field(1,:),rtrim(.),lower\n"
         "  http-request set-var(txn.domain) var(txn.host),field(2,.,0)\n"
         "  http-request set-var(txn.path) path\n");
-    put_look_up(out, "literal", ROUTES, "unusual");
+    put_look_up(out, "literal", HAPROXY_ROUTES, "unusual");
     put_conversion(out, REPLACE("%2f", "%5c") ",url_dec" CLEAN);
-    put_look_up(out, "route", ROUTES, "TRUE");
+    put_look_up(out, "route", HAPROXY_ROUTES, "TRUE");
     buf_puts(out, "  http-request set-var(txn.to) var(txn.route),field(1,:)\n"
                   "  http-request set-var(txn.number) var(txn.route),field(2,:)\n");
     /* Some servers decode before they drop parameters. Others do it afterwards, and some decode twice. */
@@ -149,6 +147,6 @@ void haproxy_add_maps(json_t *files, const struct ingress_plan *plan)
         if (guarded || !before)
             json_object_set_new(folded, key, json_sprintf("%s:%zu", guarded ? "guarded" : "open", number));
     }
-    add_map(files, ROUTES, routes);
+    add_map(files, HAPROXY_ROUTES, routes);
     add_map(files, FOLDED, folded);
 }

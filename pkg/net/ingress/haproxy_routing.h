@@ -5,11 +5,13 @@
 #include "base/buf.h"
 #include "ingress/plan.h"
 
+#define HAPROXY_ROUTES "routes.map"
+
 /* Behind the name of a backend: its servers by HTTP/2 in place of HTTP/1.1, and the other way round. */
 #define HAPROXY_FOR_GRPC ".grpc"
 #define HAPROXY_FOR_UPGRADES ".upgrade"
 
-/* Append rules to a frontend. The checks come first; the routing reads X-Forwarded-Proto. */
+/* Append rules to a frontend. The checks come first; the routing reads txn.scheme. */
 void haproxy_put_checks(struct buf *out);
 void haproxy_put_routing(struct buf *out);
 

@@ -15,8 +15,12 @@
 #include "client/event.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "ingress/access_log.h"
+#include "ingress/acme/acme.h"
+#include "ingress/acme/record.h"
 #include "ingress/haproxy.h"
 #include "ingress/mirror.h"
+#include "ingress/settings.h"
 
 #include <pwd.h>
 #include <sys/syscall.h>
@@ -34,6 +38,8 @@ struct ingress {
     json_t *virtual_ips;  /* under lock */
     struct worker worker; /* all below is its thread's */
     struct ingress_mirror *mirror;
+    struct acme *acme;             /* from the first order on that is this node's */
+    struct access_log *access_log; /* while haproxy has one */
     struct event_recorder *events; /* made when there is something to tell */
     json_t *carried;               /* of the last plan that was told */
     json_t *told;                  /* its faults */
@@ -112,7 +118,10 @@ static bool has_haproxy_user(void)
 static int carry(struct pass *p, struct err *err)
 {
     struct ingress *in = p->in;
-    struct haproxy_setup setup = {.plan = &p->plan, .ipv6 = access("/proc/net/if_inet6", F_OK) == 0};
+    struct haproxy_setup setup = {.plan = &p->plan,
+                                  .ipv6 = access("/proc/net/if_inet6", F_OK) == 0,
+                                  .memory =
+                                      (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE)};
     int rc = haproxy_look(in->dir, &p->running, err);
     if (rc)
         return rc;
@@ -126,6 +135,19 @@ static int carry(struct pass *p, struct err *err)
     if (!p->running.pid) /* also one that cannot be asked, as after a crash in the middle of its start */
         haproxy_end(in->dir, false);
     return setup.ports.http || setup.ports.https ? update(p, &setup, err) : 0;
+}
+
+static int follow_access_log(struct pass *p, struct err *err)
+{
+    struct ingress *in = p->in;
+    if (!p->running.pid || !json_bool_at(p->plan.settings, SETTING_ACCESS_LOG)) {
+        access_log_stop(in->access_log);
+        in->access_log = NULL;
+        return 0;
+    }
+    mem_auto char *path = mem_printf("%s/" HAPROXY_ROOT HAPROXY_LOG_SOCKET, in->dir);
+    in->access_log = in->access_log ?: access_log_start(path, err);
+    return in->access_log ? 0 : err->code;
 }
 
 /* Its end makes for a pass. pid 0: nobody's. */
@@ -226,27 +248,41 @@ static void tell_faults(struct pass *p, size_t first)
     for (size_t i = first; i < json_array_size(p->plan.faults); i++) {
         const json_t *fault = json_array_get(p->plan.faults, i);
         const char *key = json_str_or_empty(fault, "ingress"), *message = json_str_or_empty(fault, "message");
-        const json_t *ingress = json_object_get(p->world.objects[INGRESS_INGRESSES], key);
-        mem_auto char *id = mem_printf("%s %s", kube_uid(ingress), message);
+        const json_t *object = *key ? json_at(p->world.objects[INGRESS_INGRESSES], key)
+                                    : json_at(p->world.objects[INGRESS_SETTINGS], INGRESS_SETTINGS_KEY);
+        mem_auto char *id = mem_printf("%s %s", kube_uid(object), message);
         bool known = json_at(before, id) || json_at(in->told, id);
         json_object_set_new(in->told, id, json_true());
         if (known)
             continue;
-        log_warn("ingress", "%s: %s", key, message);
+        log_warn("ingress", "%s: %s", *key ? key : INGRESS_SETTINGS_KEY, message);
         in->events = in->events ?: event_recorder_new(in->client, "ingress", in->node);
-        event_record_kind(in->events, "networking.k8s.io/v1", "Ingress", ingress, EVENT_WARNING,
-                          json_str_or_empty(fault, "reason"), "%s", message);
+        event_record_kind(in->events, *key ? "networking.k8s.io/v1" : "v1", *key ? "Ingress" : "ConfigMap",
+                          object, EVENT_WARNING, json_str_or_empty(fault, "reason"), "%s", message);
     }
 }
 
 /* ---- passes ---- */
+
+/* While no node serves Ingresses, nothing can be ordered, and all that is left is to clear the failures. */
+static void order_certificates(struct pass *p, bool speaks_for_all, bool is_first)
+{
+    struct ingress *in = p->in;
+    json_auto_t *none = json_object(),
+                *failures = acme_failures(json_at(p->world.objects[INGRESS_ACME], ACME_RECORD_KEY));
+    const json_t *orders = is_first ? p->plan.orders : speaks_for_all ? none : NULL;
+    if (!in->acme && orders && (json_object_size(orders) || json_object_size(failures)))
+        in->acme = acme_start(in->client, in->dir, in->node);
+    if (in->acme)
+        acme_update(in->acme, orders, p->plan.settings);
+}
 
 static void reconcile(struct pass *p)
 {
     struct ingress *in = p->in;
     struct err err;
     const size_t common_faults = json_array_size(p->plan.faults);
-    if (carry(p, &err)) {
+    if (carry(p, &err) || follow_access_log(p, &err)) {
         hindered(p, "ProxyFailed", err.message);
         p->again = true;
     }
@@ -260,6 +296,7 @@ static void reconcile(struct pass *p)
         record_claims(p, first != NULL);
         write_statuses(p, addresses);
     }
+    order_certificates(p, speaks_for_all, speaks_for_all && first);
     tell_faults(p, speaks_for_all && !in->disabled ? 0 : common_faults);
     json_decref(in->carried);
     in->carried = json_incref(p->plan.carried);
@@ -308,7 +345,7 @@ static int64_t run_pass(void *arg)
     p.world.virtual_ips = virtual_ips;
     p.world.exclusive_hosts = in->exclusive_hosts;
     ingress_plan_make(&p.plan, &p.world);
-    ingress_mirror_narrow(in->mirror, p.plan.used);
+    ingress_mirror_narrow(in->mirror, &p.plan);
     reconcile(&p);
     ingress_plan_free(&p.plan);
     ingress_world_free(&p.world);
@@ -331,7 +368,7 @@ struct ingress *ingress_start(const struct ingress_options *options)
     in->virtual_ips = json_deep_copy(options->virtual_ips);
     pthread_mutex_init(&in->lock, NULL);
     worker_init(&in->worker, run_pass, in);
-    in->mirror = ingress_mirror_new(in->client, in->node, &in->worker);
+    in->mirror = ingress_mirror_new(in->client, in->node, options->on_agent, &in->worker);
     worker_start(&in->worker, "ingress");
     return in;
 }
@@ -353,6 +390,8 @@ void ingress_stop(struct ingress *ingress)
         return;
     worker_stop(&ingress->worker);
     ingress_mirror_free(ingress->mirror);
+    access_log_stop(ingress->access_log);
+    acme_stop(ingress->acme);
     watch_process(&ingress->worker, 0);
     worker_free(&ingress->worker);
     if (ingress->events)

@@ -3,6 +3,7 @@
  * (docs/networking/ingress.md).
  *
  *   watches ─► mirror ─► plan ─► haproxy_config ─► haproxy
+ *                          ├───► acme ─► Secrets
  *                          └───► the Node's annotation, the Ingresses' status, the record of claims, Events
  *
  * haproxy runs only while there is an Ingress for it, and like the pods it outlives the katena process.
@@ -18,7 +19,8 @@ struct ingress_options {
     struct client *client; /* borrowed until the stop */
     const char *data_dir;
     const char *node_name;
-    bool disabled;             /* it only takes back what an earlier start has left */
+    bool disabled; /* it only takes back what an earlier start has left */
+    bool on_agent;
     bool exclusive_hosts;      /* see plan.h */
     const json_t *virtual_ips; /* as for ingress_set_virtual_ips */
 };

@@ -4,12 +4,18 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "ingress/acme/record.h"
 #include "ingress/certificate.h"
+#include "ingress/filter/users.h"
+#include "ingress/settings.h"
 
-#define ALWAYS (INGRESS_CLASSES + 1) /* so many kinds are watched in any case */
+#define CUSTOM INGRESS_OLD_MIDDLEWARES /* from here on, a kind may not be served */
+#define ALWAYS (INGRESS_CLASSES + 1)   /* so many kinds are watched in any case */
 
 const struct client_resource ingress_resource = {"networking.k8s.io", "v1", "ingresses"};
 static const struct client_resource classes = {"networking.k8s.io", "v1", "ingressclasses"};
+static const struct client_resource middlewares = {"traefik.io", "v1alpha1", "middlewares"};
+static const struct client_resource old_middlewares = {"traefik.containo.us", "v1alpha1", "middlewares"};
 
 static const struct client_resource *const resources[INGRESS_KINDS] = {
     [INGRESS_INGRESSES] = &ingress_resource,
@@ -20,6 +26,17 @@ static const struct client_resource *const resources[INGRESS_KINDS] = {
     [INGRESS_NODES] = &kube_nodes,
     [INGRESS_PODS] = &kube_pods,
     [INGRESS_RECORDS] = &kube_configmaps,
+    [INGRESS_SETTINGS] = &kube_configmaps,
+    [INGRESS_ACME] = &kube_configmaps,
+    [INGRESS_OLD_MIDDLEWARES] = &old_middlewares,
+    [INGRESS_MIDDLEWARES] = &middlewares,
+};
+
+/* Of these ConfigMaps, which are in the namespace of the settings, only one is watched. */
+static const char *const selectors[INGRESS_KINDS] = {
+    [INGRESS_RECORDS] = "metadata.name=" INGRESS_RECORD_NAME,
+    [INGRESS_SETTINGS] = "metadata.name=" INGRESS_SETTINGS_NAME,
+    [INGRESS_ACME] = "metadata.name=" ACME_RECORD_NAME,
 };
 
 struct mirrored {
@@ -33,8 +50,11 @@ struct mirrored {
 struct ingress_mirror {
     struct client *client;
     struct worker *worker;
-    char *own_pods;       /* a field selector */
-    json_t *certificates; /* by the key of their Secret, with its "version" */
+    char *own_pods; /* a field selector */
+    bool on_agent;
+    json_t *certificates, *users;   /* by the key of their Secret, with its "version" */
+    struct kinds_follower follower; /* while custom kinds are watched */
+    atomic_bool kinds_changed;
     pthread_mutex_t lock;
     json_t *used; /* under lock; NULL: all matter */
     struct mirrored kinds[INGRESS_KINDS];
@@ -85,17 +105,38 @@ static void on_event(void *arg, enum client_event event, const json_t *object)
         worker_wake(of->mirror->worker);
 }
 
+static void on_kinds(void *arg)
+{
+    struct ingress_mirror *m = arg;
+    m->kinds_changed = true;
+    worker_wake(m->worker);
+}
+
+/* The server of an agent has the same question to answer. */
+static bool may_be_served(struct ingress_mirror *m, const struct client_resource *resource)
+{
+    if (!m->follower.fn) {
+        m->follower = (struct kinds_follower){.fn = on_kinds, .arg = m};
+        client_follow_kinds(m->client, &m->follower);
+    }
+    kind_set_auto const struct kind_set *kinds = client_kinds(m->client);
+    return m->on_agent || kind_set_by_resource(kind_set_served(kinds), resource->group, resource->version,
+                                               resource->resource);
+}
+
 static void watch(struct ingress_mirror *m, enum ingress_kind kind)
 {
     struct mirrored *of = &m->kinds[kind];
     if (of->objects)
         return;
     *of = (struct mirrored){.mirror = m, .kind = kind, .objects = json_object()};
-    if (kind == INGRESS_SECRETS)
+    if (kind >= CUSTOM && !may_be_served(m, resources[kind]))
+        of->synced = true;
+    else if (selectors[kind])
+        of->watch = client_watch_start(m->client, resources[kind], INGRESS_SETTINGS_NAMESPACE,
+                                       selectors[kind], on_event, of);
+    else if (kind == INGRESS_SECRETS)
         of->watch = client_watch_start_metadata(m->client, resources[kind], on_event, of);
-    else if (kind == INGRESS_RECORDS)
-        of->watch = client_watch_start(m->client, resources[kind], INGRESS_RECORD_NAMESPACE,
-                                       "metadata.name=" INGRESS_RECORD_NAME, on_event, of);
     else
         of->watch = client_watch_start(m->client, resources[kind], NULL,
                                        kind == INGRESS_PODS ? m->own_pods : NULL, on_event, of);
@@ -109,31 +150,59 @@ static void forget_from(struct ingress_mirror *m, enum ingress_kind first)
         json_decref(of->objects);
         *of = (struct mirrored){.watch = NULL};
     }
+    if (m->follower.fn)
+        client_leave_kinds(m->client, &m->follower);
+    m->follower.fn = NULL;
+}
+
+static json_t *read_certificate(const json_t *secret, struct err *err)
+{
+    json_auto_t *names = json_array();
+    mem_auto char *pem = ingress_certificate_of(secret, names, err);
+    return pem ? json_pack("{ss sO}", "pem", pem, "names", names) : NULL;
+}
+
+static json_t *read_users(const json_t *secret, struct err *err)
+{
+    return json_pack("{so}", "users", ingress_users_of(secret, err));
+}
+
+static const json_t *read_secret(struct ingress_mirror *m, const json_t *secret, json_t *cache,
+                                 json_t *(*read)(const json_t *secret, struct err *err))
+{
+    char key[KUBE_KEY_MAX];
+    kube_key(key, secret);
+    json_t *found = json_object_get(cache, key);
+    if (json_equal(json_at(found, "version"), json_at(secret, "metadata", "resourceVersion")))
+        return found;
+    json_auto_t *whole = NULL;
+    struct err err;
+    int rc = client_get(m->client, &kube_secrets, kube_namespace(secret), kube_name(secret), &whole, &err);
+    found = (rc ? NULL : read(whole, &err)) ?: json_pack("{ss}", "fault", err.message);
+    json_object_set(found, "version", json_at(whole, "metadata", "resourceVersion"));
+    json_object_set_new(cache, key, found);
+    return found;
 }
 
 static const json_t *find_certificate(void *arg, const json_t *secret)
 {
     struct ingress_mirror *m = arg;
-    char key[KUBE_KEY_MAX];
-    kube_key(key, secret);
-    json_t *found = json_object_get(m->certificates, key);
-    if (json_equal(json_at(found, "version"), json_at(secret, "metadata", "resourceVersion")))
-        return found;
-    json_auto_t *whole = NULL, *names = json_array();
-    struct err err;
-    int rc = client_get(m->client, &kube_secrets, kube_namespace(secret), kube_name(secret), &whole, &err);
-    mem_auto char *pem = rc ? NULL : ingress_certificate_of(whole, names, &err);
-    found = json_pack("{ss sO* sO*}", pem ? "pem" : "fault", pem ?: err.message, "names", pem ? names : NULL,
-                      "version", json_at(whole, "metadata", "resourceVersion"));
-    json_object_set_new(m->certificates, key, found);
-    return found;
+    return read_secret(m, secret, m->certificates, read_certificate);
+}
+
+static const json_t *find_users(void *arg, const json_t *secret)
+{
+    struct ingress_mirror *m = arg;
+    return read_secret(m, secret, m->users, read_users);
 }
 
 bool ingress_mirror_read(struct ingress_mirror *m, bool all, struct ingress_world *out)
 {
     const enum ingress_kind count = all ? INGRESS_KINDS : ALWAYS;
     bool known = true;
-    *out = (struct ingress_world){.certificate = find_certificate, .arg = m};
+    *out = (struct ingress_world){.certificate = find_certificate, .users = find_users, .arg = m};
+    if (atomic_exchange(&m->kinds_changed, false)) /* a watch ends when its definition changes */
+        forget_from(m, CUSTOM);
     for (enum ingress_kind kind = 0; kind < count; kind++)
         watch(m, kind);
     pthread_mutex_lock(&m->lock);
@@ -153,19 +222,41 @@ void ingress_world_free(struct ingress_world *world)
         json_decref(world->objects[kind]);
 }
 
-void ingress_mirror_narrow(struct ingress_mirror *m, json_t *used)
+static void keep_used(json_t *cache, const json_t *used)
 {
     const char *key;
-    json_t *certificate;
+    json_t *found;
     void *next;
-    json_object_foreach_safe(m->certificates, next, key, certificate)
+    json_object_foreach_safe(cache, next, key, found)
     {
         if (!json_object_get(used, key))
-            json_object_del(m->certificates, key);
+            json_object_del(cache, key);
     }
+}
+
+/* The watch shows them from then on, if the agent may have them. */
+static void ask_for(struct ingress_mirror *m, json_t *secrets)
+{
+    const char *key, *namespace, *name;
+    const json_t *value;
+    json_object_foreach(secrets, key, value)
+    {
+        mem_auto char *parts = mem_strdup(key);
+        json_auto_t *secret = NULL;
+        struct err err;
+        kube_key_split(parts, &namespace, &name);
+        client_get(m->client, &kube_secrets, namespace, name, &secret, &err);
+    }
+}
+
+void ingress_mirror_narrow(struct ingress_mirror *m, const struct ingress_plan *plan)
+{
+    keep_used(m->certificates, plan->used);
+    keep_used(m->users, plan->used);
+    ask_for(m, m->on_agent ? plan->missing : NULL);
     pthread_mutex_lock(&m->lock);
     json_decref(m->used);
-    m->used = json_incref(used);
+    m->used = json_incref(plan->used);
     pthread_mutex_unlock(&m->lock);
 }
 
@@ -174,13 +265,16 @@ void ingress_mirror_rest(struct ingress_mirror *m)
     forget_from(m, ALWAYS);
 }
 
-struct ingress_mirror *ingress_mirror_new(struct client *client, const char *node, struct worker *worker)
+struct ingress_mirror *ingress_mirror_new(struct client *client, const char *node, bool on_agent,
+                                          struct worker *worker)
 {
     struct ingress_mirror *m = mem_zalloc(sizeof(*m));
     m->client = client;
     m->worker = worker;
     m->own_pods = mem_printf("spec.nodeName=%s", node);
+    m->on_agent = on_agent;
     m->certificates = json_object();
+    m->users = json_object();
     pthread_mutex_init(&m->lock, NULL);
     return m;
 }
@@ -193,6 +287,7 @@ void ingress_mirror_free(struct ingress_mirror *m)
     pthread_mutex_destroy(&m->lock);
     json_decref(m->used);
     json_decref(m->certificates);
+    json_decref(m->users);
     free(m->own_pods);
     free(m);
 }

@@ -14,8 +14,10 @@ extern const struct client_resource ingress_resource;
 
 struct ingress_mirror;
 
-/* worker is woken by changes. */
-struct ingress_mirror *ingress_mirror_new(struct client *client, const char *node, struct worker *worker);
+/* worker is woken by changes. on_agent: the client is that of an agent, which does not know custom kinds, and
+ * watches only the Secrets that it has been asked for. */
+struct ingress_mirror *ingress_mirror_new(struct client *client, const char *node, bool on_agent,
+                                          struct worker *worker);
 void ingress_mirror_free(struct ingress_mirror *m); /* NULL is fine */
 
 /* The objects as they are now, and with `all` also those of the other kinds, which are watched from now on.
@@ -23,8 +25,8 @@ void ingress_mirror_free(struct ingress_mirror *m); /* NULL is fine */
 bool ingress_mirror_read(struct ingress_mirror *m, bool all, struct ingress_world *out);
 void ingress_world_free(struct ingress_world *world);
 
-/* Until the next reading only these Services and Secrets matter: `used` of a plan. */
-void ingress_mirror_narrow(struct ingress_mirror *m, json_t *used);
+/* Until the next reading only the Services and Secrets matter that a plan has asked for. */
+void ingress_mirror_narrow(struct ingress_mirror *m, const struct ingress_plan *plan);
 
 /* Forgets the other kinds. */
 void ingress_mirror_rest(struct ingress_mirror *m);

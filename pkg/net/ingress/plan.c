@@ -9,12 +9,17 @@
 #include "ingress/plan_internal.h"
 
 #include "base/mem.h"
+#include "codec/utf8.h"
+#include "ingress/acme/record.h"
 #include "ingress/mirror.h"
+#include "ingress/settings.h"
 #include "quarantine/quarantine.h"
 
 #include <stdarg.h>
+#include <stdio.h>
 
 #define FAULTS_MAX 20 /* of one Ingress */
+#define MESSAGE_MAX 1024
 
 static bool is(const char *text, const char *wanted)
 {
@@ -66,12 +71,15 @@ void planning_report(struct planning *p, const char *ingress, const char *reason
     json_t *reported = json_object_ensure(p->reported, ingress);
     if (json_object_size(reported) >= FAULTS_MAX)
         return;
+    buf_auto struct buf message = BUF_INIT;
+    char text[MESSAGE_MAX];
     va_list args;
     va_start(args, format);
-    json_auto_t *message = json_vsprintf(format, args);
+    vsnprintf(text, sizeof(text), format, args);
     va_end(args);
-    if (planning_first_time(reported, json_or_empty_(message)))
-        ingress_plan_fault(p->plan, ingress, reason, "%s", json_or_empty_(message));
+    utf8_append_mended(&message, text, strlen(text)); /* users' text may have been cut within a character */
+    if (planning_first_time(reported, buf_str(&message)))
+        ingress_plan_fault(p->plan, ingress, reason, "%s", buf_str(&message));
 }
 
 bool planning_charge(struct planning *p, const char *account, int64_t bytes, int64_t limit)
@@ -85,11 +93,19 @@ bool planning_charge(struct planning *p, const char *account, int64_t bytes, int
     return true;
 }
 
+const json_t *planning_use_key(struct planning *p, enum ingress_kind kind, const char *key)
+{
+    const json_t *object = json_object_get(p->world->objects[kind], key);
+    planning_first_time(p->plan->used, key);
+    if (!object && kind == INGRESS_SECRETS)
+        planning_first_time(p->plan->missing, key);
+    return object;
+}
+
 const json_t *planning_use(struct planning *p, enum ingress_kind kind, const char *name)
 {
     mem_auto char *key = mem_printf("%s/%s", kube_namespace(p->ingress), name);
-    json_object_set_new(p->plan->used, key, json_true());
-    return json_object_get(p->world->objects[kind], key);
+    return planning_use_key(p, kind, key);
 }
 
 /* ---- Ingresses ---- */
@@ -99,14 +115,16 @@ static void read_annotations(struct planning *p)
     buf_auto struct buf text = BUF_INIT;
     const char *name;
     const json_t *reason;
-    ingress_annotations_read(&p->asks, p->ingress);
+    ingress_annotations_read(&p->asks, p->ingress, json_bool_at(p->plan->settings, SETTING_SSL_REDIRECT));
     p->closed = json_object_size(p->asks.unmet);
     json_object_foreach(p->asks.unmet, name, reason)
         planning_fault(p, "Refused", "its paths are blocked: %s %s", name, json_or_empty_(reason));
-    *p->clients_digest = '\0';
-    if (p->asks.clients) {
-        json_dump_buf(&text, p->asks.clients);
-        fingerprint(p->clients_digest, text.data, text.len);
+    planning_resolve_filters(p);
+    p->filters_cost = planning_filters_cost(p->asks.filters);
+    *p->filters_digest = '\0';
+    if (json_array_size(p->asks.filters)) {
+        json_dump_buf(&text, p->asks.filters);
+        fingerprint(p->filters_digest, text.data, text.len);
     }
 }
 
@@ -151,9 +169,13 @@ static void add_ingress(struct planning *p, const json_t *ingress)
         return;
     }
     read_annotations(p);
+    json_auto_t *tls = p->tls = planning_tls_entries(p);
     const int64_t routes_cost = planning_routes_cost(p);
-    if (planning_charge(p, "served", routes_cost + planning_backends_cost(p) + planning_certificates_cost(p),
-                        p->limit)) {
+    const int64_t cost =
+        routes_cost + planning_backends_cost(p) + planning_users_cost(p) + planning_certificates_cost(p);
+    if (planning_charge(p, "served", cost, p->limit)) {
+        planning_add_users(p);
+        planning_add_authenticators(p);
         planning_add_routes(p);
         planning_add_certificates(p);
     } else {
@@ -186,18 +208,35 @@ static json_t *slices_by_service(json_t *slices)
     return all;
 }
 
+static void begin_plan(struct ingress_plan *plan, const struct ingress_world *world)
+{
+    json_auto_t *problems = json_array();
+    const char *thumbprint = acme_thumbprint(json_at(world->objects[INGRESS_ACME], ACME_RECORD_KEY));
+    *plan =
+        (struct ingress_plan){.carried = json_object(),
+                              .routes = json_object(),
+                              .backends = json_object(),
+                              .certificates = json_object(),
+                              .users = json_object(),
+                              .orders = json_object(),
+                              .thumbprint = thumbprint ? json_string(thumbprint) : NULL,
+                              .settings = ingress_settings_read(
+                                  json_at(world->objects[INGRESS_SETTINGS], INGRESS_SETTINGS_KEY), problems),
+                              .faults = json_array(),
+                              .used = json_object(),
+                              .missing = json_object()};
+    ingress_claims_parse(&plan->claims, NULL);
+    for (size_t i = 0; i < json_array_size(problems); i++)
+        ingress_plan_fault(plan, "", "BadSetting", "%s", json_or_empty_(json_array_get(problems, i)));
+}
+
 /* keys: of the Ingresses, from the oldest on. False, with nothing to free: all together take too much. */
 static bool make_within(struct ingress_plan *plan, const struct ingress_world *world,
                         const struct ingress_claims *record, const char **keys, size_t count, int64_t limit)
 {
-    *plan = (struct ingress_plan){.carried = json_object(),
-                                  .routes = json_object(),
-                                  .backends = json_object(),
-                                  .certificates = json_object(),
-                                  .faults = json_array(),
-                                  .used = json_object()};
-    ingress_claims_parse(&plan->claims, NULL);
-    json_auto_t *tables = json_pack("{so so so}", "slices", slices_by_service(world->objects[INGRESS_SLICES]),
+    begin_plan(plan, world);
+    json_auto_t *tables = json_pack("{so so so so}", "middlewares", planning_middlewares_by_id(world),
+                                    "slices", slices_by_service(world->objects[INGRESS_SLICES]),
                                     "recorded_users", planning_users_of(record->of[CLAIM_HOST]),
                                     "recorded_below", planning_by_wildcard(record->of[CLAIM_CERTIFICATE]));
     struct planning p = {.plan = plan,
@@ -217,7 +256,11 @@ static bool make_within(struct ingress_plan *plan, const struct ingress_world *w
                          .displaced = json_object_ensure(tables, "displaced"),
                          .read = json_object_ensure(tables, "read"),
                          .secured = json_object_ensure(tables, "secured"),
-                         .secured_below = json_object_ensure(tables, "secured_below")};
+                         .secured_below = json_object_ensure(tables, "secured_below"),
+                         .middlewares = json_at(tables, "middlewares"),
+                         .passwords = json_object_ensure(tables, "passwords"),
+                         .routed_authenticators = json_array_ensure(tables, "routed_authenticators"),
+                         .authenticators = json_array_ensure(tables, "authenticators")};
     for (size_t i = 0; i < count; i++) {
         const json_t *ingress = json_object_get(world->objects[INGRESS_INGRESSES], keys[i]);
         if (ingress_is_ours(ingress, world->objects[INGRESS_CLASSES]))
@@ -229,6 +272,8 @@ static bool make_within(struct ingress_plan *plan, const struct ingress_world *w
     }
     planning_finish_claims(&p);
     planning_finish_routes(&p);
+    planning_finish_certificates(&p);
+    planning_check_authenticators(&p);
     return true;
 }
 
@@ -258,6 +303,12 @@ void ingress_plan_free(struct ingress_plan *plan)
     json_decref(plan->routes);
     json_decref(plan->backends);
     json_decref(plan->certificates);
+    json_decref(plan->default_pem);
+    json_decref(plan->users);
+    json_decref(plan->orders);
+    json_decref(plan->thumbprint);
+    json_decref(plan->settings);
+    json_decref(plan->missing);
     json_decref(plan->faults);
     json_decref(plan->used);
     ingress_claims_free(&plan->claims);

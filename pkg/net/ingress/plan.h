@@ -21,9 +21,9 @@
 #define INGRESS_ROUTE_MAX 2048 /* of host and path: haproxy would read a very long line as two */
 
 /* Backends that are always there. */
-#define INGRESS_TO_HTTPS "to-https"
 #define INGRESS_UNAVAILABLE "unavailable"
 #define INGRESS_NOT_FOUND "not-found"
+#define INGRESS_CHALLENGE "acme-challenge" /* while the plan has a thumbprint */
 
 enum ingress_kind {
     INGRESS_INGRESSES,
@@ -32,8 +32,12 @@ enum ingress_kind {
     INGRESS_SLICES,
     INGRESS_SECRETS,
     INGRESS_NODES,
-    INGRESS_PODS,    /* of this node */
-    INGRESS_RECORDS, /* the ConfigMap of claims.h */
+    INGRESS_PODS,            /* of this node */
+    INGRESS_RECORDS,         /* the ConfigMap of claims.h */
+    INGRESS_SETTINGS,        /* that of settings.h */
+    INGRESS_ACME,            /* that of acme/record.h */
+    INGRESS_OLD_MIDDLEWARES, /* in the API group of Traefik 2 */
+    INGRESS_MIDDLEWARES,
     INGRESS_KINDS,
 };
 
@@ -41,6 +45,8 @@ struct ingress_world {
     json_t *objects[INGRESS_KINDS]; /* by kube_key */
     /* {"pem": …, "names": […]} or {"fault": …} of a Secret that is there, borrowed. */
     const json_t *(*certificate)(void *arg, const json_t *secret);
+    /* Likewise {"users": see filter/users.h} or {"fault": …}. */
+    const json_t *(*users)(void *arg, const json_t *secret);
     void *arg;
     const json_t *virtual_ips; /* an array; may be NULL */
     bool exclusive_hosts;      /* a host belongs to the namespace that named it first */
@@ -60,13 +66,20 @@ struct ingress_world {
 struct ingress_plan {
     json_t *carried; /* key of an Ingress of ours: false when it is refused */
     json_t *routes;  /* route: {"backend", "ingress", "guarded": closed, or for some clients only} */
-    /* name: {"protocol": "http", "h2c" or "https", "servers": {name: "address:port"}, "clients": see
-     * annotations.h, "onDemand": its workload scales to zero}. A name ends in "_" and the protocol. */
+    /* name: {"protocol": "http", "h2c" or "https", "namespace", "service", "servers": {name: "address:port"},
+     * "filters": see filter/filter.h, "onDemand": its workload scales to zero}. A name begins with
+     * NAMESPACE_SERVICE_, and ends in "_" and the protocol. */
     json_t *backends;
     /* key of a Secret: {"pem", "hosts": {host or wildcard: [hosts that the wildcard does not stand for]}} */
     json_t *certificates;
-    json_t *faults; /* [{"ingress", "reason", "message"}] */
-    json_t *used;   /* keys of the Services and Secrets that were asked for */
+    json_t *default_pem; /* NULL: a self-signed certificate is shown */
+    json_t *users;       /* by the member "users" of a filter: see filter/users.h */
+    json_t *orders;      /* by the key of their Secret, with its "version": see acme/record.h */
+    json_t *thumbprint;  /* of the ACME account; may be NULL */
+    json_t *settings;    /* see settings.h */
+    json_t *faults;      /* [{"ingress", "reason", "message"}]; the Ingress is "" for one of the settings */
+    json_t *used;        /* keys of the Services and Secrets that were asked for */
+    json_t *missing;     /* keys of those Secrets that are not there */
     struct ingress_claims claims;
 };
 

@@ -4,18 +4,27 @@
 #include "base/ip.h"
 #include "base/mem.h"
 #include "helpers/sleep.h"
+#include "ingress/filter/middleware.h"
+#include "ingress/filter/nginx.h"
 
 /* Each is there twice in haproxy, once for either version of HTTP. */
 #define BACKEND_BYTES (24 << 10)
 #define SERVER_BYTES (12 << 10)
 #define TLS_SERVER_BYTES (40 << 10)
-#define NETWORK_BYTES (3 << 10)
 
 /* What a backend of an Ingress refers to, as far as it is there. */
 struct target {
     const json_t *service, *index, *port;
-    const char *protocol;
+    const char *namespace, *protocol;
+    bool filtered; /* it has the filters of the Ingress */
+    json_t *own;   /* owned: the filters that follow those, for its path and its Service */
 };
+
+static void target_free(struct target *t)
+{
+    json_decref(t->own);
+}
+#define target_auto __attribute__((cleanup(target_free)))
 
 static bool is_tcp(const json_t *port)
 {
@@ -72,12 +81,18 @@ static bool resolve(struct planning *p, const json_t *backend, struct target *ou
     const int number = (int)json_int_or(0, backend, "service", "port", "number");
     mem_auto char *port = number ? mem_printf("#%d", number)
                                  : mem_strdup(json_str_or_empty(backend, "service", "port", "name"));
-    *out = (struct target){.service = name ? planning_use(p, INGRESS_SERVICES, name) : NULL};
+    const char *namespace = json_str(backend, "namespace") ?: kube_namespace(p->ingress),
+               *scheme = json_str(backend, "scheme");
+    mem_auto char *key = mem_printf("%s/%s", namespace, name ?: "");
+    *out = (struct target){.service = name ? planning_use_key(p, INGRESS_SERVICES, key) : NULL,
+                           .namespace = namespace,
+                           .protocol = "http",
+                           .filtered = !scheme};
     if (!out->service)
         return false;
     out->index = index_service(p, out->service);
     out->port = json_at(out->index, "ports", port);
-    out->protocol = p->asks.protocol ?: ingress_service_protocol(out->service, out->port);
+    out->protocol = scheme ?: p->asks.protocol ?: ingress_service_protocol(out->service, out->port);
     return out->port && !is_external(out->service) && !json_at(out->index, "restriction");
 }
 
@@ -103,11 +118,41 @@ static void report_unresolved(struct planning *p, const json_t *backend, const s
                        json_str_or_empty(backend, "service", "port", "name"));
 }
 
+/* Where both controllers' annotations ask for sticky sessions, that of the Ingress counts. */
+static int read_own_filters(struct planning *p, struct target *t, const char *path, struct err *err)
+{
+    t->own = json_array();
+    if (ingress_nginx_read_path(t->own, p->ingress, path, err))
+        return ERR_INVALID;
+    json_t *first = json_array_get(t->own, 0);
+    if (ingress_filter_type(first) != FILTER_STICKY && ingress_sticky_read(t->own, t->service, err))
+        return err_wrap(err, "the sticky cookie of Service %s", kube_name(t->service));
+    for (size_t i = 0; i < json_array_size(t->own); i++)
+        if (ingress_filter_type(json_array_get(t->own, i)) == FILTER_STICKY)
+            json_set_str(json_array_get(t->own, i), "key", kube_uid(t->service));
+    return 0;
+}
+
+/* A path without a Service still has its filters, which may redirect. False: it has none. */
+static bool keep_only_filters(const struct planning *p, struct target *t)
+{
+    const bool restricted = json_at(t->index, "restriction");
+    t->service = t->index = t->port = NULL;
+    t->protocol = "http";
+    return !restricted && (*p->filters_digest || json_array_size(t->own));
+}
+
 static char *name_of(const struct planning *p, const struct target *t)
 {
-    return mem_printf("%s_%s_%d_%s%s%s", kube_namespace(t->service), kube_name(t->service),
-                      (int)json_int_or(0, t->port, "port"), p->clients_digest, *p->clients_digest ? "_" : "",
-                      t->protocol);
+    buf_auto struct buf filters = BUF_INIT;
+    char digest[FINGERPRINT_MAX] = "";
+    buf_puts(&filters, t->filtered ? p->filters_digest : "");
+    if (json_array_size(t->own))
+        json_dump_buf(&filters, t->own);
+    if (filters.len)
+        fingerprint(digest, filters.data, filters.len);
+    return mem_printf("%s_%s_%d_%s%s%s", t->namespace, kube_name(t->service),
+                      (int)json_int_or(0, t->port, "port"), digest, *digest ? "_" : "", t->protocol);
 }
 
 static json_t *slices_of(const struct target *t)
@@ -118,18 +163,19 @@ static json_t *slices_of(const struct target *t)
 /* ---- cost ---- */
 
 /* Pods count whether they are ready or not, so that probes do not move an Ingress across the limit. */
-static int64_t backend_cost(struct planning *p, const json_t *backend, json_t *seen)
+static int64_t backend_cost(struct planning *p, const json_t *backend, const char *path, json_t *seen)
 {
-    struct target t;
-    size_t i, networks = json_array_size(json_at(p->asks.clients, "allow")) +
-                         json_array_size(json_at(p->asks.clients, "deny"));
+    target_auto struct target t;
+    struct err err;
+    size_t i;
     const json_t *one;
-    if (!resolve(p, backend, &t))
+    const bool resolved = resolve(p, backend, &t);
+    if ((t.filtered && read_own_filters(p, &t, path, &err)) || (!resolved && !keep_only_filters(p, &t)))
         return 0;
     mem_auto char *name = name_of(p, &t);
     if (json_at(p->plan->backends, name) || !planning_first_time(seen, name))
         return 0;
-    int64_t bytes = BACKEND_BYTES + ((int64_t)networks * NETWORK_BYTES);
+    int64_t bytes = BACKEND_BYTES + (t.filtered ? p->filters_cost : 0) + planning_filters_cost(t.own);
     json_array_foreach(slices_of(&t), i, one)
     {
         bytes += (int64_t)json_array_size(json_at(one, "slice", "endpoints")) *
@@ -145,11 +191,16 @@ int64_t planning_backends_cost(struct planning *p)
     size_t i, k;
     if (p->closed)
         return 0;
-    int64_t bytes = backend_cost(p, json_at(p->ingress, "spec", "defaultBackend"), seen);
+    const json_t *fallback = json_at(p->ingress, "spec", "defaultBackend");
+    int64_t bytes = fallback ? backend_cost(p, fallback, "/", seen) : 0;
+    json_array_foreach(p->authenticators, i, rule) bytes += backend_cost(p, rule, "/", seen);
     json_array_foreach(json_at(p->ingress, "spec", "rules"), i, rule)
     {
-        json_array_foreach(json_at(rule, "http", "paths"), k, path) bytes +=
-            backend_cost(p, json_at(path, "backend"), seen);
+        json_array_foreach(json_at(rule, "http", "paths"), k, path)
+        {
+            if (bytes <= p->limit) /* a pattern takes time to compile */
+                bytes += backend_cost(p, json_at(path, "backend"), json_str_or_empty(path, "path"), seen);
+        }
     }
     return bytes;
 }
@@ -212,24 +263,50 @@ static json_t *on_demand_server(const struct target *t)
     return json_pack("{ss}", name, with_port);
 }
 
-static json_t *backend_of(const struct planning *p, const struct target *t)
+static char *add_backend(struct planning *p, const struct target *t)
 {
-    json_t *on_demand = on_demand_server(t);
-    return json_pack("{ss so sO* so*}", "protocol", t->protocol, "servers", on_demand ?: servers_of(t),
-                     "clients", p->asks.clients, "onDemand", on_demand ? json_true() : NULL);
+    char *name = name_of(p, t);
+    if (json_at(p->plan->backends, name))
+        return name;
+    json_t *on_demand = on_demand_server(t),
+           *filters = t->filtered ? json_copy(p->asks.filters) : json_array();
+    json_array_extend(filters, t->own);
+    json_object_set_new(p->plan->backends, name,
+                        json_pack("{ss ss ss so so so*}", "protocol", t->protocol, "namespace", t->namespace,
+                                  "service", kube_name(t->service), "servers", on_demand ?: servers_of(t),
+                                  "filters", filters, "onDemand", on_demand ? json_true() : NULL));
+    return name;
 }
 
-char *planning_add_backend(struct planning *p, const json_t *backend, bool *guarded)
+char *planning_add_backend(struct planning *p, const json_t *backend, const char *path, bool *guarded)
 {
-    struct target t = {.service = NULL};
-    bool resolved = !p->closed && resolve(p, backend, &t);
-    *guarded = p->closed || p->asks.clients || json_at(t.index, "restriction");
-    if (!resolved && !p->closed)
-        report_unresolved(p, backend, &t);
-    if (!resolved)
+    target_auto struct target t = {.service = NULL};
+    struct err err = {0};
+    *guarded = true;
+    if (p->closed)
         return mem_strdup(INGRESS_UNAVAILABLE);
-    char *name = name_of(p, &t);
-    if (!json_at(p->plan->backends, name))
-        json_object_set_new(p->plan->backends, name, backend_of(p, &t));
-    return name;
+    const bool resolved = resolve(p, backend, &t);
+    if (read_own_filters(p, &t, path, &err)) {
+        planning_fault(p, "Refused", "the path %.200s is blocked: %s", path, err.message);
+        return mem_strdup(INGRESS_UNAVAILABLE);
+    }
+    *guarded = ingress_filters_restrict(p->asks.filters) || json_at(t.index, "restriction");
+    if (!resolved)
+        report_unresolved(p, backend, &t);
+    return resolved || keep_only_filters(p, &t) ? add_backend(p, &t) : mem_strdup(INGRESS_UNAVAILABLE);
+}
+
+json_t *planning_backend_name(struct planning *p, const json_t *backend)
+{
+    struct target t;
+    mem_auto char *name = resolve(p, backend, &t) ? name_of(p, &t) : NULL;
+    return name ? json_string(name) : NULL;
+}
+
+void planning_add_authenticators(struct planning *p)
+{
+    struct target t;
+    for (size_t i = 0; !p->closed && i < json_array_size(p->authenticators); i++)
+        if (resolve(p, json_array_get(p->authenticators, i), &t))
+            free(add_backend(p, &t));
 }

@@ -4,18 +4,22 @@
 #include "ingress/plan_internal.h"
 
 #include "base/mem.h"
+#include "codec/json_texts.h"
 #include "ingress/certificate.h"
+#include "ingress/settings.h"
+
+#include <stdio.h>
 
 /* haproxy has a TLS context for a certificate, and may have one for a wildcard. */
 #define CONTEXT_BYTES (24 << 10)
 #define BYTES_PER_PEM_BYTE 12
 #define HOST_BYTES 2000
-#define NAME_BYTES 300 /* of a certificate that was only read */
+#define ORDER_BYTES (8 << 10) /* for each host, with the route of its challenges */
+#define NAME_BYTES 300        /* of a certificate that was only read */
 /* Nobody's changes are served while haproxy loads Secrets, so that time counts like memory. A namespace's
  * limit comes to 1,000 Secrets, or 3,400 certificates in long chains. */
 #define LOAD_SECRET_BYTES (48 << 10)
 #define LOAD_CERTIFICATE_BYTES (16 << 10)
-#define READ_SHARE 4 /* the account for reading has a quarter of the limit */
 /* Those of a wildcard have to fit a line of haproxy's list. */
 #define EXCEPTIONS_MAX 2000
 #define EXCEPTIONS_BYTES_MAX 60000
@@ -63,13 +67,14 @@ static bool may_read(struct planning *p, const json_t *tls)
     const json_t *secret = json_at(p->world->objects[INGRESS_SECRETS], key);
     if (!secret || json_at(p->read, key))
         return true;
-    if (!planning_charge(p, "read", 1, p->limit / READ_SHARE))
+    if (!planning_charge(p, "read", 1, p->limit / PLANNING_READ_SHARE))
         return false;
     const json_t *found = p->world->certificate(p->world->arg, secret);
     size_t bytes =
         json_string_length(json_at(found, "pem")) + (json_array_size(json_at(found, "names")) * NAME_BYTES);
     planning_first_time(p->read, key);
-    return planning_charge(p, "read", larger((int64_t)bytes, load_cost(found) / READ_SHARE), INT64_MAX);
+    return planning_charge(p, "read", larger((int64_t)bytes, load_cost(found) / PLANNING_READ_SHARE),
+                           INT64_MAX);
 }
 
 static int64_t hosts_cost(const struct planning *p, const json_t *hosts, json_t *seen)
@@ -93,11 +98,13 @@ int64_t planning_certificates_cost(struct planning *p)
     int64_t bytes = 0;
     size_t i;
     const json_t *tls;
-    json_array_foreach(json_at(p->ingress, "spec", "tls"), i, tls)
+    json_array_foreach(p->tls, i, tls)
     {
         if (bytes > p->limit || !may_read(p, tls))
             return p->limit + 1;
         const json_t *found = find(p, tls, secret), *pem = json_at(found, "pem");
+        if (ingress_asks_for_acme(p->ingress))
+            bytes += (int64_t)json_array_size(json_at(tls, "hosts")) * ORDER_BYTES;
         if (!pem)
             continue;
         if (!json_at(p->plan->certificates, secret) && planning_first_time(secrets, secret))
@@ -138,9 +145,19 @@ static json_t *exceptions_of(const struct planning *p, const char *wildcard, con
                : json_incref(exceptions);
 }
 
-static void secure_host(struct planning *p, const char *host, const char *secret, json_t *pem)
+static void assign(struct planning *p, const char *host, const char *secret, json_t *pem, json_t *exceptions)
 {
     mem_auto char *wildcard = planning_wildcard_of(host);
+    json_t *certificate = json_object_ensure(p->plan->certificates, secret);
+    json_object_set(certificate, "pem", pem);
+    json_object_set(json_object_ensure(certificate, "hosts"), host, exceptions);
+    json_set_str(p->secured, host, secret);
+    if (wildcard)
+        json_array_append_new(json_array_ensure(p->secured_below, wildcard), json_string(host));
+}
+
+static void secure_host(struct planning *p, const char *host, const char *secret, json_t *pem)
+{
     const char *before = json_str(p->secured, host);
     if (before && !strcmp(before, secret))
         return;
@@ -157,12 +174,7 @@ static void secure_host(struct planning *p, const char *host, const char *secret
     if (!exceptions || !planning_claim_host(p, host))
         return;
     planning_claim(p, CLAIM_CERTIFICATE, host);
-    json_t *certificate = json_object_ensure(p->plan->certificates, secret);
-    json_object_set(certificate, "pem", pem);
-    json_object_set(json_object_ensure(certificate, "hosts"), host, exceptions);
-    json_set_str(p->secured, host, secret);
-    if (wildcard)
-        json_array_append_new(json_array_ensure(p->secured_below, wildcard), json_string(host));
+    assign(p, host, secret, pem, exceptions);
 }
 
 void planning_add_certificates(struct planning *p)
@@ -171,10 +183,11 @@ void planning_add_certificates(struct planning *p)
     char secret[KUBE_KEY_MAX];
     size_t i, k;
     const json_t *tls, *host;
-    json_array_foreach(json_at(p->ingress, "spec", "tls"), i, tls)
+    json_array_foreach(p->tls, i, tls)
     {
         const json_t *found = find(p, tls, secret);
         const char *name = json_str_or_empty(tls, "secretName");
+        const bool ordered = planning_order(p, tls);
         if (json_at(found, "pem")) {
             const json_t *hosts = hosts_of(tls, found, secret, unlisted);
             json_array_foreach(hosts, k, host)
@@ -182,8 +195,84 @@ void planning_add_certificates(struct planning *p)
         } else if (*name) {
             planning_keep_claims(p, CLAIM_HOST);
             planning_keep_claims(p, CLAIM_CERTIFICATE);
-            planning_fault(p, "BadCertificate", "Secret %s: %s", name,
-                           json_str(found, "fault") ?: "it does not exist");
+            if (!ordered)
+                planning_fault(p, "BadCertificate", "Secret %s: %s", name,
+                               json_str(found, "fault") ?: "it does not exist");
         }
+    }
+}
+
+/* ---- hosts that no entry lists ---- */
+
+static const json_t *read_by_key(const struct planning *p, const char *key)
+{
+    return p->world->certificate(p->world->arg, json_object_get(p->world->objects[INGRESS_SECRETS], key));
+}
+
+/* Returns the names of the certificate, borrowed. */
+static const json_t *read_default(struct planning *p)
+{
+    const char *key = json_str(p->plan->settings, SETTING_DEFAULT_CERTIFICATE);
+    const json_t *found = key && planning_use_key(p, INGRESS_SECRETS, key) ? read_by_key(p, key) : NULL;
+    p->plan->default_pem = json_incref(json_at(found, "pem"));
+    if (key && !p->plan->default_pem)
+        planning_report(p, "", "BadCertificate", "Secret %s: %s", key,
+                        json_str(found, "fault") ?: "it does not exist");
+    return json_at(found, "names");
+}
+
+/* A new {name: {namespace: key of a Secret}} of the certificates in use, the oldest Ingress' first. */
+static json_t *secrets_by_name(const struct planning *p)
+{
+    json_t *by_name = json_object();
+    const json_t *certificate, *name;
+    const char *key;
+    size_t i;
+    json_object_foreach(p->plan->certificates, key, certificate)
+    {
+        mem_auto char *namespace = mem_strndup(key, strcspn(key, "/"));
+        json_array_foreach(json_at(read_by_key(p, key), "names"), i, name)
+        {
+            if (!json_at(by_name, json_or_empty_(name), namespace))
+                json_set_str(json_object_ensure(by_name, json_or_empty_(name)), namespace, key);
+        }
+    }
+    return by_name;
+}
+
+static const char *first_of(json_t *secrets)
+{
+    return json_string_value(json_object_iter_value(json_object_iter(secrets)));
+}
+
+/* A certificate of another namespace takes the place only of one that clients would refuse anyway. */
+static const char *choose_by_name(const struct planning *p, json_t *by_name, const json_t *default_names,
+                                  const char *host)
+{
+    mem_auto char *namespace = mem_strndup(p->key, strcspn(p->key, "/"));
+    mem_auto char *wildcard = planning_wildcard_of(host) ?: mem_strdup(host);
+    const char *own = json_str(by_name, host, namespace) ?: json_str(by_name, wildcard, namespace);
+    const json_t *claims = p->plan->claims.of[CLAIM_CERTIFICATE];
+    const bool is_reserved = json_at(claims, host) || json_at(claims, wildcard); /* its Secret is broken */
+    if (json_at(p->secured, host) || json_at(p->secured, wildcard) || planning_certificate_rival(p, host))
+        return NULL;
+    if (own || is_reserved || p->world->exclusive_hosts || json_has_text(default_names, host) ||
+        json_has_text(default_names, wildcard))
+        return own;
+    return first_of(json_at(by_name, host)) ?: first_of(json_at(by_name, wildcard));
+}
+
+void planning_finish_certificates(struct planning *p)
+{
+    const json_t *default_names = read_default(p), *owner;
+    json_auto_t *by_name = secrets_by_name(p);
+    const char *host;
+    json_object_foreach(p->plan->claims.of[CLAIM_HOST], host, owner)
+    {
+        snprintf(p->key, sizeof(p->key), "%s", json_or_empty_(owner));
+        const char *secret = choose_by_name(p, by_name, default_names, host);
+        json_auto_t *exceptions = secret ? exceptions_of(p, host, secret) : NULL;
+        if (exceptions)
+            assign(p, host, secret, json_at(p->plan->certificates, secret, "pem"), exceptions);
     }
 }

@@ -11,6 +11,8 @@
 #include "ingress/annotations.h"
 #include "ingress/plan.h"
 
+#define PLANNING_READ_SHARE 4 /* the account for reading Secrets has a quarter of the limit */
+
 struct planning {
     struct ingress_plan *plan;
     const struct ingress_world *world;
@@ -30,11 +32,17 @@ struct planning {
     json_t *read;           /* keys of the Secrets that were read */
     json_t *secured;        /* host or wildcard: the key of its Secret */
     json_t *secured_below;  /* wildcard: [host that has a certificate] */
+    json_t *middlewares;    /* planning_middlewares_by_id */
+    json_t *passwords;      /* like the plan's users, also those of Ingresses that are refused */
+    json_t *routed_authenticators; /* [{"ingress", "filter"}] where the host of a filter is not a Service */
     /* The Ingress at hand. */
     const json_t *ingress;
     char key[KUBE_KEY_MAX];
     struct ingress_annotations asks;
-    char clients_digest[FINGERPRINT_MAX]; /* of asks.clients; empty without */
+    json_t *tls;                          /* planning_tls_entries */
+    json_t *authenticators;               /* the backends of its filters, for planning_add_authenticators */
+    char filters_digest[FINGERPRINT_MAX]; /* of asks.filters; empty without */
+    int64_t filters_cost;                 /* of the same, for each backend */
     bool closed;                          /* its routes lead nowhere, rather than to a wider rule */
 };
 
@@ -51,6 +59,7 @@ bool planning_charge(struct planning *p, const char *account, int64_t bytes, int
 
 /* A Service or a Secret beside the Ingress; NULL when it is not there. */
 const json_t *planning_use(struct planning *p, enum ingress_kind kind, const char *name);
+const json_t *planning_use_key(struct planning *p, enum ingress_kind kind, const char *key); /* anywhere */
 
 /* Adds a name to a set; false when it was there. */
 bool planning_first_time(json_t *set, const char *name);
@@ -89,18 +98,47 @@ json_t *planning_by_wildcard(json_t *claims);
 
 int64_t planning_backends_cost(struct planning *p);
 
-/* The name of the backend, which the caller frees. *guarded: not everybody is let through to it. */
-char *planning_add_backend(struct planning *p, const json_t *backend, bool *guarded);
+/* The name of the backend for a path, which the caller frees. *guarded: not everybody is let through to it.
+ */
+char *planning_add_backend(struct planning *p, const json_t *backend, const char *path, bool *guarded);
+
+/* For forward authentication, a backend also has a namespace and a scheme, and gets no filters. Its name is a
+ * new string; NULL: requests cannot be sent there. */
+json_t *planning_backend_name(struct planning *p, const json_t *backend);
+void planning_add_authenticators(struct planning *p);
+
+/* ---- plan_filters.c ---- */
+
+/* A new {id: {key: Middleware}}. */
+json_t *planning_middlewares_by_id(const struct ingress_world *world);
+
+/* Completes asks.filters, or closes the Ingress. */
+void planning_resolve_filters(struct planning *p);
+void planning_check_authenticators(struct planning *p); /* after planning_finish_routes */
+
+int64_t planning_filters_cost(const json_t *filters);
+int64_t planning_users_cost(const struct planning *p);
+void planning_add_users(struct planning *p);
 
 /* ---- plan_routes.c ---- */
 
 int64_t planning_routes_cost(const struct planning *p);
 void planning_add_routes(struct planning *p);
+void planning_add_challenge_route(struct planning *p, const char *host);
 void planning_finish_routes(struct planning *p); /* after planning_finish_claims */
 
 /* ---- plan_certificates.c ---- */
 
 int64_t planning_certificates_cost(struct planning *p);
 void planning_add_certificates(struct planning *p);
+void planning_finish_certificates(struct planning *p); /* after planning_finish_routes */
+
+/* ---- plan_acme.c ---- */
+
+/* A new array: spec.tls, and an entry for each other host that gets its certificate by ACME. */
+json_t *planning_tls_entries(const struct planning *p);
+
+/* Adds the order for such an entry. False: its Secret is the user's to provide. */
+bool planning_order(struct planning *p, const json_t *tls);
 
 #endif

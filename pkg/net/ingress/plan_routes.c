@@ -2,7 +2,9 @@
 #include "ingress/plan_internal.h"
 
 #include "base/mem.h"
+#include "ingress/filter/nginx.h"
 #include "ingress/path.h"
+#include "ingress/path_pattern.h"
 
 #include <stdio.h>
 
@@ -57,9 +59,7 @@ static const char *add_routes(struct planning *p, json_t *routes, const char *pl
 {
     const struct ingress_annotations *asks = &p->asks;
     const char *plain =
-        asks->http || asks->redirects
-            ? add_route(p, routes, "http", place, asks->redirects ? INGRESS_TO_HTTPS : backend, guarded)
-            : NULL;
+        asks->http || asks->redirects ? add_route(p, routes, "http", place, backend, guarded) : NULL;
     const char *secure = asks->https ? add_route(p, routes, "https", place, backend, guarded) : NULL;
     if (guarded && !(asks->http && asks->https))
         close_place(p, place);
@@ -85,17 +85,17 @@ static void close_beginning(struct planning *p, const char *host, const char *pa
                    place.data);
 }
 
-static void add_path(struct planning *p, const char *host, const json_t *rule)
+/* expanded: the path is known to be no pattern. */
+static void add_plain_path(struct planning *p, const char *host, const json_t *rule, const char *backend,
+                           bool guarded, bool expanded)
 {
     const char *path = json_str_or_empty(rule, "path"), *type = json_str_or_empty(rule, "pathType");
     const bool exact = !strcmp(type, "Exact");
-    bool guarded;
-    mem_auto char *backend = planning_add_backend(p, json_at(rule, "backend"), &guarded);
     buf_auto struct buf place = BUF_INIT;
     buf_puts(&place, host);
     ingress_path_put_normal(&place, path, json_string_length(json_at(rule, "path")));
     const int len = (int)place.len;
-    const size_t literal = exact ? strlen(path) : ingress_path_literal(path);
+    const size_t literal = exact || expanded ? strlen(path) : ingress_path_literal(path);
     if (len > INGRESS_ROUTE_MAX) {
         planning_fault(p, "BadPath", "%.60s... is longer than %d bytes", place.data, INGRESS_ROUTE_MAX);
     } else {
@@ -115,13 +115,40 @@ static void add_path(struct planning *p, const char *host, const json_t *rule)
         close_beginning(p, host, path, literal);
 }
 
+static bool is_pattern(const struct planning *p, const json_t *rule)
+{
+    const char *path = json_str_or_empty(rule, "path");
+    return path[ingress_path_literal(path)] && strcmp(json_str_or_empty(rule, "pathType"), "Exact") != 0 &&
+           ingress_nginx_has_patterns(p->ingress);
+}
+
+static void add_path(struct planning *p, const char *host, const json_t *rule)
+{
+    const char *path = json_str_or_empty(rule, "path");
+    bool guarded;
+    mem_auto char *backend = planning_add_backend(p, json_at(rule, "backend"), path, &guarded);
+    json_auto_t *expanded = is_pattern(p, rule) ? ingress_path_expand(path) : NULL;
+    for (size_t i = 0; i < json_array_size(expanded); i++)
+        add_plain_path(p, host, json_array_get(expanded, i), backend, guarded, true);
+    if (expanded)
+        return;
+    if (is_pattern(p, rule))
+        planning_fault(
+            p, "BadPath",
+            "%.200s matches nothing: a pattern may have only text, groups, alternatives, ?, $ and a "
+            "final .*",
+            path);
+    add_plain_path(p, host, rule, backend, guarded, false);
+}
+
 /* Of no host it is a last resort, which keeps no other namespace from a rule for "/". Returns as add_route.
  */
 static const char *add_default_backend(struct planning *p, const char *host)
 {
     bool guarded;
     mem_auto char *root = mem_printf("%s/", host);
-    mem_auto char *backend = planning_add_backend(p, json_at(p->ingress, "spec", "defaultBackend"), &guarded);
+    mem_auto char *backend =
+        planning_add_backend(p, json_at(p->ingress, "spec", "defaultBackend"), "/", &guarded);
     const char *rival = planning_claim(p, CLAIM_DEFAULT, host);
     if (rival)
         return rival;
@@ -147,6 +174,13 @@ void planning_add_routes(struct planning *p)
     const char *other = has_default && planning_claim_host(p, "") ? add_default_backend(p, "") : NULL;
     if (other && !json_array_size(rules))
         planning_fault(p, "Conflict", "the default backend is already set by Ingress %s", other);
+}
+
+/* A solver of cert-manager has a longer path, and so comes first. */
+void planning_add_challenge_route(struct planning *p, const char *host)
+{
+    mem_auto char *place = mem_printf("%s/.well-known/acme-challenge/", host);
+    add_route(p, p->fallbacks, "http", place, INGRESS_CHALLENGE, false);
 }
 
 /* ---- after the last Ingress ---- */
@@ -258,6 +292,12 @@ static int64_t route_cost(const json_t *host, const json_t *path)
     return ROUTE_BYTES + ((int64_t)len * ROUTE_BYTES_PER_BYTE);
 }
 
+static int64_t path_cost(const struct planning *p, const json_t *host, const json_t *rule)
+{
+    json_auto_t *expanded = is_pattern(p, rule) ? ingress_path_expand(json_str_or_empty(rule, "path")) : NULL;
+    return route_cost(host, json_at(rule, "path")) * (int64_t)(json_array_size(expanded) ?: 1);
+}
+
 int64_t planning_routes_cost(const struct planning *p)
 {
     const bool has_default = json_at(p->ingress, "spec", "defaultBackend");
@@ -269,7 +309,7 @@ int64_t planning_routes_cost(const struct planning *p)
         const json_t *host = json_at(rule, "host"), *paths = json_at(rule, "http", "paths");
         if (has_default || !json_array_size(paths))
             bytes += route_cost(host, NULL);
-        json_array_foreach(paths, k, path) bytes += route_cost(host, json_at(path, "path"));
+        json_array_foreach(paths, k, path) bytes += bytes <= p->limit ? path_cost(p, host, path) : 0;
     }
     return bytes;
 }

@@ -9,7 +9,6 @@
 
 enum channel {
     WATCHED,     /* the report of an import, and an Event however the object arrives */
-    IMPORTED,    /* the report, and an Event from the import: too many objects to watch */
     REPORT_ONLY, /* the component that reads the object records its own Event, or none is due */
 };
 
@@ -27,8 +26,6 @@ static const struct check {
     {"services", "", WATCHED, find_traefik_annotations},
     {"@(services|@(service|pod)monitors.monitoring.coreos.com)", "", WATCHED, find_traefik_selector},
     {"networkpolicies.networking.k8s.io", "", WATCHED, find_traefik_policy},
-    {"@(services|" WORKLOADS ")", "", WATCHED, find_traefik_name},
-    {"configmaps", "", IMPORTED, find_traefik_name},
     {"ingresses.networking.k8s.io", "", REPORT_ONLY, find_ingress_annotations},
     {"services", "", REPORT_ONLY, find_blocked_service},
     /* CoreDNS */

@@ -3,7 +3,9 @@
 
 #include "helpers/ingress_identity.h"
 #include "ingress/annotations.h"
+#include "ingress/filter/middleware.h"
 #include "ingress/plan.h"
+#include "ingress/settings.h"
 
 #define INSTALL "install Traefik's chart"
 #define SERVICE_OPTION "traefik.ingress.kubernetes.io/service."
@@ -22,19 +24,31 @@ static bool is_served_here(const struct finder *f, const json_t *ingress)
     return ingress_is_ours(ingress, classes);
 }
 
+static void find_middleware(const struct finder *f)
+{
+    json_auto_t *filters = json_array(), *ignored = json_array();
+    struct err err;
+    if (ingress_middleware_read(filters, ignored, f->object, &err))
+        finder_add(f, "katena's ingress blocks the paths that use it: %s", err.message);
+    for (size_t i = 0; i < json_array_size(ignored); i++)
+        finder_add(f, "%s has no effect in katena's ingress: " INSTALL,
+                   json_or_empty_(json_array_get(ignored, i)));
+}
+
 void find_traefik_kind(const struct finder *f)
 {
     const char *kind = json_str(f->object, "kind");
-    const char *instead =
-        matches(kind, "IngressRoute")             ? ", or write an Ingress"
-        : matches(kind, "IngressRoute@(TCP|UDP)") ? ", or use a Service of type LoadBalancer"
-        : json_at(f->object, "spec", "redirectScheme")
-            ? ", or annotate the Ingress with katena.io/ssl-redirect"
-        : json_at(f->object, "spec", "ipAllowList") || json_at(f->object, "spec", "ipWhiteList")
-            ? ", or annotate the Ingress with ingress.kubernetes.io/allowlist-source-range"
-        : matches(kind, "TLSStore") ? ", or name the Secret in the tls of each Ingress"
-                                    : "";
-    if (lacks_traefik(f))
+    const char *instead = matches(kind, "IngressRoute") ? ", or write an Ingress"
+                          : matches(kind, "IngressRoute@(TCP|UDP)")
+                              ? ", or use a Service of type LoadBalancer"
+                          : matches(kind, "TLSStore") ? ", or set " SETTING_DEFAULT_CERTIFICATE
+                                                        " in the ConfigMap " INGRESS_SETTINGS_KEY
+                                                      : "";
+    if (!lacks_traefik(f))
+        return;
+    if (matches(kind, "Middleware"))
+        find_middleware(f);
+    else
         finder_add(f, "it has no effect, because katena's ingress is not Traefik: " INSTALL "%s", instead);
 }
 
@@ -64,18 +78,19 @@ void find_traefik_values(const struct finder *f)
     const char *name = kube_name(f->object);
     if (matches(name, "traefik?(-crd)") &&
         !finder_get(f, "helmcharts.helm.cattle.io", kube_namespace(f->object), name))
-        finder_add(f,
-                   "it has no effect, because katena has no HelmChart %s: create one for Traefik's chart. To "
-                   "redirect to HTTPS without Traefik, annotate each Ingress with katena.io/ssl-redirect",
-                   name);
+        finder_add(
+            f,
+            "it has no effect, because katena has no HelmChart %s: create one for Traefik's chart. katena's "
+            "ingress has its settings in the ConfigMap " INGRESS_SETTINGS_KEY,
+            name);
 }
 
-/* The details of a cookie count with the cookie. nativelb changes only how the pods are reached. */
+/* nativelb changes only how the pods are reached. */
 static bool is_lost(const char *option, const char *value)
 {
     if (!strcmp(option, "passhostheader"))
         return matches(value, "false");
-    return !matches(option, "@(serversscheme|nativelb|nodeportlb|sticky.cookie.*)") &&
+    return !matches(option, "@(serversscheme|nativelb|nodeportlb|sticky.cookie?(.*))") &&
            !matches(value, "?(false)");
 }
 
@@ -153,37 +168,6 @@ void find_traefik_policy(const struct finder *f)
                       "ingress.kubernetes.io/allowlist-source-range");
 }
 
-/* ---- the name of its Service ---- */
-
-static bool names_traefik(const json_t *text)
-{
-    return strstr(json_or_empty_(text), "traefik.kube-system");
-}
-
-static bool container_names_traefik(const json_t *container)
-{
-    const json_t *each;
-    bool found = false;
-    size_t i;
-    json_array_foreach(json_at(container, "command"), i, each) found |= names_traefik(each);
-    json_array_foreach(json_at(container, "args"), i, each) found |= names_traefik(each);
-    json_array_foreach(json_at(container, "env"), i, each) found |= names_traefik(json_at(each, "value"));
-    return found;
-}
-
-void find_traefik_name(const struct finder *f)
-{
-    const json_t *containers = json_at(finder_pod(f->object), "spec", "containers"), *each;
-    bool found = names_traefik(json_at(f->object, "spec", "externalName"));
-    const char *key;
-    size_t i;
-    json_array_foreach(containers, i, each) found |= container_names_traefik(each);
-    json_object_foreach(json_at(f->object, "data"), key, each) found |= names_traefik(each);
-    if (found && lacks_traefik(f) && !finder_get(f, "services", "kube-system", "traefik"))
-        finder_add(f, "it refers to traefik.kube-system, but katena's ingress has no Service: create one "
-                      "with that name, of type ExternalName, for the name of a node");
-}
-
 /* ---- what the built-in ingress reports by itself ---- */
 
 void find_ingress_annotations(const struct finder *f)
@@ -194,7 +178,7 @@ void find_ingress_annotations(const struct finder *f)
     size_t i;
     if (!is_served_here(f, f->object))
         return;
-    ingress_annotations_read(&asks, f->object);
+    ingress_annotations_read(&asks, f->object, false);
     json_object_foreach(asks.unmet, name, value)
         finder_add(f, "katena's ingress blocks its paths: %s %s", name, json_or_empty_(value));
     json_array_foreach(asks.ignored, i, value)

@@ -1,5 +1,5 @@
 /* From objects to what haproxy is told. What it makes of that, e2e/tests/ingress.sh sees. */
-#include "json_text.h"
+#include "world.h"
 
 #include "base/file.h"
 #include "base/mem.h"
@@ -8,42 +8,11 @@
 #include "quarantine/quarantine.h"
 #include "codec/json.h"
 #include "ingress/certificate.h"
-#include "ingress/haproxy_config.h"
+#include "ingress/filter/filter.h"
 #include "ingress/mirror.h"
 #include "ingress/path.h"
 
 #include <sodium.h>
-
-#define WEB "{'service':{'name':'web','port':{'number':80}}}"
-#define SAFE "{'service':{'name':'web','port':{'name':'https'}}}"
-#define RULE(path, backend)                  \
-    "'rules':[{'host':'h','http':{'paths':[" \
-    "{'path':'" path "','pathType':'Prefix','backend':" backend "}]}}]"
-
-static struct ingress_world world;
-static struct ingress_plan plan;
-
-static void put(enum ingress_kind kind, json_t *object)
-{
-    char key[KUBE_KEY_MAX];
-    kube_key(key, object);
-    json_object_set_new(world.objects[kind], key, object);
-    ingress_plan_free(&plan);
-    ingress_plan_make(&plan, &world);
-}
-
-static void put_in(const char *namespace, const char *name, int year, const char *annotations,
-                   const char *spec)
-{
-    put(INGRESS_INGRESSES, jq("{'metadata':{'namespace':'%s','name':'%s','creationTimestamp':'%d','"
-                              "annotations':{%s}},'spec':{%s}}",
-                              namespace, name, year, annotations, spec));
-}
-
-static void put_ingress(const char *name, int year, const char *annotations, const char *spec)
-{
-    put_in("n", name, year, annotations, spec);
-}
 
 /* As the first node does after a plan. A plan that follows its own record must not change haproxy or the
  * record. */
@@ -68,13 +37,6 @@ static void put_slice(const char *family, const char *endpoints)
            family, family, endpoints));
 }
 
-static void assert_json(const json_t *got, const char *wanted)
-{
-    json_auto_t *value = jq("%s", wanted);
-    mem_auto char *a = json_dumps(got, JSON_SORT_KEYS), *b = json_dumps(value, JSON_SORT_KEYS);
-    assert_string_equal(a ?: "", b);
-}
-
 static void assert_routes(const char *wanted)
 {
     json_auto_t *files = haproxy_config_files(&(struct haproxy_setup){.plan = &plan}, "admin");
@@ -86,69 +48,9 @@ static void assert_routes(const char *wanted)
     assert_string_equal(buf_str(&text), wanted);
 }
 
-static const char *backend_of(const char *route)
-{
-    return json_str_or_empty(plan.routes, route, "backend");
-}
-
 static const char *owner_of(const char *route)
 {
     return json_str_or_empty(plan.routes, route, "ingress");
-}
-
-static void assert_certificates(const char *wanted)
-{
-    json_auto_t *files = haproxy_config_files(&(struct haproxy_setup){.plan = &plan}, "admin");
-    assert_string_equal(strchr(json_str(files, "certificates.list"), '\n') + 1, wanted);
-}
-
-static size_t count_faults(const char *ingress, const char *reason)
-{
-    size_t count = 0, i;
-    const json_t *fault;
-    json_array_foreach(plan.faults, i, fault) count +=
-        !strcmp(json_str(fault, "ingress"), ingress) && !strcmp(json_str(fault, "reason"), reason);
-    return count;
-}
-
-/* Here a Secret is what is read from it. */
-static const json_t *as_read(void *arg, const json_t *secret)
-{
-    (void)arg;
-    return secret;
-}
-
-static void put_secret(const char *namespace, const char *name, int bytes, const char *names)
-{
-    json_t *secret = jq("{'metadata':{'namespace':'%s','name':'%s'},'names':[%s]}", namespace, name, names);
-    json_object_set_new(secret, "pem", json_sprintf("%0*d", bytes, 0));
-    put(INGRESS_SECRETS, secret);
-}
-
-static const char *first_fault(const char *member)
-{
-    return json_str_or_empty(json_array_get(plan.faults, 0), member);
-}
-
-static int begin(void **state)
-{
-    (void)state;
-    world = (struct ingress_world){.certificate = as_read};
-    for (int kind = 0; kind < INGRESS_KINDS; kind++)
-        world.objects[kind] = json_object();
-    put(INGRESS_SERVICES,
-        jq("{'metadata':{'namespace':'n','name':'web'},'spec':{'ipFamilies':['IPv6','IPv4'],"
-           "'ports':[{'name':'http','port':80},{'name':'https','port':8443}]}}"));
-    return 0;
-}
-
-static int end(void **state)
-{
-    (void)state;
-    ingress_plan_free(&plan);
-    plan = (struct ingress_plan){.routes = NULL};
-    ingress_world_free(&world);
-    return 0;
 }
 
 static void test_classes_say_whose_it_is(void **state)
@@ -322,8 +224,6 @@ static void test_paths_have_one_normal_and_one_folded_form(void **state)
     }
 }
 
-#define NGINX "'nginx.ingress.kubernetes.io/"
-
 static void test_access_control_of_other_controllers_closes_the_route(void **state)
 {
     static const char *const annotations[] = {
@@ -362,6 +262,14 @@ static void test_access_control_of_other_controllers_closes_the_route(void **sta
     assert_int_equal(count_faults("n/a", "Refused"), 1);
 }
 
+#define TO_HTTPS "a redirect"
+
+static const char *target_of(const char *route)
+{
+    const json_t *first = json_array_get(json_at(plan.backends, backend_of(route), "filters"), 0);
+    return ingress_filter_type(first) == FILTER_SCHEME ? TO_HTTPS : backend_of(route);
+}
+
 static void test_other_annotations_leave_the_route_open(void **state)
 {
     static const struct {
@@ -372,20 +280,20 @@ static void test_other_annotations_leave_the_route_open(void **state)
         {NGINX "enable-global-auth':'false'", "n_web_80_http", 0},
         {NGINX "ssl-redirect':'false'", "n_web_80_http", 0},
         {"'example.com/auth':'x','kubernetes.io/ingress.class':''", "n_web_80_http", 0},
-        {NGINX "rewrite-target':'/'", "n_web_80_http", 1},
+        {NGINX "proxy-buffering':'on'", "n_web_80_http", 1},
         {NGINX "limit-whitelist':'10.0.0.0/8'", "n_web_80_http", 1},
-        {NGINX "configuration-snippet':'add_header A \\\"b; deny\\\";\\n# x\\n'", "n_web_80_http", 1},
+        {NGINX "server-snippet':'add_header A \\\"b; deny\\\";\\n# x\\n'", "n_web_80_http", 1},
         {NGINX "backend-protocol':'GRPC'", "n_web_80_h2c", 0},
-        {NGINX "force-ssl-redirect':'true'", INGRESS_TO_HTTPS, 0},
-        {"'katena.io/ssl-redirect':'True'", INGRESS_TO_HTTPS, 0},
-        {"'konghq.com/protocols':'https'", INGRESS_TO_HTTPS, 0},
-        {"'traefik.ingress.kubernetes.io/redirect-entry-point':'https'", INGRESS_TO_HTTPS, 0},
+        {NGINX "force-ssl-redirect':'true'", TO_HTTPS, 0},
+        {"'katena.io/ssl-redirect':'True'", TO_HTTPS, 0},
+        {"'konghq.com/protocols':'https'", TO_HTTPS, 0},
+        {"'traefik.ingress.kubernetes.io/redirect-entry-point':'https'", TO_HTTPS, 0},
         {"'kubernetes.io/ingress.allow-http':'false'", "", 0},
     };
     (void)state;
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
         put_ingress("a", 2020, cases[i].annotation, RULE("/", WEB));
-        if (strcmp(backend_of("http:h/"), cases[i].backend) != 0 ||
+        if (strcmp(target_of("http:h/"), cases[i].backend) != 0 ||
             json_array_size(plan.faults) != cases[i].events)
             fail_msg("%s", cases[i].annotation);
         assert_json(plan.carried, "{'n/a':true}");
@@ -680,7 +588,6 @@ static void test_many_large_namespaces_leave_room_for_a_small_one(void **state)
     }
 }
 
-#define CASE(test) cmocka_unit_test_setup_teardown(test, begin, end)
 static const struct CMUnitTest tests[] = {
     CASE(test_classes_say_whose_it_is),
     CASE(test_the_older_rule_counts_and_rules_before_defaults),

@@ -17,6 +17,7 @@
 #define SYSTEM(name) "'metadata':{'namespace':'kube-system','name':'" name "'}"
 #define ANNOTATED(annotations) "{'metadata':{'annotations':{" annotations "}}}"
 #define STICKY ANNOTATED("'traefik.ingress.kubernetes.io/service.sticky.cookie':'true'")
+#define OWN_HOST ANNOTATED("'traefik.ingress.kubernetes.io/service.passhostheader':'false'")
 #define BY_LABEL "{'matchLabels':{'app.kubernetes.io/name':'traefik'}}"
 #define PEER(direction, member, more)                                                                       \
     "{'metadata':{'namespace':'shop'},'spec':{'" direction "':[{'" member "':[{'namespaceSelector':{}" more \
@@ -44,7 +45,7 @@
 #define POOL "{'metadata':{'name':'lan'},'spec':{'addresses':['192.0.2.0/28']}}"
 #define INGRESS(annotations) \
     "{'metadata':{'annotations':{" annotations "}},'spec':{'ingressClassName':'traefik'}}"
-#define MIDDLEWARE INGRESS("'traefik.ingress.kubernetes.io/router.middlewares':'login'")
+#define TLS_OPTIONS INGRESS("'traefik.ingress.kubernetes.io/router.tls.options':'mutual@file'")
 
 static const struct example {
     const char *resource, *object, *cluster;
@@ -54,7 +55,12 @@ static const struct example {
     {"ingressroutes.traefik.io", "{}", RUNS("traefik/whoami"), "install Traefik"},
     {"ingressroutes.traefik.io", "{}", TRAEFIK, NULL},
     {"ingressroutes.traefik.io", "{}", "'helmcharts.helm.cattle.io':[{'spec':{'chart':'traefik'}}]", NULL},
-    {"middlewares.traefik.containo.us", "{'spec':{'redirectScheme':{}}}", "", "katena.io/ssl-redirect"},
+    {"middlewares.traefik.containo.us", "{'kind':'Middleware','spec':{'redirectScheme':{'scheme':'https'}}}",
+     "", NULL},
+    {"middlewares.traefik.io", "{'kind':'Middleware','spec':{'digestAuth':{}}}", "",
+     "blocks the paths that use it"},
+    {"middlewares.traefik.io", "{'kind':'Middleware','spec':{'errors':{}}}", "", "errors has no effect"},
+    {"tlsstores.traefik.io", "{'kind':'TLSStore'}", "", "default-certificate"},
     {"ingressclasses.networking.k8s.io", "{'spec':{'controller':'traefik.io/ingress-controller'}}", "",
      "no controller"},
     {"httproutes.gateway.networking.k8s.io", "{'spec':{'parentRefs':[{'name':'traefik-gateway'}]}}", "",
@@ -63,8 +69,9 @@ static const struct example {
     {"helmchartconfigs.helm.cattle.io", "{" SYSTEM("traefik") "}", "", "no HelmChart traefik"},
     {"helmchartconfigs.helm.cattle.io", "{" SYSTEM("traefik") "}",
      "'helmcharts.helm.cattle.io':[{" SYSTEM("traefik") "}]", NULL},
-    {"services", STICKY, "", "service.sticky.cookie has no effect"},
-    {"services", STICKY, TRAEFIK, NULL},
+    {"services", STICKY, "", NULL},
+    {"services", OWN_HOST, "", "service.passhostheader has no effect"},
+    {"services", OWN_HOST, TRAEFIK, NULL},
     {"services", ANNOTATED("'traefik.ingress.kubernetes.io/service.serversscheme':'h2c'"), "", NULL},
     {"services", ANNOTATED("'konghq.com/plugins':'key'"), "", "!blocks the paths to it: konghq.com/plugins"},
     {"services", "{'spec':{'selector':{'app.kubernetes.io/name':'traefik'}}}", "", "selects nothing"},
@@ -73,12 +80,12 @@ static const struct example {
     {"services", "{'spec':{'selector':{'k8s-app':'kube-dns'},'ports':[{'targetPort':53}]}}", "",
      "no endpoints"},
     {"services", "{'spec':{'selector':{'k8s-app':'kube-dns'},'ports':[{'targetPort':9153}]}}", "", NULL},
-    {"ingresses.networking.k8s.io", MIDDLEWARE, "",
-     "!blocks its paths: traefik.ingress.kubernetes.io/router.middlewares"},
-    {"ingresses.networking.k8s.io", MIDDLEWARE,
+    {"ingresses.networking.k8s.io", TLS_OPTIONS, "",
+     "!blocks its paths: traefik.ingress.kubernetes.io/router.tls.options"},
+    {"ingresses.networking.k8s.io", TLS_OPTIONS,
      "'ingressclasses.networking.k8s.io':[{'metadata':{'name':'traefik'}}]", NULL},
-    {"ingresses.networking.k8s.io", INGRESS("'nginx.ingress.kubernetes.io/rewrite-target':'/'"), "",
-     "!rewrite-target has no effect"},
+    {"ingresses.networking.k8s.io", INGRESS("'nginx.ingress.kubernetes.io/proxy-buffering':'on'"), "",
+     "!proxy-buffering has no effect"},
     {"ingresses.networking.k8s.io", INGRESS("'haproxy.org/allow-list':'10.0.0.0/8','example.com/auth':'x'"),
      "", NULL},
     {POLICIES, PEER("ingress", "from", ""), AN_INGRESS, "add a peer"},
@@ -86,8 +93,6 @@ static const struct example {
     {POLICIES, PEER("ingress", "from", ",'podSelector':" BY_LABEL), AN_INGRESS, NULL},
     {POLICIES, PEER("egress", "to", ",'podSelector':" BY_LABEL), "", "ipBlock"},
     {POLICIES, "{" SYSTEM("p") ",'spec':{'podSelector':" BY_LABEL "}}", "", "does not restrict"},
-    {DEPLOYMENTS, POD("'containers':[{'args':['--url=http://traefik.kube-system']}]"), "", "has no Service"},
-    {"configmaps", "{'data':{'config':'service: https://traefik.kube-system.svc'}}", "", "!has no Service"},
     {"configmaps", COREFILE("forward . /etc/resolv.conf", "barn"), NODE(""), NULL},
     {"configmaps", COREFILE("forward . 192.0.2.53", "barn"), NODE(""), "its Corefile"},
     {"configmaps", COREFILE("loop", "nas"), NODE(""), "its NodeHosts"},

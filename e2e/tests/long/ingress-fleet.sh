@@ -1,0 +1,67 @@
+# Three servers and an agent: a certificate is ordered once, by a challenge at any node, and renewed after the node that ordered
+# it is lost. The agent serves Middlewares, also after a restart without a server, and a session stays with its pod on all nodes.
+. "$ROOT/e2e/agents.sh"
+# shellcheck source=e2e/acme.sh
+. "$ROOT/e2e/acme.sh"
+net_begin 4
+address=10.99.0.254
+node "$ROOT/e2e/ingress.mjs" serve $address &
+server=$!
+trap 'kill $server; acme_finish; net_finish' EXIT
+acme_begin $address 180
+NET_OPTIONS=()
+for i in 1 2 3; do net_node_start $i; done
+net_agent_start 4
+nk 1 label node node4 katena.io/allow-ingress=true
+NS=default
+two() { nk 2 "$@"; }
+get() { curl -s -m 10 --noproxy '*' --connect-to "::10.99.0.$1:" --cacert root.crt "${@:2}"; }
+code() { get "$@" -o /dev/null -w '%{http_code}' || true; }
+serial() { timeout 10 openssl s_client -connect "10.99.0.$1:443" -servername shop.test </dev/null 2>/dev/null | openssl x509 -noout -serial; }
+
+two create secret generic users --from-literal "auth=ann:$(openssl passwd -apr1 secret)"
+two create secret generic unrelated --from-literal token=secret
+{
+    service a 18001
+    service two 18001
+    service two 18002 | sed 's/{name: two, labels/{name: more, labels/'
+    ingress shop a / 'katena.io/acme: "true"'
+    ingress shop--admin a /admin 'uses: login'
+    ingress thief a / 'nginx/auth-type: basic' 'nginx/auth-secret: unrelated'
+    ingress sticky two / 'nginx/affinity: cookie'
+} | two apply -f -
+for i in 1 2 3 4; do wait_equal 120 503 code $i http://shop.test/admin; done
+
+echo "one order, whose challenge the agent answers"
+acme_resolve shop.test 10.99.0.4
+ingress_settings two acme-email=ann@shop.test "acme-server=$ACME_SERVER"
+for i in 1 2 3 4; do wait_equal 240 a get $i https://shop.test/; done
+check_equal "$(acme_issued)" 1
+first=$(serial 2)
+
+echo "Middlewares arrive with their kind"
+two apply -f "$ROOT/deploy/middleware-crd.yaml"
+wait_for 60 two get middlewares
+middleware login '{basicAuth: {secret: users}}' | two apply -f -
+for i in 1 2 3 4; do
+    wait_equal 60 401 code $i http://shop.test/admin
+    check_equal "$(get $i -u ann:secret http://shop.test/admin) $(code $i http://thief.test/)" "a 503"
+done
+check_equal "$(net_agent_cached 4 secrets)" 2
+[[ $(for i in 1 2 3 4 1 2 3 4; do get $i -b jar -c jar http://sticky.test/; done) = @(aaaaaaaa|bbbbbbbb) ]] ||
+    fail "a session has reached both pods"
+
+echo "the next server renews it"
+acme_resolve shop.test 10.99.0.3
+net_end 1 KILL
+is_renewed() { [ "$(serial "$1")" != "$first" ] && get "$1" https://shop.test/; }
+for i in 2 3 4; do wait_for 300 is_renewed $i; done
+two -n kube-system get configmap katena-ingress-acme -o 'jsonpath={.data.attempts}' | jq -e 'map(select(.error | not)) | length >= 2'
+check_equal "$(grep -c 'a certificate was issued\|CertificateIssued' <(two get events))" 2
+
+echo "the agent starts without a server"
+net_cut
+net_agent_power_off 4 TERM
+net_agent_spawn 4
+wait_equal 120 a get 4 -u ann:secret http://shop.test/admin
+check_equal "$(code 4 http://shop.test/admin)" 401

@@ -1,0 +1,350 @@
+/* See acme.h. A pass reads the Secrets anew and places one order at most, so it never acts on an old plan. */
+#include "ingress/acme/acme.h"
+
+#include "base/clock.h"
+#include "base/fingerprint.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/timefmt.h"
+#include "base/worker.h"
+#include "client/event.h"
+#include "client/kube.h"
+#include "codec/base64.h"
+#include "codec/json.h"
+#include "codec/utf8.h"
+#include "ingress/acme/record.h"
+#include "ingress/acme/uacme.h"
+#include "ingress/certificate.h"
+#include "ingress/settings.h"
+
+#include <sys/param.h>
+
+#define ACCOUNT_SECRET "katena-ingress-acme"
+#define ACCOUNT_KEY "account.key"
+#define SECOND_US INT64_C(1000000)
+#define SPREAD_US (3 * SECOND_US) /* until all nodes answer the challenges of a new host */
+#define RETRY_MAX_US (300 * SECOND_US)
+#define PASS_MAX_S 3600 /* the clock may be set meanwhile */
+
+struct acme {
+    struct client *client;
+    char *dir;
+    struct event_recorder *events;
+    struct worker worker;
+    int64_t retry_us; /* the worker's */
+    json_t *unstored; /* likewise: a Secret that was issued and could not be written yet */
+    pthread_mutex_t lock;
+    json_t *wanted;     /* under lock: {"orders", "settings"}; replaced, never changed */
+    int64_t changed_us; /* under lock */
+};
+
+struct pass {
+    struct acme *acme;
+    json_t *orders, *settings;
+    json_t *record, *data, *attempts, *failures; /* owned; the last three are what the record is to have */
+    int64_t now_s, next_s;
+    struct err err;
+};
+
+/* ---- objects ---- */
+
+/* *out stays NULL if there is none. */
+static int get(struct pass *p, const struct client_resource *resource, const char *key, json_t **out)
+{
+    mem_auto char *parts = mem_strdup(key);
+    const char *namespace, *name;
+    kube_key_split(parts, &namespace, &name);
+    int rc = client_get(p->acme->client, resource, namespace, name, out, &p->err);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+static json_t *object_at(const char *kind, const char *key)
+{
+    const size_t len = strcspn(key, "/");
+    return json_pack("{ss ss s{ss% ss}}", "apiVersion", "v1", "kind", kind, "metadata", "namespace", key, len,
+                     "name", key + len + 1);
+}
+
+static int put(struct pass *p, const struct client_resource *resource, const json_t *object, json_t **out)
+{
+    return json_at(object, "metadata", "resourceVersion")
+               ? client_update(p->acme->client, resource, NULL, object, out, &p->err)
+               : client_create(p->acme->client, resource, kube_namespace(object), object, out, &p->err);
+}
+
+static void set_data(json_t *secret, const char *name, const char *text)
+{
+    buf_auto struct buf encoded = BUF_INIT;
+    base64_encode(&encoded, text, strlen(text));
+    json_set_str(json_object_ensure(secret, "data"), name, buf_str(&encoded));
+}
+
+static void set_dump(json_t *data, const char *name, const json_t *value, bool is_empty)
+{
+    buf_auto struct buf text = BUF_INIT;
+    json_dump_buf(&text, value);
+    if (is_empty)
+        json_object_del(data, name);
+    else
+        json_set_str(data, name, text.data);
+}
+
+static int write_record(struct pass *p)
+{
+    set_dump(p->data, "attempts", p->attempts, !json_array_size(p->attempts));
+    set_dump(p->data, "failures", p->failures, !json_object_size(p->failures));
+    if (kube_equal(json_at(p->record, "data"), p->data))
+        return 0;
+    json_auto_t *record = p->record ?: object_at("ConfigMap", ACME_RECORD_KEY);
+    p->record = NULL;
+    json_object_set(record, "data", p->data);
+    return put(p, &kube_configmaps, record, &p->record);
+}
+
+/* ---- the account ---- */
+
+/* The caller frees it. */
+static char *account_key(struct pass *p)
+{
+    json_auto_t *secret = NULL;
+    struct buf key = BUF_INIT;
+    if (get(p, &kube_secrets, ACME_NAMESPACE "/" ACCOUNT_SECRET, &secret))
+        return NULL;
+    if (!secret) {
+        mem_auto char *made = uacme_new_key();
+        secret = object_at("Secret", ACME_NAMESPACE "/" ACCOUNT_SECRET);
+        set_data(secret, ACCOUNT_KEY, made ?: "");
+        if (put(p, &kube_secrets, secret, NULL))
+            return NULL;
+    }
+    base64_decode(&key, json_str_or_empty(secret, "data", ACCOUNT_KEY));
+    buf_puts(&key, "\n");
+    return buf_steal(&key);
+}
+
+static int register_once(struct pass *p, const struct uacme *u, struct err *err)
+{
+    mem_auto char *text = mem_printf("%s %s %s", u->server ?: "", u->email, json_str(p->data, "thumbprint"));
+    char digest[FINGERPRINT_MAX];
+    fingerprint(digest, text, strlen(text));
+    if (!strcmp(json_str_or_empty(p->data, "account"), digest))
+        return 0;
+    int rc = uacme_register(u, err);
+    if (!rc)
+        json_set_str(p->data, "account", digest);
+    return rc;
+}
+
+/* ---- orders ---- */
+
+static void note_failure(struct pass *p, const json_t *order, const char *why, int64_t retry_s)
+{
+    char key[KUBE_KEY_MAX], time[TIMEFMT_MAX];
+    kube_key(key, json_at(order, "ingress"));
+    timefmt_seconds(time, retry_s);
+    json_auto_t *before = acme_failures(p->record);
+    json_t *message = json_sprintf("no certificate for %s: %s; the next attempt is at %s",
+                                   json_or_empty_(json_array_get(json_at(order, "hosts"), 0)), why, time);
+    if (!json_at(p->failures, key) && !json_equal(json_at(before, key), message)) {
+        log_warn("ingress", "%s: %s", key, json_or_empty_(message));
+        event_record_kind(p->acme->events, "networking.k8s.io/v1", "Ingress", json_at(order, "ingress"),
+                          EVENT_WARNING, "CertificateOrderFailed", "%s", json_or_empty_(message));
+    }
+    json_object_update_missing_new(p->failures, json_pack("{so}", key, message));
+}
+
+/* Returns the order that is due and allowed, if any. */
+static int find_next(struct pass *p, const json_t **next)
+{
+    const char *key, *why;
+    const json_t *order;
+    json_object_foreach(p->orders, key, order)
+    {
+        json_auto_t *secret = NULL;
+        if (get(p, &kube_secrets, key, &secret))
+            return p->err.code;
+        if (secret && !kube_label(secret, ACME_SECRET_LABEL))
+            continue;
+        json_auto_t *certificate = ingress_certificate_summary(secret);
+        const int64_t due_s = acme_due_at(order, certificate);
+        const int64_t at_s = due_s > p->now_s ? due_s : acme_allowed_at(p->attempts, order, p->now_s, &why);
+        if (due_s <= p->now_s && at_s > p->now_s)
+            note_failure(p, order, why, at_s);
+        if (at_s <= p->now_s && (!*next || certificate)) /* renewals come first */
+            *next = order;
+        p->next_s = MIN(p->next_s, at_s);
+    }
+    return 0;
+}
+
+/* Only over a Secret that has the label. Its other keys and its metadata stay. */
+static int store(struct pass *p)
+{
+    const json_t *issued = p->acme->unstored;
+    json_auto_t *secret = NULL;
+    char key[KUBE_KEY_MAX];
+    kube_key(key, issued);
+    int rc = get(p, &kube_secrets, key, &secret);
+    if (!rc && (!secret || kube_label(secret, ACME_SECRET_LABEL))) {
+        secret = secret ?: json_deep_copy(issued);
+        json_object_update(json_object_ensure(secret, "data"), json_at(issued, "data"));
+        rc = put(p, &kube_secrets, secret, NULL);
+    }
+    if (rc == ERR_UNAVAILABLE || rc == ERR_TIMEOUT || rc == ERR_CONFLICT || rc == ERR_EXISTS)
+        return rc;
+    json_decref(p->acme->unstored);
+    p->acme->unstored = NULL;
+    return rc;
+}
+
+/* A dry run shows that a quota or a policy would refuse the Secret before a certificate is wasted. */
+static int issue(struct pass *p, const struct uacme *u, const json_t *order, struct err *err)
+{
+    buf_auto struct buf chain = BUF_INIT, key = BUF_INIT;
+    json_auto_t *secret = object_at("Secret", json_str(order, "secret"));
+    json_set_str(secret, "type", "kubernetes.io/tls");
+    json_set_str(json_object_ensure(json_at(secret, "metadata"), "labels"), ACME_SECRET_LABEL, "true");
+    set_data(secret, "tls.crt", "");
+    set_data(secret, "tls.key", "");
+    json_auto_t *existing = NULL;
+    const struct client_request trial = {.verb = CLIENT_CREATE,
+                                         .resource = kube_secrets,
+                                         .namespace = kube_namespace(secret),
+                                         .body = secret,
+                                         .dry_run = true};
+    if (!get(p, &kube_secrets, json_str(order, "secret"), &existing) && !existing &&
+        client_do(p->acme->client, &trial, NULL, err))
+        return err_wrap(err, "its Secret cannot be created");
+    if (register_once(p, u, err) || uacme_issue(u, json_at(order, "hosts"), &chain, &key, err))
+        return err->code;
+    set_data(secret, "tls.crt", buf_str(&chain));
+    set_data(secret, "tls.key", buf_str(&key));
+    p->acme->unstored = json_incref(secret);
+    return 0;
+}
+
+static void set_error(json_t *attempt, const char *message)
+{
+    buf_auto struct buf text = BUF_INIT;
+    utf8_append_mended(&text, message, strlen(message));
+    json_set_str(attempt, "error", buf_str(&text));
+}
+
+static int place(struct pass *p, const json_t *order, const char *key)
+{
+    const struct uacme u = {p->acme->dir, json_str(p->settings, SETTING_ACME_SERVER),
+                            json_str(p->settings, SETTING_ACME_EMAIL), key, p->acme->worker.stop_fd};
+    json_t *attempt = acme_attempt_add(p->attempts, order, p->now_s);
+    struct err err;
+    if (write_record(p))
+        return p->err.code;
+    if (issue(p, &u, order, &err)) {
+        set_error(attempt, err.message);
+        if (strstr(err.message, "no account") || strstr(err.message, "accountDoesNotExist"))
+            json_object_del(p->data, "account");
+        return write_record(p);
+    }
+    json_object_del(attempt, "error");
+    event_record_kind(p->acme->events, "networking.k8s.io/v1", "Ingress", json_at(order, "ingress"),
+                      EVENT_NORMAL, "CertificateIssued", "a certificate was issued for Secret %s",
+                      json_str(order, "secret"));
+    const int rc = store(p);
+    return write_record(p) ?: rc;
+}
+
+/* ---- passes ---- */
+
+/* *wait_us: until the other nodes know what this one knows. */
+static int reconcile(struct pass *p, int64_t *wait_us)
+{
+    const json_t *next = NULL;
+    if ((p->acme->unstored && store(p)) || get(p, &kube_configmaps, ACME_RECORD_KEY, &p->record))
+        return p->err.code;
+    p->data = json_deep_copy(json_at(p->record, "data")) ?: json_object();
+    p->attempts = acme_attempts(p->record);
+    if (find_next(p, &next))
+        return p->err.code;
+    if (!next)
+        return write_record(p);
+    mem_auto char *key = account_key(p), *thumbprint = key ? uacme_thumbprint(key) : NULL;
+    if (!thumbprint)
+        return key ? err_set(&p->err, ERR_INVALID,
+                             "Secret " ACCOUNT_SECRET " has no key on the curve P-256: delete it")
+                   : p->err.code;
+    if (strcmp(json_str_or_empty(p->data, "thumbprint"), thumbprint) != 0)
+        *wait_us = SPREAD_US;
+    json_set_str(p->data, "thumbprint", thumbprint);
+    return *wait_us > 0 ? write_record(p) : place(p, next, key);
+}
+
+static int64_t run_pass(void *arg)
+{
+    struct acme *acme = arg;
+    client_await_settled(acme->client, &acme->worker.stopping);
+    pthread_mutex_lock(&acme->lock);
+    json_auto_t *wanted = json_deep_copy(acme->wanted);
+    int64_t wait_us = acme->changed_us + SPREAD_US - clock_mono_us();
+    pthread_mutex_unlock(&acme->lock);
+    if (!json_at(wanted, "orders") && !acme->unstored)
+        return WORKER_NEVER;
+    const int64_t now_s = clock_wall_us() / SECOND_US, before_us = wait_us;
+    struct pass p = {
+        acme,           json_at(wanted, "orders"),   json_at(wanted, "settings"), .failures = json_object(),
+        .now_s = now_s, .next_s = now_s + PASS_MAX_S};
+    const int rc = p.orders ? reconcile(&p, &wait_us) : store(&p);
+    json_decref(p.record);
+    json_decref(p.data);
+    json_decref(p.attempts);
+    json_decref(p.failures);
+    if (rc && rc != ERR_CONFLICT && rc != ERR_EXISTS)
+        log_warn("ingress", "ACME: %s", p.err.message);
+    if (wait_us != before_us) {
+        pthread_mutex_lock(&acme->lock);
+        acme->changed_us = clock_mono_us();
+        pthread_mutex_unlock(&acme->lock);
+    }
+    acme->retry_us = rc ? worker_backoff(acme->retry_us, SECOND_US, RETRY_MAX_US) : 0;
+    if (rc || !json_object_size(p.orders))
+        return acme->retry_us ?: WORKER_NEVER;
+    return MAX(MAX((p.next_s - now_s) * SECOND_US, wait_us), 0);
+}
+
+struct acme *acme_start(struct client *client, const char *dir, const char *node)
+{
+    struct acme *acme = mem_zalloc(sizeof(*acme));
+    acme->client = client;
+    acme->dir = mem_printf("%s/acme", dir);
+    acme->events = event_recorder_new(client, "ingress", node);
+    pthread_mutex_init(&acme->lock, NULL);
+    worker_init(&acme->worker, run_pass, acme);
+    worker_start(&acme->worker, "ingress-acme");
+    return acme;
+}
+
+void acme_update(struct acme *acme, const json_t *orders, const json_t *settings)
+{
+    json_auto_t *wanted =
+        json_pack("{so* so}", "orders", json_deep_copy(orders), "settings", json_deep_copy(settings));
+    pthread_mutex_lock(&acme->lock);
+    if (!json_equal(wanted, acme->wanted)) {
+        json_decref(acme->wanted);
+        acme->wanted = json_incref(wanted);
+        acme->changed_us = clock_mono_us();
+        worker_wake(&acme->worker);
+    }
+    pthread_mutex_unlock(&acme->lock);
+}
+
+void acme_stop(struct acme *acme)
+{
+    if (!acme)
+        return;
+    worker_stop(&acme->worker);
+    worker_free(&acme->worker);
+    event_recorder_free(acme->events);
+    pthread_mutex_destroy(&acme->lock);
+    json_decref(acme->wanted);
+    json_decref(acme->unstored);
+    free(acme->dir);
+    free(acme);
+}

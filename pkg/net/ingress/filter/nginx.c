@@ -1,0 +1,322 @@
+/* See nginx.h. Each feature is a function, which takes its annotations; they run in the order of a request.
+ */
+#include "ingress/filter/nginx.h"
+
+#include "base/mem.h"
+#include "client/kube.h"
+#include "codec/json.h"
+#include "ingress/filter/snippet.h"
+#include "ingress/filter/template.h"
+
+#include <ctype.h>
+#include <strings.h>
+
+#define SECOND_US INT64_C(1000000)
+
+struct reading {
+    json_t *filters;
+    json_t *rest; /* the annotations that were not taken; may be NULL */
+    const json_t *ingress;
+    struct err *err;
+};
+
+/* NULL: it is absent or empty. */
+static const char *peek(const struct reading *r, const char *name)
+{
+    mem_auto char *full = mem_printf(NGINX_ANNOTATION "%s", name);
+    const char *value = kube_annotation(r->ingress, full);
+    return value && *value ? value : NULL;
+}
+
+static const char *take(const struct reading *r, const char *name)
+{
+    mem_auto char *full = mem_printf(NGINX_ANNOTATION "%s", name);
+    json_object_del(r->rest, full);
+    return peek(r, name);
+}
+
+static bool is_true(const char *value)
+{
+    return value && (!strcasecmp(value, "true") || !strcmp(value, "1"));
+}
+
+/* -1: it is not a number from 0 to a billion. */
+static json_int_t take_number(const struct reading *r, const char *name, json_int_t fallback)
+{
+    const char *text = take(r, name);
+    if (!text)
+        return fallback;
+    return strlen(text) > 9 || text[strspn(text, "0123456789")] ? -1 : strtol(text, NULL, 10);
+}
+
+static int add(const struct reading *r, enum ingress_filter_type type, json_t *members)
+{
+    return ingress_filter_add(r->filters, type, members, r->err);
+}
+
+/* ---- redirects ---- */
+
+static int add_redirect(const struct reading *r, const char *location, json_int_t code, bool root_only)
+{
+    return add(r, FILTER_REDIRECT,
+               json_pack("{so sI sb}", "location", ingress_template_nginx(location, r->err), "code", code,
+                         "rootOnly", root_only));
+}
+
+static int read_app_root(const struct reading *r, const char *value)
+{
+    if (*value != '/')
+        return err_set(r->err, ERR_INVALID, "it must begin with /");
+    return strcmp(value, "/") ? add_redirect(r, value, 302, true) : 0;
+}
+
+static int read_permanent_redirect(const struct reading *r, const char *value)
+{
+    return add_redirect(r, value, take_number(r, "permanent-redirect-code", 301), false);
+}
+
+static int read_temporal_redirect(const struct reading *r, const char *value)
+{
+    return add_redirect(r, value, take_number(r, "temporal-redirect-code", 302), false);
+}
+
+/* ---- limits ---- */
+
+static int add_limit(const struct reading *r, enum ingress_filter_type type, json_t *limits)
+{
+    json_auto_t *members = limits;
+    const char *old = take(r, "limit-whitelist"), *exempt = take(r, "limit-allowlist") ?: old;
+    json_auto_t *words = ingress_words(exempt);
+    json_set_int(members, "status", 503);
+    if (exempt && json_object_set_new(members, "networks", ingress_networks(words)))
+        return err_set(r->err, ERR_INVALID, "limit-whitelist is not a list of addresses and networks");
+    return add(r, type, json_incref(members));
+}
+
+static int add_rate(const struct reading *r, const char *name, int64_t period_us)
+{
+    const json_int_t rate = take_number(r, name, 0), multiplier = take_number(r, "limit-burst-multiplier", 5);
+    if (rate < 0 || multiplier < 0)
+        return err_set(r->err, ERR_INVALID, "it or limit-burst-multiplier is not a number");
+    return rate ? add_limit(r, FILTER_RATE_LIMIT,
+                            json_pack("{sI sI}", "intervalMicros", (json_int_t)(period_us / rate ?: 1),
+                                      "burst", (rate * multiplier) + 1))
+                : 0;
+}
+
+static int read_rate_per_second(const struct reading *r, const char *value)
+{
+    (void)value;
+    return add_rate(r, "limit-rps", SECOND_US);
+}
+
+static int read_rate_per_minute(const struct reading *r, const char *value)
+{
+    (void)value;
+    return add_rate(r, "limit-rpm", 60 * SECOND_US);
+}
+
+static int read_connections(const struct reading *r, const char *value)
+{
+    (void)value;
+    const json_int_t limit = take_number(r, "limit-connections", 0);
+    return limit ? add_limit(r, FILTER_IN_FLIGHT, json_pack("{sI}", "limit", limit)) : 0;
+}
+
+static int read_body_size(const struct reading *r, const char *value)
+{
+    static const char units[] = "bkmg";
+    const size_t digits = strspn(value, "0123456789");
+    const char *unit = strchr(units, value[digits] ? tolower((unsigned char)value[digits]) : 'b');
+    if (!digits || digits > 15 || !unit || strlen(value) > digits + 1)
+        return err_set(r->err, ERR_INVALID, "it is not a size, such as 8m");
+    const json_int_t number = strtoll(value, NULL, 10), factor = 1 << (10 * (unit - units));
+    if (!number || number > (INT64_C(1) << 52) / factor)
+        return 0;
+    return add(r, FILTER_BODY_LIMIT, json_pack("{sI}", "bytes", number * factor));
+}
+
+/* ---- authentication ---- */
+
+static int read_basic_auth(const struct reading *r, const char *value)
+{
+    const char *secret = take(r, "auth-secret"), *namespace = kube_namespace(r->ingress);
+    const char *slash = secret ? strchr(secret, '/') : NULL;
+    take(r, "auth-secret-type"); /* the content shows it */
+    if (strcmp(value, "basic") != 0)
+        return err_set(r->err, ERR_INVALID, "only basic is supported");
+    mem_auto char *key = mem_printf("%s/%s", namespace, slash ? slash + 1 : secret ?: "");
+    if (!secret || (slash && strcmp(key, secret) != 0))
+        return err_set(r->err, ERR_INVALID, "auth-secret must name a Secret in the namespace of the Ingress");
+    return add(r, FILTER_BASIC_AUTH,
+               json_pack("{ss ss sb}", "secret", key, "realm", take(r, "auth-realm") ?: "Restricted",
+                         "removeHeader", true));
+}
+
+/* With the address to return to, unless the URL has such a parameter. */
+static json_t *sign_in_template(const struct reading *r, const char *url)
+{
+    const char *parameter = take(r, "auth-signin-redirect-param") ?: "rd", *query = strchr(url, '?');
+    mem_auto char *first = mem_printf("?%s=", parameter), *later = mem_printf("&%s=", parameter);
+    if (query && (strstr(query, first) || strstr(query, later)))
+        return ingress_template_nginx(url, r->err);
+    mem_auto char *whole =
+        mem_printf("%s%s$scheme://$http_host$escaped_request_uri", url, query ? later : first);
+    return ingress_template_nginx(whole, r->err);
+}
+
+static int read_forward_auth(const struct reading *r, const char *value)
+{
+    const char *sign_in = take(r, "auth-signin"), *method = take(r, "auth-method") ?: "GET";
+    json_auto_t *copied = ingress_words(take(r, "auth-response-headers"));
+    json_auto_t *members = ingress_template_url(value, true, r->err);
+    if (!members || (sign_in && json_object_set_new(members, "signIn", sign_in_template(r, sign_in))))
+        return ERR_INVALID;
+    json_object_update_new(members, json_pack("{ss ss sO s[s]}", "relay", sign_in ? "403" : "401,403",
+                                              "method", method, "copyHeaders", copied, "cookies", "*"));
+    return add(r, FILTER_FORWARD_AUTH, json_incref(members));
+}
+
+/* ---- headers ---- */
+
+static int read_cors(const struct reading *r, const char *value)
+{
+    if (!is_true(value))
+        return 0;
+    const char *credentials = take(r, "cors-allow-credentials");
+    const json_int_t max_age = take_number(r, "cors-max-age", 1728000);
+    return add(r, FILTER_CORS,
+               json_pack("{so si sb ss ss ss* so*}", "origins",
+                         ingress_words(take(r, "cors-allow-origin") ?: "*"), "status", 204, "credentials",
+                         !credentials || is_true(credentials), "methods",
+                         take(r, "cors-allow-methods") ?: "GET, PUT, POST, DELETE, PATCH, OPTIONS", "headers",
+                         take(r, "cors-allow-headers")
+                             ?: "DNT,Keep-Alive,User-Agent,X-Requested-With,If-Modified-Since,Cache-Control,"
+                                "Content-Type,Range,Authorization",
+                         "expose", take(r, "cors-expose-headers"), "maxAge",
+                         max_age ? json_integer(max_age) : NULL));
+}
+
+static int add_request_header(const struct reading *r, const char *name, const char *value)
+{
+    return add(r, FILTER_REQUEST_HEADER,
+               json_pack("{ss so}", "name", name, "value", ingress_template_nginx(value, r->err)));
+}
+
+static int read_upstream_host(const struct reading *r, const char *value)
+{
+    return add_request_header(r, "Host", value);
+}
+
+static int read_forwarded_prefix(const struct reading *r, const char *value)
+{
+    return add_request_header(r, "X-Forwarded-Prefix", value);
+}
+
+/* A snippet with other statements is left to be judged like those of other controllers. */
+static int read_snippet(const struct reading *r, const char *value)
+{
+    if (!ingress_snippet_read(r->filters, value))
+        json_object_set_new(r->rest, NGINX_ANNOTATION "configuration-snippet", json_string(value));
+    return 0;
+}
+
+/* ---- by path ---- */
+
+static const char *const cookie_attributes[][2] = {{"session-cookie-samesite", "SameSite"},
+                                                   {"session-cookie-max-age", "Max-Age"},
+                                                   {"session-cookie-expires", "Max-Age"},
+                                                   {"session-cookie-domain", "Domain"}};
+
+/* The cookie is for the rule's path, so that the sessions of two Services on one host do not mix. */
+static int add_sticky(const struct reading *r, const char *path)
+{
+    const char *own_path = take(r, "session-cookie-path"), *name = take(r, "session-cookie-name");
+    const bool plain =
+        !ingress_nginx_has_patterns(r->ingress) &&
+        !path[strspn(path, "/-._~abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789")];
+    json_t *attributes = json_pack("[so]", "HttpOnly",
+                                   json_sprintf("Path=%s", own_path
+                                                               ?: plain ? path
+                                                                        : "/"));
+    take(r, "affinity-mode"); /* a session always stays with its pod */
+    for (size_t i = 0; i < sizeof(cookie_attributes) / sizeof(*cookie_attributes); i++) {
+        const char *value = take(r, cookie_attributes[i][0]);
+        if (value)
+            json_array_append_new(attributes, json_sprintf("%s=%s", cookie_attributes[i][1], value));
+    }
+    if (is_true(take(r, "session-cookie-secure")))
+        json_array_append_new(attributes, json_string("Secure"));
+    return add(r, FILTER_STICKY,
+               json_pack("{ss so}", "cookie", name ?: "INGRESSCOOKIE", "attributes", attributes));
+}
+
+static int add_rewrite(const struct reading *r, const char *path, const char *target)
+{
+    const bool redirects =
+        !strncmp(target, "http://", strlen("http://")) || !strncmp(target, "https://", strlen("https://"));
+    json_t *members = ingress_substitution("(?i)^", path, ".*", target, redirects ? "" : "#", r->err);
+    json_object_update_new(members, redirects ? json_pack("{si sb}", "code", 302, "ofPath", true)
+                                              : json_pack("{sb}", "required", true));
+    return add(r, redirects ? FILTER_REDIRECT_PATTERN : FILTER_REWRITE, members);
+}
+
+int ingress_nginx_read_path(json_t *filters, const json_t *ingress, const char *path, struct err *err)
+{
+    const struct reading r = {filters, NULL, ingress, err};
+    const char *target = peek(&r, "rewrite-target"), *affinity = peek(&r, "affinity");
+    path = *path ? path : "/";
+    if (affinity && !strcmp(affinity, "cookie") && add_sticky(&r, path))
+        return err_wrap(err, NGINX_ANNOTATION "affinity");
+    if (target && strcmp(target, path) != 0 && add_rewrite(&r, path, target))
+        return err_wrap(err, NGINX_ANNOTATION "rewrite-target");
+    return 0;
+}
+
+/* Only checks the annotations, and takes them. */
+static int read_affinity(const struct reading *r, const char *value)
+{
+    json_auto_t *trial = json_array();
+    if (!strcmp(value, "cookie"))
+        return add_sticky(&(struct reading){trial, r->rest, r->ingress, r->err}, "/");
+    json_object_set_new(r->rest, NGINX_ANNOTATION "affinity", json_string(value));
+    return 0;
+}
+
+bool ingress_nginx_has_patterns(const json_t *ingress)
+{
+    const struct reading r = {.ingress = ingress};
+    return is_true(peek(&r, "use-regex")) || peek(&r, "rewrite-target");
+}
+
+void ingress_nginx_read(json_t *filters, json_t *unmet, json_t *annotations, const json_t *ingress)
+{
+    static const struct {
+        const char *name;
+        int (*read)(const struct reading *r, const char *value); /* NULL: it is read for each path */
+    } features[] = {{"app-root", read_app_root},
+                    {"temporal-redirect", read_temporal_redirect},
+                    {"permanent-redirect", read_permanent_redirect},
+                    {"enable-cors", read_cors},
+                    {"limit-rps", read_rate_per_second},
+                    {"limit-rpm", read_rate_per_minute},
+                    {"limit-connections", read_connections},
+                    {"proxy-body-size", read_body_size},
+                    {"auth-url", read_forward_auth},
+                    {"auth-type", read_basic_auth},
+                    {"upstream-vhost", read_upstream_host},
+                    {"x-forwarded-prefix", read_forwarded_prefix},
+                    {"configuration-snippet", read_snippet},
+                    {"affinity", read_affinity},
+                    {"rewrite-target", NULL},
+                    {"use-regex", NULL}};
+    struct err err;
+    const struct reading r = {filters, annotations, ingress, &err};
+    for (size_t i = 0; i < sizeof(features) / sizeof(*features); i++) {
+        const char *value = take(&r, features[i].name);
+        if (!value || !features[i].read || !features[i].read(&r, value))
+            continue;
+        mem_auto char *name = mem_printf(NGINX_ANNOTATION "%s", features[i].name);
+        json_object_set_new(unmet, name, json_sprintf("cannot be used: %s", err.message));
+    }
+}

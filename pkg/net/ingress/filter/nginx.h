@@ -1,0 +1,19 @@
+/* Translates the annotations of ingress-nginx into filters. Pure. */
+#ifndef KATENA_INGRESS_FILTER_NGINX_H
+#define KATENA_INGRESS_FILTER_NGINX_H
+
+#include "ingress/filter/filter.h"
+
+#define NGINX_ANNOTATION "nginx.ingress.kubernetes.io/"
+
+/* Appends the filters that hold for all paths of an Ingress. Removes the annotations that it understands from
+ * `annotations`, and sets in `unmet` why one of them cannot be honoured. */
+void ingress_nginx_read(json_t *filters, json_t *unmet, json_t *annotations, const json_t *ingress);
+
+/* Whether its paths are regular expressions. */
+bool ingress_nginx_has_patterns(const json_t *ingress);
+
+/* Appends the filters that depend on the path of a rule: rewriting, and the cookie of sticky sessions. */
+int ingress_nginx_read_path(json_t *filters, const json_t *ingress, const char *path, struct err *err);
+
+#endif
