@@ -13,7 +13,6 @@ NET_OPTIONS=()
 for i in 1 2 3; do net_node_start $i; done
 net_agent_start 4
 nk 1 label node node4 katena.io/allow-ingress=true
-NS=default
 two() { nk 2 "$@"; }
 get() { curl -s -m 10 --noproxy '*' --connect-to "::10.99.0.$1:" --cacert root.crt "${@:2}"; }
 code() { get "$@" -o /dev/null -w '%{http_code}' || true; }
@@ -26,7 +25,7 @@ two create secret generic unrelated --from-literal token=secret
     service two 18001
     service two 18002 | sed 's/{name: two, labels/{name: more, labels/'
     ingress shop a / 'katena.io/acme: "true"'
-    ingress shop--admin a /admin 'uses: login'
+    NS=default ingress shop--admin a /admin 'uses: login'
     ingress thief a / 'nginx/auth-type: basic' 'nginx/auth-secret: unrelated'
     ingress sticky two / 'nginx/affinity: cookie'
 } | two apply -f -
