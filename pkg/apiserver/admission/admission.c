@@ -9,6 +9,7 @@
 #include "admission/jobs.h"
 #include "admission/kubelets.h"
 #include "admission/match.h"
+#include "admission/plugins.h"
 #include "client/kube.h"
 #include "object/custom/crd.h"
 #include "object/dra.h"
@@ -128,6 +129,7 @@ static const struct step {
     {VALIDATE, CREATE | UPDATE, ADMISSION_GROUP, "validatingadmissionpolicies", admission_policy_param_kind},
     {VALIDATE, CREATE | UPDATE, ADMISSION_GROUP, "validatingadmissionpolicybindings",
      admission_policy_param_ref},
+    {VALIDATE, CREATE | UPDATE, "", "*+", admission_owner_references},
     {VALIDATE, ALL, "", "*/*", admission_policies},
     {VALIDATE, ALL, "", "*/*", admission_webhooks_validate},
     {VALIDATE, CREATE | UPDATE, "", "*+", admission_quota},
@@ -160,7 +162,7 @@ int admission_run(struct api_call *call, enum admission_stage stage, json_t *obj
     int rc = 0;
     for (size_t i = 0; !rc && i < sizeof(steps) / sizeof(*steps); i++)
         if (steps[i].stage == stage && (steps[i].operations & call->admission.operation) &&
-            concerns(&steps[i], call))
+            concerns(&steps[i], call) && admission_step_is_on(steps[i].run))
             rc = steps[i].run(call, object);
     return call_check_left(call) ?: rc;
 }

@@ -2,13 +2,14 @@
 #include "admission/admission.h"
 
 #include "client/kube.h"
+#include "context/profile.h"
 
 #define NOT_READY "node.kubernetes.io/not-ready"
 
 int admission_node(struct api_call *call, json_t *node)
 {
     (void)call;
-    bool tainted = !strcmp(kube_condition_status(node, "Ready"), "True");
+    bool tainted = !api_profile()->standalone && !strcmp(kube_condition_status(node, "Ready"), "True");
     size_t i;
     const json_t *taint;
     json_array_foreach(json_at(node, "spec", "taints"), i, taint) tainted |=

@@ -6,6 +6,7 @@
 #include "admission/counters.h"
 #include "admission/tolerations.h"
 #include "base/mem.h"
+#include "context/profile.h"
 #include "helpers/node_features.h"
 
 #define TOLERATION_SECONDS 300
@@ -36,6 +37,8 @@ static void add_tolerations(const struct api_server *server, json_t *spec)
 {
     static const char *const taints[] = {"node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"};
     const json_int_t seconds[] = {server->not_ready_toleration_s, server->unreachable_toleration_s};
+    if (!api_plugin_is_on(PLUGIN_TOLERATIONS))
+        return;
     for (size_t i = 0; i < sizeof(taints) / sizeof(*taints); i++)
         if (!tolerates(spec, taints[i]))
             json_array_append_new(json_array_ensure(spec, "tolerations"),
@@ -121,12 +124,12 @@ static void apparmor_of_annotations(struct api_call *call, const json_t *pod, js
 int admission_pod(struct api_call *call, json_t *pod)
 {
     json_t *spec = json_object_ensure(pod, "spec");
-    int rc = admission_runtime_class(call, pod);
+    int rc = api_plugin_is_on(PLUGIN_RUNTIME_CLASS) ? admission_runtime_class(call, pod) : 0;
     if (rc)
         return rc;
     add_tolerations(call->server, spec);
     admission_topology(call, pod);
-    return admission_priority(call, pod);
+    return api_plugin_is_on(PLUGIN_PRIORITY) ? admission_priority(call, pod) : 0;
 }
 
 /* What follows from labels and annotations, which webhooks change. */

@@ -6,6 +6,7 @@
 #include "admission/admission.h"
 
 #include "base/mem.h"
+#include "context/profile.h"
 #include "object/registry.h"
 #include "object/storage.h"
 
@@ -16,6 +17,8 @@ static const struct schema_kind *class_kind(void)
 
 static void hold(json_t *object, const char *finalizer)
 {
+    if (!api_plugin_is_on(PLUGIN_STORAGE_PROTECTION))
+        return;
     json_t *list = json_array_ensure(json_object_ensure(object, "metadata"), "finalizers");
     size_t i;
     json_t *item;
@@ -40,7 +43,7 @@ int admission_attributes_class(struct api_call *call, json_t *class)
 int admission_claim(struct api_call *call, json_t *claim)
 {
     hold(claim, STORAGE_CLAIM_FINALIZER);
-    if (storage_names_class(claim))
+    if (storage_names_class(claim) || !api_plugin_is_on(PLUGIN_STORAGE_CLASS))
         return 0;
     json_auto_t *classes = NULL;
     int rc = call_find_all(call, class_kind(), &classes);

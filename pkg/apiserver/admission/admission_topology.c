@@ -4,6 +4,7 @@
  */
 #include "admission/admission.h"
 
+#include "context/profile.h"
 #include "object/registry.h"
 
 /* The node's metadata; NULL: there is no such node. The caller owns it. */
@@ -22,7 +23,7 @@ void admission_topology(struct api_call *call, json_t *pod)
 {
     static const char *const labels[] = {"topology.kubernetes.io/zone", "topology.kubernetes.io/region"};
     const char *name = json_str_or_empty(pod, "spec", "nodeName");
-    json_auto_t *node = *name ? read_node(call, name) : NULL;
+    json_auto_t *node = *name && api_plugin_is_on(PLUGIN_TOPOLOGY_LABELS) ? read_node(call, name) : NULL;
     for (size_t i = 0; i < sizeof(labels) / sizeof(*labels); i++) {
         const char *value = json_str(node, "metadata", "labels", labels[i]);
         if (value)

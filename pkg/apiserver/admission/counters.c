@@ -3,6 +3,7 @@
 
 #include "context/call.h"
 #include "context/object_bytes.h"
+#include "context/profile.h"
 #include "kind/claim.h"
 #include "object/quantity.h"
 #include "object/registry.h"
@@ -26,7 +27,7 @@ static void takes_of(struct kind_takes *out, const struct api_call *call, const 
 {
     const struct kind_rules *rules = kind_rules(call->kind);
     out->count = 0;
-    if (object && rules->takes)
+    if (object && rules->takes && !api_profile()->standalone)
         rules->takes(out, object);
 }
 

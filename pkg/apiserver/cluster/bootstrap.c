@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "client/client.h"
 #include "cluster/bootstrap.h"
+#include "context/profile.h"
 #include "helpers/network.h"
 #include "object/registry.h"
 #include "object/storage.h"
@@ -97,7 +98,7 @@ static void create_namespaces(struct batch *batch)
     static const char *const names[] = {"default", "kube-system", "kube-public", "kube-node-lease"};
     for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
         json_t *metadata = json_pack("{ss}", "name", names[i]);
-        if (!strcmp(names[i], TRASH_RETENTION_NAMESPACE))
+        if (!strcmp(names[i], TRASH_RETENTION_NAMESPACE) && !api_profile()->standalone)
             json_set_str(json_object_ensure(metadata, "annotations"), TRASH_RETENTION,
                          TRASH_RETENTION_DEFAULT);
         create_missing(batch, "", "namespaces", json_pack("{so}", "metadata", metadata));
@@ -248,12 +249,24 @@ static void add_controllers(json_t *data)
     }
 }
 
+/* The chain checks each write against RBAC too, so allowing all takes a binding. */
+static void add_allow_all(json_t *data)
+{
+    json_array_append_new(json_object_get(data, "clusterRoleBindings"),
+                          json_pack("{ss ss s[{ss ss} {ss ss}]}", "name", PROFILE_ALLOW_BINDING, "role",
+                                    "cluster-admin", "subjects", "kind", "Group", "name",
+                                    "system:authenticated", "kind", "Group", "name",
+                                    "system:unauthenticated"));
+}
+
 static int create_rbac(struct batch *batch, struct err *err)
 {
     json_auto_t *data = json_parse(bootstrap_rbac, bootstrap_rbac_len, NULL);
     if (!data)
         return err_set(err, ERR_INTERNAL, "api/bootstrap/rbac.json is not valid JSON");
     add_controllers(data);
+    if (api_profile()->allows_all)
+        add_allow_all(data);
     create_roles(batch, json_object_get(data, "clusterRoles"), "clusterroles");
     create_roles(batch, json_object_get(data, "roles"), "roles");
     create_bindings(batch, json_object_get(data, "clusterRoleBindings"), "clusterrolebindings",
@@ -324,8 +337,10 @@ int bootstrap_run(struct api_server *server, struct err *err)
     struct client *client = api_local_client(server, "system:apiserver", administrators, 1);
     struct batch batch = {.server = server, .objects = json_array()};
     create_namespaces(&batch);
-    create_storage_class(&batch);
-    create_kept_class(&batch);
+    if (!api_profile()->standalone) {
+        create_storage_class(&batch);
+        create_kept_class(&batch);
+    }
     int rc = write_missing(&batch, client, err);
     if (!rc)
         rc = create_rbac(&batch, err);

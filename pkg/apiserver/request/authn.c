@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "codec/json.h"
+#include "context/profile.h"
 #include "ledger/versions.h"
 #include "request/revocations.h"
 
@@ -208,7 +209,6 @@ static void identity_from_claims(struct api_identity *out, const json_t *claims)
 int api_authn_token(struct api_server *server, const char *token, const char *const *audiences,
                     size_t audience_count, int64_t now_s, struct api_identity *out, struct err *err)
 {
-    static const char *const own[] = {API_TOKEN_AUDIENCE};
     buf_auto struct buf text = BUF_INIT;
     int code = pki_verify_token(server->pki, token, &text, err);
     if (code)
@@ -216,9 +216,14 @@ int api_authn_token(struct api_server *server, const char *token, const char *co
     json_auto_t *claims = json_parse(buf_str(&text), text.len, err);
     if (!claims)
         return err_set(err, ERR_UNAUTHORIZED, "the token's claims are malformed");
-    if (strcmp(json_str_or_empty(claims, "iss"), API_TOKEN_ISSUER) != 0)
+    if (!api_profile_has_issuer(json_str_or_empty(claims, "iss")))
         return err_set(err, ERR_UNAUTHORIZED, "the token was not issued by this cluster");
-    json_auto_t *fitting = audiences_of(claims, audiences ? audiences : own, audiences ? audience_count : 1);
+    if (!audiences) {
+        audiences = api_profile()->audiences;
+        for (audience_count = 0; audiences[audience_count];)
+            audience_count++;
+    }
+    json_auto_t *fitting = audiences_of(claims, audiences, audience_count);
     if (!fitting)
         return err_set(err, ERR_UNAUTHORIZED, "token audiences do not include the requested one");
     code = check_times(claims, now_s, err);

@@ -12,6 +12,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "context/cluster_keys.h"
+#include "context/profile.h"
 #include "object/registry.h"
 #include "pki/join_secret.h"
 #include "request/handle.h"
@@ -195,7 +196,7 @@ int api_authn_bearer(struct api_server *server, const char *token, const char *c
     bool for_api = !audiences;
     int rc = ERR_NOT_FOUND;
     for (size_t i = 0; audiences && i < audience_count; i++)
-        for_api |= !strcmp(audiences[i], API_TOKEN_AUDIENCE);
+        for_api |= api_profile_has_audience(audiences[i]);
     if (bearers && for_api)
         rc = identify_listed(bearers->listed, token, out) || identify_bootstrap(server, token, now_s, out)
                  ? 0
@@ -205,6 +206,8 @@ int api_authn_bearer(struct api_server *server, const char *token, const char *c
     if (rc)
         return rc;
     api_identity_add_authenticated(out);
-    out->audiences = json_pack("[s]", API_TOKEN_AUDIENCE);
+    out->audiences = json_array();
+    for (const char *const *own = api_profile()->audiences; *own; own++)
+        json_array_append_new(out->audiences, json_string(*own));
     return 0;
 }

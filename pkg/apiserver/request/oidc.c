@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "codec/json.h"
+#include "context/profile.h"
 #include "https/pool.h"
 #include "pki/jwt.h"
 
@@ -244,7 +245,7 @@ static int check_options(const struct oidc_options *options, struct err *err)
         return err_set(err, ERR_BAD_REQUEST,
                        "OpenID Connect requires both oidc-issuer-url and oidc-client-id");
     if (strncmp(options->issuer_url, "https://", 8) != 0 || strpbrk(options->issuer_url, "?#@") ||
-        !strcmp(options->issuer_url, API_TOKEN_ISSUER))
+        api_profile_has_issuer(options->issuer_url))
         return err_set(err, ERR_BAD_REQUEST, "oidc-issuer-url: %s is not a plain https URL of a provider",
                        options->issuer_url);
     if (options->signing_algs && !jwt_knows(options->signing_algs))

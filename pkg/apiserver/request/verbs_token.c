@@ -6,6 +6,7 @@
 #include "base/rand.h"
 #include "base/timefmt.h"
 #include "context/agent_identity.h"
+#include "context/profile.h"
 #include "object/registry.h"
 
 #include <stdio.h>
@@ -85,8 +86,8 @@ static json_t *make_claims(struct api_call *call, const json_t *audiences, int64
     buf_auto struct buf subject = BUF_INIT;
     buf_printf(&subject, "system:serviceaccount:%s:%s", request->namespace, request->name);
     return json_pack("{s:O, s:I, s:I, s:s, s:s, s:O, s:I, s:s}", "aud", audiences, "exp", expiry, "iat", now,
-                     "iss", API_TOKEN_ISSUER, "jti", jti, "kubernetes.io", kubernetes, "nbf", now, "sub",
-                     buf_str(&subject));
+                     "iss", *api_profile()->issuers, "jti", jti, "kubernetes.io", kubernetes, "nbf", now,
+                     "sub", buf_str(&subject));
 }
 
 /* What is invalid is the request, not the account that it is made for. */
@@ -173,7 +174,8 @@ int verbs_token(struct api_call *call)
     json_t *spec = json_object_ensure(sent, "spec");
     json_t *audiences = json_array_ensure(spec, "audiences");
     if (!json_array_size(audiences))
-        json_array_append_new(audiences, json_string(API_TOKEN_AUDIENCE));
+        for (const char *const *own = api_profile()->audiences; *own; own++)
+            json_array_append_new(audiences, json_string(*own));
     int64_t seconds;
     rc = choose_lifetime(call, spec, &seconds);
     if (rc)

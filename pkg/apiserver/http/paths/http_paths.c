@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "cluster/nodes.h"
 #include "codec/json.h"
+#include "context/profile.h"
 #include "health/survey.h"
 #include "http/http_fairness.h"
 #include "http/paths/http_billing.h"
@@ -236,7 +237,7 @@ static enum MHD_Result reply_openid(struct http_request *request)
     json_auto_t *configuration = json_object();
     mem_auto char *address = ip_with_port(host, server->port);
     mem_auto char *keys = mem_printf("https://%s/openid/v1/jwks", address);
-    json_set_str(configuration, "issuer", API_TOKEN_ISSUER);
+    json_set_str(configuration, "issuer", *api_profile()->issuers);
     json_set_str(configuration, "jwks_uri", keys);
     json_array_append_new(json_array_ensure(configuration, "response_types_supported"),
                           json_string("id_token"));

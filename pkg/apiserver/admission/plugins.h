@@ -1,0 +1,26 @@
+/*
+ * Kubernetes' admission plugins: their names, and the steps of admission.c that belong to each. The profile
+ * says which are on (context/profile.h). Any thread.
+ */
+#ifndef KATENA_ADMISSION_PLUGINS_H
+#define KATENA_ADMISSION_PLUGINS_H
+
+#include "base/err.h"
+
+#include <jansson.h>
+#include <stdbool.h>
+
+struct api_call;
+typedef int (*admission_step_fn)(struct api_call *call, json_t *object);
+
+/* The bit of enum api_plugin that turns this plugin on or off. It is 0 for one that is always as wanted.
+ * ERR_INVALID says why it cannot be so. */
+int admission_plugin_find(unsigned *bit, const char *name, bool on, struct err *err);
+
+/* False: the step belongs to a plugin that is off. A step with parts of several plugins asks for itself. */
+bool admission_step_is_on(admission_step_fn step);
+
+/* The step of OwnerReferencesPermissionEnforcement (admission_owner_references.c). */
+int admission_owner_references(struct api_call *call, json_t *object);
+
+#endif

@@ -1,0 +1,61 @@
+/*
+ * The settings of kube-apiserver that are fixed on a node, and that a stand-in for envtest may choose
+ * (envtest/control_plane.h). They belong to the process.
+ *
+ * Threads: any may read. Nothing here fails.
+ */
+#ifndef KATENA_CONTEXT_PROFILE_H
+#define KATENA_CONTEXT_PROFILE_H
+
+#include <stdbool.h>
+
+/* The admission plugins that can be on or off; admission/plugins.h has their names. */
+enum api_plugin {
+    PLUGIN_INGRESS_CLASS = 1 << 0,
+    PLUGIN_STORAGE_CLASS = 1 << 1,
+    PLUGIN_TOLERATIONS = 1 << 2,
+    PLUGIN_LIMIT_RANGER = 1 << 3,
+    PLUGIN_MUTATING_WEBHOOKS = 1 << 4,
+    PLUGIN_OWNER_REFERENCES = 1 << 5,
+    PLUGIN_CLAIM_RESIZE = 1 << 6,
+    PLUGIN_POD_SECURITY = 1 << 7,
+    PLUGIN_TOPOLOGY_LABELS = 1 << 8,
+    PLUGIN_PRIORITY = 1 << 9,
+    PLUGIN_QUOTA = 1 << 10,
+    PLUGIN_RUNTIME_CLASS = 1 << 11,
+    PLUGIN_SERVICE_ACCOUNT = 1 << 12,
+    PLUGIN_STORAGE_PROTECTION = 1 << 13,
+    PLUGIN_NODE_TAINT = 1 << 14,
+    PLUGIN_POLICIES = 1 << 15,
+    PLUGIN_VALIDATING_WEBHOOKS = 1 << 16,
+};
+#define PLUGINS_DEFAULT (~(unsigned)PLUGIN_OWNER_REFERENCES)
+
+/* The ClusterRoleBinding by which allows_all works. */
+#define PROFILE_ALLOW_BINDING "katena:always-allow"
+
+struct api_profile {
+    unsigned plugins; /* of enum api_plugin: those that are on */
+    /* Of service account tokens, NULL-terminated and not empty. New tokens have the first issuer, and all
+     * audiences unless they name their own. */
+    const char *const *issuers, *const *audiences;
+    bool allows_all; /* the bootstrap makes every user an administrator */
+    /* No kubelet will come, and Nodes are only objects. So there are no built-in StorageClasses, and no pod
+     * is refused for what its Node lacks. */
+    bool standalone;
+};
+
+/* That of a node, unless another was set. */
+const struct api_profile *api_profile(void);
+/* While no server runs. The profile is borrowed until the next call; NULL: that of a node. */
+void api_profile_set(const struct api_profile *profile);
+
+static inline bool api_plugin_is_on(enum api_plugin plugin)
+{
+    return api_profile()->plugins & plugin;
+}
+
+bool api_profile_has_issuer(const char *issuer);
+bool api_profile_has_audience(const char *audience);
+
+#endif
