@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "client/partition.h"
 #include "client/worker_group.h"
+#include "controller/selection.h"
 #include "controller/watched.h"
 #include "controller/workqueue_metrics.h"
 #include "helpers/partition/minority.h"
@@ -50,6 +51,7 @@ struct manager {
     char *ca_pem;
     char *node_name;
     struct controller **controllers;
+    bool *disabled;               /* by the index of a controller: it gets no events and no keys */
     pthread_mutex_t watched_lock; /* for changing and copying: */
     struct watched_list watched;
     struct kinds_follower follower;
@@ -137,6 +139,8 @@ static struct client_watch *watch_kind(struct manager *m, const struct watched *
 void controller_add_after(struct controller *self, const char *key, int64_t delay_us)
 {
     struct manager *m = self->manager;
+    if (m->disabled[self->id])
+        return;
     pthread_mutex_lock(&m->lock);
     int64_t due_us = clock_mono_us() + delay_us;
     if (due_us < workqueue_due(self->queue))
@@ -194,7 +198,7 @@ static void watch_event(void *arg, enum client_event event, const json_t *object
     struct manager *m = w->manager;
     if (event != CLIENT_SYNCED) {
         for (size_t i = 0; i < type_count(); i++) {
-            if (type_at(i)->event)
+            if (type_at(i)->event && !m->disabled[i])
                 type_at(i)->event(m->controllers[i], w, event, object);
         }
         return;
@@ -257,6 +261,8 @@ static void again_event(void *arg, enum client_event event, const json_t *object
     t->heard_us = clock_mono_us();
     for (size_t i = 0; event == CLIENT_ADDED && i < type_count(); i++) {
         const struct controller_type *type = type_at(i);
+        if (m->disabled[i])
+            continue;
         if (type->again)
             type->again(m->controllers[i], t->kind, object);
         else if (type->event)
@@ -517,8 +523,9 @@ static void work(void *arg)
     pthread_mutex_unlock(&m->lock);
 }
 
-static void make_controllers(struct manager *m)
+static void make_controllers(struct manager *m, const json_t *names)
 {
+    m->disabled = mem_calloc(type_count(), sizeof(*m->disabled));
     m->controllers = mem_calloc(type_count(), sizeof(struct controller *));
     for (size_t i = 0; i < type_count(); i++) {
         const struct controller_type *type = type_at(i);
@@ -532,6 +539,7 @@ static void make_controllers(struct manager *m)
         if (type->component)
             c->events = event_recorder_new(c->client, type->component, NULL);
         m->controllers[i] = c;
+        m->disabled[i] = names && !json_object_get(names, type->name);
         if (type->start)
             type->start(c);
     }
@@ -555,7 +563,18 @@ static void init_conds(struct manager *m)
     pthread_condattr_destroy(&attr);
 }
 
+const char *manager_controller_name(size_t index)
+{
+    return index < type_count() ? type_at(index)->name : NULL;
+}
+
 int manager_start(struct manager **out, const struct manager_options *options, struct err *err)
+{
+    return manager_start_selected(out, options, NULL, err);
+}
+
+int manager_start_selected(struct manager **out, const struct manager_options *options, const json_t *names,
+                           struct err *err)
 {
     struct manager *m = mem_zalloc(sizeof(*m));
     m->options = *options;
@@ -569,7 +588,7 @@ int manager_start(struct manager **out, const struct manager_options *options, s
     m->begin_us = clock_mono_us() + PATIENCE_US;
     m->again_due_us = NEVER;
     m->deadline = deadline_new("Controllers", NULL, NULL, NULL);
-    make_controllers(m);
+    make_controllers(m, names);
     m->follower = (struct kinds_follower){.fn = kinds_changed, .arg = m};
     client_follow_kinds(options->client, &m->follower);
     update_watched(m);
@@ -613,6 +632,7 @@ void manager_stop(struct manager *m)
     pthread_mutex_destroy(&m->watched_lock);
     deadline_free(m->deadline);
     free(m->controllers);
+    free(m->disabled);
     pthread_cond_destroy(&m->wake);
     pthread_cond_destroy(&m->idle);
     pthread_mutex_destroy(&m->lock);
