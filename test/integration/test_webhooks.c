@@ -270,6 +270,18 @@ static void test_who_is_asked(void **state)
     assert_string_equal(json_str_or_empty(event, "message"), "noted");
 }
 
+static void test_repeated_slashes(void **state)
+{
+    (void)state;
+    hook(VALIDATING, "a", "'configmaps'", "", ALLOWS);
+    json_t *configuration = ask(200, API_GET, VALIDATING, "a", NULL);
+    json_object_set_new(json_at(json_array_get(json_at(configuration, "webhooks"), 0), "clientConfig"), "url",
+                        json_sprintf("https://127.0.0.1:%d///a", server.port));
+    expect(200, "", API_UPDATE, VALIDATING, "a", configuration);
+    expect(201, "", API_CREATE, "configmaps", "", named("x"));
+    json_decref(asked("a"));
+}
+
 static void test_match_conditions(void **state)
 {
     (void)state;
@@ -462,6 +474,7 @@ static const struct CMUnitTest tests[] = {
     TEST(test_actions_are_complete),
     TEST(test_an_endpoint_that_ends_is_the_last_resort),
     TEST(test_who_is_asked),
+    TEST(test_repeated_slashes),
     TEST(test_match_conditions),
     TEST(test_subresources_and_deletions),
     TEST(test_a_webhook_that_calls_back),

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "base/rand.h"
+#include "base/url.h"
 #include "client/worker_group.h"
 #include "codec/base64.h"
 #include "codec/json.h"
@@ -78,12 +79,25 @@ static void on_answer(void *arg, struct https_answer *answer, const struct err *
     free(asking);
 }
 
+/* As Kubernetes does. envtest's URLs have two after the host, and Go's servers would answer with a redirect.
+ */
+static char *merge_slashes(char *url)
+{
+    char *to = url + (url_after_host(url) - url);
+    for (const char *from = to; *from; from++)
+        if (from[0] != '/' || from[1] != '/')
+            *to++ = *from;
+    *to = '\0';
+    return url;
+}
+
 static char *url_of(const struct webhook_question *question)
 {
     const json_t *service = json_object_get(question->config, "service");
     const char *path = json_str_or_empty(service, "path");
     if (!service)
-        return mem_printf("%s?timeout=%ds", json_str_or_empty(question->config, "url"), question->timeout_s);
+        return merge_slashes(
+            mem_printf("%s?timeout=%ds", json_str_or_empty(question->config, "url"), question->timeout_s));
     return mem_printf("https://%s.%s.svc:%d%s?timeout=%ds", json_str_or_empty(service, "name"),
                       json_str_or_empty(service, "namespace"), (int)json_int_or(443, service, "port"),
                       *path ? path : "/", question->timeout_s);
