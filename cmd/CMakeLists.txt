@@ -1,7 +1,7 @@
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
 add_library(katena_commands OBJECT ${sources})
 target_include_directories(katena_commands PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(katena_commands PUBLIC katena_node)
+target_link_libraries(katena_commands PUBLIC katena_node katena_envtest)
 
 # Looked up at each build. Only version.c reads it, so a new commit compiles one file.
 set(commit_header ${CMAKE_CURRENT_BINARY_DIR}/commit/katena_commit.h)

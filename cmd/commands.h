@@ -21,7 +21,7 @@ extern const struct help backup_help, capacity_help, chain_help, check_help, com
     upgrade_help, usage_help, version_help, volume_help, wait_help;
 extern const struct help apply_help, approve_help, certificate_help, key_help, lock_help, pod_range_help,
     unlock_help;
-extern const struct help committee_help;
+extern const struct help committee_help, envtest_help;
 
 extern const struct help agent_help;
 int cmd_agent(int argc, char **argv);
@@ -65,12 +65,15 @@ int cmd_apply(int argc, char **argv);
 int cmd_approve(int argc, char **argv);
 int cmd_wait(int argc, char **argv);
 int cmd_support_bundle(int argc, char **argv);
+int cmd_envtest(int argc, char **argv);
 int cmd_version(int argc, char **argv);
 int cmd_completion(int argc, char **argv);
 int cmd_complete(int argc, char **argv); /* for the completion scripts */
 int cmd_leader_guard(int argc, char **argv);
 int cmd_fencing_watchdog(int argc, char **argv);
-int cmd_takes_port(int argc, char **argv);     /* for the previous version: see server_replace.c */
+int cmd_takes_port(int argc, char **argv);   /* for the previous version: see server_replace.c */
+int cmd_envtest_etcd(int argc, char **argv); /* for the scripts that cmd_envtest writes */
+int cmd_envtest_apiserver(int argc, char **argv);
 int cmd_libraries(int argc, char **argv);      /* for hack/package */
 int cmd_server_options(int argc, char **argv); /* for tests and hack/gen-reference */
 int cmd_oci_runtime(int argc, char **argv);    /* for containerd */

@@ -61,6 +61,7 @@ const struct command commands[] = {
     {cmd_diff, .help = &diff_help},
     {cmd_chain, .help = &chain_help},
     {cmd_support_bundle, .help = &support_bundle_help},
+    {cmd_envtest, .help = &envtest_help},
     {cmd_completion, .help = &completion_help},
     {cmd_version, .help = &version_help},
     {cmd_help, .help = &help_help},
@@ -71,6 +72,8 @@ const struct command commands[] = {
     {cmd_backup_folder, .internal_name = "backup-folder"},
     {cmd_takes_port, .internal_name = "takes-port"},
     {cmd_server_options, .internal_name = "server-options"},
+    {cmd_envtest_etcd, .internal_name = "envtest-etcd"},
+    {cmd_envtest_apiserver, .internal_name = "envtest-apiserver"},
     {cmd_libraries, .internal_name = "libraries"},
     {0},
 };

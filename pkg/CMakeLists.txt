@@ -106,6 +106,7 @@ katena_component(ops/alert DEPS diagnosis)
 katena_component(ops/backup DEPS history https image ledger pack volume LIBS PkgConfig::NETTLE PkgConfig::ZLIB)
 katena_component(ops/import DEPS backup dns ingress pack volume)
 katena_component(ops/autoupgrade DEPS blob client)
+katena_component(ops/envtest DEPS server controller scheduler LIBS PkgConfig::MICROHTTPD)
 
 # The node, which starts and connects all other components
 katena_component(node DEPS server alert replication autoupgrade import leader_election witness rebalance sleep reputation backup peer scheduler controller dns extdns hardware kubelet migration uplink proxy vip ingress manifest helm https)
