@@ -72,6 +72,30 @@ test_program_install() (
 manager_install() { test_program_install operator manager; }
 elector_install() { test_program_install elector elector; }
 
+ENVTEST_SUITES=(client cache controller/controllerutil manager controller builder source metrics/filters envtest webhook)
+
+# envtest_suites_install: build/tools/controller-runtime, for long/envtest. It has the test binaries of those packages of
+# controller-runtime and of test/envtest, and a link to the module's source. Compiled as test_program_install does; the
+# servers' modules have the version of the conformance tests, too.
+envtest_suites_install() (
+    local dir=$TOOLS/controller-runtime module=sigs.k8s.io/controller-runtime version
+    [ "$(cat "$dir/packages" 2>/dev/null)" != "$(printf '%s\n' "${ENVTEST_SUITES[@]}")" ] ||
+        [ -n "$(find "$ROOT"/test/{operator,envtest} -newer "$dir/packages")" ] || return 0
+    . "$ROOT/hack/lib/go_programs.sh"
+    go_find
+    step "building controller-runtime's suites"
+    rm -rf "$dir"
+    mkdir -p "$dir"
+    cp "$ROOT"/test/{operator,envtest}/* "$dir/"
+    version=$(awk '$1 == "k8s.io/api" { print $2 }' "$dir/go.mod")
+    GOTOOLCHAIN=auto go -C "$dir" mod edit "-require=k8s.io/"{apiserver,apiextensions-apiserver,component-base}"@$version"
+    CGO_ENABLED=0 GOTOOLCHAIN=auto go -C "$dir" test -c -vet=off -mod=mod -trimpath -buildvcs=false \
+        -gcflags='all=-N -l -dwarf=false' -ldflags '-s -w' -o ./ . "${ENVTEST_SUITES[@]/#/$module/pkg/}" ||
+        die "controller-runtime's suites could not be built"
+    ln -s "$(GOTOOLCHAIN=auto go -C "$dir" list -mod=mod -m -f '{{.Dir}}' $module)" "$dir/source"
+    printf '%s\n' "${ENVTEST_SUITES[@]}" >"$dir/packages"
+)
+
 # For long/k9s; without micromamba, put the program into build/tools/k9s/bin.
 k9s_install() {
     install_packages tmux
