@@ -167,8 +167,9 @@ static void test_the_last_contact_outlives_a_restart(void **state)
 {
     static int64_t contact_us = 12345;
     (void)state;
-    api_partition_attach(api[LONE].server,
-                         &(struct partition_link){.arg = &contact_us, .heard_us = heard_at, .runs_first_release = never});
+    api_partition_attach(
+        api[LONE].server,
+        &(struct partition_link){.arg = &contact_us, .heard_us = heard_at, .runs_first_release = never});
     assert_true(view_of(LONE, NULL).majority);
     assert_int_equal(view_of(LONE, NULL).minority_since_us, 0);
     assert_int_equal(view_of(LONE, NULL).heard_us, contact_us);

@@ -34,7 +34,7 @@ int64_t ingress_crypt_us(const char *hash)
 static bool is_supported(const char *hash)
 {
     static const char *const in_lua[] = {"$apr1$*$?*", "$1$*$?*", "{SHA}?*", "{SSHA}?*",
-                                         INGRESS_PLAIN_PASSWORD "?*"};
+                                         (INGRESS_PLAIN_PASSWORD "?*")};
     for (size_t i = 0; i < sizeof(in_lua) / sizeof(*in_lua); i++)
         if (matches(hash, in_lua[i]))
             return true;

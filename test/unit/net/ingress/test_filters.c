@@ -177,7 +177,7 @@ static json_t *users_of(const char *type, const char *key, const char *text, str
 static void test_users_are_read_as_people_write_them(void **state)
 {
     static const char *const refused[] = {
-        "", "ann", "ann:secret", "ann:" BCRYPT("13"), ":{SHA}x", "ann:$6$rounds=999999999$a$b"};
+        "", "ann", "ann:secret", ("ann:" BCRYPT("13")), ":{SHA}x", "ann:$6$rounds=999999999$a$b"};
     struct err err;
     (void)state;
     json_auto_t *file = users_of(

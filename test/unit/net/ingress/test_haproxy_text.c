@@ -8,7 +8,7 @@
 
 #include <time.h>
 
-#define RANDOM_TEXTS 40 /* or as many as INGRESS_TEXTS says */
+#define RANDOM_TEXTS "40" /* or as many as INGRESS_TEXTS says */
 
 static const char *const pieces[] = {
     "a", "if", "unless", "-",          "-f", "-m", "{",       "}",     " ",        "\t",     "\n", "\"",
@@ -43,7 +43,7 @@ static size_t check(const char *program, const char *text)
 static void test_any_text_gives_a_valid_configuration(void **state)
 {
     const size_t count = sizeof(pieces) / sizeof(*pieces);
-    const long texts = getenv("INGRESS_TEXTS") ? strtol(getenv("INGRESS_TEXTS"), NULL, 10) : RANDOM_TEXTS;
+    const long texts = strtol(getenv("INGRESS_TEXTS") ?: RANDOM_TEXTS, NULL, 10);
     mem_auto char *program = subprocess_find("haproxy");
     unsigned seed = (unsigned)time(NULL);
     (void)state;
