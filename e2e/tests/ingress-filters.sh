@@ -188,6 +188,8 @@ check_equal "$(seen "$client" --interface 127.0.0.2 "${forwarded[@]}" http://sec
     "198.51.100.7; 192.0.2.7, 198.51.100.7, 203.0.113.1, 127.0.0.2; 443 ann"
 check_equal "$(seen "$client" "${forwarded[@]}" http://plain.test/) $(code "${forwarded[@]}" http://secure.test/)" "127.0.0.1; 127.0.0.1; 80 null 301"
 check_equal "$(code --interface 127.0.0.2 "${forwarded[@]}" http://basic.test/) $(code --interface 127.0.0.3 "${forwarded[@]}" http://basic.test/)" "401 403"
+check_equal "$(code --interface 127.0.0.2 -H 'X-Forwarded-For: 198.51.100.7, ", 192.0.2.7' http://basic.test/)" 400
+check_equal "$(code --interface 127.0.0.2 -H 'X-Forwarded-For: 198.51.100.7, 198.51.100.8, unknown' http://basic.test/)" 403
 logged() { get -o /dev/null 'https://plain.test/logged?secret' && grep -F "access: 127.0.0.1 GET https://plain.test/logged 200 " "$E2E_DIR/katena.log"; }
 wait_for 30 logged
 ingress_settings "$KUBECTL" trusted-proxies=127.0.0.2 proxy-protocol=true ssl-redirect=true

@@ -226,7 +226,8 @@ static bool are_digests(struct agent_session *s, json_t *have)
 static void on_kinds(void *arg)
 {
     struct served_feed *f = arg;
-    f->kinds_changed = f->session->has_paused_feeds = true;
+    f->kinds_changed = true; /* first, since the other flag makes the session look at it */
+    f->session->has_paused_feeds = true;
     mux_wake(f->session->mux);
 }
 

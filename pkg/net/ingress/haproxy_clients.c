@@ -48,14 +48,19 @@ static void put_bind(struct buf *out, const struct haproxy_setup *setup, int por
         buf_printf(out, "  bind :::%d v6only%s\n", port, options);
 }
 
-/* The client is the last address in X-Forwarded-For that is not a trusted proxy. */
+/* The client is the last address in X-Forwarded-For that is not a trusted proxy. What comes before an entry
+ * that is no address is the client's own text. With a quote, it could make the proxy's entry such a one. */
 static void put_proxies(struct buf *out)
 {
+    buf_puts(out, "  http-request deny deny_status 400 if trusted { req.fhdr(x-forwarded-for) -m sub '\"' }\n"
+                  "  acl is-proxy var(txn.client) -m ip -f " TRUSTED "\n"
+                  "  acl ended var(txn.ended) -m found\n");
     for (int i = 1; i <= PROXIES_MAX; i++)
-        buf_printf(out,
-                   "  http-request set-var(txn.client) req.hdr_ip(x-forwarded-for,-%d) "
-                   "if { var(txn.client) -m ip -f " TRUSTED " }\n",
-                   i);
+        buf_printf(
+            out,
+            "  http-request set-var(txn.ended) bool(1) unless { req.hdr_ip(x-forwarded-for,-%d) -m found }\n"
+            "  http-request set-var(txn.client) req.hdr_ip(x-forwarded-for,-%d) if !ended is-proxy\n",
+            i, i);
     buf_puts(out, from_proxies);
 }
 

@@ -264,13 +264,28 @@ static void tell_faults(struct pass *p, size_t first)
 
 /* ---- passes ---- */
 
-/* While no node serves Ingresses, nothing can be ordered, and all that is left is to clear the failures. */
+static void report_unordered(struct pass *p)
+{
+    char ingress[KUBE_KEY_MAX];
+    const char *secret;
+    const json_t *order;
+    json_object_foreach(p->plan.orders, secret, order)
+    {
+        kube_key(ingress, json_at(order, "ingress"));
+        ingress_plan_fault(&p->plan, ingress, "CertificateOrderFailed",
+                           "no certificate is ordered or renewed while no ready server serves Ingresses");
+    }
+}
+
+/* While no server serves Ingresses, nothing can be ordered, and all that is left is to clear the failures. */
 static void order_certificates(struct pass *p, bool speaks_for_all, bool is_first)
 {
     struct ingress *in = p->in;
     json_auto_t *none = json_object(),
                 *failures = acme_failures(json_at(p->world.objects[INGRESS_ACME], ACME_RECORD_KEY));
     const json_t *orders = is_first ? p->plan.orders : speaks_for_all ? none : NULL;
+    if (speaks_for_all && !is_first && json_object_size(p->plan.orders))
+        report_unordered(p);
     if (!in->acme && orders && (json_object_size(orders) || json_object_size(failures)))
         in->acme = acme_start(in->client, in->dir, in->node);
     if (in->acme)
@@ -345,7 +360,7 @@ static int64_t run_pass(void *arg)
     p.world.virtual_ips = virtual_ips;
     p.world.exclusive_hosts = in->exclusive_hosts;
     ingress_plan_make(&p.plan, &p.world);
-    ingress_mirror_narrow(in->mirror, &p.plan);
+    p.again = !ingress_mirror_narrow(in->mirror, &p.plan);
     reconcile(&p);
     ingress_plan_free(&p.plan);
     ingress_world_free(&p.world);

@@ -52,6 +52,7 @@ struct ingress_mirror {
     struct worker *worker;
     char *own_pods; /* a field selector */
     bool on_agent;
+    bool read_failed;               /* since the last reading of the objects */
     json_t *certificates, *users;   /* by the key of their Secret, with its "version" */
     struct kinds_follower follower; /* while custom kinds are watched */
     atomic_bool kinds_changed;
@@ -178,6 +179,7 @@ static const json_t *read_secret(struct ingress_mirror *m, const json_t *secret,
     json_auto_t *whole = NULL;
     struct err err;
     int rc = client_get(m->client, &kube_secrets, kube_namespace(secret), kube_name(secret), &whole, &err);
+    m->read_failed |= rc != 0;
     found = (rc ? NULL : read(whole, &err)) ?: json_pack("{ss}", "fault", err.message);
     json_object_set(found, "version", json_at(whole, "metadata", "resourceVersion"));
     json_object_set_new(cache, key, found);
@@ -201,6 +203,7 @@ bool ingress_mirror_read(struct ingress_mirror *m, bool all, struct ingress_worl
     const enum ingress_kind count = all ? INGRESS_KINDS : ALWAYS;
     bool known = true;
     *out = (struct ingress_world){.certificate = find_certificate, .users = find_users, .arg = m};
+    m->read_failed = false;
     if (atomic_exchange(&m->kinds_changed, false)) /* a watch ends when its definition changes */
         forget_from(m, CUSTOM);
     for (enum ingress_kind kind = 0; kind < count; kind++)
@@ -249,7 +252,7 @@ static void ask_for(struct ingress_mirror *m, json_t *secrets)
     }
 }
 
-void ingress_mirror_narrow(struct ingress_mirror *m, const struct ingress_plan *plan)
+bool ingress_mirror_narrow(struct ingress_mirror *m, const struct ingress_plan *plan)
 {
     keep_used(m->certificates, plan->used);
     keep_used(m->users, plan->used);
@@ -258,6 +261,7 @@ void ingress_mirror_narrow(struct ingress_mirror *m, const struct ingress_plan *
     json_decref(m->used);
     m->used = json_incref(plan->used);
     pthread_mutex_unlock(&m->lock);
+    return !m->read_failed;
 }
 
 void ingress_mirror_rest(struct ingress_mirror *m)

@@ -25,8 +25,9 @@ void ingress_mirror_free(struct ingress_mirror *m); /* NULL is fine */
 bool ingress_mirror_read(struct ingress_mirror *m, bool all, struct ingress_world *out);
 void ingress_world_free(struct ingress_world *world);
 
-/* Until the next reading only the Services and Secrets matter that a plan has asked for. */
-void ingress_mirror_narrow(struct ingress_mirror *m, const struct ingress_plan *plan);
+/* Until the next reading only the Services and Secrets matter that a plan has asked for. False: one of
+ * its Secrets could not be read, and may be the next time. */
+bool ingress_mirror_narrow(struct ingress_mirror *m, const struct ingress_plan *plan);
 
 /* Forgets the other kinds. */
 void ingress_mirror_rest(struct ingress_mirror *m);

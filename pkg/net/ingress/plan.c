@@ -254,6 +254,7 @@ static bool make_within(struct ingress_plan *plan, const struct ingress_world *w
                          .keeping = json_object_ensure(tables, "keeping"),
                          .left_out = json_object_ensure(tables, "left_out"),
                          .displaced = json_object_ensure(tables, "displaced"),
+                         .beginnings = json_object_ensure(tables, "beginnings"),
                          .read = json_object_ensure(tables, "read"),
                          .secured = json_object_ensure(tables, "secured"),
                          .secured_below = json_object_ensure(tables, "secured_below"),

@@ -18,6 +18,7 @@
 #define NETWORK_BYTES (3 << 10)
 #define BYTES_PER_TEXT_BYTE 16
 #define USER_BYTES 2000
+#define READ_MIDDLEWARE_BYTES (2 << 10)
 #define READ_USERS_BYTES (12 << 10)
 #define BYTES_PER_CRYPT_US 20 /* haproxy tries each hash when it starts, and that time counts like memory */
 
@@ -37,7 +38,16 @@ json_t *planning_middlewares_by_id(const struct ingress_world *world)
     return by_id;
 }
 
-/* "a-b-c" may be a/b-c or a-b/c. The own namespace counts first, so that no other can take its place. */
+/* While the own Middleware of such a name is missing, that of another namespace must not take its place. */
+static bool may_be_foreign(const struct planning *p, const char *reference, const json_t *middleware)
+{
+    mem_auto char *own = ingress_middleware_id(kube_namespace(p->ingress), "");
+    return strncmp(reference, own, strlen(own)) != 0 ||
+           ingress_setting_lists(p->plan->settings, SETTING_SHARED_MIDDLEWARES, kube_namespace(middleware),
+                                 kube_name(middleware));
+}
+
+/* "a-b-c" may be a/b-c or a-b/c. The own namespace counts first. */
 static const json_t *find_by_id(const struct planning *p, const char *reference, struct err *err)
 {
     const char *provider = strchrnul(reference, '@'), *key;
@@ -54,9 +64,13 @@ static const json_t *find_by_id(const struct planning *p, const char *reference,
         own = planning_is_foreign(p, key) ? own : middleware;
         own_count += !planning_is_foreign(p, key);
     }
-    if (own_count == 1 || json_object_size(candidates) == 1)
-        return own ?: any;
-    err_set(err, ERR_NOT_FOUND, any ? "several Middlewares have that name: rename one" : "it does not exist");
+    if (own_count == 1)
+        return own;
+    if (json_object_size(candidates) == 1 && may_be_foreign(p, reference, any))
+        return any;
+    err_set(err, ERR_NOT_FOUND,
+            json_object_size(candidates) > 1 ? "several Middlewares have that name: rename one"
+                                             : "it does not exist");
     return NULL;
 }
 
@@ -112,6 +126,11 @@ static int add_middleware(struct planning *p, const json_t *middleware, int *lef
         return ERR_NOT_FOUND;
     if (--*left < 0)
         return err_set(err, ERR_TOO_LARGE, "an Ingress may have %d Middlewares", MIDDLEWARES_MAX);
+    /* The time to translate it counts like memory. The last charge may pass the limit. */
+    if (!planning_charge(p, "middlewares", READ_MIDDLEWARE_BYTES, p->limit / PLANNING_READ_SHARE))
+        return err_set(err, ERR_TOO_LARGE, "the Ingresses of its namespace use too many Middlewares");
+    planning_charge(p, "middlewares", (int64_t)json_dumpb(json_at(middleware, "spec"), NULL, 0, JSON_COMPACT),
+                    INT64_MAX);
     if (read_middleware(p, middleware, err))
         return ERR_INVALID;
     json_array_foreach(json_at(middleware, "spec", "chain", "middlewares"), i, entry)
@@ -171,12 +190,12 @@ static json_t *service_at(struct planning *p, const json_t *filter)
     const char *name = strsep(&rest, "."), *namespace = strsep(&rest, "."), *zone = strsep(&rest, ".");
     if (!name || (zone && strcmp(zone, "svc") != 0))
         return NULL;
-    mem_auto char *key = mem_printf("%s/%s", namespace ?: kube_namespace(p->ingress), name);
+    const char *home = namespace ?: json_str(filter, "namespace") ?: kube_namespace(p->ingress);
+    mem_auto char *key = mem_printf("%s/%s", home, name);
     if (namespace && !zone && !planning_use_key(p, INGRESS_SERVICES, key))
         return NULL;
-    return json_pack("{ss ss s{ss s{sO}}}", "namespace", namespace ?: kube_namespace(p->ingress), "scheme",
-                     json_str(filter, "scheme"), "service", "name", name, "port", "number",
-                     json_at(filter, "port"));
+    return json_pack("{ss ss s{ss s{sO}}}", "namespace", home, "scheme", json_str(filter, "scheme"),
+                     "service", "name", name, "port", "number", json_at(filter, "port"));
 }
 
 static bool may_ask(const struct planning *p, const char *asker, const char *namespace, const char *name)

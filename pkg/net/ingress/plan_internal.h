@@ -29,6 +29,7 @@ struct planning {
     json_t *keeping;        /* key of an Ingress: a bit for each kind of claim that it keeps unused */
     json_t *left_out;       /* key of an Ingress: the Ingress */
     json_t *displaced;      /* guarded route whose path another namespace has: the key of its Ingress */
+    json_t *beginnings;     /* NAMESPACE/HOST: [place with which a restricted pattern begins] */
     json_t *read;           /* keys of the Secrets that were read */
     json_t *secured;        /* host or wildcard: the key of its Secret */
     json_t *secured_below;  /* wildcard: [host that has a certificate] */

@@ -11,6 +11,7 @@
 /* For both schemes, in the plan, the maps and haproxy: for a path, and for each byte of host and path. */
 #define ROUTE_BYTES 3500
 #define ROUTE_BYTES_PER_BYTE 20
+#define BEGINNINGS_MAX 100 /* of a namespace on a host */
 
 /* ---- routes ---- */
 
@@ -66,6 +67,17 @@ static const char *add_routes(struct planning *p, json_t *routes, const char *pl
     return plain ?: secure;
 }
 
+/* Beyond a number of them, the whole host counts, which bounds the work of close_beginnings. */
+static void note_beginning(struct planning *p, const char *host, const char *place)
+{
+    mem_auto char *key = mem_printf("%s/%s", kube_namespace(p->ingress), host);
+    json_t *places = json_array_ensure(p->beginnings, key);
+    if (json_array_size(places) < BEGINNINGS_MAX)
+        json_array_append_new(places, json_string(place));
+    else
+        json_array_set_new(places, 0, json_sprintf("%s/", host));
+}
+
 /* For a guarded path that cannot be matched as it is meant: all that begins with its first bytes is closed.
  */
 static void close_beginning(struct planning *p, const char *host, const char *path, size_t len)
@@ -80,6 +92,8 @@ static void close_beginning(struct planning *p, const char *host, const char *pa
         return;
     }
     close_place(p, place.data);
+    if (ingress_nginx_has_patterns(p->ingress))
+        note_beginning(p, host, place.data);
     planning_fault(p, "BadPath",
                    "a restricted path is a pattern or too long, so paths that begin with %.200s are blocked",
                    place.data);
@@ -272,12 +286,35 @@ static void close_left_out(struct planning *p)
     }
 }
 
+/* An open rule of the same namespace would get the requests that a restricted pattern is meant for. */
+static void close_beginnings(struct planning *p)
+{
+    const char *route;
+    json_t *target, *beginning;
+    size_t i;
+    json_object_foreach(p->plan->routes, route, target)
+    {
+        const char *ingress = json_str_or_empty(target, "ingress"), *place = strchr(route, ':') + 1;
+        mem_auto char *key =
+            mem_printf("%.*s/%.*s", (int)strcspn(ingress, "/"), ingress, (int)strcspn(place, "/"), place);
+        if (json_bool_at(target, "guarded") || !strcmp(json_str(target, "backend"), INGRESS_CHALLENGE))
+            continue;
+        json_array_foreach(json_at(p->beginnings, key), i, beginning)
+        {
+            if (!strncmp(place, json_string_value(beginning), json_string_length(beginning)))
+                json_set_str(target, "backend", INGRESS_UNAVAILABLE);
+        }
+    }
+}
+
 void planning_finish_routes(struct planning *p)
 {
     if (p->world->exclusive_hosts)
         seal_hosts(p);
     json_object_update_missing(p->plan->routes, p->fallbacks);
     close_displaced(p);
+    if (json_object_size(p->beginnings))
+        close_beginnings(p);
     if (json_object_size(p->left_out))
         close_left_out(p);
 }

@@ -22,7 +22,7 @@
 #define ACCOUNT_SECRET "katena-ingress-acme"
 #define ACCOUNT_KEY "account.key"
 #define SECOND_US INT64_C(1000000)
-#define SPREAD_US (3 * SECOND_US) /* until all nodes answer the challenges of a new host */
+#define SPREAD_S 3 /* until all nodes answer the challenges of a new host */
 #define RETRY_MAX_US (300 * SECOND_US)
 #define PASS_MAX_S 3600 /* the clock may be set meanwhile */
 
@@ -31,11 +31,11 @@ struct acme {
     char *dir;
     struct event_recorder *events;
     struct worker worker;
-    int64_t retry_us; /* the worker's */
-    json_t *unstored; /* likewise: a Secret that was issued and could not be written yet */
+    int64_t retry_us;  /* the worker's */
+    json_t *unstored;  /* likewise: a Secret that was issued and could not be written yet */
+    json_t *announced; /* likewise, by the key of an order: {"hosts", "time": since when they are wanted} */
     pthread_mutex_t lock;
-    json_t *wanted;     /* under lock: {"orders", "settings"}; replaced, never changed */
-    int64_t changed_us; /* under lock */
+    json_t *wanted; /* under lock: {"orders", "settings"}; replaced, never changed */
 };
 
 struct pass {
@@ -153,13 +153,26 @@ static void note_failure(struct pass *p, const json_t *order, const char *why, i
     json_object_update_missing_new(p->failures, json_pack("{so}", key, message));
 }
 
+/* Whether all nodes have had the time to answer the challenges of its hosts. */
+static bool is_announced(struct pass *p, const json_t *before, const char *key, const json_t *order)
+{
+    const bool same = json_equal(json_at(before, key, "hosts"), json_at(order, "hosts"));
+    const int64_t since_us = same ? json_int_or(0, before, key, "time") : clock_mono_us();
+    json_object_set_new(p->acme->announced, key,
+                        json_pack("{sO sI}", "hosts", json_at(order, "hosts"), "time", (json_int_t)since_us));
+    return clock_mono_us() - since_us >= SPREAD_S * SECOND_US;
+}
+
 /* Returns the order that is due and allowed, if any. */
 static int find_next(struct pass *p, const json_t **next)
 {
     const char *key, *why;
     const json_t *order;
+    json_auto_t *before = p->acme->announced;
+    p->acme->announced = json_object();
     json_object_foreach(p->orders, key, order)
     {
+        const bool announced = is_announced(p, before, key, order);
         json_auto_t *secret = NULL;
         if (get(p, &kube_secrets, key, &secret))
             return p->err.code;
@@ -170,9 +183,9 @@ static int find_next(struct pass *p, const json_t **next)
         const int64_t at_s = due_s > p->now_s ? due_s : acme_allowed_at(p->attempts, order, p->now_s, &why);
         if (due_s <= p->now_s && at_s > p->now_s)
             note_failure(p, order, why, at_s);
-        if (at_s <= p->now_s && (!*next || certificate)) /* renewals come first */
+        if (at_s <= p->now_s && announced && (!*next || certificate)) /* renewals come first */
             *next = order;
-        p->next_s = MIN(p->next_s, at_s);
+        p->next_s = MIN(p->next_s, announced ? at_s : MAX(at_s, p->now_s + 1));
     }
     return 0;
 }
@@ -254,8 +267,7 @@ static int place(struct pass *p, const json_t *order, const char *key)
 
 /* ---- passes ---- */
 
-/* *wait_us: until the other nodes know what this one knows. */
-static int reconcile(struct pass *p, int64_t *wait_us)
+static int reconcile(struct pass *p)
 {
     const json_t *next = NULL;
     if ((p->acme->unstored && store(p)) || get(p, &kube_configmaps, ACME_RECORD_KEY, &p->record))
@@ -271,10 +283,11 @@ static int reconcile(struct pass *p, int64_t *wait_us)
         return key ? err_set(&p->err, ERR_INVALID,
                              "Secret " ACCOUNT_SECRET " has no key on the curve P-256: delete it")
                    : p->err.code;
-    if (strcmp(json_str_or_empty(p->data, "thumbprint"), thumbprint) != 0)
-        *wait_us = SPREAD_US;
+    if (!strcmp(json_str_or_empty(p->data, "thumbprint"), thumbprint))
+        return place(p, next, key);
     json_set_str(p->data, "thumbprint", thumbprint);
-    return *wait_us > 0 ? write_record(p) : place(p, next, key);
+    json_object_clear(p->acme->announced);
+    return write_record(p);
 }
 
 static int64_t run_pass(void *arg)
@@ -283,30 +296,24 @@ static int64_t run_pass(void *arg)
     client_await_settled(acme->client, &acme->worker.stopping);
     pthread_mutex_lock(&acme->lock);
     json_auto_t *wanted = json_deep_copy(acme->wanted);
-    int64_t wait_us = acme->changed_us + SPREAD_US - clock_mono_us();
     pthread_mutex_unlock(&acme->lock);
     if (!json_at(wanted, "orders") && !acme->unstored)
         return WORKER_NEVER;
-    const int64_t now_s = clock_wall_us() / SECOND_US, before_us = wait_us;
+    const int64_t now_s = clock_wall_us() / SECOND_US;
     struct pass p = {
         acme,           json_at(wanted, "orders"),   json_at(wanted, "settings"), .failures = json_object(),
         .now_s = now_s, .next_s = now_s + PASS_MAX_S};
-    const int rc = p.orders ? reconcile(&p, &wait_us) : store(&p);
+    const int rc = p.orders ? reconcile(&p) : store(&p);
     json_decref(p.record);
     json_decref(p.data);
     json_decref(p.attempts);
     json_decref(p.failures);
     if (rc && rc != ERR_CONFLICT && rc != ERR_EXISTS)
         log_warn("ingress", "ACME: %s", p.err.message);
-    if (wait_us != before_us) {
-        pthread_mutex_lock(&acme->lock);
-        acme->changed_us = clock_mono_us();
-        pthread_mutex_unlock(&acme->lock);
-    }
     acme->retry_us = rc ? worker_backoff(acme->retry_us, SECOND_US, RETRY_MAX_US) : 0;
     if (rc || !json_object_size(p.orders))
         return acme->retry_us ?: WORKER_NEVER;
-    return MAX(MAX((p.next_s - now_s) * SECOND_US, wait_us), 0);
+    return (p.next_s - now_s) * SECOND_US;
 }
 
 struct acme *acme_start(struct client *client, const char *dir, const char *node)
@@ -329,7 +336,6 @@ void acme_update(struct acme *acme, const json_t *orders, const json_t *settings
     if (!json_equal(wanted, acme->wanted)) {
         json_decref(acme->wanted);
         acme->wanted = json_incref(wanted);
-        acme->changed_us = clock_mono_us();
         worker_wake(&acme->worker);
     }
     pthread_mutex_unlock(&acme->lock);
@@ -345,6 +351,7 @@ void acme_stop(struct acme *acme)
     pthread_mutex_destroy(&acme->lock);
     json_decref(acme->wanted);
     json_decref(acme->unstored);
+    json_decref(acme->announced);
     free(acme->dir);
     free(acme);
 }

@@ -281,6 +281,7 @@ static int read_forward_auth(const struct reading *r)
     if (given(json_at(tls, "caSecret")) || given(json_at(tls, "certSecret")))
         return err_set(r->err, ERR_INVALID, "tls supports neither caSecret nor certSecret");
     json_t *members = ingress_template_url(json_str_or_empty(o, "address"), false, r->err);
+    json_object_set_new(members, "namespace", json_string(kube_namespace(r->middleware)));
     json_object_set_new(members, "relay", json_string("*"));
     json_object_set_new(members, "method",
                         json_bool_at(o, "preserveRequestMethod") ? NULL : json_string("GET"));
@@ -337,6 +338,13 @@ static int read_compress(const struct reading *r)
     return add(r, FILTER_COMPRESS, json_object());
 }
 
+static int read_chain(const struct reading *r)
+{
+    return json_is_array(json_at(r->options, "middlewares"))
+               ? 0
+               : err_set(r->err, ERR_INVALID, "middlewares must be a list");
+}
+
 /* ---- types ---- */
 
 static const struct type {
@@ -348,7 +356,7 @@ static const struct type {
     {"addPrefix", read_add_prefix, false, " prefix "},
     {"basicAuth", read_basic_auth, true, " secret realm removeHeader headerField "},
     {"buffering", read_buffering, false, " maxRequestBodyBytes memRequestBodyBytes memResponseBodyBytes "},
-    {"chain", NULL, true, " middlewares "},
+    {"chain", read_chain, true, " middlewares "},
     {"circuitBreaker", NULL, false, NULL},
     {"compress", read_compress, false, ""},
     {"contentType", NULL, false, NULL},

@@ -35,6 +35,22 @@ static const char *take(const struct reading *r, const char *name)
     return peek(r, name);
 }
 
+/* Leaves an annotation to be judged like those of other controllers. */
+static int put_back(const struct reading *r, const char *name)
+{
+    mem_auto char *full = mem_printf(NGINX_ANNOTATION "%s", name);
+    json_object_set(r->rest, full, json_at(r->ingress, "metadata", "annotations", full));
+    return 0;
+}
+
+/* Traefik ignores these annotations, so its Ingresses often have some that were copied from an example. */
+static bool is_for_traefik(const json_t *ingress)
+{
+    const char *class = kube_annotation(ingress, "kubernetes.io/ingress.class");
+    return !strcmp(class && *class ? class : json_str_or_empty(ingress, "spec", "ingressClassName"),
+                   "traefik");
+}
+
 static bool is_true(const char *value)
 {
     return value && (!strcasecmp(value, "true") || !strcmp(value, "1"));
@@ -129,7 +145,7 @@ static int read_body_size(const struct reading *r, const char *value)
     const size_t digits = strspn(value, "0123456789");
     const char *unit = strchr(units, value[digits] ? tolower((unsigned char)value[digits]) : 'b');
     if (!digits || digits > 15 || !unit || strlen(value) > digits + 1)
-        return err_set(r->err, ERR_INVALID, "it is not a size, such as 8m");
+        return put_back(r, "proxy-body-size");
     const json_int_t number = strtoll(value, NULL, 10), factor = 1 << (10 * (unit - units));
     if (!number || number > (INT64_C(1) << 52) / factor)
         return 0;
@@ -170,6 +186,8 @@ static int read_forward_auth(const struct reading *r, const char *value)
     const char *sign_in = take(r, "auth-signin"), *method = take(r, "auth-method") ?: "GET";
     json_auto_t *copied = ingress_words(take(r, "auth-response-headers"));
     json_auto_t *members = ingress_template_url(value, true, r->err);
+    if (ingress_snippet_sets_other_headers(peek(r, "auth-snippet") ?: ""))
+        return err_set(r->err, ERR_INVALID, "auth-snippet sets headers, which is not supported");
     if (!members || (sign_in && json_object_set_new(members, "signIn", sign_in_template(r, sign_in))))
         return ERR_INVALID;
     json_object_update_new(members, json_pack("{ss ss sO s[s]}", "relay", sign_in ? "403" : "401,403",
@@ -213,12 +231,9 @@ static int read_forwarded_prefix(const struct reading *r, const char *value)
     return add_request_header(r, "X-Forwarded-Prefix", value);
 }
 
-/* A snippet with other statements is left to be judged like those of other controllers. */
 static int read_snippet(const struct reading *r, const char *value)
 {
-    if (!ingress_snippet_read(r->filters, value))
-        json_object_set_new(r->rest, NGINX_ANNOTATION "configuration-snippet", json_string(value));
-    return 0;
+    return ingress_snippet_read(r->filters, value) ? 0 : put_back(r, "configuration-snippet");
 }
 
 /* ---- by path ---- */
@@ -265,6 +280,8 @@ int ingress_nginx_read_path(json_t *filters, const json_t *ingress, const char *
 {
     const struct reading r = {filters, NULL, ingress, err};
     const char *target = peek(&r, "rewrite-target"), *affinity = peek(&r, "affinity");
+    if (is_for_traefik(ingress))
+        return 0;
     path = *path ? path : "/";
     if (affinity && !strcmp(affinity, "cookie") && add_sticky(&r, path))
         return err_wrap(err, NGINX_ANNOTATION "affinity");
@@ -279,14 +296,13 @@ static int read_affinity(const struct reading *r, const char *value)
     json_auto_t *trial = json_array();
     if (!strcmp(value, "cookie"))
         return add_sticky(&(struct reading){trial, r->rest, r->ingress, r->err}, "/");
-    json_object_set_new(r->rest, NGINX_ANNOTATION "affinity", json_string(value));
-    return 0;
+    return put_back(r, "affinity");
 }
 
 bool ingress_nginx_has_patterns(const json_t *ingress)
 {
     const struct reading r = {.ingress = ingress};
-    return is_true(peek(&r, "use-regex")) || peek(&r, "rewrite-target");
+    return (is_true(peek(&r, "use-regex")) || peek(&r, "rewrite-target")) && !is_for_traefik(ingress);
 }
 
 void ingress_nginx_read(json_t *filters, json_t *unmet, json_t *annotations, const json_t *ingress)
@@ -294,26 +310,28 @@ void ingress_nginx_read(json_t *filters, json_t *unmet, json_t *annotations, con
     static const struct {
         const char *name;
         int (*read)(const struct reading *r, const char *value); /* NULL: it is read for each path */
-    } features[] = {{"app-root", read_app_root},
-                    {"temporal-redirect", read_temporal_redirect},
-                    {"permanent-redirect", read_permanent_redirect},
-                    {"enable-cors", read_cors},
-                    {"limit-rps", read_rate_per_second},
-                    {"limit-rpm", read_rate_per_minute},
-                    {"limit-connections", read_connections},
-                    {"proxy-body-size", read_body_size},
-                    {"auth-url", read_forward_auth},
-                    {"auth-type", read_basic_auth},
-                    {"upstream-vhost", read_upstream_host},
-                    {"x-forwarded-prefix", read_forwarded_prefix},
-                    {"configuration-snippet", read_snippet},
-                    {"affinity", read_affinity},
-                    {"rewrite-target", NULL},
-                    {"use-regex", NULL}};
+        bool may_restrict;
+    } features[] = {{"app-root", read_app_root, false},
+                    {"temporal-redirect", read_temporal_redirect, false},
+                    {"permanent-redirect", read_permanent_redirect, false},
+                    {"enable-cors", read_cors, false},
+                    {"limit-rps", read_rate_per_second, true},
+                    {"limit-rpm", read_rate_per_minute, true},
+                    {"limit-connections", read_connections, true},
+                    {"proxy-body-size", read_body_size, false},
+                    {"auth-url", read_forward_auth, true},
+                    {"auth-type", read_basic_auth, true},
+                    {"upstream-vhost", read_upstream_host, false},
+                    {"x-forwarded-prefix", read_forwarded_prefix, false},
+                    {"configuration-snippet", read_snippet, true},
+                    {"affinity", read_affinity, false},
+                    {"rewrite-target", NULL, false},
+                    {"use-regex", NULL, false}};
     struct err err;
     const struct reading r = {filters, annotations, ingress, &err};
     for (size_t i = 0; i < sizeof(features) / sizeof(*features); i++) {
-        const char *value = take(&r, features[i].name);
+        const char *value =
+            features[i].may_restrict || !is_for_traefik(ingress) ? take(&r, features[i].name) : NULL;
         if (!value || !features[i].read || !features[i].read(&r, value))
             continue;
         mem_auto char *name = mem_printf(NGINX_ANNOTATION "%s", features[i].name);

@@ -7,9 +7,10 @@
 #include "ingress/filter/template.h"
 
 #include <fnmatch.h>
-#include <strings.h>
 
 #define SPACE " \t\r"
+#define WORD_MAX 128
+#define ALWAYS_SET "host|x-real-ip|x-forwarded-@(for|host|port|proto)" /* by the ingress */
 
 /* Reads a word, without its quotes, up to the space, semicolon or line feed that ends it. */
 static json_t *take_word(const char **text)
@@ -80,10 +81,21 @@ static bool add_header_lines(json_t *filters, enum ingress_filter_type type, con
     return all;
 }
 
-/* These two are written for WebSockets, which need no configuration here. */
-static bool is_for_upgrades(const char *header)
+static bool is_any_of(const char *word, const char *pattern)
 {
-    return !strcasecmp(header, "upgrade") || !strcasecmp(header, "connection");
+    return strlen(word) < WORD_MAX && !fnmatch(pattern, word, FNM_EXTMATCH | FNM_CASEFOLD);
+}
+
+/* The client's own header must not pass for one that cannot be set. */
+static bool set_request_header(json_t *filters, const char *name, const char *value)
+{
+    if (is_any_of(name, "@(upgrade|connection)")) /* for WebSockets, which need no configuration here */
+        return true;
+    if (add_header(filters, FILTER_REQUEST_HEADER, name, value, false))
+        return true;
+    if (!is_any_of(name, "@(" ALWAYS_SET ")"))
+        add_header(filters, FILTER_REQUEST_HEADER, name, "", false);
+    return false;
 }
 
 static bool read_statement(json_t *filters, const json_t *words)
@@ -97,7 +109,7 @@ static bool read_statement(json_t *filters, const json_t *words)
         (count == 3 || (count == 4 && !strcmp(word_at(words, 3), "always"))))
         return add_header(filters, FILTER_RESPONSE_HEADER, name, value, true);
     if (!strcmp(command, "proxy_set_header") && count == 3)
-        return is_for_upgrades(name) || add_header(filters, FILTER_REQUEST_HEADER, name, value, false);
+        return set_request_header(filters, name, value);
     return false;
 }
 
@@ -117,7 +129,16 @@ bool ingress_snippet_is_harmless(const char *snippet)
         "gzip*|charset|timeout)";
     bool all = true, complete;
     for (json_t *words; all && (words = take_statement(&snippet, &complete)); json_decref(words))
-        all = strlen(word_at(words, 0)) < 64 &&
-              !fnmatch(harmless, word_at(words, 0), FNM_EXTMATCH | FNM_CASEFOLD);
+        all = is_any_of(word_at(words, 0), harmless);
     return all;
+}
+
+bool ingress_snippet_sets_other_headers(const char *snippet)
+{
+    static const char usual[] =
+        "@(" ALWAYS_SET "|connection|content-length|x-forwarded-@(method|uri)|x-original-@(method|ur[il]))";
+    bool others = false, complete;
+    for (json_t *words; (words = take_statement(&snippet, &complete)); json_decref(words))
+        others |= !strcmp(word_at(words, 0), "proxy_set_header") && !is_any_of(word_at(words, 1), usual);
+    return others;
 }

@@ -10,4 +10,7 @@ bool ingress_snippet_read(json_t *filters, const char *snippet);
 /* Whether it only sets headers, sizes and timeouts. Any other statement might turn clients away. */
 bool ingress_snippet_is_harmless(const char *snippet);
 
+/* Whether it sets a request header that forward authentication does not send anyway. */
+bool ingress_snippet_sets_other_headers(const char *snippet);
+
 #endif

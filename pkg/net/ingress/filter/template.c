@@ -165,6 +165,10 @@ static pcre2_code *compile_between(const char *before, const char *expression, c
         refuse(err, expression, "is too long, or has a space, an apostrophe or a character outside of ASCII");
         return NULL;
     }
+    if (strstr(expression, "\\K")) { /* a match could end before it begins, which haproxy does not survive */
+        refuse(err, expression, "has \\K, which is not supported");
+        return NULL;
+    }
     buf_printf(pattern, LIMITS "%s(?:%s)%s", before, expression, after);
     code_auto pcre2_code *alone = compile(expression, expression, err);
     pcre2_code *code = alone ? compile(pattern->data, expression, err) : NULL;

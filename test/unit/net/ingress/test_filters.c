@@ -69,6 +69,8 @@ static void test_a_middleware_that_cannot_be_honoured_blocks(void **state)
         {"{'redirectRegex':{'regex':'()()()()()()()()()()','replacement':'c'}}", "9 groups"},
         {"{'replacePathRegex':{'regex':'(.*)','replacement':'$1$1$1$1$1$1$1'}}", "6 groups"},
         {"{'replacePathRegex':{'regex':'(.*)','replacement':'${name}'}}", "6 groups"},
+        {"{'replacePathRegex':{'regex':'(?=.(?1))(\\\\K){0}','replacement':'$0'}}", "not supported"},
+        {"{'chain':{'middlewares':{'name':'login'}}}", "must be a list"},
         {"{'stripPrefix':{}}", "no prefix"},
         {"{'chain':{'middlewares':[{'name':'gone'}]}}", "its member gone: it does not exist"},
         {"{'chain':{'middlewares':[{'name':'m'},{'name':'m'}]}}", "50 Middlewares"},
@@ -95,7 +97,8 @@ static void test_an_annotation_that_cannot_be_honoured_blocks(void **state)
         {NGINX "limit-rps':'-1'", "not a number"},
         {NGINX "limit-connections':'few'", "positive"},
         {NGINX "limit-rpm':'1'," NGINX "limit-whitelist':'office'", "limit-whitelist"},
-        {NGINX "proxy-body-size':'1 MB'", "not a size"},
+        {NGINX "auth-url':'http://web'," NGINX "auth-snippet':'proxy_set_header X-Group admins;'",
+         "auth-snippet"},
         {NGINX "permanent-redirect':'/'," NGINX "permanent-redirect-code':'200'", "301"},
         {NGINX "rewrite-target':'/$arg_a'", "groups of the pattern"},
         {NGINX "configuration-snippet':'add_header A b; deny all;'", "may restrict access"},
@@ -112,6 +115,8 @@ static void test_another_namespace_cannot_replace_or_read_a_middleware(void **st
     (void)state;
     put_middleware("n-a", "b", "{'addPrefix':{'prefix':'/theirs'}}");
     put_ingress("a", 2020, USES("n-a-b@kubernetescrd"), RULE("/", WEB));
+    assert_blocked("theirs", "it does not exist");
+    put_settings("'shared-middlewares':'n-a/*'");
     assert_json(json_at(filter_at("http:h/", 0), "replacement"), "['/theirs/']");
     put_middleware("n", "a.b", "{'addPrefix':{'prefix':'/ours'}}");
     assert_json(json_at(filter_at("http:h/", 0), "replacement"), "['/ours/']");
@@ -163,6 +168,59 @@ static void test_a_restricted_pattern_that_is_not_expanded_closes_its_beginning(
     put_ingress("a", 2020, NGINX "use-regex':'true'," NGINX "limit-rps':'1'", RULE("/v[0-9]+/admin", WEB));
     assert_string_equal(backend_of("http:h/v"), INGRESS_UNAVAILABLE);
     assert_int_equal(count_faults("n/a", "BadPath"), 2);
+    put_ingress("b", 2019, "", RULE("/v1", WEB));
+    put_ingress("c", 2019, "", RULE("/", WEB));
+    assert_string_equal(backend_of("http:h/v1/"), INGRESS_UNAVAILABLE);
+    assert_string_equal(backend_of("http:h/"), "n_web_80_http");
+    put_ingress("a", 2020, NGINX "use-regex':'true'," NGINX "limit-rps':'1'", RULE("/.*/admin", WEB));
+    assert_string_equal(backend_of("http:h/"), INGRESS_UNAVAILABLE);
+}
+
+static void test_a_header_that_cannot_be_set_is_removed(void **state)
+{
+    (void)state;
+    put_ingress("a", 2020,
+                NGINX "configuration-snippet':'proxy_set_header X-User $remote_user;"
+                      "proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for;'",
+                RULE("/", WEB));
+    assert_string_equal(json_str(filter_at("http:h/", 0), "name"), "X-User");
+    assert_null(json_at(filter_at("http:h/", 0), "value"));
+    assert_null(filter_at("http:h/", 1));
+    assert_int_equal(count_faults("n/a", "Unsupported"), 1);
+}
+
+static void test_an_ingress_for_traefik_takes_only_restrictions_from_nginx(void **state)
+{
+    (void)state;
+    put_ingress("a", 2020,
+                NGINX "rewrite-target':'/x'," NGINX "proxy-body-size':'1m'," NGINX "limit-rps':'1'",
+                "'ingressClassName':'traefik'," RULE("/", WEB));
+    assert_int_equal(ingress_filter_type(filter_at("http:h/", 0)), FILTER_RATE_LIMIT);
+    assert_null(filter_at("http:h/", 1));
+    assert_int_equal(count_faults("n/a", "Unsupported"), 2);
+}
+
+static void test_a_short_host_is_a_service_beside_its_middleware(void **state)
+{
+    (void)state;
+    put_settings("'forward-auth-services':'n/web'");
+    put_middleware("n", "m", "{'forwardAuth':{'address':'http://web'}}");
+    put_in("o", "a", 2020, USES("n-m@kubernetescrd"), RULE("/", WEB));
+    assert_string_equal(json_str(filter_at("http:h/", 0), "backend"), "n_web_80_http");
+}
+
+static void test_the_work_on_middlewares_is_bounded(void **state)
+{
+    mem_auto char *spec = mem_printf("{'errors':{'query':'%01000000d'}}", 0);
+    buf_auto struct buf references = BUF_INIT;
+    (void)state;
+    for (int i = 0; i < 20; i++)
+        buf_puts(&references, "n-m@kubernetescrd,");
+    mem_auto char *annotation = mem_printf(USES("%s"), references.data);
+    put_middleware("n", "m", spec);
+    put_ingress("a", 2020, annotation, RULE("/", WEB));
+    assert_string_equal(backend_of("http:h/"), INGRESS_UNAVAILABLE);
+    assert_int_equal(count_faults("n/a", "Refused"), 1);
 }
 
 static json_t *users_of(const char *type, const char *key, const char *text, struct err *err)
@@ -261,6 +319,10 @@ static const struct CMUnitTest tests[] = {
     CASE(test_another_namespace_cannot_replace_or_read_a_middleware),
     CASE(test_paths_are_expanded),
     CASE(test_a_restricted_pattern_that_is_not_expanded_closes_its_beginning),
+    CASE(test_a_header_that_cannot_be_set_is_removed),
+    CASE(test_an_ingress_for_traefik_takes_only_restrictions_from_nginx),
+    CASE(test_a_short_host_is_a_service_beside_its_middleware),
+    CASE(test_the_work_on_middlewares_is_bounded),
     CASE(test_users_are_read_as_people_write_them),
     CASE(test_the_time_to_load_passwords_is_bounded),
     CASE(test_an_ingress_may_decline_the_redirect_of_the_settings),
