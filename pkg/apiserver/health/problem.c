@@ -476,9 +476,9 @@ static bool judge_orders(json_t *problems, const json_t *record, int64_t now_us)
 }
 
 const struct problem_judge problem_judges[] = {
-    {"", "configmaps", ACME_RECORD_NAME, judge_orders, false},
     {"", "nodes", NULL, judge_node, true},
     {"", "configmaps", "katena-update", judge_update, false},
+    {"", "configmaps", ACME_RECORD_NAME, judge_orders, false},
     {"", "secrets", NULL, judge_secret, false},
     {"katena.io", "conflicts", NULL, judge_conflict, false},
     {"", "persistentvolumeclaims", NULL, judge_claim, true},

@@ -21,7 +21,8 @@
 static bool judge(json_t *problems, const char *resource, json_t *object, int minute)
 {
     const struct problem_judge *row = problem_judges;
-    while (strcmp(row->resource, resource) != 0)
+    const char *name = json_str(object, "metadata", "name");
+    while (strcmp(row->resource, resource) != 0 || (row->name && name && strcmp(row->name, name) != 0))
         row++;
     bool well = row->judge(problems, object, minute * MINUTE_US);
     json_decref(object);
@@ -62,6 +63,18 @@ static void test_backups_and_updates(void **state)
         judge(problems, "configmaps", jq("{'metadata':{'namespace':'shop'},'data':{'failed':'x'}}"), 0));
     assert_false(judge(problems, "configmaps",
                        jq("{'metadata':{'namespace':'kube-system'},'data':{'failed':'x'}}"), 0));
+}
+
+static void test_a_failed_order_of_a_certificate(void **state)
+{
+    (void)state;
+    static const char record[] = "{'metadata':{'namespace':'%s','name':'katena-ingress-acme'},"
+                                 "'data':{'failures':'{\\'shop/web\\':\\'why\\'}'}}";
+    json_auto_t *problems = json_object();
+    assert_true(judge(problems, "configmaps", jq(record, "shop"), 0));
+    assert_false(judge(problems, "configmaps", jq(record, "kube-system"), 0));
+    assert_string_equal(json_str_or_empty(problems, "CertificateOrderFailed/Ingress/shop/web", "detail"),
+                        "why");
 }
 
 static void test_a_volume_that_is_not_kept(void **state)
@@ -318,6 +331,7 @@ static void test_any_line_of_the_log_is_json(void **state)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_pods_fail_between_crashes_too),
     cmocka_unit_test(test_backups_and_updates),
+    cmocka_unit_test(test_a_failed_order_of_a_certificate),
     cmocka_unit_test(test_a_volume_that_is_not_kept),
     cmocka_unit_test(test_a_late_task_is_a_condition_a_problem_and_a_metric),
     cmocka_unit_test(test_certificates),
