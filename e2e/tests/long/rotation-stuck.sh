@@ -37,7 +37,8 @@ check_equal "$(alerts)" 0
 python3 -S -c 'import sys; open("ahead", "r+b").write((400_000_000).to_bytes(8, sys.byteorder))'
 check_equal "$(alerts)" 1
 wait_equal 120 5 net_acting 2
-check_equal "$(on 2 certificate rotate-ca -o json | jq .generation)" 1
+# After its restart, a node takes over by itself if it has a quorum before it is connected to node 1.
+[ "$(generation 2)" = 1 ] || check_equal "$(on 2 certificate rotate-ca -o json | jq .generation)" 1
 rmdir "$(net_dir 1)/pki/.staged-keys.json"
 wait_equal 180 1 generation 1
 check_equal "$(alerts)" 0
