@@ -48,7 +48,7 @@ function(katena_unit_tests name)
     endforeach()
     add_test(NAME ${program} COMMAND ${program})
     set_tests_properties(${program} PROPERTIES LABELS unit TIMEOUT 300)
-    if(KATENA_SANITIZE MATCHES "thread") # going through each place of a crash takes minutes there
+    if(KATENA_SANITIZE) # going through each place of a crash, or a day of samples, takes minutes there
       set_tests_properties(${program} PROPERTIES TIMEOUT 900)
     endif()
   endforeach()

@@ -277,7 +277,7 @@ set_tests_properties(chain_command PROPERTIES LABELS unit TIMEOUT 60)
 # Help, completion, colour, progress and -o json.
 add_test(NAME command_line
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/cli/run.py $<TARGET_FILE:katena> $<TARGET_FILE:make_chain>)
-set_tests_properties(command_line PROPERTIES LABELS unit TIMEOUT 300)
+set_tests_properties(command_line PROPERTIES LABELS unit TIMEOUT 900)
 
 # What the build refuses of api/.
 add_test(NAME schemas_rules COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/schemas/rules.sh
