@@ -247,6 +247,27 @@ def lint_threads() -> bool:
     return not found
 
 
+def built_in_roles(file: str, text: str) -> dict[str, object]:
+    """The roles and bindings of a file in api/bootstrap, by a name for messages."""
+    data = json.loads(text)
+    if isinstance(data, list):
+        return {file: data}
+    return {f"{file}: {kind} {entry['name']}": entry for kind, items in data.items() if isinstance(items, list) for entry in items}
+
+
+def lint_roles(release: str) -> bool:
+    """A node creates the roles that are missing and changes none, so an upgraded cluster would keep the old rules."""
+    found = ""
+    paths = ("api/bootstrap/rbac.json", "api/bootstrap/controllers")
+    for file in run("git", "diff", "--name-only", "--diff-filter=M", release, "--", *paths).split():
+        now = built_in_roles(file, (ROOT / file).read_text())
+        for name, before in built_in_roles(file, run("git", "show", f"{release}:{file}")).items():
+            found += f"{name}\n" if now.get(name, before) != before else ""
+    if found:
+        print(f"{found}these were released; put new rules into a new role", flush=True)
+    return not found
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description="Lints what changed since a release.")
     parser.add_argument("--all", action="store_true", help="all C files under pkg/ and cmd/")
@@ -257,6 +278,7 @@ def main() -> None:
         print(f"{arguments.release} is not in this clone's history: all of pkg/ and cmd/ is read", file=sys.stderr)
     clean = lint_kinds()
     clean &= lint_threads()
+    clean &= not changes.known or lint_roles(arguments.release)
     clean &= lint_links()
     clean &= lint_members()
     clean &= lint_words(changes.files(), changes.has)
