@@ -63,7 +63,8 @@ rest() {
     note_rest ends
 }
 note_rest() {
-    python3 -c 'import json, sys, time; print(json.dumps({"rest": sys.argv[1], "at": time.monotonic()}))' "$1" >>record
+    # In one write, because the clients append at the same time.
+    python3 -c 'import json, sys, time; sys.stdout.write(json.dumps({"rest": sys.argv[1], "at": time.monotonic()}) + "\n")' "$1" >>record
 }
 
 # together I: heals, and waits until node I has begun to bring back what it did alone.
