@@ -13,6 +13,10 @@
 #define NETWORK_BALANCER "katena.io/load-balancer"
 /* Of a Node whose ingress listens: where, as "80,443". */
 #define NETWORK_INGRESS_PORTS "katena.io/ingress-ports"
+/* In the same form, the ports on which it serves Gateways. */
+#define NETWORK_GATEWAY_PORTS "katena.io/gateway-ports"
+/* The label of a Service that only the nodes with the same label serve, and never an address pool. */
+#define NETWORK_NODE_POOL "svccontroller.k3s.cattle.io/lbpool"
 /* Of a Node that sends answers back through the node that a connection came by: its Ethernet address, or
  * that it has none. */
 #define NETWORK_LINK "katena.io/link-address"

@@ -111,6 +111,21 @@ static json_t *ports_of_ingress(const json_t *node)
     return taken;
 }
 
+/* Unlike the ingress' own ports, the node ports of Gateways never yield: the other namespace would get their
+ * traffic. */
+static void add_ports_of_gateways(json_t *taken, const json_t *node)
+{
+    json_auto_t *ports = network_split(kube_annotation(node, NETWORK_GATEWAY_PORTS));
+    json_t *port;
+    size_t i;
+    json_array_foreach(taken ? ports : NULL, i, port)
+    {
+        mem_auto char *key = mem_printf("%s/TCP", json_or_empty_(port));
+        if (strcmp(key, "80/TCP") != 0 && strcmp(key, "443/TCP") != 0)
+            json_object_set_new(taken, key, json_string("katena itself (a Gateway)"));
+    }
+}
+
 static void gather_nodes(struct plan *plan)
 {
     const char *key;
@@ -121,6 +136,7 @@ static void gather_nodes(struct plan *plan)
         const char *own = kube_annotation(node, NETWORK_BALANCER), *enabled = kube_label(node, LABEL_ENABLED);
         if (own && node_is_allowed(node, AGENT_ALLOW_INGRESS))
             json_object_set_new(plan->taken, kube_name(node), ports_of_node(own));
+        add_ports_of_gateways(json_at(plan->taken, kube_name(node)), node);
         json_object_set_new(plan->ingress, kube_name(node), ports_of_ingress(node));
         plan->only_named |= enabled && !strcmp(enabled, "true");
     }
@@ -203,12 +219,12 @@ static bool is_listed(const json_t *node, const json_t *service)
 
 static bool is_for(const struct plan *plan, const json_t *node, const json_t *service)
 {
-    const char *enabled = kube_label(node, LABEL_ENABLED), *pool = kube_label(service, SERVICE_LB_NODE_POOL);
+    const char *enabled = kube_label(node, LABEL_ENABLED), *pool = kube_label(service, NETWORK_NODE_POOL);
     const char *wanted = json_str_or_empty(service, "spec", "loadBalancerIP");
     return json_at(plan->taken, kube_name(node)) && !strcmp(kube_condition_status(node, "Ready"), "True") &&
            !kube_label(node, NETWORK_EXCLUDE_BALANCERS) &&
            (enabled ? !strcmp(enabled, "true") : !plan->only_named) &&
-           (!pool || !strcmp(pool, json_str_or_empty(node, "metadata", "labels", SERVICE_LB_NODE_POOL))) &&
+           (!pool || !strcmp(pool, json_str_or_empty(node, "metadata", "labels", NETWORK_NODE_POOL))) &&
            (!*wanted || has_address(node, wanted));
 }
 

@@ -11,7 +11,6 @@
 #include <stdint.h>
 
 #define SERVICE_LB_SERVED "OnNodes" /* the reason of the condition when all is well */
-#define SERVICE_LB_NODE_POOL "svccontroller.k3s.cattle.io/lbpool" /* label of Services and Nodes */
 
 struct service_lb_view {
     const json_t *services;   /* array: those of service_lb_concerns */

@@ -149,7 +149,7 @@ static bool asks_for_nodes(const struct plan *plan, const json_t *service)
 {
     char text[IP_TEXT_MAX];
     struct ip ip;
-    return kube_label(service, SERVICE_LB_NODE_POOL) ||
+    return kube_label(service, NETWORK_NODE_POOL) ||
            (ip_parse_lenient(&ip, json_str(service, "spec", "loadBalancerIP")) &&
             !strcmp(json_str_or_empty(plan->reserved, ip_print(text, &ip)), OF_A_NODE));
 }
