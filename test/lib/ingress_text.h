@@ -1,4 +1,5 @@
-/* Puts one text into each place of an Ingress, a Middleware, a Service and the settings that reaches haproxy.
+/* Puts one text into each place of an Ingress, a Middleware, a route, a Service and the settings that reaches
+ * haproxy.
  */
 #ifndef KATENA_TEST_INGRESS_TEXT_H
 #define KATENA_TEST_INGRESS_TEXT_H
@@ -49,6 +50,24 @@ static const char *const text_annotations[] = {
     "{'affinity':'cookie','session-cookie-path':'~','session-cookie-samesite':'~'}",
     "{'configuration-snippet':'~'}",
     "{'configuration-snippet':'more_set_headers ~;'}",
+};
+
+static const char *const text_rules[] = {
+    "{'matches':[{'path':{'value':'/~'}},{'path':{'type':'Exact','value':'/~'},'method':'GET'}]}",
+    "{'matches':[{'path':{'type':'RegularExpression','value':'~'}},{'method':'~'}]}",
+    "{'matches':[{'headers':[{'name':'~','value':'a'}]},{'queryParams':[{'name':'~','value':'a'}]}]}",
+    "{'matches':[{'headers':[{'name':'a','value':'~'}]},{'queryParams':[{'name':'a','value':'~','type':'"
+    "RegularExpression'}]}]}",
+    "{'filters':[{'type':'RequestHeaderModifier','requestHeaderModifier':{'add':[{'name':'a','value':'~'}]}}]"
+    "}",
+    "{'filters':[{'type':'ResponseHeaderModifier','responseHeaderModifier':{'remove':['~']}}]}",
+    "{'filters':[{'type':'RequestRedirect','requestRedirect':{'scheme':'~','hostname':'~'}}]}",
+    "{'filters':[{'type':'URLRewrite','urlRewrite':{'path':{'type':'ReplaceFullPath','replaceFullPath':'~'}}}"
+    "]}",
+    "{'filters':[{'type':'URLRewrite','urlRewrite':{'hostname':'~'}}]}",
+    "{'filters':[{'type':'CORS','cors':{'allowOrigins':['~']}}]}",
+    "{'filters':[{'type':'CORS','cors':{'allowOrigins':['*'],'allowHeaders':['~'],'allowMethods':['*']}}]}",
+    "{'timeouts':{'request':'~'}}",
 };
 
 static inline json_t *with_text(const char *pattern, const json_t *text)
@@ -118,6 +137,28 @@ static inline void text_put_ingresses(struct ingress_world *world, const json_t 
                      path);
 }
 
+static inline void text_put_routes(struct ingress_world *world, const json_t *text)
+{
+    text_put(world, INGRESS_GATEWAY_CLASSES,
+             with_text("{'metadata':{'name':'c'},'spec':{'controllerName':'katena.io/gateway'}}", text));
+    text_put(world, INGRESS_GATEWAYS,
+             with_text("{'metadata':{'namespace':'n','name':'g'},'spec':{'gatewayClassName':'c','listeners':["
+                       "{'name':'a','port':80,'protocol':'HTTP'},{'name':'b','port':80,'protocol':'HTTP','"
+                       "hostname':'a~'}]}}",
+                       text));
+    for (size_t i = 0; i < sizeof(text_rules) / sizeof(*text_rules); i++) {
+        json_t *route = with_text("{'metadata':{'namespace':'n'},'spec':{'parentRefs':[{'name':'g'}],"
+                                  "'hostnames':['b','~']}}",
+                                  text);
+        json_t *rule = with_text(text_rules[i], text);
+        json_object_set_new(rule, "backendRefs",
+                            with_text("[{'name':'web','port':80},{'name':'~','port':80}]", text));
+        json_object_set_new(json_at(route, "metadata"), "name", json_sprintf("r%zu", i));
+        json_array_append_new(json_array_ensure(json_at(route, "spec"), "rules"), rule);
+        text_put(world, INGRESS_HTTP_ROUTES, route);
+    }
+}
+
 /* The files of haproxy, the caller's. The text is a string without U+0000. *served: how many Ingresses are.
  */
 static inline json_t *ingress_files_with_text(const json_t *text, size_t *served)
@@ -136,6 +177,7 @@ static inline json_t *ingress_files_with_text(const json_t *text, size_t *served
                        "'data':{'trusted-proxies':'~','forward-auth-services':'a/~'}}",
                        text));
     text_put_ingresses(&world, text);
+    text_put_routes(&world, text);
     ingress_plan_make(&plan, &world);
     json_t *files = haproxy_config_files(
         &(struct haproxy_setup){.plan = &plan, .ports.http = true, .as_nobody = true}, "admin");

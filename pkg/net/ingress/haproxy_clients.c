@@ -1,6 +1,7 @@
 /* See haproxy_clients.h. */
 #include "ingress/haproxy_clients.h"
 
+#include "base/mem.h"
 #include "codec/json.h"
 #include "ingress/haproxy_routing.h"
 #include "ingress/settings.h"
@@ -41,11 +42,58 @@ static const char access_log[] = "  log " HAPROXY_LOG_SOCKET " len 1024 format r
                                  "%[var(txn.scheme)]://%[var(txn.host)]%HPO %ST bytes=%B ms=%Ta backend=%b "
                                  "pod=%si state=%ts'\n";
 
-static void put_bind(struct buf *out, const struct haproxy_setup *setup, int port, const char *options)
+static const json_t *gateway_socket(const struct ingress_plan *plan, int socket)
 {
-    buf_printf(out, "  bind 0.0.0.0:%d%s\n", port, options);
+    mem_auto char *name = mem_printf("%d", socket);
+    return json_object_get(plan->gateway.sockets, name);
+}
+
+void haproxy_put_bind(struct buf *out, const struct haproxy_setup *setup, int socket, const char *options)
+{
+    const int port = (int)json_int_or(socket, gateway_socket(setup->plan, socket), "port");
+    buf_printf(out, "  bind 0.0.0.0:%d name %d_%d_4%s\n", socket, socket, port, options);
     if (setup->ipv6)
-        buf_printf(out, "  bind :::%d v6only%s\n", port, options);
+        buf_printf(out, "  bind :::%d name %d_%d_6 v6only%s\n", socket, socket, port, options);
+}
+
+/* A port with passthrough is another frontend's, which sends the other connections here. */
+static void put_socket(struct buf *out, const struct haproxy_setup *setup, int socket, bool secure)
+{
+    const json_t *gateway = gateway_socket(setup->plan, socket);
+    mem_auto char *list = haproxy_certificate_list(socket);
+    mem_auto char *options = secure ? mem_printf(" ssl crt-list %s alpn h2,http/1.1", list) : mem_strdup("");
+    if (!json_bool_at(gateway, "passthrough"))
+        haproxy_put_bind(out, setup, socket, options);
+    else if (secure)
+        buf_printf(out, "  bind unix@" HAPROXY_ROOT HAPROXY_TLS_SOCKET " name %d_%d_0 %s accept-proxy%s\n",
+                   socket, socket, (int)json_int_or(0, gateway, "port"), haproxy_private_socket(setup),
+                   options);
+}
+
+static void put_sockets(struct buf *out, const struct haproxy_setup *setup)
+{
+    const char *name;
+    const json_t *socket;
+    if (setup->ports.http)
+        put_socket(out, setup, INGRESS_HTTP_PORT, false);
+    if (setup->ports.https)
+        put_socket(out, setup, INGRESS_HTTPS_PORT, true);
+    json_object_foreach(setup->plan->gateway.sockets, name, socket)
+    {
+        const int number = (int)strtol(name, NULL, 10);
+        if (number != INGRESS_HTTP_PORT && number != INGRESS_HTTPS_PORT &&
+            haproxy_has_socket(&setup->ports, number))
+            put_socket(out, setup, number, json_bool_at(socket, "secure"));
+    }
+}
+
+void haproxy_put_trusted(struct buf *out, const struct ingress_plan *plan)
+{
+    if (!json_at(plan->settings, SETTING_TRUSTED_PROXIES))
+        return;
+    buf_puts(out, "  acl trusted src -f " TRUSTED "\n");
+    if (json_bool_at(plan->settings, SETTING_PROXY_PROTOCOL))
+        buf_puts(out, "  tcp-request connection expect-proxy layer4 if trusted\n");
 }
 
 /* The client is the last address in X-Forwarded-For that is not a trusted proxy. What comes before an entry
@@ -70,14 +118,8 @@ void haproxy_put_clients(struct buf *out, const struct haproxy_setup *setup)
     const bool has_proxies = json_at(settings, SETTING_TRUSTED_PROXIES),
                logs = json_bool_at(settings, SETTING_ACCESS_LOG);
     buf_puts(out, "frontend clients\n");
-    if (setup->ports.http)
-        put_bind(out, setup, INGRESS_HTTP_PORT, "");
-    if (setup->ports.https)
-        put_bind(out, setup, INGRESS_HTTPS_PORT, " ssl crt-list certificates.list alpn h2,http/1.1");
-    if (has_proxies)
-        buf_puts(out, "  acl trusted src -f " TRUSTED "\n");
-    if (has_proxies && json_bool_at(settings, SETTING_PROXY_PROTOCOL))
-        buf_puts(out, "  tcp-request connection expect-proxy layer4 if trusted\n");
+    put_sockets(out, setup);
+    haproxy_put_trusted(out, setup->plan);
     buf_puts(out, logs ? access_log : "");
     buf_puts(out, "  http-request set-var(txn.scheme) ssl_fc,iif(https,http)\n");
     if (has_proxies || logs)
@@ -87,6 +129,11 @@ void haproxy_put_clients(struct buf *out, const struct haproxy_setup *setup)
         put_proxies(out);
     else
         buf_puts(out, from_clients);
+    if (json_object_size(setup->plan->gateway.sockets)) /* the port of a socket may be a node port */
+        buf_printf(out,
+                   "  http-request set-var(txn.socket) so_name,field(1,_)\n"
+                   "  http-request set-header X-Forwarded-Port %%[so_name,field(2,_)]%s\n",
+                   has_proxies ? " unless trusted" : "");
 }
 
 void haproxy_add_client_files(json_t *files, const struct ingress_plan *plan)

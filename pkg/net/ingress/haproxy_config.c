@@ -7,8 +7,10 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "ingress/filter/filter.h"
+#include "ingress/gateway/addresses.h"
 #include "ingress/haproxy_clients.h"
 #include "ingress/haproxy_filters.h"
+#include "ingress/haproxy_gateway.h"
 #include "ingress/haproxy_routing.h"
 
 #include <stdio.h>
@@ -20,6 +22,7 @@
 #define NOBODY "65534"
 #define OWN_DEFAULT_PEM "setting.pem"
 #define SCHEME_HEADER "X-Forwarded-Katena-Scheme"
+#define SOCKET_HEADER "X-Forwarded-Katena-Socket"
 
 /* A connection that is stalled in both directions holds about two buffers. Together they may take a quarter
  * of the memory. */
@@ -65,18 +68,23 @@ static const char general[] =
     "  retry-on conn-failure\n"
     "  http-reuse never\n"
     "  http-request set-header " SCHEME_HEADER " %[var(txn.scheme)]\n"
+    "  http-request set-header " SOCKET_HEADER " %[var(txn.socket)]\n"
     "  server next unix@/next.sock proto h2\n"
     "backend successor" HAPROXY_FOR_UPGRADES "\n"
     "  retry-on conn-failure\n"
     "  http-reuse never\n"
     "  http-request set-header " SCHEME_HEADER " %[var(txn.scheme)]\n"
+    "  http-request set-header " SOCKET_HEADER " %[var(txn.socket)]\n"
     "  server next unix@/next.sock\n"
     "frontend predecessors\n";
 
 /* A predecessor of release 0.8.0 or earlier does not send that header, and trusts no proxy. */
-static const char from_predecessors[] = "  http-request set-var(txn.scheme) req.fhdr(x-forwarded-proto)\n"
-                                        "  http-request set-var(txn.scheme) req.fhdr(" SCHEME_HEADER ")\n"
-                                        "  http-request del-header " SCHEME_HEADER "\n";
+static const char from_predecessors[] =
+    "  http-request set-var(txn.scheme) req.fhdr(x-forwarded-proto)\n"
+    "  http-request set-var(txn.scheme) req.fhdr(" SCHEME_HEADER ")\n"
+    "  http-request del-header " SCHEME_HEADER "\n"
+    "  http-request set-var(txn.socket,ifnotempty) req.fhdr(" SOCKET_HEADER ")\n"
+    "  http-request del-header " SOCKET_HEADER "\n";
 
 static const char to_successor[] =
     "  use_backend successor" HAPROXY_FOR_UPGRADES " if { stopping } { req.hdr(upgrade) -m found }\n"
@@ -84,22 +92,24 @@ static const char to_successor[] =
 
 /* An idle connection would keep the workload awake. With the retries, a request waits for two minutes. */
 static const char on_demand[] = "  http-reuse never\n"
-                                "  option http-server-close\n"
-                                "  timeout connect 30s\n";
+                                "  option http-server-close\n";
 
-/* Each backend of a plan is two of haproxy's: the second is for the requests that need the other version of
- * HTTP. Pods have no certificates that could be checked. */
-#define VARIANTS 2
+/* Each backend of a plan for HTTP is two of haproxy's: the second is for the requests that need the other
+ * version of HTTP. Pods have no certificates that could be checked. */
+#define VARIANTS 3 /* with the end */
 static const struct variant {
     const char *suffix, *options;
 } plain[VARIANTS] = {{"", ""}, {HAPROXY_FOR_GRPC, " proto h2"}},
   h2c[VARIANTS] = {{"", " proto h2"}, {HAPROXY_FOR_UPGRADES, ""}},
   secure[VARIANTS] = {{"", " ssl verify none alpn h2,http/1.1"},
-                      {HAPROXY_FOR_UPGRADES, " ssl verify none alpn http/1.1"}};
+                      {HAPROXY_FOR_UPGRADES, " ssl verify none alpn http/1.1"}},
+  tcp[VARIANTS] = {{"", ""}};
 
 static const struct variant *variants_of(const json_t *backend)
 {
     const char *protocol = json_str_or_empty(backend, "protocol");
+    if (!strcmp(protocol, "tcp"))
+        return tcp;
     return !strcmp(protocol, "h2c") ? h2c : !strcmp(protocol, "https") ? secure : plain;
 }
 
@@ -107,11 +117,12 @@ static void put_backend(struct buf *out, const char *name, const json_t *backend
 {
     const char *server;
     const json_t *address;
-    for (const struct variant *v = variants_of(backend), *end = v + VARIANTS; v < end; v++) {
-        buf_printf(out, "backend %s%s\n  http-request disable-l7-retry unless METH_GET\n", name, v->suffix);
+    for (const struct variant *v = variants_of(backend); v->suffix; v++) {
+        buf_printf(out, "backend %s%s\n%s", name, v->suffix,
+                   v == tcp ? HAPROXY_TCP : "  http-request disable-l7-retry unless METH_GET\n");
         haproxy_put_filters(out, json_at(backend, "filters"));
         if (json_bool_at(backend, "onDemand"))
-            buf_puts(out, on_demand);
+            buf_printf(out, "%s  timeout connect 30s\n", v == tcp ? "" : on_demand);
         json_object_foreach(with_servers ? json_at(backend, "servers") : NULL, server, address)
             buf_printf(out, "  server %s %s%s\n", server, json_or_empty_(address), v->options);
     }
@@ -130,9 +141,19 @@ static void put_challenges(struct buf *out, const json_t *thumbprint)
                    json_string_value(thumbprint));
 }
 
+bool haproxy_has_socket(const struct haproxy_ports *ports, int socket)
+{
+    return gateway_sockets_have(ports->gateways, socket);
+}
+
+const char *haproxy_private_socket(const struct haproxy_setup *setup)
+{
+    return setup->as_nobody ? "uid " NOBODY " mode 600" : "user haproxy mode 600";
+}
+
 static void put_proxies(struct buf *out, const struct haproxy_setup *setup, bool with_servers)
 {
-    const char *name, *private = setup->as_nobody ? "uid " NOBODY " mode 600" : "user haproxy mode 600";
+    const char *name, *private = haproxy_private_socket(setup);
     const json_t *backend;
     buf_puts(out,
              setup->as_nobody ? "  uid " NOBODY "\n  gid " NOBODY "\n" : "  user haproxy\n  group haproxy\n");
@@ -143,10 +164,11 @@ static void put_proxies(struct buf *out, const struct haproxy_setup *setup, bool
     buf_puts(out, general);
     buf_printf(out, "  bind unix@" HAPROXY_ROOT "/next.sock %s\n%s", private, from_predecessors);
     haproxy_put_checks(out);
-    haproxy_put_routing(out);
+    haproxy_put_routing(out, setup->plan);
     haproxy_put_clients(out, setup);
     buf_puts(out, to_successor);
-    haproxy_put_routing(out);
+    haproxy_put_routing(out, setup->plan);
+    haproxy_put_gateway_sections(out, setup);
     put_challenges(out, setup->plan->thumbprint);
     haproxy_put_filter_sections(out, setup->plan, private);
     json_object_foreach(setup->plan->backends, name, backend) put_backend(out, name, backend, with_servers);
@@ -170,22 +192,46 @@ static void put_hosts(struct buf *list, const char *file, json_t *hosts)
     }
 }
 
-/* All files but the configuration. */
-static json_t *data_files(const struct ingress_plan *plan)
+char *haproxy_certificate_list(int socket)
+{
+    return socket == INGRESS_HTTPS_PORT ? mem_strdup("certificates.list")
+                                        : mem_printf("certificates-%d.list", socket);
+}
+
+/* Adds the list of a socket, and its certificates. Without a default, that is the self-signed one. */
+static void add_certificates(json_t *files, int socket, json_t *default_pem, json_t *certificates)
 {
     buf_auto struct buf list = BUF_INIT;
-    json_t *files = json_object(), *certificate;
+    mem_auto char *list_name = haproxy_certificate_list(socket);
+    mem_auto char *default_name =
+        socket == INGRESS_HTTPS_PORT ? mem_strdup(OWN_DEFAULT_PEM) : mem_printf("default-%d.pem", socket);
+    const json_t *certificate;
     const char *secret;
-    buf_printf(&list, "%s !*", plan->default_pem ? OWN_DEFAULT_PEM : HAPROXY_DEFAULT_PEM);
-    json_object_foreach(plan->certificates, secret, certificate)
+    buf_printf(&list, "%s !*", default_pem ? default_name : HAPROXY_DEFAULT_PEM);
+    json_object_foreach(certificates, secret, certificate)
     {
         mem_auto char *name = mem_printf("%zu.pem", json_object_size(files));
         json_object_set(files, name, json_at(certificate, "pem"));
         put_hosts(&list, name, json_at(certificate, "hosts"));
     }
     buf_putc(&list, '\n');
-    json_set_str(files, "certificates.list", list.data);
-    json_object_set(files, OWN_DEFAULT_PEM, plan->default_pem);
+    json_set_str(files, list_name, list.data);
+    json_object_set(files, default_name, default_pem);
+}
+
+/* All files but the configuration. */
+static json_t *data_files(const struct ingress_plan *plan)
+{
+    json_t *files = json_object(), *socket;
+    const char *name;
+    add_certificates(files, INGRESS_HTTPS_PORT, plan->default_pem, plan->certificates);
+    json_object_foreach(plan->gateway.sockets, name, socket)
+    {
+        const int number = (int)strtol(name, NULL, 10);
+        if (number != INGRESS_HTTPS_PORT && json_bool_at(socket, "secure"))
+            add_certificates(files, number, json_at(socket, "pem"), json_at(socket, "certificates"));
+    }
+    haproxy_add_gateway_maps(files, plan);
     haproxy_add_maps(files, plan);
     haproxy_add_client_files(files, plan);
     haproxy_add_filter_files(files, plan);
@@ -198,17 +244,27 @@ void haproxy_config_digest(char out[FINGERPRINT_MAX], const struct haproxy_setup
     json_auto_t *files = data_files(setup->plan);
     put_proxies(&text, setup, false);
     json_dump_buf(&text, files);
+    buf_puts(&text, setup->ports.gateways);
     fingerprint(out, text.data, text.len);
 }
 
+static char *replace_all(char *text, char from, char to)
+{
+    for (char *at = text; (at = strchr(at, from));)
+        *at = to;
+    return text;
+}
+
+/* With a comma, haproxy would put the description in quotes, and earlier releases could not read it. */
 json_t *haproxy_config_files(const struct haproxy_setup *setup, const char *admin)
 {
     buf_auto struct buf text = BUF_INIT;
     json_t *files = data_files(setup->plan);
+    mem_auto char *gateways = mem_strdup(setup->ports.gateways);
     char digest[FINGERPRINT_MAX];
     haproxy_config_digest(digest, setup);
-    buf_printf(&text, "global\n  description %s http=%d https=%d\n", digest, setup->ports.http,
-               setup->ports.https);
+    buf_printf(&text, "global\n  description %s http=%d https=%d gateways=%s\n", digest, setup->ports.http,
+               setup->ports.https, replace_all(gateways, ',', '+'));
     buf_printf(&text, "  stats socket unix@%s mode 600 level admin expose-fd listeners\n", admin);
     put_proxies(&text, setup, true);
     json_set_str(files, HAPROXY_CONFIG, text.data);
@@ -225,7 +281,12 @@ bool haproxy_config_info(struct haproxy_info *out, const char *answer)
         sscanf(description, " description: %32s http=%c https=%c", out->digest, &http, &https) != 3)
         return false;
     out->pid = (int)strtol(pid + strlen("\nPid: "), NULL, 10);
-    out->ports = (struct haproxy_ports){http == '1', https == '1'};
+    out->ports = (struct haproxy_ports){.http = http == '1', .https = https == '1'};
+    const char *gateways = strstr(description, " gateways=");
+    gateways = gateways ? gateways + strlen(" gateways=") : "";
+    snprintf(out->ports.gateways, sizeof(out->ports.gateways), "%.*s", (int)strspn(gateways, "0123456789+"),
+             gateways);
+    replace_all(out->ports.gateways, '+', ',');
     return out->pid > 0;
 }
 
@@ -278,7 +339,7 @@ json_t *haproxy_config_commands(const struct ingress_plan *plan, const char *ans
     const char *name;
     json_object_foreach(plan->backends, name, backend)
     {
-        for (const struct variant *v = variants_of(backend), *end = v + VARIANTS; v < end; v++) {
+        for (const struct variant *v = variants_of(backend); v->suffix; v++) {
             mem_auto char *full = mem_printf("%s%s", name, v->suffix);
             add_commands(commands, full, v->options, backend, json_at(running, full));
         }

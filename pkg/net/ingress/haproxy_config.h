@@ -12,10 +12,16 @@
 #define HAPROXY_DEFAULT_PEM "default.pem"
 #define HAPROXY_ROOT "root"            /* an empty directory, which is all that it sees once it runs */
 #define HAPROXY_LOG_SOCKET "/log.sock" /* in that directory */
+#define HAPROXY_TLS_SOCKET \
+    "/tls-%d.sock" /* likewise, for the connections of a port that are not passed through */
+#define HAPROXY_TCP "  mode tcp\n  retry-on conn-failure\n" /* of a backend */
 
 struct haproxy_ports {
     bool http, https;
+    char gateways[GATEWAY_SOCKETS_MAX * sizeof("65535")]; /* the sockets of Gateways, as "80,31234" */
 };
+
+bool haproxy_has_socket(const struct haproxy_ports *ports, int socket);
 
 struct haproxy_setup {
     const struct ingress_plan *plan;
@@ -24,6 +30,12 @@ struct haproxy_setup {
     bool as_nobody;  /* the host has no user haproxy */
     uint64_t memory; /* of the host, in bytes */
 };
+
+/* The options of a bind line for a socket that only haproxy may use. */
+const char *haproxy_private_socket(const struct haproxy_setup *setup);
+
+/* The name of the file with the certificates of a socket, which the caller frees. */
+char *haproxy_certificate_list(int socket);
 
 /* What a process tells of itself. */
 struct haproxy_info {

@@ -192,12 +192,12 @@ static void put_header(const struct rendering *r)
     buf_puts(r->out, json_bool_at(r->filter, "httpsOnly") ? " if { var(txn.proto) -m str https }\n" : "\n");
 }
 
-/* An asterisk in an origin stands for one label. */
 static void put_origin(const struct rendering *r, const char *origin)
 {
-    const char *star = strchr(origin, '*');
+    const char *star = strchr(origin, '*'), *labels = json_bool_at(r->filter, "reflect") ? "." : "";
     mem_auto char *pattern =
-        star ? mem_printf("^\\Q%.*s\\E[a-z0-9-]+\\Q%s\\E$", (int)(star - origin), origin, star + 1) : NULL;
+        star ? mem_printf("^\\Q%.*s\\E[%sa-z0-9-]+\\Q%s\\E$", (int)(star - origin), origin, labels, star + 1)
+             : NULL;
     buf_printf(r->out, "  acl origin%zu req.fhdr(origin) -i -m %s --", r->number, star ? "reg" : "str");
     haproxy_put_word(r->out, pattern ?: origin);
     buf_putc(r->out, '\n');
@@ -213,20 +213,46 @@ static void put_cors_header(const struct rendering *r, const char *name, const c
     buf_printf(r->out, " if { var(txn.origin%zu) -m found }%s\n", r->number, condition);
 }
 
-static void put_cors(const struct rendering *r)
+/* Browsers take an asterisk literally in a request with credentials. */
+static void put_cors_list(const struct rendering *r, const char *name, const char *asked, const char *value,
+                          const char *condition)
 {
-    static const char preflight[] = " { var(txn.preflight) -m found }";
+    if (!json_bool_at(r->filter, "reflect") || strcmp(value ?: "", "*") != 0) {
+        put_cors_header(r, name, value, condition);
+        return;
+    }
+    buf_printf(r->out,
+               AFTER "set-header Access-Control-%s %%[var(txn.%s)] if { var(txn.origin%zu) -m found } "
+                     "{ var(txn.%s) -m found }%s\n",
+               name, asked, r->number, asked, condition);
+}
+
+/* Sets txn.originN to the value of Access-Control-Allow-Origin, if the origin is allowed. */
+static void put_origins(const struct rendering *r)
+{
     const json_t *origins = json_at(r->filter, "origins");
-    mem_auto char *max_age = json_at(r->filter, "maxAge") ? mem_printf("%lld", number_of(r, "maxAge")) : NULL;
-    if (json_has_text(origins, "*")) {
+    const bool any = json_has_text(origins, "*");
+    if (any && !json_bool_at(r->filter, "reflect")) {
         buf_printf(r->out, RULE "set-var(txn.origin%zu) str(*)\n", r->number);
     } else if (json_array_size(origins)) {
-        for (size_t i = 0; i < json_array_size(origins); i++)
+        if (any)
+            buf_printf(r->out, "  acl origin%zu req.fhdr(origin) -m found\n", r->number);
+        for (size_t i = 0; !any && i < json_array_size(origins); i++)
             put_origin(r, json_or_empty_(json_array_get(origins, i)));
         buf_printf(r->out, RULE "set-var(txn.origin%zu) req.fhdr(origin) if origin%zu\n", r->number,
                    r->number);
         buf_puts(r->out, AFTER "add-header Vary Origin\n");
     }
+}
+
+static void put_cors(const struct rendering *r)
+{
+    static const char preflight[] = " { var(txn.preflight) -m found }";
+    mem_auto char *max_age = json_at(r->filter, "maxAge") ? mem_printf("%lld", number_of(r, "maxAge")) : NULL;
+    put_origins(r);
+    if (json_bool_at(r->filter, "reflect"))
+        buf_puts(r->out, RULE "set-var(txn.asked_method) req.fhdr(access-control-request-method)\n" /**/
+                 RULE "set-var(txn.asked_headers) req.fhdr(access-control-request-headers)\n");
     buf_puts(r->out, RULE "set-var(txn.preflight) bool(1) if METH_OPTIONS { req.fhdr(origin) -m found } "
                           "{ req.fhdr(access-control-request-method) -m found }\n");
     buf_printf(r->out, RULE "return status %lld if%s\n", number_of(r, "status"), preflight);
@@ -237,8 +263,8 @@ static void put_cors(const struct rendering *r)
         r->number, r->number);
     put_cors_header(r, "Allow-Credentials", json_bool_at(r->filter, "credentials") ? "true" : NULL, "");
     put_cors_header(r, "Expose-Headers", json_str(r->filter, "expose"), "");
-    put_cors_header(r, "Allow-Methods", json_str(r->filter, "methods"), preflight);
-    put_cors_header(r, "Allow-Headers", json_str(r->filter, "headers"), preflight);
+    put_cors_list(r, "Allow-Methods", "asked_method", json_str(r->filter, "methods"), preflight);
+    put_cors_list(r, "Allow-Headers", "asked_headers", json_str(r->filter, "headers"), preflight);
     put_cors_header(r, "Max-Age", max_age, preflight);
 }
 
@@ -382,6 +408,11 @@ static void put_sticky(const struct rendering *r)
     buf_putc(r->out, '\n');
 }
 
+static void put_timeout(const struct rendering *r)
+{
+    buf_printf(r->out, "  timeout server %lldms\n", number_of(r, "millis"));
+}
+
 /* ---- all filters ---- */
 
 static const struct {
@@ -405,6 +436,7 @@ static const struct {
     [FILTER_BODY_LIMIT] = {put_body_limit, .needs_lua = true},
     [FILTER_COMPRESS] = {put_compress},
     [FILTER_STICKY] = {put_sticky},
+    [FILTER_TIMEOUT] = {put_timeout},
 };
 
 /* The variables are set first, because a filter may change those headers. */

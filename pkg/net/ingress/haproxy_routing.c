@@ -4,13 +4,14 @@
  * request is refused when that leads to another route. Routes are compared by a number, which those with the
  * same folded form share.
  *
- *   routes.map   route          BACKEND:NUMBER
+ *   routes.map   route          BACKEND:NUMBER[:RANK]
  *   folded.map   folded route   guarded:NUMBER or open:NUMBER
  */
 #include "ingress/haproxy_routing.h"
 
 #include "base/mem.h"
 #include "codec/json.h"
+#include "ingress/haproxy_gateway.h"
 #include "ingress/path.h"
 
 #define FOLDED "folded.map"
@@ -41,16 +42,32 @@ void haproxy_put_checks(struct buf *out)
              "  http-request del-header Upgrade if { req.hdr(upgrade) -i -m beg h2 tls/ }\n");
 }
 
-/* Sets a variable to what a map has for txn.path: by the host itself, by its wildcard, and by no host. */
-static void put_look_up(struct buf *out, const char *variable, const char *map, const char *condition)
+static void put_step(struct buf *out, const char *variable, const char *key, const char *map,
+                     const char *condition)
 {
-    static const char *const steps[][2] = {
-        {":,txn.host", ""}, {":*.,txn.domain", ""}, {":", "," INGRESS_NOT_FOUND ":0"}};
-    for (size_t i = 0; i < sizeof(steps) / sizeof(*steps); i++)
-        buf_printf(out,
-                   "  http-request set-var(txn.%s) var(txn.scheme),concat(%s),concat(,txn.path,/?),"
-                   "map_beg(%s%s) if %s !{ var(txn.%s) -m found }\n",
-                   variable, steps[i][0], map, steps[i][1], condition, variable);
+    buf_printf(out,
+               "  http-request set-var(txn.%s) %s,concat(,txn.path,/?),map_beg(%s) if %s "
+               "!{ var(txn.%s) -m found }\n",
+               variable, key, map, condition, variable);
+}
+
+/* Sets a variable to what a map has for txn.path: by the host itself, by its wildcard, by the groups of a
+ * Gateway's routes, and by no host. */
+static void put_look_up(struct buf *out, const struct ingress_plan *plan, const char *variable,
+                        const char *map, const char *condition)
+{
+    const char *table = json_object_size(plan->gateway.sockets) ? "table" : "scheme";
+    mem_auto char *host = mem_printf("var(txn.%s),concat(:,txn.host)", table),
+                  *wildcard = mem_printf("var(txn.%s),concat(:*.,txn.domain)", table),
+                  *none = mem_printf("var(txn.%s),concat(:)", table),
+                  *or_not_found = mem_printf("%s," INGRESS_NOT_FOUND ":0" HAPROXY_LAST_RANK, map);
+    put_step(out, variable, host, map, condition);
+    put_step(out, variable, wildcard, map, condition);
+    for (size_t i = 1; i <= plan->gateway.depth; i++) {
+        mem_auto char *group = mem_printf("str(" GATEWAY_ROUTE_PREFIX "),concat(,txn.group%zu)", i);
+        put_step(out, variable, group, map, condition);
+    }
+    put_step(out, variable, none, or_not_found, condition);
 }
 
 /* Only paths that are `unusual` pay for the converters. */
@@ -66,17 +83,18 @@ static void put_conversion(struct buf *out, const char *converters)
 }
 
 /* Paths that differ only in their case or a final slash are different, except from a guarded one. */
-static void put_comparison(struct buf *out, const char *variable, const char *converters,
-                           const char *condition)
+static void put_comparison(struct buf *out, const struct ingress_plan *plan, const char *variable,
+                           const char *converters, const char *condition)
 {
     put_conversion(out, converters);
     buf_puts(out, "  http-request set-var(txn.path) var(txn.path),lower,rtrim(/)\n");
-    put_look_up(out, variable, FOLDED, condition);
+    put_look_up(out, plan, variable, FOLDED, condition);
     buf_printf(out, "  acl same-%s var(txn.%s),field(2,:),strcmp(txn.number) -m int eq 0\n", variable,
                variable);
     buf_printf(out, "  http-request deny deny_status 503 if { var(txn.%s) -m beg guarded: } !same-%s\n",
                variable, variable);
     buf_printf(out, "  http-request deny deny_status 400 if ambiguous !same-%s\n", variable);
+    haproxy_put_folded_conditions(out, plan, condition);
 }
 
 /* The pod gets the path as it was sent, unless it was routed as another: signatures and keys depend on it. */
@@ -90,7 +108,7 @@ static void put_rewriting(struct buf *out)
                    steps[i]);
 }
 
-void haproxy_put_routing(struct buf *out)
+void haproxy_put_routing(struct buf *out, const struct ingress_plan *plan)
 {
     buf_puts(
         out,
@@ -102,15 +120,17 @@ void haproxy_put_routing(struct buf *out)
         "  http-request set-var(txn.host) req.fhdr(host),field(1,:),rtrim(.),lower\n"
         "  http-request set-var(txn.domain) var(txn.host),field(2,.,0)\n"
         "  http-request set-var(txn.path) path\n");
-    put_look_up(out, "literal", HAPROXY_ROUTES, "unusual");
+    haproxy_put_groups(out, plan);
+    put_look_up(out, plan, "literal", HAPROXY_ROUTES, "unusual");
     put_conversion(out, REPLACE("%2f", "%5c") ",url_dec" CLEAN);
-    put_look_up(out, "route", HAPROXY_ROUTES, "TRUE");
+    put_look_up(out, plan, "route", HAPROXY_ROUTES, "TRUE");
     buf_puts(out, "  http-request set-var(txn.to) var(txn.route),field(1,:)\n"
                   "  http-request set-var(txn.number) var(txn.route),field(2,:)\n");
+    haproxy_put_choices(out, plan);
     /* Some servers decode before they drop parameters. Others do it afterwards, and some decode twice. */
-    put_comparison(out, "decoded", SEPARATE TRIM, "TRUE");
-    put_comparison(out, "stripped", REPLACE("(;|%3b)[^/]*", "") REPLACE("%25(?=[2-7][0-9a-f])", "%") SEPARATE,
-                   "ambiguous");
+    put_comparison(out, plan, "decoded", SEPARATE TRIM, "TRUE");
+    put_comparison(out, plan, "stripped",
+                   REPLACE("(;|%3b)[^/]*", "") REPLACE("%25(?=[2-7][0-9a-f])", "%") SEPARATE, "ambiguous");
     put_rewriting(out);
     buf_puts(out, "  use_backend %[var(txn.to)]" HAPROXY_FOR_UPGRADES
                   " if { req.hdr(upgrade) -m found } { var(txn.to) -m end _h2c _https }\n"
@@ -131,6 +151,15 @@ static void add_map(json_t *files, const char *name, const json_t *values)
     json_set_str(files, name, buf_str(&text));
 }
 
+/* The end of a route's value, which the caller frees. See haproxy_put_choices. */
+static char *rank_of(const struct ingress_plan *plan, const char *route, const json_t *target)
+{
+    if (json_at(target, "rank"))
+        return mem_printf(":%d", (int)json_int_or(0, target, "rank"));
+    const bool has_host = strchr(route, ':')[1] != '/';
+    return mem_strdup(has_host || !json_object_size(plan->gateway.sockets) ? "" : HAPROXY_LAST_RANK);
+}
+
 void haproxy_add_maps(json_t *files, const struct ingress_plan *plan)
 {
     json_auto_t *routes = json_object(), *folded = json_object();
@@ -142,8 +171,9 @@ void haproxy_add_maps(json_t *files, const struct ingress_plan *plan)
         const char *before = json_str(folded, key);
         size_t number = before ? strtoul(strchr(before, ':') + 1, NULL, 10) : json_object_size(folded) + 1;
         bool guarded = json_bool_at(target, "guarded");
+        mem_auto char *rank = rank_of(plan, route, target);
         json_object_set_new(routes, route,
-                            json_sprintf("%s:%zu", json_str_or_empty(target, "backend"), number));
+                            json_sprintf("%s:%zu%s", json_str_or_empty(target, "backend"), number, rank));
         if (guarded || !before)
             json_object_set_new(folded, key, json_sprintf("%s:%zu", guarded ? "guarded" : "open", number));
     }

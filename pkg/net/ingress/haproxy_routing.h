@@ -13,7 +13,7 @@
 
 /* Append rules to a frontend. The checks come first; the routing reads txn.scheme. */
 void haproxy_put_checks(struct buf *out);
-void haproxy_put_routing(struct buf *out);
+void haproxy_put_routing(struct buf *out, const struct ingress_plan *plan);
 
 /* Adds the texts of the maps that the routing reads, by their file names. */
 void haproxy_add_maps(json_t *files, const struct ingress_plan *plan);

@@ -37,6 +37,7 @@ void haproxy_put_template(struct buf *out, const json_t *template)
     static const char *const samples[VARIABLES] = {[VARIABLE_SCHEME] = "var(txn.proto)",
                                                    [VARIABLE_HOST] = "var(txn.host)",
                                                    [VARIABLE_AUTHORITY] = "var(txn.authority)",
+                                                   [VARIABLE_HOSTNAME] = "var(txn.authority),regsub(:\\d*$,)",
                                                    [VARIABLE_PATH] = "path",
                                                    [VARIABLE_URI] = "pathq",
                                                    [VARIABLE_ESCAPED_URI] = "pathq,url_enc",

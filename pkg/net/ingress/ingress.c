@@ -18,17 +18,21 @@
 #include "ingress/access_log.h"
 #include "ingress/acme/acme.h"
 #include "ingress/acme/record.h"
+#include "ingress/gateway/addresses.h"
+#include "ingress/gateway/writer.h"
 #include "ingress/haproxy.h"
 #include "ingress/mirror.h"
 #include "ingress/settings.h"
 
 #include <pwd.h>
+#include <stdio.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #define RETRY_MIN_US INT64_C(100000)
 #define RETRY_MAX_US INT64_C(15000000)
 #define START_GAP_US INT64_C(1000000) /* each start leaves a process behind for a while */
+#define GATEWAY_MARK "Gateway "       /* before the key in a fault that is not of an Ingress */
 
 struct ingress {
     struct client *client;
@@ -42,6 +46,7 @@ struct ingress {
     struct access_log *access_log; /* while haproxy has one */
     struct event_recorder *events; /* made when there is something to tell */
     json_t *carried;               /* of the last plan that was told */
+    bool had_gateways;             /* likewise */
     json_t *told;                  /* its faults */
     int64_t next_start_us, retry_us;
 };
@@ -56,18 +61,40 @@ struct pass {
 
 /* ---- haproxy ---- */
 
-/* What is wrong here is so for all Ingresses. */
-static void hindered(struct pass *p, const char *reason, const char *message)
+/* The others are node ports of Gateways, which no Service may take. */
+static bool is_shared(int port)
 {
+    return port == INGRESS_HTTP_PORT || port == INGRESS_HTTPS_PORT;
+}
+
+static bool uses_socket(const struct gateway *gateway, int socket)
+{
+    for (size_t i = 0; i < gateway->listener_count; i++)
+        if (gateway->listeners[i].socket && (!socket || gateway->listeners[i].socket == socket))
+            return true;
+    return false;
+}
+
+/* What is wrong here is so for all Ingresses and Gateways that use a port, or with 0 any. */
+static void hindered(struct pass *p, int port, const char *reason, const char *message)
+{
+
+    const struct gateway_plan *gateways = &p->plan.gateway;
     const char *key;
     const json_t *carried;
-    json_object_foreach(p->plan.carried, key, carried)
+    json_object_foreach(!port || is_shared(port) ? p->plan.carried : NULL, key, carried)
         ingress_plan_fault(&p->plan, key, reason, "on node %s, %s", p->in->node, message);
+    for (const struct gateway *g = gateways->gateways; g < gateways->gateways + gateways->count; g++) {
+        mem_auto char *name =
+            mem_printf(GATEWAY_MARK "%s/%s", kube_namespace(g->object), kube_name(g->object));
+        if (uses_socket(g, port))
+            ingress_plan_fault(&p->plan, name, reason, "on node %s, %s", p->in->node, message);
+    }
 }
 
 static bool can_have(struct pass *p, int port, bool has_it)
 {
-    mem_auto char *taker = ingress_port_taker(&p->world, p->in->node, port);
+    mem_auto char *taker = is_shared(port) ? ingress_port_taker(&p->world, p->in->node, port) : NULL;
     if (!taker && !has_it) {
         taker = listener_of(port);
         p->again |= taker != NULL;
@@ -75,7 +102,7 @@ static bool can_have(struct pass *p, int port, bool has_it)
     if (!taker)
         return true;
     mem_auto char *message = mem_printf("port %d is in use by %s", port, taker);
-    hindered(p, "PortTaken", message);
+    hindered(p, port, "PortTaken", message);
     return false;
 }
 
@@ -115,6 +142,29 @@ static bool has_haproxy_user(void)
     return found != NULL;
 }
 
+/* The ports that the plan needs, as far as they are free. */
+static void choose_ports(struct pass *p, struct haproxy_ports *out)
+{
+    const struct haproxy_ports *has = &p->running.ports;
+    json_t *sockets = p->plan.gateway.sockets;
+    buf_auto struct buf list = BUF_INIT;
+    const char *name;
+    const json_t *socket;
+    if (p->plan.has_ingress_routes || json_object_get(sockets, "80"))
+        out->http = can_have(p, INGRESS_HTTP_PORT, has->http);
+    if (p->plan.has_ingress_routes || json_object_get(sockets, "443"))
+        out->https = can_have(p, INGRESS_HTTPS_PORT, has->https);
+    json_object_foreach(sockets, name, socket)
+    {
+        const int port = (int)strtol(name, NULL, 10);
+        if (port == INGRESS_HTTP_PORT    ? out->http
+            : port == INGRESS_HTTPS_PORT ? out->https
+                                         : can_have(p, port, haproxy_has_socket(has, port)))
+            buf_printf(&list, "%s%d", list.len ? "," : "", port);
+    }
+    snprintf(out->gateways, sizeof(out->gateways), "%s", buf_str(&list));
+}
+
 static int carry(struct pass *p, struct err *err)
 {
     struct ingress *in = p->in;
@@ -125,16 +175,15 @@ static int carry(struct pass *p, struct err *err)
     int rc = haproxy_look(in->dir, &p->running, err);
     if (rc)
         return rc;
-    if (!in->disabled && json_object_size(p->plan.routes)) {
-        setup.as_nobody = !has_haproxy_user();
-        setup.ports.http = can_have(p, INGRESS_HTTP_PORT, p->running.ports.http);
-        setup.ports.https = can_have(p, INGRESS_HTTPS_PORT, p->running.ports.https);
-    }
-    if (!setup.ports.http && !setup.ports.https)
+    if (!in->disabled)
+        choose_ports(p, &setup.ports);
+    const bool is_wanted = setup.ports.http || setup.ports.https || *setup.ports.gateways;
+    setup.as_nobody = is_wanted && !has_haproxy_user();
+    if (!is_wanted)
         p->running = (struct haproxy_info){.pid = 0};
     if (!p->running.pid) /* also one that cannot be asked, as after a crash in the middle of its start */
         haproxy_end(in->dir, false);
-    return setup.ports.http || setup.ports.https ? update(p, &setup, err) : 0;
+    return is_wanted ? update(p, &setup, err) : 0;
 }
 
 static int follow_access_log(struct pass *p, struct err *err)
@@ -179,9 +228,12 @@ static void note_ports(struct pass *p)
     const char *ports = has->http && has->https ? "80,443" : has->http ? "80" : has->https ? "443" : NULL;
     json_t *nodes = p->world.objects[INGRESS_NODES], *node = json_object_get(nodes, p->in->node),
            *changed = NULL;
-    if (node && strcmp(kube_annotation(node, NETWORK_INGRESS_PORTS) ?: "", ports ?: "") != 0)
+    if (node && (strcmp(kube_annotation(node, NETWORK_INGRESS_PORTS) ?: "", ports ?: "") != 0 ||
+                 strcmp(kube_annotation(node, NETWORK_GATEWAY_PORTS) ?: "", has->gateways) != 0))
         patch(p, &kube_nodes, NULL, node,
-              json_pack("{s{s{ss?}}}", "metadata", "annotations", NETWORK_INGRESS_PORTS, ports), &changed);
+              json_pack("{s{s{ss? ss?}}}", "metadata", "annotations", NETWORK_INGRESS_PORTS, ports,
+                        NETWORK_GATEWAY_PORTS, *has->gateways ? has->gateways : NULL),
+              &changed);
     if (changed)
         json_object_set_new(nodes, p->in->node, changed);
 }
@@ -239,6 +291,22 @@ static void write_statuses(struct pass *p, json_t *addresses)
     }
 }
 
+struct subject {
+    const char *api_version, *kind;
+    const json_t *object;
+};
+
+static struct subject subject_of(const struct pass *p, const char *key)
+{
+    json_t *const *objects = p->world.objects;
+    if (!*key)
+        return (struct subject){"v1", "ConfigMap", json_at(objects[INGRESS_SETTINGS], INGRESS_SETTINGS_KEY)};
+    if (!strncmp(key, GATEWAY_MARK, strlen(GATEWAY_MARK)))
+        return (struct subject){GATEWAY_GROUP "/v1", "Gateway",
+                                json_at(objects[INGRESS_GATEWAYS], key + strlen(GATEWAY_MARK))};
+    return (struct subject){"networking.k8s.io/v1", "Ingress", json_at(objects[INGRESS_INGRESSES], key)};
+}
+
 /* Each once for as long as it lasts, beginning with the one at `first`. */
 static void tell_faults(struct pass *p, size_t first)
 {
@@ -248,17 +316,16 @@ static void tell_faults(struct pass *p, size_t first)
     for (size_t i = first; i < json_array_size(p->plan.faults); i++) {
         const json_t *fault = json_array_get(p->plan.faults, i);
         const char *key = json_str_or_empty(fault, "ingress"), *message = json_str_or_empty(fault, "message");
-        const json_t *object = *key ? json_at(p->world.objects[INGRESS_INGRESSES], key)
-                                    : json_at(p->world.objects[INGRESS_SETTINGS], INGRESS_SETTINGS_KEY);
-        mem_auto char *id = mem_printf("%s %s", kube_uid(object), message);
+        const struct subject subject = subject_of(p, key);
+        mem_auto char *id = mem_printf("%s %s", kube_uid(subject.object), message);
         bool known = json_at(before, id) || json_at(in->told, id);
         json_object_set_new(in->told, id, json_true());
         if (known)
             continue;
         log_warn("ingress", "%s: %s", *key ? key : INGRESS_SETTINGS_KEY, message);
         in->events = in->events ?: event_recorder_new(in->client, "ingress", in->node);
-        event_record_kind(in->events, *key ? "networking.k8s.io/v1" : "v1", *key ? "Ingress" : "ConfigMap",
-                          object, EVENT_WARNING, json_str_or_empty(fault, "reason"), "%s", message);
+        event_record_kind(in->events, subject.api_version, subject.kind, subject.object, EVENT_WARNING,
+                          json_str_or_empty(fault, "reason"), "%s", message);
     }
 }
 
@@ -298,7 +365,7 @@ static void reconcile(struct pass *p)
     struct err err;
     const size_t common_faults = json_array_size(p->plan.faults);
     if (carry(p, &err) || follow_access_log(p, &err)) {
-        hindered(p, "ProxyFailed", err.message);
+        hindered(p, 0, "ProxyFailed", err.message);
         p->again = true;
     }
     p->again |= !watch_process(&in->worker, p->running.pid);
@@ -311,34 +378,43 @@ static void reconcile(struct pass *p)
         record_claims(p, first != NULL);
         write_statuses(p, addresses);
     }
+    if (!in->disabled)
+        p->again |= !gateway_write_all(in->client, &p->world, &p->plan.gateway, in->node);
     order_certificates(p, speaks_for_all, speaks_for_all && first);
     tell_faults(p, speaks_for_all && !in->disabled ? 0 : common_faults);
     json_decref(in->carried);
     in->carried = json_incref(p->plan.carried);
+    in->had_gateways = p->plan.gateway.count && !in->disabled;
 }
 
-/* Whether this node has carried Ingresses, perhaps before its start, and has not taken that back. */
+/* Whether this node has served Ingresses or Gateways, perhaps before its start, and has not taken that back.
+ */
 static bool has_traces(const struct ingress *in)
 {
     json_auto_t *node = NULL;
     struct haproxy_info running;
     struct err err;
-    if (in->retry_us || json_object_size(in->carried) || haproxy_look(in->dir, &running, &err) || running.pid)
+    if (in->retry_us || json_object_size(in->carried) || in->had_gateways ||
+        haproxy_look(in->dir, &running, &err) || running.pid)
         return true;
     client_get(in->client, &kube_nodes, NULL, in->node, &node, &err);
-    return kube_annotation(node, NETWORK_INGRESS_PORTS);
+    return kube_annotation(node, NETWORK_INGRESS_PORTS) || kube_annotation(node, NETWORK_GATEWAY_PORTS);
 }
 
-static bool is_needed(const struct ingress *in)
+/* Also does what needs no plan. *again: that has failed. */
+static bool is_needed(const struct ingress *in, bool *again)
 {
     struct ingress_world world;
     const char *key;
-    const json_t *ingress;
+    const json_t *ingress, *gateway;
     bool needed = false;
     if (in->disabled || !ingress_mirror_read(in->mirror, false, &world))
         return false;
     json_object_foreach(world.objects[INGRESS_INGRESSES], key, ingress) needed =
         needed || ingress_is_ours(ingress, world.objects[INGRESS_CLASSES]);
+    json_object_foreach(world.objects[INGRESS_GATEWAYS], key, gateway) needed =
+        needed || gateway_is_ours(gateway, world.objects[INGRESS_GATEWAY_CLASSES]);
+    *again = !gateway_write_classes(in->client, &world);
     ingress_world_free(&world);
     return needed;
 }
@@ -348,7 +424,7 @@ static int64_t run_pass(void *arg)
     struct ingress *in = arg;
     struct pass p = {.in = in};
     client_await_settled(in->client, &in->worker.stopping);
-    if (!is_needed(in) && !has_traces(in)) {
+    if (!is_needed(in, &p.again) && !p.again && !has_traces(in)) {
         ingress_mirror_rest(in->mirror);
         return WORKER_NEVER;
     }
@@ -360,13 +436,13 @@ static int64_t run_pass(void *arg)
     p.world.virtual_ips = virtual_ips;
     p.world.exclusive_hosts = in->exclusive_hosts;
     ingress_plan_make(&p.plan, &p.world);
-    p.again = !ingress_mirror_narrow(in->mirror, &p.plan);
+    p.again |= !ingress_mirror_narrow(in->mirror, &p.plan);
     reconcile(&p);
     ingress_plan_free(&p.plan);
     ingress_world_free(&p.world);
     if (in->disabled)
         json_object_clear(in->carried);
-    if (!p.again && !json_object_size(in->carried))
+    if (!p.again && !json_object_size(in->carried) && !in->had_gateways)
         ingress_mirror_rest(in->mirror);
     in->retry_us = p.again ? worker_backoff(in->retry_us, RETRY_MIN_US, RETRY_MAX_US) : 0;
     return in->retry_us ?: WORKER_NEVER;

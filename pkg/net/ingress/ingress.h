@@ -1,12 +1,14 @@
 /*
  * The ingress controller: haproxy serves Ingresses on this node's ports 80 and 443
- * (docs/networking/ingress.md).
+ * (docs/networking/ingress.md), and Gateways (docs/networking/gateway-api.md).
  *
  *   watches ─► mirror ─► plan ─► haproxy_config ─► haproxy
  *                          ├───► acme ─► Secrets
+ *                          ├───► gateway/writer ─► the Gateways' Services, the statuses of that API
  *                          └───► the Node's annotation, the Ingresses' status, the record of claims, Events
  *
- * haproxy runs only while there is an Ingress for it, and like the pods it outlives the katena process.
+ * haproxy runs only while there is an Ingress or a Gateway for it, and like the pods it outlives the katena
+ * process.
  */
 #ifndef KATENA_INGRESS_INGRESS_H
 #define KATENA_INGRESS_INGRESS_H

@@ -4,44 +4,67 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/cluster_addresses.h"
 #include "ingress/acme/record.h"
 #include "ingress/certificate.h"
 #include "ingress/filter/users.h"
 #include "ingress/settings.h"
 
-#define CUSTOM INGRESS_OLD_MIDDLEWARES /* from here on, a kind may not be served */
-#define ALWAYS (INGRESS_CLASSES + 1)   /* so many kinds are watched in any case */
+#define CONFIGMAP(name) {"", "v1", "configmaps"}, .selector = "metadata.name=" name
+
+enum {
+    ALWAYS = 1,   /* it is watched in any case */
+    CUSTOM = 2,   /* it may not be served */
+    GATEWAYS = 4, /* it is watched only by a server that has the Gateway API */
+};
 
 const struct client_resource ingress_resource = {"networking.k8s.io", "v1", "ingresses"};
-static const struct client_resource classes = {"networking.k8s.io", "v1", "ingressclasses"};
-static const struct client_resource middlewares = {"traefik.io", "v1alpha1", "middlewares"};
-static const struct client_resource old_middlewares = {"traefik.containo.us", "v1alpha1", "middlewares"};
 
-static const struct client_resource *const resources[INGRESS_KINDS] = {
-    [INGRESS_INGRESSES] = &ingress_resource,
-    [INGRESS_CLASSES] = &classes,
-    [INGRESS_SERVICES] = &kube_services,
-    [INGRESS_SLICES] = &kube_endpointslices,
-    [INGRESS_SECRETS] = &kube_secrets,
-    [INGRESS_NODES] = &kube_nodes,
-    [INGRESS_PODS] = &kube_pods,
-    [INGRESS_RECORDS] = &kube_configmaps,
-    [INGRESS_SETTINGS] = &kube_configmaps,
-    [INGRESS_ACME] = &kube_configmaps,
-    [INGRESS_OLD_MIDDLEWARES] = &old_middlewares,
-    [INGRESS_MIDDLEWARES] = &middlewares,
+static const struct source {
+    struct client_resource resource;
+    unsigned flags;
+    const char *selector;      /* of the one object in the namespace of the settings that is watched */
+    const char *older_version; /* for definitions that do not have the other */
+} sources[INGRESS_KINDS] = {
+    [INGRESS_INGRESSES] = {{"networking.k8s.io", "v1", "ingresses"}, .flags = ALWAYS},
+    [INGRESS_CLASSES] = {{"networking.k8s.io", "v1", "ingressclasses"}, .flags = ALWAYS},
+    [INGRESS_SERVICES] = {{"", "v1", "services"}},
+    [INGRESS_SLICES] = {{"discovery.k8s.io", "v1", "endpointslices"}},
+    [INGRESS_SECRETS] = {{"", "v1", "secrets"}},
+    [INGRESS_NODES] = {{"", "v1", "nodes"}},
+    [INGRESS_PODS] = {{"", "v1", "pods"}},
+    [INGRESS_RECORDS] = {CONFIGMAP(INGRESS_RECORD_NAME)},
+    [INGRESS_SETTINGS] = {CONFIGMAP(INGRESS_SETTINGS_NAME)},
+    [INGRESS_ACME] = {CONFIGMAP(ACME_RECORD_NAME)},
+    [INGRESS_OLD_MIDDLEWARES] = {{"traefik.containo.us", "v1alpha1", "middlewares"}, .flags = CUSTOM},
+    [INGRESS_MIDDLEWARES] = {{"traefik.io", "v1alpha1", "middlewares"}, .flags = CUSTOM},
+    [INGRESS_GATEWAY_CLASSES] = {{GATEWAY_GROUP, "v1", "gatewayclasses"},
+                                 .flags = ALWAYS | CUSTOM | GATEWAYS},
+    [INGRESS_GATEWAYS] = {{GATEWAY_GROUP, "v1", "gateways"}, .flags = ALWAYS | CUSTOM | GATEWAYS},
+    [INGRESS_HTTP_ROUTES] = {{GATEWAY_GROUP, "v1", "httproutes"}, .flags = CUSTOM | GATEWAYS},
+    [INGRESS_GRPC_ROUTES] = {{GATEWAY_GROUP, "v1", "grpcroutes"}, .flags = CUSTOM | GATEWAYS},
+    [INGRESS_TLS_ROUTES] = {{GATEWAY_GROUP, "v1", "tlsroutes"},
+                            CUSTOM | GATEWAYS,
+                            .older_version = "v1alpha2"},
+    [INGRESS_GRANTS] = {{GATEWAY_GROUP, "v1", "referencegrants"},
+                        CUSTOM | GATEWAYS,
+                        .older_version = "v1beta1"},
+    [INGRESS_TLS_POLICIES] = {{GATEWAY_GROUP, "v1", "backendtlspolicies"},
+                              CUSTOM | GATEWAYS,
+                              .older_version = "v1alpha3"},
+    [INGRESS_NAMESPACES] = {{"", "v1", "namespaces"}, .flags = GATEWAYS},
+    [INGRESS_POOLS] = {CONFIGMAP(CLUSTER_ADDRESSES_NAME), .flags = GATEWAYS},
 };
 
-/* Of these ConfigMaps, which are in the namespace of the settings, only one is watched. */
-static const char *const selectors[INGRESS_KINDS] = {
-    [INGRESS_RECORDS] = "metadata.name=" INGRESS_RECORD_NAME,
-    [INGRESS_SETTINGS] = "metadata.name=" INGRESS_SETTINGS_NAME,
-    [INGRESS_ACME] = "metadata.name=" ACME_RECORD_NAME,
-};
+const struct client_resource *ingress_resource_of(enum ingress_kind kind)
+{
+    return &sources[kind].resource;
+}
 
 struct mirrored {
     struct ingress_mirror *mirror;
     enum ingress_kind kind;
+    struct client_resource resource;
     struct client_watch *watch;
     json_t *objects; /* under lock */
     bool synced;     /* under lock */
@@ -54,7 +77,7 @@ struct ingress_mirror {
     bool on_agent;
     bool read_failed;               /* since the last reading of the objects */
     json_t *certificates, *users;   /* by the key of their Secret, with its "version" */
-    struct kinds_follower follower; /* while custom kinds are watched */
+    struct kinds_follower follower; /* from the first reading on */
     atomic_bool kinds_changed;
     pthread_mutex_t lock;
     json_t *used; /* under lock; NULL: all matter */
@@ -113,16 +136,29 @@ static void on_kinds(void *arg)
     worker_wake(m->worker);
 }
 
-/* The server of an agent has the same question to answer. */
-static bool may_be_served(struct ingress_mirror *m, const struct client_resource *resource)
+static bool is_served(struct ingress_mirror *m, const struct client_resource *resource)
 {
-    if (!m->follower.fn) {
-        m->follower = (struct kinds_follower){.fn = on_kinds, .arg = m};
-        client_follow_kinds(m->client, &m->follower);
-    }
     kind_set_auto const struct kind_set *kinds = client_kinds(m->client);
-    return m->on_agent || kind_set_by_resource(kind_set_served(kinds), resource->group, resource->version,
-                                               resource->resource);
+    return resource->version && kind_set_by_resource(kind_set_served(kinds), resource->group,
+                                                     resource->version, resource->resource);
+}
+
+static bool has_gateway_api(struct ingress_mirror *m)
+{
+    return !m->on_agent && is_served(m, ingress_resource_of(INGRESS_GATEWAY_CLASSES)) &&
+           is_served(m, ingress_resource_of(INGRESS_GATEWAYS));
+}
+
+/* False: there is nothing to watch. For an agent, its server finds that out. */
+static bool find_resource(struct ingress_mirror *m, const struct source *source, struct client_resource *out)
+{
+    *out = source->resource;
+    if ((source->flags & GATEWAYS) && !has_gateway_api(m))
+        return false;
+    if (!(source->flags & CUSTOM) || m->on_agent || is_served(m, out))
+        return true;
+    out->version = source->older_version;
+    return is_served(m, out);
 }
 
 static void watch(struct ingress_mirror *m, enum ingress_kind kind)
@@ -131,29 +167,38 @@ static void watch(struct ingress_mirror *m, enum ingress_kind kind)
     if (of->objects)
         return;
     *of = (struct mirrored){.mirror = m, .kind = kind, .objects = json_object()};
-    if (kind >= CUSTOM && !may_be_served(m, resources[kind]))
+    if (!find_resource(m, &sources[kind], &of->resource))
         of->synced = true;
-    else if (selectors[kind])
-        of->watch = client_watch_start(m->client, resources[kind], INGRESS_SETTINGS_NAMESPACE,
-                                       selectors[kind], on_event, of);
+    else if (sources[kind].selector)
+        of->watch = client_watch_start(m->client, &of->resource, INGRESS_SETTINGS_NAMESPACE,
+                                       sources[kind].selector, on_event, of);
     else if (kind == INGRESS_SECRETS)
-        of->watch = client_watch_start_metadata(m->client, resources[kind], on_event, of);
+        of->watch = client_watch_start_metadata(m->client, &of->resource, on_event, of);
     else
-        of->watch = client_watch_start(m->client, resources[kind], NULL,
+        of->watch = client_watch_start(m->client, &of->resource, NULL,
                                        kind == INGRESS_PODS ? m->own_pods : NULL, on_event, of);
 }
 
-static void forget_from(struct ingress_mirror *m, enum ingress_kind first)
+static void forget(struct mirrored *of)
 {
-    for (struct mirrored *of = m->kinds + first; of < m->kinds + INGRESS_KINDS; of++) {
-        if (of->watch)
-            client_watch_stop(of->watch);
-        json_decref(of->objects);
-        *of = (struct mirrored){.watch = NULL};
+    if (of->watch)
+        client_watch_stop(of->watch);
+    json_decref(of->objects);
+    *of = (struct mirrored){.watch = NULL};
+}
+
+/* A watch ends when its definition changes. */
+static void follow_kinds(struct ingress_mirror *m)
+{
+    if (!m->follower.fn) {
+        m->follower = (struct kinds_follower){.fn = on_kinds, .arg = m};
+        client_follow_kinds(m->client, &m->follower);
     }
-    if (m->follower.fn)
-        client_leave_kinds(m->client, &m->follower);
-    m->follower.fn = NULL;
+    if (!atomic_exchange(&m->kinds_changed, false))
+        return;
+    for (enum ingress_kind kind = 0; kind < INGRESS_KINDS; kind++)
+        if (sources[kind].flags & (CUSTOM | GATEWAYS))
+            forget(&m->kinds[kind]);
 }
 
 static json_t *read_certificate(const json_t *secret, struct err *err)
@@ -200,19 +245,20 @@ static const json_t *find_users(void *arg, const json_t *secret)
 
 bool ingress_mirror_read(struct ingress_mirror *m, bool all, struct ingress_world *out)
 {
-    const enum ingress_kind count = all ? INGRESS_KINDS : ALWAYS;
     bool known = true;
     *out = (struct ingress_world){.certificate = find_certificate, .users = find_users, .arg = m};
     m->read_failed = false;
-    if (atomic_exchange(&m->kinds_changed, false)) /* a watch ends when its definition changes */
-        forget_from(m, CUSTOM);
-    for (enum ingress_kind kind = 0; kind < count; kind++)
-        watch(m, kind);
+    follow_kinds(m);
+    for (enum ingress_kind kind = 0; kind < INGRESS_KINDS; kind++)
+        if (all || (sources[kind].flags & ALWAYS))
+            watch(m, kind);
+    out->has_gateway_api = m->kinds[INGRESS_GATEWAYS].watch;
     pthread_mutex_lock(&m->lock);
-    for (enum ingress_kind kind = 0; kind < count; kind++)
-        known &= m->kinds[kind].synced;
-    for (enum ingress_kind kind = 0; known && kind < count; kind++)
-        out->objects[kind] = json_copy(m->kinds[kind].objects);
+    for (enum ingress_kind kind = 0; kind < INGRESS_KINDS; kind++)
+        known &= m->kinds[kind].synced || !(all || (sources[kind].flags & ALWAYS));
+    for (enum ingress_kind kind = 0; known && kind < INGRESS_KINDS; kind++)
+        if (all || (sources[kind].flags & ALWAYS))
+            out->objects[kind] = json_copy(m->kinds[kind].objects);
     json_decref(m->used);
     m->used = NULL;
     pthread_mutex_unlock(&m->lock);
@@ -266,7 +312,9 @@ bool ingress_mirror_narrow(struct ingress_mirror *m, const struct ingress_plan *
 
 void ingress_mirror_rest(struct ingress_mirror *m)
 {
-    forget_from(m, ALWAYS);
+    for (enum ingress_kind kind = 0; kind < INGRESS_KINDS; kind++)
+        if (!(sources[kind].flags & ALWAYS))
+            forget(&m->kinds[kind]);
 }
 
 struct ingress_mirror *ingress_mirror_new(struct client *client, const char *node, bool on_agent,
@@ -287,7 +335,10 @@ void ingress_mirror_free(struct ingress_mirror *m)
 {
     if (!m)
         return;
-    forget_from(m, 0);
+    for (enum ingress_kind kind = 0; kind < INGRESS_KINDS; kind++)
+        forget(&m->kinds[kind]);
+    if (m->follower.fn)
+        client_leave_kinds(m->client, &m->follower);
     pthread_mutex_destroy(&m->lock);
     json_decref(m->used);
     json_decref(m->certificates);

@@ -1,6 +1,6 @@
 /*
- * The watch cache of the objects that a plan is built from. Ingresses and IngressClasses are always watched;
- * other kinds only on demand, so they cost nothing in a cluster without Ingresses. Only for the worker
+ * The watch cache of the objects that a plan is built from. Ingresses, Gateways and their classes are always
+ * watched; other kinds only on demand, so they cost nothing in a cluster without these. Only for the worker
  * thread.
  */
 #ifndef KATENA_INGRESS_MIRROR_H
@@ -11,6 +11,9 @@
 #include "ingress/plan.h"
 
 extern const struct client_resource ingress_resource;
+
+/* In its newest version. */
+const struct client_resource *ingress_resource_of(enum ingress_kind kind);
 
 struct ingress_mirror;
 

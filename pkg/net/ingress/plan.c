@@ -195,6 +195,14 @@ static int by_age(const void *a, const void *b, void *ingresses)
                ?: strcmp(x, y);
 }
 
+const char **planning_keys_by_age(json_t *objects, size_t *count)
+{
+    const char **keys = json_sorted_keys(objects, count);
+    if (*count)
+        qsort_r(keys, *count, sizeof(*keys), by_age, objects);
+    return keys;
+}
+
 static json_t *slices_by_service(json_t *slices)
 {
     json_t *all = json_object(), *slice;
@@ -230,6 +238,16 @@ static void begin_plan(struct ingress_plan *plan, const struct ingress_world *wo
         ingress_plan_fault(plan, "", "BadSetting", "%s", json_or_empty_(json_array_get(problems, i)));
 }
 
+static void finish_plan(struct planning *p)
+{
+    planning_finish_claims(p);
+    planning_finish_routes(p);
+    planning_finish_certificates(p);
+    planning_check_authenticators(p);
+    p->plan->has_ingress_routes = json_object_size(p->plan->routes);
+    planning_add_gateways(p);
+}
+
 /* keys: of the Ingresses, from the oldest on. False, with nothing to free: all together take too much. */
 static bool make_within(struct ingress_plan *plan, const struct ingress_world *world,
                         const struct ingress_claims *record, const char **keys, size_t count, int64_t limit)
@@ -262,29 +280,22 @@ static bool make_within(struct ingress_plan *plan, const struct ingress_world *w
                          .passwords = json_object_ensure(tables, "passwords"),
                          .routed_authenticators = json_array_ensure(tables, "routed_authenticators"),
                          .authenticators = json_array_ensure(tables, "authenticators")};
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < count && p.total <= INGRESS_TOTAL_BYTES; i++) {
         const json_t *ingress = json_object_get(world->objects[INGRESS_INGRESSES], keys[i]);
         if (ingress_is_ours(ingress, world->objects[INGRESS_CLASSES]))
             add_ingress(&p, ingress);
-        if (p.total > INGRESS_TOTAL_BYTES) {
-            ingress_plan_free(plan);
-            return false;
-        }
     }
-    planning_finish_claims(&p);
-    planning_finish_routes(&p);
-    planning_finish_certificates(&p);
-    planning_check_authenticators(&p);
-    return true;
+    if (p.total <= INGRESS_TOTAL_BYTES)
+        finish_plan(&p);
+    if (p.total > INGRESS_TOTAL_BYTES)
+        ingress_plan_free(plan);
+    return p.total <= INGRESS_TOTAL_BYTES;
 }
 
 void ingress_plan_make(struct ingress_plan *plan, const struct ingress_world *world)
 {
-    json_t *ingresses = world->objects[INGRESS_INGRESSES];
     size_t count;
-    mem_auto const char **keys = json_sorted_keys(ingresses, &count);
-    if (count)
-        qsort_r(keys, count, sizeof(*keys), by_age, ingresses);
+    mem_auto const char **keys = planning_keys_by_age(world->objects[INGRESS_INGRESSES], &count);
     struct ingress_claims record;
     ingress_claims_parse(&record, json_at(world->objects[INGRESS_RECORDS], INGRESS_RECORD_KEY, "data"));
     for (int64_t limit = INGRESS_NAMESPACE_BYTES;;) {
@@ -313,4 +324,5 @@ void ingress_plan_free(struct ingress_plan *plan)
     json_decref(plan->faults);
     json_decref(plan->used);
     ingress_claims_free(&plan->claims);
+    gateway_plan_free(&plan->gateway);
 }

@@ -1,9 +1,11 @@
-/* The ingress planner: computes routes, backends, certificates and addresses from Ingresses. Pure. */
+/* The ingress planner: computes routes, backends, certificates and addresses from Ingresses and Gateways.
+ * Pure. */
 #ifndef KATENA_INGRESS_PLAN_H
 #define KATENA_INGRESS_PLAN_H
 
 #include "helpers/network.h"
 #include "ingress/claims.h"
+#include "ingress/gateway/plan.h"
 
 #include <jansson.h>
 #include <stdbool.h>
@@ -38,6 +40,15 @@ enum ingress_kind {
     INGRESS_ACME,            /* that of acme/record.h */
     INGRESS_OLD_MIDDLEWARES, /* in the API group of Traefik 2 */
     INGRESS_MIDDLEWARES,
+    INGRESS_GATEWAY_CLASSES,
+    INGRESS_GATEWAYS,
+    INGRESS_HTTP_ROUTES, /* the three are in the order of gateway_route_kinds */
+    INGRESS_GRPC_ROUTES,
+    INGRESS_TLS_ROUTES,
+    INGRESS_GRANTS,
+    INGRESS_TLS_POLICIES,
+    INGRESS_NAMESPACES,
+    INGRESS_POOLS, /* the ConfigMap of helpers/cluster_addresses.h */
     INGRESS_KINDS,
 };
 
@@ -50,6 +61,7 @@ struct ingress_world {
     void *arg;
     const json_t *virtual_ips; /* an array; may be NULL */
     bool exclusive_hosts;      /* a host belongs to the namespace that named it first */
+    bool has_gateway_api;      /* its definitions are installed, and this node is a server */
 };
 
 /*
@@ -65,10 +77,11 @@ struct ingress_world {
  */
 struct ingress_plan {
     json_t *carried; /* key of an Ingress of ours: false when it is refused */
-    json_t *routes;  /* route: {"backend", "ingress", "guarded": closed, or for some clients only} */
-    /* name: {"protocol": "http", "h2c" or "https", "namespace", "service", "servers": {name: "address:port"},
-     * "filters": see filter/filter.h, "onDemand": its workload scales to zero}. A name begins with
-     * NAMESPACE_SERVICE_, and ends in "_" and the protocol. */
+    json_t *routes; /* route: {"backend", "ingress", "guarded": closed, or for some clients only, "rank": only
+                       of a Gateway's} */
+    /* name: {"protocol": "http", "h2c", "https" or "tcp", "namespace", "service", "servers": {name:
+     * "address:port"}, "filters": see filter/filter.h, "onDemand": its workload scales to zero}. A name
+     * begins with NAMESPACE_SERVICE_, and ends in "_" and the protocol. */
     json_t *backends;
     /* key of a Secret: {"pem", "hosts": {host or wildcard: [hosts that the wildcard does not stand for]}} */
     json_t *certificates;
@@ -80,7 +93,9 @@ struct ingress_plan {
     json_t *faults;      /* [{"ingress", "reason", "message"}]; the Ingress is "" for one of the settings */
     json_t *used;        /* keys of the Services and Secrets that were asked for */
     json_t *missing;     /* keys of those Secrets that are not there */
+    bool has_ingress_routes;
     struct ingress_claims claims;
+    struct gateway_plan gateway;
 };
 
 /* Whether an Ingress is for us; classes are all IngressClasses by their names. */
@@ -96,6 +111,8 @@ void ingress_plan_fault(struct ingress_plan *plan, const char *ingress, const ch
 /* status.loadBalancer.ingress of what is carried, the caller's: the virtual IPs, unless there are none or a
  * node has an ExternalIP. *first is the name of the first node that serves, or NULL. */
 json_t *ingress_addresses(const struct ingress_world *world, const char **first);
+/* The same for an array of Nodes. has_server: one of them may hold a virtual IP. */
+json_t *ingress_addresses_of(const struct ingress_world *world, const json_t *nodes, bool has_server);
 
 /* Whether a pod has a TCP port of its host. */
 bool ingress_pod_takes(const json_t *pod, int port);

@@ -163,25 +163,28 @@ static json_t *slices_of(const struct target *t)
 /* ---- cost ---- */
 
 /* Pods count whether they are ready or not, so that probes do not move an Ingress across the limit. */
+static int64_t target_cost(const struct planning *p, const struct target *t)
+{
+    int64_t bytes = BACKEND_BYTES + (t->filtered ? p->filters_cost : 0) + planning_filters_cost(t->own);
+    size_t i;
+    const json_t *one;
+    json_array_foreach(slices_of(t), i, one)
+    {
+        bytes += (int64_t)json_array_size(json_at(one, "slice", "endpoints")) *
+                 (!strcmp(t->protocol, "https") ? TLS_SERVER_BYTES : SERVER_BYTES);
+    }
+    return bytes;
+}
+
 static int64_t backend_cost(struct planning *p, const json_t *backend, const char *path, json_t *seen)
 {
     target_auto struct target t;
     struct err err;
-    size_t i;
-    const json_t *one;
     const bool resolved = resolve(p, backend, &t);
     if ((t.filtered && read_own_filters(p, &t, path, &err)) || (!resolved && !keep_only_filters(p, &t)))
         return 0;
     mem_auto char *name = name_of(p, &t);
-    if (json_at(p->plan->backends, name) || !planning_first_time(seen, name))
-        return 0;
-    int64_t bytes = BACKEND_BYTES + (t.filtered ? p->filters_cost : 0) + planning_filters_cost(t.own);
-    json_array_foreach(slices_of(&t), i, one)
-    {
-        bytes += (int64_t)json_array_size(json_at(one, "slice", "endpoints")) *
-                 (!strcmp(t.protocol, "https") ? TLS_SERVER_BYTES : SERVER_BYTES);
-    }
-    return bytes;
+    return json_at(p->plan->backends, name) || !planning_first_time(seen, name) ? 0 : target_cost(p, &t);
 }
 
 int64_t planning_backends_cost(struct planning *p)
@@ -309,4 +312,49 @@ void planning_add_authenticators(struct planning *p)
     for (size_t i = 0; !p->closed && i < json_array_size(p->authenticators); i++)
         if (resolve(p, json_array_get(p->authenticators, i), &t))
             free(add_backend(p, &t));
+}
+
+/* ---- backends of routes ---- */
+
+static bool resolve_service(struct planning *p, const struct planning_service *service, struct target *out)
+{
+    json_auto_t *backend =
+        json_pack("{ss ss s{ss* s{si}}}", "namespace", service->namespace, "scheme", "http", "service",
+                  "name", service->name, "port", "number", service->port);
+    const bool resolved = resolve(p, backend, out);
+    const char *own = resolved ? ingress_service_protocol(out->service, out->port) : "http";
+    const bool overrules = !service->protocol || (!strcmp(own, "https") && !strcmp(service->protocol, "h2c"));
+    out->namespace = service->namespace;
+    out->protocol = overrules ? own : service->protocol;
+    return resolved && service->port;
+}
+
+int planning_check_service(struct planning *p, const struct planning_service *service, struct err *err)
+{
+    struct target t;
+    const char *namespace = service->namespace, *name = service->name;
+    if (resolve_service(p, service, &t))
+        return 0;
+    if (!t.service)
+        return err_set(err, ERR_INVALID, "there is no Service %s/%s", namespace, name);
+    if (is_external(t.service))
+        return err_set(err, ERR_INVALID,
+                       "the Service %s/%s is an ExternalName: use one with an EndpointSlice", namespace,
+                       name);
+    if (!t.port || !service->port)
+        return err_set(err, ERR_INVALID, "the Service %s/%s has no TCP port %d", namespace, name,
+                       service->port);
+    return err_set(err, ERR_INVALID, "the annotation %s of the Service %s/%s needs its own controller",
+                   json_str(t.index, "restriction"), namespace, name);
+}
+
+char *planning_add_service(struct planning *p, const struct planning_service *service, json_t *filters)
+{
+    struct target t;
+    resolve_service(p, service, &t);
+    t.own = filters;
+    mem_auto char *name = name_of(p, &t);
+    if (!json_at(p->plan->backends, name) && !planning_charge(p, "served", target_cost(p, &t), p->limit))
+        return NULL;
+    return add_backend(p, &t);
 }

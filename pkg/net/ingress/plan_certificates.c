@@ -58,12 +58,16 @@ static int64_t load_cost(const json_t *found)
     return LOAD_SECRET_BYTES + ((int64_t)certificates * LOAD_CERTIFICATE_BYTES);
 }
 
+static int64_t certificate_cost(const json_t *found)
+{
+    return larger(CONTEXT_BYTES + ((int64_t)json_string_length(json_at(found, "pem")) * BYTES_PER_PEM_BYTE),
+                  load_cost(found));
+}
+
 /* Certificates take time to read and stay in memory, also those of an Ingress that is refused. So a namespace
  * has an account for them, whose last charge may pass the limit. */
-static bool may_read(struct planning *p, const json_t *tls)
+static bool may_read(struct planning *p, const char *key)
 {
-    mem_auto char *key =
-        mem_printf("%s/%s", kube_namespace(p->ingress), json_str_or_empty(tls, "secretName"));
     const json_t *secret = json_at(p->world->objects[INGRESS_SECRETS], key);
     if (!secret || json_at(p->read, key))
         return true;
@@ -100,7 +104,9 @@ int64_t planning_certificates_cost(struct planning *p)
     const json_t *tls;
     json_array_foreach(p->tls, i, tls)
     {
-        if (bytes > p->limit || !may_read(p, tls))
+        mem_auto char *key =
+            mem_printf("%s/%s", kube_namespace(p->ingress), json_str_or_empty(tls, "secretName"));
+        if (bytes > p->limit || !may_read(p, key))
             return p->limit + 1;
         const json_t *found = find(p, tls, secret), *pem = json_at(found, "pem");
         if (ingress_asks_for_acme(p->ingress))
@@ -108,8 +114,7 @@ int64_t planning_certificates_cost(struct planning *p)
         if (!pem)
             continue;
         if (!json_at(p->plan->certificates, secret) && planning_first_time(secrets, secret))
-            bytes += larger(CONTEXT_BYTES + ((int64_t)json_string_length(pem) * BYTES_PER_PEM_BYTE),
-                            load_cost(found));
+            bytes += certificate_cost(found);
         bytes += hosts_cost(p, hosts_of(tls, found, secret, unlisted), hosts);
     }
     return bytes;
@@ -275,4 +280,36 @@ void planning_finish_certificates(struct planning *p)
         if (exceptions)
             assign(p, host, secret, json_at(p->plan->certificates, secret, "pem"), exceptions);
     }
+}
+
+/* ---- certificates of Gateways ---- */
+
+int planning_load_certificate(struct planning *p, const char *key, const json_t **found, struct err *err)
+{
+    static const char too_large[] = "the Ingresses, Gateways and routes of this namespace exceed their limit";
+    json_auto_t *seen = json_object();
+    if (!planning_use_key(p, INGRESS_SECRETS, key))
+        return err_set(err, ERR_NOT_FOUND, "it does not exist");
+    if (!may_read(p, key))
+        return err_set(err, ERR_INVALID, too_large);
+    const json_t *read = read_by_key(p, key);
+    if (!json_at(read, "pem"))
+        return err_set(err, ERR_INVALID, "%s", json_str_or_empty(read, "fault"));
+    if (!planning_charge(p, "served", certificate_cost(read) + hosts_cost(p, json_at(read, "names"), seen),
+                         p->limit))
+        return err_set(err, ERR_INVALID, too_large);
+    *found = read;
+    return 0;
+}
+
+void planning_offer_certificate(struct planning *p, const char *host, const char *secret, json_t *pem)
+{
+    mem_auto char *wildcard = planning_wildcard_of(host) ?: mem_strdup(host);
+    const struct ingress_claims *claims = &p->plan->claims;
+    if (json_at(p->secured, host) || json_at(p->secured, wildcard) || json_at(claims->of[CLAIM_HOST], host) ||
+        json_at(claims->of[CLAIM_HOST], wildcard))
+        return;
+    json_auto_t *exceptions = exceptions_of(p, host, secret);
+    if (exceptions)
+        assign(p, host, secret, pem, exceptions);
 }

@@ -36,7 +36,7 @@ struct planning {
     json_t *middlewares;    /* planning_middlewares_by_id */
     json_t *passwords;      /* like the plan's users, also those of Ingresses that are refused */
     json_t *routed_authenticators; /* [{"ingress", "filter"}] where the host of a filter is not a Service */
-    /* The Ingress at hand. */
+    /* The Ingress at hand, or the Gateway or route. */
     const json_t *ingress;
     char key[KUBE_KEY_MAX];
     struct ingress_annotations asks;
@@ -61,6 +61,9 @@ bool planning_charge(struct planning *p, const char *account, int64_t bytes, int
 /* A Service or a Secret beside the Ingress; NULL when it is not there. */
 const json_t *planning_use(struct planning *p, enum ingress_kind kind, const char *name);
 const json_t *planning_use_key(struct planning *p, enum ingress_kind kind, const char *key); /* anywhere */
+
+/* The keys of a table of objects, the oldest first. The caller frees the array. */
+const char **planning_keys_by_age(json_t *objects, size_t *count);
 
 /* Adds a name to a set; false when it was there. */
 bool planning_first_time(json_t *set, const char *name);
@@ -108,6 +111,20 @@ char *planning_add_backend(struct planning *p, const json_t *backend, const char
 json_t *planning_backend_name(struct planning *p, const json_t *backend);
 void planning_add_authenticators(struct planning *p);
 
+/* A backend of a route. */
+struct planning_service {
+    const char *namespace, *name; /* name NULL: its filters answer all requests */
+    int port;
+    const char *protocol; /* NULL: as the Service says; TLS to the pods also overrules "h2c" */
+};
+
+/* ERR_INVALID: requests cannot be sent there. */
+int planning_check_service(struct planning *p, const struct planning_service *service, struct err *err);
+
+/* Adds one that has passed the check, and charges for it. The caller frees its name; NULL: it is too large.
+ */
+char *planning_add_service(struct planning *p, const struct planning_service *service, json_t *filters);
+
 /* ---- plan_filters.c ---- */
 
 /* A new {id: {key: Middleware}}. */
@@ -134,6 +151,13 @@ int64_t planning_certificates_cost(struct planning *p);
 void planning_add_certificates(struct planning *p);
 void planning_finish_certificates(struct planning *p); /* after planning_finish_routes */
 
+/* Reads and charges a Secret for a Gateway. *found is {"pem", "names"}, borrowed, and stays after a failure.
+ */
+int planning_load_certificate(struct planning *p, const char *key, const json_t **found, struct err *err);
+
+/* Gives a host a Gateway's certificate, unless it has one or an Ingress has named it. */
+void planning_offer_certificate(struct planning *p, const char *host, const char *secret, json_t *pem);
+
 /* ---- plan_acme.c ---- */
 
 /* A new array: spec.tls, and an entry for each other host that gets its certificate by ACME. */
@@ -141,5 +165,9 @@ json_t *planning_tls_entries(const struct planning *p);
 
 /* Adds the order for such an entry. False: its Secret is the user's to provide. */
 bool planning_order(struct planning *p, const json_t *tls);
+
+/* ---- gateway/plan.c ---- */
+
+void planning_add_gateways(struct planning *p); /* after all that finishes the Ingresses */
 
 #endif

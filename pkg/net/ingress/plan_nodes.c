@@ -28,29 +28,40 @@ static void add_addresses(json_t *out, const json_t *node)
     }
 }
 
+json_t *ingress_addresses_of(const struct ingress_world *world, const json_t *nodes, bool has_server)
+{
+    json_t *addresses = json_array(), *node;
+    bool external = false;
+    size_t i;
+    json_array_foreach(nodes, i, node)
+    {
+        add_addresses(addresses, node);
+        external |= has(json_at(node, "status", "addresses"), "type", "ExternalIP");
+    }
+    if (!has_server || external || !json_array_size(world->virtual_ips))
+        return addresses;
+    json_array_clear(addresses);
+    for (i = 0; i < json_array_size(world->virtual_ips); i++)
+        json_array_append_new(addresses, json_pack("{sO}", "ip", json_array_get(world->virtual_ips, i)));
+    return addresses;
+}
+
 json_t *ingress_addresses(const struct ingress_world *world, const char **first)
 {
-    json_t *addresses = json_array();
-    bool external = false;
+    json_auto_t *nodes = json_array();
     size_t count;
     mem_auto const char **names = json_sorted_keys(world->objects[INGRESS_NODES], &count);
     *first = NULL;
     for (size_t i = 0; i < count; i++) {
-        const json_t *node = json_object_get(world->objects[INGRESS_NODES], names[i]);
+        json_t *node = json_object_get(world->objects[INGRESS_NODES], names[i]);
         if (!kube_annotation(node, NETWORK_INGRESS_PORTS) || !node_is_allowed(node, AGENT_ALLOW_INGRESS) ||
             strcmp(kube_condition_status(node, "Ready"), "True") != 0)
             continue;
         if (!*first && !node_is_agent(node))
             *first = names[i];
-        add_addresses(addresses, node);
-        external |= has(json_at(node, "status", "addresses"), "type", "ExternalIP");
+        json_array_append(nodes, node);
     }
-    if (!*first || external || !json_array_size(world->virtual_ips))
-        return addresses;
-    json_array_clear(addresses);
-    for (size_t i = 0; i < json_array_size(world->virtual_ips); i++)
-        json_array_append_new(addresses, json_pack("{sO}", "ip", json_array_get(world->virtual_ips, i)));
-    return addresses;
+    return ingress_addresses_of(world, nodes, *first);
 }
 
 static bool has_port(const json_t *ports, const char *member, int number)

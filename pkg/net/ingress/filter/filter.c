@@ -19,7 +19,7 @@ static bool consists_of(const json_t *value, const char *characters, size_t max)
     return len && len <= max && strspn(json_string_value(value), characters) == len;
 }
 
-static bool is_token(const json_t *value)
+bool ingress_is_token(const json_t *value)
 {
     return consists_of(value, ALNUM "-_.", TOKEN_MAX);
 }
@@ -32,7 +32,7 @@ static bool is_header(const json_t *value)
     for (size_t i = 0; i < sizeof(reserved) / sizeof(*reserved); i++)
         if (!strcasecmp(json_or_empty_(value), reserved[i]))
             return false;
-    return is_token(value);
+    return ingress_is_token(value);
 }
 
 static bool is_text(const json_t *value)
@@ -70,7 +70,7 @@ static bool is_origin(const json_t *value)
 
 static bool is_cookie_name(const json_t *value)
 {
-    return is_token(value) || !strcmp(json_or_empty_(value), "*");
+    return ingress_is_token(value) || !strcmp(json_or_empty_(value), "*");
 }
 
 static bool is_cookie_attribute(const json_t *value)
@@ -112,21 +112,21 @@ static const struct syntax {
 } syntaxes[] = {
     {" name userHeader keyHeader ", is_header, false, "the name of a header that may be changed"},
     {" copyHeaders ", is_header, true, "the name of a header that may be changed"},
-    {" sendHeaders ", is_token, true, "the name of a header"},
+    {" sendHeaders ", ingress_is_token, true, "the name of a header"},
     {" value location replacement host target signIn ", is_template_part, true,
      "a text of at most 8 KiB without control characters"},
     {" methods headers expose ", is_text, false, "a text of at most 8 KiB without control characters"},
     {" realm ", is_quotable, false, "a short text without quotes and backslashes"},
-    {" method ", is_token, false, "an HTTP method"},
+    {" method ", ingress_is_token, false, "an HTTP method"},
     {" scheme ", is_scheme, false, "http or https"},
     {" origins ", is_origin, true, "an origin, such as https://shop.example"},
-    {" cookie ", is_token, false, "the name of a cookie"},
+    {" cookie ", ingress_is_token, false, "the name of a cookie"},
     {" cookies ", is_cookie_name, true, "the name of a cookie"},
     {" attributes ", is_cookie_attribute, true, "an attribute of a cookie"},
     {" code ", is_redirect_code, false, "301, 302, 303, 307 or 308"},
     {" port ", is_port, false, "a port"},
     {" depth ", is_depth, false, "a depth from 1 to 9"},
-    {" burst limit maxAge ", is_count, false, "a positive number"},
+    {" burst limit maxAge millis ", is_count, false, "a positive number"},
     {" bytes intervalMicros ", is_amount, false, "a positive number"},
 };
 
@@ -175,7 +175,7 @@ int ingress_filter_add(json_t *filters, enum ingress_filter_type type, json_t *m
     if (!filter)
         return ERR_INVALID;
     if (json_array_size(filters) >= INGRESS_FILTERS_MAX)
-        return err_set(err, ERR_INVALID, "an Ingress may have %d headers, redirects and other steps",
+        return err_set(err, ERR_INVALID, "at most %d headers, redirects and other steps are possible",
                        INGRESS_FILTERS_MAX);
     if (type == FILTER_IN_FLIGHT && ingress_filters_count(filters, type) == IN_FLIGHT_MAX)
         return err_set(err, ERR_INVALID, "an Ingress may have %d limits of concurrent requests",

@@ -1,6 +1,7 @@
 /*
- * Filters: what the ingress does to a request and its response, apart from routing. Annotations and
- * Middlewares are translated into a list of these, which haproxy_filters.c renders. Pure.
+ * Filters: what the ingress does to a request and its response, apart from routing. Annotations,
+ * Middlewares and the filters of routes are translated into a list of these, which haproxy_filters.c renders.
+ * Pure.
  *
  * A filter is a JSON object with a "type" and the members below; those in brackets are optional. A template
  * is an array of strings and of numbers, which are variables or, beside a pattern, its groups (template.h).
@@ -13,7 +14,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#define INGRESS_FILTERS_MAX 100   /* of an Ingress */
+#define INGRESS_FILTERS_MAX 100   /* of an Ingress, or of a rule of a route */
 #define INGRESS_NETWORKS_MAX 1000 /* in one list */
 
 /* The source of a request is the client's address, or the one at "depth" in X-Forwarded-For, or the header
@@ -26,10 +27,12 @@ enum ingress_filter_type {
     FILTER_REDIRECT_PATTERN, /* pattern, replacement, code [codeUnlessGet, ofPath]; matches the whole URL */
     FILTER_REWRITE,          /* pattern, replacement [required: 404 without a match, oldPathHeader] */
     FILTER_STRIP_PREFIX,     /* pattern, prefixPattern: what to remove for the path, and for the prefix */
-    FILTER_REQUEST_HEADER,   /* name [value: else it is removed] */
+    FILTER_REQUEST_HEADER,   /* name [value: else it is removed, append] */
     FILTER_RESPONSE_HEADER,  /* name [value, append, httpsOnly] */
-    FILTER_CORS,             /* origins, status [credentials, methods, headers, expose, maxAge] */
-    FILTER_BASIC_AUTH,       /* secret, realm [removeHeader, userHeader]; the planner adds users */
+    /* origins, status [credentials, methods, headers, expose, maxAge, reflect: an asterisk is answered with
+       what the client has asked for, and stands for any number of labels in an origin] */
+    FILTER_CORS,
+    FILTER_BASIC_AUTH, /* secret, realm [removeHeader, userHeader]; the planner adds users */
     /* scheme, host, port, target, relay [method, sendHeaders, copyHeaders, cookies, signIn, namespace: of a
      * host without dots]. The planner sets namespace to that of the Ingress, and backend if the host is a
      * Service. relay: the statuses that the client gets, or "*". */
@@ -39,7 +42,8 @@ enum ingress_filter_type {
     FILTER_IN_FLIGHT,  /* limit, status [a source, networks: exempt]; the planner adds owner */
     FILTER_BODY_LIMIT, /* bytes */
     FILTER_COMPRESS,
-    FILTER_STICKY, /* cookie, attributes; the planner adds key */
+    FILTER_STICKY,  /* cookie, attributes; the planner adds key */
+    FILTER_TIMEOUT, /* millis: for which a pod may be silent */
     FILTER_TYPES,
 };
 
@@ -53,6 +57,9 @@ size_t ingress_filters_count(const json_t *filters, enum ingress_filter_type typ
 
 /* Whether a list keeps some requests from the pods for who sent them. */
 bool ingress_filters_restrict(const json_t *filters);
+
+/* Whether a value is a string that may be the name of a header. */
+bool ingress_is_token(const json_t *value);
 
 /* The words of a text between commas and white space, as a new array. */
 json_t *ingress_words(const char *text);

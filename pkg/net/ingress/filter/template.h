@@ -17,6 +17,7 @@ enum ingress_variable {
     VARIABLE_SCHEME,
     VARIABLE_HOST,      /* in lower case, without a port */
     VARIABLE_AUTHORITY, /* the Host header */
+    VARIABLE_HOSTNAME,  /* the same without a port */
     VARIABLE_PATH,
     VARIABLE_URI, /* path and query */
     VARIABLE_ESCAPED_URI,

@@ -49,7 +49,7 @@ static void test_any_text_gives_a_valid_configuration(void **state)
     (void)state;
     if (!program)
         skip();
-    assert_in_range(check(program, "a"), 25, SIZE_MAX);
+    assert_in_range(check(program, "a"), 32, SIZE_MAX);
     check(program, "");
     for (size_t i = 0; i < count; i++)
         check(program, pieces[i]);

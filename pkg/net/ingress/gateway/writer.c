@@ -1,0 +1,165 @@
+/* See writer.h. What is written follows from the objects alone, so it is the same whichever node writes it.
+ */
+#include "ingress/gateway/writer.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "client/kube.h"
+#include "codec/json.h"
+#include "ingress/gateway/addresses.h"
+#include "ingress/gateway/service.h"
+#include "ingress/gateway/status.h"
+#include "ingress/mirror.h"
+
+struct writing {
+    struct client *client;
+    const struct ingress_world *world;
+    int64_t now_us;
+    bool failed;
+};
+
+/* Races with other writers are not worth a line in the log. */
+static int note(struct writing *w, int rc, const char *resource, const json_t *object, const struct err *err)
+{
+    w->failed |= rc != 0;
+    if (rc && rc != ERR_CONFLICT && rc != ERR_NOT_FOUND && rc != ERR_EXISTS &&
+        !kube_namespace_terminating(err))
+        log_warn("ingress", "%s %s: %s", resource, kube_name(object), err->message);
+    return rc;
+}
+
+/* Takes the status, which may be NULL. The version is the one in which the object was read. */
+static void write_status(struct writing *w, enum ingress_kind kind, const json_t *object, json_t *status)
+{
+    struct client_resource resource = *ingress_resource_of(kind);
+    const char *version = strchr(json_str_or_empty(object, "apiVersion"), '/');
+    struct err err;
+    if (!status)
+        return;
+    json_auto_t *patch = json_pack("{s{sO} so}", "metadata", "resourceVersion",
+                                   json_at(object, "metadata", "resourceVersion"), "status", status);
+    resource.version = version ? version + 1 : resource.version;
+    note(w,
+         client_patch(w->client, &resource, "status", json_str(object, "metadata", "namespace"),
+                      kube_name(object), CLIENT_PATCH_MERGE, patch, NULL, &err),
+         resource.resource, object, &err);
+}
+
+bool gateway_write_classes(struct client *client, const struct ingress_world *world)
+{
+    struct writing w = {client, world, clock_wall_us(), false};
+    json_t *classes = world->objects[INGRESS_GATEWAY_CLASSES], *class;
+    const struct client_resource *resource = ingress_resource_of(INGRESS_GATEWAY_CLASSES);
+    const char *name;
+    struct err err;
+    if (world->has_gateway_api && !json_object_get(classes, GATEWAY_CLASS)) {
+        json_auto_t *own =
+            json_pack("{ss ss s{ss} s{ss}}", "apiVersion", GATEWAY_GROUP "/v1", "kind", "GatewayClass",
+                      "metadata", "name", GATEWAY_CLASS, "spec", "controllerName", GATEWAY_CONTROLLER);
+        note(&w, client_create(client, resource, NULL, own, NULL, &err), resource->resource, own, &err);
+    }
+    json_object_foreach(classes, name, class)
+    {
+        if (!strcmp(json_str_or_empty(class, "spec", "controllerName"), GATEWAY_CONTROLLER))
+            write_status(&w, INGRESS_GATEWAY_CLASSES, class, gateway_class_status(class, w.now_us));
+    }
+    return !w.failed;
+}
+
+/* ---- Services ---- */
+
+static const json_t *existing(const struct writing *w, enum ingress_kind kind, const json_t *wanted)
+{
+    char key[KUBE_KEY_MAX];
+    kube_key(key, wanted);
+    return json_object_get(w->world->objects[kind], key);
+}
+
+static int apply(struct writing *w, enum ingress_kind kind, const json_t *object, struct err *err)
+{
+    const struct client_request request = {.verb = CLIENT_PATCH,
+                                           .resource = *ingress_resource_of(kind),
+                                           .namespace = kube_namespace(object),
+                                           .name = kube_name(object),
+                                           .body = object,
+                                           .patch = CLIENT_PATCH_APPLY,
+                                           .field_manager = "katena-gateway",
+                                           .force = true};
+    return note(w, client_do(w->client, &request, NULL, err), request.resource.resource, object, err);
+}
+
+/* Adds the UID of a Service that is needed to `kept`. */
+static int write_service(struct writing *w, const struct gateway *gateway, json_t *kept, struct err *err)
+{
+    json_auto_t *wanted = gateway_service(gateway);
+    if (!wanted)
+        return 0;
+    json_object_set_new(kept, kube_uid(gateway->service), json_true());
+    if (!gateway->service && existing(w, INGRESS_SERVICES, wanted))
+        return err_set(err, ERR_EXISTS, "it exists, and does not belong to this Gateway");
+    if (kube_deleting(gateway->object))
+        return 0;
+    if (!gateway_service_is_current(gateway->service, wanted) && apply(w, INGRESS_SERVICES, wanted, err))
+        return err->code;
+    json_auto_t *slices = gateway_slices(w->world, gateway);
+    const json_t *slice;
+    size_t i;
+    json_array_foreach(slices, i, slice)
+    {
+        if (!gateway_slice_is_current(existing(w, INGRESS_SLICES, slice), slice) &&
+            apply(w, INGRESS_SLICES, slice, err))
+            return err->code;
+    }
+    return 0;
+}
+
+/* Only while its Gateway is known here; that of a deleted one is the garbage collector's. */
+static void delete_unused_services(struct writing *w, const json_t *kept)
+{
+    const char *key;
+    const json_t *service;
+    struct err err;
+    json_object_foreach(w->world->objects[INGRESS_SERVICES], key, service)
+    {
+        if (!gateway_service_is_ours(service) || json_object_get(kept, kube_uid(service)) ||
+            kube_deleting(service))
+            continue;
+        const json_t *owner = kube_controller(service);
+        mem_auto char *name = mem_printf("%s/%s", kube_namespace(service), json_str_or_empty(owner, "name"));
+        json_auto_t *options = json_pack("{s{sO}}", "preconditions", "resourceVersion",
+                                         json_at(service, "metadata", "resourceVersion"));
+        const json_t *gateway = json_object_get(w->world->objects[INGRESS_GATEWAYS], name);
+        if (gateway && gateway_class_is_certain(gateway, service, w->world->objects[INGRESS_GATEWAY_CLASSES]))
+            note(w,
+                 client_delete(w->client, &kube_services, kube_namespace(service), kube_name(service),
+                               options, &err),
+                 "services", service, &err);
+    }
+}
+
+bool gateway_write_all(struct client *client, const struct ingress_world *world,
+                       const struct gateway_plan *plan, const char *node)
+{
+    struct writing w = {client, world, clock_wall_us(), false};
+    json_auto_t *nodes = gateway_nodes(world, 0), *kept = json_object();
+    const char *key;
+    const json_t *route;
+    struct err err;
+    if (!world->has_gateway_api || (json_object_size(plan->sockets) && json_array_size(nodes) &&
+                                    strcmp(kube_name(json_array_get(nodes, 0)), node) != 0))
+        return true;
+    for (const struct gateway *gateway = plan->gateways; gateway < plan->gateways + plan->count; gateway++) {
+        const int rc = write_service(&w, gateway, kept, &err);
+        if (rc != ERR_CONFLICT)
+            write_status(&w, INGRESS_GATEWAYS, gateway->object,
+                         gateway_status(world, gateway, rc ? err.message : NULL, w.now_us));
+    }
+    delete_unused_services(&w, kept);
+    for (int i = 0; i < GATEWAY_ROUTE_KINDS; i++) {
+        json_object_foreach(world->objects[INGRESS_HTTP_ROUTES + i], key, route)
+            write_status(&w, INGRESS_HTTP_ROUTES + i, route,
+                         gateway_route_status(route, json_object_get(plan->parents[i], key), w.now_us));
+    }
+    return !w.failed;
+}

@@ -1,0 +1,19 @@
+/*
+ * Writes what the Gateway API needs into the cluster: the class, the Gateways' Services, and all statuses.
+ * Only for the worker thread. Each function returns false if a write has failed, and should be tried again.
+ */
+#ifndef KATENA_INGRESS_GATEWAY_WRITER_H
+#define KATENA_INGRESS_GATEWAY_WRITER_H
+
+#include "client/client.h"
+#include "ingress/plan.h"
+
+/* Needs only the kinds that are always watched. */
+bool gateway_write_classes(struct client *client, const struct ingress_world *world);
+
+/* Does nothing unless `node` is the first that serves Gateways, or there is none, or no socket is
+ * needed any more. */
+bool gateway_write_all(struct client *client, const struct ingress_world *world,
+                       const struct gateway_plan *plan, const char *node);
+
+#endif
