@@ -68,8 +68,8 @@ void find_traefik_gateway(const struct finder *f)
     json_array_foreach(json_at(f->object, "spec", "parentRefs"), i, parent) bundled |=
         matches(json_str(parent, "name"), "traefik-gateway");
     if (bundled && lacks_traefik(f))
-        finder_add(f, "it is not served, because katena's ingress has no Gateway API: " INSTALL
-                      ", or write an Ingress");
+        finder_add(f, "it is not served, because it belongs to Traefik: " INSTALL
+                      ", or use a Gateway of the class katena");
 }
 
 /* Also with a Traefik that was installed in another way: only a HelmChart reads these values. */

@@ -64,7 +64,7 @@ static const struct example {
     {"ingressclasses.networking.k8s.io", "{'spec':{'controller':'traefik.io/ingress-controller'}}", "",
      "no controller"},
     {"httproutes.gateway.networking.k8s.io", "{'spec':{'parentRefs':[{'name':'traefik-gateway'}]}}", "",
-     "Gateway API"},
+     "a Gateway of the class katena"},
     {"gateways.gateway.networking.k8s.io", "{'spec':{'gatewayClassName':'cilium'}}", "", NULL},
     {"helmchartconfigs.helm.cattle.io", "{" SYSTEM("traefik") "}", "", "no HelmChart traefik"},
     {"helmchartconfigs.helm.cattle.io", "{" SYSTEM("traefik") "}",
