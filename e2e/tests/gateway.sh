@@ -57,8 +57,9 @@ echo "routes are served by path, header, parameter and pattern"
 wait_for 60 k wait --for=condition=Programmed gateway/web
 check_equal "$(k get gateway web -o 'jsonpath={.status.addresses[0].value}')" "$address"
 wait_equal 60 a get http://shop.test/
-wait_equal 60 "a b b b a" eval 'echo "$(get https://shop.test/) $(get -H "X-Canary: } or {" http://shop.test/)" \
-    "$(get "http://shop.test/?v=b%20c") $(get http://shop.test/item/%37) $(get http://shop.test/item/7a)"'
+wait_equal 60 a get https://shop.test/
+check_equal "$(get -H 'X-Canary: } or {' http://shop.test/) $(get 'http://shop.test/?v=b%20c')" "b b"
+check_equal "$(get http://shop.test/item/%37) $(get http://shop.test/item/7a)" "b a"
 check_equal "$(seen .url -H 'X-Canary: } or {' 'http://shop.test//%61pi/a?b')" '/v1/a?b'
 check_equal "$(get 'http://shop.test/?v=a&v=b%20c') $(code http://other.test/)" "a 404"
 wait_equal 60 "hello 0" node "$ROOT/e2e/ingress.mjs" grpc rpc.test

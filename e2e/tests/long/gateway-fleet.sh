@@ -41,7 +41,7 @@ wait_equal 60 a get 10.99.0.2
 net_end 1 TERM
 unset 'NET_PROGRAMS[1]'
 net_spawn 1 --vip $VIP
-for host in $VIP 10.99.0.1 10.99.0.2; do wait_equal 60 a get $host; done
+for host in $VIP 10.99.0.1 10.99.0.2; do wait_equal 60 a get "$host"; done
 
 echo "the ingress of an upgraded cluster may read Middlewares"
 one apply -f "$ROOT/deploy/middleware-crd.yaml"
