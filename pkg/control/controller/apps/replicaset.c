@@ -34,6 +34,56 @@ void replicaset_again(struct controller *self, const struct watched *kind, const
     controller_add_object(self, object);
 }
 
+/* ---- scale to zero ---- */
+
+struct set_controller {
+    struct replica_controller base;
+    json_t *asleep; /* key of a set with SLEEP_ASLEEP: the UID of its Deployment; only for events */
+};
+
+static void set_event(struct controller *self, const struct watched *kind, enum client_event event,
+                      const json_t *object)
+{
+    struct set_controller *c = (struct set_controller *)self;
+    char own[KUBE_KEY_MAX];
+    const char *key;
+    const json_t *uid;
+    replicaset_event(self, kind, event, object);
+    if (kind == self->own && event != CLIENT_DELETED && sleep_replicaset_mode(object)) {
+        kube_key(own, object);
+        c->asleep = c->asleep ?: json_object();
+        json_set_str(c->asleep, own, json_str_or_empty(kube_controller(object), "uid"));
+    } else if (kind == self->own && c->asleep) {
+        kube_key(own, object);
+        json_object_del(c->asleep, own);
+    }
+    json_object_foreach(kind->id == KIND_DEPLOYMENT ? c->asleep : NULL, key, uid)
+    {
+        if (!strcmp(json_or_empty_(uid), kube_uid(object)))
+            controller_add(self, key);
+    }
+}
+
+static void set_stop(struct controller *self)
+{
+    json_decref(((struct set_controller *)self)->asleep);
+    adopter_stop(self);
+}
+
+/* The Deployment decides. Its controller may run on a node before 0.8.0, which leaves the annotation there.
+ */
+static const char *sleep_mode_of(struct controller *self, const json_t *rs)
+{
+    const char *mode = sleep_replicaset_mode(rs);
+    json_auto_t *deployment = NULL;
+    if (mode)
+        client_get_lean(self->client, &kube_deployments, kube_namespace(rs),
+                        json_str_or_empty(kube_controller(rs), "name"), &deployment, NULL);
+    return !deployment || sleep_mode_now(deployment) ? mode : NULL;
+}
+
+/* ---- pods ---- */
+
 /* How many of the missing pods are evicted ones whose nodes have just returned, and will revoke that. A merge
  * in several steps may have removed their replacements already. */
 static int count_returning(struct controller *self, const json_t *pods, int missing, int64_t *again_us)
@@ -129,7 +179,7 @@ static int sync_set(struct adopter *self, const char *namespace, const char *nam
     rc = adopter_claim(self, &kube_pods, rs, &pods, err);
     if (rc)
         return rc;
-    const char *sleep_mode = sleep_replicaset_mode(rs);
+    const char *sleep_mode = sleep_mode_of(base, rs);
     if (sleep_mode)
         return sleeping_pods_stop(base, rs, pods, sleep_mode, err);
     if (sleeping_pods_resume(base, pods, err))
@@ -181,12 +231,12 @@ const struct controller_type replicaset_controller = {
     .component = "replicaset-controller",
     .account = "replicaset-controller",
     .needs = NEEDS(KIND_POD),
-    .size = sizeof(struct replica_controller),
+    .size = sizeof(struct set_controller),
     .kind = &kube_replicasets,
     .outlines = true,
     .start = adopter_start,
-    .stop = adopter_stop,
-    .event = replicaset_event,
+    .stop = set_stop,
+    .event = set_event,
     .again = replicaset_again,
     .shared = adopter_key_is_orphan,
     .sync = replicaset_sync,
