@@ -14,8 +14,10 @@ RELEASE_SIXTH=c7261db00e5a0e4935876449bdab79dcabcadaab
 RELEASE_SEVENTH=f2baaf167889d1bbdac1a1a3abf4f4331c1c2d9c
 # 0.8.0, the only one of feature level 6.
 RELEASE_EIGHTH=1c602f953b7a433e62a19d77eebfe1786a7acc21
+# 0.9.0, the last one that serves the API of Kubernetes 1.35.
+RELEASE_NINTH=842b3512707214a551ba05c87b777b5f0529bc96
 # The newest one. What stands as it did then was found clean (./hack/test lint).
-RELEASE_NEWEST=1c602f953b7a433e62a19d77eebfe1786a7acc21
+RELEASE_NEWEST=842b3512707214a551ba05c87b777b5f0529bc96
 
 # release_fetch COMMIT: gets it, where a clone lacks the history. Tests have no way out, so this comes before them.
 release_fetch() {
