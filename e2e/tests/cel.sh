@@ -68,3 +68,18 @@ check_contains "$(warnings warning)" "apps/v1, Kind=Deployment: ERROR: <input>:1
 check_contains "$(warnings warning)" "undefined field 'least'"
 check_contains "$(k get validatingadmissionpolicy bounded)" "cel.example.com/v1/Bound"
 check_contains "$(k get validatingadmissionpolicybinding bounded)" "*/small"
+
+echo "a mutating policy changes a custom object"
+k create -f - <<YAML
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingAdmissionPolicy
+metadata: {name: least}
+spec:
+  matchConstraints: {resourceRules: [{operations: [UPDATE], apiGroups: [cel.example.com], apiVersions: [v1], resources: [bounds]}]}
+  reinvocationPolicy: Never
+  mutations: [{patchType: ApplyConfiguration, applyConfiguration: {expression: "Object{metadata: Object.metadata{labels: {'most': string(object.most)}}}"}}]
+---
+{apiVersion: admissionregistration.k8s.io/v1, kind: MutatingAdmissionPolicyBinding, metadata: {name: least}, spec: {policyName: least}}
+YAML
+check_equal "$(k label bound small mutated=yes -o 'jsonpath={.metadata.labels.most}')" 5
+k delete mutatingadmissionpolicy,mutatingadmissionpolicybinding least

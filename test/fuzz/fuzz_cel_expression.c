@@ -32,7 +32,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const struct cel_variable variables[] = {{"self", type}, {"o", CEL_T(DYN)}};
     struct err err;
     const struct cel_program *program =
-        cel_compile(unit, &(struct cel_env){variables, 2, type}, size ? (const char *)data : "", size, &err);
+        cel_compile(unit, &(struct cel_env){.variables = variables, .count = 2, .sizes = type},
+                    size ? (const char *)data : "", size, &err);
     require(program || utf8_is_valid(err.message, strlen(err.message)));
     if (program) {
         struct cel_run run cel_run_auto = {._steps = STEPS_SPENT};

@@ -10,7 +10,7 @@
 /* In this order; docs/reference/admission.md has more. */
 enum admission_stage {
     ADMISSION_FILL,   /* what the cluster adds to what was sent; once more when a webhook has changed that */
-    ADMISSION_MUTATE, /* webhooks, and what has to see their work */
+    ADMISSION_MUTATE, /* policies, webhooks, and what has to see their work */
     ADMISSION_ALLOCATE, /* once defaults are set */
     ADMISSION_MADE,     /* a new object, once it has its name and uid */
     ADMISSION_VALIDATE, /* the last word */
@@ -34,7 +34,7 @@ const char *admission_name(const json_t *object);
 
 /* The steps that admission.c lists. */
 int admission_namespace(struct api_call *call, json_t *object);
-int admission_webhooks_mutate(struct api_call *call, json_t *object);
+int admission_mutate(struct api_call *call, json_t *object); /* by policies and webhooks (mutation.h) */
 int admission_webhooks_validate(struct api_call *call, json_t *object);
 int admission_service_account(struct api_call *call, json_t *pod);
 int admission_pod(struct api_call *call, json_t *pod);
@@ -64,9 +64,19 @@ int admission_security_namespace(struct api_call *call, json_t *namespace);
 int admission_security_pod(struct api_call *call, json_t *pod);
 int admission_security_template(struct api_call *call, json_t *object);
 
+/* Whether the user has a right to the signer, or to all of its domain. */
+bool admission_may_use_signer(struct api_call *call, const char *verb, const char *signer);
+int admission_trust_bundle(struct api_call *call, json_t *bundle);
+int admission_trust_bundle_attest(struct api_call *call, json_t *bundle);
+int admission_pod_certificate_request(struct api_call *call, json_t *request);
+int admission_pod_certificate_status(struct api_call *call, json_t *request);
+
 /* adminAccess in ResourceClaims and their templates, and in allocations. */
 int admission_device_requests(struct api_call *call, json_t *object);
 int admission_device_results(struct api_call *call, json_t *claim);
+/* The times of device taints. */
+int admission_device_taint_rule(struct api_call *call, json_t *rule);
+int admission_device_taints(struct api_call *call, json_t *slice);
 
 /* LimitRanges (limits.h): a new pod is completed, and held against them once it is valid; so is a claim,
  * whenever it changes. */
@@ -75,7 +85,7 @@ int admission_limits_valid(struct api_call *call, json_t *object);
 int admission_limits_claim(struct api_call *call, json_t *claim);
 int admission_limits_anew(struct api_call *call, json_t *object);
 
-/* ValidatingAdmissionPolicies, and who may name their parameters (policy_params.c). */
+/* ValidatingAdmissionPolicies, and who may name the parameters of any policy (policy_params.c). */
 int admission_policies(struct api_call *call, json_t *object);
 int admission_policy_param_kind(struct api_call *call, json_t *policy);
 int admission_policy_param_ref(struct api_call *call, json_t *binding);
@@ -100,6 +110,10 @@ int admission_witnessed_status(struct api_call *call, json_t *object);
 
 /* The name of a node, up or down, whose program does not serve a kind; the caller's. NULL: all do. */
 char *admission_node_without(struct api_call *call, const char *group, const char *resource);
+/* Refuses a new object of a kind that a node does not serve. */
+int admission_served_by_all(struct api_call *call, json_t *object);
+/* Refuses a ResourceSlice, a claim or its template with a field that a node's scheduler does not know. */
+int admission_device_features(struct api_call *call, json_t *object);
 
 /* ClaimSnapshots, and claims that begin with one. */
 int admission_snapshot(struct api_call *call, json_t *object);

@@ -44,16 +44,6 @@ static bool may_disrupt(struct api_call *call, const char *pod)
     return !api_authorize(call->server, &call->request->user, &right, NULL);
 }
 
-char *admission_node_without(struct api_call *call, const char *group, const char *resource)
-{
-    mem_auto struct registry_validator *nodes = NULL;
-    size_t count = registry_load(&nodes, ledger_store_ops(call->server->ledger), call_snapshot(call));
-    for (size_t i = 0; i < count; i++)
-        if (!program_serves(nodes[i].program.kinds, group, resource))
-            return mem_strdup(nodes[i].name);
-    return NULL;
-}
-
 /* Older programs take a pod's node for fixed. */
 static int check_programs(struct api_call *call, struct err *err)
 {

@@ -4,6 +4,7 @@
  */
 #include "admission/attributes.h"
 #include "admission/match.h"
+#include "admission/mutation.h"
 #include "admission/verdict.h"
 
 #include "base/log.h"
@@ -166,27 +167,17 @@ static int bad_patch(struct api_call *call, const struct hook *hook)
     return err_wrap(&call->err, INTERNAL "the patch of admission webhook \"%s\"", hook->source.name);
 }
 
-static bool same_type(const json_t *a, const json_t *b)
-{
-    return json_equal(json_at(a, "kind"), json_at(b, "kind")) &&
-           json_equal(json_at(a, "apiVersion"), json_at(b, "apiVersion"));
-}
-
 /* ERR_BAD_REQUEST: it does not apply. */
 static int apply(struct api_call *call, json_t *object, const struct schema_kind *form, const json_t *shown,
                  const json_t *patch)
 {
-    json_auto_t *patched = NULL, *before = json_copy(object);
+    json_auto_t *patched = NULL;
     if (call->admission.operation & (ADMISSION_DELETE | ADMISSION_CONNECT))
         return err_set(&call->err, ERR_BAD_REQUEST, "a %s has no object to be modified",
                        attributes_operation(call));
     if (patch_json(shown, patch, &patched, &call->err))
         return ERR_BAD_REQUEST;
-    if (!same_type(shown, patched))
-        return err_set(&call->err, ERR_BAD_REQUEST, "it changes kind or apiVersion");
-    int rc = attributes_replace(call, object, form, patched);
-    call->admission.changes += !rc && !json_equal(before, object);
-    return rc;
+    return attributes_replace(call, object, form, shown, patched);
 }
 
 /* What it has to say to the client, and to auditors. */
@@ -256,16 +247,9 @@ static int consult(struct api_call *call, struct turn *turn, json_t *object)
 
 /* ---- all of them ---- */
 
-/* By the names of their configurations, then as those list them. */
-struct turns {
-    struct compiled_set *set;
-    struct turn *items;
-    size_t count;
-};
-
-static int turns_find(struct turns *out, struct api_call *call, const struct compiled_type *type)
+static int turns_find(struct webhook_turns *out, struct api_call *call, const struct compiled_type *type)
 {
-    *out = (struct turns){0};
+    *out = (struct webhook_turns){0};
     if (match_is_nobody(call))
         return 0;
     int rc = compiled_find(&out->set, call->server, call_snapshot(call), type, &call->err);
@@ -279,43 +263,31 @@ static int turns_find(struct turns *out, struct api_call *call, const struct com
     return rc;
 }
 
-static void turns_free(struct turns *turns)
+void webhook_turns_free(struct webhook_turns *turns)
 {
     compiled_release(&turns->set);
     free(turns->items);
 }
 
-/* A container that a webhook has added gets what the others got; and whoever wants to see what came after him
- * does, once. */
-static int reinvoke(struct api_call *call, struct turns *turns, json_t *object)
+static bool wants_reinvocation(const struct api_call *call, const struct turn *turn)
 {
-    json_auto_t *before = json_deep_copy(object);
-    int rc = admission_run(call, ADMISSION_FILL, object);
-    call->admission.changes += !json_equal(before, object);
-    for (size_t i = 0; !rc && i < turns->count; i++) {
-        struct turn *turn = &turns->items[i];
-        if (turn->asked && turn->changes != call->admission.changes &&
-            !strcmp(json_str_or_empty(turn->hook->spec, "reinvocationPolicy"), "IfNeeded"))
-            rc = consult(call, turn, object);
-    }
-    return rc;
+    return turn->asked && turn->changes != call->admission.changes &&
+           !strcmp(json_str_or_empty(turn->hook->spec, "reinvocationPolicy"), "IfNeeded");
 }
 
-int admission_webhooks_mutate(struct api_call *call, json_t *object)
+int mutation_run_webhooks(struct api_call *call, json_t *object, struct webhook_turns *turns,
+                          bool second_round)
 {
-    struct turns turns;
-    int rc = turns_find(&turns, call, &mutating);
-    for (size_t i = 0; !rc && i < turns.count; i++)
-        rc = consult(call, &turns.items[i], object);
-    if (!rc && call->admission.changes)
-        rc = reinvoke(call, &turns, object);
-    turns_free(&turns);
+    int rc = second_round ? 0 : turns_find(turns, call, &mutating);
+    for (size_t i = 0; !rc && i < turns->count; i++)
+        if (!second_round || wants_reinvocation(call, &turns->items[i]))
+            rc = consult(call, &turns->items[i], object);
     return rc;
 }
 
 int admission_webhooks_validate(struct api_call *call, json_t *object)
 {
-    struct turns turns;
+    struct webhook_turns turns;
     int rc = turns_find(&turns, call, &validating);
     unsigned concerned = 0; /* only these are counted here */
     for (size_t i = 0; (!rc || rc == ERR_WAITS) && i < turns.count; i++) {
@@ -324,6 +296,6 @@ int admission_webhooks_validate(struct api_call *call, json_t *object)
         concerned += turns.items[i].asked;
         rc = said ? said : rc;
     }
-    turns_free(&turns);
+    webhook_turns_free(&turns);
     return rc;
 }

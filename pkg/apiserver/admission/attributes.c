@@ -181,7 +181,7 @@ struct cel_request attributes_for_cel(struct api_call *call, const json_t *descr
 
 /* ---- what comes back ---- */
 
-static const struct schema_message *message_of(const struct api_call *call, const struct schema_kind *form)
+const struct schema_message *attributes_message(const struct api_call *call, const struct schema_kind *form)
 {
     if (!call->admission.action)
         return form->message;
@@ -199,13 +199,22 @@ static int decode(struct api_call *call, const struct schema_kind *form, const j
         return err_set(&call->err, ERR_BAD_REQUEST, "it is longer than %d bytes", API_BODY_MAX);
     json_auto_t *value =
         (call->admission.action ? json_parse_without_nul : json_parse)(text.data, text.len, &call->err);
-    return value ? decode_json(message_of(call, form), value, out, NULL, &call->err) : ERR_BAD_REQUEST;
+    return value ? decode_json(attributes_message(call, form), value, out, NULL, &call->err)
+                 : ERR_BAD_REQUEST;
+}
+
+static bool same_type(const json_t *a, const json_t *b)
+{
+    return json_equal(json_at(a, "kind"), json_at(b, "kind")) &&
+           json_equal(json_at(a, "apiVersion"), json_at(b, "apiVersion"));
 }
 
 int attributes_replace(struct api_call *call, json_t *object, const struct schema_kind *form,
-                       const json_t *changed)
+                       const json_t *shown, const json_t *changed)
 {
     json_auto_t *decoded = NULL;
+    if (!same_type(shown, changed))
+        return err_set(&call->err, ERR_BAD_REQUEST, "it changes kind or apiVersion");
     if (decode(call, form, changed, &decoded))
         return ERR_BAD_REQUEST;
     if (!call->admission.action) {
@@ -222,6 +231,7 @@ int attributes_replace(struct api_call *call, json_t *object, const struct schem
         if (call->admission.old)
             json_object_del(metadata, "resourceVersion");
     }
+    call->admission.changes += !json_equal(object, decoded);
     json_object_clear(object);
     json_object_update(object, decoded);
     return 0;

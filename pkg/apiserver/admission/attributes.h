@@ -23,9 +23,12 @@ int attributes_describe(struct api_call *call, json_t *object, const struct sche
 /* The variables of expressions, without those that only policies have. It borrows from both. */
 struct cel_request attributes_for_cel(struct api_call *call, const json_t *description);
 
-/* Makes object what somebody has made of that of the description: decoded, and with defaults.
- * ERR_BAD_REQUEST: it is nothing of its kind. */
+/* The schema of the description's object. */
+const struct schema_message *attributes_message(const struct api_call *call, const struct schema_kind *form);
+
+/* Makes object what somebody has made of `shown`, that of the description: decoded, and with defaults. If
+ * that changes it, call->admission.changes counts it. ERR_BAD_REQUEST: it is nothing of its kind. */
 int attributes_replace(struct api_call *call, json_t *object, const struct schema_kind *form,
-                       const json_t *changed);
+                       const json_t *shown, const json_t *changed);
 
 #endif

@@ -14,11 +14,13 @@ static const struct plugin {
     unsigned bit;
     admission_step_fn steps[STEPS_MAX];
 } plugins[] = {
+    {"ClusterTrustBundleAttest", PLUGIN_TRUST_BUNDLE_ATTEST, {admission_trust_bundle_attest}},
     {"DefaultIngressClass", PLUGIN_INGRESS_CLASS, {admission_ingress}},
     {"DefaultStorageClass", PLUGIN_STORAGE_CLASS, {0}},
     {"DefaultTolerationSeconds", PLUGIN_TOLERATIONS, {0}},
     {"LimitRanger", PLUGIN_LIMIT_RANGER, {admission_limits, admission_limits_valid, admission_limits_claim}},
-    {"MutatingAdmissionWebhook", PLUGIN_MUTATING_WEBHOOKS, {admission_webhooks_mutate}},
+    {"MutatingAdmissionPolicy", PLUGIN_MUTATING_POLICIES, {0}},
+    {"MutatingAdmissionWebhook", PLUGIN_MUTATING_WEBHOOKS, {0}},
     {"OwnerReferencesPermissionEnforcement", PLUGIN_OWNER_REFERENCES, {0}},
     {"PersistentVolumeClaimResize", PLUGIN_CLAIM_RESIZE, {admission_claim_size}},
     {"PodSecurity",
@@ -51,8 +53,7 @@ static const char *const absent[] = {"AlwaysDeny",
                                      "PodTolerationRestriction"};
 
 /* These do nothing, do what NamespaceLifecycle does, or need a feature gate that is off. */
-static const char *const without_effect[] = {"AlwaysAdmit", "ClusterTrustBundleAttest",
-                                             "MutatingAdmissionPolicy", "NamespaceExists",
+static const char *const without_effect[] = {"AlwaysAdmit", "NamespaceExists",
                                              "NodeDeclaredFeatureValidator"};
 
 static bool has(const char *const *names, size_t count, const char *name)

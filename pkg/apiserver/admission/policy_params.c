@@ -10,7 +10,6 @@
 #include "client/kube.h"
 #include "context/custom.h"
 #include "kind/form.h"
-#include "object/registry.h"
 
 /* *out stays NULL when it is not there. */
 static int read_one(struct api_call *call, const struct schema_kind *kind, const char *namespace,
@@ -125,7 +124,9 @@ int admission_policy_param_ref(struct api_call *call, json_t *binding)
     if (!ref || (keeps(call, binding, "paramRef") && keeps(call, binding, "policyName")))
         return 0;
     json_auto_t *policy = NULL;
-    int rc = read_one(call, registry_by_resource(ADMISSION_GROUP, "v1", "validatingadmissionpolicies"), "",
+    /* The kind of a binding is that of its policy, and "Binding". */
+    mem_auto char *kind = mem_strndup(call->kind->kind, strlen(call->kind->kind) - strlen("Binding"));
+    int rc = read_one(call, kind_set_by_api_version(call->kinds, ADMISSION_GROUP "/v1", kind), "",
                       json_str_or_empty(binding, "spec", "policyName"), &policy);
     if (rc || may_read(call, policy, json_str_or_empty(ref, "namespace"), name))
         return rc;

@@ -39,7 +39,7 @@ struct call_admission {
     json_t *options;         /* DeleteOptions in the body; NULL: none */
     bool action;             /* the object is never stored: a Binding, a Scale, a review */
     bool inner; /* a write that follows from what was admitted: webhooks and policies have had their say */
-    unsigned changes; /* how often webhooks have changed the object */
+    unsigned changes; /* how often policies and webhooks have changed the object */
 };
 
 struct api_call {

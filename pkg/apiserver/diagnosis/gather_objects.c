@@ -46,6 +46,8 @@ static const struct source {
     {"apiregistration.k8s.io", "apiservices", true},
     {"admissionregistration.k8s.io", "validatingwebhookconfigurations", true},
     {"admissionregistration.k8s.io", "mutatingwebhookconfigurations", true},
+    {"admissionregistration.k8s.io", "mutatingadmissionpolicies", false},
+    {"admissionregistration.k8s.io", "mutatingadmissionpolicybindings", false},
     {"admissionregistration.k8s.io", "validatingadmissionpolicies", false},
     {"admissionregistration.k8s.io", "validatingadmissionpolicybindings", false},
     {"rbac.authorization.k8s.io", "roles", true},

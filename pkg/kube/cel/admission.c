@@ -1,6 +1,7 @@
 /* The variables of admission, and match conditions; see admission.h. */
 #include "cel/admission_internal.h"
 
+#include "cel/compile_internal.h"
 #include "codec/json.h"
 
 #define CONDITIONS_BUDGET 2500000
@@ -81,12 +82,39 @@ struct cel__scope cel__scope(struct cel_unit *unit, const struct cel_type *objec
     };
 }
 
+static bool is_object(const struct cel_type *type, const char *name)
+{
+    return type->kind == CEL_OBJECT && !strcmp(type->name, name);
+}
+
+static bool is_wanted(const struct cel_type *type, enum cel__wanted wanted)
+{
+    switch (wanted) {
+    case WANT_BOOL:
+        return type->kind == CEL_BOOL;
+    case WANT_STRING:
+        return type->kind == CEL_STRING;
+    case WANT_STRING_OR_NULL:
+        return type->kind == CEL_STRING || type->kind == CEL_NULL;
+    case WANT_OBJECT:
+        return is_object(type, CEL__OBJECT);
+    case WANT_JSON_PATCH:
+        return type->kind == CEL_LIST && is_object(type->item, CEL__JSON_PATCH);
+    default:
+        return true;
+    }
+}
+
 static int check_result(const struct cel_type *type, enum cel__wanted wanted, struct err *err)
 {
     static const char *const names[] = {
-        [WANT_BOOL] = "bool", [WANT_STRING] = "string", [WANT_STRING_OR_NULL] = "one of [string null_type]"};
-    if (wanted == WANT_ANY || type->kind == (wanted == WANT_BOOL ? CEL_BOOL : CEL_STRING) ||
-        (wanted == WANT_STRING_OR_NULL && type->kind == CEL_NULL))
+        [WANT_BOOL] = "bool",
+        [WANT_STRING] = "string",
+        [WANT_STRING_OR_NULL] = "one of [string null_type]",
+        [WANT_OBJECT] = CEL__OBJECT,
+        [WANT_JSON_PATCH] = "list(JSONPatch)",
+    };
+    if (is_wanted(type, wanted))
         return 0;
     struct buf name buf_auto = BUF_INIT;
     cel_type_append(&name, type);
@@ -99,7 +127,9 @@ struct cel__expression cel__expression(const struct cel__scope *scope, const jso
     if (!cel_trim_json(source).len)
         return (struct cel__expression){0};
     struct err err;
-    const struct cel_env env = {.variables = scope->variables, .count = VAR_COUNT};
+    const struct cel_env env = {.variables = scope->variables,
+                                .count = VAR_COUNT,
+                                .has_patch_types = wanted == WANT_OBJECT || wanted == WANT_JSON_PATCH};
     const struct cel_program *program =
         cel_compile(scope->unit, &env, json_string_value(source), json_string_length(source), &err);
     if (program && !check_result(program->type, wanted, &err))

@@ -22,7 +22,7 @@ struct cel__scope {
     struct cel_variable variables[VAR_COUNT];
 };
 
-enum cel__wanted { WANT_ANY, WANT_BOOL, WANT_STRING, WANT_STRING_OR_NULL };
+enum cel__wanted { WANT_ANY, WANT_BOOL, WANT_STRING, WANT_STRING_OR_NULL, WANT_OBJECT, WANT_JSON_PATCH };
 
 /* One that is not given has neither program nor fault. */
 struct cel__expression {

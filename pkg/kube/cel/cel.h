@@ -1,5 +1,5 @@
 /*
- * The Common Expression Language (CEL) as Kubernetes 1.35 offers it, over jansson values.
+ * The Common Expression Language (CEL) as Kubernetes 1.37 offers it, over jansson values.
  * docs/reference/cel.md lists what is supported; admission.h has the variables of webhooks and policies.
  *
  * One thread creates types and programs in a unit, and they live as long as the unit. Then any number of
@@ -41,6 +41,7 @@ struct cel_env {
     const struct cel_variable *variables;
     size_t count;                 /* 32 at most */
     const struct cel_type *sizes; /* the type whose bounds the estimate takes for variables; may be NULL */
+    bool has_patch_types;         /* Object{...} and JSONPatch{...} */
 };
 
 struct cel_program {

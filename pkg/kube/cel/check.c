@@ -19,7 +19,7 @@ struct scope {
 static const struct cel__overload *const libraries[] = {
     cel__operators,  cel__conversions, cel__times,     cel__lists,         cel__strings,
     cel__printing,   cel__patterns,    cel__optionals, cel__urls,          cel__addresses,
-    cel__quantities, cel__versions,    cel__formats,   cel__authorization,
+    cel__quantities, cel__versions,    cel__formats,   cel__authorization, cel__patches,
 };
 
 static const struct cel_type *check(struct cel__compiler *c, const struct scope *scope,
@@ -142,6 +142,8 @@ static const struct cel__overload **overloads_of(struct cel__compiler *c, const 
     size_t count = 0;
     cel__spend(c->run, 32);
     for (size_t i = 0; i < CEL__COUNT(libraries); i++) {
+        if (libraries[i] == cel__patches && !c->env->has_patch_types)
+            continue;
         for (const struct cel__overload *overload = libraries[i]; overload->name; overload++) {
             if (overload->name[1] != name[1] || strcmp(overload->name, name) != 0)
                 continue;
@@ -254,18 +256,25 @@ static const struct cel_type *check_logic(struct cel__compiler *c, const struct 
 
 /* ---- lists, maps and loops ---- */
 
+/* The type of what an item, key or value adds to its container. */
+static const struct cel_type *check_part(struct cel__compiler *c, const struct scope *scope,
+                                         struct cel__node *part)
+{
+    const struct cel_type *type = check(c, scope, part);
+    if (part->if_present && type->kind == CEL_OPTIONAL)
+        return type->item;
+    if (part->if_present && type->kind != CEL_DYN)
+        cel__report_mismatch(c, part, cel__type(c->run, CEL_OPTIONAL, NULL, type), type);
+    return type;
+}
+
 /* The type that items, keys or values have in common. */
 static const struct cel_type *check_parts(struct cel__compiler *c, const struct scope *scope,
                                           struct cel__node *node, size_t first, size_t stride)
 {
     const struct cel_type *common = NULL;
     for (size_t i = first; i < node->count; i += stride) {
-        struct cel__node *part = node->args[i];
-        const struct cel_type *type = check(c, scope, part);
-        if (part->if_present && type->kind == CEL_OPTIONAL)
-            type = type->item;
-        else if (part->if_present && type->kind != CEL_DYN)
-            cel__report_mismatch(c, part, cel__type(c->run, CEL_OPTIONAL, NULL, type), type);
+        const struct cel_type *type = check_part(c, scope, node->args[i]);
         if (common)
             type = agrees(c, common, type) ? cel__wider(c->run, common, type) : CEL_T(DYN);
         common = type;
@@ -278,6 +287,23 @@ static const struct cel_type *check_map(struct cel__compiler *c, const struct sc
 {
     const struct cel_type *key = check_parts(c, scope, node, 0, 2);
     return cel__type(c->run, CEL_MAP, key, check_parts(c, scope, node, 1, 2));
+}
+
+static const struct cel_type *check_object(struct cel__compiler *c, const struct scope *scope,
+                                           struct cel__node *node)
+{
+    const struct cel_type *object = cel__patch_type(c, node->name);
+    for (size_t i = 0; i < node->count; i += 2) {
+        struct cel__node *name = node->args[i], *value = node->args[i + 1];
+        const struct cel_type *wanted = cel__member_type(object, name->value),
+                              *given = check_part(c, scope, value);
+        check(c, scope, name);
+        if (!wanted)
+            cel__report(c, name->at, "undefined field '%s'", name->value.text);
+        else if (!agrees(c, wanted, given))
+            cel__report_mismatch(c, value, wanted, given);
+    }
+    return object;
 }
 
 static const struct scope *declare(struct cel__compiler *c, const struct scope *outer, const char *name,
@@ -336,7 +362,7 @@ static const struct cel_type *type_of(struct cel__compiler *c, const struct scop
     case OP_LIST:
         return cel__type(c->run, CEL_LIST, NULL, check_parts(c, scope, node, 0, 1));
     case OP_MAP:
-        return check_map(c, scope, node);
+        return node->name ? check_object(c, scope, node) : check_map(c, scope, node);
     case OP_LOOP:
         return check_loop(c, scope, node);
     case OP_LET:

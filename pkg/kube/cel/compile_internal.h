@@ -28,7 +28,7 @@ enum cel__op {
     OP_AND, /* of any number of terms */
     OP_OR,
     OP_LIST,
-    OP_MAP,  /* keys and values take turns */
+    OP_MAP,  /* keys and values take turns. With a name: an object of that type, which is a map at run time */
     OP_LOOP, /* its arguments are an enum cel__loop_part */
     OP_LET,  /* a value, and the expression in which it has a name */
     /* Calls until they are planned. */
@@ -84,6 +84,7 @@ struct cel_unit {
         struct cel__kept_pattern *next;
         struct pattern *pattern;
     } * patterns;
+    struct cel__patch_type *patch_types;
 };
 
 struct cel__compiler {
@@ -121,6 +122,12 @@ struct cel__node *cel__adopt(struct cel__compiler *c, struct cel__node *parent,
 const char *cel__dotted_name(struct cel__compiler *c, const struct cel__node *node);
 /* What a call stands for if it is a macro, else the call. */
 struct cel__node *cel__expand(struct cel__compiler *c, struct cel__node *call);
+
+#define CEL__OBJECT "Object"
+#define CEL__JSON_PATCH "JSONPatch"
+bool cel__is_patch_type(const char *name);
+/* The unit has one type for each name. */
+const struct cel_type *cel__patch_type(struct cel__compiler *c, const char *name);
 
 void cel__check(struct cel__compiler *c, struct cel__node *root);
 void cel__report_mismatch(struct cel__compiler *c, const struct cel__node *node,

@@ -38,7 +38,8 @@ static const struct cel_type *by_domain(struct cel_unit *unit, const struct cel_
 const struct cel_selector *cel_selector_compile(struct cel_unit *unit, const json_t *expression,
                                                 struct err *err)
 {
-    struct cel_type *type = cel_type_new_object(unit, "kubernetes.DRADevice", 3);
+    struct cel_type *type = cel_type_new_object(unit, "kubernetes.DRADevice", 4);
+    cel_type_add_field(type, "allowMultipleAllocations", CEL_T(BOOL));
     cel_type_add_field(type, "attributes", by_domain(unit, sized(unit, CEL_DYN, VALUE_MAX)));
     cel_type_add_field(type, "capacity", by_domain(unit, CEL_T(QUANTITY)));
     cel_type_add_field(type, "driver", sized(unit, CEL_STRING, DOMAIN_MAX));
@@ -77,6 +78,8 @@ static struct cel_value get_field(struct cel_lazy *self, struct cel_run *run, co
     const struct device *device = (const struct device *)self;
     if (field->type->kind == CEL_STRING)
         return cel__str(device->driver);
+    if (field->type->kind == CEL_BOOL)
+        return cel__bool(json_bool_at(device->json, field->name));
     struct cel_value domains = cel__container(run, CEL_MAP, 1);
     json_t *entries = json_at(device->json, field->name), *entry;
     const char *key;

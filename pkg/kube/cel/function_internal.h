@@ -73,7 +73,7 @@ struct cel__overload {
 
 extern const struct cel__overload cel__operators[], cel__conversions[], cel__times[], cel__strings[],
     cel__printing[], cel__patterns[], cel__lists[], cel__optionals[], cel__urls[], cel__addresses[],
-    cel__quantities[], cel__versions[], cel__formats[], cel__authorization[];
+    cel__quantities[], cel__versions[], cel__formats[], cel__authorization[], cel__patches[];
 
 /* For the tables. A and B stand for any type, the same throughout one call. */
 extern const struct cel_type cel__parameters[2], cel__list_of_a, cel__map_of_a_b;

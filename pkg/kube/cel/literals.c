@@ -47,7 +47,7 @@ static void walk(struct cel__compiler *c, const struct cel__node *node, bool in_
                 cel__check_format(c, node);
         }
     }
-    if (!in_format && (node->op == OP_LIST || node->op == OP_MAP))
+    if (!in_format && (node->op == OP_LIST || (node->op == OP_MAP && !node->name)))
         check_uniform(c, node, node->op == OP_MAP ? 2 : 1);
     for (size_t i = 0; i < node->count; i++)
         walk(c, node->args[i], in_format);

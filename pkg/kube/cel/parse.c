@@ -5,6 +5,7 @@
     "{'[', '{', '(', '.', '-', '!', 'true', 'false', 'null', NUM_FLOAT, NUM_INT, NUM_UINT, STRING, BYTES, " \
     "IDENTIFIER}"
 #define DOTTED_PARTS_MAX 8
+#define TYPE_PARTS_MAX 64
 
 struct parser {
     struct cel__compiler *c;
@@ -50,14 +51,19 @@ struct cel__node *cel__adopt(struct cel__compiler *c, struct cel__node *parent, 
     return parent;
 }
 
-const char *cel__dotted_name(struct cel__compiler *c, const struct cel__node *node)
+static const char *dotted_name(struct cel__compiler *c, const struct cel__node *node, unsigned parts_max)
 {
     if (node->op == OP_VARIABLE)
         return node->name;
-    if (node->op != OP_SELECT || node->optional || node->height >= DOTTED_PARTS_MAX)
+    if (node->op != OP_SELECT || node->optional || node->height >= parts_max)
         return NULL;
-    const char *before = cel__dotted_name(c, node->args[0]);
+    const char *before = dotted_name(c, node->args[0], parts_max);
     return before ? cel__printf(c->run, "%s.%s", before, node->name) : NULL;
+}
+
+const char *cel__dotted_name(struct cel__compiler *c, const struct cel__node *node)
+{
+    return dotted_name(c, node, DOTTED_PARTS_MAX);
 }
 
 /* Moves on, and returns where the token was. */
@@ -123,13 +129,22 @@ static struct cel__node *parse_call(struct parser *p, const char *name, struct c
     return cel__expand(p->c, call);
 }
 
-static struct cel__node *parse_container(struct parser *p, enum cel__op op, const char *closing)
+static struct cel__node *parse_field_name(struct parser *p)
 {
-    struct cel__node *node = cel__node(p->c, op, advance(p), NULL);
+    struct cel__node *node = cel__node(p->c, OP_CONSTANT, p->token.at, NULL);
+    node->value = cel__str(expect_name(p));
+    return node;
+}
+
+/* type is that of an object, or NULL. */
+static struct cel__node *parse_container(struct parser *p, enum cel__op op, const char *type)
+{
+    const char *closing = op == OP_LIST ? "]" : "}";
+    struct cel__node *node = cel__node(p->c, op, advance(p), type);
     for (bool more = !takes(p, ","); more && !sees(p, closing); more = takes(p, ",")) {
         bool if_present = takes(p, "?");
         if (op == OP_MAP) {
-            cel__adopt(p->c, node, parse_expression(p));
+            cel__adopt(p->c, node, type ? parse_field_name(p) : parse_expression(p));
             expect(p, ":");
         }
         struct cel__node *value = parse_expression(p);
@@ -170,9 +185,9 @@ static struct cel__node *parse_primary(struct parser *p)
     if (sees_negative_number(p))
         return parse_literal(p, advance(p), true);
     if (sees(p, "["))
-        return parse_container(p, OP_LIST, "]");
+        return parse_container(p, OP_LIST, NULL);
     if (sees(p, "{"))
-        return parse_container(p, OP_MAP, "}");
+        return parse_container(p, OP_MAP, NULL);
     if (takes(p, "(")) {
         struct cel__node *inner = parse_expression(p);
         expect(p, ")");
@@ -209,16 +224,27 @@ static struct cel__node *parse_index(struct parser *p, struct cel__node *operand
     return node;
 }
 
+static struct cel__node *parse_object(struct parser *p, const char *type)
+{
+    if (!p->c->env->has_patch_types || !cel__is_patch_type(type))
+        cel__refuse(p->c, p->token.at, "undeclared reference to '%s' (in container '')", type);
+    return parse_container(p, OP_MAP, type);
+}
+
 static struct cel__node *parse_member(struct parser *p)
 {
     struct cel__node *node = parse_primary(p);
-    while (sees(p, ".") || sees(p, "["))
-        node = sees(p, ".") ? parse_selection(p, node) : parse_index(p, node);
-    /* Name{field: value} makes a protobuf message, of which none is known here. */
-    const char *message = sees(p, "{") ? cel__dotted_name(p->c, node) : NULL;
-    if (message)
-        cel__refuse(p->c, p->token.at, "undeclared reference to '%s' (in container '')", message);
-    return node;
+    for (;;) {
+        const char *type = sees(p, "{") ? dotted_name(p->c, node, TYPE_PARTS_MAX) : NULL;
+        if (type)
+            node = parse_object(p, type);
+        else if (sees(p, "."))
+            node = parse_selection(p, node);
+        else if (sees(p, "["))
+            node = parse_index(p, node);
+        else
+            return node;
+    }
 }
 
 static struct cel__node *parse_unary(struct parser *p)

@@ -40,6 +40,19 @@ const struct cel__expression *cel__declare_variables(struct cel__scope *scope, c
     return expressions;
 }
 
+static const struct cel__expression *compile_mutations(const struct cel__scope *scope, const json_t *list)
+{
+    struct cel__expression *expressions =
+        cel_unit_alloc(scope->unit, json_array_size(list) * sizeof(*expressions));
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *mutation = json_array_get(list, i), *patch = json_at(mutation, "jsonPatch");
+        expressions[i] =
+            cel__expression(scope, json_at(patch ?: json_at(mutation, "applyConfiguration"), "expression"),
+                            patch ? WANT_JSON_PATCH : WANT_OBJECT);
+    }
+    return expressions;
+}
+
 struct cel_policy *cel_policy_compile(const json_t *spec)
 {
     bool with_params = json_at(spec, "paramKind");
@@ -54,6 +67,7 @@ struct cel_policy *cel_policy_compile(const json_t *spec)
     policy->parts[CEL_POLICY_VALIDATION] = cel__expressions(&scope, validations, "expression", WANT_BOOL);
     policy->parts[CEL_POLICY_ANNOTATION] =
         cel__expressions(&scope, json_at(spec, "auditAnnotations"), "valueExpression", WANT_STRING_OR_NULL);
+    policy->parts[CEL_POLICY_MUTATION] = compile_mutations(&scope, json_at(spec, "mutations"));
     scope.variables[VAR_AUTHORIZER].type = scope.variables[VAR_REQUEST_RESOURCE].type = NULL;
     policy->parts[CEL_POLICY_MESSAGE] =
         cel__expressions(&scope, validations, "messageExpression", WANT_STRING);
@@ -175,19 +189,46 @@ static bool evaluate_all(struct trial *trial, enum cel_policy_part part, const j
     return true;
 }
 
+static void bind_variables(struct trial *trial, const struct cel_request *request)
+{
+    const struct cel_type *variables = trial->policy->variables;
+    cel__bind_request(&trial->run, trial->values, request);
+    trial->values[VAR_VARIABLES] = CEL__VALUE(CEL_OBJECT, .lazy = &trial->lazy, .type = variables);
+    trial->known = cel__alloc(&trial->run, variables->field_count * sizeof(*trial->known));
+}
+
+int cel_policy_matches(const struct cel_policy *policy, const struct cel_request *request, struct err *err)
+{
+    return cel_conditions_match(policy->conditions, request, err);
+}
+
+int cel_policy_mutation(const struct cel_policy *policy, size_t index, const struct cel_request *request,
+                        json_t **out, struct err *err)
+{
+    struct trial trial = {.lazy = {get_variable}, .policy = policy};
+    bind_variables(&trial, request);
+    struct cel_value result =
+        cel__evaluate_expression(&trial.run, &policy->parts[CEL_POLICY_MUTATION][index], trial.values);
+    if (trial.run.cost > CEL_BUDGET)
+        result = cel__fault(CEL_BUDGET_SPENT);
+    *out = result.kind == CEL_ERROR ? NULL : cel__to_json(&trial.run, result, err);
+    if (result.kind == CEL_ERROR)
+        cel__refusal(err, result.text);
+    cel_run_clear(&trial.run);
+    return *out ? 0 : ERR_INVALID;
+}
+
 void cel_policy_judge(const struct cel_policy *policy, const struct cel_request *request,
                       const struct cel_listener *listener)
 {
     struct trial trial = {.lazy = {get_variable}, .policy = policy, .listener = listener};
     struct err err;
-    int matches = cel_conditions_match(policy->conditions, request, &err);
+    int matches = cel_policy_matches(policy, request, &err);
     if (matches < 0)
         tell_error(&trial, err.message, 0, false);
     if (matches <= 0)
         return;
-    cel__bind_request(&trial.run, trial.values, request);
-    trial.values[VAR_VARIABLES] = CEL__VALUE(CEL_OBJECT, .lazy = &trial.lazy, .type = policy->variables);
-    trial.known = cel__alloc(&trial.run, policy->variables->field_count * sizeof(*trial.known));
+    bind_variables(&trial, request);
     if (evaluate_all(&trial, CEL_POLICY_VALIDATION, json_at(policy->spec, "validations")))
         evaluate_all(&trial, CEL_POLICY_ANNOTATION, json_at(policy->spec, "auditAnnotations"));
     cel_run_clear(&trial.run);

@@ -1,7 +1,6 @@
 /*
- * Compiles the expressions of a ValidatingAdmissionPolicy and evaluates them for a request.
- * admission/admission_policies.c decides which requests a policy matches and how a failure is handled. Any
- * thread; pure except for `authorize`.
+ * Compiles the expressions of a validating or mutating admission policy, and evaluates them for a request.
+ * admission/policy_match.h decides which requests a policy matches. Any thread; pure except for `authorize`.
  */
 #ifndef KATENA_CEL_POLICY_H
 #define KATENA_CEL_POLICY_H
@@ -20,6 +19,7 @@ enum cel_policy_part {
     CEL_POLICY_VALIDATION,
     CEL_POLICY_MESSAGE,
     CEL_POLICY_ANNOTATION,
+    CEL_POLICY_MUTATION,
     CEL_POLICY_PARTS
 };
 
@@ -44,6 +44,13 @@ struct cel_listener {
  * failurePolicy is Ignore. */
 void cel_policy_judge(const struct cel_policy *policy, const struct cel_request *request,
                       const struct cel_listener *listener);
+
+/* Its match conditions alone, as cel_conditions_match. */
+int cel_policy_matches(const struct cel_policy *policy, const struct cel_request *request, struct err *err);
+
+/* Evaluates a mutation to its apply configuration or JSON patch, which the caller owns; or ERR_INVALID. */
+int cel_policy_mutation(const struct cel_policy *policy, size_t index, const struct cel_request *request,
+                        json_t **out, struct err *err);
 
 /* The kind that spec.paramKind names; NULL: none that is served. */
 const struct schema_kind *cel_policy_param_kind(const json_t *spec, const struct kind_set *kinds);

@@ -56,6 +56,7 @@ struct cel_type {
     enum cel_kind kind;
     bool unordered;              /* a list that is a set, or a map by its map_keys */
     bool lacks_nothing;          /* a map of maps in which any other key has an empty one */
+    bool has_any_field;          /* an object whose fields are not declared, and all dyn */
     const struct cel_type *key;  /* of a map */
     const struct cel_type *item; /* of a list, map, optional or type; what a parameter stands for */
     const json_t *map_keys;

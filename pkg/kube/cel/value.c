@@ -168,6 +168,8 @@ const struct cel_type *cel__member_type(const struct cel_type *type, struct cel_
 {
     if (!type || type->kind != CEL_OBJECT)
         return type ? type->item : NULL;
+    if (type->has_any_field)
+        return CEL_T(DYN);
     const struct cel_field *field = cel_type_field(type, name.text, name.len);
     return field ? field->type : NULL;
 }

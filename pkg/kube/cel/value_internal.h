@@ -119,6 +119,11 @@ struct cel_value cel__compare(struct cel_run *run, struct cel_value a, struct ce
 /* The index of an equal item, looking first at `from`; -1: there is none. */
 int64_t cel__index_of(struct cel_run *run, struct cel_value list, struct cel_value item, size_t from);
 
+/* ---- to_json.c ---- */
+
+/* After an evaluation. A new reference, or NULL with ERR_INVALID. */
+json_t *cel__to_json(struct cel_run *run, struct cel_value value, struct err *err);
+
 /* ---- compile.c ---- */
 
 /* ERR_INVALID with as much of a text as fits, in whole characters. */

@@ -145,14 +145,17 @@ static bool check_pod_security(struct finding *f, const json_t *workload, const 
 
 static bool check_admission_policy(struct finding *f, const json_t *workload, const char *message)
 {
-    const char *name = name_after(f->g, message, "ValidatingAdmissionPolicy '");
+    bool mutating = !strncmp(message, "policy '", strlen("policy '"));
+    const char *name = name_after(f->g, message, mutating ? "policy '" : "ValidatingAdmissionPolicy '");
     if (!name)
         return false;
-    const json_t *policy = graph_ref(f->g, "ValidatingAdmissionPolicy", "", name);
+    const json_t *policy =
+        graph_ref(f->g, mutating ? "MutatingAdmissionPolicy" : "ValidatingAdmissionPolicy", "", name);
     blame_fields(f, policy, "spec", rule_span(f, workload));
     blame_fields(f,
-                 graph_ref(f->g, "ValidatingAdmissionPolicyBinding", "",
-                           name_after(f->g, message, "with binding '") ?: ""),
+                 graph_ref(f->g,
+                           mutating ? "MutatingAdmissionPolicyBinding" : "ValidatingAdmissionPolicyBinding",
+                           "", name_after(f->g, message, "with binding '") ?: ""),
                  "spec", rule_span(f, workload));
     return finding_cause(f, "AdmissionRefused", policy, "refuses requests: %s", message);
 }

@@ -69,7 +69,7 @@ __attribute__((noinline)) static void compile_rule(struct cel_unit *unit, struct
                                           ? cel_type_new(unit, CEL_OPTIONAL, NULL, place->type)
                                           : place->type},
     };
-    const struct cel_env env = {variables, RULE_VARIABLES, place->type};
+    const struct cel_env env = {.variables = variables, .count = RULE_VARIABLES, .sizes = place->type};
     rule->test = compile_expression(unit, &env, json_at(source, "rule"), CEL_BOOL);
     if (!rule->test.program)
         return;

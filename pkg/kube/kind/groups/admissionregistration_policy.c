@@ -1,4 +1,4 @@
-/* ValidatingAdmissionPolicies and their bindings. */
+/* Validating and mutating admission policies, and their bindings. */
 #include "kind/custom/schema_rules.h"
 #include "kind/groups/match_conditions.h"
 #include "kind/table/table_internal.h"
@@ -140,14 +140,13 @@ static void check_annotations(struct field_errors *errors, const struct where *a
     }
 }
 
-static void validate_policy(struct field_errors *errors, const json_t *policy, const json_t *old)
+/* What both kinds of policy have. Returns the compiled expressions, or NULL if there are too many. */
+static struct cel_policy *check_policy_spec(struct field_errors *errors, const struct where *at,
+                                            const json_t *spec)
 {
     static const char *const failure_policies[] = {"Fail", "Ignore", NULL};
-    static const char neither[] = "validations or auditAnnotations must contain at least one item";
-    const struct where *at = AT(NULL, "spec"), *at_match = AT(at, "matchConstraints");
-    const json_t *spec = json_at(policy, "spec"), *match = json_at(spec, "matchConstraints");
-    if (json_equal(spec, json_at(old, "spec")))
-        return;
+    const struct where *at_match = AT(at, "matchConstraints");
+    const json_t *match = json_at(spec, "matchConstraints"), *variables = json_at(spec, "variables");
     check_enum(errors, AT(at, "failurePolicy"), text_at(spec, "failurePolicy"), failure_policies);
     if (json_at(spec, "paramKind"))
         check_param_kind(errors, AT(at, "paramKind"), json_at(spec, "paramKind"));
@@ -156,20 +155,80 @@ static void validate_policy(struct field_errors *errors, const json_t *policy, c
         error_required(errors, match ? AT(at_match, "resourceRules") : at_match, "");
     check_match_conditions(errors, AT(at, "matchConditions"), json_at(spec, "matchConditions"),
                            json_at(spec, "paramKind"));
+    if (json_array_size(variables) > VARIABLES_MAX) {
+        error_too_many(errors, AT(at, "variables"), json_array_size(variables), VARIABLES_MAX);
+        return NULL;
+    }
+    struct cel_policy *compiled = cel_policy_compile(spec);
+    check_variables(errors, AT(at, "variables"), variables, compiled);
+    return compiled;
+}
+
+static void validate_policy(struct field_errors *errors, const json_t *policy, const json_t *old)
+{
+    static const char neither[] = "validations or auditAnnotations must contain at least one item";
+    const struct where *at = AT(NULL, "spec");
+    const json_t *spec = json_at(policy, "spec");
+    struct cel_policy *compiled =
+        json_equal(spec, json_at(old, "spec")) ? NULL : check_policy_spec(errors, at, spec);
+    if (!compiled)
+        return;
     if (!json_array_size(json_at(spec, "validations")) &&
         !json_array_size(json_at(spec, "auditAnnotations"))) {
         error_required(errors, AT(at, "validations"), neither);
         error_required(errors, AT(at, "auditAnnotations"), neither);
     }
-    if (json_array_size(json_at(spec, "variables")) > VARIABLES_MAX) {
-        error_too_many(errors, AT(at, "variables"), json_array_size(json_at(spec, "variables")),
-                       VARIABLES_MAX);
-        return;
-    }
-    struct cel_policy *compiled = cel_policy_compile(spec);
-    check_variables(errors, AT(at, "variables"), json_at(spec, "variables"), compiled);
     check_validations(errors, AT(at, "validations"), json_at(spec, "validations"), compiled);
     check_annotations(errors, AT(at, "auditAnnotations"), policy, compiled);
+    cel_policy_free(compiled);
+}
+
+/* A deletion has no object to change. */
+static void check_mutated_operations(struct field_errors *errors, const struct where *at, const json_t *match)
+{
+    static const char *const supported[] = {"*", "CONNECT", "CREATE", "UPDATE", NULL};
+    const json_t *rules = json_at(match, "resourceRules");
+    for (size_t i = 0; i < json_array_size(rules); i++)
+        if (json_has_text(json_at(json_array_get(rules, i), "operations"), "DELETE"))
+            check_enum(errors, AT(AT(at, "resourceRules"), "operations"), "DELETE", supported);
+}
+
+static void check_mutation(struct field_errors *errors, const struct where *at, const json_t *mutation,
+                           const char *fault)
+{
+    static const char *const types[] = {"ApplyConfiguration", "JSONPatch", NULL};
+    static const char *const members[] = {"applyConfiguration", "jsonPatch"};
+    const char *type = text_at(mutation, "patchType");
+    bool is_patch = !strcmp(type, types[1]);
+    const char *own = members[is_patch], *other = members[!is_patch];
+    mem_auto char *detail = mem_printf("must not be specified when patchType is %s", type),
+                  *needed = mem_printf("must be specified when patchType is %s", type);
+    if (strcmp(type, types[is_patch]) != 0)
+        check_enum(errors, AT(at, "patchType"), type, types);
+    else if (json_at(mutation, other))
+        error_forbidden(errors, AT(at, other), detail);
+    else if (!json_at(mutation, own))
+        error_required(errors, AT(at, own), needed);
+    else
+        check_expression(errors, AT(AT(at, own), "expression"), json_at(mutation, own), fault);
+}
+
+static void validate_mutating_policy(struct field_errors *errors, const json_t *policy, const json_t *old)
+{
+    static const char *const reinvocations[] = {"IfNeeded", "Never", NULL};
+    const struct where *at = AT(NULL, "spec");
+    const json_t *spec = json_at(policy, "spec"), *mutations = json_at(spec, "mutations");
+    struct cel_policy *compiled =
+        json_equal(spec, json_at(old, "spec")) ? NULL : check_policy_spec(errors, at, spec);
+    if (!compiled)
+        return;
+    check_mutated_operations(errors, AT(at, "matchConstraints"), json_at(spec, "matchConstraints"));
+    if (!json_array_size(mutations))
+        error_required(errors, AT(at, "mutations"), "mutations must contain at least one item");
+    for (size_t i = 0; i < json_array_size(mutations); i++)
+        check_mutation(errors, AT_INDEX(AT(at, "mutations"), i), json_array_get(mutations, i),
+                       cel_policy_fault(compiled, CEL_POLICY_MUTATION, i));
+    check_enum(errors, AT(at, "reinvocationPolicy"), text_at(spec, "reinvocationPolicy"), reinvocations);
     cel_policy_free(compiled);
 }
 
@@ -228,16 +287,28 @@ static void check_actions(struct field_errors *errors, const struct where *at, c
         error_required(errors, at, "at least one validation action is required");
 }
 
-static void validate_binding(struct field_errors *errors, const json_t *binding, const json_t *old)
+static void check_binding_spec(struct field_errors *errors, const struct where *at, const json_t *spec)
 {
-    (void)old;
-    const struct where *at = AT(NULL, "spec");
-    const json_t *spec = json_at(binding, "spec");
     check_required_name(errors, AT(at, "policyName"), text_at(spec, "policyName"), name_check_dns_subdomain);
     if (json_at(spec, "paramRef"))
         check_param_ref(errors, AT(at, "paramRef"), json_at(spec, "paramRef"));
     check_match(errors, AT(at, "matchResources"), json_at(spec, "matchResources"));
-    check_actions(errors, AT(at, "validationActions"), json_at(spec, "validationActions"));
+}
+
+static void validate_binding(struct field_errors *errors, const json_t *binding, const json_t *old)
+{
+    (void)old;
+    const struct where *at = AT(NULL, "spec");
+    check_binding_spec(errors, at, json_at(binding, "spec"));
+    check_actions(errors, AT(at, "validationActions"), json_at(binding, "spec", "validationActions"));
+}
+
+static void validate_mutating_binding(struct field_errors *errors, const json_t *binding, const json_t *old)
+{
+    (void)old;
+    const struct where *at = AT(NULL, "spec");
+    check_binding_spec(errors, at, json_at(binding, "spec"));
+    check_mutated_operations(errors, AT(at, "matchResources"), json_at(binding, "spec", "matchResources"));
 }
 
 static void default_binding(json_t *binding)
@@ -282,6 +353,26 @@ KIND_RULES(admissionregistration_policy_binding) = {
     .name = name_check_dns_subdomain,
     .defaults = default_binding,
     .validate = validate_binding,
+    .any_finalizers = true,
+    .enumerates = true,
+    .cells = cells,
+    .configures_admission = true,
+};
+
+KIND_RULES(admissionregistration_mutating_policy) = {
+    .name = name_check_dns_subdomain,
+    .defaults = default_policy,
+    .validate = validate_mutating_policy,
+    .any_finalizers = true,
+    .enumerates = true,
+    .cells = cells,
+    .configures_admission = true,
+};
+
+KIND_RULES(admissionregistration_mutating_policy_binding) = {
+    .name = name_check_dns_subdomain,
+    .defaults = default_binding,
+    .validate = validate_mutating_binding,
     .any_finalizers = true,
     .enumerates = true,
     .cells = cells,

@@ -38,6 +38,11 @@ int apply_leniently(const struct schema_kind *kind, const json_t *live, const js
                     const struct apply_manager *manager, bool force, json_t **out, json_t **causes,
                     struct err *err);
 
+/* Merges config into object, and records no owner. *out is new. ERR_UNCLASSIFIED: config does not fit the
+ * schema, or sets an atomic list, map or struct, which would lose the parts that it leaves out. */
+int apply_without_owner(const struct schema_message *message, const json_t *object, const json_t *config,
+                        json_t **out, struct err *err);
+
 /* After any other write: records in object's managedFields that manager (operation Update) now owns what
  * changed between live (NULL: create) and object, and takes it from the others. Changes object in place.
  * Fails only where convert does, and has changed nothing then. */

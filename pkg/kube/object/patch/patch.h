@@ -11,6 +11,8 @@
  * words them: ERR_BAD_REQUEST for what is no patch, ERR_UNCLASSIFIED for what is wrong with a strategic one.
  * ERR_INVALID names the operation of a JSON patch that does not apply. */
 int patch_json(const json_t *object, const json_t *patch, json_t **out, struct err *err);
+/* The same, but a `test` that fails is no error: *out is NULL then. */
+int patch_json_if_tests_pass(const json_t *object, const json_t *patch, json_t **out, struct err *err);
 int patch_merge(const json_t *object, const json_t *patch, json_t **out, struct err *err);
 int patch_strategic(const struct schema_message *message, const json_t *object, const json_t *patch,
                     json_t **out, struct err *err);

@@ -275,22 +275,28 @@ static int patch_check(const json_t *patch, struct err *err)
     return 0;
 }
 
-int patch_json(const json_t *object, const json_t *patch, json_t **out, struct err *err)
+static int apply_all(const json_t *object, const json_t *patch, bool tests_may_fail, json_t **out,
+                     struct err *err)
 {
     int rc = patch_check(patch, err);
     if (rc)
         return rc;
     struct patching p = {.root = json_clone(object), .err = err};
-    size_t i;
-    json_t *operation;
-    json_array_foreach((json_t *)patch, i, operation)
-    {
-        rc = operation_apply(&p, operation);
-        if (rc) {
-            json_decref(p.root);
-            return rc;
-        }
-    }
-    *out = p.root;
-    return 0;
+    for (size_t i = 0; !rc && i < json_array_size(patch); i++)
+        rc = operation_apply(&p, json_array_get(patch, i));
+    *out = rc ? NULL : p.root;
+    if (!rc)
+        return 0;
+    json_decref(p.root);
+    return tests_may_fail && !strcmp(json_str_or_empty(p.operation, "op"), "test") ? 0 : rc;
+}
+
+int patch_json(const json_t *object, const json_t *patch, json_t **out, struct err *err)
+{
+    return apply_all(object, patch, false, out, err);
+}
+
+int patch_json_if_tests_pass(const json_t *object, const json_t *patch, json_t **out, struct err *err)
+{
+    return apply_all(object, patch, true, out, err);
 }

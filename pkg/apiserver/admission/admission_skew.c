@@ -1,0 +1,65 @@
+/* Refuses objects that a server of an earlier release would overlook. */
+#include "admission/admission.h"
+
+#include "base/mem.h"
+#include "client/kube.h"
+#include "object/dra.h"
+#include "validator/registry.h"
+
+char *admission_node_without(struct api_call *call, const char *group, const char *resource)
+{
+    mem_auto struct registry_validator *nodes = NULL;
+    size_t count = registry_load(&nodes, ledger_store_ops(call->server->ledger), call_snapshot(call));
+    for (size_t i = 0; i < count; i++)
+        if (!program_serves(nodes[i].program.kinds, group, resource))
+            return mem_strdup(nodes[i].name);
+    return NULL;
+}
+
+int admission_served_by_all(struct api_call *call, json_t *object)
+{
+    mem_auto char *older = admission_node_without(call, call->kind->group, call->kind->plural);
+    if (!older)
+        return 0;
+    return call_forbidden(call, admission_name(object),
+                          "node %s runs a release that would ignore a %s: upgrade or remove it first", older,
+                          call->kind->kind);
+}
+
+/* The first of the members, at any depth, that has a value; NULL: none. */
+static const char *find_member(json_t *value, const char *const *members)
+{
+    const char *name, *found = NULL;
+    size_t i;
+    json_t *inner;
+    json_array_foreach(value, i, inner) found = found ?: find_member(inner, members);
+    json_object_foreach(value, name, inner)
+    {
+        if (schema_has_text(members, name) && !kube_equal(inner, NULL))
+            return name;
+        if (strcmp(name, "attributes") != 0 && strcmp(name, "opaque") != 0)
+            found = found ?: find_member(inner, members);
+    }
+    return found;
+}
+
+/* The scheduler of any node may be the one that allocates devices. These came with DeviceTaintRules. */
+int admission_device_features(struct api_call *call, json_t *object)
+{
+    static const char *const of_slices[] = {"allowMultipleAllocations",
+                                            "bindingConditions",
+                                            "bindsToNode",
+                                            "consumesCounters",
+                                            "perDeviceNodeSelection",
+                                            "taints",
+                                            NULL};
+    static const char *const of_claims[] = {"capacity", "distinctAttribute", NULL};
+    const char *feature =
+        find_member(json_at(object, "spec"), call->kind->namespaced ? of_claims : of_slices);
+    mem_auto char *older = feature ? admission_node_without(call, DRA_GROUP, "devicetaintrules") : NULL;
+    if (!older)
+        return 0;
+    return call_forbidden(call, admission_name(object),
+                          "node %s runs a release that would ignore `%s`: upgrade or remove it first", older,
+                          feature);
+}
