@@ -64,7 +64,7 @@ katena_component(runtime/cgroup DEPS client)
 katena_component(runtime/image DEPS blob client cri)
 
 # Volumes
-katena_component(storage/volume DEPS blob cgroup cri pack helpers)
+katena_component(storage/volume DEPS blob cgroup cri pack pki helpers)
 katena_component(storage/replication DEPS blob volume)
 
 # What runs the pods of a node

@@ -429,6 +429,7 @@ void kubelet_retire(struct kubelet *k)
     client_watch_stop(k->watch);
     client_watch_stop(k->configmap_watch);
     client_watch_stop(k->secret_watch);
+    client_watch_stop(k->trust_bundle_watch);
     client_watch_stop(k->node_watch);
     cri_abort(k->rt); /* a stop that waits for a grace period would hold us up */
     images_retire(k->images);

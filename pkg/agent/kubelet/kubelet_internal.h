@@ -9,6 +9,7 @@ bool kubelet_pod_is_namesake(const struct kubelet_pod *a, const struct kubelet_p
 void kubelet_pod_unlink(struct kubelet *k, struct kubelet_pod *pod);
 void kubelet_wake_pods(struct kubelet *k); /* all: what they wait for may have come */
 void kubelet_watch_configs(struct kubelet *k);
+void kubelet_watch_trust_bundles(struct kubelet *k);
 json_t *kubelet_active_pods(struct kubelet *k); /* the objects of those that have not ended; a new list */
 
 /* usage.c: the working sets of all containers in bytes, by their ids; *out is the caller's, also on failure

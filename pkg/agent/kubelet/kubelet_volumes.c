@@ -1,7 +1,8 @@
-/* The kubelet's side of volume/volume_host.h. */
+/* The kubelet's side of volume/volume_host.h, and what else makes it refresh volumes. */
 #include "kubelet/kubelet_internal.h"
 
 #include "client/kube.h"
+#include "helpers/certificates.h"
 #include "kubelet/device/dra.h"
 #include "object/storage.h"
 
@@ -14,20 +15,53 @@ static void pod_found(void *arg, const char *uid, const char *namespace, const c
         kubelet_pod_add(arg, uid, namespace, name);
 }
 
-static void claim_changed(void *arg, const json_t *claim)
+/* Sets the volumes of those pods up again that use the object. */
+static void refresh_users(struct kubelet *k, bool (*uses)(const json_t *pod, const json_t *object),
+                          const json_t *object)
 {
-    struct kubelet *k = arg;
     pthread_mutex_lock(&k->lock);
     for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
         pthread_mutex_lock(&pod->lock);
-        bool uses =
-            !strcmp(pod->namespace, kube_namespace(claim)) && storage_pod_uses(pod->object, kube_name(claim));
-        pod->volumes_dirty = pod->volumes_dirty || uses;
+        bool concerned = uses(pod->object, object);
+        pod->volumes_dirty = pod->volumes_dirty || concerned;
         pthread_mutex_unlock(&pod->lock);
-        if (uses)
+        if (concerned)
             pool_schedule(k->pool, &pod->task, 0);
     }
     pthread_mutex_unlock(&k->lock);
+}
+
+static bool uses_claim(const json_t *pod, const json_t *claim)
+{
+    return !strcmp(kube_namespace(pod), kube_namespace(claim)) && storage_pod_uses(pod, kube_name(claim));
+}
+
+static void claim_changed(void *arg, const json_t *claim)
+{
+    refresh_users(arg, uses_claim, claim);
+}
+
+/* A selector may have matched the labels that the bundle had before. */
+static bool may_use_trust_bundle(const json_t *pod, const json_t *bundle)
+{
+    (void)bundle;
+    return pod_has_projection(pod, "clusterTrustBundle", NULL);
+}
+
+static void on_trust_bundle(void *arg, enum client_event event, const json_t *bundle)
+{
+    if (event != CLIENT_SYNCED)
+        refresh_users(arg, may_use_trust_bundle, bundle);
+}
+
+void kubelet_watch_trust_bundles(struct kubelet *k)
+{
+    static pthread_mutex_t once = PTHREAD_MUTEX_INITIALIZER;
+    pthread_mutex_lock(&once);
+    if (!k->trust_bundle_watch)
+        k->trust_bundle_watch =
+            client_watch_start_metadata(k->client, &kube_trust_bundles, on_trust_bundle, k);
+    pthread_mutex_unlock(&once);
 }
 
 static void wake_pods(void *arg)

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/wakeups.h"
 #include "client/kube.h"
+#include "helpers/certificates.h"
 #include "client/partition.h"
 #include "codec/json.h"
 #include "kubelet/container/pod_config.h"
@@ -158,9 +159,9 @@ static bool uses_configs(const json_t *object)
 }
 
 /* The pauses begin anew when a driver or an attachment has come: its first failure is news, and often passes.
- * To wait for an attachment is usual, and the controller tells how that ends: it is a failure only when it
+ * To wait for an attachment or a signer is usual: it is a failure only when it
  * takes minutes. */
-static void volume_failed(struct turn *turn, const char *name, bool attaching, const struct err *err)
+static void volume_failed(struct turn *turn, const char *name, bool waiting, const struct err *err)
 {
     struct kubelet_pod *pod = turn->pod;
     unsigned wakes = pod->kubelet->wakes;
@@ -168,7 +169,7 @@ static void volume_failed(struct turn *turn, const char *name, bool attaching, c
         pod->volume_failures = 0;
     pod->volume_wakes = wakes;
     int failures = ++pod->volume_failures;
-    int first_told = attaching ? 11 : 3;
+    int first_told = waiting ? 11 : 3;
     if (failures == first_told || (failures > first_told && failures % 8 == 0))
         event_record(pod->kubelet->events, turn->object, EVENT_WARNING, "FailedMount",
                      "MountVolume.SetUp failed for volume \"%s\" : %s", name, err->message);
@@ -182,7 +183,7 @@ static bool prepare_volumes(struct turn *turn)
     struct kubelet *k = pod->kubelet;
     struct err err;
     const char *failed = "";
-    bool attaching = false;
+    bool waiting = false;
     char *dir mem_auto = kubelet_pod_dir(pod);
     json_auto_t *granted = pod_resize_granted(pod, turn->object);
     struct fields_context fields = pod_fields(pod, granted);
@@ -198,9 +199,12 @@ static bool prepare_volumes(struct turn *turn)
                                      .cancel_fd = wakeups_stop_fd(k->wakeups),
                                      .now_us = clock_wall_us(),
                                      .due_us = &pod->volumes_due_us,
-                                     .attaching = &attaching};
+                                     .waiting = &waiting,
+                                     .events = k->events};
     if (uses_configs(turn->object))
         kubelet_watch_configs(k);
+    if (pod_has_projection(turn->object, "clusterTrustBundle", NULL))
+        kubelet_watch_trust_bundles(k);
     if (volume_setup_all(&context, &failed, &err) == 0) {
         pod->volumes_ready = !json_array_size(context.follow);
         pod->volume_failures = 0;
@@ -210,7 +214,7 @@ static bool prepare_volumes(struct turn *turn)
         turn_wake(turn, clock_wall_us() + SECOND / 4);
         return false;
     }
-    volume_failed(turn, failed, attaching, &err);
+    volume_failed(turn, failed, waiting, &err);
     return false;
 }
 

@@ -241,7 +241,7 @@ struct kubelet {
     size_t pod_count;
     int64_t refused_us, refusal_pause_us; /* see admit.c */
     bool synced;                          /* all pods of the API have been seen once */
-    struct client_watch *watch, *configmap_watch, *secret_watch, *node_watch;
+    struct client_watch *watch, *configmap_watch, *secret_watch, *trust_bundle_watch, *node_watch;
     atomic_uint room_changes;        /* how often pods may have left room; see pod_resize.h */
     _Atomic int64_t room_changed_us; /* monotonic */
     struct slots *sandbox_slots;

@@ -39,10 +39,8 @@ int admission_certificate_new(struct api_call *call, json_t *request)
     return 0;
 }
 
-/* The right is to a signer, or to all of its domain. */
-static int check_signer(struct api_call *call, const char *verb)
+bool admission_may_use_signer(struct api_call *call, const char *verb, const char *signer)
 {
-    const char *signer = signer_of(call->live);
     mem_auto char *domain = mem_printf("%.*s/*", (int)strcspn(signer, "/"), signer);
     const char *const names[] = {signer, domain};
     for (size_t i = 0; i < 2; i++) {
@@ -53,8 +51,16 @@ static int check_signer(struct api_call *call, const char *verb)
                                         .namespace = "",
                                         .name = names[i]};
         if (call->request->in_process || !api_authorize(call->server, &call->request->user, &right, NULL))
-            return 0;
+            return true;
     }
+    return false;
+}
+
+static int check_signer(struct api_call *call, const char *verb)
+{
+    const char *signer = signer_of(call->live);
+    if (admission_may_use_signer(call, verb, signer))
+        return 0;
     return call_forbidden(call, call->request->name,
                           "user not permitted to %s requests with signerName \"%s\"", verb, signer);
 }

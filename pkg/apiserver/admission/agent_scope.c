@@ -235,6 +235,8 @@ static const struct {
     {"", "services", reads},
     {"authentication.k8s.io", "selfsubjectreviews", creates},
     {"authorization.k8s.io", "selfsubjectaccessreviews", creates},
+    {"certificates.k8s.io", "clustertrustbundles", reads},
+    {"certificates.k8s.io", "podcertificaterequests", as_kubelet},
     {"coordination.k8s.io", "leases", as_kubelet},
     {"discovery.k8s.io", "endpointslices", reads},
     {"networking.k8s.io", "ingressclasses", reads_for_ingress},

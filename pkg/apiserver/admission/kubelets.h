@@ -33,6 +33,7 @@ bool kubelet_volume_needs(const json_t *volume, const char *namespace, const cha
 json_t *kubelet_pod_volumes(struct api_server *server, struct state_snapshot *snapshot, const json_t *pod);
 
 /* Steps of admission, which hold whatever RBAC allows. */
+int admission_kubelet_certificate(struct api_call *call, json_t *request); /* of a pod */
 int admission_kubelet_claim(struct api_call *call, json_t *claim);
 int admission_kubelet_lease(struct api_call *call, json_t *lease);
 int admission_kubelet_name(struct api_call *call, json_t *object); /* for what is named after its node */

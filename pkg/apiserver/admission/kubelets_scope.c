@@ -242,14 +242,15 @@ static bool is_own_slice(const struct asked *a)
     return is_new(a) || is_on_node(a) || (schema_has_text(of_many, a->what->verb) && selects_own(a));
 }
 
-/* That a pod is gone is no secret. */
-static bool is_own_pod(const struct asked *a)
+/* That an object is gone is no secret. */
+static bool is_own_or_gone(const struct asked *a)
 {
     static const char *const of_many[] = {"list", "watch", NULL};
     if (schema_has_text(of_many, a->what->verb))
         return is_on_node(a) || selects_own(a);
-    json_auto_t *pod = read_asked(a);
-    return is_new(a) || (pod ? !strcmp(json_str_or_empty(pod, "spec", "nodeName"), a->node) : *a->what->name);
+    json_auto_t *object = read_asked(a);
+    return is_new(a) ||
+           (object ? !strcmp(json_str_or_empty(object, "spec", "nodeName"), a->node) : *a->what->name);
 }
 
 static bool is_read(const struct asked *a)
@@ -275,13 +276,14 @@ static const struct {
     {"", "nodes", is_own, false},
     {"", "persistentvolumeclaims", is_needed, true},
     {"", "persistentvolumes", is_claimed, true},
-    {"", "pods", is_own_pod, false},
+    {"", "pods", is_own_or_gone, false},
     {"", "secrets", is_needed_secret, false},
     {"", "serviceaccounts", is_needed, true},
     {"authentication.k8s.io", "tokenreviews", NULL, false},
     {"authorization.k8s.io", "localsubjectaccessreviews", NULL, false},
     {"authorization.k8s.io", "subjectaccessreviews", NULL, false},
     {"certificates.k8s.io", "certificatesigningrequests", NULL, false},
+    {"certificates.k8s.io", "podcertificaterequests", is_own_or_gone, false},
     {"coordination.k8s.io", "leases", is_own_lease, true},
     {"discovery.k8s.io", "endpointslices", is_read, true},
     {"events.k8s.io", "events", NULL, false},

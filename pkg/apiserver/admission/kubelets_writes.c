@@ -2,6 +2,7 @@
 #include "admission/kubelets.h"
 
 #include "client/kube.h"
+#include "helpers/certificates.h"
 #include "context/agent_identity.h"
 #include "object/registry.h"
 #include "pki/csr.h"
@@ -213,6 +214,10 @@ static const char *referenced(const json_t *pod)
             if (json_at(json_array_get(json_at(volume, "projected", "sources"), k), "serviceAccountToken"))
                 return "serviceaccounts";
     }
+    if (pod_has_projection(pod, "podCertificate", NULL))
+        return kube_pod_certificate_requests.resource;
+    if (pod_has_projection(pod, "clusterTrustBundle", NULL))
+        return kube_trust_bundles.resource;
     return json_array_size(json_at(pod, "spec", "resourceClaims")) ? "resourceclaims" : NULL;
 }
 
@@ -253,6 +258,36 @@ int admission_kubelet_pod(struct api_call *call, json_t *object)
     if (evicts || call->admission.operation == ADMISSION_DELETE)
         return 0;
     return status ? check_status(call, object) : check_mirror(call, object);
+}
+
+/* ---- pod certificates ---- */
+
+/* Signers rely on all that a request says about its pod. */
+int admission_kubelet_certificate(struct api_call *call, json_t *request)
+{
+    if (!writer(call))
+        return 0;
+    if (call->admission.operation != ADMISSION_CREATE)
+        return refuse(call, call->live, "modify", "PodCertificateRequests");
+    const json_t *spec = json_at(request, "spec");
+    const char *namespace = call->request->namespace,
+               *account_name = json_str_or_empty(spec, "serviceAccountName");
+    json_auto_t *node = find(call, "", "nodes", "", writer(call));
+    json_auto_t *pod = find(call, "", "pods", namespace, json_str_or_empty(spec, "podName"));
+    json_auto_t *account = find(call, "", "serviceaccounts", namespace, account_name);
+    if (strcmp(json_str_or_empty(spec, "nodeName"), writer(call)) != 0 ||
+        strcmp(json_str_or_empty(spec, "nodeUID"), kube_uid(node)) != 0)
+        return refuse(call, request, "request certificates", "for another node");
+    if (strcmp(json_str_or_empty(spec, "podUID"), kube_uid(pod)) != 0 ||
+        strcmp(json_str_or_empty(pod, "spec", "nodeName"), writer(call)) != 0 ||
+        kube_annotation(pod, KUBELET_MIRROR))
+        return refuse(call, request, "request certificates", "for a pod that is not scheduled to it");
+    if (strcmp(json_str_or_empty(pod, "spec", "serviceAccountName"), account_name) != 0 ||
+        strcmp(json_str_or_empty(spec, "serviceAccountUID"), kube_uid(account)) != 0)
+        return refuse(call, request, "request certificates", "for another service account than the pod's");
+    if (!pod_has_projection(pod, "podCertificate", json_str_or_empty(spec, "signerName")))
+        return refuse(call, request, "request certificates", "from a signer that the pod does not name");
+    return 0;
 }
 
 /* ---- tokens ---- */

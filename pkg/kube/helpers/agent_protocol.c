@@ -40,6 +40,7 @@ static const struct {
     {{"", "v1", "pods"}, true, false},
     {{"", "v1", "secrets"}, true, true},
     {{"", "v1", "services"}, true, false},
+    {{"certificates.k8s.io", "v1", "clustertrustbundles"}, false, false},
     {{"coordination.k8s.io", "v1", "leases"}, true, true},
     {{"discovery.k8s.io", "v1", "endpointslices"}, true, false},
     {{"networking.k8s.io", "v1", "ingressclasses"}, false, false},

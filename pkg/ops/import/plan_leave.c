@@ -11,7 +11,8 @@
 bool import_reads(const char *resource)
 {
     return !matches(resource, "@(events|events.events.k8s.io|leases.coordination.k8s.io|"
-                              "*.certificates.k8s.io|@(ipaddresses|servicecidrs).networking.k8s.io|"
+                              "*requests.certificates.k8s.io|*.storagemigration.k8s.io|"
+                              "@(ipaddresses|servicecidrs).networking.k8s.io|"
                               "@(csinodes|csistoragecapacities|volumeattachments).storage.k8s.io|"
                               "resourceslices.resource.k8s.io|controllerrevisions.apps)");
 }
@@ -22,6 +23,7 @@ bool import_is_built_in(const char *resource, const json_t *object)
         const char *resource, *key;
     } own[] = {
         {"@(services|endpoints|endpointslices.*)", "@(default/kubernetes|kube-system/kube-dns)"},
+        {"clustertrustbundles.*", "kubernetes.io:kube-apiserver-serving:*"},
         {"configmaps", "*/kube-root-ca.crt"},
         {"configmaps", "kube-system/@(extension-apiserver-*|kube-apiserver-*|cluster-dns|k3s-*|katena-*)"},
         {"secrets", "kube-system/@(bootstrap-token-*|k3s-serving|*.node-password.k3s)"},

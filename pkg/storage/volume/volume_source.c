@@ -6,6 +6,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "volume/pod_user.h"
+#include "volume/projection.h"
 
 #include <sodium.h>
 #include <stdatomic.h>
@@ -195,6 +196,22 @@ static int request_token(const struct volume_context *context, const json_t *sou
     return 0;
 }
 
+void projection_refresh_at(const struct volume_context *context, int64_t due_us)
+{
+    if (*context->due_us == 0 || due_us < *context->due_us)
+        *context->due_us = due_us;
+}
+
+int projection_add_credential(struct payload *payload, const struct volume_context *context, const char *path,
+                              const char *text, unsigned mode, struct err *err)
+{
+    int64_t user = pod_user_common(pod_of(context));
+    bool owned = user >= 0 || json_at(pod_of(context), "spec", "securityContext", "fsGroup");
+    if (!payload_path_valid(path))
+        return err_set(err, ERR_INVALID, "invalid path \"%s\" of a volume item", path);
+    return payload_add(payload, path, text, strlen(text), owned ? 0600 : mode, user, err);
+}
+
 static int add_token(struct payload *payload, const struct volume_context *context, const json_t *source,
                      unsigned mode, struct err *err)
 {
@@ -220,35 +237,29 @@ static int add_token(struct payload *payload, const struct volume_context *conte
         assert(token);
         token_store(file, token, due_us);
     }
-    if (*context->due_us == 0 || due_us < *context->due_us)
-        *context->due_us = due_us;
-    /* Only for the user that all containers have, or else for the volume's group. */
-    int64_t user = pod_user_common(pod_of(context));
-    bool owned = user >= 0 || json_at(pod_of(context), "spec", "securityContext", "fsGroup");
-    return payload_add(payload, path, token, strlen(token), owned ? 0600 : mode, user, err);
+    projection_refresh_at(context, due_us);
+    return projection_add_credential(payload, context, path, token, mode, err);
 }
 
+/* After a failure certificates are still requested, so that several are pending together. */
 static int add_projection(struct payload *payload, const struct volume_context *context, const json_t *source,
                           unsigned mode, struct err *err)
 {
-    static const char *const kinds[] = {"configMap", "secret", "downwardAPI", "serviceAccountToken"};
-    size_t i;
-    json_t *part;
-    json_array_foreach(json_object_get(source, "sources"), i, part)
-    {
-        bool known = false;
-        for (size_t k = 0; k < 4; k++) {
-            const json_t *inner = json_object_get(part, kinds[k]);
-            int rc = inner ? volume_source_add(payload, context, kinds[k], inner, mode, err) : 0;
-            if (rc)
-                return rc;
-            known |= inner != NULL;
+    const json_t *parts = json_object_get(source, "sources");
+    struct err later;
+    int rc = 0;
+    for (size_t i = 0; i < json_array_size(parts); i++) {
+        const char *kind;
+        json_t *inner;
+        json_object_foreach(json_array_get(parts, i), kind, inner)
+        {
+            if (rc && strcmp(kind, "podCertificate") != 0)
+                continue;
+            int code = volume_source_add(payload, context, kind, inner, mode, rc ? &later : err);
+            rc = rc ?: code;
         }
-        if (!known && json_object_size(part) > 0)
-            return err_set(err, ERR_INVALID, "a projection of %s is not supported",
-                           json_object_iter_key(json_object_iter(part)));
     }
-    return 0;
+    return rc;
 }
 
 int volume_source_add(struct payload *payload, const struct volume_context *context, const char *kind,
@@ -261,5 +272,11 @@ int volume_source_add(struct payload *payload, const struct volume_context *cont
         return add_downward(payload, context, source, mode, err);
     if (strcmp(kind, "projected") == 0)
         return add_projection(payload, context, source, mode, err);
-    return add_token(payload, context, source, mode, err);
+    if (strcmp(kind, "serviceAccountToken") == 0)
+        return add_token(payload, context, source, mode, err);
+    if (strcmp(kind, "clusterTrustBundle") == 0)
+        return projection_add_trust_bundle(payload, context, source, mode, err);
+    if (strcmp(kind, "podCertificate") == 0)
+        return projection_add_certificate(payload, context, source, mode, err);
+    return err_set(err, ERR_INVALID, "a projection of %s is not supported", kind);
 }

@@ -6,7 +6,8 @@
 #include "volume/volume_payload.h"
 
 /* Adds what a volume source of kind "configMap", "secret", "downwardAPI", "projected" or (in a projection)
- * "serviceAccountToken" shows. mode is used where the source has none. */
+ * "serviceAccountToken", "clusterTrustBundle" or "podCertificate" shows. mode is used where the source has
+ * none. */
 int volume_source_add(struct payload *payload, const struct volume_context *context, const char *kind,
                       const json_t *source, unsigned mode, struct err *err);
 

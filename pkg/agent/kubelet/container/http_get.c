@@ -90,7 +90,7 @@ static int ask(const char *url, char **headers, int64_t until_us, struct https_a
     int64_t left_ms = (until_us - clock_mono_us()) / 1000;
     struct https_request request = {.url = url,
                                     .headers = (const char *const *)headers,
-                                    .agent = "kube-probe/1.35",
+                                    .agent = "kube-probe/1.37",
                                     .timeout_ms = left_ms > 0 ? left_ms : 1,
                                     .answer_max = HTTP_BODY_MAX};
     struct https_client *client;

@@ -1,12 +1,11 @@
 /* CertificateSigningRequests. Admission checks the contents of their request and their certificate. */
 #include "kind/table/table_internal.h"
-#include "kind/validate/validate_internal.h"
+#include "kind/validate/validate_certificates.h"
 
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "codec/json.h"
 
-#define SIGNER_MAX 571 /* a domain, and the namespace and name of an object */
 #define EXPIRATION_S_MIN 600
 
 static const char *const verdicts[] = {"Approved", "Denied", "Failed", NULL};
@@ -14,39 +13,6 @@ static const char *const verdicts[] = {"Approved", "Denied", "Failed", NULL};
 static void keep_spec(json_t *object, const json_t *live)
 {
     json_object_set(object, "spec", json_object_get(live, "spec"));
-}
-
-/* Each part between two dots, up to the first that is bad. */
-static bool check_parts(struct field_errors *errors, const struct where *at, const char *text,
-                        name_check *check)
-{
-    mem_auto char *copy = mem_strdup(text);
-    for (char *rest = copy, *part; (part = strsep(&rest, "."));)
-        if (!check_name(errors, at, part, check))
-            return false;
-    return true;
-}
-
-static void check_signer(struct field_errors *errors, const struct where *at, const char *name)
-{
-    const char *slash = strchr(name, '/');
-    if (!*name) {
-        error_required(errors, at, "");
-    } else if (!strcmp(name, "kubernetes.io/legacy-unknown")) {
-        error_invalid_text(errors, at, name, "the legacy signerName is not allowed via this API version");
-    } else if (!slash || strchr(slash + 1, '/')) {
-        error_invalid_text(errors, at, name,
-                           "must be a fully qualified domain and path of the form 'example.com/signer-name'");
-    } else {
-        mem_auto char *domain = mem_strndup(name, (size_t)(slash - name));
-        if (check_name(errors, at, domain, name_check_dns_subdomain) &&
-            check_parts(errors, at, domain, name_check_dns_label) && !strchr(domain, '.'))
-            error_invalid_text(errors, at, domain,
-                               "should be a domain with at least two segments separated by dots");
-        check_parts(errors, at, slash + 1, name_check_dns_subdomain);
-        if (strlen(name) > SIGNER_MAX)
-            error_too_long(errors, at, SIGNER_MAX);
-    }
 }
 
 static void check_usages(struct field_errors *errors, const struct where *at, const json_t *usages)
@@ -94,7 +60,7 @@ static void validate(struct field_errors *errors, const json_t *object, const js
     const struct where *at = AT(NULL, "spec");
     check_usages(errors, AT(at, "usages"), json_object_get(spec, "usages"));
     if (!old) /* it stays as it was accepted */
-        check_signer(errors, AT(at, "signerName"), text_at(spec, "signerName"));
+        check_signer_name(errors, AT(at, "signerName"), text_at(spec, "signerName"));
     if (json_int_or(EXPIRATION_S_MIN, spec, "expirationSeconds") < EXPIRATION_S_MIN)
         error_invalid_int(errors, AT(at, "expirationSeconds"), int_at(spec, "expirationSeconds"),
                           "may not specify a duration less than 600 seconds (10 minutes)");

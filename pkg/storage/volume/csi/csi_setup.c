@@ -113,8 +113,8 @@ static int read_attachment(struct setup *s, struct err *err)
     if (rc && rc != ERR_NOT_FOUND)
         return rc;
     const char *why = json_str_or_empty(attachment, "status", "attachError", "message");
-    *s->context->attaching = !json_bool_at(attachment, "status", "attached") || kube_deleting(attachment);
-    if (*s->context->attaching)
+    *s->context->waiting = !json_bool_at(attachment, "status", "attached") || kube_deleting(attachment);
+    if (*s->context->waiting)
         return err_set(err, ERR_UNAVAILABLE, "PV \"%s\" is not attached to the node yet%s%s",
                        kube_name(s->view.source.volume), *why ? ": " : "", why);
     json_object_set(s->request, "publish_context", json_at(attachment, "status", "attachmentMetadata"));

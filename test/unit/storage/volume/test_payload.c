@@ -114,9 +114,9 @@ static void test_projections_that_nobody_knows(void **state)
     struct payload payload = {0};
     struct err err;
     const struct volume_context context = {0};
-    json_auto_t *source = jq("{'sources':[{'clusterTrustBundle':{'name':'roots','path':'ca.pem'}}]}");
+    json_auto_t *source = jq("{'sources':[{'ofNextRelease':{'path':'a'}}]}");
     assert_int_equal(volume_source_add(&payload, &context, "projected", source, 0644, &err), ERR_INVALID);
-    assert_string_equal(err.message, "a projection of clusterTrustBundle is not supported");
+    assert_string_equal(err.message, "a projection of ofNextRelease is not supported");
     payload_free(&payload);
 }
 
