@@ -151,6 +151,7 @@ void sched_claims_free(struct sched_claims *claims)
     for (size_t i = 0; i < claims->count; i++) {
         json_decref(claims->items[i].claim);
         json_decref(claims->items[i].capacities);
+        json_decref(claims->items[i].nodes);
     }
     json_decref(claims->holders);
     json_decref(claims->limits);
@@ -261,5 +262,8 @@ const char *sched_claims_refuse(const struct sched_claims *claims, const struct 
             return NO_ROOM;
         }
     }
+    for (size_t i = 0; claims && i < claims->count; i++)
+        if (claims->items[i].nodes && !json_object_get(claims->items[i].nodes, node->name))
+            return "node(s) do not have the CSI driver of a volume";
     return claims && sched_claims_exceed(claims, node) ? TOO_MANY : NULL;
 }

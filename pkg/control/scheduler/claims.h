@@ -15,7 +15,8 @@ struct sched_claim {
     const json_t *volume; /* that it has; NULL: none, or one that is not there */
     const json_t *class;  /* where it has none yet */
     json_t *capacities;   /* all CSIStorageCapacities, where the driver of its class tells them; else NULL */
-    bool follows;         /* the pod moves, and takes this kept volume along */
+    json_t *nodes; /* as members, those that have its driver, if that keeps pods off the others; else NULL */
+    bool follows;  /* the pod moves, and takes this kept volume along */
 };
 
 struct sched_claims {
@@ -57,6 +58,8 @@ const char *sched_claim_driver(const struct sched_claim *item);
 /* Fill limits from all CSINodes, and mounted from all pods and PersistentVolumes. */
 void sched_claims_note_limits(struct sched_claims *claims, const json_t *nodes);
 void sched_claims_note_mounted(struct sched_claims *claims, const json_t *pods, const json_t *volumes);
+/* For a driver with preventPodSchedulingIfMissing: fills item->nodes from all CSINodes. */
+void sched_claim_note_nodes(struct sched_claim *item, const json_t *nodes);
 /* Whether the node would have more volumes of a driver than it takes. */
 bool sched_claims_exceed(const struct sched_claims *claims, const struct sched_node *node);
 /* Whether the driver has room to make the volume of an open claim for the node. */

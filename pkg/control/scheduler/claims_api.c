@@ -73,9 +73,11 @@ static int read_drivers(struct sched_claims *claims, struct client *client, stru
         json_auto_t *wishes = NULL;
         if (driver && !nodes)
             rc = client_list(client, &kube_csinodes, NULL, NULL, NULL, &nodes, err);
-        if (!rc && driver && item->class)
+        if (!rc && driver)
             rc = csi_read_wishes(client, driver, &wishes, err);
-        if (json_bool_at(wishes, "storageCapacity"))
+        if (json_bool_at(wishes, "preventPodSchedulingIfMissing"))
+            sched_claim_note_nodes(item, nodes);
+        if (item->class && json_bool_at(wishes, "storageCapacity"))
             rc = client_list(client, &kube_csistoragecapacities, NULL, NULL, NULL, &item->capacities, err);
     }
     sched_claims_note_limits(claims, nodes);

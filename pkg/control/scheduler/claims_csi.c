@@ -49,6 +49,21 @@ void sched_claims_note_limits(struct sched_claims *claims, const json_t *nodes)
     }
 }
 
+void sched_claim_note_nodes(struct sched_claim *item, const json_t *nodes)
+{
+    size_t i, j;
+    json_t *node, *driver;
+    item->nodes = json_object();
+    json_array_foreach(nodes, i, node)
+    {
+        json_array_foreach(json_at(node, "spec", "drivers"), j, driver)
+        {
+            if (is_of(item, json_str_or_empty(driver, "name")))
+                json_object_set_new(item->nodes, kube_name(node), json_true());
+        }
+    }
+}
+
 /* bound: the volumes of drivers, by the namespace and name of their claims. */
 static void note_pod(json_t *by_driver, const json_t *pod, const json_t *bound)
 {

@@ -121,6 +121,17 @@ static void test_volumes_that_a_node_takes(void **state)
     expect_only_second(claims, pod, "node(s) exceed max volume count");
 }
 
+static void test_a_driver_may_keep_pods_off_nodes_without_it(void **state)
+{
+    (void)state;
+    json_auto_t *pod = jq(USER("data", "")), *nodes = jq("[" TAKES_ONE("n2") "]");
+    struct sched_claims *claims = sched_claims_new(
+        pod, jq("[{'metadata':{'name':'data','annotations':{" BOUND "}},'spec':{'volumeName':'data'}}]"),
+        jq("[" OF_DRIVER("data") "]"), NULL);
+    sched_claim_note_nodes(&claims->items[0], nodes);
+    expect_only_second(claims, pod, "node(s) do not have the CSI driver of a volume");
+}
+
 static void test_room_that_a_driver_has(void **state)
 {
     (void)state;
@@ -138,8 +149,11 @@ static void test_room_that_a_driver_has(void **state)
 }
 
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(test_volumes_that_a_node_takes),    cmocka_unit_test(test_room_that_a_driver_has),
-    cmocka_unit_test(test_claims_that_no_node_helps),    cmocka_unit_test(test_volumes_that_are_on_a_node),
+    cmocka_unit_test(test_volumes_that_a_node_takes),
+    cmocka_unit_test(test_a_driver_may_keep_pods_off_nodes_without_it),
+    cmocka_unit_test(test_room_that_a_driver_has),
+    cmocka_unit_test(test_claims_that_no_node_helps),
+    cmocka_unit_test(test_volumes_that_are_on_a_node),
     cmocka_unit_test(test_claims_that_wait_for_the_pod),
 };
 UNIT_MAIN(tests)
