@@ -85,7 +85,8 @@ static int64_t farthest(const struct autoscaler_view *view, int64_t now, int sig
         int64_t own = room_by(view, policy, now, sign);
         room = i && !strcmp(select, "Min") ? MIN(room, own) : MAX(room, own);
     }
-    return now + sign * room;
+    /* A percentage of no replicas would leave it there. */
+    return now + sign * MAX(room, !now);
 }
 
 static int64_t limit(struct autoscaler_plan *plan, const struct autoscaler_view *view, int64_t now,

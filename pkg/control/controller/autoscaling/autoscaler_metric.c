@@ -188,6 +188,10 @@ static int propose_by_value(const struct question *q, int64_t total, int64_t *re
     size_t i, ready = 0;
     const json_t *pod;
     put_amount(current, "value", q, total);
+    if (!q->replicas) {
+        *replicas = divide_up(total, q->target, INT32_MAX);
+        return 0;
+    }
     if (is_tolerated(q, total, q->target))
         return 0;
     json_array_foreach(q->view->pods, i, pod)

@@ -8,6 +8,7 @@
 #include "object/metric.h"
 
 #define NEWS_PARTS 20
+#define SCALED_TO_ZERO "ScaledToZero"
 
 void autoscaler_plan_init(struct autoscaler_plan *plan, const struct autoscaler_view *view)
 {
@@ -62,6 +63,12 @@ static void decide(struct autoscaler_plan *plan, int64_t now, int64_t replicas)
         json_set_int(plan->status, "desiredReplicas", replicas);
 }
 
+static void note_zero(struct autoscaler_plan *plan, bool zero)
+{
+    autoscaler_condition(plan, SCALED_TO_ZERO, zero, zero ? SCALED_TO_ZERO : "NotScaledToZero",
+                         "the autoscaler has %sscaled the target to zero", zero ? "" : "not ");
+}
+
 bool autoscaler_plan_bounds(struct autoscaler_plan *plan, const struct autoscaler_view *view)
 {
     int64_t now = json_int_or(0, view->scale, "spec", "replicas");
@@ -74,14 +81,22 @@ bool autoscaler_plan_bounds(struct autoscaler_plan *plan, const struct autoscale
     /* Who knows no past, as after a restart or when the work has moved, waits a whole window. */
     if (!json_object_get(view->history, "proposals"))
         autoscaler__remember(view, "proposals", now);
-    if (now >= min && now <= max)
+    /* The history tells if the write of the condition was lost. A target that somebody else has scaled to
+     * zero is paused. */
+    bool paused = !now && strcmp(kube_condition_status(view->autoscaler, SCALED_TO_ZERO), "True") != 0 &&
+                  !json_bool_at(view->history, SCALED_TO_ZERO);
+    if (now)
+        json_object_del(view->history, SCALED_TO_ZERO);
+    if (now ? kube_condition(view->autoscaler, SCALED_TO_ZERO) != NULL : !paused)
+        note_zero(plan, !now);
+    if (now >= min && now <= max && !paused)
         return false;
-    if (!now)
+    if (paused)
         autoscaler_condition(plan, "ScalingActive", false, "ScalingDisabled",
                              "scaling is disabled since the replica count of the target is zero");
     buf_printf(&plan->reason, "Current number of replicas %s",
                now > max ? "above Spec.MaxReplicas" : "below Spec.MinReplicas");
-    decide(plan, now, now > max ? max : now ? min : 0);
+    decide(plan, now, now > max ? max : paused ? 0 : min);
     return true;
 }
 
@@ -179,6 +194,9 @@ void autoscaler_plan_done(struct autoscaler_plan *plan, const struct autoscaler_
     autoscaler_condition(plan, "AbleToScale", true, "SucceededRescale",
                          "the HPA controller was able to update the target scale to %lld",
                          (long long)plan->replicas);
+    if (!plan->replicas || kube_condition(view->autoscaler, SCALED_TO_ZERO))
+        note_zero(plan, !plan->replicas);
+    json_object_set_new(view->history, SCALED_TO_ZERO, json_boolean(!plan->replicas));
     autoscaler__remember(view, "changes", plan->replicas - json_int_or(0, view->scale, "spec", "replicas"));
 }
 

@@ -201,8 +201,8 @@ static void validate(struct field_errors *errors, const json_t *object, const js
     int64_t min = json_int_or(1, spec, "minReplicas"), max = int_at(spec, "maxReplicas");
     bool needs_pods = true;
     size_t i;
-    if (min < 1)
-        error_invalid_int(errors, AT(at, "minReplicas"), min, "must be greater than or equal to 1");
+    if (min < 0)
+        error_invalid_int(errors, AT(at, "minReplicas"), min, "must be greater than or equal to 0");
     if (max < 1)
         error_invalid_int(errors, AT(at, "maxReplicas"), max, "must be greater than 0");
     if (max < min)

@@ -97,6 +97,26 @@ static void test_follows_use_and_is_damped_by_unknown_pods(void **state)
     assert_int_equal(look("56"), 3);
 }
 
+static void test_scales_to_zero_and_back(void **state)
+{
+    (void)state;
+    begin(CPU "," QUEUE("'value':'10'"), FREE);
+    json_set_int(json_at(t.autoscaler, "spec"), "minReplicas", 0);
+    t.queue = "25";
+    assert_int_equal(look(""), 0);
+    assert_reason("ScalingActive", "ScalingDisabled");
+    t.queue = "0";
+    assert_int_equal(look("0"), 0);
+    json_object_del(t.autoscaler, "status"); /* its write was lost */
+    assert_int_equal(look(""), 0);
+    assert_reason("ScaledToZero", "ScaledToZero");
+    json_object_clear(t.history);
+    t.queue = "25";
+    assert_int_equal(look(""), 3);
+    assert_reason("ScaledToZero", "NotScaledToZero");
+    assert_int_equal(look(""), 0); /* paused by a user */
+}
+
 static void test_goes_down_after_five_minutes(void **state)
 {
     (void)state;
@@ -148,6 +168,7 @@ static void test_a_little_change_is_no_news(void **state)
 
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test_teardown(test_follows_use_and_is_damped_by_unknown_pods, end),
+    cmocka_unit_test_teardown(test_scales_to_zero_and_back, end),
     cmocka_unit_test_teardown(test_goes_down_after_five_minutes, end),
     cmocka_unit_test_teardown(test_policies_bound_a_period, end),
     cmocka_unit_test_teardown(test_the_highest_metric_decides_and_an_unknown_one_holds, end),
