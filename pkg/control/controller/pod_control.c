@@ -172,3 +172,13 @@ int pod_mark_disrupted(struct controller *self, const json_t *pod, const char *r
     return client_patch(self->client, &kube_pods, "status", kube_namespace(pod), kube_name(pod),
                         CLIENT_PATCH_MERGE, patch, NULL, err);
 }
+
+int pod_delete_disrupted(struct controller *self, const json_t *pod, const char *reason, const char *message,
+                         int64_t now_us, struct err *err)
+{
+    int rc = pod_mark_disrupted(self, pod, reason, message, now_us, err);
+    json_auto_t *options = json_pack("{s{ss}}", "preconditions", "uid", kube_uid(pod));
+    if (!rc)
+        rc = client_delete(self->client, &kube_pods, kube_namespace(pod), kube_name(pod), options, err);
+    return rc == ERR_NOT_FOUND || rc == ERR_CONFLICT ? 0 : rc;
+}

@@ -29,5 +29,8 @@ int pods_remove(struct controller *self, const json_t *owner, const json_t *chos
 /* Gives any pod the condition DisruptionTarget, unless it has one. No event is recorded. */
 int pod_mark_disrupted(struct controller *self, const json_t *pod, const char *reason, const char *message,
                        int64_t now_us, struct err *err);
+/* The same, and then deletes it. A pod that is gone or replaced is no error. */
+int pod_delete_disrupted(struct controller *self, const json_t *pod, const char *reason, const char *message,
+                         int64_t now_us, struct err *err);
 
 #endif

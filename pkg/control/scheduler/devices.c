@@ -5,33 +5,34 @@
 #include "cel/device.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/device_taints.h"
 
 #include <string.h>
 
+#define SHARE_COST 100 /* of one amount, which bounds the memory for them */
+
 /* ---- offers ---- */
 
-static char *id_in(const json_t *slice, const json_t *device)
+static void drop_offers(struct sched_devices *d, size_t from)
 {
-    return dra_device_id(json_str_or_empty(slice, "driver"), json_str_or_empty(slice, "pool", "name"),
-                         json_str_or_empty(device, "name"));
+    for (; d->offer_count > from; d->offer_count--) {
+        struct sched__offer *offer = &d->offers[d->offer_count - 1];
+        free(offer->id);
+        json_decref(offer->needs);
+        json_decref(offer->counters_left);
+    }
 }
 
-/* For each pool, the specs of the slices of its newest generation. */
-static json_t *gather_pools(const json_t *slices)
+static struct sched__offer new_offer(const struct sched_devices *d, const json_t *slice, const json_t *device,
+                                     const json_t *taken)
 {
-    json_t *pools = json_object();
-    for (size_t i = 0; i < json_array_size(slices); i++) {
-        json_t *slice = json_at(json_array_get(slices, i), "spec");
-        mem_auto char *id = id_in(slice, NULL);
-        json_t *pool = json_array_ensure(pools, id);
-        int64_t generation = json_int_or(0, slice, "pool", "generation");
-        int64_t newest = json_int_or(0, json_array_get(pool, 0), "pool", "generation");
-        if (generation > newest)
-            json_array_clear(pool);
-        if (generation >= newest)
-            json_array_append(pool, slice);
-    }
-    return pools;
+    struct sched__offer offer = {slice, device,
+                                 json_bool_at(slice, "perDeviceNodeSelection") ? device : slice,
+                                 .id = dra_id_in_slice(slice, device)};
+    offer.shares = json_object_get(d->shares, offer.id);
+    offer.taken = json_object_get(taken, offer.id) ||
+                  (offer.shares && !json_bool_at(device, "allowMultipleAllocations"));
+    return offer;
 }
 
 static void add_pool(struct sched_devices *d, json_t *pool, const json_t *taken)
@@ -43,26 +44,30 @@ static void add_pool(struct sched_devices *d, json_t *pool, const json_t *taken)
     {
         json_array_foreach(json_at(slice, "devices"), j, device)
         {
-            mem_auto char *id = id_in(slice, device);
-            json_object_set_new(ids, id, json_true());
-            d->offers[d->offer_count++] = (struct sched__offer){slice, device, json_object_get(taken, id)};
+            d->offers[d->offer_count] = new_offer(d, slice, device, taken);
+            json_object_set_new(ids, d->offers[d->offer_count++].id, json_true());
         }
     }
     if (json_object_size(ids) != d->offer_count - before ||
         json_int_or(0, json_array_get(pool, 0), "pool", "resourceSliceCount") !=
             (int64_t)json_array_size(pool)) {
-        d->offer_count = before;
+        drop_offers(d, before);
         json_array_extend(d->unsound, pool);
     }
+    sched__count_pool(d->offers + before, d->offer_count - before, pool);
 }
 
 static void gather_offers(struct sched_devices *d)
 {
-    json_auto_t *pools = gather_pools(d->objects.slices), *taken = json_object();
+    json_auto_t *pools = dra_pools(d->objects.slices), *taken = json_object();
     size_t room = 0, i;
     const char *id;
     json_t *item;
-    json_array_foreach(d->objects.claims, i, item) json_object_update_new(taken, dra_held(item));
+    json_array_foreach(d->objects.claims, i, item)
+    {
+        json_object_update_new(taken, dra_held(item));
+        sched__note_shares(d->shares, item);
+    }
     json_array_foreach(d->objects.slices, i, item) room += json_array_size(json_at(item, "spec", "devices"));
     d->offers = mem_calloc(room, sizeof(*d->offers));
     json_object_foreach(pools, id, item) add_pool(d, item, taken);
@@ -94,6 +99,54 @@ static int narrow(struct sched__wish *wish, const json_t *expression, struct cel
     return rc;
 }
 
+static bool is_tolerated(const struct sched_devices *d, const struct sched__offer *offer,
+                         const json_t *tolerations)
+{
+    const struct device_name name = {json_str_or_empty(offer->slice, "driver"),
+                                     json_str_or_empty(offer->slice, "pool", "name"),
+                                     json_str_or_empty(offer->device, "name")};
+    size_t i;
+    json_t *item;
+    json_array_foreach(json_at(offer->device, "taints"), i, item)
+    {
+        if (!device_taint_admits(item, tolerations))
+            return false;
+    }
+    json_array_foreach(d->objects.taint_rules, i, item)
+    {
+        if (device_rule_selects(item, name) &&
+            !device_taint_admits(json_at(item, "spec", "taint"), tolerations))
+            return false;
+    }
+    return true;
+}
+
+/* Keeps the offers with enough capacity. A request for all devices also keeps those whose taints it does not
+ * tolerate, since it cannot do without them. */
+static int keep_usable(const struct sched_devices *d, struct sched__wish *wish, const json_t *way,
+                       struct cel_run *run, struct err *err)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < wish->offer_count; i++) {
+        const struct sched__offer *offer = wish->offers[i];
+        json_auto_t *share = NULL;
+        if (!sched__has_capacity(offer, json_at(way, "capacity", "requests"), &share))
+            continue;
+        run->cost += json_array_size(d->objects.taint_rules) + SHARE_COST * json_object_size(share);
+        if (run->cost > CEL_BUDGET)
+            return err_set(err, ERR_INVALID, "the requests exceed the cost limit");
+        bool tolerated = is_tolerated(d, offer, wish->tolerations);
+        if (!tolerated && wish->count)
+            continue;
+        if (!tolerated)
+            json_object_set_new(wish->tainted, offer->id, json_true());
+        json_object_set(wish->shares, offer->id, share);
+        wish->offers[kept++] = offer;
+    }
+    wish->offer_count = kept;
+    return 0;
+}
+
 /* Those of the class come first: they keep the claim's from devices that lack what these look at. */
 static int select_offers(const struct sched_devices *d, struct sched__wish *wish, const json_t *way,
                          struct cel_run *run, struct err *err)
@@ -114,7 +167,7 @@ static int select_offers(const struct sched_devices *d, struct sched__wish *wish
     int rc = 0;
     for (size_t i = 0; !rc && wish->offer_count && i < json_array_size(selectors); i++)
         rc = narrow(wish, json_at(json_array_get(selectors, i), "cel", "expression"), run, err);
-    return rc;
+    return rc ?: keep_usable(d, wish, way, run, err);
 }
 
 static int add_request(struct sched_devices *d, const json_t *claim, const json_t *request,
@@ -133,6 +186,9 @@ static int add_request(struct sched_devices *d, const json_t *claim, const json_
         struct sched__wish *wish = &d->wishes[d->wish_count++];
         *wish = (struct sched__wish){
             .claim = claim,
+            .tolerations = json_at(way, "tolerations"),
+            .tainted = json_object(),
+            .shares = json_object(),
             .name = mem_printf("%s%s%s", json_str_or_empty(request, "name"), *part ? "/" : "", part),
             .rank = i,
             .next = next,
@@ -153,6 +209,9 @@ static int add_claim(struct sched_devices *d, const json_t *pod, const json_t *c
     if (json_array_size(json_at(claim, "status", "reservedFor")) >= DRA_CONSUMERS_MAX &&
         !dra_reserved_for(claim, kube_uid(pod)))
         return err_set(err, ERR_INVALID, "resourceclaim in use");
+    const char *failure = sched__binding_failure(claim, d->objects.now_us);
+    if (failure)
+        return err_set(err, ERR_INVALID, "resourceclaim \"%s\": %s", kube_name(claim), failure);
     int rc = 0;
     for (size_t i = 0; !rc && !json_at(claim, "status", "allocation") && i < json_array_size(requests); i++)
         rc = add_request(d, claim, json_array_get(requests, i), run, err);
@@ -164,8 +223,10 @@ struct sched_devices *sched_devices_new(const json_t *pod, const struct sched_de
     struct sched_devices *d = mem_zalloc(sizeof(*d));
     cel_run_auto struct cel_run run = {0};
     struct err err;
-    d->objects = (struct sched_device_objects){json_incref(objects->own), json_incref(objects->claims),
-                                               json_incref(objects->classes), json_incref(objects->slices)};
+    d->objects = (struct sched_device_objects){
+        json_incref(objects->own),    json_incref(objects->claims),      json_incref(objects->classes),
+        json_incref(objects->slices), json_incref(objects->taint_rules), objects->now_us};
+    d->shares = json_object();
     d->unsound = json_array();
     gather_offers(d);
     for (size_t i = 0; !d->refusal && i < json_array_size(objects->own); i++)
@@ -181,7 +242,12 @@ void sched_devices_free(struct sched_devices *d)
     for (size_t i = 0; i < d->wish_count; i++) {
         free(d->wishes[i].name);
         free(d->wishes[i].offers);
+        json_decref(d->wishes[i].tainted);
+        json_decref(d->wishes[i].shares);
     }
+    drop_offers(d, 0);
+    json_decref(d->shares);
+    json_decref(d->objects.taint_rules);
     json_decref(d->objects.own);
     json_decref(d->objects.claims);
     json_decref(d->objects.classes);

@@ -2,7 +2,7 @@
  * Dynamic resource allocation (DRA) in the scheduler (docs/workloads/devices.md): which nodes can reach the
  * devices of a pod's allocated claims, and which devices its other claims would get on a node.
  *
- * devices.c and devices_search.c decide, and are pure; devices_api.c reads and writes.
+ * devices_api.c reads and writes. The other files decide, and are pure.
  */
 #ifndef KATENA_SCHEDULER_DEVICES_H
 #define KATENA_SCHEDULER_DEVICES_H
@@ -16,6 +16,8 @@ struct sched_devices;
 struct sched_device_objects {
     json_t *own;                       /* the claims of the pod, each once */
     json_t *claims, *classes, *slices; /* all; not needed where its own are allocated */
+    json_t *taint_rules;               /* likewise */
+    int64_t now_us;                    /* wall clock */
 };
 
 /* Evaluates the selectors, which takes a bounded time but is not for under a lock. Counts the lists. */
@@ -32,6 +34,10 @@ const char *sched_devices_refuse(struct sched_devices *d, const struct sched_nod
 int64_t sched_devices_shortfall(struct sched_devices *d, const struct sched_node *node);
 /* The pod's claims as they are to be with the pod on a node that will do. A new list. */
 json_t *sched_devices_assign(struct sched_devices *d, const json_t *pod, const struct sched_node *node);
+
+/* Whether the pod must not be bound yet, since a driver is still to report the binding conditions of a
+ * device. */
+bool sched_devices_waiting(const json_t *assigned);
 
 /* *out is the caller's. */
 int sched_devices_read(struct sched_devices **out, struct client *client, const json_t *pod, struct err *err);

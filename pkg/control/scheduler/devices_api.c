@@ -1,6 +1,7 @@
 /* See devices.h. */
 #include "scheduler/devices_internal.h"
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
@@ -27,7 +28,7 @@ int sched_devices_read(struct sched_devices **out, struct client *client, const 
     *out = NULL;
     if (!dra_entries(pod))
         return 0;
-    json_auto_t *own = json_array(), *claims = NULL, *classes = NULL, *slices = NULL;
+    json_auto_t *own = json_array(), *claims = NULL, *classes = NULL, *slices = NULL, *rules = NULL;
     bool open = false;
     int rc = read_own(client, pod, own, &open, err);
     if (rc == ERR_NOT_FOUND) {
@@ -41,8 +42,11 @@ int sched_devices_read(struct sched_devices **out, struct client *client, const 
         rc = client_list(client, &kube_deviceclasses, NULL, NULL, NULL, &classes, err);
     if (!rc && open)
         rc = client_list(client, &kube_resourceslices, NULL, NULL, NULL, &slices, err);
+    if (!rc && open)
+        rc = client_list(client, &kube_devicetaintrules, NULL, NULL, NULL, &rules, err);
     if (!rc)
-        *out = sched_devices_new(pod, &(struct sched_device_objects){own, claims, classes, slices});
+        *out = sched_devices_new(
+            pod, &(struct sched_device_objects){own, claims, classes, slices, rules, clock_wall_us()});
     return rc;
 }
 

@@ -5,6 +5,7 @@
 #include "scheduler/devices_internal.h"
 
 #include "base/mem.h"
+#include "base/timefmt.h"
 #include "client/kube.h"
 #include "codec/json.h"
 
@@ -45,8 +46,21 @@ static const json_t *attribute_of(const struct sched__offer *offer, const char *
                : json_at(offer->device, "attributes", name + len + 1);
 }
 
+static bool is_distinct(struct search *s, const json_t *constraint, struct sched__pick pick)
+{
+    const char *name = json_str_or_empty(constraint, "distinctAttribute");
+    const json_t *value = attribute_of(pick.offer, name);
+    for (size_t i = s->d->pick_count; i-- > 0 && s->d->picks[i].wish->claim == pick.wish->claim; s->steps++)
+        if (applies(constraint, s->d->picks[i].wish) &&
+            json_equal(value, attribute_of(s->d->picks[i].offer, name)))
+            return false;
+    return value;
+}
+
 static bool keeps_to(struct search *s, const json_t *constraint, struct sched__pick pick)
 {
+    if (json_at(constraint, "distinctAttribute"))
+        return is_distinct(s, constraint, pick);
     const char *name = json_str_or_empty(constraint, "matchAttribute");
     const json_t *value = attribute_of(pick.offer, name);
     for (size_t i = s->d->pick_count; i-- > 0 && s->d->picks[i].wish->claim == pick.wish->claim; s->steps++)
@@ -59,11 +73,13 @@ static bool may_pick(struct search *s, struct sched__pick pick)
 {
     const json_t *constraints = json_at(pick.wish->claim, "spec", "devices", "constraints");
     size_t of_claim = 0;
-    if (s->d->pick_count == SCHED__PICKS_MAX || (pick.offer->taken && !pick.wish->admin))
+    if (s->d->pick_count == SCHED__PICKS_MAX || (pick.offer->taken && !pick.wish->admin) ||
+        json_object_get(pick.wish->tainted, pick.offer->id))
         return false;
     for (const struct sched__pick *other = s->d->picks; other < s->d->picks + s->d->pick_count; other++) {
         bool same_claim = other->wish->claim == pick.wish->claim;
-        if (other->offer == pick.offer && (same_claim || !(other->wish->admin || pick.wish->admin)))
+        if (other->offer == pick.offer && !sched__share_of(pick) &&
+            (same_claim || !(other->wish->admin || pick.wish->admin)))
             return false;
         of_claim += same_claim;
     }
@@ -71,7 +87,7 @@ static bool may_pick(struct search *s, struct sched__pick pick)
         if (applies(json_array_get(constraints, i), pick.wish) &&
             !keeps_to(s, json_array_get(constraints, i), pick))
             return false;
-    return of_claim < DRA_DEVICES_MAX;
+    return of_claim < DRA_DEVICES_MAX && sched__has_room(s->d, pick, &s->steps);
 }
 
 static bool meet_requests(struct search *s, size_t first);
@@ -108,7 +124,7 @@ static bool meet_wish(struct search *s, const struct sched__wish *wish)
         if (reaches(s, json_array_get(s->d->unsound, i)))
             return false; /* nobody knows yet what all are */
     for (size_t i = 0; i < wish->offer_count; i++)
-        if (reaches(s, wish->offers[i]->slice))
+        if (reaches(s, wish->offers[i]->place))
             offers[shelf.count++] = wish->offers[i];
     size_t count = wish->count ?: shelf.count;
     return count && count <= DRA_DEVICES_MAX && pick_from(s, &shelf, 0, count);
@@ -176,11 +192,12 @@ static void add_once(json_t *parent, const char *member, const json_t *items)
     }
 }
 
-/* Narrows the term of a node selector to the nodes that reach a slice. */
-static void confine(json_t *term, const json_t *slice)
+/* Narrows the term of a node selector to the nodes that reach a device, or to the one that it binds to. */
+static void confine(json_t *term, const struct sched__offer *offer, const char *chosen)
 {
-    const json_t *own = json_array_get(json_at(slice, "nodeSelector", "nodeSelectorTerms"), 0);
-    const char *node = json_str(slice, "nodeName");
+    const json_t *own = json_array_get(json_at(offer->place, "nodeSelector", "nodeSelectorTerms"), 0);
+    const char *node =
+        json_bool_at(offer->device, "bindsToNode") ? chosen : json_str(offer->place, "nodeName");
     json_auto_t *named =
         node ? json_pack("[{ss ss s[s]}]", "key", "metadata.name", "operator", "In", "values", node) : NULL;
     add_once(term, "matchFields", named ?: json_at(own, "matchFields"));
@@ -217,26 +234,37 @@ static void add_claim_configs(json_t *devices, const struct sched_devices *d, co
     }
 }
 
-static json_t *allocation_of(const struct sched_devices *d, const json_t *claim)
+static json_t *result_of(struct sched__pick pick)
+{
+    const json_t *slice = pick.offer->slice, *device = pick.offer->device;
+    json_t *result = json_pack("{ss sO sO sO so* sO* sO* sO*}", "request", pick.wish->name, "driver",
+                               json_at(slice, "driver"), "pool", json_at(slice, "pool", "name"), "device",
+                               json_at(device, "name"), "adminAccess", pick.wish->admin ? json_true() : NULL,
+                               "tolerations", pick.wish->tolerations, "bindingConditions",
+                               json_at(device, "bindingConditions"), "bindingFailureConditions",
+                               json_at(device, "bindingFailureConditions"));
+    sched__add_share(result, pick);
+    return result;
+}
+
+static json_t *allocation_of(const struct sched_devices *d, const json_t *claim, const char *node)
 {
     json_auto_t *devices = json_object(), *term = json_object(), *by_class = json_object();
+    char now[TIMEFMT_MAX] = "";
     for (size_t i = 0; i < d->pick_count; i++) {
-        const struct sched__wish *wish = d->picks[i].wish;
-        const struct sched__offer *offer = d->picks[i].offer;
-        if (wish->claim != claim)
+        if (d->picks[i].wish->claim != claim)
             continue;
-        json_array_append_new(
-            json_array_ensure(devices, "results"),
-            json_pack("{ss sO sO sO so*}", "request", wish->name, "driver", json_at(offer->slice, "driver"),
-                      "pool", json_at(offer->slice, "pool", "name"), "device", json_at(offer->device, "name"),
-                      "adminAccess", wish->admin ? json_true() : NULL));
-        confine(term, offer->slice);
+        json_array_append_new(json_array_ensure(devices, "results"), result_of(d->picks[i]));
+        confine(term, d->picks[i].offer, node);
         if (begins_wish(d, i))
-            add_class_configs(devices, by_class, wish);
+            add_class_configs(devices, by_class, d->picks[i].wish);
+        if (json_array_size(json_at(d->picks[i].offer->device, "bindingConditions")))
+            timefmt_seconds(now, d->objects.now_us / 1000000);
     }
     add_claim_configs(devices, d, claim);
-    return json_pack("{sO so*}", "devices", devices, "nodeSelector",
-                     json_object_size(term) ? json_pack("{s[O]}", "nodeSelectorTerms", term) : NULL);
+    return json_pack("{sO so* ss*}", "devices", devices, "nodeSelector",
+                     json_object_size(term) ? json_pack("{s[O]}", "nodeSelectorTerms", term) : NULL,
+                     "allocationTimestamp", *now ? now : NULL);
 }
 
 json_t *sched_devices_assign(struct sched_devices *d, const json_t *pod, const struct sched_node *node)
@@ -252,7 +280,7 @@ json_t *sched_devices_assign(struct sched_devices *d, const json_t *pod, const s
             dra_reserve(claim, pod);
         if (!json_at(claim, "status", "allocation"))
             json_object_set_new(json_at(claim, "status"), "allocation",
-                                allocation_of(d, json_array_get(d->objects.own, i)));
+                                allocation_of(d, json_array_get(d->objects.own, i), node->name));
     }
     return claims;
 }

@@ -25,6 +25,7 @@ const struct client_resource *const forecast_resources[] = {
     &kube_csinodes,
     &kube_csistoragecapacities,
     &kube_deviceclasses,
+    &kube_devicetaintrules,
     &kube_resourceclaims,
     &kube_resourceclaimtemplates,
     &kube_resourceslices,

@@ -47,9 +47,9 @@ static const struct client_resource storage_kinds[STORAGE_KINDS] = {
     {"storage.k8s.io", "v1", "csinodes"},       {"storage.k8s.io", "v1", "csistoragecapacities"},
 };
 
-#define DEVICE_KINDS 3
+#define DEVICE_KINDS 4
 static const struct client_resource *const device_kinds[DEVICE_KINDS] = {
-    &kube_resourceclaims, &kube_deviceclasses, &kube_resourceslices};
+    &kube_resourceclaims, &kube_deviceclasses, &kube_resourceslices, &kube_devicetaintrules};
 
 /* Pods that have a node in the model and are about to have it for good. */
 struct binding {
@@ -635,13 +635,18 @@ static bool write_devices(struct scheduler *s, const char *key, const json_t *po
     struct err err;
     int rc = o->node ? sched_devices_write(devices, s->client, o->assigned, &err)
                      : sched_devices_give_back(devices, s->client, pod, &err);
-    if (!rc && !(o->assigned && worker_group_replaced())) /* the batch is another thread's then */
+    bool waiting = !rc && sched_devices_waiting(o->assigned);
+    if (waiting)
+        event_record_kind(s->events, "v1", "Pod", pod, EVENT_NORMAL, "BindingConditionsPending",
+                          "Waiting for the binding conditions of its devices on node %s", o->node);
+    if (!rc && !waiting && !(o->assigned && worker_group_replaced())) /* the batch is another thread's then */
         return true;
     if (rc && rc != ERR_CONFLICT)
         event_record_kind(s->events, "v1", "Pod", pod, EVENT_WARNING, "FailedScheduling",
                           "running PreBind plugin \"DynamicResources\": %s", err.message);
     pthread_mutex_lock(&s->lock);
-    count_failure(s, key, SCHED_ERROR);
+    if (!waiting)
+        count_failure(s, key, SCHED_ERROR);
     sched_model_unassume(&s->model, key, kube_uid(pod));
     queue_park(&s->pending, key, true, clock_mono_us());
     pthread_mutex_unlock(&s->lock);

@@ -11,6 +11,7 @@ const struct client_resource kube_deviceclasses = {DRA_GROUP, "v1", "deviceclass
 const struct client_resource kube_resourceclaims = {DRA_GROUP, "v1", "resourceclaims"};
 const struct client_resource kube_resourceclaimtemplates = {DRA_GROUP, "v1", "resourceclaimtemplates"};
 const struct client_resource kube_resourceslices = {DRA_GROUP, "v1", "resourceslices"};
+const struct client_resource kube_devicetaintrules = {DRA_GROUP, "v1", "devicetaintrules"};
 
 int dra_read_claim(struct client *client, const json_t *pod, const json_t *entry, json_t **out,
                    struct err *err)

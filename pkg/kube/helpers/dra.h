@@ -9,7 +9,7 @@
 #include "object/dra.h"
 
 extern const struct client_resource kube_deviceclasses, kube_resourceclaims, kube_resourceclaimtemplates,
-    kube_resourceslices;
+    kube_resourceslices, kube_devicetaintrules;
 
 /* The claim of a pod's entry, the caller's; NULL where none is needed. ERR_NOT_FOUND: it is not there, or
  * another pod's. ERR_UNAVAILABLE: it is still to be made. */
@@ -20,7 +20,7 @@ int dra_write_claim(struct client *client, const char *subresource, json_t **cla
 /* The same, to give it DRA_FINALIZER or take that away, if need be. */
 int dra_protect(struct client *client, json_t **claim, bool protect, struct err *err);
 
-/* Whether the devices of an allocation, or of a slice's spec, can be used on a node. */
+/* Whether the devices of an allocation, of a slice's spec or one of its devices, can be used on a node. */
 bool dra_reaches(const json_t *where, const char *node, const json_t *labels);
 
 #endif

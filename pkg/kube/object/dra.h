@@ -34,9 +34,16 @@ bool dra_request_within(const char *name, const char *request);
 json_t *dra_results(const json_t *claim);
 /* "driver/pool/device"; the caller's. */
 char *dra_device_id(const char *driver, const char *pool, const char *device);
-/* The ids of those that no other claim may have, as the members of a new object. */
+/* That of a device in the spec of a slice; without a device, that of the pool. */
+char *dra_id_in_slice(const json_t *slice, const json_t *device);
+/* That of a result's device, or of a driver's report about it; followed by "/shareID" for a share. */
+char *dra_result_id(const json_t *result);
+/* For each pool in a list of ResourceSlices, the specs of those of its newest generation; a new object. */
+json_t *dra_pools(const json_t *slices);
+/* The ids of the devices and shares that no other claim may have, as the members of a new object. */
 json_t *dra_held(const json_t *claim);
 
+bool dra_consumer_is_pod(const json_t *consumer);
 bool dra_reserved_for(const json_t *claim, const char *uid);
 /* Adds a pod to the claim's consumers. */
 void dra_reserve(json_t *claim, const json_t *pod);

@@ -56,8 +56,7 @@ static int drop_consumers(struct controller *self, json_t *claim, struct err *er
     for (size_t i = json_array_size(consumers); i-- > 0;) {
         const json_t *consumer = json_array_get(consumers, i);
         enum standing standing;
-        if (*json_str_or_empty(consumer, "apiGroup") ||
-            strcmp(json_str_or_empty(consumer, "resource"), "pods") != 0)
+        if (!dra_consumer_is_pod(consumer))
             continue;
         int rc = look_at_pod(self, claim, consumer, &standing, err);
         if (rc)

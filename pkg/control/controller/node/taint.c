@@ -100,16 +100,6 @@ static void taint_again(struct controller *self, const struct watched *kind, con
         controller_add_object(self, object);
 }
 
-static int delete_pod(struct controller *self, const json_t *pod, int64_t now_us, struct err *err)
-{
-    int rc = pod_mark_disrupted(self, pod, "DeletionByTaintManager",
-                                "Taint manager: deleting due to NoExecute taint", now_us, err);
-    json_auto_t *options = json_pack("{s{ss}}", "preconditions", "uid", kube_uid(pod));
-    if (!rc)
-        rc = client_delete(self->client, &kube_pods, kube_namespace(pod), kube_name(pod), options, err);
-    return rc == ERR_NOT_FOUND || rc == ERR_CONFLICT ? 0 : rc;
-}
-
 static int evict(struct controller *self, const json_t *pod, enum eviction_step step, int64_t now_us,
                  struct err *err)
 {
@@ -117,7 +107,8 @@ static int evict(struct controller *self, const json_t *pod, enum eviction_step 
         event_record_kind(self->events, "v1", "Pod", pod, EVENT_NORMAL, "TaintManagerEviction",
                           "Marking for deletion Pod %s/%s", kube_namespace(pod), kube_name(pod));
     if (step == EVICTION_DELETE)
-        return delete_pod(self, pod, now_us, err);
+        return pod_delete_disrupted(self, pod, "DeletionByTaintManager",
+                                    "Taint manager: deleting due to NoExecute taint", now_us, err);
     return (step == EVICTION_REMOVE ? eviction_remove : eviction_request)(self->client, pod, err);
 }
 

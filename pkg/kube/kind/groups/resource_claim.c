@@ -6,6 +6,7 @@
 #include <string.h>
 
 #define ALTERNATIVES_MAX 8
+#define TOLERATIONS_MAX 16
 #define ONE_WAY "exactly one of `exactly` or `firstAvailable` is required"
 
 static void default_claim(json_t *claim)
@@ -29,13 +30,28 @@ static void default_template(json_t *template)
     default_claim(json_at(template, "spec"));
 }
 
+static void check_toleration(struct field_errors *errors, const struct where *at, const json_t *toleration,
+                             const json_t *claim)
+{
+    (void)claim;
+    const char *value = text_at(toleration, "value");
+    if (*text_at(toleration, "key"))
+        check_name(errors, AT(at, "key"), text_at(toleration, "key"), name_check_label_key);
+    if (*value && !strcmp(text_at(toleration, "operator"), "Exists"))
+        error_invalid_text(errors, AT(at, "value"), value, "must be empty for operator `Exists`");
+    else
+        check_name(errors, AT(at, "value"), value, name_check_label_value);
+}
+
 static void check_wish(struct field_errors *errors, const struct where *at, const json_t *wish)
 {
+    static const struct device_list tolerations = {"tolerations", TOLERATIONS_MAX, NULL, check_toleration};
     int64_t count = int_at(wish, "count");
     check_required_name(errors, AT(at, "deviceClassName"), text_at(wish, "deviceClassName"),
                         name_check_dns_subdomain);
     check_device_list(errors, at, wish, &device_selectors, NULL);
-    check_no_alpha(errors, at, wish, (const char *[]){"capacity", NULL});
+    check_device_list(errors, at, wish, &tolerations, NULL);
+    check_capacity_amounts(errors, AT(AT(at, "capacity"), "requests"), json_at(wish, "capacity", "requests"));
     if (count && !strcmp(text_at(wish, "allocationMode"), "All"))
         error_invalid_int(errors, AT(at, "count"), count,
                           "must not be specified when allocationMode is 'All'");
@@ -72,12 +88,15 @@ static void check_request(struct field_errors *errors, const struct where *at, c
 static void check_constraint(struct field_errors *errors, const struct where *at, const json_t *constraint,
                              const json_t *claim)
 {
-    const char *name = text_at(constraint, "matchAttribute");
+    bool distinct = json_at(constraint, "distinctAttribute");
+    const char *member = distinct ? "distinctAttribute" : "matchAttribute",
+               *name = text_at(constraint, member);
     check_device_list(errors, at, constraint, &device_request_names, claim);
-    check_no_alpha(errors, at, constraint, (const char *[]){"distinctAttribute", NULL});
-    check_attribute_name(errors, AT(at, "matchAttribute"), name);
+    if (distinct && json_at(constraint, "matchAttribute"))
+        error_forbidden(errors, at, "only one of `matchAttribute` and `distinctAttribute` may be set");
+    check_attribute_name(errors, AT(at, member), name);
     if (*name && !strchr(name, '/'))
-        error_invalid_text(errors, AT(at, "matchAttribute"), name,
+        error_invalid_text(errors, AT(at, member), name,
                            "a fully qualified name must be a domain and a name separated by a slash");
 }
 

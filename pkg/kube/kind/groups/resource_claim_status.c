@@ -42,13 +42,12 @@ static void check_consumers(struct field_errors *errors, const struct where *at,
 static void check_result(struct field_errors *errors, const struct where *at, const json_t *result,
                          const json_t *claim)
 {
-    static const char *const alpha[] = {"bindingConditions", "bindingFailureConditions", "shareID",
-                                        "consumedCapacity", NULL};
     device_request_names.check(errors, AT(at, "request"), json_at(result, "request"), claim);
     check_driver_name(errors, AT(at, "driver"), text_at(result, "driver"));
     check_pool_name(errors, AT(at, "pool"), text_at(result, "pool"));
     check_name(errors, AT(at, "device"), text_at(result, "device"), name_check_dns_label);
-    check_no_alpha(errors, at, result, alpha);
+    check_binding_conditions(errors, at, result);
+    check_capacity_amounts(errors, AT(at, "consumedCapacity"), json_at(result, "consumedCapacity"));
 }
 
 static void check_config(struct field_errors *errors, const struct where *at, const json_t *config,
@@ -116,14 +115,12 @@ static void check_reports(struct field_errors *errors, const struct where *at, c
     json_t *item;
     json_array_foreach(dra_results(claim), i, item)
     {
-        mem_auto char *id =
-            dra_device_id(text_at(item, "driver"), text_at(item, "pool"), text_at(item, "device"));
+        mem_auto char *id = dra_result_id(item);
         json_object_set_new(allocated, id, json_true());
     }
     json_array_foreach(json_at(claim, "status", "devices"), i, item)
     {
-        mem_auto char *id =
-            dra_device_id(text_at(item, "driver"), text_at(item, "pool"), text_at(item, "device"));
+        mem_auto char *id = dra_result_id(item);
         if (!json_object_get(allocated, id))
             error_invalid_text(errors, AT_INDEX(at, i), id, "must be an allocated device in the claim");
         else if (pair_occurs(seen, id, ""))

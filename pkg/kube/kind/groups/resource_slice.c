@@ -24,22 +24,14 @@ static void check_attribute(struct field_errors *errors, const struct where *at,
 static void check_device(struct field_errors *errors, const struct where *at, const json_t *device,
                          const json_t *claim)
 {
-    static const char *const alpha[] = {"consumesCounters",
-                                        "nodeName",
-                                        "nodeSelector",
-                                        "allNodes",
-                                        "taints",
-                                        "bindsToNode",
-                                        "bindingConditions",
-                                        "bindingFailureConditions",
-                                        "allowMultipleAllocations",
-                                        NULL};
     json_t *attributes = json_at(device, "attributes"), *capacity = json_at(device, "capacity"), *value;
     size_t count = json_object_size(attributes) + json_object_size(capacity);
     const char *name;
     (void)claim;
     check_name(errors, AT(at, "name"), text_at(device, "name"), name_check_dns_label);
-    check_no_alpha(errors, at, device, alpha);
+    check_device_list(errors, at, device, &device_taints, NULL);
+    check_device_list(errors, at, device, &device_consumptions, NULL);
+    check_binding_conditions(errors, at, device);
     if (count > DEVICES_LIST_MAX) {
         error_invalid_int(errors, at, (int64_t)count,
                           "the total number of attributes and capacities must not exceed 32");
@@ -53,8 +45,8 @@ static void check_device(struct field_errors *errors, const struct where *at, co
     json_object_foreach(capacity, name, value)
     {
         check_attribute_name(errors, AT_KEY(AT(at, "capacity"), name), name);
-        check_no_alpha(errors, AT_KEY(AT(at, "capacity"), name), value,
-                       (const char *[]){"requestPolicy", NULL});
+        check_request_policy(errors, AT_KEY(AT(at, "capacity"), name), value,
+                             json_bool_at(device, "allowMultipleAllocations"));
     }
 }
 
@@ -67,11 +59,12 @@ static void check_pool(struct field_errors *errors, const struct where *at, cons
     check_not_negative(errors, AT(at, "generation"), json_at(pool, "generation"));
 }
 
+/* Of a slice, or of one of its devices. */
 static void check_place(struct field_errors *errors, const struct where *at, const json_t *spec)
 {
     const json_t *name = json_at(spec, "nodeName"), *selector = json_at(spec, "nodeSelector");
     const json_t *all = json_at(spec, "allNodes"), *terms = json_at(selector, "nodeSelectorTerms");
-    int given = !!name + !!selector + json_is_true(all);
+    int given = !!name + !!selector + json_is_true(all) + json_bool_at(spec, "perDeviceNodeSelection");
     if (name)
         check_name(errors, AT(at, "nodeName"), json_or_empty_(name), name_check_dns_subdomain);
     if (selector)
@@ -87,6 +80,22 @@ static void check_place(struct field_errors *errors, const struct where *at, con
         error_invalid(errors, at, json_null(), ONE_PLACE ", but multiple fields are set");
 }
 
+static void check_device_places(struct field_errors *errors, const struct where *at, const json_t *spec)
+{
+    size_t i;
+    json_t *device;
+    json_array_foreach(json_at(spec, "devices"), i, device)
+    {
+        if (json_bool_at(spec, "perDeviceNodeSelection"))
+            check_place(errors, AT_INDEX(at, i), device);
+        else if (json_at(device, "nodeName") || json_at(device, "nodeSelector") ||
+                 json_at(device, "allNodes"))
+            error_forbidden(
+                errors, AT_INDEX(at, i),
+                "`nodeName`, `nodeSelector` and `allNodes` can only be set with `perDeviceNodeSelection`");
+    }
+}
+
 static void validate(struct field_errors *errors, const json_t *slice, const json_t *old)
 {
     static const struct device_list devices = {"devices", SLICE_DEVICES_MAX, "name", check_device};
@@ -96,7 +105,8 @@ static void validate(struct field_errors *errors, const json_t *slice, const jso
     check_driver_name(errors, AT(at, "driver"), text_at(spec, "driver"));
     check_pool(errors, AT(at, "pool"), json_at(spec, "pool"));
     check_place(errors, at, spec);
-    check_no_alpha(errors, at, spec, (const char *[]){"perDeviceNodeSelection", "sharedCounters", NULL});
+    check_device_places(errors, AT(at, "devices"), spec);
+    check_device_list(errors, at, spec, &device_counter_sets, NULL);
     check_device_list(errors, at, spec, &devices, NULL);
 }
 

@@ -6,7 +6,13 @@
 
 #include <string.h>
 
-enum { TEXT_MAX = 10 * 1024, POOL_NAME_MAX = 253, IDENTIFIER_MAX = 32 };
+enum {
+    TEXT_MAX = 10 * 1024,
+    POOL_NAME_MAX = 253,
+    IDENTIFIER_MAX = 32,
+    TAINTS_MAX = 16,
+    BINDING_CONDITIONS_MAX = 4
+};
 
 void check_device_list(struct field_errors *errors, const struct where *at, const json_t *parent,
                        const struct device_list *list, const json_t *claim)
@@ -129,13 +135,35 @@ void check_attribute_name(struct field_errors *errors, const struct where *at, c
     check_required_name(errors, at, identifier, name_check_c_identifier);
 }
 
-void check_no_alpha(struct field_errors *errors, const struct where *at, const json_t *parent,
-                    const char *const *members)
+static void check_taint(struct field_errors *errors, const struct where *at, const json_t *taint,
+                        const json_t *claim)
 {
-    for (; *members; members++) {
-        const json_t *value = json_at(parent, *members);
-        if (json_is_true(value) || json_string_length(value) || json_array_size(value) ||
-            json_object_size(value))
-            error_forbidden(errors, AT(at, *members), "is alpha in Kubernetes 1.35, and not supported");
+    (void)claim;
+    check_required_name(errors, AT(at, "key"), text_at(taint, "key"), name_check_label_key);
+    check_name(errors, AT(at, "value"), text_at(taint, "value"), name_check_label_value);
+    if (!*text_at(taint, "effect"))
+        error_required(errors, AT(at, "effect"), "");
+}
+
+const struct device_list device_taints = {"taints", TAINTS_MAX, NULL, check_taint};
+
+static void check_condition_type(struct field_errors *errors, const struct where *at, const json_t *type,
+                                 const json_t *claim)
+{
+    (void)claim;
+    check_name(errors, at, json_or_empty_(type), name_check_label_key);
+}
+
+void check_binding_conditions(struct field_errors *errors, const struct where *at, const json_t *parent)
+{
+    static const struct device_list lists[] = {
+        {"bindingConditions", BINDING_CONDITIONS_MAX, NULL, check_condition_type},
+        {"bindingFailureConditions", BINDING_CONDITIONS_MAX, NULL, check_condition_type}};
+    for (size_t i = 0; i < 2; i++) {
+        check_device_list(errors, at, parent, &lists[i], NULL);
+        if (!json_array_size(json_at(parent, lists[i].member)) &&
+            json_array_size(json_at(parent, lists[!i].member)))
+            error_required(errors, AT(at, lists[i].member),
+                           "bindingConditions and bindingFailureConditions must be set together");
     }
 }

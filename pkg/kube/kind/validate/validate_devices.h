@@ -22,15 +22,22 @@ struct device_list {
 void check_device_list(struct field_errors *errors, const struct where *at, const json_t *parent,
                        const struct device_list *list, const json_t *claim);
 
-extern const struct device_list device_selectors, device_configs, device_request_names;
+extern const struct device_list device_selectors, device_configs, device_request_names, device_taints;
 
 void check_pool_name(struct field_errors *errors, const struct where *at, const char *name);
 void check_attribute_name(struct field_errors *errors, const struct where *at, const char *name);
 /* What only a driver understands. */
 void check_driver_data(struct field_errors *errors, const struct where *at, const json_t *data);
-/* Refuses members, which end with NULL, that Kubernetes has behind feature gates that are off. */
-void check_no_alpha(struct field_errors *errors, const struct where *at, const json_t *parent,
-                    const char *const *members);
+/* Those of a device or of a result. */
+void check_binding_conditions(struct field_errors *errors, const struct where *at, const json_t *parent);
+
+/* validate_device_sharing.c */
+extern const struct device_list device_counter_sets, device_consumptions;
+/* What a request asks for, or a result has consumed. */
+void check_capacity_amounts(struct field_errors *errors, const struct where *at, json_t *amounts);
+/* That of a capacity; shared: its device allows multiple allocations. */
+void check_request_policy(struct field_errors *errors, const struct where *at, const json_t *capacity,
+                          bool shared);
 
 /* resource_claim_status.c */
 validate_kind check_resource_claim_status;

@@ -38,8 +38,8 @@ static json_t *allocate(const json_t *slices, const char *taken, const char *wan
         jq("[{'status':{'allocation':{'devices':{'results':[{'driver':'d','pool':'p','device':'%s'}]}}}}]",
            taken);
     json_auto_t *classes = jq("[{'metadata':{'name':'any'},'spec':{'config':[{'opaque':1}]}}]");
-    struct sched_devices *devices =
-        sched_devices_new(pod, &(struct sched_device_objects){own, others, classes, (json_t *)slices});
+    struct sched_devices *devices = sched_devices_new(
+        pod, &(struct sched_device_objects){own, others, classes, (json_t *)slices, .now_us = 0});
     sched_decide_with(&decision, &model, pod, NULL, devices);
     json_auto_t *claims = decision.node ? sched_devices_assign(devices, pod, decision.node)
                                         : json_pack("[s]", decision.message);
