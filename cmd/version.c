@@ -9,7 +9,7 @@
 
 #include <time.h>
 
-#define KUBERNETES_VERSION "v1.35"
+#define KUBERNETES_VERSION "v1.37"
 
 const struct help version_help = {
     .name = "version",

@@ -6,7 +6,7 @@ done
 versions=$(k api-versions)
 check_contains "$versions" "apps/v1"
 check_contains "$versions" "rbac.authorization.k8s.io/v1"
-check_contains "$(k version)" "Server Version: v1.35"
+check_contains "$(k version)" "Server Version: v1.37"
 check_contains "$(k cluster-info)" "Kubernetes control plane"
 check_contains "$(k explain deployment.spec.replicas)" "replicas <integer>"
 check_contains "$(k explain pod.spec.containers)" "FIELDS:"

@@ -11,6 +11,7 @@ millicores() { k top pod "$1" --no-headers | awk '{sub("m", "", $2); print $2}';
 # A loop uses a processor as far as others leave it one; a sleeper uses none.
 wait_for 30 sh -c "[ \$($KUBECTL -n $NS top pod busy --no-headers | awk '{print \$2 + 0}') -ge 50 ]"
 [ "$(millicores idle)" -lt 50 ] || fail "the sleeper uses $(millicores idle)m"
+check_contains "$(k get --raw "/apis/metrics.k8s.io/v1/nodes/$node")" '"apiVersion":"metrics.k8s.io/v1"'
 check_contains "$(k top pods --containers)" "idle"
 check_equal "$(k top pods -l kind=busy --no-headers | awk '{print $1}')" busy
 check_contains "$("$KUBECTL" top pods -A)" "$NS"

@@ -1,8 +1,8 @@
 # kubectl and Helm out of their Go modules, for the package. Sourced, not run.
 
-KUBECTL_VERSION=35.4 # of Kubernetes 1 and of its modules 0
+KUBECTL_VERSION=37.3 # of Kubernetes 1 and of its modules 0
 HELM_VERSION=v4.1.4
-GO_VERSION=go1.25.9
+GO_VERSION=go1.26.8
 
 # go_find: puts a Go on the PATH that fetches by itself the compiler that a module asks for. That of Debian 12 cannot,
 # but it can fetch a later one, which is a module, too.

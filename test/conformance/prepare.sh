@@ -12,13 +12,13 @@ conformance_go() {
 
 conformance_build() {
     [ ! -e "$CONFORMANCE/built-$KUBERNETES_VERSION" ] || return 0
-    command -v go >/dev/null || die "the conformance tests are built with Go 1.25 or later: put it on the PATH"
+    command -v go >/dev/null || die "the conformance tests are built with Go 1.26 or later: put it on the PATH"
     step "building the tests of Kubernetes $KUBERNETES_VERSION (a quarter of an hour on two cores)"
     rm -rf "$CONFORMANCE/images"
     install -D -m 644 "$ROOT/test/conformance/go.mod" "$CONFORMANCE/module/go.mod"
     conformance_go test -c -vet=off -o ../e2e.test k8s.io/kubernetes/test/e2e
-    conformance_go build -o ../ k8s.io/kubernetes/test/images/{agnhost,nonewprivs} k8s.io/sample-apiserver \
-        github.com/onsi/ginkgo/v2/ginkgo
+    conformance_go build -o ../ k8s.io/kubernetes/test/images/{agnhost,nonewprivs} k8s.io/kubernetes/cmd/kubectl \
+        k8s.io/sample-apiserver github.com/onsi/ginkgo/v2/ginkgo
     touch "$CONFORMANCE/built-$KUBERNETES_VERSION"
 }
 
@@ -66,18 +66,24 @@ conformance_images() {
 
     root=$work/nginx
     image_rootfs_nginx "$root"
-    for name in nginx:1.14-4 nginx:1.15-4; do pack $name /usr/sbin/nginx; done
-    IMAGE_USER=65535:65535 pack pause:3.10.1 sh -c 'trap "exit 0" TERM INT; sleep inf & wait'
-    IMAGE_USER=1234 pack nonroot:1.4 sh
+    for name in nginx:1.27.0-2 nginx:1.28.0-2; do pack $name /usr/sbin/nginx; done
+    IMAGE_USER=65535:65535 pack pause:3.10.2 sh -c 'trap "exit 0" TERM INT; sleep inf & wait'
+    IMAGE_USER=1234 pack nonroot:1.5 sh
     install -m 6755 "$CONFORMANCE/nonewprivs" "$root/bin/nnp"
-    pack nonewprivs:1.3 nnp
+    pack nonewprivs:1.4 nnp
     unpack_package "$work/etcd" etcd-server
     install -D -t "$root/usr/local/bin" "$work/etcd/usr/bin/etcd"
-    pack etcd:3.6.6-0 etcd
+    pack etcd:3.7.0-0 etcd
 
     root=$work/conntrack
     conformance_go build -o "$root/server" k8s.io/kubernetes/test/images/regression-issue-74839
-    IMAGE_ENTRYPOINT=/server pack regression-issue-74839:1.4
+    IMAGE_ENTRYPOINT=/server pack regression-issue-74839:1.5
+
+    # The test of image volumes reads two files, and expects the name of the original's base image in one.
+    root=$work/kitten
+    install -D -m 644 -t "$root" "$source"/kitten/html/*
+    install -D -m 644 /dev/stdin "$root/etc/os-release" <<<'NAME="stands in for Alpine Linux"'
+    pack kitten:1.8 none
 
     root=$work/sample
     install -D -t "$root" "$CONFORMANCE/sample-apiserver"
@@ -88,23 +94,23 @@ conformance_images() {
     image_rootfs_busybox "$root"
     rootfs_add "$root" bash wget
     install -D "$root/bin/bash" "$root/usr/bin/sh" # first on the PATH; one test wants the words of busybox's /bin/sh
-    pack busybox:1.37.0-1 sh
-    pack hostpathplugin:v1.16.1 sh # without the driver: the tests of claims that need no kubelet only let it sleep
+    pack busybox:1.37.0-2 sh
+    pack hostpathplugin:v1.17.1 sh # without the driver: the tests of claims that need no kubelet only let it sleep
     ln -sf bash "$root/bin/sh"
     rootfs_add "$root" dig nslookup getent curl nc.openbsd dd printenv ip ss nsenter # busybox's nsenter starts its own programs, not the host's
-    pack jessie-dnsutils:1.7 sh
+    pack glibc-dns-testing:2.1.1 sh
     rootfs_add "$root" conntrack
-    pack distroless-iptables:v0.8.9 sh
+    pack distroless-iptables:v0.9.10 sh
     echo 'user-defined-in-image:x:1000:1000::/:/bin/sh' >>"$root/etc/passwd"
     printf '%s\n' user-defined-in-image:x:1000: group-defined-in-image:x:50000:user-defined-in-image >>"$root/etc/group"
     install -t "$root" "$CONFORMANCE/agnhost" "$source"/agnhost/porter/localhost.{crt,key} "$source"/nautilus/html/*
     ln -s agnhost "$root/agnhost-2"
     mkdir -m 1777 "$root/uploads" "$root/var/tmp"
-    registry_add "$root/var/registry/pause" testing "$work/images/pause-3.10.1.tar"
+    registry_add "$root/var/registry/pause" testing "$work/images/pause-3.10.2.tar"
     IMAGE_ENTRYPOINT=/agnhost pack agnhost:2.55 pause
-    IMAGE_ENTRYPOINT=/agnhost pack nautilus:1.7 test-webserver
+    IMAGE_ENTRYPOINT=/agnhost pack nautilus:1.8 test-webserver
     [ -z "$coredns" ] || install -t "$root" "$coredns" # for one of the other tests
-    IMAGE_ENTRYPOINT=/agnhost pack agnhost:2.59 pause
+    IMAGE_ENTRYPOINT=/agnhost pack agnhost:2.66.1 pause
 
     rm -rf "$CONFORMANCE/images"
     mv "$work/images" "$CONFORMANCE/images"

@@ -14,7 +14,7 @@ STATES = ("passed", "failed", "skipped")
 
 PAGE = """# Conformance
 
-`./hack/conformance` generates this page; do not edit it. It runs the conformance tests of Kubernetes 1.35 against two
+`./hack/conformance` generates this page; do not edit it. It runs the conformance tests of Kubernetes 1.37 against two
 nodes, each with its own network and containerd. The test images are built from Debian's binaries and the tests' own helpers.
 
 Commit {commit}, {date}, {cores} cores, {minutes} minutes: **{passed} of {count} pass**.

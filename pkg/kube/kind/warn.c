@@ -293,7 +293,7 @@ static void warn_of_port_names(const struct warning *w, const struct where *at, 
     }
 }
 
-#define NO_EFFECT "has no effect, as in Kubernetes 1.35 without the feature gate %s"
+#define NO_EFFECT "has no effect, as in Kubernetes 1.37 without the feature gate %s"
 
 static void warn_of_containers(const struct warning *w)
 {

@@ -20,7 +20,7 @@ typedef bool name_check(struct name_faults *faults, const char *value);
 
 name_check name_check_dns_label;     /* RFC 1123 label */
 name_check name_check_dns_subdomain; /* RFC 1123 subdomain */
-name_check name_check_dns1035_label; /* what Services are called */
+name_check name_check_dns1035_label; /* one that begins with a letter */
 name_check name_check_kind;          /* the same in mixed case */
 name_check name_check_dns_search;    /* where a resolver looks: a subdomain that may have underscores */
 name_check name_check_wildcard_subdomain;

@@ -143,9 +143,12 @@ static bool is_wanted(const struct route *route, const json_t *item, const struc
 static int put_answer(struct http_work *work, json_t *items)
 {
     struct http_request *request = work->request;
+    json_auto_t *version = json_sprintf("%s/%s", request->kind->group, request->kind->version);
+    for (size_t i = 0; i < json_array_size(items); i++)
+        json_object_set(json_array_get(items, i), "apiVersion", version);
     if (!*request->route.name) {
-        json_auto_t *list = json_pack("{s:s, s:s, s:{}, s:O}", "kind", request->kind->list_kind, "apiVersion",
-                                      "metrics.k8s.io/v1beta1", "metadata", "items", items);
+        json_auto_t *list = json_pack("{s:s, s:O, s:{}, s:O}", "kind", request->kind->list_kind, "apiVersion",
+                                      version, "metadata", "items", items);
         json_dump_buf(&work->body, list);
         return 0;
     }

@@ -436,7 +436,7 @@ static bool one_sided(const struct kind_change *change)
 static const char *const exclusive[] = {"clusterIP", "nodePort", NULL};
 
 KIND_RULES(core_service) = {
-    .name = name_check_dns1035_label,
+    .name = name_check_dns_label,
     .defaults = set_defaults,
     .create = create,
     .validate = validate,

@@ -40,7 +40,7 @@ static void validate_network(struct field_errors *errors, const json_t *network,
                           "must not be more than maxMembers");
     check_range(errors, AT(at, "churnWindowSeconds"), int_at(spec, "churnWindowSeconds"), 1, WINDOW_MAX_S);
     if (*text_at(spec, "leaderService"))
-        check_name(errors, AT(at, "leaderService"), text_at(spec, "leaderService"), name_check_dns1035_label);
+        check_name(errors, AT(at, "leaderService"), text_at(spec, "leaderService"), name_check_dns_label);
     if (*text_at(spec, "scale"))
         check_name(errors, AT(at, "scale"), text_at(spec, "scale"), name_check_dns_subdomain);
     check_checkpoints(errors, AT(at, "checkpoints"), json_at(spec, "checkpoints"));

@@ -27,7 +27,7 @@ static void check_service(struct field_errors *errors, const struct where *backe
     const struct where *at = AT(backend, "service"), *port = AT(at, "port");
     const char *name = json_str_or_empty(service, "port", "name");
     int64_t number = json_int_or(0, service, "port", "number");
-    check_required_name(errors, AT(at, "name"), text_at(service, "name"), name_check_dns1035_label);
+    check_required_name(errors, AT(at, "name"), text_at(service, "name"), name_check_dns_label);
     if (*name && number)
         error_invalid_text(errors, backend, "", "cannot set both port name & port number");
     else if (*name)
