@@ -12,7 +12,6 @@
 
 #include <string.h>
 
-#define VERSION_MARK "+katena-"
 #define VERSION_CHARS "0123456789abcdefghijklmnopqrstuvwxyz.+-~"
 
 static bool is_live(const json_t *members, const char *name)
@@ -28,8 +27,7 @@ static bool is_live(const json_t *members, const char *name)
 /* The agent has written it, and terminals show it. */
 static json_t *version_of(const json_t *node)
 {
-    const char *mark = strstr(json_str_or_empty(node, "status", "nodeInfo", "kubeletVersion"), VERSION_MARK);
-    const char *version = mark ? mark + strlen(VERSION_MARK) : "";
+    const char *version = node_katena_version(node);
     return *version && !version[strspn(version, VERSION_CHARS)] ? json_sprintf("%.31s", version) : NULL;
 }
 

@@ -2,6 +2,7 @@
 #include "client/agent_node.h"
 
 #include "client/kube.h"
+#include "codec/json.h"
 
 #include <string.h>
 
@@ -13,4 +14,11 @@ bool node_is_agent(const json_t *node)
 bool node_is_allowed(const json_t *node, const char *label)
 {
     return !node_is_agent(node) || !strcmp(kube_label(node, label) ?: "", "true");
+}
+
+const char *node_katena_version(const json_t *node)
+{
+    static const char mark[] = "+katena-";
+    const char *found = strstr(json_str_or_empty(node, "status", "nodeInfo", "kubeletVersion"), mark);
+    return found ? found + strlen(mark) : "";
 }

@@ -26,4 +26,7 @@ bool node_is_agent(const json_t *node);
 /* Whether a Node has one of these labels, or needs none because it is not an agent. */
 bool node_is_allowed(const json_t *node, const char *label);
 
+/* The release of katena that a Node reports, borrowed and unchecked; "" for another kubelet. */
+const char *node_katena_version(const json_t *node);
+
 #endif

@@ -8,7 +8,6 @@
 #include "helpers/address_pool.h"
 #include "helpers/cluster_addresses.h"
 
-#define VERSION_MARK "+katena-"
 #define FIRST_VERSION "0.9.0"
 
 bool gateway_sockets_have(const char *sockets, int socket)
@@ -24,8 +23,7 @@ bool gateway_sockets_have(const char *sockets, int socket)
 /* A node that has gone back to an earlier release keeps its annotation. */
 static bool knows_gateways(const json_t *node)
 {
-    const char *mark = strstr(json_str_or_empty(node, "status", "nodeInfo", "kubeletVersion"), VERSION_MARK);
-    return !node_is_agent(node) && mark && strverscmp(mark + strlen(VERSION_MARK), FIRST_VERSION) >= 0;
+    return !node_is_agent(node) && strverscmp(node_katena_version(node), FIRST_VERSION) >= 0;
 }
 
 json_t *gateway_nodes(const struct ingress_world *world, int socket)

@@ -37,47 +37,61 @@ bool gateway_route_charge(struct gateway_route *r, int64_t bytes)
     return !r->too_large;
 }
 
+void gateway_add_condition(json_t *conditions, const char *type, bool holds, const char *reason,
+                           const char *message)
+{
+    json_array_append_new(conditions,
+                          json_pack("{ss ss ss ss}", "type", type, "status", holds ? "True" : "False",
+                                    "reason", reason, "message", message ?: ""));
+}
+
 /* ---- references ---- */
 
-static bool lists(const json_t *entries, const char *group, const char *kind, const char *member,
-                  const char *value)
+#define GRANT_ENTRIES_MAX 16 /* of each list, as the definition has it */
+#define ANY_NAME ""          /* which the definition allows no entry to have */
+
+static char *referrer_key(const char *granting, const char *kind, const char *namespace)
 {
-    const json_t *entry;
-    size_t i;
-    json_array_foreach(entries, i, entry)
-    {
-        if (!strcmp(json_str_or_empty(entry, "group"), group) &&
-            !strcmp(json_str_or_empty(entry, "kind"), kind) &&
-            !strcmp(json_string_value(json_object_get(entry, member)) ?: value, value))
-            return true;
-    }
-    return false;
+    return mem_printf("%s/%s/%s", granting, kind, namespace);
 }
 
 bool gateway_may_refer(const struct gateway_planning *g, const json_t *from, const char *from_kind,
                        const char *kind, const char *namespace, const char *name)
 {
-    const json_t *grant;
-    size_t i;
     if (!strcmp(kube_namespace(from), namespace))
         return true;
-    json_array_foreach(json_object_get(g->grants, namespace), i, grant)
-    {
-        if (lists(json_at(grant, "spec", "from"), GATEWAY_GROUP, from_kind, "namespace",
-                  kube_namespace(from)) &&
-            lists(json_at(grant, "spec", "to"), "", kind, "name", name))
-            return true;
-    }
-    return false;
+    mem_auto char *key = referrer_key(namespace, from_kind, kube_namespace(from));
+    const json_t *names = json_at(g->grants, key, kind);
+    return json_object_get(names, ANY_NAME) || json_object_get(names, name);
 }
 
-static json_t *grants_by_namespace(json_t *grants)
+static void add_targets(json_t *by_kind, const json_t *targets)
 {
-    json_t *all = json_object(), *grant;
-    const char *key;
-    json_object_foreach(grants, key, grant)
-        json_array_append(json_array_ensure(all, kube_namespace(grant)), grant);
-    return all;
+    for (size_t i = 0; i < json_array_size(targets) && i < GRANT_ENTRIES_MAX; i++) {
+        const json_t *to = json_array_get(targets, i);
+        if (!*json_str_or_empty(to, "group"))
+            json_object_set_new(json_object_ensure(by_kind, json_str_or_empty(to, "kind")),
+                                json_str(to, "name") ?: ANY_NAME, json_true());
+    }
+}
+
+/* So that a reference costs the same, however many grants a namespace has. */
+static json_t *index_grants(json_t *grants)
+{
+    json_t *index = json_object(), *grant;
+    const char *name;
+    json_object_foreach(grants, name, grant)
+    {
+        const json_t *referrers = json_at(grant, "spec", "from");
+        for (size_t i = 0; i < json_array_size(referrers) && i < GRANT_ENTRIES_MAX; i++) {
+            const json_t *from = json_array_get(referrers, i);
+            mem_auto char *key = referrer_key(kube_namespace(grant), json_str_or_empty(from, "kind"),
+                                              json_str_or_empty(from, "namespace"));
+            if (!strcmp(json_str_or_empty(from, "group"), GATEWAY_GROUP))
+                add_targets(json_object_ensure(index, key), json_at(grant, "spec", "to"));
+        }
+    }
+    return index;
 }
 
 /* Of several policies, all nodes have to name the same. */
@@ -142,7 +156,7 @@ void planning_add_gateways(struct planning *p)
 {
     struct gateway_plan *plan = &p->plan->gateway;
     json_auto_t *gateways = json_object(), *listeners = json_object(), *matches = json_array(),
-                *own_ports = json_object(), *grants = grants_by_namespace(p->world->objects[INGRESS_GRANTS]),
+                *own_ports = json_object(), *grants = index_grants(p->world->objects[INGRESS_GRANTS]),
                 *tls_policies = tls_policies_by_port(p);
     struct gateway_planning g = {p,         plan,    gateways,  grants, tls_policies,
                                  listeners, matches, own_ports, 0,      0};

@@ -95,4 +95,8 @@ bool gateway_uses_service(const struct gateway_listener *listener);
 
 void gateway_plan_free(struct gateway_plan *plan);
 
+/* Appends a condition without its time. message may be NULL. */
+void gateway_add_condition(json_t *conditions, const char *type, bool holds, const char *reason,
+                           const char *message);
+
 #endif

@@ -181,25 +181,32 @@ static bool add_matches(struct gateway_route *r, const struct attachment *to, ty
     return true;
 }
 
-/* Routes come oldest first, and a hostname stays with the first. */
-static void add_server_names(struct gateway_route *r, const struct attachment *to)
-{
-    const json_t *rule = json_array_get(json_at(r->object, "spec", "rules"), 0), *hostname;
-    size_t i;
-    bool blocked;
-    if (!gateway_route_charge(r, MATCH_BYTES * (int64_t)json_array_size(to->hostnames)))
-        return;
-    json_auto_t *target = gateway_add_target(r, rule, "", to->listener, &blocked);
-    json_array_foreach(r->too_large ? NULL : to->hostnames, i, hostname)
-    {
-        if (!json_object_get(to->listener->groups, json_or_empty_(hostname)))
-            json_object_set(to->listener->groups, json_or_empty_(hostname), target);
-    }
-}
-
 static bool is_served(const struct attachment *to)
 {
     return to->listener->socket && gateway_listener_is_valid(to->listener);
+}
+
+/* Routes come oldest first, and a hostname stays with the first. A route that is too large gets none. */
+static void add_server_names(struct gateway_route *r, const struct attachment *attachments, size_t count)
+{
+    const json_t *rule = json_array_get(json_at(r->object, "spec", "rules"), 0), *hostname;
+    json_auto_t *targets = json_array();
+    size_t k;
+    bool blocked;
+    for (const struct attachment *to = attachments; to < attachments + count; to++) {
+        const bool fits =
+            is_served(to) && gateway_route_charge(r, MATCH_BYTES * (int64_t)json_array_size(to->hostnames));
+        json_array_append_new(targets,
+                              fits ? gateway_add_target(r, rule, "", to->listener, &blocked) : json_null());
+    }
+    for (size_t i = 0; i < count && !r->too_large; i++) {
+        json_t *groups = attachments[i].listener->groups;
+        json_array_foreach(is_served(&attachments[i]) ? attachments[i].hostnames : NULL, k, hostname)
+        {
+            if (!json_object_get(groups, json_or_empty_(hostname)))
+                json_object_set(groups, json_or_empty_(hostname), json_array_get(targets, i));
+        }
+    }
 }
 
 /* Returns whether the route is accepted. */
@@ -207,12 +214,11 @@ static bool add_rules(struct gateway_route *r, const struct attachment *attachme
 {
     const size_t before = json_array_size(r->g->matches);
     const bool valid = gateway_check_rules(r), is_tls = r->kind == INGRESS_TLS_ROUTES;
-    for (size_t i = 0; i < count && !r->too_large; i++) {
-        if (is_served(&attachments[i]) && is_tls)
-            add_server_names(r, &attachments[i]);
-        else if (is_served(&attachments[i]))
+    if (is_tls)
+        add_server_names(r, attachments, count);
+    for (size_t i = 0; i < count && !is_tls && !r->too_large; i++)
+        if (is_served(&attachments[i]))
             add_matches(r, &attachments[i], add_match);
-    }
     if (!r->too_large)
         return valid;
     while (json_array_size(r->g->matches) > before)
@@ -225,31 +231,25 @@ static bool add_rules(struct gateway_route *r, const struct attachment *attachme
 
 /* ---- the status ---- */
 
-static void set_condition(json_t *parent, const char *type, bool holds, const char *reason,
-                          const char *message)
-{
-    json_array_append_new(json_array_ensure(parent, "conditions"),
-                          json_pack("{ss ss ss ss}", "type", type, "status", holds ? "True" : "False",
-                                    "reason", reason, "message", message ?: ""));
-}
-
 /* A parent has a condition already if the route has not attached to it. */
 static void finish_parent(const struct gateway_route *r, json_t *parent, bool accepted)
 {
     const struct gateway_problem *unresolved = &r->unresolved, *invalid = &r->invalid;
     const bool attached = !json_at(parent, "conditions");
     if (attached && r->too_large)
-        set_condition(parent, "Accepted", false, "TooLarge",
-                      "the Ingresses, Gateways and routes of this namespace exceed their limit");
+        gateway_add_condition(json_array_ensure(parent, "conditions"), "Accepted", false, "TooLarge",
+                              "the Ingresses, Gateways and routes of this namespace exceed their limit");
     else if (attached && !accepted)
-        set_condition(parent, "Accepted", false, invalid->reason, invalid->message);
+        gateway_add_condition(json_array_ensure(parent, "conditions"), "Accepted", false, invalid->reason,
+                              invalid->message);
     else if (attached)
-        set_condition(parent, "Accepted", true, "Accepted", NULL);
-    set_condition(parent, "ResolvedRefs", !unresolved->reason, unresolved->reason ?: "ResolvedRefs",
-                  unresolved->message);
+        gateway_add_condition(json_array_ensure(parent, "conditions"), "Accepted", true, "Accepted", NULL);
+    gateway_add_condition(json_array_ensure(parent, "conditions"), "ResolvedRefs", !unresolved->reason,
+                          unresolved->reason ?: "ResolvedRefs", unresolved->message);
     if (attached && accepted && invalid->reason) {
         mem_auto char *message = mem_printf("Dropped Rule: %s", invalid->message); /* the API's wording */
-        set_condition(parent, "PartiallyInvalid", true, invalid->reason, message);
+        gateway_add_condition(json_array_ensure(parent, "conditions"), "PartiallyInvalid", true,
+                              invalid->reason, message);
     }
 }
 
@@ -265,7 +265,8 @@ static json_t *attach_to_parents(struct gateway_route *r, struct buf *attachment
         json_t *parent = json_pack("{sO ss}", "parentRef", ref, "controllerName", GATEWAY_CONTROLLER);
         const struct gateway_problem problem = attach_to_parent(r, gateway, ref, attachments);
         if (problem.reason)
-            set_condition(parent, "Accepted", false, problem.reason, problem.message);
+            gateway_add_condition(json_array_ensure(parent, "conditions"), "Accepted", false, problem.reason,
+                                  problem.message);
         free(problem.message);
         json_array_append_new(parents, parent);
     }

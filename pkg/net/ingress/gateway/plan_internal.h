@@ -13,8 +13,9 @@
 struct gateway_planning {
     struct planning *base;
     struct gateway_plan *plan;
-    json_t *gateways;     /* key: its index in the plan */
-    json_t *grants;       /* namespace: [ReferenceGrant] */
+    json_t *gateways; /* key: its index in the plan */
+    json_t
+        *grants; /* NAMESPACE/KIND/NAMESPACE of a grant and a referrer: by kind, the names that it may use */
     json_t *tls_policies; /* NAMESPACE/SERVICE:PORT: the name of a BackendTLSPolicy for it */
     json_t *listeners;    /* HOSTNAME:SOCKET: [index of a Gateway, index of its listener] */
     json_t *matches;   /* like the plan's conditions, with "hostname", "weight" and "ingress", without rank */

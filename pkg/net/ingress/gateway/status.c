@@ -64,16 +64,9 @@ static json_t *find(const json_t *list, const char *member, const json_t *value)
     return NULL;
 }
 
-static void add(json_t *conditions, const char *type, bool holds, const char *reason, const char *message)
-{
-    json_array_append_new(conditions,
-                          json_pack("{ss ss ss ss}", "type", type, "status", holds ? "True" : "False",
-                                    "reason", reason, "message", message ?: ""));
-}
-
 static void add_unless(json_t *conditions, const char *type, const struct gateway_problem *problem)
 {
-    add(conditions, type, !problem->reason, problem->reason ?: type, problem->message);
+    gateway_add_condition(conditions, type, !problem->reason, problem->reason ?: type, problem->message);
 }
 
 /* Ours with their times, followed by those of other controllers. A new array. */
@@ -122,8 +115,8 @@ json_t *gateway_class_status(const json_t *class, int64_t now_us)
     const size_t count = sizeof(features) / sizeof(*features);
     const bool valid = !json_at(class, "spec", "parametersRef");
     json_auto_t *conditions = json_array();
-    add(conditions, "Accepted", valid, valid ? "Accepted" : "InvalidParameters",
-        valid ? NULL : "this controller takes no parametersRef");
+    gateway_add_condition(conditions, "Accepted", valid, valid ? "Accepted" : "InvalidParameters",
+                          valid ? NULL : "this controller takes no parametersRef");
     json_t *status = json_pack("{so}", "conditions",
                                merged(conditions, json_at(class, "status", "conditions"), class, now_us));
     for (size_t i = 0; i < count && json_array_size(json_at(class, "status", "supportedFeatures")) < count;
@@ -167,11 +160,13 @@ static void add_listener_programmed(struct judging *j, json_t *conditions, const
         obstacle ? mem_printf("Service %s: %s", j->gateway->service_name, obstacle) : NULL;
     j->valid += valid;
     if (!valid) {
-        add(conditions, "Programmed", false, "Invalid", "the other conditions give the reason");
+        gateway_add_condition(conditions, "Programmed", false, "Invalid",
+                              "the other conditions give the reason");
     } else if (obstacle || !json_array_size(nodes)) {
-        add(conditions, "Programmed", false, "Pending", message ?: "no ready server has opened its port");
+        gateway_add_condition(conditions, "Programmed", false, "Pending",
+                              message ?: "no ready server has opened its port");
     } else {
-        add(conditions, "Programmed", true, "Programmed", NULL);
+        gateway_add_condition(conditions, "Programmed", true, "Programmed", NULL);
         j->programmed++;
     }
 }
@@ -189,8 +184,9 @@ static json_t *listener_status(struct judging *j, const struct gateway_listener 
     j->accepted += !l->refused.reason;
     add_unless(conditions, "Accepted", &l->refused);
     add_unless(conditions, "ResolvedRefs", &l->unresolved);
-    add(conditions, "Conflicted", l->conflicted, l->conflicted ? l->refused.reason : "NoConflicts",
-        l->conflicted ? l->refused.message : NULL);
+    gateway_add_condition(conditions, "Conflicted", l->conflicted,
+                          l->conflicted ? l->refused.reason : "NoConflicts",
+                          l->conflicted ? l->refused.message : NULL);
     add_listener_programmed(j, conditions, l);
     return json_pack("{sO so si so}", "name", name, "supportedKinds", kinds, "attachedRoutes",
                      l->attached_routes, "conditions",
@@ -202,8 +198,8 @@ static void add_accepted(const struct judging *j, json_t *conditions)
     if (j->gateway->refused.reason || j->accepted == j->gateway->listener_count)
         add_unless(conditions, "Accepted", &j->gateway->refused);
     else
-        add(conditions, "Accepted", j->accepted, "ListenersNotValid",
-            "some listeners are not accepted; status.listeners gives the reasons");
+        gateway_add_condition(conditions, "Accepted", j->accepted, "ListenersNotValid",
+                              "some listeners are not accepted; status.listeners gives the reasons");
 }
 
 static void add_programmed(const struct judging *j, json_t *conditions)
@@ -214,17 +210,18 @@ static void add_programmed(const struct judging *j, json_t *conditions)
         obstacle ? mem_printf("Service %s: %s", j->gateway->service_name, obstacle) : NULL;
     const bool lacks_address = json_array_size(j->addresses) < json_array_size(requested);
     if (!j->valid)
-        add(conditions, "Programmed", false, "Invalid", "it has no valid listener");
+        gateway_add_condition(conditions, "Programmed", false, "Invalid", "it has no valid listener");
     else if (obstacle)
-        add(conditions, "Programmed", false, lacks_address ? "AddressNotUsable" : "AddressNotAssigned",
-            message);
+        gateway_add_condition(conditions, "Programmed", false,
+                              lacks_address ? "AddressNotUsable" : "AddressNotAssigned", message);
     else if (!j->programmed)
-        add(conditions, "Programmed", false, "Pending", "status.listeners gives the reasons");
+        gateway_add_condition(conditions, "Programmed", false, "Pending",
+                              "status.listeners gives the reasons");
     else if (lacks_address)
-        add(conditions, "Programmed", false, "AddressNotUsable",
-            "spec.addresses must be either of a load-balancer-pool, or of the nodes");
+        gateway_add_condition(conditions, "Programmed", false, "AddressNotUsable",
+                              "spec.addresses must be either of a load-balancer-pool, or of the nodes");
     else
-        add(conditions, "Programmed", true, "Programmed", NULL);
+        gateway_add_condition(conditions, "Programmed", true, "Programmed", NULL);
 }
 
 json_t *gateway_status(const struct ingress_world *world, const struct gateway *gateway, const char *failure,

@@ -12,12 +12,23 @@
 #include "ingress/gateway/status.h"
 #include "ingress/mirror.h"
 
+/* Of one pass, for Services and for statuses each. Endpoints are updated on the same thread. */
+#define WRITING_US 250000
+
 struct writing {
     struct client *client;
     const struct ingress_world *world;
     int64_t now_us;
     bool failed;
+    int64_t spent_us; /* in writes */
 };
+
+/* What is put off counts as failed, so that another pass follows. */
+static bool is_out_of_time(struct writing *w)
+{
+    w->failed |= w->spent_us > WRITING_US;
+    return w->spent_us > WRITING_US;
+}
 
 /* Races with other writers are not worth a line in the log. */
 static int note(struct writing *w, int rc, const char *resource, const json_t *object, const struct err *err)
@@ -27,6 +38,18 @@ static int note(struct writing *w, int rc, const char *resource, const json_t *o
         !kube_namespace_terminating(err))
         log_warn("ingress", "%s %s: %s", resource, kube_name(object), err->message);
     return rc;
+}
+
+/* ERR_CONFLICT also if it is put off. */
+static int send_request(struct writing *w, const struct client_request *request, const json_t *object,
+                        struct err *err)
+{
+    if (is_out_of_time(w))
+        return err_set(err, ERR_CONFLICT, "put off");
+    const int64_t began_us = clock_mono_us();
+    const int rc = client_do(w->client, request, NULL, err);
+    w->spent_us += clock_mono_us() - began_us;
+    return note(w, rc, request->resource.resource, object, err);
 }
 
 /* Takes the status, which may be NULL. The version is the one in which the object was read. */
@@ -40,15 +63,19 @@ static void write_status(struct writing *w, enum ingress_kind kind, const json_t
     json_auto_t *patch = json_pack("{s{sO} so}", "metadata", "resourceVersion",
                                    json_at(object, "metadata", "resourceVersion"), "status", status);
     resource.version = version ? version + 1 : resource.version;
-    note(w,
-         client_patch(w->client, &resource, "status", json_str(object, "metadata", "namespace"),
-                      kube_name(object), CLIENT_PATCH_MERGE, patch, NULL, &err),
-         resource.resource, object, &err);
+    const struct client_request request = {.verb = CLIENT_PATCH,
+                                           .resource = resource,
+                                           .subresource = "status",
+                                           .namespace = json_str(object, "metadata", "namespace"),
+                                           .name = kube_name(object),
+                                           .body = patch,
+                                           .patch = CLIENT_PATCH_MERGE};
+    send_request(w, &request, object, &err);
 }
 
 bool gateway_write_classes(struct client *client, const struct ingress_world *world)
 {
-    struct writing w = {client, world, clock_wall_us(), false};
+    struct writing w = {client, world, clock_wall_us(), .failed = false};
     json_t *classes = world->objects[INGRESS_GATEWAY_CLASSES], *class;
     const struct client_resource *resource = ingress_resource_of(INGRESS_GATEWAY_CLASSES);
     const char *name;
@@ -86,7 +113,7 @@ static int apply(struct writing *w, enum ingress_kind kind, const json_t *object
                                            .patch = CLIENT_PATCH_APPLY,
                                            .field_manager = "katena-gateway",
                                            .force = true};
-    return note(w, client_do(w->client, &request, NULL, err), request.resource.resource, object, err);
+    return send_request(w, &request, object, err);
 }
 
 /* Adds the UID of a Service that is needed to `kept`. */
@@ -141,7 +168,8 @@ static void delete_unused_services(struct writing *w, const json_t *kept)
 bool gateway_write_all(struct client *client, const struct ingress_world *world,
                        const struct gateway_plan *plan, const char *node)
 {
-    struct writing w = {client, world, clock_wall_us(), false};
+    struct writing w = {client, world, clock_wall_us(), .failed = false};
+    struct writing statuses = w;
     json_auto_t *nodes = gateway_nodes(world, 0), *kept = json_object();
     const char *key;
     const json_t *route;
@@ -152,14 +180,14 @@ bool gateway_write_all(struct client *client, const struct ingress_world *world,
     for (const struct gateway *gateway = plan->gateways; gateway < plan->gateways + plan->count; gateway++) {
         const int rc = write_service(&w, gateway, kept, &err);
         if (rc != ERR_CONFLICT)
-            write_status(&w, INGRESS_GATEWAYS, gateway->object,
+            write_status(&statuses, INGRESS_GATEWAYS, gateway->object,
                          gateway_status(world, gateway, rc ? err.message : NULL, w.now_us));
     }
     delete_unused_services(&w, kept);
     for (int i = 0; i < GATEWAY_ROUTE_KINDS; i++) {
         json_object_foreach(world->objects[INGRESS_HTTP_ROUTES + i], key, route)
-            write_status(&w, INGRESS_HTTP_ROUTES + i, route,
+            write_status(&statuses, INGRESS_HTTP_ROUTES + i, route,
                          gateway_route_status(route, json_object_get(plan->parents[i], key), w.now_us));
     }
-    return !w.failed;
+    return !w.failed && !statuses.failed;
 }

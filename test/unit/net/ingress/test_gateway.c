@@ -246,6 +246,27 @@ static void test_the_routes_of_a_namespace_are_limited(void **state)
     assert_string_equal(backend_of("gateway:1/"), INGRESS_UNAVAILABLE);
 }
 
+/* Its hostnames at the first listener fit, and those at the second do not. */
+static void test_a_tls_route_that_is_too_large_gets_no_hostname(void **state)
+{
+    buf_auto struct buf hostnames = BUF_INIT;
+    (void)state;
+    for (int i = 0; i < 20000; i++)
+        buf_printf(&hostnames, ",'n%d.b'", i);
+    put_gateway("n", "g", 1,
+                "{'name':'a','port':443,'protocol':'TLS','hostname':'*.a','tls':{'mode':'Passthrough'}},"
+                "{'name':'b','port':443,'protocol':'TLS','hostname':'*.b','tls':{'mode':'Passthrough'}}",
+                "");
+    for (int large = 0; large <= 1; large++) {
+        put(INGRESS_TLS_ROUTES,
+            jq("{'metadata':{'namespace':'n','name':'t'},'spec':{'parentRefs':[{'name':'g'}],"
+               "'hostnames':['one.a'%s],'rules':[{" TO_WEB "}]}}",
+               large ? hostnames.data : ""));
+        assert_int_equal(listener(0, 0)->attached_routes, !large);
+        assert_int_equal(json_object_size(listener(0, 0)->groups), !large);
+    }
+}
+
 static void test_a_listener_without_its_certificate_keeps_its_host(void **state)
 {
     (void)state;
@@ -288,6 +309,7 @@ static const struct CMUnitTest tests[] = {
     CASE(test_what_is_not_supported_blocks_its_rule),
     CASE(test_tls_settings_are_never_ignored),
     CASE(test_a_secret_of_another_namespace_is_read_only_with_a_grant),
+    CASE(test_a_tls_route_that_is_too_large_gets_no_hostname),
     CASE(test_a_gateway_takes_nothing_from_an_ingress),
     CASE(test_with_a_pool_a_gateway_is_served_at_the_node_ports_of_its_service),
     CASE(test_a_status_is_written_once),
