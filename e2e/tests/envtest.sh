@@ -75,8 +75,8 @@ check_fails 'User "ada" cannot list' as ada 1 get pods
 check_equal "$(ss -Hltunp | grep -c "pid=$api,")" 1
 
 refused() { (apiserver "$@"); }
-check_fails "--feature-gates: MutatingAdmissionPolicy is always off" refused 1 --feature-gates=MutatingAdmissionPolicy=true
-KATENA_ENVTEST_IGNORE_FLAGS=feature-gates check_fails "another kube-apiserver uses" refused 1 --feature-gates=MutatingAdmissionPolicy=true
+check_fails "--feature-gates: CoordinatedLeaderElection is always off" refused 1 --feature-gates=CoordinatedLeaderElection=true
+KATENA_ENVTEST_IGNORE_FLAGS=feature-gates check_fails "another kube-apiserver uses" refused 1 --feature-gates=CoordinatedLeaderElection=true
 # Where envtest discards the output, the test's own has the reason.
 silent() (
     "$assets/kube-apiserver" --request-timeout=1s &>/dev/null &

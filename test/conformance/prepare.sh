@@ -5,8 +5,11 @@ KUBERNETES_VERSION=$(awk '$2 == "k8s.io/kubernetes" { print $3 }' "$ROOT/test/co
 
 # Without optimisation, which takes the compiler longer than it saves the tests.
 conformance_go() {
+    local version="-X k8s.io/component-base/version" major minor
+    IFS=. read -r major minor _ <<<"${KUBERNETES_VERSION#v}"
     CGO_ENABLED=0 GOFLAGS='-mod=mod -trimpath -buildvcs=false' go -C "$CONFORMANCE/module" "$1" \
-        -gcflags='all=-N -l -dwarf=false' -ldflags "-s -w -X k8s.io/component-base/version.gitVersion=$KUBERNETES_VERSION" \
+        -gcflags='all=-N -l -dwarf=false' \
+        -ldflags "-s -w $version.gitVersion=$KUBERNETES_VERSION $version.gitMajor=$major $version.gitMinor=$minor" \
         "${@:2}"
 }
 

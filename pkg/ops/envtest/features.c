@@ -1,6 +1,7 @@
 /* See features.h. */
 #include "envtest/features.h"
 
+#include "base/log.h"
 #include "base/mem.h"
 #include "envtest/flags.h"
 #include "object/registry.h"
@@ -49,22 +50,26 @@ static const char *const gates_on[] = {"AnyVolumeDataSource",
 static const char *const gates_off[] = {"APIServerIdentity",
                                         "AllAlpha",
                                         "CBORServingAndStorage",
-                                        "ClusterTrustBundle",
                                         "ConstrainedImpersonation",
                                         "CoordinatedLeaderElection",
-                                        "DRAConsumableCapacity",
-                                        "DRADeviceBindingConditions",
-                                        "DRADeviceTaintRules",
-                                        "DRADeviceTaints",
-                                        "DRAPartitionableDevices",
-                                        "HPAScaleToZero",
-                                        "MutatingAdmissionPolicy",
-                                        "PodCertificateRequest",
-                                        "RelaxedServiceNameValidation",
                                         "StorageVersionAPI",
-                                        "StorageVersionMigrator",
                                         "TaintTolerationComparisonOperators",
                                         NULL};
+
+/* On, but releases before 0.10.0 accepted only "false", and suites that say so have to go on working. */
+static const char *const gates_once_off[] = {"ClusterTrustBundle",
+                                             "ClusterTrustBundleProjection",
+                                             "DRAConsumableCapacity",
+                                             "DRADeviceBindingConditions",
+                                             "DRADeviceTaintRules",
+                                             "DRADeviceTaints",
+                                             "DRAPartitionableDevices",
+                                             "HPAScaleToZero",
+                                             "MutatingAdmissionPolicy",
+                                             "PodCertificateRequest",
+                                             "RelaxedServiceNameValidation",
+                                             "StorageVersionMigrator",
+                                             NULL};
 
 static bool has(const char *const *names, const char *name)
 {
@@ -82,7 +87,9 @@ int features_check_gate(const char *item, struct err *err)
     if (flag_parse_bool(&wanted, equals + 1, err))
         return ERR_INVALID;
     mem_auto char *name = mem_strndup(item, (size_t)(equals - item));
-    if (has(wanted ? gates_on : gates_off, name))
+    if (!wanted && has(gates_once_off, name))
+        log_warn("envtest", "%s is always on in katena", name);
+    if (has(wanted ? gates_on : gates_off, name) || has(gates_once_off, name))
         return 0;
     if (has(wanted ? gates_off : gates_on, name))
         return err_set(err, ERR_INVALID, "%s is always %s in katena", name, wanted ? "off" : "on");
