@@ -81,5 +81,6 @@ spec:
 ---
 {apiVersion: admissionregistration.k8s.io/v1, kind: MutatingAdmissionPolicyBinding, metadata: {name: least}, spec: {policyName: least}}
 YAML
-check_equal "$(k label bound small mutated=yes -o 'jsonpath={.metadata.labels.most}')" 5
+k label bound small mutated=yes
+check_equal "$(k get bound small -o 'jsonpath={.metadata.labels.most}')" 5
 k delete mutatingadmissionpolicy,mutatingadmissionpolicybinding least

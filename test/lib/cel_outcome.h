@@ -44,8 +44,8 @@ static inline json_t *outcome_of(const json_t *source, const json_t *schema, con
     const struct cel_variable variables[] = {{"self", type}, {"oldSelf", type}, {"object", CEL_T(DYN)}};
     struct err err;
     const struct cel_program *program =
-        cel_compile(unit, &(struct cel_env){variables, 3, type}, json_string_value(source),
-                    json_string_length(source), &err);
+        cel_compile(unit, &(struct cel_env){.variables = variables, .count = 3, .sizes = type},
+                    json_string_value(source), json_string_length(source), &err);
     json_t *outcome = json_object();
     if (program) {
         struct cel_run run cel_run_auto = {0};

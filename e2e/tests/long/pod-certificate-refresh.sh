@@ -1,5 +1,5 @@
 # With stock times: a certificate outlasts a restart of the node, stays while its refresh is denied, and is then replaced.
-. "$ROOT/e2e/netns.sh"
+. "$ROOT/e2e/agents.sh"
 . "$ROOT/e2e/pod_signer.sh"
 trap net_finish EXIT
 NET_OPTIONS=()

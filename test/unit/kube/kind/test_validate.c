@@ -161,12 +161,8 @@ static void test_validate_metadata(void **state)
          "metadata.name: Invalid value: \"a.b\": must not contain dots"},
         {"Namespace", "{'metadata':{'name':'a','namespace':'b'}}", NULL,
          "metadata.namespace: Forbidden: not allowed on this type"},
-        {"Service", "{'metadata':{'name':'1a','namespace':'default'},'spec':{'ports':[{'port':80}]}}", NULL,
-         "metadata.name: Invalid value: \"1a\": a DNS-1035 label must consist of lower case alphanumeric "
-         "characters or "
-         "'-', start with an alphabetic character, and end with an alphanumeric character (e.g. 'my-name',  "
-         "or "
-         "'abc-123', regex used for validation is '[a-z]([-a-z0-9]*[a-z0-9])?')"},
+        {"Service", "{'metadata':{'name':'a.b','namespace':'default'},'spec':{'ports':[{'port':80}]}}", NULL,
+         "metadata.name: Invalid value: \"a.b\": must not contain dots"},
         {"ClusterRole", "{'metadata':{'name':'system:a/b'}}", NULL,
          "metadata.name: Invalid value: \"system:a/b\": may not contain '/'"},
         {"ClusterRole", "{'metadata':{'name':'system:a'}}", NULL, ""},
