@@ -12,7 +12,7 @@
 #include "ingress/gateway/status.h"
 #include "ingress/mirror.h"
 
-/* Of one pass, for Services and for statuses each. Endpoints are updated on the same thread. */
+/* Of one pass, for each kind of write. Endpoints are updated on the same thread. */
 #define WRITING_US 250000
 
 struct writing {
@@ -158,36 +158,56 @@ static void delete_unused_services(struct writing *w, const json_t *kept)
                                          json_at(service, "metadata", "resourceVersion"));
         const json_t *gateway = json_object_get(w->world->objects[INGRESS_GATEWAYS], name);
         if (gateway && gateway_class_is_certain(gateway, service, w->world->objects[INGRESS_GATEWAY_CLASSES]))
-            note(w,
-                 client_delete(w->client, &kube_services, kube_namespace(service), kube_name(service),
-                               options, &err),
-                 "services", service, &err);
+            send_request(w,
+                         &(struct client_request){.verb = CLIENT_DELETE,
+                                                  .resource = kube_services,
+                                                  .namespace = kube_namespace(service),
+                                                  .name = kube_name(service),
+                                                  .body = options},
+                         service, &err);
+    }
+}
+
+/* Each pass begins somewhere else, so that writes that always fail cannot use up the time of all others. */
+static size_t in_turn(const struct writing *w, size_t index, size_t count)
+{
+    return ((size_t)w->now_us + index) % count;
+}
+
+static void write_route_statuses(struct writing *w, const struct gateway_plan *plan, int kind)
+{
+    json_t *routes = w->world->objects[INGRESS_HTTP_ROUTES + kind];
+    size_t count;
+    mem_auto const char **keys = json_sorted_keys(routes, &count);
+    for (size_t i = 0; i < count; i++) {
+        const char *key = keys[in_turn(w, i, count)];
+        const json_t *route = json_object_get(routes, key);
+        write_status(w, INGRESS_HTTP_ROUTES + kind, route,
+                     gateway_route_status(route, json_object_get(plan->parents[kind], key), w->now_us));
     }
 }
 
 bool gateway_write_all(struct client *client, const struct ingress_world *world,
                        const struct gateway_plan *plan, const char *node)
 {
-    struct writing w = {client, world, clock_wall_us(), .failed = false};
-    struct writing statuses = w;
+    struct writing w = {client, world, clock_wall_us(), .failed = false}, statuses = w;
     json_auto_t *nodes = gateway_nodes(world, 0), *kept = json_object();
-    const char *key;
-    const json_t *route;
     struct err err;
     if (!world->has_gateway_api || (json_object_size(plan->sockets) && json_array_size(nodes) &&
                                     strcmp(kube_name(json_array_get(nodes, 0)), node) != 0))
         return true;
-    for (const struct gateway *gateway = plan->gateways; gateway < plan->gateways + plan->count; gateway++) {
+    for (size_t i = 0; i < plan->count; i++) {
+        const struct gateway *gateway = &plan->gateways[in_turn(&w, i, plan->count)];
         const int rc = write_service(&w, gateway, kept, &err);
         if (rc != ERR_CONFLICT)
             write_status(&statuses, INGRESS_GATEWAYS, gateway->object,
                          gateway_status(world, gateway, rc ? err.message : NULL, w.now_us));
     }
+    w.spent_us = 0;
     delete_unused_services(&w, kept);
-    for (int i = 0; i < GATEWAY_ROUTE_KINDS; i++) {
-        json_object_foreach(world->objects[INGRESS_HTTP_ROUTES + i], key, route)
-            write_status(&statuses, INGRESS_HTTP_ROUTES + i, route,
-                         gateway_route_status(route, json_object_get(plan->parents[i], key), w.now_us));
+    for (int kind = 0; kind < GATEWAY_ROUTE_KINDS; kind++) {
+        statuses.spent_us = 0;
+        write_route_statuses(&statuses, plan, kind);
     }
     return !w.failed && !statuses.failed;
 }
