@@ -19,6 +19,7 @@ nk 1 create clusterrole clerk --verb=create,get,patch --resource=clustertrustbun
 nk 1 create clusterrolebinding clerk --clusterrole=clerk --user=clerk
 signer_bundle one ca.crt | check_fails "not permitted to attest" nk 1 create --as clerk -f -
 signer_bundle one ca.crt | nk 1 create -f -
+check_fails "not permitted to attest" nk 1 label clustertrustbundle shop.test:pods:one empty= --as clerk
 
 echo "requests"
 { signer_pod one node1 ED25519 && signer_pod two node2 ECDSAP384; } | nk 1 create -f -
@@ -43,6 +44,10 @@ as_guest+=" | .spec.podName = \"visitor\" | .spec.podUID = \"$visitor\""
 forge "$as_guest"
 check_fails "another service account" forge "$as_guest | .spec.serviceAccountUID = \"x\""
 check_fails "a signer that the pod does not name" forge "$as_guest | .spec.signerName = \"other.test/pods\""
+
+signer_pod greedy node1 ED25519 | nk 1 create --dry-run=client -o json -f - |
+    jq '.spec.volumes[0] as $v | .spec.volumes += [range(32) | . as $i | $v | .name = "v\($i)"]' |
+    check_fails "at most 32 podCertificate projections" nk 1 create -f -
 
 echo "files"
 check_equal "$(nk 1 get pods one two -o 'jsonpath={.items[*].status.phase}')" "Pending Pending"

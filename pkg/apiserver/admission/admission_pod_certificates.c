@@ -25,15 +25,18 @@ int admission_trust_bundle(struct api_call *call, json_t *bundle)
     return trust_bundle_check(pem, &why) ? invalid(call, bundle, "spec.trustBundle", why.message) : 0;
 }
 
+static bool keeps(const struct api_call *call, const json_t *bundle, const char *part, const char *member)
+{
+    const json_t *now = json_at(bundle, part, member), *before = json_at(call->live, part, member);
+    return now == before || json_equal(now, before);
+}
+
 /* Pods select bundles by their labels. Owners and finalizers are left to the garbage collector. */
 int admission_trust_bundle_attest(struct api_call *call, json_t *bundle)
 {
     const char *signer = json_str_or_empty(bundle, "spec", "signerName");
-    bool same =
-        kube_equal(json_at(bundle, "spec"), json_at(call->live, "spec")) &&
-        kube_equal(json_at(bundle, "metadata", "labels"), json_at(call->live, "metadata", "labels")) &&
-        kube_equal(json_at(bundle, "metadata", "annotations"),
-                   json_at(call->live, "metadata", "annotations"));
+    bool same = call->live && keeps(call, bundle, "spec", "trustBundle") &&
+                keeps(call, bundle, "metadata", "labels") && keeps(call, bundle, "metadata", "annotations");
     if (!*signer || same || admission_may_use_signer(call, "attest", signer))
         return 0;
     return call_forbidden(call, kube_name(bundle), "user not permitted to attest for signerName \"%s\"",

@@ -3,9 +3,10 @@
  * it outlasts a restart of the kubelet, and no key reaches the disk:
  *
  *   key, chain, refreshAt, notAfter   the certificate in use
- *   pending {name, uid, key}          the PodCertificateRequest for the next one
+ *   pending {key, stub}               the key for the next one, which is stored before it is requested
  *
- * A request that is denied stays pending until it is deleted for its age. That limits the rate of requests.
+ * A request is named after its key, so it is never made twice. One that is denied stays until it is deleted
+ * for its age, which limits the rate of requests.
  */
 #include "volume/projection.h"
 
@@ -33,41 +34,43 @@ static int uid_of(const struct volume_context *context, const struct client_reso
     return rc;
 }
 
-static json_t *new_request(const struct volume_context *context, const json_t *source)
+static int send_request(const struct volume_context *context, const json_t *source, const char *name,
+                        json_t *stub, struct err *err)
 {
     const json_t *pod = context->fields->pod;
-    return json_pack("{s{ss s[{ss ss ss ss}]} s{sO* sO* sO* ss ss ss ss}}", "metadata", "generateName",
-                     "req-", "ownerReferences", "apiVersion", "v1", "kind", "Pod", "name", kube_name(pod),
-                     "uid", kube_uid(pod), "spec", "signerName", json_at(source, "signerName"),
-                     "maxExpirationSeconds", json_at(source, "maxExpirationSeconds"),
-                     "unverifiedUserAnnotations", json_at(source, "userAnnotations"), "podName",
-                     kube_name(pod), "podUID", kube_uid(pod), "serviceAccountName",
-                     json_str_or_empty(pod, "spec", "serviceAccountName"), "nodeName", context->node);
-}
-
-/* The lookups come first, so that an agent without a server makes no key for each attempt. */
-static int send_request(const struct volume_context *context, const json_t *source, json_t *state,
-                        struct err *err)
-{
-    const char *namespace = kube_namespace(context->fields->pod);
-    json_auto_t *request = new_request(context, source), *created = NULL;
-    json_t *spec = json_at(request, "spec");
-    buf_auto struct buf key = BUF_INIT, stub = BUF_INIT;
-    int rc = uid_of(context, &kube_serviceaccounts, namespace, json_str(spec, "serviceAccountName"), spec,
-                    "serviceAccountUID", err);
+    const char *namespace = kube_namespace(pod),
+               *account = json_str_or_empty(pod, "spec", "serviceAccountName");
+    json_auto_t *spec = json_pack("{sO* sO* sO* sO ss ss ss ss}", "signerName", json_at(source, "signerName"),
+                                  "maxExpirationSeconds", json_at(source, "maxExpirationSeconds"),
+                                  "unverifiedUserAnnotations", json_at(source, "userAnnotations"),
+                                  "stubPKCS10Request", stub, "podName", kube_name(pod), "podUID",
+                                  kube_uid(pod), "serviceAccountName", account, "nodeName", context->node);
+    json_auto_t *request =
+        json_pack("{s{ss s[{ss ss ss ss}]} sO}", "metadata", "name", name, "ownerReferences", "apiVersion",
+                  "v1", "kind", "Pod", "name", kube_name(pod), "uid", kube_uid(pod), "spec", spec);
+    int rc = uid_of(context, &kube_serviceaccounts, namespace, account, spec, "serviceAccountUID", err);
     if (!rc)
         rc = uid_of(context, &kube_nodes, NULL, context->node, spec, "nodeUID", err);
-    if (!rc)
-        rc = pod_key_make(json_str_or_empty(source, "keyType"), &key, &stub, err);
+    return rc
+               ?: client_create(context->client, &kube_pod_certificate_requests, namespace, request, NULL,
+                                err);
+}
+
+static int store(const char *file, const json_t *state, struct err *err)
+{
+    buf_auto struct buf text = BUF_INIT;
+    json_dump_buf(&text, state);
+    return file_replace(file, text.data, text.len, err);
+}
+
+static int make_key(const json_t *source, const char *file, json_t *state, struct err *err)
+{
+    buf_auto struct buf key = BUF_INIT, stub = BUF_INIT;
+    int rc = pod_key_make(json_str_or_empty(source, "keyType"), &key, &stub, err);
     if (rc)
         return rc;
-    json_set_str(spec, "stubPKCS10Request", buf_str(&stub));
-    rc = client_create(context->client, &kube_pod_certificate_requests, namespace, request, &created, err);
-    if (!rc)
-        json_object_set_new(state, "pending",
-                            json_pack("{ss ss ss}", "name", kube_name(created), "uid", kube_uid(created),
-                                      "key", buf_str(&key)));
-    return rc;
+    json_object_set_new(state, "pending", json_pack("{ss ss}", "key", buf_str(&key), "stub", buf_str(&stub)));
+    return store(file, state, err);
 }
 
 static void take_certificate(json_t *state, const json_t *request)
@@ -81,28 +84,28 @@ static void take_certificate(json_t *state, const json_t *request)
 }
 
 /* 0 once there is a new certificate; ERR_TIMEOUT while the signer has not answered. */
-static int advance(const struct volume_context *context, const json_t *source, json_t *state, struct err *err)
+static int advance(const struct volume_context *context, const json_t *source, const char *file,
+                   json_t *state, struct err *err)
 {
-    const char *name = json_str(state, "pending", "name");
+    if (!json_at(state, "pending") && make_key(source, file, state, err))
+        return err->code;
+    json_t *stub = json_at(state, "pending", "stub");
     json_auto_t *request = NULL;
-    int rc = name ? client_get(context->client, &kube_pod_certificate_requests,
-                               kube_namespace(context->fields->pod), name, &request, err)
-                  : ERR_NOT_FOUND;
-    if (!rc && strcmp(kube_uid(request), json_str_or_empty(state, "pending", "uid")) != 0) {
-        json_decref(request);
-        request = NULL;
-        rc = ERR_NOT_FOUND; /* another one has its name */
-    }
+    char name[FINGERPRINT_MAX];
+    fingerprint(name, json_or_empty_(stub), json_string_length(stub));
+    int rc = client_get(context->client, &kube_pod_certificate_requests, kube_namespace(context->fields->pod),
+                        name, &request, err);
     if (rc == ERR_NOT_FOUND)
-        rc = send_request(context, source, state, err);
+        rc = send_request(context, source, name, stub, err);
+    else if (!rc && !json_equal(json_at(request, "spec", "stubPKCS10Request"), stub))
+        rc = err_set(err, ERR_EXISTS, "PodCertificateRequest \"%s\" is for another key", name);
     if (rc)
         return rc;
     if (kube_condition(request, "Issued")) {
         take_certificate(state, request);
-        return 0;
+        return store(file, state, err);
     }
     const json_t *refusal = kube_condition(request, "Denied") ?: kube_condition(request, "Failed");
-    name = json_str_or_empty(state, "pending", "name");
     if (refusal)
         return err_set(err, ERR_FORBIDDEN, "PodCertificateRequest \"%s\" is %s: %s: %s", name,
                        json_str_or_empty(refusal, "type"), json_str_or_empty(refusal, "reason"),
@@ -126,13 +129,8 @@ static void retry_refresh(const struct volume_context *context, const json_t *st
 static int renew(const struct volume_context *context, const json_t *source, const char *file, json_t *state,
                  struct err *err)
 {
-    json_auto_t *before = json_copy(state);
-    buf_auto struct buf text = BUF_INIT;
     struct err why;
-    int rc = advance(context, source, state, &why);
-    json_dump_buf(&text, state);
-    if (!json_equal(before, state) && file_replace(file, text.data, text.len, err))
-        return err->code;
+    int rc = advance(context, source, file, state, &why);
     if (rc && !json_at(state, "chain")) {
         *context->waiting = rc == ERR_TIMEOUT;
         return err_set(err, rc, "%s", why.message);
@@ -177,7 +175,8 @@ int projection_add_certificate(struct payload *payload, const struct volume_cont
         (file_read(&text, file, NULL) ? NULL : json_parse(text.data, text.len, NULL)) ?: json_object();
     if (context->now_us >= json_int_or(0, state, "refreshAt") && renew(context, source, file, state, err))
         return err->code;
-    if (context->now_us < json_int_or(0, state, "refreshAt"))
-        projection_refresh_at(context, json_int_or(0, state, "refreshAt"));
+    /* A certificate may be due already when it arrives. */
+    int64_t due_us = json_int_or(0, state, "refreshAt");
+    projection_refresh_at(context, due_us > context->now_us ? due_us : context->now_us + POLL_MAX_US);
     return add_files(payload, context, source, state, mode, err);
 }

@@ -241,22 +241,22 @@ static int add_token(struct payload *payload, const struct volume_context *conte
     return projection_add_credential(payload, context, path, token, mode, err);
 }
 
-/* After a failure certificates are still requested, so that several are pending together. */
+/* While one certificate is awaited the others are requested, so that several are pending together. */
 static int add_projection(struct payload *payload, const struct volume_context *context, const json_t *source,
                           unsigned mode, struct err *err)
 {
     const json_t *parts = json_object_get(source, "sources");
-    struct err later;
+
     int rc = 0;
     for (size_t i = 0; i < json_array_size(parts); i++) {
         const char *kind;
         json_t *inner;
         json_object_foreach(json_array_get(parts, i), kind, inner)
         {
-            if (rc && strcmp(kind, "podCertificate") != 0)
+            if (rc && (rc != ERR_TIMEOUT || strcmp(kind, "podCertificate") != 0))
                 continue;
-            int code = volume_source_add(payload, context, kind, inner, mode, rc ? &later : err);
-            rc = rc ?: code;
+            int code = volume_source_add(payload, context, kind, inner, mode, err);
+            rc = code ?: rc;
         }
     }
     return rc;

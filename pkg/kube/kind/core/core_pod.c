@@ -404,13 +404,14 @@ static void terms(struct kind_terms *out, const json_t *object)
 
 /* ---- After a partition ---- */
 
-/* Pods that were evicted from nodes that could not be reached, or removed because nobody confirmed their end:
- * on the other side they may run well. */
+/* Pods that were evicted from nodes that could not be reached or from tainted devices, or removed because
+ * nobody confirmed their end: on the other side they may run well. */
 static bool is_doubtful_end(const struct kind_change *change)
 {
     const json_t *last = change->after ? change->after : change->before;
     const json_t *condition = table__condition(last, "DisruptionTarget");
-    return !strcmp(text_at(condition, "reason"), "DeletionByTaintManager") ||
+    return is_one_of(text_at(condition, "reason"),
+                     (const char *[]){"DeletionByTaintManager", "DeletionByDeviceTaintManager", NULL}) ||
            (!change->after && *json_str_or_empty(last, "spec", "nodeName") && !has_ended(last));
 }
 

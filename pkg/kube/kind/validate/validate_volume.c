@@ -8,6 +8,7 @@
 
 #include <string.h>
 
+#define CERTIFICATES_MAX 32 /* of a pod: each is a key to make, and requests to store */
 #define MODE_MAX 0777
 #define MODE_FAULT "must be a number between 0 and 0777 (octal), both inclusive"
 
@@ -343,6 +344,20 @@ void check_persistent_source(struct field_errors *errors, const struct where *at
     check_source(errors, at, persistent_sources, spec);
 }
 
+static void check_certificate_count(struct field_errors *errors, const struct where *at,
+                                    const json_t *volumes)
+{
+    size_t count = 0, i, k;
+    json_t *volume, *source;
+    json_array_foreach(volumes, i, volume)
+    {
+        json_array_foreach(json_at(volume, "projected", "sources"), k, source) count +=
+            json_at(source, "podCertificate") != NULL;
+    }
+    if (count > CERTIFICATES_MAX)
+        error_invalid_int(errors, at, (int64_t)count, "a pod may have at most 32 podCertificate projections");
+}
+
 json_t *check_volumes(struct field_errors *errors, const struct where *at, const json_t *volumes)
 {
     json_t *fine = json_object();
@@ -360,5 +375,6 @@ json_t *check_volumes(struct field_errors *errors, const struct where *at, const
         if (errors->count == before)
             json_object_set(fine, name, volume);
     }
+    check_certificate_count(errors, at, volumes);
     return fine;
 }
