@@ -10,14 +10,18 @@ user() {
     dra_claim "$1" "deviceClassName: link, capacity: {requests: {speed: 100M}}, $2"
     dra_pod "$1" "resourceClaimName: $1" 'sleep 1000 & wait'
 }
+# report CLAIM CONDITION: prints the driver's patch
+report() {
+    k get resourceclaim "$1" -o json | jq --arg type "$2" '{status: {devices: [.status.allocation.devices.results[0] |
+        {driver, pool, device, shareID, conditions: [{$type, status: "True", reason: "Seen", message: "", lastTransitionTime: (now | todate)}]}]}}'
+}
 # make_ready CLAIM
 make_ready() {
     k wait "resourceclaim/$1" --for 'jsonpath={.status.allocation.allocationTimestamp}' --timeout 60s
     check_equal "$(k get pod "$1" -o 'jsonpath={.spec.nodeName}')" ""
-    k patch resourceclaim "$1" --subresource status --type merge -p "$(k get resourceclaim "$1" -o json | jq '{status: {devices: [
-        .status.allocation.devices.results[0] | {driver, pool, device, shareID,
-        conditions: [{type: "Up", status: "True", reason: "Up", message: "", lastTransitionTime: (now | todate)}]}]}}')"
+    k patch resourceclaim "$1" --subresource status --type merge -p "$(report "$1" Up)"
 }
+consumers() { k get resourceclaim late -o json | jq -r '[.status.reservedFor[]?.name] | sort | join(" ")'; }
 progress() { k get devicetaintrule hot -o 'jsonpath={.status.conditions[0].message}'; }
 
 k create -f - <<YAML
@@ -41,9 +45,12 @@ k wait --for=delete pod/plain --timeout 60s
 wait_equal 60 "Pods that are still to be evicted: 0" progress
 check_equal "$(k get pod tolerant -o 'jsonpath={.status.phase}{.metadata.deletionTimestamp}')" Running
 
-user late "" | k create -f -
+{ user late "" && dra_pod also 'resourceClaimName: late' true; } | k create -f -
 wait_contains 60 '1 cannot allocate all claims' k get pod late -o json
 k delete devicetaintrule hot
+wait_equal 60 "also late" consumers
+k patch resourceclaim late --subresource status --type merge -p "$(report late Down)"
+wait_equal 60 "" k get resourceclaim late -o 'jsonpath={.status.devices}'
 make_ready late
 wait_equal 60 link1 k logs late
 k delete pods --all

@@ -21,7 +21,8 @@ static bool reports_lost_node(const struct orphan_part *part)
 {
     const char *reason = json_str_or_empty(part->orphan, "reason");
     return part->kind->after_partition == SCHEMA_AFTER_RECORD && orphan_is_by_controller(part->tx) &&
-           (!strcmp(reason, "TaintManagerEviction") || !strcmp(reason, "NodeNotReady"));
+           (!strcmp(reason, "TaintManagerEviction") || !strcmp(reason, "DeviceTaintManagerEviction") ||
+            !strcmp(reason, "NodeNotReady"));
 }
 
 /* Whoever cleaned up after the pod would not do so again when it really ends. */

@@ -35,6 +35,8 @@ int64_t sched_devices_shortfall(struct sched_devices *d, const struct sched_node
 /* The pod's claims as they are to be with the pod on a node that will do. A new list. */
 json_t *sched_devices_assign(struct sched_devices *d, const json_t *pod, const struct sched_node *node);
 
+/* Whether what was assigned consumes counters or capacity, which the API does not check. */
+bool sched_devices_consume(const struct sched_devices *d);
 /* Whether the pod must not be bound yet, since a driver is still to report the binding conditions of a
  * device. */
 bool sched_devices_waiting(const json_t *assigned);

@@ -68,16 +68,29 @@ int sched_devices_write(const struct sched_devices *d, struct client *client, co
     return rc;
 }
 
+static void unreserve(json_t *claim, const json_t *pod)
+{
+    json_t *consumers = json_at(claim, "status", "reservedFor");
+    for (size_t i = json_array_size(consumers); i-- > 0;)
+        if (!strcmp(json_str_or_empty(json_array_get(consumers, i), "uid"), kube_uid(pod)))
+            json_array_remove(consumers, i);
+}
+
+/* The pods that share a claim whose binding has failed leave it one by one. */
 int sched_devices_give_back(const struct sched_devices *d, struct client *client, const json_t *pod,
                             struct err *err)
 {
     int rc = 0;
     for (size_t i = 0; d && !rc && i < json_array_size(d->objects.own); i++) {
         json_auto_t *claim = json_deep_copy(json_array_get(d->objects.own, i));
+        bool shared = json_array_size(json_at(claim, "status", "reservedFor")) > 1;
         if (!kube_has_finalizer(claim, DRA_FINALIZER) || !dra_reserved_for(claim, kube_uid(pod)) ||
-            json_array_size(json_at(claim, "status", "reservedFor")) > 1)
+            (shared && !sched__binding_failure(claim, d->objects.now_us)))
             continue;
-        json_object_clear(json_at(claim, "status"));
+        if (shared)
+            unreserve(claim, pod);
+        else
+            json_object_clear(json_at(claim, "status"));
         rc = dra_write_claim(client, "status", &claim, err);
     }
     return rc;

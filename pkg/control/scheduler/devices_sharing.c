@@ -198,6 +198,14 @@ bool sched__has_room(const struct sched_devices *d, struct sched__pick pick, int
     return pick.wish->admin || (counters_suffice(d, pick.offer, steps) && capacity_suffices(d, pick, steps));
 }
 
+bool sched_devices_consume(const struct sched_devices *d)
+{
+    for (size_t i = 0; d && i < d->pick_count; i++)
+        if (d->picks[i].offer->needs || sched__share_of(d->picks[i]))
+            return true;
+    return false;
+}
+
 static json_t *quantity_of(int64_t thousandths)
 {
     char canonical[64];

@@ -74,6 +74,7 @@ struct scheduler {
     struct client_watch *storage_watches[STORAGE_KINDS];
     struct client_watch *device_watches[DEVICE_KINDS]; /* from the first pod on that claims devices */
     atomic_bool watches_devices;
+    atomic_uint consuming; /* allocations of counters or capacity that are being written */
     struct worker_group *workers;
     struct start_gate gate;
     pthread_mutex_t lock; /* everything below */
@@ -625,6 +626,8 @@ static int read_devices(struct scheduler *s, const json_t *pod, struct sched_dev
     if (dra_entries(pod) && !atomic_exchange(&s->watches_devices, true))
         for (size_t i = 0; i < DEVICE_KINDS; i++)
             s->device_watches[i] = client_watch_start_metadata(s->client, device_kinds[i], storage_event, s);
+    if (dra_entries(pod) && s->consuming)
+        return err_set(err, ERR_UNAVAILABLE, "an allocation waits for a webhook");
     return sched_devices_read(out, s->client, pod, err);
 }
 
@@ -633,8 +636,11 @@ static bool write_devices(struct scheduler *s, const char *key, const json_t *po
                           const struct sched_devices *devices, const struct outcome *o)
 {
     struct err err;
+    bool consumes = o->node && sched_devices_consume(devices);
+    s->consuming += consumes;
     int rc = o->node ? sched_devices_write(devices, s->client, o->assigned, &err)
                      : sched_devices_give_back(devices, s->client, pod, &err);
+    s->consuming -= consumes;
     bool waiting = !rc && sched_devices_waiting(o->assigned);
     if (waiting)
         event_record_kind(s->events, "v1", "Pod", pod, EVENT_NORMAL, "BindingConditionsPending",

@@ -5,7 +5,8 @@
 #include <jansson.h>
 #include <stdint.h>
 
-/* The NoExecute taints that ResourceSlices give, as lists by the IDs of their devices. The caller's. */
+/* The NoExecute taints that ResourceSlices give, as lists by the slices' node ("" for none) and the IDs of
+ * their devices. The caller's. */
 json_t *device_taints_of_slices(const json_t *slices);
 
 /* When the consumers of a claim are to be evicted, by those taints and by a list of DeviceTaintRules;

@@ -1,6 +1,7 @@
 /* When device taints evict. All taints are added 100 s after 1970. */
 #include "json_text.h"
 
+#include "codec/json.h"
 #include "controller/node/device_taint_plan.h"
 
 #define NEVER (INT64_MAX / 1000000)
@@ -47,6 +48,32 @@ static void test_tolerations(void **state)
     assert_true(eviction_s("", rule, "{'key':'k','tolerationSeconds':9223372036854775807}") > INT32_MAX);
 }
 
+static void test_a_node_taints_only_its_own_devices(void **state)
+{
+    (void)state;
+    json_auto_t *slices = jq("[" SLICE(1, TAINT("NoExecute")) "]"), *claim = claim_with("");
+    json_object_set_new(json_at(claim, "status", "allocation"), "nodeSelector",
+                        jq("{'nodeSelectorTerms':[{'matchFields':[{'operator':'In','values':['own']}]}]}"));
+    for (int own = 0; own <= 1; own++) {
+        json_object_set_new(json_object_get(json_array_get(slices, 0), "spec"), "nodeName",
+                            json_string(own ? "own" : "other"));
+        json_auto_t *of_slices = device_taints_of_slices(slices);
+        assert_int_equal(device_taint_eviction_us(claim, of_slices, NULL) / 1000000, own ? 100 : NEVER);
+    }
+}
+
+static void test_an_earlier_allocation_has_the_tolerations_of_its_request(void **state)
+{
+    (void)state;
+    json_auto_t *rules = jq("[" RULE("", "NoExecute") "]");
+    json_auto_t *claim =
+        jq("{'spec':{'devices':{'requests':[{'name':'r','exactly':{'tolerations':[{'key':'k'}]}},"
+           "{'name':'s','firstAvailable':[{'name':'a'},{'name':'b','tolerations':[{'key':'k','"
+           "tolerationSeconds':5}]}]}]}},"
+           "'status':{'allocation':{'devices':{'results':[{'request':'r'},{'request':'s/b'}]}}}}");
+    assert_int_equal(device_taint_eviction_us(claim, NULL, rules) / 1000000, 105);
+}
+
 static void test_a_rule_without_effect_counts_pods(void **state)
 {
     (void)state;
@@ -60,6 +87,8 @@ static void test_a_rule_without_effect_counts_pods(void **state)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_only_no_execute_evicts),
     cmocka_unit_test(test_tolerations),
+    cmocka_unit_test(test_a_node_taints_only_its_own_devices),
+    cmocka_unit_test(test_an_earlier_allocation_has_the_tolerations_of_its_request),
     cmocka_unit_test(test_a_rule_without_effect_counts_pods),
 };
 
