@@ -46,6 +46,10 @@ check_equal "$(nk 1 get pod old -o 'jsonpath={.spec}')" "$spec"
 check_fails "would ignore a MutatingAdmissionPolicyBinding" nk 1 apply -f mutation.yaml
 check_fails "would ignore a DeviceTaintRule" nk 1 apply -f taints.yaml
 check_fails "would ignore \`taints\`" nk 1 apply -f taints.yaml
+check_fails "would ignore \`minReplicas: 0\`" nk 1 create -f - <<<'---
+{apiVersion: autoscaling/v2, kind: HorizontalPodAutoscaler, metadata: {name: zero}, spec: {minReplicas: 0, maxReplicas: 1,
+ scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: d},
+ metrics: [{type: External, external: {metric: {name: queue}, target: {type: Value, value: 1}}}]}}'
 wait_contains 60 kube-apiserver-serving nk 1 get clustertrustbundles --as system:serviceaccount:default:default
 
 echo "all are"
@@ -63,7 +67,7 @@ wait_equal 60 2 net_acting 1
 crates cut-off | nk 3 create -f -
 crate_definition v2 v1 v2 | nk 1 apply -f -
 migration crates "$NS.test" crates | nk 1 create -f -
-wait_contains 60 "Waiting for node node3" nk 1 get storageversionmigration crates -o json
+wait_contains 60 "Waiting for unreachable servers" nk 1 get storageversionmigration crates -o json
 net_heal
 nk 1 wait --for=condition=Succeeded storageversionmigration/crates --timeout=120s
 version=$(nk 1 get "crates.v2.$NS.test" cut-off -o 'jsonpath={.metadata.resourceVersion}')

@@ -110,6 +110,7 @@ static const struct step {
     {VALIDATE, CREATE | UPDATE, DRA_GROUP, "resourceslices", admission_device_features},
     {VALIDATE, CREATE, DRA_GROUP, "devicetaintrules", admission_served_by_all},
     {VALIDATE, UPDATE, DRA_GROUP, "resourceclaims/status", admission_device_results},
+    {VALIDATE, CREATE | UPDATE, "autoscaling", "horizontalpodautoscalers", admission_autoscaler_zero},
     {VALIDATE, CREATE | UPDATE, "apps", "deployments", admission_sleep},
     {VALIDATE, CREATE | UPDATE, "apps", "statefulsets", admission_sleep},
     {VALIDATE, UPDATE, "", "secrets", admission_helm_record},

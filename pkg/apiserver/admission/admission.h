@@ -114,6 +114,7 @@ char *admission_node_without(struct api_call *call, const char *group, const cha
 int admission_served_by_all(struct api_call *call, json_t *object);
 /* Refuses a ResourceSlice, a claim or its template with a field that a node's scheduler does not know. */
 int admission_device_features(struct api_call *call, json_t *object);
+int admission_autoscaler_zero(struct api_call *call, json_t *autoscaler); /* likewise */
 
 /* ClaimSnapshots, and claims that begin with one. */
 int admission_snapshot(struct api_call *call, json_t *object);

@@ -43,7 +43,25 @@ static const char *find_member(json_t *value, const char *const *members)
     return found;
 }
 
-/* The scheduler of any node may be the one that allocates devices. These came with DeviceTaintRules. */
+/* For a field that came with Kubernetes 1.37, as DeviceTaintRules did. The controllers and the scheduler of
+ * any node may be those that work on the object. */
+static int refuse_if_ignored(struct api_call *call, const json_t *object, const char *field)
+{
+    mem_auto char *older = admission_node_without(call, DRA_GROUP, "devicetaintrules");
+    if (!older)
+        return 0;
+    return call_forbidden(call, admission_name(object),
+                          "node %s runs a release that would ignore `%s`: upgrade or remove it first", older,
+                          field);
+}
+
+int admission_autoscaler_zero(struct api_call *call, json_t *autoscaler)
+{
+    return json_int_or(1, autoscaler, "spec", "minReplicas")
+               ? 0
+               : refuse_if_ignored(call, autoscaler, "minReplicas: 0");
+}
+
 int admission_device_features(struct api_call *call, json_t *object)
 {
     static const char *const of_slices[] = {"allowMultipleAllocations",
@@ -56,10 +74,5 @@ int admission_device_features(struct api_call *call, json_t *object)
     static const char *const of_claims[] = {"capacity", "distinctAttribute", NULL};
     const char *feature =
         find_member(json_at(object, "spec"), call->kind->namespaced ? of_claims : of_slices);
-    mem_auto char *older = feature ? admission_node_without(call, DRA_GROUP, "devicetaintrules") : NULL;
-    if (!older)
-        return 0;
-    return call_forbidden(call, admission_name(object),
-                          "node %s runs a release that would ignore `%s`: upgrade or remove it first", older,
-                          feature);
+    return feature ? refuse_if_ignored(call, object, feature) : 0;
 }

@@ -94,6 +94,8 @@ static int visit_binding(struct search *s, const struct compiled *binding,
     rc = policy_params_find(s->call, param_kind, json_at(binding->object, "spec", "paramRef"), &params);
     if (rc == ERR_INVALID)
         return misconfigured(s, s->call->err.message);
+    if (!rc)
+        err_clear(&s->call->err); /* of a parameter that may be missing */
     for (size_t i = 0; !rc && i < json_array_size(params); i++) {
         s->invocation.params = json_array_get(params, i);
         rc = call_check_left(s->call) ?: s->visitor->invoke(s->visitor->arg, &s->invocation);

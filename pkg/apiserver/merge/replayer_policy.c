@@ -64,10 +64,17 @@ static enum orphan_policy as_is(const struct orphan_part *part)
     return orphan_takes_quota(part->tx) && !changes(part) ? ORPHAN_QUIET : ORPHAN_AS_IS;
 }
 
+/* Its autoscaler's status may be dropped, and the target would then count as paused. */
+static bool autoscales_to_zero(const struct orphan_part *part)
+{
+    return user_is(part, "system:serviceaccount:kube-system:horizontal-pod-autoscaler") &&
+           !strcmp(part->tx->subresource, "scale") && json_int_or(1, part->orphan, "spec", "replicas") == 0;
+}
+
 enum orphan_policy orphan_policy_of(const struct orphan_part *part)
 {
     const struct tx *tx = part->tx;
-    if (orphan_follows_from_eviction(part))
+    if (orphan_follows_from_eviction(part) || autoscales_to_zero(part))
         return ORPHAN_DROP;
     /* The controller counts anew. */
     if (orphan_is_quota(tx, part->output))

@@ -55,18 +55,25 @@ void autoscaler_warn(struct autoscaler_plan *plan, const char *reason, const cha
     json_array_append_new(plan->warnings, json_pack("[ss]", reason, message));
 }
 
+static bool owns_zero(const struct autoscaler_plan *plan)
+{
+    return !strcmp(kube_condition_status(plan->before, SCALED_TO_ZERO), "True");
+}
+
+/* The condition is stored one evaluation before the target goes to zero: without it that would stay there. */
 static void decide(struct autoscaler_plan *plan, int64_t now, int64_t replicas)
 {
+    if (now && !replicas && !owns_zero(plan)) {
+        autoscaler_condition(plan, SCALED_TO_ZERO, true, SCALED_TO_ZERO,
+                             "the autoscaler scales the target to zero");
+        replicas = now;
+    } else if (now && replicas && owns_zero(plan)) {
+        autoscaler_condition(plan, SCALED_TO_ZERO, false, "NotScaledToZero", "the target has replicas again");
+    }
     plan->replicas = replicas;
     plan->rescale = replicas != now;
     if (!plan->rescale)
         json_set_int(plan->status, "desiredReplicas", replicas);
-}
-
-static void note_zero(struct autoscaler_plan *plan, bool zero)
-{
-    autoscaler_condition(plan, SCALED_TO_ZERO, zero, zero ? SCALED_TO_ZERO : "NotScaledToZero",
-                         "the autoscaler has %sscaled the target to zero", zero ? "" : "not ");
 }
 
 bool autoscaler_plan_bounds(struct autoscaler_plan *plan, const struct autoscaler_view *view)
@@ -81,14 +88,7 @@ bool autoscaler_plan_bounds(struct autoscaler_plan *plan, const struct autoscale
     /* Who knows no past, as after a restart or when the work has moved, waits a whole window. */
     if (!json_object_get(view->history, "proposals"))
         autoscaler__remember(view, "proposals", now);
-    /* The history tells if the write of the condition was lost. A target that somebody else has scaled to
-     * zero is paused. */
-    bool paused = !now && strcmp(kube_condition_status(view->autoscaler, SCALED_TO_ZERO), "True") != 0 &&
-                  !json_bool_at(view->history, SCALED_TO_ZERO);
-    if (now)
-        json_object_del(view->history, SCALED_TO_ZERO);
-    if (now ? kube_condition(view->autoscaler, SCALED_TO_ZERO) != NULL : !paused)
-        note_zero(plan, !now);
+    bool paused = !now && !owns_zero(plan); /* by somebody else */
     if (now >= min && now <= max && !paused)
         return false;
     if (paused)
@@ -194,9 +194,6 @@ void autoscaler_plan_done(struct autoscaler_plan *plan, const struct autoscaler_
     autoscaler_condition(plan, "AbleToScale", true, "SucceededRescale",
                          "the HPA controller was able to update the target scale to %lld",
                          (long long)plan->replicas);
-    if (!plan->replicas || kube_condition(view->autoscaler, SCALED_TO_ZERO))
-        note_zero(plan, !plan->replicas);
-    json_object_set_new(view->history, SCALED_TO_ZERO, json_boolean(!plan->replicas));
     autoscaler__remember(view, "changes", plan->replicas - json_int_or(0, view->scale, "spec", "replicas"));
 }
 

@@ -7,6 +7,7 @@
 #include "controller/manager_internal.h"
 
 #include "base/mem.h"
+#include "client/partition.h"
 #include "codec/json.h"
 #include "controller/condition.h"
 #include "object/custom/crd.h"
@@ -142,19 +143,6 @@ static int rewrite_batch(struct migration *m, json_t *left, struct err *err)
     return 0;
 }
 
-/* The other side of a partition may store the earlier version until it hears of the new one. */
-static int find_unreachable(struct migration *m, char **out, struct err *err)
-{
-    json_auto_t *nodes = NULL;
-    int rc = client_list(m->self->client, &kube_nodes, NULL, NULL, NULL, &nodes, err);
-    for (size_t i = 0; !*out && i < json_array_size(nodes); i++) {
-        const char *name = kube_name(json_array_get(nodes, i));
-        if (client_liveness(m->self->client, name) == CLIENT_DOWN)
-            *out = mem_printf("Waiting for node %s, which may have objects in an earlier version", name);
-    }
-    return rc;
-}
-
 /* The API refuses the list if the storage version has changed meanwhile. */
 static int finish(struct migration *m, struct err *err)
 {
@@ -171,12 +159,18 @@ static int finish(struct migration *m, struct err *err)
 
 static int advance(struct migration *m, struct err *err)
 {
-    mem_auto char *waiting = NULL;
-    int rc = m->kind->custom ? find_unreachable(m, &waiting, err) : 0;
-    if (rc || waiting || !client_settled(m->self->client)) {
+    struct partition_view side;
+    client_partition(m->self->client, NULL, &side);
+    /* The other side of a partition may store the earlier version until it hears of the new one. */
+    bool cut_off = m->kind->custom && side.reachable < side.members;
+    if (cut_off || !client_settled(m->self->client)) {
         json_object_clear(m->progress);
         *m->again_us = WAIT_US;
-        return rc || !waiting ? rc : report(m, NULL, waiting, err);
+        return cut_off
+                   ? report(m, NULL,
+                            "Waiting for unreachable servers, which may have objects in an earlier version",
+                            err)
+                   : 0;
     }
     if (strcmp(json_str_or_empty(m->progress, "uid"), kube_uid(m->object)) != 0 ||
         strcmp(json_str_or_empty(m->progress, "version"), m->kind->version) != 0)

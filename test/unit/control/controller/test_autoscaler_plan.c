@@ -106,13 +106,15 @@ static void test_scales_to_zero_and_back(void **state)
     assert_int_equal(look(""), 0);
     assert_reason("ScalingActive", "ScalingDisabled");
     t.queue = "0";
-    assert_int_equal(look("0"), 0);
-    json_object_del(t.autoscaler, "status"); /* its write was lost */
-    assert_int_equal(look(""), 0);
+    assert_int_equal(look("0"), 1);
     assert_reason("ScaledToZero", "ScaledToZero");
+    assert_int_equal(look("0"), 0);
+    assert_int_equal(look(""), 0);
     json_object_clear(t.history);
     t.queue = "25";
     assert_int_equal(look(""), 3);
+    t.queue = "10";
+    assert_int_equal(look("555"), 3);
     assert_reason("ScaledToZero", "NotScaledToZero");
     assert_int_equal(look(""), 0); /* paused by a user */
 }
