@@ -34,7 +34,8 @@ static const char general[] =
     "  expose-experimental-directives\n" /* normalize-uri */
     "  chroot " HAPROXY_ROOT "\n"
     "  nbthread 1\n"
-    "  tune.bufsize 81920\n" /* 64 KiB of headers, their index, and what is added to them */
+    "  httpclient.ssl.verify none\n" /* the client is unused; loading the system's CAs is most of a start */
+    "  tune.bufsize 81920\n"         /* 64 KiB of headers, their index, and what is added to them */
     "  tune.maxrewrite 8192\n"
     "  tune.http.maxhdr 1000\n"
     "  tune.h2.initial-window-size 4194304\n" /* with the default, an upload waits for each round trip */
