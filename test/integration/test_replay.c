@@ -454,6 +454,45 @@ static void test_what_nodes_looked_like_is_not_brought_back(void **state)
     end();
 }
 
+static void as_controller(struct api_fixture *f, const char *user)
+{
+    static const char *const groups[] = {CLIENT_CONTROLLERS};
+    f->user = (struct api_user){.name = user, .uid = "", .groups = groups, .group_count = 1};
+}
+
+static void test_an_eviction_for_a_device_taint_is_not_replayed(void **state)
+{
+    (void)state;
+    cut(make_bound_pod);
+    as_controller(&s.loser, "system:kube-controller-manager");
+    create(&s.loser, "events",
+           "{'metadata':{'name':'e'},'reason':'DeviceTaintManagerEviction',"
+           "'involvedObject':{'kind':'Pod','namespace':'default','name':'p'}}");
+    patch(&s.loser, "pods/status", "p",
+          "{'status':{'conditions':[{'type':'DisruptionTarget','status':'True','reason':"
+          "'DeletionByDeviceTaintManager'}]}}");
+    api_do(&s.loser, 200, API_DELETE, "pods", "default", "p", NULL);
+    bring();
+    assert_int_equal(s.dropped, 3);
+    json_auto_t *p = get("pods", "p");
+    assert_null(json_at(p, "metadata", "deletionTimestamp"));
+    end();
+}
+
+static void test_an_autoscalers_scale_to_zero_is_not_replayed(void **state)
+{
+    (void)state;
+    cut(make_replicas);
+    as_controller(&s.loser, "system:serviceaccount:kube-system:horizontal-pod-autoscaler");
+    update_number("replicasets/scale", "replicas", 2);
+    update_number("replicasets/scale", "replicas", 0);
+    bring();
+    json_auto_t *after = get("replicasets", "r");
+    assert_int_equal(json_int_or(0, after, "spec", "replicas"), 2);
+    assert_conflicts(0);
+    end();
+}
+
 static void test_no_webhook_is_asked_again(void **state)
 {
     (void)state;
@@ -685,6 +724,8 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_a_pod_is_bound_again),
     cmocka_unit_test(test_a_pod_stays_where_it_is_bound),
     cmocka_unit_test(test_what_nodes_looked_like_is_not_brought_back),
+    cmocka_unit_test(test_an_eviction_for_a_device_taint_is_not_replayed),
+    cmocka_unit_test(test_an_autoscalers_scale_to_zero_is_not_replayed),
     cmocka_unit_test(test_no_webhook_is_asked_again),
     cmocka_unit_test(test_a_namespace_that_was_empty_on_one_side),
     cmocka_unit_test(test_a_kubelet_knows_its_pods),
