@@ -102,7 +102,7 @@ static int64_t round_up(const json_t *policy, int64_t amount)
             return milli(json_array_get(values, i));
     if (!range)
         return json_array_size(values) ? -1 : amount;
-    int64_t min = milli(json_at(range, "min")), step = MAX(milli(json_at(range, "step")), 1);
+    int64_t min = milli(json_at(range, "min")), step = milli(json_at(range, "step")) ?: 1;
     amount = amount <= min ? min : quantity_sum(amount, (step - (amount - min) % step) % step);
     return json_at(range, "max") && amount > milli(json_at(range, "max")) ? -1 : amount;
 }
