@@ -67,7 +67,7 @@ wait_equal 60 2 net_acting 1
 crates cut-off | nk 3 create -f -
 crate_definition v2 v1 v2 | nk 1 apply -f -
 migration crates "$NS.test" crates | nk 1 create -f -
-wait_contains 60 "Waiting for unreachable servers" nk 1 get storageversionmigration crates -o json
+wait_contains 60 "Waiting until all servers" nk 1 get storageversionmigration crates -o json
 net_heal
 nk 1 wait --for=condition=Succeeded storageversionmigration/crates --timeout=120s
 version=$(nk 1 get "crates.v2.$NS.test" cut-off -o 'jsonpath={.metadata.resourceVersion}')

@@ -65,6 +65,10 @@ bool client_is_final(struct client *client, const json_t *object);
 #define PARTITION_SETTLE_POLL_US 200000
 bool client_settled_in(struct client *client, const char *scope);
 
+/* Whether all servers are reachable, have been so for long enough to begin a merge, and none merges. */
+#define PARTITION_MERGE_BEGINS_US INT64_C(30000000)
+bool client_all_merged(struct client *client);
+
 bool node_is_autonomous(const json_t *node);
 bool node_is_out_of_service(const json_t *node);
 
@@ -75,6 +79,7 @@ struct client_partition_ops {
     bool (*is_final)(struct client *client, const json_t *object);
     bool (*settled_in)(struct client *client, const char *scope);       /* NULL: client_settled does */
     bool (*majority_is_current)(struct client *client, int64_t age_us); /* NULL: always */
+    bool (*all_merged)(struct client *client);                          /* NULL: client_settled does */
     void (*require_proof)(struct client *client);                       /* may be NULL */
 };
 

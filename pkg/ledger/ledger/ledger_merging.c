@@ -329,6 +329,11 @@ void ledger_merging_connected(struct ledger *ledger, const uint8_t key[TX_KEY_SI
 
 /* ---- questions ---- */
 
+bool ledger_merge_anywhere(struct ledger *ledger)
+{
+    return clock_mono_us() < atomic_load(&ledger->merging->until_us);
+}
+
 bool ledger_is_merging(struct ledger *ledger)
 {
     struct ledger_merging *m = ledger->merging;

@@ -25,6 +25,8 @@ void ledger_merge_stall(struct ledger *ledger, bool stalled);
 
 /* Whether a merge on any node may still change something in the scope. */
 bool ledger_merge_touches(struct ledger *ledger, const char *scope);
+/* Whether a merge on any node may still change anything. */
+bool ledger_merge_anywhere(struct ledger *ledger);
 /* Whether that node has announced anything. */
 bool ledger_peer_merges(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE]);
 /* Whether this node is switching branches or has orphans, and makes progress with that. */

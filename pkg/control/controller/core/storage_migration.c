@@ -159,18 +159,11 @@ static int finish(struct migration *m, struct err *err)
 
 static int advance(struct migration *m, struct err *err)
 {
-    struct partition_view side;
-    client_partition(m->self->client, NULL, &side);
     /* The other side of a partition may store the earlier version until it hears of the new one. */
-    bool cut_off = m->kind->custom && side.reachable < side.members;
-    if (cut_off || !client_settled(m->self->client)) {
+    if (m->kind->custom && !client_all_merged(m->self->client)) {
         json_object_clear(m->progress);
         *m->again_us = WAIT_US;
-        return cut_off
-                   ? report(m, NULL,
-                            "Waiting for unreachable servers, which may have objects in an earlier version",
-                            err)
-                   : 0;
+        return report(m, NULL, "Waiting until all servers are reachable and have merged their changes", err);
     }
     if (strcmp(json_str_or_empty(m->progress, "uid"), kube_uid(m->object)) != 0 ||
         strcmp(json_str_or_empty(m->progress, "version"), m->kind->version) != 0)
