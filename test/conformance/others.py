@@ -29,7 +29,7 @@ MESSAGE_WIDTH = 100
 
 INTRODUCTION = """
 `./hack/conformance --others` generates this section, and is not part of `./hack/test long`. It runs the tests of
-Kubernetes 1.35 that are not conformance tests and have no `[Feature:…]` label, on the same two nodes.
+Kubernetes 1.37 that are not conformance tests and have no `[Feature:…]` label, on the same two nodes.
 `test/conformance/others.toml` lists the tests that are left out, and the reason for each known failure. Any other failure
 fails the run.
 
