@@ -31,7 +31,8 @@ check_contains "$(as "$admin" self)" Unauthorized
 echo "nothing beyond RBAC"
 link=$(as "$(k create token guest)" link -X POST | jq -r .secret)
 guest=$(as "$link" session -X POST | jq -r .secret)
-check_equal "$(as "$guest" "search?text=e" | jq -c '[.items[].namespace] | unique')" "[\"$NS\"]"
+# Every service account may read the trust bundles.
+check_equal "$(as "$guest" "search?text=e" | jq -c '[.items[] | select(.resource != "clustertrustbundles") | .namespace] | unique')" "[\"$NS\"]"
 check_equal "$(as "$guest" "search?text=secret+$NS/till" | jq .all)" 0
 check_equal "$(as "$guest" troubles | jq -c '.counts | keys')" '["pods"]'
 check_contains "$(as "$guest" "history?resource=secrets&namespace=$NS&name=till")" Forbidden

@@ -23,7 +23,8 @@ check_equal "$(nk 1 get podcertificaterequests --field-selector spec.podName=til
 age=$(($(date +%s) - $(date +%s -d "$(openssl x509 -in "$first.crt" -noout -startdate | cut -d= -f2)")))
 [ "$age" -ge 600 ] || fail "the refresh began after $age s"
 denied=$(signer_pending till)
-signer_answer "$denied" "{status: {conditions: [{type: Denied, status: 'True', reason: Closed, message: '', lastTransitionTime: '$(date -u +%FT%TZ)'}]}}"
+signer_answer "$denied" "$(jq -n '{status: {conditions: [{type: "Denied", status: "True", reason: "Closed", message: "",
+    lastTransitionTime: (now | todate)}]}}')"
 
 echo "old requests are deleted, and a pod that still waits makes another"
 nk 1 wait --for=delete "podcertificaterequest/$first" "podcertificaterequest/$unanswered" --timeout=400s
