@@ -169,7 +169,7 @@ static void add_ingress(struct planning *p, const json_t *ingress)
         return;
     }
     read_annotations(p);
-    json_auto_t *tls = p->tls = planning_tls_entries(p);
+    p->tls = planning_tls_entries(p);
     const int64_t routes_cost = planning_routes_cost(p);
     const int64_t cost =
         routes_cost + planning_backends_cost(p) + planning_users_cost(p) + planning_certificates_cost(p);
@@ -185,6 +185,7 @@ static void add_ingress(struct planning *p, const json_t *ingress)
     json_array_foreach(p->asks.ignored, i, name)
         planning_fault(p, "Unsupported", "%s has no effect without its own controller", json_or_empty_(name));
     ingress_annotations_free(&p->asks);
+    json_decref(p->tls);
 }
 
 static int by_age(const void *a, const void *b, void *ingresses)
