@@ -303,6 +303,7 @@ struct gossip *gossip_new(const struct gossip_options *options, struct gossip_ti
 {
     struct gossip *g = mem_alloc(sizeof(*g));
     *g = (struct gossip){.options = *options, .now = now};
+    g->links = mem_alloc(sizeof(*g->links)); /* not NULL, since loops compute its end */
     snprintf(g->address, sizeof(g->address), "%s", options->address ?: "");
     g->options.address = g->address;
     crypto_box_seed_keypair(g->session_public, g->session_secret, options->seed);
