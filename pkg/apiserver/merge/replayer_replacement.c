@@ -5,6 +5,7 @@
  */
 #include "merge/replayer_pass.h"
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/kube.h"
@@ -12,6 +13,11 @@
 #include "object/storage.h"
 #include "request/local.h"
 #include "request/verbs_unreachable.h"
+
+#include <unistd.h>
+
+#define CATCH_UP_US 2000000
+#define POLL_US 10000
 
 /* The version of the pod that a step and those that build on it end with; the caller's. NULL: unknown. */
 static json_t *last_version(struct pass *pass, const struct merge_step *step, const struct resource_key *key)
@@ -70,6 +76,19 @@ static bool is_unreachable(struct api_server *server, struct client *client, con
            client_liveness(client, name) == CLIENT_DOWN;
 }
 
+/* A node may begin to replay when it has only the final part of the winning branch. The rest may mark the
+ * node as lost. */
+static void await_winning_branch(struct pass *pass)
+{
+    struct ledger_state chain;
+    for (;;) {
+        ledger_state(pass->o->server->ledger, &chain);
+        if (!chain.behind || replayer_has_switched(pass->o) || clock_mono_us() - pass->since_us > CATCH_UP_US)
+            return;
+        usleep(POLL_US);
+    }
+}
+
 /* As eviction_remove, but a switch may be waiting for this thread. */
 static void remove_original(struct client *client, const json_t *pod)
 {
@@ -118,6 +137,7 @@ void pass_keep_replacement(struct pass *pass, const struct merge_step *step)
     json_auto_t *replacement = last_version(pass, step, &object->key);
     if (!runs_in_place_of(replacement, original))
         return;
+    await_winning_branch(pass);
     struct client *client = api_local_client(server, ORPHAN_API_SERVER, groups, 1);
     if (is_unreachable(server, client, json_str_or_empty(original, "spec", "nodeName")))
         remove_original(client, original);
