@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(katena VERSION 0.10.0 LANGUAGES C CXX)
+project(katena VERSION 0.10.1 LANGUAGES C CXX)
 
 set(CMAKE_C_STANDARD 17)
 set(CMAKE_C_EXTENSIONS ON)
