@@ -7,7 +7,8 @@
 #include <ctype.h>
 #include <inttypes.h>
 
-#define SIGNER_MAX 571 /* a domain, and the namespace and name of an object */
+#define SIGNER_MAX 571      /* a domain, and the namespace and name of an object */
+#define CERTIFICATES_MAX 32 /* of a pod: each is a key to make, and requests to store */
 #define HOUR_S INT64_C(3600)
 #define DAY_S (24 * HOUR_S)
 #define USER_ANNOTATIONS_MAX (256 * 1024)
@@ -89,7 +90,8 @@ void check_pod_certificate(struct field_errors *errors, const struct where *at, 
         error_invalid_int(errors, AT(at, "maxExpirationSeconds"), seconds, detail);
 }
 
-void check_trust_bundle_projection(struct field_errors *errors, const struct where *at, const json_t *source)
+static void check_trust_bundle_projection(struct field_errors *errors, const struct where *at,
+                                          const json_t *source)
 {
     const char *name = json_str(source, "name"), *signer = json_str(source, "signerName");
     const json_t *selector = json_at(source, "labelSelector");
@@ -108,10 +110,65 @@ void check_trust_bundle_projection(struct field_errors *errors, const struct whe
     }
 }
 
-void check_certificate_projection(struct field_errors *errors, const struct where *at, const json_t *source)
+static void check_certificate_projection(struct field_errors *errors, const struct where *at,
+                                         const json_t *source)
 {
     static const char *const key_types[] = {"RSA3072",   "RSA4096", "ECDSAP256", "ECDSAP384",
                                             "ECDSAP521", "ED25519", NULL};
     check_pod_certificate(errors, at, source, "userAnnotations");
     check_enum(errors, AT(at, "keyType"), text_at(source, "keyType"), key_types);
+}
+
+/* at is a member of the source; seen has the paths of such sources before it. */
+static void check_own_path(struct field_errors *errors, const struct where *at, const json_t *source,
+                           json_t *seen)
+{
+    const char *path = text_at(source, at->name);
+    check_file_path(errors, at, path);
+    if (pair_occurs(seen, path, ""))
+        error_invalid_text(errors, at, path, "conflicting duplicate paths");
+}
+
+static void check_projection(struct field_errors *errors, const struct where *at, const json_t *source,
+                             json_t *seen)
+{
+    static const char *const paths[] = {"credentialBundlePath", "keyPath", "certificateChainPath"};
+    const struct where *at_bundle = AT(at, "clusterTrustBundle"), *at_certificate = AT(at, "podCertificate");
+    const json_t *bundle = json_at(source, "clusterTrustBundle"),
+                 *certificate = json_at(source, "podCertificate");
+    bool has_path = false;
+    if (bundle) {
+        check_trust_bundle_projection(errors, at_bundle, bundle);
+        check_own_path(errors, AT(at_bundle, "path"), bundle, seen);
+    }
+    if (!certificate)
+        return;
+    check_certificate_projection(errors, at_certificate, certificate);
+    for (size_t i = 0; i < sizeof(paths) / sizeof(*paths); i++) {
+        if (!*text_at(certificate, paths[i]))
+            continue;
+        has_path = true;
+        check_own_path(errors, AT(at_certificate, paths[i]), certificate, seen);
+    }
+    if (!has_path)
+        error_required(errors, at_certificate,
+                       "specify at least one of credentialBundlePath, keyPath, and certificateChainPath");
+}
+
+void check_certificate_volumes(struct field_errors *errors, const struct where *at, const json_t *volumes)
+{
+    size_t count = 0, i, k;
+    json_t *volume, *source;
+    json_array_foreach(volumes, i, volume)
+    {
+        json_auto_t *paths = json_object();
+        const struct where *sources_at = AT(AT(AT_INDEX(at, i), "projected"), "sources");
+        json_array_foreach(json_at(volume, "projected", "sources"), k, source)
+        {
+            check_projection(errors, AT_INDEX(sources_at, k), source, paths);
+            count += json_at(source, "podCertificate") != NULL;
+        }
+    }
+    if (count > CERTIFICATES_MAX)
+        error_invalid_int(errors, at, (int64_t)count, "a pod may have at most 32 podCertificate projections");
 }

@@ -13,8 +13,7 @@ name_check name_check_trust_bundle;
 void check_pod_certificate(struct field_errors *errors, const struct where *at, const json_t *spec,
                            const char *annotations);
 
-/* All but their paths. */
-void check_trust_bundle_projection(struct field_errors *errors, const struct where *at, const json_t *source);
-void check_certificate_projection(struct field_errors *errors, const struct where *at, const json_t *source);
+/* The projections clusterTrustBundle and podCertificate in the volumes of a pod. */
+void check_certificate_volumes(struct field_errors *errors, const struct where *at, const json_t *volumes);
 
 #endif

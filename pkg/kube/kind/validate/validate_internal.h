@@ -127,6 +127,8 @@ void check_counts(struct field_errors *errors, const json_t *status, const char 
 /* Of ReplicaSets and ReplicationControllers: an update of the status, and that of a new object. */
 void check_replicas_status(struct field_errors *errors, const json_t *object, const json_t *old);
 void begin_without_replicas(json_t *object, int64_t now_us);
+/* Files in a volume may not begin as those do that the kubelet puts there. */
+void check_file_path(struct field_errors *errors, const struct where *at, const char *path);
 /* Returns the volumes without findings by their names, for the containers; the caller owns the object. */
 json_t *check_volumes(struct field_errors *errors, const struct where *at, const json_t *volumes);
 void check_containers(struct field_errors *errors, const struct where *at, const json_t *spec,

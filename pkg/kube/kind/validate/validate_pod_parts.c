@@ -1,12 +1,13 @@
 /*
  * Validates the parts of a Pod's spec that may be invalid in stored objects: the claim templates of ephemeral
- * volumes, the volumes that environment variables refer to, disks, the hostname, and Windows options. An
- * object with such an error can still be labelled, scaled and deleted.
+ * volumes, the volumes that environment variables refer to, projected certificates, disks, the hostname, and
+ * Windows options. An object with such an error can still be labelled, scaled and deleted.
  */
 #include "kind/validate/validate_pod_parts.h"
 
 #include "base/mem.h"
 #include "codec/json.h"
+#include "kind/validate/validate_certificates.h"
 #include "kind/validate/validate_storage.h"
 
 #include <string.h>
@@ -156,6 +157,7 @@ static void check_below(struct field_errors *errors, const struct where *at, con
     const char *pod =
         json_at(object, "spec", "containers") ? json_str_or_empty(object, "metadata", "name") : "";
     check_claim_templates(errors, AT(at, "volumes"), json_object_get(value, "volumes"), pod);
+    check_certificate_volumes(errors, AT(at, "volumes"), json_object_get(value, "volumes"));
     check_each_container(errors, at, value);
     /* An owner that is stored with one of these faults goes on making pods, which may well run. */
     if (json_array_size(json_at(object, "metadata", "ownerReferences")))

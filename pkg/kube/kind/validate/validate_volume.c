@@ -1,5 +1,4 @@
 /* The volumes of Pods. */
-#include "kind/validate/validate_certificates.h"
 #include "kind/validate/validate_storage.h"
 
 #include "base/mem.h"
@@ -8,7 +7,6 @@
 
 #include <string.h>
 
-#define CERTIFICATES_MAX 32 /* of a pod: each is a key to make, and requests to store */
 #define MODE_MAX 0777
 #define MODE_FAULT "must be a number between 0 and 0777 (octal), both inclusive"
 
@@ -38,8 +36,7 @@ void check_relative_path(struct field_errors *errors, const struct where *at, co
         error_invalid_text(errors, at, path, "must not contain '..'");
 }
 
-/* Files in a volume may not begin as those do that the kubelet puts there. */
-static void check_file_path(struct field_errors *errors, const struct where *at, const char *path)
+void check_file_path(struct field_errors *errors, const struct where *at, const char *path)
 {
     if (!*path)
         error_required(errors, at, "");
@@ -144,45 +141,8 @@ static void check_token(struct field_errors *errors, const struct where *at, con
         check_file_path(errors, AT(at, "path"), text_at(token, "path"));
 }
 
-/* at is a member of the source; seen has the paths of such sources before it. */
-static void check_own_path(struct field_errors *errors, const struct where *at, const json_t *source,
-                           json_t *seen)
-{
-    const char *path = text_at(source, at->name);
-    check_file_path(errors, at, path);
-    if (pair_occurs(seen, path, ""))
-        error_invalid_text(errors, at, path, "conflicting duplicate paths");
-}
-
-static void check_certificates(struct field_errors *errors, const struct where *at, const json_t *source,
-                               json_t *seen)
-{
-    static const char *const paths[] = {"credentialBundlePath", "keyPath", "certificateChainPath"};
-    const struct where *at_bundle = AT(at, "clusterTrustBundle"), *at_certificate = AT(at, "podCertificate");
-    const json_t *bundle = json_at(source, "clusterTrustBundle"),
-                 *certificate = json_at(source, "podCertificate");
-    bool has_path = false;
-    if (bundle) {
-        check_trust_bundle_projection(errors, at_bundle, bundle);
-        check_own_path(errors, AT(at_bundle, "path"), bundle, seen);
-    }
-    if (!certificate)
-        return;
-    check_certificate_projection(errors, at_certificate, certificate);
-    for (size_t i = 0; i < sizeof(paths) / sizeof(*paths); i++) {
-        if (!*text_at(certificate, paths[i]))
-            continue;
-        has_path = true;
-        check_own_path(errors, AT(at_certificate, paths[i]), certificate, seen);
-    }
-    if (!has_path)
-        error_required(errors, at_certificate,
-                       "specify at least one of credentialBundlePath, keyPath, and certificateChainPath");
-}
-
 static void check_projected(struct field_errors *errors, const struct where *at, const json_t *projected)
 {
-    json_auto_t *paths = json_object();
     check_mode(errors, AT(at, "defaultMode"), json_object_get(projected, "defaultMode"));
     const struct where *sources_at = AT(at, "sources");
     size_t i;
@@ -205,7 +165,6 @@ static void check_projected(struct field_errors *errors, const struct where *at,
             check_token(errors, AT(here, "serviceAccountToken"), token);
         if (json_object_get(source, "downwardAPI"))
             check_downward(errors, AT(here, "downwardAPI"), json_object_get(source, "downwardAPI"));
-        check_certificates(errors, here, source, paths);
     }
 }
 
@@ -344,20 +303,6 @@ void check_persistent_source(struct field_errors *errors, const struct where *at
     check_source(errors, at, persistent_sources, spec);
 }
 
-static void check_certificate_count(struct field_errors *errors, const struct where *at,
-                                    const json_t *volumes)
-{
-    size_t count = 0, i, k;
-    json_t *volume, *source;
-    json_array_foreach(volumes, i, volume)
-    {
-        json_array_foreach(json_at(volume, "projected", "sources"), k, source) count +=
-            json_at(source, "podCertificate") != NULL;
-    }
-    if (count > CERTIFICATES_MAX)
-        error_invalid_int(errors, at, (int64_t)count, "a pod may have at most 32 podCertificate projections");
-}
-
 json_t *check_volumes(struct field_errors *errors, const struct where *at, const json_t *volumes)
 {
     json_t *fine = json_object();
@@ -375,6 +320,5 @@ json_t *check_volumes(struct field_errors *errors, const struct where *at, const
         if (errors->count == before)
             json_object_set(fine, name, volume);
     }
-    check_certificate_count(errors, at, volumes);
     return fine;
 }
