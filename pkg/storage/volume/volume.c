@@ -204,10 +204,11 @@ static int setup_payload(const struct volume_context *context, enum volume_kind 
     if (rc == 0 && payload.in_memory)
         rc = mount_tmpfs(path, "mode=0755,size=16m", err);
     if (rc == 0 && kind == PROJECTED) {
+        /* It also holds the pod's certificates: up to 32 chains of 100 KiB. */
         char *tokens mem_auto = mem_printf("%s/tokens", context->pod_dir);
         rc = volume_make_dirs(tokens, 0700, err);
         if (rc == 0)
-            rc = mount_tmpfs(tokens, "mode=0700,size=1m", err);
+            rc = mount_tmpfs(tokens, "mode=0700,size=8m", err);
     }
     if (rc == 0)
         rc = volume_source_add(&payload, context, kinds[kind].member,
