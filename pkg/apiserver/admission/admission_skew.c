@@ -1,4 +1,5 @@
-/* Refuses objects that a server of an earlier release would overlook. */
+/* Refuses objects that a server of an earlier release would overlook. An object that had such a field before
+ * that server joined can still be updated. */
 #include "admission/admission.h"
 
 #include "base/mem.h"
@@ -26,21 +27,25 @@ int admission_served_by_all(struct api_call *call, json_t *object)
                           call->kind->kind);
 }
 
-/* The first of the members, at any depth, that has a value; NULL: none. */
-static const char *find_member(json_t *value, const char *const *members)
+/* Whether the member has a value, at any depth. */
+static bool has_member(json_t *value, const char *member)
 {
-    const char *name, *found = NULL;
+    const char *name;
     size_t i;
     json_t *inner;
-    json_array_foreach(value, i, inner) found = found ?: find_member(inner, members);
+    json_array_foreach(value, i, inner)
+    {
+        if (has_member(inner, member))
+            return true;
+    }
     json_object_foreach(value, name, inner)
     {
-        if (schema_has_text(members, name) && !kube_equal(inner, NULL))
-            return name;
-        if (strcmp(name, "attributes") != 0 && strcmp(name, "opaque") != 0)
-            found = found ?: find_member(inner, members);
+        if (!strcmp(name, member) && !kube_equal(inner, NULL))
+            return true;
+        if (strcmp(name, "attributes") != 0 && strcmp(name, "opaque") != 0 && has_member(inner, member))
+            return true;
     }
-    return found;
+    return false;
 }
 
 /* For a field that came with Kubernetes 1.37, as DeviceTaintRules did. The controllers and the scheduler of
@@ -55,11 +60,15 @@ static int refuse_if_ignored(struct api_call *call, const json_t *object, const 
                           field);
 }
 
+static bool scales_to_zero(const json_t *autoscaler)
+{
+    return json_int_or(1, autoscaler, "spec", "minReplicas") == 0;
+}
+
 int admission_autoscaler_zero(struct api_call *call, json_t *autoscaler)
 {
-    return json_int_or(1, autoscaler, "spec", "minReplicas")
-               ? 0
-               : refuse_if_ignored(call, autoscaler, "minReplicas: 0");
+    bool is_new = scales_to_zero(autoscaler) && !scales_to_zero(call->admission.old);
+    return is_new ? refuse_if_ignored(call, autoscaler, "minReplicas: 0") : 0;
 }
 
 int admission_device_features(struct api_call *call, json_t *object)
@@ -72,7 +81,9 @@ int admission_device_features(struct api_call *call, json_t *object)
                                             "taints",
                                             NULL};
     static const char *const of_claims[] = {"capacity", "distinctAttribute", NULL};
-    const char *feature =
-        find_member(json_at(object, "spec"), call->kind->namespaced ? of_claims : of_slices);
-    return feature ? refuse_if_ignored(call, object, feature) : 0;
+    for (const char *const *field = call->kind->namespaced ? of_claims : of_slices; *field; field++)
+        if (has_member(json_at(object, "spec"), *field) &&
+            !has_member(json_at(call->admission.old, "spec"), *field))
+            return refuse_if_ignored(call, object, *field);
+    return 0;
 }
