@@ -2,7 +2,7 @@
  * StorageVersionMigrations: patches each object of a resource without changing it, which stores it in the
  * storage version. Then that is the only one in its CRD's status.storedVersions. Keys: their names.
  *
- * The objects that are left are known only in memory. A node that takes a migration over begins again.
+ * The progress is known only in memory. A node that takes a migration over begins again.
  */
 #include "controller/manager_internal.h"
 
@@ -25,7 +25,9 @@ static const struct client_resource definitions = {CRD_GROUP, "v1", CRD_RESOURCE
 struct migration_controller {
     struct controller base;
     pthread_mutex_t lock;
-    json_t *progress; /* by key: {uid, version, left: ["namespace/name", …]} */
+    /* By key: {uid, version, left: ["namespace/name", …], done: {"namespace/name": resourceVersion}}.
+     * Without `left`, the objects have to be listed. */
+    json_t *progress;
 };
 
 struct migration {
@@ -88,22 +90,23 @@ static int report(struct migration *m, const char *outcome, const char *message,
     return changed ? client_update(m->self->client, &migrations, "status", m->object, NULL, err) : 0;
 }
 
-static json_t *pick_key(void *arg, json_t *object)
+static json_t *pick_unless_done(void *done, json_t *object)
 {
-    (void)arg;
-    return json_sprintf("%s/%s", kube_namespace(object), kube_name(object));
+    json_auto_t *key = json_sprintf("%s/%s", kube_namespace(object), kube_name(object));
+    bool is_done =
+        json_equal(json_at(done, json_string_value(key)), json_at(object, "metadata", "resourceVersion"));
+    return is_done ? NULL : json_incref(key);
 }
 
-static int begin(struct migration *m, struct err *err)
+static int list_left(struct migration *m, struct err *err)
 {
     const struct client_resource resource = {m->kind->group, m->kind->version, m->kind->plural};
     json_t *left = NULL;
-    int rc = client_list_picked(m->self->client, &resource, pick_key, NULL, &left, err);
+    int rc = client_list_picked(m->self->client, &resource, pick_unless_done, json_at(m->progress, "done"),
+                                &left, err);
     if (rc)
         return rc;
-    json_decref(m->progress);
-    m->progress =
-        json_pack("{ss ss so}", "uid", kube_uid(m->object), "version", m->kind->version, "left", left);
+    json_object_set_new(m->progress, "left", left);
     *m->again_us = 1;
     return report(m, NULL, "Rewriting the objects", err);
 }
@@ -125,11 +128,16 @@ static int rewrite_batch(struct migration *m, json_t *left, struct err *err)
                                          .resource = {m->kind->group, m->kind->version, m->kind->plural},
                                          .patch = CLIENT_PATCH_MERGE,
                                          .body = nothing},
-                                        .no_out = true};
+                                        .no_out = false};
         snprintf(keys[i], sizeof(*keys), "%s", json_or_empty_(json_array_get(left, first + i)));
         kube_key_split(keys[i], &calls[i].request.namespace, &calls[i].request.name);
     }
     client_do_all(m->self->client, calls, count);
+    for (size_t i = 0; i < count; i++) {
+        json_object_set(json_at(m->progress, "done"), json_or_empty_(json_array_get(left, first + i)),
+                        json_at(calls[i].out, "metadata", "resourceVersion"));
+        json_decref(calls[i].out);
+    }
     for (size_t i = count; i-- > 0; json_array_remove(left, first + i)) {
         if (!calls[i].err.code || calls[i].err.code == ERR_NOT_FOUND)
             continue;
@@ -161,14 +169,19 @@ static int advance(struct migration *m, struct err *err)
 {
     /* The other side of a partition may store the earlier version until it hears of the new one. */
     if (m->kind->custom && !client_all_merged(m->self->client)) {
-        json_object_clear(m->progress);
+        json_object_del(m->progress, "left");
         *m->again_us = WAIT_US;
         return report(m, NULL, "Waiting until all servers are reachable and have merged their changes", err);
     }
     if (strcmp(json_str_or_empty(m->progress, "uid"), kube_uid(m->object)) != 0 ||
-        strcmp(json_str_or_empty(m->progress, "version"), m->kind->version) != 0)
-        return begin(m, err);
+        strcmp(json_str_or_empty(m->progress, "version"), m->kind->version) != 0) {
+        json_decref(m->progress);
+        m->progress =
+            json_pack("{ss ss s{}}", "uid", kube_uid(m->object), "version", m->kind->version, "done");
+    }
     json_t *left = json_at(m->progress, "left");
+    if (!left)
+        return list_left(m, err);
     return json_array_size(left) ? rewrite_batch(m, left, err) : finish(m, err);
 }
 
