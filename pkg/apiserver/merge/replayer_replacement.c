@@ -77,7 +77,7 @@ static bool is_unreachable(struct api_server *server, struct client *client, con
 }
 
 /* A node may begin to replay when it has only the final part of the winning branch. The rest may mark the
- * node as lost. */
+ * node as lost, or give the original a finalizer. Unlike a step's own inputs, the chain checks neither. */
 static void await_winning_branch(struct pass *pass)
 {
     struct ledger_state chain;
@@ -131,13 +131,13 @@ void pass_keep_replacement(struct pass *pass, const struct merge_step *step)
     if (step->role != MERGE_REPLAY || object->class != MERGE_POD || step->replaces == MERGE_NONE ||
         replayer_is_included(pass->o, step->id))
         return;
+    await_winning_branch(pass);
     json_auto_t *original = orphan_read_object(server, &object->key);
     if (!original || !may_give_way(pass, original))
         return;
     json_auto_t *replacement = last_version(pass, step, &object->key);
     if (!runs_in_place_of(replacement, original))
         return;
-    await_winning_branch(pass);
     struct client *client = api_local_client(server, ORPHAN_API_SERVER, groups, 1);
     if (is_unreachable(server, client, json_str_or_empty(original, "spec", "nodeName")))
         remove_original(client, original);
