@@ -6,7 +6,12 @@ add_compile_options(
   -fno-common -fstack-protector-strong)
 add_compile_definitions(_GNU_SOURCE)
 # A header and not a flag, so that a new version recompiles only the files that use it.
-file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/version/katena_version.h CONTENT "#define KATENA_VERSION \"${PROJECT_VERSION}\"\n")
+file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/version/katena_version.h CONTENT [[
+#define KATENA_VERSION "@PROJECT_VERSION@"
+#define KUBERNETES_MAJOR "1"
+#define KUBERNETES_MINOR "@KUBERNETES_MINOR@"
+#define KUBERNETES_RELEASE KUBERNETES_MAJOR "." KUBERNETES_MINOR
+]])
 include_directories(${CMAKE_BINARY_DIR}/version)
 foreach(layer lib ledger kube net control runtime storage agent apiserver ops)
   include_directories(${CMAKE_SOURCE_DIR}/pkg/${layer})

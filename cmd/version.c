@@ -9,7 +9,7 @@
 
 #include <time.h>
 
-#define KUBERNETES_VERSION "v1.37"
+#define KUBERNETES_VERSION "v" KUBERNETES_RELEASE
 
 const struct help version_help = {
     .name = "version",

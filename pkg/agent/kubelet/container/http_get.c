@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/url.h"
 #include "codec/json.h"
+#include "katena_version.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -90,7 +91,7 @@ static int ask(const char *url, char **headers, int64_t until_us, struct https_a
     int64_t left_ms = (until_us - clock_mono_us()) / 1000;
     struct https_request request = {.url = url,
                                     .headers = (const char *const *)headers,
-                                    .agent = "kube-probe/1.37",
+                                    .agent = "kube-probe/" KUBERNETES_RELEASE,
                                     .timeout_ms = left_ms > 0 ? left_ms : 1,
                                     .answer_max = HTTP_BODY_MAX};
     struct https_client *client;

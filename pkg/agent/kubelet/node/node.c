@@ -25,7 +25,7 @@
 #include <sys/statvfs.h>
 #include <sys/utsname.h>
 
-#define KUBELET_VERSION "v1.37.0+katena-" KATENA_VERSION
+#define KUBELET_VERSION ("v" KUBERNETES_RELEASE ".0+katena-" KATENA_VERSION)
 #define ANNOTATION_API "katena.io/api-endpoint"
 #define LEASE_NAMESPACE "kube-node-lease"
 #define RETRY_US INT64_C(5000000)

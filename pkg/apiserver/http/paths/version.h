@@ -4,9 +4,7 @@
 
 #include "katena_version.h"
 
-#define KUBERNETES_MAJOR "1"
-#define KUBERNETES_MINOR "37"
-#define KUBERNETES_VERSION "v1.37.0+katena1"
+#define KUBERNETES_VERSION ("v" KUBERNETES_RELEASE ".0+katena1")
 #define VERSION_COMMIT ("katena-" KATENA_VERSION)
 #define VERSION_TREE_STATE "clean"
 #define VERSION_BUILD_DATE "1970-01-01T00:00:00Z"
