@@ -60,6 +60,7 @@ on 1 node remove node3 --compromised
 for pod in "${pods[@]}"; do check_pod "$pod" 401; done
 check_equal "$(certificate_status old.yaml https://10.99.0.2:10250/pods)" 401
 check_equal "$(pod_file on-server ca.crt)" "$(cat "$(net_dir 1)/pki/ca.crt")"
+wait_equal 60 "$(cat "$(net_dir 1)/pki/ca.crt")" nk 1 get clustertrustbundles -o 'jsonpath={.items[*].spec.trustBundle}'
 check_equal "$(containers)" "$before"
 check_fails NotFound nk 1 get node node3
 nk 2 --tls-server-name api.example get nodes
