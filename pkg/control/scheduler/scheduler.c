@@ -627,7 +627,7 @@ static int read_devices(struct scheduler *s, const json_t *pod, struct sched_dev
         for (size_t i = 0; i < DEVICE_KINDS; i++)
             s->device_watches[i] = client_watch_start_metadata(s->client, device_kinds[i], storage_event, s);
     if (dra_entries(pod) && s->consuming)
-        return err_set(err, ERR_UNAVAILABLE, "an allocation waits for a webhook");
+        return err_set(err, ERR_UNAVAILABLE, "another allocation is still being written");
     return sched_devices_read(out, s->client, pod, err);
 }
 

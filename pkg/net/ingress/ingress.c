@@ -283,7 +283,7 @@ static void write_statuses(struct pass *p, json_t *addresses)
         json_t *wanted = json_bool_at(p->plan.carried, key) && json_array_size(addresses) ? addresses : NULL;
         bool ours = json_at(p->plan.carried, key) || json_at(p->in->carried, key);
         if (ours && !kube_equal(json_at(ingress, "status", "loadBalancer", "ingress"), wanted))
-            patch(p, &ingress_resource, "status", ingress,
+            patch(p, ingress_resource_of(INGRESS_INGRESSES), "status", ingress,
                   json_pack("{s{sO} s{s{sO?}}}", "metadata", "resourceVersion",
                             json_at(ingress, "metadata", "resourceVersion"), "status", "loadBalancer",
                             "ingress", wanted),

@@ -18,8 +18,6 @@ enum {
     GATEWAYS = 4, /* it is watched only by a server that has the Gateway API */
 };
 
-const struct client_resource ingress_resource = {"networking.k8s.io", "v1", "ingresses"};
-
 static const struct source {
     struct client_resource resource;
     unsigned flags;

@@ -10,8 +10,6 @@
 #include "client/client.h"
 #include "ingress/plan.h"
 
-extern const struct client_resource ingress_resource;
-
 /* In its newest version. */
 const struct client_resource *ingress_resource_of(enum ingress_kind kind);
 

@@ -160,8 +160,8 @@ static void add_ingress(struct planning *p, const json_t *ingress)
 {
     size_t i;
     const json_t *name;
-    quarantine_auto struct quarantine_mark mark = quarantine_begin(
-        &(struct quarantine_work){"ingress controller", &ingress_resource, .object = ingress});
+    quarantine_auto struct quarantine_mark mark = quarantine_begin(&(struct quarantine_work){
+        "ingress controller", ingress_resource_of(INGRESS_INGRESSES), .object = ingress});
     p->ingress = ingress;
     kube_key(p->key, ingress);
     if (mark.refused) {

@@ -14,7 +14,8 @@
 #define CLASS "katena.io/gateway-class"
 #define DIGEST "katena.io/gateway-digest" /* shows that a label or annotation has to be removed */
 
-/* The name of a Gateway may be longer than that of a Service, have dots, and begin with a digit. */
+/* The name of a Gateway may be longer than that of a Service, and have dots. Servers before 0.10.0 also
+ * refuse a Service whose name begins with a digit. */
 char *gateway_service_name(const json_t *gateway)
 {
     const char *name = kube_name(gateway);
