@@ -134,11 +134,17 @@ static void check_selector(struct field_errors *errors, const struct where *at, 
     selector_free(selector);
 }
 
-/* A copy of the template without what may change while no pod has been made of it. */
-static json_t *fixed_template(const json_t *template, bool placeable)
+static void remove_resources(json_t *containers)
+{
+    for (size_t i = 0; i < json_array_size(containers); i++)
+        json_object_del(json_array_get(containers, i), "resources");
+}
+
+/* A copy of the template without what may change while the Job is suspended. */
+static json_t *fixed_template(const json_t *template, bool suspended)
 {
     json_t *copy = json_deep_copy(template);
-    if (!placeable)
+    if (!suspended)
         return copy;
     json_t *spec = json_object_get(copy, "spec"), *affinity = json_object_get(spec, "affinity");
     json_object_del(json_object_get(copy, "metadata"), "labels");
@@ -151,16 +157,25 @@ static json_t *fixed_template(const json_t *template, bool placeable)
     json_object_del(affinity, "nodeAffinity");
     if (!json_object_size(affinity))
         json_object_del(spec, "affinity");
+    remove_resources(json_object_get(spec, "initContainers"));
+    remove_resources(json_object_get(spec, "containers"));
     return copy;
+}
+
+/* A Job that has run is suspended once the controller has seen that, and has stopped its pods. */
+static bool is_suspended(const json_t *job)
+{
+    bool seen = !strcmp(text_at(table__condition(job, "Suspended"), "status"), "True");
+    return json_bool_at(job, "spec", "suspend") && !json_int_or(0, job, "status", "active") &&
+           (seen || !json_at(job, "status", "startTime"));
 }
 
 static void check_template_update(struct field_errors *errors, const json_t *spec, const json_t *old)
 {
     const struct where *at = AT(NULL, "spec");
     const json_t *before = json_object_get(old, "spec"), *template = json_object_get(spec, "template");
-    bool placeable = json_bool_at(before, "suspend") && !json_at(old, "status", "startTime");
-    json_auto_t *a = fixed_template(template, placeable);
-    json_auto_t *b = fixed_template(json_object_get(before, "template"), placeable);
+    json_auto_t *a = fixed_template(template, is_suspended(old));
+    json_auto_t *b = fixed_template(json_object_get(before, "template"), is_suspended(old));
     if (!json_equal(a, b))
         error_invalid(errors, AT(at, "template"), template, "field is immutable");
 }

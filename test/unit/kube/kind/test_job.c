@@ -82,6 +82,10 @@ static void test_what_an_update_may_change(void **state)
     update("", jq("{'suspend':true}"), jq("{}"), jq("{'template':{'spec':{'nodeSelector':{'a':'b'}}}}"));
     update("spec.template", jq("{'suspend':true}"), jq("{'startTime':'2026-01-01T00:00:00Z'}"),
            jq("{'template':{'spec':{'nodeSelector':{'a':'b'}}}}"));
+    update("spec.template", jq("{'suspend':true}"),
+           jq("{'active':1,'conditions':[{'type':'Suspended','status':'True'}]}"),
+           jq("{'template':{'spec':{'nodeSelector':{'a':'b'}}}}"));
+    update("spec.template", jq("{'suspend':true}"), jq("{}"), jq("{'template':{'spec':{'hostname':'a'}}}"));
     update("spec.managedBy", jq("{}"), jq("{}"), jq("{'managedBy':'acme.io/foo'}"));
 }
 
