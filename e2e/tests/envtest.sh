@@ -73,6 +73,7 @@ check_equal "$(as admin 1 get replicasets,services,serviceaccounts,storageclasse
 check_equal "$(as admin 1 run web --image=web -o jsonpath='{.spec.volumes}{.spec.serviceAccountName}')" ""
 check_fails 'User "ada" cannot list' as ada 1 get pods
 check_equal "$(ss -Hltunp | grep -c "pid=$api,")" 1
+python3 "$ROOT/e2e/watch_order.py" "$(api_port 1)" admin.crt admin.key
 
 refused() { (apiserver "$@"); }
 check_fails "--feature-gates: CoordinatedLeaderElection is always off" refused 1 --feature-gates=CoordinatedLeaderElection=true

@@ -45,6 +45,10 @@ struct api_profile {
     /* No kubelet will come, and Nodes are only objects. So there are no built-in StorageClasses, and no pod
      * is refused for what its Node lacks. */
     bool standalone;
+    /* The events of a write are sent to all watches before a client's next write is answered. For that there
+     * is only one HTTP thread, and it creates no blocks. Operators' tests rely on hearing of a namespace
+     * before they hear of an object in it, which kube-apiserver achieves by being slower. */
+    bool prompt_events;
 };
 
 /* That of a node, unless another was set. */

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "context/profile.h"
 #include "dashboard/partition_log.h"
 #include "dashboard/session_replicator.h"
 #include "http/http.h"
@@ -241,7 +242,8 @@ static unsigned thread_count(void)
     return n < 2 ? 2 : n > THREADS_MAX ? THREADS_MAX : (unsigned)n;
 }
 
-/* poll, since libmicrohttpd's epoll loop spins through a TLS handshake (docs/internals/decisions.md). */
+/* poll, since libmicrohttpd's epoll loop spins through a TLS handshake (docs/internals/decisions.md).
+ * Without a pool it has one thread; it warns of a pool of that size. */
 static int daemon_start(struct api_http *http, struct err *err)
 {
     const unsigned flags = MHD_USE_INTERNAL_POLLING_THREAD | MHD_USE_POLL | MHD_USE_TLS |
@@ -249,13 +251,14 @@ static int daemon_start(struct api_http *http, struct err *err)
     struct pki *pki = http->server->pki;
     http->daemon = MHD_start_daemon(
         flags, 0, NULL, NULL, http_access, http, MHD_OPTION_EXTERNAL_LOGGER, on_log, NULL,
-        MHD_OPTION_LISTEN_SOCKET, http->listen_fd, MHD_OPTION_THREAD_POOL_SIZE, thread_count(),
-        MHD_OPTION_CONNECTION_LIMIT, http->connections_max + http->surplus_max, MHD_OPTION_CONNECTION_TIMEOUT,
-        (unsigned)HTTP_IDLE_S, MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)HTTP_CONNECTION_MEMORY,
-        MHD_OPTION_NOTIFY_CONNECTION, on_connection, http, MHD_OPTION_NOTIFY_COMPLETED, http_completed, http,
-        MHD_OPTION_UNESCAPE_CALLBACK, on_unescape, NULL, MHD_OPTION_HTTPS_MEM_KEY, pki_serving_key(pki),
-        MHD_OPTION_HTTPS_MEM_CERT, pki_serving_cert(pki), MHD_OPTION_HTTPS_MEM_TRUST, pki_trusted_cas(pki),
-        MHD_OPTION_HTTPS_PRIORITIES, TLS_PRIORITIES, MHD_OPTION_URI_LOG_CALLBACK, on_uri, NULL,
+        MHD_OPTION_LISTEN_SOCKET, http->listen_fd, MHD_OPTION_CONNECTION_LIMIT,
+        http->connections_max + http->surplus_max, MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)HTTP_IDLE_S,
+        MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)HTTP_CONNECTION_MEMORY, MHD_OPTION_NOTIFY_CONNECTION,
+        on_connection, http, MHD_OPTION_NOTIFY_COMPLETED, http_completed, http, MHD_OPTION_UNESCAPE_CALLBACK,
+        on_unescape, NULL, MHD_OPTION_HTTPS_MEM_KEY, pki_serving_key(pki), MHD_OPTION_HTTPS_MEM_CERT,
+        pki_serving_cert(pki), MHD_OPTION_HTTPS_MEM_TRUST, pki_trusted_cas(pki), MHD_OPTION_HTTPS_PRIORITIES,
+        TLS_PRIORITIES, MHD_OPTION_URI_LOG_CALLBACK, on_uri, NULL,
+        api_profile()->prompt_events ? MHD_OPTION_END : MHD_OPTION_THREAD_POOL_SIZE, thread_count(),
         MHD_OPTION_END);
     return http->daemon ? 0 : err_set(err, ERR_INTERNAL, "cannot start the HTTP server");
 }

@@ -109,7 +109,8 @@ int control_plane_start(struct control_plane **out, const struct envtest_setting
                     .issuers = settings->issuers,
                     .audiences = settings->audiences,
                     .allows_all = settings->allows_all,
-                    .standalone = true}};
+                    .standalone = true,
+                    .prompt_events = true}};
     api_profile_set(&plane->profile);
     gnutls_global_set_time_function(precise_time);
     int rc = start_api(plane, err);

@@ -12,6 +12,7 @@
 #include "codec/json.h"
 #include "context/agent_identity.h"
 #include "context/guards.h"
+#include "context/profile.h"
 #include "http/http_audit.h"
 #include "kind/kind.h"
 #include "kind/table/table.h"
@@ -254,7 +255,7 @@ static enum MHD_Result call(struct http_request *request)
     atomic_store(&request->meeting, HTTP_RUNNING);
     /* With nobody else to serve, this thread makes the block itself: a hand-over to another processor and
      * back costs more than the block (shared by all writers as soon as there are several). */
-    request->api.may_block = atomic_load(&request->http->active) == 1;
+    request->api.may_block = atomic_load(&request->http->active) == 1 && !api_profile()->prompt_events;
     request->api.submitted = false;
     bool handled = !http_call_costs(request) && handle_here(request);
     if (!handled && !http_offload_begin(request, handle, false))
