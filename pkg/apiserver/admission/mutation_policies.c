@@ -121,7 +121,8 @@ static int invoke(void *arg, const struct policy_invocation *invocation)
 
 int mutation_run_policies(struct api_call *call, json_t *object, json_t **invoked, bool second_round)
 {
-    if (!(call->admission.operation & (ADMISSION_CREATE | ADMISSION_UPDATE)) || (second_round && !*invoked))
+    if (!(call->admission.operation & (ADMISSION_CREATE | ADMISSION_UPDATE)) || (second_round && !*invoked) ||
+        match_is_nobody(call))
         return 0;
     /* Selectors see the labels that the round began with. */
     json_auto_t *matched = json_copy(object);
