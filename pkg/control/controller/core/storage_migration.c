@@ -124,11 +124,11 @@ static int rewrite_batch(struct migration *m, json_t *left, struct err *err)
     mem_auto char(*keys)[KUBE_KEY_MAX] = mem_calloc(count, sizeof(*keys));
     json_auto_t *nothing = json_object();
     for (size_t i = 0; i < count; i++) {
-        calls[i] = (struct client_call){{.verb = CLIENT_PATCH,
-                                         .resource = {m->kind->group, m->kind->version, m->kind->plural},
-                                         .patch = CLIENT_PATCH_MERGE,
-                                         .body = nothing},
-                                        .no_out = false};
+        calls[i] =
+            (struct client_call){.request = {.verb = CLIENT_PATCH,
+                                             .resource = {m->kind->group, m->kind->version, m->kind->plural},
+                                             .patch = CLIENT_PATCH_MERGE,
+                                             .body = nothing}};
         snprintf(keys[i], sizeof(*keys), "%s", json_or_empty_(json_array_get(left, first + i)));
         kube_key_split(keys[i], &calls[i].request.namespace, &calls[i].request.name);
     }
