@@ -83,6 +83,7 @@ wait_equal 30 "" listener
 wait_equal 30 "" reached_at
 node_configure
 wait_equal 30 "$address" reached_at
+manager=$(k get ingress shop -o 'jsonpath={.metadata.managedFields[?(@.subresource=="status")].manager}')
 k apply -f - >/dev/null <<YAML
 apiVersion: networking.k8s.io/v1
 kind: IngressClass
@@ -92,3 +93,13 @@ YAML
 wait_equal 30 "" listener
 wait_equal 30 "" reached_at
 check_equal "$(k create ingress plain --default-backend=a:80 -o 'jsonpath={.spec.ingressClassName}')" traefik
+
+echo "an address that is written late, as by a merge, goes too; that of another controller stays"
+# write_address INGRESS MANAGER
+write_address() {
+    k patch ingress "$1" --subresource status --field-manager "$2" -p "status: {loadBalancer: {ingress: [{ip: $address}]}}"
+}
+write_address plain traefik
+write_address shop "$manager"
+wait_equal 30 "" reached_at
+check_equal "$(k get ingress plain -o 'jsonpath={.status.loadBalancer.ingress[0].ip}')" "$address"

@@ -23,6 +23,7 @@
 #include "ingress/haproxy.h"
 #include "ingress/mirror.h"
 #include "ingress/settings.h"
+#include "ingress/stale_status.h"
 
 #include <pwd.h>
 #include <stdio.h>
@@ -37,7 +38,7 @@
 struct ingress {
     struct client *client;
     char *dir, *node;
-    bool disabled, exclusive_hosts;
+    bool disabled, exclusive_hosts, on_agent;
     pthread_mutex_t lock;
     json_t *virtual_ips;  /* under lock */
     struct worker worker; /* all below is its thread's */
@@ -48,6 +49,7 @@ struct ingress {
     json_t *carried;               /* of the last plan that was told */
     bool had_gateways;             /* likewise */
     json_t *told;                  /* its faults */
+    json_t *checked;               /* see ingress_find_stale */
     int64_t next_start_us, retry_us;
 };
 
@@ -56,7 +58,8 @@ struct pass {
     struct ingress_world world;
     struct ingress_plan plan;
     struct haproxy_info running;
-    bool again; /* something is left to do of which no watch will tell */
+    const json_t *stale; /* see ingress_find_stale */
+    bool again;          /* something is left to do of which no watch will tell */
 };
 
 /* ---- haproxy ---- */
@@ -214,8 +217,15 @@ static void patch(struct pass *p, const struct client_resource *resource, const 
                   const json_t *object, json_t *change, json_t **out)
 {
     struct err err;
-    int rc = client_patch(p->in->client, resource, subresource, json_str(object, "metadata", "namespace"),
-                          kube_name(object), CLIENT_PATCH_MERGE, change, out, &err);
+    const struct client_request request = {.verb = CLIENT_PATCH,
+                                           .resource = *resource,
+                                           .subresource = subresource,
+                                           .namespace = json_str(object, "metadata", "namespace"),
+                                           .name = kube_name(object),
+                                           .body = change,
+                                           .patch = CLIENT_PATCH_MERGE,
+                                           .field_manager = subresource ? INGRESS_FIELD_MANAGER : NULL};
+    int rc = client_do(p->in->client, &request, out, &err);
     json_decref(change);
     p->again |= rc != 0;
     if (rc && rc != ERR_CONFLICT && rc != ERR_NOT_FOUND)
@@ -273,7 +283,7 @@ static void record_claims(struct pass *p, bool is_first)
         write_record(p, data);
 }
 
-/* One that has become another controller's loses our addresses, once. */
+/* One that has become another controller's loses our addresses. */
 static void write_statuses(struct pass *p, json_t *addresses)
 {
     const char *key;
@@ -281,7 +291,8 @@ static void write_statuses(struct pass *p, json_t *addresses)
     json_object_foreach(p->world.objects[INGRESS_INGRESSES], key, ingress)
     {
         json_t *wanted = json_bool_at(p->plan.carried, key) && json_array_size(addresses) ? addresses : NULL;
-        bool ours = json_at(p->plan.carried, key) || json_at(p->in->carried, key);
+        bool ours = json_at(p->plan.carried, key) || json_at(p->in->carried, key) ||
+                    json_equal(json_at(p->stale, key), json_at(ingress, "metadata", "resourceVersion"));
         if (ours && !kube_equal(json_at(ingress, "status", "loadBalancer", "ingress"), wanted))
             patch(p, ingress_resource_of(INGRESS_INGRESSES), "status", ingress,
                   json_pack("{s{sO} s{s{sO?}}}", "metadata", "resourceVersion",
@@ -401,8 +412,8 @@ static bool has_traces(const struct ingress *in)
     return kube_annotation(node, NETWORK_INGRESS_PORTS) || kube_annotation(node, NETWORK_GATEWAY_PORTS);
 }
 
-/* Also does what needs no plan. *again: that has failed. */
-static bool is_needed(const struct ingress *in, bool *again)
+/* Also does what needs no plan. *again: that has failed. *stale is the caller's; see ingress_find_stale. */
+static bool is_needed(const struct ingress *in, json_t **stale, bool *again)
 {
     struct ingress_world world;
     const char *key;
@@ -415,16 +426,18 @@ static bool is_needed(const struct ingress *in, bool *again)
     json_object_foreach(world.objects[INGRESS_GATEWAYS], key, gateway) needed =
         needed || gateway_is_ours(gateway, world.objects[INGRESS_GATEWAY_CLASSES]);
     *again = !gateway_write_classes(in->client, &world);
+    *stale = in->on_agent ? NULL : ingress_find_stale(in->client, &world, in->checked, again);
     ingress_world_free(&world);
-    return needed;
+    return needed || json_object_size(*stale);
 }
 
 static int64_t run_pass(void *arg)
 {
     struct ingress *in = arg;
     struct pass p = {.in = in};
+    json_auto_t *stale = NULL;
     client_await_settled(in->client, &in->worker.stopping);
-    if (!is_needed(in, &p.again) && !p.again && !has_traces(in)) {
+    if (!is_needed(in, &stale, &p.again) && !p.again && !has_traces(in)) {
         ingress_mirror_rest(in->mirror);
         return WORKER_NEVER;
     }
@@ -433,6 +446,7 @@ static int64_t run_pass(void *arg)
     pthread_mutex_lock(&in->lock);
     json_auto_t *virtual_ips = json_deep_copy(in->virtual_ips);
     pthread_mutex_unlock(&in->lock);
+    p.stale = stale;
     p.world.virtual_ips = virtual_ips;
     p.world.exclusive_hosts = in->exclusive_hosts;
     ingress_plan_make(&p.plan, &p.world);
@@ -456,6 +470,8 @@ struct ingress *ingress_start(const struct ingress_options *options)
     in->node = mem_strdup(options->node_name);
     in->disabled = options->disabled;
     in->exclusive_hosts = options->exclusive_hosts;
+    in->on_agent = options->on_agent;
+    in->checked = json_object();
     in->virtual_ips = json_deep_copy(options->virtual_ips);
     pthread_mutex_init(&in->lock, NULL);
     worker_init(&in->worker, run_pass, in);
@@ -489,6 +505,7 @@ void ingress_stop(struct ingress *ingress)
         event_recorder_free(ingress->events);
     json_decref(ingress->carried);
     json_decref(ingress->told);
+    json_decref(ingress->checked);
     json_decref(ingress->virtual_ips);
     pthread_mutex_destroy(&ingress->lock);
     free(ingress->dir);
