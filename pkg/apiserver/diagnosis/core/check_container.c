@@ -90,6 +90,16 @@ static int64_t proven_until(struct graph *g, const json_t *pod)
     return created_us;
 }
 
+/* The same of a CronJob's last successful Job, which has not seen what was changed while it ran. */
+static int64_t succeeded_until(struct graph *g, const json_t *workload)
+{
+    int64_t succeeded_us = json_time(workload, "status", "lastSuccessfulTime"), created_us = 0;
+    json_each (job, succeeded_us ? graph_children(g, workload) : NULL)
+        if (graph_spend(g, 1) && graph_condition(job, "Complete", "True"))
+            created_us = MAX(created_us, kube_created(job));
+    return created_us ?: succeeded_us;
+}
+
 static long revision_of(const json_t *set)
 {
     return strtol(kube_annotation(set, REVISION) ?: "0", NULL, 10);
@@ -130,9 +140,7 @@ static int64_t first_bad_rollout(struct graph *g, const json_t *pod)
 /* A change that this pod or a sibling has worked with is not to blame. */
 static void blame_behaviour(struct finding *f, const struct container *c, bool from_start)
 {
-    const json_t *workload = graph_workload(f->g, c->pod);
-    int64_t succeeded_us = json_time(workload, "status", "lastSuccessfulTime");
-    int64_t worked_us = proven_until(f->g, c->pod) ?: succeeded_us;
+    int64_t worked_us = proven_until(f->g, c->pod) ?: succeeded_until(f->g, graph_workload(f->g, c->pod));
     int64_t rollout_us = from_start ? first_bad_rollout(f->g, c->pod) : kube_created(c->pod);
     struct blame_span program = blame_updates_before(rollout_us);
     struct blame_span configuration =

@@ -322,6 +322,24 @@ static void test_a_later_success_ends_a_failed_job(void **state)
     expect("");
 }
 
+static void test_a_job_proves_only_the_changes_before_its_start(void **state)
+{
+    (void)state;
+    put("CronJob", "web", "{'spec':{'jobTemplate':" TEMPLATE(CONTAINER("'image':'v1'")) "}}");
+    put("Job", "earlier", "{'metadata':{" OWNER("CronJob") ",'creationTimestamp':" AT("11:00:00") "}}");
+    put("Job", "earlier", "{'status':{'conditions':[{'type':'Complete','status':'True'}]}}");
+    change("jane", US("11:10:00"), "CronJob", "web",
+           "{'spec':{'jobTemplate':" TEMPLATE(CONTAINER("'image':'v2'")) "}}");
+    put("CronJob", "web", "{'status':{'lastSuccessfulTime':" AT("11:30:00") "}}");
+    put("Job", "web", "{'metadata':{" OWNER("CronJob") ",'creationTimestamp':" AT("11:59:00") "}}");
+    put("Pod", "web", "{'metadata':{" OWNER("Job") "}}");
+    replace_pod();
+    crash();
+    assert_string_equal(found("CronJob"), "BadPodSpec CronJob jane");
+    put("Job", "earlier", "{'metadata':{'creationTimestamp':" AT("11:20:00") "}}");
+    assert_string_equal(found("CronJob"), "Unknown Pod");
+}
+
 static void test_output_is_safe_and_stays_out_of_alerts(void **state)
 {
     (void)state;
@@ -379,6 +397,7 @@ static const struct CMUnitTest tests[] = {
     TEST(test_a_node_explains_its_pods),
     TEST(test_a_busy_pod_is_noisy_only_beyond_its_baseline_on_a_full_node),
     TEST(test_a_later_success_ends_a_failed_job),
+    TEST(test_a_job_proves_only_the_changes_before_its_start),
     TEST(test_output_is_safe_and_stays_out_of_alerts),
     TEST(test_cycles_end),
     TEST(test_too_much_work_gives_a_note_and_no_false_finding),
