@@ -17,7 +17,7 @@ RELEASE_EIGHTH=1c602f953b7a433e62a19d77eebfe1786a7acc21
 # 0.9.0, the last one that serves the API of Kubernetes 1.35.
 RELEASE_NINTH=842b3512707214a551ba05c87b777b5f0529bc96
 # The newest one. What stands as it did then was found clean (./hack/test lint).
-RELEASE_NEWEST=e0160140c6ffcee34ea0c5fc348917c810207ad2
+RELEASE_NEWEST=f281d869a721f8a1603046f2e18610a20830dfb9
 
 # release_fetch COMMIT: gets it, where a clone lacks the history. Tests have no way out, so this comes before them.
 release_fetch() {
