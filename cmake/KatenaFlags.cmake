@@ -3,8 +3,17 @@ add_compile_options(
   -Wall -Wextra -Werror -Wshadow
   $<$<COMPILE_LANGUAGE:C>:-Wstrict-prototypes> $<$<COMPILE_LANGUAGE:C>:-Wmissing-prototypes>
   -Wwrite-strings -Wpointer-arith -Wformat=2 -Wundef -Wvla
-  -fno-common -fstack-protector-strong)
+  -fno-common)
 add_compile_definitions(_GNU_SOURCE)
+
+# Hardening; test/ci/hardening.sh checks the binary. glibc's bounds checks need the optimizer, and hide calls from the
+# sanitizers.
+add_compile_options(-fstack-protector-strong -fstack-clash-protection $<$<COMPILE_LANGUAGE:CXX>:-D_GLIBCXX_ASSERTIONS>)
+add_link_options(-Wl,-z,relro,-z,now,-z,noexecstack)
+if(NOT KATENA_SANITIZE)
+  add_compile_options("$<$<NOT:$<CONFIG:Debug>>:-U_FORTIFY_SOURCE;-D_FORTIFY_SOURCE=3>")
+endif()
+
 # A header and not a flag, so that a new version recompiles only the files that use it.
 file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/version/katena_version.h CONTENT [[
 #define KATENA_VERSION "@PROJECT_VERSION@"

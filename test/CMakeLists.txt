@@ -291,6 +291,11 @@ katena_newer_program(katena_newer ${CMAKE_CURRENT_SOURCE_DIR}/newer)
 add_test(NAME ci_version COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/ci/version.sh $<TARGET_FILE:katena>)
 set_tests_properties(ci_version PROPERTIES LABELS unit TIMEOUT 60)
 
+if(NOT KATENA_SANITIZE AND NOT CMAKE_BUILD_TYPE STREQUAL Debug)
+  add_test(NAME ci_hardening COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/ci/hardening.sh $<TARGET_FILE:katena>)
+  set_tests_properties(ci_hardening PROPERTIES LABELS unit TIMEOUT 60)
+endif()
+
 # The generated pages of docs/reference must say what the binary, crd/ and the metrics' declarations say.
 add_test(NAME docs_reference
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/hack/gen-reference --check --katena $<TARGET_FILE:katena>)

@@ -123,7 +123,7 @@ int checkpoint_save(const struct checkpoint *checkpoint, int dir_fd, struct err 
 {
     buf_auto struct buf bytes = BUF_INIT;
     checkpoint_encode(&bytes, checkpoint);
-    fchmodat(dir_fd, SPARE_NAME, 0600, 0); /* see make_read_only */
+    (void)!fchmodat(dir_fd, SPARE_NAME, 0600, 0); /* see make_read_only */
     int fd = openat(dir_fd, SPARE_NAME, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     if (fd < 0)
         return err_set_errno(err, "cannot write the checkpoint");
