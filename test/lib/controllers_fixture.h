@@ -84,7 +84,7 @@ static inline void delete (const struct client_resource *resource, const char *n
         fail_msg("delete %s %s: %s", resource->resource, name, err.message);
 }
 
-/* What the kubelet would do now. */
+/* What the kubelet would do now. Like the kubelet, it keeps the conditions that others have set. */
 static inline void play_kubelet(void)
 {
     json_auto_t *pods = list(&kube_pods, NULL, NULL);
@@ -104,7 +104,7 @@ static inline void play_kubelet(void)
                    (unsigned)(strlen(kube_uid(pod)) + kube_uid(pod)[0]) % 250 + 1,
                    (unsigned)(strlen(kube_uid(pod)) + kube_uid(pod)[0]) % 250 + 1);
             client_patch(c.client, &kube_pods, "status", kube_namespace(pod), kube_name(pod),
-                         CLIENT_PATCH_MERGE, status, NULL, NULL);
+                         CLIENT_PATCH_STRATEGIC, status, NULL, NULL);
         }
     }
 }
