@@ -10,6 +10,13 @@
 #define NOTES_MAX 100
 #define NOTE_LEN_MAX 4096
 
+/* A failed allocation ends the process, as everywhere else. jansson would report it to callers that do not
+ * look, and an object would lose a field. */
+__attribute__((constructor)) static void set_allocator(void)
+{
+    json_set_alloc_funcs(mem_alloc, free);
+}
+
 json_t *json_at_(const json_t *value, ...)
 {
     va_list names;

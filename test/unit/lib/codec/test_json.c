@@ -6,6 +6,10 @@
 #include "codec/json_lean.h"
 #include "codec/json_plain.h"
 
+#include <signal.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
 static void expect(const char *text, const char *dumped)
 {
     struct err err = {0};
@@ -241,6 +245,23 @@ static void test_outlines_lack_the_lists_of_spec(void **state)
         assert_null(json_parse_outline(text, len));
 }
 
+#ifndef KATENA_WATCHED_MALLOC /* a sanitizer ends it first, with a report */
+/* Otherwise a copy of an object would lack a member, and nobody would notice. */
+static void test_a_failed_allocation_ends_the_process(void **state)
+{
+    int status;
+    (void)state;
+    pid_t child = fork();
+    if (child == 0) {
+        close(STDERR_FILENO);
+        json_stringn_nocheck("", SIZE_MAX / 4);
+        _exit(0);
+    }
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_true(WIFSIGNALED(status) && WTERMSIG(status) == SIGABRT);
+}
+#endif
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_values),
     cmocka_unit_test(test_strings),
@@ -254,5 +275,8 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_every_cut_is_refused),
     cmocka_unit_test(test_lean_objects_lack_managed_fields),
     cmocka_unit_test(test_outlines_lack_the_lists_of_spec),
+#ifndef KATENA_WATCHED_MALLOC
+    cmocka_unit_test(test_a_failed_allocation_ends_the_process),
+#endif
 };
 UNIT_MAIN(tests)
