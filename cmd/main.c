@@ -4,6 +4,7 @@
 #include "progress.h"
 #include "server/server_k3s.h"
 
+#include "base/fatal_signal.h"
 #include "base/portable.h"
 
 #include <stdio.h>
@@ -130,6 +131,7 @@ int main(int argc, char **argv)
     const struct command *command = command_find(name);
     if (!command)
         return refuse_command(name);
+    fatal_signal_log();
     portable_set_environment();
     int status = command->run(argc - 1, argv + 1);
     progress_end();

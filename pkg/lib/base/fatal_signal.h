@@ -1,0 +1,10 @@
+/* Leaves a line on standard error when the process crashes, since not every service manager logs why it
+ * ended. */
+#ifndef KATENA_BASE_FATAL_SIGNAL_H
+#define KATENA_BASE_FATAL_SIGNAL_H
+
+/* From now on a crash prints "katena: fatal signal SIGSEGV in thread NAME", and then takes its usual course.
+ * A stack overflow prints nothing. Before other threads are started. */
+void fatal_signal_log(void);
+
+#endif
