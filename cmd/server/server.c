@@ -12,6 +12,7 @@
 #include "base/deferred.h"
 #include "base/log.h"
 #include "base/mem_tune.h"
+#include "base/watchdog.h"
 #include "node/host_tuning.h"
 #include "quarantine/quarantine.h"
 
@@ -150,11 +151,13 @@ static int run_until_signal(struct server_arguments *arguments)
     options->ended = on_ended;
     server_inherit(options);
     int status;
+    watchdog_start(WATCHDOG_INTERVAL_US);
     quarantine_open(options->data_dir);
     do
         status = run_once(arguments, &signals, &end);
     while (end.outcome == NODE_AGAIN);
     quarantine_close();
+    watchdog_stop();
     bool goes_back = status && server_on_trial(options->data_dir);
     return end.next || goes_back ? server_replace(arguments->argc, arguments->argv, options) : status;
 }

@@ -193,6 +193,9 @@ struct uplink *uplink_start(const struct uplink_options *options)
     u->state = cache_get(cache_feed(u, CACHE_STATE), CACHE_STATE);
     if (options->status_file)
         unlink(options->status_file);
+    u->probe = (struct watchdog_probe){
+        .name = "the watch dispatcher", .lock = &u->lock, .has_work = uplink__has_deliveries, .arg = u};
+    watchdog_add(&u->probe);
     worker_start(&u->dispatcher, "uplink-watches");
     worker_start(&u->saver, "uplink-cache");
     worker_start(&u->dialer, "uplink-dial");
@@ -217,6 +220,7 @@ void uplink_free(struct uplink *u)
         pthread_cond_wait(&u->changed, &u->lock);
     pthread_mutex_unlock(&u->lock);
     worker_stop(&u->dispatcher);
+    watchdog_remove(&u->probe);
     while (u->feeds)
         cache_drop(u, u->feeds);
     for (struct uplink_client *client; (client = u->clients); free(client))

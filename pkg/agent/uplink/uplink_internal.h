@@ -2,6 +2,7 @@
 #ifndef KATENA_UPLINK_INTERNAL_H
 #define KATENA_UPLINK_INTERNAL_H
 
+#include "base/watchdog.h"
 #include "base/worker.h"
 #include "helpers/agent_protocol.h"
 #include "mux/mux.h"
@@ -61,6 +62,7 @@ struct uplink {
     struct uplink_watch *watches, *busy;
     struct delivery *deliveries, **deliveries_end;
     bool members_changed;
+    struct watchdog_probe probe; /* of the dispatcher */
 };
 
 /* ---- connection.c ---- */
@@ -101,6 +103,7 @@ struct client_watch *uplink__watch_start(struct client *client, const struct cli
                                          client_watch_fn fn, void *arg);
 void uplink__watch_stop(struct client_watch *watch);
 int64_t uplink__dispatch(void *uplink);
+bool uplink__has_deliveries(void *uplink); /* with the lock */
 /* With the lock. */
 void uplink__notify(struct uplink *u, const struct feed *feed, enum client_event event, json_t *text);
 bool uplink__is_watched(const struct uplink *u, const struct feed *feed);

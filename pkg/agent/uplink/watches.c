@@ -148,6 +148,12 @@ static void deliver(struct delivery *d)
     free(d);
 }
 
+bool uplink__has_deliveries(void *uplink)
+{
+    const struct uplink *u = uplink;
+    return u->deliveries || u->busy;
+}
+
 int64_t uplink__dispatch(void *uplink)
 {
     struct uplink *u = uplink;
@@ -161,6 +167,7 @@ int64_t uplink__dispatch(void *uplink)
         deliver(d);
         pthread_mutex_lock(&u->lock);
         u->busy = NULL;
+        u->probe.progress++;
         pthread_cond_broadcast(&u->changed);
     }
     bool members_changed = u->members_changed;

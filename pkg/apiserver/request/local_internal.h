@@ -2,6 +2,7 @@
 #ifndef KATENA_REQUEST_LOCAL_INTERNAL_H
 #define KATENA_REQUEST_LOCAL_INTERNAL_H
 
+#include "base/watchdog.h"
 #include "client/partition.h"
 #include "request/local.h"
 #include "request/verbs.h"
@@ -23,6 +24,7 @@ struct local_client {
     pthread_t thread;
     bool running, stopping, takes_turns;
     struct local_watch *watches;
+    struct watchdog_probe probe;
 
     /* Who is told when other nodes come and go; NULL: nobody. */
     client_members_fn members_fn;

@@ -209,10 +209,23 @@ static void rotate(struct local_client *client, struct local_watch *watch)
     watch->next = NULL;
 }
 
+static bool has_work(void *arg)
+{
+    struct local_client *client = arg;
+    int64_t later_us;
+    for (const struct local_watch *watch = client->watches; watch; watch = watch->next)
+        if (watch->busy)
+            return true;
+    return find_ready(client, &later_us);
+}
+
 static void *dispatch(void *arg)
 {
     struct local_client *client = arg;
     pthread_mutex_lock(&client->lock);
+    client->probe = (struct watchdog_probe){
+        .name = "a watch dispatcher", .lock = &client->lock, .has_work = has_work, .arg = client};
+    watchdog_add(&client->probe);
     while (!client->stopping) {
         int64_t later_us;
         struct local_watch *watch = find_ready(client, &later_us);
@@ -229,9 +242,11 @@ static void *dispatch(void *arg)
         take_turn(watch);
         pthread_mutex_lock(&client->lock);
         watch->busy = false;
+        client->probe.progress++;
         pthread_cond_broadcast(&client->idle);
     }
     pthread_mutex_unlock(&client->lock);
+    watchdog_remove(&client->probe);
     return NULL;
 }
 

@@ -358,6 +358,7 @@ static struct work *detach_queue(struct ledger *ledger)
 /* After a round, with the lock held. */
 static void publish_state(struct ledger *ledger, int64_t deadline_us)
 {
+    ledger->probe.progress++;
     ledger->deadline_us = deadline_us;
     ledger->head = *consensus_head(ledger->core);
     ledger->state.pending = consensus_pending(ledger->core);
@@ -373,6 +374,12 @@ static int64_t deadline(struct ledger *ledger)
 {
     int64_t final = atomic_load(&ledger->final_count) ? atomic_load(&ledger->final_deadline_us) : INT64_MAX;
     return ledger->deadline_us < final ? ledger->deadline_us : final;
+}
+
+static bool has_work(void *arg)
+{
+    struct ledger *ledger = arg;
+    return ledger->owner != CORE_FREE || ledger->first || deadline(ledger) <= clock_mono_us();
 }
 
 static void sleep_until(struct ledger *ledger, int64_t until_us)
@@ -391,6 +398,9 @@ static void *ledger_run(void *arg)
 {
     struct ledger *ledger = arg;
     pthread_mutex_lock(&ledger->lock);
+    ledger->probe = (struct watchdog_probe){
+        .name = "the ledger", .lock = &ledger->lock, .has_work = has_work, .arg = ledger};
+    watchdog_add(&ledger->probe);
     for (;;) {
         if (is_in_round(ledger)) {
             sleep_until(ledger, INT64_MAX);
@@ -415,6 +425,7 @@ static void *ledger_run(void *arg)
         ledger->owner = CORE_FREE;
     }
     pthread_mutex_unlock(&ledger->lock);
+    watchdog_remove(&ledger->probe);
     return NULL;
 }
 

@@ -23,6 +23,7 @@
 #ifndef KATENA_LEDGER_INTERNAL_H
 #define KATENA_LEDGER_INTERNAL_H
 
+#include "base/watchdog.h"
 #include "blockstore/blockstore.h"
 #include "consensus/consensus.h"
 #include "ledger/coalescer.h"
@@ -174,6 +175,7 @@ struct ledger {
     size_t queued_bytes;
     enum core_owner owner; /* the owner may read it without the lock */
     bool stopping;
+    struct watchdog_probe probe;
     struct rbac_policy *policy; /* of the head; a reference */
     struct ledger_state state;  /* as of the last round, without hashes */
     struct block_header head;

@@ -1,0 +1,46 @@
+/*
+ * Ends a process that is deadlocked, so that its service manager starts it again
+ * (docs/operations/troubleshooting.md#deadlocks).
+ *
+ * A thread looks at the registered probes at a fixed interval, without waking what they watch. It also arms
+ * and feeds systemd's watchdog, which covers the case that this thread is stuck too.
+ *
+ * Threads: watchdog_start and watchdog_stop on the main thread, the rest on any.
+ */
+#ifndef KATENA_BASE_WATCHDOG_H
+#define KATENA_BASE_WATCHDOG_H
+
+#include <pthread.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#define WATCHDOG_INTERVAL_US (20 * INT64_C(1000000))
+
+/* Embedded in a component that must never wait long: not for a quorum, a peer or a client. It is stalled
+ * while its lock is held, or while it has work and `progress` stays the same. */
+struct watchdog_probe {
+    const char *name; /* a literal, for the log */
+    pthread_mutex_t *lock;
+    bool (*has_work)(void *arg); /* called with the lock held */
+    void *arg;
+    uint64_t progress; /* the component raises it, with the lock held */
+
+    /* The watchdog's own. */
+    uint64_t seen;
+    unsigned waiting_checks, running_checks;
+    struct watchdog_probe *next;
+};
+
+/* The probe is borrowed until watchdog_remove. Both do nothing in a process without a watchdog, and may be
+ * called with the probe's lock held. */
+void watchdog_add(struct watchdog_probe *probe);
+void watchdog_remove(struct watchdog_probe *probe);
+
+/* Before other threads are started: it takes NOTIFY_SOCKET out of the environment, so that no child process
+ * gets it. */
+void watchdog_start(int64_t interval_us);
+/* Disarms systemd's watchdog and restores the environment. A binary that replaces this one may not know how
+ * to feed it. */
+void watchdog_stop(void);
+
+#endif
