@@ -153,7 +153,7 @@ counted() {
     wait "${askers[@]}" || true
     askers=()
     echo "  $(cat codes-* | wc -l) requests"
-    check_equal "$(grep -v 200 codes-* | uniq -c)" ""
+    check_no_match -v 200 codes-*
 }
 
 has_lines() { [ "$(wc -l <"$1")" -ge "$2" ]; }

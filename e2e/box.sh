@@ -21,8 +21,8 @@ box_root() {
 
 box_make() {
     box_root "$1" "dpkg --purge katena"
-    check_lacks "$(sed -n '/^Removing katena/,$p' install.log)" "katena:"
-    check_lacks "$(<install.log)" "until the next boot"
+    check_output_lacks "katena:" sed -n '/^Removing katena/,$p' install.log
+    check_output_lacks "until the next boot" cat install.log
     cp "$ROOT/e2e/box.yaml" root/
     cp "$ROOT/build/images/nginx.tar" root/image.tar
     mkdir root/notes
@@ -32,9 +32,10 @@ box_make() {
 }
 
 box_install() {
-    check_equal "$(vm 'find /sys/class/net -type l -not -lname "*/virtual/*"; ip route show default')" ""
+    check_no_output vm 'find /sys/class/net -type l -not -lname "*/virtual/*"; ip route show default'
     vm 'DEBIAN_FRONTEND=noninteractive /root/katena_*/install -y -q && rm -r /root/katena_*'
     check_equal "$(vm systemctl is-active katena)" active
+    check_equal "$(vm systemctl show --value --property=WatchdogUSec katena)" 3min
     check_contains "$(vm katena demo)" "Hello from a pod"
     vm katena check
     vm katena kubectl create -f /box.yaml
@@ -59,7 +60,7 @@ box_reload() {
 
 box_switch_off() {
     vm_power_button
-    check_lacks "$(dumpe2fs -h disk 2>&1)" needs_recovery
+    check_output_lacks needs_recovery dumpe2fs -h disk
     check_equal "$(debugfs -R 'cat /notes/ends' disk 2>/dev/null | xargs)" "hook shop"
 }
 
@@ -80,7 +81,7 @@ box_switch_on() {
 box_late_disk() {
     vm 'ln -s /late /disk; echo "data-dir: /disk/katena" >/etc/katena/config.yaml; systemctl restart katena'
     vm_wait '[ "$(systemctl show --value --property=NRestarts katena)" -gt 5 ] || systemctl is-failed katena'
-    check_lacks "$(vm systemctl show --property=ActiveState katena)" failed
+    check_output_lacks failed vm systemctl show --property=ActiveState katena
     vm ln -s /var/lib /late
     vm_wait 'ss -Hltn sport 6443 | grep .'
 }

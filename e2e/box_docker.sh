@@ -29,7 +29,8 @@ docker_begin() {
 # Docker refuses to forward what it does not know, and goes on doing so. Pods reach each other all the same.
 docker_beside() {
     local service
-    check_equal "$(comm -23 <(sort <<<"$rules") <(docker_rules | sort))" ""
+    docker_rules | sort >rules-now
+    check_no_output comm -23 <(sort <<<"$rules") rules-now
     docker_serves
     service=$(vm katena kubectl --namespace katena-demo get service hello --output 'jsonpath={.spec.clusterIP}')
     vm_wait "timeout 20 katena kubectl exec shop -- wget -qO- $service | grep Hello"

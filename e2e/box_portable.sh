@@ -47,12 +47,12 @@ portable_upgrade() {
 
 portable_uninstall() {
     vm katena-uninstall.sh
-    check_equal "$(vm '
+    check_no_output vm '
         find / /sys/fs/cgroup -xdev -path /root -prune -o -name "*[k]atena*" -prune -print
         find /usr/local/bin -mindepth 1
         grep -sl "[k]atena" /proc/[0-9]*/cmdline /proc/1/mounts || true
         pidof nginx haproxy || true
-        ls /sys/class/net | grep -vx "lo\|docker0" || true')" ""
+        ls /sys/class/net | grep -vx "lo\|docker0" || true'
 }
 
 # portable_life PHASE...

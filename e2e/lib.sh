@@ -213,6 +213,7 @@ run_test() {
     TEST_DIR=$E2E_DIR/work-${1##*/}
     mkdir -p "$TEST_DIR"
     cd "$TEST_DIR"
+    trap 'echo "COMMAND FAILED (line $LINENO, status $?): $BASH_COMMAND"' ERR
     # shellcheck disable=SC1090
     . "$ROOT/e2e/tests/$1.sh"
     "$KUBECTL" delete namespace "$NS" --wait=false >/dev/null
@@ -234,8 +235,16 @@ skip() {
     exit 1
 }
 
-# check_equal GOT WANTED
+# violated WHAT: ends a test that has seen a guarantee broken. It is not tried again.
+violated() {
+    echo "VIOLATED: $*"
+    exit 1
+}
+
+# check_equal GOT WANTED. In both this and check_lacks, $? is at first that of the last $(...) among the arguments: the
+# empty output of a command that failed is no result.
 check_equal() {
+    [ $? = 0 ] || [ -n "$1" ] || fail "a command failed, and printed nothing"
     [ "$1" = "$2" ] || fail "wanted: $2
 got:    $1"
 }
@@ -246,9 +255,52 @@ check_contains() {
 got: $1" ;; esac
 }
 
+# check_lacks TEXT PART
 check_lacks() {
+    [ $? = 0 ] || [ -n "$1" ] || fail "a command failed, and printed nothing"
     case $1 in *"$2"*) fail "wanted it not to contain: $2
 got: $1" ;; esac
+}
+
+# Checks for absence take the command and not its output, since they have to fail when it does.
+
+# check_output_lacks PART COMMAND...
+check_output_lacks() {
+    local _output
+    _output=$("${@:2}") || fail "this failed with status $?: ${*:2}
+it printed: $_output"
+    case $_output in *"$1"*) fail "wanted it not to contain: $1
+got: $_output" ;; esac
+}
+
+# check_no_output COMMAND...
+check_no_output() {
+    local _output
+    _output=$("$@") || fail "this failed with status $?: $*
+it printed: $_output"
+    [ -z "$_output" ] || fail "wanted no output of: $*
+got: $_output"
+}
+
+# check_output_differs OLD COMMAND...: it prints something, and not OLD.
+check_output_differs() {
+    local _output
+    _output=$("${@:2}") || fail "this failed with status $?: ${*:2}"
+    if [ -z "$_output" ] || [ "$_output" = "$1" ]; then fail "wanted a new value of: ${*:2}
+got: $_output"; fi
+}
+
+# check_no_match ARGUMENT OF grep...: it reads all its files, and finds nothing.
+check_no_match() {
+    local output rc=0
+    output=$(grep "$@" 2>&1) || rc=$?
+    [ $rc = 1 ] || fail "wanted no match: grep $*
+got: $output"
+}
+
+# thread_names PID
+thread_names() {
+    ps -L -o comm= -p "$1"
 }
 
 # check_fails EXPECTED_TEXT COMMAND...: the command fails, and says so.

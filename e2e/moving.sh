@@ -7,8 +7,8 @@ PATH=$CRIU_CACHE:$PATH
 # shellcheck disable=SC2034 # netns.sh's
 NET_OPTIONS=(--disable ingress)
 
-has_criu() {
-    [ -x "$CRIU_CACHE/criu" ] || { echo "SKIPPED: moving memory, since there is no CRIU (hack/lib/criu.sh)"; return 1; }
+require_criu() {
+    [ -x "$CRIU_CACHE/criu" ] || skip "there is no CRIU (hack/lib/criu.sh)"
 }
 
 counter_image() {
@@ -83,7 +83,7 @@ check_counts() {
     # shellcheck disable=SC2016 # awk's
     wait_equal 60 "2 0" nk 1 exec "$1" -c counter -- awk 'FNR == 1 {files++} $1 != FNR {bad++} END {print files, bad + 0}' /tmp/counts /volume/counts
     [ -s witnessed ] || fail "the witness has heard nothing"
-    check_equal "$(cut -d' ' -f2 witnessed | sort | uniq -d)" ""
+    check_no_output awk 'seen[$2]++' witnessed
 }
 
 # How many counters there are on all nodes, running or not.

@@ -73,8 +73,8 @@ release_check() {
 }
 
 release_check_gone() {
-    check_equal "$(release_objects "$1" "$2")" ""
-    check_equal "$(nk "$1" -n "$2" get secrets,configmaps -l owner=helm -o name)" ""
+    check_no_output release_objects "$1" "$2"
+    check_no_output nk "$1" -n "$2" get secrets,configmaps -l owner=helm -o name
 }
 
 release_conflicts() {

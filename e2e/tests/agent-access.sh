@@ -43,5 +43,5 @@ check_contains "$report" default/own
 check_lacks "$report" default/other
 check_fails "was removed" as_agent 1 get --raw /api/v1/namespaces/default/secrets/own
 check_equal "$(pod_gets)" 401
-check_lacks "$(at 1 token list)" "the agent token"
+check_output_lacks "the agent token" at 1 token list
 check_fails "no node" at 1 node remove node2 --compromised

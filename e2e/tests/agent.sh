@@ -45,7 +45,7 @@ wait_equal 60 swordfish cat fetched
 check_contains "$(nk 1 logs till)" started
 wait_equal 60 "$(address till)" nk 1 exec till -- timeout 5 wget -qO- "$(address centre)/cgi-bin/who"
 wait_equal 60 1 net_agent_cached 2 secrets
-check_equal "$(grep -rlE 'swordfish|c3dvcmRmaXNo' "$(net_dir 2)/uplink" || true)" ""
+check_no_match -rlE 'swordfish|c3dvcmRmaXNo' "$(net_dir 2)/uplink"
 
 echo "its connection gives it only what its pod needs"
 net_agent_power_off 2 TERM

@@ -35,8 +35,8 @@ check_contains "$(curl "/api/v1/namespaces/$NS/pods")" '
 check_contains "$(curl "/api/v1/namespaces/$NS/configmaps/kube-root-ca.crt")" '
   "metadata": {
     "name": "kube-root-ca.crt",'
-check_lacks "$(curl "/api/v1/namespaces/$NS/configmaps/kube-root-ca.crt?pretty=false")" '
-  "metadata"'
+check_output_lacks '
+  "metadata"' curl "/api/v1/namespaces/$NS/configmaps/kube-root-ca.crt?pretty=false"
 check_contains "$(curl /api/v1/namespaces/none/pods/x)" '
   "code": 403'
 check_contains "$(curl /version)" '

@@ -14,7 +14,7 @@ check_fails 'configmaps "absent" not found' k get configmap absent
 k label configmap settings tier=front
 check_equal "$(k get configmaps -l tier=front -o name)" configmap/settings
 check_equal "$(k get configmaps -l 'tier in (front,back)' -o name)" configmap/settings
-check_equal "$(k get configmaps -l '!tier' -o name | grep -c settings || true)" 0
+check_output_lacks settings k get configmaps -l '!tier' -o name
 check_equal "$(k get configmaps --field-selector metadata.name=settings -o name)" configmap/settings
 k annotate configmap settings note='a b c'
 check_equal "$(k get configmap settings -o 'jsonpath={.metadata.annotations.note}')" "a b c"
@@ -22,7 +22,7 @@ check_equal "$(k get configmap settings -o 'jsonpath={.metadata.annotations.note
 k patch configmap settings --type merge -p '{"data":{"color":"red"}}'
 check_equal "$(k get configmap settings -o 'jsonpath={.data.color}')" red
 k patch configmap settings --type json -p '[{"op":"remove","path":"/data/size"}]'
-check_equal "$(k get configmap settings -o 'jsonpath={.data.size}')" ""
+check_no_output k get configmap settings -o 'jsonpath={.data.size}'
 k patch configmap settings -p '{"data":{"shape":"round"}}'
 check_equal "$(k get configmap settings -o 'jsonpath={.data.shape}')" round
 

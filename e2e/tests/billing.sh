@@ -13,7 +13,7 @@ mk 1 create clusterrolebinding farm-b --clusterrole=farm-b --user=bob
 echo "usage grows on an idle chain"
 wait_for 60 holds '.rows[0].cpuHours >= 555' as ann
 check_contains "$(mkatena 1 usage)" "Usage from 20"
-check_lacks "$(cat /proc/"$(member_pid 1)"/task/*/comm)" billing
+check_output_lacks billing thread_names "$(member_pid 1)"
 check_fails "requires permission" as bob
 check_fails "by: must be" as ann --by node
 check_fails "--from:" as ann --from soon

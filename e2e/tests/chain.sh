@@ -7,7 +7,7 @@ check_contains "$(chain log configmaps/told -n "$NS" --limit 1)" 'User:   "boss\
 k patch configmap told --type merge -p '{"data":{"word":"two"}}'
 log=$(chain log configmaps/told -n "$NS")
 check_contains "$(chain log -n "$NS" --oneline)" "$NS/told"
-check_lacks "$(chain log -n kube-public --oneline)" "$NS/told"
+check_output_lacks "$NS/told" chain log -n kube-public --oneline
 check_contains "$log" "system:admin"
 check_contains "$log" "told"
 check_contains "$(chain status)" "height"

@@ -26,7 +26,7 @@ echo "the clone starts beside the original"
 start_clone
 wait_for 120 ended 4
 check_contains "$(cat node4.log)" "another machine, at 10.99.0.3:"
-check_lacks "$(cat node4.log)" "serves the API"
+check_output_lacks "serves the API" cat node4.log
 check_equal "$(clones)" 1
 check_contains "$(net_nodes 1 | jq -r '.items[].clone.address // empty')" 10.99.0.4:
 

@@ -41,4 +41,4 @@ wait_for 60 nk 1 get configmap on-minority
 net_end 1 KILL
 nk 4 create configmap last
 wait_for 60 is_final 4
-check_lacks "$(nk 4 get --raw /katena/v1/ui/troubles)" CommitteeNoQuorum
+check_output_lacks CommitteeNoQuorum nk 4 get --raw /katena/v1/ui/troubles

@@ -70,7 +70,7 @@ attach h1 "$TEST_DIR/disk"
 wait_for 60 told 'AttachVolume.Attach succeeded for volume "made"'
 inline() { k logs stays | jq -r '[.colour, .key, .["csi.storage.k8s.io/pod.name"], (.["csi.storage.k8s.io/serviceAccount.tokens"] | fromjson.vault.token[:2])] | join(" ")'; }
 wait_equal 60 'red sesame stays ey' inline
-check_lacks "$(k events)" "not attached to the node yet"
+check_output_lacks "not attached to the node yet" k events
 in_use() { k get node "$node" -o 'jsonpath={.status.volumesInUse[*]},{.status.volumesAttached[*].name}'; }
 wait_equal 60 'kubernetes.io/csi/test.io^h1,kubernetes.io/csi/test.io^h1' in_use
 used() { k get --raw /metrics/volumes | grep "^kubelet_volume_stats_used_bytes{namespace=.$NS.,persistentvolumeclaim=.data.} 7$"; }
@@ -161,8 +161,8 @@ k delete pod stays ends --timeout 60s
 check_contains "$(calls h1)" 'publish unpublish expand 2097152 expand 4194304 unpublish unstage'
 wait_equal 60 , in_use
 wait_equal 60 '' k get volumeattachments -o name
-check_lacks "$(calls bad)" un
-check_equal "$(find "$plugins/plugins" -name globalmount)" ""
+check_output_lacks un calls bad
+check_no_output find "$plugins/plugins" -ignore_readdir_race -name globalmount
 check_equal "$(cat disk/part/copy)$(ls "$plugins/pods")$(ls "$DATA_DIR/csi")" raw
 k delete --timeout 60s vac/fast pvc/data pvc/raw pv/made pv/raw sc/test csidriver/test.io
 rm "$plugins"/plugins_registry/*.sock

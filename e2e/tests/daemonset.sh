@@ -26,7 +26,7 @@ check_contains "$(k rollout history ds/log --revision=2)" "green"
 check_contains "$(k rollout undo ds/log --to-revision=2)" "skipped rollback"
 k rollout undo ds/log
 k rollout status ds/log --timeout=60s
-check_equal "$(k get pods -l app=log -o 'jsonpath={.items[*].spec.containers[0].env}')" ""
+check_no_output k get pods -l app=log -o 'jsonpath={.items[*].spec.containers[0].env}'
 k rollout restart ds/log
 k rollout status ds/log --timeout=60s
 

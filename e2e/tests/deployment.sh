@@ -16,11 +16,11 @@ wait_equal 30 "green green green" k get pods -l app=web -o 'jsonpath={.items[*].
 check_contains "$(k rollout history deployment/web)" "2"
 k rollout undo deployment/web
 k rollout status deployment/web --timeout=90s
-check_equal "$(k get deployment web -o 'jsonpath={.spec.template.spec.containers[0].env}')" ""
+check_no_output k get deployment web -o 'jsonpath={.spec.template.spec.containers[0].env}'
 k rollout pause deployment/web
 k set image deployment/web nginx=katena.local/busybox:1
 sleep 1
-check_equal "$(k get deployment web -o 'jsonpath={.status.updatedReplicas}')" ""
+check_no_output k get deployment web -o 'jsonpath={.status.updatedReplicas}'
 k set image deployment/web nginx=katena.local/nginx:1
 k rollout resume deployment/web
 k rollout restart deployment/web

@@ -18,7 +18,7 @@ report() {
 # make_ready CLAIM
 make_ready() {
     k wait "resourceclaim/$1" --for 'jsonpath={.status.allocation.allocationTimestamp}' --timeout 60s
-    check_equal "$(k get pod "$1" -o 'jsonpath={.spec.nodeName}')" ""
+    check_no_output k get pod "$1" -o 'jsonpath={.spec.nodeName}'
     k patch resourceclaim "$1" --subresource status --type merge -p "$(report "$1" Up)"
 }
 consumers() { k get resourceclaim late -o json | jq -r '[.status.reservedFor[]?.name] | sort | join(" ")'; }

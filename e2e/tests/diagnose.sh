@@ -19,7 +19,7 @@ jane patch secret settings -p '{"stringData": {"MODE": "praline"}}'
 bob delete pods --all --wait=false
 facts() { diagnose deploy/web -o json "$@" | jq -c '.findings[0] | [.reason, .cause.object.kind, .change.user, .output]'; }
 wait_equal 120 '["BadConfiguration","Secret","jane","invalid mode"]' facts
-check_lacks "$(diagnose)" "$(printf praline | base64)"
+check_output_lacks "$(printf praline | base64)" diagnose
 
 echo "a user who may read neither Secrets nor logs"
 "$KATENA" kubeconfig --data-dir "$DATA_DIR" --user guest >guest.yaml

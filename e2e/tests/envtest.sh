@@ -14,7 +14,7 @@ ln -s "$KUBECTL" "$TEST_DIR/path/kubectl"
 check_equal "$(PATH=$TEST_DIR/path ./katena envtest bin/assets -o json | jq .kubectl)" true
 cp /bin/true real/etcd
 check_fails "katena did not write it" ./katena envtest real
-check_lacks "$("$assets/kube-apiserver" --help)" --insecure-port
+check_output_lacks --insecure-port "$assets/kube-apiserver" --help
 
 # certificate NAME SUBJECT [OPTION...]
 certificate() {
@@ -70,7 +70,7 @@ wait_contains 60 replicaset as admin 2 get replicasets -o name
 as admin 2 delete deployment web
 wait_equal 60 "" as admin 2 get replicasets -o name
 check_equal "$(as admin 1 get replicasets,services,serviceaccounts,storageclasses,nodes -A -o name)" service/kubernetes
-check_equal "$(as admin 1 run web --image=web -o jsonpath='{.spec.volumes}{.spec.serviceAccountName}')" ""
+check_no_output as admin 1 run web --image=web -o jsonpath='{.spec.volumes}{.spec.serviceAccountName}'
 check_fails 'User "ada" cannot list' as ada 1 get pods
 check_equal "$(ss -Hltunp | grep -c "pid=$api,")" 1
 python3 "$ROOT/e2e/watch_order.py" "$(api_port 1)" admin.crt admin.key

@@ -41,7 +41,7 @@ grep 'added .* clusterrolebindings back\\u001b\[2Kdoor, at member-2' report
 grep 'changed .* deployments default/altered' report
 grep 'added .* pods default/brief (deleted)' report
 grep "added .* revocations $serial" report
-for part in default/calm "secrets default/kept" Warning; do check_lacks "$(<report)" "$part"; done
+for part in default/calm "secrets default/kept" Warning; do check_output_lacks "$part" cat report; done
 
 failure() { ! "$@"; }
 wait_contains 60 "backups have stopped" failure mkatena 1 backup now

@@ -6,7 +6,7 @@ bind_start
 zone_edit "add mail.shop.test 300 A 192.0.2.25"
 original=$(zone_dump)
 net_node_start 1
-check_lacks "$(cat /proc/"$(net_pid 1)"/task/*/comm)" external-dns
+check_output_lacks external-dns thread_names "$(net_pid 1)"
 
 echo "a wrong key is reported"
 key_store d3Jvbmc=

@@ -47,6 +47,6 @@ check_equal "$(count start web) $(watchdogs)" "1 1"
 
 touch shared/finish-report
 nk 1 wait --for=condition=Complete job/report --timeout=120s
-check_equal "$(nk 1 get job report -o 'jsonpath={.status.failed}')" ""
+check_no_output nk 1 get job report -o 'jsonpath={.status.failed}'
 nk 1 delete statefulset db
 wait_equal 120 0 watchdogs

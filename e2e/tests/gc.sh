@@ -5,9 +5,9 @@ k delete deployment web --cascade=orphan
 sleep 1
 rs=$(k get replicasets -o name)
 check_contains "$rs" "replicaset.apps/web-"
-check_equal "$(k get "$rs" -o 'jsonpath={.metadata.ownerReferences}')" ""
+check_no_output k get "$rs" -o 'jsonpath={.metadata.ownerReferences}'
 k delete "$rs" --cascade=foreground
-check_equal "$(k get replicasets -o name)" ""
+check_no_output k get replicasets -o name
 wait_equal 60 "" k get pods -o name
 "$KUBECTL" create namespace "$NS-gone"
 "$KUBECTL" -n "$NS-gone" create configmap a
@@ -15,7 +15,7 @@ wait_equal 60 "" k get pods -o name
 "$KUBECTL" -n "$NS-gone" rollout status deployment/web --timeout=60s
 "$KUBECTL" delete namespace "$NS-gone" --timeout=60s
 check_fails "not found" "$KUBECTL" get namespace "$NS-gone"
-check_equal "$("$KUBECTL" get configmaps,deployments,pods -A -o name | grep -c "$NS-gone" || true)" 0
+check_no_output "$KUBECTL" get configmaps,deployments,pods -n "$NS-gone" -o name
 
 echo "what has another owner outlives a deletion in the foreground"
 reference() { k create configmap "$1" -o json | jq -c '{apiVersion, kind, name: .metadata.name, uid: .metadata.uid, blockOwnerDeletion: true}'; }

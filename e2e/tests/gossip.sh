@@ -4,7 +4,7 @@ trap net_finish EXIT
 net_begin 16
 for i in $(seq 15); do net_node_start "$i"; done
 wait_equal 120 15 net_acting 15
-check_equal "$(peers 15 .indirect)" ""
+check_no_output peers 15 .indirect
 net_node_start 16
 wait_equal 120 16 net_acting 16
 wait_for 120 has_few_connections 16

@@ -28,4 +28,4 @@ h rollback demo 1 --wait --timeout 90s
 check_equal "$(k get deployment demo -o 'jsonpath={.spec.replicas}')" 1
 check_contains "$(h history demo)" "Rollback to 1"
 h uninstall demo --wait --timeout 90s
-check_equal "$(k get deployments,services -o name)" ""
+check_no_output k get deployments,services -o name

@@ -72,7 +72,7 @@ pod owner 1 $private/books:1 IfNotPresent good
 pod waiting 2 localhost/app:1 Never
 wait_equal 60 hub/web says mirrored
 check_equal "$(holders shop.invalid/team/web:1)" "pulled node1"
-check_lacks "$(ctr_of 1 images ls -q)" mirror.katena
+check_output_lacks mirror.katena ctr_of 1 images ls -q
 check_equal "$(stat -c %a "$(net_dir 1)/containerd/config.toml")" 600
 
 echo "a private image does not become public, not even under another name"
@@ -97,7 +97,7 @@ check_equal "$(holders localhost/app:1)" "imported node1,node2"
 pod newer 2 localhost/app:1 Never
 wait_equal 60 two says newer
 image remove localhost/app:1
-check_equal "$(holders localhost/app:1)" ""
+check_no_output holders localhost/app:1
 check_fails "was not found" image remove localhost/app:1
 
 echo "images/ is watched; a file that is still open waits, and the others are reported"
@@ -110,7 +110,7 @@ cp short.tar "$images/b.tar"
 touch "$images/c.zip"
 wait_contains 60 "c.zip is not imported" nk 1 get events -A
 check_contains "$(<node1.log)" "b.tar is skipped: the file is truncated"
-check_lacks "$(<node1.log)" a.tar.gz
+check_output_lacks a.tar.gz cat node1.log
 tail -c +10000 app.tar.gz >&$copy
 exec {copy}>&-
 pod fetched 2 shop:2 Never

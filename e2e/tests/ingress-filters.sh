@@ -118,7 +118,7 @@ check_equal "$(seen '"\(.headers.host) \(.headers["x-client"])"' http://nginx.te
 preflight=(-X OPTIONS -H 'Access-Control-Request-Method: PUT' http://nginx.test/api)
 check_equal "$(code -H 'Origin: https://a.shop.test' "${preflight[@]}")" 204
 check_equal "$(header 'access-control-\(allow-origin\|max-age\)' -H 'Origin: https://a.shop.test' "${preflight[@]}")" "https://a.shop.test|1728000"
-check_equal "$(header 'access-control-[a-z-]*' -H 'Origin: https://a.shop.test.evil' "${preflight[@]}")" ""
+check_no_output header 'access-control-[a-z-]*' -H 'Origin: https://a.shop.test.evil' "${preflight[@]}"
 printf 'Cookie: big=%065000d\n' 0 >big
 check_equal "$(code -H @big http://plain.test/) $(code http://plain.test/cookies) $(code https://plain.test/cookies)" "200 200 200"
 printf 'Cookie: big=%060000d\n' 0 >big # curl sends no more by HTTP/2
@@ -161,7 +161,8 @@ for scheme in http https; do
     check_equal "$(seen .bytes -T fits $scheme://nginx.test/api) $(seen .bytes -T - $scheme://nginx.test/api <fits)" "102400 102400"
     check_equal "$(seen .bytes -T - $scheme://nginx.test/php <large)" 900000
     # The reset of the connection or stream may overtake the 413.
-    check_lacks "$(code -T large $scheme://nginx.test/api) $(code -T - $scheme://nginx.test/api <large)" 200
+    codes="$(code -T large $scheme://nginx.test/api) $(code -T - $scheme://nginx.test/api <large)"
+    [[ $codes =~ ^(413|100|000)\ (413|100|000)$ ]] || fail "a body over the limit got: $codes"
 done
 check_equal "$(code -X PUT -H 'Content-Length: 102401' http://nginx.test/api)" 413
 sticky() { for _ in 1 2 3 4; do get -b jar -c jar http://sticky.test/; done; }

@@ -93,7 +93,7 @@ wait_equal 20 4 acting 1
 key() { mkatena "$1" node list -o json | jq -r '.items[] | select(.name == "member-3") | .key'; }
 old=$(key 1)
 check_equal "$(mkatena 3 node rotate-keys -o json | jq -r .node)" member-3
-[ "$(key 1)" != "$old" ] || fail "member-3 still has the key $old"
+check_output_differs "$old" key 1
 wait_equal 20 4 acting 1
 check_fails "a node can only rotate its own key" mkatena 1 node rotate-keys member-3
 
@@ -117,7 +117,7 @@ member_wipe 1
 mk 2 create configmap without-first
 for i in 3 4; do wait_for 5 mk $i get configmap without-first; done
 mkatena 2 node remove member-1 --timeout 60s
-check_lacks "$(names 3)" member-1
+check_output_lacks member-1 names 3
 mk 3 create configmap after-removal
 mkatena 4 wait configmap/after-removal
 # One that was removed while it was away is told so, and stays out.
@@ -131,7 +131,8 @@ member_wipe 4
 member_join 4 3
 wait_equal 20 3 acting 4
 # One that runs ends when it is removed, also when it was asked to do that itself.
+logged=$(wc -l <"$(member_log 4)")
 mkatena 4 node remove member-4
 wait_for 10 removed
-check_contains "$(tail -3 "$(member_log 4)")" "was removed from the cluster"
+check_contains "$(tail -n +$((logged + 1)) "$(member_log 4)")" "was removed from the cluster"
 wait_equal 20 2 acting 3

@@ -139,7 +139,7 @@ has /metrics/scheduler 'scheduler_pending_pods.queue="unschedulable"' 'v == 0'
 has /metrics/scheduler 'rest_client_request_duration_seconds_count.*verb="POST"' 'v >= 2'
 nk 1 exec shipper -- nslookup -type=A kubernetes.default.svc.cluster.local
 has /metrics/dns 'coredns_dns_requests_total.*proto="udp".*type="A"' 'v == 1'
-check_lacks "$(ask metrics /metrics)" apiserver_
+check_output_lacks apiserver_ ask metrics /metrics
 for pair in metrics:kubelet_running_pods metrics:apiserver_request_total metrics/cadvisor:container_memory_rss \
     metrics:workqueue_adds_total metrics:scheduler_pending_pods metrics/probes:prober_probe_total; do
     nk 1 get --raw "/api/v1/nodes/node1/proxy/${pair%:*}" | grep -c "^${pair#*:}"
@@ -152,7 +152,7 @@ check_equal "$(listener) $(status metrics /metrics)" "$socket 200"
 check_equal "$(grep -c " $TEST_DIR/log/pods " /proc/mounts)" 1
 check_equal "$(linked)" "shipper web"
 reload "host-log-dir: $TEST_DIR/log" "kubelet-port: 0"
-check_equal "$(listener)" ""
+check_no_output in_net 1 ss -Hltn 'sport = :10250'
 
 echo "the cleanup leaves the links of others"
 ln -s "$TEST_DIR/log/pods/foreign/c/0.log" log/containers/foreign.log

@@ -5,7 +5,7 @@ late=$("$KATENA" libraries | cut -d ' ' -f 1 | sort -u)
 for library in libssl libcurl libnftables; do check_contains "$late" $library; done
 member_start 1
 mk 1 create configmap alone >/dev/null
-for library in libcrypto libcurl libnftables libldns libre2; do check_lacks "$(loaded)" $library; done
+for library in libcrypto libcurl libnftables libldns libre2; do check_output_lacks $library loaded; done
 member_join 2 1
 mk 2 get configmap alone >/dev/null
 check_contains "$(loaded)" libcrypto

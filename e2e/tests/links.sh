@@ -2,7 +2,7 @@
 . "$ROOT/e2e/links.sh"
 cluster_start 1
 cluster_start 2
-check_lacks "$(cat /proc/"$(member_pid 1)"/task/*/comm)" links
+check_output_lacks links thread_names "$(member_pid 1)"
 link_up 1 2
 put 1 prices 1
 put 1 offer 1

@@ -32,7 +32,7 @@ check_equal "$(pin 1)" 4711
 wait_contains 30 "(changed)" bash -c '! "$@" 2>&1' - "$KATENA" approve "$change" --key bob --data-dir "$(member_dir 2)"
 check_fails "+  pin: MTIzNA==" script -qec "$KATENA approve $change --key bob --data-dir $(member_dir 2)" /dev/null <<<n
 mkatena 2 approve "$change" --key bob --yes 2>review
-check_equal "$(grep -c 'MTIzNA==\|NDcxMQ==\|stringData' review)" 0
+check_no_match 'MTIzNA==\|NDcxMQ==\|stringData' review
 wait_equal 30 1234 pin 1
 check_fails "has changed since" mkatena 1 approve "$change" --key eva --yes
 

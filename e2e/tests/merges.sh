@@ -37,7 +37,7 @@ check_contains "$told" "helm upgrade --install both CHART --version 0.1.0 -n bot
 read -ra words <<<"${told##*: helm }"
 check_equal "$("$HELM" --kubeconfig "$(net_config 1)" "${words[@]}")" "version: 4"
 check_equal "$("$HELM" --kubeconfig "$(net_config 1)" list -n both -q)" both
-check_equal "$(release_conflicts 1 lone)" ""
+check_no_output release_conflicts 1 lone
 helm_at 3 rollback both 1
 release_check 3 both 1
 helm_at 3 uninstall both
@@ -51,7 +51,7 @@ check_equal "$(merges 3 -o json | jq -c '[.items[].sides | map([.nodes, .prevail
 check_equal "$("$KATENA" chain merges merge-1 --data-dir "$(net_dir 2)")" "$report"
 check_contains "$report" "ConfigMap both/only-4 by "
 check_contains "$report" "Secret default/password: "
-check_lacks "$(merges 1 -o json)" "$(printf hunter2 | base64)"
+check_output_lacks "$(printf hunter2 | base64)" merges 1 -o json
 check_fails 'no merge report "merge-2"' merges 1 merge-2
 nk 1 delete conflicts --all -A
 check_contains "$(merges 1)" "Needs a decision: nothing"

@@ -48,7 +48,7 @@ echo "users are warned"
 check_contains "$(nk 3 create configmap c 2>&1)" "Warning: node3 reaches 1 of 3 nodes and has no quorum"
 check_contains "$(nk 3 get --raw '/readyz?verbose')" "warn: node3 reaches 1 of 3 nodes and has no quorum. Under the partition policy Safe"
 check_contains "$(nk 3 get --raw '/katena/v1/ui/partition?namespace=bank')" "Strict, writes are refused here"
-check_lacks "$(nk 1 get --raw '/readyz?verbose')" quorum
+check_output_lacks quorum nk 1 get --raw '/readyz?verbose'
 
 echo "Strict refuses writes until the others are declared out of service"
 check_fails "Strict accepts writes only on the majority" nk 3 -n bank create configmap c

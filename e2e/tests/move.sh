@@ -1,6 +1,7 @@
 # A running pod goes to another node with its memory, a drain brings it back with its files, and it leaves with nothing.
 # One short case of each mode: all others are in long/.
 . "$ROOT/e2e/moving.sh"
+require_criu
 moving_begin 2
 counter_start one 4 '.metadata.annotations["katena.io/move"] = "Files"'
 born=$(life one)
@@ -9,14 +10,10 @@ uid=$(pod_field one .metadata.uid)
 check_fails 'pods "none" not found' move pod/none
 check_fails "node node1 already runs the pod" move pod/one --to node1 --dry-run
 
-if has_criu; then
-    check_contains "$(move pod/one --to node2)" "one moved from node1 to node2 in mode Memory"
-    wait_equal 60 "$born" life one
-    tracked=$(criu check --feature mem_dirty_track &>/dev/null && echo true || echo false)
-    check_equal "$(nk 1 get moves -o json | jq '.items[0].status | .bytesAhead > 0')" "$tracked"
-else
-    move pod/one --to node2 --mode files
-fi
+check_contains "$(move pod/one --to node2)" "one moved from node1 to node2 in mode Memory"
+wait_equal 60 "$born" life one
+tracked=$(criu check --feature mem_dirty_track &>/dev/null && echo true || echo false)
+check_equal "$(nk 1 get moves -o json | jq '.items[0].status | .bytesAhead > 0')" "$tracked"
 
 nk 1 drain node2 --force --delete-emptydir-data --timeout 120s
 check_equal "$(nk 1 get moves -l katena.io/evicted -o 'jsonpath={.items[0].spec.timeoutSeconds}')" $((120 + 30))

@@ -83,4 +83,4 @@ wait_equal 60 hush says friend
 wait_equal 60 ImagePullBackOff says thief
 pod after $late $private/books:1 "" Never | nk 1 create -f -
 wait_equal 60 ErrImageNeverPull says after
-check_equal "$(ls "$(net_dir $late)/blobs")" ""
+check_no_output ls "$(net_dir $late)/blobs"

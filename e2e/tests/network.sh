@@ -95,4 +95,4 @@ net_node_start 1 --disable network
 wait_equal 60 "" in_net 1 sh -c 'ip route show table all proto 107; ip link show type bridge'
 net_end 2 TERM
 in_net 2 "$KATENA" server --cleanup --data-dir "$(net_dir 2)"
-check_equal "$(in_net 2 sh -c 'ip route show table all proto 107; (ip rule; ip -6 rule; nft list tables) | grep "fwmark\|proto 107\|katena" || true')" ""
+check_no_output in_net 2 sh -c 'ip route show table all proto 107; (ip rule; ip -6 rule; nft list tables) | grep "fwmark\|proto 107\|katena" || true'

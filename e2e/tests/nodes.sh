@@ -220,7 +220,7 @@ made() {
     "$1" get pods -l "app=by-$2" -o 'jsonpath={range .items[*]}{.metadata.name} {.status.containerStatuses[0].containerID} {.status.containerStatuses[0].restartCount}{"\n"}{end}' | sort
 }
 # Neither half is the majority, so neither evicts or replaces the pod of the other.
-check_equal "$(k1 get pods -l app=own -o 'jsonpath={..deletionTimestamp}')$(k2 get pods -l app=own -o 'jsonpath={..deletionTimestamp}')" ""
+for side in k1 k2; do check_no_output $side get pods -l app=own -o 'jsonpath={..deletionTimestamp}'; done
 for client in k1 k2; do check_equal "$(own_pods $client uid)" "$own"; done
 # What users ask for on both sides runs on both, until they meet.
 twins() { pgrep -xfc "sleep 7654321"; }

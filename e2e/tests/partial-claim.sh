@@ -40,7 +40,7 @@ check_fails 'no node "other"' katena restore pvc/notes --as old --to-node other 
 fallocate -l 9900K volumes/filler
 check_fails "would remain free" katena restore pvc/notes --as old -y
 rm volumes/filler
-check_equal "$(ls volumes)" ""
+check_no_output ls volumes
 katena restore pvc/notes --as old --to-node node1 "${backup[@]}" -y
 wait_for 60 nk 1 get serviceaccount default
 nk 1 create -f - <<'YAML'

@@ -72,10 +72,10 @@ done
 wait_contains 30 "created replicasets" as admin diff --since "$before" --all --oneline
 check_equal "$(changes as alice diff --since "$before")" "modified configmaps/settings, modified secrets/login, deleted crates/apples"
 check_equal "$(changes as viewer diff --since "$before")" "modified configmaps/settings"
-check_equal "$(changes as getter diff --since "$before")" ""
+check_no_output changes as getter diff --since "$before"
 check_equal "$(changes as admin diff deploy/web -n shop --since 1h)" "created deployments/web"
 check_contains "$diff" system:admin
-check_lacks "$(as alice diff --since "$before" -o json)" system:admin
+check_output_lacks system:admin as alice diff --since "$before" -o json
 
 echo "log"
 node=$(mkatena 1 node list -o json | jq -r '.items[0].name')
@@ -87,7 +87,7 @@ check_contains "$(as admin chain log crate --oneline)" shop/apples
 check_contains "$(as admin chain log --all)" deployment-controller
 check_contains "$(as admin chain log -o json)" deployment-controller
 check_contains "$(mk 1 get --raw /katena/v1/chain/log)" deployment-controller
-check_lacks "$(as admin chain log -o json --people)" deployment-controller
+check_output_lacks deployment-controller as admin chain log -o json --people
 check_fails 'resource type "confgmap"' as admin chain log confgmap
 mkatena 1 support-bundle -o bundle.tar.gz
 bundled=$(tar -xzOf bundle.tar.gz --wildcards '*/changes.txt')

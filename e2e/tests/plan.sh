@@ -15,7 +15,7 @@ nk 1 create rolebinding policies --role policies --user ana
 check_fails "requires permission to delete all pods" policy_apply hers '{}' --as ana
 
 wait_for 60 "$KATENA" upgrade finish --data-dir "$(net_dir 1)"
-check_equal "$(planned_moves 1 2)" ""
+check_no_output planned_moves 1 2
 policy_apply all '{when: "Balance", mode: "Files", notMoreOftenThan: "0s"}'
 wait_equal 120 "node2 Succeeded" planned_moves 1 2
 wait_equal 60 1 has_plan 2

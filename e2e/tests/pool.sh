@@ -15,7 +15,7 @@ net_spawn 1 --vip $VIP --load-balancer-pool "$VIP-10.99.0.110,fd00:99::200/120"
 
 echo "an address that another host has is taken only when that has released it"
 wait_for 120 grep "$VIP is in use by the host with the MAC address 02:00:00:00:00:fe" node1.log
-check_lacks "$(<node1.log)" "this node holds"
+check_output_lacks "this node holds" cat node1.log
 ip addr del "${foreign[0]}" dev "$NET_SWITCH"
 wait_for 120 api_at $VIP
 vip_join 2

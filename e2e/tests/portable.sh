@@ -59,14 +59,14 @@ on_host "K3S_URL=https://127.0.0.1:1 K3S_TOKEN=a-long-enough-token $install --no
 check_equal "$(on_host 'ls /opt/katena/services; . /opt/katena/services/*; . $environment_file; echo $arguments $K3S_URL' | xargs)" \
     "katena-agent agent --node-name till https://127.0.0.1:1"
 check_fails "katena-agent-uninstall.sh first" on_host "$install server"
-check_equal "$(on_host 'katena-agent-uninstall.sh; find /opt /usr/local/bin -mindepth 1')" ""
+check_no_output on_host 'katena-agent-uninstall.sh; find /opt /usr/local/bin -mindepth 1'
 
 echo "the installer needs only a shell, and every binary runs"
 on_host "PATH=/nowhere K3S_NODE_NAME=bare HTTP_PROXY= NO_PROXY='a \"b\" \$c' INSTALL_K3S_EXEC=\"server --node-label 'a=b'\" $install --tls-san x.example"
 check_equal "$(on_host '. /opt/katena/services/katena; . $environment_file; echo $arguments; echo "$NO_PROXY"; stat -c %a $environment_file')" \
     "$(printf '%s\n' "server --node-label a=b --tls-san x.example" 'a "b" $c' 600)"
-check_equal "$(on_host 'for file in /opt/katena/libexec/*/*; do
-    $file --version >/dev/null 2>&1 || [ $? -lt 126 -o $? = 255 ] || echo $file; done')" ""
+check_no_output on_host 'for file in /opt/katena/libexec/*/*; do
+    $file --version >/dev/null 2>&1 || [ $? -lt 126 -o $? = 255 ] || echo $file; done'
 
 echo "pods, a Service, DNS, a host port and an Ingress"
 on_host '. /opt/katena/services/katena; set -a; . $environment_file; setsid katena $arguments >/log 2>&1 & echo $! >/pid'

@@ -79,7 +79,7 @@ Y
 k apply -f early.yaml
 k wait --for=condition=Ready pod/early --timeout=10s
 check_equal "$(k get pod early -o 'jsonpath={.status.containerStatuses[0].restartCount}')" 0
-check_lacks "$(k describe pod early)" Unhealthy
+check_output_lacks Unhealthy k describe pod early
 
 echo "without a probe, a pod stays ready over a change of its image"
 k run changing --image=katena.local/busybox:1 --overrides='{"spec": {"terminationGracePeriodSeconds": 1}}' \

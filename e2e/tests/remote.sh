@@ -59,7 +59,7 @@ check_fails 'member-1?force=true' mkatena 1 node remove 'member-1?force=true'
 check_fails 'a#b' mkatena 1 move pod -n 'a#b'
 
 echo "a new cluster is advised nothing that cannot be undone, and without a key takes no update"
-check_lacks "$(mkatena 1 upgrade status)" "upgrade finish"
+check_output_lacks "upgrade finish" mkatena 1 upgrade status
 install -D /dev/stdin "release/katena-$(dpkg --print-architecture)" <<<binary
 "$KATENA" release key key
 "$KATENA" release sign key 99.0 release

@@ -45,7 +45,7 @@ echo "the first one leaves, and comes back with a new key by the other, whose AP
 key() { jq -r '.peers[] | select(.name == "member-1") | .key' "$(member_dir 2)/node.json"; }
 old=$(key)
 mkatena 1 node rotate-keys >/dev/null
-[ "$(key)" != "$old" ] || fail "member-1 still has the key $old"
+check_output_differs "$old" key
 
 echo "2 to 1, while it runs"
 mkatena 1 node remove member-2 >/dev/null

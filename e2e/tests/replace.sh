@@ -73,7 +73,7 @@ for _ in 1 2 3; do
 done
 rm running
 wait "${clients[@]}"
-check_equal "$(cat failed-*)" ""
+check_no_output cat failed-*
 check_equal "$(node_pid) $(started)" "$pid $before"
 k create configmap later >/dev/null
 check_contains "$("$KUBECTL" get --raw "/api/v1/namespaces/$NS/configmaps?watch=1&resourceVersion=$since&timeoutSeconds=1")" '"name":"later"'

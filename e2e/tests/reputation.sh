@@ -6,8 +6,8 @@ for i in 2 3; do member_join $i 1; done
 listed() { mkatena "$1" node list -o json | jq -c "[.items | sort_by(.name)[] | $2]"; }
 wait_equal 60 '[true,true,true]' listed 1 .acting
 mkatena 1 upgrade finish
-check_lacks "$(mkatena 1 node list)" SCORE
-check_lacks "$(cat "/proc/$(member_pid 1)"/task/*/comm)" reputation
+check_output_lacks SCORE mkatena 1 node list
+check_output_lacks reputation thread_names "$(member_pid 1)"
 
 mk 1 create -f - <<<'---
 {apiVersion: katena.io/v1alpha1, kind: Reputation, metadata: {name: default}, spec: {intervalSeconds: 1}}'

@@ -66,7 +66,7 @@ check_fails "there is no data directory" "$KATENA" server --cluster-reset --data
 check_fails "cannot be used together" "$KATENA" server --cluster-reset --join https://127.0.0.1 --data-dir "$(member_dir 1)"
 mkdir empty
 check_fails "there is no chain" "$KATENA" server --cluster-reset --data-dir empty
-check_equal "$(ls empty)" ""
+check_no_output ls empty
 member_end 1 KILL
 said=$(reset 1) || fail "the reset failed: $said"
 echo "$said"

@@ -27,7 +27,7 @@ signal.pause()' "$E2E_PORT" >held &
 holder=$!
 wait_for 60 grep -q held held
 check_fails "$E2E_PORT" node_exec
-[ "$(runtime)" != "$ended" ] || fail "it has started none"
+check_output_differs "$ended" runtime
 runtime_ended || fail "containerd is left running"
 kill $holder
 wait $holder || true

@@ -31,7 +31,7 @@ check_equal "$(in_db "$b" "wc -l </data/orders")" 500
 check_contains "$(nk "$b" get --raw '/metrics?troubles=true')" 'katena_troubles{reason="VolumeRetained"} 2'
 check_equal "$(retention_conflicts "$b")" 2
 check_equal "$("$KATENA" chain conflicts --data-dir "$(net_dir "$b")" | grep -A1 'PersistentVolumeClaim default/' | grep -c 'The data is retained')" 2
-check_lacks "$(nk "$b" events --for pvc/data-db-0)" "fails over to node node$b"
+check_output_lacks "fails over to node node$b" nk "$b" events --for pvc/data-db-0
 check_equal "$(volume "$b" list -o json | jq -c '[.items[] | [.claim, (.retained[] | .reason, .changedBytes, .volumeChangedBytes)]]')" \
     '[["data-db-0","Diverged",4,1892],["files","ClaimDeleted",null,null]]'
 left=$(volume "$a" list -o json | jq -r '.items[0].retained[0].claim')

@@ -39,7 +39,7 @@ check_equal "$(python3 "$ROOT/e2e/revoke.py" 127.0.0.1 "$MEMBER_PORT" lost.crt l
 mk 1 create configmap after
 for file in direct impersonated session; do
     wait_for 60 test -e $file.ended
-    check_lacks "$(cat $file)" '"after"'
+    check_output_lacks '"after"' cat $file
 done
 check_equal "$(ui "$session" self | jq -r .reason) $(ui "$other_session" self | jq -r .user)" "Unauthorized jane"
 as other get --raw /api

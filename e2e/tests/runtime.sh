@@ -72,8 +72,8 @@ if [ ! -e /sys/fs/selinux/enforce ]; then
     check_fails SELinux "$KATENA" server --selinux --data-dir "$TEST_DIR/other" --https-listen-port $((E2E_PORT + 2)) \
         --peer-port $((E2E_PORT + 3)) --cluster-cidr 10.144.0.0/16 --service-cidr 10.145.0.0/16
     [ -s other/containerd/config.toml ] || fail "the start failed before it came to containerd"
-    check_equal "$(pgrep -f "$TEST_DIR/other/containerd" || true)" ""
-    check_lacks "$(</proc/self/mounts)" "$TEST_DIR/other/containerd"
+    check_output_lacks "$TEST_DIR/other/containerd" ps -eww -o args=
+    check_output_lacks "$TEST_DIR/other/containerd" cat /proc/self/mounts
     "$KATENA" server --cleanup --data-dir "$TEST_DIR/other"
 fi
 

@@ -19,4 +19,4 @@ check_equal "$(spec)" "$before"
 
 k annotate deployment web katena.io/idle-after-
 wait_equal 60 Running pods_of web .status.phase
-check_equal "$(sleep_reason deployment/web)" ""
+check_no_output sleep_reason deployment/web

@@ -19,7 +19,7 @@ logged 1 "the server token is short"
 logged 2 "server: ready"
 check_equal "$(mkatena 2 node list -o json | jq '.items | length')" 2
 check_equal "$(tokens 2)" server
-check_lacks "$(cat "$(member_log 2)")" "has no effect"
+check_output_lacks "has no effect" cat "$(member_log 2)"
 refused "is not the server token" --join "$url" --token 12345
 refused "agents" --join "$url" --token "K10$(printf '%064d' 0)::node:012345"
 
@@ -35,7 +35,7 @@ echo "deletion, which a restart does not undo"
 mkatena 1 token delete server
 restart 1 --token "$new"
 logged 1 "was deleted"
-check_equal "$(tokens 1)" ""
+check_no_output tokens 1
 check_contains "$(curl -ks "$url/katena/v1/join/exchange")" "has no server token"
 echo "another secret" | mkatena 1 token rotate --new-token -
 

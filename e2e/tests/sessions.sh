@@ -23,7 +23,7 @@ admin=$(sign_in)
 ended=$(sign_in)
 as 1 "$ended" session DELETE
 member_end 1 KILL
-check_equal "$(grep -rlF -e "${admin##*-}" -e "${guest##*-}" -e "${token##*.}" "$(member_dir 1)" || true)" ""
+check_no_match -rlF -e "${admin##*-}" -e "${guest##*-}" -e "${token##*.}" "$(member_dir 1)"
 member_start 1
 check_equal "$(who 1 "$admin") $(who 1 "$guest") $(who 1 "$ended")" "system:admin system:serviceaccount:default:guest Unauthorized"
 

@@ -117,7 +117,7 @@ echo "the cleanup leaves nothing"
 net_end 1 TERM
 in_net 1 "$KATENA" server --cleanup --data-dir "$(net_dir 1)"
 check_equal "$(in_net 1 grep -c 'the\\040node\\0401' /proc/self/mountinfo)" 1
-check_lacks "$(in_net 1 nft list ruleset)" katena-
+check_output_lacks katena- in_net 1 nft list ruleset
 net_end 2 TERM
 in_net 2 "$KATENA" server --cleanup --data-dir "$(net_dir 2)"
-check_lacks "$(in_net 2 cat /proc/self/mountinfo)" /var/lib/cni
+check_output_lacks /var/lib/cni in_net 2 cat /proc/self/mountinfo

@@ -17,7 +17,7 @@ wait_for 60 mkatena 1 upgrade finish
 n=0
 until [ -e enough ]; do
     mk 2 create secret generic "new-$((++n))" --from-literal=pin=1
-    check_lacks "$(mk 3 get secrets -o json)" unreadable
+    check_output_lacks unreadable mk 3 get secrets -o json
 done &
 requests=$!
 wait_equal 60 1 pin 1 new-1
@@ -33,7 +33,7 @@ wait_equal 60 "member-1 member-2" acting
 check_fails "member-3 is unreachable" mkatena 1 node rotate-sealing-key
 member_spawn 3 "${replacing[@]}"
 wait_equal 90 "member-1 member-2 member-3" acting
-check_lacks "$(key)" "$old_key"
+check_output_lacks "$old_key" key
 wait_equal 60 4711 pin 3 old
 check_equal "$(mk 3 get nodes -l place=barn -o name)" node/member-3
 

@@ -27,6 +27,6 @@ net_heal
 wait_equal 120 node3 node_of 1 waiting
 nk 1 delete pod waiting --wait=false
 is_back "$before"
-check_lacks "$(nk 1 get events --field-selector reason=TaintManagerEviction)" pod/near
-check_equal "$(nk 1 get conflicts -A -o name)" ""
-check_equal "$(nk 1 get controllerrevisions -n kube-system -l katena.io/removed-pod-of -o name)" ""
+check_output_lacks pod/near nk 1 get events --field-selector reason=TaintManagerEviction
+check_no_output nk 1 get conflicts -A -o name
+check_no_output nk 1 get controllerrevisions -n kube-system -l katena.io/removed-pod-of -o name

@@ -40,7 +40,7 @@ mk 1 create -f - <<<'{"apiVersion": "v1", "kind": "Event", "metadata": {"name": 
 
 mkatena 1 support-bundle -o bundle.tar.gz
 tar xf bundle.tar.gz
-check_equal "$(grep -r 'hush\|PRIVATE KEY' katena-support)" ""
+check_no_match -r 'hush\|PRIVATE KEY' katena-support
 check_contains "$(jq -r '.troubles[].detail' katena-support/troubles.json)" 'Container till: no "(hidden)"'
 check_equal "$(jq -r '.items[].spec.containers[].env[].name' katena-support/pods.json)" PIN
 check_contains "$(cat katena-support/check.txt)" "the chain and its indexes grow by about"
@@ -69,4 +69,4 @@ check_contains "$(cat mails)" "owner@shop.example: The disk of node"
 members=$(jq -r '.level + " " + .component + " " + .msg' "$(member_log 1)" "$(member_log 2)")
 check_contains "$members" "INFO alerts alert sent: "
 check_lacks "$members" hush-url
-check_lacks "$(cat posts)" PodWaiting
+check_output_lacks PodWaiting cat posts

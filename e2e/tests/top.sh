@@ -4,7 +4,7 @@ k run idle --image=katena.local/busybox:1 --restart=Never --command -- sleep 300
 k wait --for=condition=Ready pod/busy pod/idle --timeout=60s
 node=$("$KUBECTL" get nodes -o 'jsonpath={.items[0].metadata.name}')
 check_contains "$("$KUBECTL" top nodes)" "$node"
-check_lacks "$("$KUBECTL" top nodes)" "unknown"
+check_output_lacks "unknown" "$KUBECTL" top nodes
 
 # millicores POD: what it uses of the processors
 millicores() { k top pod "$1" --no-headers | awk '{sub("m", "", $2); print $2}'; }

@@ -80,5 +80,5 @@ check_equal "$(listed)" "c image"
 
 check_contains "$(trash purge "$NS/c")" "is purged from node $node"
 check_equal "$(trash purge "$(basename disk/.trash/*/*.img .img)" -o json | jq -r '.items[].claim')" image
-check_equal "$(ls -A disk)" ""
+check_no_output ls -A disk
 k delete {clusterrole,clusterrolebinding}/trash-{path,list} storageclass/trash-{never,always}

@@ -45,4 +45,4 @@ wait_equal 60 "$own" fetch
 net_end 2 TERM
 check_contains "$(in_net 2 ip route show proto 107)" "dev katenat"
 in_net 2 "$KATENA" server --cleanup --data-dir "$(net_dir 2)"
-check_lacks "$(in_net 2 ip link)" katenat
+check_output_lacks katenat in_net 2 ip link

@@ -51,7 +51,7 @@ echo "a namespace goes back to a time"
 k delete configmap a
 k create configmap c
 k patch secret db -p '{"stringData": {"password": "nougat"}}'
-check_lacks "$(undo --namespace "$NS" --to "$before")" "$(printf marzipan | base64)"
+check_output_lacks "$(printf marzipan | base64)" undo --namespace "$NS" --to "$before"
 check_equal "$(values)" "good,small;good,small;"
 check_equal "$(field secret/db '{.data.password}' | base64 -d)" marzipan
 check_fails NotFound k get configmap c
@@ -81,5 +81,5 @@ k delete configmap/a secret/db
 deletion=$(last_change)
 check_fails "no transaction $deletion that you may read" undo --kubeconfig viewer.conf "$deletion"
 check_fails 'cannot create resource "configmaps"' undo --kubeconfig viewer.conf -n "$NS" configmap/a
-check_lacks "$(undo --kubeconfig editor.conf "$deletion")" system:admin
+check_output_lacks system:admin undo --kubeconfig editor.conf "$deletion"
 k get configmap/a secret/db

@@ -45,7 +45,7 @@ k label deployment d app- tier=x
 check_equal "$(k get deployment d -o 'jsonpath={.metadata.labels}')" '{"tier":"x"}'
 check_contains "$(k get all)" "deployment.apps/d"
 k delete all --all
-check_equal "$(k get deployments,services -o name)" ""
+check_no_output k get deployments,services -o name
 check_contains "$("$KUBECTL" get --raw /)" "/apis/apps/v1"
 check_contains "$(k cluster-info dump --namespaces "$NS")" '"kind": "PodList"'
 check_contains "$("$KUBECTL" describe namespace "$NS")" "No resource quota."

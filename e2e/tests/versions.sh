@@ -120,4 +120,4 @@ wait_for 20 net_agree
 nk 3 delete namespace "${names[@]}" kept --wait=false >/dev/null
 nk 1 patch widget new -n kept --type merge -p '{"metadata": {"finalizers": null}}' >/dev/null
 for i in 1 2 3; do wait_equal 40 "" nk "$i" get namespace -o name --ignore-not-found "${names[@]}" kept; done
-check_equal "$(nk 1 get widgets -A -o name 2>/dev/null)" ""
+check_no_output nk 1 get widgets -A -o name

@@ -51,7 +51,7 @@ echo "a reload"
 kill -USR2 "$(net_pid 1)"
 wait_equal 120 2 grep -c "server: ready" node1.log
 wait_equal 30 4 grep -c "this node holds" node1.log
-check_lacks "$(cat node2.log)" "this node holds"
+check_output_lacks "this node holds" cat node2.log
 wait_contains 60 system:admin dashboard 10.99.0.1 "$session" self
 dashboard 10.99.0.2 "$session" session DELETE
 wait_contains 60 Unauthorized dashboard 10.99.0.1 "$session" self
@@ -65,4 +65,4 @@ for host in $VIP "[$VIP6]"; do wait_equal 60 served ask "$host"; done
 kill "$backend"
 
 net_end 2 TERM
-check_equal "$(holders $VIP)$(holders $VIP6)" ""
+for address in $VIP $VIP6; do check_no_output holders "$address"; done

@@ -38,6 +38,7 @@ judge() {
         [ "$1" != healed ] || nk 1 get pods,jobs,pv,namespaces -A -o json >objects.json || true
         verdict=$(python3 "$ROOT/e2e/workloads/check.py" "$1" 2>&1) || rc=$?
         [ $rc != 0 ] || break
+        [ $rc != 1 ] || violated "round $round, $1: $verdict"
         ((rc == 3 && SECONDS < deadline)) || fail "round $round, $1: $verdict"
         sleep 2
     done
@@ -53,7 +54,7 @@ start_cluster() {
         net_far "$1" 150
     fi
     net_cluster_start
-    check_lacks "$(grep -h "partition policy" node*.log)" "not in force"
+    check_output_lacks "not in force" grep -h "partition policy" node*.log
 }
 
 # run_elector I: starts it again whenever it has lost the Lease, until SIGTERM.

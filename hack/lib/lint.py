@@ -247,6 +247,15 @@ def lint_threads() -> bool:
     return not found
 
 
+def lint_absence_checks() -> bool:
+    """The exit status of a command substitution is lost in an argument, so a check for absence would pass when it fails."""
+    pattern = r'check_lacks "\$\(|check_equal "\$\(.*\)" ""|check_equal "\$\(.*(wc -l|grep -c).*\)" 0$'
+    found = run("git", "grep", "--untracked", "-nE", pattern, "--", "e2e")
+    if found:
+        print(f"{found}use check_output_lacks, check_no_output or check_no_match of e2e/lib.sh", flush=True)
+    return not found
+
+
 def built_in_roles(file: str, text: str) -> dict[str, object]:
     """The roles and bindings of a file in api/bootstrap, by a name for messages."""
     data = json.loads(text)
@@ -278,6 +287,7 @@ def main() -> None:
         print(f"{arguments.release} is not in this clone's history: all of pkg/ and cmd/ is read", file=sys.stderr)
     clean = lint_kinds()
     clean &= lint_threads()
+    clean &= lint_absence_checks()
     clean &= not changes.known or lint_roles(arguments.release)
     clean &= lint_links()
     clean &= lint_members()

@@ -97,12 +97,12 @@ for i in 1 2 3; do wait_equal 120 "later serves" nk $i logs later; done
 wait_for 120 nk 1 wait --for=condition=Ready node/node5 pod/later --timeout 5s
 reaches 5 4
 check_equal "$(containers)" "$first"
-check_equal "$(nk 1 get conflicts -A -o name)" ""
+check_no_output nk 1 get conflicts -A -o name
 
 echo "a removed agent stops its pods, and deletes its cache"
 "$KATENA" node remove node5 --data-dir "$(net_dir 1)"
 has_ended() { ! net_alive 5; }
 wait_for 180 has_ended
 check_contains "$(cat node5.log)" "was removed from its cluster"
-check_lacks "$(in_net 5 ip link)" veth
+check_output_lacks veth in_net 5 ip link
 [ ! -e "$(net_dir 5)/uplink/cache" ] || fail "the cache is left"

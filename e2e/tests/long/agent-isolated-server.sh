@@ -15,4 +15,4 @@ net_who_pod till 4 | nk 1 create -f -
 nk 1 wait --for=condition=Ready pod/till --timeout=120s
 for i in 1 2; do net_end "$i" KILL; done
 wait_contains 120 "10.99.0.3:6443: it is in a minority that does not know all pods" cat node4.log
-check_lacks "$(cat node4.log)" "connected to server node3"
+check_output_lacks "connected to server node3" cat node4.log

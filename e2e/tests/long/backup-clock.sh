@@ -16,7 +16,7 @@ mk 1 create configmap prices --from-literal=tea=1
 wait_for 60 mkatena 1 backup now
 moment=$(date -u +%FT%T.%6NZ)
 mk 1 patch configmap prices -p '{"data": {"tea": "2"}}'
-check_lacks "$(mkatena 1 restore cm/prices --at "$moment" --as old --yes)" warning
+check_output_lacks warning mkatena 1 restore cm/prices --at "$moment" --as old --yes
 check_equal "$(price old)" 1
 
 echo "the backup's time is ahead"

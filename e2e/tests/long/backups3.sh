@@ -34,9 +34,9 @@ for ((starts = 0; starts < 20; starts++)); do
     mkatena 1 backup now
     [ "$(oldest)" = "$first" ] || break
 done
-check_lacks "$(oldest)" "$first"
+check_output_lacks "$first" oldest
 wait_equal 30 0 stale
-check_lacks "$(cat "$(member_log 1)")" SlowDown
+check_output_lacks SlowDown cat "$(member_log 1)"
 check_fails "no backup of a?b#c" mkatena 1 backup status --node-name 'a?b#c'
 
 member_end 1 TERM

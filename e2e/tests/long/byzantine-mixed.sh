@@ -21,4 +21,4 @@ wait_equal 90 "1 2 4 5" acting 2
 member_end 4 KILL
 mk 2 create configmap last
 for i in 1 2 5; do wait_for 90 is_final $i; done
-check_lacks "$(cat "$TEST_DIR"/member-?.log)" "invalid change of the validators"
+check_output_lacks "invalid change of the validators" cat "$TEST_DIR"/member-?.log

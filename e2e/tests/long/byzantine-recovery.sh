@@ -27,7 +27,7 @@ net_end 4 KILL
 on 1 node remove node4 --compromised
 wait_equal 120 1 generation 3
 check_equal "$(members 1) $(secret_value 3 before)" "node1 node2 node3 kept"
-check_lacks "$(cat node?.log)" "invalid change of the validators"
+check_output_lacks "invalid change of the validators" cat node?.log
 
 net_end 3 KILL
 wait_equal 120 2 net_acting 1

@@ -53,4 +53,4 @@ helm upgrade dials chart --set level=3,test=false --wait
 check_equal "$(level)" 3
 check_fails "Failed" helm test dials
 helm uninstall dials --wait
-check_equal "$(k get dials,jobs,secrets -o name)" ""
+check_no_output k get dials,jobs,secrets -o name

@@ -73,7 +73,7 @@ echo "policies"
 admits nobody
 wait_for 600 refused # the agent may still be compiling its programs
 check_contains "$(agent 2 cilium-dbg bpf metrics list)" 'Policy denied'
-check_lacks "$(in_net 2 nft list chains ip)" 'chain policy'
+check_output_lacks 'chain policy' in_net 2 nft list chains ip
 policies_hold
 nk 1 create -f - <<'Y'
 {apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: inside},

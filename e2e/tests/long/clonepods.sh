@@ -26,7 +26,7 @@ cp -a image "$(net_dir 3)"
 net_spawn 3 --node-name node2
 wait_for 120 ended 3
 check_contains "$(cat node3.log)" "has the identity of node node2"
-check_lacks "$(cat node3.log)" "kubelet:"
+check_output_lacks "kubelet:" cat node3.log
 check_equal "$(containers)" "$original"
 
 echo "apart from it"

@@ -44,4 +44,4 @@ for round in 1 2 3; do
     wait_for 120 final 6
     wait_equal 120 5 net_acting 1
 done
-check_lacks "$(cat node*.log)" "signed contradicting messages"
+check_output_lacks "signed contradicting messages" cat node*.log

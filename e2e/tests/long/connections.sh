@@ -64,5 +64,5 @@ for i in 1 2; do wait_equal 90 "10.99.0.$i" balancers "$i"; done
 net_heal
 for i in 1 2; do wait_equal 90 "10.99.0.1 10.99.0.2" balancers "$i"; done
 wait_equal 60 10.99.0.254 seen_as
-check_equal "$(nk 1 get conflicts -A -o name)" ""
-check_lacks "$(cat node1.log node2.log)" "could not be applied"
+check_no_output nk 1 get conflicts -A -o name
+check_output_lacks "could not be applied" cat node1.log node2.log

@@ -64,7 +64,7 @@ check_equal "$(nk 1 exec user -- cat /v/file)" one
 grep -q in-the-pod /proc/mounts
 nk 1 delete pod user --timeout 120s
 wait_equal 120 '' nk 1 get volumeattachments -o name
-check_lacks "$(cat /proc/mounts)" in-the-pod
+check_output_lacks in-the-pod cat /proc/mounts
 check_equal "$(nk 1 exec driver -- cat /disk/file)" one
 
 echo "the built-in class again"

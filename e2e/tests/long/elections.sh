@@ -45,4 +45,5 @@ check_equal "$(wc -l <terms)" "$renewals"
 net_heal
 goes_on
 
-check_equal "$(sort -k2n terms | awk '$1 != holder && $2 < until {print} {holder = $1; until = $3}')" ""
+sort -k2n terms >terms-in-order
+check_no_output awk '$1 != holder && $2 < until {print} {holder = $1; until = $3}' terms-in-order

@@ -45,7 +45,7 @@ wait_equal 120 "" lookup www
 wait_equal 60 '"-"' eval "lookup _katena.side3 TXT | cut -d' ' -f5-"
 check_equal "$(lookup side1) $(lookup side3)" "192.0.2.1 192.0.2.3"
 check_contains "$(<name-server.log)" "deleting an RR at brief3.shop.test A"
-check_equal "$(grep -E 'deleting an RR at (side.|(node..)?cluster)\.shop\.test A' name-server.log)" ""
+check_no_match -E 'deleting an RR at (side.|(node..)?cluster)\.shop\.test A' name-server.log
 
 echo "all running nodes get new addresses at once"
 net_cut

@@ -29,7 +29,7 @@ for text in "www.shop.test: the name is in use" reserved {theirs,alias}".shop.te
     wait_contains 60 "$text" events_of tenant older
 done
 check_equal "$(for name in www node1.cluster theirs older own; do lookup $name; done | xargs)" "192.0.2.10 10.99.0.1 192.0.2.25 192.0.2.66"
-check_lacks "$(events_of tenant older)" default
+check_output_lacks default events_of tenant older
 nk 1 create rolebinding admin -n tenant --clusterrole admin --user tenant
 check_fails Forbidden nk 1 --as tenant get dnszones
 wait_equal 60 Degraded zone_status

@@ -37,7 +37,7 @@ wait_for 120 grep -q 'sync: fetched the snapshot' "$(member_log 1)"
 wait_for 120 any 1 create configmap back
 no_orphans() { ! mkatena 1 chain status | grep -q '^awaiting replay'; }
 wait_for 120 no_orphans
-check_equal "$(grep -c 'of an abandoned branch' "$(member_log 1)" || true)" 0
+check_no_match 'of an abandoned branch' "$(member_log 1)"
 check_fails NotFound any 1 get configmap once
 
 echo "the first release takes the store"

@@ -41,7 +41,7 @@ net_cut "1 2 3"
 wait_equal 60 "majority majority majority minority" sides
 net_heal
 wait_equal 60 "majority majority majority majority" sides
-check_lacks "$(cat "$TEST_DIR"/node?.log)" "counts as the majority"
+check_output_lacks "counts as the majority" cat "$TEST_DIR"/node?.log
 
 echo "the half of which one node reaches the witness is the majority, until that one loses it"
 for i in 2 3 4; do net_lose_gateway "$i"; done

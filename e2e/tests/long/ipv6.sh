@@ -51,4 +51,4 @@ wait_equal 60 fd00:42::2 n get --raw /api/v1/namespaces/default/services/web:800
 check_equal "$(in_net 1 ip -6 rule | grep -c "proto 107")" 1
 net_end 1 TERM
 in_net 1 "$KATENA" server --cleanup --data-dir "$(net_dir 1)"
-check_lacks "$(in_net 1 sh -c 'ip -6 rule; ip -6 route show table all')" "proto 107"
+check_output_lacks "proto 107" in_net 1 sh -c 'ip -6 rule; ip -6 route show table all'

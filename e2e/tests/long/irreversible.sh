@@ -40,7 +40,7 @@ net_node_start 1
 wait_equal 120 2 grep -c "server: ready" "$TEST_DIR/node1.log"
 check_fails "Strict accepts writes only on the majority" nk 1 create configmap c
 check_equal "$(state early), $(state late)" "Running 0, WaitingForFinality 0"
-check_lacks "$(cat "$TEST_DIR/node1.log")" "accepts writes only"
+check_output_lacks "accepts writes only" cat "$TEST_DIR/node1.log"
 
 "$KATENA" node remove node2 --force --data-dir "$(net_dir 1)"
 nk 1 create configmap c

@@ -40,7 +40,7 @@ nk 1 wait --for=condition=Ready pod/busy --timeout=120s
 
 echo "the disk of the volumes fills up"
 problems() { nk 1 get --raw /katena/v1/ui/troubles; }
-check_lacks "$(problems)" "$TEST_DIR/volumes"
+check_output_lacks "$TEST_DIR/volumes" problems
 nk 1 exec busy -- dd if=/dev/zero of=/v/big bs=100k count=78
 wait_contains 60 "inodes are free in $TEST_DIR/volumes" problems
 check_contains "$(katena check 2>&1)" "The volumes in $TEST_DIR/volumes use 8 MiB"
@@ -52,7 +52,7 @@ check_contains "$(katena ctr images ls -q)" localhost/pinned:1
 echo "meanwhile, the log was rotated several times"
 logs() { find "$(net_dir 1)"/pods-logs/default_busy_*/c -type f | wc -l; }
 wait_equal 60 2 logs
-check_equal "$(find "$(net_dir 1)/pods-logs" -type f -size +200k)" ""
+check_no_output find "$(net_dir 1)/pods-logs" -ignore_readdir_race -type f -size +200k
 
 echo "no disk has a petabyte to spare"
 configure '"eviction-hard=nodefs.available<1Pi"'

@@ -143,4 +143,4 @@ nk $other patch work w --subresource=status --type=merge -p '{"status": {"phase"
 wait_equal 60 "Running 4 " field $other work/w '{.status.phase} {.status.attempts} {.status.checkpoints}'
 wait_equal 60 1 leaders strict
 check_contains "$(cat "strict-$old/leader")" false
-check_equal "$(cat twice)" ""
+check_no_output cat twice

@@ -44,7 +44,7 @@ subscribe 2
 wait_contains 60 "ConfigMap taken: it exists already" sync_message 2
 wait_for 60 mk 2 get deployment/till service/web
 check_equal "$(mk 2 get secret db -o 'jsonpath={.data.password}' | base64 -d)" opensesame
-check_equal "$(grep -rla "$(printf opensesame | base64)" "$(member_dir 1)" "$(member_dir 2)" || true)" ""
+check_no_match -rla "$(printf opensesame | base64)" "$(member_dir 1)" "$(member_dir 2)"
 gone 2 secret/token
 gone 1 deployment/till
 check_equal "$(alerts 2 SubscriptionFailing)" 1

@@ -37,7 +37,7 @@ prices 2 | check_fails "--chain" apply --chain 00
 prices 2 | as tenant apply --key ana -f - --chain "$(mk 1 get --raw /katena/v1/locks | jq -r .chainID)"
 check_contains "$(prices 2 | apply)" unchanged
 check_contains "$(as viewer lock --list)" default/prices
-check_equal "$(as stranger lock --list)" ""
+check_no_output as stranger lock --list
 check_fails 'requires the verb "lock"' as tenant unlock cm/prices --recover
 mkatena 1 unlock cm/prices --recover
 lock cm/prices --key bob --recovery none

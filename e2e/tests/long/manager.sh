@@ -103,7 +103,7 @@ k delete configmap old
 wait_equal 60 "good morning" shown old
 
 echo "a leader that stops hands over; one that is killed is waited for"
-check_lacks "$(cat two.log)" "Starting workers"
+check_output_lacks "Starting workers" cat two.log
 replica_end one TERM
 wait_equal 60 two at v1 old '{.status.operator}'
 replica_start one
@@ -126,4 +126,4 @@ check_contains "$(k delete banner old --timeout=60s 2>&1)" "Warning: the banner 
 k delete crd banners.operator.example.com --timeout=60s
 [[ -e down-old && -e down-new ]] || fail "an object went before its operator had let it go"
 k wait --for=delete configmap/old configmap/new --timeout=60s
-check_lacks "$(cat one.log two.log)" "is forbidden"
+check_output_lacks "is forbidden" cat one.log two.log

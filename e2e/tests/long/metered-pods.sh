@@ -43,6 +43,6 @@ nk 1 -n cron create cronjob once --image katena.local/busybox:1 --schedule "$(da
 sleep $((due - 10 - $(date +%s)))
 net_cut 1 2 3
 sleep 30
-for i in 1 2 3; do check_equal "$(nk "$i" -n cron get jobs -o name)" ""; done
+for i in 1 2 3; do check_no_output nk "$i" -n cron get jobs -o name; done
 net_heal
 wait_contains 180 once- nk 1 -n cron get jobs -o name

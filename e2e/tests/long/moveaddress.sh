@@ -1,6 +1,6 @@
 # A pod keeps its address and its connections: to a neighbour, on to a node behind a router, and home again.
 . "$ROOT/e2e/moving.sh"
-has_criu || return 0
+require_criu
 moving_begin 3 3
 counter_start one 4
 born=$(life one)

@@ -1,6 +1,6 @@
 # What else a pod may have that moves, and who is refused.
 . "$ROOT/e2e/moving.sh"
-has_criu || return 0
+require_criu
 moving_begin 2
 in_pod() { nk 1 exec one -c counter -- sh -c "$1"; }
 

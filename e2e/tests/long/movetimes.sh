@@ -1,6 +1,6 @@
 # Moves with the sizes of state of the paper on migration, and a drain. ./hack/paper measures both.
 . "$ROOT/e2e/moving.sh"
-has_criu || return 0
+require_criu
 
 # While there is a file "hold", a save does not end.
 mkdir bin
@@ -30,7 +30,7 @@ touch hold
 move_once small memory &
 mover=$!
 wait_for 60 arrived
-check_equal "$(grep -c ': Saved$' node1.log)" 0
+check_no_match ': Saved$' node1.log
 rm hold
 wait $mover
 

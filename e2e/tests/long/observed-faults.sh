@@ -55,7 +55,7 @@ wait_contains 120 cellar k get conflicts -o 'jsonpath={.items[*].object.name}'
 check_equal "$(field oracle/cellar '.spec | "\(.author.username) \(.template.spec.hostname)"')" "system:admin null"
 all_sign
 check_equal "$(field slo/web .status.breaches)" "$breaches"
-check_lacks "$(k get conflicts -o 'jsonpath={.items[*].object.name}')" web
+check_output_lacks web k get conflicts -o 'jsonpath={.items[*].object.name}'
 
 echo "two witnesses record a breach while the third is dead"
 net_end 2 KILL

@@ -34,7 +34,7 @@ for name in web stock tcp redirect; do await_state $name Met; done
 for name in tls slow; do await_state $name Breached; done
 check_contains "$(condition slo/web Degraded)" "1 of 3 witnesses"
 check_contains "$(problems)" "default/tls has no error budget left"
-check_lacks "$(problems)" ObservationFailing
+check_output_lacks ObservationFailing problems
 k delete slo stock tcp tls redirect slow
 katena undo serviceobjective/tcp --yes
 await_state tcp Met

@@ -12,6 +12,6 @@ wait_equal 180 "" k get pods -o name
 before=$(field slo/web .status.record.latest.slot)
 objective web '{window: "7d"}'
 wait_equal 120 true field slo/web ".status.record.latest.slot > $before"
-check_equal "$(k get pods -o name)" ""
+check_no_output k get pods -o name
 check_equal "$(in_net 1 curl -sS -m 120 --noproxy '*' "http://$(field service/web .spec.clusterIP)/")" hello
 check_equal "$(field slo/web '.status | "\(.current) \(.breaches)"')" "Met null"

@@ -15,7 +15,7 @@ net_who_pod early 2 | nk 1 create -f -
 told() { nk 1 events --for pod/early; }
 wait_contains 120 'container runtime network not ready: NetworkReady=false' told
 wait_contains 120 '(x25 over' told # it is tried again and again; Events count no further
-check_lacks "$(told)" FailedCreatePodSandBox
+check_output_lacks FailedCreatePodSandBox told
 nk 1 delete pod early --grace-period 1 --timeout 2m
 mkdir networks
 for i in 1 2; do nk 1 get node "node$i" -o 'jsonpath={.spec.podCIDR}' >"networks/10.99.0.$i"; done
@@ -58,12 +58,12 @@ Y
 admits nobody # which nobody enforces now
 pods_start
 pods_work
-check_equal "$(in_net 2 ip link show type bridge)" ""
+check_no_output in_net 2 ip link show type bridge
 check_contains "$(in_net 2 ls /opt/cni/addresses/other)" "$(address pod2)"
 check_contains "$(in_net 2 ls /run/netns)" cni-
 nk 1 delete pod old --grace-period 1 --timeout 5m
-check_lacks "$(in_net 1 nft list ruleset 2>&1)" 'dport 8080'
-check_equal "$(find "$(net_dir 1)/cni" -name '10.42.*')" ""
+check_output_lacks 'dport 8080' in_net 1 nft list ruleset
+check_no_output find "$(net_dir 1)/cni" -ignore_readdir_race -name '10.42.*'
 
 echo "the built-in ones again"
 nk 1 delete pod/pod1 pod/pod2 networkpolicy/closed --grace-period 1 --timeout 5m
@@ -82,4 +82,4 @@ nk 1 wait --for condition=Ready pod/last --timeout 5m
 net_end 2 TERM
 in_net 2 rm /opt/cni/bin/ptp
 in_net 2 "$KATENA" server --cleanup --data-dir "$(net_dir 2)"
-check_equal "$(in_net 2 ls /run/netns)" ""
+check_no_output in_net 2 ls /run/netns

@@ -70,7 +70,7 @@ install_chart() {
 wait_for 120 nk 1 run web --image katena.local/nginx:1 --port 80 --expose
 nk 1 create ingress web --class traefik --rule 'web.test/*=web:80'
 wait_equal 120 200 code http web.test
-check_lacks "$(signer)" TRAEFIK
+check_output_lacks TRAEFIK signer
 check_fails 'StorageClass "local-path"' install_chart
 web=$(nk 1 get pod web -o 'jsonpath={..containerID}')
 configure 'disable: [ingress, dns, storage]' 'cluster-dns: 10.43.0.53'

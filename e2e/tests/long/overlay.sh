@@ -20,7 +20,7 @@ net_end 1 TERM
 net_node_start 1
 wait_for 120 on 1 upgrade finish
 wait_equal 60 17 net_acting 2
-check_equal "$(peers 2 .indirect)" ""
+check_no_output peers 2 .indirect
 
 echo "the switch"
 on 1 committee enable --size 7 --replace-after 1h

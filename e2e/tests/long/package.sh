@@ -35,5 +35,5 @@ touch root/var/lib/katena/node.json root/etc/katena/config.yaml
 in_root --remove katena
 test -e root/var/lib/katena/node.json
 in_root --purge katena
-check_equal "$(find root -name '*katena*')" ""
+check_no_output find root -name '*katena*'
 rm -r out

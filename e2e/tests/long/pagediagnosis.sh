@@ -12,7 +12,7 @@ jane set env deployment/web 'MODE=<img src=x onerror=alert(1)>'
 wait_contains 300 "Likely cause: Deployment $NS/web was changed (env)" jq -r .text posts
 check_contains "$(jq -r .text posts)" "To undo: $(diagnose -o json | jq -r '.findings[0].change.undo')"
 check_contains "$(jq -r '.alerts[].diagnosis.change.user' posts)" jane
-check_lacks "$(cat posts)" onerror
+check_output_lacks onerror cat posts
 
 browse diagnosis
 k rollout status deployment/web --timeout 60s

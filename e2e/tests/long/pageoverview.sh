@@ -16,4 +16,4 @@ k rollout status deployment --timeout=120s
 k set env deployment/checkout DATABASE=postgres-old
 browse overview
 k rollout status deployment/checkout --timeout=120s
-check_equal "$(k get deployment checkout -o 'jsonpath={..env}')" ""
+check_no_output k get deployment checkout -o 'jsonpath={..env}'

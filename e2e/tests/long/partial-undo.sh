@@ -37,7 +37,7 @@ katena restore -n shop --at "$moment" --overwrite --yes
 check_equal "$(price)" 1
 katena undo --yes
 check_equal "$(price)" 2
-check_lacks "$(nk 1 get namespace shop -o yaml)" katena.io/restoring
+check_output_lacks katena.io/restoring nk 1 get namespace shop -o yaml
 katena restore -n shop --as copy --yes
 wait_equal 120 precious rows copy
 katena undo --yes

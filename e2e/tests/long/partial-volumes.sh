@@ -81,7 +81,7 @@ back_up
 nk 1 delete namespace shop
 find disk2/node2/chunks -type f -size +200k | while read -r chunk; do mv "$chunk" "$chunk.away"; done
 check_fails "repeat the command" restore -n shop
-check_equal "$(nk 1 -n shop get statefulsets -o name)" ""
+check_no_output nk 1 -n shop get statefulsets -o name
 find disk2 -name '*.away' | while read -r chunk; do mv "$chunk" "${chunk%.away}"; done
 net_end 2 KILL
 unfinished=$(net_dir 2)/storage/$(nk 1 -n shop get pvc data-db-0 -o 'jsonpath={.spec.volumeName}_{.metadata.uid}')
@@ -93,7 +93,7 @@ wait_equal 120 2 net_acting 1
 back_up
 check_contains "$(restore -n shop)" "the time of the interrupted restore"
 wait_equal 180 "$original" contents shop
-check_lacks "$(nk 1 get namespace shop -o yaml)" katena.io/restoring
+check_output_lacks katena.io/restoring nk 1 get namespace shop -o yaml
 
 echo "no empty volume takes the place of one without a copy, and a retained one is bound again"
 excluded=$(volume_of copy data-db-0)

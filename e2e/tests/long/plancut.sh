@@ -1,6 +1,7 @@
 # In a cut the larger side balances, the smaller one makes no plan, and every program on both goes on, also after the merge.
 # Then a policy has a drain move the pod that the plan has brought.
 . "$ROOT/e2e/moving.sh"
+require_criu
 moving_begin 3
 wait_for 60 "$KATENA" upgrade finish --data-dir "$(net_dir 1)"
 counter_start one 16
@@ -11,8 +12,7 @@ lives() {
     local pod
     for pod in "$@"; do life "$pod" || return; done
 }
-lasting=(three four)
-if has_criu; then lasting+=(one two); fi
+lasting=(one two three four)
 born=$(lives "${lasting[@]}")
 
 policy_apply all '{when: "Balance", notMoreOftenThan: "1h"}'

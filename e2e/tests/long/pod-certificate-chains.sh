@@ -30,4 +30,4 @@ net_end 1 TERM
 net_node_start 1
 nk 1 create configmap last --from-literal updated=yes
 wait_equal 120 yes nk 1 exec till -- cat /id/last/updated
-check_equal "$(nk 1 get podcertificaterequests -o name)" ""
+check_no_output nk 1 get podcertificaterequests -o name

@@ -72,12 +72,13 @@ done
 release_check 3 upgrade-rollback 4
 HELM_DRIVER=configmap release_check 3 configmaps 2
 for name in uninstall-upgrade uninstall-failed lone-uninstall; do release_check_gone 3 "$name"; done
-check_equal "$(release_objects 3 history-upgrade)" ""
+check_no_output release_objects 3 history-upgrade
 check_equal "$(helm_at 3 history history-upgrade -o json | jq -c 'map(.status)')" '["uninstalled"]'
 for name in upgrade-rollback configmaps uninstall-upgrade uninstall-failed history-upgrade; do one_conflict "$name"; done
 check_contains "$(release_conflicts 1 upgrade-uninstall)" "helm uninstall upgrade-uninstall -n upgrade-uninstall"
 release_check 1 lone-reinstall 3
-check_equal "$(release_conflicts 1 lone-reinstall)$(release_conflicts 1 lone-uninstall)" ""
+check_no_output release_conflicts 1 lone-reinstall
+check_no_output release_conflicts 1 lone-uninstall
 
 echo "the HelmChart's change stays, so its controller runs Helm again"
 wait_equal 120 3 installed 1 charted

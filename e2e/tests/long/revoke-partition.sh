@@ -23,7 +23,7 @@ PORT=10250 as ann 1 get --raw /metrics >/dev/null
 
 net_cut "1 2" "3"
 check_fails "needs a quorum" nkatena 3 pod-range add 10.44.0.0/16 # usually before it has noticed the partition
-check_lacks "$(nkatena 3 pod-range list)" 10.44.
+check_output_lacks 10.44. nkatena 3 pod-range list
 wait_equal 60 minority net_side 3
 wait_equal 60 2 net_acting 1
 check_contains "$(nkatena 1 certificate revoke ann 2>&1)" "node3 is unreachable"

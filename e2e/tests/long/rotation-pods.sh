@@ -70,4 +70,4 @@ pod_start on-returned-agent node5
 pod_start later node2
 # The first restart has handed the kubelet's port over, and the second has not. Its stale descriptor must not be closed.
 for _ in $(seq 10); do check_contains "$(nk 1 exec later -- env)" value=kept; done
-check_lacks "$(cat node1.log)" "read: i/o timeout"
+check_output_lacks "read: i/o timeout" cat node1.log

@@ -62,7 +62,7 @@ move 2 97
 wait_for 60 goes "dev katenat"
 pods_meet
 wait_for 30 in_net 1 curl -gsf -m 5 --noproxy '*' 'http://[fd00:42:0:1::2]/cgi-bin/who'
-check_lacks "$(in_net 1 nft list ruleset)" "fd00:97::2 . 6443"
+check_output_lacks "fd00:97::2 . 6443" in_net 1 nft list ruleset
 nk_inside 2 exec pod1 -- timeout 30 nc kubernetes 443 </dev/null
 net_end 2 KILL
 net_node_start 2
@@ -82,7 +82,7 @@ move 2 98
 wait_for 60 goes "via fd00:98::2"
 pods_meet
 wait_equal 60 "$client" seen_by
-check_lacks "$(in_net 1 ip link)" katenat
+check_output_lacks katenat in_net 1 ip link
 
 net_who_pod host 2 | sed 's/0.0.0.0:80/8080/; s/^spec:/&\n  hostNetwork: true/' | nk_inside 1 create -f -
 nk_inside 1 create -f - <<'Y'

@@ -9,7 +9,7 @@ mk 2 create -f - <<<'---
 {apiVersion: katena.io/v1alpha1, kind: Reputation, metadata: {name: default}}'
 mk 2 patch reputation default --type merge -p 'spec: {intervalSeconds: 1}'
 wait_equal 90 '[true,true]' counted 3
-check_lacks "$(mkatena 1 node list)" SCORE
+check_output_lacks SCORE mkatena 1 node list
 mk 2 create clusterrolebinding reader --clusterrole katena:reputation-reader --user reader
 since=$(mk 2 --as reader get reputation default -o 'jsonpath={..since}')
 for i in 1 2; do

@@ -43,7 +43,8 @@ for i in 1 2 3; do
     net_cut "$i" "$other $((other % 3 + 1))"
     wait_equal 120 minority net_side "$i"
     wait_equal 120 '[true]' scores $other "$down > $before + 5"
-    check_lacks "$(scores "$i" .reachable | jq -c sort)" false,false
+    reachable=$(scores "$i" .reachable | jq -c sort)
+    check_lacks "$reachable" false,false
     net_heal
     wait_equal 120 '[true]' scores "$i" "$down > $before + 5"
     wait_equal 120 '[true,true,true]' scores "$i" .reachable

@@ -53,7 +53,7 @@ all_up 3
 echo "no endpoint repeats a series"
 for path in /metrics{,/cadvisor,/probes,/scheduler,/dns}; do
     nk 1 get --raw "$path" >scraped
-    check_equal "$(sed '/^#/!s/ [^ ]*$//' scraped | sort | uniq -d)" ""
+    check_no_output awk '!/^#/ { sub(/ [^ ]*$/, "") } seen[$0]++' scraped
 done
 
 echo "the dashboards"
@@ -78,7 +78,8 @@ awk -F '\t' -v counted="$counted" -v same="($as_in_kubernetes)\$" '$2 ~ counted 
 [ -z "${KEEP_LOGS:-}" ] || cp panels "$KEEP_LOGS"
 
 echo "the rules"
-check_equal "$(api rules | jq -r '.data.groups[].rules[] | select(.health != "ok") | "\(.name): \(.health) \(.lastError)"')" ""
+api rules >rules.json
+check_no_output jq -r '.data.groups[].rules[] | select(.health != "ok") | "\(.name): \(.health) \(.lastError)"' rules.json
 # Those of node-exporter are about the machine that runs the test: its load, its clock and its free space.
 alerts() { api alerts | jq -r '.data.alerts[].labels | select(.job != "node-exporter") | .alertname' | grep -vx InfoInhibitor | sort -u; }
 soon 600 Watchdog alerts

@@ -41,7 +41,7 @@ power_off
 use_image
 net_node_start "$holder"
 restored_with "january february"
-check_equal "$(cat "$(net_dir "$holder")"/pods-logs/*db-0*/db/*.log | grep -c 'found january$')" 0
+check_no_match 'found january$' "$(net_dir "$holder")"/pods-logs/*db-0*/db/*.log
 wait_for 60 told "$other" "VolumeStale.*Node node$holder has older data"
 wait_contains 60 'katena_troubles{reason="VolumeStale"} 1' nk "$other" get --raw '/metrics?troubles=true'
 wait_equal 120 january set_aside

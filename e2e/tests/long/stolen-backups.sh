@@ -50,7 +50,7 @@ for key in "${old[3]}" "$early" none; do
     restart 4 --control-plane-only --backup "$PWD/unused" --backup-key "$key"
     is_stopped 4
 done
-check_equal "$(ls unused)" ""
+check_no_output ls unused
 new=(--backup "$PWD/new" --backup-key "$(on 4 backup key)")
 restart 1 --backup "$PWD/old" --backup-key "${new[3]}"
 wait_contains 60 "another backup-key" failure on 1 backup now

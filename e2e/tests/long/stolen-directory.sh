@@ -50,9 +50,9 @@ for i in 1 2 3; do
 done
 nk 1 create secret generic later --from-literal=value=unseen
 wait $watcher || true
-check_lacks "$(cat watch.out)" later
-check_equal "$(nk 1 get csr -o name)" ""
-[ "$(front_proxy_ca)" != "$old_front_proxy_ca" ] || fail "the front proxy has its old CA"
+check_output_lacks later cat watch.out
+check_no_output nk 1 get csr -o name
+check_output_differs "$old_front_proxy_ca" front_proxy_ca
 for file in ca.key service-account.key seal.key; do
     cmp "$(net_dir 1)/pki/$file" "$(net_dir 3)/pki/$file"
     check_fails differ cmp "$(net_dir 1)/pki/$file" "stolen/pki/$file"

@@ -47,7 +47,7 @@ net_end 2 KILL
 nk 1 taint node node2 example.com/repair:NoExecute # by its eviction, the toleration has long run out for node 3
 wait_contains 60 NotReady nk 1 get node node2
 wait_for 60 evicted 1 witness
-check_equal "$(nk 1 get pods --field-selector spec.nodeName=node3 -o 'jsonpath={..deletionTimestamp}')" ""
+check_no_output nk 1 get pods --field-selector spec.nodeName=node3 -o 'jsonpath={..deletionTimestamp}'
 nk 1 taint node node2 example.com/repair-
 nk 1 annotate node node3 katena.io/autonomous-
 net_node_start 2

@@ -37,8 +37,8 @@ wait_contains 30 "because the disk is low on space" nk 1 events
 echo "on another disk"
 leave_free other 4
 wait_equal 60 "b d" trashed
-check_lacks "$(nk 1 events)" Evicted
-check_equal "$(nk 1 get node node1 -o 'jsonpath={.spec.taints}')" ""
+check_output_lacks Evicted nk 1 events
+check_no_output nk 1 get node node1 -o 'jsonpath={.spec.taints}'
 rm "$data/ballast" other/ballast
 
 echo "cleanup"

@@ -38,7 +38,7 @@ echo "undo, while the deletion is still under way"
 nk 1 delete namespace shop --wait=false
 undo 1
 all_whole
-check_equal "$(trashed)" ""
+check_no_output trashed
 wait_for 60 copied 1 2 0
 
 echo "once more, after the node was killed"
@@ -79,7 +79,7 @@ check_fails local-path undo 1
 for class in "${classes[@]}"; do
     [ "$class" = local-path ] || wait_contains 120 "${before[$class]%% *}" contents "$class"
 done
-check_lacks "$(nk 1 get pv -o 'jsonpath={..claimRef.name}')" local-path
+check_output_lacks local-path nk 1 get pv -o 'jsonpath={..claimRef.name}'
 
 echo "the replicated volume fails over"
 wait_for 60 copied 1 2 0

@@ -44,7 +44,7 @@ k exec deploy/notes -- sh -c 'echo kept >/data/note'
 
 echo "a test is not part of the install"
 h test notes
-check_lacks "$(undo --dry-run)" Deployment
+check_output_lacks Deployment undo --dry-run
 
 echo "an upgrade is undone without running its hook again"
 h upgrade notes ./chart --reuse-values --set color=green --wait

@@ -1,7 +1,7 @@
 # Scale to zero in mode Memory: no process runs during the sleep, and the same one answers afterwards.
 . "$ROOT/e2e/moving.sh"
 . "$ROOT/e2e/zero.sh"
-has_criu || skip "there is no CRIU"
+require_criu
 trap net_finish EXIT
 mkdir bin
 ln -s "$CRIU_CACHE/criu" bin/
@@ -38,7 +38,7 @@ exec 3<>/dev/tcp/10.99.0.1/30080
 check_equal "$(ask_on 3)" "$born"
 check_equal "$(k exec deploy/web -- cat /tmp/starts)" started
 check_equal "$(pods_of web '.status.containerStatuses[0].restartCount')" 0
-check_equal "$(find node1/pods -name 'pages-*')" ""
+check_no_output find node1/pods -ignore_readdir_race -name 'pages-*'
 exec 3>&-
 
 echo "katena is killed during the checkpoint, the sleep and the restore"
@@ -82,5 +82,5 @@ k create pdb web --selector app=web --min-available 1
 hibernates
 k drain node1 --timeout 120s
 k uncordon node1
-check_equal "$(pods_of web)" ""
+check_no_output pods_of web
 new_life

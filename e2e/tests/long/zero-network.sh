@@ -82,7 +82,7 @@ wait_contains 100 web pods_of web
 fetch 10.99.0.3:30080
 idle_time_passes
 kill "$denied"
-check_equal "$(<denied)" ""
+check_no_output cat denied
 k delete networkpolicy web
 
 echo "the queue's rule is restored with the others"
@@ -111,7 +111,7 @@ net_heal
 falls_asleep deploy/timer
 idle_time_passes
 check_equal "$(ask_on 3)" "${answer:?}"
-check_equal "$(k get conflicts -A -o name)" ""
+check_no_output k get conflicts -A -o name
 exec 3>&-
 falls_asleep deploy/web
 fetch 10.99.0.1:30080

@@ -30,7 +30,7 @@ k autoscale deployment web --max 3
 wait_contains 60 "target is asleep" k get hpa web -o 'jsonpath={.status.conditions}'
 upgrade 1
 k rollout status deploy/web --timeout 60s
-check_equal "$(pods_of web)" ""
+check_no_output pods_of web
 check_equal "$(findings deploy/web) $(findings service/web) $(findings hpa/web)" "[] [] []"
 browse asleep
 

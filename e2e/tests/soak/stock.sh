@@ -71,7 +71,7 @@ idle() {
     touch idle-since
     sleep "$1"
     check_equal "$(copies "$other") $(kept_since)" "$before $since"
-    check_equal "$(find node?/blobs -type f -path '*volume-*' -newer idle-since)" ""
+    check_no_output find node?/blobs -ignore_readdir_race -type f -path '*volume-*' -newer idle-since
 }
 
 echo "the first replicas, then two periods without a write"
@@ -93,7 +93,7 @@ slowly replicated writing
 "$KATENA" backup verify --node-name "node$old" | tee backup.txt
 check_contains "$(cat backup.txt)" "volumes 1,"
 check_equal "$(alerts) $(kept_since)" " $since"
-check_lacks "$(cat node?.log)" " is overdue"
+check_output_lacks " is overdue" cat node?.log
 sleep 20
 written=$(wc -l <"$(records "$other")")
 lost_at=$(date +%s)

@@ -64,8 +64,8 @@ server_disks() {
     told stranger "authorization failure"
     check_equal "$(sessions)" "default open katena open katena open katena secret"
     check_contains "$(vm cat /server/arguments)" --login
-    check_lacks "$(vm 'cat /server/arguments; journalctl --unit=katena')" sesame
-    check_equal "$(vm 'find /etc/iscsi -type f -perm /077 | xargs grep -l sesame || true')" ""
+    check_output_lacks sesame vm 'cat /server/arguments; journalctl --unit=katena'
+    check_no_output vm 'find /etc/iscsi -type f -perm /077 | xargs grep -l sesame || true'
 }
 
 # The sessions go with the last pod that has the target, and the host's own stays.
@@ -74,11 +74,11 @@ server_logout() {
     vm_wait 'katena kubectl delete pod writer --ignore-not-found --timeout 10m'
     vm 'katena kubectl exec twin -- sh -c "echo on >>/v/text" && katena kubectl delete pod twin --timeout 10m'
     check_equal "$(vm 'debugfs -R "cat /text" /nas/blank 2>/dev/null; head -qn 1 /nas/raw /nas/data' | xargs)" "written on raw precious"
-    check_lacks "$(vm dumpe2fs -h /nas/blank)" needs_recovery
+    check_output_lacks needs_recovery vm dumpe2fs -h /nas/blank
     check_contains "$(sessions)" "katena secret"
     vm katena kubectl delete pod --all --timeout 10m
     check_equal "$(sessions)" "default open"
-    check_equal "$(vm 'find /etc/iscsi -name "katena-*"; grep -rl sesame /etc/iscsi; ls /var/lib/katena/csi; grep /devices/ /proc/1/mounts; true')" ""
+    check_no_output vm 'find /etc/iscsi -name "katena-*"; grep -rl sesame /etc/iscsi; ls /var/lib/katena/csi; grep /devices/ /proc/1/mounts; true'
     vm_wait '[ -z "$(katena kubectl get node box -o jsonpath={.status.volumesInUse[*]})" ]'
 }
 
@@ -103,7 +103,7 @@ server_next_boot() {
     vm_power_button
     debugfs -R 'dump /nas/alone alone' disk 2>/dev/null
     check_equal "$(debugfs -R 'cat /text' alone 2>/dev/null)" text
-    check_lacks "$(dumpe2fs -h alone 2>&1)" needs_recovery
+    check_output_lacks needs_recovery dumpe2fs -h alone
     vm_boot
     vm sh /server/target.sh
     vm_wait 'grep " alone$" /var/lib/katena/pods-logs/default_labelled_*/c/1.log'
