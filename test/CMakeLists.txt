@@ -66,8 +66,8 @@ list(FILTER threaded INCLUDE REGEX
 set_property(TEST ${threaded} APPEND PROPERTY LABELS threads)
 add_custom_target(threads_tests DEPENDS ${threaded})
 list(FILTER threaded INCLUDE REGEX "^unit_(mux|kubelet|volume|replication|backup|proxy|dns|leader_election|scheduler|alert)_")
-set_property(TEST ${threaded} APPEND PROPERTY ENVIRONMENT
-  TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan-jansson.supp)
+set_property(TEST ${threaded} APPEND PROPERTY ENVIRONMENT_MODIFICATION
+  TSAN_OPTIONS=path_list_append:suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan-jansson.supp)
 
 # The simulator: the core under a virtual clock.
 file(GLOB sim_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/sim/*.c)
@@ -111,8 +111,9 @@ add_executable(clustersim ${clustersim_sources})
 target_include_directories(clustersim PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/lib)
 target_link_libraries(clustersim PRIVATE katena_consensus m ${CMAKE_DL_LIBS})
 set_target_properties(clustersim PROPERTIES ENABLE_EXPORTS ON) # for the cores of earlier releases
-add_test(NAME clustersim COMMAND clustersim --seeds 40 --random 8)
-set_tests_properties(clustersim PROPERTIES LABELS sim TIMEOUT 600)
+add_test(NAME clustersim COMMAND clustersim --seeds 40)
+add_test(NAME clustersim_random COMMAND clustersim --seeds 0 --random 8)
+set_tests_properties(clustersim clustersim_random PROPERTIES LABELS sim TIMEOUT 600)
 set(long_timeout 3600) # they get the processors that the other long suites leave
 foreach(first 41 281 521 761) # a thousand together, side by side
   add_test(NAME clustersim_from_${first} COMMAND clustersim --seed ${first} --seeds 240)
@@ -177,13 +178,9 @@ if(KATENA_BLS)
   add_custom_target(bls_tests DEPENDS ${bls_programs} clustersim)
 endif()
 
-# The model of finality, where Debian's spin is installed.
-find_program(SPIN spin)
-if(SPIN)
-  add_test(NAME finality_model
-    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/model/run.sh ${CMAKE_CURRENT_BINARY_DIR}/model)
-  set_tests_properties(finality_model PROPERTIES LABELS sim TIMEOUT 600)
-endif()
+# The model of finality, for Debian's spin.
+add_test(NAME finality_model COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/model/run.sh ${CMAKE_CURRENT_BINARY_DIR}/model)
+set_tests_properties(finality_model PROPERTIES LABELS sim TIMEOUT 600 SKIP_RETURN_CODE 77)
 
 # Verdicts on certificates, beside those of Go.
 add_executable(x509_compare x509/compare.c)
@@ -301,9 +298,11 @@ add_test(NAME docs_reference
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/hack/gen-reference --check --katena $<TARGET_FILE:katena>)
 set_tests_properties(docs_reference PROPERTIES LABELS unit TIMEOUT 60)
 
-# How hack/test judges tests that fail now and then.
-add_test(NAME ci_flaky COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/ci/flaky.sh)
-set_tests_properties(ci_flaky PROPERTIES LABELS unit TIMEOUT 60)
+# How hack/test judges failures and resumes the long tests, and that the checks of end-to-end tests can fail.
+foreach(script flaky long checks)
+  add_test(NAME ci_${script} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/ci/${script}.sh)
+  set_tests_properties(ci_${script} PROPERTIES LABELS unit TIMEOUT 120)
+endforeach()
 
 # The lint for retired words.
 add_test(NAME ci_words COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/ci/test_words.py)

@@ -4,6 +4,7 @@ set -euo pipefail
 ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 BUILD=$ROOT/build
 TOOLS=$BUILD/tools
+CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/katena # what the clones of a machine share
 
 # The nodes that these scripts start are guests on a developer's machine, which is not to reboot at an oops for them.
 export KATENA_PROTECT_KERNEL_DEFAULTS=${KATENA_PROTECT_KERNEL_DEFAULTS:-true}

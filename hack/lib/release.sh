@@ -32,10 +32,10 @@ release_prepare() {
     install_packages "${packages[@]}"
 }
 
-# release_build [COMMIT]: builds its katena, once, and prints where that is.
+# release_build [COMMIT]: builds its katena, once for each machine, and prints where that is.
 release_build() {
     local commit=${1:-$RELEASE_FIRST}
-    local dir=$ROOT/build/releases/$commit
+    local dir=${XDG_CACHE_HOME:-$HOME/.cache}/katena/releases/$commit
     mkdir -p "$dir"
     (flock 9 && release_make "$commit" "$dir") 9>"$dir/lock" >"$dir/build.log" 2>&1 || {
         tail -20 "$dir/build.log" >&2

@@ -15,6 +15,7 @@
 #include "blockstore/blockstore.h"
 #include "ledger_fixture.h"
 #include "scratch.h"
+#include "seed.h"
 #include "state/entry.h"
 
 #include <errno.h>
@@ -45,7 +46,7 @@ struct progress {
 
 static void die(const char *what, const char *detail)
 {
-    fprintf(stderr, "crash_ledger: %s: %s\n", what, detail);
+    fprintf(stderr, "crash_ledger: violated: %s: %s\n", what, detail);
     exit(1);
 }
 
@@ -253,9 +254,7 @@ static void iterate(const char *dir, struct progress *progress, uint64_t *seed)
 int main(int argc, char **argv)
 {
     int iterations = argc > 1 ? atoi(argv[1]) : 20;
-    uint64_t seed = argc > 2 ? strtoull(argv[2], NULL, 10) : (uint64_t)clock_mono_us();
-    printf("seed %llu\n", (unsigned long long)seed);
-    fflush(stdout);
+    uint64_t seed = argc > 2 ? strtoull(argv[2], NULL, 10) : seed_draw();
     log_set_level(LOG_LEVEL_ERROR);
     struct scratch dir;
     scratch_make(&dir);

@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "scratch.h"
+#include "seed.h"
 #include "store_steps.h"
 
 #include <errno.h>
@@ -22,7 +23,7 @@ static struct tx_fixture fixture;
 
 static void die(const char *what, const char *detail)
 {
-    fprintf(stderr, "crash_store: %s: %s\n", what, detail);
+    fprintf(stderr, "crash_store: violated: %s: %s\n", what, detail);
     exit(1);
 }
 
@@ -117,9 +118,7 @@ static uint64_t compare(const char *dir, struct blockstore *other, uint64_t seed
 int main(int argc, char **argv)
 {
     int iterations = argc > 1 ? atoi(argv[1]) : 20;
-    uint64_t seed = argc > 2 ? strtoull(argv[2], NULL, 10) : (uint64_t)clock_mono_us();
-    printf("seed %llu\n", (unsigned long long)seed);
-    fflush(stdout);
+    uint64_t seed = argc > 2 ? strtoull(argv[2], NULL, 10) : seed_draw();
     log_set_level(LOG_LEVEL_ERROR);
     struct scratch dir, other_dir;
     scratch_make(&dir);

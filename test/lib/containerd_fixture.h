@@ -32,7 +32,7 @@ static inline bool fixture_usable(void)
                   access("/usr/sbin/runc", X_OK) == 0 && access("/usr/lib/cni/bridge", X_OK) == 0 &&
                   access("/usr/bin/busybox", X_OK) == 0 && access("/usr/bin/ctr", X_OK) == 0;
     if (!usable)
-        fprintf(stderr, "needs root, containerd, runc, the CNI plugins and busybox: skipped\n");
+        fprintf(stderr, "SKIPPED: needs root, containerd, runc, the CNI plugins and busybox\n");
     return usable;
 }
 

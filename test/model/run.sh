@@ -1,6 +1,7 @@
 #!/bin/sh
 # run.sh DIR: checks the models with Spin in DIR, and that it notices when a rule is left out.
 set -eu
+command -v spin >/dev/null || { echo "spin is not installed"; exit 77; }
 model=$(cd "$(dirname "$0")" && pwd)/finality.pml
 mkdir -p "$1"
 cd "$1"

@@ -63,7 +63,7 @@ int main(int argc, char **argv)
     run(o.seed, o.steps, first, false);
     run(o.seed, o.steps, again, true);
     if (memcmp(first, again, HASH_SIZE) != 0) {
-        fprintf(stderr, "seed %ju: two runs differ\n", (uintmax_t)o.seed);
+        fprintf(stderr, "seed %ju: violated: two runs differ\n", (uintmax_t)o.seed);
         return 1;
     }
     for (unsigned i = 1; i < o.runs; i++)

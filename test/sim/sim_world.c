@@ -11,7 +11,7 @@ void sim_fail(const struct sim_world *w, const char *format, ...)
     va_start(args, format);
     vsnprintf(text, sizeof(text), format, args);
     va_end(args);
-    fprintf(stderr, "seed %ju: %s\n", (uintmax_t)w->seed, text);
+    fprintf(stderr, "seed %ju: violated: %s\n", (uintmax_t)w->seed, text);
     exit(1);
 }
 

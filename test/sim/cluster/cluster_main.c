@@ -3,7 +3,7 @@
  * [--committee]; see cluster.h. */
 #include "cluster.h"
 
-#include "base/rand.h"
+#include "seed.h"
 
 #include <sodium.h>
 #include <stdlib.h>
@@ -24,7 +24,7 @@ static const char *const mutations[] = {
 
 struct arguments {
     uint64_t seed, seeds;
-    uint32_t random; /* further worlds, with seeds that nobody knows before */
+    uint32_t random; /* further worlds, from the seed of seed_draw on */
     uint32_t nodes;
     uint32_t mutation;
     uint32_t phases; /* of trouble; 0: as the seed says */
@@ -262,7 +262,7 @@ static bool is_repeatable(const struct arguments *a)
     if (!run(a, a->seed, &forgotten, first) || !run(a, a->seed, &forgotten, again))
         return false;
     if (memcmp(first, again, HASH_SIZE) != 0)
-        printf("seed %ju: two runs differ\n", (uintmax_t)a->seed);
+        printf("seed %ju: violated: two runs differ\n", (uintmax_t)a->seed);
     return memcmp(first, again, HASH_SIZE) == 0;
 }
 
@@ -277,12 +277,10 @@ static bool run_all(const struct arguments *a)
         broken += !run(a, seed, &total, head);
     if (broken)
         return false;
-    for (uint32_t i = 0; i < a->random; i++, worlds++) {
-        uint64_t seed = rand_below(1000000000);
-        printf("a random seed: %ju\n", (uintmax_t)seed);
+    uint64_t drawn = a->random ? seed_draw() : 0;
+    for (uint64_t seed = drawn; seed < drawn + a->random; seed++, worlds++)
         if (!run(a, seed, &total, head))
             return false;
-    }
     total_print(&total, worlds);
     return true;
 }

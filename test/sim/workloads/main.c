@@ -148,7 +148,7 @@ static bool run_process(const struct arguments *a, uint64_t seed, struct outcome
     if (WIFEXITED(status) && WEXITSTATUS(status) == EXIT_SKIPPED)
         exit(EXIT_SKIPPED);
     if (status)
-        printf("seed %ju: ended early%s%s\n", (uintmax_t)seed, WIFSIGNALED(status) ? ": " : "",
+        printf("seed %ju: violated: it ended early%s%s\n", (uintmax_t)seed, WIFSIGNALED(status) ? ": " : "",
                WIFSIGNALED(status) ? strsignal(WTERMSIG(status)) : "");
     return !status;
 }
@@ -186,7 +186,8 @@ static bool is_repeatable(const struct arguments *a, struct outcome *out)
 {
     uint64_t first = out->hash;
     bool same = run_process(a, a->seed, out) && out->hash == first;
-    printf("seed %ju: %s\n", (uintmax_t)a->seed, same ? "two runs have one trace" : "two runs differ");
+    printf("seed %ju: %s\n", (uintmax_t)a->seed,
+           same ? "two runs have one trace" : "violated: two runs differ");
     return same;
 }
 

@@ -148,7 +148,7 @@ static bool mount_small(const struct scratch *dir)
 {
     if (mount("tmpfs", dir->path, "tmpfs", 0, "size=2m") == 0)
         return true;
-    fprintf(stderr, "mounting is not allowed here: skipped\n");
+    fprintf(stderr, "SKIPPED: mounting is not allowed here\n");
     return false;
 }
 

@@ -49,7 +49,7 @@ static void test_a_full_disk(void **state)
         assert_non_null(strstr(network, "10.42.1.0/24"));
         umount2(dir.path, MNT_DETACH);
     } else {
-        fprintf(stderr, "mounting is not allowed here: skipped\n");
+        fprintf(stderr, "SKIPPED: mounting is not allowed here\n");
     }
     scratch_remove(&dir);
 }
