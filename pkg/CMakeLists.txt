@@ -41,6 +41,7 @@ katena_component(kube/quarantine DEPS client)
 katena_component(net/dns DEPS helpers pattern LIBS PkgConfig::LDNS)
 katena_component(net/extdns DEPS dns peer)
 katena_component(net/proxy DEPS helpers quarantine LIBS PkgConfig::NFTABLES PkgConfig::MICROHTTPD)
+target_link_options(katena_proxy INTERFACE LINKER:--export-dynamic-symbol=mnl_socket_recvfrom) # see nft.c
 katena_component(net/vip DEPS helpers)
 katena_component(net/ingress DEPS helpers quarantine LIBS PkgConfig::OPENSSL PkgConfig::PCRE2)
 katena_embed(ingress ingress_filters_lua pkg/net/ingress/haproxy_filters.lua)

@@ -2,6 +2,7 @@
 #include "proxy/conntrack.h"
 
 #include "base/mem.h"
+#include "proxy/netlink_attribute.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -40,49 +41,18 @@ char *conntrack_print(char out[CONNTRACK_END_MAX], const struct conntrack_end *e
 
 /* ---- reading ---- */
 
-/* An attribute among others; NULL: there is none. */
-static const struct nlattr *find(const void *attributes, size_t len, unsigned type)
-{
-    const char *at = attributes, *end = at + len;
-    while ((size_t)(end - at) >= sizeof(struct nlattr)) {
-        const struct nlattr *attribute = (const void *)at;
-        if (attribute->nla_len < NLA_HDRLEN || attribute->nla_len > end - at)
-            return NULL;
-        if ((attribute->nla_type & NLA_TYPE_MASK) == type)
-            return attribute;
-        if ((size_t)NLA_ALIGN(attribute->nla_len) >= (size_t)(end - at))
-            return NULL;
-        at += NLA_ALIGN(attribute->nla_len);
-    }
-    return NULL;
-}
-
-static const struct nlattr *find_in(const struct nlattr *parent, unsigned type)
-{
-    return parent ? find((const char *)parent + NLA_HDRLEN, parent->nla_len - (size_t)NLA_HDRLEN, type)
-                  : NULL;
-}
-
-/* The value of an attribute of that size; false: there is none. */
-static bool read_value(void *out, size_t size, const struct nlattr *attribute)
-{
-    if (!attribute || attribute->nla_len != NLA_HDRLEN + size)
-        return false;
-    memcpy(out, (const char *)attribute + NLA_HDRLEN, size);
-    return true;
-}
-
 static bool read_end(struct conntrack_end *out, enum ip_family family, const struct nlattr *tuple,
                      bool source)
 {
     static const unsigned types[IP_FAMILIES][2] = {{CTA_IP_V4_DST, CTA_IP_V4_SRC},
                                                    {CTA_IP_V6_DST, CTA_IP_V6_SRC}};
-    const struct nlattr *ip = find_in(find_in(tuple, CTA_TUPLE_IP), types[family][source]);
-    const struct nlattr *port =
-        find_in(find_in(tuple, CTA_TUPLE_PROTO), source ? CTA_PROTO_SRC_PORT : CTA_PROTO_DST_PORT);
+    const struct nlattr *ip =
+        attribute_find_in(attribute_find_in(tuple, CTA_TUPLE_IP), types[family][source]);
+    const struct nlattr *port = attribute_find_in(attribute_find_in(tuple, CTA_TUPLE_PROTO),
+                                                  source ? CTA_PROTO_SRC_PORT : CTA_PROTO_DST_PORT);
     *out = (struct conntrack_end){.ip = {.family = family, .bits = ip_family_bits(family)}};
-    bool whole = read_value(out->ip.bytes, (size_t)out->ip.bits / 8, ip) &&
-                 read_value(&out->port, sizeof(out->port), port);
+    bool whole = attribute_read(out->ip.bytes, (size_t)out->ip.bits / 8, ip) &&
+                 attribute_read(&out->port, sizeof(out->port), port);
     out->port = ntohs(out->port);
     return whole;
 }
@@ -90,20 +60,21 @@ static bool read_end(struct conntrack_end *out, enum ip_family family, const str
 /* False: it has no ports. */
 static bool read_flow(struct conntrack_flow *out, enum ip_family family, const char *attributes, size_t size)
 {
-    const struct nlattr *original = find(attributes, size, CTA_TUPLE_ORIG);
-    const struct nlattr *tcp = find_in(find(attributes, size, CTA_PROTOINFO), CTA_PROTOINFO_TCP);
+    const struct nlattr *original = attribute_find(attributes, size, CTA_TUPLE_ORIG);
+    const struct nlattr *tcp =
+        attribute_find_in(attribute_find(attributes, size, CTA_PROTOINFO), CTA_PROTOINFO_TCP);
     uint8_t state = TCP_CONNTRACK_NONE;
     *out = (struct conntrack_flow){.closed = false};
-    read_value(&state, sizeof(state), find_in(tcp, CTA_PROTOINFO_TCP_STATE));
-    read_value(&out->timeout_s, sizeof(out->timeout_s), find(attributes, size, CTA_TIMEOUT));
+    attribute_read(&state, sizeof(state), attribute_find_in(tcp, CTA_PROTOINFO_TCP_STATE));
+    attribute_read(&out->timeout_s, sizeof(out->timeout_s), attribute_find(attributes, size, CTA_TIMEOUT));
     out->closed = state == TCP_CONNTRACK_TIME_WAIT || state == TCP_CONNTRACK_CLOSE;
     out->reset = state == TCP_CONNTRACK_CLOSE;
     out->timeout_s = ntohl(out->timeout_s);
-    return read_value(&out->protocol, sizeof(out->protocol),
-                      find_in(find_in(original, CTA_TUPLE_PROTO), CTA_PROTO_NUM)) &&
+    return attribute_read(&out->protocol, sizeof(out->protocol),
+                          attribute_find_in(attribute_find_in(original, CTA_TUPLE_PROTO), CTA_PROTO_NUM)) &&
            read_end(&out->client, family, original, true) &&
            read_end(&out->destination, family, original, false) &&
-           read_end(&out->endpoint, family, find(attributes, size, CTA_TUPLE_REPLY), true);
+           read_end(&out->endpoint, family, attribute_find(attributes, size, CTA_TUPLE_REPLY), true);
 }
 
 /* ---- requests ---- */
@@ -164,7 +135,7 @@ static bool read_packet(const struct visit *v, const char *bytes, size_t len, st
         uint32_t keep_s =
             read_flow(&flow, v->family, attributes, size) ? v->fn(v->arg, &flow) : CONNTRACK_KEEP;
         if ((!keep_s || keep_s < flow.timeout_s) &&
-            set_timeout(v, find(attributes, size, CTA_TUPLE_ORIG), keep_s, err))
+            set_timeout(v, attribute_find(attributes, size, CTA_TUPLE_ORIG), keep_s, err))
             return false;
     }
     return true;

@@ -8,74 +8,10 @@
 #include "codec/json.h"
 #include "object/pod_ranges.h"
 #include "proxy/nft.h"
+#include "proxy/nft_foreign.h"
 
 #include <stdlib.h>
 #include <string.h>
-
-/* A target of iptables-nft ends the way only when it is one of these. */
-static const char *verdict_of_xt(const json_t *xt)
-{
-    const char *name = json_str_or_empty(xt, "name");
-    if (!strcmp(json_str_or_empty(xt, "type"), "target"))
-        return !strcmp(name, "REJECT") || !strcmp(name, "DROP") ? "drop" : NULL;
-    return !strcmp(name, "comment") ? NULL : "";
-}
-
-/* The verdict of one expression; NULL: it has none and asks nothing. */
-static const char *verdict_of(const char *key, const json_t *value)
-{
-    static const char *const verdicts[] = {"accept", "drop", "return", "jump", "goto"};
-    static const char *const silent[] = {"counter", "log"};
-    for (size_t i = 0; i < sizeof(verdicts) / sizeof(*verdicts); i++)
-        if (!strcmp(key, verdicts[i]))
-            return verdicts[i];
-    for (size_t i = 0; i < sizeof(silent) / sizeof(*silent); i++)
-        if (!strcmp(key, silent[i]))
-            return NULL;
-    return !strcmp(key, "reject") ? "drop" : !strcmp(key, "xt") ? verdict_of_xt(value) : "";
-}
-
-/* A rule of libnftables as firewall_find takes it. */
-static json_t *simplify(const json_t *rule)
-{
-    const char *verdict = NULL, *target = "";
-    size_t i;
-    json_t *expression;
-    json_array_foreach(json_object_get(rule, "expr"), i, expression)
-    {
-        const char *key = json_object_iter_key(json_object_iter(expression));
-        const json_t *value = json_object_get(expression, key);
-        if (!verdict)
-            verdict = verdict_of(key, value);
-        if (verdict && *verdict)
-            target = json_str_or_empty(value, "target");
-    }
-    return json_pack("{sI ss ss}", "id", json_int_or(0, rule, "handle"), "verdict", verdict ? verdict : "",
-                     "target", target);
-}
-
-/* All rules of a table by their chains. */
-static int list_rules(json_t **out, const char *family, const char *table, struct err *err)
-{
-    struct buf command buf_auto = BUF_INIT;
-    json_auto_t *answer = NULL;
-    buf_printf(&command, "list table %s %s", family, table);
-    int rc = nft_list(&answer, buf_str(&command), err);
-    if (rc)
-        return rc;
-    *out = json_object();
-    size_t i;
-    json_t *item;
-    json_array_foreach(answer, i, item)
-    {
-        const json_t *rule = json_object_get(item, "rule"), *chain = json_object_get(item, "chain");
-        if (chain)
-            json_object_set_new(*out, json_str_or_empty(chain, "name"), json_array());
-        else if (rule)
-            json_array_append_new(json_object_get(*out, json_str_or_empty(rule, "chain")), simplify(rule));
-    }
-    return 0;
-}
 
 /* The pods' network of a family, if a table for this one ("ip", "ip6", "inet") sees its packets. */
 static bool network_for(char out[IP_TEXT_MAX], const char *table_family, enum ip_family family,
@@ -146,7 +82,7 @@ static int open_chain(const json_t *chain, const struct firewall_hook *hook,
     char own[FIREWALL_CHAIN_MAX];
     struct firewall_place place;
     json_auto_t *rules = NULL;
-    int rc = list_rules(&rules, family, name, err);
+    int rc = nft_foreign_rules(&rules, family, name, err);
     if (rc)
         return rc;
     firewall_chain_name(own, options->table, hook);
@@ -177,7 +113,7 @@ static bool is_foreign(const json_t *chain, const struct firewall_hook *hook,
            pod_ranges_parse(&ranges, options->cluster_cidr) &&
            (network_for(cidr, family, IP_V4, ranges.items) ||
             network_for(cidr, family, IP_V6, ranges.items)) &&
-           strncmp(json_str_or_empty(chain, "table"), "katena-", 7) != 0;
+           !nft_table_is_own(json_str_or_empty(chain, "table"));
 }
 
 int firewall_open(const struct firewall_options *options, struct err *err)
@@ -197,37 +133,42 @@ int firewall_open(const struct firewall_options *options, struct err *err)
     return rc ? rc : firewall_legacy_open(options, err);
 }
 
-/* The rules that lead to our chain, then the chain itself. */
-static void put_removal(struct buf *out, const json_t *items, const char *own)
+/* The rules that lead to one of our chains, then the chain itself. */
+static int put_removal(struct buf *out, const json_t *own, struct err *err)
 {
+    const char *family = json_str_or_empty(own, "family"), *table = json_str_or_empty(own, "table"),
+               *name = json_str_or_empty(own, "name"), *chain;
+    json_auto_t *all = NULL;
+    json_t *rules, *rule;
     size_t i;
-    json_t *item;
-    struct buf chains buf_auto = BUF_INIT;
-    json_array_foreach(items, i, item)
+    int rc = nft_foreign_rules(&all, family, table, err);
+    json_object_foreach(all, chain, rules)
     {
-        const json_t *rule = json_object_get(item, "rule"), *chain = json_object_get(item, "chain");
-        const json_t *of = rule ? rule : chain;
-        const char *family = json_str_or_empty(of, "family"), *table = json_str_or_empty(of, "table");
-        json_auto_t *simple = rule ? simplify(rule) : NULL;
-        if (simple && !strcmp(json_str_or_empty(simple, "target"), own))
-            buf_printf(out, "delete rule %s %s %s handle %lld\n", family, table,
-                       json_str_or_empty(rule, "chain"), (long long)json_int_or(0, rule, "handle"));
-        if (chain && !strcmp(json_str_or_empty(chain, "name"), own))
-            buf_printf(&chains, "flush chain %s %s %s\ndelete chain %s %s %s\n", family, table, own, family,
-                       table, own);
+        json_array_foreach(rules, i, rule)
+        {
+            if (!strcmp(json_str_or_empty(rule, "target"), name))
+                buf_printf(out, "delete rule %s %s %s handle %lld\n", family, table, chain,
+                           (long long)json_int_or(0, rule, "id"));
+        }
     }
-    buf_puts(out, buf_str(&chains));
+    buf_printf(out, "flush chain %s %s %s\ndelete chain %s %s %s\n", family, table, name, family, table,
+               name);
+    return rc;
 }
 
 int firewall_close(const char *table, struct err *err)
 {
     json_auto_t *items = NULL;
     struct buf commands buf_auto = BUF_INIT;
-    int rc = nft_list(&items, "list ruleset", err);
-    for (size_t k = 0; !rc && k < 2; k++) {
+    int rc = nft_list(&items, "list chains", err);
+    for (size_t k = 0; k < 2; k++) {
         char own[FIREWALL_CHAIN_MAX];
         firewall_chain_name(own, table, &firewall_hooks[k]);
-        put_removal(&commands, items, own);
+        for (size_t i = 0; !rc && i < json_array_size(items); i++) {
+            const json_t *chain = json_object_get(json_array_get(items, i), "chain");
+            if (!strcmp(json_str_or_empty(chain, "name"), own))
+                rc = put_removal(&commands, chain, err);
+        }
     }
     if (!rc && commands.len)
         rc = nft_run(buf_str(&commands), err);

@@ -1,7 +1,11 @@
 /* See nft.h. Each run creates and frees a context: runs are rare, and keeping one would waste memory. */
 #include "proxy/nft.h"
 
+#include "proxy/nft_foreign.h"
+
 #include <arpa/inet.h>
+#include <assert.h>
+#include <dlfcn.h>
 #include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netlink.h>
@@ -10,6 +14,25 @@
 #include <unistd.h>
 
 static _Thread_local uint32_t own_changes;
+
+struct mnl_socket;
+ssize_t mnl_socket_recvfrom(const struct mnl_socket *socket, void *messages, size_t size);
+
+/* libnftables receives all that the kernel says through this function of libmnl. The binary exports it, so
+ * the dynamic linker takes this definition instead. */
+ssize_t mnl_socket_recvfrom(const struct mnl_socket *socket, void *messages, size_t size)
+{
+    static _Thread_local typeof(mnl_socket_recvfrom) *original;
+    if (!original) {
+        void *library = dlopen("libmnl.so.0", RTLD_LAZY | RTLD_NOLOAD);
+        assert(library);
+        original = dlsym(library, "mnl_socket_recvfrom");
+    }
+    ssize_t len = original(socket, messages, size);
+    if (len > 0)
+        nft_foreign_hide(messages, (size_t)len);
+    return len;
+}
 
 static int open_kernel(void)
 {

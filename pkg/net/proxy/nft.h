@@ -1,4 +1,5 @@
-/* The interface to the kernel's nftables, through libnftables. */
+/* The interface to the kernel's nftables, through libnftables. Of other programs' tables it shows only
+ * the chains (nft_foreign.h). */
 #ifndef KATENA_PROXY_NFT_H
 #define KATENA_PROXY_NFT_H
 

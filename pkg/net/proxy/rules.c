@@ -10,6 +10,7 @@
 #include "proxy/migrated_ips.h"
 #include "proxy/nfqueue.h"
 #include "proxy/nft.h"
+#include "proxy/nft_foreign.h"
 #include "quarantine/quarantine.h"
 
 #include <string.h>
@@ -293,8 +294,7 @@ int rules_come_first(struct rules *r, struct err *err)
     json_t *item;
     size_t i, tables = 0;
     int rc = nft_list(&items, "list tables", err);
-    json_array_foreach(items, i, item) tables +=
-        !strncmp(json_str_or_empty(item, "table", "name"), "katena-", 7);
+    json_array_foreach(items, i, item) tables += nft_table_is_own(json_str_or_empty(item, "table", "name"));
     for (i = 0; tables > r->count && i < r->count; i++)
         put_hooks_anew(&commands, &r->families[i]);
     return commands.len ? nft_run(buf_str(&commands), err) : rc;

@@ -2,7 +2,15 @@
 #include "net_fixture.h"
 
 #include "base/buf.h"
+#include "codec/json.h"
 #include "proxy/firewall.h"
+#include "proxy/nft.h"
+#include "proxy/nft_foreign.h"
+
+#include <linux/netfilter.h>
+#include <linux/netfilter/nf_tables.h>
+#include <linux/netfilter/nfnetlink.h>
+#include <linux/netlink.h>
 
 static const struct firewall_options options = {
     .table = "katena-0123abcd", .cluster_cidr = "10.42.0.0/16,fd00:42::/56", .api_port = 6443};
@@ -167,10 +175,138 @@ static void test_second_family(void **state)
                                                      "-A katena-0123abcd -d fd00:42::/56 -j ACCEPT\n");
 }
 
+/* What lets all packets end there, and what is conditional. */
+static void test_verdicts_of_foreign_rules(void **state)
+{
+    static const char *const cases[][2] = {
+        {"counter log prefix x drop", "drop"},
+        {"reject", "drop"},
+        {"reject with icmp type admin-prohibited", "drop"},
+        {"counter reject with tcp reset", "drop"},
+        {"meta l4proto udp reject", ""},
+        {"ip saddr @known accept", ""},
+        {"ct state established accept", ""},
+        {"meta mark set 1", ""},
+        {"return", "return"},
+        {"goto other", "goto"},
+    };
+    const size_t count = sizeof(cases) / sizeof(*cases);
+    buf_auto struct buf commands = BUF_INIT;
+    json_auto_t *rules = NULL;
+    (void)state;
+    if (!net_isolate())
+        skip();
+    buf_puts(&commands, "nft 'add table inet host; add chain inet host c; add chain inet host other; "
+                        "add set inet host known { type ipv4_addr; }");
+    for (size_t i = 0; i < count; i++)
+        buf_printf(&commands, "; add rule inet host c %s", cases[i][0]);
+    buf_puts(&commands, "'");
+    net_run(buf_str(&commands));
+    assert_int_equal(nft_foreign_rules(&rules, "inet", "host", NULL), 0);
+    const json_t *chain = json_object_get(rules, "c");
+    assert_int_equal(json_array_size(chain), count);
+    for (size_t i = 0; i < count; i++)
+        assert_string_equal(json_str_or_empty(json_array_get(chain, i), "verdict"), cases[i][1]);
+    assert_string_equal(json_str_or_empty(json_array_get(chain, count - 1), "target"), "other");
+}
+
+static void put_attribute(struct buf *out, uint16_t type, const void *value, size_t len)
+{
+    buf_append(out, &(struct nlattr){(uint16_t)(NLA_HDRLEN + len), type}, NLA_HDRLEN);
+    buf_append(out, value, len);
+    buf_append(out, "\0\0\0", NLA_ALIGN(len) - len);
+}
+
+static void put_message(struct buf *out, uint16_t type, uint16_t flags, const struct buf *attributes)
+{
+    const struct nfgenmsg family = {NFPROTO_INET, NFNETLINK_V0, htons(NFNL_SUBSYS_NFTABLES)};
+    const struct nlmsghdr head = {.nlmsg_len = (uint32_t)NLMSG_LENGTH(sizeof(family) + attributes->len),
+                                  .nlmsg_type = type,
+                                  .nlmsg_flags = NLM_F_REQUEST | flags};
+    buf_append(out, &head, sizeof(head));
+    buf_append(out, &family, sizeof(family));
+    buf_append(out, buf_str(attributes), attributes->len);
+}
+
+/* Creates something in the table "inet host", with user data that this machine's nft cannot write. */
+static void create_raw(uint16_t type, const struct buf *attributes)
+{
+    buf_auto struct buf batch = BUF_INIT, none = BUF_INIT;
+    struct {
+        struct nlmsghdr head;
+        struct nlmsgerr result;
+    } answer;
+    put_message(&batch, NFNL_MSG_BATCH_BEGIN, 0, &none);
+    put_message(&batch, NFNL_SUBSYS_NFTABLES << 8 | type, NLM_F_CREATE | NLM_F_ACK, attributes);
+    put_message(&batch, NFNL_MSG_BATCH_END, 0, &none);
+    int fd = socket(AF_NETLINK, SOCK_RAW, NETLINK_NETFILTER);
+    assert_int_equal(send(fd, batch.data, batch.len, 0), batch.len);
+    assert_int_equal(recv(fd, &answer, sizeof(answer), 0), sizeof(answer));
+    assert_int_equal(answer.result.error, 0);
+    close(fd);
+}
+
+/* Since version 1.1, nft describes the key of every set by an expression, of a type that 1.0.6 cannot parse.
+ */
+static void create_set_of_newer_nft(void)
+{
+    static const uint8_t key_typeof[] = {3, 8, 0, 4, 4, 0, 0, 0, 1, 0};
+    buf_auto struct buf set = BUF_INIT;
+    put_attribute(&set, NFTA_SET_TABLE, "host", 5);
+    put_attribute(&set, NFTA_SET_NAME, "blocked", 8);
+    put_attribute(&set, NFTA_SET_KEY_TYPE, &(uint32_t){htonl(7)}, 4);
+    put_attribute(&set, NFTA_SET_KEY_LEN, &(uint32_t){htonl(4)}, 4);
+    put_attribute(&set, NFTA_SET_ID, &(uint32_t){htonl(1)}, 4);
+    put_attribute(&set, NFTA_SET_USERDATA, key_typeof, sizeof(key_typeof));
+    create_raw(NFT_MSG_NEWSET, &set);
+}
+
+static void create_chain_with_bad_comment(void)
+{
+    static const uint8_t unterminated[] = {0, 2, 'h', 'i'};
+    buf_auto struct buf chain = BUF_INIT;
+    put_attribute(&chain, NFTA_CHAIN_TABLE, "host", 5);
+    put_attribute(&chain, NFTA_CHAIN_NAME, "odd", 4);
+    put_attribute(&chain, NFTA_CHAIN_USERDATA, unterminated, sizeof(unterminated));
+    create_raw(NFT_MSG_NEWCHAIN, &chain);
+}
+
+static void test_contents_of_foreign_tables_do_no_harm(void **state)
+{
+    json_auto_t *own = NULL, *opened = NULL, *closed = NULL;
+    struct err err;
+    (void)state;
+    if (!net_isolate())
+        skip();
+    net_run("nft 'add table inet host; add chain inet host in { type filter hook input priority 0; }; "
+            "add rule inet host in drop'");
+    create_set_of_newer_nft();
+    create_chain_with_bad_comment();
+    assert_int_equal(nft_run("add table ip katena-a; add set ip katena-a s { type ipv4_addr; }", NULL), 0);
+    assert_int_equal(nft_run("add element ip katena-a s { 10.0.0.1 }", NULL), 0);
+    assert_int_equal(nft_list(&own, "list set ip katena-a s", NULL), 0);
+    assert_int_equal(json_array_size(json_at(json_array_get(own, 1), "set", "elem")), 1);
+
+    assert_int_equal(firewall_open(&options, &err), 0);
+    assert_int_equal(nft_foreign_rules(&opened, "inet", "host", NULL), 0);
+    assert_string_equal(json_str_or_empty(json_array_get(json_at(opened, "in"), 0), "target"),
+                        "katena-0123abcd-in");
+    assert_int_equal(firewall_close(options.table, &err), 0);
+    assert_int_equal(nft_foreign_rules(&closed, "inet", "host", NULL), 0);
+    assert_int_equal(json_object_size(closed), 1);
+    assert_int_equal(json_array_size(json_at(closed, "in")), 1);
+}
+
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(test_second_family), cmocka_unit_test(test_policy_drops),
-    cmocka_unit_test(test_rule_refuses),  cmocka_unit_test(test_open_way_is_left_alone),
-    cmocka_unit_test(test_nftables),      cmocka_unit_test(test_firewalld),
-    cmocka_unit_test(test_legacy),        cmocka_unit_test(test_chains_are_renewed),
+    cmocka_unit_test(test_verdicts_of_foreign_rules),
+    cmocka_unit_test(test_contents_of_foreign_tables_do_no_harm),
+    cmocka_unit_test(test_second_family),
+    cmocka_unit_test(test_policy_drops),
+    cmocka_unit_test(test_rule_refuses),
+    cmocka_unit_test(test_open_way_is_left_alone),
+    cmocka_unit_test(test_nftables),
+    cmocka_unit_test(test_firewalld),
+    cmocka_unit_test(test_legacy),
+    cmocka_unit_test(test_chains_are_renewed),
 };
 UNIT_MAIN(tests)

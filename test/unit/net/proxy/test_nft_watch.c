@@ -35,14 +35,14 @@ static void test_elements_of_sets_are_not_told(void **state)
     struct err err;
     struct nft_watch *watch;
     sem_init(&told, 0, 0);
-    run("add table ip t\nadd set ip t banned { type ipv4_addr; }");
+    run("add table ip katena-t\nadd set ip katena-t banned { type ipv4_addr; }");
     assert_int_equal(nft_watch_start(&watch, changed, NULL, &err), 0);
     for (int i = 0; i < 20; i++) {
-        run("add element ip t banned { 192.0.2.1, 192.0.2.2 }");
-        run("delete element ip t banned { 192.0.2.1, 192.0.2.2 }");
+        run("add element ip katena-t banned { 192.0.2.1, 192.0.2.2 }");
+        run("delete element ip katena-t banned { 192.0.2.1, 192.0.2.2 }");
     }
     atomic_store(&rules_change, true);
-    run("add chain ip t c");
+    run("add chain ip katena-t c");
     sem_wait(&told);
     assert_false(atomic_load(&too_early));
     nft_watch_stop(watch);
@@ -61,15 +61,15 @@ static void test_changes_of_others_are_counted(void **state)
         skip();
     uint32_t before = nft_changes_of_others();
     assert_int_not_equal(before, 0);
-    run("add table ip own\nadd chain ip own c");
-    assert_int_not_equal(nft_run("delete chain ip own none", NULL), 0);
+    run("add table ip katena-own\nadd chain ip katena-own c");
+    assert_int_not_equal(nft_run("delete chain ip katena-own none", NULL), 0);
     assert_int_equal(nft_changes_of_others(), before);
     pthread_t other;
     int rc;
     assert_int_equal(pthread_create(&other, NULL, flush, &rc), 0);
     pthread_join(other, NULL);
     assert_int_equal(rc, 0);
-    run("add table ip own");
+    run("add table ip katena-own");
     assert_int_equal(nft_changes_of_others(), before + 1);
 }
 
