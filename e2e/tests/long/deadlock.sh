@@ -1,7 +1,7 @@
 # With stock timers, a node whose ledger is stuck aborts, and a node with a stalled disk or without a quorum does not.
 . "$ROOT/e2e/watchdog.sh"
 finish() {
-    fsfreeze --unfreeze "$(member_dir 2)" || true
+    fsfreeze --unfreeze "$(member_dir 2)" 2>/dev/null || true
     watchdog_finish
     umount "$(member_dir 2)"
 }
@@ -11,7 +11,7 @@ mkfs.ext4 -q disk
 mkdir "$(member_dir 2)"
 mount -o loop disk "$(member_dir 2)"
 member_start 2
-NOTIFY_SOCKET='' member_start 1
+(NOTIFY_SOCKET='' member_start 1) # not this shell's child, whose abort would be reported as a crash
 NOTIFY_SOCKET='' member_start 3
 NOTIFY_SOCKET='' member_join 4 3
 member_end 4 KILL
@@ -36,7 +36,6 @@ wait_equal 30 stopped cat tracer
 for i in $(seq 8); do mk 1 create configmap "during-$i" --request-timeout 2s &>/dev/null & done
 aborted() { ! member_running 1; }
 wait_for 300 aborted
-wait "$stuck" 2>/dev/null || true
 mv "$(member_log 1)" expected-crash
 check_contains "$(<expected-crash)" "the ledger has made no progress"
 
