@@ -202,18 +202,24 @@ static void send_icmp(int fd, const struct target *t, uint64_t nonce)
         send(fd, &solicitation, sizeof(solicitation), 0);
 }
 
-/* The socket takes packets from the target alone. A raw one of IPv4 has the IP header in front. */
+/* A raw socket of IPv4 has the IP header in front. */
+bool witness_is_icmp_reply(const uint8_t *packet, size_t len, enum ip_family family, uint64_t nonce)
+{
+    struct echo echo;
+    if (len < sizeof(echo))
+        return false;
+    if (family == IP_V6 && *packet == ND_NEIGHBOR_ADVERT)
+        return true;
+    memcpy(&echo, packet + len - sizeof(echo), sizeof(echo));
+    return echo.nonce == nonce && echo.type == (family == IP_V4 ? ICMP_ECHOREPLY : ICMP6_ECHO_REPLY);
+}
+
+/* The socket takes packets from the target alone. */
 static bool read_icmp(int fd, const struct target *t, uint64_t nonce)
 {
     uint8_t packet[128];
-    struct echo echo;
     ssize_t len = recv(fd, packet, sizeof(packet), 0);
-    if (len < (ssize_t)sizeof(echo))
-        return false;
-    if (t->ip.family == IP_V6 && *packet == ND_NEIGHBOR_ADVERT)
-        return true;
-    memcpy(&echo, packet + len - sizeof(echo), sizeof(echo));
-    return echo.nonce == nonce && echo.type == (t->ip.family == IP_V4 ? ICMP_ECHOREPLY : ICMP6_ECHO_REPLY);
+    return len > 0 && witness_is_icmp_reply(packet, (size_t)len, t->ip.family, nonce);
 }
 
 /* ---- ARP ---- */
@@ -244,11 +250,21 @@ static void send_arp(int fd, const struct target *t)
     sendto(fd, &request, sizeof(request), 0, (struct sockaddr *)&link, sizeof(link));
 }
 
-static bool read_arp(int fd, const struct target *t)
+bool witness_is_arp_reply(const uint8_t *packet, size_t len, const struct ip *witness)
 {
     struct ether_arp reply;
-    return recv(fd, &reply, sizeof(reply), 0) == sizeof(reply) && reply.ea_hdr.ar_op == htons(ARPOP_REPLY) &&
-           !memcmp(reply.arp_spa, t->ip.bytes, sizeof(reply.arp_spa));
+    if (len < sizeof(reply))
+        return false;
+    memcpy(&reply, packet, sizeof(reply));
+    return reply.ea_hdr.ar_op == htons(ARPOP_REPLY) &&
+           !memcmp(reply.arp_spa, witness->bytes, sizeof(reply.arp_spa));
+}
+
+static bool read_arp(int fd, const struct target *t)
+{
+    uint8_t packet[sizeof(struct ether_arp)];
+    ssize_t len = recv(fd, packet, sizeof(packet), 0);
+    return len > 0 && witness_is_arp_reply(packet, (size_t)len, &t->ip);
 }
 
 /* ---- a host ---- */

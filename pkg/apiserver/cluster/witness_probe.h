@@ -16,6 +16,10 @@ int witness_check(const char *text, struct err *err);
  * stop_fd (-1: none) can be read. */
 int witness_probe(const char *witness, int stop_fd, struct err *err);
 
+/* Whether a packet answers a probe. Pure. */
+bool witness_is_icmp_reply(const uint8_t *packet, size_t len, enum ip_family family, uint64_t nonce);
+bool witness_is_arp_reply(const uint8_t *packet, size_t len, const struct ip *witness);
+
 /* The subnet of one of this host's addresses, and the default gateway. False unless that is on the same
  * interface. Sends nothing. */
 bool witness_find_gateway(const char *own_address, struct ip *subnet, struct ip *gateway);
