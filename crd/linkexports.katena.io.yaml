@@ -98,4 +98,7 @@ spec:
                     manifests:
                       type: "boolean"
                       description: "For ConfigMaps and Secrets: their values are manifests, whose objects are exported in their place."
+                    allowEmpty:
+                      type: "boolean"
+                      description: "Subscribers delete objects also while this rule, or one of its manifests, has none. Default: they keep them, and report an error."
                 description: "The exported objects."

@@ -16,6 +16,18 @@ check_contains "$(mkatena 1 chain verify --anchors)" 'is as cluster "shop" saw i
 check_contains "$(mkatena 2 chain log configmaps/prices)" system:serviceaccount:default:deployer
 gone 2 configmap/private
 
+# A selector with a typo prunes nothing, until its rule allows that.
+mk 1 create secret generic key
+mk 1 label secret key to=shops
+export_apps 1 '{resource: secrets, selector: {matchLabels: {to: shops}}}'
+wait_for 60 mk 2 get secret key
+export_apps 1 '{resource: secrets, selector: {matchLabels: {to: shosp}}}'
+wait_contains 60 "the rule for secrets has no objects" mk 2 get linksubscription apps -o 'jsonpath={.status.conditions[0].message}'
+check_equal "$(alerts 2 SubscriptionFailing)" 1
+mk 2 get secret key
+export_apps 1 '{resource: secrets, selector: {matchLabels: {to: shosp}}, allowEmpty: true}'
+wait_for 60 gone 2 secret/key
+
 disks_save 1
 put 1 prices 2
 mk 1 delete configmap offer

@@ -161,6 +161,11 @@ static int prune_one(struct applier *a, const json_t *reference, struct err *err
         links_object(a->entry->links, &request.resource, request.namespace ?: "", request.name);
     if (strcmp(kube_annotation(live, BUNDLE_OWNER) ?: "", a->owner) != 0)
         return 0;
+    if (a->entry->empty)
+        return err_set(err, ERR_INVALID,
+                       "it is not pruned, because %s has no objects; if that is intended, remove it from the "
+                       "LinkExport, or set allowEmpty in its rule",
+                       a->entry->empty);
     json_auto_t *options =
         json_pack("{ss s{ss}}", "propagationPolicy", "Background", "preconditions", "uid", kube_uid(live));
     request.body = options;

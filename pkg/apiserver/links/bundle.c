@@ -100,6 +100,7 @@ static int add(struct bundle *bundle, const json_t *object, struct err *err)
     mem_auto char *key = mem_printf("%s %s %s/%s", json_str_or_empty(copy, "apiVersion"), kind,
                                     kube_namespace(copy), kube_name(copy));
     const json_t *other = json_object_get(bundle->objects, key);
+    bundle->added++;
     if (other)
         return json_equal(other, copy)
                    ? 0
@@ -113,8 +114,16 @@ static int add(struct bundle *bundle, const json_t *object, struct err *err)
     return 0;
 }
 
-static int add_manifests(struct bundle *bundle, const json_t *object, const char *member, bool encoded,
-                         struct err *err)
+/* Takes the description over. */
+static void note_empty(struct bundle *bundle, const json_t *rule, char *source)
+{
+    if (!*bundle->empty && !json_bool_at(rule, "allowEmpty"))
+        snprintf(bundle->empty, sizeof(bundle->empty), "%s", source);
+    free(source);
+}
+
+static int add_manifests(struct bundle *bundle, const json_t *rule, const json_t *object, const char *member,
+                         bool encoded, struct err *err)
 {
     const char *key;
     json_t *value;
@@ -127,6 +136,8 @@ static int add_manifests(struct bundle *bundle, const json_t *object, const char
             buf_append(&text, json_or_empty_(value), json_string_length(value));
         json_auto_t *documents = manifest_documents(&text, err);
         int rc = documents ? 0 : ERR_INVALID;
+        if (documents && !json_array_size(documents))
+            note_empty(bundle, rule, mem_printf("%s in %s", key, kube_name(object)));
         for (size_t i = 0; !rc && i < json_array_size(documents); i++)
             rc = add(bundle, json_array_get(documents, i), err);
         if (rc) {
@@ -135,6 +146,22 @@ static int add_manifests(struct bundle *bundle, const json_t *object, const char
         }
     }
     return 0;
+}
+
+static int add_all_manifests(struct bundle *bundle, const json_t *rule, const json_t *object, struct err *err)
+{
+    size_t before = bundle->added;
+    int rc = add_manifests(bundle, rule, object, "data", is_core(object, "Secret"), err)
+                 ?: add_manifests(bundle, rule, object, "binaryData", true, err);
+    if (bundle->added == before)
+        note_empty(bundle, rule, mem_printf("%s %s", json_str_or_empty(object, "kind"), kube_name(object)));
+    return rc;
+}
+
+void bundle_end_rule(struct bundle *bundle, const json_t *rule, size_t added)
+{
+    if (!added)
+        note_empty(bundle, rule, mem_printf("the rule for %.253s", json_str_or_empty(rule, "resource")));
 }
 
 /* Whether a user has set the node port: one that the cluster allocated has no field manager. */
@@ -189,8 +216,7 @@ int bundle_add(struct bundle *bundle, const json_t *rule, const json_t *object, 
             return 0;
     }
     if (json_bool_at(rule, "manifests") && !is_credential(object))
-        return add_manifests(bundle, object, "data", is_core(object, "Secret"), err)
-                   ?: add_manifests(bundle, object, "binaryData", true, err);
+        return add_all_manifests(bundle, rule, object, err);
     json_auto_t *copy = json_deep_copy(object);
     json_object_del(json_at(copy, "metadata"), "namespace");
     revive_drop_assigned(resource, copy);

@@ -18,8 +18,15 @@ struct rendering {
     bool terminating; /* the namespace */
     bool confirmed;   /* the second reading has found the same export */
     struct bundle bundle;
+    size_t *added; /* by each rule */
     int code;
     struct err *err;
+};
+
+/* What is known of an export besides its content. */
+struct reading {
+    uint64_t height;
+    char empty[BUNDLE_EMPTY_MAX]; /* as in struct bundle */
 };
 
 static const struct resource_key own_kinds[] = {{LINKS_GROUP, "linkexports", NULL, NULL},
@@ -106,8 +113,10 @@ static void note_object(void *arg, const struct state_object *state)
         if (!is_of(&state->key, &kind) || (json_array_size(names) && !bundle_lists(names, state->key.name)))
             continue;
         object = object ?: object_parse(r->peer->links->server, state, NULL);
+        size_t before = r->bundle.added;
         r->code = object ? bundle_add(&r->bundle, json_array_get(rules, i), object, r->err)
                          : err_set(r->err, ERR_INVALID, "one of the %s cannot be read", kind.resource);
+        r->added[i] += r->bundle.added - before;
     }
 }
 
@@ -129,6 +138,7 @@ static json_t *render(struct rendering *r)
     mem_auto struct resource_key *kinds = mem_calloc(OWN_KINDS + 1 + json_array_size(rules), sizeof(*kinds));
     buf_auto struct buf text = BUF_INIT;
     json_auto_t *objects = json_object(), *missing = json_object();
+    mem_auto size_t *added = mem_calloc(json_array_size(rules), sizeof(*added));
     size_t count = OWN_KINDS;
     memcpy(kinds, own_kinds, sizeof(own_kinds));
     kinds[count++] = definitions;
@@ -142,6 +152,7 @@ static json_t *render(struct rendering *r)
         expect_sources(r, json_array_get(rules, i));
     }
     r->bundle.objects = objects;
+    r->added = added;
     if (blockstore_read_final(links_store(r->peer->links),
                               &(struct blockstore_final_read){kinds, count, note_object, r}, &r->height,
                               r->err) ||
@@ -156,34 +167,38 @@ static json_t *render(struct rendering *r)
                 json_object_iter_key(json_object_iter(missing)));
         return NULL;
     }
+    for (size_t i = 0; i < json_array_size(rules); i++)
+        bundle_end_rule(&r->bundle, json_array_get(rules, i), added[i]);
     json_put_identity(&text, objects);
     return json_stringn(buf_str(&text), text.len);
 }
 
 /* Many clusters ask for the same export, so its digest is kept until another block is final. */
-static bool is_cached(struct links *links, const char *key, uint64_t height, const char *digest)
+static bool is_cached(struct links *links, const char *key, const char *digest, struct reading *out)
 {
     pthread_mutex_lock(&links->lock);
-    bool cached =
-        *digest && links->digests_height == height && !strcmp(json_str_or_empty(links->digests, key), digest);
+    bool cached = *digest && links->digests_height == out->height &&
+                  !strcmp(json_str_or_empty(links->digests, key, "digest"), digest);
+    if (cached)
+        snprintf(out->empty, sizeof(out->empty), "%s", json_str_or_empty(links->digests, key, "empty"));
     pthread_mutex_unlock(&links->lock);
     return cached;
 }
 
-static void cache(struct links *links, const char *key, uint64_t height, const char *digest)
+static void cache(struct links *links, const char *key, const char *digest, const struct reading *reading)
 {
     pthread_mutex_lock(&links->lock);
-    if (!links->digests || links->digests_height != height) {
+    if (!links->digests || links->digests_height != reading->height) {
         json_decref(links->digests);
         links->digests = json_object();
-        links->digests_height = height;
+        links->digests_height = reading->height;
     }
-    json_set_str(links->digests, key, digest);
+    json_object_set_new(links->digests, key, json_pack("{ss ss}", "digest", digest, "empty", reading->empty));
     pthread_mutex_unlock(&links->lock);
 }
 
 /* Reads the "export" of a message. *content stays NULL if it has the message's "digest". */
-static int read_export(struct link_peer *peer, const json_t *message, json_t **content, uint64_t *height,
+static int read_export(struct link_peer *peer, const json_t *message, json_t **content, struct reading *out,
                        struct err *err)
 {
     struct links *links = peer->links;
@@ -195,15 +210,17 @@ static int read_export(struct link_peer *peer, const json_t *message, json_t **c
                                    &(struct blockstore_final_read){own_kinds, OWN_KINDS, note_definition, &r},
                                    &r.height, err)
                  ?: check_access(&r);
-    bool needed = !rc && !is_cached(links, key, r.height, known);
+    out->height = r.height;
+    bool needed = !rc && !is_cached(links, key, known, out);
     json_auto_t *text = needed ? render(&r) : NULL;
     json_decref(r.export);
     if (!text)
         return needed ? err->code : rc;
     struct link_hex digest = statement_digest(text);
-    cache(links, key, r.height, digest.text);
+    out->height = r.height;
+    memcpy(out->empty, r.bundle.empty, sizeof(out->empty));
+    cache(links, key, digest.text, out);
     *content = strcmp(digest.text, known) ? json_incref(text) : NULL;
-    *height = r.height;
     return 0;
 }
 
@@ -211,25 +228,25 @@ int links_check_export(struct links *links, const json_t *statement, struct err 
 {
     link_peer_auto struct link_peer peer;
     json_auto_t *other = NULL;
-    uint64_t height;
+    struct reading reading;
     int rc = link_peer_open(&peer, links, NULL, json_str_or_empty(statement, "holder"), err)
-                 ?: read_export(&peer, statement, &other, &height, err);
+                 ?: read_export(&peer, statement, &other, &reading, err);
     return other ? err_set(err, ERR_CONFLICT, "the export has other content on this node") : rc;
 }
 
 json_t *link_serve_export(struct link_peer *peer, const json_t *request, struct err *err)
 {
     json_auto_t *content = NULL;
-    uint64_t height = 0;
+    struct reading reading = {0};
     if (!link_take_token(peer, &peer->entry->export_us, REQUEST_BURST, REQUEST_PERIOD_US)) {
         err_set(err, ERR_TOO_MANY, "too many requests for exports; raise the link's pollInterval");
         return NULL;
     }
-    if (links_require_quorum(peer->links, err) || read_export(peer, request, &content, &height, err))
+    if (links_require_quorum(peer->links, err) || read_export(peer, request, &content, &reading, err))
         return NULL;
     if (!content)
-        return json_pack("{sb}", "unchanged", true);
-    json_auto_t *claims = links_block(peer->links, height, err);
+        return json_pack("{sb ss}", "unchanged", true, "empty", reading.empty);
+    json_auto_t *claims = links_block(peer->links, reading.height, err);
     if (!claims)
         return NULL;
     json_set_str(claims, "type", "export");
@@ -237,7 +254,9 @@ json_t *link_serve_export(struct link_peer *peer, const json_t *request, struct 
     json_set_str(claims, "nonce", json_str_or_empty(request, "nonce"));
     json_set_str(claims, "digest", statement_digest(content).text);
     json_t *offer = link_offer(peer, json_at(request, "view"), claims, err);
-    if (json_bool_at(offer, "proof", "statement", "extends"))
+    if (json_bool_at(offer, "proof", "statement", "extends")) {
         json_object_set(offer, "content", content);
+        json_set_str(offer, "empty", reading.empty);
+    }
     return offer;
 }

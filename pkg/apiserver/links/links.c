@@ -29,6 +29,7 @@ static void entry_release(struct task *task)
             at = &(*at)->next;
         *at = entry->next;
         json_decref(entry->pending);
+        free(entry->empty);
         free(entry->holdings);
         free(entry->namespace);
         free(entry->name);

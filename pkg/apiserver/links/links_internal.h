@@ -47,6 +47,7 @@ struct link_entry {
     /* The task's own. */
     int64_t assigned_us, backoff_us, reapply_us, retry_us;
     json_t *pending; /* the verified objects, while some of them cannot be applied */
+    char *empty;     /* the source in the export that has no objects, so nothing is pruned; NULL: none */
     int failures;
     struct link_hex applied; /* the digest of the export */
 };

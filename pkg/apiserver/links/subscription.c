@@ -171,6 +171,20 @@ static int64_t fail(struct pass *pass, int code)
                worker_backoff(entry->backoff_us, LINKS_SECOND_US, pass->peer.poll_us ?: RETRY_US);
 }
 
+/* A release before 0.11.0 does not name empty sources. */
+static void note_empty(struct pass *pass)
+{
+    struct link_entry *entry = pass->entry;
+    const char *empty = json_str(pass->response, "empty");
+    if (!empty && !pass->objects)
+        return;
+    empty = empty ?: json_array_size(pass->objects) ? "" : "the export";
+    if (!*empty && entry->empty)
+        entry->retry_us = 0;
+    free(entry->empty);
+    entry->empty = *empty ? mem_strndup(empty, BUNDLE_EMPTY_MAX) : NULL;
+}
+
 static int64_t run(struct pass *pass)
 {
     int rc = open_link(pass);
@@ -184,6 +198,7 @@ static int64_t run(struct pass *pass)
     if (rc)
         return fail(pass, rc);
     pass->entry->failures = 0;
+    note_empty(pass);
     if (pass->objects)
         return accept_export(pass);
     return pass->entry->pending && clock_mono_us() >= pass->entry->retry_us ? apply(pass)

@@ -25,7 +25,7 @@ static int add(struct bundle *bundle, const char *rule_text, const char *object_
 static void check(const char *rule, const char *object, int code, const char *wanted_text)
 {
     json_auto_t *objects = json_object(), *wanted = yaml(wanted_text);
-    assert_int_equal(add(&(struct bundle){objects, 0}, rule, object), code);
+    assert_int_equal(add(&(struct bundle){.objects = objects}, rule, object), code);
     assert_int_equal(json_object_size(objects), wanted_text != NULL);
     assert_true(!wanted_text || json_equal(json_object_iter_value(json_object_iter(objects)), wanted));
 }
@@ -71,7 +71,7 @@ static void test_limits(void **state)
 {
     (void)state;
     json_auto_t *objects = json_object();
-    struct bundle bundle = {objects, 0};
+    struct bundle bundle = {.objects = objects};
     for (int i = 0; i <= BUNDLE_OBJECTS_MAX; i++) {
         mem_auto char *object = mem_printf("{apiVersion: v1, kind: A, metadata: {name: a%d}}", i);
         assert_int_equal(add(&bundle, "{}", object), i < BUNDLE_OBJECTS_MAX ? 0 : ERR_INVALID);
@@ -108,7 +108,34 @@ static void test_only_proven_and_newer_content_opens(void **state)
     assert_int_equal(open_at(11, token, token), ERR_INVALID);
 }
 
+static void check_empty(const char *rule_text, const char *data, const char *wanted)
+{
+    json_auto_t *objects = json_object(), *rule = yaml(rule_text);
+    mem_auto char *object =
+        mem_printf("{apiVersion: v1, kind: ConfigMap, metadata: {name: till}, data: {%s}}", data);
+    struct bundle bundle = {.objects = objects};
+    assert_int_equal(add(&bundle, rule_text, object), 0);
+    bundle_end_rule(&bundle, rule, bundle.added);
+    assert_string_equal(bundle.empty, wanted);
+}
+
+static void test_sources_without_objects_are_named(void **state)
+{
+#define ONE "a.yaml: '{apiVersion: v1, kind: Service, metadata: {name: a}}'"
+    (void)state;
+    check_empty("{resource: configmaps, manifests: true}", ONE, "");
+    check_empty("{resource: configmaps, manifests: true}", ONE ", b.yaml: ''", "b.yaml in till");
+    check_empty("{resource: configmaps, manifests: true}", ONE ", b.yaml: '# failed'", "b.yaml in till");
+    check_empty("{resource: configmaps, manifests: true}", "", "ConfigMap till");
+    check_empty("{resource: configmaps, manifests: true, allowEmpty: true}", "b.yaml: ''", "");
+    check_empty("{resource: configmaps}", "", "");
+    check_empty("{resource: configmaps, selector: {matchLabels: {to: shosp}}}", "",
+                "the rule for configmaps");
+    check_empty("{resource: configmaps, selector: {matchLabels: {to: shosp}}, allowEmpty: true}", "", "");
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_sources_without_objects_are_named),
     cmocka_unit_test(test_what_belongs_to_the_cluster_stays),
     cmocka_unit_test(test_credentials_are_not_exported),
     cmocka_unit_test(test_limits),
