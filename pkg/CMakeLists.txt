@@ -56,7 +56,7 @@ katena_component(control/rebalance DEPS blob controller ledger)
 katena_component(control/reputation DEPS controller)
 katena_component(control/sleep DEPS blob controller proxy)
 katena_component(control/helm DEPS cel pki helpers quarantine LIBS PkgConfig::ZLIB)
-katena_component(control/manifest DEPS quarantine)
+katena_component(control/manifest DEPS blob quarantine)
 
 # The container runtime and its images
 katena_component(runtime/cri DEPS codec pack pattern LIBS PkgConfig::NGHTTP2 PkgConfig::PROTOBUF_C PkgConfig::ZLIB)

@@ -60,21 +60,63 @@ check_equal "$(data)" '{"tea":"c"}'
 prices 'tea: new' >"$two/b.yaml"
 wait_equal 30 '{"tea":"new"}' data
 
-echo "a restart changes nothing"
-before=$(versions)
+echo "a file counts only while it defines the object"
 rm "$two/b.yaml"
+wait_equal 30 '{"tea":"c"}' data
+prices 'tea: first' >first.yaml
+touch -d yesterday first.yaml
+cp -p first.yaml "$one/SHOP.YAML"
+wait_for 30 grep -q "SHOP.YAML: newer files override 1 of its objects" "$(member_log 1)"
+check_no_match "SHOP.YAML is applied" "$(member_log 1)"
+echo 'a: [' >"$one/a.yaml"
+wait_for 30 told 'a.yaml: .* line'
+check_equal "$(data)" '{"tea":"c"}'
+echo '# nothing' >"$one/a.yaml"
+wait_equal 30 '{"tea":"first"}' data
+
+echo "what is skipped is named"
+ln -s nowhere "$one/dangling.yaml"
+touch "$one/notes.txt"
+wait_for 30 told 'dangling.yaml: it is a symbolic link that leads nowhere'
+for name in notes.txt .hidden.yaml z.yaml; do wait_for 30 grep -q " $name is skipped" "$(member_log 1)"; done
+
+echo "a changed Job is replaced, but not by an invalid one"
+job() { echo "{apiVersion: batch/v1, kind: Job, metadata: {name: migrate, namespace: shop},
+  spec: {template: {spec: {restartPolicy: $2, containers: [{name: c, image: $1}]}}}}" | tee "$one/job.yaml" >"$two/job.yaml"; }
+job_image() { mk 1 -n shop get job migrate -o 'jsonpath={.spec.template.spec.containers[0].image}'; }
+job one Never
+wait_equal 30 one job_image
+job two Sometimes
+wait_for 30 told 'job.yaml: Job migrate: .*Sometimes'
+check_equal "$(job_image)" one
+job two Never
+wait_equal 60 two job_image
+
+echo "a link that is switched, which inotify does not see"
+mkdir release-1 release-2
+prices 'tea: one' >release-1/prices.yaml
+ln -s release-1 current
+ln -s "$PWD/current" "$two/app"
+wait_equal 30 '{"tea":"one"}' data
+prices 'tea: two' >release-2/prices.yaml
+ln -sfn release-2 current
+wait_equal 60 '{"tea":"two"}' data
+
+echo "a restart changes nothing"
+before=$(versions) job_uid=$(mk 1 -n shop get job migrate -o 'jsonpath={.metadata.uid}')
 member_end 1 TERM
 member_start 1
 wait_equal 30 2 grep -c "more/shop.yml is applied" "$(member_log 1)"
 wait_equal 30 4 grep -c "web.yaml is applied" "$(member_log 1)"
 check_equal "$(versions)" "$before"
+check_equal "$(mk 1 -n shop get job migrate -o 'jsonpath={.metadata.uid}')" "$job_uid"
 check_equal "$(mk 1 -n shop get deployment web -o 'jsonpath={.metadata.generation}')" "$generation"
 
 echo "deleting"
-check_equal "$(mkatena 2 manifest delete b.yaml --dry-run)" "ConfigMap shop/prices would be deleted"
-check_equal "$(mkatena 2 manifest delete b.yaml --dry-run -o json | jq -r '.items[].name')" prices
-check_equal "$(mkatena 2 manifest delete b.yaml)" "ConfigMap shop/prices deleted"
-check_fails "no object was created from it" mkatena 2 manifest delete b.yaml
+check_equal "$(mkatena 2 manifest delete app/prices.yaml --dry-run)" "ConfigMap shop/prices would be deleted"
+check_equal "$(mkatena 2 manifest delete app/prices.yaml --dry-run -o json | jq -r '.items[].name')" prices
+check_equal "$(mkatena 2 manifest delete app/prices.yaml)" "ConfigMap shop/prices deleted"
+check_fails "no object was created from it" mkatena 2 manifest delete app/prices.yaml
 check_fails "specify a file in" mkatena 1 manifest delete ../node.json
 check_equal "$(mkatena 1 manifest delete "$one/more/shop.yml" | xargs)" \
     "Secret shop/key deleted Service shop/web deleted Namespace shop deleted"

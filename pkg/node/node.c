@@ -504,13 +504,28 @@ static void start_updater(struct node *node)
     node->updater = updater_start(&options);
 }
 
+static json_t *other_live_servers(void *node)
+{
+    mem_auto struct ledger_validator *all = mem_alloc(REGISTRY_MAX * sizeof(*all));
+    size_t count = ledger_validators(((struct node *)node)->ledger, all, REGISTRY_MAX);
+    json_t *names = json_array();
+    for (size_t i = 0; i < count && i < REGISTRY_MAX; i++)
+        if (all[i].live && !all[i].self)
+            json_array_append_new(names, json_string(all[i].name));
+    return names;
+}
+
 /* Files and charts may have objects of any kind, so both act as administrators. */
 static void start_manifests(struct node *node)
 {
     static const char *const groups[] = {"system:masters", "system:authenticated"};
     node->manifests_client = api_local_client(node->api, "system:katena:manifests", groups, 2);
-    struct manifests_options manifests = {
-        .client = node->manifests_client, .data_dir = node->data_dir, .node_name = node->name};
+    struct manifests_options manifests = {.client = node->manifests_client,
+                                          .data_dir = node->data_dir,
+                                          .node_name = node->name,
+                                          .rpc = node->neighbours,
+                                          .servers = other_live_servers,
+                                          .servers_arg = node};
     node->manifests = manifests_start(&manifests);
     if (node->options.disabled & NODE_HELM)
         return;

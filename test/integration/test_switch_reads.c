@@ -284,7 +284,8 @@ static void test_a_manifest_does_not_give_way_to_what_passes(void **state)
     assert_int_equal(mkdir(folder, 0700), 0);
     assert_int_equal(file_replace(file, text, strlen(text), NULL), 0);
     begin_switch(passing);
-    struct manifests *m = manifests_start(&(struct manifests_options){a.client, a.t->loser->dir, "node"});
+    struct manifests *m = manifests_start(
+        &(struct manifests_options){.client = a.client, .data_dir = a.t->loser->dir, .node_name = "node"});
     assert_true(cluster_wait(has_tried, a.t->cluster, NULL));
     end_switch();
     bool applied = cluster_wait(is_applied, a.t->cluster, NULL);

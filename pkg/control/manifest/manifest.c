@@ -4,43 +4,53 @@
  *
  * Two nodes that create an object at the same time, or on two sides of a partition, do not see each other's
  * mark (plan.h). So all files are checked again shortly after that may have happened, and then only the
- * winning version is applied.
+ * winning version is applied. Every server does the same when a file changes or goes, for another may
+ * be the one that counts now. A mark is trusted only until its node says that the file has ceased to define
+ * the object.
  */
 #include "manifest/manifest.h"
 
 #include "base/clock.h"
-#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/worker.h"
 #include "client/event.h"
 #include "client/kube.h"
+#include "client/partition.h"
 #include "codec/json.h"
+#include "manifest/directory.h"
 #include "manifest/plan.h"
 #include "quarantine/quarantine.h"
 
 #include <errno.h>
-#include <fts.h>
 #include <sys/inotify.h>
-#include <sys/stat.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #define QUIET_US INT64_C(200000) /* for so long nothing is written before a file is read */
 #define RETRY_MIN_US INT64_C(200000)
-#define RETRY_MAX_US INT64_C(30000000)
 #define REVIEW_US INT64_C(15000000)
-#define FILE_MAX_MIB 32
+#define SCAN_US INT64_C(20000000) /* inotify misses a switched link, a mount, and another host's writes */
+#define INDEX_SERVICE "manifest-index"
+#define REVIEW_SERVICE "manifest-review"
+#define RPC_PATIENCE_S 10
 #define CHANGES (IN_ATTRIB | IN_CLOSE_WRITE | IN_CREATE | IN_DELETE | IN_MODIFY | IN_MOVE)
 
 struct manifests {
+    struct manifests_options options;
     struct client *client;
     char *dir, *node;
-    atomic_bool wants_review;
+    atomic_bool wants_review, wants_review_now;
     struct worker worker;          /* its fd is inotify's; all below is its thread's */
     struct event_recorder *events; /* made when there is something to tell */
-    json_t *files;                 /* name: {"stamp", "left": objects, "told": {message: true}} */
-    bool again;                    /* this pass leaves something of which inotify will not tell */
+    json_t *files;                 /* name: {"stamp", "left": objects, "lost", "told": {message: true}} */
     int64_t retry_us, review_at_us, quiet_at_us;
+
+    /* Of the present pass. */
+    json_t *files_before;
+    json_t *indexes; /* "NODE/FILE": its index; null: unknown */
+    bool reviews;
+    bool again; /* it leaves objects that are to be retried */
 };
 
 static struct event_recorder *events(struct manifests *m)
@@ -61,53 +71,138 @@ static void tell_conflict(struct manifests *m, const json_t *object, const json_
     event_record(events(m), object, EVENT_WARNING, "ManifestConflict", "%s", text);
 }
 
-static int apply_as(struct manifests *m, const struct schema_kind *kind, const json_t *object, bool review,
-                    struct err *err)
+/* NULL: unknown. An earlier release does not answer. */
+static json_t *fetch_index(struct manifests *m, const char *node, const char *file)
 {
-    const struct schema_kind *stored = kind->stored ?: kind;
-    const struct client_resource resource = {stored->group, stored->version, stored->plural};
-    const char *namespace = !kind->namespaced         ? NULL
-                            : *kube_namespace(object) ? kube_namespace(object)
-                                                      : "default";
-    json_auto_t *live = NULL;
-    int rc = client_get(m->client, &resource, namespace, kube_name(object), &live, err);
-    if (rc && rc != ERR_NOT_FOUND)
-        return rc;
-    if (kube_deleting(live))
-        return err_set(err, ERR_UNAVAILABLE, "an object of that name is still being deleted");
-    json_auto_t *ours = manifest_mark(object), *theirs = manifest_mark(live);
-    enum manifest_verdict verdict = manifest_judge(ours, theirs);
-    if (review && verdict != MANIFEST_WINS)
-        return 0;
-    if (verdict == MANIFEST_LOSES) {
-        tell_conflict(m, live, theirs, ours);
-        return 0;
+    json_auto_t *question = json_pack("{ss}", "file", file), *answer = NULL;
+    struct err err;
+    if (!strcmp(node, m->node))
+        return manifest_read_index(m->dir, file);
+    enum client_liveness liveness = client_liveness(m->client, node);
+    if (liveness == CLIENT_LIVENESS_UNKNOWN) /* it was removed */
+        return json_object();
+    if (liveness == CLIENT_LIVE && m->options.rpc) {
+        int rc =
+            peer_rpc_ask_json(m->options.rpc, node, INDEX_SERVICE, question, RPC_PATIENCE_S, &answer, &err);
+        if (rc && rc != ERR_METHOD)
+            m->wants_review = true;
     }
-    json_auto_t *body = manifest_request(object, live, verdict, kind->namespaced);
-    const struct client_request request = {.verb = CLIENT_PATCH,
-                                           .resource = {kind->group, kind->version, kind->plural},
-                                           .namespace = namespace,
-                                           .name = kube_name(object),
-                                           .body = body,
-                                           .patch = CLIENT_PATCH_APPLY,
-                                           .field_manager = "manifests",
-                                           .force = true};
-    rc = client_do(m->client, &request, NULL, err);
-    if (!rc && verdict == MANIFEST_WINS)
-        tell_conflict(m, live, ours, theirs);
-    if (!rc && !live)
-        m->wants_review = true;
-    return rc;
+    return json_incref(json_at(answer, "objects"));
 }
 
-static int apply(struct manifests *m, const json_t *object, bool review, struct err *err)
+static bool mark_is_outdated(struct manifests *m, const json_t *mark, const json_t *live)
 {
-    const char *api_version = json_str(object, "apiVersion"), *name = json_str(object, "kind");
-    kind_set_auto const struct kind_set *kinds = client_kinds(m->client);
-    const struct schema_kind *kind = kind_set_by_api_version(kinds, api_version, name);
-    int rc = kind ? apply_as(m, kind, object, review, err)
-                  : err_set(err, ERR_UNAVAILABLE, "there is no such kind in %s", api_version);
-    return rc ? err_wrap(err, "%s %s", name, kube_name(object)) : 0;
+    const char *node = json_str_or_empty(mark, "node"), *file = json_str_or_empty(mark, "file");
+    mem_auto char *key = mem_printf("%s/%s", node, file);
+    if (!json_object_get(m->indexes, key))
+        json_object_set_new(m->indexes, key, fetch_index(m, node, file) ?: json_null());
+    const json_t *index = json_object_get(m->indexes, key);
+    return json_is_object(index) && !manifest_index_has(index, live);
+}
+
+/* An object of a file, and what the cluster has of it. */
+struct comparison {
+    const struct kind_set *kinds;
+    const struct schema_kind *kind;
+    const char *namespace;
+    json_t *live, *ours, *theirs; /* the stored object, and the marks */
+    enum manifest_verdict verdict;
+};
+
+static void comparison_free(struct comparison *c)
+{
+    kind_set_auto const struct kind_set *kinds = c->kinds;
+    json_decref(c->live);
+    json_decref(c->ours);
+    json_decref(c->theirs);
+}
+#define comparison_auto __attribute__((cleanup(comparison_free)))
+
+static int compare(struct comparison *c, struct manifests *m, const json_t *object, struct err *err)
+{
+    const char *api_version = json_str(object, "apiVersion");
+    c->kinds = client_kinds(m->client);
+    c->kind = kind_set_by_api_version(c->kinds, api_version, json_str(object, "kind"));
+    if (!c->kind)
+        return err_set(err, ERR_UNAVAILABLE, "there is no such kind in %s", api_version);
+    const struct schema_kind *stored = c->kind->stored ?: c->kind;
+    const struct client_resource resource = {stored->group, stored->version, stored->plural};
+    c->namespace = !c->kind->namespaced ? NULL : *kube_namespace(object) ? kube_namespace(object) : "default";
+    int rc = client_get(m->client, &resource, c->namespace, kube_name(object), &c->live, err);
+    if (rc && rc != ERR_NOT_FOUND)
+        return rc;
+    if (kube_deleting(c->live))
+        return err_set(err, ERR_UNAVAILABLE, "an object of that name is still being deleted");
+    c->ours = manifest_mark(object);
+    c->theirs = manifest_mark(c->live);
+    c->verdict = manifest_judge(c->ours, c->theirs);
+    bool differs = c->verdict == MANIFEST_WINS || c->verdict == MANIFEST_LOSES;
+    if (differs && mark_is_outdated(m, c->theirs, c->live))
+        c->verdict = MANIFEST_TAKES_OVER;
+    return 0;
+}
+
+static struct client_request request_for(const struct comparison *c, enum client_verb verb,
+                                         const json_t *body)
+{
+    return (struct client_request){.verb = verb,
+                                   .resource = {c->kind->group, c->kind->version, c->kind->plural},
+                                   .namespace = c->namespace,
+                                   .name = verb == CLIENT_CREATE ? NULL : kube_name(c->live),
+                                   .body = body,
+                                   .field_manager = "manifests"};
+}
+
+/* Deletes the stored object if the new one could be created, which the retry then does: ERR_CONFLICT. Its
+ * pods end first. The UID makes it happen once, whichever nodes have the file. */
+static int replace(struct manifests *m, const struct comparison *c, const json_t *object, struct err *err)
+{
+    struct partition_view side;
+    client_partition(m->client, c->namespace, &side);
+    if (side.reachable < side.members && !side.majority)
+        return err_set(err, ERR_UNAVAILABLE,
+                       "it has to be replaced, which waits for a majority of the servers");
+    json_auto_t *trial = manifest_request(object, NULL, c->verdict, true);
+    json_auto_t *options =
+        json_pack("{ss s{ss}}", "propagationPolicy", "Foreground", "preconditions", "uid", kube_uid(c->live));
+    json_object_del(json_at(trial, "metadata"), "name");
+    json_set_str(json_at(trial, "metadata"), "generateName", "trial-");
+    struct client_request create = request_for(c, CLIENT_CREATE, trial),
+                          delete = request_for(c, CLIENT_DELETE, options);
+    create.dry_run = true;
+    int rc = client_do(m->client, &create, NULL, err) ?: client_do(m->client, &delete, NULL, err);
+    if (rc)
+        return rc;
+    log_info("manifests", "%s %s is replaced, because it cannot be changed", c->kind->kind,
+             kube_name(object));
+    return err_set(err, ERR_CONFLICT, "it is being replaced");
+}
+
+/* *lost: a newer file defines it differently. */
+static int apply(struct manifests *m, const json_t *object, bool *lost, struct err *err)
+{
+    comparison_auto struct comparison c = {0};
+    int rc = compare(&c, m, object, err);
+    if (rc)
+        return rc;
+    *lost = c.verdict == MANIFEST_LOSES;
+    if (*lost) {
+        tell_conflict(m, c.live, c.theirs, c.ours);
+        return 0;
+    }
+    json_auto_t *body = manifest_request(object, c.live, c.verdict, c.kind->namespaced);
+    struct client_request request = request_for(&c, CLIENT_PATCH, body);
+    request.name = kube_name(object);
+    request.patch = CLIENT_PATCH_APPLY;
+    request.force = true;
+    rc = client_do(m->client, &request, NULL, err);
+    if (rc == ERR_INVALID && manifest_may_replace(object, c.live))
+        return replace(m, &c, object, err);
+    if (!rc && c.verdict == MANIFEST_WINS)
+        tell_conflict(m, c.live, c.ours, c.theirs);
+    if (!rc && !c.live)
+        m->wants_review = true;
+    return rc;
 }
 
 /* ---- files ---- */
@@ -124,16 +219,11 @@ static void tell_failure(struct manifests *m, const char *name, json_t *file, co
                       message);
 }
 
-static json_t *read_objects(const struct manifests *m, const FTSENT *entry, const char *name, struct err *err)
+static void tell_refusal(struct manifests *m, const char *name, json_t *file, const json_t *object,
+                         struct err *err)
 {
-    const struct timespec *time = &entry->fts_statp->st_mtim;
-    buf_auto struct buf text = BUF_INIT;
-    int rc = entry->fts_statp->st_size > FILE_MAX_MIB << 20
-                 ? err_set(err, ERR_TOO_LARGE, "it is larger than %d MiB", FILE_MAX_MIB)
-                 : file_read(&text, entry->fts_path, err);
-    return rc ? NULL
-              : manifest_objects(&text, m->node, name, (int64_t)time->tv_sec * 1000000 + time->tv_nsec / 1000,
-                                 err);
+    err_wrap(err, "%s %s", json_str(object, "kind"), kube_name(object));
+    tell_failure(m, name, file, err->message);
 }
 
 static void apply_left(struct manifests *m, const char *name, json_t *file)
@@ -143,88 +233,165 @@ static void apply_left(struct manifests *m, const char *name, json_t *file)
     if (!json_array_size(left))
         return;
     for (size_t i = 0; i < json_array_size(left) && !m->worker.stopping;) {
-        int rc = apply(m, json_array_get(left, i), false, &err);
+        const json_t *object = json_array_get(left, i);
+        bool lost = false;
+        int rc = apply(m, object, &lost, &err);
         if (rc && rc != ERR_CONFLICT)
-            tell_failure(m, name, file, err.message);
+            tell_refusal(m, name, file, object, &err);
+        json_set_int(file, "lost", json_int_or(0, file, "lost") + lost);
         if (rc)
             i++;
         else
             json_array_remove(left, i);
     }
+    long long lost = json_int_or(0, file, "lost");
     if (json_array_size(left))
         m->again = true;
+    else if (lost)
+        log_warn("manifests", "%s: newer files override %lld of its objects", name, lost);
     else
         log_info("manifests", "%s is applied", name);
 }
 
-static void review_file(struct manifests *m, const FTSENT *entry, const char *name)
+static bool is_left(const json_t *file, const json_t *object)
+{
+    const json_t *left = json_at(file, "left");
+    for (size_t i = 0; i < json_array_size(left); i++)
+        if (json_equal(json_array_get(left, i), object))
+            return true;
+    return false;
+}
+
+/* Finds the objects that another file has defined differently, and for which this one counts now. */
+static void review_file(struct manifests *m, const struct manifest_entry *entry, json_t *file)
 {
     struct err err;
-    json_auto_t *objects = read_objects(m, entry, name, &err);
-    for (size_t i = 0; i < json_array_size(objects) && !m->worker.stopping; i++)
-        if (apply(m, json_array_get(objects, i), true, &err) == ERR_CONFLICT)
-            m->wants_review = true;
+    json_auto_t *objects = manifest_read(entry, m->node, &err);
+    json_int_t lost = 0;
+    for (size_t i = 0; i < json_array_size(objects) && !m->worker.stopping; i++) {
+        json_t *object = json_array_get(objects, i);
+        comparison_auto struct comparison c = {0};
+        if (compare(&c, m, object, &err) || is_left(file, object))
+            continue;
+        lost += c.verdict == MANIFEST_LOSES;
+        if (c.verdict == MANIFEST_WINS || c.verdict == MANIFEST_TAKES_OVER)
+            json_array_append(json_at(file, "left"), object);
+    }
+    json_set_int(file, "lost", lost);
 }
 
-static void visit(struct manifests *m, const FTSENT *entry, const json_t *before, bool review)
+/* The record of a file in this pass. *known: its stamp is that of the pass before. Takes the stamp over. */
+static json_t *note_file(struct manifests *m, const char *name, json_t *stamp, bool *known)
+{
+    json_t *before = json_object_get(m->files_before, name);
+    *known = json_equal(json_at(before, "stamp"), stamp);
+    json_t *file = *known ? json_incref(before) : json_pack("{sO}", "stamp", stamp);
+    json_object_set_new_nocheck(m->files, name, file);
+    json_decref(stamp);
+    return file;
+}
+
+static void visit_manifest(struct manifests *m, const struct manifest_entry *entry)
 {
     quarantine_auto struct quarantine_mark mark =
-        quarantine_begin(&(struct quarantine_work){"manifest controller", .key = entry->fts_path});
+        quarantine_begin(&(struct quarantine_work){MANIFEST_COMPONENT, .key = entry->path});
     if (mark.refused)
         return;
-    const struct stat *st = entry->fts_statp;
-    const char *name = entry->fts_path + strlen(m->dir) + 1;
-    json_auto_t *stamp = json_sprintf("%llu %lld.%ld", (unsigned long long)st->st_ino,
-                                      (long long)st->st_ctim.tv_sec, st->st_ctim.tv_nsec);
-    bool known = json_equal(json_at(before, name, "stamp"), stamp);
-    json_t *file = known ? json_incref(json_at(before, name)) : json_pack("{sO}", "stamp", stamp);
-    json_object_set_new_nocheck(m->files, name, file);
+    const struct stat *st = entry->st;
+    bool known;
+    json_t *file = note_file(m, entry->name,
+                             json_sprintf("%llu %llu %lld.%ld", (unsigned long long)st->st_dev,
+                                          (unsigned long long)st->st_ino, (long long)st->st_ctim.tv_sec,
+                                          st->st_ctim.tv_nsec),
+                             &known);
     if (!known) {
         struct err err;
-        json_t *objects = read_objects(m, entry, name, &err);
-        if (objects)
-            json_object_set_new(file, "left", objects);
-        else
-            tell_failure(m, name, file, err.message);
+        json_t *objects = manifest_read(entry, m->node, &err);
+        if (!objects)
+            tell_failure(m, entry->name, file, err.message);
+        else if (!json_array_size(objects))
+            log_warn("manifests", "%s has no objects", entry->name);
+        json_object_set_new(file, "left", objects ?: json_array());
         m->retry_us = 0;
-    } else if (review) {
-        review_file(m, entry, name);
+    } else if (m->reviews) {
+        review_file(m, entry, file);
     }
-    apply_left(m, name, file);
+    apply_left(m, entry->name, file);
 }
 
-static bool is_manifest(const FTSENT *entry)
+static void visit_skipped(struct manifests *m, const struct manifest_entry *entry)
 {
-    const char *end = strrchr(entry->fts_name, '.');
-    mem_auto char *skip = mem_printf("%s.skip", entry->fts_path);
-    return entry->fts_info == FTS_F && end &&
-           (!strcmp(end, ".yaml") || !strcmp(end, ".yml") || !strcmp(end, ".json")) &&
-           access(skip, F_OK) != 0;
-}
-
-static int by_name(const FTSENT **a, const FTSENT **b)
-{
-    return strcmp((*a)->fts_name, (*b)->fts_name);
+    bool known;
+    json_t *file = note_file(m, entry->name, json_string_nocheck(entry->reason), &known);
+    if (entry->is_error)
+        tell_failure(m, *entry->name ? entry->name : m->dir, file, entry->reason);
+    else if (!known)
+        log_info("manifests", "%s is skipped: %s", entry->name, entry->reason);
 }
 
 /* Files are watched themselves, too: they may be links to elsewhere. */
-static void walk(struct manifests *m, bool review)
+static bool visit(void *arg, const struct manifest_entry *entry)
 {
-    char *roots[] = {m->dir, NULL};
-    json_auto_t *before = m->files;
+    struct manifests *m = arg;
+    if (entry->st)
+        inotify_add_watch(m->worker.fd, entry->path, CHANGES);
+    if (!entry->st)
+        visit_skipped(m, entry);
+    else if (S_ISREG(entry->st->st_mode))
+        visit_manifest(m, entry);
+    return !m->worker.stopping;
+}
+
+/* Returns whether a manifest has changed or gone. */
+static bool walk(struct manifests *m)
+{
+    json_auto_t *before = m->files, *indexes = json_object();
+    const char *name;
+    json_t *file;
     m->files = json_object();
-    FTS *tree = fts_open(roots, FTS_LOGICAL | FTS_NOCHDIR, by_name);
-    for (FTSENT *entry; tree && !m->worker.stopping && (entry = fts_read(tree));) {
-        if (*entry->fts_name == '.') {
-            fts_set(tree, entry, FTS_SKIP);
-        } else if (entry->fts_info == FTS_D || is_manifest(entry)) {
-            m->again |= inotify_add_watch(m->worker.fd, entry->fts_path, CHANGES) < 0;
-            if (entry->fts_info == FTS_F)
-                visit(m, entry, before, review);
-        }
+    m->files_before = before;
+    m->indexes = indexes;
+    m->again = false;
+    manifest_walk(m->dir, visit, m);
+    json_object_foreach(before, name, file)
+    {
+        if (json_at(file, "left") && json_object_get(m->files, name) != file)
+            return true;
     }
-    if (tree)
-        fts_close(tree);
+    return false;
+}
+
+/* ---- other servers ---- */
+
+static int serve_index(void *arg, const json_t *question, struct sink answer, struct err *err)
+{
+    const struct manifests *m = arg;
+    json_auto_t *index = manifest_read_index(m->dir, json_str_or_empty(question, "file"));
+    json_auto_t *reply = json_pack("{sO*}", "objects", index);
+    return peer_rpc_write_json(answer, reply, err);
+}
+
+static int serve_review(void *arg, const json_t *question, struct sink answer, struct err *err)
+{
+    struct manifests *m = arg;
+    (void)question;
+    (void)answer;
+    (void)err;
+    m->wants_review_now = true;
+    worker_wake(&m->worker);
+    return 0;
+}
+
+/* One that is not reached reviews its files when it is connected again. */
+static void request_reviews(struct manifests *m)
+{
+    json_auto_t *servers = m->options.rpc ? m->options.servers(m->options.servers_arg) : NULL;
+    json_auto_t *question = json_object();
+    struct err err;
+    m->wants_review_now = true;
+    for (size_t i = 0; i < json_array_size(servers) && !m->worker.stopping; i++)
+        peer_rpc_ask_json(m->options.rpc, json_string_value(json_array_get(servers, i)), REVIEW_SERVICE,
+                          question, RPC_PATIENCE_S, NULL, &err);
 }
 
 /* ---- passes ---- */
@@ -238,17 +405,20 @@ static int64_t run_pass(void *arg)
     int64_t now_us = clock_mono_us();
     if (now_us < m->quiet_at_us)
         return m->quiet_at_us - now_us;
-    bool review = m->review_at_us && m->review_at_us <= now_us;
+    bool review_is_due = m->review_at_us && m->review_at_us <= now_us;
+    m->reviews = atomic_exchange(&m->wants_review_now, false) || review_is_due;
     client_await_settled(m->client, &m->worker.stopping);
-    m->again = false;
-    walk(m, review);
+    if (walk(m))
+        request_reviews(m);
     now_us = clock_mono_us();
     if (atomic_exchange(&m->wants_review, false) && json_object_size(m->files))
         m->review_at_us = now_us + REVIEW_US;
-    else if (review)
+    else if (review_is_due)
         m->review_at_us = 0;
-    m->retry_us = m->again ? worker_backoff(m->retry_us, RETRY_MIN_US, RETRY_MAX_US) : 0;
-    return m->retry_us ?: m->review_at_us ? m->review_at_us - now_us : WORKER_NEVER;
+    m->retry_us = m->again ? worker_backoff(m->retry_us, RETRY_MIN_US, SCAN_US) : 0;
+    if (m->wants_review_now)
+        return 0;
+    return MIN(m->retry_us ?: SCAN_US, m->review_at_us ? m->review_at_us - now_us : SCAN_US);
 }
 
 static void on_members(void *arg)
@@ -261,6 +431,7 @@ static void on_members(void *arg)
 struct manifests *manifests_start(const struct manifests_options *options)
 {
     struct manifests *m = mem_zalloc(sizeof(*m));
+    m->options = *options;
     m->client = options->client;
     m->dir = mem_printf("%s/" MANIFEST_FOLDER, options->data_dir);
     m->node = mem_strdup(options->node_name);
@@ -270,6 +441,10 @@ struct manifests *manifests_start(const struct manifests_options *options)
     m->worker.fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
     inotify_add_watch(m->worker.fd, options->data_dir, IN_CREATE | IN_MOVED_TO); /* for a new folder */
     client_on_members(m->client, on_members, m);
+    if (options->rpc) {
+        peer_rpc_serve(options->rpc, INDEX_SERVICE, serve_index, m);
+        peer_rpc_serve(options->rpc, REVIEW_SERVICE, serve_review, m);
+    }
     worker_start(&m->worker, "manifests");
     return m;
 }
@@ -279,6 +454,10 @@ void manifests_stop(struct manifests *m)
     if (!m)
         return;
     client_on_members(m->client, NULL, NULL);
+    if (m->options.rpc) {
+        peer_rpc_withdraw(m->options.rpc, INDEX_SERVICE);
+        peer_rpc_withdraw(m->options.rpc, REVIEW_SERVICE);
+    }
     worker_stop(&m->worker);
     if (m->worker.fd >= 0)
         close(m->worker.fd);

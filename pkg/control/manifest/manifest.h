@@ -5,6 +5,7 @@
 #ifndef KATENA_MANIFEST_MANIFEST_H
 #define KATENA_MANIFEST_MANIFEST_H
 
+#include "blob/peer_rpc.h"
 #include "client/client.h"
 
 #define MANIFEST_FOLDER "manifests"
@@ -15,6 +16,9 @@ struct manifests_options {
     struct client *client; /* borrowed until the stop, and nobody else's */
     const char *data_dir;
     const char *node_name;
+    struct peer_rpc *rpc;          /* NULL: other servers' files count as they were applied */
+    json_t *(*servers)(void *arg); /* the names of the other live ones, in an array that the caller frees */
+    void *servers_arg;
 };
 
 struct manifests *manifests_start(const struct manifests_options *options);

@@ -2,6 +2,7 @@
 #include "manifest/plan.h"
 
 #include "base/fingerprint.h"
+#include "base/mem.h"
 #include "base/timefmt.h"
 #include "client/kube.h"
 #include "codec/json.h"
@@ -71,6 +72,33 @@ json_t *manifest_mark(const json_t *object)
     return text ? json_parse(text, strlen(text), NULL) : NULL;
 }
 
+static char *index_key(const json_t *object, const char *namespace)
+{
+    const char *api_version = json_str_or_empty(object, "apiVersion"), *slash = strchr(api_version, '/');
+    return mem_printf("%.*s/%s/%s/%s", slash ? (int)(slash - api_version) : 0, api_version,
+                      json_str_or_empty(object, "kind"), namespace, kube_name(object));
+}
+
+/* Whether a kind has namespaces is not known here, so each object is entered in both ways. */
+json_t *manifest_index(const json_t *objects)
+{
+    json_t *index = json_object();
+    for (size_t i = 0; i < json_array_size(objects); i++) {
+        const json_t *object = json_array_get(objects, i);
+        mem_auto char *without = index_key(object, ""),
+                      *with = index_key(object, *kube_namespace(object) ? kube_namespace(object) : "default");
+        json_object_set_new(index, without, json_true());
+        json_object_set_new(index, with, json_true());
+    }
+    return index;
+}
+
+bool manifest_index_has(const json_t *index, const json_t *live)
+{
+    mem_auto char *key = index_key(live, kube_namespace(live));
+    return json_object_get(index, key);
+}
+
 static int compare(const json_t *a, const json_t *b, const char *member)
 {
     return strcmp(json_str_or_empty(a, member), json_str_or_empty(b, member));
@@ -87,6 +115,14 @@ enum manifest_verdict manifest_judge(const json_t *ours, const json_t *live)
     if (!compare(ours, live, "digest"))
         return newer || renamed ? MANIFEST_APPLIES : MANIFEST_AGREES;
     return newer ? MANIFEST_WINS : MANIFEST_LOSES;
+}
+
+/* Only a Job, which holds no data, and only for a new text: a restart must not run it again. */
+bool manifest_may_replace(const json_t *object, const json_t *live)
+{
+    json_auto_t *ours = manifest_mark(object), *theirs = manifest_mark(live);
+    return !strcmp(json_str_or_empty(live, "apiVersion"), "batch/v1") &&
+           !strcmp(json_str_or_empty(live, "kind"), "Job") && compare(ours, theirs, "digest") != 0;
 }
 
 json_t *manifest_request(const json_t *object, const json_t *live, enum manifest_verdict verdict,

@@ -12,6 +12,7 @@
 #include "base/err.h"
 
 #include <jansson.h>
+#include <stdbool.h>
 
 #define MANIFEST_MARK \
     "katena.io/manifest" /* the annotation, and a label with the fingerprint of the file's name */
@@ -23,14 +24,23 @@ json_t *manifest_objects(const struct buf *text, const char *node, const char *f
 /* The mark of an object, the caller's; NULL: it has none. */
 json_t *manifest_mark(const json_t *object);
 
+/* The names of a file's objects, in a form that other nodes can be sent; the caller's. */
+json_t *manifest_index(const json_t *objects);
+/* Whether the file defines this stored object. */
+bool manifest_index_has(const json_t *index, const json_t *live);
+
 enum manifest_verdict {
     MANIFEST_APPLIES,
-    MANIFEST_AGREES, /* a newer file says the same: its mark stays */
-    MANIFEST_WINS,   /* an older file says something else */
-    MANIFEST_LOSES,  /* a newer one does */
+    MANIFEST_AGREES,     /* a newer file says the same: its mark stays */
+    MANIFEST_WINS,       /* an older file says something else */
+    MANIFEST_LOSES,      /* a newer one does */
+    MANIFEST_TAKES_OVER, /* the file of its mark has ceased to define it; for the caller to find out */
 };
 /* Of two marks; that of the live object may be NULL. */
 enum manifest_verdict manifest_judge(const json_t *ours, const json_t *live);
+
+/* Whether an object that cannot be changed as its file says is deleted and created again. */
+bool manifest_may_replace(const json_t *object, const json_t *live);
 
 /* What to send for an object in place of the live one, which may be NULL. The caller's. */
 json_t *manifest_request(const json_t *object, const json_t *live, enum manifest_verdict verdict,
