@@ -126,7 +126,9 @@ char *probe_output(const Cri__ExecSyncResponse *response);
 /* image_gc.c: notes that an image is needed; removes those that are not, until there is enough room. Returns
  * how many. */
 void image_used(struct kubelet *k, const char *id);
-int image_collect(struct kubelet *k, bool starved, bool (*enough)(struct kubelet *));
+/* Which unused images may go; each includes those before it. */
+enum image_scope { IMAGES_OLD, IMAGES_NEW, IMAGES_ON_DEMAND };
+int image_collect(struct kubelet *k, enum image_scope scope, bool (*enough)(struct kubelet *));
 
 /* The caller frees. */
 char *kubelet_pod_log_dir(const struct kubelet_pod *pod); /* <data-dir>/pods-logs/<ns>_<name>_<uid> */

@@ -248,36 +248,36 @@ static int64_t sync_workloads(struct sleeper *s, json_t *workloads)
     return mixed ? MIN(next_us, RETRY_US) : next_us;
 }
 
-static void mark_service(const struct sleeper *s, const json_t *service, bool on_demand)
+/* images NULL: it wakes no workload. */
+static void mark_service(const struct sleeper *s, const json_t *service, const char *images)
 {
-    static const struct condition condition = {SLEEP_ON_DEMAND_SERVICE, true, "ScaleToZero",
-                                               "Connections wait while its workload wakes."};
+    const struct condition conditions[] = {
+        {SLEEP_ON_DEMAND_SERVICE, true, "ScaleToZero", "Connections wait while its workload wakes."},
+        {SLEEP_ON_DEMAND_IMAGES, true, "ScaleToZero", images}};
     json_auto_t *copy = json_deep_copy(service);
-    if (on_demand)
-        condition_set(copy, &condition, clock_wall_us());
-    else
-        condition_remove(copy, condition.type);
+    for (size_t i = 0; i < sizeof(conditions) / sizeof(*conditions); i++) {
+        if (images)
+            condition_set(copy, &conditions[i], clock_wall_us());
+        else
+            condition_remove(copy, conditions[i].type);
+    }
     client_update(s->options.writer, &kube_services, "status", copy, NULL, NULL);
 }
 
 static int64_t sync_services(const struct sleeper *s, const json_t *view)
 {
-    json_auto_t *wanted = json_object();
+    json_auto_t *wanted = sleep_plan_services(json_at(view, "workloads"));
     int64_t next_us = SLEEP_NEVER;
-    const json_t *item, *name;
+    const json_t *item;
     const char *key;
-    size_t i;
-    json_object_foreach(json_at(view, "workloads"), key, item)
-    {
-        json_array_foreach(json_at(item, "services"), i, name)
-            json_object_set_new(wanted, json_string_value(name), json_true());
-    }
     json_object_foreach(json_at(view, "services"), key, item)
     {
-        if (sleep_service_is_on_demand(item) == json_bool_at(wanted, key))
+        const char *images = json_str(wanted, key);
+        if (sleep_service_is_on_demand(item) == (images != NULL) &&
+            !strcmp(sleep_service_images(item), images ?: ""))
             continue;
         if (is_responsible(s, item))
-            mark_service(s, item, json_bool_at(wanted, key));
+            mark_service(s, item, images);
         next_us = RETRY_US;
     }
     return next_us;

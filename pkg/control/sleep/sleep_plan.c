@@ -9,6 +9,8 @@
 #include <string.h>
 #include <sys/param.h>
 
+#define CONDITION_MESSAGE_MAX 32768
+
 /* ---- Services ---- */
 
 static bool ingress_uses(const json_t *ingress, const char *service)
@@ -76,6 +78,52 @@ json_t *sleep_plan_bind(json_t *workload, json_t *services, json_t *ingresses)
     if (json_int_or(1, workload, "spec", "replicas") == 0)
         json_array_clear(keys);
     return json_pack("{sO sO sO*}", "object", workload, "services", keys, "refusal", refusal);
+}
+
+static void add_images(json_t *images, const json_t *workload)
+{
+    const json_t *spec = json_at(workload, "spec", "template", "spec"), *volumes = json_at(spec, "volumes");
+    const json_t *lists[] = {json_at(spec, "initContainers"), json_at(spec, "containers")};
+    for (size_t k = 0; k < sizeof(lists) / sizeof(const json_t *); k++)
+        for (size_t i = 0; i < json_array_size(lists[k]); i++)
+            json_object_set_new(images, json_str_or_empty(json_array_get(lists[k], i), "image"), json_true());
+    for (size_t i = 0; i < json_array_size(volumes); i++)
+        json_object_set_new(images, json_str_or_empty(json_array_get(volumes, i), "image", "reference"),
+                            json_true());
+    json_object_del(images, "");
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* Sorted, so that all nodes come to the same text. */
+static json_t *join_names(json_t *set)
+{
+    mem_auto const char **names = mem_calloc(json_object_size(set), sizeof(*names));
+    buf_auto struct buf text = BUF_INIT;
+    size_t count = 0;
+    for (void *at = json_object_iter(set); at; at = json_object_iter_next(set, at))
+        names[count++] = json_object_iter_key(at);
+    qsort(names, count, sizeof(*names), compare_names);
+    for (size_t i = 0; i < count && text.len + strlen(names[i]) < CONDITION_MESSAGE_MAX; i++)
+        buf_printf(&text, "%s%s", i ? " " : "", names[i]);
+    return json_string(buf_str(&text));
+}
+
+json_t *sleep_plan_services(json_t *workloads)
+{
+    json_t *services = json_object(), *item, *name;
+    const char *key;
+    size_t i;
+    json_object_foreach(workloads, key, item)
+    {
+        json_array_foreach(json_at(item, "services"), i, name)
+            add_images(json_object_ensure(services, json_string_value(name)), json_at(item, "object"));
+    }
+    json_object_foreach(services, key, item) json_object_set_new(services, key, join_names(item));
+    return services;
 }
 
 const char *sleep_plan_untracked(const json_t *workload, const json_t *services, const json_t *pods)

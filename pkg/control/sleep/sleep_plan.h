@@ -23,6 +23,10 @@
  * ingresses are those of its namespace, by name. */
 json_t *sleep_plan_bind(json_t *workload, json_t *services, json_t *ingresses);
 
+/* A new {key of a Service: the text of its SLEEP_ON_DEMAND_IMAGES}, for the Services that wake a workload.
+ * workloads: an object of what sleep_plan_bind returns. */
+json_t *sleep_plan_services(json_t *workloads);
+
 /* The name of a Service with a cluster IP that selects one of its pods but not its template; NULL: none. */
 const char *sleep_plan_untracked(const json_t *workload, const json_t *services, const json_t *pods);
 

@@ -72,6 +72,13 @@ bool sleep_service_is_on_demand(const json_t *service)
     return kube_condition(service, SLEEP_ON_DEMAND_SERVICE) != NULL;
 }
 
+const char *sleep_service_images(const json_t *service)
+{
+    if (!sleep_service_is_on_demand(service))
+        return "";
+    return json_str_or_empty(kube_condition(service, SLEEP_ON_DEMAND_IMAGES), "message");
+}
+
 bool sleep_service_is_headless(const json_t *service)
 {
     return !strcmp(json_str_or_empty(service, "spec", "clusterIP"), "None");

@@ -25,6 +25,8 @@
 
 #define SLEEP_CONDITION "Asleep"                     /* of a workload */
 #define SLEEP_ON_DEMAND_SERVICE "katena.io/OnDemand" /* the condition of a Service that wakes one */
+/* Beside it, for the kubelets, which see no workloads. Its message has their images, with spaces between. */
+#define SLEEP_ON_DEMAND_IMAGES "katena.io/OnDemandImages"
 
 /* The reasons of SLEEP_CONDITION. */
 #define SLEEP_IDLE "Idle" /* the only one with which it is True */
@@ -57,6 +59,7 @@ const char *sleep_replicaset_mode(const json_t *set);
 bool sleep_pod_is_asleep(const json_t *pod);
 
 bool sleep_service_is_on_demand(const json_t *service);
+const char *sleep_service_images(const json_t *service); /* "": none */
 bool sleep_service_is_headless(const json_t *service);
 
 /* Whether a Service's endpoints would include a pod, or the pods of a template, of the same namespace. */

@@ -84,6 +84,13 @@ static void choose_thresholds(struct kubelet *k, const char *path, int signal, i
         k->starved_us = now_us;
 }
 
+static bool images_leave_minimum(struct kubelet *k)
+{
+    struct disk_state disk;
+    measure_images(k, &disk);
+    return !disk_is_starved(&disk);
+}
+
 static bool images_fit(struct kubelet *k)
 {
     struct disk_state state;
@@ -239,7 +246,9 @@ int64_t kubelet_check_disk(struct task *task)
     choose_thresholds(k, image_dir(k), PRESSURE_IMAGE_FS, now_us);
     measure_images(k, &images);
     if (disk_wants_collection(&images))
-        image_collect(k, disk_is_starved(&images), images_fit);
+        image_collect(k, disk_is_starved(&images) ? IMAGES_NEW : IMAGES_OLD, images_fit);
+    if (disk_is_starved(&images) && !images_leave_minimum(k))
+        image_collect(k, IMAGES_ON_DEMAND, images_leave_minimum);
     measure_after_reclaim(k, k->data_dir, PRESSURE_NODE_FS, &own);
     if (!disk_is_starved(&own))
         measure_after_reclaim(k, image_dir(k), PRESSURE_IMAGE_FS, &own);

@@ -2,14 +2,17 @@
  * Image garbage collection: removes images that no container uses, least recently used first. It keeps images
  * imported from archives on this host or by `katena image`, as no registry has them, and those that were
  * needed recently. Unless the disk is nearly full, it also keeps an image that has just appeared: somebody
- * has imported it for a pod that is about to arrive.
+ * has imported it for a pod that is about to arrive. The images of workloads that may sleep go last.
  */
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "client/event.h"
+#include "client/kube.h"
 #include "codec/json.h"
 #include "cri/archive.h"
 #include "cri/containerd.h"
+#include "helpers/sleep.h"
 #include "image/image_name.h"
 #include "image/images.h"
 #include "kubelet/kubelet_internal.h"
@@ -83,7 +86,33 @@ static bool is_kept(const Cri__Image *image, const json_t *kept)
     for (size_t i = 0; i < image->n_repo_tags; i++)
         if (json_object_get(kept, image->repo_tags[i]))
             return true;
+    for (size_t i = 0; i < image->n_repo_digests; i++)
+        if (json_object_get(kept, image->repo_digests[i]))
+            return true;
     return false;
+}
+
+/* As the runtime lists it: by its digest alone, if it has one. */
+static void add_name(json_t *names, const char *name)
+{
+    mem_auto char *repository = image_name_repository(name);
+    mem_auto char *listed =
+        strchr(name, '@') ? mem_printf("%s%s", repository, strchr(name, '@')) : image_name_full(name);
+    json_object_set_new(names, listed, json_true());
+}
+
+/* Adds the images that sleeping workloads need to wake. */
+static int add_on_demand(struct kubelet *k, json_t *names, struct err *err)
+{
+    json_auto_t *services = NULL;
+    int rc = client_list(k->client, &kube_services, NULL, NULL, NULL, &services, err);
+    for (size_t i = 0; i < json_array_size(services); i++) {
+        mem_auto char *images = mem_strdup(sleep_service_images(json_array_get(services, i)));
+        char *rest = NULL;
+        for (char *name = strtok_r(images, " ", &rest); name; name = strtok_r(NULL, " ", &rest))
+            add_name(names, name);
+    }
+    return rc;
 }
 
 /* Ids of images that containers have, running or not. */
@@ -114,27 +143,41 @@ static const Cri__Image *oldest(struct kubelet *k, const Cri__ListImagesResponse
     return found;
 }
 
-int image_collect(struct kubelet *k, bool starved, bool (*enough)(struct kubelet *))
+static void report_removal(struct kubelet *k, const Cri__Image *image, const json_t *on_demand)
+{
+    const char *name = image->n_repo_tags ? image->repo_tags[0] : image->id;
+    json_auto_t *node = json_pack("{s{ss ss}}", "metadata", "name", k->node_name, "uid", k->node_name);
+    log_info("kubelet", "removed the unused image %s (%llu bytes)", name, (unsigned long long)image->size);
+    if (is_kept(image, on_demand))
+        event_record_kind(k->events, "v1", "Node", node, EVENT_WARNING, "SleepingImageRemoved",
+                          "Removed the image %s because of disk pressure. A sleeping workload has to pull it "
+                          "again to wake on this node",
+                          name);
+}
+
+int image_collect(struct kubelet *k, enum image_scope scope, bool (*enough)(struct kubelet *))
 {
     struct err err = {0};
-    json_auto_t *used = json_object(), *kept = kept_names(k);
+    json_auto_t *used = json_object(), *kept = kept_names(k), *on_demand = json_object();
     Cri__ListImagesResponse *images = NULL;
     const Cri__Image *image;
-    int removed = 0, rc = ids_in_use(k, used, &err);
+    int removed = 0, rc = add_on_demand(k, on_demand, &err);
+    if (scope != IMAGES_ON_DEMAND)
+        json_object_update(kept, on_demand);
+    if (rc == 0 || scope == IMAGES_ON_DEMAND)
+        rc = ids_in_use(k, used, &err);
     if (rc == 0)
         rc = k->rt->ops->list_images(k->rt, &images, &err);
     if (rc == 0)
-        note_seen(k, images, starved ? NULL : used);
+        note_seen(k, images, scope == IMAGES_OLD ? used : NULL);
     while (rc == 0 && !enough(k) && (image = oldest(k, images, used, kept))) {
-        const char *name = image->n_repo_tags ? image->repo_tags[0] : image->id;
         rc = k->rt->ops->remove_image(k->rt, image->id, &err);
         json_object_set_new(used, image->id, json_true()); /* done with */
         pthread_mutex_lock(&k->lock);
         json_object_del(k->images_used, image->id);
         pthread_mutex_unlock(&k->lock);
         if (rc == 0 && ++removed)
-            log_info("kubelet", "removed the unused image %s (%llu bytes)", name,
-                     (unsigned long long)image->size);
+            report_removal(k, image, on_demand);
     }
     if (rc)
         log_warn("kubelet", "removing unused images: %s", err.message);

@@ -5,6 +5,7 @@
 #include "client/kube.h"
 #include "containerd_fixture.h"
 #include "fake_client.h"
+#include "helpers/sleep.h"
 #include "kubelet/eviction/disk_policy.h"
 #include "kubelet/eviction/disk_usage.h"
 #include "kubelet/kubelet_internal.h"
@@ -209,7 +210,12 @@ static void test_full_disk(void **state)
     import_image(KEPT_IMAGE, kept);
     import_image(OTHER_IMAGE, other);
     await("both images are there", both_imported);
-    assert_int_equal(image_collect(kubelet, false, never_enough), 0); /* all are new */
+    assert_int_equal(image_collect(kubelet, IMAGES_OLD, never_enough), 0); /* all are new */
+    json_auto_t *service = json_pack("{s{ss} s{s[{ss} {ss ss}]}}", "metadata", "name", "wiki", "status",
+                                     "conditions", "type", SLEEP_ON_DEMAND_SERVICE, "type",
+                                     SLEEP_ON_DEMAND_IMAGES, "message", FIXTURE_IMAGE " " OTHER_IMAGE);
+    assert_int_equal(client_create(&api->base, &kube_services, "default", service, NULL, NULL), 0);
+    assert_int_equal(image_collect(kubelet, IMAGES_NEW, never_enough), 0); /* they go only under pressure */
     create_pod("calm", 1);
     create_pod("hog", SIZE_MB / 5);
     await("both pods are ready", both_ready);

@@ -127,7 +127,23 @@ static void test_an_unreachable_node_does_not_restart_the_timer(void **state)
     assert_true(sleep_plan_restarts_timer(asleep, active));
 }
 
+static void test_a_service_names_the_images_of_its_workloads(void **state)
+{
+    json_auto_t *workloads = jq(
+        "{'1':{'services':['a/web','a/"
+        "both'],'object':{'spec':{'template':{'spec':{'containers':[{'image':'web'}],"
+        "'initContainers':[{'image':'init'}],'volumes':[{'emptyDir':{}},{'image':{'reference':'data'}}]}}}}},"
+        "'2':{'services':['a/both'],'object':{'spec':{'template':{'spec':{'containers':[{'image':'cache'},"
+        "{'image':'web'}]}}}}}}");
+    json_auto_t *services = sleep_plan_services(workloads);
+    (void)state;
+    assert_int_equal(json_object_size(services), 2);
+    assert_string_equal(json_str_or_empty(services, "a/web"), "data init web");
+    assert_string_equal(json_str_or_empty(services, "a/both"), "cache data init web");
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_a_service_names_the_images_of_its_workloads),
     cmocka_unit_test(test_services_that_can_wake_it),
     cmocka_unit_test(test_a_refused_workload_keeps_its_other_services),
     cmocka_unit_test(test_a_service_for_labels_outside_the_template),
