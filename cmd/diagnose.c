@@ -95,6 +95,8 @@ static void print_finding(const json_t *finding)
     putchar('\n');
     print_row("", json_str(change, "summary"));
     print_row("Undo:", json_str(change, "undo"));
+    if (json_at(change, "undoDeletes"))
+        printf("  %-9s which deletes %s\n", "", json_str_or_empty(change, "undoDeletes"));
 }
 
 static void print_diagnosis(const json_t *diagnosis)

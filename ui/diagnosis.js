@@ -20,7 +20,7 @@ const mayUndo = ({object}) => !kindOf(object) ||
 
 const changeRows = change => [
   row('Change', sentence(change), ', ', ago(change.time), change.summary && h('div', null, h('code', null, change.summary))),
-  row('Undo', h('code', null, change.undo), ' ',
+  change.undo && row('Undo', h('code', null, change.undo), change.undoDeletes && `, which deletes ${change.undoDeletes}`, ' ',
     mayUndo(change) && button('Undo this change', async () => (await import('./undo.js')).undo({transaction: change.id}), 'small')),
 ];
 

@@ -5,6 +5,16 @@ k create secret generic settings --from-literal=MODE=good
 APP_EDIT='C.envFrom = [{secretRef: {name: "settings"}}]' app '[ "$MODE" = good ] || { echo "invalid mode"; exit 3; }'
 check_equal "$(first_line deployment/web)" "No problems found."
 
+echo "no undo is offered for a first installation"
+k apply -f - <<END
+{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}}
+---
+$(k create ingress shop --rule 'shop.example/*=typo:80' --dry-run=client -o yaml)
+END
+wait_contains 60 "Ingress $NS/shop was created" diagnose
+check_output_lacks "katena undo" diagnose
+k delete ingress/shop pvc/data
+
 echo "a wrong selector, and the command that undoes it"
 jane set selector service web app=wbe
 bob label service web team=blue

@@ -17,10 +17,11 @@ static pthread_mutex_t one_at_a_time = PTHREAD_MUTEX_INITIALIZER;
 
 static struct gather gather_all(const struct visible_objects *sight, const char *namespace)
 {
-    struct gather gather = {sight,
-                            namespace,
-                            {clock_wall_us(), json_object(), json_array(), json_object(), json_object()},
-                            json_array()};
+    struct gather gather = {
+        sight,
+        namespace,
+        {clock_wall_us(), json_object(), json_array(), json_object(), json_object(), json_object()},
+        json_array()};
     gather_objects(&gather);
     gather_observations(&gather);
     gather_changes(&gather);
@@ -31,6 +32,7 @@ static void gather_free(struct gather *gather)
 {
     json_decref(gather->facts.objects);
     json_decref(gather->facts.changes);
+    json_decref(gather->facts.creations);
     json_decref(gather->facts.pods);
     json_decref(gather->facts.nodes);
     json_decref(gather->notes);

@@ -2,10 +2,12 @@
 #include "diagnosis/gather_internal.h"
 
 #include "base/hex.h"
+#include "base/mem.h"
 #include "base/timefmt.h"
 #include "codec/json.h"
 #include "codec/json_size.h"
 #include "history/history.h"
+#include "undo/unit.h"
 
 #define SPAN_US (INT64_C(24) * 3600 * 1000000)
 #define TRANSACTIONS_MAX 50000
@@ -26,13 +28,39 @@ static bool is_full(const struct walk *walk)
            json_array_size(walk->gather->facts.changes) >= CHANGES_MAX;
 }
 
-static void add_change(struct walk *walk, const struct history_entry *entry, size_t output)
+/* The runs of Helm have no session; those of one user count as one. */
+static char *run_of(const struct tx *tx, const char *id)
+{
+    json_auto_t *intent = write_log_intent(tx);
+    const char *session = json_str_or_empty(intent, "session");
+    bool by_helm = strcasestr(json_str_or_empty(intent, "fieldManager"), "helm");
+    return mem_printf("%s %s", *session ? session : by_helm ? "helm" : id, tx->user);
+}
+
+static void add_creation(struct walk *walk, const struct history_entry *entry, size_t output, const char *id,
+                         const char *run)
+{
+    const struct resource_key *key = &entry->tx->outputs[output].key;
+    mem_auto char *release = unit_release_of_record(key);
+    if (release || !write_log_includes(entry->tx, output) || history_input_of(entry->tx, output))
+        return;
+    bool shown = history_may_read(walk->history, walk->gather->sight->user, key, entry->rv + output);
+    json_t *creation = json_pack("{ss sI ss ss*}", "id", id, "time", (json_int_t)entry->time_us, "resource",
+                                 key->resource, "name", shown ? key->name : NULL);
+    walk->memory += json_size_of(creation).memory;
+    json_t *all = walk->gather->facts.creations;
+    if (!json_object_get(all, run))
+        json_object_set_new_nocheck(all, run, json_array());
+    json_array_append_new(json_object_get(all, run), creation);
+}
+
+static void add_change(struct walk *walk, const struct history_entry *entry, size_t output, const char *id,
+                       const char *run)
 {
     const struct api_user *user = walk->gather->sight->user;
     const struct tx *tx = entry->tx;
     json_auto_t *before = NULL, *after = NULL;
     buf_auto struct buf summary = BUF_INIT;
-    char id[2 * TX_ID_SIZE + 1];
     struct err err;
     if (!gather_wants(&tx->outputs[output].key) ||
         !history_may_read(walk->history, user, &tx->outputs[output].key, entry->rv + output) ||
@@ -43,12 +71,12 @@ static void add_change(struct walk *walk, const struct history_entry *entry, siz
     gather_reduce(before);
     gather_reduce(after);
     walk->memory += json_size_of(before).memory + json_size_of(after).memory;
-    hex_encode(id, tx->id, TX_ID_SIZE);
     bool shows_user = walk->sees_users || !strcmp(user->name, tx->user);
     json_array_append_new(walk->gather->facts.changes,
-                          json_pack("{ss sI ss* ss* sO* sO*}", "id", id, "time", (json_int_t)entry->time_us,
-                                    "user", shows_user ? tx->user : NULL, "summary",
-                                    summary.len ? summary.data : NULL, "before", before, "after", after));
+                          json_pack("{ss sI ss* ss* sO* sO* ss}", "id", id, "time",
+                                    (json_int_t)entry->time_us, "user", shows_user ? tx->user : NULL,
+                                    "summary", summary.len ? summary.data : NULL, "before", before, "after",
+                                    after, "run", run));
 }
 
 static bool visit(void *arg, const struct history_entry *entry)
@@ -56,9 +84,15 @@ static bool visit(void *arg, const struct history_entry *entry)
     struct walk *walk = arg;
     walk->transactions++;
     walk->reached_us = entry->time_us;
-    if (history_actor_of(entry->tx) != HISTORY_CONTROLLER)
-        for (size_t i = 0; i < entry->tx->output_count && !is_full(walk); i++)
-            add_change(walk, entry, i);
+    if (history_actor_of(entry->tx) == HISTORY_CONTROLLER)
+        return !is_full(walk);
+    char id[2 * TX_ID_SIZE + 1];
+    hex_encode(id, entry->tx->id, TX_ID_SIZE);
+    mem_auto char *run = run_of(entry->tx, id);
+    for (size_t i = 0; i < entry->tx->output_count && !is_full(walk); i++) {
+        add_creation(walk, entry, i, id, run);
+        add_change(walk, entry, i, id, run);
+    }
     return !is_full(walk);
 }
 

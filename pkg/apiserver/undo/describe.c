@@ -70,7 +70,7 @@ static json_t *describe_step(const struct step *step)
     if (decision->action == STEP_UPDATE)
         history_summarize(&text, step->facts.live, decision->object);
     if (decision->action == STEP_DELETE && is_claim)
-        add_clause(&text, "its volume is released");
+        add_clause(&text, "its volume and data are deleted too, unless the reclaim policy is Retain");
     if (decision->action == STEP_WAIT) {
         add_clause(&text,
                    is_claim ? "its deletion waits for the pods that use it" : "it is still being deleted");

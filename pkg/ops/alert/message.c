@@ -173,9 +173,14 @@ static void put_diagnosis(struct buf *out, const json_t *finding)
     if (finding)
         buf_printf(out, "  Likely cause: %s\n",
                    unknown ? "unknown" : json_str_or_empty(finding, "cause", "message"));
-    if (change)
-        buf_printf(out, "  %s at %s. To undo: %s\n", json_str_or_empty(change, "message"),
-                   json_str_or_empty(change, "time"), json_str_or_empty(change, "undo"));
+    if (!change)
+        return;
+    buf_printf(out, "  %s at %s.", json_str_or_empty(change, "message"), json_str_or_empty(change, "time"));
+    if (json_at(change, "undo"))
+        buf_printf(out, " To undo: %s", json_str_or_empty(change, "undo"));
+    if (json_at(change, "undoDeletes"))
+        buf_printf(out, " (deletes %s)", json_str_or_empty(change, "undoDeletes"));
+    buf_puts(out, "\n");
 }
 
 static void put_line(struct buf *out, const struct alert_format *format, const json_t *alert,

@@ -17,12 +17,16 @@ struct diagnosis_facts {
      * values of a Secret are fingerprints, and it may have "certificate": {"from", "until", "names",
      * "error"}. */
     json_t *objects;
-    /* What people and deployers did, newest first: [{"id", "time", "user", "summary", "before", "after"}] */
+    /* What people and deployers did, newest first: [{"id", "time", "user", "summary", "before", "after",
+     * "run"}]. What has the same run is undone together. */
     json_t *changes;
     /* What the nodes observe. Any member may be absent; "cpu" and "memory" are as in baseline.h.
      * pods:  {UID: {"cpu", "memory", "written": bytes, and the members of helpers/pod_inspection.h}}
      * nodes: {NAME: {"cpu", "cpuCapacity", "diskGrowth": bytes, "problems": as in health/problem.h}} */
     json_t *pods, *nodes;
+    /* What they created, of all kinds: {RUN: [{"id", "time", "resource", "name"}]}. The name is absent if the
+     * caller may not read the object. */
+    json_t *creations;
 };
 
 /* Both return the caller's {"findings": […], "notes": […]}, as in docs/operations/diagnosis.md. */

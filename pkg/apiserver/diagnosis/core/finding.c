@@ -3,6 +3,7 @@
 
 #include "base/timefmt.h"
 #include "diagnosis/core/blame.h"
+#include "diagnosis/core/undo_offer.h"
 
 struct finding finding_fresh(const struct finding *f)
 {
@@ -43,16 +44,20 @@ static json_t *time_json(int64_t time_us)
     return time_us ? json_string(text) : NULL;
 }
 
-static json_t *change_json(struct graph *g, const json_t *change)
+static json_t *change_json(const struct finding *f)
 {
+    struct graph *g = f->g;
+    const json_t *change = f->change;
     const char *id = json_str_or_empty(change, "id"), *user = json_str(change, "user");
     bool deletes = !json_at(change, "after") || kube_deleting(json_at(change, "after"));
     const char *verb = deletes ? "deleted" : json_at(change, "before") ? "changed" : "created";
-    return json_pack("{ss so* ss* so ss ss* ss}", "id", id, "time", time_json(blame_time(change)), "user",
-                     user, "object", reference_json(blame_object(change)), "message",
-                     graph_text(g, "%s was %s%s%s", graph_label(g, blame_object(change)), verb,
-                                user ? " by " : "", user ?: ""),
-                     "summary", json_str(change, "summary"), "undo", graph_text(g, "katena undo %.12s", id));
+    json_t *description = json_pack("{ss so* ss* so ss ss*}", "id", id, "time", time_json(blame_time(change)),
+                                    "user", user, "object", reference_json(blame_object(change)), "message",
+                                    graph_text(g, "%s was %s%s%s", graph_label(g, blame_object(change)), verb,
+                                               user ? " by " : "", user ?: ""),
+                                    "summary", json_str(change, "summary"));
+    undo_offer_add(description, f);
+    return description;
 }
 
 json_t *finding_symptom_json(const struct finding *f)
@@ -69,5 +74,5 @@ json_t *finding_json(const struct finding *f)
                      f->warning ? "warning" : "error", "since", time_json(f->since_us), "symptom",
                      finding_symptom_json(f), "path", path, "cause", step_json(&f->steps[0]), "output",
                      f->output ? graph_text(f->g, "%s", f->output) : NULL, "change",
-                     f->change ? change_json(f->g, f->change) : NULL, "affected");
+                     f->change ? change_json(f) : NULL, "affected");
 }

@@ -55,8 +55,8 @@ static void observe(const char *uid, json_t *observed)
 static int set_up(void **state)
 {
     (void)state;
-    facts =
-        (struct diagnosis_facts){US("12:00:00"), json_object(), json_array(), json_object(), json_object()};
+    facts = (struct diagnosis_facts){US("12:00:00"), json_object(), json_array(),
+                                     json_object(),  json_object(), json_object()};
     put("Node", "barn", "{'status':{" READY("True", "10:00:00") "}}");
     put("ConfigMap", "settings", "{'data':{'mode':'good'}}");
     put("Deployment", "web",
@@ -79,6 +79,7 @@ static int tear_down(void **state)
     json_decrefp(&result);
     json_decref(facts.objects);
     json_decref(facts.changes);
+    json_decref(facts.creations);
     json_decref(facts.pods);
     json_decref(facts.nodes);
     return 0;
@@ -141,6 +142,42 @@ static void test_one_cause_is_one_finding_from_ingress_to_change(void **state)
     assert_string_equal(first("symptom", "message"), "Ingress shop/web cannot serve requests");
     assert_string_equal(first("since"), "2026-01-01T11:59:05Z");
     assert_string_equal(first("change", "undo"), "katena undo 0123456789ab");
+}
+
+/* As part of the run of the newest change. */
+static void created(const char *resource, const char *name)
+{
+    json_t *newest = json_array_get(facts.changes, 0);
+    json_set_str(newest, "run", "apply");
+    if (!json_at(facts.creations, "apply"))
+        json_object_set_new(facts.creations, "apply", json_array());
+    json_array_append_new(
+        json_at(facts.creations, "apply"),
+        json_pack("{sO ss ss*}", "time", json_at(newest, "time"), "resource", resource, "name", name));
+}
+
+static void test_an_undo_names_what_it_deletes_and_spares_data(void **state)
+{
+    (void)state;
+    change("jane", US("11:58:00"), "Service", "web", "{'spec':{'selector':{'app':'wbe'}}}");
+    created("configmaps", "new");
+    created("secrets", NULL);
+    expect("SelectorMismatch Service jane");
+    assert_string_equal(first("change", "undo"), "katena undo 0123456789ab");
+    assert_string_equal(first("change", "undoDeletes"), "configmaps/new and 1 other object");
+    created("persistentvolumeclaims", "data");
+    expect("SelectorMismatch Service jane");
+    assert_string_equal(first("change", "undo"), "");
+}
+
+static void test_a_first_installation_is_not_undone(void **state)
+{
+    (void)state;
+    change("jane", US("11:58:00"), "Ingress", "new",
+           "{'spec':{'defaultBackend':{'service':{'name':'wbe','port':{'number':80}}}}}");
+    created("ingresses", "new");
+    expect("MissingObject Service jane");
+    assert_string_equal(first("change", "undo"), "");
 }
 
 static void test_a_change_that_has_worked_is_not_blamed(void **state)
@@ -386,6 +423,8 @@ static const struct CMUnitTest tests[] = {
     TEST(test_one_cause_is_one_finding_from_ingress_to_change),
     TEST(test_a_change_that_has_worked_is_not_blamed),
     TEST(test_a_mistake_that_was_undone_is_not_blamed),
+    TEST(test_an_undo_names_what_it_deletes_and_spares_data),
+    TEST(test_a_first_installation_is_not_undone),
     TEST(test_what_cannot_be_read_is_not_missing),
     TEST(test_a_selector_concerns_the_workload_that_it_has_lost),
     TEST(test_ports_are_compared_with_sockets),
