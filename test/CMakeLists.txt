@@ -299,8 +299,9 @@ add_test(NAME docs_reference
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/hack/gen-reference --check --katena $<TARGET_FILE:katena>)
 set_tests_properties(docs_reference PROPERTIES LABELS unit TIMEOUT 60)
 
-# How hack/test judges failures and resumes the long tests, and that the checks of end-to-end tests can fail.
-foreach(script flaky long checks)
+# How hack/test judges failures and resumes the long tests, that the checks of end-to-end tests can fail, and where
+# CRIU's source comes from.
+foreach(script flaky long checks criu)
   add_test(NAME ci_${script} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/ci/${script}.sh)
   set_tests_properties(ci_${script} PROPERTIES LABELS unit TIMEOUT 120)
 endforeach()

@@ -1,9 +1,10 @@
 # CRIU, the program that saves and resumes running pods (docs/workloads/live-migration.md). Debian 12's own does not work on newer
-# kernels, so a newer one is built from the source package of Debian's unstable suite. Sourced, not run.
+# kernels, and neither does Debian 13's, so a newer one is built from Debian's source tarball. Sourced, not run.
 
 CRIU_VERSION=4.2.1
-CRIU_SUITE=sid
 CRIU_SUM=29ec0ee09e296479fe7048c80980e8ef1d0684d0b0204c2b101dfea19f6725b9
+# The archive drops a version when no suite has it any more. Debian's snapshots keep every file, under its SHA-1.
+CRIU_SNAPSHOT=https://snapshot.debian.org/file/943aa42a53e9678fee0c8cb85c544afa2d331229
 CRIU_BUILD_PACKAGES=(
     make xz-utils libprotobuf-dev protobuf-compiler libprotobuf-c-dev protobuf-c-compiler libnl-3-dev libnet1-dev
     libcap-dev uuid-dev libnftables-dev
@@ -12,18 +13,14 @@ CRIU_RUN_PACKAGES=(libprotobuf-c1 libnl-3-200 libnet1 libuuid1 libnftables1)
 CRIU_TARBALL=criu_$CRIU_VERSION.orig.tar.xz
 CRIU_CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/katena/criu-$CRIU_VERSION-$(uname -m)
 
-# criu_fetch DIR: the tarball, from the archive that this machine takes its packages from. The lists of the other suite
-# stay below DIR.
+# criu_fetch DIR: the tarball, from the archive that this machine takes its packages from, or else from the snapshots.
 criu_fetch() {
-    local dir=$1 archive options
-    archive=$(debian_archive) || return 1
-    mkdir -p "$dir/lists/partial" "$dir/none"
-    echo "deb-src [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $archive $CRIU_SUITE main" >"$dir/sources.list"
-    options=(-qq -o "Dir::Etc::SourceList=$dir/sources.list" -o "Dir::Etc::SourceParts=$dir/none"
-        -o "Dir::State::Lists=$dir/lists" -o "Dir::Cache=$dir")
-    apt-get "${options[@]}" update && (cd "$dir" && apt-get "${options[@]}" source --download-only --tar-only criu)
-    # apt's verdict is about Debian's packaging, too, which is not needed.
-    sha256sum --check --quiet <<<"$CRIU_SUM  $dir/$CRIU_TARBALL"
+    local source
+    for source in "$(debian_archive)pool/main/c/criu/$CRIU_TARBALL" "$CRIU_SNAPSHOT"; do
+        /usr/lib/apt/apt-helper -qq -o APT::Sandbox::User="$(id -un)" download-file "$source" "$1/$CRIU_TARBALL" "SHA256:$CRIU_SUM" &&
+            return
+    done
+    return 1
 }
 
 # criu_source DIR: the tarball. It is fetched unless it is in the cache, or hack/package has given it to this root.
