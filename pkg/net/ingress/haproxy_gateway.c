@@ -82,12 +82,14 @@ static void put_scope(struct buf *out, const json_t *condition)
                (int)json_int_or(0, condition, "rank"), (int)json_int_or(0, condition, "group"));
 }
 
-/* Defines an ACL for each header and parameter. Only the first value counts, which also bounds the time. */
+/* Defines an ACL for the method and for each header and parameter, so that each is one of the 64 words that a line may have. Only the first value counts, which also bounds the time. */
 static void put_values(struct buf *out, const json_t *condition)
 {
     const int rank = (int)json_int_or(0, condition, "rank");
     const json_t *entry;
     size_t i;
+    if (json_at(condition, "method"))
+        buf_printf(out, "  acl match%dm method -m str -- %s\n", rank, json_str(condition, "method"));
     json_array_foreach(json_at(condition, "headers"), i, entry)
     {
         mem_auto char *sample = mem_printf("req.fhdr(%s,1)", json_str(entry, "name"));
@@ -119,7 +121,7 @@ static void put_tests(struct buf *out, const json_t *condition, bool folded)
     haproxy_put_word(out, folded_path ?: path ?: json_str(condition, "pattern"));
     buf_puts(out, " }");
     if (json_at(condition, "method"))
-        buf_printf(out, " { method -m str -- %s }", json_str(condition, "method"));
+        buf_printf(out, " match%dm", rank);
     for (size_t i = 0; i < json_array_size(json_at(condition, "headers")); i++)
         buf_printf(out, " match%dh%zu", rank, i);
     for (size_t i = 0; i < json_array_size(json_at(condition, "queryParams")); i++)

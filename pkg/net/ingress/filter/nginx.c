@@ -5,8 +5,10 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "ingress/filter/regex.h"
 #include "ingress/filter/snippet.h"
 #include "ingress/filter/template.h"
+#include "ingress/path.h"
 
 #include <ctype.h>
 #include <strings.h>
@@ -270,6 +272,11 @@ static int add_rewrite(const struct reading *r, const char *path, const char *ta
 {
     const bool redirects =
         !strncmp(target, "http://", strlen("http://")) || !strncmp(target, "https://", strlen("https://"));
+    buf_auto struct buf unused = BUF_INIT;
+    /* Such a pattern is not routed either. Refusing it would also block the paths that begin like it. */
+    if (path[ingress_path_literal(path)] && ingress_regex_translate(&unused, path))
+        return add(r, FILTER_REWRITE,
+                   json_pack("{ss s[] sb}", "pattern", "^(*FAIL)", "replacement", "required", true));
     json_t *members = ingress_substitution("(?i)^", path, ".*", target, redirects ? "" : "#", r->err);
     json_object_update_new(members, redirects ? json_pack("{si sb}", "code", 302, "ofPath", true)
                                               : json_pack("{sb}", "required", true));

@@ -54,7 +54,7 @@ static char *prefix_pattern(const char *path)
     int segments = -1;
     for (const char *at = path; *at; at++)
         segments += *at == '/';
-    return mem_printf("(?:(?:/++(?:\\.|%%2[eE])(?=/))*+/++[^/]++){%d}", segments > 0 ? segments : 0);
+    return mem_printf("^(?:(?:/++(?:\\.|%%2[eE])(?=/))*+/++[^/]++){%d}", segments > 0 ? segments : 0);
 }
 
 static int read_path(json_t *filters, const json_t *spec, const struct route_context *context,
@@ -74,9 +74,9 @@ static int read_path(json_t *filters, const json_t *spec, const struct route_con
         len--;
     for (size_t i = 0; i < len; i++)
         buf_append(&replacement, path[i] == '$' ? "$$" : path + i, path[i] == '$' ? 2 : 1);
-    mem_auto char *pattern = whole ? mem_strdup(".*") : prefix_pattern(context->path);
+    mem_auto char *pattern = whole ? mem_strdup("^.*") : prefix_pattern(context->path);
     return ingress_filter_add(filters, FILTER_REWRITE,
-                              ingress_substitution("^", pattern, "", buf_str(&replacement), "?#", err), err);
+                              ingress_substitution(pattern, "", "", buf_str(&replacement), "?#", err), err);
 }
 
 static int read_rewrite(json_t *filters, const json_t *spec, const struct route_context *context,

@@ -1,9 +1,10 @@
-/* See template.h. One pattern that haproxy refuses would block the changes of all Ingresses. */
+/* See template.h. */
 #include "ingress/filter/template.h"
 
 #include "base/buf.h"
 #include "base/mem.h"
 #include "codec/json.h"
+#include "ingress/filter/regex.h"
 
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <ctype.h>
@@ -157,21 +158,24 @@ static bool is_small(pcre2_code *code)
     return !rc || rc == PCRE2_ERROR_JIT_BADOPTION; /* haproxy, too, goes on where there is no JIT */
 }
 
-/* The expression is also compiled alone, so that it cannot close the group around it. */
 static pcre2_code *compile_between(const char *before, const char *expression, const char *after,
                                    struct buf *pattern, struct err *err)
 {
-    if (strlen(expression) > EXPRESSION_MAX || !is_visible(expression) || strchr(expression, '\'')) {
-        refuse(err, expression, "is too long, or has a space, an apostrophe or a character outside of ASCII");
+    if (strlen(expression) > EXPRESSION_MAX) {
+        refuse(err, expression, "is too long");
         return NULL;
     }
-    if (strstr(expression, "\\K")) { /* a match could end before it begins, which haproxy does not survive */
-        refuse(err, expression, "has \\K, which is not supported");
+    buf_printf(pattern, LIMITS "%s(?:", before);
+    const char *wrong = ingress_regex_translate(pattern, expression);
+    if (wrong) {
+        mem_auto char *reason =
+            mem_printf("is not a regular expression in Go's syntax (RE2) and in ASCII, from byte %d on",
+                       (int)(wrong - expression) + 1);
+        refuse(err, expression, reason);
         return NULL;
     }
-    buf_printf(pattern, LIMITS "%s(?:%s)%s", before, expression, after);
-    code_auto pcre2_code *alone = compile(expression, expression, err);
-    pcre2_code *code = alone ? compile(pattern->data, expression, err) : NULL;
+    buf_printf(pattern, ")%s", after);
+    pcre2_code *code = compile(pattern->data, expression, err);
     if (!code || is_small(code))
         return code;
     pcre2_code_free(code);

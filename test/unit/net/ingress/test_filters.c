@@ -69,7 +69,9 @@ static void test_a_middleware_that_cannot_be_honoured_blocks(void **state)
         {"{'redirectRegex':{'regex':'()()()()()()()()()()','replacement':'c'}}", "9 groups"},
         {"{'replacePathRegex':{'regex':'(.*)','replacement':'$1$1$1$1$1$1$1'}}", "6 groups"},
         {"{'replacePathRegex':{'regex':'(.*)','replacement':'${name}'}}", "6 groups"},
-        {"{'replacePathRegex':{'regex':'(?=.(?1))(\\\\K){0}','replacement':'$0'}}", "not supported"},
+        {"{'replacePathRegex':{'regex':'(?=.(?1))(\\\\K){0}','replacement':'$0'}}", "Go's syntax"},
+        {"{'replacePathRegex':{'regex':'(?(R)$|(?=(?R)))','replacement':'$0'}}", "Go's syntax"},
+        {"{'stripPrefixRegex':{'regex':['/a','(?R)']}}", "Go's syntax"},
         {"{'chain':{'middlewares':{'name':'login'}}}", "must be a list"},
         {"{'stripPrefix':{}}", "no prefix"},
         {"{'chain':{'middlewares':[{'name':'gone'}]}}", "its member gone: it does not exist"},
@@ -174,6 +176,15 @@ static void test_a_restricted_pattern_that_is_not_expanded_closes_its_beginning(
     assert_string_equal(backend_of("http:h/"), "n_web_80_http");
     put_ingress("a", 2020, NGINX "use-regex':'true'," NGINX "limit-rps':'1'", RULE("/.*/admin", WEB));
     assert_string_equal(backend_of("http:h/"), INGRESS_UNAVAILABLE);
+}
+
+static void test_a_pattern_in_another_syntax_blocks_no_other_path(void **state)
+{
+    (void)state;
+    put_ingress("a", 2020, NGINX "rewrite-target':'/$1'", RULE("/(?!admin)(.*)", WEB));
+    put_ingress("b", 2020, "", RULE("/", WEB));
+    assert_string_equal(backend_of("http:h/"), "n_web_80_http");
+    assert_int_equal(count_faults("n/a", "BadPath"), 1);
 }
 
 static void test_a_header_that_cannot_be_set_is_removed(void **state)
@@ -319,6 +330,7 @@ static const struct CMUnitTest tests[] = {
     CASE(test_another_namespace_cannot_replace_or_read_a_middleware),
     CASE(test_paths_are_expanded),
     CASE(test_a_restricted_pattern_that_is_not_expanded_closes_its_beginning),
+    CASE(test_a_pattern_in_another_syntax_blocks_no_other_path),
     CASE(test_a_header_that_cannot_be_set_is_removed),
     CASE(test_an_ingress_for_traefik_takes_only_restrictions_from_nginx),
     CASE(test_a_short_host_is_a_service_beside_its_middleware),
