@@ -1,5 +1,5 @@
 /*
- * See certificate.h. One certificate that haproxy refuses would block the changes of all Ingresses. So each
+ * See certificate.h. One certificate that haproxy refuses would block its Ingress. So each
  * is tested here with the library that haproxy uses, and re-encoded without any other content of the text.
  */
 #include "ingress/certificate.h"

@@ -7,6 +7,7 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/subprocess.h"
+#include "base/tree_remove.h"
 #include "codec/json.h"
 #include "ingress/certificate.h"
 #include "ingress/haproxy_filters.h"
@@ -130,27 +131,43 @@ static void remove_keys(const char *dir, json_t *files)
 
 /* ---- processes ---- */
 
-int haproxy_start(const char *dir, const struct haproxy_setup *setup, int before, struct err *err)
+/* argv[0] is filled in. */
+static int run(const char *dir, json_t *files, const char **argv, struct err *err)
 {
     mem_auto char *program = subprocess_find("haproxy");
+    const char *const env[] = {NULL};
+    const struct subprocess_call call = {.argv = argv, .env = env, .dir = dir, .timeout_us = START_TIMEOUT_US};
     if (!program)
         return err_set(err, ERR_NOT_FOUND, "haproxy is not installed: apt install haproxy");
+    argv[0] = program;
+    return write_files(dir, files, err) ?: subprocess_run(&call, NULL, err);
+}
+
+int haproxy_check(const char *dir, const struct haproxy_setup *setup, struct err *err)
+{
+    mem_auto char *own = mem_printf("%s/check", dir);
+    json_auto_t *files = haproxy_config_files(setup, ADMIN);
+    const char *argv[] = {NULL, "-c", "-f", HAPROXY_CONFIG, NULL};
+    const int rc = run(own, files, argv, err);
+    tree_remove(own);
+    return rc;
+}
+
+int haproxy_start(const char *dir, const struct haproxy_setup *setup, int before, struct err *err)
+{
     /* A socket of the same name would be taken over, too, and for a moment either process would answer there.
      */
     mem_auto char *own = mem_printf("%s/%lld.sock", dir, (long long)clock_mono_us());
     mem_auto char *admin = mem_printf("%s/" ADMIN, dir), *pid = mem_printf("%d", before);
     mem_auto char *config = mem_printf("%s/" HAPROXY_CONFIG, dir);
     json_auto_t *files = haproxy_config_files(setup, own);
-    const char *const argv[] = {program, "-D", "-f", config, before ? "-x" : NULL, admin, "-sf", pid, NULL};
-    const char *const env[] = {NULL};
-    const struct subprocess_call call = {
-        .argv = argv, .env = env, .dir = dir, .timeout_us = START_TIMEOUT_US};
-    int rc = write_files(dir, files, err) ?: subprocess_run(&call, NULL, err);
+    const char *argv[] = {NULL, "-D", "-f", config, before ? "-x" : NULL, admin, "-sf", pid, NULL};
+    int rc = run(dir, files, argv, err);
     if (!rc && rename(own, admin) != 0)
         rc = err_set_errno(err, "cannot rename %s", own);
     unlink(own);
     remove_keys(dir, files);
-    return rc ? err_wrap(err, "haproxy does not start") : 0;
+    return rc && rc != ERR_NOT_FOUND ? err_wrap(err, "haproxy does not start") : rc;
 }
 
 /* Ours are those that have our directory as their root. */

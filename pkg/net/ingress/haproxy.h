@@ -15,6 +15,9 @@ int haproxy_look(const char *dir, struct haproxy_info *out, struct err *err);
  * connection, or goes on as it was when this fails. */
 int haproxy_start(const char *dir, const struct haproxy_setup *setup, int before, struct err *err);
 
+/* Has haproxy read a configuration without running it. ERR_INVALID: it rejects that. */
+int haproxy_check(const char *dir, const struct haproxy_setup *setup, struct err *err);
+
 /* Gives the process the servers of a plan. ERR_INVALID: some were refused, as those of a backend that it does
  * not have. */
 int haproxy_set_servers(const char *dir, const struct ingress_plan *plan, struct err *err);

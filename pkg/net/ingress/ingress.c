@@ -1,8 +1,4 @@
-/*
- * See ingress.h. Each node records on its Node the ports on which it serves Ingresses. Their status follows
- * from the Nodes and the virtual IPs, so it is the same whoever writes it: the first of those nodes does, or
- * all nodes while none serves Ingresses. That node also writes the record of claims. Agents write neither.
- */
+/* See ingress.h. This thread makes the plans and keeps haproxy up to date. It never writes to the API. */
 #include "ingress/ingress.h"
 
 #include "base/clock.h"
@@ -11,19 +7,18 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/tree_remove.h"
-#include "client/agent_node.h"
-#include "client/event.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "ingress/access_log.h"
-#include "ingress/acme/acme.h"
-#include "ingress/acme/record.h"
 #include "ingress/gateway/addresses.h"
 #include "ingress/gateway/writer.h"
 #include "ingress/haproxy.h"
 #include "ingress/mirror.h"
+#include "ingress/publisher.h"
+#include "ingress/rejection.h"
 #include "ingress/settings.h"
 #include "ingress/stale_status.h"
+#include "ingress/subject.h"
 
 #include <pwd.h>
 #include <stdio.h>
@@ -33,7 +28,6 @@
 #define RETRY_MIN_US INT64_C(100000)
 #define RETRY_MAX_US INT64_C(15000000)
 #define START_GAP_US INT64_C(1000000) /* each start leaves a process behind for a while */
-#define GATEWAY_MARK "Gateway "       /* before the key in a fault that is not of an Ingress */
 
 struct ingress {
     struct client *client;
@@ -43,12 +37,9 @@ struct ingress {
     json_t *virtual_ips;  /* under lock */
     struct worker worker; /* all below is its thread's */
     struct ingress_mirror *mirror;
-    struct acme *acme;             /* from the first order on that is this node's */
+    struct publisher *publisher;
+    struct ingress_rejections rejections;
     struct access_log *access_log; /* while haproxy has one */
-    struct event_recorder *events; /* made when there is something to tell */
-    json_t *carried;               /* of the last plan that was told */
-    bool had_gateways;             /* likewise */
-    json_t *told;                  /* its faults */
     json_t *checked;               /* see ingress_find_stale */
     int64_t next_start_us, retry_us;
 };
@@ -58,7 +49,7 @@ struct pass {
     struct ingress_world world;
     struct ingress_plan plan;
     struct haproxy_info running;
-    const json_t *stale; /* see ingress_find_stale */
+    bool suspects;       /* haproxy has just failed to start, and no object has been looked for as the cause */
     bool again;          /* something is left to do of which no watch will tell */
 };
 
@@ -81,15 +72,15 @@ static bool uses_socket(const struct gateway *gateway, int socket)
 /* What is wrong here is so for all Ingresses and Gateways that use a port, or with 0 any. */
 static void hindered(struct pass *p, int port, const char *reason, const char *message)
 {
-
     const struct gateway_plan *gateways = &p->plan.gateway;
     const char *key;
     const json_t *carried;
     json_object_foreach(!port || is_shared(port) ? p->plan.carried : NULL, key, carried)
         ingress_plan_fault(&p->plan, key, reason, "on node %s, %s", p->in->node, message);
     for (const struct gateway *g = gateways->gateways; g < gateways->gateways + gateways->count; g++) {
-        mem_auto char *name =
-            mem_printf(GATEWAY_MARK "%s/%s", kube_namespace(g->object), kube_name(g->object));
+        char gateway[KUBE_KEY_MAX];
+        kube_key(gateway, g->object);
+        mem_auto char *name = ingress_subject(INGRESS_GATEWAYS, gateway);
         if (uses_socket(g, port))
             ingress_plan_fault(&p->plan, name, reason, "on node %s, %s", p->in->node, message);
     }
@@ -117,6 +108,7 @@ static int update(struct pass *p, const struct haproxy_setup *setup, struct err 
     /* Also when it is to be replaced: that may have to wait, or fail. */
     int rc = p->running.pid ? haproxy_set_servers(in->dir, &p->plan, err) : 0;
     if (!strcmp(digest, p->running.digest)) {
+        in->rejections.suspected = false;
         if (!rc)
             return 0;
         log_warn("ingress", "%s", err->message);
@@ -127,6 +119,8 @@ static int update(struct pass *p, const struct haproxy_setup *setup, struct err 
         return 0;
     }
     rc = haproxy_start(in->dir, setup, p->running.pid, err);
+    p->suspects = rc == ERR_INVALID && !in->rejections.suspected;
+    in->rejections.suspected = rc == ERR_INVALID;
     if (rc)
         return rc;
     in->next_start_us = clock_mono_us() + START_GAP_US;
@@ -211,191 +205,31 @@ static bool watch_process(struct worker *worker, int pid)
     return !pid || worker->fd >= 0;
 }
 
-/* ---- telling ---- */
-
-static void patch(struct pass *p, const struct client_resource *resource, const char *subresource,
-                  const json_t *object, json_t *change, json_t **out)
-{
-    struct err err;
-    const struct client_request request = {.verb = CLIENT_PATCH,
-                                           .resource = *resource,
-                                           .subresource = subresource,
-                                           .namespace = json_str(object, "metadata", "namespace"),
-                                           .name = kube_name(object),
-                                           .body = change,
-                                           .patch = CLIENT_PATCH_MERGE,
-                                           .field_manager = subresource ? INGRESS_FIELD_MANAGER : NULL};
-    int rc = client_do(p->in->client, &request, out, &err);
-    json_decref(change);
-    p->again |= rc != 0;
-    if (rc && rc != ERR_CONFLICT && rc != ERR_NOT_FOUND)
-        log_warn("ingress", "%s %s: %s", resource->resource, kube_name(object), err.message);
-}
-
-static void note_ports(struct pass *p)
-{
-    const struct haproxy_ports *has = &p->running.ports;
-    const char *ports = has->http && has->https ? "80,443" : has->http ? "80" : has->https ? "443" : NULL;
-    json_t *nodes = p->world.objects[INGRESS_NODES], *node = json_object_get(nodes, p->in->node),
-           *changed = NULL;
-    if (node && (strcmp(kube_annotation(node, NETWORK_INGRESS_PORTS) ?: "", ports ?: "") != 0 ||
-                 strcmp(kube_annotation(node, NETWORK_GATEWAY_PORTS) ?: "", has->gateways) != 0))
-        patch(p, &kube_nodes, NULL, node,
-              json_pack("{s{s{ss? ss?}}}", "metadata", "annotations", NETWORK_INGRESS_PORTS, ports,
-                        NETWORK_GATEWAY_PORTS, *has->gateways ? has->gateways : NULL),
-              &changed);
-    if (changed)
-        json_object_set_new(nodes, p->in->node, changed);
-}
-
-/* Only over the version that the plan was made with. */
-static void write_record(struct pass *p, json_t *data)
-{
-    struct client *client = p->in->client;
-    const json_t *before = json_at(p->world.objects[INGRESS_RECORDS], INGRESS_RECORD_KEY);
-    if (data ? json_equal(json_at(before, "data"), data) : !before)
-        return;
-    json_auto_t *record =
-        json_pack("{ss ss s{ss ss sO*} sO*}", "apiVersion", "v1", "kind", "ConfigMap", "metadata",
-                  "namespace", INGRESS_RECORD_NAMESPACE, "name", INGRESS_RECORD_NAME, "resourceVersion",
-                  json_at(before, "metadata", "resourceVersion"), "data", data);
-    json_auto_t *options = json_pack("{s{sO*}}", "preconditions", "resourceVersion",
-                                     json_at(before, "metadata", "resourceVersion"));
-    struct err err;
-    int rc;
-    if (!data)
-        rc = client_delete(client, &kube_configmaps, INGRESS_RECORD_NAMESPACE, INGRESS_RECORD_NAME, options,
-                           &err);
-    else if (before)
-        rc = client_update(client, &kube_configmaps, NULL, record, NULL, &err);
-    else
-        rc = client_create(client, &kube_configmaps, INGRESS_RECORD_NAMESPACE, record, NULL, &err);
-    p->again |= rc != 0;
-    if (rc && rc != ERR_CONFLICT && rc != ERR_EXISTS && rc != ERR_NOT_FOUND)
-        log_warn("ingress", "configmaps %s: %s", INGRESS_RECORD_KEY, err.message);
-}
-
-/* While no node carries Ingresses all would write, and their options may differ: then it is only deleted. */
-static void record_claims(struct pass *p, bool is_first)
-{
-    json_auto_t *data = ingress_claims_print(&p->plan.claims);
-    if (is_first || !data)
-        write_record(p, data);
-}
-
-/* One that has become another controller's loses our addresses. */
-static void write_statuses(struct pass *p, json_t *addresses)
-{
-    const char *key;
-    const json_t *ingress;
-    json_object_foreach(p->world.objects[INGRESS_INGRESSES], key, ingress)
-    {
-        json_t *wanted = json_bool_at(p->plan.carried, key) && json_array_size(addresses) ? addresses : NULL;
-        bool ours = json_at(p->plan.carried, key) || json_at(p->in->carried, key) ||
-                    json_equal(json_at(p->stale, key), json_at(ingress, "metadata", "resourceVersion"));
-        if (ours && !kube_equal(json_at(ingress, "status", "loadBalancer", "ingress"), wanted))
-            patch(p, ingress_resource_of(INGRESS_INGRESSES), "status", ingress,
-                  json_pack("{s{sO} s{s{sO?}}}", "metadata", "resourceVersion",
-                            json_at(ingress, "metadata", "resourceVersion"), "status", "loadBalancer",
-                            "ingress", wanted),
-                  NULL);
-    }
-}
-
-struct subject {
-    const char *api_version, *kind;
-    const json_t *object;
-};
-
-static struct subject subject_of(const struct pass *p, const char *key)
-{
-    json_t *const *objects = p->world.objects;
-    if (!*key)
-        return (struct subject){"v1", "ConfigMap", json_at(objects[INGRESS_SETTINGS], INGRESS_SETTINGS_KEY)};
-    if (!strncmp(key, GATEWAY_MARK, strlen(GATEWAY_MARK)))
-        return (struct subject){GATEWAY_GROUP "/v1", "Gateway",
-                                json_at(objects[INGRESS_GATEWAYS], key + strlen(GATEWAY_MARK))};
-    return (struct subject){"networking.k8s.io/v1", "Ingress", json_at(objects[INGRESS_INGRESSES], key)};
-}
-
-/* Each once for as long as it lasts, beginning with the one at `first`. */
-static void tell_faults(struct pass *p, size_t first)
-{
-    struct ingress *in = p->in;
-    json_auto_t *before = in->told;
-    in->told = json_object();
-    for (size_t i = first; i < json_array_size(p->plan.faults); i++) {
-        const json_t *fault = json_array_get(p->plan.faults, i);
-        const char *key = json_str_or_empty(fault, "ingress"), *message = json_str_or_empty(fault, "message");
-        const struct subject subject = subject_of(p, key);
-        mem_auto char *id = mem_printf("%s %s", kube_uid(subject.object), message);
-        bool known = json_at(before, id) || json_at(in->told, id);
-        json_object_set_new(in->told, id, json_true());
-        if (known)
-            continue;
-        log_warn("ingress", "%s: %s", *key ? key : INGRESS_SETTINGS_KEY, message);
-        in->events = in->events ?: event_recorder_new(in->client, "ingress", in->node);
-        event_record_kind(in->events, subject.api_version, subject.kind, subject.object, EVENT_WARNING,
-                          json_str_or_empty(fault, "reason"), "%s", message);
-    }
-}
-
 /* ---- passes ---- */
 
-static void report_unordered(struct pass *p)
+static int check_setup(void *arg, const struct haproxy_setup *setup, struct err *err)
 {
-    char ingress[KUBE_KEY_MAX];
-    const char *secret;
-    const json_t *order;
-    json_object_foreach(p->plan.orders, secret, order)
-    {
-        kube_key(ingress, json_at(order, "ingress"));
-        ingress_plan_fault(&p->plan, ingress, "CertificateOrderFailed",
-                           "no certificate is ordered or renewed while no ready server serves Ingresses");
-    }
-}
-
-/* While no server serves Ingresses, nothing can be ordered, and all that is left is to clear the failures. */
-static void order_certificates(struct pass *p, bool speaks_for_all, bool is_first)
-{
-    struct ingress *in = p->in;
-    json_auto_t *none = json_object(),
-                *failures = acme_failures(json_at(p->world.objects[INGRESS_ACME], ACME_RECORD_KEY));
-    const json_t *orders = is_first ? p->plan.orders : speaks_for_all ? none : NULL;
-    if (speaks_for_all && !is_first && json_object_size(p->plan.orders))
-        report_unordered(p);
-    if (!in->acme && orders && (json_object_size(orders) || json_object_size(failures)))
-        in->acme = acme_start(in->client, in->dir, in->node);
-    if (in->acme)
-        acme_update(in->acme, orders, p->plan.settings);
+    const struct ingress *in = arg;
+    return haproxy_check(in->dir, setup, err);
 }
 
 static void reconcile(struct pass *p)
 {
     struct ingress *in = p->in;
     struct err err;
-    const size_t common_faults = json_array_size(p->plan.faults);
+    const char *subject;
+    const json_t *why;
+    json_object_foreach(in->rejections.objects, subject, why)
+    {
+        enum ingress_kind kind;
+        if (ingress_subject_find(&p->world, subject, &kind))
+            ingress_plan_fault(&p->plan, subject, "Refused", "on node %s, it is blocked: %s", in->node, json_or_empty_(why));
+    }
     if (carry(p, &err) || follow_access_log(p, &err)) {
         hindered(p, 0, "ProxyFailed", err.message);
         p->again = true;
     }
     p->again |= !watch_process(&in->worker, p->running.pid);
-    note_ports(p);
-    const char *first;
-    json_auto_t *addresses = ingress_addresses(&p->world, &first);
-    bool speaks_for_all =
-        first ? !strcmp(first, in->node) : !node_is_agent(json_at(p->world.objects[INGRESS_NODES], in->node));
-    if (speaks_for_all) {
-        record_claims(p, first != NULL);
-        write_statuses(p, addresses);
-    }
-    if (!in->disabled)
-        p->again |= !gateway_write_all(in->client, &p->world, &p->plan.gateway, in->node);
-    order_certificates(p, speaks_for_all, speaks_for_all && first);
-    tell_faults(p, speaks_for_all && !in->disabled ? 0 : common_faults);
-    json_decref(in->carried);
-    in->carried = json_incref(p->plan.carried);
-    in->had_gateways = p->plan.gateway.count && !in->disabled;
 }
 
 /* Whether this node has served Ingresses or Gateways, perhaps before its start, and has not taken that back.
@@ -405,30 +239,50 @@ static bool has_traces(const struct ingress *in)
     json_auto_t *node = NULL;
     struct haproxy_info running;
     struct err err;
-    if (in->retry_us || json_object_size(in->carried) || in->had_gateways ||
-        haproxy_look(in->dir, &running, &err) || running.pid)
+    if (in->retry_us || publisher_needs_plan(in->publisher) || haproxy_look(in->dir, &running, &err) || running.pid)
         return true;
     client_get(in->client, &kube_nodes, NULL, in->node, &node, &err);
     return kube_annotation(node, NETWORK_INGRESS_PORTS) || kube_annotation(node, NETWORK_GATEWAY_PORTS);
 }
 
-/* Also does what needs no plan. *again: that has failed. *stale is the caller's; see ingress_find_stale. */
+/* *again: an object could not be read. *stale is the caller's; see ingress_find_stale. */
 static bool is_needed(const struct ingress *in, json_t **stale, bool *again)
 {
     struct ingress_world world;
     const char *key;
     const json_t *ingress, *gateway;
-    bool needed = false;
     if (in->disabled || !ingress_mirror_read(in->mirror, false, &world))
         return false;
+    bool needed = !gateway_classes_are_current(&world);
     json_object_foreach(world.objects[INGRESS_INGRESSES], key, ingress) needed =
         needed || ingress_is_ours(ingress, world.objects[INGRESS_CLASSES]);
     json_object_foreach(world.objects[INGRESS_GATEWAYS], key, gateway) needed =
         needed || gateway_is_ours(gateway, world.objects[INGRESS_GATEWAY_CLASSES]);
-    *again = !gateway_write_classes(in->client, &world);
     *stale = in->on_agent ? NULL : ingress_find_stale(in->client, &world, in->checked, again);
     ingress_world_free(&world);
     return needed || json_object_size(*stale);
+}
+
+/* Takes the world of the pass. Returns whether anything is served. */
+static bool plan_and_apply(struct pass *p, json_t *stale, bool publishes)
+{
+    struct ingress *in = p->in;
+    pthread_mutex_lock(&in->lock);
+    json_t *virtual_ips = json_deep_copy(in->virtual_ips);
+    pthread_mutex_unlock(&in->lock);
+    p->world.virtual_ips = virtual_ips;
+    p->world.exclusive_hosts = in->exclusive_hosts;
+    ingress_plan_make_accepted(&p->plan, &p->world, &in->rejections);
+    p->again |= !ingress_mirror_narrow(in->mirror, &p->plan);
+    const size_t common_faults = json_array_size(p->plan.faults);
+    const bool serves = !in->disabled && (json_object_size(p->plan.carried) || p->plan.gateway.count);
+    reconcile(p);
+    struct publication publication = {p->world, p->plan, p->running.ports, virtual_ips, json_incref(stale), common_faults};
+    if (publishes && !p->suspects)
+        publisher_submit(in->publisher, &publication);
+    else
+        publication_free(&publication);
+    return serves;
 }
 
 static int64_t run_pass(void *arg)
@@ -437,28 +291,16 @@ static int64_t run_pass(void *arg)
     struct pass p = {.in = in};
     json_auto_t *stale = NULL;
     client_await_settled(in->client, &in->worker.stopping);
+    const bool publishes = publisher_is_ready(in->publisher);
     if (!is_needed(in, &stale, &p.again) && !p.again && !has_traces(in)) {
         ingress_mirror_rest(in->mirror);
         return WORKER_NEVER;
     }
     if (!ingress_mirror_read(in->mirror, true, &p.world))
         return WORKER_NEVER;
-    pthread_mutex_lock(&in->lock);
-    json_auto_t *virtual_ips = json_deep_copy(in->virtual_ips);
-    pthread_mutex_unlock(&in->lock);
-    p.stale = stale;
-    p.world.virtual_ips = virtual_ips;
-    p.world.exclusive_hosts = in->exclusive_hosts;
-    ingress_plan_make(&p.plan, &p.world);
-    p.again |= !ingress_mirror_narrow(in->mirror, &p.plan);
-    reconcile(&p);
-    ingress_plan_free(&p.plan);
-    ingress_world_free(&p.world);
-    if (in->disabled)
-        json_object_clear(in->carried);
-    if (!p.again && !json_object_size(in->carried) && !in->had_gateways)
+    if (!plan_and_apply(&p, stale, publishes) && !p.again && !publisher_is_behind(in->publisher))
         ingress_mirror_rest(in->mirror);
-    in->retry_us = p.again ? worker_backoff(in->retry_us, RETRY_MIN_US, RETRY_MAX_US) : 0;
+    in->retry_us = p.again ? worker_backoff(p.suspects ? 0 : in->retry_us, RETRY_MIN_US, RETRY_MAX_US) : 0;
     return in->retry_us ?: WORKER_NEVER;
 }
 
@@ -476,6 +318,8 @@ struct ingress *ingress_start(const struct ingress_options *options)
     pthread_mutex_init(&in->lock, NULL);
     worker_init(&in->worker, run_pass, in);
     in->mirror = ingress_mirror_new(in->client, in->node, options->on_agent, &in->worker);
+    in->publisher = publisher_new(options, in->dir, &in->worker);
+    in->rejections = (struct ingress_rejections){.check = check_setup, .arg = in};
     worker_start(&in->worker, "ingress");
     return in;
 }
@@ -496,15 +340,12 @@ void ingress_stop(struct ingress *ingress)
     if (!ingress)
         return;
     worker_stop(&ingress->worker);
+    publisher_free(ingress->publisher);
     ingress_mirror_free(ingress->mirror);
     access_log_stop(ingress->access_log);
-    acme_stop(ingress->acme);
     watch_process(&ingress->worker, 0);
     worker_free(&ingress->worker);
-    if (ingress->events)
-        event_recorder_free(ingress->events);
-    json_decref(ingress->carried);
-    json_decref(ingress->told);
+    json_decref(ingress->rejections.objects);
     json_decref(ingress->checked);
     json_decref(ingress->virtual_ips);
     pthread_mutex_destroy(&ingress->lock);

@@ -3,9 +3,9 @@
  * (docs/networking/ingress.md), and Gateways (docs/networking/gateway-api.md).
  *
  *   watches ─► mirror ─► plan ─► haproxy_config ─► haproxy
- *                          ├───► acme ─► Secrets
- *                          ├───► gateway/writer ─► the Gateways' Services, the statuses of that API
- *                          └───► the Node's annotation, the Ingresses' status, the record of claims, Events
+ *                          └───► publisher ─┬─► acme ─► Secrets
+ *                                           ├─► gateway/writer ─► the Gateways' Services, that API's statuses
+ *                                           └─► the Node, the Ingresses' status, the record of claims, Events
  *
  * haproxy runs only while there is an Ingress or a Gateway for it, and like the pods it outlives the katena
  * process.

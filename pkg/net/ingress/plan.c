@@ -13,6 +13,7 @@
 #include "ingress/acme/record.h"
 #include "ingress/mirror.h"
 #include "ingress/settings.h"
+#include "ingress/subject.h"
 #include "quarantine/quarantine.h"
 
 #include <stdarg.h>
@@ -108,6 +109,12 @@ const json_t *planning_use(struct planning *p, enum ingress_kind kind, const cha
     return planning_use_key(p, kind, key);
 }
 
+bool planning_is_rejected(const struct planning *p, enum ingress_kind kind)
+{
+    mem_auto char *subject = p->world->rejected ? ingress_subject(kind, p->key) : NULL;
+    return subject && json_object_get(p->world->rejected, subject);
+}
+
 /* ---- Ingresses ---- */
 
 static void read_annotations(struct planning *p)
@@ -116,7 +123,7 @@ static void read_annotations(struct planning *p)
     const char *name;
     const json_t *reason;
     ingress_annotations_read(&p->asks, p->ingress, json_bool_at(p->plan->settings, SETTING_SSL_REDIRECT));
-    p->closed = json_object_size(p->asks.unmet);
+    p->closed = json_object_size(p->asks.unmet) || planning_is_rejected(p, INGRESS_INGRESSES);
     json_object_foreach(p->asks.unmet, name, reason)
         planning_fault(p, "Refused", "its paths are blocked: %s %s", name, json_or_empty_(reason));
     planning_resolve_filters(p);

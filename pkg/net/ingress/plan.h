@@ -60,6 +60,7 @@ struct ingress_world {
     const json_t *(*users)(void *arg, const json_t *secret);
     void *arg;
     const json_t *virtual_ips; /* an array; may be NULL */
+    const json_t *rejected;    /* has the subjects that are blocked: see rejection.h; may be NULL */
     bool exclusive_hosts;      /* a host belongs to the namespace that named it first */
     bool has_gateway_api;      /* its definitions are installed, and this node is a server */
 };
@@ -90,7 +91,7 @@ struct ingress_plan {
     json_t *orders;      /* by the key of their Secret, with its "version": see acme/record.h */
     json_t *thumbprint;  /* of the ACME account; may be NULL */
     json_t *settings;    /* see settings.h */
-    json_t *faults;      /* [{"ingress", "reason", "message"}]; the Ingress is "" for one of the settings */
+    json_t *faults;      /* [{"ingress": see subject.h, "reason", "message"}] */
     json_t *used;        /* keys of the Services and Secrets that were asked for */
     json_t *missing;     /* keys of those Secrets that are not there */
     bool has_ingress_routes;

@@ -188,19 +188,20 @@ void planning_add_certificates(struct planning *p)
     char secret[KUBE_KEY_MAX];
     size_t i, k;
     const json_t *tls, *host;
+    const bool rejected = planning_is_rejected(p, INGRESS_INGRESSES);
     json_array_foreach(p->tls, i, tls)
     {
         const json_t *found = find(p, tls, secret);
         const char *name = json_str_or_empty(tls, "secretName");
         const bool ordered = planning_order(p, tls);
-        if (json_at(found, "pem")) {
+        if (json_at(found, "pem") && !rejected) {
             const json_t *hosts = hosts_of(tls, found, secret, unlisted);
             json_array_foreach(hosts, k, host)
                 secure_host(p, json_or_empty_(host), secret, json_at(found, "pem"));
         } else if (*name) {
             planning_keep_claims(p, CLAIM_HOST);
             planning_keep_claims(p, CLAIM_CERTIFICATE);
-            if (!ordered)
+            if (!ordered && !rejected)
                 planning_fault(p, "BadCertificate", "Secret %s: %s", name,
                                json_str(found, "fault") ?: "it does not exist");
         }

@@ -65,6 +65,9 @@ const json_t *planning_use_key(struct planning *p, enum ingress_kind kind, const
 /* The keys of a table of objects, the oldest first. The caller frees the array. */
 const char **planning_keys_by_age(json_t *objects, size_t *count);
 
+/* Whether haproxy has rejected the object at hand. */
+bool planning_is_rejected(const struct planning *p, enum ingress_kind kind);
+
 /* Adds a name to a set; false when it was there. */
 bool planning_first_time(json_t *set, const char *name);
 

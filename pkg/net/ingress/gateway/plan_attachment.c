@@ -236,7 +236,9 @@ static void finish_parent(const struct gateway_route *r, json_t *parent, bool ac
 {
     const struct gateway_problem *unresolved = &r->unresolved, *invalid = &r->invalid;
     const bool attached = !json_at(parent, "conditions");
-    if (attached && r->too_large)
+    if (attached && r->rejected)
+        gateway_add_condition(json_array_ensure(parent, "conditions"), "Accepted", false, "UnsupportedValue", GATEWAY_REJECTED);
+    else if (attached && r->too_large)
         gateway_add_condition(json_array_ensure(parent, "conditions"), "Accepted", false, "TooLarge",
                               "the Ingresses, Gateways and routes of this namespace exceed their limit");
     else if (attached && !accepted)
@@ -286,6 +288,7 @@ void gateway_add_route(struct gateway_planning *g, enum ingress_kind kind, const
         return;
     g->base->ingress = object;
     kube_key(g->base->key, object);
+    r.too_large = r.rejected = planning_is_rejected(g->base, kind);
     const bool accepted = add_rules(&r, attachments, count);
     for (size_t i = 0; i < count; i++) {
         attachments[i].listener->attached_routes += accepted;

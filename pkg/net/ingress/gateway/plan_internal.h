@@ -10,6 +10,8 @@
 #define GATEWAY_RULE_BYTES (48 << 10)
 #define GATEWAY_PATTERN_BYTES (128 << 10)
 
+#define GATEWAY_REJECTED "haproxy rejects its configuration: see its Events"
+
 struct gateway_planning {
     struct planning *base;
     struct gateway_plan *plan;
@@ -29,7 +31,8 @@ struct gateway_route {
     const json_t *object;
     enum ingress_kind kind;
     struct gateway_problem unresolved, invalid; /* the first of each */
-    bool too_large;
+    bool too_large; /* or rejected: it is not served, and its paths are blocked */
+    bool rejected;  /* by haproxy */
 };
 
 /* ---- plan.c ---- */

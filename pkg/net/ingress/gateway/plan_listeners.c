@@ -317,6 +317,8 @@ void gateway_add(struct gateway_planning *g, const json_t *object)
         return;
     }
 
+    if (planning_is_rejected(p, INGRESS_GATEWAYS))
+        gateway_problem_set(&gateway->refused, "Invalid", GATEWAY_REJECTED);
     check_gateway(g, gateway);
     add_listeners(g, gateway);
 }

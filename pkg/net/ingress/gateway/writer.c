@@ -12,7 +12,7 @@
 #include "ingress/gateway/status.h"
 #include "ingress/mirror.h"
 
-/* Of one pass, for each kind of write. Endpoints are updated on the same thread. */
+/* Of one pass, for each kind of write. Then a newer plan is taken. */
 #define WRITING_US 250000
 
 struct writing {
@@ -73,6 +73,25 @@ static void write_status(struct writing *w, enum ingress_kind kind, const json_t
     send_request(w, &request, object, &err);
 }
 
+static json_t *class_status(const json_t *class, int64_t now_us)
+{
+    const bool ours = !strcmp(json_str_or_empty(class, "spec", "controllerName"), GATEWAY_CONTROLLER);
+    return ours ? gateway_class_status(class, now_us) : NULL;
+}
+
+bool gateway_classes_are_current(const struct ingress_world *world)
+{
+    json_t *classes = world->objects[INGRESS_GATEWAY_CLASSES], *class;
+    const char *name;
+    json_object_foreach(classes, name, class)
+    {
+        json_auto_t *status = class_status(class, 0);
+        if (status)
+            return false;
+    }
+    return !world->has_gateway_api || json_object_get(classes, GATEWAY_CLASS);
+}
+
 bool gateway_write_classes(struct client *client, const struct ingress_world *world)
 {
     struct writing w = {client, world, clock_wall_us(), .failed = false};
@@ -87,10 +106,7 @@ bool gateway_write_classes(struct client *client, const struct ingress_world *wo
         note(&w, client_create(client, resource, NULL, own, NULL, &err), resource->resource, own, &err);
     }
     json_object_foreach(classes, name, class)
-    {
-        if (!strcmp(json_str_or_empty(class, "spec", "controllerName"), GATEWAY_CONTROLLER))
-            write_status(&w, INGRESS_GATEWAY_CLASSES, class, gateway_class_status(class, w.now_us));
-    }
+        write_status(&w, INGRESS_GATEWAY_CLASSES, class, class_status(class, w.now_us));
     return !w.failed;
 }
 

@@ -1,6 +1,6 @@
 /*
  * Writes what the Gateway API needs into the cluster: the class, the Gateways' Services, and all statuses.
- * Only for the worker thread. Each function returns false if a write has failed, and should be tried again.
+ * Only for the publisher's thread. Each function that writes returns false if a write has failed, and should be tried again.
  */
 #ifndef KATENA_INGRESS_GATEWAY_WRITER_H
 #define KATENA_INGRESS_GATEWAY_WRITER_H
@@ -8,7 +8,9 @@
 #include "client/client.h"
 #include "ingress/plan.h"
 
-/* Needs only the kinds that are always watched. */
+/* Whether gateway_write_classes has nothing to do. Pure; needs only the kinds that are always watched. */
+bool gateway_classes_are_current(const struct ingress_world *world);
+
 bool gateway_write_classes(struct client *client, const struct ingress_world *world);
 
 /* Does nothing unless `node` is the first that serves Gateways, or there is none, or no socket is
