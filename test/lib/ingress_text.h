@@ -163,7 +163,7 @@ static inline void text_put_routes(struct ingress_world *world, const json_t *te
  */
 static inline json_t *ingress_files_with_text(const json_t *text, size_t *served)
 {
-    struct ingress_world world = {.certificate = text_secret, .users = text_secret};
+    struct ingress_world world = {.certificate = text_secret, .users = text_secret, .client_ca = text_secret};
     struct ingress_plan plan;
     for (int kind = 0; kind < INGRESS_KINDS; kind++)
         world.objects[kind] = json_object();

@@ -210,6 +210,13 @@ static void on_refused(struct uplink *u, struct feed *f, const char *why)
     cache_schedule_save(u, f, true);
 }
 
+/* A server of an earlier release lacks some feeds of custom kinds. What the agent has of one stays. */
+static bool is_unknown_to_server(const struct feed *f, const json_t *message)
+{
+    return agent_feed_is_custom(f->what.resource) &&
+           !strcmp(json_str_or_empty(message, "refused"), AGENT_FEED_INVALID);
+}
+
 void cache_apply(struct uplink *u, const json_t *message)
 {
     struct feed *f = cache_feed(u, json_str_or_empty(message, "feed"));
@@ -225,7 +232,7 @@ void cache_apply(struct uplink *u, const json_t *message)
     } else if (json_str(message, "deleted")) {
         cache_put(u, f, json_str(message, "deleted"), NULL);
         f->obsolete = !uplink__is_config(f->what.resource); /* a pod may wait for those to return */
-    } else if (json_at(message, "synced")) {
+    } else if (json_at(message, "synced") || is_unknown_to_server(f, message)) {
         on_synced(u, f);
     } else if (json_str(message, "refused") && *f->what.name) {
         on_refused(u, f, json_str(message, "refused"));

@@ -64,8 +64,10 @@ bool uplink__is_watched(const struct uplink *u, const struct feed *feed)
 /* Components watch all objects, one object, or the pods of their node. */
 static char *feed_id(const struct client_resource *resource, const char *namespace, const char *selector)
 {
-    if (selector && !strncmp(selector, BY_NAME, strlen(BY_NAME)))
-        return mem_printf("%s/%s/%s", resource->resource, namespace ?: "", selector + strlen(BY_NAME));
+    if (selector && !strncmp(selector, BY_NAME, strlen(BY_NAME))) {
+        mem_auto char *all = agent_feed_id(resource);
+        return mem_printf("%s/%s/%s", all, namespace ?: "", selector + strlen(BY_NAME));
+    }
     assert(!namespace && (!selector || !strcmp(resource->resource, "pods")));
     return selector ? mem_strdup(AGENT_OWN_PODS) : agent_feed_id(resource);
 }

@@ -6,12 +6,14 @@
 #include "base/mem.h"
 #include "client/agent_node.h"
 #include "client/kube.h"
+#include "codec/json_texts.h"
 #include "context/object_mention.h"
 #include "ingress/acme/record.h"
 #include "ingress/claims.h"
 #include "ingress/filter/nginx.h"
 #include "ingress/filter/users.h"
 #include "ingress/settings.h"
+#include "ingress/traefik_values.h"
 #include "object/storage.h"
 
 struct access {
@@ -136,11 +138,15 @@ static bool settings_refer(const struct access *a, const json_t *configmap)
            !strcmp(json_str_or_empty(settings, SETTING_DEFAULT_CERTIFICATE), key);
 }
 
+static bool is_named_by(const struct access *a, const json_t *ingress, const char *annotation)
+{
+    const char *secret = kube_annotation(ingress, annotation) ?: "", *slash = strchr(secret, '/');
+    return !strcmp(slash ? slash + 1 : secret, a->what->name);
+}
+
 static bool annotation_refers(const struct access *a, const json_t *ingress)
 {
-    const char *secret = kube_annotation(ingress, NGINX_ANNOTATION "auth-secret") ?: "",
-               *slash = strchr(secret, '/');
-    return !strcmp(slash ? slash + 1 : secret, a->what->name);
+    return is_named_by(a, ingress, NGINX_ANNOTATION "auth-secret");
 }
 
 static bool middleware_refers(const struct access *a, const json_t *middleware)
@@ -173,6 +179,58 @@ static bool is_ingress_user_list(const struct access *a, const json_t *secret)
                         middleware_refers));
 }
 
+static bool ingress_verifies_with(const struct access *a, const json_t *ingress)
+{
+    return is_named_by(a, ingress, NGINX_CLIENT_CA);
+}
+
+static bool option_verifies_with(const struct access *a, const json_t *option)
+{
+    return json_has_text(json_at(option, "spec", "clientAuth", "secretNames"), a->what->name);
+}
+
+static bool chart_verifies_with(const struct access *a, const json_t *config)
+{
+    json_auto_t *values = strcmp(kube_name(config), TRAEFIK_CONFIG_NAME) ? NULL : traefik_values_read(config);
+    const char *name;
+    const json_t *spec;
+    json_object_foreach(json_at(values, "tlsOptions"), name, spec)
+    {
+        if (json_has_text(json_at(spec, "clientAuth", "secretNames"), a->what->name))
+            return true;
+    }
+    return false;
+}
+
+/* Many Secrets have a ca.crt beside a token or a password. One with a key would let the agent sign as that
+ * CA. */
+static bool is_ingress_client_ca(const struct access *a, const json_t *secret)
+{
+    static const char *const public[] = {"ca.crl", "ca.crt", "tls.ca", "tls.crt", NULL};
+    const char *namespace = a->what->namespace, *name;
+    const json_t *value;
+    json_object_foreach(json_at(secret, "data"), name, value)
+    {
+        if (!schema_has_text(public, name))
+            return false;
+    }
+    return some_refers(a, (struct resource_key){"networking.k8s.io", "ingresses", namespace, ""},
+                       ingress_verifies_with) ||
+           some_refers(a, (struct resource_key){"traefik.io", "tlsoptions", namespace, ""},
+                       option_verifies_with) ||
+           some_refers(a, (struct resource_key){"traefik.containo.us", "tlsoptions", namespace, ""},
+                       option_verifies_with) ||
+           (!strcmp(namespace, TRAEFIK_CONFIG_NAMESPACE) &&
+            some_refers(a, (struct resource_key){"helm.cattle.io", "helmchartconfigs", namespace, ""},
+                        chart_verifies_with));
+}
+
+static bool is_traefik_config(const struct access *a)
+{
+    return reads_for_ingress(a) && !strcmp(a->what->namespace, TRAEFIK_CONFIG_NAMESPACE) &&
+           !strcmp(a->what->name, TRAEFIK_CONFIG_NAME);
+}
+
 /* The author of an Ingress may name a Secret that they cannot read, so its content has to fit, too. */
 static bool is_needed_secret(const struct access *a)
 {
@@ -181,7 +239,8 @@ static bool is_needed_secret(const struct access *a)
     if (!reads_for_ingress(a) || !*a->what->name || !*a->what->namespace)
         return false;
     json_auto_t *secret = read_requested(a);
-    return is_ingress_certificate(a, secret) || is_ingress_user_list(a, secret);
+    return is_ingress_certificate(a, secret) || is_ingress_user_list(a, secret) ||
+           is_ingress_client_ca(a, secret);
 }
 
 static bool own_volume_refers(const struct access *a, const json_t *volume)
@@ -239,6 +298,7 @@ static const struct {
     {"certificates.k8s.io", "podcertificaterequests", as_kubelet},
     {"coordination.k8s.io", "leases", as_kubelet},
     {"discovery.k8s.io", "endpointslices", reads},
+    {"helm.cattle.io", "helmchartconfigs", is_traefik_config},
     {"networking.k8s.io", "ingressclasses", reads_for_ingress},
     {"networking.k8s.io", "ingresses", reads_for_ingress},
     {"networking.k8s.io", "networkpolicies", reads},
@@ -251,7 +311,9 @@ static const struct {
     {"storage.k8s.io", "storageclasses", reads},
     {"storage.k8s.io", "volumeattachments", is_own_attachment},
     {"traefik.containo.us", "middlewares", reads_for_ingress},
+    {"traefik.containo.us", "tlsoptions", reads_for_ingress},
     {"traefik.io", "middlewares", reads_for_ingress},
+    {"traefik.io", "tlsoptions", reads_for_ingress},
 };
 
 /* A watch would outlast the pod that needs its object. The agent's connection has its own, which are

@@ -237,7 +237,7 @@ void agents__subscribe(struct agent_session *s, const char *id, json_t *have)
     agents__unsubscribe(s, id);
     if (!agent_feed_parse(&what, id) || s->feed_count == FEEDS_MAX || !are_digests(s, have) ||
         (*what.name && json_object_size(have) > 1)) {
-        send_event(s, id, "refused", json_string("the subscription is invalid, or the agent has too many"));
+        send_event(s, id, "refused", json_string(AGENT_FEED_INVALID));
         return;
     }
     struct served_feed *f = mem_alloc(sizeof(*f));

@@ -4,6 +4,7 @@
  *     "classes"  the IngressClasses by name
  *     "served"   true: katena's ingress listens on some node
  *     "ports"    "NAMESPACE/SERVICE": {number or name of a port: its name}, or true for an ExternalName
+ *     "blocked"  "NAMESPACE/SERVICE": true if it has an annotation that blocks the paths to it
  *     "serving"  "NAMESPACE/SERVICE": {name of a port: true} where requests are taken, or wake a workload
  */
 #include "health/ingresses.h"
@@ -13,6 +14,7 @@
 #include "codec/json.h"
 #include "health/problem.h"
 #include "helpers/sleep.h"
+#include "ingress/annotations.h"
 #include "ingress/plan.h"
 
 static void add_class(json_t *index, const json_t *class)
@@ -34,6 +36,8 @@ static void add_service(json_t *index, const json_t *service)
     size_t i;
     kube_key(key, service);
     json_object_set_new(json_object_ensure(index, "ports"), key, ports);
+    if (ingress_service_restriction(service))
+        json_object_set_new(json_object_ensure(index, "blocked"), key, json_true());
     json_array_foreach(external ? NULL : json_at(service, "spec", "ports"), i, port)
     {
         const char *name = json_str_or_empty(port, "name");
@@ -94,7 +98,7 @@ static const char *dead_service(const json_t *index, const json_t *ingress, cons
     mem_auto char *port = number ? mem_printf("%lld", number)
                                  : mem_strdup(json_str_or_empty(backend, "service", "port", "name"));
     const char *port_name = json_str(index, "ports", key, port);
-    if (json_bool_at(index, "ports", key))
+    if (json_bool_at(index, "ports", key) || (ours && json_at(index, "blocked", key)))
         return ours ? name : NULL;
     return port_name && json_at(index, "serving", key, port_name) ? NULL : name;
 }
@@ -120,9 +124,11 @@ bool problem_judge_ingress(json_t *problems, const json_t *ingress, const json_t
     bool closed = ours && !json_array_size(json_at(ingress, "status", "loadBalancer", "ingress"));
     if (kube_deleting(ingress) || (!dead && !closed))
         return true;
+    mem_auto char *key = mem_printf("%s/%s", kube_namespace(ingress), dead ?: "");
     mem_auto char *detail =
-        dead ? mem_printf("Service %s does not exist, or has no ready pod for that port.", dead)
-             : mem_strdup("It is not served. See its Events for the reason.");
+        dead && !(ours && json_at(index, "blocked", key))
+            ? mem_printf("Service %s does not exist, or has no ready pod for that port.", dead)
+            : mem_strdup("It is not served. See its Events for the reason.");
     problem_of_object(problems, PROBLEM_INGRESS_UNAVAILABLE, ingress, "responds with 503", detail);
     return false;
 }

@@ -43,6 +43,7 @@ static const struct {
     {{"certificates.k8s.io", "v1", "clustertrustbundles"}, false, false},
     {{"coordination.k8s.io", "v1", "leases"}, true, true},
     {{"discovery.k8s.io", "v1", "endpointslices"}, true, false},
+    {{"helm.cattle.io", "v1", "helmchartconfigs"}, true, true},
     {{"networking.k8s.io", "v1", "ingressclasses"}, false, false},
     {{"networking.k8s.io", "v1", "ingresses"}, true, false},
     {{"networking.k8s.io", "v1", "networkpolicies"}, true, false},
@@ -53,7 +54,9 @@ static const struct {
     {{"storage.k8s.io", "v1", "storageclasses"}, false, false},
     {{"storage.k8s.io", "v1", "volumeattachments"}, false, false},
     {{"traefik.containo.us", "v1alpha1", "middlewares"}, true, false},
+    {{"traefik.containo.us", "v1alpha1", "tlsoptions"}, true, false},
     {{"traefik.io", "v1alpha1", "middlewares"}, true, false},
+    {{"traefik.io", "v1alpha1", "tlsoptions"}, true, false},
 };
 
 bool agent_feed_is_custom(const struct client_resource *resource)

@@ -13,6 +13,9 @@
 int64_t agent_heartbeat_us(bool metered);
 int64_t agent_timeout_us(bool metered, int64_t round_trip_us);
 
+/* The refusal of a feed that the server does not have, in the words of all releases. */
+#define AGENT_FEED_INVALID "the subscription is invalid, or the agent has too many"
+
 /* A feed is a set of objects that a server keeps current on an agent. Its ID is RESOURCE for all that the
  * agent may see, RESOURCE/NAMESPACE/NAME for one object, or AGENT_OWN_PODS. */
 #define AGENT_OWN_PODS "own-pods"

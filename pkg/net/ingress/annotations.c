@@ -47,6 +47,7 @@ static const struct {
     enum meaning meaning;
 } meanings[] = {
     {"ingress.class router.tls.certresolver", UNRELATED},
+    {"auth-tls-error-page auth-tls-verify-depth auth-tls-pass-certificate-to-upstream", IGNORED},
     {"*limit-whitelist *limit-allowlist *ignored-cidrs *unauthenticated* auth-realm author *frame*deny "
      "auth-cache-* auth-keepalive* auth-always-set-cookie auth-request-redirect",
      IGNORED},
@@ -71,6 +72,11 @@ static const struct {
     {"router.entrypoints", ENTRY_POINTS},
     {"backend-protocol", PROTOCOL},
 };
+
+/* Of those that may restrict access, these hold for a whole host. */
+static const char for_hosts[] =
+    "*auth-tls* *server-snippet* *frontend*snippet* config-frontend *mtls* *client-ca* *client-crl* "
+    "*client-cert* *verify-client* *tls-client* *mutual-auth* *ssl-profile";
 
 static bool matches(const char *text, const char *patterns)
 {
@@ -204,9 +210,22 @@ static void prepend_filters(struct ingress_annotations *a)
     json_array_extend(a->filters, later);
 }
 
+/* A copy without those that the planner resolves, because they refer to other objects. */
+static json_t *other_annotations(const json_t *ingress)
+{
+    json_t *rest = json_copy(json_at(ingress, "metadata", "annotations"));
+    const char *options = kube_annotation(ingress, TRAEFIK_TLS_OPTIONS) ?: "";
+    json_object_del(rest, MIDDLEWARES);
+    json_object_del(rest, NGINX_CLIENT_CA);
+    json_object_del(rest, NGINX_VERIFY_CLIENT);
+    if (matches(options, "default *" TRAEFIK_PROVIDER))
+        json_object_del(rest, TRAEFIK_TLS_OPTIONS);
+    return rest;
+}
+
 void ingress_annotations_read(struct ingress_annotations *out, const json_t *ingress, bool redirects)
 {
-    json_auto_t *rest = json_copy(json_at(ingress, "metadata", "annotations"));
+    json_auto_t *rest = other_annotations(ingress);
     const char *name;
     const json_t *value;
     *out = (struct ingress_annotations){.http = true,
@@ -215,7 +234,6 @@ void ingress_annotations_read(struct ingress_annotations *out, const json_t *ing
                                         .filters = json_array(),
                                         .ignored = json_array(),
                                         .unmet = json_object()};
-    json_object_del(rest, MIDDLEWARES);
     ingress_nginx_read(out->filters, out->unmet, rest, ingress);
     json_object_foreach(rest, name, value)
     {
@@ -235,6 +253,47 @@ void ingress_annotations_free(struct ingress_annotations *annotations)
     json_decref(annotations->clients);
     json_decref(annotations->ignored);
     json_decref(annotations->unmet);
+}
+
+const char *ingress_class_of(const json_t *ingress)
+{
+    const char *name = kube_annotation(ingress, "kubernetes.io/ingress.class");
+    return name && *name ? name : json_str(ingress, "spec", "ingressClassName");
+}
+
+/* Traefik does not know the annotation. */
+bool ingress_is_canary(const json_t *ingress)
+{
+    const char *name;
+    const json_t *value;
+    json_object_foreach(json_at(ingress, "metadata", "annotations"), name, value)
+    {
+        if (matches(name, "*ingress*/canary") && matches(json_or_empty_(value), "true t 1"))
+            return strcmp(ingress_class_of(ingress) ?: "", "traefik") != 0;
+    }
+    return false;
+}
+
+/* With NGINX Inc's controller, the other Ingresses of a host inherit from its master. */
+const char *ingress_unmet_host_annotation(const json_t *ingress)
+{
+    const bool is_master =
+        matches(kube_annotation(ingress, "nginx.org/mergeable-ingress-type") ?: "", "master");
+    const char *name;
+    const json_t *value;
+    json_object_foreach(json_at(ingress, "metadata", "annotations"), name, value)
+    {
+        struct ingress_annotations one = {.unmet = NULL};
+        if (!strcmp(name, NGINX_CLIENT_CA) || !strcmp(name, NGINX_VERIFY_CLIENT) ||
+            (!is_master && !matches(strrchr(name, '/') ? strrchr(name, '/') + 1 : name, for_hosts)))
+            continue;
+        read_one(&one, name, json_or_empty_(value), &one.redirects);
+        const bool unmet = one.unmet || one.clients;
+        ingress_annotations_free(&one);
+        if (unmet)
+            return name;
+    }
+    return NULL;
 }
 
 const char *ingress_service_restriction(const json_t *service)

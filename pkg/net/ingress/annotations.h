@@ -22,6 +22,16 @@ struct ingress_annotations {
 void ingress_annotations_read(struct ingress_annotations *out, const json_t *ingress, bool redirects);
 void ingress_annotations_free(struct ingress_annotations *annotations);
 
+/* The class that an Ingress names, borrowed; NULL: none. */
+const char *ingress_class_of(const json_t *ingress);
+
+/* Whether it only offers another backend for the paths of another Ingress. */
+bool ingress_is_canary(const json_t *ingress);
+
+/* The name of an annotation that may restrict all Ingresses of its hosts and is not implemented, borrowed;
+ * NULL: none. */
+const char *ingress_unmet_host_annotation(const json_t *ingress);
+
 /* The name of an annotation by which a Service restricts access through an ingress, borrowed; NULL: none. */
 const char *ingress_service_restriction(const json_t *service);
 

@@ -17,6 +17,7 @@
 
 #define DAY_S (24L * 3600)
 #define CHAIN_MAX_KIB 128 /* as PEM; clients take no longer chain */
+#define TRUST_MAX_KIB 256
 #define NAMES_MAX 1000
 #define HOST_MAX 253
 
@@ -128,6 +129,41 @@ char *ingress_certificate_of(const json_t *secret, json_t *names, struct err *er
     BIO_free(out);
     SSL_CTX_free(trial);
     return pem;
+}
+
+/* Copies the certificates or the revocation lists in a member of a Secret. There has to be one. */
+static char *copy_trust(const json_t *secret, const char *member, bool crls, struct err *err)
+{
+    BIO *in = open_member(secret, member), *out = BIO_new(BIO_s_mem());
+    char no_password[] = "";
+    STACK_OF(X509_INFO) *all = BIO_ctrl_pending(in) > TRUST_MAX_KIB << 10
+                                   ? NULL
+                                   : PEM_X509_INFO_read_bio(in, NULL, NULL, no_password);
+    for (int i = 0; i < sk_X509_INFO_num(all); i++) {
+        const X509_INFO *one = sk_X509_INFO_value(all, i);
+        if (crls && one->crl)
+            PEM_write_bio_X509_CRL(out, one->crl);
+        if (!crls && one->x509)
+            PEM_write_bio_X509(out, one->x509);
+    }
+    char *text = BIO_ctrl_pending(out) ? text_of(out) : NULL;
+    if (!text)
+        err_set(err, ERR_INVALID, "%s must have %s as PEM, in at most %d KiB", member,
+                crls ? "revocation lists" : "certificates", TRUST_MAX_KIB);
+    sk_X509_INFO_pop_free(all, X509_INFO_free);
+    BIO_free(in);
+    BIO_free(out);
+    ERR_clear_error();
+    return text;
+}
+
+json_t *ingress_client_ca_of(const json_t *secret, struct err *err)
+{
+    const bool has_crl = *json_str_or_empty(secret, "data", "ca.crl");
+    mem_auto char *pem =
+        copy_trust(secret, json_at(secret, "data", "tls.ca") ? "tls.ca" : "ca.crt", false, err);
+    mem_auto char *crl = pem && has_crl ? copy_trust(secret, "ca.crl", true, err) : NULL;
+    return pem && (crl || !has_crl) ? json_pack("{ss ss*}", "pem", pem, "crl", crl) : NULL;
 }
 
 static json_int_t seconds_of(const ASN1_TIME *time)

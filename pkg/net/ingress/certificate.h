@@ -16,6 +16,9 @@ char *ingress_certificate_of(const json_t *secret, json_t *names, struct err *er
  */
 json_t *ingress_certificate_summary(const json_t *secret);
 
+/* A new {"pem": the CAs in tls.ca or ca.crt, "crl": the lists in ca.crl, if any}, for verifying clients. */
+json_t *ingress_client_ca_of(const json_t *secret, struct err *err);
+
 /* How many certificates such a text has. */
 size_t ingress_certificate_count(const char *pem);
 

@@ -136,7 +136,8 @@ static int run(const char *dir, json_t *files, const char **argv, struct err *er
 {
     mem_auto char *program = subprocess_find("haproxy");
     const char *const env[] = {NULL};
-    const struct subprocess_call call = {.argv = argv, .env = env, .dir = dir, .timeout_us = START_TIMEOUT_US};
+    const struct subprocess_call call = {
+        .argv = argv, .env = env, .dir = dir, .timeout_us = START_TIMEOUT_US};
     if (!program)
         return err_set(err, ERR_NOT_FOUND, "haproxy is not installed: apt install haproxy");
     argv[0] = program;

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "ingress/haproxy_routing.h"
+#include "ingress/haproxy_tls.h"
 #include "ingress/settings.h"
 
 #define TRUSTED "trusted-proxies.list"
@@ -122,6 +123,7 @@ void haproxy_put_clients(struct buf *out, const struct haproxy_setup *setup)
     haproxy_put_trusted(out, setup->plan);
     buf_puts(out, logs ? access_log : "");
     buf_puts(out, "  http-request set-var(txn.scheme) ssl_fc,iif(https,http)\n");
+    haproxy_put_tls_variables(out, setup->plan);
     if (has_proxies || logs)
         buf_puts(out, "  http-request set-var(txn.client) src\n");
     haproxy_put_checks(out);

@@ -12,17 +12,20 @@
 #include "ingress/haproxy_filters.h"
 #include "ingress/haproxy_gateway.h"
 #include "ingress/haproxy_routing.h"
+#include "ingress/haproxy_tls.h"
 
 #include <stdio.h>
 #include <sys/param.h>
 
-#define HOSTS_PER_LINE \
-    100 /* of the list of certificates, for each line of which haproxy makes a TLS context */
-
 #define NOBODY "65534"
-#define OWN_DEFAULT_PEM "setting.pem"
 #define SCHEME_HEADER "X-Forwarded-Katena-Scheme"
-#define SOCKET_HEADER "X-Forwarded-Katena-Socket"
+
+/* What only the process that has the client's connection knows is passed to its successor in headers. */
+#define SEND(variable) "  http-request set-header X-Forwarded-Katena-" variable " %[var(txn." variable ")]\n"
+#define RECEIVE(variable)                                                                             \
+    "  http-request set-var(txn." variable ",ifnotempty) req.fhdr(X-Forwarded-Katena-" variable ")\n" \
+    "  http-request del-header X-Forwarded-Katena-" variable "\n"
+#define FOR_CONNECTION(each) each("socket") each("tls") each("ca") each("subject") each("issuer")
 
 /* A connection that is stalled in both directions holds about two buffers. Together they may take a quarter
  * of the memory. */
@@ -42,8 +45,6 @@ static const char general[] =
     "  no strict-limits\n"
     "  noreuseport\n"
     "  hard-stop-after 30m\n"
-    "  tune.ssl.cachesize 2000\n"
-    "  ssl-default-bind-options ssl-min-ver TLSv1.2\n"
     "defaults\n"
     "  mode http\n"
     "  balance roundrobin\n"
@@ -68,14 +69,12 @@ static const char general[] =
     "backend successor\n"
     "  retry-on conn-failure\n"
     "  http-reuse never\n"
-    "  http-request set-header " SCHEME_HEADER " %[var(txn.scheme)]\n"
-    "  http-request set-header " SOCKET_HEADER " %[var(txn.socket)]\n"
+    "  http-request set-header " SCHEME_HEADER " %[var(txn.scheme)]\n" FOR_CONNECTION(SEND) /**/
     "  server next unix@/next.sock proto h2\n"
     "backend successor" HAPROXY_FOR_UPGRADES "\n"
     "  retry-on conn-failure\n"
     "  http-reuse never\n"
-    "  http-request set-header " SCHEME_HEADER " %[var(txn.scheme)]\n"
-    "  http-request set-header " SOCKET_HEADER " %[var(txn.socket)]\n"
+    "  http-request set-header " SCHEME_HEADER " %[var(txn.scheme)]\n" FOR_CONNECTION(SEND) /**/
     "  server next unix@/next.sock\n"
     "frontend predecessors\n";
 
@@ -83,9 +82,7 @@ static const char general[] =
 static const char from_predecessors[] =
     "  http-request set-var(txn.scheme) req.fhdr(x-forwarded-proto)\n"
     "  http-request set-var(txn.scheme) req.fhdr(" SCHEME_HEADER ")\n"
-    "  http-request del-header " SCHEME_HEADER "\n"
-    "  http-request set-var(txn.socket,ifnotempty) req.fhdr(" SOCKET_HEADER ")\n"
-    "  http-request del-header " SOCKET_HEADER "\n";
+    "  http-request del-header " SCHEME_HEADER "\n" FOR_CONNECTION(RECEIVE);
 
 static const char to_successor[] =
     "  use_backend successor" HAPROXY_FOR_UPGRADES " if { stopping } { req.hdr(upgrade) -m found }\n"
@@ -162,6 +159,7 @@ static void put_proxies(struct buf *out, const struct haproxy_setup *setup, bool
                (int)MIN(MAX(setup->memory / 4 / CONNECTION_BYTES, CONNECTIONS_MIN), CONNECTIONS_MAX));
     if (haproxy_needs_lua(setup->plan))
         buf_puts(out, "  lua-load " HAPROXY_LUA "\n");
+    haproxy_put_tls_settings(out, setup->plan);
     buf_puts(out, general);
     buf_printf(out, "  bind unix@" HAPROXY_ROOT "/next.sock %s\n%s", private, from_predecessors);
     haproxy_put_checks(out);
@@ -175,63 +173,11 @@ static void put_proxies(struct buf *out, const struct haproxy_setup *setup, bool
     json_object_foreach(setup->plan->backends, name, backend) put_backend(out, name, backend, with_servers);
 }
 
-/* Begins each line, and ends none. Exceptions count for their line, so a wildcard with some has its own. */
-static void put_hosts(struct buf *list, const char *file, json_t *hosts)
-{
-    const char *host;
-    const json_t *exceptions, *exception;
-    size_t left = 0, i;
-    json_object_foreach(hosts, host, exceptions)
-    {
-        if (!left || json_array_size(exceptions)) {
-            buf_printf(list, "\n%s", file);
-            left = json_array_size(exceptions) ? 1 : HOSTS_PER_LINE;
-        }
-        buf_printf(list, " %s", host);
-        json_array_foreach(exceptions, i, exception) buf_printf(list, " !%s", json_or_empty_(exception));
-        left--;
-    }
-}
-
-char *haproxy_certificate_list(int socket)
-{
-    return socket == INGRESS_HTTPS_PORT ? mem_strdup("certificates.list")
-                                        : mem_printf("certificates-%d.list", socket);
-}
-
-/* Adds the list of a socket, and its certificates. Without a default, that is the self-signed one. */
-static void add_certificates(json_t *files, int socket, json_t *default_pem, json_t *certificates)
-{
-    buf_auto struct buf list = BUF_INIT;
-    mem_auto char *list_name = haproxy_certificate_list(socket);
-    mem_auto char *default_name =
-        socket == INGRESS_HTTPS_PORT ? mem_strdup(OWN_DEFAULT_PEM) : mem_printf("default-%d.pem", socket);
-    const json_t *certificate;
-    const char *secret;
-    buf_printf(&list, "%s !*", default_pem ? default_name : HAPROXY_DEFAULT_PEM);
-    json_object_foreach(certificates, secret, certificate)
-    {
-        mem_auto char *name = mem_printf("%zu.pem", json_object_size(files));
-        json_object_set(files, name, json_at(certificate, "pem"));
-        put_hosts(&list, name, json_at(certificate, "hosts"));
-    }
-    buf_putc(&list, '\n');
-    json_set_str(files, list_name, list.data);
-    json_object_set(files, default_name, default_pem);
-}
-
 /* All files but the configuration. */
 static json_t *data_files(const struct ingress_plan *plan)
 {
-    json_t *files = json_object(), *socket;
-    const char *name;
-    add_certificates(files, INGRESS_HTTPS_PORT, plan->default_pem, plan->certificates);
-    json_object_foreach(plan->gateway.sockets, name, socket)
-    {
-        const int number = (int)strtol(name, NULL, 10);
-        if (number != INGRESS_HTTPS_PORT && json_bool_at(socket, "secure"))
-            add_certificates(files, number, json_at(socket, "pem"), json_at(socket, "certificates"));
-    }
+    json_t *files = json_object();
+    haproxy_add_tls_files(files, plan);
     haproxy_add_gateway_maps(files, plan);
     haproxy_add_maps(files, plan);
     haproxy_add_client_files(files, plan);

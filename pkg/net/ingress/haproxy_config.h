@@ -34,9 +34,6 @@ struct haproxy_setup {
 /* The options of a bind line for a socket that only haproxy may use. */
 const char *haproxy_private_socket(const struct haproxy_setup *setup);
 
-/* The name of the file with the certificates of a socket, which the caller frees. */
-char *haproxy_certificate_list(int socket);
-
 /* What a process tells of itself. */
 struct haproxy_info {
     int pid; /* 0: there is none */

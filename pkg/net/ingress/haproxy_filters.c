@@ -76,6 +76,27 @@ static void put_clients(const struct rendering *r)
                ingress_filter_type(r->filter) == FILTER_ALLOW ? "unless" : "if", r->number);
 }
 
+/* A client that has reused a connection for another host opens a new one after the status 421. */
+static void put_tls(const struct rendering *r)
+{
+    const char *ca = json_str(r->filter, "clientCa");
+    if (json_bool_at(r->filter, "tls13"))
+        buf_puts(r->out, RULE "deny unless { var(txn.tls) -m str TLSv1.3 }\n");
+    if (!ca)
+        return;
+    buf_printf(r->out, "  acl certified%zu var(txn.ca) -m str %s\n", r->number, ca);
+    buf_printf(r->out,
+               RULE
+               "return status 421 if !certified%zu { ssl_fc_sni,lower,strcmp(txn.host) -m int lt 0 gt 0 }\n",
+               r->number);
+    buf_printf(r->out, RULE "deny unless certified%zu\n", r->number);
+    if (json_bool_at(r->filter, "identify"))
+        buf_puts(r->out, RULE "del-header ssl-client- -m beg\n"                /**/
+                 RULE "set-header ssl-client-verify SUCCESS\n"                 /**/
+                 RULE "set-header ssl-client-subject-dn %[var(txn.subject)]\n" /**/
+                 RULE "set-header ssl-client-issuer-dn %[var(txn.issuer)]\n");
+}
+
 /* ---- redirects and paths ---- */
 
 /* To txn.location, if that is set. */
@@ -437,6 +458,7 @@ static const struct {
     [FILTER_COMPRESS] = {.put = put_compress},
     [FILTER_STICKY] = {.put = put_sticky},
     [FILTER_TIMEOUT] = {.put = put_timeout},
+    [FILTER_TLS] = {.put = put_tls},
 };
 
 /* The variables are set first, because a filter may change those headers. */
@@ -460,7 +482,7 @@ void haproxy_put_filters(struct buf *out, const json_t *filters)
     }
 }
 
-static bool uses(const struct ingress_plan *plan, enum ingress_filter_type type)
+bool haproxy_uses_filter(const struct ingress_plan *plan, enum ingress_filter_type type)
 {
     const char *name;
     const json_t *backend;
@@ -475,7 +497,7 @@ static bool uses(const struct ingress_plan *plan, enum ingress_filter_type type)
 bool haproxy_needs_lua(const struct ingress_plan *plan)
 {
     for (enum ingress_filter_type type = 0; type < FILTER_TYPES; type++)
-        if (types[type].needs_lua && uses(plan, type))
+        if (types[type].needs_lua && haproxy_uses_filter(plan, type))
             return true;
     return false;
 }
@@ -503,10 +525,10 @@ void haproxy_put_filter_sections(struct buf *out, const struct ingress_plan *pla
     const char *id;
     json_t *users;
     json_object_foreach(plan->users, id, users) put_user_list(out, id, users);
-    if (uses(plan, FILTER_IN_FLIGHT))
+    if (haproxy_uses_filter(plan, FILTER_IN_FLIGHT))
         buf_puts(out, "backend " IN_FLIGHT_TABLE "\n"
                       "  stick-table type string len 41 size 100k expire 1s store conn_cur\n");
-    if (uses(plan, FILTER_FORWARD_AUTH))
+    if (haproxy_uses_filter(plan, FILTER_FORWARD_AUTH))
         buf_printf(out,
                    "frontend authentication\n"
                    "  bind unix@" HAPROXY_ROOT "/auth.sock %s\n"       /**/

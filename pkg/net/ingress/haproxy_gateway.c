@@ -82,7 +82,8 @@ static void put_scope(struct buf *out, const json_t *condition)
                (int)json_int_or(0, condition, "rank"), (int)json_int_or(0, condition, "group"));
 }
 
-/* Defines an ACL for the method and for each header and parameter, so that each is one of the 64 words that a line may have. Only the first value counts, which also bounds the time. */
+/* Defines an ACL for the method and for each header and parameter, so that each is one of the 64 words that a
+ * line may have. Only the first value counts, which also bounds the time. */
 static void put_values(struct buf *out, const json_t *condition)
 {
     const int rank = (int)json_int_or(0, condition, "rank");

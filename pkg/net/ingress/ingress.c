@@ -49,8 +49,8 @@ struct pass {
     struct ingress_world world;
     struct ingress_plan plan;
     struct haproxy_info running;
-    bool suspects;       /* haproxy has just failed to start, and no object has been looked for as the cause */
-    bool again;          /* something is left to do of which no watch will tell */
+    bool suspects; /* haproxy has just failed to start, and no object has been looked for as the cause */
+    bool again;    /* something is left to do of which no watch will tell */
 };
 
 /* ---- haproxy ---- */
@@ -223,7 +223,8 @@ static void reconcile(struct pass *p)
     {
         enum ingress_kind kind;
         if (ingress_subject_find(&p->world, subject, &kind))
-            ingress_plan_fault(&p->plan, subject, "Refused", "on node %s, it is blocked: %s", in->node, json_or_empty_(why));
+            ingress_plan_fault(&p->plan, subject, "Refused", "on node %s, it is blocked: %s", in->node,
+                               json_or_empty_(why));
     }
     if (carry(p, &err) || follow_access_log(p, &err)) {
         hindered(p, 0, "ProxyFailed", err.message);
@@ -239,7 +240,8 @@ static bool has_traces(const struct ingress *in)
     json_auto_t *node = NULL;
     struct haproxy_info running;
     struct err err;
-    if (in->retry_us || publisher_needs_plan(in->publisher) || haproxy_look(in->dir, &running, &err) || running.pid)
+    if (in->retry_us || publisher_needs_plan(in->publisher) || haproxy_look(in->dir, &running, &err) ||
+        running.pid)
         return true;
     client_get(in->client, &kube_nodes, NULL, in->node, &node, &err);
     return kube_annotation(node, NETWORK_INGRESS_PORTS) || kube_annotation(node, NETWORK_GATEWAY_PORTS);
@@ -277,7 +279,8 @@ static bool plan_and_apply(struct pass *p, json_t *stale, bool publishes)
     const size_t common_faults = json_array_size(p->plan.faults);
     const bool serves = !in->disabled && (json_object_size(p->plan.carried) || p->plan.gateway.count);
     reconcile(p);
-    struct publication publication = {p->world, p->plan, p->running.ports, virtual_ips, json_incref(stale), common_faults};
+    struct publication publication = {p->world,           p->plan,      p->running.ports, virtual_ips,
+                                      json_incref(stale), common_faults};
     if (publishes && !p->suspects)
         publisher_submit(in->publisher, &publication);
     else

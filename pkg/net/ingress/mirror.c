@@ -9,6 +9,7 @@
 #include "ingress/certificate.h"
 #include "ingress/filter/users.h"
 #include "ingress/settings.h"
+#include "ingress/traefik_values.h"
 
 #define CONFIGMAP(name) {"", "v1", "configmaps"}, .selector = "metadata.name=" name
 
@@ -36,6 +37,11 @@ static const struct source {
     [INGRESS_ACME] = {CONFIGMAP(ACME_RECORD_NAME)},
     [INGRESS_OLD_MIDDLEWARES] = {{"traefik.containo.us", "v1alpha1", "middlewares"}, .flags = CUSTOM},
     [INGRESS_MIDDLEWARES] = {{"traefik.io", "v1alpha1", "middlewares"}, .flags = CUSTOM},
+    [INGRESS_OLD_TLS_OPTIONS] = {{"traefik.containo.us", "v1alpha1", "tlsoptions"}, .flags = CUSTOM},
+    [INGRESS_TLS_OPTIONS] = {{"traefik.io", "v1alpha1", "tlsoptions"}, .flags = CUSTOM},
+    [INGRESS_TRAEFIK_CONFIG] = {{"helm.cattle.io", "v1", "helmchartconfigs"},
+                                .flags = CUSTOM,
+                                .selector = "metadata.name=" TRAEFIK_CONFIG_NAME},
     [INGRESS_GATEWAY_CLASSES] = {{GATEWAY_GROUP, "v1", "gatewayclasses"},
                                  .flags = ALWAYS | CUSTOM | GATEWAYS},
     [INGRESS_GATEWAYS] = {{GATEWAY_GROUP, "v1", "gateways"}, .flags = ALWAYS | CUSTOM | GATEWAYS},
@@ -73,9 +79,9 @@ struct ingress_mirror {
     struct worker *worker;
     char *own_pods; /* a field selector */
     bool on_agent;
-    bool read_failed;               /* since the last reading of the objects */
-    json_t *certificates, *users;   /* by the key of their Secret, with its "version" */
-    struct kinds_follower follower; /* from the first reading on */
+    bool read_failed;                          /* since the last reading of the objects */
+    json_t *certificates, *users, *client_cas; /* by the key of their Secret, with its "version" */
+    struct kinds_follower follower;            /* from the first reading on */
     atomic_bool kinds_changed;
     pthread_mutex_t lock;
     json_t *used; /* under lock; NULL: all matter */
@@ -241,10 +247,17 @@ static const json_t *find_users(void *arg, const json_t *secret)
     return read_secret(m, secret, m->users, read_users);
 }
 
+static const json_t *find_client_ca(void *arg, const json_t *secret)
+{
+    struct ingress_mirror *m = arg;
+    return read_secret(m, secret, m->client_cas, ingress_client_ca_of);
+}
+
 bool ingress_mirror_read(struct ingress_mirror *m, bool all, struct ingress_world *out)
 {
     bool known = true;
-    *out = (struct ingress_world){.certificate = find_certificate, .users = find_users, .arg = m};
+    *out = (struct ingress_world){
+        .certificate = find_certificate, .users = find_users, .client_ca = find_client_ca, .arg = m};
     m->read_failed = false;
     follow_kinds(m);
     for (enum ingress_kind kind = 0; kind < INGRESS_KINDS; kind++)
@@ -300,6 +313,7 @@ bool ingress_mirror_narrow(struct ingress_mirror *m, const struct ingress_plan *
 {
     keep_used(m->certificates, plan->used);
     keep_used(m->users, plan->used);
+    keep_used(m->client_cas, plan->used);
     ask_for(m, m->on_agent ? plan->missing : NULL);
     pthread_mutex_lock(&m->lock);
     json_decref(m->used);
@@ -325,6 +339,7 @@ struct ingress_mirror *ingress_mirror_new(struct client *client, const char *nod
     m->on_agent = on_agent;
     m->certificates = json_object();
     m->users = json_object();
+    m->client_cas = json_object();
     pthread_mutex_init(&m->lock, NULL);
     return m;
 }
@@ -341,6 +356,7 @@ void ingress_mirror_free(struct ingress_mirror *m)
     json_decref(m->used);
     json_decref(m->certificates);
     json_decref(m->users);
+    json_decref(m->client_cas);
     free(m->own_pods);
     free(m);
 }

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "codec/utf8.h"
 #include "ingress/acme/record.h"
+#include "ingress/filter/middleware.h"
 #include "ingress/mirror.h"
 #include "ingress/settings.h"
 #include "ingress/subject.h"
@@ -41,8 +42,7 @@ void ingress_plan_fault(struct ingress_plan *plan, const char *ingress, const ch
 /* The names "katena" and "traefik" are ours without an object, so that Traefik's chart can bring its own. */
 bool ingress_is_ours(const json_t *ingress, const json_t *classes)
 {
-    const char *name = kube_annotation(ingress, "kubernetes.io/ingress.class");
-    name = name && *name ? name : json_str(ingress, "spec", "ingressClassName");
+    const char *name = ingress_class_of(ingress);
     const json_t *class = name ? json_object_get(classes, name) : NULL;
     if (class)
         return is(json_str(class, "spec", "controller"), INGRESS_CONTROLLER);
@@ -67,20 +67,36 @@ bool planning_first_time(json_t *set, const char *name)
     return true;
 }
 
+static json_t *text_of(const char *format, va_list args) __attribute__((format(printf, 1, 0)));
+static json_t *text_of(const char *format, va_list args)
+{
+    buf_auto struct buf message = BUF_INIT;
+    char text[MESSAGE_MAX];
+    vsnprintf(text, sizeof(text), format, args);
+    utf8_append_mended(&message, text, strlen(text)); /* users' text may have been cut within a character */
+    return json_string(buf_str(&message));
+}
+
+json_t *planning_text(const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    json_t *text = text_of(format, args);
+    va_end(args);
+    return text;
+}
+
 void planning_report(struct planning *p, const char *ingress, const char *reason, const char *format, ...)
 {
     json_t *reported = json_object_ensure(p->reported, ingress);
     if (json_object_size(reported) >= FAULTS_MAX)
         return;
-    buf_auto struct buf message = BUF_INIT;
-    char text[MESSAGE_MAX];
     va_list args;
     va_start(args, format);
-    vsnprintf(text, sizeof(text), format, args);
+    json_auto_t *message = text_of(format, args);
     va_end(args);
-    utf8_append_mended(&message, text, strlen(text)); /* users' text may have been cut within a character */
-    if (planning_first_time(reported, buf_str(&message)))
-        ingress_plan_fault(p->plan, ingress, reason, "%s", buf_str(&message));
+    if (planning_first_time(reported, json_or_empty_(message)))
+        ingress_plan_fault(p->plan, ingress, reason, "%s", json_or_empty_(message));
 }
 
 bool planning_charge(struct planning *p, const char *account, int64_t bytes, int64_t limit)
@@ -123,10 +139,17 @@ static void read_annotations(struct planning *p)
     const char *name;
     const json_t *reason;
     ingress_annotations_read(&p->asks, p->ingress, json_bool_at(p->plan->settings, SETTING_SSL_REDIRECT));
+    planning_choose_entry_points(p);
+    json_object_clear(p->requirements);
+    p->partly_closed = false;
     p->closed = json_object_size(p->asks.unmet) || planning_is_rejected(p, INGRESS_INGRESSES);
     json_object_foreach(p->asks.unmet, name, reason)
         planning_fault(p, "Refused", "its paths are blocked: %s %s", name, json_or_empty_(reason));
     planning_resolve_filters(p);
+    json_auto_t *requirement = json_object();
+    p->guarded = (planning_merge_tls_option(p, requirement) && json_object_size(requirement)) ||
+                 ingress_filters_restrict(p->asks.filters);
+    p->has_priorities |= kube_annotation(p->ingress, TRAEFIK_PRIORITY) != NULL;
     p->filters_cost = planning_filters_cost(p->asks.filters);
     *p->filters_digest = '\0';
     if (json_array_size(p->asks.filters)) {
@@ -163,16 +186,40 @@ static void refuse_as_too_large(struct planning *p, int64_t routes_cost)
     }
 }
 
+static void report_ignored(struct planning *p)
+{
+    for (size_t i = 0; i < json_array_size(p->asks.ignored); i++) {
+        const char *name = json_or_empty_(json_array_get(p->asks.ignored, i));
+        if (strcmp(name, TRAEFIK_PRIORITY) != 0)
+            planning_fault(p, "Unsupported", "%s has no effect without its own controller", name);
+        else if (!p->guarded && !p->closed)
+            planning_fault(p, "Unsupported", "%s counts only against Ingresses that restrict access", name);
+    }
+}
+
+static void read_host_requirements(struct planning *p, const json_t *ingress)
+{
+    quarantine_auto struct quarantine_mark mark = quarantine_begin(&(struct quarantine_work){
+        "ingress controller", ingress_resource_of(INGRESS_INGRESSES), .object = ingress});
+    p->ingress = ingress;
+    kube_key(p->key, ingress);
+    if (!mark.refused && !ingress_is_canary(ingress))
+        planning_read_host_requirements(p);
+}
+
 static void add_ingress(struct planning *p, const json_t *ingress)
 {
-    size_t i;
-    const json_t *name;
     quarantine_auto struct quarantine_mark mark = quarantine_begin(&(struct quarantine_work){
         "ingress controller", ingress_resource_of(INGRESS_INGRESSES), .object = ingress});
     p->ingress = ingress;
     kube_key(p->key, ingress);
     if (mark.refused) {
         leave_out(p);
+        return;
+    }
+    if (ingress_is_canary(ingress)) {
+        json_object_set_new(p->plan->carried, p->key, json_true());
+        planning_fault(p, "Unsupported", "a canary gets no requests: use the weights of an HTTPRoute");
         return;
     }
     read_annotations(p);
@@ -188,9 +235,8 @@ static void add_ingress(struct planning *p, const json_t *ingress)
     } else {
         refuse_as_too_large(p, routes_cost);
     }
-    json_object_set_new(p->plan->carried, p->key, json_boolean(!p->closed));
-    json_array_foreach(p->asks.ignored, i, name)
-        planning_fault(p, "Unsupported", "%s has no effect without its own controller", json_or_empty_(name));
+    json_object_set_new(p->plan->carried, p->key, json_boolean(!p->closed && !p->partly_closed));
+    report_ignored(p);
     ingress_annotations_free(&p->asks);
     json_decref(p->tls);
 }
@@ -233,6 +279,8 @@ static void begin_plan(struct ingress_plan *plan, const struct ingress_world *wo
                               .routes = json_object(),
                               .backends = json_object(),
                               .certificates = json_object(),
+                              .client_cas = json_object(),
+                              .client_hosts = json_object(),
                               .users = json_object(),
                               .orders = json_object(),
                               .thumbprint = thumbprint ? json_string(thumbprint) : NULL,
@@ -250,10 +298,36 @@ static void finish_plan(struct planning *p)
 {
     planning_finish_claims(p);
     planning_finish_routes(p);
+    planning_finish_precedence(p);
     planning_finish_certificates(p);
     planning_check_authenticators(p);
     p->plan->has_ingress_routes = json_object_size(p->plan->routes);
     planning_add_gateways(p);
+    planning_finish_client_cas(p);
+}
+
+/* keys: of the Ingresses, from the oldest on. */
+static void for_each_ingress(struct planning *p, const char **keys, size_t count,
+                             void (*fn)(struct planning *p, const json_t *ingress))
+{
+    for (size_t i = 0; i < count && p->total <= INGRESS_TOTAL_BYTES; i++) {
+        const json_t *ingress = json_object_get(p->world->objects[INGRESS_INGRESSES], keys[i]);
+        if (ingress_is_ours(ingress, p->world->objects[INGRESS_CLASSES]))
+            fn(p, ingress);
+    }
+}
+
+static void begin_restrictions(struct planning *p, json_t *tables)
+{
+    p->traefik = json_object_ensure(tables, "traefik");
+    p->tls_options = json_object_ensure(tables, "tls_options");
+    p->default_options = json_object_ensure(tables, "default_options");
+    p->host_requirements = json_object_ensure(tables, "host_requirements");
+    p->client_cas = json_object_ensure(tables, "client_cas");
+    p->outer_filters = json_object_ensure(tables, "outer_filters");
+    p->contenders = json_object_ensure(tables, "contenders");
+    p->requirements = json_object_ensure(tables, "requirements");
+    planning_read_traefik(p);
 }
 
 /* keys: of the Ingresses, from the oldest on. False, with nothing to free: all together take too much. */
@@ -288,11 +362,9 @@ static bool make_within(struct ingress_plan *plan, const struct ingress_world *w
                          .passwords = json_object_ensure(tables, "passwords"),
                          .routed_authenticators = json_array_ensure(tables, "routed_authenticators"),
                          .authenticators = json_array_ensure(tables, "authenticators")};
-    for (size_t i = 0; i < count && p.total <= INGRESS_TOTAL_BYTES; i++) {
-        const json_t *ingress = json_object_get(world->objects[INGRESS_INGRESSES], keys[i]);
-        if (ingress_is_ours(ingress, world->objects[INGRESS_CLASSES]))
-            add_ingress(&p, ingress);
-    }
+    begin_restrictions(&p, tables);
+    for_each_ingress(&p, keys, count, read_host_requirements);
+    for_each_ingress(&p, keys, count, add_ingress);
     if (p.total <= INGRESS_TOTAL_BYTES)
         finish_plan(&p);
     if (p.total > INGRESS_TOTAL_BYTES)
@@ -324,6 +396,8 @@ void ingress_plan_free(struct ingress_plan *plan)
     json_decref(plan->backends);
     json_decref(plan->certificates);
     json_decref(plan->default_pem);
+    json_decref(plan->client_cas);
+    json_decref(plan->client_hosts);
     json_decref(plan->users);
     json_decref(plan->orders);
     json_decref(plan->thumbprint);

@@ -40,6 +40,9 @@ enum ingress_kind {
     INGRESS_ACME,            /* that of acme/record.h */
     INGRESS_OLD_MIDDLEWARES, /* in the API group of Traefik 2 */
     INGRESS_MIDDLEWARES,
+    INGRESS_OLD_TLS_OPTIONS,
+    INGRESS_TLS_OPTIONS,
+    INGRESS_TRAEFIK_CONFIG, /* the HelmChartConfig of traefik_values.h */
     INGRESS_GATEWAY_CLASSES,
     INGRESS_GATEWAYS,
     INGRESS_HTTP_ROUTES, /* the three are in the order of gateway_route_kinds */
@@ -58,6 +61,8 @@ struct ingress_world {
     const json_t *(*certificate)(void *arg, const json_t *secret);
     /* Likewise {"users": see filter/users.h} or {"fault": …}. */
     const json_t *(*users)(void *arg, const json_t *secret);
+    /* Likewise {"pem", "crl": optional} or {"fault": …}. */
+    const json_t *(*client_ca)(void *arg, const json_t *secret);
     void *arg;
     const json_t *virtual_ips; /* an array; may be NULL */
     const json_t *rejected;    /* has the subjects that are blocked: see rejection.h; may be NULL */
@@ -77,23 +82,27 @@ struct ingress_world {
  * without spaces.
  */
 struct ingress_plan {
-    json_t *carried; /* key of an Ingress of ours: false when it is refused */
+    json_t *carried; /* key of an Ingress of ours: false when it, or a host or port of it, is blocked */
     json_t *routes; /* route: {"backend", "ingress", "guarded": closed, or for some clients only, "rank": only
                        of a Gateway's} */
     /* name: {"protocol": "http", "h2c", "https" or "tcp", "namespace", "service", "servers": {name:
      * "address:port"}, "filters": see filter/filter.h, "onDemand": its workload scales to zero}. A name
      * begins with NAMESPACE_SERVICE_, and ends in "_" and the protocol. */
     json_t *backends;
-    /* key of a Secret: {"pem", "hosts": {host or wildcard: [hosts that the wildcard does not stand for]}} */
+    /* key of a Secret: {"pem", "hosts": {host or wildcard: [hosts that the wildcard does not stand for]}}.
+     * The key "" has no "pem", and stands for the default. */
     json_t *certificates;
     json_t *default_pem; /* NULL: a self-signed certificate is shown */
-    json_t *users;       /* by the member "users" of a filter: see filter/users.h */
-    json_t *orders;      /* by the key of their Secret, with its "version": see acme/record.h */
-    json_t *thumbprint;  /* of the ACME account; may be NULL */
-    json_t *settings;    /* see settings.h */
-    json_t *faults;      /* [{"ingress": see subject.h, "reason", "message"}] */
-    json_t *used;        /* keys of the Services and Secrets that were asked for */
-    json_t *missing;     /* keys of those Secrets that are not there */
+    json_t *client_cas;  /* name: {"pem", "crl": optional}, for verifying the certificates of clients */
+    json_t
+        *client_hosts;  /* server name, wildcard, or "" for all others: one of those names, or "" for none */
+    json_t *users;      /* by the member "users" of a filter: see filter/users.h */
+    json_t *orders;     /* by the key of their Secret, with its "version": see acme/record.h */
+    json_t *thumbprint; /* of the ACME account; may be NULL */
+    json_t *settings;   /* see settings.h */
+    json_t *faults;     /* [{"ingress": see subject.h, "reason", "message"}] */
+    json_t *used;       /* keys of the Services and Secrets that were asked for */
+    json_t *missing;    /* keys of those Secrets that are not there */
     bool has_ingress_routes;
     struct ingress_claims claims;
     struct gateway_plan gateway;

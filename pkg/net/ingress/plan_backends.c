@@ -16,8 +16,9 @@
 struct target {
     const json_t *service, *index, *port;
     const char *namespace, *protocol;
-    bool filtered; /* it has the filters of the Ingress */
-    json_t *own;   /* owned: the filters that follow those, for its path and its Service */
+    bool filtered;       /* it has the filters of the Ingress */
+    const json_t *outer; /* the filters before those: see planning_outer_filters */
+    json_t *own;         /* owned: the filters that follow those, for its path and its Service */
 };
 
 static void target_free(struct target *t)
@@ -139,13 +140,15 @@ static bool keep_only_filters(const struct planning *p, struct target *t)
     const bool restricted = json_at(t->index, "restriction");
     t->service = t->index = t->port = NULL;
     t->protocol = "http";
-    return !restricted && (*p->filters_digest || json_array_size(t->own));
+    return !restricted &&
+           (*p->filters_digest || *json_str_or_empty(t->outer, "digest") || json_array_size(t->own));
 }
 
 static char *name_of(const struct planning *p, const struct target *t)
 {
     buf_auto struct buf filters = BUF_INIT;
     char digest[FINGERPRINT_MAX] = "";
+    buf_puts(&filters, json_str_or_empty(t->outer, "digest"));
     buf_puts(&filters, t->filtered ? p->filters_digest : "");
     if (json_array_size(t->own))
         json_dump_buf(&filters, t->own);
@@ -165,7 +168,8 @@ static json_t *slices_of(const struct target *t)
 /* Pods count whether they are ready or not, so that probes do not move an Ingress across the limit. */
 static int64_t target_cost(const struct planning *p, const struct target *t)
 {
-    int64_t bytes = BACKEND_BYTES + (t->filtered ? p->filters_cost : 0) + planning_filters_cost(t->own);
+    int64_t bytes = BACKEND_BYTES + json_int_or(0, t->outer, "cost") + (t->filtered ? p->filters_cost : 0) +
+                    planning_filters_cost(t->own);
     size_t i;
     const json_t *one;
     json_array_foreach(slices_of(t), i, one)
@@ -176,15 +180,29 @@ static int64_t target_cost(const struct planning *p, const struct target *t)
     return bytes;
 }
 
-static int64_t backend_cost(struct planning *p, const json_t *backend, const char *path, json_t *seen)
+static int64_t backend_cost(struct planning *p, const json_t *backend, const char *path, const json_t *outer,
+                            json_t *seen)
 {
     target_auto struct target t;
     struct err err;
     const bool resolved = resolve(p, backend, &t);
+    t.outer = outer;
     if ((t.filtered && read_own_filters(p, &t, path, &err)) || (!resolved && !keep_only_filters(p, &t)))
         return 0;
     mem_auto char *name = name_of(p, &t);
     return json_at(p->plan->backends, name) || !planning_first_time(seen, name) ? 0 : target_cost(p, &t);
+}
+
+/* At both ports. */
+static int64_t path_cost(struct planning *p, const char *host, const json_t *backend, const char *path,
+                         json_t *seen)
+{
+    const json_t *plain = planning_outer_filters(p, host, path, false),
+                 *secure = planning_outer_filters(p, host, path, true);
+    if (!p->asks.https || plain == secure)
+        return backend_cost(p, backend, path, plain, seen);
+    return backend_cost(p, backend, path, secure, seen) +
+           (p->asks.http || p->asks.redirects ? backend_cost(p, backend, path, plain, seen) : 0);
 }
 
 int64_t planning_backends_cost(struct planning *p)
@@ -195,14 +213,18 @@ int64_t planning_backends_cost(struct planning *p)
     if (p->closed)
         return 0;
     const json_t *fallback = json_at(p->ingress, "spec", "defaultBackend");
-    int64_t bytes = fallback ? backend_cost(p, fallback, "/", seen) : 0;
-    json_array_foreach(p->authenticators, i, rule) bytes += backend_cost(p, rule, "/", seen);
+    int64_t bytes = fallback ? path_cost(p, "", fallback, "/", seen) + planning_client_ca_cost(p, "") : 0;
+    json_array_foreach(p->authenticators, i, rule) bytes += backend_cost(p, rule, "/", NULL, seen);
     json_array_foreach(json_at(p->ingress, "spec", "rules"), i, rule)
     {
+        const char *host = json_str_or_empty(rule, "host");
+        if (bytes <= p->limit)
+            bytes +=
+                planning_client_ca_cost(p, host) + (fallback ? path_cost(p, host, fallback, "/", seen) : 0);
         json_array_foreach(json_at(rule, "http", "paths"), k, path)
         {
             if (bytes <= p->limit) /* a pattern takes time to compile */
-                bytes += backend_cost(p, json_at(path, "backend"), json_str_or_empty(path, "path"), seen);
+                bytes += path_cost(p, host, json_at(path, "backend"), json_str_or_empty(path, "path"), seen);
         }
     }
     return bytes;
@@ -271,8 +293,9 @@ static char *add_backend(struct planning *p, const struct target *t)
     char *name = name_of(p, t);
     if (json_at(p->plan->backends, name))
         return name;
-    json_t *on_demand = on_demand_server(t),
-           *filters = t->filtered ? json_copy(p->asks.filters) : json_array();
+    json_t *on_demand = on_demand_server(t), *filters = json_array();
+    json_array_extend(filters, json_at(t->outer, "filters"));
+    json_array_extend(filters, t->filtered ? p->asks.filters : NULL);
     json_array_extend(filters, t->own);
     json_object_set_new(p->plan->backends, name,
                         json_pack("{ss ss ss so so so*}", "protocol", t->protocol, "namespace", t->namespace,
@@ -281,19 +304,34 @@ static char *add_backend(struct planning *p, const struct target *t)
     return name;
 }
 
-char *planning_add_backend(struct planning *p, const json_t *backend, const char *path, bool *guarded)
+/* NULL: nothing stands against them. */
+static const char *outer_obstacle(const struct planning *p, const json_t *outer)
+{
+    const size_t limits = ingress_filters_count(json_at(outer, "filters"), FILTER_IN_FLIGHT);
+    if (limits && limits + ingress_filters_count(p->asks.filters, FILTER_IN_FLIGHT) > INGRESS_IN_FLIGHT_MAX)
+        return "it and its entry point have too many limits of concurrent requests";
+    return json_str(outer, "blocked");
+}
+
+char *planning_add_backend(struct planning *p, const json_t *backend, const char *path, const json_t *outer,
+                           bool *guarded)
 {
     target_auto struct target t = {.service = NULL};
     struct err err = {0};
+    const char *obstacle = p->closed ? NULL : outer_obstacle(p, outer);
     *guarded = true;
-    if (p->closed)
+    p->partly_closed |= obstacle != NULL;
+    if (obstacle)
+        planning_fault(p, "Refused", "paths are blocked: %s", obstacle);
+    if (p->closed || obstacle)
         return mem_strdup(INGRESS_UNAVAILABLE);
     const bool resolved = resolve(p, backend, &t);
+    t.outer = outer;
     if (read_own_filters(p, &t, path, &err)) {
         planning_fault(p, "Refused", "the path %.200s is blocked: %s", path, err.message);
         return mem_strdup(INGRESS_UNAVAILABLE);
     }
-    *guarded = ingress_filters_restrict(p->asks.filters) || json_at(t.index, "restriction");
+    *guarded = p->guarded || json_at(t.index, "restriction");
     if (!resolved)
         report_unresolved(p, backend, &t);
     return resolved || keep_only_filters(p, &t) ? add_backend(p, &t) : mem_strdup(INGRESS_UNAVAILABLE);

@@ -180,6 +180,10 @@ static void secure_host(struct planning *p, const char *host, const char *secret
         return;
     planning_claim(p, CLAIM_CERTIFICATE, host);
     assign(p, host, secret, pem, exceptions);
+    /* The rules without a host serve it, if it has none. */
+    if (json_object_get(p->requirements, "") && !json_object_get(p->requirements, host) &&
+        !planning_rival(p, CLAIM_HOST, host))
+        planning_add_client_ca(p, "", host);
 }
 
 void planning_add_certificates(struct planning *p)
@@ -281,6 +285,23 @@ void planning_finish_certificates(struct planning *p)
         if (exceptions)
             assign(p, host, secret, json_at(p->plan->certificates, secret, "pem"), exceptions);
     }
+}
+
+void planning_list_host(struct planning *p, const char *host, const char *secret)
+{
+    json_auto_t *none = json_array();
+    assign(p, host, secret, json_at(p->plan->certificates, secret, "pem"), none);
+}
+
+json_t *planning_renew_exceptions(struct planning *p, const char *wildcard)
+{
+    const char *secret = json_str_or_empty(p->secured, wildcard);
+    snprintf(p->key, sizeof(p->key), "%s",
+             json_str(p->plan->claims.of[CLAIM_CERTIFICATE], wildcard) ?: secret);
+    json_t *exceptions = exceptions_of(p, wildcard, secret);
+    if (exceptions)
+        json_object_set_new(json_at(p->plan->certificates, secret, "hosts"), wildcard, exceptions);
+    return exceptions;
 }
 
 /* ---- certificates of Gateways ---- */

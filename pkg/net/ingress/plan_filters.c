@@ -47,6 +47,12 @@ static bool may_be_foreign(const struct planning *p, const char *reference, cons
                                  kube_name(middleware));
 }
 
+static bool is_own(const struct planning *p, const json_t *middleware)
+{
+    return p->for_all ? ingress_is_admin_namespace(p->plan->settings, kube_namespace(middleware))
+                      : !strcmp(kube_namespace(middleware), kube_namespace(p->ingress));
+}
+
 /* "a-b-c" may be a/b-c or a-b/c. The own namespace counts first. */
 static const json_t *find_by_id(const struct planning *p, const char *reference, struct err *err)
 {
@@ -61,8 +67,8 @@ static const json_t *find_by_id(const struct planning *p, const char *reference,
     json_object_foreach(candidates, key, middleware)
     {
         any = middleware;
-        own = planning_is_foreign(p, key) ? own : middleware;
-        own_count += !planning_is_foreign(p, key);
+        own = is_own(p, middleware) ? middleware : own;
+        own_count += is_own(p, middleware);
     }
     if (own_count == 1)
         return own;
@@ -102,7 +108,7 @@ static int read_middleware(struct planning *p, const json_t *middleware, struct 
     const char *namespace = kube_namespace(middleware), *name = kube_name(middleware);
     const size_t first = json_array_size(p->asks.filters);
     const bool trusted =
-        !strcmp(namespace, kube_namespace(p->ingress)) ||
+        p->for_all || is_own(p, middleware) ||
         ingress_setting_lists(p->plan->settings, SETTING_SHARED_MIDDLEWARES, namespace, name);
     if (ingress_middleware_read(p->asks.filters, ignored, middleware, err))
         return ERR_INVALID;
@@ -143,9 +149,8 @@ static int add_middleware(struct planning *p, const json_t *middleware, int *lef
     return 0;
 }
 
-static int add_middlewares(struct planning *p, struct err *err)
+static int add_middlewares(struct planning *p, const json_t *references, struct err *err)
 {
-    json_auto_t *references = ingress_words(p->asks.middlewares);
     int left = MIDDLEWARES_MAX;
     for (size_t i = 0; i < json_array_size(references); i++) {
         const char *reference = json_or_empty_(json_array_get(references, i));
@@ -208,13 +213,14 @@ static int resolve_authenticator(struct planning *p, json_t *filter, struct err 
 {
     json_auto_t *backend = service_at(p, filter);
     const char *namespace = json_str(backend, "namespace"), *name = json_str(backend, "service", "name");
-    json_set_str(filter, "namespace", kube_namespace(p->ingress));
+    if (!p->for_all)
+        json_set_str(filter, "namespace", kube_namespace(p->ingress));
     if (!backend) {
         json_array_append_new(p->routed_authenticators,
                               json_pack("{ss sO}", "ingress", p->key, "filter", filter));
         return 0;
     }
-    if (!may_ask(p, kube_namespace(p->ingress), namespace, name))
+    if (!p->for_all && !may_ask(p, kube_namespace(p->ingress), namespace, name))
         return err_set(err, ERR_FORBIDDEN,
                        "forward authentication may reach Service %s/%s of another namespace only if the "
                        "setting " SETTING_SHARED_SERVICES " lists it",
@@ -243,14 +249,34 @@ static int resolve(struct planning *p, json_t *filter, struct err *err)
     }
 }
 
+static int resolve_all(struct planning *p, const json_t *references, struct err *err)
+{
+    int rc = add_middlewares(p, references, err);
+    json_array_clear(p->authenticators);
+    for (size_t i = 0; !rc && i < json_array_size(p->asks.filters); i++)
+        rc = resolve(p, json_array_get(p->asks.filters, i), err);
+    return rc;
+}
+
+int planning_add_shared_middlewares(struct planning *p, const json_t *references, struct err *err)
+{
+    p->for_all = true;
+    const int rc = resolve_all(p, references, err);
+    p->for_all = false;
+    if (rc)
+        return rc;
+    if (!planning_charge(p, "served", planning_users_cost(p), p->limit))
+        return err_set(err, ERR_TOO_LARGE, "its Middlewares have too many users");
+    planning_add_users(p);
+    planning_add_authenticators(p);
+    return 0;
+}
+
 void planning_resolve_filters(struct planning *p)
 {
     struct err err = {0};
-    int rc = add_middlewares(p, &err);
-    json_array_clear(p->authenticators);
-    for (size_t i = 0; !rc && i < json_array_size(p->asks.filters); i++)
-        rc = resolve(p, json_array_get(p->asks.filters, i), &err);
-    if (!rc)
+    json_auto_t *references = ingress_words(p->asks.middlewares);
+    if (!resolve_all(p, references, &err))
         return;
     p->closed = true;
     planning_fault(p, "Refused", "its paths are blocked: %s", err.message);

@@ -36,7 +36,17 @@ struct planning {
     json_t *middlewares;    /* planning_middlewares_by_id */
     json_t *passwords;      /* like the plan's users, also those of Ingresses that are refused */
     json_t *routed_authenticators; /* [{"ingress", "filter"}] where the host of a filter is not a Service */
-    /* The Ingress at hand, or the Gateway or route. */
+    /* For restrictions. Requirements are described in plan_restrictions.c; the namespace "" stands for all.
+     */
+    json_t *traefik;         /* see traefik_values.h; an entry point also has "filters" and their "digest" */
+    json_t *tls_options;     /* name in references: {namespace: requirement} */
+    json_t *default_options; /* namespace: requirement */
+    json_t *host_requirements; /* namespace: {host: requirement} */
+    json_t *client_cas;        /* like the plan's, also those that no host gets */
+    json_t *outer_filters;     /* what planning_outer_filters has returned */
+    json_t *contenders;        /* namespace: {SCHEME:HOST: [see plan_precedence.c]} */
+    bool has_priorities;       /* some Ingress has router.priority */
+    /* The Ingress at hand, or another object. */
     const json_t *ingress;
     char key[KUBE_KEY_MAX];
     struct ingress_annotations asks;
@@ -44,6 +54,10 @@ struct planning {
     json_t *authenticators;               /* the backends of its filters, for planning_add_authenticators */
     char filters_digest[FINGERPRINT_MAX]; /* of asks.filters; empty without */
     int64_t filters_cost;                 /* of the same, for each backend */
+    json_t *requirements;                 /* by host */
+    bool guarded;                         /* its own filters or TLSOption restrict access */
+    bool partly_closed;                   /* a restriction that cannot be met blocks some of its paths */
+    bool for_all;                         /* its Middlewares are an administrator's, for all namespaces */
     bool closed;                          /* its routes lead nowhere, rather than to a wider rule */
 };
 
@@ -53,6 +67,9 @@ struct planning {
 void planning_report(struct planning *p, const char *ingress, const char *reason, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 #define planning_fault(p, ...) planning_report((p), (p)->key, __VA_ARGS__)
+
+/* A new string for a message, of bounded length. */
+json_t *planning_text(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* Takes bytes from an account of the namespace at hand. False, and nothing is taken: it would pass `limit`.
  */
@@ -105,9 +122,10 @@ json_t *planning_by_wildcard(json_t *claims);
 
 int64_t planning_backends_cost(struct planning *p);
 
-/* The name of the backend for a path, which the caller frees. *guarded: not everybody is let through to it.
- */
-char *planning_add_backend(struct planning *p, const json_t *backend, const char *path, bool *guarded);
+/* The name of the backend for a path, which the caller frees. outer: see planning_outer_filters. *guarded: it
+ * admits fewer clients than other paths of the host may. */
+char *planning_add_backend(struct planning *p, const json_t *backend, const char *path, const json_t *outer,
+                           bool *guarded);
 
 /* For forward authentication, a backend also has a namespace and a scheme, and gets no filters. Its name is a
  * new string; NULL: requests cannot be sent there. */
@@ -135,6 +153,9 @@ json_t *planning_middlewares_by_id(const struct ingress_world *world);
 
 /* Completes asks.filters, or closes the Ingress. */
 void planning_resolve_filters(struct planning *p);
+/* Appends to asks.filters the Middlewares that an administrator has named for all Ingresses, and adds what
+ * they need. */
+int planning_add_shared_middlewares(struct planning *p, const json_t *references, struct err *err);
 void planning_check_authenticators(struct planning *p); /* after planning_finish_routes */
 
 int64_t planning_filters_cost(const json_t *filters);
@@ -160,6 +181,62 @@ int planning_load_certificate(struct planning *p, const char *key, const json_t 
 
 /* Gives a host a Gateway's certificate, unless it has one or an Ingress has named it. */
 void planning_offer_certificate(struct planning *p, const char *host, const char *secret, json_t *pem);
+
+/* Gives a host without a certificate that of a Secret in the plan, or with "" the default one. */
+void planning_list_host(struct planning *p, const char *host, const char *secret);
+
+/* Completes the exceptions of a wildcard that has a certificate, and returns them, borrowed. NULL: they are
+ * too many. */
+json_t *planning_renew_exceptions(struct planning *p, const char *wildcard);
+
+/* ---- plan_traefik.c ---- */
+
+void planning_read_traefik(struct planning *p); /* before any Ingress is at hand */
+
+/* Whether Traefik would serve the Ingress at hand. */
+bool planning_is_for_traefik(const struct planning *p);
+
+/* Merges what the TLSOption of the Ingress at hand requires. Returns whether the Ingress names one itself. */
+bool planning_merge_tls_option(const struct planning *p, json_t *requirement);
+
+/* Takes the ports from `asks` at which Traefik would not serve it. */
+void planning_choose_entry_points(struct planning *p);
+
+/* ---- plan_restrictions.c ---- */
+
+/* `other` may be NULL. */
+void planning_merge_requirement(json_t *requirement, const json_t *other);
+
+/* Notes what the Ingress at hand requires of its whole hosts. For all Ingresses, before the first is added.
+ */
+void planning_read_host_requirements(struct planning *p);
+
+/* What comes before the filters of the Ingress at hand, for a path at one port: {"filters", "digest",
+ * "cost"}, or
+ * {"blocked": why}. Borrowed; NULL: nothing. */
+const json_t *planning_outer_filters(struct planning *p, const char *host, const char *path, bool secure);
+
+/* The CAs of which it requires a client certificate at a host; NULL: none, or it is blocked. */
+const char *planning_client_ca_for(struct planning *p, const char *host);
+
+/* ---- plan_client_cas.c ---- */
+
+/* Sets "clientCa" to the CAs in an array of names of Secrets beside the object at hand. */
+int planning_require_client_ca(struct planning *p, json_t *requirement, const json_t *secrets, bool with_crl,
+                               struct err *err);
+
+int64_t planning_client_ca_cost(struct planning *p, const char *host);
+
+/* Has haproxy ask for the certificate that the Ingress at hand requires at a host, if any. */
+void planning_add_client_ca(struct planning *p, const char *host, const char *server_name);
+void planning_finish_client_cas(struct planning *p); /* after planning_add_gateways */
+
+/* ---- plan_precedence.c ---- */
+
+/* Notes a guarded route of the Ingress at hand. widens: it is a Prefix that its controller compares by
+ * characters. */
+void planning_note_restricted(struct planning *p, const char *route, const char *backend, bool widens);
+void planning_finish_precedence(struct planning *p); /* after planning_finish_routes */
 
 /* ---- plan_acme.c ---- */
 

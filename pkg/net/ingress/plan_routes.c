@@ -54,17 +54,55 @@ static void note_displaced(struct planning *p, const char *place)
     json_set_str(p->displaced, secure, p->key);
 }
 
-/* Returns as add_route. */
-static const char *add_routes(struct planning *p, json_t *routes, const char *place, const char *backend,
-                              bool guarded)
+/* Where a path leads, at port 80 and at port 443. */
+struct backends {
+    char *names[2]; /* NULL: it is not served there */
+    bool guarded;
+};
+
+static void backends_free(struct backends *backends)
 {
-    const struct ingress_annotations *asks = &p->asks;
-    const char *plain =
-        asks->http || asks->redirects ? add_route(p, routes, "http", place, backend, guarded) : NULL;
-    const char *secure = asks->https ? add_route(p, routes, "https", place, backend, guarded) : NULL;
-    if (guarded && !(asks->http && asks->https))
+    free(backends->names[0]);
+    free(backends->names[1]);
+}
+#define backends_auto __attribute__((cleanup(backends_free)))
+
+static struct backends add_backends(struct planning *p, const char *host, const json_t *backend,
+                                    const char *path)
+{
+    const bool served[] = {p->asks.http || p->asks.redirects, p->asks.https};
+    const json_t *outer[] = {planning_outer_filters(p, host, path, false),
+                             planning_outer_filters(p, host, path, true)};
+    struct backends out = {.guarded = p->closed};
+    for (size_t i = 0; i < 2; i++) {
+        bool guarded = false;
+        if (served[i])
+            out.names[i] = i && out.names[0] && outer[0] == outer[1]
+                               ? mem_strdup(out.names[0])
+                               : planning_add_backend(p, backend, path, outer[i], &guarded);
+        out.guarded |= guarded;
+    }
+    return out;
+}
+
+/* Returns as add_route. widens: see planning_note_restricted. */
+static const char *add_routes(struct planning *p, json_t *routes, const char *place,
+                              const struct backends *to, bool widens)
+{
+    static const char *const schemes[] = {"http", "https"};
+    const char *other = NULL;
+    for (size_t i = 0; i < 2; i++) {
+        const char *rival =
+            to->names[i] ? add_route(p, routes, schemes[i], place, to->names[i], to->guarded) : NULL;
+        mem_auto char *route =
+            to->guarded && routes != p->fallbacks ? mem_printf("%s:%s", schemes[i], place) : NULL;
+        if (route)
+            planning_note_restricted(p, route, to->names[i] ?: INGRESS_UNAVAILABLE, widens);
+        other = other ?: rival;
+    }
+    if (to->guarded && !(p->asks.http && p->asks.https))
         close_place(p, place);
-    return plain ?: secure;
+    return other;
 }
 
 /* Beyond a number of them, the whole host counts, which bounds the work of close_beginnings. */
@@ -100,11 +138,11 @@ static void close_beginning(struct planning *p, const char *host, const char *pa
 }
 
 /* expanded: the path is known to be no pattern. */
-static void add_plain_path(struct planning *p, const char *host, const json_t *rule, const char *backend,
-                           bool guarded, bool expanded)
+static void add_plain_path(struct planning *p, const char *host, const json_t *rule,
+                           const struct backends *to, bool expanded)
 {
     const char *path = json_str_or_empty(rule, "path"), *type = json_str_or_empty(rule, "pathType");
-    const bool exact = !strcmp(type, "Exact");
+    const bool exact = !strcmp(type, "Exact"), guarded = to->guarded;
     buf_auto struct buf place = BUF_INIT;
     buf_puts(&place, host);
     ingress_path_put_normal(&place, path, json_string_length(json_at(rule, "path")));
@@ -113,12 +151,12 @@ static void add_plain_path(struct planning *p, const char *host, const json_t *r
     if (len > INGRESS_ROUTE_MAX) {
         planning_fault(p, "BadPath", "%.60s... is longer than %d bytes", place.data, INGRESS_ROUTE_MAX);
     } else {
-        if (exact)
-            buf_puts(&place, "/?");
-        else if (!strcmp(type, "Prefix") && place.data[len - 1] != '/')
-            buf_putc(&place, '/');
+        const bool by_segments = !strcmp(type, "Prefix") && place.data[len - 1] != '/';
+        const bool widens = by_segments && (strstr(ingress_class_of(p->ingress) ?: "", "traefik") ||
+                                            ingress_nginx_has_patterns(p->ingress));
+        buf_puts(&place, exact ? "/?" : by_segments ? "/" : "");
         const char *rival = claim_path(p, place.data);
-        const char *other = rival ?: add_routes(p, p->plan->routes, place.data, backend, guarded);
+        const char *other = rival ?: add_routes(p, p->plan->routes, place.data, to, widens);
         if (rival && guarded)
             note_displaced(p, place.data);
         if (other)
@@ -139,11 +177,10 @@ static bool is_pattern(const struct planning *p, const json_t *rule)
 static void add_path(struct planning *p, const char *host, const json_t *rule)
 {
     const char *path = json_str_or_empty(rule, "path");
-    bool guarded;
-    mem_auto char *backend = planning_add_backend(p, json_at(rule, "backend"), path, &guarded);
+    backends_auto struct backends to = add_backends(p, host, json_at(rule, "backend"), path);
     json_auto_t *expanded = is_pattern(p, rule) ? ingress_path_expand(path) : NULL;
     for (size_t i = 0; i < json_array_size(expanded); i++)
-        add_plain_path(p, host, json_array_get(expanded, i), backend, guarded, true);
+        add_plain_path(p, host, json_array_get(expanded, i), &to, true);
     if (expanded)
         return;
     if (is_pattern(p, rule))
@@ -152,23 +189,30 @@ static void add_path(struct planning *p, const char *host, const json_t *rule)
             "%.200s matches nothing: a pattern may have only text, groups, alternatives, ?, $ and a "
             "final .*",
             path);
-    add_plain_path(p, host, rule, backend, guarded, false);
+    add_plain_path(p, host, rule, &to, false);
 }
 
 /* Of no host it is a last resort, which keeps no other namespace from a rule for "/". Returns as add_route.
  */
 static const char *add_default_backend(struct planning *p, const char *host)
 {
-    bool guarded;
     mem_auto char *root = mem_printf("%s/", host);
-    mem_auto char *backend =
-        planning_add_backend(p, json_at(p->ingress, "spec", "defaultBackend"), "/", &guarded);
+    backends_auto struct backends to =
+        add_backends(p, host, json_at(p->ingress, "spec", "defaultBackend"), "/");
     const char *rival = planning_claim(p, CLAIM_DEFAULT, host);
     if (rival)
         return rival;
     if (*host && !planning_rival(p, CLAIM_HOST, host))
         claim_path(p, root);
-    return add_routes(p, p->fallbacks, root, backend, guarded);
+    return add_routes(p, p->fallbacks, root, &to, false);
+}
+
+static bool claim_host(struct planning *p, const char *host)
+{
+    if (!planning_claim_host(p, host))
+        return false;
+    planning_add_client_ca(p, host, host);
+    return true;
 }
 
 void planning_add_routes(struct planning *p)
@@ -179,13 +223,13 @@ void planning_add_routes(struct planning *p)
     json_array_foreach(rules, i, rule)
     {
         const char *host = json_str_or_empty(rule, "host");
-        if (!planning_claim_host(p, host))
+        if (!claim_host(p, host))
             continue;
         json_array_foreach(json_at(rule, "http", "paths"), k, path) add_path(p, host, path);
         if (has_default)
             add_default_backend(p, host);
     }
-    const char *other = has_default && planning_claim_host(p, "") ? add_default_backend(p, "") : NULL;
+    const char *other = has_default && claim_host(p, "") ? add_default_backend(p, "") : NULL;
     if (other && !json_array_size(rules))
         planning_fault(p, "Conflict", "the default backend is already set by Ingress %s", other);
 }

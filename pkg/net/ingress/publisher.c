@@ -31,10 +31,10 @@ struct publisher {
     struct worker *planner;
     bool started; /* the planner's */
     pthread_mutex_t lock;
-    struct publication *current; /* under lock: from its submission until it has been written */
-    bool missed;                 /* under lock: a plan has been made meanwhile */
-    bool failed, has_published;  /* under lock: of the last one */
-    struct worker worker;        /* all below is its thread's */
+    struct publication *current;   /* under lock: from its submission until it has been written */
+    bool missed;                   /* under lock: a plan has been made meanwhile */
+    bool failed, has_published;    /* under lock: of the last one */
+    struct worker worker;          /* all below is its thread's */
     struct acme *acme;             /* from the first order on that is this node's */
     struct event_recorder *events; /* made when there is something to report */
     json_t *carried;               /* of the last plan */
@@ -123,13 +123,16 @@ static void record_claims(struct pass *p, bool is_first)
 /* One that has become another controller's loses our addresses. */
 static void write_status(struct pass *p, const char *key, json_t *addresses)
 {
-    const json_t *ingress = json_at(p->of->world.objects[INGRESS_INGRESSES], key), *carried = json_at(p->of->plan.carried, key);
+    const json_t *ingress = json_at(p->of->world.objects[INGRESS_INGRESSES], key),
+                 *carried = json_at(p->of->plan.carried, key);
     json_t *wanted = json_is_true(carried) && json_array_size(addresses) ? addresses : NULL,
            *version = json_at(ingress, "metadata", "resourceVersion");
-    const bool ours = carried || json_at(p->pub->carried, key) || json_equal(json_at(p->of->stale, key), version);
+    const bool ours =
+        carried || json_at(p->pub->carried, key) || json_equal(json_at(p->of->stale, key), version);
     if (ours && !kube_equal(json_at(ingress, "status", "loadBalancer", "ingress"), wanted))
         patch(p, ingress_resource_of(INGRESS_INGRESSES), "status", ingress,
-              json_pack("{s{sO} s{s{sO?}}}", "metadata", "resourceVersion", version, "status", "loadBalancer", "ingress", wanted),
+              json_pack("{s{sO} s{s{sO?}}}", "metadata", "resourceVersion", version, "status", "loadBalancer",
+                        "ingress", wanted),
               NULL);
 }
 
@@ -158,7 +161,8 @@ static void report_faults(struct pass *p, size_t first)
         enum ingress_kind kind;
         const json_t *object = ingress_subject_find(&p->of->world, key, &kind);
         const struct client_resource *resource = ingress_resource_of(kind);
-        mem_auto char *api_version = mem_printf("%s%s%s", resource->group, *resource->group ? "/" : "", resource->version);
+        mem_auto char *api_version =
+            mem_printf("%s%s%s", resource->group, *resource->group ? "/" : "", resource->version);
         mem_auto char *id = mem_printf("%s %s", kube_uid(object), message);
         bool known = json_at(before, id) || json_at(pub->reported, id);
         json_object_set_new(pub->reported, id, json_true());
@@ -211,8 +215,8 @@ static void publish(struct pass *p)
     const char *first;
     note_ports(p);
     json_auto_t *addresses = ingress_addresses(&of->world, &first);
-    const bool speaks_for_all =
-        first ? !strcmp(first, pub->node) : !node_is_agent(json_at(of->world.objects[INGRESS_NODES], pub->node));
+    const bool speaks_for_all = first ? !strcmp(first, pub->node)
+                                      : !node_is_agent(json_at(of->world.objects[INGRESS_NODES], pub->node));
     if (speaks_for_all)
         record_claims(p, first != NULL);
     order_certificates(p, speaks_for_all, speaks_for_all && first);
@@ -260,7 +264,8 @@ void publication_free(struct publication *publication)
     json_decref(publication->stale);
 }
 
-struct publisher *publisher_new(const struct ingress_options *options, const char *dir, struct worker *planner)
+struct publisher *publisher_new(const struct ingress_options *options, const char *dir,
+                                struct worker *planner)
 {
     struct publisher *pub = mem_alloc(sizeof(*pub));
     *pub = (struct publisher){.client = options->client,

@@ -1,6 +1,6 @@
 /*
- * See rejection.h. The objects are put in order of age, and a binary search finds the longest beginning of that list
- * that haproxy accepts. The next object is rejected, and the search goes on behind it.
+ * See rejection.h. The objects are put in order of age, and a binary search finds the longest beginning of
+ * that list that haproxy accepts. The next object is rejected, and the search goes on behind it.
  */
 #include "ingress/rejection.h"
 
@@ -28,12 +28,14 @@ static struct haproxy_setup whole_setup(const struct ingress_plan *plan)
     buf_auto struct buf list = BUF_INIT;
     const char *name;
     const json_t *socket;
-    json_object_foreach(plan->gateway.sockets, name, socket) buf_printf(&list, "%s%s", list.len ? "," : "", name);
+    json_object_foreach(plan->gateway.sockets, name, socket)
+        buf_printf(&list, "%s%s", list.len ? "," : "", name);
     snprintf(setup.ports.gateways, sizeof(setup.ports.gateways), "%s", buf_str(&list));
     return setup;
 }
 
-/* Those that were rejected before come last, so that one check can pass all others. Returns how many others there are. */
+/* Those that were rejected before come last, so that one check can pass all others. Returns how many others
+ * there are. */
 static size_t list_candidates(struct search *s)
 {
     static const enum ingress_kind kinds[] = {INGRESS_INGRESSES, INGRESS_GATEWAYS, INGRESS_HTTP_ROUTES,
@@ -90,10 +92,12 @@ static void reject(const struct search *s, size_t index, const char *message)
     json_set_int(s->counts, namespace, count);
     for (size_t i = index + 1; count == REJECTIONS_MAX && i < json_array_size(s->candidates); i++)
         if (!strcmp(namespace_of(s, i), namespace))
-            json_set_str(s->found, candidate(s, i), "haproxy rejects too many other objects of its namespace");
+            json_set_str(s->found, candidate(s, i),
+                         "haproxy rejects too many other objects of its namespace");
 }
 
-/* The first *good candidates are accepted, and all together are rejected with `why`. Finds one that is to blame. */
+/* The first *good candidates are accepted, and all together are rejected with `why`. Finds one that is to
+ * blame. */
 static int bisect(const struct search *s, size_t *good, struct err *why)
 {
     size_t bad = json_array_size(s->candidates);
@@ -142,7 +146,8 @@ static void update(struct ingress_rejections *rejections, struct ingress_world *
     snprintf(rejections->digest, sizeof(rejections->digest), "%s", digest);
 }
 
-void ingress_plan_make_accepted(struct ingress_plan *plan, struct ingress_world *world, struct ingress_rejections *rejections)
+void ingress_plan_make_accepted(struct ingress_plan *plan, struct ingress_world *world,
+                                struct ingress_rejections *rejections)
 {
     char digest[FINGERPRINT_MAX];
     ingress_plan_make(plan, world);

@@ -1,7 +1,7 @@
 /*
- * Finds the Ingresses, Gateways and routes for which haproxy rejects a configuration, so that they are blocked
- * and all others are served. The planner should refuse such objects itself; this is for what it does not know of
- * haproxy. Pure, apart from the check that it is given.
+ * Finds the Ingresses, Gateways and routes for which haproxy rejects a configuration, so that they are
+ * blocked and all others are served. The planner should refuse such objects itself; this is for what it does
+ * not know of haproxy. Pure, apart from the check that it is given.
  */
 #ifndef KATENA_INGRESS_REJECTION_H
 #define KATENA_INGRESS_REJECTION_H
@@ -18,8 +18,9 @@ struct ingress_rejections {
     char digest[FINGERPRINT_MAX]; /* of the configuration with all objects, in which these were found */
 };
 
-/* As ingress_plan_make, with the rejected objects blocked. They are searched whenever the configuration changes
- * while there are some or some are suspected. Otherwise nothing is checked. */
-void ingress_plan_make_accepted(struct ingress_plan *plan, struct ingress_world *world, struct ingress_rejections *rejections);
+/* As ingress_plan_make, with the rejected objects blocked. They are searched whenever the configuration
+ * changes while there are some or some are suspected. Otherwise nothing is checked. */
+void ingress_plan_make_accepted(struct ingress_plan *plan, struct ingress_world *world,
+                                struct ingress_rejections *rejections);
 
 #endif

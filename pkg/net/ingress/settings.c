@@ -50,6 +50,17 @@ static json_t *parse_keys(const char *text)
     return json_incref(words);
 }
 
+static json_t *parse_namespaces(const char *text)
+{
+    json_auto_t *words = ingress_words(text);
+    for (size_t i = 0; i < json_array_size(words); i++) {
+        const char *name = json_or_empty_(json_array_get(words, i));
+        if (i == KEYS_MAX || name[strspn(name, LABEL)])
+            return NULL;
+    }
+    return json_incref(words);
+}
+
 static json_t *parse_email(const char *text)
 {
     const char *at = strchr(text, '@');
@@ -77,6 +88,7 @@ static const struct setting {
     {SETTING_DEFAULT_CERTIFICATE, parse_key, "NAMESPACE/NAME of a Secret"},
     {SETTING_SHARED_SERVICES, parse_keys, "at most 100 of NAMESPACE/NAME or NAMESPACE/*"},
     {SETTING_SHARED_MIDDLEWARES, parse_keys, "at most 100 of NAMESPACE/NAME or NAMESPACE/*"},
+    {SETTING_ADMIN_NAMESPACES, parse_namespaces, "at most 100 names of namespaces"},
     {SETTING_ACME_EMAIL, parse_email, "an email address"},
     {SETTING_ACME_SERVER, parse_url, "the https URL of an ACME directory"},
 };
@@ -117,4 +129,10 @@ bool ingress_setting_lists(const json_t *settings, const char *setting, const ch
     mem_auto char *key = mem_printf("%s/%s", namespace, name), *any = mem_printf("%s/*", namespace);
     const json_t *keys = json_object_get(settings, setting);
     return json_has_text(keys, key) || json_has_text(keys, any);
+}
+
+bool ingress_is_admin_namespace(const json_t *settings, const char *namespace)
+{
+    return !strcmp(namespace, INGRESS_SETTINGS_NAMESPACE) ||
+           json_has_text(json_object_get(settings, SETTING_ADMIN_NAMESPACES), namespace);
 }

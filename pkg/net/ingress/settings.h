@@ -16,6 +16,7 @@
 #define SETTING_DEFAULT_CERTIFICATE "default-certificate" /* the key of a Secret */
 #define SETTING_SHARED_SERVICES "forward-auth-services"   /* keys, whose name may be an asterisk */
 #define SETTING_SHARED_MIDDLEWARES "shared-middlewares"   /* likewise */
+#define SETTING_ADMIN_NAMESPACES "admin-namespaces"       /* names */
 #define SETTING_ACME_EMAIL "acme-email"
 #define SETTING_ACME_SERVER "acme-server"
 
@@ -26,5 +27,8 @@ json_t *ingress_settings_read(const json_t *configmap, json_t *problems);
 /* Whether a setting with keys has that of an object. */
 bool ingress_setting_lists(const json_t *settings, const char *setting, const char *namespace,
                            const char *name);
+
+/* Whether the restrictions in a namespace also apply to the Ingresses of others. */
+bool ingress_is_admin_namespace(const json_t *settings, const char *namespace);
 
 #endif

@@ -6,6 +6,7 @@
 #include "ingress/filter/middleware.h"
 #include "ingress/plan.h"
 #include "ingress/settings.h"
+#include "ingress/traefik_values.h"
 
 #define INSTALL "install Traefik's chart"
 #define SERVICE_OPTION "traefik.ingress.kubernetes.io/service."
@@ -35,6 +36,17 @@ static void find_middleware(const struct finder *f)
                    json_or_empty_(json_array_get(ignored, i)));
 }
 
+static void find_tls_option(const struct finder *f)
+{
+    const char *namespace = kube_namespace(f->object);
+    if (matches(kube_name(f->object), "default") && !ingress_is_admin_namespace(NULL, namespace))
+        finder_add(f,
+                   "katena's ingress applies it only to the Ingresses of its namespace: "
+                   "set " SETTING_ADMIN_NAMESPACES "=%s in the ConfigMap " INGRESS_SETTINGS_KEY,
+                   namespace);
+    finder_add(f, "katena's ingress enforces only its clientAuth and minVersion; for the rest, " INSTALL);
+}
+
 void find_traefik_kind(const struct finder *f)
 {
     const char *kind = json_str(f->object, "kind");
@@ -48,6 +60,8 @@ void find_traefik_kind(const struct finder *f)
         return;
     if (matches(kind, "Middleware"))
         find_middleware(f);
+    else if (matches(kind, "TLSOption"))
+        find_tls_option(f);
     else
         finder_add(f, "it has no effect, because katena's ingress is not Traefik: " INSTALL "%s", instead);
 }
@@ -76,13 +90,18 @@ void find_traefik_gateway(const struct finder *f)
 void find_traefik_values(const struct finder *f)
 {
     const char *name = kube_name(f->object);
-    if (matches(name, "traefik?(-crd)") &&
-        !finder_get(f, "helmcharts.helm.cattle.io", kube_namespace(f->object), name))
-        finder_add(
-            f,
-            "it has no effect, because katena has no HelmChart %s: create one for Traefik's chart. katena's "
-            "ingress has its settings in the ConfigMap " INGRESS_SETTINGS_KEY,
-            name);
+    if (!matches(name, "traefik?(-crd)") ||
+        finder_get(f, "helmcharts.helm.cattle.io", kube_namespace(f->object), name))
+        return;
+    json_auto_t *values = traefik_values_read(matches(name, TRAEFIK_CONFIG_NAME) ? f->object : NULL);
+    const char *blocked = json_str(values, "websecure", "blocked");
+    finder_add(f,
+               "it has no effect except for its restrictions, because katena has no HelmChart %s: create one "
+               "for Traefik's chart. katena's "
+               "ingress has its settings in the ConfigMap " INGRESS_SETTINGS_KEY,
+               name);
+    if (blocked)
+        finder_add(f, "katena's ingress blocks the Ingresses that it applies to: %s", blocked);
 }
 
 /* nativelb changes only how the pods are reached. */
@@ -178,6 +197,12 @@ void find_ingress_annotations(const struct finder *f)
     size_t i;
     if (!is_served_here(f, f->object))
         return;
+    if (ingress_is_canary(f->object)) {
+        finder_add(f, "katena's ingress sends no requests to a canary: use the weights of an HTTPRoute");
+        return;
+    }
+    if (ingress_unmet_host_annotation(f->object))
+        finder_add(f, "katena's ingress also blocks its namespace's other Ingresses for the same hosts");
     ingress_annotations_read(&asks, f->object, false);
     json_object_foreach(asks.unmet, name, value)
         finder_add(f, "katena's ingress blocks its paths: %s %s", name, json_or_empty_(value));

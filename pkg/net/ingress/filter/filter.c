@@ -11,7 +11,6 @@
 #define TOKEN_MAX 128
 #define TEXT_MAX 8192
 #define LIST_MAX 100
-#define IN_FLIGHT_MAX 3 /* haproxy has so many counters for a request */
 
 static bool consists_of(const json_t *value, const char *characters, size_t max)
 {
@@ -177,9 +176,9 @@ int ingress_filter_add(json_t *filters, enum ingress_filter_type type, json_t *m
     if (json_array_size(filters) >= INGRESS_FILTERS_MAX)
         return err_set(err, ERR_INVALID, "at most %d headers, redirects and other steps are possible",
                        INGRESS_FILTERS_MAX);
-    if (type == FILTER_IN_FLIGHT && ingress_filters_count(filters, type) == IN_FLIGHT_MAX)
+    if (type == FILTER_IN_FLIGHT && ingress_filters_count(filters, type) == INGRESS_IN_FLIGHT_MAX)
         return err_set(err, ERR_INVALID, "an Ingress may have %d limits of concurrent requests",
-                       IN_FLIGHT_MAX);
+                       INGRESS_IN_FLIGHT_MAX);
     json_object_foreach(filter, name, value)
     {
         if (check_member(name, value, err))

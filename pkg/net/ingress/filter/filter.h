@@ -15,6 +15,7 @@
 #include <stdbool.h>
 
 #define INGRESS_FILTERS_MAX 100   /* of an Ingress, or of a rule of a route */
+#define INGRESS_IN_FLIGHT_MAX 3   /* haproxy has so many counters for a request */
 #define INGRESS_NETWORKS_MAX 1000 /* in one list */
 
 /* The source of a request is the client's address, or the one at "depth" in X-Forwarded-For, or the header
@@ -44,6 +45,7 @@ enum ingress_filter_type {
     FILTER_COMPRESS,
     FILTER_STICKY,  /* cookie, attributes; the planner adds key */
     FILTER_TIMEOUT, /* millis: for which a pod may be silent */
+    FILTER_TLS,     /* [clientCa, tls13, identify]: see plan_restrictions.c */
     FILTER_TYPES,
 };
 

@@ -5,6 +5,8 @@
 #include "ingress/filter/filter.h"
 
 #define TRAEFIK_ANNOTATION "traefik.ingress.kubernetes.io/"
+#define TRAEFIK_PRIORITY TRAEFIK_ANNOTATION "router.priority"
+#define TRAEFIK_TLS_OPTIONS TRAEFIK_ANNOTATION "router.tls.options"
 #define TRAEFIK_PROVIDER "@kubernetescrd"
 
 /* Appends the filters of a Middleware, and to `ignored` the names of its options that have no effect. A chain

@@ -5,6 +5,8 @@
 #include "ingress/filter/filter.h"
 
 #define NGINX_ANNOTATION "nginx.ingress.kubernetes.io/"
+#define NGINX_CLIENT_CA NGINX_ANNOTATION "auth-tls-secret"
+#define NGINX_VERIFY_CLIENT NGINX_ANNOTATION "auth-tls-verify-client"
 
 /* Appends the filters that hold for all paths of an Ingress. Removes the annotations that it understands from
  * `annotations`, and sets in `unmet` why one of them cannot be honoured. */

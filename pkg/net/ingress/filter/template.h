@@ -36,7 +36,8 @@ json_t *ingress_template_nginx(const char *text, struct err *err);
  * target may have those of nginx. */
 json_t *ingress_template_url(const char *url, bool variables, struct err *err);
 
-/* A pattern for haproxy: a user's regular expression (regex.h) between two texts in PCRE2's syntax. It is compiled with the library that haproxy uses, and gives up after a fixed number of steps. */
+/* A pattern for haproxy: a user's regular expression (regex.h) between two texts in PCRE2's syntax. It is
+ * compiled with the library that haproxy uses, and gives up after a fixed number of steps. */
 json_t *ingress_pattern(const char *before, const char *expression, const char *after, struct err *err);
 
 /* The members pattern and replacement of a filter. The replacement may refer to groups as $1, ${1} or

@@ -237,7 +237,8 @@ static void finish_parent(const struct gateway_route *r, json_t *parent, bool ac
     const struct gateway_problem *unresolved = &r->unresolved, *invalid = &r->invalid;
     const bool attached = !json_at(parent, "conditions");
     if (attached && r->rejected)
-        gateway_add_condition(json_array_ensure(parent, "conditions"), "Accepted", false, "UnsupportedValue", GATEWAY_REJECTED);
+        gateway_add_condition(json_array_ensure(parent, "conditions"), "Accepted", false, "UnsupportedValue",
+                              GATEWAY_REJECTED);
     else if (attached && r->too_large)
         gateway_add_condition(json_array_ensure(parent, "conditions"), "Accepted", false, "TooLarge",
                               "the Ingresses, Gateways and routes of this namespace exceed their limit");

@@ -31,8 +31,8 @@ struct gateway_route {
     const json_t *object;
     enum ingress_kind kind;
     struct gateway_problem unresolved, invalid; /* the first of each */
-    bool too_large; /* or rejected: it is not served, and its paths are blocked */
-    bool rejected;  /* by haproxy */
+    bool too_large;                             /* or rejected: it is not served, and its paths are blocked */
+    bool rejected;                              /* by haproxy */
 };
 
 /* ---- plan.c ---- */

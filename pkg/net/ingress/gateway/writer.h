@@ -1,6 +1,7 @@
 /*
  * Writes what the Gateway API needs into the cluster: the class, the Gateways' Services, and all statuses.
- * Only for the publisher's thread. Each function that writes returns false if a write has failed, and should be tried again.
+ * Only for the publisher's thread. Each function that writes returns false if a write has failed, and should
+ * be tried again.
  */
 #ifndef KATENA_INGRESS_GATEWAY_WRITER_H
 #define KATENA_INGRESS_GATEWAY_WRITER_H

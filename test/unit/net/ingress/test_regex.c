@@ -16,8 +16,8 @@ static bool matches(const char *expression, const char *subject)
     if (!pattern)
         fail_msg("%s", err.message);
     assert_null(strpbrk(json_string_value(pattern), " '"));
-    pcre2_code *code =
-        pcre2_compile((PCRE2_SPTR)json_string_value(pattern), PCRE2_ZERO_TERMINATED, 0, &error, &offset, NULL);
+    pcre2_code *code = pcre2_compile((PCRE2_SPTR)json_string_value(pattern), PCRE2_ZERO_TERMINATED, 0, &error,
+                                     &offset, NULL);
     pcre2_match_data *data = pcre2_match_data_create_from_pattern(code, NULL);
     const int rc = pcre2_match(code, (PCRE2_SPTR)subject, strlen(subject), 0, 0, data, NULL);
     pcre2_match_data_free(data);
@@ -55,12 +55,25 @@ static void test_expressions_of_go_keep_their_meaning(void **state)
 static void test_other_syntax_is_refused(void **state)
 {
     static const char *const cases[] = {
-        "(?R)",   "(a)(?1)", "(?&a)",   "(?P>a)", "(?P=a)",    "\\g<0>", "(a)\\1", "\\k<a>", "(?(R)a|b)", "(?=a)",
-        "(?!a)",  "(?<=a)",  "(?<!a)",  "(?>a)",  "(?|a)",     "(?#a)",  "(?x)a",  "(?C1)",  "(*ACCEPT)", "a(*SKIP)",
-        "a\\K",   "\\G",     "\\C",     "\\R",    "\\X",       "\\Z",    "\\h",    "\\cA",   "a++",       "a{2}{3}",
-        "a**",    "*a",      "a|+",     "a{1001}", "a{1,1001}", "(a",     "a)",     "a)|(b",  "[a",        "[]",
-        "[b-a]",  "[a-\\d]", "[[:<:]]", "[\\b]",  "a\\",       "\\x4",   "\\x{100}", "\\p{",  "(?i-)",     "(?",
-        "(?P<a",  "\\E",     "\\8",     "ü",      "\\Qü",      "[ü]",    "a\\Q\\E+\\Q\\E+",
+        "(?R)",      "(a)(?1)",   "(?&a)",
+        "(?P>a)",    "(?P=a)",    "\\g<0>",
+        "(a)\\1",    "\\k<a>",    "(?(R)a|b)",
+        "(?=a)",     "(?!a)",     "(?<=a)",
+        "(?<!a)",    "(?>a)",     "(?|a)",
+        "(?#a)",     "(?x)a",     "(?C1)",
+        "(*ACCEPT)", "a(*SKIP)",  "a\\K",
+        "\\G",       "\\C",       "\\R",
+        "\\X",       "\\Z",       "\\h",
+        "\\cA",      "a++",       "a{2}{3}",
+        "a**",       "*a",        "a|+",
+        "a{1001}",   "a{1,1001}", "(a",
+        "a)",        "a)|(b",     "[a",
+        "[]",        "[b-a]",     "[a-\\d]",
+        "[[:<:]]",   "[\\b]",     "a\\",
+        "\\x4",      "\\x{100}",  "\\p{",
+        "(?i-)",     "(?",        "(?P<a",
+        "\\E",       "\\8",       "ü",
+        "\\Qü",      "[ü]",       "a\\Q\\E+\\Q\\E+",
     };
     (void)state;
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {

@@ -90,7 +90,7 @@ static inline const char *first_fault(const char *member)
 static inline int begin(void **state)
 {
     (void)state;
-    world = (struct ingress_world){.certificate = as_read, .users = as_read};
+    world = (struct ingress_world){.certificate = as_read, .users = as_read, .client_ca = as_read};
     for (int kind = 0; kind < INGRESS_KINDS; kind++)
         world.objects[kind] = json_object();
     put(INGRESS_SERVICES,

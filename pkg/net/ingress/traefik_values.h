@@ -1,0 +1,23 @@
+/* Reads the restrictions in the values for k3s' Traefik, which are in a HelmChartConfig. Pure. */
+#ifndef KATENA_INGRESS_TRAEFIK_VALUES_H
+#define KATENA_INGRESS_TRAEFIK_VALUES_H
+
+#include <jansson.h>
+
+#define TRAEFIK_CONFIG_NAMESPACE "kube-system"
+#define TRAEFIK_CONFIG_NAME "traefik"
+#define TRAEFIK_CONFIG_KEY TRAEFIK_CONFIG_NAMESPACE "/" TRAEFIK_CONFIG_NAME
+
+/* "web" for port 80, and "websecure" for port 443. */
+extern const char *const traefik_entry_points[2];
+
+/*
+ * A new object, in which all members are optional. The HelmChartConfig may be NULL.
+ *
+ *     web, websecure  {"middlewares": [reference], "options": the reference to a TLSOption, "redirects": to
+ * HTTPS, "hidden": Ingresses are not reachable there, "asDefault", "blocked": why} networks        from which
+ * clients may connect tlsOptions      {name: spec} of the TLSOptions that the chart would create
+ */
+json_t *traefik_values_read(const json_t *config);
+
+#endif
