@@ -97,10 +97,8 @@ static void check_programs(struct check *c)
         tell(c, access(bridge, X_OK) == 0, NEEDED, "apt install containernetworking-plugins", "CNI plugins");
     }
     check_program(c, "mkfs.ext4", WANTED, "for volumes of a fixed size: install e2fsprogs");
-    if (!(c->node->disabled & NODE_INGRESS)) {
+    if (!(c->node->disabled & NODE_INGRESS))
         check_program(c, "haproxy", WANTED, "for Ingresses: apt install haproxy");
-        check_program(c, "uacme", WANTED, "for their certificates by ACME: apt install uacme");
-    }
 }
 
 /* ---- the runtime, and the files that only it reads ---- */

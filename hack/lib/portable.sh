@@ -8,7 +8,6 @@ PORTABLE_COMMANDS=(
     "libexec/katena containerd containerd containerd-shim-runc-v2 ctr"
     "libexec/katena runc runc"
     "libexec/katena haproxy haproxy"
-    "libexec/katena uacme uacme"
     "libexec/katena nftables nft"
     "libexec/katena iproute2 ip"
     "libexec/katena e2fsprogs mke2fs mkfs.ext2=mke2fs mkfs.ext3=mke2fs mkfs.ext4=mke2fs resize2fs"

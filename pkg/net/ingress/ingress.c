@@ -321,7 +321,7 @@ struct ingress *ingress_start(const struct ingress_options *options)
     pthread_mutex_init(&in->lock, NULL);
     worker_init(&in->worker, run_pass, in);
     in->mirror = ingress_mirror_new(in->client, in->node, options->on_agent, &in->worker);
-    in->publisher = publisher_new(options, in->dir, &in->worker);
+    in->publisher = publisher_new(options, &in->worker);
     in->rejections = (struct ingress_rejections){.check = check_setup, .arg = in};
     worker_start(&in->worker, "ingress");
     return in;

@@ -26,7 +26,7 @@
 
 struct publisher {
     struct client *client;
-    char *dir, *node;
+    char *node;
     bool disabled;
     struct worker *planner;
     bool started; /* the planner's */
@@ -200,7 +200,7 @@ static void order_certificates(struct pass *p, bool speaks_for_all, bool is_firs
     if (speaks_for_all && !is_first && json_object_size(p->of->plan.orders))
         report_unordered(p);
     if (!pub->acme && orders && (json_object_size(orders) || json_object_size(failures)))
-        pub->acme = acme_start(pub->client, pub->dir, pub->node);
+        pub->acme = acme_start(pub->client, pub->node);
     if (pub->acme)
         acme_update(pub->acme, orders, p->of->plan.settings);
 }
@@ -264,12 +264,10 @@ void publication_free(struct publication *publication)
     json_decref(publication->stale);
 }
 
-struct publisher *publisher_new(const struct ingress_options *options, const char *dir,
-                                struct worker *planner)
+struct publisher *publisher_new(const struct ingress_options *options, struct worker *planner)
 {
     struct publisher *pub = mem_alloc(sizeof(*pub));
     *pub = (struct publisher){.client = options->client,
-                              .dir = mem_strdup(dir),
                               .node = mem_strdup(options->node_name),
                               .disabled = options->disabled,
                               .planner = planner};
@@ -332,7 +330,6 @@ void publisher_free(struct publisher *publisher)
     json_decref(publisher->carried);
     json_decref(publisher->reported);
     pthread_mutex_destroy(&publisher->lock);
-    free(publisher->dir);
     free(publisher->node);
     free(publisher);
 }

@@ -23,9 +23,8 @@ void publication_free(struct publication *publication); /* its members */
 
 struct publisher;
 
-/* dir is the ingress' own. `planner` is woken when another plan is wanted. */
-struct publisher *publisher_new(const struct ingress_options *options, const char *dir,
-                                struct worker *planner);
+/* `planner` is woken when another plan is wanted. */
+struct publisher *publisher_new(const struct ingress_options *options, struct worker *planner);
 void publisher_free(struct publisher *publisher); /* waits for a write that is under way */
 
 /* Whether it takes the plan of the objects that are read next. While it writes, such a plan would miss its

@@ -2,7 +2,6 @@
 #include "ingress/acme/acme.h"
 
 #include "base/clock.h"
-#include "base/fingerprint.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/timefmt.h"
@@ -12,8 +11,9 @@
 #include "codec/base64.h"
 #include "codec/json.h"
 #include "codec/utf8.h"
+#include "ingress/acme/keys.h"
+#include "ingress/acme/protocol.h"
 #include "ingress/acme/record.h"
-#include "ingress/acme/uacme.h"
 #include "ingress/certificate.h"
 #include "ingress/settings.h"
 
@@ -28,7 +28,6 @@
 
 struct acme {
     struct client *client;
-    char *dir;
     struct event_recorder *events;
     struct worker worker;
     int64_t retry_us;  /* the worker's */
@@ -41,7 +40,8 @@ struct acme {
 struct pass {
     struct acme *acme;
     json_t *orders, *settings;
-    json_t *record, *data, *attempts, *failures; /* owned; the last three are what the record is to have */
+    json_t *record, *data, *attempts, *failures,
+        *issued; /* owned; the last four are what the record is to have */
     int64_t now_s, next_s;
     struct err err;
 };
@@ -93,6 +93,7 @@ static int write_record(struct pass *p)
 {
     set_dump(p->data, "attempts", p->attempts, !json_array_size(p->attempts));
     set_dump(p->data, "failures", p->failures, !json_object_size(p->failures));
+    set_dump(p->data, "issued", p->issued, !json_object_size(p->issued));
     if (kube_equal(json_at(p->record, "data"), p->data))
         return 0;
     json_auto_t *record = p->record ?: object_at("ConfigMap", ACME_RECORD_KEY);
@@ -111,7 +112,7 @@ static char *account_key(struct pass *p)
     if (get(p, &kube_secrets, ACME_NAMESPACE "/" ACCOUNT_SECRET, &secret))
         return NULL;
     if (!secret) {
-        mem_auto char *made = uacme_new_key();
+        mem_auto char *made = acme_key_new();
         secret = object_at("Secret", ACME_NAMESPACE "/" ACCOUNT_SECRET);
         set_data(secret, ACCOUNT_KEY, made ?: "");
         if (put(p, &kube_secrets, secret, NULL))
@@ -120,19 +121,6 @@ static char *account_key(struct pass *p)
     base64_decode(&key, json_str_or_empty(secret, "data", ACCOUNT_KEY));
     buf_puts(&key, "\n");
     return buf_steal(&key);
-}
-
-static int register_once(struct pass *p, const struct uacme *u, struct err *err)
-{
-    mem_auto char *text = mem_printf("%s %s %s", u->server ?: "", u->email, json_str(p->data, "thumbprint"));
-    char digest[FINGERPRINT_MAX];
-    fingerprint(digest, text, strlen(text));
-    if (!strcmp(json_str_or_empty(p->data, "account"), digest))
-        return 0;
-    int rc = uacme_register(u, err);
-    if (!rc)
-        json_set_str(p->data, "account", digest);
-    return rc;
 }
 
 /* ---- orders ---- */
@@ -163,8 +151,23 @@ static bool is_announced(struct pass *p, const json_t *before, const char *key, 
     return clock_mono_us() - since_us >= SPREAD_S * SECOND_US;
 }
 
-/* Returns the order that is due and allowed, if any. */
-static int find_next(struct pass *p, const json_t **next)
+/* The order that is placed next. */
+struct choice {
+    const json_t *order;
+    bool renewal;
+    int64_t last_s; /* of an attempt of its namespace */
+};
+
+/* Renewals come first, and namespaces take turns. */
+static void consider(const struct pass *p, struct choice *next, const json_t *order, bool renewal)
+{
+    const struct choice choice = {order, renewal, acme_last_attempt_at(p->attempts, order)};
+    if (!next->order || renewal > next->renewal || (renewal == next->renewal && choice.last_s < next->last_s))
+        *next = choice;
+}
+
+/* Finds an order that is due and allowed, if any. */
+static int find_next(struct pass *p, struct choice *next)
 {
     const char *key, *why;
     const json_t *order;
@@ -180,11 +183,16 @@ static int find_next(struct pass *p, const json_t **next)
             continue;
         json_auto_t *certificate = ingress_certificate_summary(secret);
         const int64_t due_s = acme_due_at(order, certificate);
-        const int64_t at_s = due_s > p->now_s ? due_s : acme_allowed_at(p->attempts, order, p->now_s, &why);
+        if (json_int_or(0, certificate, "until") > p->now_s)
+            acme_issued_add(p->issued, order, certificate);
+        const bool renewal = acme_is_renewal(p->issued, order, certificate, p->now_s);
+        const int64_t at_s = due_s > p->now_s
+                                 ? due_s
+                                 : acme_allowed_at(p->attempts, order, renewal, certificate, p->now_s, &why);
         if (due_s <= p->now_s && at_s > p->now_s)
             note_failure(p, order, why, at_s);
-        if (at_s <= p->now_s && announced && (!*next || certificate)) /* renewals come first */
-            *next = order;
+        if (at_s <= p->now_s && announced)
+            consider(p, next, order, renewal);
         p->next_s = MIN(p->next_s, announced ? at_s : MAX(at_s, p->now_s + 1));
     }
     return 0;
@@ -210,10 +218,25 @@ static int store(struct pass *p)
     return rc;
 }
 
-/* A dry run shows that a quota or a policy would refuse the Secret before a certificate is wasted. */
-static int issue(struct pass *p, const struct uacme *u, const json_t *order, struct err *err)
+/* A new summary of what the CA has sent. NULL: it would be due at once, and for ever. */
+static json_t *check_issued(const json_t *secret, const json_t *order, struct err *err)
 {
-    buf_auto struct buf chain = BUF_INIT, key = BUF_INIT;
+    json_auto_t *certificate = ingress_certificate_summary(secret);
+    if (!acme_due_at(order, certificate))
+        err_set(err, ERR_INVALID, "the CA has sent no certificate for the key and all hosts");
+    else if (json_int_or(0, certificate, "until") <= clock_wall_us() / SECOND_US)
+        err_set(err, ERR_INVALID, "the CA has sent a certificate that has expired: check the clocks");
+    else
+        return json_incref(certificate);
+    return NULL;
+}
+
+/* Returns as check_issued. A dry run shows that a quota or a policy would refuse the Secret before a
+ * certificate is wasted. */
+static json_t *issue(struct pass *p, const struct acme_account *account, const json_t *order, struct err *err)
+{
+    buf_auto struct buf chain = BUF_INIT;
+    mem_auto char *key = acme_key_new();
     json_auto_t *secret = object_at("Secret", json_str(order, "secret"));
     json_set_str(secret, "type", "kubernetes.io/tls");
     json_set_str(json_object_ensure(json_at(secret, "metadata"), "labels"), ACME_SECRET_LABEL, "true");
@@ -226,14 +249,17 @@ static int issue(struct pass *p, const struct uacme *u, const json_t *order, str
                                          .body = secret,
                                          .dry_run = true};
     if (!get(p, &kube_secrets, json_str(order, "secret"), &existing) && !existing &&
-        client_do(p->acme->client, &trial, NULL, err))
-        return err_wrap(err, "its Secret cannot be created");
-    if (register_once(p, u, err) || uacme_issue(u, json_at(order, "hosts"), &chain, &key, err))
-        return err->code;
+        client_do(p->acme->client, &trial, NULL, err)) {
+        err_wrap(err, "its Secret cannot be created");
+        return NULL;
+    }
+    if (acme_issue(account, json_at(order, "hosts"), key ?: "", &p->acme->worker.stopping, &chain, err))
+        return NULL;
     set_data(secret, "tls.crt", buf_str(&chain));
-    set_data(secret, "tls.key", buf_str(&key));
-    p->acme->unstored = json_incref(secret);
-    return 0;
+    set_data(secret, "tls.key", key ?: "");
+    json_t *certificate = check_issued(secret, order, err);
+    p->acme->unstored = certificate ? json_incref(secret) : NULL;
+    return certificate;
 }
 
 static void set_error(json_t *attempt, const char *message)
@@ -243,21 +269,22 @@ static void set_error(json_t *attempt, const char *message)
     json_set_str(attempt, "error", buf_str(&text));
 }
 
-static int place(struct pass *p, const json_t *order, const char *key)
+static int place(struct pass *p, const struct choice *choice, const char *key)
 {
-    const struct uacme u = {p->acme->dir, json_str(p->settings, SETTING_ACME_SERVER),
-                            json_str(p->settings, SETTING_ACME_EMAIL), key, p->acme->worker.stop_fd};
-    json_t *attempt = acme_attempt_add(p->attempts, order, p->now_s);
+    const struct acme_account account = {json_str(p->settings, SETTING_ACME_SERVER),
+                                         json_str(p->settings, SETTING_ACME_EMAIL), key};
+    const json_t *order = choice->order;
+    json_t *attempt = acme_attempt_add(p->attempts, order, choice->renewal, p->now_s);
     struct err err;
     if (write_record(p))
         return p->err.code;
-    if (issue(p, &u, order, &err)) {
+    json_auto_t *certificate = issue(p, &account, order, &err);
+    if (!certificate) {
         set_error(attempt, err.message);
-        if (strstr(err.message, "no account") || strstr(err.message, "accountDoesNotExist"))
-            json_object_del(p->data, "account");
         return write_record(p);
     }
-    json_object_del(attempt, "error");
+    acme_attempt_succeed(attempt, certificate, clock_wall_us() / SECOND_US);
+    acme_issued_add(p->issued, order, certificate);
     event_record_kind(p->acme->events, "networking.k8s.io/v1", "Ingress", json_at(order, "ingress"),
                       EVENT_NORMAL, "CertificateIssued", "a certificate was issued for Secret %s",
                       json_str(order, "secret"));
@@ -269,22 +296,23 @@ static int place(struct pass *p, const json_t *order, const char *key)
 
 static int reconcile(struct pass *p)
 {
-    const json_t *next = NULL;
+    struct choice next = {.order = NULL};
     if ((p->acme->unstored && store(p)) || get(p, &kube_configmaps, ACME_RECORD_KEY, &p->record))
         return p->err.code;
     p->data = json_deep_copy(json_at(p->record, "data")) ?: json_object();
     p->attempts = acme_attempts(p->record);
+    p->issued = acme_issued(p->record, p->now_s);
     if (find_next(p, &next))
         return p->err.code;
-    if (!next)
+    if (!next.order)
         return write_record(p);
-    mem_auto char *key = account_key(p), *thumbprint = key ? uacme_thumbprint(key) : NULL;
+    mem_auto char *key = account_key(p), *thumbprint = key ? acme_key_thumbprint(key) : NULL;
     if (!thumbprint)
         return key ? err_set(&p->err, ERR_INVALID,
                              "Secret " ACCOUNT_SECRET " has no key on the curve P-256: delete it")
                    : p->err.code;
     if (!strcmp(json_str_or_empty(p->data, "thumbprint"), thumbprint))
-        return place(p, next, key);
+        return place(p, &next, key);
     json_set_str(p->data, "thumbprint", thumbprint);
     json_object_clear(p->acme->announced);
     return write_record(p);
@@ -308,6 +336,7 @@ static int64_t run_pass(void *arg)
     json_decref(p.data);
     json_decref(p.attempts);
     json_decref(p.failures);
+    json_decref(p.issued);
     if (rc && rc != ERR_CONFLICT && rc != ERR_EXISTS)
         log_warn("ingress", "ACME: %s", p.err.message);
     acme->retry_us = rc ? worker_backoff(acme->retry_us, SECOND_US, RETRY_MAX_US) : 0;
@@ -316,11 +345,10 @@ static int64_t run_pass(void *arg)
     return (p.next_s - now_s) * SECOND_US;
 }
 
-struct acme *acme_start(struct client *client, const char *dir, const char *node)
+struct acme *acme_start(struct client *client, const char *node)
 {
     struct acme *acme = mem_zalloc(sizeof(*acme));
     acme->client = client;
-    acme->dir = mem_printf("%s/acme", dir);
     acme->events = event_recorder_new(client, "ingress", node);
     pthread_mutex_init(&acme->lock, NULL);
     worker_init(&acme->worker, run_pass, acme);
@@ -352,6 +380,5 @@ void acme_stop(struct acme *acme)
     json_decref(acme->wanted);
     json_decref(acme->unstored);
     json_decref(acme->announced);
-    free(acme->dir);
     free(acme);
 }

@@ -11,8 +11,8 @@
 
 struct acme;
 
-/* The client is borrowed until the stop. dir is the ingress' own, in memory. */
-struct acme *acme_start(struct client *client, const char *dir, const char *node);
+/* The client is borrowed until the stop. */
+struct acme *acme_start(struct client *client, const char *node);
 
 /* Replaces what is wanted: the orders and settings of a plan, which are copied. orders NULL: another node is
  * responsible. Any thread. */

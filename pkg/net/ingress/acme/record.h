@@ -3,16 +3,21 @@
  * rate limits. Pure. The members of its data:
  *
  *     thumbprint  of the account's key; with it any node answers a challenge
- *     account     a digest of what was registered at the CA
- *     attempts    JSON: [{"time" in seconds, "secret", "hosts", "error": unless it succeeded}], oldest first
+ *     account     only releases before 0.11.0 use it
+ *     attempts    JSON: [{"time" in seconds, "secret", "hosts", "error": unless it succeeded, "due": when the
+ *                 certificate that it got has to be renewed, "renewal": true if it was one}], oldest first
+ *     issued      JSON: {digest of the hosts of a certificate: the day on which it expires}
  *     failures    JSON: {key of an Ingress: why it has no valid certificate}
  *
- * An order is {"secret": its key, "hosts": sorted, "ingress": as an object with only metadata}.
+ * An order is {"secret": its key, "hosts": sorted, "ingress": as an object with only metadata}. A certificate
+ * is
+ * {"names", "from", "until"}, with times in seconds.
  */
 #ifndef KATENA_INGRESS_ACME_RECORD_H
 #define KATENA_INGRESS_ACME_RECORD_H
 
 #include <jansson.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 #define ACME_NAMESPACE "kube-system"
@@ -28,17 +33,30 @@ const char *acme_thumbprint(const json_t *record);
 /* New values; empty if the record has none. */
 json_t *acme_attempts(const json_t *record);
 json_t *acme_failures(const json_t *record);
+json_t *acme_issued(const json_t *record, int64_t now_s); /* without those that have expired long ago */
 
-/* Appends an attempt that counts as failed until its "error" is removed, and returns it, borrowed. Drops
+/* Remembers that an order has had a certificate, for when its Secret is deleted. */
+void acme_issued_add(json_t *issued, const json_t *order, const json_t *certificate);
+
+/* Whether its hosts have had a certificate, or the one in its Secret, which may be NULL, is about to expire.
+ */
+bool acme_is_renewal(const json_t *issued, const json_t *order, const json_t *certificate, int64_t now_s);
+
+/* Appends an attempt that counts as failed until it has succeeded, and returns it, borrowed. Drops
  * those that no limit counts any more. */
-json_t *acme_attempt_add(json_t *attempts, const json_t *order, int64_t now_s);
+json_t *acme_attempt_add(json_t *attempts, const json_t *order, bool renewal, int64_t now_s);
+void acme_attempt_succeed(json_t *attempt, const json_t *certificate, int64_t now_s);
 
-/* From when an order may be placed. *why is the reason for a later time than now_s: the last error, which is
- * borrowed, or a limit. */
-int64_t acme_allowed_at(const json_t *attempts, const json_t *order, int64_t now_s, const char **why);
+/* The time of the last attempt in the namespace of an order; 0: there is none. */
+int64_t acme_last_attempt_at(const json_t *attempts, const json_t *order);
+
+/* From when an order may be placed; certificate is the one that it replaces, or NULL. *why is the reason for
+ * a later time than now_s: the last error, which is borrowed, or a limit. */
+int64_t acme_allowed_at(const json_t *attempts, const json_t *order, bool renewal, const json_t *certificate,
+                        int64_t now_s, const char **why);
 
 /* From when a certificate has to be ordered: at once, unless it has all hosts; else in the last third of its
- * lifetime. certificate is {"names", "from", "until"}, or NULL. */
+ * lifetime. certificate may be NULL. */
 int64_t acme_due_at(const json_t *order, const json_t *certificate);
 
 #endif

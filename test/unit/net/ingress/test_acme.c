@@ -3,6 +3,8 @@
 
 #include "ingress/acme/record.h"
 
+#include <sys/param.h>
+
 #define ASKS "'katena.io/acme':'true'"
 #define HOST(name) "'rules':[{'host':'" name "'}]"
 #define HOUR_S INT64_C(3600)
@@ -66,12 +68,12 @@ static int count_orders(json_t *(*order_of)(int number), bool succeed, int64_t w
     int count = 0;
     for (int64_t now_s = START_S;; count++) {
         json_auto_t *order = order_of(count);
-        const int64_t at_s = acme_allowed_at(attempts, order, now_s, &why);
+        const int64_t at_s = acme_allowed_at(attempts, order, false, NULL, now_s, &why);
         assert_int_equal(at_s > now_s, why != NULL);
         now_s = at_s;
         if (now_s >= START_S + within_s)
             return count;
-        json_t *attempt = acme_attempt_add(attempts, order, now_s);
+        json_t *attempt = acme_attempt_add(attempts, order, false, now_s);
         if (succeed)
             json_object_del(attempt, "error");
     }
@@ -92,6 +94,16 @@ static json_t *same_domain(int number)
     return jq("{'secret':'n/s','hosts':['h%d.a.test']}", number);
 }
 
+static json_t *same_domain_in_all_namespaces(int number)
+{
+    return jq("{'secret':'n%d/s','hosts':['h%d.a.co.uk']}", number, number);
+}
+
+static json_t *same_suffix(int number)
+{
+    return jq("{'secret':'n/s','hosts':['www.a%d.co.uk']}", number);
+}
+
 static json_t *all_different(int number)
 {
     return jq("{'secret':'n%d/s','hosts':['a%d.test']}", number, number);
@@ -104,9 +116,83 @@ static void test_orders_stay_within_the_limits(void **state)
     assert_int_equal(count_orders(same_host_among_others, false, HOUR_S), 4);
     assert_in_range(count_orders(same_host, false, 30 * DAY_S), 30, 60);
     assert_int_equal(count_orders(same_host, true, 7 * DAY_S), 4);
-    assert_int_equal(count_orders(same_domain, true, 7 * DAY_S), 45);
+    assert_int_equal(count_orders(same_domain, true, 7 * DAY_S), 30);
+    assert_int_equal(count_orders(same_domain_in_all_namespaces, true, 7 * DAY_S), 45);
+    assert_int_equal(count_orders(same_suffix, true, 3 * HOUR_S), 134);
     assert_int_equal(count_orders(same_domain, false, 3 * HOUR_S), 20);
     assert_int_equal(count_orders(all_different, true, 3 * HOUR_S), 200);
+}
+
+static json_t *certificate_for(const json_t *order, int64_t from_s, int64_t lifetime_s)
+{
+    return json_pack("{sO sI sI}", "names", json_at(order, "hosts"), "from", (json_int_t)from_s, "until",
+                     (json_int_t)(from_s + lifetime_s));
+}
+
+/* Renews a certificate for a month, at a CA where so many attempts fail before each success. */
+static void assert_renewed_in_time(int64_t lifetime_s, int failures)
+{
+    json_auto_t *attempts = json_array(), *order = same_host(0),
+                *certificate = certificate_for(order, START_S, lifetime_s);
+    const char *why;
+    int64_t now_s = START_S;
+    for (int count = 1; now_s < START_S + (30 * DAY_S); count++) {
+        now_s = MAX(now_s, acme_due_at(order, certificate));
+        const bool renewal = acme_is_renewal(NULL, order, certificate, now_s);
+        now_s = acme_allowed_at(attempts, order, renewal, certificate, now_s, &why);
+        assert_true(now_s < json_int_or(0, certificate, "until"));
+        json_t *attempt = acme_attempt_add(attempts, order, renewal, now_s);
+        if (count % (failures + 1))
+            continue;
+        json_decref(certificate);
+        certificate = certificate_for(order, now_s, lifetime_s);
+        acme_attempt_succeed(attempt, certificate, now_s);
+    }
+}
+
+static void test_no_limit_lets_a_certificate_expire(void **state)
+{
+    (void)state;
+    assert_renewed_in_time(DAY_S, 0);
+    assert_renewed_in_time(DAY_S, 9);
+    assert_renewed_in_time(6 * DAY_S, 9);
+    assert_renewed_in_time(4 * HOUR_S, 7);
+}
+
+static void test_a_certificate_that_is_due_at_once_is_not_ordered_in_a_loop(void **state)
+{
+    json_auto_t *attempts = json_array(), *order = same_host(0),
+                *certificate = certificate_for(order, START_S - (9 * DAY_S), 10 * DAY_S);
+    const char *why;
+    (void)state;
+    for (int i = 0; i < 4; i++)
+        acme_attempt_succeed(acme_attempt_add(attempts, order, true, START_S), certificate, START_S);
+    assert_int_equal(acme_allowed_at(attempts, order, true, certificate, START_S, &why),
+                     START_S + (DAY_S / 2));
+}
+
+static void test_other_namespaces_cannot_keep_a_host_from_its_certificate(void **state)
+{
+    json_auto_t *attempts = json_array(), *issued = json_object(),
+                *own = jq("{'secret':'own/s','hosts':['www.a.co.uk']}"),
+                *certificate = certificate_for(own, START_S, 90 * DAY_S);
+    const char *why;
+    (void)state;
+    for (int i = 0; i < 200; i++) {
+        json_auto_t *order = same_domain_in_all_namespaces(i);
+        json_object_del(acme_attempt_add(attempts, order, false, START_S), "error");
+    }
+    assert_false(acme_is_renewal(issued, own, NULL, START_S));
+    assert_int_equal(acme_allowed_at(attempts, own, false, NULL, START_S, &why), START_S + (7 * DAY_S));
+
+    acme_issued_add(issued, own, certificate);
+    mem_auto char *text = json_dumps(issued, 0);
+    json_auto_t *record = json_pack("{s{ss}}", "data", "issued", text);
+    json_auto_t *later = acme_issued(record, START_S + (100 * DAY_S)),
+                *too_late = acme_issued(record, START_S + (200 * DAY_S));
+    assert_true(acme_is_renewal(later, own, NULL, START_S));
+    assert_int_equal(json_object_size(too_late), 0);
+    assert_int_equal(acme_allowed_at(attempts, own, true, NULL, START_S, &why), START_S);
 }
 
 static void test_a_clock_that_was_ahead_delays_nothing(void **state)
@@ -114,15 +200,20 @@ static void test_a_clock_that_was_ahead_delays_nothing(void **state)
     json_auto_t *attempts = json_array(), *order = same_host(0);
     const char *why;
     (void)state;
-    acme_attempt_add(attempts, order, START_S + (365 * DAY_S));
-    assert_int_equal(acme_allowed_at(attempts, order, START_S, &why), START_S);
-    acme_attempt_add(attempts, order, START_S);
+    acme_attempt_add(attempts, order, false, START_S + (365 * DAY_S));
+    assert_int_equal(acme_allowed_at(attempts, order, false, NULL, START_S, &why), START_S);
+    acme_attempt_add(attempts, order, false, START_S);
     assert_int_equal(json_array_size(attempts), 1);
 }
 
 static const struct CMUnitTest tests[] = {
-    CASE(test_a_namespace_orders_only_for_its_own_hosts),  CASE(test_the_secrets_of_others_are_left_alone),
-    CASE(test_a_certificate_is_renewed_in_its_last_third), CASE(test_orders_stay_within_the_limits),
+    CASE(test_a_namespace_orders_only_for_its_own_hosts),
+    CASE(test_the_secrets_of_others_are_left_alone),
+    CASE(test_a_certificate_is_renewed_in_its_last_third),
+    CASE(test_orders_stay_within_the_limits),
+    CASE(test_no_limit_lets_a_certificate_expire),
+    CASE(test_a_certificate_that_is_due_at_once_is_not_ordered_in_a_loop),
+    CASE(test_other_namespaces_cannot_keep_a_host_from_its_certificate),
     CASE(test_a_clock_that_was_ahead_delays_nothing),
 };
 UNIT_MAIN(tests)
