@@ -7,6 +7,7 @@
 #include "helpers/network.h"
 
 #include <string.h>
+#include <strings.h>
 #include <sys/param.h>
 
 #define CONDITION_MESSAGE_MAX 32768
@@ -28,13 +29,21 @@ static bool ingress_uses(const json_t *ingress, const char *service)
     return !strcmp(json_str_or_empty(ingress, "spec", "defaultBackend", "service", "name"), service);
 }
 
-static bool is_backend(const json_t *service, json_t *ingresses)
+/* Traefik ignores the annotation of ingress-nginx, and so does the ingress for its class. */
+static bool asks_for_cookie(const json_t *ingress)
+{
+    const char *class = kube_annotation(ingress, "kubernetes.io/ingress.class") ?: "";
+    return !strcmp(kube_annotation(ingress, "nginx.ingress.kubernetes.io/affinity") ?: "", "cookie") &&
+           strcmp(*class ? class : json_str_or_empty(ingress, "spec", "ingressClassName"), "traefik") != 0;
+}
+
+static bool is_backend(const json_t *service, json_t *ingresses, bool with_cookie)
 {
     const char *name;
     const json_t *ingress;
     json_object_foreach(ingresses, name, ingress)
     {
-        if (ingress_uses(ingress, kube_name(service)))
+        if ((!with_cookie || asks_for_cookie(ingress)) && ingress_uses(ingress, kube_name(service)))
             return true;
     }
     return false;
@@ -44,7 +53,7 @@ static bool is_backend(const json_t *service, json_t *ingresses)
 static const char *obstacle_of(const json_t *service, json_t *ingresses)
 {
     if (sleep_service_is_headless(service))
-        return is_backend(service, ingresses) ? "is headless and the backend of an Ingress" : NULL;
+        return is_backend(service, ingresses, false) ? "is headless and the backend of an Ingress" : NULL;
     if (!strcmp(json_str_or_empty(service, "spec", "externalTrafficPolicy"), "Local"))
         return "has spec.externalTrafficPolicy: Local";
     if (!strcmp(json_str_or_empty(service, "spec", "internalTrafficPolicy"), "Local"))
@@ -54,6 +63,16 @@ static const char *obstacle_of(const json_t *service, json_t *ingresses)
     if (strcmp(kube_label(service, NETWORK_PROXY_NAME) ?: NETWORK_OWN_PROXY, NETWORK_OWN_PROXY) != 0)
         return "is served by another proxy";
     return NULL;
+}
+
+/* The ingress reaches an on-demand Service through its cluster IP, and so cannot choose among several pods.
+ */
+static bool needs_pod_choice(const json_t *workload, const json_t *service, json_t *ingresses)
+{
+    const char *sticky =
+        kube_annotation(service, "traefik.ingress.kubernetes.io/service.sticky.cookie") ?: "";
+    return json_int_or(1, workload, "spec", "replicas") > 1 &&
+           is_backend(service, ingresses, strcasecmp(sticky, "true") != 0);
 }
 
 json_t *sleep_plan_bind(json_t *workload, json_t *services, json_t *ingresses)
@@ -69,7 +88,12 @@ json_t *sleep_plan_bind(json_t *workload, json_t *services, json_t *ingresses)
         if (obstacle && !refusal)
             refusal = json_sprintf("Service %s %s, so its connections could not wait for a pod.", names[i],
                                    obstacle);
-        if (!obstacle && !sleep_service_is_headless(service))
+        const bool sticky = needs_pod_choice(workload, service, ingresses);
+        if (sticky && !refusal)
+            refusal = json_sprintf("Service %s has sticky sessions at an Ingress, which would lose their "
+                                   "pods. With those, only a workload with one replica can sleep.",
+                                   names[i]);
+        if (!obstacle && !sticky && !sleep_service_is_headless(service))
             json_array_append_new(keys, json_sprintf("%s/%s", kube_namespace(workload), names[i]));
     }
     if (json_array_size(keys) == 0 && !refusal)

@@ -39,6 +39,32 @@ static void test_services_that_can_wake_it(void **state)
     assert_bound("'publishNotReadyAddresses':true", "b", "spec.publishNotReadyAddresses");
 }
 
+static bool is_refused_as_sticky(int replicas, const char *of_service, const char *of_ingress)
+{
+    json_auto_t
+        *w = workload("Active"),
+        *services = jq("{'a':{'metadata':{'name':'a','annotations':{%s}},'spec':{'selector':{'app':'web'}}}}",
+                       of_service),
+        *ingresses =
+            jq("{'i':{'metadata':{'annotations':{%s}},'spec':{'defaultBackend':{'service':{'name':'a'}}}}}",
+               of_ingress);
+    json_set_int(json_at(w, "spec"), "replicas", replicas);
+    json_auto_t *bound = sleep_plan_bind(w, services, ingresses);
+    const bool refused = strstr(json_str_or_empty(bound, "refusal"), "sticky sessions");
+    assert_int_equal(json_array_size(json_at(bound, "services")), !refused);
+    return refused;
+}
+
+static void test_sticky_sessions_keep_several_replicas_awake(void **state)
+{
+    static const char affinity[] = "'nginx.ingress.kubernetes.io/affinity':'cookie'";
+    (void)state;
+    assert_true(is_refused_as_sticky(2, "", affinity));
+    assert_true(is_refused_as_sticky(2, "'traefik.ingress.kubernetes.io/service.sticky.cookie':'true'", ""));
+    assert_false(is_refused_as_sticky(1, "", affinity));
+    assert_false(is_refused_as_sticky(2, "", ""));
+}
+
 static void test_a_refused_workload_keeps_its_other_services(void **state)
 {
     json_auto_t *w = workload("Idle");
@@ -145,6 +171,7 @@ static void test_a_service_names_the_images_of_its_workloads(void **state)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_a_service_names_the_images_of_its_workloads),
     cmocka_unit_test(test_services_that_can_wake_it),
+    cmocka_unit_test(test_sticky_sessions_keep_several_replicas_awake),
     cmocka_unit_test(test_a_refused_workload_keeps_its_other_services),
     cmocka_unit_test(test_a_service_for_labels_outside_the_template),
     cmocka_unit_test(test_only_pods_of_workloads_sleep),
