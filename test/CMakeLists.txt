@@ -188,6 +188,13 @@ target_link_libraries(x509_compare PRIVATE katena_https)
 add_test(NAME x509_beside_go COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/x509/run.sh $<TARGET_FILE:x509_compare>)
 set_tests_properties(x509_beside_go PROPERTIES LABELS "unit;long" TIMEOUT ${long_timeout})
 
+# The ingress with more random objects, and with haproxy 3.
+add_test(NAME ingress_random_more COMMAND unit_ingress_random)
+add_test(NAME ingress_random_haproxy3 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/haproxy/newer.sh $<TARGET_FILE:unit_ingress_random>)
+add_test(NAME ingress_text_haproxy3 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/haproxy/newer.sh $<TARGET_FILE:unit_ingress_haproxy_text>)
+set_tests_properties(ingress_random_more ingress_random_haproxy3 ingress_text_haproxy3 PROPERTIES
+  ENVIRONMENT ROUNDS=500 SKIP_RETURN_CODE 77 LABELS "unit;long" TIMEOUT ${long_timeout})
+
 add_test(NAME billing_histories_more COMMAND unit_billing_histories)
 set_tests_properties(billing_histories_more PROPERTIES
   ENVIRONMENT ALL_HISTORIES=1 LABELS "unit;long" TIMEOUT ${long_timeout})

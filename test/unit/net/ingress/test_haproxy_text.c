@@ -1,4 +1,4 @@
-/* The real haproxy accepts the configuration, whatever users write: a refusal would block all Ingresses. */
+/* The real haproxy accepts the configuration, whatever users write: a refusal would block their objects. */
 #include "ingress_text.h"
 #include "unit.h"
 

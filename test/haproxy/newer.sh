@@ -1,0 +1,40 @@
+#!/usr/bin/env bash
+# newer.sh COMMAND...: runs a command with Debian 13's haproxy 3 first on the PATH. That is unpacked below build/tools, with its
+# own C library. Exits with 77 if it cannot be had.
+set -euo pipefail
+# shellcheck source=hack/lib/common.sh
+. "$(dirname "$0")/../../hack/lib/common.sh"
+SUITE=trixie
+home=$TOOLS/haproxy-$SUITE
+
+# unpack DIR: the lists of the other suite stay below it.
+unpack() {
+    local dir=$1 archive options package
+    archive=$(debian_archive) || return 1
+    mkdir -p "$dir"/{lists/partial,archives/partial,none,root/bin-for-path}
+    touch "$dir/status"
+    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $archive $SUITE main" >"$dir/sources.list"
+    options=(-qq -o "Dir::Etc::SourceList=$dir/sources.list" -o "Dir::Etc::SourceParts=$dir/none"
+        -o "Dir::State::Lists=$dir/lists" -o "Dir::State::status=$dir/status" -o "Dir::Cache=$dir")
+    apt-get "${options[@]}" update && apt-get "${options[@]}" install -y --download-only --no-install-recommends haproxy || return 1
+    for package in "$dir"/archives/{haproxy,lib,zlib}*.deb; do dpkg-deb -x "$package" "$dir/root" || return 1; done
+    cat >"$dir/root/bin-for-path/haproxy" <<'SCRIPT'
+#!/bin/sh
+usr=${0%/*}/../usr
+for loader in "$usr"/lib/*/ld-linux*; do exec "$loader" --library-path "${loader%/*}" "$usr/sbin/haproxy" "$@"; done
+SCRIPT
+    chmod +x "$dir/root/bin-for-path/haproxy"
+    mv -T "$dir/root" "$home" || [ -d "$home" ]
+}
+
+if [ ! -d "$home" ]; then
+    mkdir -p "$TOOLS"
+    work=$(mktemp -d -p "$TOOLS")
+    chmod 755 "$work"
+    unpack "$work" || true
+    rm -rf "$work"
+    [ -d "$home" ] || { echo "haproxy of Debian $SUITE cannot be had"; exit 77; }
+fi
+PATH=$home/bin-for-path:$PATH
+haproxy -v | grep '^HAProxy version 3\.'
+exec "$@"
