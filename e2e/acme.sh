@@ -17,7 +17,7 @@ acme_begin() {
     "$PEBBLE/pebble-challtestsrv" -dns01 127.0.0.1:8053 -management 127.0.0.1:8055 -defaultIPv4 '' -defaultIPv6 '' \
         -http01 '' -https01 '' -tlsalpn01 '' >dns.log 2>&1 &
     ACME_PROCESSES=($!)
-    PEBBLE_VA_NOSLEEP=1 PEBBLE_WFE_NONCEREJECT=0 PEBBLE_AUTHZREUSE=0 "$PEBBLE/pebble" -config pebble.json -dnsserver 127.0.0.1:8053 >pebble.log 2>&1 &
+    PEBBLE_VA_NOSLEEP=1 PEBBLE_WFE_NONCEREJECT=10 PEBBLE_AUTHZREUSE=0 "$PEBBLE/pebble" -config pebble.json -dnsserver 127.0.0.1:8053 >pebble.log 2>&1 &
     ACME_PROCESSES+=($!)
     wait_for 60 curl -sf --noproxy '*' -o root.crt "https://$1:15000/roots/0"
 }

@@ -3,6 +3,7 @@
 //   serve ADDRESS   tells who was asked at the ports 18001 (a) and 18002 (b), and answers gRPC at 18003
 //   versions ADDRESS KEY CERTIFICATE   tells the version of HTTP at 18004, and with TLS at 18005
 //   inspect ADDRESS answers with the request as JSON at 18006, and authenticates by the cookie "session" at 18007
+//   relay KEY CERTIFICATE   passes port 14001 on to an ACME CA at 14000, and lists a challenge without a token first
 //   grpc HOST       prints the answer of a call and its status
 //   busy HOST FILE  asks over new and kept connections and a WebSocket until FILE is gone, and fails with the first
 //                   that fails. In the end it prints who answers a connection that was idle all the while.
@@ -11,6 +12,7 @@ import { once } from "node:events";
 import fs from "node:fs";
 import http from "node:http";
 import http2 from "node:http2";
+import https from "node:https";
 import net from "node:net";
 import { text } from "node:stream/consumers";
 import { setTimeout } from "node:timers/promises";
@@ -78,6 +80,18 @@ function switchProtocols(request, socket) {
     .end(`HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${request.headers.upgrade}\r\n\r\n`);
 }
 
+function relay(key, certificate) {
+  const cert = fs.readFileSync(certificate);
+  https.createServer({ key: fs.readFileSync(key), cert }, async (request, answer) => {
+    const { method, url: path, headers } = request;
+    const [response] = await once(request.pipe(https.request({ host: "127.0.0.1", port: 14000, ca: cert, method, path, headers })), "response");
+    const body = (await text(response)).replace(/"challenges": \[/, '$&{"type": "dns-persist-01", "status": "pending", "url": "none"},');
+    if (body.includes("dns-persist-01")) console.log("listed a challenge without a token");
+    delete response.headers["content-length"];
+    answer.writeHead(response.statusCode, response.headers).end(body);
+  }).listen(14001, "127.0.0.1");
+}
+
 // The answer comes while the call is still open, as a stream in both directions needs it.
 async function grpc(host) {
   const session = http2.connect("https://127.0.0.1", { servername: host, rejectUnauthorized: false });
@@ -114,4 +128,4 @@ async function busy(host, file) {
   process.exit();
 }
 
-await { serve, inspect, versions, grpc, busy }[process.argv[2]](...process.argv.slice(3));
+await { serve, inspect, versions, relay, grpc, busy }[process.argv[2]](...process.argv.slice(3));
