@@ -1,5 +1,6 @@
 # Three servers and an agent: a certificate is ordered once, by a challenge at any node, and renewed after the node that ordered
-# it is lost. The agent serves Middlewares, also after a restart without a server, and a session stays with its pod on all nodes.
+# it is lost. The agent serves Middlewares and TLSOptions, also after a restart without a server, and a
+# session stays with its pod on all nodes.
 . "$ROOT/e2e/agents.sh"
 # shellcheck source=e2e/acme.sh
 . "$ROOT/e2e/acme.sh"
@@ -40,7 +41,7 @@ first=$(serial 2)
 
 echo "Middlewares arrive with their kind"
 two apply -f "$ROOT/deploy/middleware-crd.yaml"
-wait_for 60 two get middlewares
+wait_for 60 two get middlewares,tlsoptions
 middleware login '{basicAuth: {secret: users}}' | two apply -f -
 for i in 1 2 3 4; do
     wait_equal 60 401 code $i http://shop.test/admin
@@ -49,6 +50,23 @@ done
 check_equal "$(net_agent_cached 4 secrets)" 2
 [[ $(for i in 1 2 3 4 1 2 3 4; do get $i -b jar -c jar http://sticky.test/; done) = @(aaaaaaaa|bbbbbbbb) ]] ||
     fail "a session has reached both pods"
+
+echo "restrictions of TLSOptions and entry points hold at all nodes"
+openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=ann -keyout ann.key -out ann.crt 2>/dev/null
+two create secret generic clients --from-file ca.crt=ann.crt
+two apply -f - <<<'{apiVersion: traefik.io/v1alpha1, kind: TLSOption, metadata: {name: mutual}, spec: {clientAuth: {secretNames: [clients]}}}'
+ingress staff a / 'traefik.ingress.kubernetes.io/router.tls.options: default-mutual@kubernetescrd' | two apply -f -
+for i in 1 2 3 4; do
+    wait_equal 60 200 code $i -k --cert ann.crt --key ann.key https://staff.test/
+    check_equal "$(code $i -k https://staff.test/)" 403
+done
+for _ in 1 2; do
+    two apply -f - <<<'{apiVersion: helm.cattle.io/v1, kind: HelmChartConfig, metadata: {name: traefik, namespace: kube-system},
+        spec: {valuesContent: "service: {loadBalancerSourceRanges: [198.51.100.0/24]}"}}'
+    for i in 1 2 3 4; do wait_equal 60 403 code $i http://shop.test/; done
+    two -n kube-system delete helmchartconfig traefik
+    for i in 1 2 3 4; do wait_equal 60 200 code $i http://shop.test/; done
+done
 
 echo "the next server renews it"
 acme_resolve shop.test 10.99.0.3
@@ -64,3 +82,4 @@ net_agent_power_off 4 TERM
 net_agent_spawn 4
 wait_equal 120 a get 4 -u ann:secret http://shop.test/admin
 check_equal "$(code 4 http://shop.test/admin)" 401
+check_equal "$(code 4 -k https://staff.test/) $(code 4 -k --cert ann.crt --key ann.key https://staff.test/)" "403 200"

@@ -76,12 +76,13 @@ static void put_clients(const struct rendering *r)
                ingress_filter_type(r->filter) == FILTER_ALLOW ? "unless" : "if", r->number);
 }
 
-/* A client that has reused a connection for another host opens a new one after the status 421. */
+/* A subrequest for forward authentication has no version of TLS. A client that has reused a connection for
+ * another host opens a new one after the status 421. */
 static void put_tls(const struct rendering *r)
 {
     const char *ca = json_str(r->filter, "clientCa");
     if (json_bool_at(r->filter, "tls13"))
-        buf_puts(r->out, RULE "deny unless { var(txn.tls) -m str TLSv1.3 }\n");
+        buf_puts(r->out, RULE "deny if { var(txn.tls) -m found } !{ var(txn.tls) -m str TLSv1.3 }\n");
     if (!ca)
         return;
     buf_printf(r->out, "  acl certified%zu var(txn.ca) -m str %s\n", r->number, ca);

@@ -317,6 +317,18 @@ static void for_each_ingress(struct planning *p, const char **keys, size_t count
     }
 }
 
+static bool has_ingresses(const struct ingress_world *world)
+{
+    const char *key;
+    const json_t *ingress;
+    json_object_foreach(world->objects[INGRESS_INGRESSES], key, ingress)
+    {
+        if (ingress_is_ours(ingress, world->objects[INGRESS_CLASSES]))
+            return true;
+    }
+    return false;
+}
+
 static void begin_restrictions(struct planning *p, json_t *tables)
 {
     p->traefik = json_object_ensure(tables, "traefik");
@@ -327,7 +339,8 @@ static void begin_restrictions(struct planning *p, json_t *tables)
     p->outer_filters = json_object_ensure(tables, "outer_filters");
     p->contenders = json_object_ensure(tables, "contenders");
     p->requirements = json_object_ensure(tables, "requirements");
-    planning_read_traefik(p);
+    if (has_ingresses(p->world)) /* else those objects may be for a Traefik that runs */
+        planning_read_traefik(p);
 }
 
 /* keys: of the Ingresses, from the oldest on. False, with nothing to free: all together take too much. */

@@ -44,7 +44,8 @@ static void find_tls_option(const struct finder *f)
                    "katena's ingress applies it only to the Ingresses of its namespace: "
                    "set " SETTING_ADMIN_NAMESPACES "=%s in the ConfigMap " INGRESS_SETTINGS_KEY,
                    namespace);
-    finder_add(f, "katena's ingress enforces only its clientAuth and minVersion; for the rest, " INSTALL);
+    else
+        finder_add(f, "katena's ingress enforces only its clientAuth and minVersion; for the rest, " INSTALL);
 }
 
 void find_traefik_kind(const struct finder *f)

@@ -97,10 +97,10 @@ static bool has_own_labels(const json_t *node)
 }
 
 /* katena's ingress reads those. */
-static bool defines_middlewares(const char *resource, const json_t *object)
+static bool defines_kind_of_ingress(const char *resource, const json_t *object)
 {
     return !strcmp(resource, "customresourcedefinitions.apiextensions.k8s.io") &&
-           matches(kube_name(object), "middlewares.traefik.@(io|containo.us)");
+           matches(kube_name(object), "@(middlewares|tlsoptions).traefik.@(io|containo.us)");
 }
 
 bool import_is_stock(const char *resource, const json_t *object, const json_t *source)
@@ -121,7 +121,7 @@ const char *import_leaves(const char *resource, const json_t *object, const json
         return "it is a static pod: put its file into pod-manifests";
     if (import_is_built_in(resource, object) || is_made_again(resource, object, source))
         return "";
-    if (is_of_k3s(object) && !defines_middlewares(resource, object))
+    if (is_of_k3s(object) && !defines_kind_of_ingress(resource, object))
         return matches(resource, "@(deployments|daemonsets).apps") ? "katena has this function built in" : "";
     if (kube_deleting(object))
         return "it is being deleted";

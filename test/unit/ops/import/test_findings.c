@@ -59,6 +59,8 @@ static const struct example {
      "", NULL},
     {"middlewares.traefik.io", "{'kind':'Middleware','spec':{'digestAuth':{}}}", "",
      "blocks the paths that use it"},
+    {"tlsoptions.traefik.io", "{'kind':'TLSOption','metadata':{'namespace':'edge','name':'default'}}", "",
+     "admin-namespaces=edge"},
     {"middlewares.traefik.io", "{'kind':'Middleware','spec':{'errors':{}}}", "", "errors has no effect"},
     {"tlsstores.traefik.io", "{'kind':'TLSStore'}", "", "default-certificate"},
     {"ingressclasses.networking.k8s.io", "{'spec':{'controller':'traefik.io/ingress-controller'}}", "",
