@@ -105,6 +105,8 @@ echo "nothing is left of Gateways that go to another class"
 for name in web second; do k patch gateway $name --type merge -p '{"spec": {"gatewayClassName": "other"}}'; done
 wait_equal 60 "" k get services -l gateway.networking.k8s.io/gateway-name -o name
 wait_equal 60 "" conditions k httproute/shop
+wait_contains 60 Programmed=Unknown/Pending conditions k gateway/web
+check_equal "$(k get gateway web -o json | jq -c '.status | keys')" '["conditions"]'
 wait_equal 60 "" sockets
 wait_equal 60 404 code http://shop.test/
 check_equal "$(get https://old.test/)" b

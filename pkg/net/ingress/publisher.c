@@ -39,6 +39,7 @@ struct publisher {
     struct event_recorder *events; /* made when there is something to report */
     json_t *carried;               /* of the last plan */
     json_t *reported;              /* its faults */
+    json_t *gateways;              /* see gateway_release */
     int64_t retry_us;
 };
 
@@ -225,6 +226,7 @@ static void publish(struct pass *p)
         write_statuses(p, addresses);
     if (!pub->disabled) {
         p->failed |= !gateway_write_classes(pub->client, &of->world);
+        p->failed |= !gateway_release(pub->client, &of->world, pub->gateways);
         p->failed |= !gateway_write_all(pub->client, &of->world, &of->plan.gateway, pub->node);
     }
     json_decref(pub->carried);
@@ -270,7 +272,8 @@ struct publisher *publisher_new(const struct ingress_options *options, struct wo
     *pub = (struct publisher){.client = options->client,
                               .node = mem_strdup(options->node_name),
                               .disabled = options->disabled,
-                              .planner = planner};
+                              .planner = planner,
+                              .gateways = json_object()};
     pthread_mutex_init(&pub->lock, NULL);
     return pub;
 }
@@ -329,6 +332,7 @@ void publisher_free(struct publisher *publisher)
         event_recorder_free(publisher->events);
     json_decref(publisher->carried);
     json_decref(publisher->reported);
+    json_decref(publisher->gateways);
     pthread_mutex_destroy(&publisher->lock);
     free(publisher->node);
     free(publisher);

@@ -246,6 +246,23 @@ json_t *gateway_status(const struct ingress_world *world, const struct gateway *
 /* ---- routes ---- */
 
 /* Entries keep their places, because other controllers may keep theirs in an order. */
+json_t *gateway_released_status(const json_t *gateway, int64_t now_us)
+{
+    static const char *const types[] = {"Accepted", "Programmed"};
+    const json_t *before = json_at(gateway, "status", "conditions");
+    json_auto_t *conditions = json_array();
+    for (size_t i = 0; i < json_array_size(before); i++)
+        if (json_equal(json_at(json_array_get(before, i), "observedGeneration"),
+                       json_at(gateway, "metadata", "generation")))
+            return NULL;
+    for (size_t i = 0; i < sizeof(types) / sizeof(*types); i++)
+        json_array_append_new(conditions, json_pack("{ss ss ss ss}", "type", types[i], "status", "Unknown",
+                                                    "reason", "Pending", "message",
+                                                    "the controller of its class has not taken it up"));
+    return json_pack("{sn sn so}", "addresses", "listeners", "conditions",
+                     merged(conditions, before, gateway, now_us));
+}
+
 json_t *gateway_route_status(const json_t *route, const json_t *parents, int64_t now_us)
 {
     json_auto_t *left = json_copy((json_t *)parents),

@@ -110,6 +110,28 @@ bool gateway_write_classes(struct client *client, const struct ingress_world *wo
     return !w.failed;
 }
 
+/* A Gateway whose class is only missing has the same generation, and so keeps its status. */
+bool gateway_release(struct client *client, const struct ingress_world *world, json_t *held)
+{
+    struct writing w = {client, world, clock_wall_us(), .failed = false};
+    json_auto_t *before = json_copy(held);
+    const char *key;
+    const json_t *gateway;
+    json_object_clear(held);
+    json_object_foreach(world->objects[INGRESS_GATEWAYS], key, gateway)
+    {
+        const json_t *classes = world->objects[INGRESS_GATEWAY_CLASSES];
+        const bool ours = gateway_is_ours(gateway, classes),
+                   was_ours = json_object_get(before, kube_uid(gateway));
+        json_t *status = was_ours && !ours ? gateway_released_status(gateway, w.now_us) : NULL;
+        if (ours || status ||
+            (was_ours && !json_at(classes, json_str_or_empty(gateway, "spec", "gatewayClassName"))))
+            json_object_set_new(held, kube_uid(gateway), json_true());
+        write_status(&w, INGRESS_GATEWAYS, gateway, status);
+    }
+    return !w.failed;
+}
+
 /* ---- Services ---- */
 
 static const json_t *existing(const struct writing *w, enum ingress_kind kind, const json_t *wanted)

@@ -14,6 +14,10 @@ bool gateway_classes_are_current(const struct ingress_world *world);
 
 bool gateway_write_classes(struct client *client, const struct ingress_world *world);
 
+/* Takes our status from the Gateways that have gone to another class. `held` is the caller's memory of those
+ * that may have one, at first empty. */
+bool gateway_release(struct client *client, const struct ingress_world *world, json_t *held);
+
 /* Does nothing unless `node` is the first that serves Gateways, or there is none, or no socket is
  * needed any more. */
 bool gateway_write_all(struct client *client, const struct ingress_world *world,
