@@ -30,6 +30,16 @@ function(katena_check_dependencies name)
   target_link_libraries(link_check_${name} PRIVATE katena_${name})
 endfunction()
 
+# katena_test_program(NAME SOURCE): of cmocka. The test's own code is not optimized, which saves most of the time that it
+# takes to compile.
+function(katena_test_program program source)
+  add_executable(${program} ${source})
+  target_include_directories(${program} PRIVATE ${CMAKE_SOURCE_DIR}/test/lib)
+  target_compile_options(${program} PRIVATE -O0)
+  target_link_libraries(${program} PRIVATE PkgConfig::CMOCKA)
+  add_test(NAME ${program} COMMAND ${program})
+endfunction()
+
 # katena_unit_tests(NAME DEPS ...): each test/unit/LAYER/NAME/test_*.c becomes the program unit_NAME_*
 # and one ctest entry; `./unit_NAME_x 'pattern'` runs only the cases that match.
 function(katena_unit_tests name)
@@ -40,13 +50,11 @@ function(katena_unit_tests name)
     get_filename_component(stem ${source} NAME_WE)
     string(REGEX REPLACE "^test_" "" stem ${stem})
     set(program unit_${name}_${stem})
-    add_executable(${program} ${source})
-    target_include_directories(${program} PRIVATE ${CMAKE_SOURCE_DIR}/test/lib)
-    target_link_libraries(${program} PRIVATE katena_${name} PkgConfig::CMOCKA)
+    katena_test_program(${program} ${source})
+    target_link_libraries(${program} PRIVATE katena_${name})
     foreach(dep ${ARG_DEPS})
       target_link_libraries(${program} PRIVATE katena_${dep})
     endforeach()
-    add_test(NAME ${program} COMMAND ${program})
     set_tests_properties(${program} PROPERTIES LABELS unit TIMEOUT 300)
     if(KATENA_SANITIZE) # going through each place of a crash, or a day of samples, takes minutes there
       set_tests_properties(${program} PROPERTIES TIMEOUT 900)

@@ -2,7 +2,9 @@
 get_property(components GLOBAL PROPERTY KATENA_COMPONENTS)
 foreach(component ${components})
   katena_unit_tests(${component})
-  katena_check_dependencies(${component})
+  if(NOT KATENA_SANITIZE) # they would link the same
+    katena_check_dependencies(${component})
+  endif()
 endforeach()
 add_test(NAME layers COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/hack/lib/layers.py)
 set_tests_properties(layers PROPERTIES LABELS unit)
@@ -45,11 +47,8 @@ file(GLOB integration_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/inte
 foreach(source ${integration_sources})
   get_filename_component(stem ${source} NAME_WE)
   string(REGEX REPLACE "^test_" "integration_" program ${stem})
-  add_executable(${program} ${source})
-  target_include_directories(${program} PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/lib)
-  target_link_libraries(${program} PRIVATE katena_server katena_controller katena_scheduler katena_proxy katena_kubelet
-    PkgConfig::CMOCKA)
-  add_test(NAME ${program} COMMAND ${program})
+  katena_test_program(${program} ${source})
+  target_link_libraries(${program} PRIVATE katena_server katena_controller katena_scheduler katena_proxy katena_kubelet)
   set_tests_properties(${program} PROPERTIES LABELS integration TIMEOUT 300)
 endforeach()
 
