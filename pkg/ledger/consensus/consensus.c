@@ -255,6 +255,7 @@ static int step_event(struct consensus *c, const struct consensus_event *event, 
     case CONSENSUS_SUBMIT:
         return step_submit(c, event);
     case CONSENSUS_TICK:
+        answers_release(c); /* see consensus_set_stuck */
         return 0;
     case CONSENSUS_PERSISTED:
         return flight_persisted(c, err);

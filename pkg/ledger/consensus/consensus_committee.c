@@ -64,6 +64,7 @@ void consensus_set_stuck(struct consensus *c, const uint8_t key[TX_KEY_SIZE], bo
     if (node == NO_NODE)
         return;
     c->nodes[node].traits.stuck = stuck;
+    c->nodes[node].caught_up = false;
     seating_note_peer(c, node);
 }
 

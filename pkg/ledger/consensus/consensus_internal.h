@@ -117,7 +117,7 @@ struct node {
     struct vote cast[2];  /* its last attestation and checkpoint vote, as it sent them on this connection */
     int64_t distance_us;  /* its usual round trip; 0: not worth mentioning */
     bool metered;         /* the link to it */
-    bool caught_up;       /* at some time since it has connected */
+    bool caught_up;       /* since it has connected, was stuck, or fell far behind what is final */
     uint64_t voted_round; /* the latest in which it has voted for a checkpoint */
     int64_t agreed_us, lead_us; /* as in struct spare, by its word alone */
     /* The newest block that it said to have, and how far its chain is ours. */
@@ -408,9 +408,9 @@ bool answer_if_in_chain(struct consensus *c, void *token, const uint8_t tx_id[TX
 const struct block *answer_block(struct consensus *c, uint64_t height, struct err *err);
 void answer_block_drop(struct consensus *c);
 void answer_alias(struct consensus *c, void *token, const uint8_t tx_id[TX_ID_SIZE]);
-/* Answers what has become safe. */
-/* Up to where the chain is on the disk of this node and, while another validator is there, of another one. */
+/* Up to where the chain is on the disk of this node and, while another validator keeps up, of another one. */
 uint64_t answers_safe_height(const struct consensus *c);
+/* Answers what has become safe. */
 void answers_release(struct consensus *c);
 
 /* ---- consensus_inflight.c ---- */
@@ -620,6 +620,8 @@ void spread_repair(struct consensus *c); /* in the middle of an active round */
 /* ---- consensus_lag.c ---- */
 
 void lag_note(const struct consensus *c, struct node *n);
+/* Whether a peer has reported a head that is far behind this node's. */
+bool lag_is_catching_up(const struct consensus *c, const struct node *n);
 /* Whether a validator does not catch up at the pace at which blocks are made. */
 bool lag_has_straggler(const struct consensus *c);
 
@@ -649,7 +651,7 @@ const struct member *set_find(const struct consensus *c, uint32_t set, uint32_t 
 bool node_votes(const struct consensus *c, uint32_t node); /* at the head */
 /* Registered at the head and connected, or this node. */
 bool node_is_live(const struct consensus *c, uint32_t node);
-/* Live, not far behind, and not silent when it was its turn: it can make blocks. */
+/* Live, not stuck or far behind, and not silent when it was its turn: it can make blocks. */
 bool node_is_ready(const struct consensus *c, uint32_t node);
 bool node_is_registered(const struct consensus *c, uint32_t node);
 

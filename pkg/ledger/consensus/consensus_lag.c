@@ -11,6 +11,16 @@ void lag_note(const struct consensus *c, struct node *n)
         n->lags_since_us = 0;
     else if (!n->lags_since_us && n->common_height + LAG_BLOCKS < c->head.height)
         n->lags_since_us = c->now_us;
+    if (n->have_height + LAG_BLOCKS < c->final_height) /* a quorum has gone on without it */
+        n->caught_up = false;
+}
+
+/* If it has finalized more than this node, its branch prevails, however short that is. */
+bool lag_is_catching_up(const struct consensus *c, const struct node *n)
+{
+    bool has_reported = n->have_known || n->have_height;
+    return has_reported && n->have_height + READY_BLOCKS < c->head.height &&
+           n->final_height <= c->final_height;
 }
 
 bool lag_has_straggler(const struct consensus *c)

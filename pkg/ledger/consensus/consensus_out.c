@@ -150,8 +150,17 @@ static void answer_give(struct consensus *c, void *token, const uint8_t tx_id[TX
     answer_finish(c, c->answer_count - 1);
 }
 
+/* Whether a connected peer can be expected to store the next block soon. */
+static bool is_waited_for(const struct consensus *c, const struct node *n)
+{
+    if (n->indirect || n->traits.stuck)
+        return false;
+    /* Over a metered link, even its first report may be far away. */
+    return n->caught_up || !(n->metered || lag_is_catching_up(c, n));
+}
+
 /* Up to which block of the current chain nothing is lost when this node's disk is: the newest that another
- * live validator has, too; the head when there is none. */
+ * live validator has, too; the head when there is none to wait for. */
 uint64_t answers_safe_height(const struct consensus *c)
 {
     if (c->alone)
@@ -162,8 +171,7 @@ uint64_t answers_safe_height(const struct consensus *c)
         uint32_t node = node_find(c, c->registry[i].key);
         if (node == NO_NODE || node == c->self || !c->nodes[node].up)
             continue;
-        /* Catching up over a metered link can take hours. */
-        others |= !c->nodes[node].indirect && (!c->nodes[node].metered || c->nodes[node].caught_up);
+        others |= is_waited_for(c, &c->nodes[node]);
         if (c->nodes[node].have_known && c->nodes[node].common_height > safe)
             safe = c->nodes[node].common_height;
     }

@@ -58,7 +58,7 @@ bool node_is_ready(const struct consensus *c, uint32_t node)
 {
     if (node == c->self)
         return !sync_is_behind(c, READY_BLOCKS);
-    return c->nodes[node].up && c->nodes[node].silent_until_us <= c->now_us &&
+    return c->nodes[node].up && !c->nodes[node].traits.stuck && c->nodes[node].silent_until_us <= c->now_us &&
            (c->nodes[node].indirect || c->nodes[node].have_height + READY_BLOCKS >= c->head.height);
 }
 

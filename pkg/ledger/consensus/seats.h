@@ -11,8 +11,8 @@ const struct registry_validator *consensus_registry(const struct consensus *c, s
 /* committee_is_in_use, at the head. */
 bool consensus_has_committee(const struct consensus *c);
 
-/* A peer whose disk accepts no blocks is connected but cannot vote, so the draw counts it as unreachable.
- * This takes effect in the next step. */
+/* A peer whose disk accepts no blocks is connected but cannot vote. The draw counts it as unreachable, and no
+ * write waits for it, neither as the producer nor for its copy. This takes effect in the next tick. */
 void consensus_set_stuck(struct consensus *c, const uint8_t key[TX_KEY_SIZE], bool stuck);
 
 #endif

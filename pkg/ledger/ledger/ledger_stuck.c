@@ -1,8 +1,8 @@
 /*
  * Handles a node whose disk accepts no blocks. It stays connected, but sees no new state and cannot write
  * anything, not even a report of this condition. It notifies its peers, which count it as down meanwhile:
- * they take over its work, and consider its Node lost. A committee replaces it. Releases that do not
- * know these frames drop them.
+ * they take over its work, acknowledge writes without it, and consider its Node lost. A committee replaces
+ * it. Releases that do not know these frames drop them.
  */
 #include "ledger/ledger_internal.h"
 
@@ -51,8 +51,7 @@ void ledger_stuck_note(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], bo
         return;
     ledger->members_changed = true;
     consensus_set_stuck(ledger->core, key, stuck);
-    if (consensus_has_committee(ledger->core))
-        ledger->core_wake_us = 0;
+    ledger->core_wake_us = 0;
     if (stuck) {
         log_warn("ledger",
                  "the disk of %s is full or failing: the node counts as down until it has caught up",

@@ -4,6 +4,8 @@
 #include "consensus/message.h"
 #include "state/entry.h"
 
+#define CATCHING_UP_BLOCKS 16
+
 bool cluster_has_tx(const struct cluster_node *node, const uint8_t tx_id[TX_ID_SIZE])
 {
     return bytemap_get(&node->store.txs, tx_id, TX_ID_SIZE) != BYTEMAP_NONE;
@@ -222,14 +224,16 @@ static bool is_on_disk(const struct cluster_node *node, const uint8_t tx_id[TX_I
     return false;
 }
 
-static bool has_live_peer(struct cluster_world *w, const struct cluster_node *node)
+/* One that has reported a head far behind is catching up, and is not waited for. */
+static bool has_peer_that_keeps_up(struct cluster_world *w, const struct cluster_node *node)
 {
     struct consensus_validator validators[CLUSTER_NODES_MAX];
     size_t count = node->program->validators(node->core, validators, CLUSTER_NODES_MAX);
     for (size_t i = 0; i < count; i++) {
         uint32_t peer = cluster_node_of_key(w, validators[i].key);
         if (validators[i].live && peer != CLUSTER_NONE && peer != node->id &&
-            cluster_is_connected(w, node->id, peer))
+            cluster_is_connected(w, node->id, peer) &&
+            validators[i].head_height + CATCHING_UP_BLOCKS + 1 >= node->store.count)
             return true;
     }
     return false;
@@ -269,7 +273,7 @@ void cluster_check_answer(struct cluster_world *w, const struct cluster_node *no
     bool at_once = node->store.chain[answer->height].undo.len == 0; /* it was the whole set */
     at_once |= w->o.lost && consensus_quorum(node->core) == 1;      /* or is all that is left of it */
     bool may_lie = w->o.liars > 0 || w->o.mutation == MUTATE_FORGED_VOTES;
-    if (w->failed || may_lie || at_once || !has_live_peer(w, node))
+    if (w->failed || may_lie || at_once || !has_peer_that_keeps_up(w, node))
         return;
     for (uint32_t i = 0; i < w->o.nodes; i++)
         if (i != node->id && is_on_disk(&w->nodes[i], answer->tx_id))

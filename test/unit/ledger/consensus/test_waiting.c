@@ -1,0 +1,147 @@
+/* Real cores: the peers for whose copy a write waits. */
+#include "unit.h"
+
+#include "cluster_fixture.h"
+#include "consensus/consensus_internal.h"
+#include "consensus/seats.h"
+
+#define SECOND_US INT64_C(1000000)
+#define UNANSWERED 1
+
+static struct cluster cluster, *const c = &cluster;
+
+static int teardown(void **state)
+{
+    (void)state;
+    cluster_end(c);
+    return 0;
+}
+
+static size_t submit(void)
+{
+    mem_auto char *name = mem_printf("n%zu", c->token_count);
+    return cluster_submit(c, 0, cluster_create(c, 0, "namespaces", "", name));
+}
+
+/* The code of a write at node 0 after a second. */
+static int write_one(void)
+{
+    size_t token = submit();
+    cluster_run(c, SECOND_US);
+    return c->codes[token];
+}
+
+static void write_blocks(int count)
+{
+    for (int i = 0; i < count; i++)
+        assert_int_equal(write_one(), 0);
+}
+
+static void begin(uint32_t count)
+{
+    cluster_begin(c, count);
+    cluster_join_all(c);
+    write_blocks(1);
+}
+
+static uint64_t height_of(uint32_t index)
+{
+    return consensus_head(c->nodes[index].core)->height;
+}
+
+static void report_stuck(bool stuck)
+{
+    consensus_set_stuck(c->nodes[0].core, c->nodes[1].public_key, stuck);
+    cluster_step(c, 0, (struct consensus_event){.type = CONSENSUS_TICK});
+}
+
+/* Node 1 gets a fast disk and catches up. After that, even a write that it takes long to store waits. */
+static void assert_waited_for_again(void)
+{
+    c->nodes[1].slow_us = 0;
+    cluster_run(c, 60 * SECOND_US);
+    assert_int_equal(height_of(1), height_of(0));
+    c->nodes[1].slow_us = 100 * SECOND_US;
+    for (int i = 0; i < 2 * READY_BLOCKS; i++)
+        assert_int_equal(write_one(), UNANSWERED);
+}
+
+static void test_a_peer_that_cannot_store(void **state)
+{
+    (void)state;
+    begin(2);
+    c->nodes[1].full = true;
+    size_t first = submit();
+    cluster_run(c, 5 * SECOND_US);
+    assert_int_equal(c->codes[first], UNANSWERED);
+    report_stuck(true);
+    assert_int_equal(c->codes[first], 0);
+    write_blocks(4 * READY_BLOCKS);
+
+    c->nodes[1].full = false;
+    c->nodes[1].slow_us = SECOND_US;
+    report_stuck(false);
+    write_blocks(2);
+    assert_true(height_of(1) + READY_BLOCKS < height_of(0));
+    assert_waited_for_again();
+}
+
+static void test_a_peer_that_cannot_store_is_not_the_producer(void **state)
+{
+    (void)state;
+    begin(2);
+    report_stuck(true);
+    for (int i = 0; i < 20; i++) {
+        cluster_run(c, 3 * SECOND_US);
+        cluster_step(c, 0, (struct consensus_event){.type = CONSENSUS_TICK});
+        assert_int_equal(c->nodes[0].core->producer, c->nodes[0].core->self);
+    }
+}
+
+static void return_after_absence(int own_blocks)
+{
+    begin(2);
+    cluster_link(c, 0, 1, false);
+    for (int i = 0; i < own_blocks; i++) {
+        mem_auto char *name = mem_printf("own%d", i);
+        cluster_submit(c, 1, cluster_create(c, 1, "namespaces", "", name));
+        cluster_run(c, SECOND_US);
+    }
+    write_blocks(6 * READY_BLOCKS);
+    c->nodes[1].slow_us = SECOND_US;
+    cluster_link(c, 0, 1, true);
+    write_blocks(3);
+    assert_true(height_of(1) + READY_BLOCKS < height_of(0));
+}
+
+static void test_a_peer_that_returns(void **state)
+{
+    (void)state;
+    return_after_absence(0);
+    assert_waited_for_again();
+}
+
+static void test_a_peer_that_returns_with_a_branch_of_its_own(void **state)
+{
+    (void)state;
+    return_after_absence(2);
+}
+
+static void test_a_slow_peer_that_is_the_last_one_left(void **state)
+{
+    (void)state;
+    begin(3);
+    c->nodes[1].slow_us = 1000 * SECOND_US;
+    write_blocks(200);
+    cluster_kill(c, 2);
+    write_blocks(3);
+}
+
+static const struct CMUnitTest tests[] = {
+    cmocka_unit_test_teardown(test_a_peer_that_cannot_store, teardown),
+    cmocka_unit_test_teardown(test_a_peer_that_cannot_store_is_not_the_producer, teardown),
+    cmocka_unit_test_teardown(test_a_peer_that_returns, teardown),
+    cmocka_unit_test_teardown(test_a_peer_that_returns_with_a_branch_of_its_own, teardown),
+    cmocka_unit_test_teardown(test_a_slow_peer_that_is_the_last_one_left, teardown),
+};
+UNIT_MAIN(tests)
