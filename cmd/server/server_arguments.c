@@ -19,7 +19,7 @@
 struct parsing {
     struct server_arguments *arguments;
     json_t *mistakes;
-    size_t unreadable; /* those of the mistakes that are files, which may be there at the next start */
+    size_t unreadable; /* those of the mistakes that are files or interfaces, which may be there later */
     bool runs_node;    /* a cleanup or a reset uses few values, so their syntax does not matter */
 };
 
@@ -160,7 +160,11 @@ static int take_replaced(const struct parsing *p, struct err *err)
 
 static int take_interface(const struct parsing *p, struct err *err)
 {
-    return p->runs_node && p->arguments->interface ? server_take_interface(p->arguments, err) : 0;
+    const char *command = p->arguments->argv[0];
+    if (!p->runs_node || !p->arguments->interface)
+        return 0;
+    bool starts = (!strcmp(command, "server") || !strcmp(command, "agent")) && !json_array_size(p->mistakes);
+    return starts ? server_await_interface(p->arguments, err) : server_take_interface(p->arguments, err);
 }
 
 /* It may name the data of k3s itself. */
@@ -204,8 +208,8 @@ static int check_kubelet_args(const struct parsing *p, struct err *err)
 
 /* They run after all options are parsed, also if some were refused. Their errors are whole sentences. */
 static int (*const final_steps[])(const struct parsing *p, struct err *err) = {
-    check_reset,    check_token,        take_replaced,       take_backup,        check_own_cert,
-    take_interface, check_k3s_data_dir, check_soft_eviction, check_kubelet_args, check_agent_token,
+    check_reset,        check_token,         take_replaced,      take_backup,       check_own_cert,
+    check_k3s_data_dir, check_soft_eviction, check_kubelet_args, check_agent_token, take_interface,
 };
 
 static void parse_all(struct parsing *p)
@@ -214,9 +218,12 @@ static void parse_all(struct parsing *p)
     json_t *values;
     struct err err;
     json_object_foreach(p->arguments->settings, name, values) parse_option(p, name, values);
-    for (size_t i = 0; i < sizeof(final_steps) / sizeof(*final_steps); i++)
-        if (final_steps[i](p, &err))
+    for (size_t i = 0; i < sizeof(final_steps) / sizeof(*final_steps); i++) {
+        int rc = final_steps[i](p, &err);
+        if (rc)
             settings_mistake(p->mistakes, "%s", err.message);
+        p->unreadable += rc == ERR_IO;
+    }
     if (p->runs_node)
         server_take_registries(p->arguments, p->mistakes);
 }

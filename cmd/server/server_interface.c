@@ -1,10 +1,18 @@
 /* katena server --flannel-iface NAME: the node's addresses are those of a network interface. */
 #include "server_options.h"
 
+#include "base/clock.h"
+#include "base/host_ip.h"
+#include "base/log.h"
+
 #include <arpa/inet.h>
 #include <ifaddrs.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
+
+#define PATIENCE_S 60 /* then the service manager shows a failure, and starts the node again */
 
 /* False for what is no IP address, or only a link-local one. */
 static bool format_address(char out[INET6_ADDRSTRLEN], const struct sockaddr *address)
@@ -56,10 +64,30 @@ int server_take_interface(struct server_arguments *arguments, struct err *err)
     if (!*first[0] && !*first[1])
         return err_set(err, ERR_IO, "--flannel-iface: there is no interface %s with an IP address", name);
     if (given && !has_given)
-        return err_set(err, ERR_INVALID,
+        return err_set(err, ERR_IO,
                        "--node-ip %s is not an address of --flannel-iface %s; set only one of them", given,
                        name);
     if (!given)
         choose(arguments, first[0], first[1]);
     return 0;
+}
+
+int server_await_interface(struct server_arguments *arguments, struct err *err)
+{
+    struct pollfd changes = {.fd = host_ip_watch(true), .events = POLLIN};
+    int64_t until_ms = clock_mono_us() / 1000 + PATIENCE_S * INT64_C(1000), left_ms;
+    int rc = server_take_interface(arguments, err);
+    if (changes.fd < 0)
+        return rc;
+    if (rc)
+        log_warn("server", "waiting up to %d s, because of %s", PATIENCE_S, err->message);
+    while (rc && (left_ms = until_ms - clock_mono_us() / 1000) > 0) {
+        char message;
+        poll(&changes, 1, (int)left_ms);
+        while (read(changes.fd, &message, 1) > 0)
+            continue;
+        rc = server_take_interface(arguments, err);
+    }
+    close(changes.fd);
+    return rc;
 }

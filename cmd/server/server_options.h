@@ -129,8 +129,10 @@ int server_parse_kubeconfig_mode(const struct option_value *value, struct err *e
 int server_parse_kubeconfig_group(const struct option_value *value, struct err *err);
 void server_copy_kubeconfig(const char *source, const struct kubeconfig_copy *copy);
 
-/* server_interface.c. Takes the node's addresses from arguments->interface, unless they are given. */
+/* server_interface.c. Takes the node's addresses from arguments->interface, unless they are given. ERR_IO:
+ * the interface, or the given address, is not there yet. The second function waits a minute for it. */
 int server_take_interface(struct server_arguments *arguments, struct err *err);
+int server_await_interface(struct server_arguments *arguments, struct err *err);
 
 /* server_arguments.c. Reads and parses the options from all sources, and prints every mistake. Returns -1 to
  * go on, else the exit status. The arguments have to be freed in both cases. */

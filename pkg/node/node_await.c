@@ -51,26 +51,13 @@ static void arm_clock(int fd)
     timerfd_settime(fd, TFD_TIMER_ABSTIME | TFD_TIMER_CANCEL_ON_SET, &never, NULL);
 }
 
-static int open_addresses(bool six)
-{
-    struct sockaddr_nl groups = {.nl_family = AF_NETLINK,
-                                 .nl_groups =
-                                     RTMGRP_IPV4_IFADDR | RTMGRP_IPV4_ROUTE | (six ? RTMGRP_IPV6_IFADDR : 0)};
-    int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_ROUTE);
-    if (fd >= 0 && bind(fd, (struct sockaddr *)&groups, sizeof(groups)) == 0)
-        return fd;
-    if (fd >= 0)
-        close(fd);
-    return -1;
-}
-
 /* What cannot be watched has a descriptor of -1, which poll leaves out. */
 static void open_sources(struct host *host, const sigset_t *ending, bool six, int watch_lost_fd)
 {
     const int fds[SOURCES] = {
         [SIGNALS] = signalfd(-1, ending, SFD_CLOEXEC),
         [CLOCK] = timerfd_create(CLOCK_REALTIME, TFD_CLOEXEC | TFD_NONBLOCK),
-        [ADDRESSES] = open_addresses(six),
+        [ADDRESSES] = host_ip_watch(six),
         [QUESTIONS] = host->mdns ? mdns_fd(host->mdns) : -1,
         [WATCH_LOST] = watch_lost_fd,
         [VIP] = node_vip_fd(host->vip),

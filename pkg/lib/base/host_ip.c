@@ -39,6 +39,19 @@ static int send_request(const struct request *r)
 
 /* ---- reading ---- */
 
+int host_ip_watch(bool six)
+{
+    struct sockaddr_nl groups = {.nl_family = AF_NETLINK,
+                                 .nl_groups =
+                                     RTMGRP_IPV4_IFADDR | RTMGRP_IPV4_ROUTE | (six ? RTMGRP_IPV6_IFADDR : 0)};
+    int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_ROUTE);
+    if (fd >= 0 && bind(fd, (struct sockaddr *)&groups, sizeof(groups)) == 0)
+        return fd;
+    if (fd >= 0)
+        close(fd);
+    return -1;
+}
+
 bool host_ip_from_message(struct host_ip *out, const struct nlmsghdr *message)
 {
     const struct ifaddrmsg *head = NLMSG_DATA(message);

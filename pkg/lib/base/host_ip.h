@@ -23,6 +23,9 @@ struct host_ip {
 
 /* Returns how many there are. The caller frees *out. */
 size_t host_ip_list(struct host_ip **out);
+/* A non-blocking rtnetlink socket that gets the changes of IPv4 addresses and routes, and with six those of
+ * IPv6 addresses. The caller closes it. -1: it cannot be opened. */
+int host_ip_watch(bool six);
 /* Reads a whole rtnetlink message. False: it is not about an address. */
 bool host_ip_from_message(struct host_ip *out, const struct nlmsghdr *message);
 /* Whether an entry of getifaddrs is a floating address. */

@@ -75,7 +75,7 @@ static struct pki_own *read_pair(const char *cert_file, const char *key_file, st
 int own_cert_check(const char *cert_file, const char *key_file, struct err *err)
 {
     struct pki_own *own = read_pair(cert_file, key_file, err);
-    int rc = own ? 0 : ERR_INVALID;
+    int rc = own ? 0 : err->code;
     pki_own_free(own);
     return rc;
 }

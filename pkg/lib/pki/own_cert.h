@@ -13,7 +13,7 @@
 struct gnutls_session_int;
 
 /* Whether two files have a certificate with a name, perhaps with its chain, and its key. ERR_INVALID says why
- * not. */
+ * not; ERR_IO: one cannot be read. */
 int own_cert_check(const char *cert_file, const char *key_file, struct err *err);
 
 /* From now on pki has it; before any session. The texts outlive pki. After an error it has none. */
