@@ -23,7 +23,11 @@ check_equal "$(curl -ks -o /dev/null -w '%{http_code}' "$server/healthz")" 200
 
 host=${server#https://}
 check_contains "$(openssl s_client -connect "$host" -tls1_3 </dev/null 2>&1)" "TLSv1.3"
-if openssl s_client -connect "$host" -tls1_2 </dev/null >/dev/null 2>&1; then fail "TLS 1.2 was accepted"; fi
+k config view --raw -o 'jsonpath={.users[0].user.client-certificate-data}' | base64 -d >"$TEST_DIR/admin.crt"
+k config view --raw -o 'jsonpath={.users[0].user.client-key-data}' | base64 -d >"$TEST_DIR/admin.key"
+check_contains "$(cat "$TEST_DIR/admin.key")" "BEGIN EC PRIVATE KEY"
+check_equal "$(curl -ks --tlsv1.2 --tls-max 1.2 --cert "$TEST_DIR/admin.crt" --key "$TEST_DIR/admin.key" -o /dev/null \
+    -w '%{http_code}' "$server/api/v1/namespaces")" 200
 
 k create secret generic hush --from-literal=word=correct-horse-battery-staple
 check_equal "$(k get secret hush -o 'jsonpath={.data.word}' | base64 -d)" correct-horse-battery-staple

@@ -49,6 +49,7 @@ struct api_profile {
      * is only one HTTP thread, and it creates no blocks. Operators' tests rely on hearing of a namespace
      * before they hear of an object in it, which kube-apiserver achieves by being slower. */
     bool prompt_events;
+    bool requires_tls_1_3;
 };
 
 /* That of a node, unless another was set. */

@@ -39,8 +39,9 @@
 #define STOP_ANSWER_MS 500
 #define STOP_WRITES_MS 1500
 #define CROWD 128 /* connections whose memory is worth giving back */
-#define TLS_PRIORITIES \
-    "NORMAL:-VERS-ALL:+VERS-TLS1.3:-CIPHER-ALL:+AES-128-GCM:+AES-256-GCM:+CHACHA20-POLY1305"
+#define TLS_1_3 "NORMAL:-VERS-ALL:+VERS-TLS1.3:-CIPHER-ALL:+AES-128-GCM:+AES-256-GCM:+CHACHA20-POLY1305"
+#define TLS_1_2_AND_1_3 \
+    TLS_1_3 ":+VERS-TLS1.2:-KX-ALL:+ECDHE-ECDSA:+ECDHE-RSA:-SIGN-RSA-SHA1:-SIGN-ECDSA-SHA1"
 
 /* ---- connections ---- */
 
@@ -257,8 +258,8 @@ static int daemon_start(struct api_http *http, struct err *err)
         on_connection, http, MHD_OPTION_NOTIFY_COMPLETED, http_completed, http, MHD_OPTION_UNESCAPE_CALLBACK,
         on_unescape, NULL, MHD_OPTION_HTTPS_MEM_KEY, pki_serving_key(pki), MHD_OPTION_HTTPS_MEM_CERT,
         pki_serving_cert(pki), MHD_OPTION_HTTPS_MEM_TRUST, pki_trusted_cas(pki), MHD_OPTION_HTTPS_PRIORITIES,
-        TLS_PRIORITIES, MHD_OPTION_URI_LOG_CALLBACK, on_uri, NULL,
-        api_profile()->prompt_events ? MHD_OPTION_END : MHD_OPTION_THREAD_POOL_SIZE, thread_count(),
+        api_profile()->requires_tls_1_3 ? TLS_1_3 : TLS_1_2_AND_1_3, MHD_OPTION_URI_LOG_CALLBACK, on_uri,
+        NULL, api_profile()->prompt_events ? MHD_OPTION_END : MHD_OPTION_THREAD_POOL_SIZE, thread_count(),
         MHD_OPTION_END);
     return http->daemon ? 0 : err_set(err, ERR_INTERNAL, "cannot start the HTTP server");
 }

@@ -27,7 +27,7 @@ int client_key_make(char **private_key, char **public_key, struct err *err)
 {
     gnutls_x509_privkey_t key = NULL;
     *private_key = *public_key = NULL;
-    int rc = pki_key_make(&key, err) ?: pki_key_export(key, private_key, err);
+    int rc = pki_key_make(&key, err) ?: pki_key_export_for_client(key, private_key, err);
     rc = rc ?: export_public(key, public_key, err);
     gnutls_x509_privkey_deinit(key);
     return rc;

@@ -432,7 +432,7 @@ int pki_issue_client(struct pki *pki, const char *user, const char *const *group
     if (!code) {
         code = pki_cert_export(crt, cert, err);
         if (!code)
-            code = pki_key_export(private_key, key, err);
+            code = pki_key_export_for_client(private_key, key, err);
         gnutls_x509_crt_deinit(crt);
     }
     gnutls_x509_privkey_deinit(private_key);

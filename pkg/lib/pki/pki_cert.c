@@ -1,5 +1,5 @@
 /*
- * Keys and certificates: ECDSA on P-256 with SHA-256, which every TLS 1.3 client accepts and which makes for
+ * Keys and certificates: ECDSA on P-256 with SHA-256, which every TLS client accepts and which makes for
  * the cheapest handshake.
  */
 #include "pki/pki_internal.h"
@@ -50,41 +50,60 @@ static char *datum_steal_text(gnutls_datum_t *datum)
 }
 
 /* Takes the number. */
-static void put_number(uint8_t out[NUMBER_SIZE], gnutls_datum_t number)
+static uint8_t *put_number(uint8_t out[NUMBER_SIZE], gnutls_datum_t number)
 {
     unsigned len = MIN(number.size, NUMBER_SIZE); /* what is more is a zero, for the sign */
     memcpy(out + NUMBER_SIZE - len, number.data + number.size - len, len);
     gnutls_memset(number.data, 0, number.size);
     gnutls_free(number.data);
+    return out + NUMBER_SIZE;
 }
 
-/* PKCS #8, whose shape is fixed for one curve. GnuTLS 3.7 would write the secret as a signed number, in 33
- * bytes for every other key, which RFC 5915 forbids and strict readers refuse. */
-int pki_key_export(gnutls_x509_privkey_t key, char **pem, struct err *err)
+static uint8_t *put_point(uint8_t *out, gnutls_datum_t x, gnutls_datum_t y)
 {
-    struct {
-        uint8_t head[36], secret[NUMBER_SIZE], point[6], x[NUMBER_SIZE], y[NUMBER_SIZE];
-    } der = {
-        .head = {0x30, 0x81, 0x87, 2,    1,    0,    0x30, 0x13,                /* version 0 */
-                 6,    7,    0x2a, 0x86, 0x48, 0xce, 0x3d, 2,    1,             /* id-ecPublicKey */
-                 6,    8,    0x2a, 0x86, 0x48, 0xce, 0x3d, 3,    1,          7, /* prime256v1 */
-                 4,    0x6d, 0x30, 0x6b, 2,    1,    1,    4,    NUMBER_SIZE},  /* ECPrivateKey, version 1 */
-        .point = {0xa1, 0x44, 3, 0x42, 0, 4}}; /* its public key, not compressed */
+    static const uint8_t head[] = {0xa1, 0x44, 3, 0x42, 0, 4}; /* not compressed */
+    return put_number(put_number(mempcpy(out, head, sizeof(head)), x), y);
+}
+
+/* The shape of a key is fixed for one curve. GnuTLS 3.7 would write the secret as a signed number, in 33
+ * bytes for every other key, which RFC 5915 forbids and strict readers refuse. */
+static int export_key(gnutls_x509_privkey_t key, bool sec1, char **pem, struct err *err)
+{
+    static const uint8_t pkcs8_head[] = {
+        0x30, 0x81, 0x87, 2,    1,    0,    0x30, 0x13,                /* version 0 */
+        6,    7,    0x2a, 0x86, 0x48, 0xce, 0x3d, 2,    1,             /* id-ecPublicKey */
+        6,    8,    0x2a, 0x86, 0x48, 0xce, 0x3d, 3,    1,          7, /* prime256v1 */
+        4,    0x6d, 0x30, 0x6b, 2,    1,    1,    4,    NUMBER_SIZE};  /* ECPrivateKey, version 1 */
+    static const uint8_t sec1_head[] = {0x30, 0x77, 2, 1, 1, 4, NUMBER_SIZE};
+    static const uint8_t sec1_curve[] = {0xa0, 10, 6, 8, 0x2a, 0x86, 0x48, 0xce, 0x3d, 3, 1, 7};
+    uint8_t der[3 + 0x87] = {0}; /* the longer one, PKCS #8 */
     gnutls_datum_t datum, x, y, secret;
     gnutls_ecc_curve_t curve;
     int rc = gnutls_x509_privkey_export_ecc_raw(key, &curve, &x, &y, &secret);
     if (rc < 0)
         return pki_gnutls_error(err, "export a key", rc);
     assert(curve == GNUTLS_ECC_CURVE_SECP256R1);
-    put_number(der.secret, secret);
-    put_number(der.x, x);
-    put_number(der.y, y);
-    rc = gnutls_pem_base64_encode2("PRIVATE KEY", &(gnutls_datum_t){(uint8_t *)&der, sizeof(der)}, &datum);
-    gnutls_memset(&der, 0, sizeof(der));
+    uint8_t *end =
+        sec1 ? mempcpy(der, sec1_head, sizeof(sec1_head)) : mempcpy(der, pkcs8_head, sizeof(pkcs8_head));
+    end = put_number(end, secret);
+    end = put_point(sec1 ? mempcpy(end, sec1_curve, sizeof(sec1_curve)) : end, x, y);
+    rc = gnutls_pem_base64_encode2(sec1 ? PKI_SEC1_LABEL : "PRIVATE KEY",
+                                   &(gnutls_datum_t){der, (unsigned)(end - der)}, &datum);
+    gnutls_memset(der, 0, sizeof(der));
     if (rc < 0)
         return pki_gnutls_error(err, "export a key", rc);
     *pem = datum_steal_text(&datum);
     return 0;
+}
+
+int pki_key_export(gnutls_x509_privkey_t key, char **pem, struct err *err)
+{
+    return export_key(key, false, pem, err);
+}
+
+int pki_key_export_for_client(gnutls_x509_privkey_t key, char **pem, struct err *err)
+{
+    return export_key(key, true, pem, err);
 }
 
 int pki_key_import(gnutls_x509_privkey_t *out, const struct buf *pem, struct err *err)

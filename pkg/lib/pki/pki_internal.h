@@ -103,7 +103,10 @@ struct pki_subject {
 };
 
 int pki_key_make(gnutls_x509_privkey_t *out, struct err *err);
-int pki_key_export(gnutls_x509_privkey_t key, char **pem, struct err *err); /* of pki_key_make */
+/* Keys of pki_key_make: as PKCS #8, and for clients as SEC1, the only form that Java's fabric8 reads. */
+#define PKI_SEC1_LABEL "EC PRIVATE KEY"
+int pki_key_export(gnutls_x509_privkey_t key, char **pem, struct err *err);
+int pki_key_export_for_client(gnutls_x509_privkey_t key, char **pem, struct err *err);
 int pki_key_import(gnutls_x509_privkey_t *out, const struct buf *pem, struct err *err);
 
 struct pki_period {

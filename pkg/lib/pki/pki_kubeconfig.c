@@ -3,6 +3,7 @@
 #include "pki/pki_internal.h"
 
 #include "base/mem.h"
+#include "codec/base64.h"
 
 #include <libgen.h>
 #include <string.h>
@@ -44,6 +45,17 @@ static bool client_cert_valid(struct pki *pki, const char *base64, int64_t now_s
     return valid;
 }
 
+/* Releases before 0.11.0 wrote PKCS #8. */
+static bool has_sec1_key(const char *text)
+{
+    mem_auto char *key = line_value(text, "client-key-data");
+    buf_auto struct buf pem = BUF_INIT;
+    bool is_sec1 = key && base64_decode(&pem, key) && strstr(buf_str(&pem), PKI_SEC1_LABEL);
+    if (pem.data)
+        explicit_bzero(pem.data, pem.len);
+    return is_sec1;
+}
+
 static bool kubeconfig_valid(struct pki *pki, const char *text, const char *server_url, const char *name,
                              int64_t now_s)
 {
@@ -54,7 +66,7 @@ static bool kubeconfig_valid(struct pki *pki, const char *text, const char *serv
     buf_auto struct buf ca_base64 = BUF_INIT;
     pki_base64(&ca_base64, pki->ca_pem, strlen(pki->ca_pem));
     return server && ca && cert && context && strcmp(context, name) == 0 && strcmp(server, server_url) == 0 &&
-           strcmp(ca, buf_str(&ca_base64)) == 0 && client_cert_valid(pki, cert, now_s);
+           strcmp(ca, buf_str(&ca_base64)) == 0 && has_sec1_key(text) && client_cert_valid(pki, cert, now_s);
 }
 
 static void put_base64_line(struct buf *out, const char *key, const char *pem)

@@ -109,6 +109,7 @@ int control_plane_start(struct control_plane **out, const struct envtest_setting
                     .issuers = settings->issuers,
                     .audiences = settings->audiences,
                     .allows_all = settings->allows_all,
+                    .requires_tls_1_3 = settings->requires_tls_1_3,
                     .standalone = true,
                     .prompt_events = true}};
     api_profile_set(&plane->profile);

@@ -80,6 +80,14 @@ static int take_port(const struct flag_value *value, struct err *err)
     return 0;
 }
 
+static int take_tls_version(const struct flag_value *value, struct err *err)
+{
+    bool newest = *(bool *)value->field = !strcmp(value->text, "VersionTLS13");
+    return newest || !strcmp(value->text, "VersionTLS12")
+               ? 0
+               : err_set(err, ERR_INVALID, "katena supports only VersionTLS12 and VersionTLS13");
+}
+
 static int take_plugin(const struct flag_value *value, bool on, struct err *err)
 {
     unsigned bit;
@@ -137,6 +145,7 @@ static const struct flag table[] = {
     {"cert-dir", TEXT(cert_dir)},
     {"tls-cert-file", TEXT(files.cert)},
     {"tls-private-key-file", TEXT(files.key)},
+    {"tls-min-version", INTO(take_tls_version, requires_tls_1_3)},
     {"etcd-servers", TEXT(etcd_url)},
     {"service-cluster-ip-range", INTO(take_networks, api.service_cidr)},
     {"service-node-port-range", INTO(take_port_range, api.node_port_range)},
@@ -186,7 +195,6 @@ static const struct flag table[] = {
     {"insecure-port", ONLY("0")},
     {"profiling", ONLY("false")},
     {"service-account-lookup", ONLY("true")},
-    {"tls-min-version", ONLY("VersionTLS13")},
 
     /* The server's own log, and how it uses etcd */
     {"v", NO_EFFECT},

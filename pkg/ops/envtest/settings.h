@@ -17,7 +17,7 @@ struct envtest_settings {
     const char *public_keys[ENVTEST_LIST_MAX + 1];
     unsigned enabled_plugins, disabled_plugins; /* of enum api_plugin */
     unsigned authorizers;                       /* see settings.c */
-    bool allows_all;
+    bool allows_all, requires_tls_1_3;
     json_t *controllers; /* see controllers.h */
 };
 

@@ -194,14 +194,24 @@ static void test_tokens(void **state)
 
 /* ---- TLS ---- */
 
-static void test_only_tls_1_3(void **state)
+static bool connects_with(const char *priorities)
+{
+    struct http_client c;
+    bool connected = !http_connect_with(&c, &f, f.admin, priorities);
+    http_disconnect(&c);
+    return connected;
+}
+
+#define TLS_1_2 "NORMAL:-VERS-ALL:+VERS-TLS1.2"
+
+static void test_tls_versions_and_ciphers(void **state)
 {
     (void)state;
-    struct http_client c;
-    assert_int_equal(http_connect_with(&c, &f, f.admin, "NORMAL:-VERS-ALL:+VERS-TLS1.3"), 0);
-    http_disconnect(&c);
-    assert_true(http_connect_with(&c, &f, f.admin, "NORMAL:-VERS-ALL:+VERS-TLS1.2") < 0);
-    http_disconnect(&c);
+    assert_true(connects_with("NORMAL:-VERS-ALL:+VERS-TLS1.3"));
+    assert_true(connects_with(TLS_1_2 ":-CIPHER-ALL:+AES-128-GCM"));
+    assert_true(connects_with(TLS_1_2 ":-CIPHER-ALL:+CHACHA20-POLY1305"));
+    assert_false(connects_with(TLS_1_2 ":-CIPHER-ALL:+AES-128-CBC:+AES-256-CBC"));
+    assert_false(connects_with("NORMAL:-VERS-ALL:+VERS-TLS1.1:+VERS-TLS1.0"));
 }
 
 /* ---- what is asked ---- */
@@ -714,7 +724,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_a_server_certificate_is_no_client),
         cmocka_unit_test(test_impersonation),
         cmocka_unit_test(test_tokens),
-        cmocka_unit_test(test_only_tls_1_3),
+        cmocka_unit_test(test_tls_versions_and_ciphers),
         cmocka_unit_test(test_unknown_paths_and_methods),
         cmocka_unit_test(test_discovery),
         cmocka_unit_test(test_representations),

@@ -392,6 +392,19 @@ static void test_kubeconfig_is_kept_while_valid(void **state)
     assert_int_equal(pki_user_kubeconfig(dir, "jane", NULL, 0, 3600, &second, NULL), 0);
     assert_non_null(strstr(second.data, "current-context: \"home lab\"\n"));
 
+    /* The key of an earlier release is replaced. */
+    buf_auto struct buf earlier = BUF_INIT;
+    assert_int_equal(pki_write_kubeconfig(pki, path, "https://127.0.0.1:7443", NULL, NULL), 0);
+    assert_int_equal(pki_file_read(dir, "kubeconfig", &second, NULL), 0);
+    buf_append(&earlier, second.data, (size_t)(strstr(second.data, "client-key-data") - second.data));
+    buf_puts(&earlier, "client-key-data: ");
+    pki_base64(&earlier, pki_serving_key(pki), strlen(pki_serving_key(pki)));
+    buf_putc(&earlier, '\n');
+    assert_int_equal(pki_file_write(dir, "kubeconfig", earlier.data, earlier.len, NULL), 0);
+    assert_int_equal(pki_write_kubeconfig(pki, path, "https://127.0.0.1:7443", NULL, NULL), 0);
+    assert_int_equal(pki_file_read(dir, "kubeconfig", &second, NULL), 0);
+    assert_non_null(strstr(second.data, "client-key-data: LS0tLS1CRUdJTiBFQyBQ")); /* "-----BEGIN EC P" */
+
     assert_int_equal(pki_file_write(dir, "kubeconfig", "server: x\n", 10, NULL), 0);
     assert_int_equal(pki_write_kubeconfig(pki, path, "https://127.0.0.1:7443", NULL, NULL), 0);
     assert_int_equal(pki_file_read(dir, "kubeconfig", &second, NULL), 0);
@@ -483,16 +496,17 @@ static void test_peer_certificate_serves_and_connects(void **state)
 static void test_keys_are_written_with_numbers_of_one_length(void **state)
 {
     (void)state;
-    for (int i = 0; i < 500; i++) {
+    for (int i = 0; i < 1000; i++) {
         gnutls_x509_privkey_t key, again;
         gnutls_datum_t der;
         unsigned char ids[2][20];
         mem_auto char *pem = NULL;
         assert_int_equal(pki_key_make(&key, NULL), 0);
-        assert_int_equal(pki_key_export(key, &pem, NULL), 0);
+        bool sec1 = i % 2;
+        assert_int_equal((sec1 ? pki_key_export_for_client : pki_key_export)(key, &pem, NULL), 0);
         gnutls_datum_t text = {(unsigned char *)pem, (unsigned)strlen(pem)};
-        assert_int_equal(gnutls_pem_base64_decode2("PRIVATE KEY", &text, &der), 0);
-        assert_memory_equal(der.data + 31, "\2\1\1\4\40", 5); /* version 1, and 32 bytes */
+        assert_int_equal(gnutls_pem_base64_decode2(sec1 ? "EC PRIVATE KEY" : "PRIVATE KEY", &text, &der), 0);
+        assert_memory_equal(der.data + (sec1 ? 2 : 31), "\2\1\1\4\40", 5); /* version 1, and 32 bytes */
         assert_int_equal(pki_key_import(&again, &(struct buf){pem, text.size, 0}, NULL), 0);
         assert_int_equal(gnutls_x509_privkey_verify_params(again), 0); /* its halves fit */
         assert_int_equal(gnutls_x509_privkey_get_key_id(key, 0, ids[0], &(size_t){sizeof(*ids)}), 0);

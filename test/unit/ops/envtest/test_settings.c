@@ -106,6 +106,7 @@ static void test_refusals(void **state)
         {"--api-audiences=a,b,c,d,e,f,g,h,i,j,k,l,m,n,o,p,q", "at most 16"},
         {"--etcd-servers=http://a,http://b", "one server"},
         {"--tls-cert-file=a.crt", "both"},
+        {"--tls-min-version=VersionTLS11", "only VersionTLS12 and VersionTLS13"},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++)
         assert_refused(ARGUMENTS(cases[i][0]), &unset, cases[i][1]);
