@@ -21,7 +21,7 @@ static const struct help_entry options[] = {
     {"--config FILE", "Configuration file with options as `name: value` (default " SETTINGS_FILE ")."},
     HELP_DATA_DIR,
     {"--node-name NAME", "Name of the node (default: the host name)."},
-    {"--node-label KEY=VALUE", "Label that the Node gets when it joins. The token has to allow it."},
+    {"--node-label KEY=VALUE", "Label that the Node gets when it joins. A token for agents has to allow it."},
     {"--node-taint KEY=VALUE:EFFECT", "Taint that the Node gets when it joins."},
     {"--node-ip ADDRESS[,ADDRESS]", "IP address of the node (default: the addresses of the host)."},
     {"--node-external-ip ADDRESS[,ADDRESS]", "External IP address of the node."},

@@ -53,7 +53,7 @@ static const struct rule rules[] = {
     SAME("write-kubeconfig"), SAME("write-kubeconfig-mode"), SAME("write-kubeconfig-group"),
     SAME("write-kubeconfig-name"), SAME("cluster-reset"), SAME("node-name"), SAME("node-ip"),
     SAME("node-external-ip"), SAME("flannel-iface"), SAME("container-runtime-endpoint"), SAME("selinux"),
-    SAME("protect-kernel-defaults"), SAME("kube-apiserver-arg"), SAME("disable"), SAME("node-label"),
+    SAME("protect-kernel-defaults"), SAME("kube-apiserver-arg"), SAME("disable"),
     SAME("node-taint"), SAME("kubelet-arg"), SAME("default-local-storage-path"), SAME("cluster-domain"),
     SAME("service-node-port-range"), SAME("resolv-conf"), SAME("private-registry"),
     SAME("disable-default-registry-endpoint"),
@@ -65,6 +65,7 @@ static const struct rule rules[] = {
     {"cluster-init", ACCEPTED, .note = "every cluster can take more nodes", FLAG},
     {"agent-token", WORKS, .note = "a secret of your choice, also as K10HASH::node:SECRET"},
     {"agent-token-file", WORKS, .note = "as agent-token"},
+    {"node-label", WORKS, .note = "on an agent, only with the server token or a token that has these labels"},
     {"lb-server-port", REFUSED, .note = "nodes need no load balancer to reach each other; their port is peer-port"},
 
     /* Components */

@@ -105,15 +105,16 @@ static int apply(json_t *node, const char *labels, const char *taints, struct er
     return 0;
 }
 
-/* The agent's own options may add taints, but only repeat the labels of the token. That its link is metered,
- * it knows best. */
+/* The agent's own options may add taints, but only repeat the labels of a token for agents. That its link is
+ * metered, it knows best. With any other token it could join as a server, so it chooses its labels. */
 static int describe_node(const struct admission *a, const json_t *token, json_t *node, struct err *err)
 {
     const json_t *approved = join_secret_is_for_agents(token) ? token : NULL;
     mem_auto char *labels = join_secret_field(approved, JOIN_TOKEN_LABELS);
     mem_auto char *taints = join_secret_field(approved, JOIN_TOKEN_TAINTS);
     json_auto_t *wanted = json_object();
-    if (apply(wanted, a->request.labels, "", err) || apply(node, "", a->request.taints, err) ||
+    if (apply(wanted, a->request.labels, "", err) ||
+        apply(node, approved ? "" : a->request.labels, a->request.taints, err) ||
         apply(node, labels, taints, err))
         return err->code;
     json_t *metadata = json_object_ensure(node, "metadata"), *value;

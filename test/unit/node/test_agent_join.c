@@ -188,6 +188,22 @@ static void test_chosen_tokens(void **state)
     is_refused(agent("mill", "mill"), "agent token or server token");
 }
 
+static void test_a_token_for_servers_allows_any_label(void **state)
+{
+    (void)state;
+    set_chosen_token("for-servers", false);
+    set_chosen_token("for-agents", true);
+    struct agent_join_options barn = agent("barn", "barn");
+    barn.labels = "disk=ssd,topology.kubernetes.io/zone=north";
+    barn.token = "for-agents";
+    is_refused(barn, "cannot label itself");
+    barn.token = "for-servers";
+    joins(barn);
+    json_auto_t *node = node_named("barn");
+    assert_string_equal(kube_label(node, "disk"), "ssd");
+    assert_string_equal(kube_label(node, "topology.kubernetes.io/zone"), "north");
+}
+
 static void join_one(void *arg, size_t i)
 {
     const struct agent_join_options *all = arg;
@@ -325,6 +341,7 @@ static const struct CMUnitTest tests[] = {
     WITH_SERVER(test_an_agent_token_makes_no_server),
     WITH_SERVER(test_names_are_not_taken_over),
     WITH_SERVER(test_chosen_tokens),
+    WITH_SERVER(test_a_token_for_servers_allows_any_label),
     WITH_SERVER(test_agents_that_join_together_get_different_cidrs),
     WITH_SERVER(test_renewal_needs_only_the_key_and_ends_with_the_node),
     WITH_SERVER(test_an_unconfirmed_ca_needs_a_new_token),
