@@ -14,6 +14,7 @@
 #include "pki/join_secret.h"
 #include "pki/server_token.h"
 #include "validator/program.h"
+#include "context/feature_level.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -85,10 +86,11 @@ static int check_agent_options(struct remote *remote, const struct arguments *a,
     if (!a->agent)
         return 0;
     int code = remote_ask(remote, "GET", "/katena/v1/upgrade", NULL, ASK_TIMEOUT_S, &upgrade, err);
-    if (code == ERR_FORBIDDEN || json_int_or(0, upgrade, "level") >= PROGRAM_LEVEL_AGENTS)
+    int64_t level = json_int_or(json_int_or(0, upgrade, "level"), upgrade, "available");
+    if (code == ERR_FORBIDDEN || level >= PROGRAM_LEVEL_AGENTS)
         return 0; /* the join checks the level, too */
     return code
-               ?: err_set(err, ERR_CONFLICT, "agents require feature level %d: run `katena upgrade finish`",
+               ?: err_set(err, ERR_CONFLICT, "agents require feature level %d, and " FEATURE_LEVEL_ADVICE,
                           PROGRAM_LEVEL_AGENTS);
 }
 

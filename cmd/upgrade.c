@@ -18,7 +18,8 @@ const struct help upgrade_help = {
         {"stop", "Stop the rollout. Nodes that are already upgraded keep the new release."},
         {"status", "Show the release and feature level of each node, and what the upgrade is waiting for."},
         {"finish", "Finish the upgrade by raising the feature level of the cluster. Afterwards no node can "
-                   "run a release with a lower level. This cannot be undone."}),
+                   "run a release with a lower level. This cannot be undone. A cluster in which no earlier "
+                   "release has run does not need it."}),
     .options = HELP_LIST(
         {"--window HH:MM-HH:MM", "For start: the maintenance window in which a node may begin, in its local "
                                  "time (default: any time)."},
@@ -74,8 +75,7 @@ static bool programs_differ(const json_t *nodes)
     return false;
 }
 
-/* Finishing cannot be undone, so it is advised only after an update that all nodes have taken. A new cluster
- * looks like one whose binaries were replaced by hand. */
+/* Finishing cannot be undone, so it is advised only after an update that all nodes have taken. */
 static void print_verdict(const json_t *status)
 {
     const json_t *waits = json_at(status, "waitsFor"), *nodes = json_at(status, "nodes");
@@ -92,6 +92,11 @@ static void print_verdict(const json_t *status)
         puts("\nThe nodes run different releases.");
     } else if (!open) {
         puts("\nThe upgrade is finished.");
+    } else if (json_int_or(0, status, "available") == json_int_or(0, status, "next")) {
+        printf(
+            "\nAll nodes run %s, and no action is needed. Nodes of earlier releases can still join, until a "
+            "feature needs a higher level.\n",
+            program_of(json_array_get(nodes, 0)));
     } else if (update) {
         puts("\nAll nodes have been upgraded. `katena upgrade finish` ends the upgrade, which cannot be "
              "undone; until then, nodes can be rolled back to the previous release.");

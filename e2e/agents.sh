@@ -12,7 +12,6 @@ net_agent_spawn() {
 }
 
 net_agent_token() {
-    [ -e "$TEST_DIR/finished" ] || wait_for 60 "$KATENA" upgrade finish --data-dir "$(net_dir 1)" >"$TEST_DIR/finished"
     "$KATENA" token create --agent --data-dir "$(net_dir 1)" | tail -1
 }
 

@@ -4,7 +4,6 @@ LINK_OPTIONS=(--poll-interval 1s --anchor-interval 2s)
 
 cluster_start() {
     member_start "$@"
-    mkatena "$1" upgrade finish >/dev/null
 }
 
 # link_up OFFICE SHOP [NAME]: only the shop connects, as if it were behind NAT.

@@ -6,7 +6,6 @@ secret=only-for-the-agents-here
 check_fails "same as --token" in_net 1 "$KATENA" server --data-dir unused --token $secret --agent-token $secret
 echo '{apiVersion: audit.k8s.io/v1, kind: Policy, rules: [{level: Metadata, users: ["system:node:node2"]}]}' >policy
 K3S_AGENT_TOKEN=$secret net_node_start 1 --kube-apiserver-arg={audit-policy-file="$PWD/policy",audit-log-path="$PWD/audit.jsonl"}
-check_fails "katena upgrade finish" at 1 token create --agent
 check_fails "require --agent" at 1 token create --node-label a=b
 check_fails "cannot make a server" in_net 2 "$KATENA" server --data-dir refused --join https://10.99.0.1:6443 \
     --token "$(net_agent_token)"

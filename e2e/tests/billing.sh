@@ -20,7 +20,6 @@ check_fails "--from:" as ann --from soon
 check_fails "no usage is known" as ann --to 2001-01-01
 
 echo "payments"
-mkatena 1 upgrade finish
 price_list 2s | mk 1 create -f -
 account farm-a 1000 Refuse | mk 1 create -f -
 account farm-b 0 | mk 1 create -f -

@@ -9,8 +9,6 @@ wait_equal 60 "1 2 3 4 5" voters 1
     printf -- '---\n{apiVersion: v1, kind: Namespace, metadata: {name: bank, labels: {katena.io/partition-policy: Strict}}}\n'
 } | nk 1 create -f -
 
-check_fails "katena upgrade finish" on 1 committee enable
-on 1 upgrade finish
 check_fails "--size takes a number from 3" on 1 committee enable --size 2
 check_fails "size: must be a whole number" nk 1 create --raw /katena/v1/committee -f - <<<'{"size": "3"}'
 check_fails Forbidden nk 1 --as tenant create --raw /katena/v1/committee -f - <<<'{}'

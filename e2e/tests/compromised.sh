@@ -3,8 +3,6 @@
 trap net_finish EXIT
 net_begin 3
 rotation_cluster 3
-check_fails "katena upgrade finish" on 1 node remove node3 --compromised
-on 1 upgrade finish
 nk 1 create secret generic before --from-literal=value=kept
 legacy_token_create
 token=$(secret_value 1 legacy token)

@@ -9,8 +9,6 @@ till 4711 | mk 1 apply -f -
 check_equal "$(stat -c %a config/katena/keys/ana.key)" 600
 check_fails "never overwritten" "$KATENA" key create ana
 check_contains "$("$KATENA" key list)" "$ANA  ana"
-check_fails "katena upgrade finish" mkatena 1 lock cm/prices --key ana
-wait_for 60 mkatena 1 upgrade finish
 
 echo "one key"
 mkatena 1 lock cm/prices --key ana

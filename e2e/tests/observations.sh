@@ -2,7 +2,6 @@
 . "$ROOT/e2e/observing.sh"
 net_begin 3
 net_cluster_start
-wait_for 60 katena upgrade finish
 sensors 21.4 21.50 850
 oracle cellar
 web_start node1

@@ -5,7 +5,6 @@ counter_start one 16
 counter_start two 8
 nk 1 create poddisruptionbudget both --selector app --min-available 1
 
-check_fails "katena upgrade finish" policy_apply all '{when: "Balance"}'
 policy_apply all '{when: "Never"}'
 check_fails "the MovePolicy all forbids migrating the pod" move pod/one
 check_contains "$(policy_apply all '{zones: ["north"]}' 2>&1)" "no node has the label"
@@ -14,7 +13,6 @@ nk 1 create role policies --verb get,create --resource movepolicies
 nk 1 create rolebinding policies --role policies --user ana
 check_fails "requires permission to delete all pods" policy_apply hers '{}' --as ana
 
-wait_for 60 "$KATENA" upgrade finish --data-dir "$(net_dir 1)"
 check_no_output planned_moves 1 2
 policy_apply all '{when: "Balance", mode: "Files", notMoreOftenThan: "0s"}'
 wait_equal 120 "node2 Succeeded" planned_moves 1 2

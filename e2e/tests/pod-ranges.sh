@@ -17,8 +17,6 @@ nk 1 create -f - <<<'{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "
 check_equal "$(alerts)" 1
 nk 1 delete node node2
 
-check_fails "katena upgrade finish" nkatena pod-range add 10.44.0.0/14
-nkatena upgrade finish
 check_fails "the pod range 10.42.0.0/24" nkatena pod-range add 10.42.0.0/16
 check_fails ServiceCIDR nkatena pod-range add 10.43.8.0/24
 check_fails "address of node node1" nkatena pod-range add 10.99.0.0/16

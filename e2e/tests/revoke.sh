@@ -12,8 +12,6 @@ awk '/client-key-data/ { print $2 }' lost | base64 -d >lost.key
 serial=$(openssl x509 -noout -serial -in lost.crt | cut -d= -f2)
 
 echo "what is refused"
-check_fails "katena upgrade finish" mkatena 1 certificate revoke lost
-mkatena 1 upgrade finish
 check_fails forbidden "$KATENA" certificate revoke lost --kubeconfig other
 check_fails forbidden "$KATENA" certificate list-revoked --kubeconfig other
 check_fails "32 hexadecimal digits" mkatena 1 certificate revoke 12ab

@@ -12,8 +12,6 @@ mk 1 create secret generic old --from-literal=pin=4711
 mk 1 create -f - <<<'{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "member-3", "labels": {"place": "barn"}}}'
 replacing=(--join "https://127.0.0.1:$MEMBER_PORT" --token "$(member_token 1)" --replace member-3)
 
-check_fails "katena upgrade finish" mkatena 1 node rotate-sealing-key
-wait_for 60 mkatena 1 upgrade finish
 n=0
 until [ -e enough ]; do
     mk 2 create secret generic "new-$((++n))" --from-literal=pin=1

@@ -74,8 +74,8 @@ programs() {
 }
 
 echo "no node of the first release is left, then there is one again"
-before='[0,7,["node2"],[["node1",7,false],["node2",0,true],["node3",7,true]]]'
-after='[0,7,[],[["node1",7,false],["node2",7,true],["node3",7,true]]]'
+before='[0,8,["node2"],[["node1",8,false],["node2",0,true],["node3",8,true]]]'
+after='[0,8,[],[["node1",8,false],["node2",8,true],["node3",8,true]]]'
 wait_equal 30 "$before" programs
 check_fails "an earlier release runs on node2 (0.1.0)" upgrade finish
 change_program() { # NODE PROGRAM
@@ -95,10 +95,14 @@ wait_for 20 net_agree
 echo "the upgrade is finished: the program before is refused, and what it wrote meanwhile comes over later"
 change_program 2 ""
 wait_equal 30 "$after" programs
+for command in "token create --agent" "certificate rotate-ca" "committee enable" "link identity"; do
+    # shellcheck disable=SC2086 # its words
+    check_fails "an earlier release has run in this cluster" "$KATENA" $command --data-dir "$(net_dir 3)"
+done
 upgrade finish
-wait_equal 30 "${after/0/7}" programs
+wait_equal 30 "${after/0/8}" programs
 check_contains "$(upgrade status)" "The upgrade is finished."
-check_fails "the cluster already has feature level 7" upgrade finish
+check_fails "the cluster already has feature level 8" upgrade finish
 change_program 2 "$first_release"
 wait_for 30 grep "the upgrade of the cluster is finished, and it runs 0.1.0" "$TEST_DIR/node2.log"
 nk 2 create configmap alone >/dev/null

@@ -212,7 +212,7 @@ static int pin_ca(struct joiner *joiner, const struct join_server *server, struc
 
 void node_describe_program(struct program *out)
 {
-    out->level = PROGRAM_LEVEL;
+    out->level = out->lowest_level = PROGRAM_LEVEL;
     snprintf(out->version, sizeof(out->version), "%s", KATENA_VERSION);
     for (size_t i = 0; i < registry_count(); i++) {
         const struct schema_kind *kind = registry_at(i);

@@ -364,10 +364,11 @@ static int check_level(const struct node *node, struct err *err)
     uint32_t level = ledger_level(node->ledger);
     if (level <= PROGRAM_LEVEL)
         return 0;
-    return err_set(err, ERR_CONFLICT,
-                   "this cluster has finished an upgrade, and this binary, katena " KATENA_VERSION
-                   ", is too old for it (feature level %u; it supports %d): start the newer binary again",
-                   level, PROGRAM_LEVEL);
+    return err_set(
+        err, ERR_CONFLICT,
+        "this cluster has finished an upgrade or uses newer features, and this binary, katena " KATENA_VERSION
+        ", is too old for it (feature level %u; it supports %d): start the newer binary again",
+        level, PROGRAM_LEVEL);
 }
 
 int node_check_refusal(struct node *node, struct err *err)

@@ -5,7 +5,7 @@
 #include "client/agent_node.h"
 #include "client/kube.h"
 #include "cluster/agent_list.h"
-#include "cluster/upgrade.h"
+#include "context/feature_level.h"
 #include "context/agent_identity.h"
 #include "helpers/move.h"
 #include "helpers/node_features.h"
@@ -437,11 +437,11 @@ static void test_a_planted_annotation_makes_no_agent(void **state)
 {
     (void)state;
 #define UNREGISTER "{'metadata':{'annotations':{'" AGENT_KEY "':null,'" AGENT_SERVER "':null}}}"
-    assert_int_equal(upgrade_raise_level(side->server, PROGRAM_LEVEL_AGENTS, &err), ERR_CONFLICT);
+    assert_int_equal(feature_level_raise(side->server, PROGRAM_LEVEL_AGENTS, &err), ERR_CONFLICT);
     assert_non_null(strstr(err.message, "kubectl annotate node barn katena.io/agent-"));
     patches(&admin, 200, "nodes", "barn", UNREGISTER);
     patches(&admin, 200, "nodes", "shed", UNREGISTER);
-    assert_int_equal(upgrade_raise_level(side->server, PROGRAM_LEVEL_AGENTS, &err), 0);
+    assert_int_equal(feature_level_raise(side->server, PROGRAM_LEVEL_AGENTS, &err), 0);
 
     register_server();
     const char *member = side->server->node_name;

@@ -14,6 +14,7 @@ net_end 1 TERM
 NET_PROGRAMS=([1]=$PWD/katena [2]=$PWD/katena)
 net_node_start 1
 upgrade() { "$KATENA" upgrade "$@" --data-dir "$(net_dir 1)"; }
+wait_for 60 "$KATENA" upgrade finish --data-dir "$(net_dir 1)"
 printf '%s\n' "server: https://10.99.0.1:6443" "token: $(net_agent_token)" "release-key: $key" >agent.yaml
 net_agent_spawn 2 --config agent.yaml
 wait_for 120 nk 1 wait --for=condition=Ready node/node2 --timeout 5s

@@ -8,6 +8,7 @@
 #include "object/quantity.h"
 #include "object/registry.h"
 #include "validator/program.h"
+#include "context/feature_level.h"
 
 #define KUBELET_PREFIX "system:node:"
 
@@ -35,11 +36,10 @@ static bool is_by_controller(const struct api_call *call)
 
 int admission_price_list(struct api_call *call, json_t *list)
 {
-    if (strcmp(kube_name(list), PRICE_LIST_IN_FORCE) != 0 ||
-        ledger_level(call->server->ledger) >= PROGRAM_LEVEL_BILLING)
+    if (strcmp(kube_name(list), PRICE_LIST_IN_FORCE) != 0 || call_require_level(call, PROGRAM_LEVEL_BILLING))
         return 0;
     return call_forbidden(call, kube_name(list),
-                          "billing requires feature level %d: run `katena upgrade finish`",
+                          "billing requires feature level %d, and " FEATURE_LEVEL_ADVICE,
                           PROGRAM_LEVEL_BILLING);
 }
 

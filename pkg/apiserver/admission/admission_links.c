@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "object/link_identity.h"
+#include "context/feature_level.h"
 
 static bool keeps_spec(const struct api_call *call, const json_t *object)
 {
@@ -18,8 +19,11 @@ static int refuse(struct api_call *call, const json_t *object, const char *field
 
 static int check_level(struct api_call *call, const json_t *object)
 {
-    return ledger_level(call->server->ledger) < LINK_LEVEL ? refuse(call, object, "spec", LINK_LEVEL_REFUSAL)
-                                                           : 0;
+    if (call_require_level(call, LINK_LEVEL))
+        return 0;
+    return call_invalid_field(call, admission_name(object), "FieldValueForbidden", "spec",
+                              "Forbidden: cluster links require feature level %d, and " FEATURE_LEVEL_ADVICE,
+                              LINK_LEVEL);
 }
 
 static int require(struct api_call *call, const json_t *object, const char *field, const char *verb,

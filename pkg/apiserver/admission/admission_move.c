@@ -10,6 +10,7 @@
 #include "object/registry.h"
 #include "object/storage.h"
 #include "validator/plan.h"
+#include "context/feature_level.h"
 
 /* NULL: there is none. */
 static json_t *read_object(struct api_call *call, const struct schema_kind *kind, const char *name)
@@ -139,9 +140,9 @@ int admission_move_policy(struct api_call *call, json_t *policy)
     if (!may_disrupt(call, ""))
         return call_forbidden(call, admission_name(policy),
                               "a MovePolicy requires permission to delete all pods of the namespace");
-    if (move_policy_when(policy) == MOVE_BALANCE && ledger_level(call->server->ledger) < PLAN_LEVEL)
+    if (move_policy_when(policy) == MOVE_BALANCE && !call_require_level(call, PLAN_LEVEL))
         return call_invalid_field(call, admission_name(policy), "FieldValueForbidden", "spec.when",
-                                  "Forbidden: Balance requires feature level %d: run `katena upgrade finish`",
+                                  "Forbidden: Balance requires feature level %d, and " FEATURE_LEVEL_ADVICE,
                                   PLAN_LEVEL);
     return warn_of_zones(call, json_at(policy, "spec", "zones"));
 }

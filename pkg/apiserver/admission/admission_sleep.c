@@ -50,10 +50,9 @@ static int check_releases(struct api_call *call, const json_t *workload)
     size_t count = registry_load(&nodes, ledger_store_ops(call->server->ledger), call_snapshot(call));
     for (size_t i = 0; i < count; i++)
         if (nodes[i].program.level < SLEEP_LEVEL)
-            return call_invalid_field(
-                call, admission_name(workload), "FieldValueForbidden", IDLE_AFTER_FIELD,
-                "Forbidden: node %s runs a release before 0.8.0: upgrade it, and run `katena upgrade finish`",
-                nodes[i].name);
+            return call_invalid_field(call, admission_name(workload), "FieldValueForbidden", IDLE_AFTER_FIELD,
+                                      "Forbidden: node %s runs a release before 0.8.0: upgrade it first",
+                                      nodes[i].name);
     return 0;
 }
 

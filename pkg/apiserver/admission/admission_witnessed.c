@@ -6,6 +6,7 @@
 
 #include "helpers/objective.h"
 #include "validator/observation.h"
+#include "context/feature_level.h"
 
 static bool keeps_spec(const struct api_call *call, const json_t *object)
 {
@@ -27,10 +28,10 @@ int admission_author(struct api_call *call, json_t *object)
 
 static int check_level(struct api_call *call, const json_t *object)
 {
-    if (ledger_level(call->server->ledger) >= OBSERVATION_LEVEL)
+    if (call_require_level(call, OBSERVATION_LEVEL))
         return 0;
     return call_forbidden(call, admission_name(object),
-                          "signed observations require feature level %d: run `katena upgrade finish`",
+                          "signed observations require feature level %d, and " FEATURE_LEVEL_ADVICE,
                           OBSERVATION_LEVEL);
 }
 

@@ -20,6 +20,7 @@
 #include "pki/join_secret.h"
 #include "pki/rotation.h"
 #include "request/local.h"
+#include "context/feature_level.h"
 
 #include <string.h>
 
@@ -154,6 +155,8 @@ static int join(struct admission *a, json_t *token, struct err *err)
         return err_set(err, ERR_UNAVAILABLE,
                        "%s has no quorum, so no agent can join there; see `katena node list`",
                        a->server->node_name);
+    if (feature_level_require(a->server, PROGRAM_LEVEL_AGENTS, "an agent", err))
+        return err->code = ERR_UNAVAILABLE; /* so that the agent waits */
     if (read_node(a, err) || (!is_registered(a) && create_node(a, token, err)))
         return err->code;
     if (json_at(a->node, "spec", "podCIDR"))
@@ -215,10 +218,8 @@ static int serve(struct admission *a, const char *address, struct buf *out, stru
 {
     if (!join_challenge_holds(a->request.challenge, pki_seal_key(a->server->pki), clock_wall_us() / 1000000))
         return err_set(err, ERR_UNAVAILABLE, "the challenge has expired or belongs to another cluster");
-    if (ledger_level(a->server->ledger) < PROGRAM_LEVEL_AGENTS)
-        return err_set(err, ERR_UNAVAILABLE,
-                       "agents require feature level %d: run `katena upgrade finish` on a server",
-                       PROGRAM_LEVEL_AGENTS);
+    if (!*a->request.token.id && ledger_level(a->server->ledger) < PROGRAM_LEVEL_AGENTS)
+        return err_set(err, ERR_UNAVAILABLE, "%s knows no agents yet", a->server->node_name);
     if (!*a->request.token.id)
         return check_registered(a, err) ?: charge_renewal(a, err) ?: respond(a, out, err);
     if (cluster_keys_distrusted(a->server))

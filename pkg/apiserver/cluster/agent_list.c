@@ -42,8 +42,8 @@ static json_t *describe(const json_t *node, const json_t *members)
                      version_of(node));
 }
 
-/* The Nodes that have an annotation of agents, as a new array. */
-static json_t *annotated_nodes(struct api_server *server, bool with_members)
+/* The Nodes that have an annotation of agents and are no members, as a new array. */
+static json_t *annotated_nodes(struct api_server *server)
 {
     const struct state_store_ops *ops = ledger_store_ops(server->ledger);
     struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(server->ledger));
@@ -52,10 +52,9 @@ static json_t *annotated_nodes(struct api_server *server, bool with_members)
     key_encode(&prefix, &(struct resource_key){"", kube_nodes.resource, "", ""});
     struct state_iter *iter = ops->iter_begin(snapshot, prefix.data, prefix.len, NULL, 0);
     for (struct state_object state; ops->iter_next(iter, &state);) {
-        json_auto_t *node =
-            with_members || object_may_mention(&state, AGENT_KEY) ? object_parse(server, &state, NULL) : NULL;
+        json_auto_t *node = object_may_mention(&state, AGENT_KEY) ? object_parse(server, &state, NULL) : NULL;
         if (agent_registration_change(node, NULL, false) &&
-            (with_members || !agent_name_is_member(server, snapshot, kube_name(node))))
+            !agent_name_is_member(server, snapshot, kube_name(node)))
             json_array_append(nodes, node);
     }
     ops->iter_end(iter);
@@ -65,7 +64,7 @@ static json_t *annotated_nodes(struct api_server *server, bool with_members)
 
 void agent_list_add(struct api_server *server, json_t *list)
 {
-    json_auto_t *nodes = annotated_nodes(server, false);
+    json_auto_t *nodes = annotated_nodes(server);
     const json_t *node;
     size_t i;
     json_array_foreach(nodes, i, node)
@@ -73,16 +72,4 @@ void agent_list_add(struct api_server *server, json_t *list)
         if (node_is_agent(node))
             json_array_append_new(json_array_ensure(list, "agents"), describe(node, json_at(list, "items")));
     }
-}
-
-int agent_list_check_empty(struct api_server *server, struct err *err)
-{
-    json_auto_t *nodes = annotated_nodes(server, true);
-    const json_t *node = json_array_get(nodes, 0);
-    if (!node)
-        return 0;
-    return err_set(
-        err, ERR_CONFLICT,
-        "a Node has an annotation that is reserved for agents. Remove it first: kubectl annotate node %s %s-",
-        kube_name(node), agent_registration_change(node, NULL, false));
 }

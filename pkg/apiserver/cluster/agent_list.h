@@ -10,7 +10,4 @@
  * nodes_list, if there are any. */
 void agent_list_add(struct api_server *server, json_t *list);
 
-/* ERR_CONFLICT if any Node has an annotation of agents. */
-int agent_list_check_empty(struct api_server *server, struct err *err);
-
 #endif

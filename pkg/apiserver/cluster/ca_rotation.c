@@ -15,6 +15,7 @@
 #include "pki/rotation.h"
 #include "validator/program.h"
 #include "validator/rotation.h"
+#include "context/feature_level.h"
 
 #include <string.h>
 
@@ -68,16 +69,6 @@ static int check_node(struct api_server *server, const struct ca_rotation_view *
         name);
 }
 
-static int check_cluster(struct api_server *server, struct err *err)
-{
-    if (ledger_level(server->ledger) < PROGRAM_LEVEL_KEYS)
-        return err_set(
-            err, ERR_CONFLICT,
-            "releases before 0.9.0 cannot replace their keys: exclude them first with `katena upgrade "
-            "finish`, also in a new cluster");
-    return 0;
-}
-
 /* With exactly half of the votes, the forced removal of one node restores the quorum. */
 static int ensure_quorum(struct api_server *server, const struct ca_rotation_view *view,
                          const json_t *request, struct err *err)
@@ -104,11 +95,12 @@ int ca_rotation_request(struct api_server *server, const struct api_user *user, 
     json_auto_t *next = NULL;
     view_auto struct ca_rotation_view view;
     view_take(&view, server);
-    int rc = ca_rotation_check_request(request, err) ?: check_cluster(server, err);
+    int rc = ca_rotation_check_request(request, err);
     for (size_t i = 0; !rc && i < json_array_size(nodes); i++)
         rc = check_node(server, &view, user, json_or_empty_(json_array_get(nodes, i)), err);
     if (!rc)
-        rc = ca_rotation_declare(&next, &view, request, clock_wall_us(), err);
+        rc = ca_rotation_declare(&next, &view, request, clock_wall_us(), err)
+                 ?: feature_level_require(server, PROGRAM_LEVEL_KEYS, "replacing the cluster's keys", err);
     if (!rc && (next || json_bool_at(request, "force")))
         rc = ensure_quorum(server, &view, request, err);
     if (!rc && next) {

@@ -4,7 +4,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/nodes.h"
-#include "cluster/upgrade.h"
+#include "context/feature_level.h"
 #include "codec/json.h"
 #include "context/partition_config.h"
 #include "ledger/quorum.h"
@@ -170,23 +170,21 @@ int committee_settings_change(struct api_server *server, const json_t *request, 
     int rc = read_request(&wanted, request, err);
     if (rc)
         return rc;
-    if (ledger_level(ledger) < PROGRAM_LEVEL_COMMITTEE)
-        return err_set(err, ERR_CONFLICT,
-                       "a committee requires feature level %d: once all servers run 0.9.0 or later, run "
-                       "`katena upgrade finish`",
-                       PROGRAM_LEVEL_COMMITTEE);
-    return require_quorum(ledger, err) ?: store_settings(ledger, &wanted, &stored, err);
+    return require_quorum(ledger, err) ?: feature_level_require(server, PROGRAM_LEVEL_COMMITTEE, "a committee", err) ?: store_settings(ledger, &wanted, &stored, err);
 }
 
+/* level is that of the server that joins. Unlike other features, this one also ends an upgrade. */
 static int raise_level(struct api_server *server, const json_t *members, int64_t level, struct err *err)
 {
-    if (ledger_level(server->ledger) >= PROGRAM_LEVEL_COMMITTEE)
-        return 0;
+    uint32_t available = ledger_available_level(server->ledger);
+    if (ledger_level(server->ledger) >= PROGRAM_LEVEL_COMMITTEE ||
+        (available >= PROGRAM_LEVEL_COMMITTEE && level >= available))
+        return feature_level_require(server, PROGRAM_LEVEL_COMMITTEE, "a committee", err);
     for (size_t i = 0; i < json_array_size(members) && level >= PROGRAM_LEVEL_COMMITTEE; i++)
         level = json_int_or(0, json_array_get(members, i), "program", "level");
     if (level < PROGRAM_LEVEL_COMMITTEE)
         return err_set(err, ERR_CONFLICT, "a server runs a release before 0.9.0");
-    return upgrade_raise_level(server, PROGRAM_LEVEL_COMMITTEE, err);
+    return feature_level_raise(server, PROGRAM_LEVEL_COMMITTEE, err);
 }
 
 void committee_settings_admit(struct api_server *server, uint32_t level, bool registered)

@@ -2,7 +2,7 @@
 #include "cluster/forced_removal.h"
 
 #include "cluster/nodes.h"
-#include "cluster/upgrade.h"
+#include "context/feature_level.h"
 #include "codec/json.h"
 #include "validator/program.h"
 
@@ -84,6 +84,6 @@ int lost_remove(struct api_server *server, const char *name, struct err *err)
         return nodes_remove(server, name, err);
     int code = check_rest(server, &rest, name, err);
     if (!code && ledger_level(server->ledger) < PROGRAM_LEVEL_LOST)
-        code = upgrade_raise_level(server, (uint32_t)rest.level, err);
+        code = feature_level_raise(server, (uint32_t)rest.level, err);
     return code ?: ledger_lose_validator(server->ledger, name, err);
 }

@@ -354,7 +354,8 @@ static int check_request(struct api_server *server, const struct join_request *r
                        JOIN_VERSION, *request->program ? request->program : "unnamed", request->version);
     if (request->level < ledger_level(server->ledger))
         return err_set(err, ERR_CONFLICT,
-                       "this cluster has finished an upgrade, and your release (%s) is too old for it: use "
+                       "this cluster has finished an upgrade or uses newer features, and your release (%s) "
+                       "is too old for it: use "
                        "the release of this node, katena/" KATENA_VERSION,
                        *request->program ? request->program : "unnamed");
     if (*server->cluster_domain && strverscmp(request->binary.version, "0.6") < 0)

@@ -14,6 +14,7 @@
 #include "context/encryption_keys.h"
 #include "request/local.h"
 #include "validator/program.h"
+#include "context/feature_level.h"
 
 #define SERVICE "sealing-key"
 #define PATIENCE_S 30
@@ -66,10 +67,6 @@ static int check_cluster(struct api_server *server, const json_t *nodes, struct 
 {
     const json_t *node;
     size_t i;
-    if (ledger_level(server->ledger) < PROGRAM_LEVEL_SEALING)
-        return err_set(err, ERR_CONFLICT,
-                       "releases before 0.2.0 could not read Secrets after the rotation: exclude them first "
-                       "with `katena upgrade finish`");
     json_array_foreach(json_at(nodes, "items"), i, node)
     {
         bool there = json_bool_at(node, "self") || json_bool_at(node, "live");
@@ -79,7 +76,7 @@ static int check_cluster(struct api_server *server, const json_t *nodes, struct 
                 "%s is unreachable or leaving, and every node needs the key: wait for it, or remove it",
                 json_str_or_empty(node, "name"));
     }
-    return 0;
+    return feature_level_require(server, PROGRAM_LEVEL_SEALING, "rotating the encryption key", err);
 }
 
 static int tell_all(struct api_server *server, json_t *members, const char *key, bool use, struct err *err)

@@ -2,7 +2,7 @@
 #include "cluster/upgrade.h"
 
 #include "base/mem.h"
-#include "cluster/agent_list.h"
+#include "context/feature_level.h"
 #include "cluster/nodes.h"
 #include "codec/json.h"
 #include "validator/program.h"
@@ -83,19 +83,24 @@ json_t *upgrade_status(struct api_server *server)
         if (level_of(node) < next)
             json_array_append_new(waits, json_string(json_str_or_empty(node, "name")));
     }
-    return json_pack("{s:s, s:s, s:I, s:I, s:o, s:o, s:b}", "kind", "UpgradeStatus", "apiVersion",
-                     "katena.io/v1", "level", (json_int_t)ledger_level(server->ledger), "next",
-                     (json_int_t)next, "waitsFor", waits, "nodes", described, "hasReleaseKey",
-                     server->has_release_key);
+    return json_pack("{s:s, s:s, s:I, s:I, s:I, s:o, s:o, s:b}", "kind", "UpgradeStatus", "apiVersion",
+                     "katena.io/v1", "level", (json_int_t)ledger_level(server->ledger), "available",
+                     (json_int_t)ledger_available_level(server->ledger), "next", (json_int_t)next, "waitsFor",
+                     waits, "nodes", described, "hasReleaseKey", server->has_release_key);
 }
 
-/* Earlier releases let users write the annotations that register an agent. */
-int upgrade_raise_level(struct api_server *server, uint32_t level, struct err *err)
+/* A feature may have raised the level before a script that was written for an earlier release asks for it. */
+static bool has_always_run(struct api_server *server, uint32_t level)
 {
-    bool enables_agents =
-        ledger_level(server->ledger) < PROGRAM_LEVEL_AGENTS && level >= PROGRAM_LEVEL_AGENTS;
-    int rc = enables_agents ? agent_list_check_empty(server, err) : 0;
-    return rc ?: ledger_finish_upgrade(server->ledger, level, err);
+    json_auto_t *list = nodes_list(server);
+    const json_t *node;
+    size_t i;
+    json_array_foreach(json_object_get(list, "items"), i, node)
+    {
+        if (json_int_or(-1, node, "program", "lowestLevel") != level)
+            return false;
+    }
+    return true;
 }
 
 int upgrade_finish(struct api_server *server, struct err *err)
@@ -116,7 +121,10 @@ int upgrade_finish(struct api_server *server, struct err *err)
             err, ERR_CONFLICT,
             "an earlier release runs on %s: upgrade it, or remove the node if it is permanently gone",
             buf_str(&names));
-    return upgrade_raise_level(server, (uint32_t)json_int_or(0, status, "next"), err);
+    uint32_t next = (uint32_t)json_int_or(0, status, "next");
+    if (has_always_run(server, next))
+        return feature_level_require(server, next, "`katena upgrade finish`", err);
+    return feature_level_raise(server, next, err);
 }
 
 bool upgrade_all_serve(struct api_server *server, const char *group, const char *resource)

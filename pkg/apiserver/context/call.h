@@ -85,8 +85,9 @@ struct api_call {
     /* The write in the ledger's hands. */
     struct buf text; /* the object to answer with */
     uint32_t rv_offset;
-    json_t *reply; /* answered instead of text, with metadata.resourceVersion set when it has metadata */
-    int status;    /* on success */
+    json_t *reply;  /* answered instead of text, with metadata.resourceVersion set when it has metadata */
+    int status;     /* on success */
+    uint32_t level; /* the feature level that it needs: see call_require_level */
     bool strict;
     bool creating;
     bool may_fail;  /* a new pod that names its node, and that nobody would make again when it ends at once */

@@ -11,6 +11,7 @@
 #include "helpers/cluster_addresses.h"
 #include "object/pod_ranges.h"
 #include "validator/registry.h"
+#include "context/feature_level.h"
 
 #include <string.h>
 #include <unistd.h>
@@ -209,17 +210,13 @@ static int check_cluster(struct api_server *server, struct err *err)
 {
     struct partition_view view;
     api_partition_view(server, NULL, &view);
-    if (ledger_level(server->ledger) < PROGRAM_LEVEL_POD_CIDRS)
-        return err_set(
-            err, ERR_CONFLICT,
-            "nodes of earlier releases would not route to the range: run `katena upgrade finish` first");
     if (!view.quorum)
         return err_set(
             err, ERR_UNAVAILABLE,
             "adding a pod range needs a quorum, and this node reaches only %u of %u voting nodes. A server "
             "without a pod CIDR can start with --control-plane-only",
             view.reachable, view.members);
-    return 0;
+    return feature_level_require(server, PROGRAM_LEVEL_POD_CIDRS, "a further pod range", err);
 }
 
 /* For a transaction whose output is in the state. One that the ledger no longer knows has been pruned. */

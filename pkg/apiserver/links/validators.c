@@ -11,6 +11,7 @@
 #include "ledger/quorum.h"
 #include "links/bundle.h"
 #include "validator/registry.h"
+#include "context/feature_level.h"
 
 #define PAGE_BYTES 16384
 #define RETRY_MIN_US 100000
@@ -173,10 +174,8 @@ int64_t links_log_run(struct task *task)
 
 json_t *links_identity(struct links *links, struct err *err)
 {
-    if (ledger_level(links->server->ledger) < LINK_LEVEL) {
-        err_set(err, ERR_CONFLICT, LINK_LEVEL_REFUSAL);
+    if (feature_level_require(links->server, LINK_LEVEL, "a cluster link", err))
         return NULL;
-    }
     json_auto_t *set = links_current_set(links, err);
     if (!set)
         return NULL;

@@ -12,6 +12,7 @@
 #include "pki/rotation.h"
 #include "request/verbs.h"
 #include "validator/registry.h"
+#include "context/feature_level.h"
 
 #define PEER_PREFIX "system:katena:peer:"
 
@@ -146,13 +147,10 @@ int revocations_add(struct api_server *server, const char *by_user, const json_t
 {
     struct client_cert cert = {0};
     uint8_t tx_id[TX_ID_SIZE];
-    int rc = read_request(&cert, server, request, err);
+    int rc = read_request(&cert, server, request, err)
+                 ?: feature_level_require(server, PROGRAM_LEVEL_KEYS, "revoking a certificate", err);
     if (rc)
         return rc;
-    if (ledger_level(server->ledger) < PROGRAM_LEVEL_KEYS)
-        return err_set(err, ERR_CONFLICT,
-                       "nodes of earlier releases would still accept the certificate: run `katena upgrade "
-                       "finish` first");
     json_auto_t *item = describe(&cert, by_user);
     struct err refusal = {0};
     rc = internal_object_put(server->ledger, INTERNAL_REVOCATIONS, cert.serial, item, NULL, &refusal);

@@ -20,6 +20,7 @@
 #include "request/verbs_lock.h"
 #include "request/verbs_partition.h"
 #include "validator/program.h"
+#include "context/feature_level.h"
 
 #include <sodium.h>
 #include <stdio.h>
@@ -69,7 +70,7 @@ static void write_credentials(struct buf *out, const struct ledger *ledger, cons
     bool impersonates =
         user->token && strcmp(json_str_or_empty(user->token, "serviceaccount", "uid"), account) != 0;
     bool revocable = json_at(user->token, "certificate")
-                         ? ledger_level(ledger) >= PROGRAM_LEVEL_KEYS
+                         ? ledger_available_level(ledger) >= PROGRAM_LEVEL_KEYS
                          : impersonates || json_at(user->token, "secret") || json_at(user->token, "agent");
     if (revocable) {
         write_name(out, "token");
@@ -432,7 +433,11 @@ static int answer_dry_run(struct api_call *call, const struct call_write *write)
 
 static void submit(struct api_call *call, struct tx *tx)
 {
-    if (call->renewal.overtaken) {
+    struct err err;
+    if (call->level && feature_level_require(call->server, call->level, call->kind->plural, &err)) {
+        tx_free(tx);
+        on_done(call, &(struct ledger_result){.code = err.code, .message = err.message});
+    } else if (call->renewal.overtaken) {
         tx_free(tx);
         on_done(call, &(struct ledger_result){.code = ERR_STALE});
     } else if (call->renewal.time_us) {

@@ -5,6 +5,7 @@
 #include "context/custom.h"
 #include "context/locked_bytes.h"
 #include "validator/program.h"
+#include "context/feature_level.h"
 
 void locked_write_free(struct locked_write *write)
 {
@@ -147,10 +148,9 @@ static int check_lockable(struct api_call *call)
                                                .name = key->name};
     if (api_authorize(call->server, &call->request->user, &attributes, &call->err))
         return call->err.code;
-    if (ledger_level(call->server->ledger) < PROGRAM_LEVEL_LOCKS)
-        return err_set(
-            &call->err, ERR_CONFLICT,
-            "releases before 0.8.0 do not know locks: exclude them first with `katena upgrade finish`");
+    if (!call_require_level(call, PROGRAM_LEVEL_LOCKS))
+        return err_set(&call->err, ERR_CONFLICT, "locks require feature level %d, and " FEATURE_LEVEL_ADVICE,
+                       PROGRAM_LEVEL_LOCKS);
     if (!lock_is_allowed(key) || is_maintained_by_nodes(key))
         return call_forbidden(call, key->name, "%s cannot be locked, because the cluster has to change them",
                               key->resource);

@@ -7,7 +7,6 @@
 #include <stdint.h>
 
 #define LINK_LEVEL 6 /* the feature level from which all nodes sign statements for linked clusters */
-#define LINK_LEVEL_REFUSAL "cluster links require feature level 6: run `katena upgrade finish`"
 #define LINK_KEY_SIZE 32
 #define LINK_HASH_SIZE 32
 

@@ -257,10 +257,12 @@ bool ledger_overlooks(struct ledger *ledger, const struct ledger_kind *kind);
 /* The level of the cluster (validator/upgrade.h). Any thread. finish_upgrade raises it, which all nodes have
  * to be able to follow, and waits until that is included; ERR_CONFLICT: it is not lower. */
 uint32_t ledger_level(const struct ledger *ledger);
+int ledger_finish_upgrade(struct ledger *ledger, uint32_t level, struct err *err);
+/* The same, or the higher one below which no member has ever run: raising to it prevents no rollback. */
+uint32_t ledger_available_level(const struct ledger *ledger);
 /* Whether the programs of all other nodes, also of those that are down, know controllers by their own names.
  * Cheap; any thread. */
 bool ledger_controllers_known(const struct ledger *ledger);
-int ledger_finish_upgrade(struct ledger *ledger, uint32_t level, struct err *err);
 
 /* The validators' objects. Each call waits until its transaction is included, and signs it with this node's
  * key. register: a new validator, which acts as soon as that is final (at once, when this node is the only
@@ -271,7 +273,7 @@ int ledger_finish_upgrade(struct ledger *ledger, uint32_t level, struct err *err
 struct registry_validator;
 int ledger_register_validator(struct ledger *ledger, const struct registry_validator *v, struct err *err);
 int ledger_remove_validator(struct ledger *ledger, const char *name, struct err *err);
-int ledger_ensure_registered(struct ledger *ledger, const struct registry_validator *self, struct err *err);
+int ledger_ensure_registered(struct ledger *ledger, const struct registry_validator *v, struct err *err);
 /* As ledger_remove_validator, but its votes count no more at once. Takes PROGRAM_LEVEL_LOST, and a chain
  * that is not byzantine. */
 int ledger_lose_validator(struct ledger *ledger, const char *name, struct err *err);

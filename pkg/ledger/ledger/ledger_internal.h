@@ -261,6 +261,7 @@ struct ledger {
     atomic_bool controllers_unknown; /* to some node: see ledger_controllers_known */
     atomic_bool has_first_release;   /* there, or away */
     _Atomic uint32_t level;          /* of the cluster */
+    _Atomic uint32_t lowest_level;   /* that any member has run */
 
     pthread_t thread;
     bool thread_started;

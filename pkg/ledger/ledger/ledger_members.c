@@ -89,6 +89,7 @@ static bool read_programs(struct ledger *ledger, struct member *members, size_t 
     struct state_snapshot *snapshot = ops->snapshot_begin(ledger->store);
     ledger->only_member = registered < 2;
     bool any_first = false, unknown = false;
+    uint32_t lowest = registered ? PROGRAM_LEVEL : 0;
     atomic_store(&ledger->level, upgrade_level(ops, snapshot, NULL));
     ops->snapshot_end(snapshot);
     for (size_t i = 0; i < registered; i++) {
@@ -101,8 +102,10 @@ static bool read_programs(struct ledger *ledger, struct member *members, size_t 
         if (member && !first)
             note_program(member, &registry[i].program);
         any_first |= first;
+        lowest = registry[i].program.lowest_level < lowest ? registry[i].program.lowest_level : lowest;
         unknown |= member != members && (first || !knows_controllers(&registry[i]));
     }
+    atomic_store(&ledger->lowest_level, any_first ? 0 : lowest);
     atomic_store(&ledger->controllers_unknown, unknown);
     return any_first;
 }

@@ -302,9 +302,22 @@ static void keep_program(struct ledger *ledger, void *program)
     ledger_members_refresh(ledger);
 }
 
-int ledger_ensure_registered(struct ledger *ledger, const struct registry_validator *self, struct err *err)
+/* The description of this node, with the lowest level that it has run before. The caller's. */
+static struct registry_validator *with_lowest_level(struct ledger *ledger, const struct registry_validator *v)
+{
+    mem_auto struct registry_validator *all = NULL;
+    struct registry_validator *self = mem_dup(v, sizeof(*v));
+    size_t count = load(ledger, &all);
+    const struct registry_validator *before = registry_find(all, count, v->key);
+    if (before && before->program.lowest_level < self->program.lowest_level)
+        self->program.lowest_level = before->program.lowest_level;
+    return self;
+}
+
+int ledger_ensure_registered(struct ledger *ledger, const struct registry_validator *v, struct err *err)
 {
     struct err unsaid = {0};
+    mem_auto struct registry_validator *self = with_lowest_level(ledger, v);
     struct wanted member = {decide_ensure, self, self->name, false},
                   said = {decide_say, self, self->name, true};
     int rc = make_change(ledger, &member, err);
@@ -324,6 +337,12 @@ int ledger_ensure_registered(struct ledger *ledger, const struct registry_valida
 uint32_t ledger_level(const struct ledger *ledger)
 {
     return atomic_load(&ledger->level);
+}
+
+uint32_t ledger_available_level(const struct ledger *ledger)
+{
+    uint32_t level = ledger_level(ledger), lowest = atomic_load(&ledger->lowest_level);
+    return lowest > level ? lowest : level;
 }
 
 int ledger_finish_upgrade(struct ledger *ledger, uint32_t level, struct err *err)

@@ -87,17 +87,19 @@ bool program_add_kind(struct program *program, const char *group, const char *re
 
 bool program_equal(const struct program *a, const struct program *b)
 {
-    return a->level == b->level && !strcmp(a->version, b->version) && !strcmp(a->kinds, b->kinds);
+    return a->level == b->level && a->lowest_level == b->lowest_level && !strcmp(a->version, b->version) &&
+           !strcmp(a->kinds, b->kinds);
 }
 
 void program_parse(struct program *out, const json_t *value)
 {
     const char *kinds = json_str_or_empty(value, "kinds"), *version = json_str_or_empty(value, "version");
-    int64_t level = json_int_or(0, value, "level");
+    int64_t level = json_int_or(0, value, "level"), lowest = json_int_or(0, value, "lowestLevel");
     memset(out, 0, sizeof(*out));
     if (level <= 0 || level > INT32_MAX || strlen(kinds) >= sizeof(out->kinds))
         return;
     out->level = (uint32_t)level;
+    out->lowest_level = lowest > 0 && lowest <= level ? (uint32_t)lowest : 0;
     snprintf(out->version, sizeof(out->version), "%s", version);
     memcpy(out->kinds, kinds, strlen(kinds) + 1);
 }
@@ -110,6 +112,8 @@ json_t *program_dump(const struct program *program)
     if (*program->kinds)
         json_set_str(value, "kinds", program->kinds);
     json_set_int(value, "level", program->level);
+    if (program->lowest_level)
+        json_set_int(value, "lowestLevel", program->lowest_level);
     json_set_str(value, "version", program->version);
     return value;
 }

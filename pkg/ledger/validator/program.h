@@ -3,10 +3,11 @@
  *
  *   "program":{"kinds":"apps:daemonsets,statefulsets batch:jobs","level":1,"version":"0.2.0"}
  *
- *   kinds    what it serves in addition to the kinds of 0.1.0: groups, each with its resources; the core
- *            group has no name. Left out when there are none.
- *   level    its feature level: the newest rules, formats and protocol that it supports; 0.1.0 has level 0.
- *   version  of the binary, for people.
+ *   kinds        what it serves in addition to the kinds of 0.1.0: groups, each with its resources; the core
+ *                group has no name. Left out when there are none.
+ *   level        its feature level: the newest rules, formats and protocol that it supports; 0 in 0.1.0.
+ *   lowestLevel  the lowest level of any binary that this node has run. Releases before 0.11.0 drop it.
+ *   version      of the binary, for people.
  *
  * 0.1.0 publishes nothing, and drops this member when it rewrites other nodes' objects. No rule of the chain
  * depends on any of this.
@@ -19,7 +20,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define PROGRAM_LEVEL 7           /* of this program */
+#define PROGRAM_LEVEL 8           /* of this program */
 #define PROGRAM_LEVEL_COUNTERS 2  /* limits of counters bind blocks, and rebased claims need not fit */
 #define PROGRAM_LEVEL_SEALING 3   /* Secrets may be sealed with later keys */
 #define PROGRAM_LEVEL_LOST 4      /* a validator may be Lost */
@@ -30,6 +31,7 @@
 #define PROGRAM_LEVEL_AGENTS 7    /* nodes that are not members may join */
 #define PROGRAM_LEVEL_COMMITTEE 7 /* members need not vote, or be connected to each other */
 #define PROGRAM_LEVEL_POD_CIDRS 7 /* there may be several pod ranges */
+#define PROGRAM_LEVEL_VOIDING 8   /* new locks are dated, and all servers together can void them */
 #define PROGRAM_VERSION_MAX 32
 #define PROGRAM_KINDS_MAX 2048
 
@@ -37,6 +39,7 @@ struct program {
     uint32_t level; /* 0: the first release, or a node that has not said anything yet */
     char version[PROGRAM_VERSION_MAX];
     char kinds[PROGRAM_KINDS_MAX];
+    uint32_t lowest_level; /* 0: a release before 0.11.0 has run on the node */
 };
 
 /* The member of a validator's object. What cannot be read counts as not said. */

@@ -6,6 +6,7 @@
  *
  * Binaries with a higher level can be installed and rolled back until the operator finishes the upgrade,
  * which raises the level. Only then do nodes use anything that earlier releases cannot read or validate.
+ * Where no earlier release has run, the first feature that needs a level raises it instead.
  * Without the object the level is 0, that of 0.1.0, which does not know the object and stores it like any
  * other.
  */

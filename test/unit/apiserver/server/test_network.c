@@ -233,7 +233,7 @@ static void test_a_node_is_admitted(void **state)
     struct join_answer answer;
     struct err err;
     buf_auto struct buf body = BUF_INIT;
-    j->request.binary = (struct program){PROGRAM_LEVEL, "1.2.3", "batch:jobs"};
+    j->request.binary = (struct program){.level = PROGRAM_LEVEL, .version = "1.2.3", .kinds = "batch:jobs"};
     assert_int_equal(ask(j, &body), 200);
     if (join_answer_decode(&answer, body.data, body.len, &err))
         fail_msg("%s", err.message);
