@@ -73,6 +73,29 @@ static void print_changes(const json_t *report)
     }
 }
 
+static void print_locks(const json_t *locks)
+{
+    const json_t *item;
+    size_t i;
+    if (!json_array_size(locks))
+        return;
+    output_colored(COLOR_BOLD, "\nNew locks (%zu). Check that you know their keys:\n",
+                   json_array_size(locks));
+    json_array_foreach(locks, i, item)
+    {
+        const char *namespace = json_str_or_empty(item, "namespace");
+        const json_t *keys = json_at(item, "keys");
+        output_line("  %-20s  %s %s%s%s%s", json_str(item, "time") ?: "-",
+                    json_str_or_empty(item, "resource"), namespace, *namespace ? "/" : "",
+                    json_str_or_empty(item, "name"),
+                    json_at(item, "time") ? "" : " (from before feature level 8, so it cannot be voided)");
+        for (size_t k = 0; k < json_array_size(keys); k++)
+            output_line("    locked by %s", json_or_empty_(json_array_get(keys, k)));
+    }
+    puts("After the removal, void any other as root on every server: katena unlock KIND/NAME --recover "
+         "--delete");
+}
+
 void exposure_print(const json_t *report)
 {
     const char *node = json_str_or_empty(report, "node");
@@ -96,6 +119,7 @@ void exposure_print(const json_t *report)
     else
         printf("\nTo see what was changed since the theft, run: katena node exposure %s --since TIME\n",
                node);
+    print_locks(json_at(report, "locks"));
     json_array_foreach(json_at(report, "warnings"), i, item)
     {
         putchar('\n');

@@ -55,8 +55,9 @@ const struct help node_help = {
          "the "
          "encryption key, and refuse all old credentials. Run it on a node that stays. NODE may be several "
          "names, separated by commas."},
-        {"--since TIME", "For exposure and remove --compromised: also list the members, bindings and "
-                         "workloads that were added or changed since then, such as 2d or 14:30."},
+        {"--since TIME", "For exposure and remove --compromised: also list the members, bindings, "
+                         "workloads and locks that were added or changed since then, such as 2d or 14:30. "
+                         "Earlier locks cannot be voided."},
         {"--allow-data-loss", "For remove: remove the node even if it has the only copy of a volume."},
         {"--timeout DURATION",
          "For remove and rotate-keys: how long to wait (default 60s; 5m with --compromised)."},
@@ -367,6 +368,8 @@ static int remove_compromised(struct remote *remote, const struct node_arguments
     json_auto_t *request = json_pack("{sb sb}", "compromised", true, "force", a->force), *result = NULL;
     mem_auto char *copy = mem_strdup(names);
     int code = 0;
+    if (a->since_us)
+        json_set_int(request, "sinceMicros", a->since_us);
     for (char *rest = copy, *name; !code && (name = strsep(&rest, ","));) {
         if (node_agents_has(members, name))
             return err_set(err, ERR_INVALID,

@@ -11,6 +11,7 @@
 #include "settings.h"
 
 #include <errno.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -208,6 +209,18 @@ void remote_close(struct remote *remote)
 }
 
 /* ---- asking ---- */
+
+char *remote_data_dir(const struct remote *remote, const struct remote_options *options)
+{
+    if (remote->source) {
+        mem_auto char *copy = mem_strdup(remote->source);
+        const char *dir = dirname(copy);
+        mem_auto char *record = mem_printf("%s/node.json", dir);
+        if (!access(record, F_OK))
+            return mem_strdup(dir);
+    }
+    return mem_strdup(options->data_dir ?: settings_data_dir());
+}
 
 const char *remote_namespace(const struct remote *remote, const char *named)
 {

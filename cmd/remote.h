@@ -44,6 +44,9 @@ int remote_open_options(struct remote *out, const struct remote_options *options
 int remote_open_at(struct remote *out, const char *path, const char *server, struct err *err);
 void remote_close(struct remote *remote);
 
+/* The data directory of a node on this host: the one that has the kubeconfig in use, else that of the
+ * options. The caller frees it. */
+char *remote_data_dir(const struct remote *remote, const struct remote_options *options);
 /* The namespace that a command means: the one that is named, else that of the context, else default. */
 const char *remote_namespace(const struct remote *remote, const char *named);
 

@@ -11,7 +11,6 @@
 #include "base/timefmt.h"
 #include "codec/json.h"
 
-#include <libgen.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -27,14 +26,8 @@ static int get_status(struct remote *remote, json_t **status, struct err *err)
 /* Where the node on this machine would have its kubeconfig. */
 static char *local_kubeconfig(const struct remote *remote, const struct remote_options *options)
 {
-    if (remote->source) {
-        mem_auto char *copy = mem_strdup(remote->source);
-        const char *dir = dirname(copy);
-        mem_auto char *record = mem_printf("%s/node.json", dir);
-        if (!access(record, F_OK))
-            return mem_printf("%s/kubeconfig", dir);
-    }
-    return mem_printf("%s/kubeconfig", options->data_dir ?: settings_data_dir());
+    mem_auto char *dir = remote_data_dir(remote, options);
+    return mem_printf("%s/kubeconfig", dir);
 }
 
 /* Replaces remote if the kubeconfig at path works, and is of the cluster with this chain. */
@@ -130,6 +123,19 @@ static int add_members(struct remote *remote, const json_t *request, json_t *res
         "list`, remove what does not belong there, and run: katena certificate rotate-ca --compromised");
 }
 
+static int begin_rotation(struct remote *remote, const json_t *request, json_t **out, struct err *err)
+{
+    static const char path[] = "/katena/v1/nodes?action=rotate-ca";
+    json_auto_t *without_time = json_deep_copy(request);
+    int rc = remote_ask(remote, "POST", path, request, ASK_TIMEOUT_S, out, err);
+    /* Releases before 0.11.0 refuse the time of the theft, and void no locks. */
+    if (rc == ERR_BAD_REQUEST && !json_object_del(without_time, "sinceMicros"))
+        rc = remote_ask(remote, "POST", path, without_time, ASK_TIMEOUT_S, out, err);
+    if (rc && strstr(err->message, "does not allow this method"))
+        return err_set(err, rc, "this needs katena 0.9.0 or later on all nodes, and `katena upgrade finish`");
+    return rc;
+}
+
 int rotation_run(struct remote *remote, const struct remote_options *options, const json_t *request,
                  int64_t timeout_us, json_t **result, struct err *err)
 {
@@ -151,9 +157,7 @@ int rotation_run(struct remote *remote, const struct remote_options *options, co
             err, ERR_INVALID,
             "this invalidates your kubeconfig, and only nodes get a new one: run the command as root on "
             "a node that stays, with --data-dir if that is not the default");
-    rc = remote_ask(remote, "POST", "/katena/v1/nodes?action=rotate-ca", request, ASK_TIMEOUT_S, &begun, err);
-    if (rc && strstr(err->message, "does not allow this method"))
-        return err_set(err, rc, "this needs katena 0.9.0 or later on all nodes, and `katena upgrade finish`");
+    rc = begin_rotation(remote, request, &begun, err);
     wait.generation = json_int_or(0, begun, "generation");
     rc = rc ?: wait_until_complete(remote, &wait, result, err);
     progress_end();
@@ -191,9 +195,13 @@ void rotation_print(const json_t *result)
     if (kubeconfig)
         printf("New kubeconfig: %s\n", kubeconfig);
     puts("For other machines, run on a node: katena kubeconfig --remote");
-    for (size_t i = 0; i < json_array_size(warnings); i++)
-        fprintf(stderr, "Warning: %s\n", json_or_empty_(json_array_get(warnings, i)));
-    if (json_array_size(warnings))
+    bool keeps_old_key = false;
+    for (size_t i = 0; i < json_array_size(warnings); i++) {
+        const char *warning = json_or_empty_(json_array_get(warnings, i));
+        fprintf(stderr, "Warning: %s\n", warning);
+        keeps_old_key |= !strstr(warning, "cannot be deleted");
+    }
+    if (keeps_old_key)
         fputs("When all nodes are reachable, run: katena node rotate-sealing-key\n", stderr);
 }
 

@@ -2,6 +2,7 @@
 #include "commands.h"
 #include "key_file.h"
 #include "signing.h"
+#include "void.h"
 
 #include "base/mem.h"
 #include "codec/json.h"
@@ -41,7 +42,9 @@ const struct help unlock_help = {
     .usage = HELP_LIST({"KIND/NAME --key KEY...", NULL}, {"KIND/NAME --recover", NULL}),
     .options =
         HELP_LIST(HELP_SIGNING_KEY, {"--delete", "Delete the object in the same step."},
-                  {"--recover", "Use no key. The object must have been locked with --recovery admin."},
+                  {"--recover", "Use no key, for an object that was locked with --recovery admin. After "
+                                "`katena node remove --compromised`, this also voids a lock that the thief "
+                                "may have made: run it as root on every server."},
                   HELP_NAMESPACE("object"), HELP_SIGNING_CHAIN, HELP_SIGNING_YES, HELP_JSON, HELP_CONNECTION),
     .notes = HELP_SIGNING_PENDING,
 };
@@ -239,7 +242,12 @@ static int run_unlock(struct signing *s, struct err *err)
         return err->code;
     if (!s->recover)
         return signing_finish(s, &change, true, NULL, err);
-    int rc = signing_check_chain(s, &change, err) ?: change_submit(&change, &s->remote, err);
+    int rc = signing_check_chain(s, &change, err);
+    if (!rc && change.before.lock.policy.recovery != LOCK_RECOVERY_ADMIN)
+        rc = void_confirm(s, &change, err);
+    if (rc || s->pending)
+        return rc;
+    rc = change_submit(&change, &s->remote, err);
     if (!rc)
         signing_report(s, change.target, s->deletes ? "deleted" : "unlocked", NULL);
     return rc;

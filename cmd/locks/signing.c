@@ -78,15 +78,14 @@ int signing_main(const struct signing_command *command, int argc, char **argv)
     const struct command_options options = {command->help, command->letters, command->options, take_option};
     json_auto_t *output = json_pack("{s[]}", "items");
     struct signing s = {.results = json_at(output, "items")};
-    struct remote_options connection = {0};
     struct err err;
     int status = argc < 2 ? help_exit(command->help, false)
-                          : command_options_read(&options, &connection, &s, argc, argv);
+                          : command_options_read(&options, &s.connection, &s, argc, argv);
     if (status >= 0)
         return status;
     s.word_count = argc - optind;
     s.words = argv + optind;
-    int rc = remote_open_options(&s.remote, &connection, &err) ?: command->run(&s, &err);
+    int rc = remote_open_options(&s.remote, &s.connection, &err) ?: command->run(&s, &err);
     remote_close(&s.remote);
     if (output_is_json() && (!rc || json_array_size(s.results)))
         output_json(output);
@@ -126,6 +125,10 @@ void signing_report(struct signing *s, const json_t *target, const char *result,
                    "approve %s --key KEY\n",
                    json_array_size(json_at(item, "signers")), (int)json_int_or(0, item, "threshold"),
                    json_str(item, "path"));
+    const json_t *missing = json_at(item, "missing");
+    for (size_t i = 0; i < json_array_size(missing); i++)
+        buf_printf(&text, "%s%s%s", i ? ", " : "To void the lock, run the same command as root on: ",
+                   json_or_empty_(json_array_get(missing, i)), i + 1 == json_array_size(missing) ? "\n" : "");
     if (!output_is_json())
         print_lines(stdout, text.data);
 }

@@ -22,6 +22,7 @@ struct signing_words {
 };
 
 struct signing {
+    struct remote_options connection;
     struct remote remote;
     struct signing_words keys, to, files;
     const char *namespace, *chain, *threshold, *recovery; /* NULL: not given */

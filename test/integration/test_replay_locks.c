@@ -80,7 +80,7 @@ static void make_unlocked(struct api_fixture *f)
 {
     struct err err;
     crypto_sign_keypair(policy.keys[0], secret);
-    struct tx *tx = upgrade_tx(PROGRAM_LEVEL_LOCKS, 0, NULL);
+    struct tx *tx = upgrade_tx(PROGRAM_LEVEL, 0, NULL);
     assert_int_equal(ledger_encode(f->ledger, tx, &err) ?: ledger_submit_wait(f->ledger, tx, NULL, &err), 0);
     api_do(f, 201, API_CREATE, "namespaces", "", "", "{\"metadata\":{\"name\":\"shop\"}}");
     api_do(f, 201, API_CREATE, resource, "shop", "",

@@ -19,6 +19,7 @@
 #include "kind/kind.h"
 #include "lock/lock.h"
 #include "object/registry.h"
+#include "context/lock_terms.h"
 
 #include <string.h>
 
@@ -198,11 +199,12 @@ int admission_quota(struct api_call *call, json_t *object)
 
 /* ---- its transaction ---- */
 
-static void add_output(struct tx *tx, const struct state_object *state, const json_t *quota,
-                       const uint8_t replaced[TX_ID_SIZE])
+static void add_output(struct api_call *call, struct tx *tx, const struct state_object *state,
+                       const json_t *quota, const uint8_t replaced[TX_ID_SIZE])
 {
     buf_auto struct buf text = BUF_INIT;
     struct kind_terms terms;
+    struct lock_origin_text origin;
     struct tx_input input = {.kind = TX_INPUT_DIRECT, .key = state->key};
     struct tx_output output = {.op = TX_OUTPUT_PUT,
                                .key = state->key,
@@ -216,7 +218,7 @@ static void add_output(struct tx *tx, const struct state_object *state, const js
     output.content_len = text.len;
     kind_terms_collect(&terms, quota_kind(), quota);
     if (lock_has_keys(state->lock, state->lock_len))
-        kind_terms_add(&terms, LOCK_TERM, LOCK_TERM_VALUE);
+        lock_terms_add(call, state, &terms, &origin);
     output.terms = terms.items;
     output.term_count = terms.count;
     tx_add_input(tx, &input);
@@ -239,7 +241,7 @@ static int take_one(struct api_call *call, struct tx *tx, const struct line *lin
     struct quota_object taker = written(call, call->quota.object);
     enum quota_verdict verdict = quota_take(quota, &taker, call->live, &why);
     if (verdict == QUOTA_TAKEN) {
-        add_output(tx, &state, quota, held ? held->tx_id : state.tx_id);
+        add_output(call, tx, &state, quota, held ? held->tx_id : state.tx_id);
         *out = quota;
         return 0;
     }

@@ -52,22 +52,63 @@ static int delete_object(struct cleanup *c, const struct client_resource *resour
     return err_wrap(err, "cannot delete %s %s", resource->resource, name);
 }
 
+/* Only a lock, or content that the API would not have stored, makes a write of this client fail for good. */
+static int warn_if_refused(struct cleanup *c, int code, const json_t *object, const char *what,
+                           const struct err *why)
+{
+    if (code != ERR_FORBIDDEN && code != ERR_INVALID && code != ERR_BAD_REQUEST && code != ERR_TOO_LARGE)
+        return code;
+    warn(c, object, what, why);
+    return 0;
+}
+
 static int delete_node(struct cleanup *c, const json_t *node, struct err *err)
 {
-    return ca_rotation_names(c->view, kube_name(node)) ? delete_object(c, &kube_nodes, node, err) : 0;
+    int rc = ca_rotation_names(c->view, kube_name(node)) ? delete_object(c, &kube_nodes, node, err) : 0;
+    return warn_if_refused(c, rc, node, "a removed server cannot be deleted as the Node", err);
+}
+
+/* A lock does not protect the status, and nobody can remove this condition. */
+static int fail_request(struct cleanup *c, const json_t *request, struct err *err)
+{
+    json_auto_t *failed = NULL;
+    int rc = client_get(c->client, &signing_requests, NULL, kube_name(request), &failed, err);
+    if (rc || kube_condition(failed, "Failed") || kube_condition(failed, "Denied"))
+        return rc == ERR_NOT_FOUND ? 0 : rc;
+    json_array_append_new(json_array_ensure(json_object_ensure(failed, "status"), "conditions"),
+                          json_pack("{ss ss ss ss}", "type", "Failed", "status", "True", "reason",
+                                    "CompromisedKeys", "message", "it was requested with compromised keys"));
+    return client_update(c->client, &signing_requests, "status", failed, NULL, err);
 }
 
 /* The new CA would sign it. */
 static int delete_request(struct cleanup *c, const json_t *request, struct err *err)
 {
-    return json_at(request, "status", "certificate") ? 0 : delete_object(c, &signing_requests, request, err);
+    struct err why;
+    if (json_at(request, "status", "certificate"))
+        return 0;
+    int rc = delete_object(c, &signing_requests, request, &why);
+    if (!rc)
+        return 0;
+    int failure = fail_request(c, request, err);
+    if (failure)
+        return warn_if_refused(c, failure, request,
+                               "a malformed object cannot be deleted: the CertificateSigningRequest", err);
+    *err = why;
+    return warn_if_refused(
+        c, rc, request,
+        "a locked object cannot be deleted, and is marked as Failed: the CertificateSigningRequest", err);
 }
 
+/* A locked one admits no node without a new approval, and authenticates nobody (request/authn_bearer.c). */
 static int delete_token(struct cleanup *c, const json_t *secret, struct err *err)
 {
     bool old = !strcmp(json_str_or_empty(secret, "type"), JOIN_TOKEN_SECRET_TYPE) &&
                join_secret_approval(secret, pki_seal_key(c->server->pki)) != JOIN_APPROVED;
-    return old ? delete_object(c, &kube_secrets, secret, err) : 0;
+    int rc = old ? delete_object(c, &kube_secrets, secret, err) : 0;
+    return warn_if_refused(c, rc, secret,
+                           "a locked token cannot be deleted, and is refused while it is locked: the Secret",
+                           err);
 }
 
 /* A transient error repeats the step, except for a locked Secret, which would wait for offline members. */

@@ -5,8 +5,8 @@
 
 #include "cluster/ca_rotation_plan.h"
 
-/* Blocks. An error: try again. A Secret that cannot be rewritten is noted in the array
- * `warnings` instead, so that no tenant can hold up a rotation. */
+/* Blocks. An error: try again. A Secret that cannot be rewritten, or an object that cannot be deleted, is
+ * noted in the array `warnings` instead, so that nobody can hold up a rotation. */
 int ca_rotation_clean_up(struct api_server *server, const struct ca_rotation_view *view,
                          const atomic_bool *stopping, json_t *warnings, struct err *err);
 

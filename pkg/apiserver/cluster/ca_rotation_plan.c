@@ -63,14 +63,14 @@ bool ca_rotation_names(const struct ca_rotation_view *view, const char *name)
 int ca_rotation_check_request(const json_t *request, struct err *err)
 {
     int compromised = 0, force = 0;
-    json_int_t overlap_s = 0;
+    json_int_t overlap_s = 0, since_us = 0;
     json_t *nodes = NULL;
-    if (json_unpack((json_t *)request, "{s?b s?b s?I s?o !}", "compromised", &compromised, "force", &force,
-                    "overlapSeconds", &overlap_s, "nodes", &nodes))
+    if (json_unpack((json_t *)request, "{s?b s?b s?I s?I s?o !}", "compromised", &compromised, "force",
+                    &force, "overlapSeconds", &overlap_s, "sinceMicros", &since_us, "nodes", &nodes))
         return err_set(
             err, ERR_BAD_REQUEST,
-            "the body must be an object with only compromised and force (booleans), nodes (a list) "
-            "and overlapSeconds (an integer)");
+            "the body must be an object with only compromised and force (booleans), nodes (a list), "
+            "and overlapSeconds and sinceMicros (integers)");
     bool valid = !nodes || (json_is_array(nodes) && json_array_size(nodes) <= REGISTRY_MAX);
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         size_t len = json_string_length(json_array_get(nodes, i));
@@ -83,8 +83,8 @@ int ca_rotation_check_request(const json_t *request, struct err *err)
     if (compromised && overlap_s)
         return err_set(err, ERR_BAD_REQUEST,
                        "compromised keys get no overlap: omit overlapSeconds (--overlap)");
-    if (!compromised && (force || json_array_size(nodes)))
-        return err_set(err, ERR_BAD_REQUEST, "nodes and force require compromised");
+    if (!compromised && (force || since_us || json_array_size(nodes)))
+        return err_set(err, ERR_BAD_REQUEST, "sinceMicros, nodes and force require compromised");
     return 0;
 }
 
@@ -196,6 +196,9 @@ int ca_rotation_declare(json_t **out, const struct ca_rotation_view *view, const
     json_set_int(*out, "generation", generation);
     json_set_int(*out, "compromisedGeneration", compromised ? generation : view->compromised_generation);
     json_set_int(*out, "overlapSeconds", overlap_of(request));
+    json_t *since = json_at(compromised ? request : view->chain.current.value, "sinceMicros");
+    if (since)
+        json_object_set(*out, "sinceMicros", since);
     return 0;
 }
 

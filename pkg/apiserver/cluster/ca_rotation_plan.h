@@ -20,7 +20,8 @@ const json_t *ca_rotation_member(const struct ca_rotation_view *view, const char
 /* Whether the current rotation was requested for this node. */
 bool ca_rotation_names(const struct ca_rotation_view *view, const char *name);
 
-/* A request is {"compromised": BOOL, "nodes": [NAME], "force": BOOL, "overlapSeconds": N}, each optional. */
+/* A request is {"compromised": BOOL, "nodes": [NAME], "force": BOOL, "overlapSeconds": N, "sinceMicros": N},
+ * each optional. */
 int ca_rotation_check_request(const json_t *request, struct err *err);
 
 /* The new content of `current` for a valid request, the caller's; NULL if the request repeats the current

@@ -7,6 +7,7 @@
 #include "codec/json.h"
 #include "context/locked_bytes.h"
 #include "ledger/node_key.h"
+#include "validator/voiding.h"
 
 #include <sodium.h>
 #include <unistd.h>
@@ -22,9 +23,12 @@ static void add_write(struct tx *tx, const struct state_object *old,
 {
     buf_auto struct buf lock = BUF_INIT, unlock = BUF_INIT;
     struct tx_index_term terms[TX_INDEX_TERMS_MAX];
+    const struct lock_origin_text origin = lock_origin_text(lock_origin_of(old));
     size_t count = 0, position = 0;
     while (count < TX_INDEX_TERMS_MAX && state_term_next(old, &position, &terms[count]))
-        count++;
+        count += strcmp(terms[count].name, LOCK_ORIGIN_TERM) != 0;
+    if (*origin.text)
+        terms[count++] = (struct tx_index_term){LOCK_ORIGIN_TERM, origin.text};
     lock_encode(&lock, next);
     lock_authorization_encode(&unlock, authorization);
     struct tx_input input = {.kind = TX_INPUT_DIRECT,

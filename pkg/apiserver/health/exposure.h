@@ -17,7 +17,7 @@
 int exposure_report(struct api_server *server, const struct api_user *user, const char *node,
                     int64_t since_us, json_t **out, struct err *err);
 
-/* One part of it: sets "changes", and appends to "warnings". */
+/* One part of it: sets "changes" and "locks", and appends to "warnings". */
 void exposure_add_changes(json_t *report, struct api_server *server, struct history *history,
                           int64_t since_us);
 

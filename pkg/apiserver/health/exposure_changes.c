@@ -10,6 +10,7 @@
 #include "health/visible_objects.h"
 #include "validator/committee.h"
 #include "validator/registry.h"
+#include "validator/voiding.h"
 
 #include <string.h>
 
@@ -169,6 +170,32 @@ static void note_if_written(void *arg, const struct state_object *state)
         ensure_item(c, &state->key);
 }
 
+/* A lock without a date may be new if its object was written since. */
+static void add_locks(json_t *report, const struct changes *c, int64_t since_us)
+{
+    const struct state_store_ops *ops = ledger_store_ops(c->ledger);
+    struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(c->ledger));
+    struct state_iter *iter = ops->iter_index(snapshot, LOCK_TERM, LOCK_TERM_VALUE);
+    json_t *locks = json_array_ensure(report, "locks");
+    for (struct state_object object; ops->iter_next(iter, &object);) {
+        const struct resource_key *key = &object.key;
+        int64_t time_us = lock_origin_of(&object).time_us;
+        char time[TIMEFMT_MAX];
+        struct lock lock;
+        if (!lock_decode(&lock, object.lock, object.lock_len) ||
+            (time_us ? time_us < since_us : object.rv <= c->since_rv))
+            continue;
+        timefmt_seconds(time, time_us / 1000000);
+        json_t *item =
+            json_pack("{ss ss ss ss ss*}", "group", key->group, "resource", key->resource, "namespace",
+                      key->namespace, "name", key->name, "time", time_us ? time : NULL);
+        json_object_update_new(item, lock_policy_json(&lock.policy));
+        json_array_append_new(locks, item);
+    }
+    ops->iter_end(iter);
+    ops->snapshot_end(snapshot);
+}
+
 void exposure_add_changes(json_t *report, struct api_server *server, struct history *history,
                           int64_t since_us)
 {
@@ -179,6 +206,7 @@ void exposure_add_changes(json_t *report, struct api_server *server, struct hist
     struct err err;
     timefmt_seconds(since, since_us / 1000000);
     json_set_str(report, "since", since);
+    add_locks(report, &c, since_us);
     for (size_t row = 0; row < WATCHED; row++)
         c.items[row] = json_object();
     bool has_gap = history_walk(history, since_us, note_transaction, &c, &err);

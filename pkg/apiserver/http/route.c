@@ -104,6 +104,7 @@ static void parse_katena(struct route *out, const struct parts *parts)
                  {"undo", ROUTE_UNDO, 4},
                  {"trash", ROUTE_TRASH, 3},
                  {"revocations", ROUTE_REVOCATIONS, 3},
+                 {"voidings", ROUTE_VOIDINGS, 3},
                  {"podranges", ROUTE_POD_RANGES, 3},
                  {"exposure", ROUTE_EXPOSURE, 4},
                  {"history", ROUTE_HISTORY, 4}};

@@ -45,6 +45,7 @@ enum route_what {
     ROUTE_BACKUPS,          /* /katena/v1/backups, /katena/v1/backups/NODE */
     ROUTE_VOLUMES,          /* /katena/v1/volumes/NAME */
     ROUTE_TRASH,            /* /katena/v1/trash */
+    ROUTE_VOIDINGS,         /* /katena/v1/voidings */
     ROUTE_REVOCATIONS,      /* /katena/v1/revocations */
     ROUTE_POD_RANGES,       /* /katena/v1/podranges */
     ROUTE_EXPOSURE,         /* /katena/v1/exposure/NODE */

@@ -17,6 +17,7 @@
 #include "pki/join_secret.h"
 #include "request/handle.h"
 #include "request/oidc.h"
+#include "pki/rotation.h"
 
 #include <sodium.h>
 
@@ -141,6 +142,21 @@ static bool has_field(const json_t *secret, const char *name, const char *value)
     return strlen(found) == strlen(value) && !sodium_memcmp(found, value, strlen(value));
 }
 
+/* The removal of a compromised node deletes all bootstrap tokens, except those that are locked. */
+static bool may_have_survived_compromise(struct api_server *server, const char *name)
+{
+    if (!pki_compromised_generation(server->pki))
+        return false;
+    const struct state_store_ops *ops = ledger_store_ops(server->ledger);
+    struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(server->ledger));
+    struct state_object secret;
+    bool locked = !ops->get(snapshot, &(struct resource_key){"", "secrets", JOIN_TOKEN_NAMESPACE, name},
+                            &secret, NULL) &&
+                  secret.lock_len;
+    ops->snapshot_end(snapshot);
+    return locked;
+}
+
 static bool identify_bootstrap(struct api_server *server, const char *token, int64_t now_s,
                                struct api_identity *out)
 {
@@ -158,7 +174,8 @@ static bool identify_bootstrap(struct api_server *server, const char *token, int
     if (strcmp(json_str_or_empty(secret, "type"), JOIN_TOKEN_SECRET_TYPE) != 0 || kube_deleting(secret) ||
         !has_field(secret, "token-id", id) || !has_field(secret, "token-secret", token + BOOTSTRAP_ID + 1) ||
         !has_field(secret, "usage-bootstrap-authentication", "true") ||
-        join_secret_expired(secret, now_s * 1000000, &until) || cluster_keys_distrusted(server))
+        join_secret_expired(secret, now_s * 1000000, &until) || cluster_keys_distrusted(server) ||
+        may_have_survived_compromise(server, name))
         return false;
     mem_auto char *groups = join_secret_field(secret, "auth-extra-groups");
     *out = (struct api_identity){.name = mem_printf("system:bootstrap:%s", id), .uid = mem_strdup("")};

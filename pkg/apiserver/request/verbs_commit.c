@@ -21,6 +21,7 @@
 #include "request/verbs_partition.h"
 #include "validator/program.h"
 #include "context/feature_level.h"
+#include "context/lock_terms.h"
 
 #include <sodium.h>
 #include <stdio.h>
@@ -176,21 +177,24 @@ static int add_agent(struct api_call *call, struct tx *tx)
     return 0;
 }
 
+struct term_texts {
+    struct counter_texts counters;
+    struct lock_origin_text origin;
+};
+
 /* The output borrows terms and texts. */
 static int add_terms(struct api_call *call, const struct tx *tx, const json_t *object,
-                     struct tx_output *output, struct kind_terms *terms, struct counter_texts *texts)
+                     struct tx_output *output, struct kind_terms *terms, struct term_texts *texts)
 {
     kind_terms_collect(terms, call->kind, object);
     if (call->renewal.opens)
         kind_terms_add(terms, RENEWED_TERM, RENEWED_TERM_VALUE);
     if (renewed_kind(call->kind))
         election_add_terms(call, terms);
-    int rc = counters_claim(call, object, !sodium_is_zero(tx->original, TX_ID_SIZE), terms, texts);
-    if (lock_has_keys(output->lock, output->lock_len)) {
-        if (terms->count == TX_INDEX_TERMS_MAX)
-            return call_forbidden(call, output->key.name, "it has too many ports or owners to be locked");
-        kind_terms_add(terms, LOCK_TERM, LOCK_TERM_VALUE);
-    }
+    int rc = counters_claim(call, object, !sodium_is_zero(tx->original, TX_ID_SIZE), terms, &texts->counters);
+    if (lock_has_keys(output->lock, output->lock_len) &&
+        !lock_terms_add(call, &call->live_state, terms, &texts->origin))
+        return call_forbidden(call, output->key.name, "it has too many ports or owners to be locked");
     output->terms = terms->items;
     output->term_count = terms->count;
     return rc;
@@ -248,7 +252,7 @@ int commit_add(struct api_call *call, const struct call_write *write, struct tx 
     const char *uid = json_str_or_empty(named, "metadata", "uid");
     bool sealed = call->kind->sealed;
     struct kind_terms terms;
-    struct counter_texts texts;
+    struct term_texts texts;
     struct tx_output output = {
         .op = write->remove ? TX_OUTPUT_DELETE : TX_OUTPUT_PUT, .key = key, .uid = uid};
     locked_write_auto struct locked_write locked = {0};

@@ -6,6 +6,7 @@
 #include "context/locked_bytes.h"
 #include "validator/program.h"
 #include "context/feature_level.h"
+#include "validator/voiding.h"
 
 void locked_write_free(struct locked_write *write)
 {
@@ -269,13 +270,14 @@ static json_t *base64_json(const void *bytes, size_t len)
 
 /* Takes the object, which may be NULL. */
 static int respond(struct api_call *call, json_t *object, const void *lock, size_t lock_len,
-                   const uint8_t salt[LOCK_SALT_SIZE])
+                   const uint8_t salt[LOCK_SALT_SIZE], int64_t locked_us)
 {
-    call_reply_object(call, 200,
-                      json_pack("{ss ss so so so so*}", "kind", "LockedObject", "apiVersion", "katena.io/v1",
-                                "chain", base64_json(ledger_chain_id(call->server->ledger), TX_ID_SIZE),
-                                "lock", base64_json(lock, lock_len), "salt",
-                                base64_json(salt, LOCK_SALT_SIZE), "object", object));
+    call_reply_object(
+        call, 200,
+        json_pack("{ss ss so so so so* so*}", "kind", "LockedObject", "apiVersion", "katena.io/v1", "chain",
+                  base64_json(ledger_chain_id(call->server->ledger), TX_ID_SIZE), "lock",
+                  base64_json(lock, lock_len), "salt", base64_json(salt, LOCK_SALT_SIZE), "object", object,
+                  "lockedAtMicros", locked_us ? json_integer(locked_us) : NULL));
     return 0;
 }
 
@@ -290,7 +292,8 @@ int lock_show(struct api_call *call)
         return rc == ERR_NOT_FOUND ? call_not_found(call, call->kind, call->request->name) : rc;
     if (state.encoding == TX_CONTENT_SEALED && lock_has_keys(state.lock, state.lock_len))
         locked_decrypt(call->server, &state, salt, &text, NULL);
-    return respond(call, object_parse(call->server, &state, NULL), state.lock, state.lock_len, salt);
+    return respond(call, object_parse(call->server, &state, NULL), state.lock, state.lock_len, salt,
+                   lock_origin_of(&state).time_us);
 }
 
 int lock_propose(struct api_call *call, const struct call_write *write)
@@ -301,5 +304,5 @@ int lock_propose(struct api_call *call, const struct call_write *write)
     if (rc)
         return rc;
     json_t *object = locked.lock.len ? json_parse(call->text.data, call->text.len, NULL) : NULL;
-    return respond(call, object, locked.lock.data, locked.lock.len, locked.salt);
+    return respond(call, object, locked.lock.data, locked.lock.len, locked.salt, 0);
 }

@@ -126,14 +126,27 @@ static bool keeps_policy(const struct step *s)
     return !memcmp(&s->from.policy, &s->to.policy, sizeof(s->to.policy));
 }
 
+static const char lacks_signatures[] = "the change lacks the signatures of these keys";
+
+static int check_recovery(const struct step *s, struct err *err)
+{
+    struct err why;
+    int rc = s->from.policy.recovery == LOCK_RECOVERY_ADMIN ? 0 : validator_check_voiding(s->v, s->old, &why);
+    if (rc == ERR_NOT_FOUND || rc == ERR_FORBIDDEN)
+        return refuse(s, rc == ERR_NOT_FOUND ? lacks_signatures : why.message, err);
+    return rc ? err_set(err, rc, "%s", why.message) : 0;
+}
+
 /* L6 and L7 */
 static int check_signed(const struct step *s, struct err *err)
 {
     const struct lock_authorization *authorization = &s->authorization;
-    bool by_admin =
-        !s->is_locked && s->from.policy.recovery == LOCK_RECOVERY_ADMIN && !authorization->signature_count;
+    bool by_admin = !s->is_locked && !authorization->signature_count;
+    int rc = by_admin ? check_recovery(s, err) : 0;
+    if (rc)
+        return rc;
     if (!by_admin && !lock_is_satisfied(&s->from.policy, authorization))
-        return refuse(s, "the change lacks the signatures of these keys", err);
+        return refuse(s, lacks_signatures, err);
     if ((by_admin || (s->is_locked && !keeps_policy(s))) && !s->may_lock)
         return refuse(s, "this requires the verb \"" LOCK_VERB "\"", err);
     if (authorization->action == LOCK_UNLOCK && s->output->op != TX_OUTPUT_PUT)

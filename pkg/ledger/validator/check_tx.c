@@ -348,6 +348,8 @@ static int check_output(struct validator *v, const struct tx *tx, size_t index, 
     if (!rc && exists)
         rc = validator_check_container(v, output, err);
     if (!rc)
+        rc = validator_check_dates(v, output, exists ? &old : NULL, err);
+    if (!rc)
         rc = check_counters(v, tx, index, err);
     if (!rc)
         rc = validator_check_plan(v, tx, output, exists ? &old : NULL, err);

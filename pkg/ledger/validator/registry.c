@@ -4,6 +4,7 @@
 #include "base/hex.h"
 #include "base/mem.h"
 #include "codec/json.h"
+#include "chain/block.h"
 
 #include <assert.h>
 #include <sodium.h>
@@ -66,6 +67,7 @@ static int parse_fields(struct registry_validator *out, const json_t *object, st
     const char *bls = json_str(object, "bls"); /* whether there has to be one is for the rules */
     out->has_bls = bls && hex_decode((uint8_t *)&out->bls, sizeof(out->bls), bls);
     program_parse(&out->program, json_at(object, "program"));
+    out->joined_us = json_int_or(0, object, "joined");
     out->seat = parse_seat(json_str(object, "seat"));
     const char *phase = json_str(object, "phase");
     for (out->phase = REGISTRY_JOINING; out->phase <= REGISTRY_LOST; out->phase++)
@@ -88,6 +90,18 @@ int registry_parse(struct registry_validator *out, const char *name, const void 
     return rc ? err_set(err, ERR_INVALID, "validator \"%s\": %s", name, detail.message) : 0;
 }
 
+/* A new object does not know its block, so its first change writes that time down. */
+int registry_read(struct registry_validator *out, const struct state_object *object)
+{
+    int64_t written_us = block_time_of_rv(object->rv);
+    int rc = registry_parse(out, object->key.name, object->content, object->content_len, NULL);
+    memcpy(out->tx_id, object->tx_id, TX_ID_SIZE);
+    out->rv = object->rv;
+    if (out->joined_us <= 0 || out->joined_us > written_us)
+        out->joined_us = out->phase == REGISTRY_JOINING ? written_us : 0;
+    return rc;
+}
+
 static int compare_keys(const void *a, const void *b)
 {
     const struct registry_validator *left = a, *right = b;
@@ -105,12 +119,7 @@ size_t registry_load(struct registry_validator **out, const struct state_store_o
     *out = NULL;
     while (count < REGISTRY_MAX && ops->iter_next(iter, &object)) {
         *out = mem_reallocarray(*out, count + 1, sizeof(**out));
-        struct registry_validator *v = &(*out)[count];
-        if (registry_parse(v, object.key.name, object.content, object.content_len, NULL) != 0)
-            continue;
-        memcpy(v->tx_id, object.tx_id, TX_ID_SIZE);
-        v->rv = object.rv;
-        count++;
+        count += !registry_read(&(*out)[count], &object);
     }
     ops->iter_end(iter);
     if (count)
@@ -139,7 +148,7 @@ bool registry_is_ruled(const struct resource_key *key)
             strcmp(key->resource, REGISTRY_BALLOTS) == 0);
 }
 
-static json_t *content_of(const struct registry_validator *v)
+static json_t *content_of(const struct registry_validator *v, int64_t joined_us)
 {
     char key[2 * TX_KEY_SIZE + 1], bls[2 * sizeof(v->bls) + 1];
     hex_encode(key, v->key, TX_KEY_SIZE);
@@ -151,6 +160,8 @@ static json_t *content_of(const struct registry_validator *v)
     json_object_set(object, "addresses", addresses);
     if (v->has_bls)
         json_set_str(object, "bls", bls);
+    if (joined_us)
+        json_set_int(object, "joined", joined_us);
     json_set_str(object, "key", key);
     json_set_str(object, "phase", phase_names[v->phase]);
     json_t *program = program_dump(&v->program);
@@ -194,7 +205,7 @@ struct tx *registry_put_tx(const struct registry_validator *validator,
                            const struct registry_validator *before)
 {
     struct resource_key key = {REGISTRY_GROUP, REGISTRY_VALIDATORS, "", validator->name};
-    json_auto_t *content = content_of(validator);
+    json_auto_t *content = content_of(validator, before ? before->joined_us : 0);
     return registry_object_tx(&key, content, before ? before->tx_id : NULL);
 }
 

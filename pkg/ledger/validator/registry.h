@@ -4,6 +4,7 @@
  *
  *   katena.io / validators / NAME   {"addresses":["10.0.0.1:6444"],"key":"64 hex digits","phase":"Acting"}
  *                                   also "program":{…}, the capabilities of the node's binary (program.h),
+ *                                   "joined":N, the time of the block that has created the object,
  *                                   and in clusters with aggregate certificates "bls":"384 hex digits"
  *   katena.io / seeds / current     {"epoch":N,"proof":"base64","seed":"64 hex digits"}
  *
@@ -77,6 +78,8 @@ struct registry_validator {
     char addresses[REGISTRY_ADDRESSES_MAX][REGISTRY_ADDRESS_MAX];
     size_t address_count;
     struct program program;
+    int64_t
+        joined_us; /* 0: it is the first, or an earlier release has dropped that. Only voiding.h reads it */
     /* Where the object stands in the chain: what a change of it has to name. Set by registry_load. */
     uint8_t tx_id[TX_ID_SIZE];
     uint64_t rv;
@@ -104,6 +107,9 @@ bool registry_has_standby(const struct registry_validator *validators, size_t co
 /* Reads an object's content. ERR_INVALID says what is wrong with it. */
 int registry_parse(struct registry_validator *out, const char *name, const void *content, size_t len,
                    struct err *err);
+
+/* The same for a stored object, with its place in the chain. */
+int registry_read(struct registry_validator *out, const struct state_object *object);
 
 /* All validators of a snapshot, ascending by key: at most REGISTRY_MAX. An empty registry gives 0. The array
  * is the caller's to free. */

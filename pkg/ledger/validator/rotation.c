@@ -31,6 +31,11 @@ json_t *rotation_parse(const struct state_object *object, const uint8_t chain_id
     return ours ? json_incref(value) : NULL;
 }
 
+uint32_t rotation_compromised_in(const json_t *current)
+{
+    return (uint32_t)json_int_or(0, current, "compromisedGeneration");
+}
+
 uint32_t rotation_compromised(const struct state_store_ops *ops, struct state_snapshot *snapshot,
                               const uint8_t chain_id[TX_ID_SIZE])
 {
@@ -38,7 +43,7 @@ uint32_t rotation_compromised(const struct state_store_ops *ops, struct state_sn
     if (ops->get(snapshot, &rotation_current_key, &object, NULL))
         return 0;
     json_auto_t *current = rotation_parse(&object, chain_id);
-    return (uint32_t)json_int_or(0, current, "compromisedGeneration");
+    return rotation_compromised_in(current);
 }
 
 void rotation_stamp(uint8_t out[ROTATION_STAMP_SIZE], uint32_t generation,

@@ -31,6 +31,7 @@ json_t *rotation_parse(const struct state_object *object, const uint8_t chain_id
  * in the chain before the keys of that generation are created. */
 uint32_t rotation_compromised(const struct state_store_ops *ops, struct state_snapshot *snapshot,
                               const uint8_t chain_id[TX_ID_SIZE]);
+uint32_t rotation_compromised_in(const json_t *current); /* the content of `current`, or NULL */
 
 /* generation is that of the newest compromise, and secret a key that was created for it. The stamp is valid
  * only for its signer, so that nobody can copy one from a block. */

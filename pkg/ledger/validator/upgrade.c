@@ -3,21 +3,28 @@
 
 #include "codec/json.h"
 #include "validator/registry.h"
+#include "chain/block.h"
 
 #include <string.h>
 
-static const struct resource_key upgrade_key = {REGISTRY_GROUP, "upgrades", "", "current"};
+const struct resource_key upgrade_key = {REGISTRY_GROUP, "upgrades", "", "current"};
 
 bool upgrade_is_key(const struct resource_key *key)
 {
     return key_compare(key, &upgrade_key) == 0;
 }
 
-static uint32_t level_of(const struct state_object *object)
+uint32_t upgrade_level_of(const struct state_object *object)
 {
     json_auto_t *value = json_parse_without_nul(object->content, object->content_len, NULL);
     int64_t level = json_int_or(0, value, "level");
     return level < 0 || level > INT32_MAX ? 0 : (uint32_t)level;
+}
+
+/* A release that adds a level has to carry this time over, or earlier locks can no longer be voided. */
+int64_t upgrade_voiding_since_us(const struct state_object *object)
+{
+    return upgrade_level_of(object) < PROGRAM_LEVEL_VOIDING ? INT64_MAX : block_time_of_rv(object->rv);
 }
 
 uint32_t upgrade_level(const struct state_store_ops *ops, struct state_snapshot *snapshot,
@@ -28,14 +35,14 @@ uint32_t upgrade_level(const struct state_store_ops *ops, struct state_snapshot 
         return 0;
     if (before)
         memcpy(before, object.tx_id, TX_ID_SIZE);
-    return level_of(&object);
+    return upgrade_level_of(&object);
 }
 
 int upgrade_level_at(struct state_view *view, uint32_t *level, struct err *err)
 {
     struct state_object object;
     int rc = state_view_get(view, &upgrade_key, &object, err);
-    *level = rc ? 0 : level_of(&object);
+    *level = rc ? 0 : upgrade_level_of(&object);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 

@@ -43,6 +43,13 @@ int validator_check_plan(struct validator *v, const struct tx *tx, const struct 
 int validator_check_lock(struct validator *v, const struct tx *tx, const struct tx_output *output,
                          const struct tx_input *input, const struct state_object *old, bool may_lock,
                          struct err *err);
+/* From PROGRAM_LEVEL_VOIDING on, for any output: keeps the dates of the level, of validators and of locks
+ * true. old is what it replaces, or NULL. */
+int validator_check_dates(struct validator *v, const struct tx_output *output, const struct state_object *old,
+                          struct err *err);
+/* Whether the object's key lock is void. ERR_NOT_FOUND: nobody has confirmed that; ERR_FORBIDDEN: it is not.
+ */
+int validator_check_voiding(struct validator *v, const struct state_object *locked, struct err *err);
 /* Keeps out of this node's own blocks what another node accepted with compromised keys (rotation.h). */
 int validator_check_stamp(struct validator *v, const struct tx *tx, struct err *err);
 /* Refuses the deletion of a namespace or a CustomResourceDefinition that has locked objects. */

@@ -30,6 +30,7 @@
 #include "http/paths/http_trash.h"
 #include "http/paths/http_volumes.h"
 #include "pki/rotation.h"
+#include "cluster/lock_voiding.h"
 
 #include <string.h>
 
@@ -43,7 +44,7 @@ bool http_katena_handles(const struct http_request *request)
            what == ROUTE_TX || what == ROUTE_USAGE || what == ROUTE_UPGRADE || what == ROUTE_PARTITION ||
            what == ROUTE_BACKUPS || what == ROUTE_VOLUMES || what == ROUTE_TRASH || what == ROUTE_IMAGES ||
            what == ROUTE_REVOCATIONS || what == ROUTE_POD_RANGES || what == ROUTE_COMMITTEE ||
-           what == ROUTE_EXPOSURE;
+           what == ROUTE_EXPOSURE || what == ROUTE_VOIDINGS;
 }
 
 bool http_katena_public(const struct http_request *request)
@@ -199,6 +200,17 @@ static int rotate_ca(struct http_work *work)
     const struct api_user user = api_identity_user(request->who);
     json_auto_t *body = json_parse_without_nul(buf_str(&request->body), request->body.len, NULL);
     return ca_rotation_request(request->http->server, &user, body, &work->body, &request->err);
+}
+
+static int confirm_voiding(struct http_work *work)
+{
+    struct http_request *request = work->request;
+    json_auto_t *body = json_parse_without_nul(buf_str(&request->body), request->body.len, NULL),
+                *result = NULL;
+    int code = lock_voiding_confirm(request->http->server, body, &result, &request->err);
+    if (!code)
+        json_dump_buf(&work->body, result);
+    return code;
 }
 
 static int finish_upgrade(struct http_work *work)
@@ -445,7 +457,7 @@ enum MHD_Result http_katena_run(struct http_request *request)
         err_set(&request->err, ERR_NOT_FOUND, "the server could not find the requested resource");
         return http_reply_err(request);
     }
-    if (method_is(request, "GET") || method_is(request, "HEAD"))
+    if (route->what != ROUTE_VOIDINGS && (method_is(request, "GET") || method_is(request, "HEAD")))
         return run_get(request);
     if (route->what == ROUTE_JOIN && method_is(request, "POST"))
         return http_work_run(request, *route->name ? exchange_token : admit);
@@ -476,6 +488,8 @@ enum MHD_Result http_katena_run(struct http_request *request)
         return http_work_run(request, http_trash_purge);
     if (route->what == ROUTE_REVOCATIONS && method_is(request, "POST"))
         return http_work_run(request, http_revocations_add);
+    if (route->what == ROUTE_VOIDINGS && method_is(request, "POST"))
+        return http_work_run(request, confirm_voiding);
     if (route->what == ROUTE_POD_RANGES && method_is(request, "POST"))
         return http_work_run(request, http_pod_ranges_add);
     if (route->what == ROUTE_IMAGES && method_is(request, "POST"))

@@ -6,6 +6,9 @@
 #include "validator/upgrade.h"
 #include "validator/validator_internal.h"
 #include "validator_fixture.h"
+#include "validator/voiding.h"
+#include "validator/rotation.h"
+#include "chain/script.h"
 
 #define HEAD "{\"metadata\":{\"name\":\"a\",\"resourceVersion\":\""
 #define OBJECT(metadata, rest) HEAD TX_RV_PLACEHOLDER "\"" metadata "}," rest "}"
@@ -30,6 +33,7 @@ struct write {
     struct resource_key key;
     const char *content; /* NULL: a deletion */
     const char *user, *intent;
+    const char *origin; /* the value of its term; NULL: it has none */
     uint32_t rv_offset;
     bool encrypted, without_term;
     struct lock lock;
@@ -65,6 +69,7 @@ static int submit(struct write w)
         tx_set_user(tx, w.user, NULL, 0);
     if (w.intent)
         tx_set_intent(tx, w.intent, strlen(w.intent));
+    const struct tx_index_term terms[] = {{LOCK_TERM, LOCK_TERM_VALUE}, {LOCK_ORIGIN_TERM, w.origin}};
     struct tx_input input = {TX_INPUT_DIRECT, w.key, {0}, (uint8_t *)unlock.data, unlock.len};
     memcpy(input.tx_id, old.tx_id, TX_ID_SIZE);
     tx_add_input(tx, &input);
@@ -79,8 +84,10 @@ static int submit(struct write w)
                                           .rv_offset = w.content ? w.rv_offset : 0,
                                           .lock = (uint8_t *)lock.data,
                                           .lock_len = lock.len,
-                                          .terms = &(struct tx_index_term){LOCK_TERM, LOCK_TERM_VALUE},
-                                          .term_count = lock.len && !w.without_term});
+                                          .terms = terms,
+                                          .term_count = !lock.len || w.without_term ? 0
+                                                        : w.origin                  ? 2
+                                                                                    : 1});
     tx_fixture_sign(&f.tx, tx);
     return run(tx);
 }
@@ -377,6 +384,246 @@ static void test_reencryption_needs_all_validators(void **state)
     accepted(w);
 }
 
+/* ---- voiding ---- */
+
+enum { HOME, OFFICE, BARN, ADDED, SERVERS };
+static struct user servers[SERVERS];
+static int64_t joined_us[SERVERS];
+
+static int compare_validators(const void *a, const void *b)
+{
+    const struct registry_validator *left = a, *right = b;
+    return memcmp(left->key, right->key, TX_KEY_SIZE);
+}
+
+/* members has a bit for each server. One that is new joins now. The first of them signs from now on. */
+static void set_members(unsigned members)
+{
+    static struct registry_validator registry[SERVERS];
+    size_t count = 0;
+    for (int i = SERVERS - 1; i >= 0; i--) {
+        if (!(members & 1u << i))
+            continue;
+        joined_us[i] = joined_us[i] ?: f.head.time_us;
+        registry[count] = (struct registry_validator){.joined_us = joined_us[i], .name = {(char)('a' + i)}};
+        memcpy(registry[count++].key, servers[i].key, TX_KEY_SIZE);
+        memcpy(f.tx.public_key, servers[i].key, TX_KEY_SIZE);
+        memcpy(f.tx.secret_key, servers[i].secret, sizeof(servers[i].secret));
+    }
+    qsort(registry, count, sizeof(*registry), compare_validators);
+    f.chain.registry = registry;
+    f.chain.registry_count = count;
+}
+
+#define BIT(server) (1u << (server))
+#define REMAINING (BIT(HOME) | BIT(OFFICE))
+
+static int setup_three_servers(void **state)
+{
+    setup(state);
+    memset(joined_us, 0, sizeof(joined_us));
+    for (int i = 0; i < SERVERS; i++)
+        tx_fixture_key(servers[i].key, servers[i].secret, (uint8_t)(70 + i));
+    set_members(REMAINING | BIT(BARN));
+    return 0;
+}
+
+static void raise_level(void)
+{
+    accepted(plain(level, "{\"level\":8}"));
+}
+
+static struct write dated(const char *origin, struct write w)
+{
+    w.origin = origin;
+    return w;
+}
+
+static int64_t lock_time_us(void)
+{
+    const struct state_object object = current(crate);
+    return lock_origin_of(&object).time_us;
+}
+
+/* The servers with these bits confirm that the lock of that time is void. */
+static void confirm_void(unsigned signers, int64_t time_us)
+{
+    const struct voiding voiding = voiding_of(f.chain.id, &crate, time_us);
+    const struct resource_key key = {"katena.io", VOIDINGS, "", voiding.name};
+    json_auto_t *content = json_object();
+    for (int i = 0; i < SERVERS; i++)
+        if (signers & BIT(i))
+            voiding_confirm(content, &voiding, servers[i].secret);
+    mem_auto char *text = json_dumps(content, 0);
+    if (state_view_get(f.view, &key, &(struct state_object){0}, NULL))
+        create(key, text);
+    else
+        accepted(plain(key, text));
+}
+
+static void test_voiding_takes_every_remaining_server(void **state)
+{
+    (void)state;
+    raise_level();
+    accepted(dated("3", locking(crate)));
+    int64_t time_us = lock_time_us();
+    confirm_void(REMAINING | BIT(BARN), time_us);
+    refused(change(LOCK_UNLOCK, A), "has been removed");
+    set_members(REMAINING);
+    confirm_void(BIT(HOME) | BIT(BARN), time_us);
+    refused(change(LOCK_UNLOCK, A), "\"b\" has not confirmed");
+    confirm_void(REMAINING, time_us);
+
+    /* A signed change does not invalidate the confirmations, and they allow nothing but the end. */
+    mem_auto char *origin = mem_printf("3,%lld", (long long)time_us);
+    accepted(dated(origin, approved(change(LOCK_CHANGE, B))));
+    refused(dated(origin, change(LOCK_CHANGE, A)), "lacks the signatures");
+    refused(as("editor", change(LOCK_UNLOCK, B)), "requires the verb");
+    accepted(change(LOCK_UNLOCK, A));
+
+    accepted(dated("2", locking(crate)));
+    set_members(BIT(HOME));
+    refused(change(LOCK_DELETE, NULL), "lacks the signatures");
+    confirm_void(BIT(HOME), lock_time_us());
+    accepted(change(LOCK_DELETE, NULL));
+}
+
+static void test_adding_and_removing_servers_is_no_master_key(void **state)
+{
+    (void)state;
+    const unsigned all = REMAINING | BIT(BARN);
+    raise_level();
+    accepted(dated("3", locking(crate)));
+    confirm_void(all | BIT(ADDED), lock_time_us());
+    set_members(all | BIT(ADDED));
+    create(rotation_current_key, "{}");
+    set_members(all);
+    refused(change(LOCK_UNLOCK, A), "has been removed");
+    set_members(BIT(ADDED));
+    refused(change(LOCK_UNLOCK, A), "all servers have joined after");
+
+    /* A replacement does not hide a removal, and has to confirm too. */
+    set_members(REMAINING | BIT(ADDED));
+    confirm_void(REMAINING, lock_time_us());
+    refused(change(LOCK_UNLOCK, A), "\"d\" has not confirmed");
+    confirm_void(REMAINING | BIT(ADDED), lock_time_us());
+    accepted(change(LOCK_UNLOCK, A));
+}
+
+static void test_a_lock_after_the_removal_of_a_stolen_server(void **state)
+{
+    (void)state;
+    char chain[2 * TX_ID_SIZE + 1];
+    hex_encode(chain, f.chain.id, TX_ID_SIZE);
+    mem_auto char *rotation = mem_printf("{\"chain\":\"%s\",\"compromisedGeneration\":1}", chain);
+    raise_level();
+    create(rotation_current_key, rotation);
+    set_members(REMAINING);
+    assert_int_equal(submit(dated("2", locking(crate))), ERR_STALE);
+    accepted(dated("3", locking(crate)));
+    confirm_void(REMAINING, lock_time_us());
+    accepted(change(LOCK_UNLOCK, A));
+}
+
+/* Below the level, any node can write any origin. */
+static void test_locks_from_before_the_level_hold(void **state)
+{
+    const char *const forged[] = {NULL, "3", "3,4000000000000000"};
+    for (size_t i = 0; i < sizeof(forged) / sizeof(*forged); i++) {
+        accepted(dated(forged[i], locking(crate)));
+        set_members(REMAINING);
+        confirm_void(REMAINING, lock_time_us());
+        refused(change(LOCK_UNLOCK, A), "before the cluster had feature level 8");
+        raise_level();
+        refused(change(LOCK_UNLOCK, A), "before the cluster had feature level 8");
+        assert_int_equal(submit(dated("3", unsigned_write(crate, A))), ERR_STALE);
+        teardown(state);
+        setup_three_servers(state);
+    }
+}
+
+static void test_the_origin_of_a_lock_cannot_be_chosen(void **state)
+{
+    (void)state;
+    raise_level();
+    const char *const wrong[] = {NULL, "2", "4", "03", "3,1"};
+    for (size_t i = 0; i < sizeof(wrong) / sizeof(*wrong); i++)
+        assert_int_equal(submit(dated(wrong[i], locking(crate))), ERR_STALE);
+    accepted(dated("3", locking(crate)));
+    int64_t time_us = lock_time_us();
+    assert_int_equal(time_us, f.head.time_us);
+    mem_auto char *right = mem_printf("3,%lld", (long long)time_us),
+                  *earlier = mem_printf("3,%lld", (long long)time_us - 1);
+    const char *const changed[] = {NULL, "3", earlier};
+    for (size_t i = 0; i < sizeof(changed) / sizeof(*changed); i++)
+        assert_int_equal(submit(dated(changed[i], unsigned_write(crate, A))), ERR_STALE);
+    accepted(dated(right, unsigned_write(crate, A)));
+    assert_int_equal(lock_time_us(), time_us);
+
+    assert_int_equal(submit(plain(level, "{\"level\":7}")), ERR_INVALID);
+    assert_int_equal(submit(plain(level, "{\"level\":8}")), ERR_INVALID);
+    assert_int_equal(submit(plain(level, NULL)), ERR_INVALID);
+}
+
+static int register_server(const struct registry_validator *server, const struct registry_validator *before)
+{
+    struct tx *tx = registry_put_tx(server, before);
+    memcpy(tx->chain_id, f.chain.id, TX_ID_SIZE);
+    tx->time_us = f.tx.now_us;
+    tx_fixture_sign(&f.tx, tx);
+    int rc = run(tx);
+    static struct registry_validator *registry;
+    free(registry);
+    f.chain.registry_count = registry_load(&registry, state_mem_ops(), f.snapshot);
+    f.chain.registry = registry;
+    return rc;
+}
+
+static void test_the_time_of_a_join_cannot_be_chosen(void **state)
+{
+    (void)state;
+    static struct registry_validator first = {.name = "first", .phase = REGISTRY_ACTING},
+                                     second = {.name = "second"}, stored;
+    memcpy(first.key, f.tx.public_key, TX_KEY_SIZE);
+    memcpy(second.key, users[STRANGER].key, TX_KEY_SIZE);
+    raise_level();
+    assert_int_equal(register_server(&first, NULL), 0);
+    assert_int_equal(register_server(&second, NULL), 0);
+    int64_t time_us = f.head.time_us;
+    for (int change = 0; change < 2; change++) {
+        stored = *registry_find(f.chain.registry, f.chain.registry_count, second.key);
+        assert_int_equal(stored.joined_us, time_us);
+        stored.joined_us--;
+        assert_int_equal(register_server(&second, &stored), ERR_STALE);
+        stored.joined_us++;
+        assert_int_equal(register_server(&second, &stored), 0);
+    }
+}
+
+/* They would outlast the removal of their maker, or prevent it. */
+static void test_no_lock_is_beyond_voiding(void **state)
+{
+    (void)state;
+    const struct resource_key keys[] = {rotation_current_key, {"katena.io", VOIDINGS, "", "a"}};
+    raise_level();
+    for (size_t i = 0; i < sizeof(keys) / sizeof(*keys); i++) {
+        create(keys[i], A);
+        refused(dated("3", locking(keys[i])), "cannot be voided");
+    }
+    struct tx *tx = tx_fixture_new(&f.tx, "create");
+    tx_add_output(tx, &(struct tx_output){.op = TX_OUTPUT_PUT,
+                                          .key = {"example.com", "barrels", "", "a"},
+                                          .uid = "a",
+                                          .encoding = TX_CONTENT_PLAIN,
+                                          .content = (const uint8_t *)"{}",
+                                          .content_len = 2,
+                                          .lock = (const uint8_t[]){SCRIPT_RBAC},
+                                          .lock_len = 1});
+    tx_fixture_sign(&f.tx, tx);
+    assert_int_equal(run(tx), ERR_FORBIDDEN);
+    assert_non_null(strstr(err.message, "cannot be voided"));
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_a_node_cannot_change_it, setup, teardown),
     cmocka_unit_test_setup_teardown(test_signatures_and_rbac, setup, teardown),
@@ -386,6 +633,16 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_namespaces_and_definitions, setup, teardown),
     cmocka_unit_test_setup_teardown(test_a_free_field_cannot_disable_a_role, setup, teardown),
     cmocka_unit_test_setup_teardown(test_reencryption_needs_all_validators, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_voiding_takes_every_remaining_server, setup_three_servers, teardown),
+    cmocka_unit_test_setup_teardown(test_adding_and_removing_servers_is_no_master_key, setup_three_servers,
+                                    teardown),
+    cmocka_unit_test_setup_teardown(test_a_lock_after_the_removal_of_a_stolen_server, setup_three_servers,
+                                    teardown),
+    cmocka_unit_test_setup_teardown(test_locks_from_before_the_level_hold, setup_three_servers, teardown),
+    cmocka_unit_test_setup_teardown(test_the_origin_of_a_lock_cannot_be_chosen, setup_three_servers,
+                                    teardown),
+    cmocka_unit_test_setup_teardown(test_no_lock_is_beyond_voiding, setup_three_servers, teardown),
+    cmocka_unit_test_setup_teardown(test_the_time_of_a_join_cannot_be_chosen, setup, teardown),
 };
 
 UNIT_MAIN(tests)
