@@ -168,12 +168,19 @@ static void check_below(struct field_errors *errors, const struct where *at, con
         check_disk(errors, AT_INDEX(AT(at, "volumes"), i), json_array_get(volumes, i));
 }
 
+static size_t count_faults(const json_t *value, const json_t *object)
+{
+    struct field_errors found = {0};
+    check_below(&found, NULL, value, object);
+    size_t count = found.count + found.more;
+    field_errors_free(&found);
+    return count;
+}
+
+/* An object may keep the faults with which an earlier release has stored it, but not get more. */
 void check_pod_parts(struct field_errors *errors, const json_t *object, const json_t *old)
 {
-    struct field_errors before = {0};
-    if (old)
-        check_below(&before, NULL, old, object);
-    if (!before.count)
+    size_t stored = old ? count_faults(old, object) : 0;
+    if (!stored || count_faults(object, object) > stored)
         check_below(errors, NULL, object, object);
-    field_errors_free(&before);
 }
