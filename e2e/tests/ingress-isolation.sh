@@ -56,11 +56,12 @@ wait_for 60 test -e listening
   clientConfig: {url: 'https://127.0.0.1:18443/', caBundle: $(base64 -w0 hook.crt)},
   rules: [{apiGroups: [networking.k8s.io], apiVersions: [v1], operations: [UPDATE], resources: [ingresses/status]}]}]}
 YAML
-ingress held a / | k apply -f -
-wait_for 60 test -e held
+is_held() { [ -e held ] || { ingress "held$RANDOM" a / | k apply -f - && false; }; }
+wait_for 60 is_held
 service a 18002 | k apply -f -
 wait_equal 60 b get http://shop.test/
 [ ! -e given-up ] || fail "the endpoints have changed only after the write has ended"
 "$KUBECTL" delete validatingwebhookconfiguration "$NS"
 kill "$hook"
-wait_contains 60 "$address" k get ingress held -o 'jsonpath={.status}'
+without_address() { k get ingress -o json | jq '[.items[] | select(.status.loadBalancer.ingress | not)] | length'; }
+wait_equal 60 0 without_address

@@ -166,6 +166,32 @@ static void test_ingress_certificates_need_the_label(void **state)
     reads(403, "secrets", "unused");
 }
 
+static void test_it_reads_client_cas_only_without_private_data(void **state)
+{
+    static const char *const cases[][2] = {
+        {"public", "'ca.crl'"}, {"signing", "'tls.key'"}, {"login", "'token'"}};
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        creates(&admin, 201, "secrets", "{'metadata':{'name':'%s'},'data':{'ca.crt':'eA==',%s:'eA=='}}",
+                cases[i][0], cases[i][1]);
+        creates(&admin, 201, "ingresses",
+                "{'metadata':{'name':'%s','annotations':{'nginx.ingress.kubernetes.io/"
+                "auth-tls-secret':'default/%s'}},"
+                "'spec':{'defaultBackend':{'service':{'name':'web','port':{'number':80}}}}}",
+                cases[i][0], cases[i][0]);
+    }
+    creates(&admin, 201, "secrets", "{'metadata':{'name':'unused'},'data':{'ca.crt':'eA=='}}");
+    creates(&admin, 201, "helmchartconfigs", "{'metadata':{'name':'traefik'}}");
+    reads(403, "secrets", "public");
+    allow(AGENT_ALLOW_INGRESS);
+    reads(200, "secrets", "public");
+    reads(403, "secrets", "signing");
+    reads(403, "secrets", "login");
+    reads(403, "secrets", "unused");
+    reads(403, "helmchartconfigs", "traefik"); /* only that of kube-system */
+    lists(403, "helmchartconfigs");
+}
+
 /* A write to the status drops some of the metadata before admission sees it. */
 static void assert_status_keeps_metadata(const char *resource, const char *text)
 {
@@ -468,6 +494,7 @@ static void test_its_requests_are_limited(void **state)
 static const struct CMUnitTest tests[] = {
     CASE(test_it_reads_what_its_pods_need_whatever_is_bound),
     CASE(test_ingress_certificates_need_the_label),
+    CASE(test_it_reads_client_cas_only_without_private_data),
     CASE(test_it_cannot_attract_pods),
     CASE(test_it_claims_no_addresses_of_others),
     CASE(test_it_writes_only_its_own_pods_and_events),

@@ -1,7 +1,7 @@
 /*
  * The real haproxy gets random routes and Middlewares, and requests for them. It accepts every configuration,
- * answers every request, and keeps serving a bystander. SEED repeats a run, and ROUNDS makes it longer. Needs
- * root.
+ * answers every request, and keeps serving a bystander. SEED repeats a run, and ROUNDS makes it longer, with
+ * a new seed. Needs root.
  */
 #include "net_fixture.h"
 #include "random_objects.h"
@@ -210,7 +210,8 @@ static void run_round(void)
 
 static void test_haproxy_serves_random_objects(void **state)
 {
-    const unsigned seed = getenv("SEED") ? (unsigned)strtoul(getenv("SEED"), NULL, 10) : (unsigned)time(NULL);
+    const unsigned other = getenv("ROUNDS") ? (unsigned)time(NULL) : 1;
+    const unsigned seed = getenv("SEED") ? (unsigned)strtoul(getenv("SEED"), NULL, 10) : other;
     const long rounds = strtol(getenv("ROUNDS") ?: ROUNDS, NULL, 10);
     mem_auto char *program = subprocess_find("haproxy");
     pthread_t pod;

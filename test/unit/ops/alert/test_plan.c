@@ -268,6 +268,11 @@ static void test_an_ingress_that_answers_503(void **state)
     assert_false(is_served(index, "katena", "'number':81", "{}"));
     assert_false(is_served(index, "katena", "'number':80", "")); /* closed */
     assert_true(is_served(index, "nginx", "'number':80", ""));
+    index_add(index, "services",
+              jq("{'metadata':{'namespace':'shop','name':'web','annotations':{'konghq.com/plugins':'key'}},"
+                 "'spec':{'ports':[{'name':'http','port':80}]}}"));
+    assert_false(is_served(index, "katena", "'number':80", "{}"));
+    assert_true(is_served(index, "nginx", "'number':80", "{}"));
 }
 
 static void test_only_the_witness_ends_it(void **state)
