@@ -32,7 +32,7 @@ echo "an object that haproxy rejects"
 } | k apply -f -
 wait_equal 60 a get http://shop.test/
 check_equal "$(code http://odd.test/)" 503
-wait_contains 60 "it is blocked: haproxy rejects its configuration" events
+wait_contains 60 "it is blocked: haproxy rejects its configuration: unknown keyword 'poison'" events
 ingress later a / | k apply -f -
 wait_equal 60 a get http://later.test/
 ingress odd a / | k apply -f -

@@ -144,6 +144,18 @@ static int run(const char *dir, json_t *files, const char **argv, struct err *er
     return write_files(dir, files, err) ?: subprocess_run(&call, NULL, err);
 }
 
+/* Keeps the text of the first alert, without the process ID and the line, which differ each time. */
+static void keep_first_alert(struct err *err)
+{
+    mem_auto char *all = mem_strdup(err->message);
+    char *alert = strstr(all, "[ALERT]"), *next = alert ? strstr(alert + 1, " [ALERT]") : NULL;
+    if (next)
+        *next = '\0';
+    const char *text = alert ? strstr(alert, "] : ") ?: strstr(alert, ") : ") : NULL;
+    if (text)
+        err_set(err, ERR_INVALID, "%s", text + strlen("] : "));
+}
+
 int haproxy_check(const char *dir, const struct haproxy_setup *setup, struct err *err)
 {
     mem_auto char *own = mem_printf("%s/check", dir);
@@ -151,6 +163,8 @@ int haproxy_check(const char *dir, const struct haproxy_setup *setup, struct err
     const char *argv[] = {NULL, "-c", "-f", HAPROXY_CONFIG, NULL};
     const int rc = run(own, files, argv, err);
     tree_remove(own);
+    if (rc == ERR_INVALID)
+        keep_first_alert(err);
     return rc;
 }
 

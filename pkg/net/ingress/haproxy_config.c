@@ -164,9 +164,11 @@ static void put_proxies(struct buf *out, const struct haproxy_setup *setup, bool
     buf_printf(out, "  bind unix@" HAPROXY_ROOT "/next.sock %s\n%s", private, from_predecessors);
     haproxy_put_checks(out);
     haproxy_put_routing(out, setup->plan);
+    haproxy_put_dispatch(out);
     haproxy_put_clients(out, setup);
-    buf_puts(out, to_successor);
     haproxy_put_routing(out, setup->plan);
+    buf_puts(out, to_successor);
+    haproxy_put_dispatch(out);
     haproxy_put_gateway_sections(out, setup);
     put_challenges(out, setup->plan->thumbprint);
     haproxy_put_filter_sections(out, setup->plan, private);

@@ -132,6 +132,10 @@ void haproxy_put_routing(struct buf *out, const struct ingress_plan *plan)
     put_comparison(out, plan, "stripped",
                    REPLACE("(;|%3b)[^/]*", "") REPLACE("%25(?=[2-7][0-9a-f])", "%") SEPARATE, "ambiguous");
     put_rewriting(out);
+}
+
+void haproxy_put_dispatch(struct buf *out)
+{
     buf_puts(out, "  use_backend %[var(txn.to)]" HAPROXY_FOR_UPGRADES
                   " if { req.hdr(upgrade) -m found } { var(txn.to) -m end _h2c _https }\n"
                   "  use_backend %[var(txn.to)]" HAPROXY_FOR_GRPC " if { var(txn.to) -m end _http }"
