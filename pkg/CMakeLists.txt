@@ -44,7 +44,6 @@ katena_component(net/proxy DEPS helpers quarantine LIBS PkgConfig::NFTABLES PkgC
 target_link_options(katena_proxy INTERFACE # see nft.c
   LINKER:--undefined=mnl_socket_recvfrom,--export-dynamic-symbol=mnl_socket_recvfrom)
 katena_component(net/vip DEPS helpers)
-pkg_check_modules(PSL REQUIRED IMPORTED_TARGET GLOBAL libpsl)
 katena_component(net/ingress DEPS helpers https quarantine LIBS PkgConfig::OPENSSL PkgConfig::PCRE2 PkgConfig::PSL)
 katena_embed(ingress ingress_filters_lua pkg/net/ingress/haproxy_filters.lua)
 
