@@ -85,15 +85,15 @@ static void print_locks(const json_t *locks)
     {
         const char *namespace = json_str_or_empty(item, "namespace");
         const json_t *keys = json_at(item, "keys");
-        output_line("  %-20s  %s %s%s%s%s", json_str(item, "time") ?: "-",
-                    json_str_or_empty(item, "resource"), namespace, *namespace ? "/" : "",
-                    json_str_or_empty(item, "name"),
-                    json_at(item, "time") ? "" : " (from before feature level 8, so it cannot be voided)");
+        output_line(
+            "  %-20s  %s %s%s%s%s", json_str(item, "time") ?: "-", json_str_or_empty(item, "resource"),
+            namespace, *namespace ? "/" : "", json_str_or_empty(item, "name"),
+            json_at(item, "time") ? ""
+                                  : " (perhaps older: it precedes feature level 8, and cannot be voided)");
         for (size_t k = 0; k < json_array_size(keys); k++)
             output_line("    locked by %s", json_or_empty_(json_array_get(keys, k)));
     }
-    puts("After the removal, void any other as root on every server: katena unlock KIND/NAME --recover "
-         "--delete");
+    puts("To void a lock after the removal, run as root on every server: katena unlock KIND/NAME --recover");
 }
 
 void exposure_print(const json_t *report)

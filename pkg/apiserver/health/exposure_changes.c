@@ -11,6 +11,7 @@
 #include "validator/committee.h"
 #include "validator/registry.h"
 #include "validator/voiding.h"
+#include "validator/upgrade.h"
 
 #include <string.h>
 
@@ -170,11 +171,15 @@ static void note_if_written(void *arg, const struct state_object *state)
         ensure_item(c, &state->key);
 }
 
-/* A lock without a date may be new if its object was written since. */
+/* A lock without a date is older than the level. Within that, it may be new if its object was written since.
+ */
 static void add_locks(json_t *report, const struct changes *c, int64_t since_us)
 {
     const struct state_store_ops *ops = ledger_store_ops(c->ledger);
     struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(c->ledger));
+    struct state_object level;
+    bool all_dated =
+        !ops->get(snapshot, &upgrade_key, &level, NULL) && upgrade_voiding_since_us(&level) < since_us;
     struct state_iter *iter = ops->iter_index(snapshot, LOCK_TERM, LOCK_TERM_VALUE);
     json_t *locks = json_array_ensure(report, "locks");
     for (struct state_object object; ops->iter_next(iter, &object);) {
@@ -183,7 +188,7 @@ static void add_locks(json_t *report, const struct changes *c, int64_t since_us)
         char time[TIMEFMT_MAX];
         struct lock lock;
         if (!lock_decode(&lock, object.lock, object.lock_len) ||
-            (time_us ? time_us < since_us : object.rv <= c->since_rv))
+            (time_us ? time_us < since_us : all_dated || object.rv <= c->since_rv))
             continue;
         timefmt_seconds(time, time_us / 1000000);
         json_t *item =
