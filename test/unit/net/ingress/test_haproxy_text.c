@@ -1,12 +1,11 @@
 /* The real haproxy accepts the configuration, whatever users write: a refusal would block their objects. */
 #include "ingress_text.h"
+#include "seed.h"
 #include "unit.h"
 
 #include "base/file.h"
 #include "base/subprocess.h"
 #include "base/tree_remove.h"
-
-#include <time.h>
 
 #define RANDOM_TEXTS "40" /* or as many as INGRESS_TEXTS says */
 
@@ -45,7 +44,7 @@ static void test_any_text_gives_a_valid_configuration(void **state)
     const size_t count = sizeof(pieces) / sizeof(*pieces);
     const long texts = strtol(getenv("INGRESS_TEXTS") ?: RANDOM_TEXTS, NULL, 10);
     mem_auto char *program = subprocess_find("haproxy");
-    unsigned seed = (unsigned)time(NULL);
+    unsigned seed = seed_draw();
     (void)state;
     if (!program)
         skip();
