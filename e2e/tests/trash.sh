@@ -1,4 +1,4 @@
-# The volume trash on a disk of 100 MiB: its limit, giving way to new volumes, and `katena volume trash`.
+# The volume trash on a disk of 100 MiB: large volumes, giving way to new volumes, and `katena volume trash`.
 wait_for 60 node_started
 node=$(k get nodes -o 'jsonpath={.items[0].metadata.name}')
 mkdir disk
@@ -31,13 +31,11 @@ deleted() { # NAME BYTES
     wait_equal 60 "" find disk -maxdepth 1 -name 'pvc-*'
 }
 
-echo "a tenth of the disk, oldest first"
-for name in a b c; do deleted $name 4M; done
-check_equal "$(listed)" "b c"
-wait_contains 30 "because the trash is full" purges
-deleted large 11M
-check_equal "$(listed)" "b c"
-wait_contains 30 "larger than 10 % of the disk" purges
+echo "size alone purges nothing"
+deleted large 60M
+for name in b c; do deleted $name 4M; done
+check_equal "$(listed)" "large b c"
+trash purge "$NS/large"
 
 echo "a new volume takes what it needs, unless it cannot fit anyway"
 claim huge always 1Gi

@@ -125,18 +125,11 @@ static struct usage usage_at(const struct trash *t, const char *path)
     return usage;
 }
 
-static uint64_t limit_at(const char *path)
-{
-    struct statvfs fs;
-    return statvfs(path, &fs) == 0 && fs.f_blocks ? disk_space_share(&fs, TRASH_DISK_PERCENT) : UINT64_MAX;
-}
-
-/* The next entry to purge from the disk of a path; NULL: the trash is within its limits. */
+/* The next entry to purge from the disk of a path; NULL: the trash is within its limit. */
 static struct trash_entry *find_excess(const struct trash *t, const char *path)
 {
-    struct usage usage = usage_at(t, path);
-    if (usage.count <= TRASH_ENTRIES_MAX)
-        return usage.bytes > limit_at(path) ? usage.oldest : NULL;
+    if (usage_at(t, path).count <= TRASH_ENTRIES_MAX)
+        return NULL;
     struct trash_entry *entries[TRASH_ENTRIES_MAX + 1];
     uint64_t disk = trash_store_disk(path);
     size_t count = 0;
@@ -201,13 +194,10 @@ static int revert_arrivals(struct trash *t, const char *name, struct err *err)
     return 0;
 }
 
-/* A volume that can never fit pushes out no others. */
 static int add(struct trash *t, const json_t *volume, int64_t bytes, int64_t retention_us,
                const atomic_bool *stop, struct err *err)
 {
     mem_auto char *parent = local_volume_parent(volume);
-    if ((uint64_t)bytes > limit_at(parent))
-        return err_set(err, ERR_TOO_LARGE, "it is larger than %d %% of the disk", TRASH_DISK_PERCENT);
     struct trash_entry *entry = mem_alloc(sizeof(*entry)), **end = &t->entries;
     *entry = (struct trash_entry){.volume = trash_volume_record(volume),
                                   .bytes = bytes,

@@ -7,7 +7,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define TRASH_DISK_PERCENT 10
 #define TRASH_ENTRIES_MAX 1000 /* for each disk */
 #define TRASH_ID_LENGTH 10
 /* After a boot, the wall clock gets this long to be set before it is trusted. */
