@@ -416,7 +416,7 @@ static int remove_node(struct remote *remote, const void *arguments, const char 
     bool removable = object_only || (member && json_array_size(json_at(members, "items")) > 1);
     bool itself = strcmp(word, json_str_or_empty(status, "node")) == 0;
     if (removable && !a->allow_data_loss)
-        code = node_volumes_check(remote, members, word, err);
+        code = node_volumes_await(remote, members, word, a->timeout_us, err);
     if (!code)
         code = object_only ? delete_object(remote, word, err) : remove_member(remote, a, word, itself, err);
     if (code)

@@ -1,6 +1,9 @@
 /* See node_volumes.h. */
 #include "node_volumes.h"
 
+#include "progress.h"
+
+#include "base/clock.h"
 #include "base/mem.h"
 #include "client/kube.h"
 #include "cluster/nodes.h"
@@ -11,14 +14,17 @@
 #include "volume/local/local_volume_plan.h"
 
 #include <stdio.h>
+#include <unistd.h>
 
 #define ASK_TIMEOUT_S 60L
+#define LOOK_US 500000
 
 struct cluster {
     const char *leaving;
     json_t *nodes, *claims; /* lists of objects */
     json_t *running;        /* a member for each node that is reachable, and stays */
     bool leaving_runs;
+    bool planned; /* a running node has to make final copies */
 };
 
 static bool is_on(const json_t *volume, const char *name, const json_t *labels)
@@ -54,16 +60,25 @@ static bool has_wanted_data(const json_t *volume)
     return *local_volume_path(volume) && json_at(volume, "spec", "claimRef") && (!released || retained);
 }
 
-static bool copying_fails(const struct cluster *c, const json_t *volume)
+/* That the pods may run on no other node puts no data at risk. */
+static bool is_at_risk(const struct cluster *c, const json_t *volume)
 {
     size_t i;
     json_t *claim;
     json_array_foreach(json_at(c->claims, "items"), i, claim)
     {
         if (!strcmp(json_str_or_empty(claim, "spec", "volumeName"), kube_name(volume)))
-            return !strcmp(kube_condition_status(claim, "Kept"), "False");
+            return !strcmp(kube_condition_status(claim, "Kept"), "False") &&
+                   strcmp(json_str_or_empty(kube_condition(claim, "Kept"), "reason"),
+                          KEPT_NO_ELIGIBLE_NODE) != 0;
     }
     return false;
+}
+
+/* A node replicates only the directories that it has provisioned. */
+static bool owes_final_copy(const struct cluster *c, const json_t *volume)
+{
+    return c->planned && c->leaving_runs && local_volume_has_own_directory(volume);
 }
 
 /* Why the volume needs the node; NULL: it does not. A holder that is down makes no newer copy. */
@@ -84,9 +99,11 @@ static const char *need_of(const struct cluster *c, const json_t *volume)
     }
     if (here && !copied)
         return "replicated volume whose latest replica is on no other running node";
+    if (here && c->leaving_runs && is_at_risk(c, volume))
+        return "replicated volume whose claim has the condition Kept=False";
     if (here)
-        return c->leaving_runs && copying_fails(c, volume)
-                   ? "replicated volume whose replicas are out of date"
+        return owes_final_copy(c, volume) && !json_equal(json_at(state, "last"), newest)
+                   ? "replicated volume that has not been handed over with a final copy"
                    : NULL;
     bool last = !copied && !json_at(c->running, local_volume_node(volume)) &&
                 json_equal(json_at(state, "on", c->leaving, "id"), newest);
@@ -107,32 +124,81 @@ static void note_members(struct cluster *c, const json_t *members)
     }
 }
 
-int node_volumes_check(struct remote *remote, const json_t *members, const char *node, struct err *err)
+static bool is_cordoned(const struct cluster *c)
 {
-    json_auto_t *volumes = NULL, *nodes = NULL, *claims = NULL, *running = json_object();
+    size_t i;
+    json_t *node;
+    json_array_foreach(json_at(c->nodes, "items"), i, node)
+    {
+        if (!strcmp(kube_name(node), c->leaving))
+            return json_bool_at(node, "spec", "unschedulable");
+    }
+    return false;
+}
+
+/* Adds a line for each volume that needs the node. *moving: all of them are about to leave it. */
+static int find_needs(struct remote *remote, struct cluster *c, json_t *lines, bool *moving, struct err *err)
+{
+    json_auto_t *volumes = NULL, *nodes = NULL, *claims = NULL;
     if (remote_ask(remote, "GET", "/api/v1/persistentvolumes", NULL, ASK_TIMEOUT_S, &volumes, err) ||
         (json_array_size(json_at(volumes, "items")) &&
          (remote_ask(remote, "GET", "/api/v1/nodes", NULL, ASK_TIMEOUT_S, &nodes, err) ||
           remote_ask(remote, "GET", "/api/v1/persistentvolumeclaims", NULL, ASK_TIMEOUT_S, &claims, err))))
-        return err_wrap(err, "cannot check the volumes of \"%s\" (--allow-data-loss skips that)", node);
-    struct cluster c = {.leaving = node, .nodes = nodes, .claims = claims, .running = running};
-    size_t i, count = 0;
+        return err_wrap(err, "cannot check the volumes of \"%s\" (--allow-data-loss skips that)", c->leaving);
+    size_t i;
     json_t *volume;
-    note_members(&c, members);
+    c->nodes = nodes;
+    c->claims = claims;
+    *moving = c->leaving_runs && is_cordoned(c);
     json_array_foreach(json_at(volumes, "items"), i, volume)
     {
-        const char *need = need_of(&c, volume);
+        const char *need = need_of(c, volume);
         const json_t *claim = json_at(volume, "spec", "claimRef");
-        if (need)
-            fprintf(stderr, "%s/%s (%s): %s\n", json_str_or_empty(claim, "namespace"),
-                    json_str_or_empty(claim, "name"), kube_name(volume), need);
-        count += need != NULL;
+        if (!need)
+            continue;
+        *moving &= storage_is_kept(volume) && is_only_here(c, volume);
+        json_array_append_new(lines, json_sprintf("%s/%s (%s): %s", json_str_or_empty(claim, "namespace"),
+                                                  json_str_or_empty(claim, "name"), kube_name(volume), need));
     }
+    c->nodes = c->claims = NULL;
+    return 0;
+}
+
+static int check(struct remote *remote, const json_t *members, struct cluster c, int64_t until_us,
+                 struct err *err)
+{
+    json_auto_t *running = json_object(), *lines = json_array();
+    c.running = running;
+    note_members(&c, members);
+    for (bool moving = false;; usleep(LOOK_US)) {
+        json_array_clear(lines);
+        if (find_needs(remote, &c, lines, &moving, err))
+            return err->code;
+        if (!json_array_size(lines) || !moving || clock_mono_us() >= until_us)
+            break;
+        progress_show("Waiting for %s to hand over its replicated volumes", c.leaving);
+    }
+    size_t count = json_array_size(lines);
+    progress_end();
+    for (size_t i = 0; i < count; i++)
+        fprintf(stderr, "%s\n", json_or_empty_(json_array_get(lines, i)));
     if (!count)
         return 0;
     return err_set(err, ERR_CONFLICT,
                    "\"%s\" has the only copy of %zu volume%s, so it was not removed. Move the data or delete "
                    "the claims first; a replicated volume moves when its node is drained. To remove the node "
                    "anyway, add --allow-data-loss: the data stays on its disk",
-                   node, count, count == 1 ? "" : "s");
+                   c.leaving, count, count == 1 ? "" : "s");
+}
+
+int node_volumes_check(struct remote *remote, const json_t *members, const char *node, struct err *err)
+{
+    return check(remote, members, (struct cluster){.leaving = node}, 0, err);
+}
+
+int node_volumes_await(struct remote *remote, const json_t *members, const char *node, int64_t timeout_us,
+                       struct err *err)
+{
+    return check(remote, members, (struct cluster){.leaving = node, .planned = true},
+                 clock_mono_us() + timeout_us, err);
 }

@@ -14,12 +14,12 @@ told() {
     check_contains "$(cat "$(member_log "$1")")" "was removed from the cluster"
 }
 
-# volume NAME NODE [COPIES]: a bound volume on that node; with the state of its copies, a kept one.
+# volume NAME NODE [COPIES [PATH]]: a bound volume on that node; with the state of its copies, a kept one.
 volume() {
-    jq -n --arg name "$1" --arg node "$2" --arg copies "${3:-}" '{apiVersion: "v1", kind: "PersistentVolume",
+    jq -n --arg name "$1" --arg node "$2" --arg copies "${3:-}" --arg path "${4:-/nowhere}" '{apiVersion: "v1", kind: "PersistentVolume",
         metadata: {name: $name, annotations: (if $copies == "" then {} else
             {"pv.kubernetes.io/provisioned-by": "katena.io/kept", "katena.io/copies": $copies} end)},
-        spec: {capacity: {storage: "1Gi"}, accessModes: ["ReadWriteOnce"], local: {path: "/nowhere"},
+        spec: {capacity: {storage: "1Gi"}, accessModes: ["ReadWriteOnce"], local: {path: $path},
             claimRef: {namespace: "default", name: $name}, nodeAffinity: {required: {nodeSelectorTerms:
                 [{matchExpressions: [{key: "kubernetes.io/hostname", operator: "In", values: [$node]}]}]}}}}' |
         mk 1 create -f - >/dev/null
@@ -48,6 +48,10 @@ mkatena 1 node rotate-keys >/dev/null
 check_output_differs "$old" key
 
 echo "2 to 1, while it runs"
+copies='"on": {"member-1": {"id": "a", "number": 1}}'
+volume pvc-held member-2 "{$copies}" /nowhere/pvc-held_default_held
+check_fails "has not been handed over with a final copy" mkatena 1 node remove member-2
+mk 1 annotate pv pvc-held --overwrite "katena.io/copies={$copies, \"last\": \"a\"}" >/dev/null
 mkatena 1 node remove member-2 >/dev/null
 wait_for 10 ended 2
 sleep 4 # as long as node 1 would need to believe a refusal, with nobody calling in between

@@ -331,6 +331,7 @@ static int start_kubelet(struct node *node, struct err *err)
     const char *endpoint = runtime_socket(node);
     pod_thaw_left(node->data_dir);
     replication_find_reverted(node->data_dir);
+    replication_find_outages(node->data_dir);
     node_link_sample_image(node->data_dir);
     node->kubelet_client = make_kubelet_client(node);
     if (!node->agent)

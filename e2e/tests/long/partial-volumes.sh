@@ -74,7 +74,7 @@ restore -n shop --at "$earlier" --as copy
 wait_equal 180 "$original" contents copy
 check_fails "No space left" in_db copy 'dd if=/dev/zero of=/v/small/much bs=1M count=20'
 check_equal "$(cat "$(net_dir 2)/storage/copy/small-db-0/sum")" 6
-nk 1 -n copy wait --for=condition=Kept pvc/till-db-0 --timeout=400s
+nk 1 -n copy wait --for='jsonpath={.status.conditions[?(@.type=="Kept")].reason}=NoEligibleNode' pvc/till-db-0 --timeout=400s # copied, but pinned
 
 echo "a deleted namespace: the restore fails halfway, and is repeated after a crash has left half a volume"
 back_up

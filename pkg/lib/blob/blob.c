@@ -24,7 +24,7 @@ bool blob_named(struct blob *out, const char *digest, int64_t size)
     return true;
 }
 
-static struct blob name_by(struct sha256_ctx *hash, uint64_t size)
+struct blob blob__name_by(struct sha256_ctx *hash, uint64_t size)
 {
     struct blob blob = {.size = size};
     uint8_t digest[SHA256_DIGEST_SIZE];
@@ -38,7 +38,7 @@ struct blob blob_of(const void *data, size_t len)
     struct sha256_ctx hash;
     sha256_init(&hash);
     sha256_update(&hash, len, data);
-    return name_by(&hash, len);
+    return blob__name_by(&hash, len);
 }
 
 struct blobs *blobs_new(const char *data_dir, struct peer_rpc *neighbours)
@@ -111,7 +111,7 @@ struct sink blob_sink(struct blob_writer *w)
 /* The disk begins at once, so that blob_commit waits for all together. */
 struct blob blob__pause(struct blob_writer *w)
 {
-    struct blob blob = name_by(&w->hash, w->size);
+    struct blob blob = blob__name_by(&w->hash, w->size);
     if (w->fd >= 0)
         sync_file_range(w->fd, 0, 0, SYNC_FILE_RANGE_WRITE);
     flow_close(&w->fd);
@@ -161,7 +161,7 @@ void blob_abandon(struct blob_writer *w)
 
 int blob_end(struct blob_writer *w, struct blob *out, struct err *err)
 {
-    *out = name_by(&w->hash, w->size);
+    *out = blob__name_by(&w->hash, w->size);
     mem_auto char *path = blob__path(w->blobs, w->shelf, out->digest, "");
     mem_auto char *dir = blob__path(w->blobs, w->shelf, "", "");
     bool there = fsync(w->fd) == 0 && rename(w->path, path) == 0 && flow_sync(dir);

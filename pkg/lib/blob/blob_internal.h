@@ -25,6 +25,8 @@ struct blob_writer {
     uint64_t size;
 };
 
+/* Finishes the hash. */
+struct blob blob__name_by(struct sha256_ctx *hash, uint64_t size);
 /* Of a file on a shelf, the caller's; one that leads nowhere if that is no name of a shelf. */
 char *blob__path(const struct blobs *b, const char *shelf, const char *name, const char *suffix);
 /* Opens NAME.part to go on behind its first `keep` bytes. */

@@ -17,6 +17,16 @@ uint64_t disk_reclaim(const struct disk_demand *demand)
     return demand->lacking(demand);
 }
 
+uint64_t disk_reclaimable(const char *path)
+{
+    uint64_t bytes = 0;
+    pthread_mutex_lock(&lock);
+    for (const struct disk_reclaimer *each = reclaimers; each; each = each->next)
+        bytes += each->measure(each->arg, path);
+    pthread_mutex_unlock(&lock);
+    return bytes;
+}
+
 void disk_reclaimer_add(struct disk_reclaimer *reclaimer)
 {
     pthread_mutex_lock(&lock);

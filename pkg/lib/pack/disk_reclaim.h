@@ -20,9 +20,13 @@ struct disk_demand {
 /* Returns what is lacking afterwards. */
 uint64_t disk_reclaim(const struct disk_demand *demand);
 
+/* How many bytes the reclaimers could free on the disk of a path. Nothing is deleted. */
+uint64_t disk_reclaimable(const char *path);
+
 /* Belongs to its owner, and is not called after disk_reclaimer_remove has returned. */
 struct disk_reclaimer {
     void (*reclaim)(void *arg, const struct disk_demand *demand);
+    uint64_t (*measure)(void *arg, const char *path); /* what reclaim could free */
     void *arg;
     struct disk_reclaimer *next;
 };

@@ -34,6 +34,16 @@ uint64_t disk_reserve_lacking(const char *path, uint64_t bytes)
     return disk_reserve_lacking_urgently(path, bytes + reserved, DISK_RESERVE_SPARE_PERCENT);
 }
 
+uint64_t disk_reserve_available(const char *path)
+{
+    struct statvfs disk;
+    if (statvfs(path, &disk) != 0 || !disk.f_blocks)
+        return UINT64_MAX;
+    uint64_t free_bytes = disk_space_free(&disk) + disk_reclaimable(path);
+    uint64_t spare = disk_space_share(&disk, DISK_RESERVE_SPARE_PERCENT);
+    return free_bytes > spare ? free_bytes - spare : 0;
+}
+
 static uint64_t lacks_any(const struct disk_demand *demand)
 {
     return measure(demand) > 0;

@@ -18,6 +18,9 @@ uint64_t disk_reserve_lacking(const char *path, uint64_t bytes);
 /* The same for who has to go on: with a spare of its own, and whatever is reserved. */
 uint64_t disk_reserve_lacking_urgently(const char *path, uint64_t bytes, unsigned spare_percent);
 
+/* How many bytes a copy could write at path, if all expendable data were deleted for it. Deletes nothing. */
+uint64_t disk_reserve_available(const char *path);
+
 /* For a writer that goes on in any case: deletes expendable data while less than the spare is free. */
 void disk_reserve_reclaim(const char *path);
 

@@ -24,6 +24,7 @@ struct agent_store {
     struct task check;
     struct agent_store_options o;
     struct pool *pool;
+    struct blob_scrubber *scrubber;
     atomic_bool stopping, in_majority;
     atomic_bool in_use; /* it has replicas, or volumes may list some */
     int64_t retry_us;   /* of the check */
@@ -169,6 +170,7 @@ static int serve_store(void *store, const json_t *request, struct sink answer, s
     rc = rc ?: record_write(s->o.data_dir, shelf, request, err);
     unlock_shelf(s, shelf);
     s->in_use = true;
+    blob_scrubber_wake(s->scrubber);
     pool_schedule(s->pool, &s->check, clock_mono_us() + s->o.check_us);
     return rc;
 }
@@ -276,6 +278,13 @@ static int64_t run_check(struct task *task)
     return clock_mono_us() + s->retry_us;
 }
 
+static void on_scrubbed(void *store, const char *shelf)
+{
+    struct agent_store *s = store;
+    (void)shelf;
+    pool_schedule(s->pool, &s->check, 0);
+}
+
 /* It may have missed requests while it was away. */
 static void on_members(void *store)
 {
@@ -298,6 +307,10 @@ struct agent_store *agent_store_start(const struct agent_store_options *options)
                               .unlisted = json_object()};
     s->o.check_us = options->check_us ?: CHECK_US;
     task_init(&s->check, run_check, NULL);
+    static const char *const prefixes[] = {KEPT_SHELF, NULL};
+    s->scrubber = blob_scrubber_new(s->o.blobs, s->pool, prefixes, on_scrubbed, s);
+    if (json_array_size(shelves))
+        blob_scrubber_wake(s->scrubber);
     peer_rpc_serve(s->o.rpc, AGENT_REPLICAS_STORE, serve_store, s);
     peer_rpc_serve(s->o.rpc, AGENT_REPLICAS_DELETE, serve_delete, s);
     client_on_members(s->o.client, on_members, s);
@@ -314,6 +327,7 @@ void agent_store_stop(struct agent_store *s)
     peer_rpc_withdraw(s->o.rpc, AGENT_REPLICAS_STORE);
     peer_rpc_withdraw(s->o.rpc, AGENT_REPLICAS_DELETE);
     pool_free(s->pool);
+    blob_scrubber_free(s->scrubber);
     json_decref(s->busy);
     json_decref(s->unlisted);
     free(s);

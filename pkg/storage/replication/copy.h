@@ -24,7 +24,8 @@ struct copy_place {
  * is to be forgotten when blobs of the last copy are removed. */
 struct copy_memory {
     json_t *files;
-    struct buf blobs; /* an array of struct blob: those of the last copy */
+    struct buf blobs;             /* an array of struct blob: those of the last copy */
+    uint64_t bytes, stored_bytes; /* about the disk space that it takes when it is restored, and as blobs */
 };
 void copy_forget(struct copy_memory *memory);
 

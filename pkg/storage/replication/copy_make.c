@@ -9,10 +9,12 @@
 #include <endian.h>
 #include <fcntl.h>
 #include <linux/magic.h>
+#include <sys/param.h>
 #include <sys/vfs.h>
 #include <zstd.h>
 
 #define LARGE ((size_t)32 * 1024)
+#define BLOCK 4096
 #define CUT_BITS 16 /* the pack is cut every 64 KiB on average */
 #define SETTLED_S 2 /* a file that is younger may change again without getting another time */
 
@@ -28,6 +30,7 @@ struct making {
     struct buf pack_pieces, file_pieces;
     const struct copy_piece *old; /* of the file at hand, from the place that is read on */
     size_t old_count;
+    uint64_t bytes; /* that a restore writes */
 };
 
 static int check_time(const struct copy_place *at, struct err *err)
@@ -106,7 +109,17 @@ static int put_file(void *arg, int fd, const struct stat *st, struct buf *note, 
         json_object_set_new(m->files, inode, json_pack("{ss so}", "stamp", sure ? stamp : "", "note", made));
     }
     buf_append(note, buf_str(&m->file_pieces) + first, m->file_pieces.len - first);
+    m->bytes +=
+        MIN((uint64_t)st->st_size, (m->file_pieces.len - first) / sizeof(struct copy_piece) * PACK_PIECE);
     return rc;
+}
+
+/* Leaves out none, but sees each file: its last block is not full. */
+static bool count_slack(void *arg, const struct stat *st)
+{
+    struct making *m = arg;
+    m->bytes += (uint64_t)-st->st_size % BLOCK;
+    return false;
 }
 
 /* ---- the pack ---- */
@@ -124,6 +137,7 @@ static int write_pack(void *arg, const void *data, size_t len, struct err *err)
     struct making *m = arg;
     const uint8_t *bytes = data;
     size_t from = 0;
+    m->bytes += len;
     for (size_t i = 0; i < len; i++) {
         uint64_t mixed = (bytes[i] + UINT64_C(1)) * UINT64_C(0x9e3779b97f4a7c15);
         size_t size = m->uncut.len + i + 1 - from;
@@ -163,13 +177,20 @@ int copy_make(const struct copy_place *at, const char *folder, struct copy_memor
                        .zstd = ZSTD_createCCtx(),
                        .squeezed = squeezed};
     const struct pack_elsewhere elsewhere = {.from_size = LARGE, .put = put_file, .arg = &m};
-    const struct pack_options options = {.elsewhere = &elsewhere, .still_since_us = still_since_us};
+    const struct pack_options options = {.elsewhere = &elsewhere,
+                                         .still_since_us = still_since_us,
+                                         .leaves_out = count_slack,
+                                         .leaves_out_arg = &m};
     int rc = m.zstd ? pack_folder(folder, (struct sink){write_pack, &m}, &options, err)
                     : err_set(err, ERR_INTERNAL, "no memory to compress");
     copy_forget(memory);
     memory->files = m.files;
     rc = rc ?: cut(&m, err);
     rc = rc ?: write_index(&m, &memory->blobs, index, err);
+    memory->bytes = m.bytes;
+    memory->stored_bytes = 0;
+    for (size_t i = 0; i < copy_blob_count(&memory->blobs); i++)
+        memory->stored_bytes += copy_blobs(&memory->blobs)[i].size;
     if (rc)
         copy_forget(memory);
     ZSTD_freeCCtx(m.zstd);

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/worker.h"
 #include "helpers/partition/eviction.h"
+#include "replication/kept_placement_plan.h"
 
 #include <errno.h>
 #include <unistd.h>
@@ -42,14 +43,20 @@ int kept_write(struct kept_pass *p, struct err *err)
 }
 
 /* At the claim, where its user looks. */
+void replication_event(struct replication *k, const char *name, const json_t *volume, const char *type,
+                       const char *reason, const char *message)
+{
+    json_t *ref = json_at(volume, "spec", "claimRef");
+    json_auto_t *claim = ref ? json_pack("{sO}", "metadata", ref) : NULL;
+    log_write(strcmp(type, EVENT_WARNING) != 0 ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, "storage", "%s: %s", name,
+              message);
+    if (claim)
+        event_record_kind(k->events, "v1", "PersistentVolumeClaim", claim, type, reason, "%s", message);
+}
+
 void kept_tell(struct kept_pass *p, const char *type, const char *reason, const char *message)
 {
-    json_t *ref = json_at(p->view.volume, "spec", "claimRef");
-    json_auto_t *claim = ref ? json_pack("{sO}", "metadata", ref) : NULL;
-    log_write(strcmp(type, EVENT_WARNING) != 0 ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, "storage", "%s: %s",
-              p->kept->name, message);
-    if (claim)
-        event_record_kind(p->keep->events, "v1", "PersistentVolumeClaim", claim, type, reason, "%s", message);
+    replication_event(p->keep, p->kept->name, p->view.volume, type, reason, message);
 }
 
 int kept_delete_pod(struct replication *k, const json_t *pod, struct err *err)
@@ -67,6 +74,24 @@ static void note_liveness(struct kept_pass *p, const char *node)
         json_object_set_new(p->view.live, node, json_true());
 }
 
+static int find_placement(struct kept_pass *p, struct err *err)
+{
+    struct kept_view *v = &p->view;
+    json_auto_t *siblings = json_object();
+    const char *name;
+    json_t *each;
+    size_t i;
+    if (!json_array_size(v->pods)) {
+        v->placement = json_incref(json_object_get(v->state, "placement")) ?: kept_placement_default();
+        return 0;
+    }
+    v->placement = json_array();
+    int rc = replication_siblings(p->keep, v->volume, v->pods, siblings, err);
+    json_array_foreach(v->pods, i, each) kept_placement_add_pod(v->placement, each);
+    json_object_foreach(siblings, name, each) kept_placement_add_volume(v->placement, each);
+    return rc;
+}
+
 static int look(struct kept_pass *p, struct err *err)
 {
     struct replication *k = p->keep;
@@ -82,6 +107,7 @@ static int look(struct kept_pass *p, struct err *err)
     client_partition(k->watcher, json_str(v->volume, "spec", "claimRef", "namespace"), &v->partition);
     rc = local_volume_keeping(v->volume, &p->keeping, err);
     rc = rc ?: replication_pods_of(k, v->volume, NULL, &v->pods, err);
+    rc = rc ?: find_placement(p, err);
     rc = rc ?: client_list(k->client, &kube_nodes, NULL, NULL, NULL, &nodes, err);
     json_array_foreach(nodes, i, node)
     {
@@ -108,14 +134,19 @@ static int play_part(struct kept_pass *p, struct err *err)
     if (goes_on && local_volume_is_here(volume, p->keep->node) &&
         (access(local_volume_path(volume), F_OK) == 0 || errno != ENOENT)) {
         kept->lost_since_us = kept->spare_since_us = 0;
+        kept_release_space(kept);
         return kept_hold(p, err);
     }
     copy_forget(&kept->memory);
     kept->copied_us = 0;
     kept->at_rest = false;
     deadline_set(kept->deadline, DEADLINE_NONE);
+    kept_flush_skip(p);
+    if (goes_on)
+        return kept_mind_copy(p, err) ?: kept_check_space(p, err) ?: kept_take_over(p, err);
+    kept_release_space(kept);
     if (!over)
-        return kept_mind_copy(p, err) ?: goes_on ? kept_take_over(p, err) : 0;
+        return kept_mind_copy(p, err);
     if (!volume) { /* until then its holder may retain it */
         kept_drop_copies(p);
         kept_delete_from_agents(p);
@@ -155,7 +186,10 @@ int64_t kept_pass(struct kept *kept)
                           .kept = kept,
                           .place = {.blobs = k->blobs, .shelf = kept->shelf, .stopping = &k->stopping},
                           .view = {.nodes = json_object(), .live = json_object()},
+                          .flush = kept_flush_is_wanted(kept),
                           .due_us = POOL_NEVER};
+    if (atomic_exchange(&kept->touched, false)) /* a pod may have come and gone between two passes */
+        kept->at_rest = false;
     struct err err = {0};
     int rc = look(&p, &err) ?: play_part(&p, &err);
     replication_leave_shelf(k, kept->shelf);
@@ -165,6 +199,7 @@ int64_t kept_pass(struct kept *kept)
     json_decref(p.view.volume);
     json_decref(p.view.state);
     json_decref(p.view.pods);
+    json_decref(p.view.placement);
     json_decref(p.view.nodes);
     json_decref(p.view.live);
     return gone ? POOL_RELEASE : p.due_us;

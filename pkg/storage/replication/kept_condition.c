@@ -1,11 +1,12 @@
 /*
  * The condition Kept on a replicated volume's claim. The primary's reconcile passes write it while they are
  * on time. When no check has finished by the deadline, the monitor's thread (base/deadline.h) sets it to
- * False.
+ * False. So does a node that fails to take the volume over.
  */
 #include "replication/replication_internal.h"
 
 #include "base/clock.h"
+#include "base/mem.h"
 #include "base/timefmt.h"
 
 #include <sys/param.h>
@@ -70,6 +71,17 @@ int kept_show(struct kept_pass *p, struct err *err)
     if (deadline_missed(kept->deadline) && !is_false(wanted))
         return 0;
     return write_condition(p->keep, p->view.volume, wanted, kept->copied_us && !kept->copy_retry_us, err);
+}
+
+/* The failover is tried again, and so is this write. The next primary replaces the condition. */
+void kept_show_failed_failover(struct kept_pass *p, const char *why)
+{
+    mem_auto char *message = mem_printf("On node %s: the failover to node %s fails: %.500s",
+                                        local_volume_node(p->view.volume), p->keep->node, why);
+    replication_plain(message);
+    json_auto_t *wanted = json_pack("{ss ss ss ss}", "type", "Kept", "status", "False", "reason",
+                                    "FailoverFailed", "message", message);
+    write_condition(p->keep, p->view.volume, wanted, false, &(struct err){0});
 }
 
 int kept_show_overdue(struct replication *k, const char *name)

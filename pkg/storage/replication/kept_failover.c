@@ -96,8 +96,8 @@ static char *loss_text(const struct kept_pass *p, const json_t *copy)
     char missing[TIMEFMT_MAX];
     timefmt_age(missing, missing_s < 0 ? 0 : missing_s);
     return mem_printf("Node %s %s. The volume fails over to node %s from the copy of %s: the writes of at "
-                      "most %s are missing. If the old directory comes back, the replica with more changes "
-                      "becomes the volume, and the other is retained",
+                      "most %s are missing. If the old directory comes back, it is retained, unless its pods "
+                      "have kept running and have changed more",
                       holder, lost ? "is lost" : "has lost the volume's directory", p->keep->node, made,
                       missing);
 }
@@ -113,7 +113,7 @@ static char *event_text(const struct kept_pass *p, const json_t *copy, bool whol
     return mem_printf(
         "Node %s is lost, and no copy is reachable. The volume fails over to the replica that "
         "node %s has from an earlier time, without what only node %s has. If that node returns, "
-        "the replica with more changes stays, and the other is retained",
+        "its replica is retained, unless its pods have kept running and have changed more",
         holder, node, holder);
 }
 
@@ -134,6 +134,15 @@ static int check_still_lost(const struct kept_pass *p, struct err *err)
     return partition_may_take_over(&now) ? 0 : err_set(err, ERR_CONFLICT, "this side has lost the majority");
 }
 
+static int note_takeover(const char *path, struct err *err)
+{
+    json_auto_t *note = kept_note_read(path);
+    if (!note)
+        return err_set(err, ERR_IO, "cannot read %s" LOCAL_KEPT_NOTE, path);
+    json_set_int(note, "takeover", clock_wall_us());
+    return kept_note_write(path, note, err);
+}
+
 static int go_on(struct kept_pass *p, struct err *err)
 {
     struct kept_view *v = &p->view;
@@ -148,7 +157,7 @@ static int go_on(struct kept_pass *p, struct err *err)
     const char *holder = local_volume_node(v->volume);
     if (kept_node_lost(v, holder))
         split_brain_prepare(p->keep, path);
-    if (kept_node_lost(v, holder) && check_still_lost(p, err))
+    if (kept_node_lost(v, holder) && (check_still_lost(p, err) || note_takeover(path, err)))
         return err->code;
     bool whole = json_equal(json_at(copy, "id"), json_at(v->state, "last"));
     mem_auto char *text = event_text(p, copy, whole);
@@ -191,10 +200,14 @@ int kept_take_over(struct kept_pass *p, struct err *err)
     snprintf(kept->lost_node, sizeof(kept->lost_node), "%s", holder);
     int rank = own ? 0 : kept_rank(v, p->keep->node);
     if (delay_us == KEPT_NEVER || !kept_waited(p, &kept->lost_since_us, delay_us) || rank < 0 ||
-        !(own || kept_wanted_elsewhere(v))) {
+        !(own || given || kept_wanted_elsewhere(v))) {
         kept->wanted_since_us = 0;
         return 0;
     }
-    return kept_waited(p, &kept->wanted_since_us, rank * RANK_US) && !holder_may_follow(p) ? go_on(p, err)
-                                                                                           : 0;
+    if (!kept_waited(p, &kept->wanted_since_us, rank * RANK_US) || holder_may_follow(p))
+        return 0;
+    int rc = go_on(p, err);
+    if (rc && rc != ERR_CONFLICT && !p->keep->stopping)
+        kept_show_failed_failover(p, err->message);
+    return rc;
 }

@@ -8,8 +8,8 @@
 #include "codec/json.h"
 #include "helpers/move.h"
 #include "helpers/node_features.h"
-#include "helpers/placement.h"
 #include "object/storage.h"
+#include "replication/kept_placement_plan.h"
 #include "replication/retained_plan.h"
 #include "volume/local/local_volume_plan.h"
 
@@ -147,6 +147,9 @@ void kept_note_copies(struct kept_view *v, const json_t *nodes, const json_t *co
     json_t *on = json_object();
     if (!known)
         json_set_int(made, "number", kept_last_number(v) + 1);
+    json_object_update_missing_new(made,
+                                   json_pack("{sO* sO*}", "bytes", json_at(copy, "bytes"), "storedBytes",
+                                             json_at(copy, "storedBytes"))); /* if it predates 0.11.0 */
     for (size_t i = 0; i < json_array_size(nodes); i++)
         json_object_set(on, json_or_empty_(json_array_get(nodes, i)), made);
     size_t before_server = count_servers(v, nodes), before_agent = json_array_size(nodes);
@@ -190,7 +193,7 @@ bool kept_pod_is_stranded(const struct kept_view *v, const json_t *pod)
            !says(json_at(pod, "spec"), "nodeName", local_volume_node(v->volume));
 }
 
-bool kept_wanted_elsewhere(const struct kept_view *v)
+static bool is_needed_on_holder(const struct kept_view *v)
 {
     const char *holder = local_volume_node(v->volume);
     size_t i;
@@ -198,22 +201,20 @@ bool kept_wanted_elsewhere(const struct kept_view *v)
     json_array_foreach(v->pods, i, pod)
     {
         if (says(json_at(pod, "spec"), "nodeName", holder) && !is_written_off(v, pod))
-            return false;
+            return true;
     }
-    return json_array_size(v->pods) > 0;
+    return false;
+}
+
+bool kept_wanted_elsewhere(const struct kept_view *v)
+{
+    return json_array_size(v->pods) && !is_needed_on_holder(v);
 }
 
 static bool suits(const struct kept_view *v, const json_t *node)
 {
-    size_t i;
-    json_t *pod;
-    json_array_foreach(v->pods, i, pod)
-    {
-        if (!placement_selects(pod, kube_name(node), json_at(node, "metadata", "labels")) ||
-            !placement_tolerates(pod, json_at(node, "spec", "taints"), false))
-            return false;
-    }
-    return !node_is_agent(node) && !json_bool_at(node, "spec", "unschedulable");
+    return kept_placement_allows(v->pods, node) && kept_placement_allows(v->placement, node) &&
+           !node_is_agent(node) && !json_bool_at(node, "spec", "unschedulable");
 }
 
 const char *kept_follows_to(const struct kept_view *v)
@@ -233,7 +234,7 @@ const char *kept_follows_to(const struct kept_view *v)
 bool kept_drained(const struct kept_view *v)
 {
     bool cordoned = json_bool_at(v->nodes, local_volume_node(v->volume), "spec", "unschedulable");
-    return (cordoned || kept_follows_to(v)) && kept_wanted_elsewhere(v);
+    return (cordoned || kept_follows_to(v)) && !is_needed_on_holder(v);
 }
 
 int kept_rank(const struct kept_view *v, const char *node)
@@ -243,12 +244,15 @@ int kept_rank(const struct kept_view *v, const char *node)
         return strcmp(target, node) != 0 ? -1 : 0;
     json_auto_t *all = candidates(v, NULL);
     int rank = 0;
-    for (size_t i = 0; i < json_array_size(all); i++) {
-        const char *name = json_or_empty_(json_array_get(all, i));
-        bool fits = suits(v, json_object_get(v->nodes, name));
-        if (fits && !strcmp(name, node))
-            return rank;
-        rank += fits;
+    for (int lacking = 0; lacking <= 1; lacking++) { /* space may have been freed since it was reported */
+        for (size_t i = 0; i < json_array_size(all); i++) {
+            const char *name = json_or_empty_(json_array_get(all, i));
+            bool fits =
+                suits(v, json_object_get(v->nodes, name)) && !!json_at(v->state, "lacking", name) == lacking;
+            if (fits && !strcmp(name, node))
+                return rank;
+            rank += fits;
+        }
     }
     return -1;
 }
@@ -328,6 +332,36 @@ json_t *kept_note(const json_t *volume, const char *base, bool held)
                      json_at(spec, "storageClassName"), "base", base, "held", held);
 }
 
+/* Returns the reason why no other server could take the volume over, and appends the details; NULL: one
+ * could. Without another server there are only replicas on agents, which serve to restore the volume's own
+ * node. */
+static const char *failover_obstacle(const struct kept_view *v, struct buf *text)
+{
+    buf_auto struct buf shortage = BUF_INIT;
+    size_t count, servers = 0;
+    mem_auto const char **names = json_sorted_keys(v->nodes, &count);
+    for (size_t i = 0; i < count; i++) {
+        const json_t *node = json_object_get(v->nodes, names[i]);
+        int64_t lacking = json_int_or(0, v->state, "lacking", names[i]);
+        if (!strcmp(names[i], local_volume_node(v->volume)) || node_is_agent(node) ||
+            !needs_replicas_met(node) || kept_node_lost(v, names[i]))
+            continue;
+        servers++;
+        if (!suits(v, node))
+            continue;
+        if (!lacking)
+            return NULL;
+        if (!shortage.len)
+            buf_printf(&shortage, "%s lacks %jd MiB", names[i], (intmax_t)((lacking - 1) >> 20) + 1);
+    }
+    if (shortage.len)
+        buf_printf(text, ": no node has the free disk space to restore it; %s", shortage.data);
+    else if (servers)
+        buf_puts(text, ": it cannot fail over, because each other server is cordoned, or is ruled out by the "
+                       "pods' node selector, affinity, tolerations or other volumes");
+    return shortage.len ? "NoSpace" : servers ? KEPT_NO_ELIGIBLE_NODE : NULL;
+}
+
 json_t *kept_condition(const struct kept_view *v, const char *problem)
 {
     json_auto_t *order = newest_first(v);
@@ -342,10 +376,7 @@ json_t *kept_condition(const struct kept_view *v, const char *problem)
                    json_str_or_empty(v->state, "on", name, "time"));
     }
     buf_printf(&text, "%s%s%s", reached ? "" : " only", problem ? ": " : "", problem ?: "");
-    return json_pack("{ss ss ss ss}", "type", "Kept", "status", reached && !problem ? "True" : "False",
-                     "reason",
-                     problem   ? "CopyFailed"
-                     : reached ? "Copied"
-                               : "NoCopy",
-                     "message", buf_str(&text));
+    const char *failure = problem ? "CopyFailed" : !reached ? "NoCopy" : failover_obstacle(v, &text);
+    return json_pack("{ss ss ss ss}", "type", "Kept", "status", failure ? "False" : "True", "reason",
+                     failure ?: "Copied", "message", buf_str(&text));
 }

@@ -5,7 +5,8 @@
  * with a new name, so that no data is ever overwritten. The volume's state, in the annotation STORAGE_COPIES,
  * is
  *
- *     "on"         {NODE: copy}, where a copy is {"id", "number", "time", "of": the path of the directory}
+ *     "on"         {NODE: copy}, where a copy is {"id", "number", "time", "of": the path of the directory,
+ *                  "bytes" and "storedBytes": its size when restored, and as blobs}
  *     "last"       the id of the final copy, with which a drained primary hands the volume over
  *     "from"       {"node", "path", "id", "lost"}: the previous primary, and the copy that the failover
  *                  restored ("": none)
@@ -13,6 +14,8 @@
  *     "stale"      {"node", "time", "path": until that is replaced}: the last directory that was found stale
  *     "displaced"  {PATH: {"node", "changedBytes", "volumeChangedBytes", "common": an id}}: replicas that
  *                  lost a comparison (split_brain_plan.h), until their nodes have set them aside
+ *     "placement"  the constraints of the pods that used it last (kept_placement_plan.h)
+ *     "lacking"    {NODE: bytes}: the free disk space that a node lacks to restore the newest copy
  *     "number"     that of the newest copy that was dropped from "on"
  *
  * Beside each directory is a metadata file, its note: {"volume", "spec", "base": the id that it was restored
@@ -32,6 +35,7 @@ struct kept_view {
     json_t *volume; /* NULL: there is none */
     json_t *state;
     json_t *pods;                    /* of its claim, that have not ended */
+    json_t *placement;               /* of those pods, or else of the last ones; may be NULL */
     json_t *nodes;                   /* by their names */
     json_t *live;                    /* a member for each node that can be reached, with a Node or without */
     struct partition_view partition; /* with the policy of the claim's namespace */
@@ -63,7 +67,7 @@ bool kept_pod_is_stranded(const struct kept_view *v, const json_t *pod);
 bool kept_wanted_elsewhere(const struct kept_view *v);
 /* The node to which a pod has moved that the volume is to follow; NULL: none has. */
 const char *kept_follows_to(const struct kept_view *v);
-/* Whether the holder is to give it away. */
+/* Whether the holder is to hand it over: no pod is left there, and it is cordoned or a pod has migrated. */
 bool kept_drained(const struct kept_view *v);
 /* How many nodes come before this one in going on with it; -1: it is not to. */
 int kept_rank(const struct kept_view *v, const char *node);
@@ -85,7 +89,9 @@ bool kept_is_spare(const struct kept_view *v, const char *path, const json_t *no
 /* The note for a directory of the volume. base may be NULL. */
 json_t *kept_note(const json_t *volume, const char *base, bool held);
 
-/* The claim's condition, without a time. trouble may be NULL. */
+/* Its reason when no other node is one on which the pods may run. */
+#define KEPT_NO_ELIGIBLE_NODE "NoEligibleNode"
+/* The claim's condition, without a time. problem may be NULL. */
 json_t *kept_condition(const struct kept_view *v, const char *problem);
 
 #endif

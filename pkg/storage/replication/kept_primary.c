@@ -10,21 +10,38 @@
 #include "base/worker.h"
 #include "client/agent_node.h"
 #include "helpers/partition/eviction.h"
+#include "replication/kept_placement_plan.h"
+
+#include <sys/param.h>
 
 #define PATIENCE_S 120
+#define FLUSH_PATIENCE_S 10 /* a node that is silent must not use up the time of a shutdown */
+#define PLACEMENT_MAX 16384
 #define RETRY_MIN_US REPLICATION_SECOND
-#define LOOK_US REPLICATION_SECOND /* whether the kubelet has cleared away a pod that is gone */
+#define REPAIR_US (10 * REPLICATION_SECOND) /* from the last copy, when a node has withdrawn its own */
+#define LOOK_US REPLICATION_SECOND          /* whether the kubelet has cleared away a pod that is gone */
 
 static int note_held(struct kept_pass *p, struct err *err)
 {
     const char *path = local_volume_path(p->view.volume);
     json_auto_t *before = kept_note_read(path);
     json_auto_t *note = kept_note(p->view.volume, json_str(before, "base"), true);
-    if (json_at(before, "origin"))
-        json_object_set(note, "origin", json_object_get(before, "origin"));
-    if (json_at(before, "lineage"))
-        json_object_set(note, "lineage", json_object_get(before, "lineage"));
+    static const char *const lasting[] = {"origin", "lineage", "takeover", "service"};
+    for (size_t i = 0; i < sizeof(lasting) / sizeof(*lasting); i++)
+        if (json_at(before, lasting[i]))
+            json_object_set(note, lasting[i], json_object_get(before, lasting[i]));
     return json_equal(note, before) ? 0 : kept_note_write(path, note, err);
+}
+
+static int remember_placement(struct kept_pass *p, struct err *err)
+{
+    struct kept_view *v = &p->view;
+    json_auto_t *usual = kept_placement_default();
+    if (json_equal(v->placement, json_at(v->state, "placement") ?: usual) ||
+        json_dumpb(v->placement, NULL, 0, JSON_COMPACT) > PLACEMENT_MAX)
+        return 0;
+    json_object_set(v->state, "placement", v->placement);
+    return kept_write(p, err);
 }
 
 /* Nobody else ends them, and a StatefulSet makes no other pod before. */
@@ -47,7 +64,8 @@ static int send_copy(struct kept_pass *p, const char *node, const json_t *questi
 {
     if (node_is_agent(json_object_get(p->view.nodes, node)))
         return kept_send_to_agent(p, node, json_str(question, "id"), err);
-    return peer_rpc_ask_json(p->keep->neighbours, node, KEPT_SERVICE, question, PATIENCE_S, NULL, err);
+    return peer_rpc_ask_json(p->keep->neighbours, node, KEPT_SERVICE, question,
+                             p->keep->halting ? FLUSH_PATIENCE_S : PATIENCE_S, NULL, err);
 }
 
 /* Sends to the agents or to the servers among the keepers, and adds those who have it to `have`. An error:
@@ -109,6 +127,36 @@ static int distribute(struct kept_pass *p, const json_t *keepers, const json_t *
     return json_array_size(have) < p->keeping.copies ? rc : 0;
 }
 
+static bool is_on_another_node(const struct kept_pass *p, const json_t *keepers, const json_t *copy)
+{
+    for (size_t i = 0; i < json_array_size(keepers); i++)
+        if (json_equal(json_at(p->view.state, "on", json_string_value(json_array_get(keepers, i)), "id"),
+                       json_at(copy, "id")))
+            return true;
+    return false;
+}
+
+/* The power may go at any moment, so the first node that has the copy is published before the next is asked.
+ */
+static int secure_first(struct kept_pass *p, const json_t *keepers, const json_t *copy, bool last,
+                        struct err *err)
+{
+    int rc = 0;
+    for (size_t i = 0; i < json_array_size(keepers) && !is_on_another_node(p, keepers, copy); i++) {
+        json_auto_t *one = json_pack("[O]", json_array_get(keepers, i)), *have = json_array();
+        bool agent =
+            node_is_agent(json_object_get(p->view.nodes, json_string_value(json_array_get(keepers, i))));
+        rc = spread(p, one, agent, json_str(copy, "id"), have, err);
+        if (rc == ERR_CORRUPT)
+            clear_shelf(p, NULL);
+        if (rc == ERR_CORRUPT || (!rc && publish(p, have, copy, last, err)))
+            return err->code;
+    }
+    if (!rc)
+        kept_flush_secured(p);
+    return rc;
+}
+
 static int copy_round(struct kept_pass *p, const json_t *keepers, bool last, struct err *err)
 {
     struct kept_view *v = &p->view;
@@ -123,10 +171,15 @@ static int copy_round(struct kept_pass *p, const json_t *keepers, bool last, str
     }
     timefmt_seconds(now, clock_wall_us() / REPLICATION_SECOND);
     mem_auto char *id = copy_id(&index);
-    json_auto_t *copy = json_pack("{ss ss ss}", "id", id, "time", now, "of", local_volume_path(v->volume));
+    json_auto_t *copy =
+        json_pack("{ss ss ss sI sI}", "id", id, "time", now, "of", local_volume_path(v->volume), "bytes",
+                  (json_int_t)p->kept->memory.bytes, "storedBytes", (json_int_t)p->kept->memory.stored_bytes);
     json_auto_t *only = json_pack("[s]", id);
     copy_keep_only(&p->place, only);
-    return kept_record_copy(p, copy, newest_file, err) ?: distribute(p, keepers, copy, last, err);
+    rc = kept_record_copy(p, copy, newest_file, err);
+    if (!rc && p->flush)
+        rc = secure_first(p, keepers, copy, last, err);
+    return rc ?: distribute(p, keepers, copy, last, err);
 }
 
 /* Whether a node that should have the newest copy has not. */
@@ -147,17 +200,19 @@ static bool needs_checks(const struct kept_pass *p, const json_t *keepers)
     return json_array_size(keepers) && (!p->kept->at_rest || is_short(p, keepers));
 }
 
-static bool is_due(struct kept_pass *p, const json_t *keepers, bool last)
+static bool is_due(struct kept_pass *p, const json_t *keepers, bool unused, bool last)
 {
     struct kept *kept = p->kept;
-    if (!json_array_size(keepers))
-        return false;
-    if (last && !strcmp(kept->problem, REPLICATION_TOO_SLOW)) /* no pod is left to stand still */
+    if ((last || unused) && !strcmp(kept->problem, REPLICATION_TOO_SLOW)) /* no pod is left to stand still */
         return true;
     if (kept->copy_retry_us)
         return kept_waited(p, &kept->copied_us, kept->copy_retry_us);
     if (!kept->copied_us || (last && !json_object_get(p->view.state, "last")))
         return true;
+    if (unused && !kept->at_rest) /* its last pod has stopped */
+        return true;
+    if (json_object_size(json_at(p->view.state, "on")) < kept->copies_listed)
+        return kept_waited(p, &kept->copied_us, MIN(p->keeping.every_us, REPAIR_US));
     return needs_checks(p, keepers) && kept_waited(p, &kept->copied_us, p->keeping.every_us);
 }
 
@@ -165,10 +220,16 @@ static void copy_when_due(struct kept_pass *p, const json_t *keepers, bool used,
 {
     struct kept *kept = p->kept;
     struct err err = {0};
-    kept->at_rest &= !used && !json_array_size(p->view.pods);
-    if (!is_due(p, keepers, last))
+    bool unused = !used && !json_array_size(p->view.pods);
+    kept->at_rest &= unused;
+    if (p->flush && !json_array_size(keepers))
+        kept_flush_end(p, "no other node that can store a copy is reachable", false);
+    if (!json_array_size(keepers) || (!p->flush && !is_due(p, keepers, unused, last)))
         return;
     int rc = copy_round(p, keepers, last, &err);
+    if (p->flush)
+        kept_flush_end(p, rc ? err.message : NULL, true);
+    kept->copies_listed = json_object_size(json_at(p->view.state, "on"));
     kept->at_rest = !rc && !used;
     kept->copied_us = clock_mono_us();
     kept->copy_retry_us = rc ? worker_backoff(kept->copy_retry_us, RETRY_MIN_US, p->keeping.every_us) : 0;
@@ -197,11 +258,20 @@ static void renew_deadline(const struct kept_pass *p, const json_t *keepers)
 
 static int replace_stale(struct kept_pass *p, struct err *err)
 {
+    kept_flush_skip(p); /* the other nodes have newer data */
     int rc = kept_replace_stale(p, err);
     snprintf(p->kept->problem, sizeof(p->kept->problem), "%.500s", rc ? err->message : "");
     replication_plain(p->kept->problem);
     kept_show(p, &(struct err){0}); /* the next pass tries again */
     return rc;
+}
+
+/* A pod that has run to its end keeps its link to the directory. */
+static bool is_used(const struct kept_pass *p)
+{
+    const char *path = local_volume_path(p->view.volume);
+    return claim_volume_used(p->keep->data_dir, path) &&
+           (json_array_size(p->view.pods) || kept_directory_is_mounted(path));
 }
 
 int kept_hold(struct kept_pass *p, struct err *err)
@@ -211,16 +281,16 @@ int kept_hold(struct kept_pass *p, struct err *err)
     p->kept->stale_since_us = 0;
     if (json_object_del(json_object_get(p->view.state, "stale"), "path") == 0) /* it is stale no longer */
         return kept_write(p, err);
-    bool used = claim_volume_used(p->keep->data_dir, local_volume_path(p->view.volume));
+    bool used = is_used(p);
     bool drained = kept_drained(&p->view), last = drained && !used;
-    if (drained && used)
+    if (used && (drained || !json_array_size(p->view.pods)))
         kept_waited(p, &(int64_t){0}, LOOK_US);
     if (!last && json_object_del(p->view.state, "last") == 0)
         return kept_write(p, err);
     if (kept_reconcile_agents(p, err))
         return err->code;
-    int rc = note_held(p, err) ?: end_lost_pods(p, err);
-    rc = rc ?: kept_show(p, err);
+    int rc = note_held(p, err) ?: kept_record_service(p, used, err) ?: end_lost_pods(p, err);
+    rc = rc ?: remember_placement(p, err) ?: kept_show(p, err);
     json_auto_t *keepers = kept_keepers(&p->view);
     copy_when_due(p, keepers, used, last);
     renew_deadline(p, keepers);

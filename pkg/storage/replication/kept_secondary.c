@@ -88,11 +88,13 @@ void kept_drop_copies(struct kept_pass *p)
     copy_keep_only(&p->place, NULL);
 }
 
-/* After a new disk or a merge the volume may count on a copy that is not here. While its holder is lost, what
- * is left of it may still be made whole by another. */
+/* After damage, a new disk or a merge, the volume may count on a copy that is not here. While its holder is
+ * lost, what is left of it may still be made whole by another. */
 static int check_copy(struct kept_pass *p, const char *id, struct err *err)
 {
     struct blob index = {0};
+    if (atomic_exchange(&p->kept->suspect, false))
+        p->kept->checked = index;
     if (copy_named(&index, id) &&
         (!strcmp(index.digest, p->kept->checked.digest) ? blob_has(p->place.blobs, p->place.shelf, &index)
                                                         : copy_is_whole(&p->place, &index))) {

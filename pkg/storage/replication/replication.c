@@ -60,6 +60,8 @@ static int copy_frozen(struct replication *k, const struct copy_place *at, const
     struct copy_place hurried = *at;
     if (local_volume_keeping(volume, &keeping, err) || replication_pods_of(k, volume, k->node, &pods, err))
         return err->code;
+    if (k->halting && !kept_directory_is_mounted(local_volume_path(volume)))
+        json_array_clear(pods); /* their status may still name the containers */
     int64_t began_us = clock_mono_us();
     if (pod_freeze(k->data_dir, pods, &held, err))
         return err->code;
@@ -109,7 +111,7 @@ static int on_deadline(void *arg)
 }
 
 /* A node that was out of reach for some seconds has been Ready all the while. */
-static void wake_all(struct replication *k)
+void replication_wake_all(struct replication *k)
 {
     pthread_mutex_lock(&k->lock);
     for (struct kept *kept = k->volumes; kept; kept = kept->next)
@@ -121,7 +123,7 @@ static void on_members(void *arg)
 {
     struct replication *k = arg;
     mount_guard_wake(k->guard);
-    wake_all(k);
+    replication_wake_all(k);
 }
 
 /* The watcher's callback is that of the controllers. */
@@ -135,7 +137,7 @@ static void on_node(void *arg, enum client_event event, const json_t *node)
 {
     (void)event;
     (void)node;
-    wake_all(arg);
+    replication_wake_all(arg);
 }
 
 static void on_pod(void *arg, enum client_event event, const json_t *pod)
@@ -145,8 +147,10 @@ static void on_pod(void *arg, enum client_event event, const json_t *pod)
     pthread_mutex_lock(&k->lock);
     for (struct kept *kept = k->volumes; kept && event != CLIENT_SYNCED; kept = kept->next)
         if (!strncmp(kept->claim, kube_namespace(pod), len) && kept->claim[len] == '/' &&
-            storage_pod_uses(pod, kept->claim + len + 1))
+            storage_pod_uses(pod, kept->claim + len + 1)) {
+            kept->touched = true;
             wake_locked(kept);
+        }
     pthread_mutex_unlock(&k->lock);
 }
 
@@ -178,6 +182,7 @@ static int64_t run(struct task *task)
         k->node_watch = client_watch_start(k->watcher, &kube_nodes, NULL, NULL, on_node, k);
         k->pod_watch = client_watch_start(k->watcher, &kube_pods, NULL, NULL, on_pod, k);
     }
+    blob_scrubber_wake(k->scrubber);
     pthread_mutex_lock(&k->lock);
     kept->woken = false;
     pthread_mutex_unlock(&k->lock);
@@ -200,6 +205,7 @@ static void release(struct task *task)
     retained_unlock(kept);
     copy_forget(&kept->memory);
     json_decref(kept->agents);
+    json_decref(kept->flushed);
     free(kept->name);
     free(kept->shelf);
     free(kept);
@@ -277,6 +283,23 @@ static void on_volume(void *arg, enum client_event event, const json_t *volume)
         pool_schedule(k->pool, &k->snapshots, 0);
 }
 
+static void on_scrubbed(void *arg, const char *shelf)
+{
+    struct replication *k = arg;
+    if (!strncmp(shelf, SNAPSHOT_SHELF, strlen(SNAPSHOT_SHELF))) {
+        k->snapshots_suspect = true;
+        pool_schedule(k->pool, &k->snapshots, 0);
+        return;
+    }
+    pthread_mutex_lock(&k->lock);
+    struct kept *kept = *place_of(k, shelf + strlen(KEPT_SHELF));
+    if (kept) {
+        kept->suspect = true;
+        wake_locked(kept);
+    }
+    pthread_mutex_unlock(&k->lock);
+}
+
 static bool holds(void *arg, const char *volume)
 {
     const struct replication *k = arg;
@@ -316,11 +339,14 @@ struct replication *replication_start(const struct replication_options *options)
                               .root = mem_printf("%s/storage", options->data_dir),
                               .node = mem_strdup(options->node_name),
                               .pool = task_pool_new("replication"),
-                              .busy = json_object()};
+                              .busy = json_object(),
+                              .snapshots_suspect = true};
     k->events = event_recorder_new(k->client, REPLICATION_ACCOUNT, k->node);
     pthread_mutex_init(&k->lock, NULL);
     pthread_mutex_init(&k->copying, NULL);
     task_init(&k->snapshots, snapshots_run, NULL);
+    static const char *const shelves[] = {KEPT_SHELF, SNAPSHOT_SHELF, NULL};
+    k->scrubber = blob_scrubber_new(k->blobs, k->pool, shelves, on_scrubbed, k);
     k->guard = mount_guard_new(k);
     mount_guard_start(k->guard);
     for (size_t i = 0; i < sizeof(services) / sizeof(*services); i++)
@@ -351,6 +377,7 @@ void replication_stop(struct replication *k)
         release(&k->volumes->task);
     }
     pool_free(k->pool);
+    blob_scrubber_free(k->scrubber);
     event_recorder_free(k->events);
     pthread_mutex_destroy(&k->lock);
     pthread_mutex_destroy(&k->copying);

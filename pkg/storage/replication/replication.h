@@ -44,9 +44,21 @@ struct replication_options {
 /* Marks the directories of replicated volumes that were emptied or restored while the node was not running.
  * Call it before the kubelet starts. */
 void replication_find_reverted(const char *data_dir);
+/* Records which of them have lost their pods meanwhile, as by a reboot. Call it before the kubelet starts,
+ * too. */
+void replication_find_outages(const char *data_dir);
 
 struct replication *replication_start(const struct replication_options *options);
 struct local_volumes_copies replication_hooks(struct replication *k);
+
+/* For a shutdown, after the pods have exited: starts a final copy of each volume that this node holds. These
+ * three take NULL, and are called by one thread. */
+void replication_flush_begin(struct replication *k);
+/* Waits for those copies, at most until a time of clock_mono_us. */
+void replication_flush_await(struct replication *k, int64_t until_us);
+/* Logs and records an Event for each volume whose final copy is on no other node. Returns their number. */
+size_t replication_flush_report(struct replication *k);
+
 /* Ends long work, also that for the provisioner, which is stopped between these two. NULL is fine. */
 void replication_interrupt(struct replication *k);
 void replication_stop(struct replication *k);

@@ -6,8 +6,11 @@
  *     kept_plan.c           which node acts, and what happens to a directory
  *     kept.c                one reconcile pass over a replicated volume
  *     kept_primary.c        the primary makes copies
+ *     kept_flush.c          the final copies of a shutdown
+ *     kept_outages.c        when no pod ran on a replica
  *     kept_condition.c      the claim's condition, which shows whether the copies are on time
  *     kept_secondary.c      secondaries store the copies
+ *     kept_space.c          whether this node has the disk space for a failover
  *     kept_agents.c         agents as secondaries; agent_store.c is their side
  *     kept_failover.c       failover to a secondary
  *     kept_stale.c          a directory that is older than the copies
@@ -16,13 +19,14 @@
  *     mount_guard*.c        keeps a merge from deleting a volume that this node has mounted
  *     retained*.c           retained volumes, which wait for a decision, and `katena volume`; diff.c
  *     replication_lookup.c  lookups of objects, members and pods for all of these
- *     snapshots.c           ClaimSnapshots
+ *     snapshots.c           ClaimSnapshots; snapshots_repair.c
  */
 #ifndef KATENA_REPLICATION_INTERNAL_H
 #define KATENA_REPLICATION_INTERNAL_H
 
 #include "base/deadline.h"
 #include "base/thread_pool.h"
+#include "blob/scrub.h"
 #include "client/event.h"
 #include "client/kube.h"
 #include "codec/json.h"
@@ -66,7 +70,9 @@ struct replication {
     struct event_recorder *events;
     char *data_dir, *root, *node;
     struct pool *pool;
+    struct blob_scrubber *scrubber;
     atomic_bool stopping;
+    atomic_bool halting;     /* the host shuts down, and the pods have had their time */
     pthread_mutex_t copying; /* one volume is read at a time */
     pthread_mutex_t lock;
     struct kept *volumes; /* under lock */
@@ -75,12 +81,15 @@ struct replication {
     struct client_watch *pod_watch, *node_watch;
 
     atomic_bool snapshots_littered; /* their shelves may have what no snapshot needs */
+    atomic_bool snapshots_suspect;  /* their shelves may have lost blobs */
     struct task snapshots;          /* all below is its own */
     struct client_watch *snapshot_watch;
     int64_t snapshots_retry_us, snapshots_due_us;
     int64_t sweep_due_us;     /* 0: nothing waits to be removed */
     json_t *snapshots_wanted; /* by shelf, the ids that were wanted at some time since the last sweep */
 };
+
+enum kept_flush { KEPT_FLUSH_NONE, KEPT_FLUSH_WANTED, KEPT_FLUSH_OVER };
 
 /* A kept or retained volume, as each node knows it. Times are monotonic; 0: not so. */
 struct kept {
@@ -97,8 +106,12 @@ struct kept {
     struct claim_volume_lock locks[KEPT_LOCKS]; /* during a swap */
     struct copy_memory memory;
     int64_t copied_us, copy_retry_us;
-    char problem[512]; /* of the last copy */
-    bool at_rest;      /* no pod had it when it was last copied, nor since */
+    char problem[512];    /* of the last copy */
+    bool at_rest;         /* no pod had it when it was last copied, nor since */
+    atomic_bool touched;  /* a pod of its claim has changed since the last pass */
+    size_t copies_listed; /* after the last copy */
+    int64_t partitioned_us,
+        observed_us; /* since when a member is unreachable; when its pods were last looked for */
     int64_t retry_us, failed_us;
     int64_t lost_since_us, wanted_since_us, stray_since_us, spare_since_us;
     char lost_node[256];
@@ -106,6 +119,14 @@ struct kept {
     int64_t stale_since_us;
     char run[16];        /* of the copies that this process makes (volume/local/kept_lineage.h) */
     struct blob checked; /* the copy that was found whole here */
+    atomic_bool suspect; /* its shelf may have lost blobs since */
+
+    enum kept_flush flush; /* under the lock, as are the next five */
+    int flush_failures;
+    char flush_problem[512];
+    json_t *flushed;        /* the volume, as it lists the final copy */
+    uint64_t restore_bytes; /* the disk space that a failover to this node would take */
+    char restore_from[256]; /* the node whose loss would cause that */
 
     const char *recipient; /* under the lock: the agent that is being sent a copy, or NULL */
     json_t *agents;        /* a member for each agent that may have a copy from this node */
@@ -118,6 +139,7 @@ struct kept_pass {
     struct copy_place place;
     struct kept_view view;
     struct local_keeping keeping;
+    bool flush;     /* it is to make the final copy of a shutdown */
     int64_t due_us; /* of the next one */
 };
 
@@ -133,6 +155,7 @@ int replication_pods_of(struct replication *k, const json_t *volume, const char 
 int replication_copy(struct replication *k, const struct copy_place *at, const json_t *volume,
                      struct copy_memory *memory, const json_t *known, struct blob *index, struct err *err);
 
+void replication_wake_all(struct replication *k);
 void replication_copy_soon(struct replication *k, const char *volume);
 void replication_follow_members(struct replication *k);
 
@@ -144,6 +167,9 @@ int replication_get(struct replication *k, const struct client_resource *resourc
 /* Likewise the volume that a claim is bound to. */
 int replication_volume_of(struct replication *k, const char *namespace, const char *claim, json_t **volume,
                           struct err *err);
+/* Adds the other volumes of an array of pods to siblings, by their names. */
+int replication_siblings(struct replication *k, const json_t *volume, const json_t *pods, json_t *siblings,
+                         struct err *err);
 /* The pods of this node, in the volume's namespace, that have the directory and have not ended; the caller's.
  */
 int replication_pods_at(struct replication *k, const json_t *volume, const char *path, json_t **pods,
@@ -164,6 +190,10 @@ bool kept_waited(struct kept_pass *p, int64_t *since_us, int64_t us);
 /* Write the volume of the view, unless somebody has changed it: as it is, or with the state of the view. */
 int replication_write(struct kept_pass *p, struct err *err);
 int kept_write(struct kept_pass *p, struct err *err);
+/* Logs a message about the volume of that name (volume may be NULL), and records it as an Event of its claim.
+ */
+void replication_event(struct replication *k, const char *name, const json_t *volume, const char *type,
+                       const char *reason, const char *message);
 void kept_tell(struct kept_pass *p, const char *type, const char *reason, const char *message);
 int kept_delete_pod(struct replication *k, const json_t *pod, struct err *err);
 void replication_plain(char *message); /* makes it fit for an object */
@@ -184,6 +214,27 @@ int kept_put_in_place(struct kept_pass *p, const char *unfinished, const char *p
 /* Makes that directory, with its note, from the first of these nodes that has its copy. *copy is borrowed. */
 int kept_restore(struct kept_pass *p, const json_t *sources, const char *path, const json_t **copy,
                  struct err *err);
+
+/* ---- kept_flush.c ---- */
+
+bool kept_flush_is_wanted(struct kept *kept);
+void kept_flush_secured(struct kept_pass *p); /* the view's volume lists the final copy on another node */
+/* Ends one attempt at the final copy. problem NULL: it has succeeded. */
+void kept_flush_end(struct kept_pass *p, const char *problem, bool may_retry);
+void kept_flush_skip(struct kept_pass *p); /* this node has nothing to copy */
+
+/* ---- kept_outages.c ---- */
+
+/* Records in a directory's note, but not on the disk, whether a pod runs on it now. */
+void kept_observe_pods(json_t *note, const char *path);
+/* For the primary. used: a pod has the directory. */
+int kept_record_service(struct kept_pass *p, bool used, struct err *err);
+
+/* ---- kept_space.c ---- */
+
+/* For a node that is not the primary: keeps its entry of "lacking" in the volume's state correct. */
+int kept_check_space(struct kept_pass *p, struct err *err);
+void kept_release_space(struct kept *kept); /* the volume will not fail over to this node */
 
 /* ---- kept_agents.c ---- */
 
@@ -207,6 +258,7 @@ int kept_replace_stale(struct kept_pass *p, struct err *err);
 /* How long after one check the next has to be finished. */
 int64_t kept_check_limit_us(int64_t every_us);
 int kept_show(struct kept_pass *p, struct err *err);
+void kept_show_failed_failover(struct kept_pass *p, const char *why);
 int kept_show_overdue(struct replication *k, const char *name); /* touches nothing that a pass may hang on */
 
 /* ---- kept_stray.c ---- */
@@ -271,6 +323,8 @@ int retained_serve_diff(void *keep, const json_t *question, struct sink answer, 
 
 int64_t snapshots_run(struct task *task);
 void snapshots_tidy(struct replication *k);
+/* Of an array of snapshots, repairs those on this node that have lost blobs, or marks them as not ready. */
+int snapshots_repair(struct replication *k, const json_t *snapshots, struct err *err);
 int snapshots_fill(void *keep, const json_t *claim, const char *folder, struct err *err);
 
 #endif

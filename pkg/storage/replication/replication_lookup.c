@@ -23,6 +23,29 @@ int replication_volume_of(struct replication *k, const char *namespace, const ch
     return 0;
 }
 
+int replication_siblings(struct replication *k, const json_t *volume, const json_t *pods, json_t *siblings,
+                         struct err *err)
+{
+    json_t *pod, *entry;
+    size_t i, n;
+    json_array_foreach(pods, i, pod)
+    {
+        json_array_foreach(json_at(pod, "spec", "volumes"), n, entry)
+        {
+            bool own;
+            mem_auto char *claim = storage_pod_claim(pod, entry, &own);
+            json_auto_t *other = NULL;
+            if (!claim || !strcmp(claim, json_str_or_empty(volume, "spec", "claimRef", "name")))
+                continue;
+            if (replication_volume_of(k, kube_namespace(pod), claim, &other, err))
+                return err->code;
+            if (other)
+                json_object_set(siblings, kube_name(other), other);
+        }
+    }
+    return 0;
+}
+
 int replication_pods_at(struct replication *k, const json_t *volume, const char *path, json_t **pods,
                         struct err *err)
 {

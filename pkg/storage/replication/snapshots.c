@@ -9,6 +9,8 @@
 #include "base/timefmt.h"
 #include "base/worker.h"
 
+#include <sys/param.h>
+
 #define RETRY_MIN_US REPLICATION_SECOND
 #define RETRY_MAX_US (60 * REPLICATION_SECOND)
 #define DOUBT_US (30 * REPLICATION_SECOND) /* an object may be away while histories are merged */
@@ -76,10 +78,12 @@ static int make(struct replication *k, json_t *snapshot, struct err *err)
     return client_update(k->client, &replication_snapshots, "status", snapshot, NULL, err) ?: rc;
 }
 
-/* One that took too long is not tried again: its pods would stand still for nothing, time after time. */
+/* One that took too long is not tried again: its pods would stand still for nothing, time after time. Nor is
+ * one that was damaged, since it would get the data of another time. */
 static bool is_open(const json_t *snapshot)
 {
     return !json_bool_at(snapshot, "status", "readyToUse") && !kube_deleting(snapshot) &&
+           !json_at(snapshot, "status", "copy") &&
            strcmp(json_str_or_empty(snapshot, "status", "message"), REPLICATION_TOO_SLOW) != 0;
 }
 
@@ -184,7 +188,13 @@ int64_t snapshots_run(struct task *task)
     if (k->stopping || client_list(k->client, &replication_snapshots, NULL, NULL, NULL, &snapshots, &err))
         return clock_mono_us() + DOUBT_US;
     int64_t make_us = make_all(k, snapshots), sweep_us = sweep_when_due(k, snapshots);
-    return make_us < sweep_us ? make_us : sweep_us;
+    int64_t due_us = make_us < sweep_us ? make_us : sweep_us;
+    if (json_array_size(snapshots))
+        blob_scrubber_wake(k->scrubber);
+    if (!atomic_exchange(&k->snapshots_suspect, false) || !snapshots_repair(k, snapshots, &err))
+        return due_us;
+    k->snapshots_suspect = true;
+    return MIN(due_us, clock_mono_us() + DOUBT_US);
 }
 
 /* ---- restoring ---- */
@@ -209,6 +219,8 @@ int snapshots_fill(void *arg, const json_t *claim, const char *folder, struct er
     rc = copy_fetch(&at, json_str_or_empty(snapshot, "status", "node"), &index, NULL, err);
     rc = rc ?: copy_restore(&at, &index, folder, err);
     replication_leave_shelf(k, shelf);
+    if (rc)
+        k->snapshots_suspect = true;
     snapshots_tidy(k);
     return rc;
 }

@@ -53,6 +53,8 @@ int split_brain_serve_replicas(void *arg, const json_t *question, struct sink an
     json_object_foreach(notes, path, note)
     {
         mem_auto char *file = baseline_file(path);
+        if (json_at(note, "service"))
+            kept_observe_pods(note, path);
         if (access(path, F_OK) == 0)
             json_array_append_new(replicas, json_pack("{ss ss sO sb sb}", "node", k->node, "path", path,
                                                       "note", note, "baseline", access(file, F_OK) == 0,
@@ -223,23 +225,16 @@ static int measure(struct replication *k, struct lineup *f, struct err *err)
 /* Adds the other kept volumes of the volume's pods, by their names. */
 static int find_siblings(struct kept_pass *p, json_t *siblings, struct err *err)
 {
-    json_t *pod, *entry;
-    size_t i, k;
-    json_array_foreach(p->view.pods, i, pod)
+    json_auto_t *all = json_object();
+    const char *name;
+    json_t *volume;
+    int rc = replication_siblings(p->keep, p->view.volume, p->view.pods, all, err);
+    json_object_foreach(all, name, volume)
     {
-        json_array_foreach(json_at(pod, "spec", "volumes"), k, entry)
-        {
-            bool own;
-            mem_auto char *claim = storage_pod_claim(pod, entry, &own);
-            json_auto_t *volume = NULL;
-            if (claim && replication_volume_of(p->keep, kube_namespace(pod), claim, &volume, err))
-                return err->code;
-            if (storage_is_kept(volume) && strcmp(kube_name(volume), p->kept->name) != 0 &&
-                json_object_get(p->view.live, local_volume_node(volume)))
-                json_object_set(siblings, kube_name(volume), volume);
-        }
+        if (storage_is_kept(volume) && json_object_get(p->view.live, local_volume_node(volume)))
+            json_object_set(siblings, name, volume);
     }
-    return 0;
+    return rc;
 }
 
 static int add_changes_of(struct kept_pass *p, json_t *sibling, struct lineup *own, struct err *err)
@@ -323,9 +318,14 @@ static void announce(struct kept_pass *p, const json_t *replicas, const json_t *
     buf_auto struct buf text = BUF_INIT;
     const json_t *replica;
     size_t i;
-    buf_printf(&text,
-               "The replica on node %s is kept as the volume. Bytes changed since the last common copy:",
-               json_str_or_empty(winner, "node"));
+    buf_printf(&text, "The replica on node %s is kept as the volume.", json_str_or_empty(winner, "node"));
+    json_array_foreach(replicas, i, replica)
+    {
+        if (json_bool_at(replica, "superseded"))
+            buf_printf(&text, " No pod ran on that of node %s during the failover.",
+                       json_str_or_empty(replica, "node"));
+    }
+    buf_puts(&text, " Bytes changed since the last common copy:");
     json_array_foreach(replicas, i, replica)
     {
         if (json_at(replica, "changed"))
@@ -344,6 +344,7 @@ int split_brain_decide(struct kept_pass *p, struct err *err)
     int rc = gather(p, p->view.volume, &f, err) ?: find_siblings(p, siblings, err);
     rc = rc ?: consult_siblings(p, siblings, &f, &leader, err);
     rc = rc ?: measure(p->keep, &f, err);
+    split_brain_mark_superseded(f.replicas, f.base);
     const json_t *winner =
         split_brain_winner(f.replicas, f.holder, leader ? local_volume_node(leader) : NULL);
     for (int tries = 0; tries ? rc == ERR_CONFLICT && tries < WRITE_TRIES : !rc; tries++)

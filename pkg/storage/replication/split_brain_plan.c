@@ -2,6 +2,7 @@
 #include "replication/split_brain_plan.h"
 
 #include "codec/json.h"
+#include "replication/outage_plan.h"
 #include "volume/local/local_volume_plan.h"
 
 #include <string.h>
@@ -53,6 +54,53 @@ const json_t *split_brain_base(const json_t *replicas, const json_t *baselines, 
     return best_base(baselines, replicas, holder, &most) ?: best;
 }
 
+/* When the volume last failed over to it; 0: never. Releases before 0.11.0 record only the restore. */
+static int64_t takeover_us(const json_t *replica)
+{
+    return json_int_or(json_int_or(0, replica, "note", "origin", "restored"), replica, "note", "takeover");
+}
+
+static bool has_missed(const json_t *replica, int64_t failover_us)
+{
+    return failover_us > takeover_us(replica) && outage_covers(json_at(replica, "note"), failover_us);
+}
+
+/* The successor may come from a second failover; the base then has the time of the first. Displacing a
+ * replica that is unused and unchanged loses nothing, and brings back the writes that were not copied. */
+static bool supersedes(const json_t *successor, const json_t *replica, const json_t *base)
+{
+    bool served = json_bool_at(successor, "running") || json_int_or(0, successor, "changed") ||
+                  json_int_or(0, successor, "beside");
+    return served && takeover_us(successor) > takeover_us(replica) &&
+           (has_missed(replica, takeover_us(successor)) || has_missed(replica, takeover_us(base)));
+}
+
+void split_brain_mark_superseded(json_t *replicas, const json_t *base)
+{
+    json_t *replica, *other;
+    size_t i, k;
+    json_array_foreach(replicas, i, replica)
+    {
+        bool superseded = false;
+        json_array_foreach(replicas, k, other) superseded |= supersedes(other, replica, base);
+        json_object_set_new(replica, "superseded", json_boolean(superseded));
+    }
+}
+
+/* The replica that stays unless another beats it. A merge may have pointed the volume back to a superseded
+ * one. */
+static const json_t *incumbent(const json_t *replicas, const json_t *holder)
+{
+    const json_t *latest = holder, *replica;
+    size_t i;
+    json_array_foreach(replicas, i, replica)
+    {
+        if (takeover_us(replica) > takeover_us(latest))
+            latest = replica;
+    }
+    return json_bool_at(holder, "superseded") ? latest : holder;
+}
+
 static int64_t score(const json_t *replica)
 {
     return json_at(replica, "changed")
@@ -77,11 +125,11 @@ static bool beats(const json_t *a, const json_t *b, const char *node)
 
 const json_t *split_brain_winner(const json_t *replicas, const json_t *holder, const char *node)
 {
-    const json_t *best = holder, *replica;
+    const json_t *best = incumbent(replicas, holder), *replica;
     size_t i;
     json_array_foreach(replicas, i, replica)
     {
-        if (json_at(holder, "changed") && beats(replica, best, node))
+        if (json_at(best, "changed") && !json_bool_at(replica, "superseded") && beats(replica, best, node))
             best = replica;
     }
     return best;

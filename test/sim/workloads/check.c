@@ -15,6 +15,7 @@ const char *const invariant_names[INVARIANTS] = {
     [ROWS_RETAINED] = "rows-retained",
     [RETENTION_REPORTED] = "retention-reported",
     [BUSIER_REPLICA_STAYS] = "busier-replica-stays",
+    [SERVING_REPLICA_STAYS] = "serving-replica-stays",
     [NO_RESTART] = "no-restart",
     [SURPLUS_REMOVED] = "surplus-removed",
     [ORIGINAL_STAYS] = "original-stays",

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #define COPY_PERIOD_US (310 * SECOND)
+#define FAILOVER_US (60 * SECOND) /* from a failover to the start of its container, at most */
 
 static size_t row_count(const struct container *c)
 {
@@ -89,24 +90,47 @@ static void check_rows(const struct container *c, const json_t *volumes)
               "rows of %s are only in the volume %s, and no Conflict says so", c->pod, kube_name(holder));
 }
 
-/* The last common copy is at most one period older than the fork. */
+/* The last common copy is at most one period older than the fork. Only a container that has run through the
+ * failovers competes. */
 static void check_busier_stays(const struct container *c)
 {
     const struct episode *e = world.episode;
     size_t own = rows_between(c, e->fork_us, e->heal_us), others = 0;
-    bool contested = false;
+    bool contested = false, ran_through = true;
     each_container_of(other, c->workload)
     {
         if (other == c || !other->volume || !strcmp(other->volume, c->volume))
             continue;
         contested |= rows_between(other, e->fork_us, e->heal_us) > 0;
+        ran_through &= other->started_us < c->started_us || other->started_us > e->heal_us ||
+                       runs_at(c, other->started_us);
         others += rows_between(other, e->fork_us - COPY_PERIOD_US, e->heal_us + REACTION_US);
     }
     const char *live = live_directory(c->workload);
-    if (contested && live && own > others)
+    if (contested && ran_through && live && own > others)
         check(BUSIER_REPLICA_STAYS, rows_in(live, c) >= rows_until(c, e->heal_us),
               "%s wrote %zu rows on %s and at most %zu elsewhere, but goes on without them", c->pod, own,
               c->node->name, others);
+}
+
+/* For a container that a failover has started: no other ran from before that failover until the heal. */
+static void check_serving_stays(const struct container *c)
+{
+    const struct episode *e = world.episode;
+    bool replaces = false;
+    each_container_of(other, c->workload)
+    {
+        if (other == c || !other->started_us || other->started_us > e->heal_us)
+            continue;
+        if (!other->ended_us || other->ended_us > c->started_us - FAILOVER_US)
+            return;
+        replaces |= other->volume && strcmp(other->volume, c->volume) != 0 && other->ended_us > e->fork_us;
+    }
+    const char *live = live_directory(c->workload);
+    if (replaces && live && rows_between(c, e->fork_us, e->heal_us))
+        check(SERVING_REPLICA_STAYS, rows_in(live, c) >= rows_until(c, e->heal_us),
+              "%s has served alone on %s since the failover, but goes on without its rows", c->pod,
+              c->node->name);
 }
 
 void check_disks(void)
@@ -116,7 +140,9 @@ void check_disks(void)
     {
         if (c->volume)
             check_rows(c, volumes);
-        if (c->volume && c->workload->kind == WORKLOAD_KEPT_DATABASE && workload_is_untouched(c->workload))
+        if (c->volume && c->workload->kind == WORKLOAD_KEPT_DATABASE && workload_is_untouched(c->workload)) {
             check_busier_stays(c);
+            check_serving_stays(c);
+        }
     }
 }

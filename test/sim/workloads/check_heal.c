@@ -32,7 +32,7 @@ static bool share_a_slot(const struct container *a, const struct container *b)
     return a->workload == b->workload && (!workload_is_stateful_set(a->workload) || !strcmp(a->pod, b->pod));
 }
 
-/* A kept volume goes on with the busier replica, even if no pod ran on that one any more. */
+/* A replicated volume may go on with the busier replica, even if its pod has stopped since the failover. */
 static bool may_restart(const struct container *c)
 {
     bool left_replica = c->volume && c->workload->kind == WORKLOAD_KEPT_DATABASE &&

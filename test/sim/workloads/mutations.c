@@ -19,6 +19,7 @@
 enum mutation {
     DELETE_DATA,
     KEEP_HOLDER,
+    COUNT_BYTES,
     KILL_EVICTED,
     REPLAY_STEPS,
     SPLIT_RELEASE,
@@ -40,6 +41,7 @@ static const struct {
 } mutations[MUTATIONS] = {
     [DELETE_DATA] = {"delete-data", ROWS_RETAINED},
     [KEEP_HOLDER] = {"keep-holder", BUSIER_REPLICA_STAYS},
+    [COUNT_BYTES] = {"count-bytes", SERVING_REPLICA_STAYS},
     [KILL_EVICTED] = {"kill-evicted", NO_RESTART},
     [REPLAY_STEPS] = {"replay-steps", RESULT_AT_ONCE},
     [SPLIT_RELEASE] = {"split-release", RELEASE_IS_WHOLE},
@@ -85,6 +87,12 @@ WRAP(enum mount_guard_state, mount_guard_decide, const struct mount_guard_view *
 WRAP(const json_t *, split_brain_winner, const json_t *replicas, const json_t *holder, const char *node)
 {
     return chosen == KEEP_HOLDER ? holder : __real_split_brain_winner(replicas, holder, node);
+}
+
+WRAP(void, split_brain_mark_superseded, json_t *replicas, const json_t *base)
+{
+    if (chosen != COUNT_BYTES)
+        __real_split_brain_mark_superseded(replicas, base);
 }
 
 /* ---- suspicion ends with the partition ---- */

@@ -279,6 +279,15 @@ static void reclaim(void *arg, const struct disk_demand *demand)
     pthread_mutex_unlock(&t->lock);
 }
 
+static uint64_t measure(void *arg, const char *path)
+{
+    struct trash *t = arg;
+    pthread_mutex_lock(&t->lock);
+    uint64_t bytes = usage_at(t, path).bytes;
+    pthread_mutex_unlock(&t->lock);
+    return bytes;
+}
+
 static int64_t run(struct task *task)
 {
     struct trash *t = (struct trash *)task;
@@ -307,7 +316,7 @@ struct trash *trash_start(const struct trash_options *options)
                         .rpc = options->rpc,
                         .events = event_recorder_new(options->client, "volume-trash", options->node_name),
                         .pool = pool_new(&one_thread),
-                        .reclaimer = {.reclaim = reclaim, .arg = t},
+                        .reclaimer = {.reclaim = reclaim, .measure = measure, .arg = t},
                         .dir = mem_printf("%s/volume-trash", options->data_dir),
                         .node = mem_strdup(options->node_name)};
     pthread_mutex_init(&t->restoring, NULL);

@@ -1,5 +1,5 @@
 /* Three nodes with real directories and copies. A volume leaves node a and fails over twice before a is back.
- * In the last tests, node c is an agent. */
+ * Planned stops and damaged copies follow. In the last tests, node c is an agent. */
 #include "unit.h"
 
 #include "base/clock.h"
@@ -13,6 +13,8 @@
 #include "replication/replication_internal.h"
 #include "replication/retained_plan.h"
 #include "scratch.h"
+
+#include <glob.h>
 
 #define PATIENCE_US (120 * REPLICATION_SECOND)
 #define NODES 3
@@ -339,6 +341,228 @@ static void a_failover_waits_for_the_holder_after_a_member_has_returned(void **s
     assert_true(clock_mono_us() >= t.last_return_us + REPLICATION_RECONNECT_US);
 }
 
+/* ---- planned stops ---- */
+
+static bool try_annotate(const char *key, const char *value)
+{
+    json_auto_t *volume = volume_now();
+    json_set_str(json_at(volume, "metadata", "annotations"), key, value);
+    return !client_update(&t.api->base, &keep_volumes, NULL, volume, NULL, &(struct err){0});
+}
+
+/* The first 100 bytes are copied. No copy is due for the next 50. */
+static void write_between_copies(void)
+{
+    json_auto_t *volume = volume_now();
+    struct replication *k = node_named("a")->keep;
+    mem_auto char *shelf = mem_printf(KEPT_SHELF "%s", t.volume);
+    write_and_copy('0', 100);
+    await(try_annotate("kept.katena.io/every", "1h"));
+    await(replication_take_shelf(k, shelf)); /* so no pass with the old interval is under way */
+    append(local_volume_path(volume), 'a', 50);
+    replication_leave_shelf(k, shelf);
+}
+
+static void a_shutdown_copies_the_latest_writes(void **state)
+{
+    (void)state;
+    struct node *a = node_named("a");
+    write_between_copies();
+    replication_flush_begin(a->keep);
+    replication_flush_await(a->keep, clock_mono_us() + PATIENCE_US);
+    assert_int_equal(replication_flush_report(a->keep), 0);
+    stop(a);
+    await(holder() != a);
+    assert_holds(holder(), 150);
+}
+
+static void a_shutdown_keeps_its_deadline_and_names_what_is_not_copied(void **state)
+{
+    (void)state;
+    struct node *a = node_named("a");
+    write_between_copies();
+    pthread_mutex_lock(&a->keep->copying);
+    replication_flush_begin(a->keep);
+    replication_flush_await(a->keep, clock_mono_us() + REPLICATION_SECOND / 10);
+    size_t unsaved = replication_flush_report(a->keep);
+    pthread_mutex_unlock(&a->keep->copying);
+    assert_int_equal(unsaved, 1);
+}
+
+static void a_shutdown_does_not_wait_for_nodes_that_are_down(void **state)
+{
+    (void)state;
+    struct node *a = node_named("a");
+    int64_t until_us = clock_mono_us() + PATIENCE_US;
+    write_and_copy('0', 100);
+    stop(node_named("b"));
+    stop(node_named("c"));
+    replication_flush_begin(a->keep);
+    replication_flush_await(a->keep, until_us);
+    assert_true(clock_mono_us() < until_us);
+    assert_int_equal(replication_flush_report(a->keep), 1);
+}
+
+static void a_volume_without_a_pod_is_copied_at_once_and_leaves_a_cordoned_node(void **state)
+{
+    (void)state;
+    struct node *a = node_named("a");
+    write_between_copies();
+    json_auto_t *volume = volume_now();
+    mem_auto char *id = kept_id_of(&(struct kept_pass){.keep = a->keep}, local_volume_path(volume));
+    json_auto_t *at_once = jq("{'gracePeriodSeconds':0}");
+    assert_int_equal(client_delete(&t.api->base, &kube_pods, "n", "p", at_once, NULL), 0);
+    await(is_copied(id));
+    assert_ptr_equal(holder(), a);
+
+    json_t *node = NULL;
+    append(local_volume_path(volume), 'b', 5);
+    assert_int_equal(client_get(&t.api->base, &kube_nodes, NULL, "a", &node, NULL), 0);
+    json_object_set_new(node, "spec", jq("{'unschedulable':true}"));
+    fake_put_back(t.api, "nodes", node);
+    await(holder() != a);
+    assert_holds(holder(), 155);
+}
+
+/* ---- copies that cannot be restored ---- */
+
+static bool is_shown(const char *reason)
+{
+    json_auto_t *claim = NULL;
+    assert_int_equal(client_get(&t.api->base, &keep_claims, "n", "c", &claim, NULL), 0);
+    return !strcmp(json_str_or_empty(kube_condition(claim, "Kept"), "reason"), reason);
+}
+
+/* Counts the damaged chunks that a node has on these shelves. With rot, it first damages all of them. */
+static size_t rotten_blobs(const struct node *node, const char *shelves, bool rot)
+{
+    mem_auto char *pattern = mem_printf("%s/blobs/%s*/*", node->dir.path, shelves);
+    glob_t files = {0};
+    size_t count = 0;
+    glob(pattern, 0, NULL, &files);
+    for (size_t i = 0; i < files.gl_pathc; i++) {
+        buf_auto struct buf bytes = BUF_INIT;
+        if (strstr(files.gl_pathv[i], ".part") || file_read(&bytes, files.gl_pathv[i], NULL) ||
+            memcmp(bytes.data, "\x28\xb5\x2f\xfd", 4) != 0) /* the index is no zstd frame */
+            continue;
+        bytes.data[bytes.len / 2] ^= rot;
+        if (rot)
+            assert_int_equal(file_replace(files.gl_pathv[i], bytes.data, bytes.len, NULL), 0);
+        count += strcmp(blob_of(bytes.data, bytes.len).digest, strrchr(files.gl_pathv[i], '/') + 1) != 0;
+    }
+    globfree(&files);
+    return count;
+}
+
+static bool has_whole_copy(struct node *node)
+{
+    json_auto_t *volume = volume_now(), *state = kept_state(volume);
+    mem_auto char *shelf = mem_printf(KEPT_SHELF "%s", t.volume);
+    struct blob index;
+    return !rotten_blobs(node, KEPT_SHELF, false) &&
+           copy_named(&index, json_str(state, "on", node->name, "id")) &&
+           copy_is_whole(&(struct copy_place){.blobs = node->options.blobs, .shelf = shelf}, &index);
+}
+
+static void a_damaged_replica_is_repaired_after_a_start(void **state)
+{
+    (void)state;
+    struct node *a = node_named("a"), *b = node_named("b");
+    stop(node_named("c"));
+    write_and_copy('0', 100);
+    stop(b);
+    assert_true(rotten_blobs(b, KEPT_SHELF, true));
+    start(b);
+    await(has_whole_copy(b));
+    stop(a);
+    await(holder() == b);
+    assert_holds(b, 100);
+}
+
+static void a_failover_that_fails_is_shown(void **state)
+{
+    (void)state;
+    struct node *b = node_named("b");
+    stop(node_named("c"));
+    write_and_copy('0', 100);
+    await(is_shown("Copied"));
+    stop(b);
+    stop(node_named("a"));
+    assert_true(rotten_blobs(b, KEPT_SHELF, true));
+    start(b);
+    await(is_shown("FailoverFailed"));
+}
+
+static bool try_claim_size(int64_t bytes)
+{
+    json_auto_t *volume = volume_now(), *state = kept_state(volume);
+    json_set_int(json_at(state, "on", "b"), "bytes", bytes);
+    json_set_int(json_at(state, "on", "c"), "bytes", bytes);
+    mem_auto char *text = json_dumps(state, 0);
+    json_set_str(json_at(volume, "metadata", "annotations"), STORAGE_COPIES, text);
+    return !client_update(&t.api->base, &keep_volumes, NULL, volume, NULL, &(struct err){0});
+}
+
+static void nodes_report_that_the_volume_would_not_fit(void **state)
+{
+    (void)state;
+    write_and_copy('0', 100);
+    await(try_claim_size(INT64_C(1) << 50));
+    await(is_shown("NoSpace"));
+    write_and_copy('1', 1); /* with its true size */
+    await(is_shown("Copied"));
+}
+
+static json_t *snapshot_now(void)
+{
+    json_t *snapshot = NULL;
+    assert_int_equal(client_get(&t.api->base, &replication_snapshots, "n", "s", &snapshot, NULL), 0);
+    return snapshot;
+}
+
+static bool snapshot_is_ready(void)
+{
+    json_auto_t *snapshot = snapshot_now();
+    return json_bool_at(snapshot, "status", "readyToUse");
+}
+
+static bool snapshot_is_whole(const struct node *node)
+{
+    json_auto_t *snapshot = snapshot_now();
+    mem_auto char *shelf = mem_printf(SNAPSHOT_SHELF "%s", t.volume);
+    struct blob index;
+    return !rotten_blobs(node, SNAPSHOT_SHELF, false) &&
+           copy_named(&index, json_str(snapshot, "status", "copy")) &&
+           copy_is_whole(&(struct copy_place){.blobs = node->options.blobs, .shelf = shelf}, &index);
+}
+
+static void a_damaged_snapshot_is_repaired_while_the_volume_has_its_data(void **state)
+{
+    (void)state;
+    struct node *a = node_named("a");
+    json_auto_t *volume = volume_now(), *snapshot = jq("{'metadata':{'name':'s'},'spec':{'claim':'c'}}");
+    json_t *claim = NULL;
+    stop(node_named("b"));
+    stop(node_named("c"));
+    assert_int_equal(client_get(&t.api->base, &keep_claims, "n", "c", &claim, NULL), 0);
+    json_set_str(json_at(claim, "metadata"), "uid", "u");
+    fake_put_back(t.api, "persistentvolumeclaims", claim);
+    append(local_volume_path(volume), '0', 100);
+    assert_int_equal(client_create(&t.api->base, &replication_snapshots, "n", snapshot, NULL, NULL), 0);
+    await(snapshot_is_ready());
+    stop(a);
+    assert_true(rotten_blobs(a, SNAPSHOT_SHELF, true));
+    start(a);
+    await(snapshot_is_whole(a));
+    assert_true(snapshot_is_ready());
+
+    stop(a);
+    append(local_volume_path(volume), '1', 100);
+    assert_true(rotten_blobs(a, SNAPSHOT_SHELF, true));
+    start(a);
+    await(!snapshot_is_ready());
+}
+
 /* ---- with an agent ---- */
 
 static int set_up_agent(void **state)
@@ -490,6 +714,14 @@ static const struct CMUnitTest tests[] = {
     TEST(an_original_with_fewer_changes_is_retained),
     TEST(a_failover_waits_for_the_holder_after_a_member_has_returned),
     TEST(without_a_copy_the_volume_returns_to_the_original),
+    TEST(a_shutdown_copies_the_latest_writes),
+    TEST(a_shutdown_keeps_its_deadline_and_names_what_is_not_copied),
+    TEST(a_shutdown_does_not_wait_for_nodes_that_are_down),
+    TEST(a_volume_without_a_pod_is_copied_at_once_and_leaves_a_cordoned_node),
+    TEST(a_damaged_replica_is_repaired_after_a_start),
+    TEST(a_failover_that_fails_is_shown),
+    TEST(nodes_report_that_the_volume_would_not_fit),
+    TEST(a_damaged_snapshot_is_repaired_while_the_volume_has_its_data),
     AGENT_TEST(an_agent_that_never_finishes_does_not_stop_copies_to_servers),
     AGENT_TEST(an_agent_is_not_asked_in_a_comparison),
     AGENT_TEST(an_agent_retains_a_copy_that_the_primary_does_not_know),

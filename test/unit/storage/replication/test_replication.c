@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "client/agent_node.h"
 #include "json_text.h"
+#include "replication/kept_placement_plan.h"
 #include "replication/replication_internal.h"
 #include "replication/retained_plan.h"
 #include "scratch.h"
@@ -31,6 +32,7 @@ static void a_second_copy_adds_what_has_changed(void **state)
     sh("mkdir a b; head -c 4M /dev/urandom >a/large; head -c 3M /dev/urandom | split -b 8k - a/small; "
        "truncate -s 1M a/hole");
     struct blob first = copy_of(&at, "a", &memory);
+    assert_in_range(memory.bytes, 7 << 20, 15 << 19); /* without the hole */
     sh("cat blobs/s/* | wc -c >size; echo new >a/first; echo changed | dd of=a/large seek=3000 conv=notrunc "
        "status=none");
     struct blob second = copy_of(&at, "a", &memory);
@@ -77,6 +79,8 @@ static int end(void **state)
 {
     (void)state;
     json_decref(json_pack("[ooooo]", v.volume, v.state, v.pods, v.nodes, v.live));
+    json_decref(v.placement);
+    v.placement = NULL;
     return 0;
 }
 
@@ -106,6 +110,50 @@ static void it_follows_an_evicted_pod_to_where_that_may_run(void **state)
     assert_int_equal(kept_rank(&v, "c"), -1);
     local_volume_place(v.volume, "a", "/a/v_0x");
     assert_false(kept_drained(&v));
+}
+
+static void an_unused_volume_leaves_a_cordoned_node_for_where_its_last_pod_may_run(void **state)
+{
+    (void)state;
+    json_auto_t *pod = jq("{'spec':{'nodeSelector':{'gpu':'yes'}}}"), *local = jq("{'spec':{}}");
+    json_object_set_new(v.live, "a", json_true());
+    json_object_set_new(json_at(v.nodes, "a"), "spec", jq("{'unschedulable':true}"));
+    assert_false(kept_drained(&v));
+    json_array_clear(v.pods);
+    assert_true(kept_drained(&v));
+    v.placement = json_array();
+    kept_placement_add_pod(v.placement, pod);
+    assert_int_equal(kept_rank(&v, "b"), -1);
+    assert_int_equal(kept_rank(&v, "c"), 0);
+    local_volume_place(local, "a", "/a/other"); /* the pod could not follow */
+    kept_placement_add_volume(v.placement, local);
+    assert_int_equal(kept_rank(&v, "c"), -1);
+}
+
+static void assert_condition(const char *status, const char *reason, const char *part)
+{
+    json_auto_t *condition = kept_condition(&v, NULL);
+    assert_string_equal(json_str(condition, "status"), status);
+    assert_string_equal(json_str(condition, "reason"), reason);
+    assert_non_null(strstr(json_str(condition, "message"), part));
+}
+
+static void kept_means_that_some_node_could_take_over(void **state)
+{
+    (void)state;
+    json_object_set_new(v.state, "lacking", jq("{'c':3000000}"));
+    assert_condition("True", "Copied", "copied to b");
+    assert_int_equal(kept_rank(&v, "c"), 1);
+    json_object_set_new(v.state, "lacking", jq("{'b':3000000}"));
+    assert_int_equal(kept_rank(&v, "c"), 0);
+
+    json_object_set_new(v.state, "lacking", jq("{'c':3000000}"));
+    json_object_set_new(json_at(json_array_get(v.pods, 0), "spec"), "nodeSelector", jq("{'gpu':'yes'}"));
+    assert_condition("False", "NoSpace", "c lacks 3 MiB");
+    json_object_del(v.state, "lacking");
+    assert_condition("True", "Copied", "copied to b");
+    json_object_set_new(json_at(v.nodes, "c"), "spec", jq("{'taints':[{'key':'k','effect':'NoSchedule'}]}"));
+    assert_condition("False", "NoEligibleNode", "cannot fail over");
 }
 
 static void assert_nodes(json_t *names, const char *expected)
@@ -294,6 +342,8 @@ static void a_retained_replica_keeps_its_tenant_and_policy(void **state)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_second_copy_adds_what_has_changed),
     TEST(it_follows_an_evicted_pod_to_where_that_may_run),
+    TEST(an_unused_volume_leaves_a_cordoned_node_for_where_its_last_pod_may_run),
+    TEST(kept_means_that_some_node_could_take_over),
     TEST(an_allowed_agent_holds_copies_after_servers_and_never_the_volume),
     TEST(an_agent_does_not_take_the_place_of_a_server),
     TEST(the_policy_says_which_side_fails_over),

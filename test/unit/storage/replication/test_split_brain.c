@@ -6,6 +6,7 @@
 #include "json_text.h"
 #include "replication/split_brain_plan.h"
 #include "replication/diff.h"
+#include "replication/outage_plan.h"
 #include "object/storage.h"
 #include "scratch.h"
 #include "volume/local/local_volume_plan.h"
@@ -140,6 +141,82 @@ static void a_replica_without_the_common_copy_does_not_compete(void **state)
     assert_ptr_equal(split_brain_winner(replicas, holder, NULL), holder);
 }
 
+static void observe(json_t *replica, bool running, int64_t at_us)
+{
+    outage_observe(json_at(replica, "note"), running, &(struct outage_clock){at_us, at_us, "boot"});
+}
+
+/* The volume has failed over to b at 100, and from there to c at 200. Pods were last seen on a at `seen`. */
+static json_t *after_outage(int64_t seen_us, int64_t back_us)
+{
+    json_t *replicas = three_replicas(), *a = json_array_get(replicas, 0);
+    json_set_int(json_at(json_array_get(replicas, 1), "note", "origin"), "restored", 100);
+    json_set_int(json_at(json_array_get(replicas, 2), "note"), "takeover", 200);
+    observe(a, true, seen_us);
+    observe(a, false, seen_us + 1);
+    if (back_us)
+        observe(a, true, back_us);
+    return replicas;
+}
+
+/* The original has changed most. */
+static char survivor(json_t *replicas, size_t holder, int changed_elsewhere)
+{
+    json_auto_t *owned = replicas;
+    for (size_t i = 0; i < 3; i++)
+        json_set_int(json_array_get(replicas, i), "changed", i ? changed_elsewhere : 900);
+    split_brain_mark_superseded(replicas, json_array_get(replicas, 1));
+    return *json_str(split_brain_winner(replicas, json_array_get(replicas, holder), NULL), "node");
+}
+
+static void a_node_that_was_down_displaces_no_replica_that_has_served(void **state)
+{
+    (void)state;
+    for (size_t holder = 0; holder < 3; holder++) {
+        assert_int_equal(survivor(after_outage(50, 0), holder, 5), 'b');
+        assert_int_equal(survivor(after_outage(50, 300), holder, 5), 'b'); /* its pod has started again */
+        assert_int_equal(survivor(after_outage(50, 300), holder, 0), 'b');
+        assert_int_equal(survivor(after_outage(50, 80), holder, 5), 'a'); /* before the failovers */
+        assert_int_equal(survivor(after_outage(250, 0), holder, 5), 'a'); /* it has run through both */
+    }
+}
+
+static void an_outage_counts_after_a_second_failover(void **state)
+{
+    (void)state;
+    json_auto_t *replicas = after_outage(50, 150), *base = json_incref(json_array_get(replicas, 1));
+    json_array_remove(replicas, 1);
+    split_brain_mark_superseded(replicas, base);
+    assert_true(json_bool_at(json_array_get(replicas, 0), "superseded"));
+    assert_false(json_bool_at(json_array_get(replicas, 1), "superseded"));
+}
+
+static void a_replica_that_was_never_used_gives_way_to_uncopied_writes(void **state)
+{
+    (void)state;
+    json_t *replicas = after_outage(50, 0);
+    for (size_t i = 1; i < 3; i++)
+        json_object_del(json_array_get(replicas, i), "running");
+    assert_int_equal(survivor(replicas, 2, 0), 'a');
+}
+
+static void an_outage_outlasts_a_clock_that_stood_still_and_many_restarts(void **state)
+{
+    (void)state;
+    json_auto_t *note = json_object();
+    assert_false(outage_covers(note, 100));
+    outage_observe(note, true, &(struct outage_clock){50, 50, "first"});
+    outage_observe(note, false, &(struct outage_clock){51, 1, "second"});
+    outage_observe(note, true, &(struct outage_clock){52, 2, "second"});
+    outage_observe(note, true, &(struct outage_clock){510, 10, "second"});
+    assert_true(outage_covers(note, 501));
+    assert_false(outage_covers(note, 503));
+    for (int i = 0; i < 1000; i++)
+        outage_observe(note, i % 2, &(struct outage_clock){600 + i, 100 + i, "second"});
+    assert_true(outage_covers(note, 100));
+    assert_in_range(json_array_size(json_at(note, "service", "outages")), 1, 16);
+}
+
 static void store(struct kept_view *v)
 {
     mem_auto char *text = json_dumps(v->state, 0);
@@ -177,6 +254,10 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(a_diff_names_the_files_and_is_bounded, enter, leave),
     cmocka_unit_test(the_fork_choice_does_not_pick_the_data),
     cmocka_unit_test(a_replica_without_the_common_copy_does_not_compete),
+    cmocka_unit_test(a_node_that_was_down_displaces_no_replica_that_has_served),
+    cmocka_unit_test(an_outage_counts_after_a_second_failover),
+    cmocka_unit_test(a_replica_that_was_never_used_gives_way_to_uncopied_writes),
+    cmocka_unit_test(an_outage_outlasts_a_clock_that_stood_still_and_many_restarts),
     cmocka_unit_test(the_verdict_is_in_the_volume),
 };
 UNIT_MAIN(tests)
