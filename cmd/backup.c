@@ -6,9 +6,11 @@
 #include "server.h"
 #include "settings.h"
 
-#include "backup/backup.h"
+#include "backup/chunks.h"
+#include "backup/gaps_plan.h"
 #include "backup/key.h"
 #include "backup/point.h"
+#include "backup/request.h"
 #include "backup/restore.h"
 #include "base/clock.h"
 #include "base/hex.h"
@@ -131,6 +133,36 @@ static const char *data_dir_of(const json_t *settings)
 
 /* ---- what is done with a backup ---- */
 
+/* The volumes of the whole cluster that had no copy at that moment, the caller's. */
+static json_t *find_gaps(const struct moment *moment, const char *node, const json_t *point)
+{
+    json_auto_t *nodes = json_array();
+    json_t *gaps = json_array();
+    const struct gap_view view = {.nodes = nodes, .node = node, .point = point};
+    size_t count;
+    mem_auto struct state_object *all = moment_objects(moment, &count);
+    for (const struct state_object *o = all; o < all + count && !*o->key.group; o++) { /* nodes come first */
+        bool is_node = !strcmp(o->key.resource, "nodes");
+        if (!is_node && strcmp(o->key.resource, "persistentvolumes") != 0)
+            continue;
+        json_auto_t *object = json_parse_stored(o->content, o->content_len, NULL);
+        json_array_append_new(is_node ? nodes : gaps,
+                              is_node ? json_incref(object) : backup_gap(&view, object, NULL));
+    }
+    return gaps;
+}
+
+/* Lists them on stderr. */
+static int report_gaps(const json_t *gaps, struct err *err)
+{
+    buf_auto struct buf lines = BUF_INIT;
+    backup_gaps_print(&lines, gaps);
+    progress_end();
+    fflush(stdout);
+    fputs(buf_str(&lines), stderr);
+    return backup_gaps_error(gaps, err);
+}
+
 /* *out is the caller's, and is what -o json prints. */
 static int describe(struct repository *vault, int64_t at_us, json_t **point, json_t **out, struct err *err)
 {
@@ -147,6 +179,7 @@ static int describe(struct repository *vault, int64_t at_us, json_t **point, jso
                      (json_int_t)json_object_size(moment.records), "images",
                      (json_int_t)json_object_size(json_at(*point, "images")), "oldest",
                      output_time(runs.at[0]), "lastChange", output_time(moment.time_us), "volumes");
+    json_object_set_new(*out, "missing", find_gaps(&moment, vault->node, *point));
     json_object_foreach(json_at(*point, "volumes"), name, each)
     {
         json_array_append_new(json_at(*out, "volumes"),
@@ -170,17 +203,36 @@ static void print_description(const json_t *backup)
         printf("%s  volume of %s\n", json_str_or_empty(volume, "time"), json_str_or_empty(volume, "claim"));
 }
 
+/* Names what a restore could not bring back, and fails if there is any. */
+static int report_unusable(struct repository *vault, const json_t *backup, struct err *err)
+{
+    const json_t *damaged = json_at(backup, "damaged");
+    json_auto_t *recorded = json_object();
+    int rc = report_gaps(json_at(backup, "missing"), err);
+    if (!json_array_size(damaged))
+        return rc;
+    for (size_t i = 0; i < json_array_size(damaged); i++)
+        fprintf(stderr, "%s: damaged\n", json_or_empty_(json_array_get(damaged, i)));
+    chunks_list_damaged(vault, recorded, err);
+    return err_set(
+        err, ERR_CORRUPT, "the backup of %s has damaged or missing files. %s", vault->node,
+        json_object_size(recorded)
+            ? "Run `katena backup now` on that node, which uploads the data again if it still has it"
+            : "To have them repaired, repeat this command with the right to write to the backup");
+}
+
 static int status(struct repository *vault, int64_t at_us, const json_t *settings, struct err *err)
 {
     json_auto_t *point = NULL, *backup = NULL;
     (void)settings;
-    if (describe(vault, at_us, &point, &backup, err))
+    if (describe(vault, at_us, &point, &backup, err) ||
+        point_list_damaged(vault, point, json_array_ensure(backup, "damaged"), err))
         return err->code;
     if (output_is_json())
         output_json(backup);
     else
         print_description(backup);
-    return 0;
+    return report_unusable(vault, backup, err);
 }
 
 static int verify(struct repository *vault, int64_t at_us, const json_t *settings, struct err *err)
@@ -192,11 +244,13 @@ static int verify(struct repository *vault, int64_t at_us, const json_t *setting
     if (!output_is_json())
         print_description(backup);
     progress_show("Verifying the volumes and images of %s", vault->node);
-    if (point_verify(vault, point, err))
-        return err->code;
-    json_object_set_new(backup, "verified", json_true());
-    output_result(json_incref(backup), "All data of the backup can be read.");
-    return 0;
+    int rc = point_verify(vault, point, json_array_ensure(backup, "damaged"), err);
+    if (rc && rc != ERR_CORRUPT)
+        return rc;
+    json_object_set_new(backup, "verified", json_boolean(!rc));
+    if (!rc || output_is_json())
+        output_result(json_incref(backup), "All data of the backup can be read.");
+    return report_unusable(vault, backup, err);
 }
 
 /* For a shell. */
@@ -354,9 +408,13 @@ int backup_with_repository(const json_t *settings, backup_fn fn, struct err *err
 static int back_up_now(const json_t *settings, struct err *err)
 {
     progress_show("Waiting for the node to back up its volumes and images");
-    int rc = backup_now(data_dir_of(settings), NULL, NULL, err);
+    json_auto_t *gaps = json_array();
+    int rc = backup_now(data_dir_of(settings), NULL, NULL, gaps, err);
     if (!rc)
         output_result(json_pack("{sb}", "upToDate", true), "The backup is up to date.");
+    else if (json_array_size(gaps) && output_is_json())
+        output_result(json_pack("{sb sO}", "upToDate", false, "missing", gaps), "The backup is incomplete.");
+    report_gaps(gaps, &(struct err){0});
     return rc;
 }
 

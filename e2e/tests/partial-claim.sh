@@ -29,6 +29,35 @@ wait_equal 60 Bound nk 1 get pvc notes -o 'jsonpath={.status.phase}'
 echo precious >static/note
 touch static/$'\e[2J\xff'
 wait_for 60 katena backup now
+
+echo "damage is named, and repaired by the next round"
+truncate -s -1 disk/node1/chunks/*/*
+check_fails "volume of default/notes: damaged" katena backup verify "${backup[@]}"
+check_fails "volume of default/notes: damaged" katena backup status "${backup[@]}"
+truncate -s -1 disk/node1/objects/*/*1
+check_fails "is damaged" katena backup verify "${backup[@]}"
+katena backup now
+katena backup verify "${backup[@]}"
+
+echo "so is a volume that no backup has"
+nk 1 create -f - <<YAML
+---
+{apiVersion: v1, kind: PersistentVolume, metadata: {name: far}, spec: {local: {path: /far}, capacity: {storage: 1Gi}, accessModes: [ReadWriteOnce],
+ nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [gone]}]}]}}}}
+---
+{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: far},
+ spec: {storageClassName: "", volumeName: far, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}
+YAML
+nk 1 wait --for 'jsonpath={.status.phase}=Bound' pv/far pvc/far --timeout 60s
+alerts() { nk 1 get --raw '/metrics?troubles=true' | awk '/reason="BackupIncomplete"/ { print $2 }'; } # retired-words: allow
+for command in now status verify; do
+    check_fails "default/far (far): it is on no node" katena backup $command "${backup[@]}"
+done
+check_equal "$(alerts)" 1
+nk 1 annotate pv far katena.io/backup=false
+katena backup now
+check_equal "$(alerts)" 0
+
 rm static/note
 
 check_contains "$(katena backup list pvc/notes)" '\u001b[2J?'

@@ -149,6 +149,8 @@ join 1 2 "node-name: barn"
 wait_equal $PATIENCE "barn shed" voters 2
 has_data 2 barn
 nk_inside 2 delete node gate
+gates_volume=$(nk_inside 2 get pv -o json | jq -er '.items[] | select(any(.spec.nodeAffinity | ..; . == "gate")) | .metadata.name')
+nk_inside 2 annotate pv "$gates_volume" katena.io/backup=false # no backup can copy it any more
 on 2 "mkdir OLD; mv /var/lib/katena/chain.before-reset-1 OLD/chain; katena chain log --data-dir OLD >/dev/null"
 
 echo "== $SECONDS s: data was deleted"

@@ -39,6 +39,7 @@ static const char *const reason_names[PROBLEM_REASONS] = {
     [PROBLEM_DISK_FILLS] = "DiskFills",
     [PROBLEM_DISK_FORGETS] = "DiskForgets",
     [PROBLEM_BACKUP_LATE] = "BackupLate",
+    [PROBLEM_BACKUP_INCOMPLETE] = "BackupIncomplete",
     [PROBLEM_VOLUME_NOT_KEPT] = "VolumeNotKept",
     [PROBLEM_TASK_LATE] = "TaskLate",
     [PROBLEM_QUARANTINED] = "Quarantined",
@@ -169,6 +170,7 @@ static bool judge_node(json_t *problems, const json_t *node, int64_t now_us)
         {"MemoryPressure", "True", "is low on memory", PROBLEM_NODE_PRESSURE},
         {"PIDPressure", "True", "has too many processes", PROBLEM_NODE_PRESSURE},
         {"BackupLate", "True", "has an overdue backup", PROBLEM_BACKUP_LATE},
+        {"BackupDamaged", "True", "has damaged restore points", PROBLEM_BACKUP_INCOMPLETE},
     };
     (void)now_us;
     for (size_t i = 0; i < sizeof(signs) / sizeof(*signs); i++) {
@@ -325,10 +327,24 @@ static bool judge_reputation(json_t *problems, const json_t *reputation, int64_t
 static bool judge_claim(json_t *problems, const json_t *claim, int64_t now_us)
 {
     const char *not_kept = condition_says(claim, "Kept", "False");
+    const char *not_saved = condition_says(claim, "BackedUp", "False");
     (void)now_us;
     if (!strcmp(json_str_or_empty(claim, "status", "phase"), "Lost"))
         return unwell(problems, PROBLEM_VOLUME_LOST, claim, "has lost its volume", "");
-    return !not_kept || unwell(problems, PROBLEM_VOLUME_NOT_KEPT, claim, "is not replicated", not_kept);
+    if (not_kept)
+        problem_of_object(problems, PROBLEM_VOLUME_NOT_KEPT, claim, "is not replicated", not_kept);
+    if (not_saved)
+        problem_of_object(problems, PROBLEM_BACKUP_INCOMPLETE, claim, "is not backed up", not_saved);
+    return !not_kept && !not_saved;
+}
+
+/* One that has a copy and is not ready has been damaged. */
+static bool judge_snapshot(json_t *problems, const json_t *snapshot, int64_t now_us)
+{
+    (void)now_us;
+    return !json_at(snapshot, "status", "copy") || json_bool_at(snapshot, "status", "readyToUse") ||
+           unwell(problems, PROBLEM_VOLUME_LOST, snapshot, "cannot be restored",
+                  json_str_or_empty(snapshot, "status", "message"));
 }
 
 static bool judge_service(json_t *problems, const json_t *service, int64_t now_us)
@@ -482,6 +498,7 @@ const struct problem_judge problem_judges[] = {
     {"", "secrets", NULL, judge_secret, false},
     {"katena.io", "conflicts", NULL, judge_conflict, false},
     {"", "persistentvolumeclaims", NULL, judge_claim, true},
+    {"katena.io", "claimsnapshots", NULL, judge_snapshot, true},
     {"", "services", NULL, judge_service, false},
     {"katena.io", "dnszones", NULL, judge_dns_zone, true},
     {"katena.io", "serviceobjectives", NULL, judge_objective, true},

@@ -3,11 +3,15 @@
 
 #include "backup/catalog.h"
 #include "backup/changes.h"
+#include "backup/gaps_plan.h"
 #include "backup/journal.h"
 #include "backup/key.h"
 #include "backup/point.h"
+#include "backup/request.h"
 #include "backup/round_internal.h"
 #include "backup/run.h"
+#include "backup/triggers.h"
+#include "backup/volumes_plan.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -22,23 +26,21 @@
 #include "pack/flow.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <poll.h>
 #include <sys/eventfd.h>
 #include <sys/param.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
-#include <sys/un.h>
 #include <unistd.h>
 
-#define CONDITION "BackupLate"
-#define SOCKET \
-    "backup.sock" /* stays when the node ends, and so tells the next start that there was a backup */
-#define DONE "done"
+#define CONDITION BACKUP_NODE_CONDITION
+#define DAMAGED_CONDITION "BackupDamaged"
+#define ALL_VOLUMES "" /* in the problems of a round that has written no point */
 #define MINUTE_US INT64_C(60000000)
 #define PRUNE_US (1440 * MINUTE_US)
 #define LAST_CHANGES_S 3
 #define ROUND_ENDS_S 5
+#define TRIGGER_US INT64_C(2000000) /* for the other pods of a drain */
+#define POINT_US INT64_C(5000000)
+#define LOOK_US 20000
 
 enum part { OBJECTS, DATA, PARTS };
 static const char *const part_names[] = {"objects", "volumes and images"};
@@ -52,9 +54,15 @@ struct backup {
     struct cri_runtime *runtime;
     atomic_bool give_up;
     bool abandoned; /* the worker has not ended in time */
+    struct backup_triggers *triggers;
+    atomic_bool triggered;
+    _Atomic int64_t final_us; /* when the final round has to give up on the volumes; 0: none is wanted */
+    atomic_bool finished;     /* that round is over, and has left its problems in unsaved */
+    json_t *unsaved;
 
     /* The worker's. */
     struct repository vault;
+    struct round_memory memory;
     int64_t round_us, prune_us, retry_us;
 
     pthread_mutex_t lock; /* for what follows, for the condition, and for round_hold_node */
@@ -76,7 +84,8 @@ static int patch_condition(const struct backup_setup *s, json_t *condition)
     int rc = client_patch(s->client, &kube_nodes, "status", NULL, s->node_name, CLIENT_PATCH_STRATEGIC, patch,
                           NULL, &err);
     if (rc && rc != ERR_NOT_FOUND)
-        log_warn("backup", "cannot write the condition " CONDITION ": %s", err.message);
+        log_warn("backup", "cannot write the condition %s: %s", json_str_or_empty(condition, "type"),
+                 err.message);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
@@ -111,6 +120,39 @@ static int show(struct backup *b)
                                        late ? "BackupFails" : "BackupFollows", "message", message,
                                        "lastHeartbeatTime", now, "lastTransitionTime", now);
     return patch_condition(&b->setup, condition);
+}
+
+static void remove_condition(const struct backup_setup *s, const char *type)
+{
+    json_auto_t *none = json_pack("{ss ss}", "type", type, "$patch", "delete");
+    patch_condition(s, none);
+}
+
+/* Under the lock. The Node has this condition only while it is true. */
+static void show_report(struct backup *b, const char *report)
+{
+    json_auto_t *node = NULL, *message = report ? catalog_text(report) : NULL;
+    char now[TIMEFMT_MAX];
+    if (client_get(b->setup.client, &kube_nodes, NULL, b->setup.node_name, &node, &(struct err){0}))
+        return;
+    const json_t *shown = kube_condition(node, DAMAGED_CONDITION);
+    if (shown && !report)
+        remove_condition(&b->setup, DAMAGED_CONDITION);
+    if (!report || json_equal(message, json_at(shown, "message")))
+        return;
+    timefmt_seconds(now, clock_wall_us() / 1000000);
+    json_auto_t *condition = json_pack("{ss ss ss sO ss ss}", "type", DAMAGED_CONDITION, "status", "True",
+                                       "reason", "CannotRepair", "message", message, "lastHeartbeatTime", now,
+                                       "lastTransitionTime", json_str(shown, "lastTransitionTime") ?: now);
+    patch_condition(&b->setup, condition);
+}
+
+static void show_damage(struct backup *b)
+{
+    pthread_mutex_lock(&b->lock);
+    if (!b->give_up && b->memory.unrepaired) /* a round has come far enough to know */
+        show_report(b, b->memory.report);
+    pthread_mutex_unlock(&b->lock);
 }
 
 static int on_deadline(void *backup)
@@ -164,40 +206,55 @@ static void on_journal(void *backup, const struct err *failure)
 
 /* ---- rounds ---- */
 
+static int write_point(struct backup *b, struct round *round, int64_t after_us, struct err *err)
+{
+    json_auto_t *still = json_object();
+    if (chunks_list(&b->vault, still, err))
+        return err->code;
+    size_t found = json_object_size(still);
+    json_object_update(still, round->chunks.stored);
+    if (json_object_size(still) > found)
+        return err_set(err, ERR_CONFLICT, "files disappeared from the backup while it was being written");
+    int64_t time_us = MAX(journal_time(b->journal), after_us + 1);
+    return repository_put_json(&b->vault, repository_numbered(POINTS, time_us).text, round->point, err);
+}
+
 /* The point before is read each time, since the disk may be another one now. */
 static int make_point(struct backup *b, struct round *round, struct err *err)
 {
-    json_auto_t *restored = NULL, *before = NULL, *stored = json_object();
+    json_auto_t *restored = NULL, *before = NULL;
     numbers_auto struct numbers times = {0};
     int64_t before_us;
+    json_decref(round->point);
+    round->point = NULL;
+    json_object_clear(round->chunks.stored);
+    json_object_clear(round->damaged);
+    json_object_clear(round->problems);
     if (restored_load(&restored, b->setup.data_dir, err) ||
         repository_numbers(&b->vault, POINTS, &times, err))
         return err->code;
     int64_t newest_us = numbers_until(&times, INT64_MAX);
     int rc = point_load_restored(&b->vault, INT64_MAX, restored, &before, &before_us, err);
-    if ((rc && rc != ERR_CORRUPT) || chunks_list(&b->vault, stored, err))
+    if ((rc && rc != ERR_CORRUPT) || chunks_list(&b->vault, round->chunks.stored, err) ||
+        round_find_damage(round, err))
         return err->code;
-    json_auto_t *point = json_deep_copy(before) ?: json_object();
-    round->chunks.stored = stored;
-    round->point = point;
-    round_folders(round);
-    if (b->runtime) {
+    round->point = json_deep_copy(before) ?: json_object();
+    if (!round->final)
+        round_folders(round);
+    if (b->runtime && !round->final)
         round_images(round);
+    if (b->runtime)
         round_volumes(round);
-    }
-    if (json_equal(point, before) && before_us == newest_us)
+    if (json_equal(round->point, before) && before_us == newest_us)
         return 0;
-    json_auto_t *still = json_object();
-    if (chunks_list(&b->vault, still, err))
-        return err->code;
-    size_t found = json_object_size(still);
-    json_object_update(still, stored);
-    if (json_object_size(still) > found)
-        return err_set(err, ERR_CONFLICT, "files disappeared from the backup while it was being written");
-    int64_t now_us = journal_time(b->journal),
-            after_us = MAX(newest_us, json_int_or(0, restored, "data", "time"));
-    return repository_put_json(&b->vault, repository_numbered(POINTS, MAX(now_us, after_us + 1)).text, point,
-                               err);
+    return write_point(b, round, MAX(newest_us, json_int_or(0, restored, "data", "time")), err);
+}
+
+/* Damage that a round comes across on its way may be in what it has taken over, so it is repeated once. */
+static int make_intact_point(struct backup *b, struct round *round, struct err *err)
+{
+    int rc = make_point(b, round, err) ?: round_settle_damage(round, err);
+    return rc == ERR_STALE ? make_point(b, round, err) ?: round_settle_damage(round, err) : rc;
 }
 
 static void prune(struct backup *b, struct round *round)
@@ -227,37 +284,73 @@ static int claim(struct backup *b, struct round *round, struct err *err)
 }
 
 /* Pruning needs no room, and is the way out when the target is full. */
-static int make_round(struct backup *b, struct err *err)
+static void fill_round(struct backup *b, struct round *round, json_t *gaps)
 {
+    struct err err;
+    int rc = claim(b, round, &err);
+    bool claimed = !rc;
+    if ((rc = rc ?: make_intact_point(b, round, &err))) {
+        round_failed(round, &err);
+        json_object_set_new(round->problems, ALL_VOLUMES, catalog_text(err.message));
+    }
+    if (claimed && journal_sync(b->journal, 0, &err))
+        round_failed(round, &err);
+    if (!claimed || round->final)
+        return;
+    if (!rc && round_report_gaps(round, gaps, &err))
+        round_failed(round, &err);
+    prune(b, round);
+}
+
+static int make_round(struct backup *b, bool requested, json_t *gaps, struct err *err)
+{
+    json_auto_t *stored = json_object(), *damaged = json_object(), *problems = json_object();
+    int64_t final_us = b->final_us;
     struct round round = {.setup = &b->setup,
                           .runtime = b->runtime,
                           .stop_fd = b->worker.stop_fd,
                           .node_lock = &b->lock,
-                          .chunks.vault = &b->vault};
-    if (claim(b, &round, err))
-        return err->code;
-    if (make_point(b, &round, err))
-        round_failed(&round, err);
-    if (journal_sync(b->journal, 0, err))
-        round_failed(&round, err);
-    prune(b, &round);
+                          .chunks = {.vault = &b->vault, .stored = stored, .deadline_us = final_us},
+                          .problems = problems,
+                          .requested = requested,
+                          .final = final_us,
+                          .memory = &b->memory,
+                          .damaged = damaged};
+    fill_round(b, &round, gaps);
+    json_decref(round.point);
+    if (round.final) {
+        b->unsaved = json_incref(problems);
+        b->finished = true;
+    }
     *err = round.failure;
     return err->code;
+}
+
+static void on_trigger(void *backup)
+{
+    struct backup *b = backup;
+    b->triggered = true;
+    worker_wake(&b->worker);
 }
 
 static int64_t pass(void *arg)
 {
     struct backup *b = arg;
     flow_auto_fd int asker = b->worker.fd < 0 ? -1 : accept4(b->worker.fd, NULL, NULL, SOCK_CLOEXEC);
+    if (b->finished)
+        return WORKER_NEVER;
+    if (atomic_exchange(&b->triggered, false))
+        b->round_us = MIN(b->round_us, clock_mono_us() + TRIGGER_US);
     int64_t early_us = b->round_us - clock_mono_us(), every_us = b->setup.options->every_us;
     struct err err;
-    if (asker < 0 && early_us > 0)
+    if (asker < 0 && early_us > 0 && !b->final_us)
         return early_us;
-    int rc = make_round(b, &err);
+    json_auto_t *gaps = json_array();
+    int rc = make_round(b, asker >= 0, gaps, &err);
     note(b, DATA, rc ? &err : NULL, asker >= 0);
-    const char *answer = rc ? err.message : DONE;
+    show_damage(b);
     if (asker >= 0)
-        send(asker, answer, strlen(answer), MSG_NOSIGNAL);
+        backup_request_answer(asker, rc ? &err : NULL, gaps);
     b->retry_us = rc ? worker_backoff(b->retry_us, MIN(MINUTE_US, every_us), every_us) : 0;
     b->round_us = clock_mono_us() + (b->retry_us ?: every_us);
     mem_trim();
@@ -265,21 +358,6 @@ static int64_t pass(void *arg)
 }
 
 /* ---- being asked ---- */
-
-/* By way of a descriptor, since the path of a socket has to be short. -1, and errno: it failed. */
-static int open_socket(const char *data_dir, bool listens)
-{
-    flow_auto_fd int dir = open(data_dir, O_PATH | O_CLOEXEC);
-    flow_auto_fd int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | (listens ? SOCK_NONBLOCK : 0), 0);
-    struct sockaddr_un address = {.sun_family = AF_UNIX};
-    const struct sockaddr *any = (const struct sockaddr *)&address;
-    snprintf(address.sun_path, sizeof(address.sun_path), "/proc/self/fd/%d/" SOCKET, dir);
-    if (listens)
-        unlink(address.sun_path);
-    bool failed = listens ? bind(fd, any, sizeof(address)) || chmod(address.sun_path, 0600) || listen(fd, 8)
-                          : connect(fd, any, sizeof(address));
-    return failed ? -1 : fcntl(fd, F_DUPFD_CLOEXEC, 0);
-}
 
 json_t *backup_state(struct backup *b)
 {
@@ -305,33 +383,67 @@ int backup_flush(struct backup *b, struct err *err)
     return journal_sync(b->journal, LAST_CHANGES_S, err);
 }
 
-int backup_now(const char *data_dir, int (*waiting)(void *arg, struct err *err), void *arg, struct err *err)
+/* ---- the final round ---- */
+
+/* "NAMESPACE/CLAIM" for each volume that this node backs up, the caller's. */
+static json_t *own_volumes(const struct backup *b)
 {
-    flow_auto_fd int fd = open_socket(data_dir, false);
-    char answer[ERR_MESSAGE_MAX] = "";
-    if (fd < 0)
-        return err_set_errno(err, "no running node with a configured backup found in %s", data_dir);
-    while (waiting && poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, 1000) <= 0)
-        if (waiting(arg, err))
-            return err->code;
-    if (recv(fd, answer, sizeof(answer) - 1, MSG_WAITALL) <= 0)
-        return err_set(err, ERR_UNAVAILABLE, "the node stopped before its backup was complete");
-    return strcmp(answer, DONE) != 0 ? err_set(err, ERR_UNAVAILABLE, "%s", answer) : 0;
+    static const struct client_resource resource = {"", "v1", "persistentvolumes"};
+    json_auto_t *node = NULL, *volumes = NULL;
+    json_t *claims = json_object(), *volume;
+    struct err err;
+    size_t i;
+    if (!client_get(b->setup.client, &kube_nodes, NULL, b->node_name, &node, &err))
+        client_list(b->setup.client, &resource, NULL, NULL, NULL, &volumes, &err);
+    json_array_foreach(volumes, i, volume)
+    {
+        const json_t *claim = json_at(volume, "spec", "claimRef");
+        if (claim && backup_takes_volume(volume, node))
+            json_object_set_new(claims, kube_name(volume),
+                                json_sprintf("%s/%s", json_str_or_empty(claim, "namespace"),
+                                             json_str_or_empty(claim, "name")));
+    }
+    return claims;
+}
+
+/* The round gives up on the volumes early enough to write a point with those that it has. */
+void backup_finish(struct backup *b, int64_t until_us)
+{
+    json_auto_t *claims = own_volumes(b);
+    const char *volume;
+    json_t *claim;
+    if (!json_object_size(claims))
+        return;
+    b->final_us = until_us - MIN((until_us - clock_mono_us()) / 4, POINT_US);
+    worker_wake(&b->worker);
+    while (!b->finished && clock_mono_us() < until_us)
+        usleep(LOOK_US);
+    bool finished = b->finished;
+    json_object_foreach(claims, volume, claim)
+    {
+        const char *problem = !finished ? "the time ran out" : json_str(b->unsaved, volume) ?: json_str(b->unsaved, ALL_VOLUMES);
+        if (problem)
+            log_warn("backup", "the node shuts down without a final backup of the volume of %s: %s",
+                     json_or_empty_(claim), problem);
+        else
+            log_info("backup", "the volume of %s has its final backup", json_or_empty_(claim));
+    }
 }
 
 /* ---- start and end ---- */
 
 bool backup_concerns(const struct backup_options *options, const char *data_dir)
 {
-    mem_auto char *path = mem_printf("%s/" SOCKET, data_dir);
+    mem_auto char *path = mem_printf("%s/" BACKUP_SOCKET, data_dir);
     return options->target || !access(path, F_OK);
 }
 
 static void switch_off(const struct backup_setup *setup)
 {
-    mem_auto char *path = mem_printf("%s/" SOCKET, setup->data_dir);
-    json_auto_t *none = json_pack("{ss ss}", "type", CONDITION, "$patch", "delete");
-    patch_condition(setup, none);
+    mem_auto char *path = mem_printf("%s/" BACKUP_SOCKET, setup->data_dir);
+    remove_condition(setup, CONDITION);
+    remove_condition(setup, DAMAGED_CONDITION);
+    round_withdraw_gaps(setup->client);
     unlink(path);
 }
 
@@ -364,10 +476,12 @@ struct backup *backup_start(const struct backup_setup *setup)
     repository_open(&b->vault, &b->options, b->node_name, &b->give_up);
     b->journal = journal_start(&b->setup, &b->give_up, b->parts[OBJECTS].deadline, on_journal, b);
     worker_init(&b->worker, pass, b);
-    b->worker.fd = open_socket(setup->data_dir, true);
+    b->worker.fd = backup_request_listen(setup->data_dir);
     if (b->worker.fd < 0)
         log_warn("backup", "cannot listen for `katena backup now`: %s", strerror(errno));
     worker_start(&b->worker, "backup-data");
+    if (b->runtime)
+        b->triggers = backup_triggers_start(setup->client, b->node_name, on_trigger, b);
     return b;
 }
 
@@ -389,6 +503,7 @@ void backup_stop(struct backup *b)
     struct err err;
     if (!b)
         return;
+    backup_triggers_stop(b->triggers);
     if (backup_flush(b, &err))
         log_warn("backup", "the last changes are not backed up: %s", err.message);
     pthread_mutex_lock(&b->lock);
@@ -411,6 +526,8 @@ static void *release(void *backup)
     flow_close(&b->worker.fd);
     worker_free(&b->worker);
     repository_close(&b->vault);
+    round_memory_free(&b->memory);
+    json_decref(b->unsaved);
     if (b->runtime)
         cri_disconnect(b->runtime);
     pthread_mutex_destroy(&b->lock);

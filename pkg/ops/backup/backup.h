@@ -40,8 +40,8 @@ int backup_flush(struct backup *backup, struct err *err);
 /* How far the backup's times, which never decrease, are ahead of a clock that was set back. */
 int64_t backup_ahead_us(struct backup *backup);
 
-/* Also from another process: has the node of a data directory make a round, and waits for it. waiting may be
- * NULL; it is called every second, and ends the wait with its error. */
-int backup_now(const char *data_dir, int (*waiting)(void *arg, struct err *err), void *arg, struct err *err);
+/* For a shutdown, after the pods have exited: backs up the volumes a last time, and logs those that it could
+ * not. It returns by until_us, a time of clock_mono_us. No round follows. */
+void backup_finish(struct backup *backup, int64_t until_us);
 
 #endif

@@ -5,6 +5,7 @@
 #include "backup/point.h"
 #include "backup/volumes_plan.h"
 #include "base/mem.h"
+#include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "object/storage.h"
@@ -145,11 +146,14 @@ static const char *find_copy(const struct selection *s, json_t *item)
         consider(s, owner, item);
     if (json_at(item, "copy"))
         return NULL;
+    bool on_agent = false;
     for (const struct state_object *o = s->all; o < s->all + s->count; o++) {
         json_auto_t *node = key_is_core(&o->key, "nodes") ? selection_get(s, &o->key, NULL) : NULL;
         bool has_it = node && backup_takes_volume(volume, node);
-        if (has_it)
+        if (has_it) {
             owner = o->key.name;
+            on_agent = node_is_agent(node);
+        }
         if (has_it || (node && storage_is_kept(volume)))
             consider(s, o->key.name, item);
     }
@@ -157,6 +161,8 @@ static const char *find_copy(const struct selection *s, json_t *item)
         return NULL;
     if (!*owner || !strcmp(kube_annotation(volume, BACKUP_ANNOTATION) ?: "", "false"))
         return "backups do not include this volume";
+    if (on_agent)
+        return "it is on an agent, and agents are not backed up";
     return json_str(s->points, owner) ?: "the backup has no copy of it from before that time";
 }
 

@@ -13,12 +13,27 @@
 #define CUT_BITS 18
 #define CHUNK_MAX (2u << 20)
 
+#define DAMAGED "damaged"
+
 /* In sixteen folders: few to list. */
 static struct repository_name file_of(const char *chunk)
 {
     struct repository_name name;
     snprintf(name.text, sizeof(name.text), "chunks/%.1s/%.40s", chunk, chunk);
     return name;
+}
+
+static void drop_other_files(json_t *names)
+{
+    uint8_t id[CHUNK_ID_SIZE];
+    const char *name;
+    json_t *value;
+    void *next;
+    json_object_foreach_safe(names, next, name, value)
+    {
+        if (!hex_decode(id, sizeof(id), name))
+            json_object_del(names, name);
+    }
 }
 
 int chunks_list(struct repository *vault, json_t *names, struct err *err)
@@ -29,6 +44,41 @@ int chunks_list(struct repository *vault, json_t *names, struct err *err)
         snprintf(folder, sizeof(folder), "chunks/%c", *digit);
         rc = repository_list(vault, folder, names, err);
     }
+    drop_other_files(names);
+    return rc;
+}
+
+/* ---- damage ---- */
+
+static struct repository_name record_of(const char *chunk)
+{
+    struct repository_name name;
+    snprintf(name.text, sizeof(name.text), DAMAGED "/%.40s", chunk);
+    return name;
+}
+
+int chunks_list_damaged(struct repository *vault, json_t *names, struct err *err)
+{
+    int rc = repository_list(vault, DAMAGED, names, err);
+    drop_other_files(names);
+    return rc;
+}
+
+int chunks_record_damage(struct repository *vault, const char *chunk, struct err *err)
+{
+    return repository_put(vault, record_of(chunk).text, "", 0, err);
+}
+
+int chunks_forget_damage(struct repository *vault, const char *chunk, struct err *err)
+{
+    return repository_remove(vault, record_of(chunk).text, err);
+}
+
+static int get(struct repository *vault, const char *chunk, struct buf *out, struct err *err)
+{
+    int rc = repository_get(vault, file_of(chunk).text, out, err);
+    if (chunks_is_damage(rc) && *chunk)
+        chunks_record_damage(vault, chunk, &(struct err){0}); /* a reader may have no right to write */
     return rc;
 }
 
@@ -128,7 +178,7 @@ int chunks_finish(struct chunk_writer *w, char stream[CHUNK_NAME_MAX], struct er
 int chunks_open(struct chunk_reader *r, struct repository *vault, const char *stream, struct err *err)
 {
     *r = (struct chunk_reader){.vault = vault};
-    return repository_get(vault, file_of(stream).text, &r->ids, err);
+    return get(vault, stream, &r->ids, err);
 }
 
 void chunk_reader_free(struct chunk_reader *r)
@@ -151,7 +201,7 @@ int chunks_next(struct chunk_reader *r, struct err *err)
     char name[CHUNK_NAME_MAX];
     buf_clear(&r->chunk);
     r->taken = 0;
-    return next_name(r, name) ? repository_get(r->vault, file_of(name).text, &r->chunk, err) : 0;
+    return next_name(r, name) ? get(r->vault, name, &r->chunk, err) : 0;
 }
 
 int chunks_read(void *reader, void *out, size_t len, struct err *err)
@@ -170,7 +220,7 @@ int chunks_read(void *reader, void *out, size_t len, struct err *err)
 int chunks_check(struct repository *vault, const char *chunk, struct err *err)
 {
     buf_auto struct buf bytes = BUF_INIT;
-    return repository_get(vault, file_of(chunk).text, &bytes, err);
+    return get(vault, chunk, &bytes, err);
 }
 
 /* ---- forgetting ---- */
@@ -190,13 +240,12 @@ int chunks_mark(struct repository *vault, const char *stream, json_t *used, stru
 int chunks_sweep(struct repository *vault, const json_t *used, struct err *err)
 {
     json_auto_t *stored = json_object();
-    uint8_t id[CHUNK_ID_SIZE];
     const char *name;
     json_t *value;
     int rc = chunks_list(vault, stored, err);
     json_object_foreach(stored, name, value)
     {
-        if (!rc && hex_decode(id, sizeof(id), name) && !json_object_get(used, name))
+        if (!rc && !json_object_get(used, name))
             rc = repository_remove(vault, file_of(name).text, err);
     }
     return rc;

@@ -3,7 +3,10 @@
  * a change, even an insertion, creates one or two new chunks. A chunk is named by its keyed hash; the list of
  * these names is a chunk too, and its name is that of the stream.
  *
- * One thread. A chunk that the target has is assumed to be intact: `katena backup verify` reads them.
+ * Whoever cannot read a chunk records that in the repository, if it may write there. The node's next round
+ * then stores the chunk again (round_damage.c). Other chunks that the target has are assumed to be intact.
+ *
+ * One thread.
  */
 #ifndef KATENA_BACKUP_CHUNKS_H
 #define KATENA_BACKUP_CHUNKS_H
@@ -51,7 +54,16 @@ void chunk_reader_free(struct chunk_reader *reader);
 
 /* Makes the names of all chunks that a stream needs members of `used`. */
 int chunks_mark(struct repository *vault, const char *stream, json_t *used, struct err *err);
-/* Reads one. ERR_CORRUPT or ERR_NOT_FOUND: it is lost. */
+/* Whether the result of reading means that a file is lost, and not that the target is unavailable. */
+static inline bool chunks_is_damage(int rc)
+{
+    return rc == ERR_CORRUPT || rc == ERR_NOT_FOUND || rc == ERR_IO;
+}
+/* Makes the names of those that are recorded as damaged members of `names`. */
+int chunks_list_damaged(struct repository *vault, json_t *names, struct err *err);
+int chunks_record_damage(struct repository *vault, const char *chunk, struct err *err);
+int chunks_forget_damage(struct repository *vault, const char *chunk, struct err *err);
+/* Reads one. */
 int chunks_check(struct repository *vault, const char *chunk, struct err *err);
 /* Removes all that are not used. */
 int chunks_sweep(struct repository *vault, const json_t *used, struct err *err);

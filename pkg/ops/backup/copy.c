@@ -175,6 +175,10 @@ int copy_folder_mark(struct repository *vault, const json_t *copy, json_t *used,
     if (rc || json_object_get(used, listed))
         return rc;
     rc = chunks_mark(vault, listed, used, err) ?: copy_folder_index(vault, copy, &index, err);
-    json_object_foreach(index, stamp, text) rc = rc ?: copy_file_mark(vault, json_or_empty_(text), used, err);
+    json_object_foreach(index, stamp, text)
+    {
+        if (!rc || chunks_is_damage(rc)) /* so that the damage of all files is recorded */
+            rc = copy_file_mark(vault, json_or_empty_(text), used, err) ?: rc;
+    }
     return rc;
 }

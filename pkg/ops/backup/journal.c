@@ -7,6 +7,7 @@
 #include "backup/spool.h"
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/worker.h"
 #include "blockstore/blockstore.h"
@@ -272,7 +273,13 @@ static int look_for_run(struct journal *j, struct err *err)
     buf_auto struct buf head = BUF_INIT;
     j->looked_us = clock_mono_us();
     int rc = repository_get(&j->vault, repository_numbered(RUN_HEADS, j->run).text, &head, err);
-    return rc == ERR_NOT_FOUND || rc == ERR_CORRUPT ? ERR_EXPIRED : rc;
+    if (rc)
+        return rc == ERR_NOT_FOUND || rc == ERR_CORRUPT ? ERR_EXPIRED : rc;
+    rc = repository_get(&j->vault, run_damage_name(j->run).text, &head, err);
+    if (rc && rc != ERR_CORRUPT)
+        return rc == ERR_NOT_FOUND ? 0 : rc;
+    log_warn("backup", "the backup of objects is damaged, so all of them are copied again");
+    return ERR_EXPIRED;
 }
 
 static int catch_up(struct journal *j, bool changed, bool doubts, struct err *err)

@@ -25,8 +25,23 @@ int point_load(struct repository *vault, int64_t at_us, json_t **point, int64_t 
 int point_load_restored(struct repository *vault, int64_t at_us, const json_t *restored, json_t **point,
                         int64_t *time_us, struct err *err);
 
-/* Reads every chunk that it needs. */
-int point_verify(struct repository *vault, const json_t *point, struct err *err);
+/* A volume, folder or image of a point, borrowed for one call. */
+struct point_item {
+    const char *label; /* "volume of shop/data" */
+    const json_t *copy;
+};
+/* Calls fn for each, until that returns an error. */
+typedef int (*point_item_fn)(void *arg, const struct point_item *item, struct err *err);
+int point_each(const json_t *point, point_item_fn fn, void *arg, struct err *err);
+/* As chunks_mark, for all streams of an item's copy. */
+int point_mark_copy(struct repository *vault, const json_t *copy, json_t *used, struct err *err);
+
+/* Adds the labels of the items that need a chunk which is recorded as damaged to an array. It reads no data.
+ */
+int point_list_damaged(struct repository *vault, const json_t *point, json_t *damaged, struct err *err);
+/* Reads every chunk that it needs. ERR_CORRUPT: the items whose labels were added to the array `damaged`
+ * cannot be restored. */
+int point_verify(struct repository *vault, const json_t *point, json_t *damaged, struct err *err);
 
 /* Removes points that have expired (numbers_expired), and chunks that no other needs. Nobody may write chunks
  * meanwhile. No chunk goes while a point cannot be read. */

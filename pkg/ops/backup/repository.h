@@ -7,6 +7,8 @@
  *   changes/         the transactions that people made (changes.h)
  *   points/          the volumes and images that existed at a time (point.h)
  *   chunks/          their data (chunks.h)
+ *   damaged/         an empty file for each chunk that was found damaged or missing, named like it
+ *   damaged-runs/    the same for runs
  *
  *   file = format u8 | nonce 24 | XChaCha20-Poly1305 of (length u32 | zlib), bound to NODE/NAME
  *

@@ -102,7 +102,9 @@ void round_images(struct round *r)
         json_auto_t *names = names_of(image), *copy = NULL;
         if (!json_object_size(names) || json_object_get(names, CONTAINERD_PAUSE_IMAGE))
             continue;
-        if (!json_equal(names, json_at(before, "names")) && !(copy = copy_image(r, image, names, &err))) {
+        bool known = json_equal(names, json_at(before, "names")) &&
+                     round_may_reuse(r, json_str_or_empty(before, "file"));
+        if (!known && !(copy = copy_image(r, image, names, &err))) {
             err_wrap(&err, "image %s", json_object_iter_key(json_object_iter(names)));
             round_failed(r, &err);
         }

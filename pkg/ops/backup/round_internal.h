@@ -11,6 +11,16 @@
 
 #include <pthread.h>
 
+/* What the search for damage leaves from one round to the next. Begins as zeros. */
+struct round_memory {
+    char cursor[CHUNK_NAME_MAX]; /* the chunk that was scrubbed last */
+    int64_t part_cursor;         /* the same among the parts of the newest run */
+    uint64_t fingerprint;        /* of the chunks that the last round left intact; 0: unknown */
+    json_t *unrepaired;          /* the damaged chunks that report is about, as members */
+    char *report;                /* which restore points they spoil; NULL: none */
+};
+void round_memory_free(struct round_memory *memory);
+
 struct round {
     const struct backup_setup *setup;
     struct cri_runtime *runtime; /* NULL: the node runs no pods */
@@ -19,6 +29,13 @@ struct round {
     struct chunks chunks;
     json_t *point; /* the one before at first */
     struct err failure;
+    json_t *problems; /* by volume: why this round has no copy of it */
+    bool requested;   /* somebody waits for it */
+    bool final;       /* of a shutdown: the pods have exited, and there is time only for the volumes */
+
+    struct round_memory *memory;
+    json_t *damaged; /* the chunks that were recorded as such at its start, as members */
+    bool suspects;   /* the point before may refer to chunks that are damaged or gone */
 };
 
 static inline void round_failed(struct round *round, const struct err *err)
@@ -47,5 +64,23 @@ static inline void round_release_node(struct round *round)
 void round_volumes(struct round *round);
 void round_folders(struct round *round);
 void round_images(struct round *round);
+
+/* ---- round_damage.c ---- */
+
+/* Scrubs a share of the backup, and takes the damaged chunks out of those that count as stored. */
+int round_find_damage(struct round *round, struct err *err);
+/* Whether a file of the point before (copy.h) can be taken over without being read. */
+bool round_may_reuse(struct round *round, const char *file);
+/* After the point is written: forgets the damage that is repaired, and updates the memory's report.
+ * ERR_STALE: the round has come across further damage, so another should follow at once. */
+int round_settle_damage(struct round *round, struct err *err);
+
+/* ---- round_gaps.c ---- */
+
+/* Sets the condition BACKUP_CLAIM_CONDITION on the claims of the whole cluster, and adds to the array `gaps`
+ * those volumes that have no copy (gaps_plan.h). */
+int round_report_gaps(struct round *round, json_t *gaps, struct err *err);
+/* For a node that no longer has a backup. The other nodes set again what still applies. */
+void round_withdraw_gaps(struct client *client);
 
 #endif

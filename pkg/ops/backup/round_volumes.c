@@ -5,6 +5,7 @@
  */
 #include "backup/round_internal.h"
 
+#include "backup/catalog.h"
 #include "backup/point.h"
 #include "backup/volumes_plan.h"
 #include "base/clock.h"
@@ -12,6 +13,7 @@
 #include "cgroup/pod_freeze.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "volume/local/kept_lineage.h"
 #include "volume/local/local_volume_plan.h"
 #include "volume/local/size_limit.h"
 
@@ -91,7 +93,7 @@ static int copy_frozen(struct round *r, const json_t *volumes, const json_t *pod
     json_t *held;
     int rc = pod_freeze(r->setup->data_dir, pods, &held, err) ?: copy_all(&to, volumes, indexes, copies, err);
     pod_thaw(r->setup->data_dir, held);
-    if (rc == ERR_TIMEOUT)
+    if (rc == ERR_TIMEOUT && !r->final)
         return err_wrap(err, "a pod is frozen for %d s at most, so this one needs a " BACKUP_COMMAND,
                         FROZEN_MAX_S);
     return rc ? rc : chunks_unspool(&r->chunks, &spool, err);
@@ -152,27 +154,51 @@ static int find_writers(struct round *r, const json_t *volumes, const json_t *pr
     return rc;
 }
 
+/* The index of the last copy, without the files that have to be read again; NULL: there is none. */
+static json_t *load_index(struct round *r, const json_t *last)
+{
+    json_t *index = NULL, *file;
+    const char *stamp;
+    struct err err;
+    void *next;
+    if (last)
+        copy_folder_index(r->chunks.vault, last, &index, &err);
+    json_object_foreach_safe(index, next, stamp, file)
+    {
+        if (!round_may_reuse(r, json_or_empty_(file)))
+            json_object_del(index, stamp);
+    }
+    return index;
+}
+
+/* In a shutdown, the status of the pods may still name containers that have exited. */
+static bool is_unmounted(const json_t *volumes)
+{
+    for (size_t i = 0; i < json_array_size(volumes); i++)
+        if (kept_directory_is_mounted(local_volume_path(json_array_get(volumes, i))))
+            return false;
+    return true;
+}
+
 static int copy_group(struct round *r, const json_t *group, json_t *copies, struct err *err)
 {
     const json_t *volumes = json_at(group, "volumes"), *before = json_at(r->point, "volumes");
     json_auto_t *indexes = json_object(), *prepared = json_object(), *writers = json_array();
-    json_t *each, *index;
+    json_t *each;
     size_t i;
     json_array_foreach(json_at(group, "pods"), i, each)
     {
-        if (prepares_itself(r, each))
+        if (!r->final && prepares_itself(r, each))
             json_object_set_new(prepared, kube_uid(each), json_true());
     }
     json_array_foreach(volumes, i, each)
     {
-        const json_t *last = json_at(before, kube_name(each));
         if (size_limit_open(each, err))
             return err_wrap(err, "volume %s", kube_name(each));
-        if (last && !copy_folder_index(r->chunks.vault, last, &index, err))
-            json_object_set_new(indexes, kube_name(each), index);
+        json_object_set_new(indexes, kube_name(each), load_index(r, json_at(before, kube_name(each))));
     }
     int rc = copy_all(&r->chunks, volumes, indexes, copies, err);
-    if (rc || !find_changes(before, copies))
+    if (rc || !find_changes(before, copies) || (r->final && is_unmounted(volumes)))
         return rc;
     rc = find_writers(r, volumes, prepared, writers, err);
     bool all_prepared = json_object_size(prepared) == json_array_size(json_at(group, "pods"));
@@ -197,10 +223,17 @@ void round_volumes(struct round *r)
         json_auto_t *copies = json_object();
         json_array_foreach(json_at(group, "volumes"), k, volume)
             json_object_set(all, kube_name(volume), json_at(r->point, "volumes", kube_name(volume)));
-        if (copy_group(r, group, copies, &err))
+        int rc = copy_group(r, group, copies, &err);
+        if (rc)
             round_failed(r, &err);
         else
             json_object_update(all, copies);
+        json_array_foreach(json_at(group, "volumes"), k, volume)
+        {
+            if (rc || !json_at(copies, kube_name(volume)))
+                json_object_set_new(r->problems, kube_name(volume),
+                                    catalog_text(rc ? err.message : "its directory does not exist"));
+        }
     }
     json_object_set(r->point, "volumes", all);
 }

@@ -1,6 +1,7 @@
 /* See run.h. */
 #include "backup/run.h"
 
+#include "backup/chunks.h"
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "chain/wire.h"
@@ -28,7 +29,20 @@ struct repository_name run_part_name(int64_t run, int64_t number)
     return repository_numbered(repository_numbered(PARTS, run).text, number);
 }
 
+struct repository_name run_damage_name(int64_t run)
+{
+    return repository_numbered("damaged-runs", run);
+}
+
 /* ---- reading ---- */
+
+static int get_part(struct repository *vault, int64_t run, int64_t number, struct buf *part, struct err *err)
+{
+    int rc = repository_get(vault, run_part_name(run, number).text, part, err);
+    if (chunks_is_damage(rc)) /* a reader may have no right to write */
+        repository_put(vault, run_damage_name(run).text, "", 0, &(struct err){0});
+    return rc;
+}
 
 void moment_free(struct moment *moment)
 {
@@ -94,7 +108,7 @@ static int read_parts(struct moment *moment, struct repository *vault, int64_t r
     int rc = repository_numbers(vault, repository_numbered(PARTS, run).text, &parts, err);
     int64_t base = json_int_or(0, moment->head, "base"), last = numbers_until(&parts, INT64_MAX);
     for (int64_t n = 1; !rc && (n <= base || (n <= last && moment->time_us < at_us)); n++) {
-        rc = repository_get(vault, run_part_name(run, n).text, &part, err);
+        rc = get_part(vault, run, n, &part, err);
         if (rc)
             return way_out(rc, n <= base ? run - 1 : moment->time_us, err);
         rc = moment_apply(moment, part.data, part.len, at_us, err);
@@ -211,6 +225,25 @@ struct state_object *moment_objects(const struct moment *moment, size_t *count)
     return all;
 }
 
+int run_scrub(struct repository *vault, int64_t *cursor, size_t count, struct err *err)
+{
+    numbers_auto struct numbers runs = {0}, parts = {0};
+    buf_auto struct buf part = BUF_INIT;
+    int rc = repository_numbers(vault, RUN_HEADS, &runs, err);
+    int64_t run = numbers_until(&runs, INT64_MAX), missing = 1;
+    if (rc || !run || (rc = repository_numbers(vault, repository_numbered(PARTS, run).text, &parts, err)))
+        return rc;
+    while ((size_t)missing <= parts.count && parts.at[missing - 1] == missing)
+        missing++;
+    if ((size_t)missing <= parts.count || !parts.count)
+        rc = get_part(vault, run, missing, &part, err);
+    for (size_t i = 0; !rc && i < MIN(count, parts.count); i++) {
+        *cursor = *cursor % (int64_t)parts.count + 1;
+        rc = get_part(vault, run, *cursor, &part, err);
+    }
+    return chunks_is_damage(rc) ? 0 : rc;
+}
+
 /* ---- forgetting ---- */
 
 /* The head first: a run that has one is whole. */
@@ -220,6 +253,7 @@ static int remove_run(struct repository *vault, int64_t run, struct err *err)
     int rc = repository_remove(vault, repository_numbered(RUN_HEADS, run).text, err);
     if (!rc)
         rc = repository_numbers(vault, repository_numbered(PARTS, run).text, &parts, err);
+    rc = rc ?: repository_remove(vault, run_damage_name(run).text, err);
     for (size_t i = 0; !rc && i < parts.count; i++)
         rc = repository_remove(vault, run_part_name(run, parts.at[i]).text, err);
     return rc;

@@ -56,6 +56,12 @@ bool moment_find(const struct moment *moment, const struct resource_key *key, st
 /* The objects in the order of their keys. They point into the moment; the caller frees the array. */
 struct state_object *moment_objects(const struct moment *moment, size_t *count);
 
+/* Whoever cannot read a part records that, and the node then begins a new run (journal.h). */
+struct repository_name run_damage_name(int64_t run);
+/* Reads so many parts of the newest run, from the one behind *cursor on, and looks for missing ones. An error
+ * means that the target has failed, not that damage was found. */
+int run_scrub(struct repository *vault, int64_t *cursor, size_t count, struct err *err);
+
 /* Removes runs that have expired (numbers_expired), and those that never became whole. */
 int runs_prune(struct repository *vault, int64_t keep_us, struct err *err);
 

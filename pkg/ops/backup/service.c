@@ -2,6 +2,7 @@
 #include "backup/service_internal.h"
 
 #include "backup/catalog.h"
+#include "backup/request.h"
 #include "base/mem.h"
 #include "blob/peer_rpc.h"
 #include "cluster/backups.h"
@@ -102,7 +103,7 @@ static int act(struct service_request *r, json_t **answer, struct err *err)
     }
     if (!strcmp(action, "now")) {
         *answer = json_pack("{sb}", "upToDate", true);
-        return s->backup ? backup_now(s->setup.data_dir, keep_going, r, err) : no_backup(s, err);
+        return s->backup ? backup_now(s->setup.data_dir, keep_going, r, NULL, err) : no_backup(s, err);
     }
     if (open_backup(r, &options, err))
         return err->code;

@@ -11,6 +11,12 @@
 
 #include <string.h>
 
+static bool is_directory(const json_t *volume)
+{
+    return *local_volume_path(volume) == '/' &&
+           strcmp(json_str_or_empty(volume, "spec", "volumeMode"), "Block") != 0;
+}
+
 bool backup_volume_is_on(const json_t *volume, const json_t *node)
 {
     const json_t *terms = json_at(volume, "spec", "nodeAffinity", "required", "nodeSelectorTerms"), *term;
@@ -18,15 +24,19 @@ bool backup_volume_is_on(const json_t *volume, const json_t *node)
     size_t i;
     json_array_foreach(terms, i, term) reached |=
         placement_term_matches(term, kube_name(node), json_at(node, "metadata", "labels"));
-    return reached && *local_volume_path(volume) == '/' &&
-           strcmp(json_str_or_empty(volume, "spec", "volumeMode"), "Block") != 0;
+    return reached && is_directory(volume);
+}
+
+bool backup_includes_volume(const json_t *volume)
+{
+    const char *wish = kube_annotation(volume, BACKUP_ANNOTATION);
+    bool usual = json_at(volume, "spec", "local") || local_volume_has_own_directory(volume);
+    return (wish ? strcmp(wish, "false") != 0 : usual) && is_directory(volume);
 }
 
 bool backup_takes_volume(const json_t *volume, const json_t *node)
 {
-    const char *wish = kube_annotation(volume, BACKUP_ANNOTATION);
-    bool usual = json_at(volume, "spec", "local") || local_volume_has_own_directory(volume);
-    return (wish ? strcmp(wish, "false") != 0 : usual) && backup_volume_is_on(volume, node);
+    return backup_includes_volume(volume) && backup_volume_is_on(volume, node);
 }
 
 bool backup_pod_uses(const json_t *pod, const json_t *volume)

@@ -15,6 +15,8 @@
 
 /* Whether the volume is a folder that this Node has. */
 bool backup_volume_is_on(const json_t *volume, const json_t *node);
+/* Whether it is of a kind that belongs in a backup, and not excluded; and that on this Node. */
+bool backup_includes_volume(const json_t *volume);
 bool backup_takes_volume(const json_t *volume, const json_t *node);
 
 bool backup_pod_uses(const json_t *pod, const json_t *volume);

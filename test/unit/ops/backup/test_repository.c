@@ -77,9 +77,10 @@ static void what_is_the_same_is_stored_once_and_outlives_pruning(void **state)
     ok(copy_folder_back(&vault, json_at(point, "volumes", "v"), "b", &err));
     sh("diff -r a b");
     assert_int_equal(make_point(60), first);
-    ok(point_verify(&vault, point, &err));
+    json_auto_t *damaged = json_array();
+    ok(point_verify(&vault, point, damaged, &err));
     sh("truncate -s -1 $(ls -S node/chunks/*/* | head -1)");
-    assert_int_equal(point_verify(&vault, point, &err), ERR_CORRUPT);
+    assert_int_equal(point_verify(&vault, point, damaged, &err), ERR_CORRUPT);
 }
 
 static void a_leap_of_the_clock_expires_nothing(void **state)

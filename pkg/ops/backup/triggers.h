@@ -1,0 +1,17 @@
+/*
+ * The events after which a node backs up its volumes before the next round is due: a drain has stopped the
+ * pods of its claims, or a replicated volume has moved to it.
+ */
+#ifndef KATENA_BACKUP_TRIGGERS_H
+#define KATENA_BACKUP_TRIGGERS_H
+
+#include "client/client.h"
+
+struct backup_triggers;
+
+/* What is passed in outlives it. fn is called on the thread of a watch, and must not block. */
+struct backup_triggers *backup_triggers_start(struct client *client, const char *node, void (*fn)(void *arg),
+                                              void *arg);
+void backup_triggers_stop(struct backup_triggers *triggers); /* NULL is fine */
+
+#endif
