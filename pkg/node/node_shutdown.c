@@ -1,6 +1,8 @@
 /* Graceful shutdown of a node whose host is powering off, or that has left its cluster; see node.h. */
 #include "node/node_internal.h"
 
+#include "backup/backup.h"
+#include "base/clock.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -11,6 +13,7 @@
 #include "ingress/ingress.h"
 #include "kubelet/kubelet.h"
 #include "node/node_vip.h"
+#include "replication/replication.h"
 #include "volume/local/image_mounts.h"
 
 #include <string.h>
@@ -50,6 +53,26 @@ static bool is_volume(const char *point, const char *relative)
     return !strncmp(relative, "pvc-", strlen("pvc-"));
 }
 
+/* A node that has left the cluster can publish no copy. `katena node remove` has waited for them. */
+static void begin_final_copies(void *arg)
+{
+    struct node *node = arg;
+    if (node_outcome(node) != NODE_REMOVED)
+        replication_flush_begin(node->keep);
+}
+
+/* The replicas come first, since a failover uses them. But one that hangs leaves the backup half of the time.
+ */
+static void save_volumes(struct node *node, int64_t end_us)
+{
+    if (node->backup) {
+        replication_flush_await(node->keep, end_us - (end_us - clock_mono_us()) / 2);
+        backup_finish(node->backup, end_us);
+    }
+    replication_flush_await(node->keep, end_us);
+    replication_flush_report(node->keep);
+}
+
 void node_shut_down(struct node *node)
 {
     mem_auto char *data_dir = mem_strdup(node->data_dir);
@@ -68,7 +91,10 @@ void node_shut_down(struct node *node)
         log_info("node", "%s: terminating its pods",
                  node_outcome(node) == NODE_REMOVED ? "the node is leaving the cluster"
                                                     : "the host is shutting down");
-        kubelet_halt_pods(node->kubelet, node->options.shutdown_grace_us ?: GRACE_US);
+        int64_t grace_us = node->options.shutdown_grace_us ?: GRACE_US, end_us = clock_mono_us() + grace_us;
+        kubelet_halt_pods(node->kubelet, grace_us, begin_final_copies, node);
+        if (node_outcome(node) != NODE_REMOVED)
+            save_volumes(node, end_us);
     }
     node_stop(node);
     if (runs_pods) {

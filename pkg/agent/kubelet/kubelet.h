@@ -69,8 +69,9 @@ struct kubelet_options {
 int kubelet_start(struct kubelet **out, const struct kubelet_options *options, struct err *err);
 
 /* For a host that is switched off: ends all containers, and starts none any more. Waits for that, but only
- * some seconds longer than grace_us. */
-void kubelet_halt_pods(struct kubelet *kubelet, int64_t grace_us);
+ * some seconds longer than grace_us. on_released is called once the pods with claims have exited or had their
+ * time, and must not block. */
+void kubelet_halt_pods(struct kubelet *kubelet, int64_t grace_us, void (*on_released)(void *arg), void *arg);
 
 /* Two steps of kubelet_stop, for who has something to do in between. After the first it works on no pod any
  * more, but kubelet_api_ops still answer; the second ends what those wait for. NULL is fine, and so is twice.

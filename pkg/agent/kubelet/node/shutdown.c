@@ -95,11 +95,13 @@ static void halt_until(struct kubelet *k, int64_t deadline_us)
         usleep(LOOK_US);
 }
 
-void kubelet_halt_pods(struct kubelet *k, int64_t grace_us)
+void kubelet_halt_pods(struct kubelet *k, int64_t grace_us, void (*on_released)(void *arg), void *arg)
 {
     int64_t end_us = clock_mono_us() + grace_us;
     k->halts_drivers = has_driver_pod(k);
     for (int step = 0; step < HALT_STEPS; step++) {
+        if (step == HALT_DRIVERS)
+            on_released(arg);
         k->halt_us[step] = end_us - (HALT_STEPS - 1 - step) * (grace_us / LATE_SHARE);
         halt_until(k, k->halt_us[step]);
     }
