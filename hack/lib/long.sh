@@ -21,13 +21,13 @@ declare -A LONG_AREAS=(
     [dashboard]='page|graphs|diagnose'
     [ingress]='ingress|gateway|/others$'
     [install]='^vm |package|container|tutorial|upgrade|update|downgrade|mixed|import'
-    [migration]='/move|plan'
+    [migration]='/move|plancut|paper_plans'
     [network]='dns|proxy|vip|service|cilium|metallb|ipv6|routed|otherplugin|pod-ranges|named'
     [partitions]='workloadsim|replay|schedule-|partition|merges|heal$|halves|split|suspicions|elections|leaders|cut'
     [pods]='kubelet|fuzz_cri_|pods$|pod-cert|userns|/dra$|device|resize|fsgroup|driverpod|deployment|streams|apps'
     [security]='lock(s|_)|stolen|rotation|revoke|compromised|exposure|pki|x509|https|owncert'
     [sleep]='zero|sleep'
-    [volumes]='workloadsim|volume|kept|replicas|trash|snapshot|staledisk|postgres|claims|soak/stock'
+    [volumes]='workloadsim|volume|kept|replicas|trash|snapshot|staledisk|postgres|claims|planned-stops|soak/stock'
 )
 
 # digest PATH...: of these files and directories of the project, as they are now.
