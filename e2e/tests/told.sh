@@ -59,8 +59,8 @@ wait_equal 60 firing told "Ingress default/shop responds with 503"
 echo "a node goes, and comes back"
 member_end 2 KILL
 wait_for 60 grep "^Node member-2 is unreachable" mails
-openssl req -new -newkey ed25519 -nodes -keyout tls.key -subj /CN=shop.example -addext subjectAltName=DNS:shop.example |
-    openssl x509 -req -key tls.key -days 0 -copy_extensions copy -out tls.crt
+openssl req -new -newkey ed25519 -nodes -keyout tls.key -subj /CN=shop.example -addext subjectAltName=DNS:shop.example -out tls.csr
+openssl x509 -req -in tls.csr -key tls.key -days 0 -copy_extensions copy -out tls.crt
 member_start 2 --tls-cert-file tls.crt --tls-private-key-file tls.key
 wait_for 60 grep '^The certificate "tls-cert-file" of node member-2 expired' mails
 wait_for 60 grep "^Resolved: Node member-2 is unreachable" mails

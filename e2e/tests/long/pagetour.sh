@@ -7,8 +7,8 @@ trap '"$KUBECTL" delete --wait=false namespace/shop crd/crates.page.example' EXI
 k create deployment web --image=katena.local/busybox:1 --replicas=2 -- \
     sh -c 'trap exit TERM; echo "$HOSTNAME serves <img src=x onerror=alert(1)>"; sleep 600 & wait'
 k create deployment receipts --image=katena.local/busybox:1 -- false
-openssl req -new -newkey ed25519 -nodes -keyout tls.key -subj /CN=shop.example |
-    openssl x509 -req -key tls.key -days 0 -out tls.crt
+openssl req -new -newkey ed25519 -nodes -keyout tls.key -subj /CN=shop.example -out tls.csr
+openssl x509 -req -in tls.csr -key tls.key -days 0 -out tls.crt
 k create secret tls storefront --cert=tls.crt --key=tls.key
 k create -f - <<EOF
 apiVersion: apiextensions.k8s.io/v1
