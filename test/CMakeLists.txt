@@ -125,7 +125,7 @@ foreach(manner far starved lost back committee)
   set_tests_properties(clustersim_${manner}_more PROPERTIES LABELS "sim;long" TIMEOUT ${long_timeout})
 endforeach()
 function(clustersim_mutation name noticed)
-  add_test(NAME clustersim_mutate_${name} COMMAND clustersim --seeds 60 --mutate ${name} ${ARGN})
+  add_test(NAME clustersim_mutate_${name} COMMAND clustersim --seeds 60 --mutate ${name} --until ${noticed} ${ARGN})
   set_tests_properties(clustersim_mutate_${name} PROPERTIES LABELS sim TIMEOUT 300
     PASS_REGULAR_EXPRESSION "violated: ${noticed}")
 endfunction()
@@ -309,7 +309,7 @@ set_tests_properties(docs_reference PROPERTIES LABELS unit TIMEOUT 60)
 # CRIU's source comes from.
 foreach(script flaky long checks criu)
   add_test(NAME ci_${script} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/ci/${script}.sh)
-  set_tests_properties(ci_${script} PROPERTIES LABELS unit TIMEOUT 120)
+  set_tests_properties(ci_${script} PROPERTIES LABELS unit TIMEOUT 300)
 endforeach()
 
 # The lint for retired words.

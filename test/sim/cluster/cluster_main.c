@@ -1,6 +1,6 @@
 /* clustersim [--seed N] [--seeds N] [--random N] [--nodes N] [--mutate NAME] [--phases N] [--skew-ms N]
  * [--trace | --messages] [--earlier LIBRARY] [--far] [--starved] [--lost] [--back] [--aggregates] [--cost]
- * [--committee]; see cluster.h. */
+ * [--committee] [--until VIOLATION]; see cluster.h. */
 #include "cluster.h"
 
 #include "seed.h"
@@ -27,6 +27,7 @@ struct arguments {
     uint32_t random; /* further worlds, from the seed of seed_draw on */
     uint32_t nodes;
     uint32_t mutation;
+    const char *until; /* no world is played after one whose violation has this text; may be NULL */
     uint32_t phases; /* of trouble; 0: as the seed says */
     int64_t skew_us; /* at most that in place of what the seed says; -1: as it says */
     int trace;
@@ -42,7 +43,7 @@ static int usage(const char *program)
             "usage: %s [--seed N] [--seeds N] [--random N] [--nodes N] [--mutate NAME] [--phases N] "
             "[--skew-ms N] "
             "[--trace | --messages] [--earlier LIBRARY] [--far] [--starved] [--lost] [--back] [--aggregates] "
-            "[--committee] [--cost]\nmutations:",
+            "[--committee] [--cost] [--until VIOLATION]\nmutations:",
             program);
     for (size_t i = 1; i < sizeof(mutations) / sizeof(mutations[0]); i++)
         fprintf(stderr, " %s", mutations[i]);
@@ -85,6 +86,8 @@ static bool arguments_parse(struct arguments *a, int argc, char **argv)
             a->seed = strtoull(argv[++i], NULL, 10);
         } else if (strcmp(argv[i], "--seeds") == 0) {
             a->seeds = strtoull(argv[++i], NULL, 10);
+        } else if (strcmp(argv[i], "--until") == 0) {
+            a->until = argv[++i];
         } else if (strcmp(argv[i], "--random") == 0) {
             a->random = (uint32_t)strtoul(argv[++i], NULL, 10);
         } else if (strcmp(argv[i], "--nodes") == 0) {
@@ -249,8 +252,11 @@ static bool run(const struct arguments *a, uint64_t seed, struct cluster_stats *
                w.failure);
     total_add(total, &w.stats);
     memcpy(head, chain_store_head(&w.nodes[0].store)->header.hash, HASH_SIZE);
+    bool is_last = !ok && a->until && strstr(w.failure, a->until);
     cluster_end(&w);
     fflush(stdout);
+    if (is_last)
+        exit(1);
     return ok;
 }
 
