@@ -186,7 +186,7 @@ member_wipe() {
 mk() {
     local i=$1
     shift
-    "$KUBECTL" --kubeconfig "$(member_dir "$i")/kubeconfig" "$@"
+    run_kubectl --kubeconfig "$(member_dir "$i")/kubeconfig" "$@"
 }
 
 mkatena() {
@@ -219,9 +219,14 @@ run_test() {
     "$KUBECTL" delete namespace "$NS" --wait=false >/dev/null
 }
 
+# run_kubectl ARGS: without needless garbage collection, which takes a fifth of its CPU time.
+run_kubectl() {
+    GOGC=off GOMEMLIMIT=256MiB "$KUBECTL" "$@"
+}
+
 # k ARGS: kubectl in the test's namespace.
 k() {
-    "$KUBECTL" -n "$NS" "$@"
+    run_kubectl -n "$NS" "$@"
 }
 
 fail() {
@@ -233,6 +238,11 @@ fail() {
 skip() {
     echo "$*" >"$TEST_DIR/skipped"
     exit 1
+}
+
+# expect_crashes: for a test that makes nodes crash. Any other fails when one does.
+expect_crashes() {
+    touch "$TEST_DIR/crashes-expected"
 }
 
 # violated WHAT: ends a test that has seen a guarantee broken. It is not tried again.

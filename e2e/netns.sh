@@ -82,7 +82,7 @@ net_config() {
 nk() {
     local i=$1
     shift
-    "$KUBECTL" --kubeconfig "$(net_config "$i")" "$@"
+    run_kubectl --kubeconfig "$(net_config "$i")" "$@"
 }
 
 # nk_inside I ARGS: the same for a node that listens at all addresses, whose kubeconfig names 127.0.0.1.

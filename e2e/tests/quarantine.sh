@@ -15,6 +15,7 @@ start_with() {
 died() { ! node_running; }
 restore() { node_end TERM || true; node_start; }
 trap restore EXIT
+expect_crashes
 
 wait_for 60 node_started
 head -c 1000000 /dev/zero | tr '\0' x >large

@@ -54,7 +54,7 @@ start_cluster() {
         net_far "$1" 150
     fi
     net_cluster_start
-    check_output_lacks "not in force" grep -h "partition policy" node*.log
+    check_no_match "partition policy .* not in force" node*.log
 }
 
 # run_elector I: starts it again whenever it has lost the Lease, until SIGTERM.

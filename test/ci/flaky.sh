@@ -29,7 +29,7 @@ cat >"$work/CTestTestfile.cmake" <<'CMAKE'
 add_test(good true)
 add_test(shaky ./once shaky "exit 1")
 add_test(slow ./once slow "exec sleep 60")
-set_tests_properties(slow PROPERTIES TIMEOUT 2)
+set_tests_properties(slow PROPERTIES TIMEOUT 5)
 add_test(input ./once input "exit 1")
 add_test(bad false)
 add_test(seeded ./seeded)

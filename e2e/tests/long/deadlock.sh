@@ -6,12 +6,13 @@ finish() {
     umount "$(member_dir 2)"
 }
 trap finish EXIT
+expect_crashes
 truncate --size 512M disk
 mkfs.ext4 -q disk
 mkdir "$(member_dir 2)"
 mount -o loop disk "$(member_dir 2)"
 member_start 2
-(NOTIFY_SOCKET='' member_start 1) # not this shell's child, whose abort would be reported as a crash
+NOTIFY_SOCKET='' member_start 1
 NOTIFY_SOCKET='' member_start 3
 NOTIFY_SOCKET='' member_join 4 3
 member_end 4 KILL
@@ -36,13 +37,13 @@ wait_equal 30 stopped cat tracer
 for i in $(seq 8); do mk 1 create configmap "during-$i" --request-timeout 2s &>/dev/null & done
 aborted() { ! member_running 1; }
 wait_for 300 aborted
-mv "$(member_log 1)" expected-crash
-check_contains "$(<expected-crash)" "the ledger has made no progress"
+check_contains "$(<"$(member_log 1)")" "the ledger has made no progress"
 
 echo "the others have been in their state for longer, and go on"
 fed=$(wc -l <notified)
 is_fed() { [ "$(wc -l <notified)" -ge $((fed + 2)) ]; }
 wait_for 90 is_fed
+member_running 2
 member_running 3
 fsfreeze --unfreeze "$(member_dir 2)"
 wait_for 60 mk 2 create configmap after
