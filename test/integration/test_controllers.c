@@ -285,7 +285,12 @@ static void test_namespace_waits_for_kinds_that_only_others_know(void **state)
     eventually(namespace_has("extra", "things.example.com has 1 resource instances"));
     eventually(count(&kube_configmaps, "extra") == 0);
     put_unknown("delete", TX_OUTPUT_DELETE, "extra", tx_id);
-    patch(&kube_namespaces, NULL, NULL, "extra", jq("{'metadata':{'labels':{'look':'again'}}}"));
+    /* No watch reports that kind. A change makes the controller look again, unless it already has. */
+    struct err err = {0};
+    json_auto_t *change = jq("{'metadata':{'labels':{'look':'again'}}}");
+    int rc =
+        client_patch(c.client, &kube_namespaces, NULL, NULL, "extra", CLIENT_PATCH_MERGE, change, NULL, &err);
+    assert_true(rc == 0 || rc == ERR_NOT_FOUND);
     eventually(namespace_is_gone("extra"));
 }
 
