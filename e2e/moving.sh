@@ -83,6 +83,7 @@ check_counts() {
     # shellcheck disable=SC2016 # awk's
     wait_equal 60 "2 0" nk 1 exec "$1" -c counter -- awk 'FNR == 1 {files++} $1 != FNR {bad++} END {print files, bad + 0}' /tmp/counts /volume/counts
     [ -s witnessed ] || fail "the witness has heard nothing"
+    # shellcheck disable=SC2016 # awk's fields
     check_no_output awk 'seen[$2]++' witnessed
 }
 

@@ -76,10 +76,13 @@ run_e2e() (
 
 # run_again SUITE DIR TEST SEED: one test with that seed. A failure is not noted.
 run_again() (
-    FAILED_LIST=/dev/null
     [ "$4" = - ] || export SEED=$4
     cd "$ROOT" || exit
-    if [ "$2" = - ]; then run_e2e "$1" "$3"; else run_ctest "$1" "$2" true -R "^$3\$"; fi
+    if [ "$2" = - ]; then
+        FAILED_LIST=/dev/null run_e2e "$1" "$3"
+    else
+        FAILED_LIST=/dev/null run_ctest "$1" "$2" true -R "^$3\$"
+    fi
 )
 
 # keep_seed SUITE DIR TEST SEED: later runs of the suite repeat it.

@@ -46,4 +46,5 @@ net_heal
 goes_on
 
 sort -k2n terms >terms-in-order
+# shellcheck disable=SC2016 # awk's fields
 check_no_output awk '$1 != holder && $2 < until {print} {holder = $1; until = $3}' terms-in-order

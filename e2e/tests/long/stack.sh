@@ -53,6 +53,7 @@ all_up 3
 echo "no endpoint repeats a series"
 for path in /metrics{,/cadvisor,/probes,/scheduler,/dns}; do
     nk 1 get --raw "$path" >scraped
+    # shellcheck disable=SC2016 # awk's fields
     check_no_output awk '!/^#/ { sub(/ [^ ]*$/, "") } seen[$0]++' scraped
 done
 

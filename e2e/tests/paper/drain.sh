@@ -26,6 +26,7 @@ for i in $(seq $pods); do
     # shellcheck disable=SC2016 # awk's
     wait_equal 60 "2 0" nk 1 exec "pod$i" -- awk 'FNR == 1 {files++} $1 != FNR {bad++} END {print files, bad + 0}' /tmp/counts /volume/counts
 done
+# shellcheck disable=SC2016 # awk's fields
 check_no_output awk 'seen[$0]++' witnessed
 report <<END
 A drain of $pods pods of 15 MiB: all answer from the other node, with their state, after $took ms

@@ -6,6 +6,7 @@ BOXES=10
 
 # Each line: a request's path, and the bytes of its answer.
 awk '$6 == "\"GET" && $7 ~ "^/v2/web/" && $9 == 200 {print $7, $10}' requests >downloads
+# shellcheck disable=SC2016 # awk's fields
 check_no_output awk '/sha256:/ && seen[$0]++' downloads
 report <<END
 $BOXES nodes have started an image at once, and then its next version

@@ -111,7 +111,7 @@ struct comparison {
 
 static void comparison_free(struct comparison *c)
 {
-    kind_set_auto const struct kind_set *kinds = c->kinds;
+    kind_set_release(c->kinds);
     json_decref(c->live);
     json_decref(c->ours);
     json_decref(c->theirs);

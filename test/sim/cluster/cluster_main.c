@@ -28,8 +28,8 @@ struct arguments {
     uint32_t nodes;
     uint32_t mutation;
     const char *until; /* no world is played after one whose violation has this text; may be NULL */
-    uint32_t phases; /* of trouble; 0: as the seed says */
-    int64_t skew_us; /* at most that in place of what the seed says; -1: as it says */
+    uint32_t phases;   /* of trouble; 0: as the seed says */
+    int64_t skew_us;   /* at most that in place of what the seed says; -1: as it says */
     int trace;
     bool cost;
     bool far, starved, lost, back, committee;
