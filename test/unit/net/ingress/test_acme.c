@@ -126,7 +126,7 @@ static void test_orders_stay_within_the_limits(void **state)
 static json_t *certificate_for(const json_t *order, int64_t from_s, int64_t lifetime_s)
 {
     return json_pack("{sO sI sI}", "names", json_at(order, "hosts"), "from", (json_int_t)from_s, "until",
-                     (json_int_t)(from_s + lifetime_s));
+                     (json_int_t)from_s + lifetime_s);
 }
 
 /* Renews a certificate for a month, at a CA where so many attempts fail before each success. */

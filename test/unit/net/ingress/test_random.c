@@ -211,7 +211,8 @@ static void run_round(void)
 static void test_haproxy_serves_random_objects(void **state)
 {
     const unsigned other = getenv("ROUNDS") ? (unsigned)time(NULL) : 1;
-    const unsigned seed = getenv("SEED") ? (unsigned)strtoul(getenv("SEED"), NULL, 10) : other;
+    const char *given = getenv("SEED");
+    const unsigned seed = given ? (unsigned)strtoul(given, NULL, 10) : other;
     const long rounds = strtol(getenv("ROUNDS") ?: ROUNDS, NULL, 10);
     mem_auto char *program = subprocess_find("haproxy");
     pthread_t pod;

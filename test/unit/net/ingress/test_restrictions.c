@@ -166,7 +166,7 @@ static void test_the_restrictions_of_entry_points(void **state)
         if (strcmp(guard_of("http:a/"), cases[i][1]) != 0 || strcmp(guard_of("https:a/"), cases[i][2]) != 0)
             fail_msg("%s: %s", cases[i][0], guard_of("http:a/"));
         assert_int_equal(json_bool_at(plan.carried, "o/a"),
-                         strcmp(cases[i][1], "blocked") && strcmp(cases[i][2], "blocked"));
+                         strcmp(cases[i][1], "blocked") != 0 && strcmp(cases[i][2], "blocked") != 0);
         assert_guard("https:b/", "open");
     }
 }

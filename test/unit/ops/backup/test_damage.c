@@ -76,7 +76,7 @@ static int run_round(bool scrubs)
         .options = &options, .client = &api->base, .data_dir = scratch.path, .node_name = "node"};
     struct round round = {.setup = &setup,
                           .node_lock = &lock,
-                          .chunks = {&vault, stored},
+                          .chunks = {.vault = &vault, .stored = stored},
                           .problems = problems,
                           .final = !scrubs,
                           .memory = &memory,

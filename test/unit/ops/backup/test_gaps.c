@@ -29,7 +29,7 @@ static void assert_gap(json_t *volume, const char *reason, const char *part)
                 *problems = jq("{'failed':'disk error'}");
     json_auto_t *nodes = jq("[" NODE("self", "", "") "," NODE("other", "", HAS_BACKUP) "," NODE(
         "bare", "", "") "," NODE("till", ",'annotations':{'" AGENT_KEY "':'00'}", HAS_BACKUP) "]");
-    json_auto_t *gap = backup_gap(&(struct gap_view){nodes, "self", point, problems}, volume, NULL);
+    json_auto_t *gap = backup_gap(&(struct gap_view){nodes, "self", point, problems}, owned, NULL);
     assert_string_equal(json_str_or_empty(gap, "reason"), reason ?: "");
     assert_non_null(strstr(json_str_or_empty(gap, "message"), part));
 }

@@ -162,11 +162,12 @@ static json_t *after_outage(int64_t seen_us, int64_t back_us)
 /* The original has changed most. */
 static char survivor(json_t *replicas, size_t holder, int changed_elsewhere)
 {
-    json_auto_t *owned = replicas;
     for (size_t i = 0; i < 3; i++)
         json_set_int(json_array_get(replicas, i), "changed", i ? changed_elsewhere : 900);
     split_brain_mark_superseded(replicas, json_array_get(replicas, 1));
-    return *json_str(split_brain_winner(replicas, json_array_get(replicas, holder), NULL), "node");
+    char node = *json_str(split_brain_winner(replicas, json_array_get(replicas, holder), NULL), "node");
+    json_decref(replicas);
+    return node;
 }
 
 static void a_node_that_was_down_displaces_no_replica_that_has_served(void **state)
