@@ -63,6 +63,20 @@ static void end_hold(struct ledger *ledger, void *arg)
     ledger_hold_check(ledger, clock_mono_us(), true);
 }
 
+static bool nothing_is_displaced(struct cluster *cluster, void *arg)
+{
+    (void)cluster;
+    (void)arg;
+    return !ledger_may_displace(t->loser->ledger, ledger_placings(t->loser->ledger));
+}
+
+/* After end_hold, the switch has been told already, so that says nothing about the replayed objects. */
+static void bring_back_after_hold(void)
+{
+    bring_back();
+    assert_true(cluster_wait(nothing_is_displaced, t->cluster, NULL));
+}
+
 static struct api_request request_of(enum api_verb verb, const char *resource, const char *namespace,
                                      const char *name, const char *body)
 {
@@ -267,7 +281,7 @@ static void test_a_switch_that_was_told_early(void **state)
     undo();
     ledger_call(t->loser->ledger, end_hold, NULL);
     expect(429, new_pod("default"));
-    bring_back();
+    bring_back_after_hold();
     expect(403, new_pod("default"));
 }
 
@@ -312,7 +326,7 @@ static void test_an_older_schema_prunes_nothing(void **state)
     struct api_response *response = api_run(t->loser->server, &request);
     assert_int_equal(response->status, 429);
     api_response_free(response);
-    bring_back();
+    bring_back_after_hold();
     expect(429, request); /* as one that has waited: it is bound to the kind that it came with */
     kind_set_auto const struct kind_set *newer = kinds();
     expect(201, new_crate(newer));
