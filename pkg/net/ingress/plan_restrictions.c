@@ -163,15 +163,16 @@ const json_t *planning_outer_filters(struct planning *p, const char *host, const
 {
     const json_t *requirement = requirement_for(p, host);
     const bool traefik = planning_is_for_traefik(p),
-               to_https = traefik && json_bool_at(p->traefik, "web", "redirects");
+               to_https = traefik && json_bool_at(p->traefik, "web", "redirects"),
+               only_https = to_https || (!p->asks.http && p->asks.redirects);
     const bool identify = json_at(requirement, "identify") &&
                           (secure || strncmp(path, CHALLENGE_PATH, strlen(CHALLENGE_PATH)) != 0);
-    const char *name = traefik_entry_points[secure || to_https];
+    const char *name = traefik_entry_points[secure || only_https];
     const json_t *entry = traefik ? json_at(p->traefik, name) : NULL;
-    const bool redirects = to_https || identify;
+    const bool redirects = only_https || identify;
     buf_auto struct buf key = BUF_INIT;
     requirement = secure || redirects ? requirement : NULL;
-    if (!json_object_size(requirement) && !redirects && !json_at(entry, "filters") &&
+    if (!json_object_size(requirement) && !to_https && !json_at(entry, "filters") &&
         !json_at(entry, "blocked"))
         return NULL;
     buf_printf(&key, "%s %d ", entry ? name : "", redirects);

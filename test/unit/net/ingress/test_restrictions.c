@@ -171,6 +171,25 @@ static void test_the_restrictions_of_entry_points(void **state)
     }
 }
 
+/* A trusted proxy that reports HTTPS passes the redirect. */
+static void test_a_port_that_only_redirects_has_the_restrictions_of_https(void **state)
+{
+    (void)state;
+    put_ingress("a", 2020, TRAEFIK "router.entrypoints':'websecure'," NGINX "force-ssl-redirect':'true'",
+                AT("a", "/"));
+    assert_guard("http:a/", "redirect");
+    put_option("n", "default", CLIENT_AUTH);
+    assert_guard("http:a/", "redirect certificate redirect");
+    put_option("n", "default", "{'allowedNames':['ann']}");
+    assert_guard("http:a/", "blocked");
+    put_option("n", "default", "{}");
+    put_values("ports: {websecure: {middlewares: [n-office@kubernetescrd]}}");
+    assert_guard("http:a/", "redirect list redirect");
+    put_values("ports: {websecure: {asDefault: true, middlewares: [n-office@kubernetescrd]}}");
+    put_ingress("a", 2020, NGINX "force-ssl-redirect':'true'", AT("a", "/"));
+    assert_guard("http:a/", "redirect list redirect");
+}
+
 static void test_annotations_for_a_host_restrict_its_other_ingresses(void **state)
 {
     static const char *const cases[][2] = {
@@ -293,6 +312,7 @@ static const struct CMUnitTest tests[] = {
     CASE(test_what_a_tls_option_requires),
     CASE(test_a_named_tls_option_replaces_the_default_unless_the_host_has_that_too),
     CASE(test_the_restrictions_of_entry_points),
+    CASE(test_a_port_that_only_redirects_has_the_restrictions_of_https),
     CASE(test_annotations_for_a_host_restrict_its_other_ingresses),
     CASE(test_another_namespace_cannot_choose_the_cas_of_a_host),
     CASE(test_each_server_name_has_a_line_with_its_own_cas),
