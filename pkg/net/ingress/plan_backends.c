@@ -329,6 +329,7 @@ char *planning_add_backend(struct planning *p, const json_t *backend, const char
     t.outer = outer;
     if (read_own_filters(p, &t, path, &err)) {
         planning_fault(p, "Refused", "the path %.200s is blocked: %s", path, err.message);
+        p->partly_closed = true;
         return mem_strdup(INGRESS_UNAVAILABLE);
     }
     *guarded = p->guarded || json_at(t.index, "restriction");

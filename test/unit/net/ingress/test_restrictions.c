@@ -190,6 +190,16 @@ static void test_a_port_that_only_redirects_has_the_restrictions_of_https(void *
     assert_guard("http:a/", "redirect list redirect");
 }
 
+/* The alert follows from that. */
+static void test_an_ingress_with_a_blocked_path_does_not_count_as_served(void **state)
+{
+    (void)state;
+    put_ingress("a", 2020, NGINX "rewrite-target':'/$1'", AT("h", "/(a)(b)(c)(d)(e)(f)(g)(h)(i)(j)"));
+    assert_string_equal(first_fault("reason"), "Refused");
+    assert_non_null(strstr(first_fault("message"), "the path "));
+    assert_json(plan.carried, "{'n/a':false}");
+}
+
 static void test_annotations_for_a_host_restrict_its_other_ingresses(void **state)
 {
     static const char *const cases[][2] = {
@@ -313,6 +323,7 @@ static const struct CMUnitTest tests[] = {
     CASE(test_a_named_tls_option_replaces_the_default_unless_the_host_has_that_too),
     CASE(test_the_restrictions_of_entry_points),
     CASE(test_a_port_that_only_redirects_has_the_restrictions_of_https),
+    CASE(test_an_ingress_with_a_blocked_path_does_not_count_as_served),
     CASE(test_annotations_for_a_host_restrict_its_other_ingresses),
     CASE(test_another_namespace_cannot_choose_the_cas_of_a_host),
     CASE(test_each_server_name_has_a_line_with_its_own_cas),
