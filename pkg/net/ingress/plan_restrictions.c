@@ -18,8 +18,6 @@
 #include "ingress/settings.h"
 #include "ingress/traefik_values.h"
 
-#include <strings.h>
-
 #define CHALLENGE_PATH "/.well-known/acme-challenge/"
 
 void planning_merge_requirement(json_t *requirement, const json_t *other)
@@ -35,18 +33,11 @@ void planning_merge_requirement(json_t *requirement, const json_t *other)
 
 static int read_client_certificates(struct planning *p, json_t *requirement, struct err *err)
 {
-    const char *secret = kube_annotation(p->ingress, NGINX_CLIENT_CA) ?: "", *slash = strchr(secret, '/'),
-               *mode = kube_annotation(p->ingress, NGINX_VERIFY_CLIENT) ?: "",
-               *namespace = kube_namespace(p->ingress);
-    if (!strcasecmp(mode, "off") || (!*secret && !*mode))
-        return 0;
-    if (*mode && strcasecmp(mode, "on") != 0)
-        return err_set(err, ERR_INVALID, NGINX_VERIFY_CLIENT " supports only on and off");
-    mem_auto char *key = mem_printf("%s/%s", namespace, slash ? slash + 1 : secret);
-    if (!*secret || (slash && strcmp(key, secret) != 0))
-        return err_set(err, ERR_INVALID,
-                       NGINX_CLIENT_CA " must name a Secret in the namespace of the Ingress");
-    json_auto_t *names = json_pack("[s]", slash ? slash + 1 : secret);
+    const char *secret;
+    const int rc = ingress_nginx_client_ca(p->ingress, &secret, err);
+    if (rc || !secret)
+        return rc;
+    json_auto_t *names = json_pack("[s]", secret);
     return planning_require_client_ca(p, requirement, names, true, err);
 }
 

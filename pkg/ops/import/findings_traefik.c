@@ -4,6 +4,7 @@
 #include "helpers/ingress_identity.h"
 #include "ingress/annotations.h"
 #include "ingress/filter/middleware.h"
+#include "ingress/filter/nginx.h"
 #include "ingress/plan.h"
 #include "ingress/settings.h"
 #include "ingress/traefik_values.h"
@@ -193,6 +194,7 @@ void find_traefik_policy(const struct finder *f)
 void find_ingress_annotations(const struct finder *f)
 {
     struct ingress_annotations asks;
+    struct err err;
     const char *name;
     const json_t *value;
     size_t i;
@@ -202,6 +204,8 @@ void find_ingress_annotations(const struct finder *f)
         finder_add(f, "katena's ingress sends no requests to a canary: use the weights of an HTTPRoute");
         return;
     }
+    if (ingress_nginx_client_ca(f->object, &name, &err))
+        finder_add(f, "katena's ingress blocks its hosts: %s", err.message);
     if (ingress_unmet_host_annotation(f->object))
         finder_add(f, "katena's ingress also blocks its namespace's other Ingresses for the same hosts");
     ingress_annotations_read(&asks, f->object, false);

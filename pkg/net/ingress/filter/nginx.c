@@ -297,6 +297,23 @@ int ingress_nginx_read_path(json_t *filters, const json_t *ingress, const char *
     return 0;
 }
 
+int ingress_nginx_client_ca(const json_t *ingress, const char **name, struct err *err)
+{
+    const char *secret = kube_annotation(ingress, NGINX_CLIENT_CA) ?: "", *slash = strchr(secret, '/'),
+               *mode = kube_annotation(ingress, NGINX_VERIFY_CLIENT) ?: "";
+    *name = NULL;
+    if (!strcasecmp(mode, "off") || (!*secret && !*mode))
+        return 0;
+    if (*mode && strcasecmp(mode, "on") != 0)
+        return err_set(err, ERR_INVALID, NGINX_VERIFY_CLIENT " supports only on and off");
+    mem_auto char *key = mem_printf("%s/%s", kube_namespace(ingress), slash ? slash + 1 : secret);
+    if (!*secret || (slash && strcmp(key, secret) != 0))
+        return err_set(err, ERR_INVALID,
+                       NGINX_CLIENT_CA " must name a Secret in the namespace of the Ingress");
+    *name = slash ? slash + 1 : secret;
+    return 0;
+}
+
 /* Only checks the annotations, and takes them. */
 static int read_affinity(const struct reading *r, const char *value)
 {

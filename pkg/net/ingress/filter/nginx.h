@@ -12,6 +12,10 @@
  * `annotations`, and sets in `unmet` why one of them cannot be honoured. */
 void ingress_nginx_read(json_t *filters, json_t *unmet, json_t *annotations, const json_t *ingress);
 
+/* Sets *name to the Secret beside the Ingress that has the CAs of its clients, borrowed, or to NULL if it
+ * asks for no certificate. ERR_INVALID: its annotations for that cannot be honoured. */
+int ingress_nginx_client_ca(const json_t *ingress, const char **name, struct err *err);
+
 /* Whether its paths are regular expressions. */
 bool ingress_nginx_has_patterns(const json_t *ingress);
 
