@@ -74,6 +74,32 @@ check_equal "$(data)" '{"tea":"c"}'
 echo '# nothing' >"$one/a.yaml"
 wait_equal 30 '{"tea":"first"}' data
 
+echo "the newest remaining file counts, also if it says the same as the one that has gone"
+# sign FILE TEXT DAYS_OLD
+sign() {
+    echo "{apiVersion: v1, kind: ConfigMap, metadata: {name: sign, namespace: shop}, data: {text: $2}}" >sign.yaml
+    touch -d "$3 days ago" sign.yaml
+    mv sign.yaml "$one/$1"
+}
+sign_file() { mk 1 -n shop get configmap sign -o json | jq -r '.metadata.annotations["katena.io/manifest"] | fromjson.file'; }
+sign sign-a.yaml open 1
+wait_equal 30 sign-a.yaml sign_file
+sign sign-b.yaml open 2
+sign sign-c.yaml closed 3
+wait_for 30 grep -q "sign-c.yaml: newer files override" "$(member_log 1)"
+rm "$one/sign-a.yaml"
+wait_equal 10 sign-b.yaml sign_file
+rm "$one/sign-b.yaml"
+wait_equal 30 sign-c.yaml sign_file
+echo "and if it says the same as an older one that has taken over first"
+sign sign-a.yaml open 0
+wait_equal 30 sign-a.yaml sign_file
+sign sign-d.yaml closed 1
+sign sign-e.yaml soon 2
+wait_for 30 grep -q "sign-e.yaml: newer files override" "$(member_log 1)"
+rm "$one/sign-a.yaml"
+wait_equal 10 sign-d.yaml sign_file
+
 echo "what is skipped is named"
 ln -s nowhere "$one/dangling.yaml"
 touch "$one/notes.txt"

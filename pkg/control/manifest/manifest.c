@@ -136,8 +136,7 @@ static int compare(struct comparison *c, struct manifests *m, const json_t *obje
     c->ours = manifest_mark(object);
     c->theirs = manifest_mark(c->live);
     c->verdict = manifest_judge(c->ours, c->theirs);
-    bool differs = c->verdict == MANIFEST_WINS || c->verdict == MANIFEST_LOSES;
-    if (differs && mark_is_outdated(m, c->theirs, c->live))
+    if (c->verdict != MANIFEST_APPLIES && mark_is_outdated(m, c->theirs, c->live))
         c->verdict = MANIFEST_TAKES_OVER;
     return 0;
 }
@@ -178,6 +177,25 @@ static int replace(struct manifests *m, const struct comparison *c, const json_t
     return err_set(err, ERR_CONFLICT, "it is being replaced");
 }
 
+/* Fails if the stored object is no longer the one that was compared. */
+static int write_object(struct manifests *m, const struct comparison *c, const json_t *object,
+                        struct err *err)
+{
+    json_auto_t *body = manifest_request(object, c->live, c->verdict, c->kind->namespaced);
+    struct client_request request = request_for(c, CLIENT_PATCH, body);
+    request.name = kube_name(object);
+    request.patch = CLIENT_PATCH_APPLY;
+    request.force = true;
+    int rc = client_do(m->client, &request, NULL, err);
+    if (rc == ERR_INVALID && manifest_may_replace(object, c->live))
+        return replace(m, c, object, err);
+    if (!rc && c->verdict == MANIFEST_WINS)
+        tell_conflict(m, c->live, c->ours, c->theirs);
+    if (!rc && !c->live)
+        m->wants_review = true;
+    return rc;
+}
+
 /* *lost: a newer file defines it differently. */
 static int apply(struct manifests *m, const json_t *object, bool *lost, struct err *err)
 {
@@ -186,23 +204,10 @@ static int apply(struct manifests *m, const json_t *object, bool *lost, struct e
     if (rc)
         return rc;
     *lost = c.verdict == MANIFEST_LOSES;
-    if (*lost) {
-        tell_conflict(m, c.live, c.theirs, c.ours);
-        return 0;
-    }
-    json_auto_t *body = manifest_request(object, c.live, c.verdict, c.kind->namespaced);
-    struct client_request request = request_for(&c, CLIENT_PATCH, body);
-    request.name = kube_name(object);
-    request.patch = CLIENT_PATCH_APPLY;
-    request.force = true;
-    rc = client_do(m->client, &request, NULL, err);
-    if (rc == ERR_INVALID && manifest_may_replace(object, c.live))
-        return replace(m, &c, object, err);
-    if (!rc && c.verdict == MANIFEST_WINS)
-        tell_conflict(m, c.live, c.ours, c.theirs);
-    if (!rc && !c.live)
-        m->wants_review = true;
-    return rc;
+    if (!*lost)
+        return write_object(m, &c, object, err);
+    tell_conflict(m, c.live, c.theirs, c.ours);
+    return 0;
 }
 
 /* ---- files ---- */
@@ -262,7 +267,21 @@ static bool is_left(const json_t *file, const json_t *object)
     return false;
 }
 
-/* Finds the objects that another file has defined differently, and for which this one counts now. */
+/* Writes at once, and leaves only an object that still exists for a retry: `katena manifest delete` removes
+ * the file first, and what it then deletes must not be created again. */
+static void take_over(struct manifests *m, const struct comparison *c, const char *name, json_t *file,
+                      json_t *object)
+{
+    comparison_auto struct comparison now = {0};
+    struct err err;
+    if (!write_object(m, c, object, &err))
+        log_info("manifests", "%s counts for %s %s now", name, c->kind->kind, kube_name(object));
+    else if (manifest_may_replace(object, c->live) || (!compare(&now, m, object, &err) && now.live))
+        json_array_append(json_at(file, "left"), object);
+}
+
+/* Finds the objects that have the mark of another file, and for which this one counts now. It takes the mark
+ * also if the text is the same, or an older file with another text could win against that mark. */
 static void review_file(struct manifests *m, const struct manifest_entry *entry, json_t *file)
 {
     struct err err;
@@ -274,8 +293,8 @@ static void review_file(struct manifests *m, const struct manifest_entry *entry,
         if (compare(&c, m, object, &err) || is_left(file, object))
             continue;
         lost += c.verdict == MANIFEST_LOSES;
-        if (c.verdict == MANIFEST_WINS || c.verdict == MANIFEST_TAKES_OVER)
-            json_array_append(json_at(file, "left"), object);
+        if (c.verdict == MANIFEST_TAKES_OVER || manifest_supersedes(c.ours, c.theirs))
+            take_over(m, &c, entry->name, file, object);
     }
     json_set_int(file, "lost", lost);
 }

@@ -104,14 +104,24 @@ static int compare(const json_t *a, const json_t *b, const char *member)
     return strcmp(json_str_or_empty(a, member), json_str_or_empty(b, member));
 }
 
+static int compare_places(const json_t *a, const json_t *b)
+{
+    return compare(a, b, "node") ?: compare(a, b, "file");
+}
+
+bool manifest_supersedes(const json_t *ours, const json_t *live)
+{
+    int place = compare_places(ours, live);
+    return live && place && (compare(ours, live, "modified") ?: place) > 0;
+}
+
 /* A file may always take the place of what it has said itself, also when an older copy of it is put back. */
 enum manifest_verdict manifest_judge(const json_t *ours, const json_t *live)
 {
-    int place = compare(ours, live, "node") ?: compare(ours, live, "file");
-    if (!live || !place)
+    if (!live || !compare_places(ours, live))
         return MANIFEST_APPLIES;
-    int age = compare(ours, live, "modified");
-    bool newer = (age ?: place) > 0, renamed = !age && !compare(ours, live, "node");
+    bool newer = manifest_supersedes(ours, live),
+         renamed = !compare(ours, live, "modified") && !compare(ours, live, "node");
     if (!compare(ours, live, "digest"))
         return newer || renamed ? MANIFEST_APPLIES : MANIFEST_AGREES;
     return newer ? MANIFEST_WINS : MANIFEST_LOSES;

@@ -39,6 +39,9 @@ enum manifest_verdict {
 /* Of two marks; that of the live object may be NULL. */
 enum manifest_verdict manifest_judge(const json_t *ours, const json_t *live);
 
+/* Whether the live object has the mark of another file, and that is the older one. */
+bool manifest_supersedes(const json_t *ours, const json_t *live);
+
 /* Whether an object that cannot be changed as its file says is deleted and created again. */
 bool manifest_may_replace(const json_t *object, const json_t *live);
 
