@@ -72,6 +72,19 @@ static bool has_backend(struct graph *g, const json_t *ingress, const void *want
     return false;
 }
 
+/* The first field that has one of its backends. */
+static const char *field_of(struct graph *g, const json_t *ingress, const json_t *backend)
+{
+    const json_t *rules = json_at(ingress, "spec", "rules");
+    for (size_t i = 0; i < json_array_size(rules); i++) {
+        const json_t *paths = json_at(json_array_get(rules, i), "http", "paths");
+        for (size_t k = 0; k < json_array_size(paths); k++)
+            if (json_equal(json_at(json_array_get(paths, k), "backend", "service"), backend))
+                return graph_text(g, "spec.rules[%zu].http.paths[%zu].backend.service", i, k);
+    }
+    return "spec.defaultBackend.service";
+}
+
 static bool check_route(struct finding *f, const json_t *ingress, const json_t *backend, bool ours)
 {
     const json_t *service =
@@ -83,9 +96,11 @@ static bool check_route(struct finding *f, const json_t *ingress, const json_t *
     } else if (!check_backend(f, service, port) && !(ours && check_policy_from_ingress(f, service, port))) {
         return false;
     }
-    if (!check_service_port(service, port) && blame_fault(f, ingress, has_backend, backend, BLAME_ANY_TIME))
+    if (check_service_port(service, port))
+        return finding_effect(f, ingress, "cannot serve requests");
+    if (blame_fault(f, ingress, has_backend, backend, BLAME_ANY_TIME))
         f->since_us = blame_time(f->change);
-    return finding_effect(f, ingress, "cannot serve requests");
+    return finding_effect(f, ingress, "cannot serve requests at %s", field_of(f->g, ingress, backend));
 }
 
 /* Controllers give an address to the Ingresses that they serve. */

@@ -177,7 +177,21 @@ static void test_a_first_installation_is_not_undone(void **state)
            "{'spec':{'defaultBackend':{'service':{'name':'wbe','port':{'number':80}}}}}");
     created("ingresses", "new");
     expect("MissingObject Service jane");
+    assert_string_equal(first("symptom", "message"),
+                        "Ingress shop/new cannot serve requests at spec.defaultBackend.service");
     assert_string_equal(first("change", "undo"), "");
+}
+
+static void test_a_wrong_backend_is_named_by_its_field(void **state)
+{
+    (void)state;
+    put("Ingress", "web",
+        "{'spec':{'rules':[{'http':{'paths':[{'backend':{'service':{'name':'web','port':{'number':80}}}},"
+        "{'backend':{'service':{'name':'wbe','port':{'number':80}}}}]}}]}}");
+    expect("MissingObject Service");
+    assert_string_equal(
+        first("symptom", "message"),
+        "Ingress shop/web cannot serve requests at spec.rules[0].http.paths[1].backend.service");
 }
 
 static void test_a_change_that_has_worked_is_not_blamed(void **state)
@@ -425,6 +439,7 @@ static const struct CMUnitTest tests[] = {
     TEST(test_a_mistake_that_was_undone_is_not_blamed),
     TEST(test_an_undo_names_what_it_deletes_and_spares_data),
     TEST(test_a_first_installation_is_not_undone),
+    TEST(test_a_wrong_backend_is_named_by_its_field),
     TEST(test_what_cannot_be_read_is_not_missing),
     TEST(test_a_selector_concerns_the_workload_that_it_has_lost),
     TEST(test_ports_are_compared_with_sockets),
