@@ -117,20 +117,12 @@ static void add_images(json_t *images, const json_t *workload)
     json_object_del(images, "");
 }
 
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 /* Sorted, so that all nodes come to the same text. */
 static json_t *join_names(json_t *set)
 {
-    mem_auto const char **names = mem_calloc(json_object_size(set), sizeof(*names));
+    size_t count;
+    mem_auto const char **names = json_sorted_keys(set, &count);
     buf_auto struct buf text = BUF_INIT;
-    size_t count = 0;
-    for (void *at = json_object_iter(set); at; at = json_object_iter_next(set, at))
-        names[count++] = json_object_iter_key(at);
-    qsort(names, count, sizeof(*names), compare_names);
     for (size_t i = 0; i < count && text.len + strlen(names[i]) < CONDITION_MESSAGE_MAX; i++)
         buf_printf(&text, "%s%s", i ? " " : "", names[i]);
     return json_string(buf_str(&text));

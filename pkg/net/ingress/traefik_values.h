@@ -14,9 +14,10 @@ extern const char *const traefik_entry_points[2];
 /*
  * A new object, in which all members are optional. The HelmChartConfig may be NULL.
  *
- *     web, websecure  {"middlewares": [reference], "options": the reference to a TLSOption, "redirects": to
- * HTTPS, "hidden": Ingresses are not reachable there, "asDefault", "blocked": why} networks        from which
- * clients may connect tlsOptions      {name: spec} of the TLSOptions that the chart would create
+ *     web, websecure  {"middlewares": [reference], "options": the reference to a TLSOption, "asDefault",
+ *                     "redirects": to HTTPS, "hidden": Ingresses are not reachable there, "blocked": why}
+ *     networks        from which clients may connect
+ *     tlsOptions      {name: spec} of the TLSOptions that the chart would create
  */
 json_t *traefik_values_read(const json_t *config);
 

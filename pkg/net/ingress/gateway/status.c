@@ -243,9 +243,6 @@ json_t *gateway_status(const struct ingress_world *world, const struct gateway *
                                 merged(conditions, json_at(object, "status", "conditions"), object, now_us)));
 }
 
-/* ---- routes ---- */
-
-/* Entries keep their places, because other controllers may keep theirs in an order. */
 json_t *gateway_released_status(const json_t *gateway, int64_t now_us)
 {
     static const char *const types[] = {"Accepted", "Programmed"};
@@ -263,6 +260,9 @@ json_t *gateway_released_status(const json_t *gateway, int64_t now_us)
                      merged(conditions, before, gateway, now_us));
 }
 
+/* ---- routes ---- */
+
+/* Entries keep their places, because other controllers may keep theirs in an order. */
 json_t *gateway_route_status(const json_t *route, const json_t *parents, int64_t now_us)
 {
     json_auto_t *left = json_copy((json_t *)parents),
