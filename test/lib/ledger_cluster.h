@@ -41,6 +41,7 @@ struct cluster_node {
     struct parcel *first, **last;
     bool stopping, carrying;
     pthread_t carrier;
+    pthread_mutex_t delivery_lock; /* a test holds it to delay what the node receives */
     void (*on_sync)(void *arg, const struct parcel *parcel); /* instead of a ledger's */
     void *on_sync_arg;
 
@@ -141,8 +142,10 @@ static inline void *cluster_carry(void *arg)
             node->last = &node->first;
         bool dropped = node->stopping;
         pthread_mutex_unlock(&node->lock);
+        pthread_mutex_lock(&node->delivery_lock);
         if (!dropped)
             cluster_deliver(node, parcel);
+        pthread_mutex_unlock(&node->delivery_lock);
         free(parcel->bytes);
         free(parcel);
         pthread_mutex_lock(&node->lock);
@@ -323,6 +326,7 @@ static inline void cluster_node_init(struct cluster *cluster, size_t i)
     node->last = &node->first;
     pthread_mutex_init(&node->lock, NULL);
     pthread_cond_init(&node->wake, NULL);
+    pthread_mutex_init(&node->delivery_lock, NULL);
     pthread_mutex_init(&node->seen_lock, NULL);
     scratch_make_in_memory(&node->dir);
 }

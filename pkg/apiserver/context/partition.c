@@ -111,22 +111,33 @@ static struct resource_key key_of_node(const char *name)
     return (struct resource_key){"", "nodes", "", name};
 }
 
-static bool mentions_taint(const struct state_object *node)
+static bool mentions(const struct state_object *node, const char *text)
 {
-    return memmem(node->content, node->content_len, PARTITION_OUT_OF_SERVICE,
-                  strlen(PARTITION_OUT_OF_SERVICE));
+    return memmem(node->content, node->content_len, text, strlen(text));
 }
 
-static bool is_out_of_service(struct ledger *ledger, const char *name)
+static bool mentions_taint(const struct state_object *node)
+{
+    return mentions(node, PARTITION_OUT_OF_SERVICE);
+}
+
+/* NULL unless it has the text, so that most Nodes need not be parsed. Any thread. */
+static json_t *read_node_with(struct ledger *ledger, const char *name, const char *text)
 {
     const struct state_store_ops *ops = ledger_store_ops(ledger);
     struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(ledger));
     struct state_object object;
     const struct resource_key key = key_of_node(name);
-    json_auto_t *node = NULL;
-    if (!ops->get(snapshot, &key, &object, NULL) && mentions_taint(&object))
+    json_t *node = NULL;
+    if (!ops->get(snapshot, &key, &object, NULL) && mentions(&object, text))
         node = json_parse_stored(object.content, object.content_len, NULL);
     ops->snapshot_end(snapshot);
+    return node;
+}
+
+static bool is_out_of_service(struct ledger *ledger, const char *name)
+{
+    json_auto_t *node = read_node_with(ledger, name, PARTITION_OUT_OF_SERVICE);
     return node_is_out_of_service(node);
 }
 
@@ -578,6 +589,12 @@ bool api_partition_is_behind(struct api_server *server)
     ledger_state(server->ledger, &chain);
     bool recent = clock_mono_us() - ledger_last_return_us(server->ledger) < BEHIND_MAX_US;
     return !chain.stuck && (chain.outrun || (chain.behind && recent));
+}
+
+bool api_node_is_autonomous(struct api_server *server, const char *name)
+{
+    json_auto_t *node = read_node_with(server->ledger, name, PARTITION_AUTONOMOUS);
+    return node_is_autonomous(node);
 }
 
 bool api_is_final(struct api_server *server, const json_t *object)

@@ -7,6 +7,7 @@
  *     http_handover.c           hands the listening socket to the next binary
  *     http_kubelet_port.c       accepts connections at the kubelet's port
  *     http_request.c            one request, from its headers to its response
+ *     http_barrier.c            waits for the writes that other servers have acknowledged
  *     http_body.c               request bodies, and from whom they are accepted
  *     http_answer.c             sends a response; http_gzip.c compresses it
  *     http_stream.c             responses that wait for events: suspension, hang-ups, deadlines
@@ -48,6 +49,7 @@
 #include "http/resource/query.h"
 #include "http/resource/represent.h"
 #include "http/route.h"
+#include "ledger/read_barrier.h"
 #include "request/authn.h"
 #include "request/handle.h"
 #include "stream/stream.h"
@@ -146,6 +148,9 @@ struct http_request {
     bool upgraded;   /* the connection has left HTTP: nothing can be answered on it any more */
     bool counted;    /* in http->active */
     bool holds_port; /* in http->port_holders */
+
+    bool begun; /* it has passed its barrier, and its headers are dealt with */
+    struct ledger_barrier barrier;
 
     atomic_int meeting;
     struct api_request api;

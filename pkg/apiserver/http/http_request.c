@@ -16,6 +16,7 @@
 #include "context/custom_kinds.h"
 #include "context/external_call.h"
 #include "http/http_audit.h"
+#include "http/http_barrier.h"
 #include "http/http_fairness.h"
 #include "http/http_grant.h"
 #include "http/http_share.h"
@@ -318,12 +319,17 @@ static int authorize_path(struct http_request *request)
     return api_authorize(request->http->server, &user, &attributes, &request->err);
 }
 
-static int prepare(struct http_request *request)
+static int check_capacity(struct http_request *request)
 {
     if (atomic_load(&request->http->stopping))
         return err_set(&request->err, ERR_UNAVAILABLE, "the server is shutting down");
     if (request->connection->surplus && request->route.what != ROUTE_HEALTH)
         return err_set(&request->err, ERR_TOO_MANY, "too many connections, please try again later");
+    return 0;
+}
+
+static int prepare(struct http_request *request)
+{
     int code = authenticate(request);
     http_audit_begin(request);
     /* A health check is answered whoever asks, however many connections they hold. */
@@ -377,8 +383,20 @@ static struct http_request *request_new(struct api_http *http, struct MHD_Connec
     query_init(&request->query);
     read_pretty(request);
     request->represent.include_object = "Metadata";
-    prepare(request); /* what fails is in request->err */
+    check_capacity(request);
     return request;
+}
+
+/* What fails is in request->err. */
+static enum MHD_Result begin(struct http_request *request)
+{
+    if (!request->err.code) {
+        if (!http_barrier_pass(request))
+            return MHD_YES;
+        prepare(request);
+    }
+    request->begun = true;
+    return http_body_begin(request);
 }
 
 static enum MHD_Result run(struct http_request *request)
@@ -422,11 +440,10 @@ enum MHD_Result http_access(void *cls, struct MHD_Connection *mhd, const char *u
 {
     (void)version;
     struct http_request *request = *request_cls;
-    if (!request) {
-        request = request_new(cls, mhd, url, method);
-        *request_cls = request;
-        return http_body_begin(request);
-    }
+    if (!request)
+        *request_cls = request = request_new(cls, mhd, url, method);
+    if (!request->begun)
+        return begin(request);
     if (*upload_size) {
         size_t len = *upload_size;
         *upload_size = 0;

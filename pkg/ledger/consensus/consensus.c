@@ -430,6 +430,7 @@ static struct consensus_validator describe(const struct consensus *c, uint32_t p
         .acting = node_votes(c, place),
         .standby = full && !node_votes(c, place),
         .live = node_is_live(c, place),
+        .metered = node_is_metered(c, place),
         .producer = place == c->producer,
         .equivocated = n->equivocated,
         .head_height = place == c->self || n->indirect ? c->head.height : n->have_height,

@@ -16,9 +16,10 @@
  * describes producer failover, and the handover of a slot's last block.
  *
  * A transaction is acknowledged when its block is durable on this node and, while another validator is
- * connected, on at least one other. A rejection that is caused by another transaction of the same block is
- * reported with that block, so that a client that gets "already exists" can read the object; all other
- * rejections are reported at once. A transaction that is already in the chain is acknowledged as included.
+ * connected, on at least one other; while a quorum of the voters keeps up, also on a quorum. A rejection that
+ * is caused by another transaction of the same block is reported with that block, so that a client that gets
+ * "already exists" can read the object; all other rejections are reported at once. A transaction that is
+ * already in the chain is acknowledged as included.
  *
  * Other nodes' blocks are kept in a tree (fork_choice.h). When another branch becomes the best one, a reorg
  * follows: the core asks for a rewind to the last common block, then for the branch's blocks one by one. The
@@ -220,6 +221,7 @@ struct consensus_validator {
     bool acting;          /* its vote counts for finality */
     bool standby;         /* it is a full member outside the committee */
     bool live;            /* connected, or this node itself */
+    bool metered;         /* the link or path to it */
     bool producer;        /* of the slot at hand, as far as this node can see */
     bool equivocated;     /* it was proved to contradict itself */
     uint64_t head_height; /* the newest block that it said to have */

@@ -126,7 +126,8 @@ struct node {
     bool have_known;
     struct checkpoint final; /* as it said last */
     uint64_t final_height;
-    uint64_t told_height; /* of the newest block that it was told this node has */
+    uint64_t overdue_height; /* a write waited in vain for its copy of that block */
+    uint64_t told_height;    /* of the newest block that it was told this node has */
     int64_t unknown_since_us;
     int64_t silent_until_us; /* it did not produce when it was its turn */
     int64_t lags_since_us;   /* it lacks many blocks of this chain; 0: it does not */
@@ -172,6 +173,7 @@ struct waiting {
     void *token;
     uint8_t tx_id[TX_ID_SIZE];
     uint64_t height, rv;
+    int64_t since_us;
 };
 
 /* A second submission of the same transaction. */
@@ -524,6 +526,8 @@ bool pace_quorum_is_live(const struct consensus *c);
 void pace_round_began(struct consensus *c);
 /* After how many rounds to repeat oneself: the further the votes are behind the clock, the more. */
 uint64_t pace_beat(const struct consensus *c);
+/* The least that a quorum of these numbers does not exceed; of fewer, the greatest. Sorts them. */
+uint64_t pace_least_of_quorum(const struct consensus *c, uint64_t *numbers, uint32_t count);
 /* The round trip within which a quorum is, or all who are connected if they are fewer. */
 int64_t pace_distance_us(const struct consensus *c);
 
@@ -653,6 +657,8 @@ bool node_votes(const struct consensus *c, uint32_t node); /* at the head */
 bool node_is_live(const struct consensus *c, uint32_t node);
 /* Live, not stuck or far behind, and not silent when it was its turn: it can make blocks. */
 bool node_is_ready(const struct consensus *c, uint32_t node);
+/* The link to it is; for an indirect node, all links of this one are. */
+bool node_is_metered(const struct consensus *c, uint32_t node);
 bool node_is_registered(const struct consensus *c, uint32_t node);
 
 #endif

@@ -6,6 +6,9 @@
 
 #include <assert.h>
 #include <string.h>
+#include <sys/param.h>
+
+#define QUORUM_PATIENCE_US 3000000
 
 void out_begin(struct consensus *c)
 {
@@ -178,6 +181,46 @@ uint64_t answers_safe_height(const struct consensus *c)
     return others ? safe : c->head.height;
 }
 
+/* Whether a voter is one of those from whom a quorum of copies is expected. */
+static bool is_in_sync(const struct consensus *c, uint32_t node)
+{
+    const struct node *n = &c->nodes[node];
+    return node_is_live(c, node) && !n->traits.stuck && !node_is_metered(c, node) &&
+           n->common_height >= n->overdue_height && (n->indirect || is_waited_for(c, n));
+}
+
+/* Up to where a quorum of the voters has the chain, so that the read index finds it; the head unless a quorum
+ * is in sync. */
+static uint64_t quorum_height(const struct consensus *c)
+{
+    uint64_t lacking[REGISTRY_MAX];
+    uint32_t count = 0, in_sync = 0;
+    const struct member_set *set = c->sets[c->head_set];
+    for (const struct member *m = set->members; m < set->members + set->count; m++) {
+        const struct node *n = &c->nodes[m->place];
+        if (!node_votes(c, m->place))
+            continue;
+        bool self = m->place == c->self;
+        uint64_t height = self ? c->head.height : n->up && n->have_known ? n->common_height : 0;
+        lacking[count++] = c->head.height - MAX(height, c->final_height);
+        in_sync += self || is_in_sync(c, m->place);
+    }
+    return c->head.height - (in_sync < consensus_quorum(c) ? 0 : pace_least_of_quorum(c, lacking, count));
+}
+
+/* A voter that is connected but stores nothing delays one write, and not all of them. */
+static void note_overdue(struct consensus *c, const struct waiting *oldest)
+{
+    if (llabs(c->now_us - oldest->since_us) < QUORUM_PATIENCE_US + 2 * pace_distance_us(c))
+        return;
+    const struct member_set *set = c->sets[c->head_set];
+    for (const struct member *m = set->members; m < set->members + set->count; m++) {
+        struct node *n = &c->nodes[m->place];
+        if (!n->have_known || n->common_height < oldest->height)
+            n->overdue_height = MAX(oldest->height, n->common_height + 1);
+    }
+}
+
 bool consensus_holds(const struct consensus *c, const uint8_t key[TX_KEY_SIZE], uint64_t height)
 {
     uint32_t node = node_find(c, key);
@@ -199,7 +242,7 @@ void answer_included(struct consensus *c, void *token, const uint8_t tx_id[TX_ID
         c->waiting = mem_reallocarray(c->waiting, c->waiting_cap, sizeof(*c->waiting));
     }
     struct waiting *waiting = &c->waiting[c->waiting_count++];
-    *waiting = (struct waiting){.token = token, .height = height, .rv = rv};
+    *waiting = (struct waiting){.token = token, .height = height, .rv = rv, .since_us = c->now_us};
     memcpy(waiting->tx_id, tx_id, TX_ID_SIZE);
 }
 
@@ -248,7 +291,8 @@ void answers_release(struct consensus *c)
 {
     if (c->waiting_count == 0)
         return;
-    uint64_t safe = answers_safe_height(c);
+    note_overdue(c, &c->waiting[0]);
+    uint64_t safe = MIN(answers_safe_height(c), quorum_height(c));
     size_t kept = 0;
     for (size_t i = 0; i < c->waiting_count; i++) {
         struct waiting w = c->waiting[i];

@@ -32,8 +32,7 @@ static int compare_numbers(const void *a, const void *b)
     return (*left > *right) - (*left < *right);
 }
 
-/* The least that a quorum of these numbers does not exceed; of fewer, the greatest. Sorts them. */
-static uint64_t least_of_quorum(const struct consensus *c, uint64_t *numbers, uint32_t count)
+uint64_t pace_least_of_quorum(const struct consensus *c, uint64_t *numbers, uint32_t count)
 {
     uint32_t quorum = consensus_quorum(c);
     qsort(numbers, count, sizeof(*numbers), compare_numbers);
@@ -52,7 +51,7 @@ int64_t pace_distance_us(const struct consensus *c)
         distances[count] = (uint64_t)spread_distance_us(c, m->place);
         far |= distances[count++] > 0;
     }
-    return far ? (int64_t)least_of_quorum(c, distances, count) : 0;
+    return far ? (int64_t)pace_least_of_quorum(c, distances, count) : 0;
 }
 
 uint64_t pace_beat(const struct consensus *c)
@@ -107,7 +106,7 @@ static struct standing standing_of(const struct consensus *c, uint64_t round)
             s.awaited += n->up;
         s.liars += liar;
     }
-    s.meeting = least_of_quorum(c, rounds, s.passed);
+    s.meeting = pace_least_of_quorum(c, rounds, s.passed);
     return s;
 }
 

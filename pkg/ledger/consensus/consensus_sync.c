@@ -58,7 +58,7 @@ void sync_rewound(struct consensus *c)
 {
     for (uint32_t i = 0; i < c->node_count; i++) {
         c->nodes[i].told_height = UINT64_MAX;
-        c->nodes[i].answered_height = 0;
+        c->nodes[i].answered_height = c->nodes[i].overdue_height = 0;
     }
     sync_head_changed(c);
 }
@@ -158,7 +158,7 @@ void sync_peer_up(struct consensus *c, uint32_t node)
     n->have_known = false;
     n->silent_until_us = n->lags_since_us = 0;
     n->asked_until_us = n->avoid_until_us = 0;
-    n->answered_height = 0;
+    n->answered_height = n->overdue_height = 0;
     memset(n->newest, 0, HASH_SIZE);
     memset(n->cast, 0, sizeof(n->cast));
     if (n->indirect)
@@ -249,12 +249,9 @@ static bool is_asking(const struct consensus *c, const struct node *next)
 static bool has_unmetered_quorum(const struct consensus *c)
 {
     uint32_t count = 0;
-    bool all_metered = true; /* and so are the paths to indirect nodes */
-    for (uint32_t i = 0; i < c->direct_count; i++)
-        all_metered &= c->nodes[c->direct[i]].metered;
     for (uint32_t i = 0; i < c->node_count; i++)
-        count += node_is_live(c, i) && !(c->nodes[i].indirect ? all_metered : c->nodes[i].metered) &&
-                 membership_has(&c->sets[c->head_set]->acting, i);
+        count +=
+            node_is_live(c, i) && !node_is_metered(c, i) && membership_has(&c->sets[c->head_set]->acting, i);
     return count >= consensus_quorum(c);
 }
 

@@ -39,6 +39,16 @@ uint32_t node_ensure(struct consensus *c, const uint8_t key[TX_KEY_SIZE])
     return node;
 }
 
+bool node_is_metered(const struct consensus *c, uint32_t node)
+{
+    if (!c->nodes[node].indirect)
+        return c->nodes[node].metered;
+    for (uint32_t i = 0; i < c->direct_count; i++)
+        if (!c->nodes[c->direct[i]].metered)
+            return false;
+    return true;
+}
+
 bool node_is_registered(const struct consensus *c, uint32_t node)
 {
     return node != NO_NODE && c->nodes[node].registered;

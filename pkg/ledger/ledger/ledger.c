@@ -87,6 +87,7 @@ static struct ledger *ledger_new(void)
     ledger->known_votes = known_signed_new(VOTE_SIZE);
     ledger->sync_server = sync_server_new(ledger);
     ledger->merging = ledger_merging_new();
+    ledger->barriers = read_barriers_new(ledger);
     return ledger;
 }
 
@@ -133,6 +134,7 @@ void ledger_close(struct ledger *ledger)
     if (!ledger)
         return;
     ledger_core_stop(ledger);
+    read_barriers_free(ledger->barriers);
     if (ledger->policy)
         rbac_policy_release(ledger->policy);
     sync_server_free(ledger->sync_server);

@@ -98,6 +98,7 @@ static void publish(struct ledger *ledger)
         ledger_members_refresh(ledger);
         ledger_emit(ledger, LEDGER_EVENT_MEMBERS);
     }
+    read_barriers_follow_head(ledger);
 }
 
 static void send_all(struct ledger *ledger, const struct consensus_update *update)
@@ -236,6 +237,7 @@ static void do_work(struct ledger *ledger, struct work *work)
     case WORK_UNMETERED:
         event.type = work->type == WORK_METERED ? CONSENSUS_METERED : CONSENSUS_UNMETERED;
         handle(ledger, &event);
+        read_barriers_follow_voters(ledger);
         shortcut_consider(ledger, work->peer);
         break;
     case WORK_DISTANCE:
@@ -280,6 +282,7 @@ static int64_t next_deadline(struct ledger *ledger)
 {
     int64_t now = clock_mono_us();
     int64_t deadline = ledger_hold_check(ledger, now, false);
+    read_barriers_follow_head(ledger); /* a reorg may have been published */
     int64_t confirm_us = ledger_confirmations_check(ledger);
     deadline = confirm_us < deadline ? confirm_us : deadline;
     int64_t busy_until = ledger->any_busy ? ledger_members_check_busy(ledger) : INT64_MAX;

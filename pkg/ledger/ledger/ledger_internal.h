@@ -17,6 +17,7 @@
  *   ledger_behind.c    whether this node can still catch up with its peers
  *   ledger_stuck.c     a node whose disk accepts no blocks
  *   ledger_merging.c   what merges are about to change, on this node and on peers
+ *   read_barrier.c     requests that wait for the writes which other servers have acknowledged
  *   shortcut*.c        a snapshot instead of many blocks over a metered link
  *   sync_*.c           snapshots for and from other nodes
  */
@@ -153,6 +154,8 @@ enum core_owner {
 };
 
 struct ledger_merging;
+struct read_barriers;
+struct sync_frame;
 struct sync_server;
 
 struct ledger {
@@ -166,6 +169,7 @@ struct ledger {
     atomic_bool has_peers;
     struct sync_server *sync_server;
     struct ledger_merging *merging;
+    struct read_barriers *barriers;
     struct vdf_worker *vdf;
 
     /* Guards what follows; held for moments only, never during a step or a callback. */
@@ -404,6 +408,16 @@ void ledger_confirmations_end(struct ledger *ledger);
 /* ledger_registry.c; the caller has the core. Says in the chain what this node's program can, unless self,
  * its object, says so. */
 void ledger_repeat_program(struct ledger *ledger, const struct registry_validator *self);
+
+/* read_barrier.c. Those who still wait pass when it is freed. */
+struct read_barriers *read_barriers_new(struct ledger *ledger);
+void read_barriers_free(struct read_barriers *barriers);
+/* The caller has the core. follow_head: when requests can see the head, and before peers hear of it. */
+void read_barriers_follow_voters(struct ledger *ledger);
+void read_barriers_follow_head(struct ledger *ledger);
+/* A GET_HEAD or a HEAD; any thread. */
+void read_barriers_receive(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE],
+                           const struct sync_frame *frame);
 
 /* sync_server.c */
 struct sync_server *sync_server_new(struct ledger *ledger);

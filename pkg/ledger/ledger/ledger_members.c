@@ -136,6 +136,7 @@ void ledger_members_refresh(struct ledger *ledger)
     pthread_rwlock_unlock(&ledger->members_lock);
     members_free(old, old_count);
     ledger_reach_refresh(ledger);
+    read_barriers_follow_voters(ledger);
 }
 
 int64_t ledger_members_check_busy(struct ledger *ledger)

@@ -18,6 +18,8 @@
  *                   transactions (shortcut.h)
  *   u8 11 ADVICE    that id 32 | u64 height of the last shared block | u64 min_height (0: fetch the blocks) |
  *                   u64 max_time_us | the ids of those transactions that are final here
+ *   u8 12 GET_HEAD  u64 question (consensus/read_index.h)
+ *   u8 13 HEAD      that question | u64 height | hash 32 | u8 1 while the sender merges, else 0
  *
  * The server is ledger_peer_sync. This is the client, which runs while there is no ledger. It asks every peer
  * for its manifest, takes the highest, and requests chunks round-robin from the peers that have the same one,

@@ -21,6 +21,22 @@ static bool has_bytes(enum sync_frame_type type)
     return type == SYNC_MANIFEST || type == SYNC_CHUNK || type == SYNC_MERGING || lists_ids(type);
 }
 
+static void put_head(struct buf *out, const struct read_head *head)
+{
+    wire_put_u64(out, head->height);
+    buf_append(out, head->hash, HASH_SIZE);
+    wire_put_u8(out, head->merging);
+}
+
+static void get_head(struct wire_reader *in, struct read_head *head)
+{
+    head->height = wire_get_u64(in);
+    wire_get_copy(in, head->hash, HASH_SIZE);
+    uint8_t flags = wire_get_u8(in);
+    head->merging = flags;
+    in->bad |= flags > 1;
+}
+
 void sync_frame_encode(struct buf *out, const struct sync_frame *frame)
 {
     wire_put_u8(out, (uint8_t)frame->type);
@@ -33,6 +49,10 @@ void sync_frame_encode(struct buf *out, const struct sync_frame *frame)
         wire_put_u64(out, frame->min_height);
         wire_put_u64(out, (uint64_t)frame->max_time_us);
     }
+    if (frame->type == SYNC_GET_HEAD || frame->type == SYNC_HEAD)
+        wire_put_u64(out, (uint64_t)frame->question);
+    if (frame->type == SYNC_HEAD)
+        put_head(out, &frame->head);
     if (has_bytes(frame->type) && frame->len)
         buf_append(out, frame->bytes, frame->len);
 }
@@ -41,7 +61,7 @@ bool sync_frame_decode(struct sync_frame *out, const void *bytes, size_t len)
 {
     struct wire_reader in = wire_reader(bytes, len);
     *out = (struct sync_frame){.type = wire_get_u8(&in)};
-    if (out->type < SYNC_GET_MANIFEST || out->type > SYNC_ADVICE)
+    if (out->type < SYNC_GET_MANIFEST || out->type > SYNC_HEAD)
         return false;
     if (has_id(out->type))
         wire_get_copy(&in, out->id, HASH_SIZE);
@@ -52,6 +72,10 @@ bool sync_frame_decode(struct sync_frame *out, const void *bytes, size_t len)
         out->min_height = wire_get_u64(&in);
         out->max_time_us = (int64_t)wire_get_u64(&in);
     }
+    if (out->type == SYNC_GET_HEAD || out->type == SYNC_HEAD)
+        out->question = (int64_t)wire_get_u64(&in);
+    if (out->type == SYNC_HEAD)
+        get_head(&in, &out->head);
     if (has_bytes(out->type)) {
         out->len = wire_left(&in);
         out->bytes = wire_get_raw(&in, out->len);

@@ -4,6 +4,7 @@
 
 #include "base/buf.h"
 #include "chain/hash.h"
+#include "consensus/read_index.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -21,6 +22,8 @@ enum sync_frame_type {
     SYNC_HOLD = 9,
     SYNC_COMPARE = 10,
     SYNC_ADVICE = 11,
+    SYNC_GET_HEAD = 12,
+    SYNC_HEAD = 13,
 };
 
 #define SYNC_HOLD_US INT64_C(30000000) /* how long a HOLD lasts */
@@ -34,6 +37,8 @@ struct sync_frame {
     size_t len;
     uint64_t shared_height, min_height; /* these and the next: of an ADVICE */
     int64_t max_time_us;
+    int64_t question; /* of a GET_HEAD or a HEAD */
+    struct read_head head;
 };
 
 void sync_frame_encode(struct buf *out, const struct sync_frame *frame);

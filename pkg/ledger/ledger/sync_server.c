@@ -301,6 +301,8 @@ void ledger_peer_sync(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], con
         ledger_peer_stuck(ledger, key, request.frame.type == SYNC_STUCK);
     if (request.frame.type == SYNC_MERGING)
         ledger_merging_receive(ledger, key, request.frame.bytes, request.frame.len);
+    if (request.frame.type == SYNC_GET_HEAD || request.frame.type == SYNC_HEAD)
+        read_barriers_receive(ledger, key, &request.frame);
     if (request.frame.type == SYNC_ADVICE)
         ledger_peer_advice(ledger, key, bytes, len);
     if (request.frame.type != SYNC_GET_MANIFEST && request.frame.type != SYNC_GET_CHUNK &&

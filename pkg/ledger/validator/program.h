@@ -32,6 +32,8 @@
 #define PROGRAM_LEVEL_COMMITTEE 7 /* members need not vote, or be connected to each other */
 #define PROGRAM_LEVEL_POD_CIDRS 7 /* there may be several pod ranges */
 #define PROGRAM_LEVEL_VOIDING 8   /* new locks are dated, and all servers together can void them */
+#define PROGRAM_LEVEL_READ_INDEX \
+    8 /* a node tells its head when it is asked; in force for each that has this level */
 #define PROGRAM_VERSION_MAX 32
 #define PROGRAM_KINDS_MAX 2048
 

@@ -137,11 +137,88 @@ static void test_a_slow_peer_that_is_the_last_one_left(void **state)
     write_blocks(3);
 }
 
+static void slow_down_from(uint32_t first, int64_t slow_us)
+{
+    for (uint32_t i = first; i < c->count; i++)
+        c->nodes[i].slow_us = slow_us;
+}
+
+/* The number of nodes that have the block of a write at the moment of its acknowledgement. */
+static uint32_t copies_when_acknowledged(void)
+{
+    size_t token = submit();
+    for (int64_t until_us = c->now_us + 10 * SECOND_US; c->codes[token] == UNANSWERED;) {
+        assert_true(c->now_us < until_us);
+        cluster_run(c, 1000);
+    }
+    assert_int_equal(c->codes[token], 0);
+    uint32_t copies = 0;
+    for (uint32_t i = 0; i < c->count; i++)
+        copies += c->nodes[i].core && height_of(i) >= c->answers[token].height;
+    cluster_run(c, 2 * SECOND_US);
+    return copies;
+}
+
+static void test_a_quorum_has_an_acknowledged_write(void **state)
+{
+    (void)state;
+    begin(5);
+    slow_down_from(3, SECOND_US / 10);
+    c->nodes[2].slow_us = SECOND_US / 50;
+    for (int i = 0; i < 10; i++)
+        assert_true(copies_when_acknowledged() >= 3);
+}
+
+static void test_two_copies_do_without_a_quorum(void **state)
+{
+    (void)state;
+    begin(7);
+    for (uint32_t i = 3; i < 7; i++)
+        cluster_kill(c, i);
+    c->nodes[2].slow_us = 1000 * SECOND_US;
+    write_blocks(3);
+}
+
+static void test_no_quorum_is_awaited_over_metered_links(void **state)
+{
+    (void)state;
+    begin(5);
+    slow_down_from(2, 1000 * SECOND_US);
+    for (uint32_t i = 2; i < 5; i++)
+        cluster_step(c, 0,
+                     (struct consensus_event){.type = CONSENSUS_METERED, .peer = c->nodes[i].public_key});
+    write_blocks(3);
+}
+
+static void test_a_voter_whose_disk_hangs_delays_one_write(void **state)
+{
+    (void)state;
+    begin(5);
+    cluster_kill(c, 3);
+    cluster_kill(c, 4);
+    c->nodes[2].slow_us = 30 * SECOND_US;
+    size_t first = submit();
+    cluster_run(c, 2 * SECOND_US);
+    assert_int_equal(c->codes[first], UNANSWERED);
+    cluster_run(c, 2 * SECOND_US);
+    assert_int_equal(c->codes[first], 0);
+    write_blocks(3);
+
+    c->nodes[2].slow_us = SECOND_US / 50;
+    cluster_run(c, 60 * SECOND_US);
+    for (int i = 0; i < 5; i++)
+        assert_int_equal(copies_when_acknowledged(), 3);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test_teardown(test_a_peer_that_cannot_store, teardown),
     cmocka_unit_test_teardown(test_a_peer_that_cannot_store_is_not_the_producer, teardown),
     cmocka_unit_test_teardown(test_a_peer_that_returns, teardown),
     cmocka_unit_test_teardown(test_a_peer_that_returns_with_a_branch_of_its_own, teardown),
     cmocka_unit_test_teardown(test_a_slow_peer_that_is_the_last_one_left, teardown),
+    cmocka_unit_test_teardown(test_a_quorum_has_an_acknowledged_write, teardown),
+    cmocka_unit_test_teardown(test_two_copies_do_without_a_quorum, teardown),
+    cmocka_unit_test_teardown(test_no_quorum_is_awaited_over_metered_links, teardown),
+    cmocka_unit_test_teardown(test_a_voter_whose_disk_hangs_delays_one_write, teardown),
 };
 UNIT_MAIN(tests)

@@ -1,0 +1,81 @@
+/*
+ * The read index: before a server handles a request, it asks the voters for their heads, and waits until its
+ * own chain has those of a quorum. Writes are acknowledged at a quorum, so the request then sees all that
+ * were acknowledged before it began (docs/internals/consensus.md#the-read-index).
+ *
+ * A voter is *in sync* while its heads reach this node's chain within READ_INDEX_PATIENCE_US. Only such
+ * voters are waited for. One that has just connected is not in sync: either of the two may have to catch up
+ * first.
+ *
+ * Readers and questions are numbered by the monotonic clock, and an answer repeats its question's number. It
+ * counts for all readers up to that number.
+ *
+ * Pure; one thread at a time. After any change, call read_index_step.
+ */
+#ifndef KATENA_CONSENSUS_READ_INDEX_H
+#define KATENA_CONSENSUS_READ_INDEX_H
+
+#include "chain/hash.h"
+#include "chain/tx.h"
+
+#define READ_INDEX_PATIENCE_US INT64_C(3000000)
+#define READ_INDEX_REPEAT_US INT64_C(50000)        /* a question, while readers wait */
+#define READ_INDEX_RECHECK_MAX_US INT64_C(1000000) /* between questions to voters that are not in sync */
+
+struct read_head {
+    uint64_t height;
+    uint8_t hash[HASH_SIZE];
+    bool merging; /* a reorg is not published yet, so acknowledged writes may be missing */
+};
+
+/* Its owner keeps it until it has passed. */
+struct read_waiter {
+    struct read_waiter *next;
+    int64_t number;
+};
+
+struct read_voter {
+    uint8_t key[TX_KEY_SIZE];
+    bool in_sync;
+    int64_t confirmed; /* the newest question whose answer was on this node's chain */
+    int64_t answered;  /* the question that `head` answers; 0: no answer waits for blocks */
+    struct read_head head;
+};
+
+/* Zeroed, with `has` set, it has no voters. */
+struct read_index {
+    /* Whether this node's chain has a block that is not above its head. */
+    bool (*has)(void *arg, uint64_t height, const uint8_t hash[HASH_SIZE]);
+    void *arg;
+    struct read_head head; /* this node's; the owner keeps it current */
+
+    struct read_voter *voters;
+    size_t voter_count;
+    uint32_t needed;
+    struct read_waiter *first, *last;
+    int64_t numbered, asked; /* the newest number, and that of the newest question */
+    int64_t recheck_us;
+};
+
+void read_index_free(struct read_index *index);
+
+/* The other voters that can be asked, and how many of them make a quorum, with this node if it votes. */
+void read_index_set_voters(struct read_index *index, const uint8_t (*keys)[TX_KEY_SIZE], size_t count,
+                           uint32_t needed);
+
+void read_index_begin(struct read_index *index, struct read_waiter *waiter, int64_t now_us);
+
+/* An answer. Those of strangers, and to questions that were not asked, are ignored. */
+void read_index_hear(struct read_index *index, const uint8_t key[TX_KEY_SIZE], int64_t question,
+                     const struct read_head *head);
+
+struct read_update {
+    struct read_waiter *passed; /* a list, the oldest first */
+    bool timed_out;             /* some of them, and voters are no longer in sync for that */
+    int64_t question;           /* to be sent; 0: none */
+    bool to_all;                /* otherwise only to the voters that are not in sync */
+    int64_t wake_us;            /* when to step at the latest; INT64_MAX: no need */
+};
+struct read_update read_index_step(struct read_index *index, int64_t now_us);
+
+#endif

@@ -1,0 +1,200 @@
+/* The read index of one node. Its chain has the blocks of branch 'a' up to its head. */
+#include "unit.h"
+
+#include "consensus/read_index.h"
+
+#define HEAD 10
+#define MS INT64_C(1000)
+
+static const uint8_t keys[][TX_KEY_SIZE] = {{0}, {1}, {2}, {3}};
+
+static struct read_index reads;
+static struct read_update update;
+static struct read_waiter waiters[3];
+static int64_t now_us;
+
+static bool has(void *arg, uint64_t height, const uint8_t hash[HASH_SIZE])
+{
+    (void)arg;
+    assert_true(height <= reads.head.height);
+    return hash[0] == 'a';
+}
+
+static void step_after(int64_t passed_us)
+{
+    now_us += passed_us;
+    update = read_index_step(&reads, now_us);
+    assert_true(update.wake_us > now_us);
+}
+
+static void answer(size_t voter, int64_t question, struct read_head head)
+{
+    read_index_hear(&reads, keys[voter], question, &head);
+    step_after(0);
+}
+
+static struct read_head at(uint64_t height)
+{
+    return (struct read_head){.height = height, .hash = {'a'}};
+}
+
+/* Returns the question that it causes. */
+static int64_t begin(size_t waiter)
+{
+    now_us += MS;
+    read_index_begin(&reads, &waiters[waiter], now_us);
+    step_after(0);
+    return update.question;
+}
+
+static void set_up_in_sync(size_t voters, uint32_t needed)
+{
+    now_us = 1000000;
+    reads = (struct read_index){.has = has, .head = at(HEAD)};
+    read_index_set_voters(&reads, keys, voters, needed);
+    step_after(0);
+    int64_t question = update.question;
+    for (size_t i = 0; i < voters; i++)
+        answer(i, question, at(HEAD));
+    assert_int_equal(update.wake_us, INT64_MAX);
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    read_index_free(&reads);
+    return 0;
+}
+
+static void test_a_reader_waits_for_the_heads_of_a_quorum(void **state)
+{
+    (void)state;
+    set_up_in_sync(4, 2);
+    int64_t question = begin(0);
+    assert_true(question && update.to_all);
+    answer(0, question, at(HEAD - 3));
+    answer(0, question, at(HEAD - 3));
+    answer(1, question, at(HEAD + 1));
+    assert_null(update.passed);
+    reads.head = at(HEAD + 1);
+    step_after(MS);
+    assert_ptr_equal(update.passed, &waiters[0]);
+    assert_false(update.timed_out);
+    assert_int_equal(update.question, 0);
+    assert_int_equal(update.wake_us, INT64_MAX);
+}
+
+static void test_an_answer_does_not_count_for_later_readers(void **state)
+{
+    (void)state;
+    set_up_in_sync(2, 1);
+    int64_t first = begin(0);
+    assert_int_equal(begin(1), 0);
+    assert_int_equal(begin(2), 0);
+    answer(0, first, at(HEAD));
+    assert_ptr_equal(update.passed, &waiters[0]);
+    assert_null(waiters[0].next);
+    int64_t second = update.question;
+    answer(1, first, at(HEAD));
+    answer(1, second + 1, at(HEAD)); /* never asked */
+    answer(3, second, at(HEAD));     /* no voter */
+    assert_null(update.passed);
+    answer(1, second, at(HEAD));
+    assert_ptr_equal(update.passed, &waiters[1]);
+    assert_ptr_equal(waiters[1].next, &waiters[2]);
+}
+
+static void test_a_fork_is_waited_out(void **state)
+{
+    (void)state;
+    set_up_in_sync(1, 1);
+    answer(0, begin(0), (struct read_head){.height = HEAD + 5, .hash = {'b'}});
+    step_after(READ_INDEX_REPEAT_US + MS);
+    answer(0, update.question, (struct read_head){.height = HEAD, .hash = {'b'}});
+    step_after(READ_INDEX_REPEAT_US + MS);
+    answer(0, update.question, (struct read_head){.height = HEAD, .hash = {'a'}, .merging = true});
+    step_after(READ_INDEX_REPEAT_US + MS);
+    reads.head.merging = true;
+    answer(0, update.question, at(HEAD));
+    assert_ptr_equal(reads.first, &waiters[0]);
+    reads.head.merging = false;
+    step_after(MS);
+    assert_ptr_equal(update.passed, &waiters[0]);
+}
+
+static void test_a_node_that_lags_reaches_the_first_answer(void **state)
+{
+    (void)state;
+    set_up_in_sync(1, 1);
+    answer(0, begin(0), at(HEAD + 100));
+    step_after(READ_INDEX_REPEAT_US + MS);
+    answer(0, update.question, at(HEAD + 200));
+    reads.head = at(HEAD + 100);
+    step_after(MS);
+    assert_ptr_equal(update.passed, &waiters[0]);
+}
+
+static void test_a_voter_that_goes_down_is_not_waited_for(void **state)
+{
+    (void)state;
+    set_up_in_sync(3, 2);
+    answer(0, begin(0), at(HEAD));
+    read_index_set_voters(&reads, keys, 2, 2);
+    step_after(MS);
+    assert_null(update.passed);
+    read_index_set_voters(&reads, keys, 1, 2);
+    step_after(MS);
+    assert_ptr_equal(update.passed, &waiters[0]);
+}
+
+static void test_a_silent_voter_delays_once(void **state)
+{
+    (void)state;
+    set_up_in_sync(1, 1);
+    int64_t first = begin(0), began_us = now_us;
+    while (!update.passed)
+        step_after(update.wake_us - now_us);
+    assert_true(update.timed_out);
+    assert_int_equal(now_us - began_us, READ_INDEX_PATIENCE_US);
+
+    step_after(MS);
+    answer(0, first, at(HEAD)); /* too late to tell that it is in sync */
+    begin(1);
+    assert_ptr_equal(update.passed, &waiters[1]);
+
+    /* It is asked again without a reader, so the next one need not find out. */
+    for (int i = 0; i < 20; i++)
+        step_after(update.wake_us - now_us);
+    assert_true(update.question && !update.to_all);
+    assert_int_equal(update.wake_us - now_us, READ_INDEX_RECHECK_MAX_US);
+    answer(0, update.question, at(HEAD));
+    assert_int_equal(update.wake_us, INT64_MAX);
+    begin(2);
+    assert_null(update.passed);
+}
+
+static void test_nobody_waits_for_a_node_to_catch_up_after_it_connects(void **state)
+{
+    (void)state;
+    set_up_in_sync(0, 1);
+    read_index_set_voters(&reads, keys, 2, 1);
+    step_after(MS);
+    answer(0, update.question, at(HEAD + 1000));
+    begin(0);
+    assert_ptr_equal(update.passed, &waiters[0]);
+    reads.head = at(HEAD + 1000);
+    step_after(MS);
+    begin(1);
+    assert_null(update.passed);
+}
+
+static const struct CMUnitTest tests[] = {
+    cmocka_unit_test_teardown(test_a_reader_waits_for_the_heads_of_a_quorum, tear_down),
+    cmocka_unit_test_teardown(test_an_answer_does_not_count_for_later_readers, tear_down),
+    cmocka_unit_test_teardown(test_a_fork_is_waited_out, tear_down),
+    cmocka_unit_test_teardown(test_a_node_that_lags_reaches_the_first_answer, tear_down),
+    cmocka_unit_test_teardown(test_a_voter_that_goes_down_is_not_waited_for, tear_down),
+    cmocka_unit_test_teardown(test_a_silent_voter_delays_once, tear_down),
+    cmocka_unit_test_teardown(test_nobody_waits_for_a_node_to_catch_up_after_it_connects, tear_down),
+};
+UNIT_MAIN(tests)
