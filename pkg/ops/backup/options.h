@@ -20,7 +20,7 @@ struct backup_options {
     const char *key, *keep, *every;
     const char *endpoint, *region, *access_key, *secret_key, *ca_file;
     bool by_helper;              /* a folder is used through target_helper */
-    struct peer_rpc *limited_by; /* has the bandwidth limit of uploads to S3; NULL: there is none */
+    struct peer_rpc *limited_by; /* has the bandwidth limit for S3; NULL: there is none */
 
     /* What backup_options_check makes of them. */
     uint8_t key_bytes[BACKUP_KEY_SIZE];

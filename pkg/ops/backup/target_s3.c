@@ -35,7 +35,7 @@ struct s3 {
     const struct backup_options *options;
     const atomic_bool *give_up;
     struct https_client *https;
-    struct bandwidth_flow upload;
+    struct bandwidth_flow upload, download;
     char *bucket; /* its URL */
     char *prefix; /* "" or "a/b/" */
 
@@ -45,14 +45,19 @@ struct s3 {
     char *last_key, *last_version; /* of the last put */
 };
 
+static void pace(const struct s3 *s3, struct bandwidth_flow *flow, size_t len)
+{
+    flow->n = s3->options->limited_by;
+    for (size_t piece; flow->n && len && !*s3->give_up; len -= piece) {
+        piece = bandwidth_piece(flow, len);
+        bandwidth_spend(flow, piece);
+    }
+}
+
 static void pace_upload(void *arg, size_t len)
 {
     struct s3 *s3 = arg;
-    s3->upload.n = s3->options->limited_by;
-    for (size_t piece; len && !*s3->give_up; len -= piece) {
-        piece = bandwidth_piece(&s3->upload, len);
-        bandwidth_spend(&s3->upload, piece);
-    }
+    pace(s3, &s3->upload, len);
 }
 
 /* ---- requests ---- */
@@ -247,7 +252,10 @@ static int get(struct target *target, const char *name, struct buf *out, struct 
 {
     struct s3 *s3 = (struct s3 *)target;
     mem_auto char *key = mem_printf("%s%s", s3->prefix, name);
-    return ask_key(s3, "GET", key, NULL, out, err);
+    size_t before = out->len;
+    int rc = ask_key(s3, "GET", key, NULL, out, err);
+    pace(s3, &s3->download, out->len - before);
+    return rc;
 }
 
 static int remove_file(struct target *target, const char *name, struct err *err)
@@ -309,6 +317,7 @@ struct target *target_s3(const struct backup_options *options, const atomic_bool
     *s3 = (struct s3){.target = {put, get, remove_file, list, close_s3, purge},
                       .options = options,
                       .give_up = give_up,
+                      .download.direction = BANDWIDTH_RECEIVED,
                       .bucket = mem_printf("%s%s%.*s", options->endpoint, missing_slash(options->endpoint),
                                            (int)(end - bucket), bucket),
                       .prefix = mem_printf("%s%s", prefix, missing_slash(prefix))};

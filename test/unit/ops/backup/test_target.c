@@ -1,17 +1,23 @@
-/* Folders whose directories are full, and what is deleted from a bucket with versioning. */
+/* Folders whose directories are full, what is deleted from a bucket with versioning, and how fast a bucket is
+ * read. */
 #include "unit.h"
 
 #include "backup/s3_xml.h"
 #include "backup/target.h"
+#include "base/clock.h"
 #include "base/mem.h"
+#include "blob/bandwidth.h"
 #include "scratch.h"
 
+#include <arpa/inet.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <pthread.h>
 
 #define NAMES_MAX 2
+#define FILE_BYTES 50000
 
 /* As on FAT32, whose driver not every kernel has: a directory takes only so many names, and the file that is
  * being written. */
@@ -99,8 +105,60 @@ static void only_versions_that_nothing_needs_are_stale(void **state)
     assert_string_equal(next, "n/split");
 }
 
+static void *serve_one_file(void *listener)
+{
+    char request[4096];
+    int fd = accept4(*(int *)listener, NULL, NULL, SOCK_CLOEXEC);
+    if (read(fd, request, sizeof(request)) > 0)
+        dprintf(fd, "HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%*s", FILE_BYTES, FILE_BYTES, "");
+    while (read(fd, request, sizeof(request)) > 0)
+        continue;
+    close(fd);
+    return NULL;
+}
+
+static struct bandwidth_limits one_file_a_second(void *arg, const char *peer)
+{
+    (void)arg;
+    (void)peer;
+    return (struct bandwidth_limits){.own = FILE_BYTES};
+}
+
+static void downloads_count_for_the_bandwidth_limit(void **state)
+{
+    (void)state;
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    pthread_t server;
+    assert_int_equal(bind(listener, (struct sockaddr *)&address, sizeof(address)) || listen(listener, 1) ||
+                         getsockname(listener, (struct sockaddr *)&address, &(socklen_t){sizeof(address)}) ||
+                         setenv("no_proxy", "127.0.0.1", 1) ||
+                         pthread_create(&server, NULL, serve_one_file, &listener),
+                     0);
+    mem_auto char *endpoint = mem_printf("http://127.0.0.1:%d", ntohs(address.sin_port));
+    const struct backup_options options = {.target = "s3://bucket",
+                                           .endpoint = endpoint,
+                                           .access_key = "user",
+                                           .secret_key = "secret",
+                                           .limited_by = peer_rpc_new("node", NULL, NULL)};
+    const atomic_bool give_up = false;
+    buf_auto struct buf file = BUF_INIT;
+    bandwidth_limit_by(options.limited_by, one_file_a_second, NULL);
+    struct target *target = target_s3(&options, &give_up);
+    int64_t began_us = clock_mono_us();
+    assert_int_equal(target->get(target, "file", &file, &(struct err){0}), 0);
+    int64_t took_us = clock_mono_us() - began_us;
+    target->close(target);
+    pthread_join(server, NULL);
+    close(listener);
+    peer_rpc_free(options.limited_by);
+    assert_int_equal(file.len, FILE_BYTES);
+    assert_true(took_us > 700000); /* the limit allows a burst of a quarter of a second */
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_full_directory_is_continued),
     cmocka_unit_test(only_versions_that_nothing_needs_are_stale),
+    cmocka_unit_test(downloads_count_for_the_bandwidth_limit),
 };
 UNIT_MAIN(tests)
