@@ -33,7 +33,6 @@
 
 #define CONDITION BACKUP_NODE_CONDITION
 #define DAMAGED_CONDITION "BackupDamaged"
-#define ALL_VOLUMES "" /* in the problems of a round that has written no point */
 #define MINUTE_US INT64_C(60000000)
 #define PRUNE_US (1440 * MINUTE_US)
 #define LAST_CHANGES_S 3
@@ -289,10 +288,8 @@ static void fill_round(struct backup *b, struct round *round, json_t *gaps)
     struct err err;
     int rc = claim(b, round, &err);
     bool claimed = !rc;
-    if ((rc = rc ?: make_intact_point(b, round, &err))) {
-        round_failed(round, &err);
-        json_object_set_new(round->problems, ALL_VOLUMES, catalog_text(err.message));
-    }
+    if ((rc = rc ?: make_intact_point(b, round, &err)))
+        round_failed_for_all(round, &err);
     if (claimed && journal_sync(b->journal, 0, &err))
         round_failed(round, &err);
     if (!claimed || round->final)
@@ -314,6 +311,7 @@ static int make_round(struct backup *b, bool requested, json_t *gaps, struct err
                           .problems = problems,
                           .requested = requested,
                           .final = final_us,
+                          .final_us = &b->final_us,
                           .memory = &b->memory,
                           .damaged = damaged};
     fill_round(b, &round, gaps);
@@ -393,8 +391,9 @@ static json_t *own_volumes(const struct backup *b)
     json_t *claims = json_object(), *volume;
     struct err err;
     size_t i;
-    if (!client_get(b->setup.client, &kube_nodes, NULL, b->node_name, &node, &err))
-        client_list(b->setup.client, &resource, NULL, NULL, NULL, &volumes, &err);
+    if (client_get(b->setup.client, &kube_nodes, NULL, b->node_name, &node, &err) ||
+        client_list(b->setup.client, &resource, NULL, NULL, NULL, &volumes, &err))
+        log_warn("backup", "the node shuts down without a final backup of its volumes: %s", err.message);
     json_array_foreach(volumes, i, volume)
     {
         const json_t *claim = json_at(volume, "spec", "claimRef");
@@ -421,7 +420,7 @@ void backup_finish(struct backup *b, int64_t until_us)
     bool finished = b->finished;
     json_object_foreach(claims, volume, claim)
     {
-        const char *problem = !finished ? "the time ran out" : json_str(b->unsaved, volume) ?: json_str(b->unsaved, ALL_VOLUMES);
+        const char *problem = !finished ? "the time ran out" : json_str(b->unsaved, volume) ?: json_str(b->unsaved, ROUND_ALL_VOLUMES);
         if (problem)
             log_warn("backup", "the node shuts down without a final backup of the volume of %s: %s",
                      json_or_empty_(claim), problem);

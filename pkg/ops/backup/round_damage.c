@@ -48,7 +48,7 @@ static int scrub(struct round *r, struct err *err)
         next = rand_below((uint32_t)count);
     while (*cursor && next < count && strcmp(names[next], cursor) <= 0)
         next++;
-    for (size_t i = 0; i < share && i < count && clock_mono_us() < until_us; i++) {
+    for (size_t i = 0; i < share && i < count && clock_mono_us() < until_us && !*r->final_us; i++) {
         snprintf(cursor, CHUNK_NAME_MAX, "%s", names[next + i < count ? next + i : next + i - count]);
         int rc = chunks_check(r->chunks.vault, cursor, err);
         if (rc && !chunks_is_damage(rc))
@@ -56,6 +56,8 @@ static int scrub(struct round *r, struct err *err)
         if (rc) /* a full target takes no record */
             json_object_set_new(r->damaged, cursor, json_true());
     }
+    if (*r->final_us)
+        return 0;
     return run_scrub(r->chunks.vault, &r->memory->part_cursor, *options->target == '/' ? SHARE_MIN : 1, err);
 }
 
@@ -80,7 +82,11 @@ int round_find_damage(struct round *r, struct err *err)
 {
     const char *chunk;
     json_t *value;
-    if ((!r->final && scrub(r, err)) || chunks_list_damaged(r->chunks.vault, r->damaged, err))
+    if (!r->final && scrub(r, err)) { /* a target that refuses to return old data may still take new data */
+        err_wrap(err, "reading back old data");
+        round_failed(r, err);
+    }
+    if (chunks_list_damaged(r->chunks.vault, r->damaged, err))
         return err->code;
     json_object_foreach(r->damaged, chunk, value) json_object_del(r->chunks.stored, chunk);
     r->suspects = fingerprint(r->chunks.stored) != r->memory->fingerprint;

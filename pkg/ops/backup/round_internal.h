@@ -6,10 +6,13 @@
 #define KATENA_BACKUP_ROUND_INTERNAL_H
 
 #include "backup/backup.h"
+#include "backup/catalog.h"
 #include "backup/copy.h"
 #include "cri/runtime.h"
 
 #include <pthread.h>
+
+#define ROUND_ALL_VOLUMES "" /* in the problems of a round that has copied none */
 
 /* What the search for damage leaves from one round to the next. Begins as zeros. */
 struct round_memory {
@@ -32,6 +35,7 @@ struct round {
     json_t *problems; /* by volume: why this round has no copy of it */
     bool requested;   /* somebody waits for it */
     bool final;       /* of a shutdown: the pods have exited, and there is time only for the volumes */
+    const _Atomic int64_t *final_us; /* not 0: a shutdown waits for its final round */
 
     struct round_memory *memory;
     json_t *damaged; /* the chunks that were recorded as such at its start, as members */
@@ -42,6 +46,12 @@ static inline void round_failed(struct round *round, const struct err *err)
 {
     if (!round->failure.code)
         round->failure = *err;
+}
+
+static inline void round_failed_for_all(struct round *round, const struct err *err)
+{
+    round_failed(round, err);
+    json_object_set_new(round->problems, ROUND_ALL_VOLUMES, catalog_text(err->message));
 }
 
 /* A round that hangs on a volume outlives its node. So it uses the client and the ledger only between these

@@ -212,7 +212,7 @@ void round_volumes(struct round *r)
     json_auto_t *node = NULL, *volumes = NULL, *pods = NULL;
     struct err err;
     if (list_volumes(r, &node, &volumes, &err) || list_pods(r, &pods, &err)) {
-        round_failed(r, &err);
+        round_failed_for_all(r, &err);
         return;
     }
     json_auto_t *groups = backup_groups(volumes, pods, node), *all = json_object();

@@ -19,6 +19,8 @@ static struct fake_client *api;
 static struct round_memory memory;
 static int64_t points;
 static struct err err;
+static _Atomic int64_t final_us;
+static int failure; /* of the last round */
 
 static int begin(void **state)
 {
@@ -27,7 +29,7 @@ static int begin(void **state)
     options = (struct backup_options){.target = scratch.path, .every_us = INT64_C(900000000)};
     repository_open(&vault, &options, "node", NULL);
     memory = (struct round_memory){0};
-    points = 0;
+    points = final_us = 0;
     api = fake_client_new();
     json_auto_t *node = jq("{'metadata':{'name':'node'}}");
     json_auto_t *volume = jq("{'metadata':{'name':'v'},'spec':{'local':{'path':'%s/data'},"
@@ -68,9 +70,9 @@ static void settle(struct chunks *chunks, json_t *copy)
 }
 
 /* A final round does not scrub. */
-static int run_round(bool scrubs)
+static int try_round(bool scrubs, json_t *problems)
 {
-    json_auto_t *stored = json_object(), *damaged = json_object(), *problems = json_object(), *point = NULL;
+    json_auto_t *stored = json_object(), *damaged = json_object(), *point = NULL;
     pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
     const struct backup_setup setup = {
         .options = &options, .client = &api->base, .data_dir = scratch.path, .node_name = "node"};
@@ -79,17 +81,26 @@ static int run_round(bool scrubs)
                           .chunks = {.vault = &vault, .stored = stored},
                           .problems = problems,
                           .final = !scrubs,
+                          .final_us = &final_us,
                           .memory = &memory,
                           .damaged = damaged};
     ok(point_load(&vault, INT64_MAX, &point, &(int64_t){0}, &err));
     round.point = point = point ?: json_object();
     ok(chunks_list(&vault, stored, &err) ?: round_find_damage(&round, &err));
     round_volumes(&round);
-    ok(round.failure.code);
-    if (!json_object_size(problems))
+    failure = round.failure.code;
+    if (!failure && !json_object_size(problems))
         settle(&round.chunks, json_at(point, "volumes", "v"));
     ok(repository_put_json(&vault, repository_numbered(POINTS, ++points).text, point, &err));
     return round_settle_damage(&round, &err);
+}
+
+static int run_round(bool scrubs)
+{
+    json_auto_t *problems = json_object();
+    int rc = try_round(scrubs, problems);
+    ok(failure);
+    return rc;
 }
 
 static int verify(int64_t time_us)
@@ -166,6 +177,48 @@ static void a_round_fails_while_its_own_point_is_damaged(void **state)
         assert_int_equal(run_round(true), ERR_CORRUPT);
 }
 
+static int (*get_from_folder)(struct target *target, const char *name, struct buf *out, struct err *err);
+
+/* As a bucket that has moved them to an archive. */
+static int refuse_chunks(struct target *target, const char *name, struct buf *out, struct err *why)
+{
+    return strstr(name, "/chunks/") ? err_set(why, ERR_UNAVAILABLE, "403 InvalidObjectState")
+                                    : get_from_folder(target, name, out, why);
+}
+
+static void a_scrub_that_cannot_read_does_not_prevent_the_copies(void **state)
+{
+    (void)state;
+    json_auto_t *problems = json_object();
+    ok(run_round(true));
+    get_from_folder = vault.target->get;
+    vault.target->get = refuse_chunks;
+    sh("ls node/chunks/*/* >before; head -c 300k /dev/urandom >data/table");
+    ok(try_round(true, problems));
+    assert_int_equal(failure, ERR_UNAVAILABLE);
+    vault.target->get = get_from_folder;
+    sh("test $(ls node/chunks/*/* | wc -l) -gt $(wc -l <before)");
+    ok(verify(points));
+}
+
+static void a_shutdown_does_not_wait_for_the_scrub(void **state)
+{
+    (void)state;
+    ok(run_round(true));
+    final_us = 1;
+    ok(run_round(true));
+    assert_string_equal(memory.cursor, "");
+}
+
+static void a_round_that_cannot_list_the_volumes_claims_no_copy(void **state)
+{
+    (void)state;
+    json_auto_t *problems = json_object();
+    ok(client_delete(&api->base, &kube_nodes, NULL, "node", NULL, NULL));
+    try_round(false, problems);
+    assert_non_null(json_str(problems, ROUND_ALL_VOLUMES));
+}
+
 static bool is_run_damaged(void)
 {
     buf_auto struct buf record = BUF_INIT;
@@ -193,6 +246,9 @@ static const struct CMUnitTest tests[] = {
     TEST(a_chunk_that_has_vanished_is_stored_again),
     TEST(damage_to_old_data_is_reported_until_its_point_is_pruned),
     TEST(a_round_fails_while_its_own_point_is_damaged),
+    TEST(a_scrub_that_cannot_read_does_not_prevent_the_copies),
+    TEST(a_shutdown_does_not_wait_for_the_scrub),
+    TEST(a_round_that_cannot_list_the_volumes_claims_no_copy),
     TEST(damaged_and_missing_parts_of_a_run_are_recorded),
 };
 UNIT_MAIN(tests)
