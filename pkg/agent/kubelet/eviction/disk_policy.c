@@ -17,13 +17,15 @@ static bool is_below(int64_t free, int64_t all, int percent)
 /* Images are many files: removing them helps where inodes are scarce, too. */
 bool disk_wants_collection(const struct disk_state *state)
 {
-    return is_below(state->bytes_free, state->bytes, 100 - (state->collect_from ?: KUBELET_IMAGE_GC_HIGH)) ||
+    return is_below(state->bytes_free + state->bytes_reclaimable, state->bytes,
+                    100 - (state->collect_from ?: KUBELET_IMAGE_GC_HIGH)) ||
            disk_is_starved(state);
 }
 
 bool disk_is_relieved(const struct disk_state *state)
 {
-    return !is_below(state->bytes_free, state->bytes, 100 - (state->collect_to ?: KUBELET_IMAGE_GC_LOW)) &&
+    return !is_below(state->bytes_free + state->bytes_reclaimable, state->bytes,
+                     100 - (state->collect_to ?: KUBELET_IMAGE_GC_LOW)) &&
            !disk_is_starved(state);
 }
 

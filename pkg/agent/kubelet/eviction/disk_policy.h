@@ -20,6 +20,7 @@
 
 struct disk_state {
     int64_t bytes, bytes_free; /* available to users without privileges */
+    int64_t bytes_reclaimable; /* of the volume trash, which counts as free for image collection */
     int64_t inodes, inodes_free;
     const struct pressure_threshold *least; /* two, for bytes and inodes; NULL: the default */
     int collect_from, collect_to;           /* percent of usage; 0: the default */

@@ -1,7 +1,8 @@
 /*
  * Eviction under disk pressure; disk_policy.h has the thresholds. Unused images are removed first, then the
- * volume trash, then the remains of terminated pods. Then one pod is evicted per check, starting with the one
- * that exceeds its request the most. Pods that exceed their own limit are evicted even without pressure.
+ * volume trash, the images of sleeping workloads, and the remains of terminated pods. Then one pod is evicted
+ * per check, starting with the one that exceeds its request the most. Pods that exceed their own limit are
+ * evicted even without pressure.
  */
 #include "base/clock.h"
 #include "base/deadline.h"
@@ -60,6 +61,8 @@ static void measure_images(const struct kubelet *k, struct disk_state *out)
     measure(k, image_dir(k), PRESSURE_IMAGE_FS, out);
     if (!disk_is_starved(out))
         out->least = &k->disk_least[PRESSURE_NODE_FS];
+    if (!disk_is_relieved(out))
+        out->bytes_reclaimable = (int64_t)disk_reclaimable(image_dir(k));
 }
 
 /* Chooses the threshold that applies to a signal. Returns whether its soft one is crossed. */
@@ -119,6 +122,14 @@ static void measure_after_reclaim(const struct kubelet *k, const char *path, int
         return;
     disk_reclaim(&(struct disk_demand){path, is_starved, &(struct watched_disk){k, signal}});
     measure(k, path, signal, out);
+}
+
+/* *out is not starved if neither disk is. */
+static void find_starved_disk(const struct kubelet *k, struct disk_state *out)
+{
+    measure_after_reclaim(k, k->data_dir, PRESSURE_NODE_FS, out);
+    if (!disk_is_starved(out))
+        measure_after_reclaim(k, image_dir(k), PRESSURE_IMAGE_FS, out);
 }
 
 static char *eviction_message(const struct disk_usage *usage, const struct disk_state *state)
@@ -247,11 +258,10 @@ int64_t kubelet_check_disk(struct task *task)
     measure_images(k, &images);
     if (disk_wants_collection(&images))
         image_collect(k, disk_is_starved(&images) ? IMAGES_NEW : IMAGES_OLD, images_fit);
-    if (disk_is_starved(&images) && !images_leave_minimum(k))
-        image_collect(k, IMAGES_ON_DEMAND, images_leave_minimum);
-    measure_after_reclaim(k, k->data_dir, PRESSURE_NODE_FS, &own);
-    if (!disk_is_starved(&own))
-        measure_after_reclaim(k, image_dir(k), PRESSURE_IMAGE_FS, &own);
+    find_starved_disk(k, &own);
+    if (disk_is_starved(&images) && !images_leave_minimum(k) &&
+        image_collect(k, IMAGES_ON_DEMAND, images_leave_minimum))
+        find_starved_disk(k, &own);
     if (disk_is_starved(&own)) {
         k->starved_us = now_us;
         if (!clear_ended(k))

@@ -11,6 +11,7 @@
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/eviction/pressure_plan.h"
 #include "base/disk_space.h"
+#include "pack/disk_reclaim.h"
 
 #include <fcntl.h>
 #include <signal.h>
@@ -44,6 +45,17 @@ static void test_policy(void **state)
     assert_false(disk_pressure(0, 5));
     assert_true(disk_pressure(1, DISK_PRESSURE_US));
     assert_false(disk_pressure(1, DISK_PRESSURE_US + 1));
+}
+
+static void test_the_trash_costs_no_images_until_the_disk_is_starved(void **state)
+{
+    (void)state;
+    struct disk_state disk = {.bytes = 1000, .bytes_free = 60, .bytes_reclaimable = 140};
+    assert_true(!disk_wants_collection(&disk) && disk_is_relieved(&disk));
+    disk.bytes_reclaimable = 80;
+    assert_true(disk_wants_collection(&disk) && !disk_is_relieved(&disk));
+    disk = (struct disk_state){.bytes = 1000, .bytes_free = 40, .bytes_reclaimable = 500};
+    assert_true(disk_is_starved(&disk) && disk_wants_collection(&disk) && !disk_is_relieved(&disk));
 }
 
 /* Of 252 GB, 160 are kept back and 55 are used: the 37 that are free are no seventh, but two fifths. */
@@ -200,6 +212,21 @@ static bool never_enough(struct kubelet *k)
     return false;
 }
 
+/* A trash that frees nothing. */
+static void note_image_at_reclaim(void *had_image, const struct disk_demand *demand)
+{
+    (void)demand;
+    if (has_image(OTHER_IMAGE))
+        *(atomic_bool *)had_image = true;
+}
+
+static uint64_t measure_nothing(void *arg, const char *path)
+{
+    (void)arg;
+    (void)path;
+    return 0;
+}
+
 static void test_full_disk(void **state)
 {
     (void)state;
@@ -220,8 +247,14 @@ static void test_full_disk(void **state)
     create_pod("hog", SIZE_MB / 5);
     await("both pods are ready", both_ready);
     assert_false(has_pressure());
+    static atomic_bool image_outlasts_trash;
+    static struct disk_reclaimer trash = {
+        .reclaim = note_image_at_reclaim, .measure = measure_nothing, .arg = &image_outlasts_trash};
+    disk_reclaimer_add(&trash);
     fill_disk();
     await("the pod that takes the most is evicted", hog_is_gone);
+    disk_reclaimer_remove(&trash);
+    assert_true(image_outlasts_trash);
     await("the node says so", has_pressure);
     json_auto_t *hog = get_pod("hog");
     assert_string_equal(json_str(hog, "status", "reason"), "Evicted");
@@ -325,12 +358,14 @@ static void test_a_slow_measurement_suspends_no_limit(void **state)
 
 int main(int argc, char **argv)
 {
-    const struct CMUnitTest pure[] = {cmocka_unit_test(test_thresholds_of_memory_and_processes),
-                                      cmocka_unit_test(test_policy),
-                                      cmocka_unit_test(test_soft_thresholds),
-                                      cmocka_unit_test(test_blocks_that_are_kept_back),
-                                      cmocka_unit_test(test_limits),
-                                      cmocka_unit_test(test_a_slow_measurement_suspends_no_limit)};
+    const struct CMUnitTest pure[] = {
+        cmocka_unit_test(test_thresholds_of_memory_and_processes),
+        cmocka_unit_test(test_policy),
+        cmocka_unit_test(test_the_trash_costs_no_images_until_the_disk_is_starved),
+        cmocka_unit_test(test_soft_thresholds),
+        cmocka_unit_test(test_blocks_that_are_kept_back),
+        cmocka_unit_test(test_limits),
+        cmocka_unit_test(test_a_slow_measurement_suspends_no_limit)};
     const struct CMUnitTest real[] = {cmocka_unit_test(test_full_volume), cmocka_unit_test(test_full_disk)};
     if (argc > 1)
         cmocka_set_test_filter(argv[1]);
