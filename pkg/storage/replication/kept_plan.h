@@ -15,7 +15,8 @@
  *     "displaced"  {PATH: {"node", "changedBytes", "volumeChangedBytes", "common": an id}}: replicas that
  *                  lost a comparison (split_brain_plan.h), until their nodes have set them aside
  *     "placement"  the constraints of the pods that used it last (kept_placement_plan.h)
- *     "lacking"    {NODE: bytes}: the free disk space that a node lacks to restore the newest copy
+ *     "lacking"    {NODE: bytes}: the free disk space that a node lacks to restore the newest copy; 0: it
+ *                  lacks space only for another volume of the same primary
  *     "number"     that of the newest copy that was dropped from "on"
  *
  * Beside each directory is a metadata file, its note: {"volume", "spec", "base": the id that it was restored

@@ -116,23 +116,22 @@ static void stop(struct node *node)
     set_up_or_down(node, false);
 }
 
-static void make_volume(void)
+/* The tests work on the volume that was made last. */
+static void make_volume(const char *claim_name, const char *uid)
 {
     mem_auto char *root = mem_printf("%s/storage", t.nodes[0].dir.path);
-    json_auto_t *pod =
-        jq("{'metadata':{'name':'p'},'spec':{'volumes':[{'persistentVolumeClaim':{'claimName':'c'}}]}}");
-    json_auto_t *claim = jq("{'metadata':{'namespace':'n','name':'c','uid':'u'},"
-                            "'spec':{'resources':{'requests':{'storage':'1Gi'}}}}");
+    json_auto_t *claim = jq("{'metadata':{'namespace':'n','name':'%s','uid':'%s'},"
+                            "'spec':{'resources':{'requests':{'storage':'1Gi'}}}}",
+                            claim_name, uid);
     json_auto_t *class =
         jq("{'provisioner':'" STORAGE_KEPT "','parameters':{'every':'1s','failoverAfter':'0s'}}");
     json_auto_t *volume = local_volume_new(claim, class, root, "a", NULL);
     t.volume = mem_strdup(kube_name(volume));
     json_set_str(json_at(claim, "spec"), "volumeName", t.volume);
-    assert_int_equal(mkdir(root, 0700), 0);
+    mkdir(root, 0700);
     assert_int_equal(mkdir(local_volume_path(volume), 0700), 0);
     assert_int_equal(client_create(&t.api->base, &keep_volumes, NULL, volume, NULL, NULL), 0);
     assert_int_equal(client_create(&t.api->base, &keep_claims, "n", claim, NULL, NULL), 0);
-    assert_int_equal(client_create(&t.api->base, &kube_pods, "n", pod, NULL, NULL), 0);
 }
 
 static void make_cluster(void)
@@ -154,7 +153,10 @@ static void make_cluster(void)
                                         "declaredFeatures", NEEDS_COPIES);
         assert_int_equal(client_create(&t.api->base, &kube_nodes, NULL, object, NULL, NULL), 0);
     }
-    make_volume();
+    make_volume("c", "u");
+    json_auto_t *pod =
+        jq("{'metadata':{'name':'p'},'spec':{'volumes':[{'persistentVolumeClaim':{'claimName':'c'}}]}}");
+    assert_int_equal(client_create(&t.api->base, &kube_pods, "n", pod, NULL, NULL), 0);
 }
 
 static int set_up(void **state)
@@ -204,6 +206,12 @@ static bool is_copied(const char *id)
             strcmp(json_str_or_empty(state, "on", node->name, "id"), id) != 0)
             return false;
     return true;
+}
+
+static int64_t number_on(const char *node)
+{
+    json_auto_t *volume = volume_now(), *state = kept_state(volume);
+    return json_int_or(0, state, "on", node, "number");
 }
 
 static void append(const char *directory, int letter, size_t count)
@@ -513,6 +521,31 @@ static void nodes_report_that_the_volume_would_not_fit(void **state)
     await(is_shown("Copied"));
 }
 
+/* Whether this node comes last in a failover of the volume of that name. */
+static bool is_last_choice(const char *name, const char *node)
+{
+    json_auto_t *volume = NULL;
+    assert_int_equal(client_get(&t.api->base, &keep_volumes, NULL, name, &volume, NULL), 0);
+    json_auto_t *state = kept_state(volume);
+    return json_at(state, "lacking", node);
+}
+
+/* They may belong to one pod, which cannot start if they fail over to different nodes. */
+static void a_small_volume_avoids_the_nodes_on_which_a_large_one_would_not_fit(void **state)
+{
+    (void)state;
+    write_and_copy('0', 100);
+    await(is_shown("Copied"));
+    mem_auto char *small = t.volume;
+    make_volume("large", "v");
+    await(number_on("b") && number_on("c"));
+    await(try_claim_size(INT64_C(1) << 50));
+    await(is_last_choice(small, "b") && is_last_choice(small, "c"));
+    assert_true(is_shown("Copied"));
+    await(try_claim_size(1));
+    await(!is_last_choice(small, "b") && !is_last_choice(small, "c"));
+}
+
 static json_t *snapshot_now(void)
 {
     json_t *snapshot = NULL;
@@ -600,12 +633,6 @@ static int stall(void *arg, const json_t *question, struct sink answer, struct e
     while (!peer_rpc_linger(answer, 50, err))
         continue;
     return err->code;
-}
-
-static int64_t number_on(const char *node)
-{
-    json_auto_t *volume = volume_now(), *state = kept_state(volume);
-    return json_int_or(0, state, "on", node, "number");
 }
 
 static void an_agent_that_never_finishes_does_not_stop_copies_to_servers(void **state)
@@ -721,6 +748,7 @@ static const struct CMUnitTest tests[] = {
     TEST(a_damaged_replica_is_repaired_after_a_start),
     TEST(a_failover_that_fails_is_shown),
     TEST(nodes_report_that_the_volume_would_not_fit),
+    TEST(a_small_volume_avoids_the_nodes_on_which_a_large_one_would_not_fit),
     TEST(a_damaged_snapshot_is_repaired_while_the_volume_has_its_data),
     AGENT_TEST(an_agent_that_never_finishes_does_not_stop_copies_to_servers),
     AGENT_TEST(an_agent_is_not_asked_in_a_comparison),
