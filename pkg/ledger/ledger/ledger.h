@@ -223,6 +223,7 @@ struct ledger_state {
     bool needs_snapshot; /* what it lacks is pruned everywhere: only a snapshot helps (ledger/sync.h) */
     bool stuck;          /* it cannot write what others made: the disk is full or fails */
 };
+/* Its head includes every write that this node has acknowledged. */
 void ledger_state(struct ledger *ledger, struct ledger_state *out);
 
 /* The validators as of the current head and how they look from here: at most max, returns how many there are.

@@ -83,9 +83,26 @@ static void end_switch(struct ledger *ledger)
     pthread_mutex_unlock(&ledger->lock);
 }
 
+/* For ledger_state; the lock is held. */
+static void publish_chain(struct ledger *ledger)
+{
+    ledger->head = *consensus_head(ledger->core);
+    ledger->state.pending = consensus_pending(ledger->core);
+    ledger->state.behind = consensus_behind(ledger->core);
+    ledger->state.quorum = consensus_quorum(ledger->core);
+    atomic_store_explicit(&ledger->outrun_height, consensus_outrun(ledger->core), memory_order_relaxed);
+    ledger->state.heard = consensus_has_heard(ledger->core);
+    ledger->state.switching = consensus_is_switching(ledger->core);
+}
+
 /* What others look at, before they are called. */
 static void publish(struct ledger *ledger)
 {
+    if (memcmp(ledger->head.hash, consensus_head(ledger->core)->hash, HASH_SIZE) != 0) {
+        pthread_mutex_lock(&ledger->lock);
+        publish_chain(ledger);
+        pthread_mutex_unlock(&ledger->lock);
+    }
     if (atomic_load_explicit(&ledger->switching, memory_order_relaxed) &&
         !consensus_is_switching(ledger->core))
         end_switch(ledger);
@@ -363,13 +380,7 @@ static void publish_state(struct ledger *ledger, int64_t deadline_us)
 {
     ledger->probe.progress++;
     ledger->deadline_us = deadline_us;
-    ledger->head = *consensus_head(ledger->core);
-    ledger->state.pending = consensus_pending(ledger->core);
-    ledger->state.behind = consensus_behind(ledger->core);
-    ledger->state.quorum = consensus_quorum(ledger->core);
-    atomic_store_explicit(&ledger->outrun_height, consensus_outrun(ledger->core), memory_order_relaxed);
-    ledger->state.heard = consensus_has_heard(ledger->core);
-    ledger->state.switching = consensus_is_switching(ledger->core);
+    publish_chain(ledger);
 }
 
 /* The earliest time at which something is to be done without an event; the lock is held. */

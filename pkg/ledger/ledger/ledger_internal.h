@@ -181,7 +181,7 @@ struct ledger {
     bool stopping;
     struct watchdog_probe probe;
     struct rbac_policy *policy; /* of the head; a reference */
-    struct ledger_state state;  /* as of the last round, without hashes */
+    struct ledger_state state;  /* as of the last round or new head, without hashes */
     struct block_header head;
     int64_t deadline_us;     /* monotonic: when the ledger's thread has something to do; INT64_MAX: never */
     int64_t asleep_until_us; /* INT64_MIN: it is awake */

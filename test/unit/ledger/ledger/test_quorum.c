@@ -6,6 +6,7 @@ enum outcome { SUBMITTED, INCLUDED, CONFIRMED, UNCONFIRMED };
 struct write {
     struct ledger *ledger;
     uint32_t holders;
+    bool head_lags; /* behind an acknowledged write */
     _Atomic enum outcome outcome;
 };
 
@@ -17,6 +18,9 @@ static void on_confirmed(void *arg, bool confirmed)
 static void on_done(void *arg, const struct ledger_result *result)
 {
     struct write *w = arg;
+    struct ledger_state state;
+    ledger_state(w->ledger, &state);
+    w->head_lags |= state.head_height < result->height;
     w->outcome = result->code ? UNCONFIRMED : INCLUDED;
     if (!result->code)
         ledger_confirm(w->ledger, result->tx_id, w->holders, on_confirmed, w);
@@ -78,7 +82,19 @@ static void test_half_of_four_nodes_confirm_nothing(void **state)
     cluster_free(cluster);
 }
 
+static void test_the_head_includes_an_acknowledged_write(void **state)
+{
+    (void)state;
+    struct cluster *cluster = cluster_new(1);
+    struct write w = {.ledger = cluster->nodes[0].ledger};
+    submit(&w, "first");
+    assert_true(cluster_wait(is_decided, cluster, &w));
+    assert_false(w.head_lags);
+    cluster_free(cluster);
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_the_head_includes_an_acknowledged_write),
     cmocka_unit_test(test_half_of_four_nodes_confirm_nothing),
 };
 
