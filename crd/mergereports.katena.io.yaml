@@ -192,3 +192,6 @@ spec:
           incomplete:
             type: "boolean"
             description: "Part of the history was pruned, or was too long to be reported."
+          majorityLost:
+            type: "boolean"
+            description: "A side that acted as the majority without a quorum, by the witness or a taint, did not prevail. Its conditional writes and leader elections may have succeeded on another side too."

@@ -39,6 +39,7 @@ function details(report, reports) {
   return [
     report.incomplete && warning('This report is incomplete: part of the history was pruned, or was too long.'),
     report.sides?.filter(side => side.byWitness).length > 1 && warning('Two sides reached the witness, so both acted as the majority.'),
+    report.majorityLost && warning('A side that acted as the majority did not prevail: its conditional writes and leader elections may have succeeded on another side too.'),
     facts({
       'Partition began': report.start && new Date(report.start).toLocaleString(), Lasted: durationOf(report),
       'Side that prevailed': sidesOf(report, true), 'Other sides': sidesOf(report, false),
@@ -48,7 +49,7 @@ function details(report, reports) {
       `${write.kind} ${nameOf(write)}`, state(...(OUTCOMES[write.outcome] ?? [write.outcome])),
       [who(write.user), ` ${deed(write)} it on ${write.node}`], write.reason,
     ]), omitted(report, 'notReplayed')),
-    listing('Ran on two sides', ['Name', 'Kind', 'Count', 'Instances'],
+    listing('Pods, Jobs and Leases that ran on two sides', ['Name', 'Kind', 'Count', 'Instances'],
       (report.ranTwice ?? []).map(item => [nameOf(item), TWICE[item.what], item.count, item.instances?.join(', ')]), report.ranTwiceOmitted),
     listing('Merged', ['Kind', 'Namespace', 'From', 'Objects'], counts('merged'), omitted(report, 'merged')),
     listing('Routine writes that were dropped', ['Kind', 'Namespace', 'From', 'Writes'], counts('routineDropped')),

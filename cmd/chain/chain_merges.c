@@ -137,6 +137,10 @@ static void print_sides(const json_t *report)
     }
     if (witnessed > 1)
         puts("    Both sides reached the witness, so both behaved as under the policy Available.");
+    if (json_bool_at(report, "majorityLost"))
+        puts("    A side that acted as the majority did not prevail: its conditional writes and leader "
+             "elections\n"
+             "    may have succeeded on another side too.");
 }
 
 /* Of all nodes, by namespace and kind. */
@@ -263,8 +267,8 @@ static void print_report(const json_t *report)
     print_sides(report);
     print_merged(report);
     print_not_replayed(report);
-    print_list("Ran twice", json_at(report, "ranTwice"), json_int_or(0, report, "ranTwiceOmitted"),
-               print_duplicate);
+    print_list("Ran twice (of pods, Jobs and Leases)", json_at(report, "ranTwice"),
+               json_int_or(0, report, "ranTwiceOmitted"), print_duplicate);
     print_list("Needs a decision", json_at(report, "needsDecision"),
                json_int_or(0, report, "needsDecisionOmitted"), print_decision);
 }

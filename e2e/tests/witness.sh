@@ -17,6 +17,7 @@ for i in 1 2; do
     nk 1 create -f - >/dev/null <<<"{apiVersion: v1, kind: Node, metadata: {name: node$i}}"
 done
 check_contains "$(check)" "ok       the witness 10.99.0.254 responds"
+check_contains "$(check)" "warning  2 nodes rely on the witness"
 
 echo "one survives the other, also where the gateway drops ping"
 nft add rule bridge "$NET_SWITCH" gateway icmp type echo-request drop
@@ -25,6 +26,24 @@ wait_equal 60 witness net_side 1
 check_fails "reaches only 1 of 2" partition 1 policy Available
 net_node_start 2
 for i in 1 2; do wait_equal 60 majority net_side "$i"; done
+
+echo "the majority's branch prevails, although the other one is longer"
+nk 1 create configmap setting --from-literal by=nobody
+set_by() { nk "$1" patch configmap setting -p "{\"data\": {\"by\": \"node$1\"}}"; }
+by() { nk "$1" get configmap setting -o 'jsonpath={.data.by}'; }
+wait_for 60 net_agree
+net_lose_gateway 2
+net_cut
+wait_equal 60 witness net_side 1
+wait_equal 60 minority net_side 2
+for i in 1 2; do set_by "$i"; done
+printf -- '---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: more%s}}\n' {1..30} | nk 2 create -f - >/dev/null
+net_heal
+wait_for 60 nk 1 get configmap more30
+for i in 1 2; do
+    wait_equal 60 majority net_side "$i"
+    wait_equal 60 node1 by "$i"
+done
 
 echo "with a dead switch nobody is the majority, until the other is declared out of service"
 net_switch_off
@@ -43,6 +62,7 @@ wait_for 60 net_agree
 for i in 1 2; do wait_equal 60 0 taints "$i"; done
 conflicts() { nk 1 get conflicts -n kube-system -o json | jq -c '[.items[] | [.object.name, .user]] | unique'; }
 wait_equal 60 '[["node1","system:admin"],["node2","system:admin"]]' conflicts
+wait_contains 60 "A side that acted as the majority did not prevail" in_net 1 "$KATENA" chain merges --data-dir "$(net_dir 1)"
 
 echo "one command changes the policy or the witness, and a reset keeps them"
 check_fails "names are not looked up" partition 1 witness router

@@ -26,6 +26,13 @@ check rules 0
 check change_at_once 1 -DAT_ONCE
 check no_lock 1 -DNO_LOCK
 
+model=$(dirname "$model")/majority.pml
+check majority 0
+check majority_no_claim 1 -DNO_CLAIM
+check majority_part_of_the_side 1 -DPART_OF_THE_SIDE
+check majority_false_taint 0 -DFALSE_TAINT
+check majority_claim_first 1 -DFALSE_TAINT -DCLAIM_FIRST
+
 model=$(dirname "$model")/committee.pml
 check committee 0
 check committee_one_liar 0 -DLIARS=4

@@ -9,6 +9,7 @@
 #include "cluster/witness_plan.h"
 #include "cluster/witness_probe.h"
 #include "codec/json.h"
+#include "context/feature_level.h"
 #include "context/partition_state.h"
 #include "ledger/catch_up.h"
 #include "peer/peer.h"
@@ -112,7 +113,7 @@ static int64_t follow_witness(struct partition_agent *a, const struct partition_
     if (!state->half || !*state->witness) {
         if (half->begun_us)
             api_partition_set_witness(a->server, false, 0);
-        half->begun_us = 0;
+        half->begun_us = half->counted_us = 0;
         a->was_majority = state->view.majority;
         return WORKER_NEVER;
     }
@@ -133,6 +134,21 @@ static int64_t follow_witness(struct partition_agent *a, const struct partition_
     if (counts && !half->recorded && now_us - half->counted_us >= RECORD_USE_US)
         record_use(a, state, node);
     return half->probe_us - clock_mono_us();
+}
+
+/* Blocks claim the majority only from a certain level on, which a new cluster gets when it first needs it. */
+static int64_t require_level(struct partition_agent *a)
+{
+    struct err err;
+    struct partition_view view;
+    struct ledger *ledger = a->server->ledger;
+    api_partition_view(a->server, NULL, &view);
+    bool claims = !view.quorum && (view.majority || a->half.counted_us) && !ledger_is_byzantine(ledger);
+    if (!claims || ledger_available_level(ledger) < PROGRAM_LEVEL_MAJORITY ||
+        !feature_level_require(a->server, PROGRAM_LEVEL_MAJORITY, "a majority without a quorum", &err))
+        return WORKER_NEVER;
+    log_warn("partition", "this side's changes may not prevail when the partition heals: %s", err.message);
+    return RETRY_US;
 }
 
 /* ---- the gateway ---- */
@@ -241,6 +257,7 @@ static int64_t pass(void *arg)
     int64_t next_us = follow_catch_up(a, &state);
     if (self) {
         next_us = earlier(next_us, follow_witness(a, &state, self->name));
+        next_us = earlier(next_us, require_level(a));
         next_us = earlier(next_us, drop_taint(a, self));
     }
     if (self && !state.catching_up)

@@ -81,6 +81,13 @@ json_t *partition_settings_warnings(const struct partition_config *config, const
                               ? " (they share no subnet and gateway)"
                               : ""),
              "add a node, or name a host that all nodes reach: katena partition witness IP[:PORT]");
+    if (safe && partition_config_witness(config))
+        warn(warnings,
+             json_sprintf(
+                 "%zu nodes rely on the witness: if both halves reach it during a partition, each acts as "
+                 "the majority, and acknowledged writes of one can be lost",
+                 voters),
+             "add a server, so that the number of voters is odd. It can be small: --control-plane-only");
     if (strict)
         warn(warnings,
              json_sprintf("%zu nodes under Strict, which ignores the witness: when half of them are "

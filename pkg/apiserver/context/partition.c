@@ -15,6 +15,7 @@
 #include "helpers/partition/partition_rule.h"
 #include "ledger/catch_up.h"
 #include "ledger/member_view.h"
+#include "ledger/quorum.h"
 #include "ledger/returns.h"
 
 #include <stdio.h>
@@ -96,6 +97,7 @@ static bool decide(struct api_partition *p)
     facts.witness = p->witness = p->witness && p->half;
     p->strict = partition_decide(&facts, PARTITION_STRICT, p->strict.minority_since_us);
     p->lenient = partition_decide(&facts, PARTITION_SAFE, p->lenient.minority_since_us);
+    ledger_set_majority(p->server->ledger, p->lenient.majority && !p->lenient.quorum);
     p->decided_us = clock_mono_us();
     if (!p->half)
         p->witness_us = 0;

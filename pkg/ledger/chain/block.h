@@ -31,6 +31,8 @@
 #define BLOCK_AGGREGATES 4u
 /* What a chain that carries another one's state has of that one. */
 #define BLOCK_SETTINGS (BLOCK_BYZANTINE | BLOCK_AGGREGATES)
+/* In later blocks: the producer's side of a partition was the majority by a witness or a taint. */
+#define BLOCK_MAJORITY 8u
 
 struct block_header {
     uint32_t version;
@@ -44,7 +46,7 @@ struct block_header {
     uint32_t output_count;
     uint64_t slot;   /* in which it was made; 0 in the genesis */
     uint32_t number; /* its place among what its producer made in the slot: two in one place prove a lie */
-    uint32_t flags;  /* BLOCK_BYZANTINE, BLOCK_CARRIES, BLOCK_AGGREGATES; in the genesis only */
+    uint32_t flags;  /* BLOCK_BYZANTINE and the like */
     uint8_t signature[TX_SIGNATURE_SIZE];
 
     uint8_t hash[HASH_SIZE]; /* not encoded; set by block_seal and the decoders */

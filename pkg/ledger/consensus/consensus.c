@@ -345,6 +345,7 @@ int consensus_step(struct consensus *c, const struct consensus_event *event, str
     *out = (struct consensus_update){0};
     c->out = out;
     clock_follow(c, spare_time_us(c, event));
+    c->majority = event->majority;
     int rc = step_event(c, event, err);
     if ((!c->alone || c->peers_up) && !event->more) {
         votes_act(c);

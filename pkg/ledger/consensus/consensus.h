@@ -114,8 +114,11 @@ enum consensus_event_type {
 
 struct consensus_event {
     enum consensus_event_type type;
-    int64_t now_us;      /* wall clock */
-    int64_t steady_us;   /* since the machine started: a clock that nobody sets */
+    int64_t now_us;    /* wall clock */
+    int64_t steady_us; /* since the machine started: a clock that nobody sets */
+    /* This side of a partition has no quorum, but is the majority by a witness or a taint. Its blocks say so,
+     * and its writes are acknowledged once all voters of the side have them. */
+    bool majority;
     struct tx *tx;       /* owned by consensus from here on, whatever the outcome */
     void *token;         /* comes back in the answer */
     bool more;           /* another submission follows at once: they go to the producer together */

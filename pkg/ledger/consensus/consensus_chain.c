@@ -11,9 +11,12 @@
 
 #define ASK_BODIES_MAX 64
 
-static struct fork_block fork_block_of(const struct block_header *header, uint32_t set)
+struct fork_block fork_block_of(const struct block_header *header, uint32_t set)
 {
-    struct fork_block block = {.height = header->height, .time_us = header->time_us, .tag = set};
+    struct fork_block block = {.height = header->height,
+                               .time_us = header->time_us,
+                               .majority = header->flags & BLOCK_MAJORITY,
+                               .tag = set};
     memcpy(block.hash, header->hash, HASH_SIZE);
     memcpy(block.parent, header->parent, HASH_SIZE);
     return block;
@@ -217,6 +220,8 @@ static const char *fault_of(const struct consensus *c, const struct block_header
     /* A set does not list its standby validators, so their blocks are checked only when they are applied. */
     if (producer == NO_NODE || !(c->sets[parent->tag]->standby || set_find(c, parent->tag, producer)))
         return "a block whose producer is not a validator";
+    if (c->chain.byzantine && header->flags & BLOCK_MAJORITY) /* it must not steer the fork choice */
+        return "a block that claims the majority";
     return NULL;
 }
 

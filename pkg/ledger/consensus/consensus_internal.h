@@ -237,6 +237,7 @@ struct consensus {
     void *store;
     uint8_t secret_key[64];
     int64_t now_us;    /* of the step at hand */
+    bool majority;     /* likewise: see struct consensus_event */
     int64_t others_us; /* another one's clock has come that far */
     struct spare spare;
 
@@ -433,6 +434,7 @@ void flight_abandon(struct consensus *c, struct flight *f);
 
 /* ---- consensus_chain.c ---- */
 
+struct fork_block fork_block_of(const struct block_header *header, uint32_t set);
 void tree_ensure(struct consensus *c);
 void tree_drop(struct consensus *c);
 /* The root becomes a new head that is final at once. */

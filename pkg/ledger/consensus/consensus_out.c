@@ -189,11 +189,11 @@ static bool is_in_sync(const struct consensus *c, uint32_t node)
            n->common_height >= n->overdue_height && (n->indirect || is_waited_for(c, n));
 }
 
-/* Up to where a quorum of the voters has the chain, so that the read index finds it; the head unless a quorum
- * is in sync. */
+/* Up to where a quorum of the voters has the chain, so that the read index finds it. If no quorum is in sync:
+ * up to where all of a majority's voters have it, and on any other side the head. */
 static uint64_t quorum_height(const struct consensus *c)
 {
-    uint64_t lacking[REGISTRY_MAX];
+    uint64_t lacking[REGISTRY_MAX], side_height = c->head.height;
     uint32_t count = 0, in_sync = 0;
     const struct member_set *set = c->sets[c->head_set];
     for (const struct member *m = set->members; m < set->members + set->count; m++) {
@@ -202,10 +202,16 @@ static uint64_t quorum_height(const struct consensus *c)
             continue;
         bool self = m->place == c->self;
         uint64_t height = self ? c->head.height : n->up && n->have_known ? n->common_height : 0;
-        lacking[count++] = c->head.height - MAX(height, c->final_height);
-        in_sync += self || is_in_sync(c, m->place);
+        height = MAX(height, c->final_height);
+        lacking[count++] = c->head.height - height;
+        if (self || is_in_sync(c, m->place)) {
+            in_sync++;
+            side_height = MIN(side_height, height);
+        }
     }
-    return c->head.height - (in_sync < consensus_quorum(c) ? 0 : pace_least_of_quorum(c, lacking, count));
+    if (in_sync >= consensus_quorum(c))
+        return c->head.height - pace_least_of_quorum(c, lacking, count);
+    return c->majority ? side_height : c->head.height;
 }
 
 /* A voter that is connected but stores nothing delays one write, and not all of them. */
@@ -228,6 +234,16 @@ bool consensus_holds(const struct consensus *c, const uint8_t key[TX_KEY_SIZE], 
         return false;
     const struct node *n = &c->nodes[node];
     return node == c->self || (n->up && n->have_known && n->common_height >= height);
+}
+
+bool consensus_claims_majority(const struct consensus *c, uint64_t height)
+{
+    for (const struct fork_node *node = tree_head(c); node; node = fork_node_parent(node)) {
+        const struct fork_block *block = fork_node_block(node);
+        if (block->height < height || block->majority)
+            return block->height >= height;
+    }
+    return false;
 }
 
 void answer_included(struct consensus *c, void *token, const uint8_t tx_id[TX_ID_SIZE], uint64_t height,

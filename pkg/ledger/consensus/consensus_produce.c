@@ -301,7 +301,8 @@ static struct factory_place place_next(struct consensus *c)
 {
     int64_t newest_us = newest_pending_us(c);
     struct factory_place place = {.time_us = c->now_us > c->head.time_us ? c->now_us : c->head.time_us + 1,
-                                  .slot = slot_now(c)};
+                                  .slot = slot_now(c),
+                                  .majority = c->majority};
     place.time_us = own_moment(c, place.time_us < newest_us ? newest_us : place.time_us);
     place.number = (uint32_t)(c->now_us - roles_slot_start_us(&c->settings.roles, place.slot));
     place_number(c, &place);

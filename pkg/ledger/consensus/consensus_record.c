@@ -172,14 +172,6 @@ static bool get_record(struct consensus *c, struct wire_reader *in, struct recor
     return get_members(c, in, r) && get_proofs(c, in);
 }
 
-static struct fork_block fork_block_of(const struct block_header *header, uint32_t set)
-{
-    struct fork_block block = {.height = header->height, .time_us = header->time_us, .tag = set};
-    memcpy(block.hash, header->hash, HASH_SIZE);
-    memcpy(block.parent, header->parent, HASH_SIZE);
-    return block;
-}
-
 /* The blocks from one on to the head, and who the validators are at each. What the whole set made was final
  * at once, so the root moves to it. */
 static int tree_load(struct consensus *c, uint64_t height, uint32_t set, struct err *err)

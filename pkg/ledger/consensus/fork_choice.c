@@ -12,6 +12,7 @@ struct fork_node {
     struct fork_node *jump;  /* see jump_set */
     uint32_t weight;         /* of the branch that begins here; while a head is being chosen */
     uint64_t height_max;     /* of that branch */
+    bool majority;           /* some block of that branch claims it */
     struct fork_node *heavy; /* its best child */
     uint32_t children;
     bool kept;
@@ -202,6 +203,8 @@ bool fork_choice_is_excluded(const struct fork_choice *fc, uint32_t validator)
 
 static bool is_better(const struct fork_node *a, const struct fork_node *b)
 {
+    if (a->majority != b->majority)
+        return a->majority;
     if (a->weight != b->weight)
         return a->weight > b->weight;
     if (a->height_max != b->height_max)
@@ -217,6 +220,7 @@ const struct fork_node *fork_choice_head(struct fork_choice *fc, const struct fo
     for (size_t i = 0; i < fc->count; i++) {
         fc->nodes[i]->weight = 0;
         fc->nodes[i]->height_max = fc->nodes[i]->block.height;
+        fc->nodes[i]->majority = fc->nodes[i]->block.majority;
         fc->nodes[i]->heavy = NULL;
     }
     for (uint32_t v = 0; v < fc->validators; v++) {
@@ -230,6 +234,7 @@ const struct fork_node *fork_choice_head(struct fork_choice *fc, const struct fo
     for (size_t i = fc->count - 1; i > 0; i--) {
         struct fork_node *node = fc->nodes[i], *parent = node->parent;
         parent->weight += node->weight;
+        parent->majority |= node->majority;
         if (node->height_max > parent->height_max)
             parent->height_max = node->height_max;
         if (!parent->heavy || is_better(node, parent->heavy))

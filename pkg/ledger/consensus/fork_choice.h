@@ -1,10 +1,11 @@
 /*
  * The fork choice rule: the block tree and the choice of its head (docs/internals/consensus.md).
  *
- * Starting at the last justified block, take at each fork the branch that the most distinct validators
- * support, each by its latest attestation if that is recent. Ties go to the longer chain, then to the block
- * with the lower hash. Length alone decides nothing: both sides of a partition produce blocks at the same
- * rate, but the larger side has more attesters (paper 000, propositions 4 and 5). Equivocators do not count.
+ * Starting at the last justified block, take at each fork the branch with a block that claims the majority.
+ * If both have one or neither, take the one that the most distinct validators support, each by its latest
+ * attestation if that is recent. Ties go to the longer chain, then to the block with the lower hash. Length
+ * alone decides nothing: both sides of a partition produce blocks at the same rate, but the larger side has
+ * more attesters (paper 000, propositions 4 and 5). Equivocators do not count.
  *
  * The root of the tree is the finalized block. fork_choice_finalize moves the root and drops all blocks that
  * do not descend from it, so no head ever abandons a finalized block.
@@ -25,7 +26,8 @@ struct fork_block {
     uint8_t parent[HASH_SIZE];
     uint64_t height; /* the parent's and one; set by fork_choice_add */
     int64_t time_us;
-    uint32_t tag; /* the caller's */
+    bool majority; /* BLOCK_MAJORITY */
+    uint32_t tag;  /* the caller's */
 };
 
 struct fork_choice;

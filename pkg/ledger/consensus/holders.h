@@ -8,4 +8,7 @@
  * chain's block at that height. */
 bool consensus_holds(const struct consensus *c, const uint8_t key[TX_KEY_SIZE], uint64_t height);
 
+/* Whether the current chain's block at that height, or a later one, has BLOCK_MAJORITY. */
+bool consensus_claims_majority(const struct consensus *c, uint64_t height);
+
 #endif

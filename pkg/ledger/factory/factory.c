@@ -100,6 +100,7 @@ static void seal(struct build *b, struct state_view *view, const struct block_he
     block->header.time_us = place->time_us;
     block->header.slot = place->slot;
     block->header.number = place->number;
+    block->header.flags = place->majority ? BLOCK_MAJORITY : 0;
     state_view_digest(view, block->header.state_digest);
     block_seal(block, secret_key);
     b->batch->block = block;
@@ -114,14 +115,17 @@ int factory_build(struct factory_batch *batch, struct pending *pending, struct v
     size_t count = pending_take(pending, BLOCK_OUTPUTS_MAX, FACTORY_BYTES_MAX, &taken);
     struct build b = {.batch = batch, .v = v};
     build_begin(&b, taken, count);
+    struct factory_place allowed = *place;
     int rc = choose(&b, err);
+    if (!rc && place->majority)
+        rc = validator_allows_majority(v, &allowed.majority, err);
     if (rc) {
         pending_put_back(pending, taken, count);
         for (size_t i = 0; i < count; i++)
             batch->items[i].tx = NULL;
         factory_batch_free(batch);
     } else if (b.count) {
-        seal(&b, view, parent, place, secret_key);
+        seal(&b, view, parent, &allowed, secret_key);
     }
     free(b.txs);
     bytemap_free(&b.items);

@@ -35,6 +35,7 @@ struct factory_place {
     int64_t time_us;
     uint64_t slot;
     uint32_t number;
+    bool majority; /* the block gets BLOCK_MAJORITY, if the chain allows that */
 };
 
 /* Builds a block on parent out of pending. v is fresh, its view begun at the place's time. Afterwards

@@ -56,6 +56,7 @@ static void step(struct ledger *ledger, struct consensus_event *event, struct co
         ledger_clock_follow(ledger, consensus_head(ledger->core)->time_us);
     event->now_us = ledger_wall_us(ledger);
     event->steady_us = clock_mono_us();
+    event->majority = atomic_load(&ledger->majority);
     if (consensus_step(ledger->core, event, update, &err) < 0)
         log_error("ledger", "%s", err.message);
     ledger_clock_stepped(ledger);

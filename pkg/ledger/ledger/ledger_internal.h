@@ -233,6 +233,7 @@ struct ledger {
     _Atomic uint64_t final_height;
     _Atomic uint64_t outrun_height; /* consensus_outrun, as of the last round */
     _Atomic uint64_t top_height;    /* of all blocks that the core has made or was given */
+    _Atomic bool majority;          /* ledger_set_majority */
     _Atomic bool needs_snapshot;
     _Atomic bool leaving;           /* nobody waits for its answers any more */
     _Atomic int64_t stuck_until_us; /* monotonic; see struct ledger_state */

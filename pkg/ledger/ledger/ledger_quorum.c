@@ -83,9 +83,21 @@ struct ledger_reach ledger_reach(struct ledger *ledger)
     return reach;
 }
 
+void ledger_set_majority(struct ledger *ledger, bool majority)
+{
+    atomic_store(&ledger->majority, majority);
+}
+
 /* ---- who has a transaction ---- */
 
 enum standing { UNDECIDED, CONFIRMED, UNCONFIRMED };
+
+/* The producer may learn a moment later than this node that their side is the majority. */
+static bool lacks_claim(struct ledger *ledger, const struct confirmation *c, uint64_t height)
+{
+    return c->holders && !ledger->byzantine && ledger_level(ledger) >= PROGRAM_LEVEL_MAJORITY &&
+           !consensus_claims_majority(ledger->core, height);
+}
 
 static enum standing standing_of(struct ledger *ledger, const struct voters *voters,
                                  const struct confirmation *c)
@@ -95,7 +107,8 @@ static enum standing standing_of(struct ledger *ledger, const struct voters *vot
     bool included = !ledger_place_of_tx(ledger->store, c->id, &height, &index, NULL);
     for (uint32_t i = 0; included && i < voters->count; i++)
         holders += consensus_holds(ledger->core, voters->list[i].key, height);
-    if (included && (holders >= needed || height <= atomic_load(&ledger->final_height)))
+    if (included && ((holders >= needed && !lacks_claim(ledger, c, height)) ||
+                     height <= atomic_load(&ledger->final_height)))
         return CONFIRMED;
     bool lost = !included && !blockstore_orphan_number(ledger->store, c->id);
     bool over = atomic_load(&ledger->leaving) || clock_mono_us() >= c->deadline_us;

@@ -17,10 +17,15 @@ struct ledger_reach {
 /* Current when a submission is answered. Cheap; any thread. */
 struct ledger_reach ledger_reach(struct ledger *ledger);
 
+/* Whether this side has no quorum, but is the majority by a witness or a taint. Its branch then prevails in
+ * the merge, from PROGRAM_LEVEL_MAJORITY on. Takes no lock; any thread. */
+void ledger_set_majority(struct ledger *ledger, bool majority);
+
 /* Only from a ledger_done_fn whose transaction was included. Calls fn once, perhaps before it returns: with
- * true as soon as so many voting members have the transaction (holders 0: a quorum); with false when fewer
- * are reachable, when the transaction is lost in a switch of branches, or after 15 s. Peers acknowledge a
- * block to the signers of its transactions anyway, so this sends nothing and does not wait for finality. */
+ * true as soon as so many voting members have the transaction (holders 0: a quorum; otherwise it must also be
+ * on a branch that claims the majority, if one can); with false when fewer are reachable, when the
+ * transaction is lost in a switch of branches, or after 15 s. Peers acknowledge a block to the signers of its
+ * transactions anyway, so this sends nothing and does not wait for finality. */
 typedef void (*ledger_confirmed_fn)(void *arg, bool confirmed);
 void ledger_confirm(struct ledger *ledger, const uint8_t id[TX_ID_SIZE], uint32_t holders,
                     ledger_confirmed_fn fn, void *arg);

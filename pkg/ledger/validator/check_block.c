@@ -2,6 +2,8 @@
 #include "validator/validator_internal.h"
 
 #include "chain/order.h"
+#include "validator/program.h"
+#include "validator/upgrade.h"
 
 #include <string.h>
 
@@ -54,6 +56,21 @@ static int check_txs(struct validator *v, const struct block *block, struct err 
     return 0;
 }
 
+int validator_allows_majority(struct validator *v, bool *allows, struct err *err)
+{
+    uint32_t level;
+    int rc = upgrade_level_at(v->view, &level, err);
+    *allows = level >= PROGRAM_LEVEL_MAJORITY && !v->chain->byzantine;
+    return rc;
+}
+
+static int check_flags(struct validator *v, const struct block *block, struct err *err)
+{
+    bool allowed = true;
+    int rc = block->header.flags & BLOCK_MAJORITY ? validator_allows_majority(v, &allowed, err) : 0;
+    return rc || allowed ? rc : refuse(err, block, "it claims the majority, which this chain does not allow");
+}
+
 int validator_check_block(struct validator *v, const struct block_header *parent, const struct block *block,
                           struct err *err)
 {
@@ -64,6 +81,8 @@ int validator_check_block(struct validator *v, const struct block_header *parent
     if (!rc)
         rc = check_txs(v, block, err);
     v->checks_block = false;
+    if (!rc)
+        rc = check_flags(v, block, err);
     if (rc)
         return rc;
     uint8_t digest[HASH_SIZE];

@@ -53,6 +53,7 @@ enum cluster_mutation {
     MUTATE_ASK_AGAIN,      /* whoever asks for a chain's blocks learns nothing from the answer */
     MUTATE_IMPATIENT,      /* all vote by the clock, whether the votes of the round before have come or not */
     MUTATE_EARLY_LEVEL,    /* the upgrade is finished while nodes run the program before */
+    MUTATE_NO_CLAIM,       /* a majority by the witness does not say so in its blocks */
 };
 
 /* The core of a program: this one's, or that of an earlier release (mixed.sh). */
@@ -81,6 +82,7 @@ struct cluster_options {
     bool bare;          /* no validators in the genesis: the genesis' producer alone */
     bool aggregates;    /* votes for certificates are added up */
     bool lost;          /* half of the nodes declare one of the others lost */
+    bool witness;       /* one half is the majority by a witness, and the other one writes more */
     bool back;          /* all clocks are set back by hours, and right again */
     bool deep;          /* branches part long after the last final block */
     int trace;          /* 1: what happens, 2: messages too */
@@ -141,6 +143,7 @@ struct cluster_node {
     uint32_t id;
     uint8_t key[TX_KEY_SIZE], secret_key[64];
     bool up, liar;
+    bool majority;       /* its half reaches the witness */
     bool replaced;       /* by one with a new key */
     bool asks_from_head; /* as cluster_ask.c has it */
     uint32_t incarnation;
@@ -352,6 +355,9 @@ bool cluster_lose(struct cluster_world *w, struct cluster_node *by, const struct
 /* A transaction by one node that lets another one join or leave. */
 void cluster_change(struct cluster_world *w, struct cluster_node *by, const struct cluster_node *who);
 bool cluster_change_is_over(const struct cluster_node *node); /* nobody is joining or leaving */
+
+/* In a converged world with an even number of nodes; leaves it healed. */
+void cluster_witness_phase(struct cluster_world *w);
 
 /* Committees. A world begins with the settings, and with all validators still voting. */
 void cluster_committee_setup(const struct cluster_world *w, struct tx *setup);

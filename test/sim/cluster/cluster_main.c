@@ -1,6 +1,6 @@
 /* clustersim [--seed N] [--seeds N] [--random N] [--nodes N] [--mutate NAME] [--phases N] [--skew-ms N]
  * [--trace | --messages] [--earlier LIBRARY] [--far] [--starved] [--lost] [--back] [--aggregates] [--cost]
- * [--committee] [--until VIOLATION]; see cluster.h. */
+ * [--committee] [--witness] [--until VIOLATION]; see cluster.h. */
 #include "cluster.h"
 
 #include "seed.h"
@@ -17,9 +17,10 @@
 #define WORLDS_BROKEN 5
 
 static const char *const mutations[] = {
-    "nothing",      "drop-orphans", "report-nothing", "early-durable", "false-have", "lose-have",
-    "deaf",         "forged-votes", "lose-votes",     "old-record",    "no-index",   "rotten-state",
-    "stuck-branch", "lose-tx",      "restless",       "ask-again",     "impatient",  "early-level",
+    "nothing",   "drop-orphans", "report-nothing", "early-durable", "false-have",
+    "lose-have", "deaf",         "forged-votes",   "lose-votes",    "old-record",
+    "no-index",  "rotten-state", "stuck-branch",   "lose-tx",       "restless",
+    "ask-again", "impatient",    "early-level",    "no-claim",
 };
 
 struct arguments {
@@ -32,7 +33,7 @@ struct arguments {
     int64_t skew_us;   /* at most that in place of what the seed says; -1: as it says */
     int trace;
     bool cost;
-    bool far, starved, lost, back, committee;
+    bool far, starved, lost, back, committee, witness;
     struct cluster_program earlier; /* zeros: none */
     bool aggregates;
 };
@@ -43,7 +44,7 @@ static int usage(const char *program)
             "usage: %s [--seed N] [--seeds N] [--random N] [--nodes N] [--mutate NAME] [--phases N] "
             "[--skew-ms N] "
             "[--trace | --messages] [--earlier LIBRARY] [--far] [--starved] [--lost] [--back] [--aggregates] "
-            "[--committee] [--cost] [--until VIOLATION]\nmutations:",
+            "[--committee] [--witness] [--cost] [--until VIOLATION]\nmutations:",
             program);
     for (size_t i = 1; i < sizeof(mutations) / sizeof(mutations[0]); i++)
         fprintf(stderr, " %s", mutations[i]);
@@ -74,6 +75,8 @@ static bool arguments_parse(struct arguments *a, int argc, char **argv)
             a->committee = true;
         } else if (strcmp(argv[i], "--lost") == 0) {
             a->lost = true;
+        } else if (strcmp(argv[i], "--witness") == 0) {
+            a->witness = true;
         } else if (strcmp(argv[i], "--back") == 0) {
             a->back = true;
         } else if (strcmp(argv[i], "--far") == 0) {
@@ -172,13 +175,14 @@ static struct cluster_options options_draw(const struct arguments *a, uint64_t s
     }
     if (a->far || a->starved)
         options_slow(&o, a, &dice);
-    if (a->lost) {
-        o.lost = true;
+    if (a->lost || a->witness) {
+        o.lost = a->lost;
+        o.witness = !a->lost;
         o.nodes += o.nodes % 2;
         o.churn = o.bare = o.deep = false;
         o.liars = 0;
     }
-    if (a->committee && !a->lost)
+    if (a->committee && !a->lost && !a->witness)
         options_committee(&o, a, &dice);
     if (a->aggregates) {
         o.aggregates = o.churn = true;

@@ -177,6 +177,7 @@ static void step(struct cluster_world *w, struct cluster_node *node, struct cons
     struct err err = {0};
     event->now_us = cluster_local_time(w, node);
     event->steady_us = steady_time(w);
+    event->majority = node->majority && w->o.mutation != MUTATE_NO_CLAIM;
     int64_t began = w->o.verify_each ? cpu_ns() : 0;
     int rc = node->program->step(node->core, event, &update, &err);
     if (w->o.verify_each)

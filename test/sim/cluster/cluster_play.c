@@ -516,6 +516,8 @@ bool cluster_play(struct cluster_world *w)
         lost_phase(w);
         all_up(w);
     }
+    if (w->o.witness && converge_wait(w))
+        cluster_witness_phase(w);
     if (w->o.committee && !w->o.churn && !w->o.liars && converge_wait(w)) {
         cluster_committee_phase(w);
         all_up(w);

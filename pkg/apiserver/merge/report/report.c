@@ -35,9 +35,11 @@ struct api_merges {
 
     pthread_mutex_t lock; /* held while the core is waited for, so that observations keep their order */
     struct contact contact;
-    json_t *journal;  /* NULL: none. It outlives its report for a while, for a further switch. */
-    uint64_t changes; /* of the journal */
-    uint64_t written; /* how many of them are reported */
+    json_t *journal;          /* NULL: none. It outlives its report for a while, for a further switch. */
+    uint64_t changes;         /* of the journal */
+    uint64_t written;         /* how many of them are reported */
+    bool claims;              /* this side is the majority without a quorum, … */
+    int64_t claimed_until_us; /* … and when it last was */
 
     /* The thread's own. */
     int64_t retry_us;
@@ -57,6 +59,10 @@ static int64_t observe(struct api_merges *m)
     api_partition_view(m->server, NULL, &view);
     contact_observe(&m->contact, members, count < REGISTRY_MAX ? count : REGISTRY_MAX, view.by_witness,
                     now_us);
+    bool claims = view.majority && !view.quorum;
+    if (claims || m->claims)
+        m->claimed_until_us = now_us;
+    m->claims = claims;
     return now_us;
 }
 
@@ -123,6 +129,8 @@ static void note_partition(struct api_merges *m, int64_t first_us, int64_t fork_
         json_set_int(m->journal, "end", now_us);
     if (m->contact.witness_until_us >= start_us)
         json_object_set_new(m->journal, "byWitness", json_true());
+    if (m->claimed_until_us >= start_us)
+        json_object_set_new(m->journal, "claimed", json_true());
 }
 
 static void note_orphan(void *arg, uint64_t number, const struct tx *tx)
@@ -249,6 +257,8 @@ static int write_report(struct api_merges *m, const struct task *task, struct er
     if (json_bool_at(task->journal, "byWitness"))
         json_array_append_new(witnessed, json_string(task->self));
     json_object_set_new(report, "reachedWitness", witnessed);
+    if (json_bool_at(task->journal, "claimed") && json_array_size(json_at(report, "writes")))
+        json_object_set_new(report, "majorityLost", json_true());
     int rc = 0;
     /* The other side may have given their names to reports of its own. */
     json_object_foreach(json_at(task->journal, "reports"), name, earlier) rc =

@@ -214,6 +214,8 @@ void report_join(json_t *report, const json_t *addition, const char *node)
         json_set_str(report, "end", json_str_or_empty(addition, "end"));
     if (json_bool_at(addition, "incomplete"))
         json_object_set_new(report, "incomplete", json_true());
+    if (json_bool_at(addition, "majorityLost"))
+        json_object_set_new(report, "majorityLost", json_true());
     join_sides(report, addition);
     join_writes(report, addition, node);
     join_twice(report, addition);
