@@ -39,3 +39,14 @@ bool http_barrier_pass(struct http_request *request)
     atomic_store(&request->meeting, HTTP_RUNNING);
     return true;
 }
+
+bool http_barrier_pass_response(struct http_request *request)
+{
+    if (!request->barrier.passed || request->response_held)
+        return true;
+    request->response_held = true;
+    request->in_ledger = false;
+    atomic_store(&request->meeting, HTTP_RUNNING);
+    ledger_barrier_end(request->http->server->ledger, &request->barrier);
+    return http_meet_wait(request);
+}

@@ -149,7 +149,8 @@ struct http_request {
     bool counted;    /* in http->active */
     bool holds_port; /* in http->port_holders */
 
-    bool begun; /* it has passed its barrier, and its headers are dealt with */
+    bool begun;         /* it has passed its barrier, and its headers are dealt with */
+    bool response_held; /* http_barrier_pass_response was called */
     struct ledger_barrier barrier;
 
     atomic_int meeting;

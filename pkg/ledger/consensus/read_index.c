@@ -6,6 +6,9 @@
 #include <string.h>
 #include <sys/param.h>
 
+#define KEEPS_UP_BLOCKS 16
+#define POLL_MIN_US 1000
+
 void read_index_free(struct read_index *index)
 {
     free(index->voters);
@@ -42,11 +45,12 @@ static int64_t next_number(struct read_index *index, int64_t now_us)
     return index->numbered = MAX(now_us, index->numbered + 1);
 }
 
-void read_index_begin(struct read_index *index, struct read_waiter *waiter, int64_t now_us)
+void read_index_begin(struct read_index *index, struct read_waiter *waiter, uint64_t height, int64_t now_us)
 {
-    *waiter = (struct read_waiter){.number = next_number(index, now_us)};
-    *(index->first ? &index->last->next : &index->first) = waiter;
-    index->last = waiter;
+    struct read_queue *queue = height ? &index->responses : &index->requests;
+    *waiter = (struct read_waiter){.number = next_number(index, now_us), .height = height};
+    *(queue->first ? &queue->last->next : &queue->first) = waiter;
+    queue->last = waiter;
     index->recheck_us = MIN(index->recheck_us, READ_INDEX_REPEAT_US);
 }
 
@@ -61,6 +65,7 @@ void read_index_hear(struct read_index *index, const uint8_t key[TX_KEY_SIZE], i
     if (!voter || head->merging || question > index->asked ||
         question <= MAX(voter->confirmed, voter->answered))
         return;
+    index->heard = MAX(index->heard, question);
     if (voter->answered && head->height > MAX(voter->head.height, index->head.height))
         return;
     voter->answered = question;
@@ -75,72 +80,119 @@ static void check_answer(const struct read_index *index, struct read_voter *vote
     if (index->has(index->arg, voter->head.height, voter->head.hash)) {
         voter->confirmed = voter->answered;
         voter->in_sync |= now_us - voter->answered < READ_INDEX_PATIENCE_US;
+        voter->held = voter->head.height;
+        voter->keeps_up |=
+            voter->held >= voter->overdue && voter->held + KEEPS_UP_BLOCKS >= index->head.height;
     }
     voter->answered = 0;
 }
 
-/* ---- readers ---- */
+/* ---- waiters ---- */
 
-/* It has the heads of a quorum, or of all voters that are in sync. */
+static bool is_satisfied_by(const struct read_waiter *waiter, const struct read_voter *voter)
+{
+    return waiter->height ? voter->held >= waiter->height : voter->confirmed >= waiter->number;
+}
+
+/* A quorum will do, or all voters that are waited for. Heights mean nothing across a reorg. */
 static bool may_pass(const struct read_index *index, const struct read_waiter *waiter)
 {
-    uint32_t confirmed = 0, awaited = 0;
+    if (waiter->height && index->head.merging)
+        return true;
+    uint32_t satisfying = 0, awaited = 0;
     for (const struct read_voter *v = index->voters; v < index->voters + index->voter_count; v++) {
-        confirmed += v->confirmed >= waiter->number;
-        awaited += v->in_sync && v->confirmed < waiter->number;
+        if (is_satisfied_by(waiter, v))
+            satisfying++;
+        else
+            awaited += v->in_sync && (v->keeps_up || !waiter->height);
     }
-    return confirmed >= index->needed || !awaited;
+    return satisfying >= index->needed || !awaited;
 }
 
 static void give_up_on_voters(struct read_index *index, const struct read_waiter *waiter)
 {
-    for (struct read_voter *v = index->voters; v < index->voters + index->voter_count; v++)
-        v->in_sync &= v->confirmed >= waiter->number;
+    for (struct read_voter *v = index->voters; v < index->voters + index->voter_count; v++) {
+        if (is_satisfied_by(waiter, v))
+            continue;
+        v->in_sync &= waiter->height != 0;
+        v->keeps_up = false;
+        v->overdue = waiter->height;
+    }
     index->recheck_us = READ_INDEX_REPEAT_US;
 }
 
-static void take_passed(struct read_index *index, int64_t now_us, struct read_update *update)
+static void take_passed(struct read_index *index, struct read_queue *queue, int64_t now_us,
+                        struct read_update *update)
 {
-    struct read_waiter **end = &update->passed;
-    for (struct read_waiter *waiter; (waiter = index->first); end = &waiter->next) {
+    struct read_waiter *earlier = update->passed, **end = &update->passed;
+    for (struct read_waiter *waiter; (waiter = queue->first); end = &waiter->next) {
         if (!may_pass(index, waiter)) {
             if (now_us - waiter->number < READ_INDEX_PATIENCE_US)
                 break;
             give_up_on_voters(index, waiter);
             update->timed_out = true;
         }
-        index->first = waiter->next;
+        queue->first = waiter->next;
         *end = waiter;
     }
-    *end = NULL;
+    *end = earlier;
 }
 
 /* ---- questions ---- */
 
-/* Readers that come while a question is open share the next one. */
+/* Requests that come while a question is open share the next one. */
+static int64_t question_for_requests_us(const struct read_index *index)
+{
+    const struct read_waiter *first = index->requests.first;
+    if (!first)
+        return INT64_MAX;
+    return first->number > index->asked ? 0 : index->asked + READ_INDEX_REPEAT_US;
+}
+
+/* The voters are writing the block, which takes anything from a millisecond on. */
+static int64_t question_for_responses_us(const struct read_index *index)
+{
+    const struct read_waiter *first = index->responses.first;
+    if (!first)
+        return INT64_MAX;
+    if (first->number > index->asked)
+        return 0;
+    int64_t pause_us = MAX((index->asked - first->number) / 2, POLL_MIN_US);
+    return index->asked +
+           (index->heard < index->asked ? READ_INDEX_REPEAT_US : MIN(pause_us, READ_INDEX_REPEAT_US));
+}
+
 static int64_t next_question_us(const struct read_index *index)
 {
-    if (index->first)
-        return index->first->number > index->asked ? 0 : index->asked + READ_INDEX_REPEAT_US;
+    if (index->requests.first || index->responses.first)
+        return MIN(question_for_requests_us(index), question_for_responses_us(index));
     for (size_t i = 0; i < index->voter_count; i++)
         if (!index->voters[i].in_sync)
             return index->recheck_us ? index->asked + index->recheck_us : 0;
     return INT64_MAX;
 }
 
+static int64_t deadline_us(const struct read_queue *queue)
+{
+    return queue->first ? queue->first->number + READ_INDEX_PATIENCE_US : INT64_MAX;
+}
+
 struct read_update read_index_step(struct read_index *index, int64_t now_us)
 {
     struct read_update update = {0};
-    for (size_t i = 0; i < index->voter_count; i++)
-        check_answer(index, &index->voters[i], now_us);
-    take_passed(index, now_us, &update);
+    for (struct read_voter *v = index->voters; v < index->voters + index->voter_count; v++) {
+        if (index->head.merging)
+            v->held = v->overdue = 0;
+        check_answer(index, v, now_us);
+    }
+    take_passed(index, &index->requests, now_us, &update);
+    take_passed(index, &index->responses, now_us, &update);
     if (next_question_us(index) <= now_us) {
         update.question = index->asked = next_number(index, now_us);
-        update.to_all = index->first != NULL;
+        update.to_all = index->requests.first || index->responses.first;
         index->recheck_us = MIN(MAX(2 * index->recheck_us, READ_INDEX_REPEAT_US), READ_INDEX_RECHECK_MAX_US);
     }
-    update.wake_us = next_question_us(index);
-    if (index->first)
-        update.wake_us = MIN(update.wake_us, index->first->number + READ_INDEX_PATIENCE_US);
+    update.wake_us = MIN(deadline_us(&index->requests), deadline_us(&index->responses));
+    update.wake_us = MIN(update.wake_us, next_question_us(index));
     return update;
 }

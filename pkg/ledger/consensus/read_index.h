@@ -3,12 +3,15 @@
  * own chain has those of a quorum. Writes are acknowledged at a quorum, so the request then sees all that
  * were acknowledged before it began (docs/internals/consensus.md#the-read-index).
  *
+ * A response may reveal a block that is not acknowledged yet. It waits until a quorum has that block, or a
+ * later request could miss what it has shown.
+ *
  * A voter is *in sync* while its heads reach this node's chain within READ_INDEX_PATIENCE_US. Only such
  * voters are waited for. One that has just connected is not in sync: either of the two may have to catch up
  * first.
  *
- * Readers and questions are numbered by the monotonic clock, and an answer repeats its question's number. It
- * counts for all readers up to that number.
+ * Waiters and questions are numbered by the monotonic clock, and an answer repeats its question's number. It
+ * counts for all requests up to that number.
  *
  * Pure; one thread at a time. After any change, call read_index_step.
  */
@@ -19,7 +22,7 @@
 #include "chain/tx.h"
 
 #define READ_INDEX_PATIENCE_US INT64_C(3000000)
-#define READ_INDEX_REPEAT_US INT64_C(50000)        /* a question, while readers wait */
+#define READ_INDEX_REPEAT_US INT64_C(50000)        /* a question, while somebody waits */
 #define READ_INDEX_RECHECK_MAX_US INT64_C(1000000) /* between questions to voters that are not in sync */
 
 struct read_head {
@@ -32,6 +35,11 @@ struct read_head {
 struct read_waiter {
     struct read_waiter *next;
     int64_t number;
+    uint64_t height; /* that a quorum must have; 0: it waits for the heads of a quorum */
+};
+
+struct read_queue {
+    struct read_waiter *first, *last;
 };
 
 struct read_voter {
@@ -40,6 +48,10 @@ struct read_voter {
     int64_t confirmed; /* the newest question whose answer was on this node's chain */
     int64_t answered;  /* the question that `head` answers; 0: no answer waits for blocks */
     struct read_head head;
+
+    uint64_t held;    /* how much of this node's chain it has */
+    bool keeps_up;    /* with that chain, so responses wait for its copy */
+    uint64_t overdue; /* a response has waited in vain for its copy of that block */
 };
 
 /* Zeroed, with `has` set, it has no voters. */
@@ -52,8 +64,8 @@ struct read_index {
     struct read_voter *voters;
     size_t voter_count;
     uint32_t needed;
-    struct read_waiter *first, *last;
-    int64_t numbered, asked; /* the newest number, and that of the newest question */
+    struct read_queue requests, responses;
+    int64_t numbered, asked, heard; /* the newest number, question, and question that was answered */
     int64_t recheck_us;
 };
 
@@ -63,15 +75,16 @@ void read_index_free(struct read_index *index);
 void read_index_set_voters(struct read_index *index, const uint8_t (*keys)[TX_KEY_SIZE], size_t count,
                            uint32_t needed);
 
-void read_index_begin(struct read_index *index, struct read_waiter *waiter, int64_t now_us);
+/* height: see struct read_waiter. */
+void read_index_begin(struct read_index *index, struct read_waiter *waiter, uint64_t height, int64_t now_us);
 
 /* An answer. Those of strangers, and to questions that were not asked, are ignored. */
 void read_index_hear(struct read_index *index, const uint8_t key[TX_KEY_SIZE], int64_t question,
                      const struct read_head *head);
 
 struct read_update {
-    struct read_waiter *passed; /* a list, the oldest first */
-    bool timed_out;             /* some of them, and voters are no longer in sync for that */
+    struct read_waiter *passed; /* a list */
+    bool timed_out;             /* some of them, and some voters are no longer waited for */
     int64_t question;           /* to be sent; 0: none */
     bool to_all;                /* otherwise only to the voters that are not in sync */
     int64_t wake_us;            /* when to step at the latest; INT64_MAX: no need */

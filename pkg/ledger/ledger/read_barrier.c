@@ -180,17 +180,29 @@ void read_barriers_free(struct read_barriers *b)
     free(b);
 }
 
-/* ---- readers ---- */
+/* ---- barriers ---- */
 
 bool ledger_needs_barrier(const struct ledger *ledger)
 {
     return atomic_load(&ledger->barriers->has_voters);
 }
 
+static void add_waiter(struct read_barriers *b, struct ledger_barrier *barrier, uint64_t height)
+{
+    pthread_mutex_lock(&b->lock);
+    read_index_begin(&b->index, &barrier->waiter, height, clock_mono_us());
+    step_and_unlock(b);
+}
+
 void ledger_barrier_begin(struct ledger *ledger, struct ledger_barrier *barrier)
 {
-    struct read_barriers *b = ledger->barriers;
-    pthread_mutex_lock(&b->lock);
-    read_index_begin(&b->index, &barrier->waiter, clock_mono_us());
-    step_and_unlock(b);
+    add_waiter(ledger->barriers, barrier, 0);
+}
+
+/* The store shows a block a moment before the index knows of it. */
+void ledger_barrier_end(struct ledger *ledger, struct ledger_barrier *barrier)
+{
+    struct blockstore_head head;
+    add_waiter(ledger->barriers, barrier,
+               blockstore_head(ledger->store, &head, NULL) ? 0 : head.header.height);
 }

@@ -19,4 +19,7 @@ bool ledger_needs_barrier(const struct ledger *ledger);
  * thread, and must not block. Any thread. */
 void ledger_barrier_begin(struct ledger *ledger, struct ledger_barrier *barrier);
 
+/* The same before a response: passes once a quorum has the state that the store shows now. */
+void ledger_barrier_end(struct ledger *ledger, struct ledger_barrier *barrier);
+
 #endif

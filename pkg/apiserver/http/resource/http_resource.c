@@ -14,6 +14,7 @@
 #include "context/guards.h"
 #include "context/profile.h"
 #include "http/http_audit.h"
+#include "http/http_barrier.h"
 #include "kind/kind.h"
 #include "kind/table/table.h"
 
@@ -213,6 +214,8 @@ static enum MHD_Result answer(struct http_request *request)
         api_response_free(response);
         return call(request);
     }
+    if (!response->height && !response->watch && !http_barrier_pass_response(request))
+        return MHD_YES;
     http_holds_port(request, http_pod_handles(request)); /* the kubelet is yet to be asked */
     if (request->api.connect && response->status == MHD_HTTP_OK) {
         atomic_store(&request->meeting, HTTP_RUNNING);

@@ -42,7 +42,7 @@ static struct read_head at(uint64_t height)
 static int64_t begin(size_t waiter)
 {
     now_us += MS;
-    read_index_begin(&reads, &waiters[waiter], now_us);
+    read_index_begin(&reads, &waiters[waiter], 0, now_us);
     step_after(0);
     return update.question;
 }
@@ -116,7 +116,7 @@ static void test_a_fork_is_waited_out(void **state)
     step_after(READ_INDEX_REPEAT_US + MS);
     reads.head.merging = true;
     answer(0, update.question, at(HEAD));
-    assert_ptr_equal(reads.first, &waiters[0]);
+    assert_ptr_equal(reads.requests.first, &waiters[0]);
     reads.head.merging = false;
     step_after(MS);
     assert_ptr_equal(update.passed, &waiters[0]);
@@ -188,7 +188,62 @@ static void test_nobody_waits_for_a_node_to_catch_up_after_it_connects(void **st
     assert_null(update.passed);
 }
 
+static int64_t respond(size_t waiter)
+{
+    now_us += MS;
+    read_index_begin(&reads, &waiters[waiter], reads.head.height, now_us);
+    step_after(0);
+    return update.question;
+}
+
+static void test_a_response_waits_until_a_quorum_has_what_it_reveals(void **state)
+{
+    (void)state;
+    set_up_in_sync(4, 2);
+    assert_int_equal(respond(0), 0);
+    assert_ptr_equal(update.passed, &waiters[0]);
+
+    reads.head = at(HEAD + 1);
+    int64_t question = respond(1);
+    answer(0, question, at(HEAD + 1));
+    answer(1, question, at(HEAD));
+    assert_null(update.passed);
+    assert_true(update.wake_us - now_us < 2 * MS);
+    step_after(2 * MS);
+    answer(1, update.question, at(HEAD + 1));
+    assert_ptr_equal(update.passed, &waiters[1]);
+}
+
+static void test_a_voter_that_stores_nothing_delays_one_response(void **state)
+{
+    (void)state;
+    set_up_in_sync(1, 1);
+    reads.head = at(HEAD + 1);
+    int questions = 0;
+    for (respond(0); !update.passed; step_after(update.wake_us - now_us)) {
+        questions += update.question != 0;
+        answer(0, update.question, at(HEAD));
+    }
+    assert_true(update.timed_out);
+    assert_true(questions < 100);
+
+    answer(0, begin(1), at(HEAD));
+    assert_ptr_equal(update.passed, &waiters[1]);
+    respond(1);
+    assert_ptr_equal(update.passed, &waiters[1]);
+
+    answer(0, begin(2), at(HEAD + 1));
+    reads.head = at(HEAD + 2);
+    respond(2);
+    assert_null(update.passed);
+    reads.head.merging = true;
+    step_after(MS);
+    assert_ptr_equal(update.passed, &waiters[2]);
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test_teardown(test_a_response_waits_until_a_quorum_has_what_it_reveals, tear_down),
+    cmocka_unit_test_teardown(test_a_voter_that_stores_nothing_delays_one_response, tear_down),
     cmocka_unit_test_teardown(test_a_reader_waits_for_the_heads_of_a_quorum, tear_down),
     cmocka_unit_test_teardown(test_an_answer_does_not_count_for_later_readers, tear_down),
     cmocka_unit_test_teardown(test_a_fork_is_waited_out, tear_down),
