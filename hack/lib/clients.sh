@@ -71,6 +71,16 @@ test_program_install() (
 
 manager_install() { test_program_install operator manager; }
 elector_install() { test_program_install elector elector; }
+linearizability_install() { test_program_install linearizability linearizability; }
+
+# linearizability_test: the checker's own tests, compiled as test_program_install does.
+linearizability_test() (
+    . "$ROOT/hack/lib/go_programs.sh"
+    go_find
+    step "tests (test/linearizability)"
+    CGO_ENABLED=0 GOTOOLCHAIN=auto go -C "$ROOT/test/linearizability" test -vet=off -trimpath -buildvcs=false \
+        -gcflags='all=-N -l -dwarf=false' . || die "the tests of test/linearizability failed"
+)
 
 ENVTEST_SUITES=(client cache controller/controllerutil manager controller builder source metrics/filters envtest webhook)
 

@@ -1,0 +1,49 @@
+// linearizability [OPTION...] URL...: records a history of requests for ConfigMaps at these API endpoints, and checks that
+// one copy of the data explains it (docs/internals/testing.md#linearizability).
+//
+// The exit status is 0 if the history is accepted, 1 if it is rejected, and 2 if the run proves nothing.
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+)
+
+const (
+	exitRejected     = 1
+	exitInconclusive = 2
+
+	counterexamplesMax = 3
+)
+
+func main() {
+	o, err := parseOptions()
+	exitOn(err)
+	fmt.Println("seed", o.seed)
+	h, counts := record(o)
+	fmt.Println(counts)
+	if o.output != "" {
+		exitOn(os.WriteFile(o.output, []byte(h.String()), 0o644))
+	}
+	objects := byObject(h.operations)
+	counterexamples, undecided := checkObjects(objects)
+	violations := checkWatches(h)
+	if len(counterexamples)+len(violations) > 0 {
+		shown := append(counterexamples[:min(len(counterexamples), counterexamplesMax)], violations...)
+		fmt.Println(strings.Join(shown, "\n\n"))
+		fmt.Printf("rejected: %d of %d objects are not linearizable, and %d rules of watches are violated\n",
+			len(counterexamples), len(objects), len(violations))
+		os.Exit(exitRejected)
+	}
+	exitOn(errors.Join(undecided, counts.check(o.faults), checkWatchProgress(h.streams, len(o.endpoints), o.faults)))
+	fmt.Printf("accepted: %d objects and %d watches\n", len(objects), len(h.streams))
+}
+
+func exitOn(err error) {
+	if err != nil {
+		fmt.Println("inconclusive:", err)
+		os.Exit(exitInconclusive)
+	}
+}

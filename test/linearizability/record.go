@@ -1,0 +1,153 @@
+// Runs clients and watches against a cluster, and records what they see.
+
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+)
+
+// The search takes exponential time in the number of concurrent operations, and a write with an unknown outcome is
+// concurrent with all later ones. So the clients regularly go on to a new group of objects.
+const (
+	groupSize         = 4
+	groupRequestsMax  = 300
+	groupUncertainMax = 8
+)
+
+type group struct {
+	name    string
+	objects []string
+}
+
+func newGroup(number int) *group {
+	g := &group{name: fmt.Sprintf("g%03d", number)}
+	for i := range groupSize {
+		g.objects = append(g.objects, fmt.Sprintf("%s-%c", g.name, 'a'+i))
+	}
+	return g
+}
+
+type recorder struct {
+	options
+	start time.Time
+
+	mutex               sync.Mutex
+	operations          []operation
+	tally               *tally
+	group               *group
+	groups              int
+	requests, uncertain int // in this group
+}
+
+// currentGroup returns nil when the run is over. On a busy machine the run is extended until enough has succeeded.
+func (r *recorder) currentGroup() *group {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if extra := time.Since(r.start) - r.duration; extra >= r.patience || extra >= 0 && r.tally.check(r.faults) == nil {
+		return nil
+	}
+	if r.group == nil || r.requests >= groupRequestsMax || r.uncertain >= groupUncertainMax {
+		r.groups++
+		r.group, r.requests, r.uncertain = newGroup(r.groups), 0, 0
+	}
+	return r.group
+}
+
+// perform makes the operation's request, and records it with its response.
+func (r *recorder) perform(c *connection, o operation) operation {
+	o.call = time.Since(r.start)
+	o.response = c.do(o.request)
+	o.done = time.Since(r.start)
+	r.add(o)
+	if !o.definite() {
+		time.Sleep(retryPause)
+	}
+	return o
+}
+
+func (r *recorder) add(o operation) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if o.verb == list {
+		o.name = ""
+	}
+	r.operations = append(r.operations, o)
+	r.tally.add(o)
+	r.requests++
+	if o.uncertain() {
+		r.uncertain++
+	}
+}
+
+// runClient follows each write, and each read that shows a change, at once with a request for the same object through
+// another endpoint. A server lags by milliseconds, so a pause would hide that.
+func (r *recorder) runClient(client int) {
+	w := workload{random: rand.New(rand.NewPCG(r.seed, uint64(client))), client: client}
+	var connections []*connection
+	for endpoint := range r.endpoints {
+		connections = append(connections, r.connect(endpoint))
+	}
+	memories := map[string]*memory{}
+	o := operation{client: client}
+	for g := r.currentGroup(); g != nil; g = r.currentGroup() {
+		name := g.objects[w.random.IntN(groupSize)]
+		if memories[name] == nil {
+			memories[name] = &memory{missing: true}
+		}
+		for again := true; again; {
+			before := *memories[name]
+			o.request = w.next(before)
+			o.group, o.name = g, name
+			o.endpoint = (o.endpoint + 1 + w.random.IntN(max(len(connections)-1, 1))) % len(connections)
+			o = r.perform(connections[o.endpoint], o)
+			memories[name].learn(o)
+			again = o.definite() && (!o.verb.reads() || *memories[name] != before)
+		}
+	}
+}
+
+// writeMarker tries the endpoints in turn.
+func (r *recorder) writeMarker(ctx context.Context) {
+	marker := request{verb: apply, group: &group{name: markerName}, name: markerName, value: markerName}
+	for attempt := 0; ctx.Err() == nil; attempt++ {
+		endpoint := attempt % len(r.endpoints)
+		if r.perform(r.connect(endpoint), operation{request: marker, endpoint: endpoint}).definite() {
+			return
+		}
+	}
+}
+
+func record(o options) (history, *tally) {
+	r := recorder{options: o, tally: newTally(len(o.endpoints))}
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	var watching, working sync.WaitGroup
+	var watchers []*watcher
+	for endpoint := range o.endpoints {
+		w := &watcher{connection: o.connect(endpoint), endpoint: endpoint}
+		w.list()
+		watchers = append(watchers, w)
+		watching.Go(func() { w.follow(ctx) })
+	}
+	r.start = time.Now()
+	for client := range o.clients {
+		working.Go(func() { r.runClient(client) })
+	}
+	working.Wait()
+	time.AfterFunc(o.patience, cancel)
+	r.writeMarker(ctx)
+	watching.Wait()
+
+	h := history{operations: r.operations}
+	slices.SortFunc(h.operations, func(a, b operation) int { return cmp.Compare(a.call, b.call) })
+	for _, w := range watchers {
+		h.streams = append(h.streams, w.streams...)
+	}
+	return h, r.tally
+}
