@@ -16,6 +16,8 @@ RELEASE_SEVENTH=f2baaf167889d1bbdac1a1a3abf4f4331c1c2d9c
 RELEASE_EIGHTH=1c602f953b7a433e62a19d77eebfe1786a7acc21
 # 0.9.0, the last one that serves the API of Kubernetes 1.35.
 RELEASE_NINTH=842b3512707214a551ba05c87b777b5f0529bc96
+# 0.10.1, the last one whose servers answer requests from their local state.
+RELEASE_LOCAL_READS=f281d869a721f8a1603046f2e18610a20830dfb9
 # The newest one. What stands as it did then was found clean (./hack/test lint).
 RELEASE_NEWEST=f281d869a721f8a1603046f2e18610a20830dfb9
 

@@ -1,0 +1,46 @@
+# The checker itself: it accepts two kube-apiservers with etcd, also while one is killed, and it rejects a release whose
+# servers answer from their local state.
+. "$ROOT/e2e/linearizability.sh"
+. "$ROOT/hack/lib/release.sh"
+programs=${KUBERNETES:-$TOOLS/kubernetes/bin}
+[ -x "$programs/kube-apiserver" ] || fail "name a folder with etcd and kube-apiserver in KUBERNETES"
+kubernetes_pids=()
+trap 'kill -KILL "${kubernetes_pids[@]}" 2>/dev/null || true; net_finish' EXIT
+
+# apiserver_start PORT
+apiserver_start() {
+    "$programs/kube-apiserver" --etcd-servers http://127.0.0.1:2379 --bind-address 127.0.0.1 --secure-port "$1" \
+        --cert-dir pki --client-ca-file admin.crt --service-cluster-ip-range 10.43.0.0/16 \
+        --service-account-issuer https://kubernetes.default.svc --service-account-key-file admin.key \
+        --service-account-signing-key-file admin.key >"api-$1.log" 2>&1 &
+    kubernetes_pids+=($!)
+    LINEAR_ENDPOINTS+=("https://127.0.0.1:$1")
+    wait_for 300 as_admin "https://127.0.0.1:$1/"{readyz,api/v1/namespaces/default}
+}
+as_admin() { curl -ksf --fail-early -m 10 --cert admin.pem "$@"; }
+has_objects() { as_admin "${LINEAR_ENDPOINTS[0]}/api/v1/namespaces/$1/configmaps?labelSelector=history" | jq -e '.items[0]'; }
+
+echo "Kubernetes"
+openssl ecparam -genkey -noout -name prime256v1 -out admin.key
+openssl req -x509 -key admin.key -subj /O=system:masters/CN=admin -out admin.crt
+cat admin.crt admin.key >admin.pem
+"$programs/etcd" --data-dir etcd >etcd.log 2>&1 &
+kubernetes_pids+=($!)
+apiserver_start 17444
+apiserver_start 17445
+cp pki/apiserver.crt ca.pem
+linear_accepted "${LINEAR_ADMIN[@]}" -duration 10s
+
+echo "Kubernetes, of which one server is killed"
+(wait_for 120 has_objects kube-public && kill -KILL "${kubernetes_pids[2]}") &
+killer=$!
+linear_accepted "${LINEAR_ADMIN[@]}" -duration 10s -patience 15s -namespace kube-public -faults
+wait $killer
+kill -KILL "${kubernetes_pids[@]:0:2}"
+kubernetes_pids=()
+
+echo "a release without a read index"
+KATENA=$(release_build "$RELEASE_LOCAL_READS")
+net_begin 3
+linear_servers 3
+check_fails "is not linearizable" linear_check "${LINEAR_ADMIN[@]}" -duration 10s
