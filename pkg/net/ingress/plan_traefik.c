@@ -184,6 +184,20 @@ static bool names_other_option(const char *reference)
     return reference && *reference && strcmp(reference, DEFAULT_OPTION) != 0;
 }
 
+/* Traefik gives such a router the default option, whatever its entry point names. */
+static bool has_tls_settings(const json_t *ingress)
+{
+    static const char prefix[] = TRAEFIK_ANNOTATION "router.tls";
+    const char *name;
+    json_t *value;
+    json_object_foreach(json_at(ingress, "metadata", "annotations"), name, value)
+    {
+        if (!strncmp(name, prefix, strlen(prefix)))
+            return true;
+    }
+    return false;
+}
+
 bool planning_merge_tls_option(const struct planning *p, json_t *requirement)
 {
     const char *own = kube_annotation(p->ingress, TRAEFIK_TLS_OPTIONS),
@@ -197,7 +211,7 @@ bool planning_merge_tls_option(const struct planning *p, json_t *requirement)
         return false;
     if (names_other_option(of_entry))
         merge_named(p, requirement, of_entry, TRAEFIK_CONFIG_NAMESPACE);
-    else
+    if (!names_other_option(of_entry) || has_tls_settings(p->ingress))
         planning_merge_requirement(requirement, json_object_get(p->default_options, ""));
     if (json_object_size(requirement))
         json_object_set_new(requirement, "byAdmin", json_true());

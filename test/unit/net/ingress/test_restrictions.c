@@ -171,6 +171,21 @@ static void test_the_restrictions_of_entry_points(void **state)
     }
 }
 
+static void
+test_an_ingress_with_tls_settings_keeps_the_default_beside_the_option_of_the_entry_point(void **state)
+{
+    (void)state;
+    put_ingress("a", 2020, "", AT("a", "/"));
+    put_ingress("b", 2020, TRAEFIK "router.tls':'true'", AT("b", "/"));
+    put_ingress("c", 2020, TRAEFIK "router.tls.domains.0.main':'c'", AT("c", "/"));
+    put_option("kube-system", "default", CLIENT_AUTH);
+    put_option("kube-system", "lax", "{}");
+    put_values("ports: {websecure: {tls: {options: kube-system-lax@kubernetescrd}}}");
+    assert_guard("https:a/", "open");
+    assert_guard("https:b/", "certificate");
+    assert_guard("https:c/", "certificate");
+}
+
 /* A trusted proxy that reports HTTPS passes the redirect. */
 static void test_a_port_that_only_redirects_has_the_restrictions_of_https(void **state)
 {
@@ -322,6 +337,7 @@ static const struct CMUnitTest tests[] = {
     CASE(test_what_a_tls_option_requires),
     CASE(test_a_named_tls_option_replaces_the_default_unless_the_host_has_that_too),
     CASE(test_the_restrictions_of_entry_points),
+    CASE(test_an_ingress_with_tls_settings_keeps_the_default_beside_the_option_of_the_entry_point),
     CASE(test_a_port_that_only_redirects_has_the_restrictions_of_https),
     CASE(test_an_ingress_with_a_blocked_path_does_not_count_as_served),
     CASE(test_annotations_for_a_host_restrict_its_other_ingresses),
