@@ -17,11 +17,15 @@ static pthread_mutex_t one_at_a_time = PTHREAD_MUTEX_INITIALIZER;
 
 static struct gather gather_all(const struct visible_objects *sight, const char *namespace)
 {
-    struct gather gather = {
-        sight,
-        namespace,
-        {clock_wall_us(), json_object(), json_array(), json_object(), json_object(), json_object()},
-        json_array()};
+    struct gather gather = {sight,
+                            namespace,
+                            {.now_us = clock_wall_us(),
+                             .objects = json_object(),
+                             .changes = json_array(),
+                             .pods = json_object(),
+                             .nodes = json_object(),
+                             .creations = json_object()},
+                            json_array()};
     gather_objects(&gather);
     gather_observations(&gather);
     gather_changes(&gather);

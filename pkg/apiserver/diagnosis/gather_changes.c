@@ -103,8 +103,11 @@ void gather_changes(struct gather *gather)
                         .reached_us = gather->facts.now_us};
     char age[TIMEFMT_MAX];
     struct err err;
-    if (!history_walk(history, gather->facts.now_us - SPAN_US, visit, &walk, &err) && !is_full(&walk))
+    gather->facts.changes_since_us = gather->facts.now_us - SPAN_US;
+    if (!history_walk(history, gather->facts.changes_since_us, visit, &walk, &err) && !is_full(&walk))
         return;
+    if (is_full(&walk))
+        gather->facts.changes_since_us = walk.reached_us;
     timefmt_age(age, (gather->facts.now_us - walk.reached_us) / 1000000);
     json_array_append_new(gather->notes,
                           json_sprintf("Only the changes of the last %s were considered.", age));

@@ -27,6 +27,7 @@ struct diagnosis_facts {
     /* What they created, of all kinds: {RUN: [{"id", "time", "resource", "name"}]}. The name is absent if the
      * caller may not read the object. */
     json_t *creations;
+    int64_t changes_since_us; /* earlier changes and creations were not read */
 };
 
 /* Both return the caller's {"findings": […], "notes": […]}, as in docs/operations/diagnosis.md. */

@@ -50,6 +50,8 @@ static const char *list_names(struct graph *g, const json_t *creations)
 
 void undo_offer_add(json_t *description, const struct finding *f)
 {
+    if (blame_time(f->change) - f->g->facts->changes_since_us < RUN_US)
+        return; /* what the run has created before is not known */
     json_auto_t *creations = created_with(f->g, f->change);
     if (!json_at(f->change, "before") && (json_array_size(creations) > 1 || !broke_something_older(f)))
         return;

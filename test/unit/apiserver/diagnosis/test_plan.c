@@ -55,8 +55,8 @@ static void observe(const char *uid, json_t *observed)
 static int set_up(void **state)
 {
     (void)state;
-    facts = (struct diagnosis_facts){US("12:00:00"), json_object(), json_array(),
-                                     json_object(),  json_object(), json_object()};
+    facts = (struct diagnosis_facts){
+        US("12:00:00"), json_object(), json_array(), json_object(), json_object(), json_object(), 0};
     put("Node", "barn", "{'status':{" READY("True", "10:00:00") "}}");
     put("ConfigMap", "settings", "{'data':{'mode':'good'}}");
     put("Deployment", "web",
@@ -165,6 +165,10 @@ static void test_an_undo_names_what_it_deletes_and_spares_data(void **state)
     expect("SelectorMismatch Service jane");
     assert_string_equal(first("change", "undo"), "katena undo 0123456789ab");
     assert_string_equal(first("change", "undoDeletes"), "configmaps/new and 1 other object");
+    facts.changes_since_us = US("11:57:00"); /* the run may have created more before */
+    expect("SelectorMismatch Service jane");
+    assert_string_equal(first("change", "undo"), "");
+    facts.changes_since_us = 0;
     created("persistentvolumeclaims", "data");
     expect("SelectorMismatch Service jane");
     assert_string_equal(first("change", "undo"), "");
