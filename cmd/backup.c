@@ -120,9 +120,9 @@ static const struct option table[] = {
 
 int server_take_backup(struct backup_options *out, const json_t *settings, struct err *err)
 {
+    *out = (struct backup_options){.by_helper = true};
 #define TAKE(name, member) out->member = settings_last(settings, name);
     BACKUP_OPTIONS(TAKE)
-    out->by_helper = true;
     return backup_options_check(out, err);
 }
 
