@@ -14,6 +14,7 @@
 #include "base/url.h"
 #include "blob/bandwidth.h"
 #include "codec/base64.h"
+#include "codec/json.h"
 #include "https/https.h"
 
 #include <nettle/md5.h>
@@ -29,6 +30,7 @@
 #define RETRY_AFTER_MAX_S 30
 #define PAUSE_STEP_MS 50
 #define PAGES_MAX (TARGET_NAMES_MAX / 1000)
+#define FOLDERS_MAX 1000 /* whose last put is remembered; each day adds one */
 
 struct s3 {
     struct target target;
@@ -39,10 +41,10 @@ struct s3 {
     char *bucket; /* its URL */
     char *prefix; /* "" or "a/b/" */
 
-    char *version;                 /* that the last answer has named; NULL: none */
-    bool versioned;                /* some answer has named one */
-    bool keeps_versions;           /* it has refused to delete one, so only `purge` tries again */
-    char *last_key, *last_version; /* of the last put */
+    char *version;       /* that the last answer has named; NULL: none */
+    bool versioned;      /* some answer has named one */
+    bool keeps_versions; /* it has refused to delete one, so only `purge` tries again */
+    json_t *last_puts;   /* {FOLDER: {"key", "version"}} */
 };
 
 static void pace(const struct s3 *s3, struct bandwidth_flow *flow, size_t len)
@@ -233,19 +235,29 @@ static int purge(struct target *target, const char *folder, int64_t before_us, s
 
 /* ---- files ---- */
 
+/* The files that are written again and again are the newest of their folders, and take turns. */
+static void free_replaced(struct s3 *s3, const char *key)
+{
+    const char *slash = strrchr(key, '/');
+    mem_auto char *folder = mem_strndup(key, slash ? (size_t)(slash - key) : 0);
+    json_auto_t *last = json_incref(json_object_get(s3->last_puts, folder));
+    const char *version = json_str(last, "version");
+    if (json_object_size(s3->last_puts) >= FOLDERS_MAX)
+        json_object_clear(s3->last_puts);
+    json_object_set_new(s3->last_puts, folder, json_pack("{ss ss}", "key", key, "version", s3->version));
+    if (version && !strcmp(key, json_str_or_empty(last, "key")) && strcmp(s3->version, version) != 0 &&
+        !s3->keeps_versions)
+        s3->keeps_versions = delete_version(s3, key, version, &(struct err){0});
+}
+
 static int put(struct target *target, const char *name, const struct buf *bytes, struct err *err)
 {
     struct s3 *s3 = (struct s3 *)target;
     mem_auto char *key = mem_printf("%s%s", s3->prefix, name);
     int rc = ask_key(s3, "PUT", key, bytes, NULL, err);
-    if (rc || !s3->version)
-        return rc;
-    mem_auto char *last_key = s3->last_key, *last_version = s3->last_version;
-    s3->last_key = mem_strdup(key);
-    s3->last_version = mem_strdup(s3->version);
-    if (last_key && !strcmp(key, last_key) && strcmp(s3->version, last_version) != 0 && !s3->keeps_versions)
-        s3->keeps_versions = delete_version(s3, key, last_version, &(struct err){0});
-    return 0;
+    if (!rc && s3->version)
+        free_replaced(s3, key);
+    return rc;
 }
 
 static int get(struct target *target, const char *name, struct buf *out, struct err *err)
@@ -299,8 +311,7 @@ static void close_s3(struct target *target)
     free(s3->bucket);
     free(s3->prefix);
     free(s3->version);
-    free(s3->last_key);
-    free(s3->last_version);
+    json_decref(s3->last_puts);
     free(s3);
 }
 
@@ -317,6 +328,7 @@ struct target *target_s3(const struct backup_options *options, const atomic_bool
     *s3 = (struct s3){.target = {put, get, remove_file, list, close_s3, purge},
                       .options = options,
                       .give_up = give_up,
+                      .last_puts = json_object(),
                       .download.direction = BANDWIDTH_RECEIVED,
                       .bucket = mem_printf("%s%s%.*s", options->endpoint, missing_slash(options->endpoint),
                                            (int)(end - bucket), bucket),

@@ -105,6 +105,63 @@ static void only_versions_that_nothing_needs_are_stale(void **state)
     assert_string_equal(next, "n/split");
 }
 
+/* Returns the URL, the caller's. */
+static char *listen_locally(int *listener)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    int fd = *listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    assert_int_equal(bind(fd, (struct sockaddr *)&address, sizeof(address)) || listen(fd, 1) ||
+                         getsockname(fd, (struct sockaddr *)&address, &(socklen_t){sizeof(address)}) ||
+                         setenv("no_proxy", "127.0.0.1", 1),
+                     0);
+    return mem_printf("http://127.0.0.1:%d", ntohs(address.sin_port));
+}
+
+struct bucket {
+    int listener;
+    struct buf deleted; /* the paths of those requests */
+};
+
+/* For one connection, and requests without a body. Versions are numbered from 1. */
+static void *serve_versions(void *arg)
+{
+    struct bucket *bucket = arg;
+    int fd = accept4(bucket->listener, NULL, NULL, SOCK_CLOEXEC), version = 0;
+    FILE *in = fdopen(fd, "r");
+    char line[1000], path[100];
+    while (fgets(line, sizeof(line), in)) {
+        version += !strncmp(line, "PUT ", 4);
+        if (sscanf(line, "DELETE %99s", path) == 1)
+            buf_printf(&bucket->deleted, "%s ", path);
+        if (!strcmp(line, "\r\n"))
+            dprintf(fd, "HTTP/1.1 200 OK\r\nContent-Length: 0\r\nx-amz-version-id: %d\r\n\r\n", version);
+    }
+    fclose(in);
+    return NULL;
+}
+
+static void files_that_are_replaced_in_turn_leave_no_versions(void **state)
+{
+    static const char *const names[] = {"n/objects/1", "n/changes/1", "n/objects/1",
+                                        "n/changes/1", "n/objects/2", "n/objects/2"};
+    struct bucket bucket = {.deleted = BUF_INIT};
+    pthread_t server;
+    (void)state;
+    mem_auto char *endpoint = listen_locally(&bucket.listener);
+    assert_int_equal(pthread_create(&server, NULL, serve_versions, &bucket), 0);
+    const struct backup_options options = {
+        .target = "s3://b", .endpoint = endpoint, .access_key = "user", .secret_key = "secret"};
+    struct target *target = target_s3(&options, NULL);
+    for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
+        assert_int_equal(target->put(target, names[i], &(struct buf)BUF_INIT, &(struct err){0}), 0);
+    target->close(target);
+    pthread_join(server, NULL);
+    close(bucket.listener);
+    buf_auto struct buf deleted = bucket.deleted;
+    assert_string_equal(buf_str(&deleted),
+                        "/b/n/objects/1?versionId=1 /b/n/changes/1?versionId=2 /b/n/objects/2?versionId=5 ");
+}
+
 static void *serve_one_file(void *listener)
 {
     char request[4096];
@@ -127,15 +184,10 @@ static struct bandwidth_limits one_file_a_second(void *arg, const char *peer)
 static void downloads_count_for_the_bandwidth_limit(void **state)
 {
     (void)state;
-    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    int listener;
     pthread_t server;
-    assert_int_equal(bind(listener, (struct sockaddr *)&address, sizeof(address)) || listen(listener, 1) ||
-                         getsockname(listener, (struct sockaddr *)&address, &(socklen_t){sizeof(address)}) ||
-                         setenv("no_proxy", "127.0.0.1", 1) ||
-                         pthread_create(&server, NULL, serve_one_file, &listener),
-                     0);
-    mem_auto char *endpoint = mem_printf("http://127.0.0.1:%d", ntohs(address.sin_port));
+    mem_auto char *endpoint = listen_locally(&listener);
+    assert_int_equal(pthread_create(&server, NULL, serve_one_file, &listener), 0);
     const struct backup_options options = {.target = "s3://bucket",
                                            .endpoint = endpoint,
                                            .access_key = "user",
@@ -159,6 +211,7 @@ static void downloads_count_for_the_bandwidth_limit(void **state)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_full_directory_is_continued),
     cmocka_unit_test(only_versions_that_nothing_needs_are_stale),
+    cmocka_unit_test(files_that_are_replaced_in_turn_leave_no_versions),
     cmocka_unit_test(downloads_count_for_the_bandwidth_limit),
 };
 UNIT_MAIN(tests)
