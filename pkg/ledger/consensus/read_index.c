@@ -23,7 +23,7 @@ static struct read_voter *find_voter(const struct read_index *index, const uint8
 }
 
 void read_index_set_voters(struct read_index *index, const uint8_t (*keys)[TX_KEY_SIZE], size_t count,
-                           uint32_t needed)
+                           size_t unmetered, uint32_t needed)
 {
     struct read_voter *voters = mem_calloc(count + 1, sizeof(*voters));
     for (size_t i = 0; i < count; i++) {
@@ -33,10 +33,13 @@ void read_index_set_voters(struct read_index *index, const uint8_t (*keys)[TX_KE
         else
             index->recheck_us = 0;
         memcpy(voters[i].key, keys[i], TX_KEY_SIZE);
+        voters[i].metered = i >= unmetered;
+        voters[i].in_sync &= !voters[i].metered;
     }
     free(index->voters);
     index->voters = voters;
     index->voter_count = count;
+    index->unmetered = unmetered;
     index->needed = needed;
 }
 
@@ -45,10 +48,13 @@ static int64_t next_number(struct read_index *index, int64_t now_us)
     return index->numbered = MAX(now_us, index->numbered + 1);
 }
 
-void read_index_begin(struct read_index *index, struct read_waiter *waiter, uint64_t height, int64_t now_us)
+void read_index_begin(struct read_index *index, struct read_waiter *waiter, struct read_demand demand,
+                      int64_t now_us)
 {
-    struct read_queue *queue = height ? &index->responses : &index->requests;
-    *waiter = (struct read_waiter){.number = next_number(index, now_us), .height = height};
+    struct read_queue *queue = &index->queues[demand.height ? READ_RESPONSES : READ_REQUESTS];
+    if (demand.strict)
+        queue = &index->queues[demand.height ? READ_STRICT_RESPONSES : READ_STRICT_REQUESTS];
+    *waiter = (struct read_waiter){.number = next_number(index, now_us), .demand = demand};
     *(queue->first ? &queue->last->next : &queue->first) = waiter;
     queue->last = waiter;
     index->recheck_us = MIN(index->recheck_us, READ_INDEX_REPEAT_US);
@@ -79,7 +85,7 @@ static void check_answer(const struct read_index *index, struct read_voter *vote
         return;
     if (index->has(index->arg, voter->head.height, voter->head.hash)) {
         voter->confirmed = voter->answered;
-        voter->in_sync |= now_us - voter->answered < READ_INDEX_PATIENCE_US;
+        voter->in_sync |= !voter->metered && now_us - voter->answered < READ_INDEX_PATIENCE_US;
         voter->held = voter->head.height;
         voter->keeps_up |=
             voter->held >= voter->overdue && voter->held + KEEPS_UP_BLOCKS >= index->head.height;
@@ -91,22 +97,33 @@ static void check_answer(const struct read_index *index, struct read_voter *vote
 
 static bool is_satisfied_by(const struct read_waiter *waiter, const struct read_voter *voter)
 {
-    return waiter->height ? voter->held >= waiter->height : voter->confirmed >= waiter->number;
+    return waiter->demand.height ? voter->held >= waiter->demand.height : voter->confirmed >= waiter->number;
 }
 
-/* A quorum will do, or all voters that are waited for. Heights mean nothing across a reorg. */
-static bool may_pass(const struct read_index *index, const struct read_waiter *waiter)
+static uint32_t needed_by(const struct read_index *index, const struct read_waiter *waiter)
 {
-    if (waiter->height && index->head.merging)
-        return true;
-    uint32_t satisfying = 0, awaited = 0;
-    for (const struct read_voter *v = index->voters; v < index->voters + index->voter_count; v++) {
-        if (is_satisfied_by(waiter, v))
-            satisfying++;
-        else
-            awaited += v->in_sync && (v->keeps_up || !waiter->height);
-    }
-    return satisfying >= index->needed || !awaited;
+    return waiter->demand.others ?: index->needed;
+}
+
+static bool is_confirmed(const struct read_index *index, const struct read_waiter *waiter)
+{
+    uint32_t satisfying = 0;
+    for (const struct read_voter *v = index->voters; v < index->voters + index->voter_count; v++)
+        satisfying += is_satisfied_by(waiter, v);
+    return satisfying >= needed_by(index, waiter);
+}
+
+/* Of one that is not confirmed. Heights mean nothing across a reorg. */
+static bool is_worth_waiting(const struct read_index *index, const struct read_waiter *waiter)
+{
+    if (waiter->demand.height && index->head.merging)
+        return false;
+    if (waiter->demand.strict)
+        return index->voter_count >= needed_by(index, waiter);
+    for (const struct read_voter *v = index->voters; v < index->voters + index->voter_count; v++)
+        if (!is_satisfied_by(waiter, v) && v->in_sync && (v->keeps_up || !waiter->demand.height))
+            return true;
+    return false;
 }
 
 static void give_up_on_voters(struct read_index *index, const struct read_waiter *waiter)
@@ -114,9 +131,9 @@ static void give_up_on_voters(struct read_index *index, const struct read_waiter
     for (struct read_voter *v = index->voters; v < index->voters + index->voter_count; v++) {
         if (is_satisfied_by(waiter, v))
             continue;
-        v->in_sync &= waiter->height != 0;
+        v->in_sync &= waiter->demand.height != 0;
         v->keeps_up = false;
-        v->overdue = waiter->height;
+        v->overdue = waiter->demand.height;
     }
     index->recheck_us = READ_INDEX_REPEAT_US;
 }
@@ -126,9 +143,11 @@ static void take_passed(struct read_index *index, struct read_queue *queue, int6
 {
     struct read_waiter *earlier = update->passed, **end = &update->passed;
     for (struct read_waiter *waiter; (waiter = queue->first); end = &waiter->next) {
-        if (!may_pass(index, waiter)) {
-            if (now_us - waiter->number < READ_INDEX_PATIENCE_US)
-                break;
+        waiter->confirmed = is_confirmed(index, waiter);
+        bool waits = !waiter->confirmed && is_worth_waiting(index, waiter);
+        if (waits && now_us - waiter->number < READ_INDEX_PATIENCE_US)
+            break;
+        if (waits && !waiter->demand.strict) {
             give_up_on_voters(index, waiter);
             update->timed_out = true;
         }
@@ -140,41 +159,39 @@ static void take_passed(struct read_index *index, struct read_queue *queue, int6
 
 /* ---- questions ---- */
 
-/* Requests that come while a question is open share the next one. */
-static int64_t question_for_requests_us(const struct read_index *index)
+/* Waiters that come while a question is open share the next one. A response waits for voters that are writing
+ * its block, which takes anything from a millisecond on. */
+static int64_t question_for_us(const struct read_index *index, const struct read_waiter *first)
 {
-    const struct read_waiter *first = index->requests.first;
-    if (!first)
-        return INT64_MAX;
-    return first->number > index->asked ? 0 : index->asked + READ_INDEX_REPEAT_US;
-}
-
-/* The voters are writing the block, which takes anything from a millisecond on. */
-static int64_t question_for_responses_us(const struct read_index *index)
-{
-    const struct read_waiter *first = index->responses.first;
-    if (!first)
-        return INT64_MAX;
     if (first->number > index->asked)
         return 0;
+    if (!first->demand.height || index->heard < index->asked)
+        return index->asked + READ_INDEX_REPEAT_US;
     int64_t pause_us = MAX((index->asked - first->number) / 2, POLL_MIN_US);
-    return index->asked +
-           (index->heard < index->asked ? READ_INDEX_REPEAT_US : MIN(pause_us, READ_INDEX_REPEAT_US));
+    return index->asked + MIN(pause_us, READ_INDEX_REPEAT_US);
 }
 
 static int64_t next_question_us(const struct read_index *index)
 {
-    if (index->requests.first || index->responses.first)
-        return MIN(question_for_requests_us(index), question_for_responses_us(index));
-    for (size_t i = 0; i < index->voter_count; i++)
+    int64_t next_us = INT64_MAX;
+    for (const struct read_queue *q = index->queues; q < index->queues + READ_QUEUES; q++)
+        if (q->first)
+            next_us = MIN(next_us, question_for_us(index, q->first));
+    for (size_t i = 0; next_us == INT64_MAX && i < index->unmetered; i++)
         if (!index->voters[i].in_sync)
             return index->recheck_us ? index->asked + index->recheck_us : 0;
-    return INT64_MAX;
+    return next_us;
 }
 
-static int64_t deadline_us(const struct read_queue *queue)
+static void ask(struct read_index *index, int64_t now_us, struct read_update *update)
 {
-    return queue->first ? queue->first->number + READ_INDEX_PATIENCE_US : INT64_MAX;
+    update->question = index->asked = next_number(index, now_us);
+    for (const struct read_queue *q = index->queues; q < index->queues + READ_QUEUES; q++) {
+        update->to_all |= q->first != NULL;
+        update->to_metered |=
+            q->first && q->first->demand.strict && index->unmetered < needed_by(index, q->first);
+    }
+    index->recheck_us = MIN(MAX(2 * index->recheck_us, READ_INDEX_REPEAT_US), READ_INDEX_RECHECK_MAX_US);
 }
 
 struct read_update read_index_step(struct read_index *index, int64_t now_us)
@@ -185,14 +202,13 @@ struct read_update read_index_step(struct read_index *index, int64_t now_us)
             v->held = v->overdue = 0;
         check_answer(index, v, now_us);
     }
-    take_passed(index, &index->requests, now_us, &update);
-    take_passed(index, &index->responses, now_us, &update);
-    if (next_question_us(index) <= now_us) {
-        update.question = index->asked = next_number(index, now_us);
-        update.to_all = index->requests.first || index->responses.first;
-        index->recheck_us = MIN(MAX(2 * index->recheck_us, READ_INDEX_REPEAT_US), READ_INDEX_RECHECK_MAX_US);
-    }
-    update.wake_us = MIN(deadline_us(&index->requests), deadline_us(&index->responses));
-    update.wake_us = MIN(update.wake_us, next_question_us(index));
+    for (struct read_queue *q = index->queues; q < index->queues + READ_QUEUES; q++)
+        take_passed(index, q, now_us, &update);
+    if (next_question_us(index) <= now_us)
+        ask(index, now_us, &update);
+    update.wake_us = next_question_us(index);
+    for (const struct read_queue *q = index->queues; q < index->queues + READ_QUEUES; q++)
+        if (q->first)
+            update.wake_us = MIN(update.wake_us, q->first->number + READ_INDEX_PATIENCE_US);
     return update;
 }

@@ -10,6 +10,9 @@
  * voters are waited for. One that has just connected is not in sync: either of the two may have to catch up
  * first.
  *
+ * A *strict* waiter does not do with fewer voters. It fails instead, and only for its sake are voters behind
+ * metered links asked.
+ *
  * Waiters and questions are numbered by the monotonic clock, and an answer repeats its question's number. It
  * counts for all requests up to that number.
  *
@@ -31,11 +34,18 @@ struct read_head {
     bool merging; /* a reorg is not published yet, so acknowledged writes may be missing */
 };
 
+struct read_demand {
+    uint64_t height; /* that a quorum must have; 0: it waits for the heads of a quorum */
+    bool strict;
+    uint32_t others; /* so many other voters stand for the quorum; 0: it takes the quorum itself */
+};
+
 /* Its owner keeps it until it has passed. */
 struct read_waiter {
     struct read_waiter *next;
     int64_t number;
-    uint64_t height; /* that a quorum must have; 0: it waits for the heads of a quorum */
+    struct read_demand demand;
+    bool confirmed; /* it has passed with all that it demanded */
 };
 
 struct read_queue {
@@ -44,7 +54,7 @@ struct read_queue {
 
 struct read_voter {
     uint8_t key[TX_KEY_SIZE];
-    bool in_sync;
+    bool metered, in_sync;
     int64_t confirmed; /* the newest question whose answer was on this node's chain */
     int64_t answered;  /* the question that `head` answers; 0: no answer waits for blocks */
     struct read_head head;
@@ -54,6 +64,8 @@ struct read_voter {
     uint64_t overdue; /* a response has waited in vain for its copy of that block */
 };
 
+enum { READ_REQUESTS, READ_RESPONSES, READ_STRICT_REQUESTS, READ_STRICT_RESPONSES, READ_QUEUES };
+
 /* Zeroed, with `has` set, it has no voters. */
 struct read_index {
     /* Whether this node's chain has a block that is not above its head. */
@@ -62,21 +74,22 @@ struct read_index {
     struct read_head head; /* this node's; the owner keeps it current */
 
     struct read_voter *voters;
-    size_t voter_count;
+    size_t voter_count, unmetered;
     uint32_t needed;
-    struct read_queue requests, responses;
+    struct read_queue queues[READ_QUEUES];
     int64_t numbered, asked, heard; /* the newest number, question, and question that was answered */
     int64_t recheck_us;
 };
 
 void read_index_free(struct read_index *index);
 
-/* The other voters that can be asked, and how many of them make a quorum, with this node if it votes. */
+/* The other voters that can be asked, the unmetered ones first, and how many of them make a quorum, with this
+ * node if it votes. */
 void read_index_set_voters(struct read_index *index, const uint8_t (*keys)[TX_KEY_SIZE], size_t count,
-                           uint32_t needed);
+                           size_t unmetered, uint32_t needed);
 
-/* height: see struct read_waiter. */
-void read_index_begin(struct read_index *index, struct read_waiter *waiter, uint64_t height, int64_t now_us);
+void read_index_begin(struct read_index *index, struct read_waiter *waiter, struct read_demand demand,
+                      int64_t now_us);
 
 /* An answer. Those of strangers, and to questions that were not asked, are ignored. */
 void read_index_hear(struct read_index *index, const uint8_t key[TX_KEY_SIZE], int64_t question,
@@ -87,6 +100,7 @@ struct read_update {
     bool timed_out;             /* some of them, and some voters are no longer waited for */
     int64_t question;           /* to be sent; 0: none */
     bool to_all;                /* otherwise only to the voters that are not in sync */
+    bool to_metered;            /* otherwise only to the others */
     int64_t wake_us;            /* when to step at the latest; INT64_MAX: no need */
 };
 struct read_update read_index_step(struct read_index *index, int64_t now_us);

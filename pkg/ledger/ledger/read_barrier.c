@@ -64,7 +64,8 @@ static int64_t step_and_unlock(struct read_barriers *b)
 {
     buf_auto struct buf keys = BUF_INIT;
     struct read_update update = read_index_step(&b->index, clock_mono_us());
-    for (size_t i = 0; update.question && i < b->index.voter_count; i++)
+    size_t askable = update.to_metered ? b->index.voter_count : b->index.unmetered;
+    for (size_t i = 0; update.question && i < askable; i++)
         if (update.to_all || !b->index.voters[i].in_sync)
             buf_append(&keys, b->index.voters[i].key, TX_KEY_SIZE);
     if (update.wake_us < b->timer_us) {
@@ -100,11 +101,11 @@ static int64_t on_timer(void *arg)
 
 /* ---- following the ledger ---- */
 
-static void set_voters(struct read_barriers *b, const struct buf *keys, uint32_t needed)
+static void set_voters(struct read_barriers *b, const struct buf *keys, size_t unmetered, uint32_t needed)
 {
     pthread_mutex_lock(&b->lock);
-    read_index_set_voters(&b->index, (const void *)keys->data, keys->len / TX_KEY_SIZE, needed);
-    atomic_store(&b->has_voters, keys->len > 0);
+    read_index_set_voters(&b->index, (const void *)keys->data, keys->len / TX_KEY_SIZE, unmetered, needed);
+    atomic_store(&b->has_voters, unmetered > 0);
     if (keys->len && !b->timer_started) {
         b->timer_started = true;
         worker_init(&b->timer, on_timer, b);
@@ -118,14 +119,14 @@ static bool can_be_asked(struct ledger *ledger, const struct consensus_validator
     size_t count;
     const struct registry_validator *registry = consensus_registry(ledger->core, &count);
     const struct registry_validator *entry = registry_find(registry, count, validator->key);
-    return entry && entry->program.level >= PROGRAM_LEVEL_READ_INDEX && !validator->metered &&
+    return entry && entry->program.level >= PROGRAM_LEVEL_READ_INDEX &&
            ledger_counts_as_live(ledger, validator);
 }
 
 void read_barriers_follow_voters(struct ledger *ledger)
 {
     mem_auto struct consensus_validator *all = mem_alloc(REGISTRY_MAX * sizeof(*all));
-    buf_auto struct buf keys = BUF_INIT;
+    buf_auto struct buf keys = BUF_INIT, metered = BUF_INIT;
     size_t count = consensus_validators(ledger->core, all, REGISTRY_MAX);
     uint32_t needed = consensus_quorum(ledger->core);
     for (size_t i = 0; i < count && i < REGISTRY_MAX && !ledger->stuck_said; i++) {
@@ -134,9 +135,11 @@ void read_barriers_follow_voters(struct ledger *ledger)
         if (!memcmp(all[i].key, ledger_node_public(ledger), TX_KEY_SIZE))
             needed--;
         else if (can_be_asked(ledger, &all[i]))
-            buf_append(&keys, all[i].key, TX_KEY_SIZE);
+            buf_append(all[i].metered ? &metered : &keys, all[i].key, TX_KEY_SIZE);
     }
-    set_voters(ledger->barriers, &keys, needed);
+    size_t unmetered = keys.len / TX_KEY_SIZE;
+    buf_append(&keys, metered.data, metered.len);
+    set_voters(ledger->barriers, &keys, unmetered, needed);
 }
 
 void read_barriers_follow_head(struct ledger *ledger)
@@ -170,7 +173,7 @@ void read_barriers_receive(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE]
 
 void read_barriers_free(struct read_barriers *b)
 {
-    set_voters(b, &(struct buf)BUF_INIT, 0);
+    set_voters(b, &(struct buf)BUF_INIT, 0, 0);
     if (b->timer_started) {
         worker_stop(&b->timer);
         worker_free(&b->timer);
@@ -189,8 +192,9 @@ bool ledger_needs_barrier(const struct ledger *ledger)
 
 static void add_waiter(struct read_barriers *b, struct ledger_barrier *barrier, uint64_t height)
 {
+    const struct read_demand demand = {height, barrier->strict, barrier->others};
     pthread_mutex_lock(&b->lock);
-    read_index_begin(&b->index, &barrier->waiter, height, clock_mono_us());
+    read_index_begin(&b->index, &barrier->waiter, demand, clock_mono_us());
     step_and_unlock(b);
 }
 

@@ -6,13 +6,17 @@
 #include "consensus/read_index.h"
 #include "ledger/ledger.h"
 
-/* The caller sets `passed`, and keeps the struct until that is called. */
+/* The caller sets all but `waiter`, and keeps the struct until `passed` is called. waiter.confirmed then says
+ * whether enough voters have answered. */
 struct ledger_barrier {
     struct read_waiter waiter;
     void (*passed)(struct ledger_barrier *barrier);
+    bool strict;     /* as in struct read_demand, ... */
+    uint32_t others; /* ... and so is this */
 };
 
-/* False: there is no other voter to ask, so a barrier would pass at once. Takes no lock; any thread. */
+/* False: there is no other voter to ask, so a barrier that is not strict would pass at once. Takes no lock;
+ * any thread. */
 bool ledger_needs_barrier(const struct ledger *ledger);
 
 /* Calls barrier->passed once, within READ_INDEX_PATIENCE_US, perhaps before it returns. It runs on any

@@ -42,7 +42,7 @@ static struct read_head at(uint64_t height)
 static int64_t begin(size_t waiter)
 {
     now_us += MS;
-    read_index_begin(&reads, &waiters[waiter], 0, now_us);
+    read_index_begin(&reads, &waiters[waiter], (struct read_demand){0}, now_us);
     step_after(0);
     return update.question;
 }
@@ -51,7 +51,7 @@ static void set_up_in_sync(size_t voters, uint32_t needed)
 {
     now_us = 1000000;
     reads = (struct read_index){.has = has, .head = at(HEAD)};
-    read_index_set_voters(&reads, keys, voters, needed);
+    read_index_set_voters(&reads, keys, voters, voters, needed);
     step_after(0);
     int64_t question = update.question;
     for (size_t i = 0; i < voters; i++)
@@ -116,7 +116,7 @@ static void test_a_fork_is_waited_out(void **state)
     step_after(READ_INDEX_REPEAT_US + MS);
     reads.head.merging = true;
     answer(0, update.question, at(HEAD));
-    assert_ptr_equal(reads.requests.first, &waiters[0]);
+    assert_ptr_equal(reads.queues[READ_REQUESTS].first, &waiters[0]);
     reads.head.merging = false;
     step_after(MS);
     assert_ptr_equal(update.passed, &waiters[0]);
@@ -139,10 +139,10 @@ static void test_a_voter_that_goes_down_is_not_waited_for(void **state)
     (void)state;
     set_up_in_sync(3, 2);
     answer(0, begin(0), at(HEAD));
-    read_index_set_voters(&reads, keys, 2, 2);
+    read_index_set_voters(&reads, keys, 2, 2, 2);
     step_after(MS);
     assert_null(update.passed);
-    read_index_set_voters(&reads, keys, 1, 2);
+    read_index_set_voters(&reads, keys, 1, 1, 2);
     step_after(MS);
     assert_ptr_equal(update.passed, &waiters[0]);
 }
@@ -177,7 +177,7 @@ static void test_nobody_waits_for_a_node_to_catch_up_after_it_connects(void **st
 {
     (void)state;
     set_up_in_sync(0, 1);
-    read_index_set_voters(&reads, keys, 2, 1);
+    read_index_set_voters(&reads, keys, 2, 2, 1);
     step_after(MS);
     answer(0, update.question, at(HEAD + 1000));
     begin(0);
@@ -191,7 +191,7 @@ static void test_nobody_waits_for_a_node_to_catch_up_after_it_connects(void **st
 static int64_t respond(size_t waiter)
 {
     now_us += MS;
-    read_index_begin(&reads, &waiters[waiter], reads.head.height, now_us);
+    read_index_begin(&reads, &waiters[waiter], (struct read_demand){.height = reads.head.height}, now_us);
     step_after(0);
     return update.question;
 }
@@ -241,7 +241,92 @@ static void test_a_voter_that_stores_nothing_delays_one_response(void **state)
     assert_ptr_equal(update.passed, &waiters[2]);
 }
 
+static int64_t begin_strict(size_t waiter, uint64_t height, uint32_t others)
+{
+    now_us += MS;
+    read_index_begin(&reads, &waiters[waiter], (struct read_demand){height, true, others}, now_us);
+    step_after(0);
+    return update.question;
+}
+
+static void assert_passed(size_t waiter, bool confirmed)
+{
+    assert_ptr_equal(update.passed, &waiters[waiter]);
+    assert_int_equal(waiters[waiter].confirmed, confirmed);
+}
+
+static void test_a_strict_waiter_fails_without_a_quorum_and_delays_nobody(void **state)
+{
+    (void)state;
+    set_up_in_sync(0, 1);
+    begin_strict(0, 0, 0);
+    assert_passed(0, false);
+
+    read_index_set_voters(&reads, keys, 1, 1, 1);
+    begin_strict(0, 0, 0);
+    int64_t began_us = now_us;
+    begin(1);
+    assert_passed(1, false);
+    do
+        step_after(update.wake_us - now_us);
+    while (!update.passed);
+    assert_passed(0, false);
+    assert_int_equal(now_us - began_us, READ_INDEX_PATIENCE_US);
+
+    answer(0, begin_strict(0, 0, 0), at(HEAD));
+    assert_passed(0, true);
+}
+
+static void test_a_strict_response_fails_if_its_block_stays_alone(void **state)
+{
+    (void)state;
+    set_up_in_sync(1, 1);
+    reads.head = at(HEAD + 1);
+    for (begin_strict(0, HEAD + 1, 0); !update.passed; step_after(update.wake_us - now_us))
+        answer(0, update.question, at(HEAD));
+    assert_passed(0, false);
+
+    begin_strict(0, HEAD + 1, 0);
+    reads.head.merging = true;
+    step_after(MS);
+    assert_passed(0, false);
+}
+
+static void test_a_whole_side_stands_for_the_quorum(void **state)
+{
+    (void)state;
+    set_up_in_sync(2, 3);
+    int64_t question = begin_strict(0, 0, 2);
+    answer(0, question, at(HEAD));
+    assert_null(update.passed);
+    answer(1, question, at(HEAD));
+    assert_passed(0, true);
+}
+
+static void test_a_metered_voter_is_asked_only_if_a_strict_waiter_needs_it(void **state)
+{
+    (void)state;
+    set_up_in_sync(2, 1);
+    read_index_set_voters(&reads, keys, 2, 1, 1);
+    int64_t question = begin_strict(0, 0, 0);
+    assert_false(update.to_metered);
+    answer(0, question, at(HEAD));
+
+    read_index_set_voters(&reads, keys, 2, 0, 1);
+    question = begin_strict(0, 0, 0);
+    assert_true(update.to_metered);
+    answer(1, question, at(HEAD));
+    assert_passed(0, true);
+    assert_int_equal(begin(1), 0);
+    assert_passed(1, false);
+    assert_int_equal(update.wake_us, INT64_MAX);
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test_teardown(test_a_strict_waiter_fails_without_a_quorum_and_delays_nobody, tear_down),
+    cmocka_unit_test_teardown(test_a_strict_response_fails_if_its_block_stays_alone, tear_down),
+    cmocka_unit_test_teardown(test_a_whole_side_stands_for_the_quorum, tear_down),
+    cmocka_unit_test_teardown(test_a_metered_voter_is_asked_only_if_a_strict_waiter_needs_it, tear_down),
     cmocka_unit_test_teardown(test_a_response_waits_until_a_quorum_has_what_it_reveals, tear_down),
     cmocka_unit_test_teardown(test_a_voter_that_stores_nothing_delays_one_response, tear_down),
     cmocka_unit_test_teardown(test_a_reader_waits_for_the_heads_of_a_quorum, tear_down),

@@ -19,7 +19,7 @@ static void on_passed(struct ledger_barrier *barrier)
 static void begin(struct reader *reader, struct ledger *ledger)
 {
     sem_init(&reader->passed, 0, 0);
-    reader->barrier.passed = on_passed;
+    reader->barrier = (struct ledger_barrier){.passed = on_passed};
     ledger_barrier_begin(ledger, &reader->barrier);
 }
 
