@@ -39,6 +39,12 @@ void orphan_set_in_order(struct tx *form)
         add_to_intent(form, "\"inOrder\":true");
 }
 
+bool orphan_is_exact(const struct tx *tx)
+{
+    json_auto_t *intent = orphan_intent(tx);
+    return json_bool_at(intent, "exact");
+}
+
 bool orphan_ends_transient(const struct tx *tx)
 {
     json_auto_t *intent = orphan_intent(tx);

@@ -88,7 +88,8 @@ struct tx *orphan_removal(struct api_server *server, const struct resource_key *
 
 /* Facts in the intent. in_order: the earlier orphans of its object were decided before it. transient: it
  * removes what its own branch had created. cause: of what is no rebased form, the orphan for which it was
- * made. */
+ * made. exact: it is a program's conditional write. */
+bool orphan_is_exact(const struct tx *tx);
 void orphan_set_in_order(struct tx *form);
 bool orphan_is_in_order(const struct tx *tx);
 void orphan_set_transient(struct tx *form);

@@ -191,6 +191,7 @@ static struct replay_case case_of(const struct outcome *o)
     return (struct replay_case){.kind = o->part.kind,
                                 .verb = o->part.verb,
                                 .strict = o->part.tx->strict,
+                                .exact = orphan_is_exact(o->part.tx),
                                 .base = o->part.base,
                                 .orphan = o->part.orphan,
                                 .current = o->current};
@@ -198,13 +199,14 @@ static struct replay_case case_of(const struct outcome *o)
 
 /* newest: the transaction that made o->current. */
 static void decide_against(struct orphan_attempt *a, struct outcome *o, const uint8_t newest[TX_ID_SIZE],
-                           bool strict)
+                           bool with_conditions)
 {
     struct orphan_history history = {
         .server = a->server, .part = &o->part, .writer = &a->writer, .steps = a->steps};
     struct replay_case c = case_of(o);
     memcpy(history.newest, newest, TX_ID_SIZE);
-    c.strict = strict;
+    c.strict &= with_conditions;
+    c.exact &= with_conditions;
     c.authors = (struct replay_authors){orphan_history_author, &history};
     replay_decide(&o->decision, &c);
 }
@@ -254,10 +256,10 @@ static void decide(struct orphan_attempt *a, struct outcome *o)
         lose(o, "the other side has stored the object in another version");
         return;
     }
-    decide_against(a, o, a->call.live_state.tx_id, o->part.tx->strict);
+    decide_against(a, o, a->call.live_state.tx_id, true);
     if (o->decision.outcome == REPLAY_LOST)
         lost(o, o->decision.reason);
-    if (o->part.verb == REPLAY_CREATE && o->current)
+    if (o->part.verb == REPLAY_CREATE && o->current && !orphan_is_exact(o->part.tx))
         orphan_alias_add(a->aliases, &o->part.output->key, o->part.output->uid,
                          json_str_or_empty(o->current, "metadata", "uid"));
 }

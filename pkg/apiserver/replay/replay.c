@@ -15,6 +15,8 @@ static const char lost_deleted[] = "the object was deleted";
 static const char lost_replaced[] = "the object was deleted, and a new object has the same name";
 static const char lost_strict[] =
     "the change required a specific resourceVersion, and the object has changed";
+static const char lost_exists[] = "another object was created with the same name";
+static const char lost_exact[] = "the change was conditional, and the object has changed";
 static const char lost_unknown[] = "the version that it was based on is no longer known";
 
 static const char *uid_of(const json_t *object)
@@ -78,7 +80,9 @@ static void decide_create(struct replay_decision *out, const struct replay_case 
         out->merged = json_deep_copy(c->orphan);
         return;
     }
-    if (!*uid_of(c->orphan) || is_other(c->orphan, c->current))
+    if (c->exact && is_other(c->orphan, c->current))
+        replay_lose(out, c, lost_exists);
+    else if (!*uid_of(c->orphan) || is_other(c->orphan, c->current))
         merge(out, c, NULL, true);
 }
 
@@ -91,6 +95,8 @@ static void decide_change(struct replay_decision *out, const struct replay_case 
         replay_lose(out, c, lost_replaced);
     else if (c->strict && replay_has_rival(c))
         replay_lose(out, c, lost_strict);
+    else if (c->exact && replay_has_changed(c))
+        replay_lose(out, c, lost_exact);
     else
         merge(out, c, c->base, false);
 }
@@ -116,6 +122,8 @@ static void decide_delete(struct replay_decision *out, const struct replay_case 
         replay_lose(out, c, lost_unknown);
     else if (c->strict && replay_has_rival(c))
         replay_lose(out, c, lost_strict);
+    else if (c->exact && replay_has_changed(c))
+        replay_lose(out, c, lost_exact);
     else if (c->orphan)
         merge(out, c, c->base, false);
     else

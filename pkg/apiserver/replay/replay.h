@@ -38,6 +38,7 @@ struct replay_case {
     const struct schema_kind *kind;
     enum replay_verb verb;
     bool strict;                   /* the client gave a resourceVersion */
+    bool exact;                    /* a program's conditional write: any difference from base defeats it */
     const json_t *base;            /* what it was built on; NULL for a create, or where that is lost */
     const json_t *orphan;          /* what it made; NULL for a delete, unless that began with a mark */
     const json_t *current;         /* what is there now; NULL: nothing */

@@ -50,6 +50,8 @@ enum replay_rule replay_rule_of(const struct replay_walk *walk);
 
 /* Whether current differs from base in more than what the server and controllers maintain. */
 bool replay_has_rival(const struct replay_case *c);
+/* Whether anybody has changed anything since the base, its status included. */
+bool replay_has_changed(const struct replay_case *c);
 
 /* The merged value, a new reference; NULL: absent. */
 json_t *replay_merge(struct replay_walk *walk, struct replay_place place, struct replay_three v);

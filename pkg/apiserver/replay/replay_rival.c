@@ -112,3 +112,18 @@ bool replay_has_rival(const struct replay_case *c)
     return c->verb == REPLAY_CHANGE && !same_status(c->base, c->current) &&
            !same_status(c->base, c->orphan) && same_edits(c->kind, c->base, c->orphan);
 }
+
+static json_t *without_server_fields(const json_t *object)
+{
+    json_t *out = json_deep_copy(object);
+    remove_members(json_object_get(out, "metadata"), server_fields);
+    return out;
+}
+
+bool replay_has_changed(const struct replay_case *c)
+{
+    if (!c->base)
+        return true;
+    json_auto_t *base = without_server_fields(c->base), *current = without_server_fields(c->current);
+    return !json_equal(base, current);
+}

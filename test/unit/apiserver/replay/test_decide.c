@@ -68,7 +68,7 @@ static void check_row(const struct row *row)
     json_auto_t *orphan = value_of(row->orphan);
     json_auto_t *current = value_of(row->current);
     json_auto_t *expected = value_of(row->merged);
-    struct replay_case c = {kind_of(row->kind), row->verb, row->strict, base, orphan, current, {0}};
+    struct replay_case c = {kind_of(row->kind), row->verb, row->strict, false, base, orphan, current, {0}};
     struct replay_decision decision;
     replay_decide(&decision, &c);
     char *losses = losses_text(&decision);
@@ -399,6 +399,43 @@ static void test_strict(void **state)
     CHECK(rows);
 }
 
+static enum replay_outcome outcome_if(bool exact, enum replay_verb verb, const char *base_text,
+                                      const char *orphan_text, const char *current_text)
+{
+    json_auto_t *base = value_of(base_text), *orphan = value_of(orphan_text),
+                *current = value_of(current_text);
+    const struct replay_case c = {kind_of(DEPLOY), verb, verb != REPLAY_CREATE, exact, base, orphan,
+                                  current,         {0}};
+    struct replay_decision decision;
+    replay_decide(&decision, &c);
+    enum replay_outcome outcome = decision.outcome;
+    replay_decision_free(&decision);
+    return outcome;
+}
+
+static void test_a_programs_conditions_are_not_weakened(void **state)
+{
+    (void)state;
+    const char *base = "{" META(",'resourceVersion':'1'") ",'spec':{'replicas':1}}";
+    const char *replayed = "{" META(",'resourceVersion':'9'") ",'spec':{'replicas':1}}";
+    const char *reported = "{" META() ",'spec':{'replicas':1},'status':{'replicas':1}}";
+    const char *scaled = "{" META() ",'spec':{'replicas':2}}";
+    const char *rival = "{'metadata':{'name':'x','uid':'u2'},'spec':{'paused':true}}";
+
+    assert_int_equal(outcome_if(true, REPLAY_CHANGE, base, scaled, replayed), REPLAY_PUT);
+    assert_int_equal(outcome_if(false, REPLAY_CHANGE, base, scaled, reported), REPLAY_PUT);
+    assert_int_equal(outcome_if(true, REPLAY_CHANGE, base, scaled, reported), REPLAY_LOST);
+
+    assert_int_equal(outcome_if(true, REPLAY_DELETE, base, NULL, replayed), REPLAY_REMOVE);
+    assert_int_equal(outcome_if(false, REPLAY_DELETE, base, NULL, reported), REPLAY_REMOVE);
+    assert_int_equal(outcome_if(true, REPLAY_DELETE, base, NULL, reported), REPLAY_LOST);
+
+    assert_int_equal(outcome_if(true, REPLAY_CREATE, NULL, base, NULL), REPLAY_PUT);
+    assert_int_equal(outcome_if(true, REPLAY_CREATE, NULL, base, replayed), REPLAY_NOTHING);
+    assert_int_equal(outcome_if(false, REPLAY_CREATE, NULL, base, rival), REPLAY_PUT);
+    assert_int_equal(outcome_if(true, REPLAY_CREATE, NULL, base, rival), REPLAY_LOST);
+}
+
 #define REVISION(n) ",'generation':" #n ",'annotations':{'deployment.kubernetes.io/revision':'" #n "'}"
 #define DELETED ",'deletionTimestamp':'2026-01-01T00:00:00Z'"
 #define EVICTED "'status':{'conditions':[{'type':'katena.io/EvictedAsUnreachable','status':'True'}]}"
@@ -525,7 +562,7 @@ static void test_losing_tells_all(void **state)
     json_auto_t *base = jq("{" META() ",'data':{'a':'1','b':'1','c':'1'}}");
     json_auto_t *orphan = jq("{" META() ",'data':{'a':'2','b':'2','c':'1'}}");
     json_auto_t *current = jq("{" META() ",'data':{'a':'1','b':'2','c':'1'}}");
-    struct replay_case c = {kind_of(CM), REPLAY_CHANGE, false, base, orphan, current, {0}};
+    struct replay_case c = {kind_of(CM), REPLAY_CHANGE, false, false, base, orphan, current, {0}};
     struct replay_decision decision;
     replay_lose(&decision, &c, "why");
     char *losses = losses_text(&decision);
@@ -540,7 +577,7 @@ static void test_losing_a_new_object(void **state)
 {
     (void)state;
     json_auto_t *orphan = jq("{'metadata':{'name':'x','uid':'u','labels':{'l':'1'}},'spec':{'replicas':1}}");
-    struct replay_case c = {kind_of(DEPLOY), REPLAY_CREATE, false, NULL, orphan, NULL, {0}};
+    struct replay_case c = {kind_of(DEPLOY), REPLAY_CREATE, false, false, NULL, orphan, NULL, {0}};
     struct replay_decision decision;
     replay_lose(&decision, &c, NULL);
     char *losses = losses_text(&decision);
@@ -571,6 +608,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_create),
     cmocka_unit_test(test_deleted),
     cmocka_unit_test(test_strict),
+    cmocka_unit_test(test_a_programs_conditions_are_not_weakened),
     cmocka_unit_test(test_strict_without_a_rival),
     cmocka_unit_test(test_unknown),
     cmocka_unit_test(test_managers),

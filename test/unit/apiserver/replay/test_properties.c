@@ -188,8 +188,14 @@ static void assert_same(const json_t *a, const json_t *b)
 
 static struct replay_decision decide(const json_t *base, const json_t *orphan, const json_t *current)
 {
-    struct replay_case c = {
-        registry_by_resource("apps", "v1", "deployments"), REPLAY_CHANGE, false, base, orphan, current, {0}};
+    struct replay_case c = {registry_by_resource("apps", "v1", "deployments"),
+                            REPLAY_CHANGE,
+                            false,
+                            false,
+                            base,
+                            orphan,
+                            current,
+                            {0}};
     struct replay_decision decision;
     replay_decide(&decision, &c);
     assert_int_not_equal(decision.outcome, REPLAY_LOST);
