@@ -20,7 +20,9 @@ const struct help partition_help = {
         {"policy Available|Safe|Strict",
          "Set the policy of the cluster. The label katena.io/partition-policy overrides it for a namespace."},
         {"witness IP[:PORT]|gateway|none", "Set the witness. Under Safe, exactly half of the nodes count as "
-                                           "the majority while they reach it."}),
+                                           "the majority while they reach it."},
+        {"consistency on|off", "On: under Safe and Strict, only the majority serves the writes and current "
+                               "reads of service accounts. This is the default in a new cluster."}),
     .sections =
         {{"Policies",
           HELP_LIST({"Available", "Every side takes over all workloads."},
@@ -60,10 +62,13 @@ static void print_settings(const json_t *status)
            strcmp(policy, json_str_or_empty(status, "inForce")) ? " (not in force)" : "");
     json_object_foreach(json_at(status, "namespaces"), name, label)
         printf("           %s in namespace %s\n", json_or_empty_(label), name);
+    printf("Programs:  consistency %s\n", json_str(status, "consistency") ?: "off");
+    json_object_foreach(json_at(status, "accounts"), name, label)
+        printf("           Available for %s\n", name);
     printf("Witness:   %s%s\n", address ?: "none",
            address && strcmp(address, witness) != 0 ? " (the default gateway)" : "");
     if (json_at(status, "pending"))
-        puts("           A change of the policy, a label or the witness is not final yet.");
+        puts("           A change of these settings or of a label is not final yet.");
 }
 
 static void print_side(const json_t *status)
@@ -95,6 +100,8 @@ static void print_minority_advice(const json_t *status)
         return;
     puts("\nUnder Safe, this side does not take over StatefulSets, Jobs, CronJobs, volumes or Leases.\n"
          "Under Strict, it also refuses writes and stops its stateful pods.");
+    if (!strcmp(json_str_or_empty(status, "consistency"), "on"))
+        puts("Under both, it refuses the writes and current reads of service accounts.");
     if (json_bool_at(status, "committee"))
         puts("Only the side with the quorum of the committee is the majority. See: katena committee status");
     else
@@ -152,13 +159,20 @@ static int set_witness(struct remote *remote, const void *arguments, const char 
     return change(remote, "witness", word, err) ?: show_status(remote, arguments, NULL, err);
 }
 
+static int set_consistency(struct remote *remote, const void *arguments, const char *word, struct err *err)
+{
+    return change(remote, "consistency", word, err) ?: show_status(remote, arguments, NULL, err);
+}
+
 int cmd_partition(int argc, char **argv)
 {
     static const struct option none[] = {{0}};
-    static const struct subcommands all = {
-        .options = {&partition_help, "", none, NULL},
-        .words_max = 1,
-        .list = {{"status", show_status}, {"policy", set_policy}, {"witness", set_witness}}};
+    static const struct subcommands all = {.options = {&partition_help, "", none, NULL},
+                                           .words_max = 1,
+                                           .list = {{"status", show_status},
+                                                    {"policy", set_policy},
+                                                    {"witness", set_witness},
+                                                    {"consistency", set_consistency}}};
     struct remote_options remote = {0};
     return subcommand_run(&all, &remote, NULL, argc, argv);
 }

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "cluster/partition_settings.h"
 #include "cluster/witness_probe.h"
+#include "codec/json.h"
 #include "helpers/partition/partition_rule.h"
 
 #include <string.h>
@@ -47,6 +48,61 @@ static void check_cluster(json_t *findings, const struct node_options *node,
         check_witness(findings, witness);
 }
 
+/* ---- plugins that a pod needs to start ---- */
+
+struct plugin_search {
+    json_t *findings;
+    const struct partition_config *config;
+};
+
+/* "CNI" or "CSI", by the host directories that it mounts; NULL: neither. */
+static const char *plugin_type(const json_t *pod_spec)
+{
+    size_t i;
+    const json_t *volume;
+    json_array_foreach(json_at(pod_spec, "volumes"), i, volume)
+    {
+        const char *path = json_str_or_empty(volume, "hostPath", "path");
+        if (strstr(path, "/cni/"))
+            return "CNI";
+        if (strstr(path, "/plugins_registry"))
+            return "CSI";
+    }
+    return NULL;
+}
+
+static void check_plugin(void *arg, const struct state_object *state)
+{
+    const struct plugin_search *search = arg;
+    json_auto_t *daemon_set = json_parse_stored(state->content, state->content_len, NULL);
+    const json_t *spec = json_at(daemon_set, "spec", "template", "spec");
+    const char *type = plugin_type(spec), *namespace = state->key.namespace;
+    const char *account = json_str(spec, "serviceAccountName") ?: "default";
+    mem_auto char *user = mem_printf("system:serviceaccount:%s:%s", namespace, account);
+    if (type && !json_object_get(search->config->accounts, user))
+        add(search->findings,
+            json_sprintf("the %s plugin %s/%s is refused on a side without the majority, where pods that "
+                         "need it may not start",
+                         type, namespace, state->key.name),
+            json_sprintf("kubectl label serviceaccount -n %s %s " PARTITION_POLICY_LABEL "=Available",
+                         namespace, account));
+}
+
+static int check_plugins(json_t *findings, struct blockstore *store, const struct partition_config *config,
+                         struct err *err)
+{
+    static const struct resource_key daemon_sets = {"apps", "daemonsets", NULL, NULL};
+    struct plugin_search search = {findings, config};
+    const struct blockstore_final_read read = {&daemon_sets, 1, check_plugin, &search};
+    uint64_t height = BLOCKSTORE_AT_HEAD;
+    if (config->consistency != CONSISTENCY_ON || config->policy != PARTITION_SAFE ||
+        json_object_size(config->members) < 2)
+        return 0;
+    return blockstore_read_final(store, &read, &height, err);
+}
+
+/* ---- the check ---- */
+
 static void check_new_cluster(json_t *findings, const struct node_options *node)
 {
     const char *witness = node->partition_witness ?: PARTITION_WITNESS_GATEWAY;
@@ -71,7 +127,8 @@ json_t *check_partition(const struct node_options *node)
         return findings;
     }
     if (blockstore_open(&store, &(struct blockstore_options){.dir = dir, .read_only = true}, &err) ||
-        partition_config_load(&config, store, BLOCKSTORE_AT_HEAD, &err))
+        partition_config_load(&config, store, BLOCKSTORE_AT_HEAD, &err) ||
+        check_plugins(findings, store, &config, &err))
         add(findings, json_sprintf("the partition policy cannot be read: %s", err.message),
             json_string("run this against a running node: katena partition status"));
     else

@@ -146,6 +146,7 @@ static const struct step {
     {VALIDATE, CREATE | UPDATE, ADMISSION_GROUP, "mutatingadmissionpolicybindings",
      admission_policy_param_ref},
     {VALIDATE, CREATE, ADMISSION_GROUP, "mutatingadmissionpolicybindings", admission_served_by_all},
+    {VALIDATE, CREATE | UPDATE, "", "serviceaccounts", admission_account_policy},
     {VALIDATE, CREATE | UPDATE, "", "*+", admission_owner_references},
     {VALIDATE, ALL, "", "*/*", admission_policies},
     {VALIDATE, ALL, "", "*/*", admission_webhooks_validate},

@@ -23,4 +23,7 @@ bool admission_step_is_on(admission_step_fn step);
 /* The step of OwnerReferencesPermissionEnforcement (admission_owner_references.c). */
 int admission_owner_references(struct api_call *call, json_t *object);
 
+/* The partition policy label of a ServiceAccount (admission_partition.c). */
+int admission_account_policy(struct api_call *call, json_t *object);
+
 #endif

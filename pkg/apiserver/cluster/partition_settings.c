@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "cluster/witness_probe.h"
 #include "codec/json.h"
+#include "context/feature_level.h"
 #include "context/partition_state.h"
 #include "helpers/partition/partition_rule.h"
 #include "ledger/member_view.h"
@@ -70,6 +71,12 @@ json_t *partition_settings_warnings(const struct partition_config *config, const
                           names),
              "upgrade katena there, or remove the node if it is permanently gone");
     }
+    if ((safe || strict) && config->consistency == CONSISTENCY_UNSET)
+        warn(warnings,
+             json_string(
+                 "an earlier release created this cluster, so programs read and write on every side of "
+                 "a partition: one that keeps its lock in the API can get two primaries"),
+             "new clusters serve them only on the majority. Choose: katena partition consistency on|off");
     if (!voters || voters % 2 || partition_config_has_standby(config))
         return warnings;
     if (safe && !partition_config_witness(config))
@@ -124,8 +131,9 @@ static json_t *describe_members(const struct partition_state *state)
 
 static json_t *describe_settings(const struct partition_config *config)
 {
-    return json_pack("{s:s, s:s, s:O}", "policy", partition_policy_name(config->policy), "witness",
-                     config->witness, "namespaces", config->namespaces);
+    return json_pack("{s:s, s:s, s:s, s:O, s:O}", "policy", partition_policy_name(config->policy), "witness",
+                     config->witness, "consistency", config->consistency == CONSISTENCY_ON ? "on" : "off",
+                     "namespaces", config->namespaces, "accounts", config->accounts);
 }
 
 static json_t *describe(struct api_server *server, const struct partition_config *final,
@@ -145,6 +153,9 @@ static json_t *describe(struct api_server *server, const struct partition_config
                                              "majority", view.majority, "byWitness", view.by_witness, "nodes",
                                              describe_members(&state), "warnings",
                                              partition_settings_warnings(final, outdated)));
+    if (api_partition_consistency(server) == CONSISTENCY_SUSPENDED)
+        warn(json_object_get(status, "warnings"), json_string("consistency for programs is not in force"),
+             FEATURE_LEVEL_ADVICE);
     if (ledger_reach(server->ledger).committee)
         json_object_set_new(status, "committee", json_true());
     free(state.members);
@@ -169,9 +180,14 @@ static int check_request(const json_t *request, struct err *err)
 {
     enum partition_policy policy;
     const char *name = json_str(request, "policy"), *witness = json_str(request, "witness");
-    if (!(name || witness) || json_object_size(request) != (size_t)(name != NULL) + (witness != NULL))
+    const char *consistency = json_str(request, "consistency");
+    size_t known = (size_t)(name != NULL) + (witness != NULL) + (consistency != NULL);
+    if (!known || json_object_size(request) != known)
         return err_set(err, ERR_BAD_REQUEST,
-                       "the body must be an object with the strings \"policy\", \"witness\" or both");
+                       "the body must be an object with any of the strings \"policy\", \"witness\" and "
+                       "\"consistency\"");
+    if (consistency && strcmp(consistency, "on") != 0 && strcmp(consistency, "off") != 0)
+        return err_set(err, ERR_INVALID, "consistency is on or off, not \"%.80s\"", consistency);
     if (name && !partition_policy_parse(&policy, name))
         return err_set(err, ERR_INVALID, "a partition policy is Available, Safe or Strict, not \"%.80s\"",
                        name);
@@ -201,6 +217,9 @@ static int check_members(struct api_server *server, const json_t *request, struc
         return err_set(err, ERR_CONFLICT,
                        "Strict would not be in force, since an earlier release runs on %s: upgrade it first",
                        names);
+    if (!strcmp(json_str_or_empty(request, "consistency"), "on") &&
+        ledger_available_level(server->ledger) < CONSISTENCY_LEVEL)
+        return err_set(err, ERR_CONFLICT, "consistency would not be in force, since " FEATURE_LEVEL_ADVICE);
     return 0;
 }
 

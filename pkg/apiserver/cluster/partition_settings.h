@@ -13,7 +13,8 @@ json_t *partition_settings_warnings(const struct partition_config *config, const
 /* *out is the answer to GET /katena/v1/partition, the caller's. */
 int partition_settings_status(struct api_server *server, json_t **out, struct err *err);
 
-/* request has "policy", "witness" or both. The change is included on return, and counts once it is final. */
+/* request has any of "policy", "witness" and "consistency". The change is included on return, and counts once
+ * it is final. */
 int partition_settings_change(struct api_server *server, json_t *request, struct err *err);
 
 #endif

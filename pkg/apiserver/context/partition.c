@@ -21,6 +21,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#define REFUSED_MAX 32
 #define HEARD_AGE_US (100 * 1000)        /* a view's heard_us may be that much too old */
 #define BEHIND_MAX_US (10 * 1000 * 1000) /* for blocks that may be of a branch that loses */
 
@@ -47,6 +48,7 @@ struct api_partition {
     struct partition_view strict, lenient; /* without and with the witness */
     int64_t decided_us;
     json_t *acknowledged; /* see partition_record.h */
+    json_t *refused;      /* users' names, as members */
     bool unsaved;
     struct partition_link link; /* zeros: none */
     int64_t detached_us;        /* the last contact that was known when the link went */
@@ -103,6 +105,8 @@ static bool decide(struct api_partition *p)
         p->witness_us = 0;
     bool changed = p->strict.majority != was_strict || p->lenient.majority != was_lenient;
     p->unsaved |= changed;
+    if (changed)
+        json_object_clear(p->refused);
     return changed;
 }
 
@@ -367,6 +371,7 @@ int api_partition_start(struct api_server *server, struct err *err)
     struct start start = {p, err, 0};
     p->server = server;
     p->creations = creations_new(server->ledger);
+    p->refused = json_object();
     pthread_mutex_init(&p->lock, NULL);
     server->partition = p;
     recall(p);
@@ -401,6 +406,7 @@ void api_partition_free(struct api_server *server)
     creations_free(p->creations);
     partition_config_free(&p->config);
     json_decref(p->acknowledged);
+    json_decref(p->refused);
     free(p->roster.members);
     free(p->members);
     pthread_mutex_destroy(&p->lock);
@@ -525,6 +531,47 @@ int api_partition_save(struct api_server *server, struct err *err)
     p->unsaved |= rc != 0;
     pthread_mutex_unlock(&p->lock);
     return rc;
+}
+
+/* ---- programs ---- */
+
+enum partition_consistency api_partition_consistency(struct api_server *server)
+{
+    struct api_partition *p = server->partition;
+    pthread_mutex_lock(&p->lock);
+    enum partition_consistency stored = p->config.consistency;
+    pthread_mutex_unlock(&p->lock);
+    bool available = ledger_available_level(server->ledger) >= CONSISTENCY_LEVEL;
+    return stored == CONSISTENCY_ON && !available ? CONSISTENCY_SUSPENDED : stored;
+}
+
+bool api_partition_account_is_available(struct api_server *server, const char *user)
+{
+    struct api_partition *p = server->partition;
+    pthread_mutex_lock(&p->lock);
+    bool available = json_object_get(p->config.accounts, user) != NULL;
+    pthread_mutex_unlock(&p->lock);
+    return available;
+}
+
+void api_partition_note_refused(struct api_server *server, const char *user)
+{
+    struct api_partition *p = server->partition;
+    pthread_mutex_lock(&p->lock);
+    if (!p->strict.majority && json_object_size(p->refused) < REFUSED_MAX)
+        json_object_set_new(p->refused, user, json_true());
+    pthread_mutex_unlock(&p->lock);
+}
+
+json_t *api_partition_refused(struct api_server *server)
+{
+    struct api_partition *p = server->partition;
+    json_t *names = json_array(), *unused;
+    const char *name;
+    pthread_mutex_lock(&p->lock);
+    json_object_foreach(p->refused, name, unused) json_array_append_new(names, json_string(name));
+    pthread_mutex_unlock(&p->lock);
+    return names;
 }
 
 /* ---- views ---- */

@@ -1,6 +1,7 @@
 /* See partition_config.h. */
 #include "context/partition_config.h"
 
+#include "base/mem.h"
 #include "codec/json.h"
 #include "context/internal_object.h"
 #include "helpers/partition/partition_rule.h"
@@ -11,9 +12,10 @@
 
 #define UPDATE_TRIES 8
 
-enum { NAMESPACES, SETTINGS, GATEWAYS, VALIDATORS, KINDS };
+enum { NAMESPACES, ACCOUNTS, SETTINGS, GATEWAYS, VALIDATORS, KINDS };
 static const struct resource_key kinds[KINDS] = {
     [NAMESPACES] = {"", "namespaces", NULL, NULL},
+    [ACCOUNTS] = {"", "serviceaccounts", NULL, NULL},
     [SETTINGS] = {REGISTRY_GROUP, PARTITION_SETTINGS, NULL, NULL},
     [GATEWAYS] = {REGISTRY_GROUP, PARTITION_GATEWAYS, NULL, NULL},
     [VALIDATORS] = {REGISTRY_GROUP, REGISTRY_VALIDATORS, NULL, NULL},
@@ -22,12 +24,13 @@ static const struct resource_key kinds[KINDS] = {
 /* KINDS: the object has no part in a config. */
 static int kind_of(const struct state_object *object)
 {
-    int kind = *object->key.namespace ? KINDS : 0;
+    int kind = 0;
     while (kind < KINDS && (strcmp(object->key.resource, kinds[kind].resource) != 0 ||
                             strcmp(object->key.group, kinds[kind].group) != 0))
         kind++;
-    bool unlabelled = kind == NAMESPACES && !memmem(object->content, object->content_len,
-                                                    PARTITION_POLICY_LABEL, strlen(PARTITION_POLICY_LABEL));
+    bool unlabelled =
+        (kind == NAMESPACES || kind == ACCOUNTS) &&
+        !memmem(object->content, object->content_len, PARTITION_POLICY_LABEL, strlen(PARTITION_POLICY_LABEL));
     return unlabelled ? KINDS : kind;
 }
 
@@ -47,6 +50,16 @@ static void read_member(struct partition_config *config, const struct state_obje
                                       registry_votes(&v), "standby", v.seat != SEAT_VOTER));
 }
 
+static void read_settings(struct partition_config *config, const json_t *settings)
+{
+    const char *consistency = json_str(settings, "consistency");
+    config->chosen = partition_policy_parse(&config->policy, json_str(settings, "policy"));
+    snprintf(config->witness, sizeof(config->witness), "%s",
+             json_str(settings, "witness") ?: PARTITION_WITNESS_GATEWAY);
+    if (consistency)
+        config->consistency = strcmp(consistency, "on") ? CONSISTENCY_OFF : CONSISTENCY_ON;
+}
+
 static void read_object(void *arg, const struct state_object *object)
 {
     struct partition_config *config = arg;
@@ -58,15 +71,18 @@ static void read_object(void *arg, const struct state_object *object)
         return;
     json_auto_t *value = json_parse_stored(object->content, object->content_len, NULL);
     json_t *label = json_at(value, "metadata", "labels", PARTITION_POLICY_LABEL);
-    if (kind == NAMESPACES && partition_policy_parse(&policy, json_string_value(label)))
+    bool labelled = partition_policy_parse(&policy, json_string_value(label));
+    if (kind == NAMESPACES && labelled)
         json_object_set(config->namespaces, object->key.name, label);
+    if (kind == ACCOUNTS && labelled && policy == PARTITION_AVAILABLE) {
+        mem_auto char *user =
+            mem_printf("system:serviceaccount:%s:%s", object->key.namespace, object->key.name);
+        json_object_set_new(config->accounts, user, json_true());
+    }
     if (kind == GATEWAYS)
         json_object_set(config->gateways, object->key.name, value);
-    if (kind == SETTINGS) {
-        config->chosen = partition_policy_parse(&config->policy, json_str(value, "policy"));
-        snprintf(config->witness, sizeof(config->witness), "%s",
-                 json_str(value, "witness") ?: PARTITION_WITNESS_GATEWAY);
-    }
+    if (kind == SETTINGS)
+        read_settings(config, value);
 }
 
 int partition_config_load(struct partition_config *out, struct blockstore *store, uint64_t height,
@@ -76,6 +92,7 @@ int partition_config_load(struct partition_config *out, struct blockstore *store
                                      .policy = PARTITION_AVAILABLE,
                                      .witness = PARTITION_WITNESS_GATEWAY,
                                      .namespaces = json_object(),
+                                     .accounts = json_object(),
                                      .members = json_object(),
                                      .gateways = json_object()};
     const struct blockstore_final_read read = {kinds, KINDS, read_object, out};
@@ -85,6 +102,7 @@ int partition_config_load(struct partition_config *out, struct blockstore *store
 void partition_config_free(struct partition_config *config)
 {
     json_decref(config->namespaces);
+    json_decref(config->accounts);
     json_decref(config->members);
     json_decref(config->gateways);
 }

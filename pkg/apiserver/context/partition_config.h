@@ -1,6 +1,6 @@
 /*
  * The partition settings in the chain (docs/internals/chain-format.md, section 11): the cluster's policy and
- * witness, the labels of namespaces, and the members with their gateways. Any thread.
+ * witness, the labels of namespaces and ServiceAccounts, and the members with their gateways. Any thread.
  */
 #ifndef KATENA_CONTEXT_PARTITION_CONFIG_H
 #define KATENA_CONTEXT_PARTITION_CONFIG_H
@@ -8,6 +8,7 @@
 #include "blockstore/final_state.h"
 #include "client/partition.h"
 #include "ledger/ledger.h"
+#include "validator/program.h"
 
 /* Resources of the group katena.io. */
 #define PARTITION_SETTINGS "partitionsettings"
@@ -19,14 +20,26 @@
 #define PARTITION_WITNESS_GATEWAY "gateway" /* the default */
 #define PARTITION_WITNESS_NONE "none"
 
+/* The feature level that consistency for programs needs: all voters answer the read index. */
+#define CONSISTENCY_LEVEL PROGRAM_LEVEL_READ_INDEX
+
+enum partition_consistency {
+    CONSISTENCY_UNSET, /* an earlier release created the cluster; as off */
+    CONSISTENCY_OFF,
+    CONSISTENCY_ON,
+    CONSISTENCY_SUSPENDED, /* never stored: it is on, but its feature level is not available */
+};
+
 struct partition_config {
     uint64_t height; /* of the block whose state this is */
     bool chosen;     /* false: an earlier release created the cluster, and no policy was set since */
     enum partition_policy policy;
-    char witness[PARTITION_WITNESS_MAX]; /* an address, or one of the two words above */
-    json_t *namespaces;                  /* name -> policy's name; only those with a valid label */
-    json_t *members;                     /* name -> {"level", "voting", "standby"} */
-    json_t *gateways;                    /* name -> {"subnet", "gateway"} */
+    enum partition_consistency consistency; /* for programs: programs.h */
+    char witness[PARTITION_WITNESS_MAX];    /* an address, or one of the two words above */
+    json_t *namespaces;                     /* name -> policy's name; only those with a valid label */
+    json_t *accounts; /* user name -> true: the ServiceAccounts that are labelled Available */
+    json_t *members;  /* name -> {"level", "voting", "standby"} */
+    json_t *gateways; /* name -> {"subnet", "gateway"} */
 };
 
 /* height as for blockstore_read_final. *out has to be freed in any case. */

@@ -58,6 +58,14 @@ void api_partition_peer_has_witness(struct api_server *server);
 /* This node has the chain of the others that it has reached again, so it may be the majority with them. */
 void api_partition_caught_up(struct api_server *server);
 
+/* ---- for programs.h ---- */
+
+enum partition_consistency api_partition_consistency(struct api_server *server);
+bool api_partition_account_is_available(struct api_server *server, const char *user);
+void api_partition_note_refused(struct api_server *server, const char *user);
+/* The first users that were refused since this side ceased to be the majority: a new array of names. */
+json_t *api_partition_refused(struct api_server *server);
+
 /* Writes the node's record (partition_record.h) if it has changed. Waits for the disk. One thread. */
 int api_partition_save(struct api_server *server, struct err *err);
 

@@ -56,6 +56,7 @@ static const char *const reason_names[PROBLEM_REASONS] = {
     [PROBLEM_KEY_ROTATION_STUCK] = "KeyRotationStuck",
     [PROBLEM_DNS_ZONE_FAILING] = "DNSZoneFailing",
     [PROBLEM_POD_RANGES_FULL] = "PodRangesFull",
+    [PROBLEM_CONSISTENCY_SUSPENDED] = "ConsistencySuspended",
     [PROBLEM_POD_FAILING] = "PodFailing",
     [PROBLEM_INGRESS_UNAVAILABLE] = "IngressUnavailable",
     [PROBLEM_POD_WAITING] = "PodWaiting",
@@ -67,6 +68,7 @@ static const char *const reason_names[PROBLEM_REASONS] = {
     [PROBLEM_JOB_FAILED] = "JobFailed",
     [PROBLEM_SUBSCRIPTION_FAILING] = "SubscriptionFailing",
     [PROBLEM_REPUTATION_STALE] = "ReputationStale",
+    [PROBLEM_PROGRAM_REFUSED] = "ProgramRefused",
     [PROBLEM_VOLUME_LOST] = "VolumeLost",
     [PROBLEM_CONFLICT] = "Conflict",
 };

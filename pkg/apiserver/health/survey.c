@@ -12,6 +12,7 @@
 #include "cluster/nodes.h"
 #include "context/pod_range_settings.h"
 #include "codec/json.h"
+#include "context/feature_level.h"
 #include "context/object_bytes.h"
 #include "context/partition_state.h"
 #include "health/ingresses.h"
@@ -244,6 +245,28 @@ static void look_at_members(struct api_server *server, json_t *problems)
     }
 }
 
+static void look_at_programs(struct api_server *server, json_t *problems)
+{
+    json_auto_t *refused = api_partition_refused(server);
+    const json_t *user;
+    size_t i;
+    json_array_foreach(refused, i, user)
+    {
+        mem_auto char *subject = mem_printf("%s/%s", server->node_name, json_string_value(user));
+        json_t *problem = problem_add(
+            problems, PROBLEM_PROGRAM_REFUSED, subject,
+            "This side of a partition is not the majority. `katena partition status` shows how to continue.",
+            "Node %s refuses the requests of %s", server->node_name, json_string_value(user));
+        json_set_str(problem, "node", server->node_name);
+        json_set_str(problem, "user", json_string_value(user));
+    }
+    if (api_partition_consistency(server) == CONSISTENCY_SUSPENDED &&
+        ledger_reach(server->ledger).members > 1)
+        problem_add(problems, PROBLEM_CONSISTENCY_SUSPENDED, "cluster",
+                    "Programs read and write on every side of a partition, since " FEATURE_LEVEL_ADVICE ".",
+                    "Consistency for programs is not in force");
+}
+
 static bool is_almost_full(const char *path, struct statvfs *fs)
 {
     return !statvfs(path, fs) && (disk_space_free(fs) < disk_space_share(fs, FREE_MIN_PERCENT) ||
@@ -394,6 +417,7 @@ void survey_node(struct api_server *server, json_t *problems)
 {
     look_at_committee(server, problems);
     look_at_members(server, problems);
+    look_at_programs(server, problems);
     look_at_disk(server, problems);
     look_at_volume_disks(server, problems);
     look_at_pod_ranges(server, problems);

@@ -1,9 +1,13 @@
 /* See http_barrier.h. */
 #include "http/http_barrier.h"
 
-#include "context/partition.h"
+#include "codec/json.h"
+#include "context/programs.h"
+#include "context/renewed.h"
+#include "kind/minority.h"
 
 #include <stddef.h>
+#include <string.h>
 
 /* Probes and scrapes come to an idle cluster too, and must be answered at once when it is in trouble. */
 static bool is_about_this_node(enum route_what route)
@@ -22,17 +26,15 @@ static void on_passed(struct ledger_barrier *barrier)
     http_meet_done((struct http_request *)((char *)barrier - offsetof(struct http_request, barrier)));
 }
 
-bool http_barrier_pass(struct http_request *request)
+static void begin_wait(struct http_request *request)
 {
-    struct api_server *server = request->http->server;
-    if (!request->barrier.passed) {
-        if (!ledger_needs_barrier(server->ledger) || is_about_this_node(request->route.what) ||
-            api_node_is_autonomous(server, server->node_name))
-            return true;
-        http_holds_port(request, true);
-        request->barrier.passed = on_passed;
-        ledger_barrier_begin(server->ledger, &request->barrier);
-    }
+    http_holds_port(request, true);
+    request->barrier.passed = on_passed;
+    ledger_barrier_begin(request->http->server->ledger, &request->barrier);
+}
+
+static bool end_wait(struct http_request *request)
+{
     if (!http_meet_wait(request))
         return false;
     http_holds_port(request, false);
@@ -40,13 +42,124 @@ bool http_barrier_pass(struct http_request *request)
     return true;
 }
 
+bool http_barrier_pass(struct http_request *request)
+{
+    struct api_server *server = request->http->server;
+    if (!request->barrier.passed) {
+        if (!ledger_needs_barrier(server->ledger) || is_about_this_node(request->route.what) ||
+            api_node_is_autonomous(server, server->node_name))
+            return true;
+        begin_wait(request);
+    }
+    return end_wait(request);
+}
+
+/* ---- programs ---- */
+
+static bool is_set(const char *text)
+{
+    return text && *text;
+}
+
+/* Whether the client relies on the current state of a stored object. */
+static bool needs_current_state(struct http_request *request)
+{
+    const struct query *query = &request->query;
+    const struct schema_kind *kind = request->kind;
+    if (request->route.what != ROUTE_RESOURCE || request->elsewhere || !kind || kind->virtual_ ||
+        request->verb == API_WATCH || programs_exempt(kind, request->route.namespace) ||
+        !strcmp(request->route.subresource, "token") || http_pod_handles(request) ||
+        http_proxy_handles(request) || http_usage_handles(request))
+        return false;
+    if (request->verb != API_GET && request->verb != API_LIST)
+        return !query->dry_run;
+    return !request->by_session && !is_set(query->resource_version) && !is_set(query->continue_token);
+}
+
+/* A Lease that is held through an autonomous node is renewed there in a partition, which takes reading it.
+ * The rules for its writes decide. */
+static bool may_hold_pinned_lease(struct http_request *request, const struct api_user *user)
+{
+    struct api_server *server = request->http->server;
+    return renewed_kind(request->kind) && *request->route.name &&
+           api_node_is_autonomous(server, json_str(user->token, "node", "name") ?: server->node_name);
+}
+
+/* Every side accepts the out-of-service taint. */
+static bool may_be_taint(const struct http_request *request)
+{
+    return minority_may_recover(request->kind) && (request->verb == API_UPDATE || request->verb == API_PATCH);
+}
+
+static struct partition_view view_for(const struct http_request *request)
+{
+    struct partition_view view;
+    bool has_namespace = request->kind->namespaced && *request->route.namespace;
+    api_partition_view(request->http->server, has_namespace ? request->route.namespace : NULL, &view);
+    return view;
+}
+
+static void refuse(struct http_request *request)
+{
+    const struct api_user user = api_identity_user(request->who);
+    const struct partition_view view = view_for(request);
+    program_refuse(request->http->server, &user, &view, &request->err);
+}
+
+/* Makes the request's barrier strict if it takes other servers to confirm it, or refuses the request. */
+static void apply_programs_rule(struct http_request *request)
+{
+    const struct api_user user = api_identity_user(request->who);
+    if (!user_is_program(&user) || !needs_current_state(request))
+        return;
+    const struct partition_view view = view_for(request);
+    if (view.members < 2 || !program_needs_majority(request->http->server, &user, &view) ||
+        may_hold_pinned_lease(request, &user))
+        return;
+    if (!view.majority && !may_be_taint(request))
+        refuse(request);
+    request->barrier.strict = view.majority && (view.quorum || view.reachable > 1);
+    request->barrier.others = view.quorum ? 0 : view.reachable - 1;
+}
+
+bool http_barrier_pass_program(struct http_request *request)
+{
+    struct ledger_barrier *barrier = &request->barrier;
+    bool waits = barrier->strict;
+    if (!waits) {
+        apply_programs_rule(request);
+        if (!barrier->strict)
+            return true;
+        waits = !barrier->waiter.confirmed;
+        if (waits)
+            begin_wait(request);
+    }
+    if (waits && !end_wait(request))
+        return false;
+    if (!barrier->waiter.confirmed)
+        refuse(request);
+    request->branch = ledger_branch(request->http->server->ledger);
+    return true;
+}
+
+/* ---- responses ---- */
+
 bool http_barrier_pass_response(struct http_request *request)
 {
-    if (!request->barrier.passed || request->response_held)
+    struct ledger *ledger = request->http->server->ledger;
+    if (!request->barrier.passed || request->response->status == MHD_HTTP_SERVICE_UNAVAILABLE)
         return true;
-    request->response_held = true;
-    request->in_ledger = false;
-    atomic_store(&request->meeting, HTTP_RUNNING);
-    ledger_barrier_end(request->http->server->ledger, &request->barrier);
-    return http_meet_wait(request);
+    if (!request->response_held) {
+        request->response_held = true;
+        request->in_ledger = false;
+        atomic_store(&request->meeting, HTTP_RUNNING);
+        ledger_barrier_end(ledger, &request->barrier);
+        if (!http_meet_wait(request))
+            return false;
+    }
+    /* After a reorg, the height that was confirmed may be of another block. */
+    if (request->barrier.strict &&
+        (!request->barrier.waiter.confirmed || ledger_branch(ledger) != request->branch))
+        refuse(request);
+    return true;
 }

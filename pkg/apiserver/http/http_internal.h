@@ -149,9 +149,12 @@ struct http_request {
     bool counted;    /* in http->active */
     bool holds_port; /* in http->port_holders */
 
-    bool begun;         /* it has passed its barrier, and its headers are dealt with */
+    bool prepared;      /* it is authenticated and routed */
+    bool begun;         /* it has passed its barriers, and its headers are dealt with */
+    bool by_session;    /* of the dashboard */
     bool response_held; /* http_barrier_pass_response was called */
     struct ledger_barrier barrier;
+    uint64_t branch; /* ledger_branch when a program's request passed its barrier */
 
     atomic_int meeting;
     struct api_request api;

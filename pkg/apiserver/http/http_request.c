@@ -390,11 +390,14 @@ static struct http_request *request_new(struct api_http *http, struct MHD_Connec
 /* What fails is in request->err. */
 static enum MHD_Result begin(struct http_request *request)
 {
-    if (!request->err.code) {
+    if (!request->err.code && !request->prepared) {
         if (!http_barrier_pass(request))
             return MHD_YES;
         prepare(request);
+        request->prepared = true;
     }
+    if (!request->err.code && !http_barrier_pass_program(request))
+        return MHD_YES;
     request->begun = true;
     return http_body_begin(request);
 }

@@ -92,6 +92,8 @@ static void write_intent(struct api_call *call, const struct call_write *write, 
     write_credentials(out, call->server->ledger, write->user ?: &call->request->user);
     if (*patch_type(call))
         write_fact(out, "patchType", patch_type(call));
+    if (partition_is_exact(call, write))
+        buf_puts(out, ",\"exact\":true");
     size_t short_len = out->len;
     if (write->patch && !sealed) {
         buf_puts(out, ",\"patch\":");

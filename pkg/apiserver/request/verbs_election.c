@@ -10,6 +10,7 @@
 #include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/metered.h"
+#include "context/programs.h"
 #include "context/rv.h"
 #include "helpers/partition/partition_rule.h"
 #include "kind/minority.h"
@@ -151,6 +152,7 @@ static struct election_case case_of(struct api_call *call, const struct call_wri
     return (struct election_case){
         .majority = view->majority,
         .local = view->policy == PARTITION_SAFE && !view->quorum &&
+                 !program_needs_majority(call->server, &call->request->user, view) &&
                  api_created_on_this_side(call->server, call->live),
         .deletes = write->remove,
         .pin = pin,

@@ -2,6 +2,9 @@
 #include "request/verbs_partition.h"
 
 #include "base/mem.h"
+#include "context/feature_level.h"
+#include "context/partition_config.h"
+#include "context/programs.h"
 #include "context/renewed.h"
 #include "helpers/partition/minority.h"
 #include "kind/minority.h"
@@ -101,32 +104,70 @@ void partition_require(struct api_call *call, const struct partition_view *view)
     call->partition.holders = view->quorum ? 0 : view->reachable;
 }
 
+static bool is_programs_write(const struct api_call *call, const json_t *object)
+{
+    const struct api_request *request = call->request;
+    if (!call->done || request->in_process || !user_is_program(&request->user) || is_report(call) ||
+        programs_exempt(call->kind, request->namespace))
+        return false;
+    struct partition_view view;
+    view_of(call, object, &view);
+    return program_needs_majority(call->server, &request->user, &view);
+}
+
+static const json_t *object_of(const struct api_call *call, const struct call_write *write)
+{
+    return call->has_live ? call->live : write->object;
+}
+
+/* Any JSON patch may depend on the state, by a test or by an index. */
+bool partition_is_exact(const struct api_call *call, const struct call_write *write)
+{
+    bool json_patch = call->request->verb == API_PATCH && call->request->content_type &&
+                      !strcmp(call->request->content_type, "application/json-patch+json");
+    bool creates = !call->has_live && call->request->verb != API_PATCH;
+    return (write->strict || json_patch || creates) && is_programs_write(call, object_of(call, write)) &&
+           ledger_reach(call->server->ledger).members > 1;
+}
+
+static int check_client(struct api_call *call, const struct call_write *write,
+                        const struct kind_change *change, const struct partition_view *view, bool by_program)
+{
+    const struct api_user *user = &call->request->user;
+    if (view->policy == PARTITION_AVAILABLE || program_opts_out(call->server, user, view))
+        return 0;
+    bool decided = false;
+    int rc = renewed_kind(call->kind) ? election_check(call, write, view, &decided) : 0;
+    if (rc || decided || !(by_program || view->policy == PARTITION_STRICT) ||
+        minority_recovers(call->kind, change))
+        return rc;
+    if (!view->majority)
+        return by_program ? program_refuse(call->server, user, view, &call->err) : refuse(call, view);
+    partition_require(call, view);
+    return 0;
+}
+
 int partition_check_write(struct api_call *call, const struct call_write *write)
 {
     const struct api_request *request = call->request;
     bool exempt = request->in_process ? !decides_for_cluster(&request->user) : is_report(call);
-    if (!call->done || call->dry_run || exempt || ledger_reach(call->server->ledger).members < 2)
+    if (!call->done || call->dry_run || exempt)
+        return 0;
+    bool by_program = is_programs_write(call, object_of(call, write));
+    if (by_program) /* an earlier release that joined later would not keep its conditions */
+        call_require_level(call, CONSISTENCY_LEVEL);
+    if (ledger_reach(call->server->ledger).members < 2)
         return 0;
     const struct kind_change change = {.before = call->has_live ? call->live : NULL,
                                        .after = write->object,
                                        .subresource = write->subresource,
                                        .deletes = write->remove};
     struct partition_view view;
-    view_of(call, change.before ?: change.after, &view);
-    bool decided = false;
-    int rc = renewed_kind(call->kind) && !request->in_process && view.policy != PARTITION_AVAILABLE
-                 ? election_check(call, write, &view, &decided)
-                 : 0;
-    if (rc || decided || view.policy != PARTITION_STRICT)
-        return rc;
-    if (request->in_process)
-        return view.majority || minority_observes(call->kind, &change) ? 0 : refuse(call, &view);
-    if (minority_recovers(call->kind, &change))
-        return 0;
-    if (!view.majority)
-        return refuse(call, &view);
-    partition_require(call, &view);
-    return 0;
+    view_of(call, object_of(call, write), &view);
+    if (!request->in_process)
+        return check_client(call, write, &change, &view, by_program);
+    bool allowed = view.policy != PARTITION_STRICT || view.majority || minority_observes(call->kind, &change);
+    return allowed ? 0 : refuse(call, &view);
 }
 
 /* Without Retry-After: a client that repeated the write by itself would report that as refused. */

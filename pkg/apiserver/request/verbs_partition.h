@@ -14,6 +14,8 @@
 int partition_check_request(struct api_call *call);
 /* For each object that is written, or left as it is. The merge and the server's own writes always pass. */
 int partition_check_write(struct api_call *call, const struct call_write *write);
+/* Whether it is a conditional write of a program, which a merge may replay only onto an unchanged object. */
+bool partition_is_exact(const struct api_call *call, const struct call_write *write);
 /* Warns a client, once, if this node has no quorum. Also from a ledger_done_fn. */
 void partition_warn(struct api_call *call);
 /* The write is answered with success only once the majority has it. */

@@ -80,8 +80,9 @@ bool check_health_problem(struct finding *f, const json_t *object, json_t *probl
     const char *key;
     json_object_foreach(problems, key, problem)
     {
-        if (json_is(problem_reason_name(PROBLEM_NODE_AWAY), problem, "reason"))
-            continue; /* check_node_down */
+        enum problem_reason reason = problem_reason_named(json_str_or_empty(problem, "reason"));
+        if (reason == PROBLEM_NODE_AWAY || reason == PROBLEM_PROGRAM_REFUSED)
+            continue; /* they have checks of their own */
         finding_set_cause(f, json_str_or_empty(problem, "reason"), object, "");
         f->steps[0].message = graph_text(f->g, "%s. %s", json_str_or_empty(problem, "title"),
                                          json_str_or_empty(problem, "detail"));

@@ -135,8 +135,42 @@ static void examine(struct report *r, const json_t *object)
         add_finding(r, &f, own);
 }
 
+/* A user as an object that a finding can name; the caller's. */
+static json_t *object_of_user(const char *user)
+{
+    static const char prefix[] = "system:serviceaccount:";
+    const char *namespace = strncmp(user, prefix, strlen(prefix)) ? NULL : user + strlen(prefix);
+    const char *colon = namespace ? strchr(namespace, ':') : NULL;
+    if (!colon)
+        return json_pack("{s:s, s:{s:s}}", "kind", "User", "metadata", "name", user);
+    return json_pack("{s:s, s:s, s:{s:s%, s:s}}", "apiVersion", "v1", "kind", "ServiceAccount", "metadata",
+                     "namespace", namespace, (size_t)(colon - namespace), "name", colon + 1);
+}
+
+static void examine_refused_programs(struct report *r, const char *node, json_t *problems)
+{
+    const json_t *problem;
+    const char *key;
+    json_object_foreach(problems, key, problem)
+    {
+        const char *reason = problem_reason_name(PROBLEM_PROGRAM_REFUSED);
+        if (!json_is(reason, problem, "reason"))
+            continue;
+        json_auto_t *program = object_of_user(json_str_or_empty(problem, "user"));
+        struct finding f = {.g = &r->graph, .target = r->target};
+        finding_cause(&f, reason, program, "is refused by node %s. %s", node,
+                      json_str_or_empty(problem, "detail"));
+        if (!*r->namespace || !strcmp(kube_namespace(program), r->namespace))
+            add_finding(r, &f, false);
+    }
+}
+
 static void examine_all(struct report *r)
 {
+    const char *node;
+    const json_t *observed;
+    json_object_foreach(r->graph.facts->nodes, node, observed)
+        examine_refused_programs(r, node, json_at(observed, "problems"));
     for (size_t i = 0; i < CHECKS; i++)
         json_each (object, graph_list(&r->graph, checks[i].kind, NULL)) {
             const char *namespace = kube_namespace(object);

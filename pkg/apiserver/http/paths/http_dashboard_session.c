@@ -73,6 +73,7 @@ int http_bearer_identify(struct http_request *request, const char *token, struct
                        "again in a few seconds");
     json_auto_t *credential =
         is_of_session(token) ? sessions_find(request->http->sessions, token, trades_link, now_s()) : NULL;
+    request->by_session = credential != NULL;
     if (credential)
         token = json_str(credential, "token");
     if (token)

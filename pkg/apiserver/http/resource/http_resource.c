@@ -214,8 +214,12 @@ static enum MHD_Result answer(struct http_request *request)
         api_response_free(response);
         return call(request);
     }
-    if (!response->height && !response->watch && !http_barrier_pass_response(request))
-        return MHD_YES;
+    if (!response->height && !response->watch) {
+        if (!http_barrier_pass_response(request))
+            return MHD_YES;
+        if (request->barrier.strict && request->err.code)
+            return http_reply_err(request);
+    }
     http_holds_port(request, http_pod_handles(request)); /* the kubelet is yet to be asked */
     if (request->api.connect && response->status == MHD_HTTP_OK) {
         atomic_store(&request->meeting, HTTP_RUNNING);

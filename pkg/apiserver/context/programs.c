@@ -1,0 +1,64 @@
+/* See programs.h. */
+#include "context/programs.h"
+
+#include "context/partition_state.h"
+#include "helpers/partition/partition_rule.h"
+#include "kind/minority.h"
+#include "ledger/quorum.h"
+
+#include <string.h>
+
+bool user_is_program(const struct api_user *user)
+{
+    for (size_t i = 0; i < user->group_count; i++)
+        if (!strcmp(user->groups[i], "system:serviceaccounts") || !strcmp(user->groups[i], PROGRAMS_GROUP))
+            return true;
+    return false;
+}
+
+static bool is_event(const struct schema_kind *kind)
+{
+    return !strcmp(kind->plural, "events") && (!*kind->group || !strcmp(kind->group, "events.k8s.io"));
+}
+
+bool programs_exempt(const struct schema_kind *kind, const char *namespace)
+{
+    return is_event(kind) || minority_is_heartbeat(kind, namespace);
+}
+
+static bool rule_applies(struct api_server *server, const struct api_user *user)
+{
+    return user_is_program(user) && api_partition_consistency(server) == CONSISTENCY_ON;
+}
+
+bool program_opts_out(struct api_server *server, const struct api_user *user,
+                      const struct partition_view *view)
+{
+    return view->policy == PARTITION_SAFE && rule_applies(server, user) &&
+           api_partition_account_is_available(server, user->name);
+}
+
+bool program_needs_majority(struct api_server *server, const struct api_user *user,
+                            const struct partition_view *view)
+{
+    return view->policy != PARTITION_AVAILABLE && rule_applies(server, user) &&
+           !program_opts_out(server, user, view);
+}
+
+int program_refuse(struct api_server *server, const struct api_user *user, const struct partition_view *view,
+                   struct err *err)
+{
+    const struct ledger_reach reach = ledger_reach(server->ledger);
+    api_partition_note_refused(server, user->name);
+    return err_set(
+        err, ERR_UNAVAILABLE,
+        "%s %s (it reaches %u of %u servers), and under the partition policy %s only the "
+        "majority serves a program's writes, and its reads without a resourceVersion. %s. To work "
+        "on every side of later partitions, label %s with " PARTITION_POLICY_LABEL "=Available",
+        server->node_name,
+        view->majority ? "has no confirmation from the majority" : "is not in the majority", view->reachable,
+        view->members, partition_policy_name(view->policy),
+        reach.committee ? "See `katena committee status`"
+                        : "If the other servers are switched off, taint them with " PARTITION_OUT_OF_SERVICE,
+        view->policy == PARTITION_STRICT ? "the namespace" : "the ServiceAccount or the namespace");
+}
