@@ -45,6 +45,13 @@ bool program_needs_majority(struct api_server *server, const struct api_user *us
            !program_opts_out(server, user, view);
 }
 
+static const char *describe(const struct partition_view *view)
+{
+    if (view->majority)
+        return "has no confirmation from the majority";
+    return view->quorum ? "is catching up with the majority" : "is not in the majority";
+}
+
 int program_refuse(struct api_server *server, const struct api_user *user, const struct partition_view *view,
                    struct err *err)
 {
@@ -55,9 +62,8 @@ int program_refuse(struct api_server *server, const struct api_user *user, const
         "%s %s (it reaches %u of %u servers), and under the partition policy %s only the "
         "majority serves a program's writes, and its reads without a resourceVersion. %s. To work "
         "on every side of later partitions, label %s with " PARTITION_POLICY_LABEL "=Available",
-        server->node_name,
-        view->majority ? "has no confirmation from the majority" : "is not in the majority", view->reachable,
-        view->members, partition_policy_name(view->policy),
+        server->node_name, describe(view), view->reachable, view->members,
+        partition_policy_name(view->policy),
         reach.committee ? "See `katena committee status`"
                         : "If the other servers are switched off, taint them with " PARTITION_OUT_OF_SERVICE,
         view->policy == PARTITION_STRICT ? "the namespace" : "the ServiceAccount or the namespace");
