@@ -30,6 +30,12 @@ ages_status() {
     mkatena "$1" chain status | grep "^$2:" | grep -o '[0-9]\+' | head -1
 }
 
+# ages_log_written I: the bytes in the block log, without the zeros of segments that are allocated ahead.
+ages_log_written() {
+    python3 -c 'import sys; print(sum(len(open(path, "rb").read().rstrip(bytes(1))) for path in sys.argv[1:]))' \
+        "$(member_dir "$1")"/chain/log-*.seg
+}
+
 ages_acting() {
     mkatena "$1" node list -o json | jq '[.items[] | select(.phase == "Acting" and .live)] | length'
 }

@@ -16,8 +16,8 @@ ages_write 1 1 365 "$a_day"
 used=$(du -sm "$(member_dir 1)" | cut -f1)
 echo "$((365 * a_day)) changes in a year: $used MiB, after $SECONDS s"
 [ "$used" -lt 950 ] || fail "the remaining node keeps $used MiB"
-each=$((($(ages_status 1 'block log') + $(ages_status 1 'state store')) * 1024 / (365 * a_day)))
-[ "$each" -lt 5000 ] || fail "a change takes $each bytes"
+each=$((($(ages_log_written 1) + $(ages_status 1 'state store') * 1024) / (365 * a_day)))
+[ "$each" -lt 3500 ] || fail "a change takes $each bytes"
 told=$(mkatena 1 check --control-plane-only || true)
 check_contains "$told" "Nothing is pruned while blocks do not become final"
 foretold=$(grep -o 'grow by about [0-9]*' <<<"$told" | tr -dc 0-9)
