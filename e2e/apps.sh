@@ -60,11 +60,12 @@ apps_finish() {
 
 rolled_out() { nk 1 rollout status --timeout 300s deployment,statefulset,daemonset >/dev/null; }
 pod_on() { nk "$1" get pods -l "app=$2" --field-selector "spec.nodeName=node$1,status.phase=Running" -o 'jsonpath={.items[*].metadata.name}'; }
-# web_on I NODES: watches until the page has its pods there. A merge may end the watch.
+# web_on I NODES: watches until the page has its pods there. A merge may end the watch. With TWINS=1, a node may
+# have several.
 web_on() {
     local line
     while read -ra line; do
-        [ "$(printf '%s\n' "${line[@]}" | sort | xargs)" = "$2" ] || continue
+        [ "$(printf '%s\n' "${line[@]}" | sort ${TWINS:+-u} | xargs)" = "$2" ] || continue
         kill $!
         return
     done < <(exec "$KUBECTL" --kubeconfig "$(net_config "$1")" get endpoints web --watch --request-timeout 20s \
@@ -274,6 +275,7 @@ is_left_out() {
     local rest
     read -ra rest <<<"$(others "$1")"
     nk "${rest[0]}" create configmap "filler-$RANDOM$RANDOM" --from-file filler >/dev/null &&
+        nk "${rest[0]}" wait --for condition=Ready=Unknown node "node$1" --timeout 20s &&
         web_on "${rest[0]}" "$(names "${rest[@]}")"
 }
 fault_full() {
@@ -282,9 +284,10 @@ fault_full() {
     ballast=$(net_dir "$1")/ballast
     fallocate -l 1G "$ballast" 2>/dev/null || true
     wait_for 120 is_refused "$1"
-    wait_for 240 is_left_out "$1"
+    # If the node could still record that it evicted the page's pod, another node has got a second one.
+    TWINS=1 wait_for 240 is_left_out "$1"
     # shellcheck disable=SC2046
-    side_works $(others "$1")
+    TWINS=1 side_works $(others "$1")
     rm "$ballast"
     wait_for 120 net_ready "$1"
     relieved "$1"
