@@ -54,6 +54,17 @@ python_client_install() {
     { python3 -m venv "$dir" && "$dir/bin/pip" install -q kubernetes==35.0.0; } || die "the Python client could not be had"
 }
 
+# patroni_install: build/tools/patroni/bin/python has Patroni, for a long test. It is Debian's Python, which the user
+# postgres may run.
+patroni_install() {
+    local dir=$TOOLS/patroni
+    install_packages postgresql-15 python3-venv
+    ! "$dir/bin/pip" show -q patroni 2>/dev/null || return 0
+    step "installing Patroni"
+    { /usr/bin/python3 -m venv "$dir" && "$dir/bin/pip" install -q patroni==4.0.6 psycopg2-binary==2.9.13; } ||
+        die "Patroni could not be had"
+}
+
 # test_program_install FOLDER NAME: build/tools/NAME/NAME from the Go program in test/FOLDER. It is compiled as the
 # conformance tests are, so that one finds in Go's cache what the other has compiled.
 test_program_install() (
