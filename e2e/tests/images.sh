@@ -27,7 +27,7 @@ wait_for 30 named "$registry/public/busybox:1"
 run stranger "$registry/private/busybox:1"
 wait_equal 30 ImagePullBackOff waits stranger
 wait_contains 30 "Failed to pull image \"$registry/private/busybox:1\": " k events --for pod/stranger
-check_contains "$(k get pod stranger)" "ImagePullBackOff"
+wait_contains 60 ImagePullBackOff k get pod stranger # it alternates with ErrImagePull
 
 k create secret docker-registry login --docker-server="$registry" --docker-username=ann --docker-password=secret
 run friend "$registry/private/busybox:1" --overrides='{"spec": {"imagePullSecrets": [{"name": "login"}, {"name": "gone"}]}}'
