@@ -35,7 +35,7 @@ check_fails "takes the right to label the namespace" as program 1 label servicea
 check_fails "can only be Available" nk 1 label serviceaccount flux katena.io/partition-policy=Strict
 nk 1 label serviceaccount flux "$AVAILABLE"
 wait_equal 60 '{"system:serviceaccount:default:flux":true}' status 3 .accounts
-check_equal "$(check | grep -c 'CNI plugin')" 0
+check_output_lacks "CNI plugin" check
 
 echo "a program's first write raises the feature level"
 level() { nk 1 get --raw /katena/v1/upgrade | jq .level; }
@@ -56,7 +56,7 @@ check_fails "node.kubernetes.io/out-of-service" take 3
 check_fails "label the ServiceAccount or the namespace with $AVAILABLE" as program 3 get configmaps
 check_fails "is not in the majority" as program 3 create configmap other
 check_fails "is not in the majority" nk 3 --as robot --as-group katena:programs get configmaps
-check_contains "$(katena_at 3 diagnose || true)" "default/program is refused by node node3"
+check_contains "$(katena_at 3 diagnose)" "default/program is refused by node node3"
 
 echo "what works on every side"
 nk 3 --as robot get configmaps
@@ -75,7 +75,7 @@ net_heal
 wait_for 60 as program 1 get configmap by-flux by-person
 wait_for 60 as program 3 get configmap lock
 for i in 1 3; do check_equal "$(holder "$i" lock)" '{"holder":"node1"}'; done
-check_equal "$(katena_at 3 diagnose | grep -c 'is refused')" 0
+check_output_lacks "is refused" katena_at 3 diagnose
 
 echo "the survivor serves programs once the others are tainted"
 for i in 1 2; do nk 3 create -f - <<<"{apiVersion: v1, kind: Node, metadata: {name: node$i}}"; done
