@@ -25,9 +25,19 @@ wait_equal 30 "$(cat text)" nk 2 get configmap text -o 'jsonpath={.data.text}'
 sent=$(($(peer_metric 1 sent_bytes 2) - before))
 [ "$sent" -lt 100000 ] || fail "$(wc -c <text) bytes of text took $sent"
 
+echo "a program's requests are confirmed across the link"
+nk 1 create rolebinding program --clusterrole edit --serviceaccount default:default
+program() { nk "$1" --as system:serviceaccount:default:default "${@:2}"; }
+wait_for 60 program 2 get configmap text
+for i in 1 2; do
+    program "$i" create configmap "by$i"
+    program $((3 - i)) get configmap "by$i"
+done
+
 wait_for 60 is_idle 1 2
 check_equal "$(net_acting 1)" 2
 net_cut 1 2
+check_fails ServiceUnavailable program 2 get configmap text
 nk 1 --request-timeout 40s create configmap alone
 wait_equal 10 1 net_acting 1
 net_heal

@@ -183,14 +183,27 @@ static int64_t next_question_us(const struct read_index *index)
     return next_us;
 }
 
+/* A slow link would carry many repetitions before the first answer. */
+static bool takes_metered_voters(const struct read_index *index, const struct read_waiter *first)
+{
+    if (!first->demand.strict || index->unmetered >= needed_by(index, first))
+        return false;
+    for (size_t i = index->unmetered; i < index->voter_count; i++)
+        if (index->voters[i].confirmed >= index->asked_metered && !is_satisfied_by(first, &index->voters[i]))
+            return true;
+    return first->number > index->asked_metered ||
+           index->asked - index->asked_metered >= READ_INDEX_METERED_REPEAT_US;
+}
+
 static void ask(struct read_index *index, int64_t now_us, struct read_update *update)
 {
     update->question = index->asked = next_number(index, now_us);
     for (const struct read_queue *q = index->queues; q < index->queues + READ_QUEUES; q++) {
         update->to_all |= q->first != NULL;
-        update->to_metered |=
-            q->first && q->first->demand.strict && index->unmetered < needed_by(index, q->first);
+        update->to_metered |= q->first && takes_metered_voters(index, q->first);
     }
+    if (update->to_metered)
+        index->asked_metered = index->asked;
     index->recheck_us = MIN(MAX(2 * index->recheck_us, READ_INDEX_REPEAT_US), READ_INDEX_RECHECK_MAX_US);
 }
 

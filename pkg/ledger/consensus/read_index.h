@@ -25,8 +25,9 @@
 #include "chain/tx.h"
 
 #define READ_INDEX_PATIENCE_US INT64_C(3000000)
-#define READ_INDEX_REPEAT_US INT64_C(50000)        /* a question, while somebody waits */
-#define READ_INDEX_RECHECK_MAX_US INT64_C(1000000) /* between questions to voters that are not in sync */
+#define READ_INDEX_REPEAT_US INT64_C(50000)           /* a question, while somebody waits */
+#define READ_INDEX_METERED_REPEAT_US INT64_C(1500000) /* the same, if no metered voter has answered it */
+#define READ_INDEX_RECHECK_MAX_US INT64_C(1000000)    /* between questions to voters that are not in sync */
 
 struct read_head {
     uint64_t height;
@@ -78,6 +79,7 @@ struct read_index {
     uint32_t needed;
     struct read_queue queues[READ_QUEUES];
     int64_t numbered, asked, heard; /* the newest number, question, and question that was answered */
+    int64_t asked_metered;
     int64_t recheck_us;
 };
 

@@ -315,6 +315,12 @@ static void test_a_metered_voter_is_asked_only_if_a_strict_waiter_needs_it(void 
     read_index_set_voters(&reads, keys, 2, 0, 1);
     question = begin_strict(0, 0, 0);
     assert_true(update.to_metered);
+    while (now_us + READ_INDEX_REPEAT_US - question < READ_INDEX_METERED_REPEAT_US) {
+        step_after(update.wake_us - now_us);
+        assert_false(update.to_metered);
+    }
+    step_after(update.wake_us - now_us);
+    assert_true(update.to_metered);
     answer(1, question, at(HEAD));
     assert_passed(0, true);
     assert_int_equal(begin(1), 0);
