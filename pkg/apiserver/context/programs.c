@@ -16,14 +16,10 @@ bool user_is_program(const struct api_user *user)
     return false;
 }
 
-static bool is_event(const struct schema_kind *kind)
-{
-    return !strcmp(kind->plural, "events") && (!*kind->group || !strcmp(kind->group, "events.k8s.io"));
-}
-
 bool programs_exempt(const struct schema_kind *kind, const char *namespace)
 {
-    return is_event(kind) || minority_is_heartbeat(kind, namespace);
+    return schema_stored(kind)->after_partition == SCHEMA_AFTER_RECORD ||
+           minority_is_heartbeat(kind, namespace);
 }
 
 static bool rule_applies(struct api_server *server, const struct api_user *user)

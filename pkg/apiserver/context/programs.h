@@ -14,7 +14,8 @@
 /* Cheap: it looks only at the groups. */
 bool user_is_program(const struct api_user *user);
 
-/* Whether a kind's objects are read and written on every side, by programs too. */
+/* Whether a kind's objects are read and written on every side, by programs too: records, such as Events,
+ * and heartbeats. */
 bool programs_exempt(const struct schema_kind *kind, const char *namespace);
 
 /* Whether the user needs the majority under the view's policy. */
