@@ -29,7 +29,8 @@ static int begin(void **state)
     options = (struct backup_options){.target = scratch.path, .every_us = INT64_C(900000000)};
     repository_open(&vault, &options, "node", NULL);
     memory = (struct round_memory){0};
-    points = final_us = 0;
+    points = 0;
+    final_us = 0;
     api = fake_client_new();
     json_auto_t *node = jq("{'metadata':{'name':'node'}}");
     json_auto_t *volume = jq("{'metadata':{'name':'v'},'spec':{'local':{'path':'%s/data'},"
