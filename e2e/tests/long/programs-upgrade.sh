@@ -1,0 +1,62 @@
+# Consistency for programs beside the newest release: off in its clusters until it is turned on, and suspended when it joins.
+. "$ROOT/e2e/netns.sh"
+. "$ROOT/hack/lib/release.sh"
+newest=$(release_build "$RELEASE_NEWEST")
+trap net_finish EXIT
+net_begin 2
+katena_at() { in_net "$1" "$KATENA" "${@:2}" --data-dir "$(net_dir "$1")"; }
+check() { katena_at 1 check --control-plane-only || true; }
+program() { in_net 1 "$KUBECTL" --kubeconfig program.kubeconfig "$@"; }
+start() {
+    net_node_start 1 --partition-witness none
+    net_node_start 2
+    wait_equal 60 2 net_acting 1
+}
+upgrade() {
+    net_end "$1" TERM
+    NET_PROGRAMS[$1]=$KATENA
+    net_node_start "$1"
+}
+# alone COMMAND...: runs it while node 1 is a minority.
+alone() {
+    net_cut
+    wait_equal 60 minority net_side 1
+    "$@"
+    net_heal
+    wait_equal 60 majority net_side 1
+}
+make_program() {
+    nk 1 create rolebinding operator --clusterrole edit --user operator
+    katena_at 1 kubeconfig --user operator --group katena:programs >program.kubeconfig
+    wait_for 60 program get configmaps
+}
+
+echo "an upgraded cluster serves programs on every side, until the setting is turned on"
+NET_PROGRAMS=([1]=$newest [2]=$newest)
+start
+for i in 1 2; do upgrade "$i"; done
+make_program
+check_contains "$(check)" "katena partition consistency on"
+alone program create configmap before
+wait_for 60 net_agree
+check_fails "katena upgrade finish" katena_at 1 partition consistency on
+wait_for 60 katena_at 1 upgrade finish
+katena_at 1 partition consistency on
+check_output_lacks "katena partition consistency on" check
+alone check_fails "is not in the majority" program create configmap after
+
+echo "an earlier release that joins a new cluster suspends the rule, with an alert"
+for i in 1 2; do
+    net_end "$i" KILL
+    rm -r "$(net_dir "$i")"
+done
+NET_PROGRAMS[2]=$newest
+start
+make_program
+wait_contains 60 ConsistencySuspended nk 1 get --raw /katena/v1/ui/troubles
+check_contains "$(katena_at 1 partition status)" "consistency for programs is not in force"
+alone program create configmap suspended
+upgrade 2
+wait_for 60 katena_at 1 upgrade finish
+check_output_lacks ConsistencySuspended nk 1 get --raw /katena/v1/ui/troubles
+alone check_fails "is not in the majority" program get configmap suspended
