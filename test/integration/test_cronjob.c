@@ -24,6 +24,12 @@ static size_t active(void)
     return json_array_size(json_at(cronjob, "status", "active"));
 }
 
+static bool is_last(const char *time)
+{
+    json_auto_t *cronjob = get(&cronjobs, "default", "tidy");
+    return !strcmp(json_str_or_empty(cronjob, "status", "lastScheduleTime"), time);
+}
+
 static void test_a_job_is_made_when_it_is_due(void **state)
 {
     (void)state;
@@ -40,7 +46,7 @@ static void test_a_job_is_made_when_it_is_due(void **state)
 
     /* Whoever finds it due again finds the same Job. */
     was_last_in("2020-06-01T00:00:00Z");
-    eventually(manager_settle(c.manager, 20000) && active() == 1);
+    eventually(!is_last("2020-06-01T00:00:00Z") && manager_settle(c.manager, 20000) && active() == 1);
     assert_int_equal(count(&jobs, "default"), 1);
 
     /* A user's copy of it, as kubectl replace --force creates it, is another Job. */
