@@ -37,7 +37,7 @@ struct chain_store {
     struct chain_store_orphan *orphans;
     size_t orphan_count;
     uint64_t orphan_number;
-    struct buf record;
+    struct buf record, staged;
     uint64_t final_height;
     uint64_t base; /* bodies below are gone: it began with a snapshot */
     uint64_t rewinds;
@@ -108,6 +108,7 @@ static inline void chain_store_end(struct chain_store *s)
     free(s->sides);
     free(s->orphans);
     buf_free(&s->record);
+    buf_free(&s->staged);
     state_mem_free(s->state);
 }
 
@@ -201,6 +202,8 @@ static inline void chain_store_persist(struct chain_store *s, const struct conse
     case CONSENSUS_PERSIST_RECORD:
         buf_clear(&s->record);
         buf_append(&s->record, persist->record, persist->record_len);
+        buf_clear(&s->staged);
+        buf_append(&s->staged, buf_str(&persist->staged), persist->staged.len);
         break;
     }
 }
@@ -432,6 +435,7 @@ static inline struct consensus_options chain_store_options(struct chain_store *s
         .store = s,
         .record = s->record.len ? s->record.data : NULL,
         .record_len = s->record.len,
+        .staged = s->staged,
         .settings = CONSENSUS_SETTINGS_DEFAULT,
         .now_us = now_us,
     };

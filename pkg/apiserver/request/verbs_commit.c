@@ -338,7 +338,11 @@ static void answer_rejected(struct api_call *call, const struct ledger_result *r
         call_not_found(call, call->kind, call->name);
         break;
     default:
-        err_set(&call->err, result->code, "%s", result->message ? result->message : err_reason(result->code));
+        if (ledger_is_unconfirmed(result))
+            partition_unconfirmed(call);
+        else
+            err_set(&call->err, result->code, "%s",
+                    result->message ? result->message : err_reason(result->code));
     }
     call_reply_error(call);
 }
@@ -459,6 +463,7 @@ static void submit(struct api_call *call, struct tx *tx)
 int commit_end(struct api_call *call, struct tx *tx)
 {
     call->request->submitted = true;
+    tx->staged = call->partition.staged;
     int rc = add_agent(call, tx);
     if (!rc)
         rc =

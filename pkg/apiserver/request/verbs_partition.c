@@ -164,8 +164,11 @@ int partition_check_write(struct api_call *call, const struct call_write *write)
                                        .deletes = write->remove};
     struct partition_view view;
     view_of(call, object_of(call, write), &view);
-    if (!request->in_process)
-        return check_client(call, write, &change, &view, by_program);
+    if (!request->in_process) {
+        int rc = check_client(call, write, &change, &view, by_program);
+        call->partition.staged |= by_program && call->partition.confirms;
+        return rc;
+    }
     bool allowed = view.policy != PARTITION_STRICT || view.majority || minority_observes(call->kind, &change);
     return allowed ? 0 : refuse(call, &view);
 }

@@ -351,6 +351,11 @@ struct blocklog_pos blocklog_end(const struct blocklog *log)
     return (struct blocklog_pos){log->current.number, (uint32_t)log->end};
 }
 
+bool blocklog_stays_beside(const struct blocklog *log, struct blocklog_pos pos, size_t len)
+{
+    return pos.segment == log->current.number && log->end + record_size(len) <= log->current.size;
+}
+
 uint64_t blocklog_next_seq(const struct blocklog *log)
 {
     return log->next_seq;

@@ -74,7 +74,7 @@ void blocklog_salvage(struct blocklog *log, struct blocklog_pos from, blocklog_r
  * what else there is to do is done meanwhile, and then blocklog_finish returns when the record is durable. On
  * failure nothing was appended; ERR_UNAVAILABLE when the disk is full, ERR_IO when it failed (the log then
  * takes nothing more until it is opened again). */
-#define BLOCKLOG_PARTS_MAX 2
+#define BLOCKLOG_PARTS_MAX 3
 int blocklog_begin(struct blocklog *log, uint8_t type, const struct iovec *parts, int count,
                    struct blocklog_pos *pos, struct err *err);
 int blocklog_finish(struct blocklog *log, struct err *err);
@@ -98,6 +98,9 @@ uint64_t blocklog_next_seq(const struct blocklog *log);
 
 /* Where the next record goes; behind a full segment, that is still at its end. */
 struct blocklog_pos blocklog_end(const struct blocklog *log);
+
+/* Whether a next record of that many bytes would be in the same segment as the one at pos. */
+bool blocklog_stays_beside(const struct blocklog *log, struct blocklog_pos pos, size_t len);
 
 /* The record at pos, checked; its bytes replace what is in buf. ERR_GONE when its segment was pruned, or is
  * 0. */

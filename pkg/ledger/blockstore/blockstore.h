@@ -111,6 +111,13 @@ uint64_t blockstore_final_height(struct blockstore *store); /* any thread */
 int blockstore_put_record(struct blockstore *store, const void *record, size_t len, struct err *err);
 int blockstore_get_record(struct blockstore *store, struct buf *record, struct err *err);
 
+/* The same with the encoding of a block that is not applied (BLOCK_STAGED); it may be empty. Later records
+ * with that block, and its commit, refer to these bytes instead of repeating them. To get, block may be NULL.
+ */
+int blockstore_put_staged(struct blockstore *store, const void *record, size_t len, const struct buf *block,
+                          struct err *err);
+int blockstore_get_staged(struct blockstore *store, struct buf *record, struct buf *block, struct err *err);
+
 /* A block that was rewound and whose branch is not ruled out yet. */
 int blockstore_side_block(struct blockstore *store, const uint8_t hash[HASH_SIZE], struct block **out,
                           struct err *err);

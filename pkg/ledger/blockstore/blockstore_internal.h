@@ -112,6 +112,10 @@ struct blockstore {
 
     /* Belong to the committing thread. */
     struct block_header head_header;
+    struct {
+        struct blocklog_pos pos; /* of the newest record that has a staged block; nowhere: none is known */
+        uint8_t header[BLOCK_HEADER_SIZE];
+    } staged;
     bool ahead; /* LMDB has what the log failed to make durable. That is never seen, nothing is written on
                    it, and the next start goes back to the checkpoint. Under commit_lock */
     _Atomic bool lost; /* the disk did not take what LMDB wrote, so its pages may go at any time. Nothing new

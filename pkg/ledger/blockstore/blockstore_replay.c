@@ -216,7 +216,8 @@ int blockstore_replay(void *arg, const struct blocklog_record *found, struct err
 {
     struct blockstore *store = arg;
     struct replayed r;
-    int rc = log_record_decode(&r.record, found, err);
+    buf_auto struct buf other = BUF_INIT;
+    int rc = log_record_load(&r.record, store->log, found, &other, err);
     if (rc < 0)
         return rc;
     r.place = place_of(found, &r.record);
@@ -240,7 +241,9 @@ static int tail_add(struct state_snapshot *snapshot, const struct blocklog_recor
     struct blockstore_head head;
     struct block *block;
     struct late_block *late = NULL;
-    int rc = log_record_decode(&record, found, err) ?: lmdb_snapshot_head(snapshot, &head, err);
+    buf_auto struct buf other = BUF_INIT;
+    int rc = log_record_load(&record, snapshot->store->log, found, &other, err)
+                 ?: lmdb_snapshot_head(snapshot, &head, err);
     if (rc)
         return rc;
     raise_final(snapshot->store, record.final);

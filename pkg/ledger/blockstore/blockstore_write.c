@@ -7,28 +7,49 @@
 #include <assert.h>
 #include <string.h>
 
+/* A record of the log, but for `final`. */
+struct draft {
+    enum log_record_type type;
+    uint8_t numbers[8]; /* the offset and the length of the staged types */
+    size_t numbers_len;
+    struct iovec parts[2];
+};
+
+static struct draft draft_of(enum log_record_type type, const void *bytes, size_t len)
+{
+    return (struct draft){.type = type, .parts = {{.iov_base = (void *)bytes, .iov_len = len}}};
+}
+
 /* Begins with a record in the log, which is made durable before the LMDB transaction ends that does what it
  * says (lmdb_finish). `final` stands before the bytes of all but blocks that are final at once. */
-static int begin(struct blockstore *store, enum log_record_type type, const void *bytes, size_t len,
-                 struct log_place *place, struct err *err)
+static int begin(struct blockstore *store, struct draft draft, struct log_place *place, struct err *err)
 {
     assert(!store->options.read_only);
-    uint8_t final[LOG_FINAL_SIZE];
-    struct iovec parts[2] = {{.iov_base = final, .iov_len = sizeof(final)},
-                             {.iov_base = (void *)bytes, .iov_len = len}};
-    int skip = type == LOG_RECORD_BLOCK;
-    bool may_wait = skip || type == LOG_RECORD_TENTATIVE || type == LOG_RECORD_NOTE;
+    uint8_t prefix[LOG_FINAL_SIZE + sizeof(draft.numbers)];
+    enum log_record_type type = log_record_meaning(draft.type);
+    size_t prefix_len = type == LOG_RECORD_BLOCK ? 0 : LOG_FINAL_SIZE + draft.numbers_len;
+    const struct iovec parts[] = {
+        {.iov_base = prefix, .iov_len = prefix_len}, draft.parts[0], draft.parts[1]};
+    bool may_wait = type == LOG_RECORD_BLOCK || type == LOG_RECORD_TENTATIVE || type == LOG_RECORD_NOTE;
     int rc = maintenance_check(store, err);
     if (!rc)
         rc = may_wait ? lmdb_batch_make_room(store, false, err) : lmdb_batch_settle(store, err);
     if (rc < 0)
         return rc;
     *place = (struct log_place){.final = store->final_height, .pending = true};
-    bytes_put64(final, place->final);
-    rc = blocklog_begin(store->log, (uint8_t)type, parts + skip, 2 - skip, &place->pos, err);
-    place->end = blocklog_behind(place->pos, skip ? len : len + sizeof(final));
+    bytes_put64(prefix, place->final);
+    memcpy(prefix + LOG_FINAL_SIZE, draft.numbers, draft.numbers_len);
+    rc = blocklog_begin(store->log, (uint8_t)draft.type, parts, 3, &place->pos, err);
+    place->end = blocklog_behind(place->pos, prefix_len + parts[1].iov_len + parts[2].iov_len);
     place->next_seq = blocklog_next_seq(store->log) + 1;
     return rc;
+}
+
+/* The offset by which a next record, with len other bytes, can refer to a staged block; 0: it cannot. */
+static uint32_t staged_offset(const struct blockstore *store, const void *block, size_t len)
+{
+    bool is_near = blocklog_stays_beside(store->log, store->staged.pos, LOG_FINAL_SIZE + 8 + len);
+    return is_near && !memcmp(store->staged.header, block, BLOCK_HEADER_SIZE) ? store->staged.pos.offset : 0;
 }
 
 bool blockstore_is_synced(const struct blockstore *store, const struct log_place *place)
@@ -56,15 +77,15 @@ static int settle(struct blockstore *store, int rc, size_t len)
 /* Writes the consensus manager's record anew when it stands far behind: pruning stops in front of it. */
 static void renew_record(struct blockstore *store)
 {
-    buf_auto struct buf record = BUF_INIT;
+    buf_auto struct buf record = BUF_INIT, block = BUF_INIT;
     struct err err;
     pthread_mutex_lock(&store->commit_lock);
     uint32_t segment = store->head.note.segment, newest = store->head.newest.segment;
     pthread_mutex_unlock(&store->commit_lock);
     if (!segment || segment + 2 > newest)
         return;
-    if (blockstore_get_record(store, &record, &err) < 0 ||
-        blockstore_put_record(store, buf_str(&record), record.len, &err) < 0)
+    if (blockstore_get_staged(store, &record, &block, &err) < 0 ||
+        blockstore_put_staged(store, buf_str(&record), record.len, &block, &err) < 0)
         log_warn("blockstore", "%s", err.message);
 }
 
@@ -113,6 +134,17 @@ static bool extends_head(const struct blockstore *store, const struct block_head
            !memcmp(header->parent, store->head_header.hash, HASH_SIZE);
 }
 
+static struct draft draft_of_block(const struct blockstore *store, const struct block *block, bool tentative)
+{
+    uint32_t offset = tentative ? staged_offset(store, block->encoded, 0) : 0;
+    if (!offset)
+        return draft_of(tentative ? LOG_RECORD_TENTATIVE : LOG_RECORD_BLOCK, block->encoded,
+                        block->encoded_len);
+    struct draft draft = {.type = LOG_RECORD_STAGED_BLOCK, .numbers_len = 4};
+    bytes_put32(draft.numbers, offset);
+    return draft;
+}
+
 static int commit(struct blockstore *store, const struct block *block, const struct state_update *update,
                   bool tentative, struct err *err)
 {
@@ -121,11 +153,11 @@ static int commit(struct blockstore *store, const struct block *block, const str
     assert(update->height == block->header.height &&
            !memcmp(update->block_hash, block->header.hash, HASH_SIZE));
     struct log_place place;
-    enum log_record_type type = tentative ? LOG_RECORD_TENTATIVE : LOG_RECORD_BLOCK;
-    int rc = begin(store, type, block->encoded, block->encoded_len, &place, err);
+    const struct draft draft = draft_of_block(store, block, tentative);
+    int rc = begin(store, draft, &place, err);
     if (rc < 0)
         return rc;
-    if (lmdb_batch_takes(store, type, place.pos))
+    if (lmdb_batch_takes(store, log_record_meaning(draft.type), place.pos))
         return commit_late(store, block, &place, update, tentative, err);
     rc = lmdb_batch_settle(store, err);
     if (rc < 0)
@@ -163,7 +195,7 @@ int blockstore_rewind(struct blockstore *store, uint64_t height, struct err *err
     if (rc < 0)
         return rc;
     log_height_encode(bytes, height, header.hash);
-    rc = begin(store, LOG_RECORD_REWIND, bytes, sizeof(bytes), &place, err);
+    rc = begin(store, draft_of(LOG_RECORD_REWIND, bytes, sizeof(bytes)), &place, err);
     if (rc < 0)
         return rc;
     rc = blockstore_rewind_in_lmdb(store, height, &place, err);
@@ -193,35 +225,62 @@ uint64_t blockstore_final_height(struct blockstore *store)
     return store->final_height;
 }
 
-int blockstore_put_record(struct blockstore *store, const void *record, size_t len, struct err *err)
+static int put_note(struct blockstore *store, struct draft draft, struct log_place *place, struct err *err)
 {
-    struct log_place place;
-    if (len > LOG_NOTE_MAX)
-        return err_set(err, ERR_TOO_LARGE, "a record of %zu bytes is larger than %u", len, LOG_NOTE_MAX);
-    int rc = begin(store, LOG_RECORD_NOTE, record, len, &place, err);
+    size_t len = draft.parts[0].iov_len + draft.parts[1].iov_len;
+    int rc = begin(store, draft, place, err);
     if (rc < 0)
         return rc;
-    if (lmdb_batch_takes(store, LOG_RECORD_NOTE, place.pos)) {
+    if (lmdb_batch_takes(store, LOG_RECORD_NOTE, place->pos)) {
         rc = blocklog_finish(store->log, err);
         if (rc < 0)
             return settle(store, rc, len);
-        assert(blockstore_is_synced(store, &place));
-        lmdb_batch_add_record(store, &place);
+        assert(blockstore_is_synced(store, place));
+        lmdb_batch_add_record(store, place);
         return 0;
     }
     rc = lmdb_batch_settle(store, err);
     if (rc < 0)
         return settle(store, rc, len);
     pthread_mutex_lock(&store->commit_lock);
-    rc = lmdb_commit_note(store, &place, err);
+    rc = lmdb_commit_note(store, place, err);
     pthread_mutex_unlock(&store->commit_lock);
     return settle(store, rc, len);
+}
+
+int blockstore_put_staged(struct blockstore *store, const void *record, size_t len, const struct buf *block,
+                          struct err *err)
+{
+    struct log_place place;
+    if (len > LOG_NOTE_MAX)
+        return err_set(err, ERR_TOO_LARGE, "a record of %zu bytes is larger than %u", len, LOG_NOTE_MAX);
+    if (!block->len)
+        return put_note(store, draft_of(LOG_RECORD_NOTE, record, len), &place, err);
+    assert(block->len >= BLOCK_HEADER_SIZE);
+    struct draft draft = draft_of(LOG_RECORD_STAGED_NOTE, record, len);
+    uint32_t offset = staged_offset(store, block->data, len);
+    bytes_put32(draft.numbers, offset);
+    bytes_put32(draft.numbers + 4, (uint32_t)len);
+    draft.numbers_len = 8;
+    if (!offset)
+        draft.parts[1] = (struct iovec){.iov_base = block->data, .iov_len = block->len};
+    int rc = put_note(store, draft, &place, err);
+    if (!rc && !offset) {
+        store->staged.pos = place.pos;
+        memcpy(store->staged.header, block->data, BLOCK_HEADER_SIZE);
+    }
+    return rc;
+}
+
+int blockstore_put_record(struct blockstore *store, const void *record, size_t len, struct err *err)
+{
+    return blockstore_put_staged(store, record, len, &(struct buf)BUF_INIT, err);
 }
 
 int blockstore_put_orphan(struct blockstore *store, const struct tx *tx, struct err *err)
 {
     struct log_place place;
-    int rc = begin(store, LOG_RECORD_ORPHAN, tx->encoded, tx->encoded_len, &place, err);
+    int rc = begin(store, draft_of(LOG_RECORD_ORPHAN, tx->encoded, tx->encoded_len), &place, err);
     if (rc < 0)
         return rc;
     pthread_mutex_lock(&store->commit_lock);
@@ -230,9 +289,9 @@ int blockstore_put_orphan(struct blockstore *store, const struct tx *tx, struct 
     return settle(store, rc, tx->encoded_len);
 }
 
-int blockstore_get_record(struct blockstore *store, struct buf *record, struct err *err)
+int blockstore_get_staged(struct blockstore *store, struct buf *record, struct buf *block, struct err *err)
 {
-    buf_auto struct buf bytes = BUF_INIT;
+    buf_auto struct buf bytes = BUF_INIT, other = BUF_INIT;
     struct lmdb_head head = {.note = lmdb_batch_record(store)};
     struct blocklog_record found;
     struct log_record note;
@@ -244,11 +303,21 @@ int blockstore_get_record(struct blockstore *store, struct buf *record, struct e
     if (!rc)
         rc = blocklog_read(store->log, head.note, &found, &bytes, err);
     if (!rc)
-        rc = log_record_decode(&note, &found, err);
+        rc = block ? log_record_load(&note, store->log, &found, &other, err)
+                   : log_record_decode(&note, &found, err);
     if (!rc && note.type != LOG_RECORD_NOTE)
         rc = err_set(err, ERR_CORRUPT, "the consensus manager's record is not where the index says");
     buf_clear(record);
     if (!rc)
         buf_append(record, note.bytes, note.len);
+    if (block)
+        buf_clear(block);
+    if (!rc && block && note.staged)
+        buf_append(block, note.staged, note.staged_len);
     return rc;
+}
+
+int blockstore_get_record(struct blockstore *store, struct buf *record, struct err *err)
+{
+    return blockstore_get_staged(store, record, NULL, err);
 }

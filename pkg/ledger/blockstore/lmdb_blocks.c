@@ -85,12 +85,12 @@ int blockstore_header_at(struct blockstore *store, uint64_t height, struct block
 int lmdb_body_get(struct blockstore *store, struct blocklog_pos pos, const uint8_t hash[HASH_SIZE],
                   struct block **out, struct err *err)
 {
-    buf_auto struct buf bytes = BUF_INIT;
+    buf_auto struct buf bytes = BUF_INIT, other = BUF_INIT;
     struct blocklog_record found;
     struct log_record record;
     int rc = blocklog_read(store->log, pos, &found, &bytes, err);
     if (!rc)
-        rc = log_record_decode(&record, &found, err);
+        rc = log_record_load(&record, store->log, &found, &other, err);
     if (!rc && record.type != LOG_RECORD_BLOCK && record.type != LOG_RECORD_TENTATIVE)
         rc = err_set(err, ERR_CORRUPT, "record %llu of the block log is not a block",
                      (unsigned long long)found.seq);

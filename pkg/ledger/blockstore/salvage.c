@@ -112,7 +112,7 @@ static int keep_note(void *arg, const struct blocklog_record *found, struct err 
 {
     struct log_record record;
     struct buf *note = arg;
-    if (found->type != LOG_RECORD_NOTE || log_record_decode(&record, found, err) < 0)
+    if (log_record_meaning(found->type) != LOG_RECORD_NOTE || log_record_decode(&record, found, err) < 0)
         return 0;
     buf_clear(note);
     save(note, LOG_RECORD_NOTE, record.bytes, record.len);

@@ -47,7 +47,8 @@ static int64_t log_cost(struct blockstore *store, uint64_t height)
     struct blocklog_record record;
     int64_t cost = 0;
     for (struct blocklog_pos pos = pos_of(store, height);
-         !blocklog_read(store->log, pos, &record, &bytes, NULL) && (!cost || record.type == LOG_RECORD_NOTE);
+         !blocklog_read(store->log, pos, &record, &bytes, NULL) &&
+         (!cost || log_record_meaning(record.type) == LOG_RECORD_NOTE);
          pos = blocklog_behind(pos, record.len))
         cost += SYNC_COST + COPIES * (int64_t)record.len;
     return cost;

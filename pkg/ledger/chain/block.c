@@ -44,7 +44,7 @@ static bool header_is_sane(const struct block_header *h, const uint8_t *bytes)
     for (size_t i = RESERVED_AT; i < SIGNED_PART; i++)
         if (bytes[i])
             return false;
-    uint32_t flags = h->height == 0 ? BLOCK_SETTINGS | BLOCK_CARRIES : BLOCK_MAJORITY;
+    uint32_t flags = h->height == 0 ? BLOCK_SETTINGS | BLOCK_CARRIES : BLOCK_MAJORITY | BLOCK_STAGED;
     return (h->height > 0 || (h->slot == 0 && h->number == 0)) && (h->flags & ~flags) == 0 &&
            h->version == BLOCK_VERSION && h->time_us > 0 && h->time_us < INT64_MAX / BLOCK_OUTPUTS_MAX &&
            h->output_count <= BLOCK_OUTPUTS_MAX && h->tx_count <= h->output_count;

@@ -33,6 +33,8 @@
 #define BLOCK_SETTINGS (BLOCK_BYZANTINE | BLOCK_AGGREGATES)
 /* In later blocks: the producer's side of a partition was the majority by a witness or a taint. */
 #define BLOCK_MAJORITY 8u
+/* In later blocks: validators vote for it at once, and apply it only when it is final. */
+#define BLOCK_STAGED 16u
 
 struct block_header {
     uint32_t version;

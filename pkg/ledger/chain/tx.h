@@ -128,6 +128,8 @@ struct tx {
     size_t prefix_len; /* header and witness: the part of encoded that stays when the body is pruned */
     bool pruned;       /* decoded from its prefix alone: contents and intent are absent */
     bool trusted;      /* signed by this process itself, or checked: its signature needs no check */
+    /* Not encoded. Its submitter wants it to be applied only when it is final: see BLOCK_STAGED. */
+    bool staged;
     struct tx_private *private_;
 };
 

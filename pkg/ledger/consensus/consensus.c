@@ -99,6 +99,8 @@ int consensus_new(struct consensus **out, const struct consensus_options *option
         consensus_free(c);
         return rc;
     }
+    if (options->staged.len && !c->alone)
+        block_decode(&c->stage.stored, (const uint8_t *)options->staged.data, options->staged.len, NULL);
     producer_update(c);
     invariant_assert(c);
     *out = c;
@@ -126,6 +128,8 @@ void consensus_free(struct consensus *c)
         return;
     flight_free(c, c->flight);
     flight_free(c, c->finished);
+    flight_free(c, c->stage.prepared);
+    block_free(c->stage.stored);
     answer_block_drop(c);
     tree_free(c);
     for (uint32_t i = 0; i < c->node_count; i++) {
@@ -288,13 +292,14 @@ static int depart(struct consensus *c, bool is_tick, struct err *err)
 {
     if (c->flight)
         return 0;
-    bool record = c->record_due && c->now_us >= c->retry_us;
-    if (record && !c->record_last)
+    c->record_due |= c->record_us && c->now_us >= c->record_us;
+    bool may_record = c->now_us >= c->retry_us;
+    if (c->record_due && may_record && !c->record_last)
         flight_depart_record(c);
     int rc = c->flight ? 0 : chain_advance(c, err);
     if (!rc && !c->flight && is_tick)
         rc = produce(c, err);
-    if (!c->flight && record)
+    if (!c->flight && c->record_due && may_record)
         flight_depart_record(c);
     return rc;
 }
@@ -317,6 +322,9 @@ static int64_t wake_at(struct consensus *c)
     if (c->alone && !c->peers_up)
         return wake;
     wake = earlier(wake, sync_wake(c));
+    wake = earlier(wake, answers_wake(c));
+    if (c->record_us && !c->record_due && !c->flight)
+        wake = earlier(wake, c->record_us);
     wake = earlier(wake, seating_wake(c));
     if (chain_is_active(c))
         wake = earlier(wake, wake_of_rounds(c));
@@ -345,9 +353,12 @@ int consensus_step(struct consensus *c, const struct consensus_event *event, str
     *out = (struct consensus_update){0};
     c->out = out;
     clock_follow(c, spare_time_us(c, event));
+    c->head_stale |= c->majority != event->majority;
     c->majority = event->majority;
     int rc = step_event(c, event, err);
     if ((!c->alone || c->peers_up) && !event->more) {
+        int staged = stage_act(c, rc ? NULL : err);
+        rc = rc ?: staged;
         votes_act(c);
         sync_tick(c);
         change_certify(c);

@@ -21,6 +21,10 @@
  * "already exists" can read the object; all other rejections are reported at once. A transaction that is
  * already in the chain is acknowledged as included.
  *
+ * A transaction with `staged` set goes into a staged block, which no node applies before it is final. It is
+ * acknowledged or rejected only by final blocks; or by all voters of a side that is the majority without a
+ * quorum. Where neither can be had, the answer is ERR_UNAVAILABLE with CONSENSUS_UNCONFIRMED.
+ *
  * Other nodes' blocks are kept in a tree (fork_choice.h). When another branch becomes the best one, a reorg
  * follows: the core asks for a rewind to the last common block, then for the branch's blocks one by one. The
  * caller must resubmit the rolled-back transactions (the orphans of blockstore.h). The last finalized block
@@ -49,6 +53,8 @@
 #include "vdf/vdf.h"
 
 #include <stdint.h>
+
+#define CONSENSUS_UNCONFIRMED "no quorum has confirmed the transaction; it may still be included"
 
 struct consensus;
 
@@ -86,6 +92,7 @@ struct consensus_options {
     uint8_t secret_key[64]; /* of this node (libsodium's form of Ed25519) */
     const void *record;     /* the newest that CONSENSUS_PERSIST_RECORD asked for; NULL: none */
     size_t record_len;
+    struct buf staged; /* what came with that record */
     struct consensus_settings settings;
     int64_t now_us;
 };
@@ -140,7 +147,7 @@ struct consensus_answer {
 enum consensus_persist_type {
     CONSENSUS_PERSIST_BLOCK,  /* block and state: a block on top of the current chain */
     CONSENSUS_PERSIST_REWIND, /* height: the current chain ends with the block of that height again */
-    CONSENSUS_PERSIST_RECORD, /* record: replaces the one before; has to be durable like a block */
+    CONSENSUS_PERSIST_RECORD, /* record and staged: replace the ones before; durable like a block */
 };
 
 struct consensus_persist {
@@ -152,6 +159,7 @@ struct consensus_persist {
     uint64_t height;
     const void *record;
     size_t record_len;
+    struct buf staged; /* the encoding of a block that is not applied; may be empty */
 };
 
 struct consensus_send {

@@ -16,6 +16,7 @@ struct fork_block fork_block_of(const struct block_header *header, uint32_t set)
     struct fork_block block = {.height = header->height,
                                .time_us = header->time_us,
                                .majority = header->flags & BLOCK_MAJORITY,
+                               .staged = header->flags & BLOCK_STAGED,
                                .tag = set};
     memcpy(block.hash, header->hash, HASH_SIZE);
     memcpy(block.parent, header->parent, HASH_SIZE);
@@ -31,6 +32,9 @@ static uint32_t body_index(const struct consensus *c, const uint8_t hash[HASH_SI
 
 const struct block *body_find(const struct consensus *c, const uint8_t hash[HASH_SIZE])
 {
+    const struct block *prepared = c->stage.prepared ? c->stage.prepared->batch.block : NULL;
+    if (prepared && !memcmp(prepared->header.hash, hash, HASH_SIZE))
+        return prepared;
     uint32_t i = body_index(c, hash);
     return i == BYTEMAP_NONE ? NULL : c->bodies[i].block;
 }
@@ -93,7 +97,7 @@ const struct fork_node *tree_head(const struct consensus *c)
 
 static void finality_begin(struct consensus *c, const struct block_header *header)
 {
-    struct checkpoint checkpoint = {.round = round_at(c, header->time_us)};
+    struct checkpoint checkpoint = {.round = round_derived(c, header->time_us)};
     memcpy(checkpoint.block, header->hash, HASH_SIZE);
     finality_free(c->finality);
     c->finality = finality_new(c->tree, NODES_MAX, 1, &checkpoint, &checkpoint);
@@ -148,6 +152,7 @@ void tree_add_head(struct consensus *c)
 {
     struct fork_block block = fork_block_of(&c->head, c->head_set);
     fork_choice_add(c->tree, &block);
+    fork_choice_release(c->tree, block.hash);
     uint32_t from;
     block_free(body_take(c, c->head.hash, &from)); /* it may have come a second time */
     c->head_stale = true;
@@ -159,8 +164,25 @@ static bool is_recorded_soon(const struct consensus *c)
     return c->final_height != c->head.height && membership_has(&c->sets[c->head_set]->acting, c->self);
 }
 
+/* After a staged block the next one often follows at once, and its record would have to wait for this one. */
+static void record_final(struct consensus *c, const struct fork_block *final)
+{
+    if (is_recorded_soon(c))
+        return;
+    if (!final->staged)
+        c->record_due = true;
+    else if (!c->record_us)
+        c->record_us = c->now_us + c->settings.round_us;
+}
+
+void tree_release(struct consensus *c, const uint8_t hash[HASH_SIZE])
+{
+    c->head_stale |= c->tree && fork_choice_release(c->tree, hash);
+}
+
 void tree_finalized(struct consensus *c)
 {
+    tree_release(c, finality_finalized(c->finality)->block);
     const struct fork_node *node = fork_choice_find(c->tree, finality_finalized(c->finality)->block);
     const struct fork_node *head = tree_head(c);
     if (!node || !head || node == fork_choice_root(c->tree) || !fork_node_leads_to(node, head))
@@ -172,13 +194,15 @@ void tree_finalized(struct consensus *c)
     bodies_sift(c);
     c->head_stale = true;
     c->rounds_in_vain = 0;
-    c->record_due |= !is_recorded_soon(c);
+    c->stage.failed_us = 0;
+    record_final(c, fork_node_block(node));
     answers_release(c);
 }
 
 bool chain_is_active(const struct consensus *c)
 {
-    return c->tree && !c->alone && (c->final_height != c->head.height || change_waits(c));
+    return c->tree && !c->alone &&
+           (c->final_height != c->head.height || change_waits(c) || stage_candidate(c));
 }
 
 bool chain_has(const struct consensus *c, uint64_t height, const uint8_t hash[HASH_SIZE])
@@ -243,6 +267,10 @@ static void tree_add(struct consensus *c, struct block *block, uint32_t from, co
     enum fork_added result = fork_choice_add(c->tree, &added);
     assert(result == FORK_ADDED);
     c->head_stale = true;
+    if (added.staged && c->alone) /* it casts no votes: what it applies is final */
+        tree_release(c, added.hash);
+    else if (added.staged)
+        stage_note(c, &block->header, false);
     body_put(c, block, from);
     votes_settle(c);
 }
@@ -283,8 +311,9 @@ void tree_receive(struct consensus *c, struct block *block, uint32_t from)
         sync_brought(c, from);
         tree_add(c, block, from, parent);
     } else {
-        if (!node && header->height > c->final_height)
-            sync_note_have(c, from, header->height, header->hash, true);
+        const struct message have = message_have_implied(header);
+        if (!node && have.height > c->final_height)
+            sync_note_have(c, from, have.height, have.hash, true);
         block_free(block);
     }
 }
@@ -307,7 +336,8 @@ static const struct fork_node *choose_other(const struct consensus *c, const str
     for (size_t i = 0; i < fork_choice_count(c->tree); i++) {
         const struct fork_node *node = fork_choice_node(c->tree, i);
         if (fork_node_block(node)->height > fork_node_block(best)->height && !is_of_the_future(c, node) &&
-            fork_node_leads_to(start, node) && !fork_node_leads_to(avoided, node))
+            !fork_node_is_withheld(node) && fork_node_leads_to(start, node) &&
+            !fork_node_leads_to(avoided, node))
             best = node;
     }
     return best;
@@ -331,6 +361,22 @@ static const struct fork_node *choose_avoided(const struct consensus *c, const s
     return newest == head ? NULL : step_towards(newest, head);
 }
 
+/* The other side may have justified a staged block with the votes of this one, and that would outrank a claim
+ * of the majority. So until it has made a claim, a majority without a quorum builds on its newest one. */
+static const struct fork_node *choose_as_majority(struct consensus *c, const struct fork_node *justified,
+                                                  const struct fork_node *best)
+{
+    const struct fork_node *staged = stage_newest(c, justified);
+    if (!staged || fork_node_leads_to(staged, best))
+        return best;
+    const struct fork_node *common = fork_node_common(staged, best);
+    for (const struct fork_node *node = best; node != common; node = fork_node_parent(node))
+        if (fork_node_block(node)->majority)
+            return best;
+    tree_release(c, fork_node_block(staged)->hash);
+    return fork_choice_head(c->tree, staged, c->round);
+}
+
 static const struct fork_node *choose(struct consensus *c)
 {
     const struct fork_node *target = c->switching ? fork_choice_find(c->tree, c->target) : NULL;
@@ -338,10 +384,13 @@ static const struct fork_node *choose(struct consensus *c)
     if (target && !(avoided && fork_node_leads_to(avoided, target)))
         return target;
     c->switching = false;
-    const struct fork_node *start = fork_choice_find(c->tree, finality_justified(c->finality)->block);
-    if (!start)
-        start = fork_choice_root(c->tree);
+    const struct fork_node *justified =
+        fork_choice_find(c->tree, finality_justified(c->finality)->block) ?: fork_choice_root(c->tree);
+    const struct fork_node *start =
+        fork_node_is_withheld(justified) ? fork_node_parent(justified) : justified;
     const struct fork_node *best = fork_choice_head(c->tree, start, c->round);
+    if (stage_is_waived(c))
+        best = choose_as_majority(c, justified, best);
     assert(fork_node_leads_to(start, best));
     avoided = choose_avoided(c, best);
     return avoided && fork_node_leads_to(avoided, best) ? choose_other(c, start, avoided) : best;
@@ -401,10 +450,10 @@ static void branch_reject(struct consensus *c, const struct fork_node *node, uin
     c->head_stale = true;
 }
 
-/* Checks the next block at its place, and writes it when it holds. */
-static int enter(struct consensus *c, const struct fork_node *next, struct err *err)
+int tree_validate(struct consensus *c, const struct fork_node *next, struct flight **out, struct err *err)
 {
     uint32_t from = NO_NODE;
+    *out = NULL;
     struct block *block = body_take(c, fork_node_block(next)->hash, &from);
     assert(block && fork_node_parent(next) == tree_head(c));
     struct flight *f = flight_begin(c, block->header.time_us);
@@ -414,7 +463,7 @@ static int enter(struct consensus *c, const struct fork_node *next, struct err *
     if (rc == 0) {
         f->batch.block = block;
         f->from = from;
-        flight_depart_block(c, f);
+        *out = f;
         return 0;
     }
     flight_free(c, f);
@@ -426,6 +475,16 @@ static int enter(struct consensus *c, const struct fork_node *next, struct err *
     body_put(c, block, from);
     c->retry_us = c->now_us + RETRY_US;
     return err_set(err, rc, "%s", verdict.message);
+}
+
+/* Checks the next block at its place, and writes it when it holds. */
+static int enter(struct consensus *c, const struct fork_node *next, struct err *err)
+{
+    struct flight *f = stage_take(c, fork_node_block(next)->hash);
+    int rc = f ? 0 : tree_validate(c, next, &f, err);
+    if (f)
+        flight_depart_block(c, f);
+    return rc;
 }
 
 /* Blocks of the future are left even where nobody has others. That the clock is right now, and was wrong
@@ -442,6 +501,7 @@ static void switch_begin(struct consensus *c, const struct fork_node *common, co
 {
     memcpy(c->target, fork_node_block(target)->hash, HASH_SIZE);
     c->switching = true;
+    stage_take(c, c->head.hash);
     flight_depart_rewind(c, fork_node_block(common)->height);
 }
 

@@ -52,6 +52,8 @@ static void clock_ran_back(struct consensus *c)
     slots_forget(c);
     c->spread.waiting_us = c->spread.resent_us = c->spread.block_us = 0;
     rounds_forget(c);
+    stage_clock_ran_back(c);
+    c->record_due |= c->record_us != 0;
     c->head_stale = true;
 }
 
@@ -71,6 +73,6 @@ void clock_heard(struct consensus *c, int64_t time_us)
 
 bool clock_is_shared(const struct consensus *c, uint64_t round)
 {
-    return (int64_t)round * c->settings.round_us <= c->others_us + SKEW_US ||
+    return (int64_t)round_of_clock(c, round) * c->settings.round_us <= c->others_us + SKEW_US ||
            c->sets[c->head_set]->acting.count == 1;
 }

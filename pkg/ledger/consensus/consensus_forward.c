@@ -119,7 +119,8 @@ void forward_pending(struct consensus *c)
 int step_submit(struct consensus *c, const struct consensus_event *event)
 {
     struct err err;
-    if (!c->alone && answer_if_in_chain(c, event->token, event->tx->id)) {
+    if (!c->alone &&
+        answer_if_in_chain(c, &(struct submitter){event->token, event->tx->id, event->tx->staged})) {
         tx_free(event->tx);
         return 0;
     }
@@ -231,7 +232,8 @@ void receive_again(struct consensus *c, uint32_t from, const struct message *mes
 static bool is_refused(void *arg, const struct pending_item *item)
 {
     struct consensus *c = arg;
-    if (item->from == 0 && !answer_if_in_chain(c, item->token, item->tx->id))
+    const struct submitter to = submitter_of(item);
+    if (item->from == 0 && !answer_if_in_chain(c, &to))
         answer_rejected(c, item->token, item->tx->id, ERR_FORBIDDEN, NOT_REGISTERED);
     return true;
 }
@@ -252,17 +254,33 @@ void pending_refuse(struct consensus *c)
 
 /* ---- rejections by the producer ---- */
 
+static void item_refuse(struct consensus *c, const struct pending_item *item, int code, const char *text)
+{
+    const struct submitter to = submitter_of(item);
+    if (item->from == 0)
+        answer_verdict(c, &to, code, text);
+    else if (item->from != c->self + 1)
+        reject_send(c, item->from - 1, item->tx->id, code, text);
+}
+
+static bool refuse_staged(void *arg, const struct pending_item *item)
+{
+    if (item->tx->staged)
+        item_refuse(arg, item, ERR_UNAVAILABLE, CONSENSUS_UNCONFIRMED);
+    return item->tx->staged;
+}
+
+void pending_refuse_staged(struct consensus *c)
+{
+    pending_drop(c->pending, refuse_staged, c);
+}
+
 static void reject_now(struct consensus *c, const uint8_t tx_id[TX_ID_SIZE], int code, const char *text)
 {
     struct pending_item item;
     if (!pending_remove(c->pending, tx_id, &item))
         return;
-    if (item.from == 0) {
-        if (!answer_if_in_chain(c, item.token, tx_id))
-            answer_rejected(c, item.token, tx_id, code, text);
-    } else if (item.from != c->self + 1) {
-        reject_send(c, item.from - 1, tx_id, code, text);
-    }
+    item_refuse(c, &item, code, text);
     tx_free(item.tx);
 }
 
@@ -278,6 +296,13 @@ static bool is_built_above(const struct consensus *c, const struct tx *tx, uint6
     return false;
 }
 
+/* The submitter of a staged transaction relies on a rejection as much as on an acknowledgement. */
+static bool is_outdated(const struct consensus *c, const struct tx *tx, const struct message *reject)
+{
+    return tx->staged && reject->height < c->head.height && chain_has(c, reject->height, reject->hash) &&
+           pace_quorum_is_live(c);
+}
+
 /* The submitter of what "already exists" can see what exists once the block is here. */
 void receive_reject(struct consensus *c, uint32_t from, struct message *message)
 {
@@ -285,7 +310,7 @@ void receive_reject(struct consensus *c, uint32_t from, struct message *message)
     if (!item || item->sent_to != from + 1)
         return;
     /* A producer that lags refuses what holds, and what the one before it may be including. */
-    if (is_built_above(c, item->tx, message->height)) {
+    if (is_built_above(c, item->tx, message->height) || is_outdated(c, item->tx, message)) {
         item->sent_to = 0;
         c->forward_due = true;
         return;

@@ -29,6 +29,7 @@ void flight_free(struct consensus *c, struct flight *f)
     flight_unload(c, f);
     factory_batch_free(&f->batch);
     buf_free(&f->record);
+    buf_free(&f->persist.staged);
     free(f);
 }
 
@@ -66,7 +67,7 @@ void flight_depart_block(struct consensus *c, struct flight *f)
     f->persist.block = f->batch.block;
     f->persist.height = f->batch.block->header.height;
     f->persist.final = is_final_at_once(c, f->batch.block);
-    f->persist.received = f->from != NO_NODE;
+    f->persist.received = f->from != NO_NODE || f->batch.block->header.flags & BLOCK_STAGED;
     state_view_update(f->view, &f->batch.block->header, &f->persist.state);
     flight_depart(c, f);
 }
@@ -79,27 +80,73 @@ void flight_depart_record(struct consensus *c)
     f->persist.type = CONSENSUS_PERSIST_RECORD;
     f->persist.record = f->record.data;
     f->persist.record_len = f->record.len;
+    const struct block *staged = stage_to_record(c);
+    if (staged)
+        buf_append(&f->persist.staged, staged->encoded, staged->encoded_len);
     c->record_due = false;
+    c->record_us = 0;
     flight_depart(c, f);
 }
 
-/* ---- rewinds ---- */
+/* ---- blocks that are given up ---- */
 
-/* Who has not been answered yet waits on: the transaction is pending again. */
-static void waiting_reclaim(struct consensus *c, const struct waiting *w)
+/* A copy of a block's transaction; NULL: it has no such. */
+static struct tx *tx_copy(const struct block *block, const uint8_t tx_id[TX_ID_SIZE], bool staged)
 {
     struct tx *tx = NULL;
-    struct err err = {0};
-    const struct block *block = answer_block(c, w->height, &err);
-    for (uint32_t i = 0; block && i < block->header.tx_count; i++)
-        if (memcmp(block->txs[i]->id, w->tx_id, TX_ID_SIZE) == 0 &&
-            tx_decode(&tx, block->txs[i]->encoded, block->txs[i]->encoded_len, &err) == 0)
+    for (uint32_t i = 0; i < block->header.tx_count; i++)
+        if (memcmp(block->txs[i]->id, tx_id, TX_ID_SIZE) == 0 &&
+            tx_decode(&tx, block->txs[i]->encoded, block->txs[i]->encoded_len, NULL) == 0) {
+            tx->trusted = true;
+            tx->staged = staged;
             break;
+        }
+    return tx;
+}
+
+/* It may have been submitted or forwarded again in the meantime. */
+static void item_put_back(struct consensus *c, const struct block *block, struct factory_item *item)
+{
+    struct pending_item *same = pending_find(c->pending, item->tx_id);
+    if (!same) {
+        const struct pending_item again = {.tx = item->tx ?: tx_copy(block, item->tx_id, item->staged),
+                                           .token = item->token,
+                                           .from = item->from,
+                                           .since_us = c->now_us};
+        item->tx = NULL;
+        pending_put_back(c->pending, &again, 1);
+    } else if (item->from == 0 && same->from == 0) {
+        answer_alias(c, item->token, item->tx_id);
+    } else if (item->from == 0) {
+        same->from = 0;
+        same->token = item->token;
+    }
+}
+
+void flight_put_back(struct consensus *c, struct flight *f)
+{
+    struct block *block = f->batch.block;
+    for (size_t i = f->batch.count; i-- > 0;)
+        item_put_back(c, block, &f->batch.items[i]);
+    c->forward_due |= f->batch.count > 0;
+    if (c->tree && fork_choice_find(c->tree, block->header.hash)) {
+        f->batch.block = NULL;
+        body_put(c, block, f->from == NO_NODE ? c->self : f->from);
+    }
+    flight_free(c, f);
+}
+
+/* Who has not been answered yet waits on: the transaction is pending again. A rejected one is not kept. */
+static void waiting_reclaim(struct consensus *c, const struct waiting *w)
+{
+    struct err err = {.message = CONSENSUS_UNCONFIRMED};
+    const struct block *block = w->code ? NULL : answer_block(c, w->height, &err);
+    struct tx *tx = block ? tx_copy(block, w->tx_id, w->staged) : NULL;
+    free(w->text);
     if (!tx) {
         answer_rejected(c, w->token, w->tx_id, ERR_UNAVAILABLE, err.message);
         return;
     }
-    tx->trusted = true;
     struct pending_item item = {.tx = tx, .token = w->token, .since_us = c->now_us};
     if (pending_find(c->pending, tx->id))
         answer_alias(c, w->token, tx->id);
@@ -159,8 +206,8 @@ static int rewound(struct consensus *c, struct err *err)
 static void item_reject(struct consensus *c, const struct factory_item *item)
 {
     if (item->from == 0) {
-        if (!answer_if_in_chain(c, item->token, item->tx_id))
-            answer_rejected(c, item->token, item->tx_id, item->code, item->message);
+        answer_verdict(c, &(struct submitter){item->token, item->tx_id, item->staged}, item->code,
+                       item->message);
         return;
     }
     mem_auto char *text = mem_strndup(item->message ? item->message : "", MESSAGE_TEXT_MAX - 1);
@@ -177,7 +224,7 @@ static void batch_answer(struct consensus *c, const struct factory_batch *batch)
         if (item->code)
             item_reject(c, item);
         else if (item->from == 0)
-            answer_included(c, item->token, item->tx_id, c->head.height,
+            answer_included(c, &(struct submitter){item->token, item->tx_id, item->staged}, c->head.height,
                             block_rv(c->head.time_us, item->first_output));
     }
 }
@@ -196,8 +243,9 @@ static void included_by_other(struct consensus *c, const uint8_t tx_id[TX_ID_SIZ
     struct pending_item item;
     if (!pending_remove(c->pending, tx_id, &item))
         return;
+    const struct submitter to = submitter_of(&item);
     if (item.from == 0)
-        answer_included(c, item.token, item.tx->id, header->height, block_rv(header->time_us, output));
+        answer_included(c, &to, header->height, block_rv(header->time_us, output));
     tx_free(item.tx);
 }
 
@@ -245,6 +293,7 @@ static void block_landed(struct consensus *c, struct flight *f)
     else
         c->used_us = c->head.time_us;
     seating_note_block(c, block);
+    level_follow(c, block);
     /* Nobody else is left to vote for a block by which this node became the only validator. */
     tree_follow(c, f->persist.final || c->alone);
     if (c->peers_up)

@@ -8,6 +8,7 @@
  *   consensus_inflight.c    the disk write in flight, and the head that results from it
  *   consensus_chain.c       the block tree, bodies of other branches, the choice of the next write
  *   consensus_produce.c     the producer schedule, handover, block production
+ *   consensus_stage.c       staged blocks: which one is voted for, and when it is applied or given up
  *   consensus_forward.c     forwarding transactions to the producer, and its rejections
  *   consensus_votes.c       attestations, checkpoint votes, finalization, certificates
  *   consensus_pace.c        when this node votes, and in which round; the quorum RTT
@@ -35,6 +36,7 @@
 #include "consensus/finality.h"
 #include "consensus/fork_choice.h"
 #include "consensus/membership.h"
+#include "consensus/round.h"
 #include "factory/factory.h"
 #include "pending/pending.h"
 #include "validator/committee.h"
@@ -54,6 +56,9 @@
 #define ROUNDS_STALLED 4800 /* see pace_is_stalled */
 #define ROUNDS_KEPT 64      /* votes without a quorum are kept that long */
 #define VOTES_MAX 4096
+#define VOTES_OPEN_MAX (2 * (ROUNDS_AHEAD + ROUNDS_KEPT)) /* of one voter, after the justified round */
+#define STAGED_MAX 8                                      /* staged blocks that are followed at a time */
+#define QUORUM_PATIENCE_US 3000000   /* a write waits that long for a quorum that is connected */
 #define SHARES_KEPT 4                /* of each validator, by round */
 #define HELD_MAX 1024                /* rejections that wait for a block */
 #define FORWARD_BYTES_MAX (8u << 20) /* of transactions handed over in one step */
@@ -174,6 +179,9 @@ struct waiting {
     uint8_t tx_id[TX_ID_SIZE];
     uint64_t height, rv;
     int64_t since_us;
+    bool staged; /* as in struct tx: the block of that height must be final */
+    int code;    /* of a staged one that this block has rejected */
+    char *text;  /* owned */
 };
 
 /* A second submission of the same transaction. */
@@ -204,6 +212,23 @@ struct pace {
     uint64_t finalized;     /* the round of that checkpoint */
     uint32_t set;           /* at its target */
     int64_t grace_until_us; /* votes are waited for that long; 0: no quorum has spoken yet */
+};
+
+/* A staged block above the finalized one. */
+struct staged {
+    uint8_t hash[HASH_SIZE];
+    int64_t since_us;  /* it is in the tree */
+    int64_t resend_us; /* when to send it to the voters that have not voted for it */
+    bool own, expired;
+};
+
+struct stage {
+    struct staged blocks[STAGED_MAX]; /* in the order of their arrival */
+    size_t count;
+    struct flight *prepared; /* one of them, validated on the head; NULL: none */
+    struct block *stored;    /* the record's, while its parent is unknown; NULL: none */
+    int64_t ended_us;        /* when production last had to wait for one */
+    int64_t failed_us;       /* when one last expired; 0: a block has become final since */
 };
 
 /* The clock that stands in for one that is behind the chain. */
@@ -315,6 +340,9 @@ struct consensus {
     /* Voting. */
     struct voter voter;
     struct pace pace;
+    struct stage stage;
+    int64_t
+        fine_since_us; /* the time of the block with PROGRAM_LEVEL_STAGED; INT64_MAX: the chain has none */
     uint64_t started_round; /* no vote up to it: a disk that came from a backup has an old lock */
     struct {
         bool done, heard;
@@ -323,8 +351,9 @@ struct consensus {
     } recovery;             /* see has_recovered */
     bool may_vote;          /* the justified checkpoint is one that others know */
     bool record_due, record_in_flight_votes;
-    bool record_last; /* the last flight was a record */
-    uint64_t round;   /* the latest that was begun; others may have begun it first */
+    int64_t record_us; /* when a record becomes due, unless one is written before; 0: never */
+    bool record_last;  /* the last flight was a record */
+    uint64_t round;    /* the latest that was begun; others may have begun it first */
     uint64_t seen_round, middle_round;
     uint64_t repeated_round, repeated_count; /* of saying again what may have been lost */
     /* Up to which round this node may attest, as far as a crash is concerned: what was said in these before
@@ -391,6 +420,18 @@ int64_t spare_time_us(struct consensus *c, const struct consensus_event *event);
 
 /* ---- consensus_out.c ---- */
 
+/* Who waits for the answer about a transaction. */
+struct submitter {
+    void *token;
+    const uint8_t *tx_id;
+    bool staged;
+};
+
+static inline struct submitter submitter_of(const struct pending_item *item)
+{
+    return (struct submitter){item->token, item->tx->id, item->tx->staged};
+}
+
 void out_begin(struct consensus *c);
 void out_free(struct consensus *c);
 /* Keeps memory until the next step begins. */
@@ -402,10 +443,12 @@ void out_blame(struct consensus *c, uint32_t node, bool proof, const char *reaso
 void answer_rejected(struct consensus *c, void *token, const uint8_t tx_id[TX_ID_SIZE], int code,
                      const char *message);
 /* Answers as included, at once or when the block is safe. */
-void answer_included(struct consensus *c, void *token, const uint8_t tx_id[TX_ID_SIZE], uint64_t height,
-                     uint64_t rv);
+void answer_included(struct consensus *c, const struct submitter *to, uint64_t height, uint64_t rv);
 /* The same for what may be in the chain already; false: it is not. */
-bool answer_if_in_chain(struct consensus *c, void *token, const uint8_t tx_id[TX_ID_SIZE]);
+bool answer_if_in_chain(struct consensus *c, const struct submitter *to);
+/* Answers with a producer's verdict, unless the transaction is in the chain. The head must have the block by
+ * which the producer has judged. */
+void answer_verdict(struct consensus *c, const struct submitter *to, int code, const char *text);
 /* The chain's block at a height, borrowed until the next call or the end of the step; NULL: it cannot be
  * read. It is kept while transactions are pending, since a merge submits hundreds that are in one block. */
 const struct block *answer_block(struct consensus *c, uint64_t height, struct err *err);
@@ -415,6 +458,8 @@ void answer_alias(struct consensus *c, void *token, const uint8_t tx_id[TX_ID_SI
 uint64_t answers_safe_height(const struct consensus *c);
 /* Answers what has become safe. */
 void answers_release(struct consensus *c);
+/* When the oldest answer has waited too long; INT64_MAX: that needs no wake-up. */
+int64_t answers_wake(const struct consensus *c);
 
 /* ---- consensus_inflight.c ---- */
 
@@ -429,6 +474,9 @@ bool flight_reverts(const struct consensus *c, uint64_t height);
 void flight_depart_record(struct consensus *c);
 int flight_persisted(struct consensus *c, struct err *err);
 int flight_failed(struct consensus *c, struct err *err);
+/* Frees the flight of a block that was built or validated, but is not written. Its body is kept, and the
+ * transactions of an own one are pending again. */
+void flight_put_back(struct consensus *c, struct flight *f);
 /* Makes a finished flight of a batch that gave no block. */
 void flight_abandon(struct consensus *c, struct flight *f);
 
@@ -442,6 +490,10 @@ void tree_final_at_once(struct consensus *c);
 void tree_add_head(struct consensus *c);
 /* A block that came from a peer. Takes it. */
 void tree_receive(struct consensus *c, struct block *block, uint32_t from);
+/* A staged block may become the head. It need not be in the tree. */
+void tree_release(struct consensus *c, const uint8_t hash[HASH_SIZE]);
+/* Validates a child of the head whose body is here. *out is its flight; NULL: it is invalid, or an error. */
+int tree_validate(struct consensus *c, const struct fork_node *next, struct flight **out, struct err *err);
 /* The root moves to what the votes made final. */
 void tree_finalized(struct consensus *c);
 const struct fork_node *tree_head(const struct consensus *c);
@@ -456,6 +508,33 @@ bool chain_has(const struct consensus *c, uint64_t height, const uint8_t hash[HA
 /* Asks for the next block of the best branch, or for a rewind to it, when nothing is on its way. */
 int chain_advance(struct consensus *c, struct err *err);
 bool chain_is_active(const struct consensus *c); /* there is something that is not final */
+
+/* ---- consensus_stage.c ---- */
+
+/* A withheld block has entered the tree. */
+void stage_note(struct consensus *c, const struct block_header *header, bool own);
+/* Keeps the flight of a staged block that this node has just built, and adds the block to the tree. */
+void stage_own(struct consensus *c, struct flight *f);
+/* Follows the tree and the clock, and validates the candidate. */
+int stage_act(struct consensus *c, struct err *err);
+/* The withheld block that votes are cast for now; NULL: none. */
+const struct fork_node *stage_candidate(const struct consensus *c);
+/* Whether this node may vote for a withheld block: it has the body, and knows that to be valid. */
+bool stage_is_checked(const struct consensus *c, const struct fork_node *node);
+/* Until when no block is produced, since the candidate may still become final; 0: there is none. */
+int64_t stage_held_until(const struct consensus *c);
+/* Whether a staged block that is produced now can become final. */
+bool stage_is_possible(const struct consensus *c);
+/* Whether this node's side stands for a quorum, which it does not have. */
+bool stage_is_waived(const struct consensus *c);
+/* The flight of that block if it is validated; else NULL, and that of another block is put back. */
+struct flight *stage_take(struct consensus *c, const uint8_t hash[HASH_SIZE]);
+/* The newest staged block at or after start; NULL: none. */
+const struct fork_node *stage_newest(const struct consensus *c, const struct fork_node *start);
+/* The block that goes with the vote record; NULL: none. */
+const struct block *stage_to_record(const struct consensus *c);
+void stage_peer_up(struct consensus *c);
+void stage_clock_ran_back(struct consensus *c);
 
 /* ---- consensus_screen.c ---- */
 
@@ -490,11 +569,17 @@ void reject_send(struct consensus *c, uint32_t to, const uint8_t tx_id[TX_ID_SIZ
                  const char *text);
 /* Answers all that waits when this node was removed from the validators. */
 void pending_refuse(struct consensus *c);
+/* Answers all that asks to be staged with CONSENSUS_UNCONFIRMED. */
+void pending_refuse_staged(struct consensus *c);
 void held_release(struct consensus *c);
 
 /* ---- consensus_votes.c ---- */
 
 uint64_t round_at(const struct consensus *c, int64_t time_us);
+/* The round of the clock in which a checkpoint's round lies. */
+uint64_t round_of_clock(const struct consensus *c, uint64_t round);
+/* The round of the checkpoint that all nodes derive from a block that is final without votes. */
+uint64_t round_derived(const struct consensus *c, int64_t block_us);
 /* Rounds that clocks may be apart. */
 uint64_t rounds_of_skew(const struct consensus *c);
 void votes_act(struct consensus *c);
@@ -511,6 +596,8 @@ void receive_proof(struct consensus *c, uint32_t from, const struct message *mes
 void proposal_note(struct consensus *c, const struct block_header *header);
 /* All that the other needs to come to the same checkpoints; or only what it may have missed lately. */
 void votes_send(struct consensus *c, uint32_t to, bool all);
+/* How many of a set's validators may be Byzantine. */
+uint32_t liars_tolerated(const struct consensus *c);
 /* Keeps a vote that is new; one that contradicts another of its voter is a proof. */
 bool vote_store(struct consensus *c, const struct vote *vote);
 const struct membership *votes_members_at(void *arg, const struct fork_block *block);
@@ -644,6 +731,8 @@ uint32_t node_ensure(struct consensus *c, const uint8_t key[TX_KEY_SIZE]);
 /* Reads the registry and the seed at the head. */
 void registry_reload(struct consensus *c);
 void seed_reload(struct consensus *c);
+/* After a block has become the head. */
+void level_follow(struct consensus *c, const struct block *block);
 /* Whether it changes a validator or the committee's settings; and whether those, the seed or a ballot. */
 bool block_changes_members(const struct block *block);
 bool block_changes_registry(const struct block *block);

@@ -46,7 +46,7 @@ static void assert_tree(const struct consensus *c)
     assert(fork_node_block(root)->height == c->final_height);
     assert(same_hash(fork_node_block(root)->hash, c->final_hash));
     assert(head && fork_node_block(head)->height == c->head.height);
-    assert(fork_node_leads_to(root, head));
+    assert(fork_node_leads_to(root, head) && !fork_node_is_withheld(head));
     assert(finality_justified(c->finality)->round >= finality_finalized(c->finality)->round);
 }
 
@@ -89,5 +89,7 @@ void invariant_assert(const struct consensus *c)
     assert_counts(c);
     if (c->flight)
         assert_flight(c, &c->flight->persist);
+    if (c->stage.prepared)
+        assert(same_hash(c->stage.prepared->batch.block->header.parent, c->head.hash));
     assert_voter(c);
 }

@@ -41,7 +41,7 @@ static bool has_outrun(const struct consensus *c, const struct node *n)
         return false;
     int64_t final_us = fork_node_block(fork_choice_root(c->tree))->time_us;
     const struct fork_node *theirs = fork_choice_find(c->tree, n->final.block);
-    return n->final.round > round_at(c, final_us + LAG_MIN_US) &&
+    return round_of_clock(c, n->final.round) > round_at(c, final_us + LAG_MIN_US) &&
            !(theirs && fork_node_leads_to(theirs, tree_head(c)));
 }
 

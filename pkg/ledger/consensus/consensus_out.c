@@ -8,8 +8,6 @@
 #include <string.h>
 #include <sys/param.h>
 
-#define QUORUM_PATIENCE_US 3000000
-
 void out_begin(struct consensus *c)
 {
     for (size_t i = 0; i < c->garbage_count; i++)
@@ -26,6 +24,8 @@ void out_free(struct consensus *c)
     for (size_t i = 0; i < c->held_count; i++)
         free(c->held[i].text);
     free(c->held);
+    for (size_t i = 0; i < c->waiting_count; i++)
+        free(c->waiting[i].text);
     free(c->garbage);
     free(c->answers);
     free(c->sends);
@@ -202,7 +202,7 @@ static uint64_t quorum_height(const struct consensus *c)
             continue;
         bool self = m->place == c->self;
         uint64_t height = self ? c->head.height : n->up && n->have_known ? n->common_height : 0;
-        height = MAX(height, c->final_height);
+        height = MAX(height, consensus_quorum_final_height(c));
         lacking[count++] = c->head.height - height;
         if (self || is_in_sync(c, m->place)) {
             in_sync++;
@@ -214,10 +214,20 @@ static uint64_t quorum_height(const struct consensus *c)
     return c->majority ? side_height : c->head.height;
 }
 
+static int64_t patience_us(const struct consensus *c)
+{
+    return QUORUM_PATIENCE_US + 2 * pace_distance_us(c);
+}
+
+static bool is_overdue(const struct consensus *c, const struct waiting *w)
+{
+    return llabs(c->now_us - w->since_us) >= patience_us(c);
+}
+
 /* A voter that is connected but stores nothing delays one write, and not all of them. */
 static void note_overdue(struct consensus *c, const struct waiting *oldest)
 {
-    if (llabs(c->now_us - oldest->since_us) < QUORUM_PATIENCE_US + 2 * pace_distance_us(c))
+    if (!is_overdue(c, oldest))
         return;
     const struct member_set *set = c->sets[c->head_set];
     for (const struct member *m = set->members; m < set->members + set->count; m++) {
@@ -236,6 +246,11 @@ bool consensus_holds(const struct consensus *c, const uint8_t key[TX_KEY_SIZE], 
     return node == c->self || (n->up && n->have_known && n->common_height >= height);
 }
 
+uint64_t consensus_quorum_final_height(const struct consensus *c)
+{
+    return c->final_height - (c->tree && !c->alone && fork_node_block(fork_choice_root(c->tree))->staged);
+}
+
 bool consensus_claims_majority(const struct consensus *c, uint64_t height)
 {
     for (const struct fork_node *node = tree_head(c); node; node = fork_node_parent(node)) {
@@ -246,20 +261,39 @@ bool consensus_claims_majority(const struct consensus *c, uint64_t height)
     return false;
 }
 
-void answer_included(struct consensus *c, void *token, const uint8_t tx_id[TX_ID_SIZE], uint64_t height,
-                     uint64_t rv)
+static struct waiting *waiting_add(struct consensus *c, const struct submitter *to, uint64_t height)
 {
-    if (c->alone) {
-        answer_give(c, token, tx_id, height, rv);
-        return;
-    }
     if (c->waiting_count == c->waiting_cap) {
         c->waiting_cap = c->waiting_cap ? 2 * c->waiting_cap : 64;
         c->waiting = mem_reallocarray(c->waiting, c->waiting_cap, sizeof(*c->waiting));
     }
     struct waiting *waiting = &c->waiting[c->waiting_count++];
-    *waiting = (struct waiting){.token = token, .height = height, .rv = rv, .since_us = c->now_us};
-    memcpy(waiting->tx_id, tx_id, TX_ID_SIZE);
+    *waiting =
+        (struct waiting){.token = to->token, .height = height, .since_us = c->now_us, .staged = to->staged};
+    memcpy(waiting->tx_id, to->tx_id, TX_ID_SIZE);
+    return waiting;
+}
+
+void answer_included(struct consensus *c, const struct submitter *to, uint64_t height, uint64_t rv)
+{
+    if (c->alone)
+        answer_give(c, to->token, to->tx_id, height, rv);
+    else
+        waiting_add(c, to, height)->rv = rv;
+}
+
+/* A staged block of another branch may have the transaction, and prevail over a head that is not final. */
+void answer_verdict(struct consensus *c, const struct submitter *to, int code, const char *text)
+{
+    if (answer_if_in_chain(c, to))
+        return;
+    if (!to->staged || code == ERR_UNAVAILABLE || c->final_height == c->head.height) {
+        answer_rejected(c, to->token, to->tx_id, code, text);
+        return;
+    }
+    struct waiting *waiting = waiting_add(c, to, c->head.height);
+    waiting->code = code;
+    waiting->text = mem_strdup(text);
 }
 
 void answer_block_drop(struct consensus *c)
@@ -282,11 +316,11 @@ const struct block *answer_block(struct consensus *c, uint64_t height, struct er
     return c->answered_block;
 }
 
-bool answer_if_in_chain(struct consensus *c, void *token, const uint8_t tx_id[TX_ID_SIZE])
+bool answer_if_in_chain(struct consensus *c, const struct submitter *to)
 {
     uint64_t height;
     uint32_t index, outputs = 0;
-    if (c->chain_ops->place_of_tx(c->store, tx_id, &height, &index, NULL) != 0 || !is_durable(c, height))
+    if (c->chain_ops->place_of_tx(c->store, to->tx_id, &height, &index, NULL) != 0 || !is_durable(c, height))
         return false;
     const struct block *block = answer_block(c, height, NULL);
     struct block_header header;
@@ -298,8 +332,24 @@ bool answer_if_in_chain(struct consensus *c, void *token, const uint8_t tx_id[TX
     } else if (c->chain_ops->header_at(c->store, height, &header, NULL) == 0) {
         rv = block_head_rv(&header); /* the body was pruned */
     }
-    answer_included(c, token, tx_id, height, rv);
+    answer_included(c, to, height, rv);
     answers_release(c);
+    return true;
+}
+
+/* Returns whether it is answered. safe: up to where the chain has enough copies. */
+static bool waiting_answer(struct consensus *c, const struct waiting *w, uint64_t safe)
+{
+    bool lacks_finality = w->staged && w->height > c->final_height && !stage_is_waived(c);
+    if (lacks_finality ? pace_quorum_is_live(c) && !is_overdue(c, w) : w->height > safe)
+        return false;
+    if (lacks_finality)
+        answer_rejected(c, w->token, w->tx_id, ERR_UNAVAILABLE, CONSENSUS_UNCONFIRMED);
+    else if (w->code)
+        answer_rejected(c, w->token, w->tx_id, w->code, w->text);
+    else
+        answer_give(c, w->token, w->tx_id, w->height, w->rv);
+    free(w->text);
     return true;
 }
 
@@ -310,12 +360,15 @@ void answers_release(struct consensus *c)
     note_overdue(c, &c->waiting[0]);
     uint64_t safe = MIN(answers_safe_height(c), quorum_height(c));
     size_t kept = 0;
-    for (size_t i = 0; i < c->waiting_count; i++) {
-        struct waiting w = c->waiting[i];
-        if (w.height <= safe)
-            answer_give(c, w.token, w.tx_id, w.height, w.rv);
-        else
-            c->waiting[kept++] = w;
-    }
+    for (size_t i = 0; i < c->waiting_count; i++)
+        if (!waiting_answer(c, &c->waiting[i], safe))
+            c->waiting[kept++] = c->waiting[i];
     c->waiting_count = kept;
+}
+
+/* While the head is not final, the rounds wake the node. */
+int64_t answers_wake(const struct consensus *c)
+{
+    int64_t due_us = c->waiting_count ? c->waiting[0].since_us + patience_us(c) : 0;
+    return due_us > c->now_us ? due_us : INT64_MAX;
 }

@@ -6,6 +6,10 @@
  * very next finalize a block, so a voter that advanced by the clock before the others' votes arrived would
  * never cast such a vote. Votes may therefore be cast in rounds that are long past.
  *
+ * With fine rounds (round.h), the vote that finalizes a block follows the one that justifies it at once. A
+ * staged block is voted for as soon as it is validated. All others wait for every second round of the clock,
+ * so that a busy chain costs as many votes as with coarse rounds.
+ *
  * Nothing here affects safety: every vote must still pass the voter's lock (finality.h).
  */
 #include "consensus/consensus_internal.h"
@@ -15,6 +19,7 @@
 
 #define BEAT_ROUNDS_MAX (ATTESTATION_ROUNDS / 2)
 #define RECOVERY_US 3000000
+#define FINE_STRIDE 2 /* rounds of the clock */
 
 static uint64_t later(uint64_t a, uint64_t b)
 {
@@ -54,9 +59,14 @@ int64_t pace_distance_us(const struct consensus *c)
     return far ? (int64_t)pace_least_of_quorum(c, distances, count) : 0;
 }
 
+static uint64_t last_used(const struct consensus *c)
+{
+    return later(c->voter.lock.target_round, finality_justified(c->finality)->round);
+}
+
 uint64_t pace_beat(const struct consensus *c)
 {
-    uint64_t last = later(c->voter.lock.target_round, finality_justified(c->finality)->round);
+    uint64_t last = round_of_clock(c, last_used(c));
     uint64_t beat = c->round > last ? (c->round - last + 1) / 2 : 1;
     return beat < BEAT_ROUNDS_MAX ? beat : BEAT_ROUNDS_MAX;
 }
@@ -123,19 +133,50 @@ static bool may_succeed(const struct consensus *c, uint64_t round, uint32_t more
     return false;
 }
 
+/* ---- the rounds that the clock begins ---- */
+
+/* Rounds only increase, so they stay fine even if the block with the level is abandoned. */
+static bool is_fine(const struct consensus *c)
+{
+    return c->fine_since_us != INT64_MAX || round_is_fine(last_used(c));
+}
+
+static uint64_t stride(const struct consensus *c)
+{
+    return is_fine(c) ? FINE_STRIDE : 1;
+}
+
+/* The latest one that has begun by that round of the clock. */
+static uint64_t timed_until(const struct consensus *c, uint64_t clock)
+{
+    clock -= clock % stride(c);
+    return is_fine(c) ? round_fine((int64_t)clock * c->settings.round_us) : clock;
+}
+
+/* The first one after a checkpoint's round. */
+static uint64_t timed_after(const struct consensus *c, uint64_t round)
+{
+    return timed_until(c, round_of_clock(c, round) + stride(c));
+}
+
+static bool has_begun(const struct consensus *c, uint64_t round)
+{
+    return round_of_clock(c, round) <= c->round && round_is_fine(round) == is_fine(c);
+}
+
 /* ---- the next round; 0: none yet ---- */
 
 /* The newest block that counts in a round had half a round's time to reach everybody. */
 static int64_t settled_us(const struct consensus *c, uint64_t round)
 {
-    return (int64_t)round * c->settings.round_us - c->settings.round_us / 2;
+    return (int64_t)round_of_clock(c, round) * c->settings.round_us - c->settings.round_us / 2;
 }
 
 /* The first one in which the head counts. All who have this head come to the same, whenever they got it. */
 static uint64_t round_of_head(const struct consensus *c)
 {
-    uint64_t round = round_at(c, c->head.time_us + c->settings.round_us / 2 - 1) + 1;
-    return round < c->round ? round : c->round;
+    uint64_t round = timed_after(c, round_at(c, c->head.time_us + c->settings.round_us / 2 - 1));
+    return has_begun(c, round) ? round : timed_until(c, c->round);
 }
 
 /* After a vote of which nothing has come so far. Who is ahead of a quorum waits for it, however long that
@@ -144,7 +185,7 @@ static uint64_t round_after_open(struct consensus *c)
 {
     uint64_t last = c->voter.lock.target_round;
     if (c->round >= c->pace.cast_in + (pace_is_stalled(c) ? ROUNDS_STALLED : c->settings.patience_rounds))
-        return c->round;
+        return timed_until(c, c->round);
     struct standing s = standing_of(c, last);
     if (s.passed < consensus_quorum(c))
         return 0;
@@ -153,8 +194,9 @@ static uint64_t round_after_open(struct consensus *c)
     if (c->now_us < c->pace.grace_until_us && may_succeed(c, last, s.awaited + s.liars))
         return 0;
     if (s.meeting > last)
-        return s.meeting < c->round ? s.meeting : c->round;
-    return c->round > c->pace.cast_in ? last + 1 : 0; /* to disagree is worth one write in a round */
+        return has_begun(c, s.meeting) ? s.meeting : timed_until(c, c->round);
+    return c->round > c->pace.cast_in ? timed_after(c, last)
+                                      : 0; /* to disagree is worth one write in a round */
 }
 
 static uint64_t round_wanted(struct consensus *c)
@@ -188,27 +230,70 @@ static bool is_heard(const struct consensus *c)
     return c->peers_up || c->sets[c->head_set]->acting.count == 1;
 }
 
+static void vote_for(struct consensus *c, const struct fork_block *block, uint64_t round)
+{
+    struct checkpoint target = {.round = round};
+    struct finality_lock lock;
+    memcpy(target.block, block->hash, HASH_SIZE);
+    if (!membership_has(votes_members_at(c, block), c->self) || !clock_is_shared(c, round) ||
+        !voter_request(&c->voter, finality_justified(c->finality), &target, &lock))
+        return;
+    c->record_due = true;
+    c->pace = (struct pace){
+        .cast_in = c->round, .finalized = finality_finalized(c->finality)->round, .set = block->tag};
+}
+
 static void vote_request(struct consensus *c, uint64_t round)
 {
-    const struct checkpoint *justified = finality_justified(c->finality);
-    const struct fork_node *source = fork_choice_find(c->tree, justified->block), *head = tree_head(c);
-    if (!source || !head || !fork_node_leads_to(source, head))
+    const struct fork_node *source = fork_choice_find(c->tree, finality_justified(c->finality)->block);
+    if (source && fork_node_is_withheld(source)) {
+        if (stage_is_checked(c, source))
+            vote_for(c, fork_node_block(source), round);
+        return;
+    }
+    if (!source || !fork_node_leads_to(source, tree_head(c)))
         return;
     const struct fork_block *block = target_in(c, source, round);
     if (!block || block->tag != c->head_set) { /* of earlier validators a quorum may be gone for good */
         round = later(round, round_of_head(c));
         block = target_in(c, source, round);
     }
-    if (!block || !clock_is_shared(c, round))
-        return;
-    struct checkpoint target = {.round = round};
-    struct finality_lock lock;
-    memcpy(target.block, block->hash, HASH_SIZE);
-    if (!voter_request(&c->voter, justified, &target, &lock))
-        return;
-    c->record_due = true;
-    c->pace = (struct pace){
-        .cast_in = c->round, .finalized = finality_finalized(c->finality)->round, .set = block->tag};
+    if (block)
+        vote_for(c, block, round);
+}
+
+/* ---- the vote for a staged block ---- */
+
+static bool links(const struct checkpoint *source, const struct fork_block *target, const struct vote *vote)
+{
+    return vote->number == source->round && !memcmp(vote->target, target->hash, HASH_SIZE);
+}
+
+/* The latest round in which a vote from the justified checkpoint to the block is known of a voter that is not
+ * a liar; 0: none. */
+static uint64_t round_of_others(const struct consensus *c, const struct fork_block *block)
+{
+    uint64_t rounds[REGISTRY_MAX];
+    uint32_t count = 0, liars = liars_tolerated(c);
+    for (const struct vote *vote = c->votes; vote < c->votes + c->vote_count && count < REGISTRY_MAX; vote++)
+        if (links(finality_justified(c->finality), block, vote) &&
+            round_of_clock(c, vote->round) <= c->round &&
+            vote->round == c->nodes[node_find(c, vote->validator)].voted_round)
+            rounds[count++] = vote->round;
+    qsort(rounds, count, sizeof(*rounds), compare_numbers);
+    return count > liars ? rounds[count - 1 - liars] : 0;
+}
+
+/* All choose the same round, unless their lock is beyond it. Then the others join the one who is furthest. */
+static void vote_staged(struct consensus *c, const struct fork_block *block, uint64_t first)
+{
+    const struct checkpoint *justified = finality_justified(c->finality);
+    uint64_t round =
+        later(later(round_fine(block->time_us), justified->round + 1), round_of_others(c, block));
+    bool has_voted = c->voter.source.round == justified->round && c->voter.target.round >= round &&
+                     !memcmp(c->voter.target.block, block->hash, HASH_SIZE);
+    if (!has_voted)
+        vote_for(c, block, later(round, first));
 }
 
 void pace_note_status(struct consensus *c, const struct message *status)
@@ -232,11 +317,26 @@ static bool has_recovered(struct consensus *c)
 
 void pace_vote(struct consensus *c)
 {
-    uint64_t used = later(c->voter.lock.target_round, finality_justified(c->finality)->round);
-    uint64_t first = later(used, c->started_round) + 1;
-    if (first > c->round || c->voter.waiting || !c->may_vote || !is_heard(c) || !has_recovered(c))
+    if (c->round <= c->started_round || c->voter.waiting || !c->may_vote || !is_heard(c) || !has_recovered(c))
         return;
-    uint64_t round = c->settings.patience_rounds ? round_wanted(c) : c->round;
-    if (round)
-        vote_request(c, later(round, first));
+    const struct fork_node *staged = stage_candidate(c);
+    if (staged && stage_held_until(c) > c->now_us) {
+        uint64_t started = round_fine((int64_t)(c->started_round + 1) * c->settings.round_us);
+        if (stage_is_checked(c, staged))
+            vote_staged(c, fork_node_block(staged), later(last_used(c) + 1, started));
+        return;
+    }
+    if (!is_fine(c) && last_used(c) >= c->round)
+        return;
+    uint64_t round = c->settings.patience_rounds ? round_wanted(c) : timed_until(c, c->round);
+    if (!round)
+        return;
+    if (round_is_fine(round) != is_fine(c))
+        round = round_of_head(c);
+    if (round_of_clock(c, round) <= c->started_round)
+        round = timed_after(c, c->started_round);
+    if (round <= last_used(c))
+        round = timed_after(c, last_used(c));
+    if (has_begun(c, round))
+        vote_request(c, round);
 }

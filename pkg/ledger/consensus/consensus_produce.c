@@ -233,6 +233,9 @@ int64_t produce_at(struct consensus *c)
         return c->now_us;
     if (c->switching || c->now_us < c->retry_us)
         return c->now_us < c->retry_us ? c->retry_us : INT64_MAX;
+    int64_t held_us = stage_held_until(c);
+    if (held_us > c->now_us)
+        return held_us;
     uint64_t slot = slot_now(c);
     uint32_t turn = turn_of_self(c, slot);
     if (turn == NO_NODE)
@@ -246,6 +249,7 @@ int64_t produce_at(struct consensus *c)
     int64_t since = oldest_own_since(c);
     if (since == INT64_MAX)
         return INT64_MAX;
+    since = since > c->stage.ended_us ? since : c->stage.ended_us;
     /* Twice to a producer and back: the first one's slot may have been over. */
     int64_t at =
         spread_turns_begin_us(c, since) + (int64_t)turn * c->settings.turn_us + 2 * pace_distance_us(c);
@@ -334,7 +338,11 @@ int produce(struct consensus *c, struct err *err)
     if (produce_at(c) > c->now_us)
         return 0;
     silence_note(c);
+    stage_take(c, c->head.hash);
     struct factory_place place = place_next(c);
+    place.stages = !c->alone && stage_is_possible(c);
+    if (!c->alone && !place.stages && !stage_is_waived(c))
+        pending_refuse_staged(c);
     struct flight *f = flight_begin(c, place.time_us);
     int rc =
         factory_build(&f->batch, c->pending, f->validator, f->view, &c->head, &place, c->secret_key, err);
@@ -343,6 +351,9 @@ int produce(struct consensus *c, struct err *err)
         return rc;
     }
     block_send(c, f->batch.block);
-    flight_depart_block(c, f);
+    if (f->batch.block->header.flags & BLOCK_STAGED)
+        stage_own(c, f);
+    else
+        flight_depart_block(c, f);
     return 0;
 }

@@ -89,7 +89,7 @@ void record_encode(struct consensus *c, struct buf *out)
     struct checkpoint finalized = *finality_finalized(c->finality);
     const struct fork_block *root = fork_node_block(fork_choice_root(c->tree));
     if (memcmp(finalized.block, root->hash, HASH_SIZE) != 0) {
-        finalized.round = round_at(c, root->time_us);
+        finalized.round = round_derived(c, root->time_us);
         memcpy(finalized.block, root->hash, HASH_SIZE);
     }
     c->record_in_flight_votes = c->voter.waiting;
@@ -193,6 +193,7 @@ static int tree_load(struct consensus *c, uint64_t height, uint32_t set, struct 
         block_free(body);
         if (fork_choice_add(c->tree, &block) != FORK_ADDED)
             break; /* consensus_new reports that the head is missing */
+        fork_choice_release(c->tree, block.hash);
         if (final)
             fork_choice_finalize(c->tree, fork_choice_find(c->tree, block.hash));
     }
@@ -203,7 +204,7 @@ static void finality_load(struct consensus *c, const struct checkpoint *finalize
                           const struct checkpoint *justified)
 {
     const struct fork_block *root = fork_node_block(fork_choice_root(c->tree));
-    struct checkpoint first = {.round = round_at(c, root->time_us)};
+    struct checkpoint first = {.round = round_derived(c, root->time_us)};
     memcpy(first.block, root->hash, HASH_SIZE);
     bool recorded = finalized && memcmp(finalized->block, root->hash, HASH_SIZE) == 0;
     c->finality =

@@ -27,16 +27,15 @@ static int64_t beginning_of(uint64_t number, int64_t length_us)
     return number < (uint64_t)(TIME_MAX_US / length_us) ? (int64_t)number * length_us : 0;
 }
 
+static int64_t round_begins_us(const struct consensus *c, uint64_t round)
+{
+    return beginning_of(round_of_clock(c, round), c->settings.round_us);
+}
+
 static int latest_first(const void *a, const void *b)
 {
     const int64_t *left = a, *right = b;
     return (*left < *right) - (*left > *right);
-}
-
-static uint32_t liars_tolerated(const struct consensus *c)
-{
-    uint32_t acting = c->sets[c->head_set]->acting.count;
-    return c->chain.byzantine && acting ? (acting - 1) / 3 : 0;
 }
 
 /* The latest of the times, one for each node, that is not only that of liars. Sorts them. */
@@ -53,7 +52,7 @@ static int64_t agreed_us(const struct consensus *c)
     if (!c->tree)
         return later(c->head.time_us, c->spare.agreed_us);
     int64_t final_us = fork_node_block(fork_choice_root(c->tree))->time_us;
-    int64_t justified_us = beginning_of(finality_justified(c->finality)->round, c->settings.round_us);
+    int64_t justified_us = round_begins_us(c, finality_justified(c->finality)->round);
     return later(later(final_us, justified_us), c->spare.agreed_us);
 }
 
@@ -77,7 +76,7 @@ static int64_t clock_in(const struct consensus *c, const struct node *sender, co
         time_us = beginning_of(m->block->header.slot, c->settings.roles.slot_us);
     for (size_t i = 0; m->type == MESSAGE_VOTES && i < m->vote_count; i++)
         if (!memcmp(m->votes[i].validator, sender->key, TX_KEY_SIZE))
-            time_us = later(time_us, beginning_of(m->votes[i].round, c->settings.round_us));
+            time_us = later(time_us, round_begins_us(c, m->votes[i].round));
     return time_us;
 }
 
@@ -109,7 +108,7 @@ static void hear(struct consensus *c, const struct consensus_event *event)
         c->nodes[from].standby) /* only among the voters is the number of liars bounded */
         return;
     if (m->type == MESSAGE_STATUS)
-        hear_agreed(c, &c->nodes[from], beginning_of(m->justified.round, c->settings.round_us));
+        hear_agreed(c, &c->nodes[from], round_begins_us(c, m->justified.round));
     else if (c->spare.lead_us)
         hear_clock(c, &c->nodes[from], clock_in(c, &c->nodes[from], m) - event->steady_us);
 }
@@ -133,7 +132,7 @@ int64_t spare_time_us(struct consensus *c, const struct consensus_event *event)
     }
     /* It has no second vote before its last one, which it cast in a round that another had come to as well.
      */
-    least_us = later(least_us, beginning_of(c->voter.lock.target_round, c->settings.round_us));
+    least_us = later(least_us, round_begins_us(c, c->voter.lock.target_round));
     c->spare.lead_us = later(c->spare.lead_us, least_us - event->steady_us);
     return event->steady_us + c->spare.lead_us;
 }

@@ -17,8 +17,10 @@
 static bool have_update(struct consensus *c, struct node *n)
 {
     const struct fork_node *node = c->tree ? fork_choice_find(c->tree, n->have) : NULL;
-    if (node)
+    if (node) {
         clock_heard(c, fork_node_block(node)->time_us);
+        tree_release(c, n->have); /* the peer has applied it */
+    }
     if (node)
         n->common_height = fork_node_block(fork_node_common(node, tree_head(c)))->height;
     else if (chain_has(c, n->have_height, n->have))
@@ -85,6 +87,8 @@ static bool has_signed(const struct block *block, const uint8_t key[TX_KEY_SIZE]
 static bool is_concerned(const struct consensus *c, uint32_t node, const struct block *block)
 {
     const uint8_t *key = c->nodes[node].key;
+    if (block->header.flags & BLOCK_STAGED) /* it is final, so no round follows in which to tell the rest */
+        return true;
     if (has_signed(block, key))
         return true;
     if (memcmp(key, block->header.producer, TX_KEY_SIZE) == 0)
@@ -161,6 +165,7 @@ void sync_peer_up(struct consensus *c, uint32_t node)
     n->answered_height = n->overdue_height = 0;
     memset(n->newest, 0, HASH_SIZE);
     memset(n->cast, 0, sizeof(n->cast));
+    stage_peer_up(c);
     if (n->indirect)
         return;
     c->recovery.since_us = c->now_us;

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "chain/wire.h"
+#include "validator/upgrade.h"
 
 #include <assert.h>
 #include <string.h>
@@ -269,6 +270,21 @@ void seed_reload(struct consensus *c)
     c->ops->snapshot_end(snapshot);
 }
 
+static void level_reload(struct consensus *c)
+{
+    struct state_object object;
+    struct state_snapshot *snapshot = c->ops->snapshot_begin(c->store);
+    c->fine_since_us =
+        c->ops->get(snapshot, &upgrade_key, &object, NULL) ? INT64_MAX : upgrade_staged_since_us(&object);
+    c->ops->snapshot_end(snapshot);
+}
+
+void level_follow(struct consensus *c, const struct block *block)
+{
+    if (c->fine_since_us == INT64_MAX && block_changes(block, upgrade_is_key))
+        level_reload(c);
+}
+
 void registry_reload(struct consensus *c)
 {
     struct state_snapshot *snapshot = c->ops->snapshot_begin(c->store);
@@ -281,6 +297,7 @@ void registry_reload(struct consensus *c)
     seating_reload(c, snapshot);
     c->ops->snapshot_end(snapshot);
     seed_reload(c);
+    level_reload(c);
     /* A standby validator may still be joining or leaving, and needs a certificate of the new voters. */
     if (c->seating.in_use && c->sets[c->head_set]->acting.count != c->sets[before]->acting.count)
         buf_clear(&c->certificate);

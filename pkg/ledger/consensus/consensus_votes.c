@@ -13,6 +13,22 @@ uint64_t round_at(const struct consensus *c, int64_t time_us)
     return (uint64_t)(time_us / c->settings.round_us);
 }
 
+uint64_t round_of_clock(const struct consensus *c, uint64_t round)
+{
+    return round_is_fine(round) ? round_time_us(round) / (uint64_t)c->settings.round_us : round;
+}
+
+uint64_t round_derived(const struct consensus *c, int64_t block_us)
+{
+    return block_us >= c->fine_since_us ? round_fine(block_us) : round_at(c, block_us);
+}
+
+uint32_t liars_tolerated(const struct consensus *c)
+{
+    uint32_t acting = c->sets[c->head_set]->acting.count;
+    return c->chain.byzantine && acting ? (acting - 1) / 3 : 0;
+}
+
 uint64_t rounds_of_skew(const struct consensus *c)
 {
     return (uint64_t)((SKEW_US + c->settings.round_us - 1) / c->settings.round_us);
@@ -152,7 +168,7 @@ static bool vote_matters(const struct consensus *c, const struct vote *vote)
 bool vote_store(struct consensus *c, const struct vote *vote)
 {
     uint32_t node = node_find(c, vote->validator);
-    unsigned in_round = 0;
+    unsigned in_round = 0, open = 0;
     assert(node != NO_NODE && vote->kind == VOTE_CHECKPOINT);
     if (c->chain.byzantine && c->nodes[node].equivocated)
         return false; /* it counts for everything already */
@@ -165,8 +181,9 @@ bool vote_store(struct consensus *c, const struct vote *vote)
         else if (other->round == vote->round)
             return false;
         in_round += other->round == vote->round;
+        open += other->round > finality_justified(c->finality)->round;
     }
-    if (in_round >= 2 || c->vote_count >= VOTES_MAX)
+    if (in_round >= 2 || open >= VOTES_OPEN_MAX || c->vote_count >= VOTES_MAX)
         return false;
     if (c->vote_count == c->vote_cap) {
         c->vote_cap = c->vote_cap ? 2 * c->vote_cap : 32;
@@ -181,7 +198,7 @@ bool vote_store(struct consensus *c, const struct vote *vote)
 /* Cast within so many rounds of the clock; or one of the last of its voter, who may still wait for others. */
 static bool is_recent(const struct consensus *c, const struct vote *vote, uint64_t rounds)
 {
-    return vote->round + rounds >= c->round ||
+    return round_of_clock(c, vote->round) + rounds >= c->round ||
            vote->round + 1 >= c->nodes[node_find(c, vote->validator)].voted_round;
 }
 
@@ -191,6 +208,7 @@ void votes_forget(struct consensus *c)
     uint64_t before = c->round > ROUNDS_KEPT ? c->round - ROUNDS_KEPT : 0;
     uint64_t justified = finality_justified(c->finality)->round;
     finality_forget(c->finality, before);
+    finality_forget_from(c->finality, ROUND_FINE, round_fine((int64_t)before * c->settings.round_us));
     size_t kept = 0;
     for (size_t i = 0; i < c->vote_count; i++)
         if (vote_matters(c, &c->votes[i]) &&
@@ -219,7 +237,8 @@ static void votes_recount(struct consensus *c, const struct vote *like)
     enum finality_change most = FINALITY_UNCHANGED;
     for (size_t i = 0; i < c->vote_count; i++) {
         const struct vote *vote = &c->votes[i];
-        if (vote->round + ROUNDS_KEPT >= c->round || (like && !vote_same_statement(vote, like)))
+        if (round_of_clock(c, vote->round) + ROUNDS_KEPT >= c->round ||
+            (like && !vote_same_statement(vote, like)))
             continue;
         enum finality_change change = finality_vote(c->finality, node_find(c, vote->validator), vote);
         most = change > most ? change : most;
@@ -246,7 +265,7 @@ static void checkpoint_vote(struct consensus *c, uint32_t node, const struct vot
         return;
     if (!fork_choice_find(c->tree, vote->target) || !fork_choice_find(c->tree, vote->source))
         c->settle_due = true;
-    if (vote->round + ROUNDS_KEPT < c->round)
+    if (round_of_clock(c, vote->round) + ROUNDS_KEPT < c->round)
         votes_recount(c, vote);
     else
         finality_changed(c, finality_vote(c->finality, node, vote));
@@ -289,7 +308,8 @@ void receive_votes(struct consensus *c, uint32_t from, const struct message *mes
     for (size_t i = 0; i < message->vote_count; i++) {
         const struct vote *vote = &message->votes[i];
         uint32_t node = node_find(c, vote->validator);
-        if (node == NO_NODE || vote->round > latest || /* our own, too: a crash may have cost us them */
+        uint64_t round = vote->kind == VOTE_CHECKPOINT ? round_of_clock(c, vote->round) : vote->round;
+        if (node == NO_NODE || round > latest || /* our own, too: a crash may have cost us them */
             memcmp(vote->chain, c->chain.id, HASH_SIZE) != 0)
             continue;
         if (node == from && message->vote_count == 1) /* what is repeated or passed on comes in batches */
@@ -297,10 +317,10 @@ void receive_votes(struct consensus *c, uint32_t from, const struct message *mes
         if (lacks_seat(c, node, vote))
             continue;
         if (node != c->self)
-            clock_heard(c, (int64_t)vote->round * c->settings.round_us);
-        if (vote->round > c->seen_round && vote->round <= at_hand + rounds_of_skew(c) &&
+            clock_heard(c, (int64_t)round * c->settings.round_us);
+        if (round > c->seen_round && round <= at_hand + rounds_of_skew(c) &&
             membership_has(&c->sets[c->head_set]->acting, node))
-            c->seen_round = vote->round;
+            c->seen_round = round;
         if (vote->kind == VOTE_CHECKPOINT)
             checkpoint_vote(c, node, vote);
         else if (vote->kind == VOTE_ATTESTATION)

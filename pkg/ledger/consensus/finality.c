@@ -121,13 +121,14 @@ static bool has_quorum(const struct finality *f, const struct link *link)
     return votes >= finality_quorum(members->count, f->byzantine);
 }
 
-/* Drops the links to rounds before one; those with a quorum only when asked. */
-static void links_filter(struct finality *f, uint64_t before_round, bool with_quorum)
+/* Drops the links to a range of rounds; those with a quorum only when asked. */
+static void links_filter(struct finality *f, uint64_t first, uint64_t before_round, bool with_quorum)
 {
     size_t kept = 0;
     for (size_t i = 0; i < f->link_count; i++) {
         struct link *link = f->links[i];
-        if (link->target.round < before_round && (with_quorum || !has_quorum(f, link)))
+        if (link->target.round >= first && link->target.round < before_round &&
+            (with_quorum || !has_quorum(f, link)))
             free(link);
         else
             f->links[kept++] = link;
@@ -137,7 +138,12 @@ static void links_filter(struct finality *f, uint64_t before_round, bool with_qu
 
 void finality_forget(struct finality *f, uint64_t before_round)
 {
-    links_filter(f, before_round, false);
+    links_filter(f, 0, before_round, false);
+}
+
+void finality_forget_from(struct finality *f, uint64_t first, uint64_t before_round)
+{
+    links_filter(f, first, before_round, false);
 }
 
 static void finalize(struct finality *f, const struct checkpoint *checkpoint)
@@ -150,7 +156,7 @@ static void finalize(struct finality *f, const struct checkpoint *checkpoint)
             f->justified[kept++] = f->justified[i];
     f->justified_count = kept;
     assert(kept > 0 && same(&f->justified[0], &chosen));
-    links_filter(f, chosen.round + 1, true);
+    links_filter(f, 0, chosen.round + 1, true);
 }
 
 /* Applies a link with a quorum, if its source is justified and its target a known descendant of it. */

@@ -70,6 +70,9 @@ enum finality_change finality_settle(struct finality *f);
 /* Drops votes of rounds before this one that have no quorum. They are of no use: voters have gone on. */
 void finality_forget(struct finality *f, uint64_t before_round);
 
+/* The same for the rounds from `first` on. */
+void finality_forget_from(struct finality *f, uint64_t first, uint64_t before_round);
+
 /* The latest of each; finalized blocks form one chain. */
 const struct checkpoint *finality_justified(const struct finality *f);
 const struct checkpoint *finality_finalized(const struct finality *f);

@@ -15,6 +15,7 @@ struct fork_node {
     bool majority;           /* some block of that branch claims it */
     struct fork_node *heavy; /* its best child */
     uint32_t children;
+    bool withheld;
     bool kept;
 };
 
@@ -57,6 +58,8 @@ static struct fork_node *node_add(struct fork_choice *fc, const struct fork_bloc
     node->parent = parent;
     if (parent) {
         node->block.height = parent->block.height + 1;
+        node->withheld = block->staged;
+        parent->withheld = false;
         fc->forks += ++parent->children == 2;
     }
     jump_set(node);
@@ -128,6 +131,20 @@ const struct fork_node *fork_node_parent(const struct fork_node *node)
 bool fork_node_is_tip(const struct fork_node *node)
 {
     return node->children == 0;
+}
+
+bool fork_node_is_withheld(const struct fork_node *node)
+{
+    return node->withheld;
+}
+
+bool fork_choice_release(struct fork_choice *fc, const uint8_t hash[HASH_SIZE])
+{
+    struct fork_node *node = find(fc, hash);
+    if (!node || !node->withheld)
+        return false;
+    node->withheld = false;
+    return true;
 }
 
 /* The newest on the way to node that is no higher; at least the root. */
@@ -215,8 +232,10 @@ static bool is_better(const struct fork_node *a, const struct fork_node *b)
 const struct fork_node *fork_choice_head(struct fork_choice *fc, const struct fork_node *start,
                                          uint64_t round)
 {
+    const struct fork_node *last = fc->nodes[fc->count - 1];
+    assert(!start->withheld);
     if (fc->forks == 0)
-        return fc->nodes[fc->count - 1]; /* one line: there is nothing to choose */
+        return last->withheld ? last->parent : last; /* one line: there is nothing to choose */
     for (size_t i = 0; i < fc->count; i++) {
         fc->nodes[i]->weight = 0;
         fc->nodes[i]->height_max = fc->nodes[i]->block.height;
@@ -234,6 +253,8 @@ const struct fork_node *fork_choice_head(struct fork_choice *fc, const struct fo
     for (size_t i = fc->count - 1; i > 0; i--) {
         struct fork_node *node = fc->nodes[i], *parent = node->parent;
         parent->weight += node->weight;
+        if (node->withheld)
+            continue;
         parent->majority |= node->majority;
         if (node->height_max > parent->height_max)
             parent->height_max = node->height_max;

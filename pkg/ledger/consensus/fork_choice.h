@@ -7,6 +7,9 @@
  * alone decides nothing: both sides of a partition produce blocks at the same rate, but the larger side has
  * more attesters (paper 000, propositions 4 and 5). Equivocators do not count.
  *
+ * A staged block is *withheld* until it is released or gets a child: it is in the tree, so that votes for it
+ * count, but it is never the head.
+ *
  * The root of the tree is the finalized block. fork_choice_finalize moves the root and drops all blocks that
  * do not descend from it, so no head ever abandons a finalized block.
  *
@@ -27,6 +30,7 @@ struct fork_block {
     uint64_t height; /* the parent's and one; set by fork_choice_add */
     int64_t time_us;
     bool majority; /* BLOCK_MAJORITY */
+    bool staged;   /* BLOCK_STAGED */
     uint32_t tag;  /* the caller's */
 };
 
@@ -49,6 +53,11 @@ const struct fork_block *fork_node_block(const struct fork_node *node);
 const struct fork_node *fork_node_parent(const struct fork_node *node); /* NULL: the root */
 bool fork_node_is_tip(const struct fork_node *node);                    /* nothing stands on it */
 
+bool fork_node_is_withheld(const struct fork_node *node);
+
+/* Returns whether the block was withheld. It need not be in the tree. */
+bool fork_choice_release(struct fork_choice *fc, const uint8_t hash[HASH_SIZE]);
+
 /* Whether a is b or an ancestor of it. */
 bool fork_node_leads_to(const struct fork_node *a, const struct fork_node *b);
 
@@ -67,7 +76,7 @@ void fork_choice_withdraw(struct fork_choice *fc, uint32_t validator);
 void fork_choice_exclude(struct fork_choice *fc, uint32_t validator);
 bool fork_choice_is_excluded(const struct fork_choice *fc, uint32_t validator);
 
-/* The head, by the rule above, of the branch below start. */
+/* The head, by the rule above, of the branch below start, which is not withheld. */
 const struct fork_node *fork_choice_head(struct fork_choice *fc, const struct fork_node *start,
                                          uint64_t round);
 

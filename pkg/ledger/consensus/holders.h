@@ -8,6 +8,10 @@
  * chain's block at that height. */
 bool consensus_holds(const struct consensus *c, const uint8_t key[TX_KEY_SIZE], uint64_t height);
 
+/* Up to where finality alone shows that a quorum has applied the chain. A staged block is final before that.
+ */
+uint64_t consensus_quorum_final_height(const struct consensus *c);
+
 /* Whether the current chain's block at that height, or a later one, has BLOCK_MAJORITY. */
 bool consensus_claims_majority(const struct consensus *c, uint64_t height);
 

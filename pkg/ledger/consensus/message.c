@@ -13,6 +13,14 @@
 /* What a proof holds. */
 enum { PROOF_OF_VOTES = 1, PROOF_OF_BLOCKS = 2 };
 
+struct message message_have_implied(const struct block_header *header)
+{
+    bool staged = header->flags & BLOCK_STAGED;
+    struct message have = {.type = MESSAGE_HAVE, .height = header->height - staged};
+    memcpy(have.hash, staged ? header->parent : header->hash, HASH_SIZE);
+    return have;
+}
+
 /* ---- writing ---- */
 
 static void put_place(struct buf *out, const struct message *m)
@@ -74,6 +82,19 @@ static void put_reject(struct buf *out, const struct message *m)
     wire_put_string(out, m->text);
 }
 
+/* A bit for each transaction that is to be staged; nothing if there is none. */
+static void put_staged(struct buf *out, const struct message *m)
+{
+    uint8_t bits[MESSAGE_TXS_MAX / 8] = {0};
+    bool any = false;
+    for (size_t i = 0; i < m->tx_count && i < MESSAGE_TXS_MAX; i++) {
+        bits[i / 8] |= (uint8_t)(m->txs[i]->staged << i % 8);
+        any |= m->txs[i]->staged;
+    }
+    if (any)
+        buf_append(out, bits, (m->tx_count + 7) / 8);
+}
+
 static void put_txs(struct buf *out, const struct message *m)
 {
     wire_put_u16(out, (uint16_t)m->tx_count);
@@ -81,6 +102,7 @@ static void put_txs(struct buf *out, const struct message *m)
         wire_put_u32(out, (uint32_t)m->txs[i]->encoded_len);
         buf_append(out, m->txs[i]->encoded, m->txs[i]->encoded_len);
     }
+    put_staged(out, m);
 }
 
 static void put_share(struct buf *out, const struct vote_share *share)
@@ -151,6 +173,21 @@ static void get_checkpoint(struct wire_reader *in, struct checkpoint *checkpoint
     wire_get_copy(in, checkpoint->block, HASH_SIZE);
 }
 
+static bool get_staged(struct wire_reader *in, struct message *m)
+{
+    size_t len = (m->tx_count + 7) / 8;
+    const uint8_t *bits = wire_get_raw(in, len);
+    bool any = false;
+    for (size_t i = 0; bits && i < 8 * len; i++) {
+        if (!(bits[i / 8] >> i % 8 & 1))
+            continue;
+        if (i >= m->tx_count)
+            return false;
+        m->txs[i]->staged = any = true;
+    }
+    return any;
+}
+
 static bool get_txs(struct wire_reader *in, struct message *m, struct err *err)
 {
     size_t count = wire_get_u16(in);
@@ -163,7 +200,7 @@ static bool get_txs(struct wire_reader *in, struct message *m, struct err *err)
         if (!bytes || tx_decode(&m->txs[m->tx_count], bytes, len, err) != 0)
             return false;
     }
-    return true;
+    return !wire_left(in) || get_staged(in, m);
 }
 
 static bool get_rest_block(struct wire_reader *in, struct message *m, struct err *err)

@@ -79,6 +79,9 @@ struct message {
     bool verified; /* message_verify held */
 };
 
+/* The HAVE that a BLOCK implies. The sender of a staged block may have applied only its parent. */
+struct message message_have_implied(const struct block_header *header);
+
 void message_encode(struct buf *out, const struct message *message);
 
 /* Who needs an encoded message that the core sends to all. */

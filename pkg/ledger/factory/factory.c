@@ -15,6 +15,7 @@ struct build {
     struct tx **txs; /* those that still may be included, in order */
     size_t count;
     struct bytemap items; /* id -> index in the batch */
+    uint32_t flags;
 };
 
 static struct factory_item *item_of(const struct build *b, const struct tx *tx)
@@ -35,6 +36,7 @@ static void build_begin(struct build *b, const struct pending_item *taken, size_
         item->token = taken[i].token;
         item->from = taken[i].from;
         item->tx = b->txs[i] = taken[i].tx;
+        item->staged = item->tx->staged;
         memcpy(item->tx_id, item->tx->id, TX_ID_SIZE);
         bytemap_set(&b->items, item->tx_id, TX_ID_SIZE, (uint32_t)i);
     }
@@ -88,6 +90,16 @@ static int choose(struct build *b, struct err *err)
     }
 }
 
+static int choose_flags(struct build *b, const struct factory_place *place, struct err *err)
+{
+    uint32_t wanted = place->majority ? BLOCK_MAJORITY : 0;
+    for (size_t i = 0; place->stages && i < b->count; i++)
+        wanted |= b->txs[i]->staged ? BLOCK_STAGED : 0;
+    int rc = wanted ? validator_allowed_flags(b->v, &b->flags, err) : 0;
+    b->flags &= wanted;
+    return rc;
+}
+
 static void seal(struct build *b, struct state_view *view, const struct block_header *parent,
                  const struct factory_place *place, const uint8_t secret_key[64])
 {
@@ -100,7 +112,7 @@ static void seal(struct build *b, struct state_view *view, const struct block_he
     block->header.time_us = place->time_us;
     block->header.slot = place->slot;
     block->header.number = place->number;
-    block->header.flags = place->majority ? BLOCK_MAJORITY : 0;
+    block->header.flags = b->flags;
     state_view_digest(view, block->header.state_digest);
     block_seal(block, secret_key);
     b->batch->block = block;
@@ -115,17 +127,14 @@ int factory_build(struct factory_batch *batch, struct pending *pending, struct v
     size_t count = pending_take(pending, BLOCK_OUTPUTS_MAX, FACTORY_BYTES_MAX, &taken);
     struct build b = {.batch = batch, .v = v};
     build_begin(&b, taken, count);
-    struct factory_place allowed = *place;
-    int rc = choose(&b, err);
-    if (!rc && place->majority)
-        rc = validator_allows_majority(v, &allowed.majority, err);
+    int rc = choose(&b, err) ?: choose_flags(&b, place, err);
     if (rc) {
         pending_put_back(pending, taken, count);
         for (size_t i = 0; i < count; i++)
             batch->items[i].tx = NULL;
         factory_batch_free(batch);
     } else if (b.count) {
-        seal(&b, view, parent, &allowed, secret_key);
+        seal(&b, view, parent, place, secret_key);
     }
     free(b.txs);
     bytemap_free(&b.items);

@@ -22,6 +22,7 @@ struct factory_item {
     int code;              /* 0: included; else why not */
     char *message;         /* of a rejection; owned */
     uint32_t first_output; /* of an included one: the index of its first output in the block */
+    bool staged;           /* as in struct tx */
 };
 
 struct factory_batch {
@@ -36,6 +37,7 @@ struct factory_place {
     uint64_t slot;
     uint32_t number;
     bool majority; /* the block gets BLOCK_MAJORITY, if the chain allows that */
+    bool stages;   /* and BLOCK_STAGED, if it has a transaction that asks for that */
 };
 
 /* Builds a block on parent out of pending. v is fresh, its view begun at the place's time. Afterwards

@@ -557,10 +557,10 @@ static int begin_clock(struct ledger *ledger, struct err *err)
 int ledger_core_start(struct ledger *ledger, struct err *err)
 {
     struct block_header genesis;
-    buf_auto struct buf record = BUF_INIT;
+    buf_auto struct buf record = BUF_INIT, staged = BUF_INIT;
     int rc = blockstore_header_at(ledger->store, 0, &genesis, err);
     if (!rc)
-        rc = blockstore_get_record(ledger->store, &record, err);
+        rc = blockstore_get_staged(ledger->store, &record, &staged, err);
     if (rc == ERR_NOT_FOUND)
         rc = 0;
     if (rc < 0)
@@ -575,6 +575,7 @@ int ledger_core_start(struct ledger *ledger, struct err *err)
         .store = ledger->store,
         .record = record.len ? record.data : NULL,
         .record_len = record.len,
+        .staged = staged,
         .settings = CONSENSUS_SETTINGS_DEFAULT,
         .now_us = ledger_wall_us(ledger),
     };

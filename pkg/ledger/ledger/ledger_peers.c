@@ -148,8 +148,7 @@ static void reduce_far_block(struct ledger *ledger, struct message *message)
         ledger_note_height(ledger, header->height);
         return;
     }
-    struct message have = {.type = MESSAGE_HAVE, .height = header->height};
-    memcpy(have.hash, header->hash, HASH_SIZE);
+    struct message have = message_have_implied(header);
     message_free(message);
     *message = have;
 }

@@ -90,6 +90,12 @@ void ledger_set_majority(struct ledger *ledger, bool majority)
 
 /* ---- who has a transaction ---- */
 
+bool ledger_is_unconfirmed(const struct ledger_result *result)
+{
+    return result->code == ERR_UNAVAILABLE && result->message &&
+           !strcmp(result->message, CONSENSUS_UNCONFIRMED);
+}
+
 enum standing { UNDECIDED, CONFIRMED, UNCONFIRMED };
 
 /* The producer may learn a moment later than this node that their side is the majority. */
@@ -108,7 +114,7 @@ static enum standing standing_of(struct ledger *ledger, const struct voters *vot
     for (uint32_t i = 0; included && i < voters->count; i++)
         holders += consensus_holds(ledger->core, voters->list[i].key, height);
     if (included && ((holders >= needed && !lacks_claim(ledger, c, height)) ||
-                     height <= atomic_load(&ledger->final_height)))
+                     height <= consensus_quorum_final_height(ledger->core)))
         return CONFIRMED;
     bool lost = !included && !blockstore_orphan_number(ledger->store, c->id);
     bool over = atomic_load(&ledger->leaving) || clock_mono_us() >= c->deadline_us;

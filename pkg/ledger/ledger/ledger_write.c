@@ -489,7 +489,8 @@ bool ledger_write(struct ledger *ledger, const struct consensus_persist *persist
         rc = write_rewind(ledger, persist->height, &err);
         break;
     case CONSENSUS_PERSIST_RECORD:
-        rc = blockstore_put_record(ledger->store, persist->record, persist->record_len, &err);
+        rc = blockstore_put_staged(ledger->store, persist->record, persist->record_len, &persist->staged,
+                                   &err);
         break;
     }
     if (rc < 0)

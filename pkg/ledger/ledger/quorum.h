@@ -21,6 +21,9 @@ struct ledger_reach ledger_reach(struct ledger *ledger);
  * the merge, from PROGRAM_LEVEL_MAJORITY on. Takes no lock; any thread. */
 void ledger_set_majority(struct ledger *ledger, bool majority);
 
+/* Whether a staged transaction (struct tx) was given up for want of a quorum. It may still take effect. */
+bool ledger_is_unconfirmed(const struct ledger_result *result);
+
 /* Only from a ledger_done_fn whose transaction was included. Calls fn once, perhaps before it returns: with
  * true as soon as so many voting members have the transaction (holders 0: a quorum; otherwise it must also be
  * on a branch that claims the majority, if one can); with false when fewer are reachable, when the

@@ -56,19 +56,25 @@ static int check_txs(struct validator *v, const struct block *block, struct err 
     return 0;
 }
 
-int validator_allows_majority(struct validator *v, bool *allows, struct err *err)
+int validator_allowed_flags(struct validator *v, uint32_t *flags, struct err *err)
 {
     uint32_t level;
     int rc = upgrade_level_at(v->view, &level, err);
-    *allows = level >= PROGRAM_LEVEL_MAJORITY && !v->chain->byzantine;
+    *flags = (level >= PROGRAM_LEVEL_MAJORITY && !v->chain->byzantine ? BLOCK_MAJORITY : 0) |
+             (level >= PROGRAM_LEVEL_STAGED ? BLOCK_STAGED : 0);
     return rc;
 }
 
 static int check_flags(struct validator *v, const struct block *block, struct err *err)
 {
-    bool allowed = true;
-    int rc = block->header.flags & BLOCK_MAJORITY ? validator_allows_majority(v, &allowed, err) : 0;
-    return rc || allowed ? rc : refuse(err, block, "it claims the majority, which this chain does not allow");
+    uint32_t allowed = 0;
+    int rc = block->header.flags ? validator_allowed_flags(v, &allowed, err) : 0;
+    uint32_t wrong = block->header.flags & ~allowed;
+    if (rc || !wrong)
+        return rc;
+    return refuse(err, block,
+                  wrong & BLOCK_MAJORITY ? "it claims the majority, which this chain does not allow"
+                                         : "it is staged, which this chain does not allow");
 }
 
 int validator_check_block(struct validator *v, const struct block_header *parent, const struct block *block,

@@ -35,6 +35,7 @@
 #define PROGRAM_LEVEL_READ_INDEX \
     8 /* a node tells its head when it is asked; in force for each that has this level */
 #define PROGRAM_LEVEL_MAJORITY 8 /* blocks may have BLOCK_MAJORITY, which the fork choice prefers */
+#define PROGRAM_LEVEL_STAGED 8   /* blocks may have BLOCK_STAGED, and rounds are fine (consensus/round.h) */
 #define PROGRAM_VERSION_MAX 32
 #define PROGRAM_KINDS_MAX 2048
 

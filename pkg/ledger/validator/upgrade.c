@@ -21,10 +21,21 @@ uint32_t upgrade_level_of(const struct state_object *object)
     return level < 0 || level > INT32_MAX ? 0 : (uint32_t)level;
 }
 
-/* A release that adds a level has to carry this time over, or earlier locks can no longer be voided. */
+/* A release that adds a level has to carry this time over. Otherwise earlier locks can no longer be voided,
+ * and nodes disagree about the round of a checkpoint that they derive from its block. */
+static int64_t since_us(const struct state_object *object, uint32_t level)
+{
+    return upgrade_level_of(object) < level ? INT64_MAX : block_time_of_rv(object->rv);
+}
+
 int64_t upgrade_voiding_since_us(const struct state_object *object)
 {
-    return upgrade_level_of(object) < PROGRAM_LEVEL_VOIDING ? INT64_MAX : block_time_of_rv(object->rv);
+    return since_us(object, PROGRAM_LEVEL_VOIDING);
+}
+
+int64_t upgrade_staged_since_us(const struct state_object *object)
+{
+    return since_us(object, PROGRAM_LEVEL_STAGED);
 }
 
 uint32_t upgrade_level(const struct state_store_ops *ops, struct state_snapshot *snapshot,

@@ -22,9 +22,11 @@
 extern const struct resource_key upgrade_key;
 bool upgrade_is_key(const struct resource_key *key);
 
-/* What that object says: the level, and when it has reached PROGRAM_LEVEL_VOIDING (INT64_MAX: it has not). */
+/* What that object says: the level, and when it has reached PROGRAM_LEVEL_VOIDING and PROGRAM_LEVEL_STAGED
+ * (INT64_MAX: it has not). */
 uint32_t upgrade_level_of(const struct state_object *object);
 int64_t upgrade_voiding_since_us(const struct state_object *object);
+int64_t upgrade_staged_since_us(const struct state_object *object);
 
 /* before is the id of the transaction that made the object; may be NULL. */
 uint32_t upgrade_level(const struct state_store_ops *ops, struct state_snapshot *snapshot,

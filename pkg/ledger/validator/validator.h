@@ -73,8 +73,8 @@ struct rbac_policy *validator_policy(struct validator *v);
 /* Whether a verdict means that the transaction is refused (as against that nothing could be found out). */
 bool validator_is_verdict(int code);
 
-/* Whether a block that ends at this place may have BLOCK_MAJORITY. 0, or an error of the store. */
-int validator_allows_majority(struct validator *v, bool *allows, struct err *err);
+/* Which flags a block that ends at this place may have. 0, or an error of the store. */
+int validator_allowed_flags(struct validator *v, uint32_t *flags, struct err *err);
 
 /* All rules of a block on its parent. On success everything is applied to the validator's view (which was
  * begun with the block's time). ERR_CORRUPT or ERR_FORBIDDEN: the block is refused, err says why. */

@@ -22,6 +22,7 @@
 #include "chain/arena.h"
 #include "chain_store.h"
 #include "consensus/consensus.h"
+#include "consensus/read_index.h"
 
 #include "validator/registry.h"
 #include "vdf/vdf.h"
@@ -54,6 +55,10 @@ enum cluster_mutation {
     MUTATE_IMPATIENT,      /* all vote by the clock, whether the votes of the round before have come or not */
     MUTATE_EARLY_LEVEL,    /* the upgrade is finished while nodes run the program before */
     MUTATE_NO_CLAIM,       /* a majority by the witness does not say so in its blocks */
+    MUTATE_UNSTAGED,       /* programs' writes are handled like those of people */
+    MUTATE_SHOW_STAGED,    /* whoever sends a staged block claims to have applied it */
+    MUTATE_LOCAL_READ,     /* a read asks no other node */
+    MUTATE_FINAL_SUFFICES, /* a staged write is acknowledged before a quorum has applied it */
 };
 
 /* The core of a program: this one's, or that of an earlier release (mixed.sh). */
@@ -83,6 +88,7 @@ struct cluster_options {
     bool aggregates;    /* votes for certificates are added up */
     bool lost;          /* half of the nodes declare one of the others lost */
     bool witness;       /* one half is the majority by a witness, and the other one writes more */
+    bool programs;      /* half of the writes are staged, once the level allows that; clients read too */
     bool back;          /* all clocks are set back by hours, and right again */
     bool deep;          /* branches part long after the last final block */
     int trace;          /* 1: what happens, 2: messages too */
@@ -108,8 +114,14 @@ struct cluster_submission {
     enum cluster_fate fate;
     int code;
     bool must_fail;  /* it breaks a rule whatever the state is */
+    bool staged;     /* it is a program's */
     bool reported;   /* a node has recorded that it does not hold after a switch */
     uint32_t replay; /* the submission that this one is the same as, or the rebased form of */
+};
+
+struct cluster_place {
+    uint64_t height;
+    uint8_t hash[HASH_SIZE];
 };
 
 /* ---- nodes ---- */
@@ -162,6 +174,9 @@ struct cluster_node {
     struct consensus_evaluate evaluate; /* what it was asked for last */
     bool busy;                          /* its processor, until EVENT_FREE */
     bool tick_waits;
+    struct read_index reads;
+    uint32_t read_count;
+    int64_t reads_wake_us;
     uint32_t spins;
     int64_t spin_at;
     /* What it has said and made, for the checks; over all lives. */
@@ -209,6 +224,7 @@ enum cluster_event_type {
     EVENT_FREE,    /* a node's processor is done */
     EVENT_SEED,    /* a node has evaluated a delay function */
     EVENT_EDGE,    /* a node looks after its orphans */
+    EVENT_READS,   /* a node's read index is due */
     EVENT_RESTART, /* of a node */
     EVENT_DEADLINE /* of a submission */
 };
@@ -237,7 +253,8 @@ struct cluster_stats {
     uint64_t submitted, included, rejected, lost, messages, bytes, blocks, crashes, switches, orphans;
     uint64_t replayed, reported, write_failures, connections, blames, joins, leaves, lies, seeds;
     uint64_t upgrades, ways_back;
-    uint64_t late; /* refused, and in the chain in the end */
+    uint64_t staged, reads; /* of programs, that have succeeded */
+    uint64_t late;          /* refused, and in the chain in the end */
     int64_t converged_us, answer_us_max, answer_us_sum;
 };
 
@@ -266,6 +283,9 @@ struct cluster_world {
     size_t final_count, final_cap;
     struct cluster_seed *seeds; /* what was evaluated, by whatever node */
     size_t seed_count;
+    struct cluster_place acknowledged; /* the newest block with an acknowledged write of a program */
+    struct buf shown;                  /* the places of all blocks with such writes that a node has applied */
+    bool had_majority;                 /* by the witness */
     struct cluster_stats stats;
     bool failed, healed;
     char failure[512];
@@ -335,6 +355,8 @@ void cluster_edge_answer(struct cluster_world *w, struct cluster_node *node,
 /* Clients. */
 uint32_t cluster_submit(struct cluster_world *w, struct cluster_node *node); /* of any kind; CLUSTER_NONE */
 uint32_t cluster_submit_create(struct cluster_world *w, struct cluster_node *node); /* always valid */
+uint32_t cluster_submit_staged(struct cluster_world *w,
+                               struct cluster_node *node); /* the same, of a program */
 uint32_t cluster_submit_tx(struct cluster_world *w, struct cluster_node *node, struct tx *tx, bool must_fail,
                            uint32_t replay);
 void cluster_answer(struct cluster_world *w, struct cluster_node *node,
@@ -342,6 +364,18 @@ void cluster_answer(struct cluster_world *w, struct cluster_node *node,
 uint32_t cluster_submission_find(const struct cluster_world *w, const uint8_t tx_id[TX_ID_SIZE]);
 struct tx *cluster_tx_new(struct cluster_world *w, const struct cluster_node *node, const char *verb);
 void cluster_tx_sign(const struct cluster_node *node, struct tx *tx);
+
+/* Programs. */
+bool cluster_may_stage(const struct cluster_world *w, struct cluster_node *node);
+void cluster_programs_acknowledged(struct cluster_world *w, const struct cluster_node *node, uint64_t height);
+void cluster_programs_applied(struct cluster_world *w, const struct cluster_node *node); /* its head */
+void cluster_programs_settled(struct cluster_world *w);
+void cluster_read(struct cluster_world *w, struct cluster_node *node);
+void cluster_reads_step(struct cluster_world *w, struct cluster_node *node);
+/* False: the packet is for the core. */
+bool cluster_reads_receive(struct cluster_world *w, struct cluster_node *node,
+                           const struct cluster_packet *packet);
+void cluster_reads_end(struct cluster_node *node);
 
 /* Validators that come and go. */
 void cluster_setup(struct cluster_world *w); /* the genesis, with a state of its own */

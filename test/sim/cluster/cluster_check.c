@@ -395,6 +395,7 @@ void cluster_check_settled(struct cluster_world *w)
         if (!w->nodes[i].liar)
             cluster_check_state(w, &w->nodes[i]);
     check_refused(w);
+    cluster_programs_settled(w);
     for (uint32_t i = 0; i < w->submission_count; i++)
         if (w->submissions[i].must_fail && cluster_has_tx(&w->nodes[0], w->submissions[i].tx_id))
             cluster_fail(w, "a transaction that breaks a rule is in the chain: %u", i);

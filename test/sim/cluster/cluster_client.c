@@ -117,6 +117,7 @@ uint32_t cluster_submit_tx(struct cluster_world *w, struct cluster_node *node, s
                                      .incarnation = node->incarnation,
                                      .submitted = w->now,
                                      .must_fail = must_fail,
+                                     .staged = tx->staged,
                                      .replay = replay};
     memcpy(s->tx_id, tx->id, TX_ID_SIZE);
     buf_append(&s->encoded, tx->encoded, tx->encoded_len);
@@ -124,21 +125,36 @@ uint32_t cluster_submit_tx(struct cluster_world *w, struct cluster_node *node, s
     if (replay == CLUSTER_NONE)
         bytemap_set(&w->by_id, w->ids[index], TX_ID_SIZE, index);
     w->stats.submitted++;
+    tx->staged &= w->o.mutation != MUTATE_UNSTAGED;
     cluster_trace(w, "node %u is given transaction %u %s: %s %s%s", node->id, index, cluster_short(tx->id),
-                  tx->verb, tx->outputs[0].key.name, must_fail ? ", which must fail" : "");
+                  tx->verb, tx->outputs[0].key.name,
+                  must_fail   ? ", which must fail"
+                  : s->staged ? ", staged"
+                              : "");
     cluster_at(w, w->o.slowness * ANSWER_BOUND_US,
                (struct cluster_event){.type = EVENT_DEADLINE, .stamp = index});
     cluster_node_submit(w, node, tx, (void *)(uintptr_t)(2 * (uintptr_t)index + 1));
     return index;
 }
 
-uint32_t cluster_submit_create(struct cluster_world *w, struct cluster_node *node)
+static uint32_t submit_new(struct cluster_world *w, struct cluster_node *node, bool staged)
 {
     char name[32];
     snprintf(name, sizeof(name), "o%ju", (uintmax_t)w->nonce);
     struct tx *tx = create(w, node, name);
+    tx->staged = staged;
     cluster_tx_sign(node, tx);
     return cluster_submit_tx(w, node, tx, false, CLUSTER_NONE);
+}
+
+uint32_t cluster_submit_create(struct cluster_world *w, struct cluster_node *node)
+{
+    return submit_new(w, node, false);
+}
+
+uint32_t cluster_submit_staged(struct cluster_world *w, struct cluster_node *node)
+{
+    return submit_new(w, node, true);
 }
 
 /* A transaction that any node has taken before, once more, as one who got no answer does. */
@@ -150,6 +166,8 @@ static uint32_t repeat(struct cluster_world *w, struct cluster_node *node)
     while (w->submissions[first].replay != CLUSTER_NONE)
         first = w->submissions[first].replay;
     const struct cluster_submission *s = &w->submissions[first];
+    if (s->staged) /* the API gives each request a transaction of its own */
+        return cluster_submit_create(w, node);
     struct tx *tx;
     int rc = tx_decode(&tx, (const uint8_t *)s->encoded.data, s->encoded.len, NULL);
     assert(rc == 0);
@@ -192,8 +210,10 @@ uint32_t cluster_submit(struct cluster_world *w, struct cluster_node *node)
     } else if (what < 45) {
         tx = change(w, node, what < 36 ? TX_OUTPUT_PUT : TX_OUTPUT_DELETE);
     }
+    bool staged = cluster_may_stage(w, node) && cluster_draw(w, 2);
     if (!tx)
-        return cluster_submit_create(w, node);
+        return submit_new(w, node, staged);
+    tx->staged = staged;
     cluster_tx_sign(node, tx);
     return cluster_submit_tx(w, node, tx, false, CLUSTER_NONE);
 }
@@ -226,4 +246,8 @@ void cluster_answer(struct cluster_world *w, struct cluster_node *node, const st
     if (s->must_fail)
         cluster_fail(w, "a transaction that breaks a rule is answered as included: %zu", index);
     cluster_check_answer(w, node, answer);
+    if (!s->staged || w->failed)
+        return;
+    cluster_programs_acknowledged(w, node, answer->height);
+    cluster_read(w, &w->nodes[cluster_draw(w, w->o.nodes)]); /* at once, and through any node */
 }

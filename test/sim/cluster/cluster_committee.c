@@ -21,7 +21,8 @@ static struct committee settings_of(const struct cluster_world *w)
 void cluster_committee_setup(const struct cluster_world *w, struct tx *setup)
 {
     const struct committee none = {0}, committee = settings_of(w);
-    struct tx *parts[] = {upgrade_tx(PROGRAM_LEVEL_COMMITTEE, 0, NULL), committee_tx(&committee, &none)};
+    struct tx *parts[] = {upgrade_tx(w->o.programs ? PROGRAM_LEVEL : PROGRAM_LEVEL_COMMITTEE, 0, NULL),
+                          committee_tx(&committee, &none)};
     for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++) {
         tx_add_output(setup, &parts[i]->outputs[0]);
         tx_free(parts[i]);

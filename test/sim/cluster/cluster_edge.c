@@ -57,6 +57,8 @@ void cluster_disk_take(struct cluster_world *w, struct cluster_node *node,
     chain_store_persist(&node->store, persist);
     if (w->o.mutation == MUTATE_ROTTEN_STATE && persist->type == CONSENSUS_PERSIST_BLOCK)
         rot(w, node, persist);
+    if (persist->type == CONSENSUS_PERSIST_BLOCK)
+        cluster_programs_applied(w, node);
     w->stats.orphans += node->store.orphan_count - before;
     cluster_check_taken(w, node);
 }

@@ -1,6 +1,6 @@
 /* clustersim [--seed N] [--seeds N] [--random N] [--nodes N] [--mutate NAME] [--phases N] [--skew-ms N]
  * [--trace | --messages] [--earlier LIBRARY] [--far] [--starved] [--lost] [--back] [--aggregates] [--cost]
- * [--committee] [--witness] [--until VIOLATION]; see cluster.h. */
+ * [--committee] [--witness] [--programs] [--until VIOLATION]; see cluster.h. */
 #include "cluster.h"
 
 #include "seed.h"
@@ -17,10 +17,10 @@
 #define WORLDS_BROKEN 5
 
 static const char *const mutations[] = {
-    "nothing",   "drop-orphans", "report-nothing", "early-durable", "false-have",
-    "lose-have", "deaf",         "forged-votes",   "lose-votes",    "old-record",
-    "no-index",  "rotten-state", "stuck-branch",   "lose-tx",       "restless",
-    "ask-again", "impatient",    "early-level",    "no-claim",
+    "nothing",      "drop-orphans", "report-nothing", "early-durable", "false-have",     "lose-have",
+    "deaf",         "forged-votes", "lose-votes",     "old-record",    "no-index",       "rotten-state",
+    "stuck-branch", "lose-tx",      "restless",       "ask-again",     "impatient",      "early-level",
+    "no-claim",     "unstaged",     "show-staged",    "local-read",    "final-suffices",
 };
 
 struct arguments {
@@ -33,7 +33,7 @@ struct arguments {
     int64_t skew_us;   /* at most that in place of what the seed says; -1: as it says */
     int trace;
     bool cost;
-    bool far, starved, lost, back, committee, witness;
+    bool far, starved, lost, back, committee, witness, programs;
     struct cluster_program earlier; /* zeros: none */
     bool aggregates;
 };
@@ -44,7 +44,7 @@ static int usage(const char *program)
             "usage: %s [--seed N] [--seeds N] [--random N] [--nodes N] [--mutate NAME] [--phases N] "
             "[--skew-ms N] "
             "[--trace | --messages] [--earlier LIBRARY] [--far] [--starved] [--lost] [--back] [--aggregates] "
-            "[--committee] [--witness] [--cost] [--until VIOLATION]\nmutations:",
+            "[--committee] [--witness] [--programs] [--cost] [--until VIOLATION]\nmutations:",
             program);
     for (size_t i = 1; i < sizeof(mutations) / sizeof(mutations[0]); i++)
         fprintf(stderr, " %s", mutations[i]);
@@ -77,6 +77,8 @@ static bool arguments_parse(struct arguments *a, int argc, char **argv)
             a->lost = true;
         } else if (strcmp(argv[i], "--witness") == 0) {
             a->witness = true;
+        } else if (strcmp(argv[i], "--programs") == 0) {
+            a->programs = true;
         } else if (strcmp(argv[i], "--back") == 0) {
             a->back = true;
         } else if (strcmp(argv[i], "--far") == 0) {
@@ -168,6 +170,7 @@ static struct cluster_options options_draw(const struct arguments *a, uint64_t s
         o.write_max_us = 3000;
     o.trace = a->trace;
     o.back = a->back;
+    o.programs = a->programs;
     if (a->earlier.step) { /* two nodes of the first release may never find where deep branches part */
         o.earlier = &a->earlier;
         o.deep = o.evaluates = false;
@@ -212,6 +215,8 @@ static void total_add(struct cluster_stats *total, const struct cluster_stats *s
     total->upgrades += s->upgrades;
     total->ways_back += s->ways_back;
     total->late += s->late;
+    total->staged += s->staged;
+    total->reads += s->reads;
     total->answer_us_sum += s->answer_us_sum;
     if (s->answer_us_max > total->answer_us_max)
         total->answer_us_max = s->answer_us_max;
@@ -231,6 +236,8 @@ static void total_print(const struct cluster_stats *t, uint64_t worlds)
         (uintmax_t)t->leaves, (uintmax_t)t->lies, (uintmax_t)t->seeds);
     if (t->upgrades)
         printf("%ju upgrades of a node, %ju ways back\n", (uintmax_t)t->upgrades, (uintmax_t)t->ways_back);
+    if (t->staged)
+        printf("programs: %ju writes, %ju reads\n", (uintmax_t)t->staged, (uintmax_t)t->reads);
     uint64_t answered = t->included + t->rejected;
     printf("%ju refused transactions are in the chain: a part that was cut off had included them\n",
            (uintmax_t)t->late);

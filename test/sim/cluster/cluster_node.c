@@ -68,6 +68,21 @@ static void send_all(struct cluster_world *w, struct cluster_node *node, const s
     cluster_packet_drop(packet);
 }
 
+static void show_staged(struct cluster_world *w, struct cluster_node *node, const struct consensus_send *send)
+{
+    struct message m;
+    if (message_decode(&m, send->bytes, send->len, NULL) != 0)
+        return;
+    if (m.block && m.block->header.flags & BLOCK_STAGED) {
+        struct message have = {.type = MESSAGE_HAVE, .height = m.block->header.height};
+        buf_auto struct buf bytes = BUF_INIT;
+        memcpy(have.hash, m.block->header.hash, HASH_SIZE);
+        message_encode(&bytes, &have);
+        send_all(w, node, &(struct consensus_send){send->to, bytes.data, bytes.len});
+    }
+    message_free(&m);
+}
+
 /* For each block that a node sends, everybody says at once to have it. */
 static void false_have(struct cluster_world *w, const struct cluster_node *node,
                        const struct consensus_send *send)
@@ -111,6 +126,8 @@ static void sends_do(struct cluster_world *w, struct cluster_node *node,
         send_all(w, node, send);
         if (w->o.mutation == MUTATE_FALSE_HAVE)
             false_have(w, node, send);
+        if (w->o.mutation == MUTATE_SHOW_STAGED)
+            show_staged(w, node, send);
     }
 }
 
@@ -165,6 +182,7 @@ static void step_after(struct cluster_world *w, struct cluster_node *node, enum 
         node_at(w, node, 1 + cluster_draw(w, 150), EVENT_TICK, node->incarnation);
     }
     cluster_check_final(w, node);
+    cluster_reads_step(w, node);
     if (node->store.orphan_count > 0 && !node->edge_scheduled && !node->program->is_switching(node->core)) {
         node->edge_scheduled = true;
         node_at(w, node, 100 + cluster_draw(w, 2000), EVENT_EDGE, node->incarnation);
@@ -355,6 +373,8 @@ static void receive(struct cluster_world *w, struct cluster_node *node, struct c
 
 void cluster_node_receive(struct cluster_world *w, struct cluster_node *node, struct cluster_packet *packet)
 {
+    if (cluster_reads_receive(w, node, packet))
+        return;
     if (must_wait(w, node)) {
         packet->references++;
         wait_push(node, (struct cluster_waiting){.type = CONSENSUS_MESSAGE, .packet = packet});
@@ -465,6 +485,9 @@ void cluster_node_event(struct cluster_world *w, const struct cluster_event *eve
     case EVENT_SEED:
         evaluated(w, node);
         break;
+    case EVENT_READS:
+        cluster_reads_step(w, node);
+        break;
     case EVENT_EDGE:
         node->edge_scheduled = false;
         cluster_edge(w, node);
@@ -531,6 +554,7 @@ void cluster_node_stop(struct cluster_world *w, struct cluster_node *node)
 {
     (void)w;
     waiting_free(node);
+    cluster_reads_end(node);
     node->program->free(node->core);
     node->core = NULL;
     node->writing = NULL;

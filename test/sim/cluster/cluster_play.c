@@ -49,6 +49,8 @@ static void submit_some(struct cluster_world *w, uint32_t percent)
             cluster_submit(w, node); /* a burst */
     else if (node)
         cluster_submit(w, node);
+    if (node && w->o.programs)
+        cluster_read(w, &w->nodes[cluster_draw(w, w->o.nodes)]);
     if (w->o.churn && cluster_draw(w, 10) == 0)
         cluster_churn(w);
 }
@@ -282,7 +284,8 @@ static void prompt_check(struct cluster_world *w)
         struct cluster_node *node = draw_up(w);
         if (!node || !cluster_node_acts(node))
             continue;
-        uint32_t probe = cluster_submit_create(w, node);
+        bool staged = i % 2 && cluster_may_stage(w, node);
+        uint32_t probe = (staged ? cluster_submit_staged : cluster_submit_create)(w, node);
         cluster_run(w, w->o.slowness * PROMPT_US);
         if (!w->failed && w->submissions[probe].fate != FATE_INCLUDED)
             cluster_fail(w, "a calm network answers late: transaction %u of node %u", probe, node->id);
@@ -496,6 +499,10 @@ bool cluster_play(struct cluster_world *w)
     cluster_run(w, 1500000);
     if (w->o.bare)
         grow(w);
+    if (w->o.programs) { /* the level may be raised just before a fault, and then be rolled back */
+        cluster_upgrade_finish(w);
+        traffic(w, cluster_draw(w, 4) ? 1000000 : 0, 50);
+    }
     w->members_min = w->o.liars ? 3 * w->o.liars + 1 : 3;
     if (w->o.slowness > 1 && !w->o.churn)
         steady_check(w);

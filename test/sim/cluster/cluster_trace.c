@@ -84,7 +84,9 @@ void cluster_trace_persist(const struct cluster_world *w, const struct cluster_n
         cluster_trace(w, "node %u has block %ju %s on %s by node %u, %u transactions%s", node->id,
                       (uintmax_t)header->height, cluster_short(header->hash), cluster_short(header->parent),
                       cluster_node_of_key(w, header->producer), header->tx_count,
-                      persist->final ? ", final" : "");
+                      persist->final                 ? ", final"
+                      : header->flags & BLOCK_STAGED ? ", staged"
+                                                     : "");
     } else if (w->o.trace > 1) {
         cluster_trace(w, "node %u has a record of %zu bytes", node->id, persist->record_len);
     }

@@ -6,11 +6,6 @@
 #define WRITE_US 100000
 #define MERGE_US 10000000
 
-struct block_place {
-    uint64_t height;
-    uint8_t hash[HASH_SIZE];
-};
-
 static bool is_in_majority(const struct cluster_world *w, uint32_t node)
 {
     return w->group[node] == 0;
@@ -44,20 +39,20 @@ static void write_some(struct cluster_world *w, bool on_majority, uint32_t count
     }
 }
 
-static bool has_block(const struct cluster_node *node, const struct block_place *place)
+static bool has_block(const struct cluster_node *node, const struct cluster_place *place)
 {
     return place->height < node->store.count &&
            !memcmp(node->store.chain[place->height].block->header.hash, place->hash, HASH_SIZE);
 }
 
 /* The block of a write on the majority, at the moment of its acknowledgement. */
-static struct block_place write_acknowledged(struct cluster_world *w)
+static struct cluster_place write_acknowledged(struct cluster_world *w)
 {
     struct cluster_node *node = draw_node(w, true);
-    uint32_t write = cluster_submit_create(w, node);
+    uint32_t write = (w->o.programs ? cluster_submit_staged : cluster_submit_create)(w, node);
     while (!w->failed && w->submissions[write].fate == FATE_WAITING)
         cluster_run(w, 100);
-    struct block_place place = {.height = w->submissions[write].height};
+    struct cluster_place place = {.height = w->submissions[write].height};
     memcpy(place.hash, node->store.chain[place.height].block->header.hash, HASH_SIZE);
     for (uint32_t i = 0; i < w->o.nodes && w->o.mutation != MUTATE_NO_CLAIM; i++)
         if (is_in_majority(w, i) && !has_block(&w->nodes[i], &place))
@@ -71,14 +66,19 @@ void cluster_witness_phase(struct cluster_world *w)
     w->o.write_fails = 0;
     cluster_upgrade_finish(w);
     cluster_run(w, NOTICE_US);
+    if (w->o.programs) { /* the cut comes at some point on a staged block's way to finality */
+        cluster_submit_staged(w, &w->nodes[cluster_draw(w, w->o.nodes)]);
+        cluster_run(w, cluster_draw_us(w, 0, 2 * (w->o.latency_max_us + w->o.write_max_us)));
+    }
     cut_in_halves(w);
     write_some(w, false, cluster_draw(w, 3));
     write_some(w, true, cluster_draw(w, 3));
     cluster_run(w, 2 * NOTICE_US);
+    w->had_majority = true;
     for (uint32_t i = 0; i < w->o.nodes; i++)
         w->nodes[i].majority = is_in_majority(w, i);
     write_some(w, false, 10 + cluster_draw(w, 90));
-    struct block_place acknowledged = write_acknowledged(w);
+    struct cluster_place acknowledged = write_acknowledged(w);
 
     /* A node that restarts must still know the claim, also if it meets the other half first. */
     if (cluster_draw(w, 2))

@@ -142,6 +142,7 @@ void cluster_end(struct cluster_world *w)
         buf_free(&w->submissions[i].encoded);
         free(w->ids[i]);
     }
+    buf_free(&w->shown);
     bytemap_free(&w->by_id);
     bytemap_free(&w->checked);
     arena_free(&w->checked_hashes);
