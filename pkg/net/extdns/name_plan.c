@@ -159,6 +159,15 @@ static bool find_wanted(struct planning *p)
     return p->plan.namespace != NULL;
 }
 
+/* A node that has just regained a quorum may not have heard that the DNSZone is deleted. It will then remove
+ * only what it has pinned, so it adds no other marker for as long as its pin has to stay. */
+static bool keeps_own_pin(const struct planning *p, struct marker marker)
+{
+    snprintf(marker.pinned_by, sizeof(marker.pinned_by), "%s", p->view->node);
+    mem_auto char *data = marker_print(&marker);
+    return set_has(p->after, data);
+}
+
 static void add_marker(struct planning *p, const char *address)
 {
     struct marker marker = {.of_node = !p->plan.namespace};
@@ -168,7 +177,8 @@ static void add_marker(struct planning *p, const char *address)
     if (!marker.of_node && !p->view->quorum)
         snprintf(marker.pinned_by, sizeof(marker.pinned_by), "%s", p->view->node);
     mem_auto char *data = marker_print(&marker);
-    set_add(p->after, data);
+    if (marker.of_node || !keeps_own_pin(p, marker))
+        set_add(p->after, data);
 }
 
 static enum name_outcome plan_markers(struct planning *p, bool not_owned)

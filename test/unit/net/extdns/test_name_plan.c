@@ -200,6 +200,17 @@ static void update_roster(json_t *roster, struct zone_view view, json_t *strange
     dns_update_free(&update);
 }
 
+static void test_a_node_that_returns_can_withdraw_what_it_has_written(void **state)
+{
+    (void)state;
+    run(view_of("c", ONLY_C, WANTS("shop", 3)), "3");
+    struct zone_view returned = view_of("c", ALL, WANTS("shop", 3));
+    returned.stable = false;
+    run(returned, "3");
+    returned.goal = ZONE_WITHDRAW;
+    run(returned, "");
+}
+
 static void test_pins_go_when_the_heartbeat_stops(void **state)
 {
     (void)state;
@@ -254,6 +265,7 @@ static const struct CMUnitTest tests[] = {
     CASE(test_two_majorities_by_the_witness_keep_each_others_records),
     CASE(test_a_nodes_record_goes_with_its_membership),
     CASE(test_a_stale_node_revives_nothing),
+    CASE(test_a_node_that_returns_can_withdraw_what_it_has_written),
     CASE(test_pins_go_when_the_heartbeat_stops),
     CASE(test_a_removed_node_is_excluded_until_it_joins_again),
     CASE(test_no_page_of_the_index_overflows),
