@@ -45,6 +45,14 @@ katena_at 1 partition consistency on
 check_output_lacks "katena partition consistency on" check
 alone check_fails "is not in the majority" program create configmap after
 
+echo "the earlier release leaves a chain with staged blocks alone"
+wait_for 60 program create configmap staged
+net_end 2 TERM
+check_fails "cannot open" in_net 2 timeout 60 "$newest" server --control-plane-only --data-dir "$(net_dir 2)"
+check_output_lacks damaged ls "$(net_dir 2)"
+net_node_start 2
+nk 2 get configmap staged
+
 echo "an earlier release that joins a new cluster suspends the rule, with an alert"
 for i in 1 2; do
     net_end "$i" KILL

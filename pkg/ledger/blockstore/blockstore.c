@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "blockstore/blocklog_segment.h"
 #include "blockstore/dir.h"
+#include "blockstore/release_guard.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -336,6 +337,8 @@ static int open_writable(struct blockstore *store, struct err *err)
         rc = open_log(store, err);
     if (!rc)
         rc = salvage_adopt(store, err);
+    if (!rc && store->head_height && store->head_header.flags) /* it came with a snapshot */
+        release_guard_ensure(store, NULL);
     return rc < 0 ? rc : maintenance_start(store, err);
 }
 

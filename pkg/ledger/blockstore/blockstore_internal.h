@@ -16,6 +16,7 @@
 #include <stdatomic.h>
 
 #define BLOCKSTORE_FORMAT 4
+#define BLOCKSTORE_READY "ready" /* a directory: an import that is whole; a file: release_guard.h */
 
 /* The databases of the environment. Integers are little-endian in values, big-endian in keys. */
 struct lmdb_dbs {
@@ -116,8 +117,9 @@ struct blockstore {
         struct blocklog_pos pos; /* of the newest record that has a staged block; nowhere: none is known */
         uint8_t header[BLOCK_HEADER_SIZE];
     } staged;
-    bool ahead; /* LMDB has what the log failed to make durable. That is never seen, nothing is written on
-                   it, and the next start goes back to the checkpoint. Under commit_lock */
+    bool guarded; /* release_guard.h */
+    bool ahead;   /* LMDB has what the log failed to make durable. That is never seen, nothing is written on
+                     it, and the next start goes back to the checkpoint. Under commit_lock */
     _Atomic bool lost; /* the disk did not take what LMDB wrote, so its pages may go at any time. Nothing new
                           is put into the log, and the next start goes back to the checkpoint */
     blockstore_undone_fn undone;

@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "blockstore/bytes.h"
+#include "blockstore/release_guard.h"
 
 #include <assert.h>
 #include <string.h>
@@ -154,7 +155,8 @@ static int commit(struct blockstore *store, const struct block *block, const str
            !memcmp(update->block_hash, block->header.hash, HASH_SIZE));
     struct log_place place;
     const struct draft draft = draft_of_block(store, block, tentative);
-    int rc = begin(store, draft, &place, err);
+    int rc = block->header.height && block->header.flags ? release_guard_ensure(store, err) : 0;
+    rc = rc ?: begin(store, draft, &place, err);
     if (rc < 0)
         return rc;
     if (lmdb_batch_takes(store, log_record_meaning(draft.type), place.pos))
@@ -264,7 +266,7 @@ int blockstore_put_staged(struct blockstore *store, const void *record, size_t l
     draft.numbers_len = 8;
     if (!offset)
         draft.parts[1] = (struct iovec){.iov_base = block->data, .iov_len = block->len};
-    int rc = put_note(store, draft, &place, err);
+    int rc = release_guard_ensure(store, err) ?: put_note(store, draft, &place, err);
     if (!rc && !offset) {
         store->staged.pos = place.pos;
         memcpy(store->staged.header, block->data, BLOCK_HEADER_SIZE);

@@ -27,7 +27,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define READY "ready"
 #define CHUNK_NAME_MAX (2 * HASH_SIZE + 8)
 
 struct blockstore_import {
@@ -111,7 +110,7 @@ static int open_dirs(struct blockstore_import *import, struct err *err)
     if (!rc)
         rc = segment_range(import->dir_fd, &lowest, &highest, err);
     if (!rc && (highest || faccessat(import->dir_fd, "data.mdb", F_OK, 0) == 0 ||
-                faccessat(import->dir_fd, READY, F_OK, 0) == 0))
+                faccessat(import->dir_fd, BLOCKSTORE_READY, F_OK, 0) == 0))
         rc = err_set(err, ERR_EXISTS, "%s already contains a chain", import->dir);
     if (!rc && mkdirat(import->dir_fd, "import", 0700) < 0 && errno != EEXIST)
         rc = err_set_errno(err, "cannot create %s/import", import->dir);
@@ -384,9 +383,9 @@ static int make_store(struct blockstore_import *import, struct err *err)
 int import_complete(int dir_fd, struct err *err)
 {
     static const char *const names[] = {CHECKPOINT_NAME, "data.mdb", "log-00000001.seg"};
-    int ready = openat(dir_fd, READY, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int ready = openat(dir_fd, BLOCKSTORE_READY, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (ready < 0)
-        return errno == ENOENT ? 0 : err_set_errno(err, "cannot open the imported store");
+        return errno == ENOENT || errno == ENOTDIR ? 0 : err_set_errno(err, "cannot open the imported store");
     int rc = 0;
     for (size_t i = 0; !rc && i < sizeof(names) / sizeof(names[0]); i++)
         if (renameat(ready, names[i], dir_fd, names[i]) < 0 && errno != ENOENT)
@@ -396,7 +395,7 @@ int import_complete(int dir_fd, struct err *err)
         rc = err_set_errno(err, "cannot sync the imported store to disk");
     if (!rc)
         rc = dir_remove(dir_fd, "import", err);
-    return rc ? rc : dir_remove(dir_fd, READY, err);
+    return rc ? rc : dir_remove(dir_fd, BLOCKSTORE_READY, err);
 }
 
 int blockstore_import_finish(struct blockstore_import *import, struct err *err)
@@ -410,7 +409,8 @@ int blockstore_import_finish(struct blockstore_import *import, struct err *err)
         if (rc == ERR_CORRUPT)
             dir_remove(import->dir_fd, "import", NULL); /* it cannot become right */
     }
-    if (!rc && (renameat(import->import_fd, "new", import->dir_fd, READY) < 0 || fsync(import->dir_fd) < 0))
+    if (!rc && (renameat(import->import_fd, "new", import->dir_fd, BLOCKSTORE_READY) < 0 ||
+                fsync(import->dir_fd) < 0))
         rc = err_set_errno(err, "cannot sync the imported store to disk");
     if (!rc)
         rc = import_complete(import->dir_fd, err);

@@ -10,8 +10,8 @@
  *   6     u64 final | u64 height | hash 32: the store was imported from a snapshot of that block (import.c);
  *         the first record of its log
  *   7     u64 final | u32 offset | u32 length | so many bytes | block: as 4, with a staged block. Unless
- * offset is 0, the block is left out: it is in the record of type 7 at that offset 8     u64 final | u32
- * offset: as 2, with the block of the record of type 7 at that offset
+ *         offset is 0, the block is left out: it is in the record of type 7 at that offset
+ *   8     u64 final | u32 offset: as 2, with the block of the record of type 7 at that offset
  *
  * So a staged block is written once. An offset is in the record's own segment, which is pruned as a whole.
  * final is the height up to which blocks were final when the record was written. So all of a store's contents
