@@ -97,7 +97,17 @@ static void test_transaction_and_block(void **state)
     assert_int_equal(out.tx_count, 1);
     assert_true(out.txs[0]->trusted);
     assert_memory_equal(out.txs[0]->id, tx->id, TX_ID_SIZE);
+    assert_false(out.txs[0]->staged);
     message_free(&out);
+
+    buf_auto struct buf bytes = BUF_INIT;
+    tx->staged = true;
+    message_encode(&bytes, &message);
+    assert_int_equal(message_decode(&out, bytes.data, bytes.len, NULL), 0);
+    assert_true(out.txs[0]->staged);
+    message_free(&out);
+    bytes.data[bytes.len - 1] = 3; /* the bit of a second transaction */
+    assert_int_equal(message_decode(&out, bytes.data, bytes.len, NULL), ERR_INVALID);
 
     struct tx **txs = mem_calloc(1, sizeof(*txs));
     txs[0] = tx;

@@ -1,0 +1,192 @@
+/* Real cores: a staged write is shown and acknowledged only when it is final. */
+#include "unit.h"
+
+#include "cluster_fixture.h"
+#include "validator/program.h"
+#include "validator/upgrade.h"
+
+#define SECOND_US INT64_C(1000000)
+#define STEP_US 100
+#define UNANSWERED 1
+
+static struct cluster cluster, *const c = &cluster;
+
+static int teardown(void **state)
+{
+    (void)state;
+    cluster_end(c);
+    return 0;
+}
+
+static uint64_t height_of(uint32_t index)
+{
+    return consensus_head(c->nodes[index].core)->height;
+}
+
+static void begin(uint32_t count)
+{
+    cluster_begin(c, count);
+    cluster_join_all(c);
+    struct tx *tx = upgrade_tx(PROGRAM_LEVEL_STAGED, 0, NULL);
+    cluster_sign(c, 0, tx);
+    size_t token = cluster_submit(c, 0, tx);
+    cluster_run(c, 5 * SECOND_US);
+    assert_int_equal(c->codes[token], 0);
+}
+
+static size_t submit(uint32_t index, const char *name, bool staged)
+{
+    struct tx *tx = cluster_create(c, index, "namespaces", "", name);
+    tx->staged = staged;
+    return cluster_submit(c, index, tx);
+}
+
+static bool shows(uint32_t index, const char *name)
+{
+    const struct resource_key key = tx_fixture_key_of("namespaces", "", name);
+    const struct chain_store *store = &c->nodes[index].mem;
+    for (size_t height = 1; height < store->count; height++) {
+        const struct block *block = store->chain[height].block;
+        for (size_t i = 0; i < block->header.tx_count; i++)
+            if (!key_compare(&block->txs[i]->outputs[0].key, &key))
+                return true;
+    }
+    return false;
+}
+
+static void isolate(uint32_t index)
+{
+    for (uint32_t i = 0; i < c->count; i++)
+        if (i != index)
+            cluster_link(c, index, i, false);
+}
+
+/* Messages take 1 ms, so a round of the clock would show. */
+static void test_finality_takes_round_trips(void **state)
+{
+    (void)state;
+    begin(3);
+    for (uint32_t i = 0; i < 30; i++) {
+        mem_auto char *name = mem_printf("n%u", i);
+        int64_t begun_us = c->now_us;
+        size_t token = submit(i % 3, name, true);
+        while (c->codes[token] == UNANSWERED && c->now_us < begun_us + SECOND_US)
+            cluster_run(c, STEP_US);
+        assert_int_equal(c->codes[token], 0);
+        assert_in_range(c->now_us - begun_us, 3 * CLUSTER_DELAY_US, 12 * CLUSTER_DELAY_US);
+        assert_true(consensus_final_height(c->nodes[i % 3].core) >= c->answers[token].height);
+        cluster_run(c, SECOND_US / 7);
+    }
+}
+
+static void test_one_of_two_rivals_succeeds(void **state)
+{
+    (void)state;
+    begin(3);
+    size_t first = submit(0, "lock", true), second = submit(1, "lock", true);
+    cluster_run(c, SECOND_US);
+    assert_int_equal(c->codes[first] + c->codes[second], ERR_EXISTS);
+}
+
+typedef void (*fault_fn)(uint32_t index);
+
+/* The fault strikes each node in turn, at each step of a write through node 0. */
+static void strike_everywhere(fault_fn fault, fault_fn repair)
+{
+    size_t acknowledged = 0, lost = 0;
+    begin(3);
+    for (uint32_t i = 0; i < 3 * 20; i++) {
+        mem_auto char *name = mem_printf("n%u", i);
+        bool shown = false;
+        size_t token = submit(0, name, true);
+        cluster_run(c, (int64_t)(i / 3) * CLUSTER_DISK_US);
+        fault(i % 3);
+        cluster_run(c, 10 * SECOND_US);
+        for (uint32_t k = 0; k < c->count; k++)
+            shown |= shows(k, name);
+        repair(i % 3);
+        cluster_run(c, 20 * SECOND_US);
+        assert_true(cluster_agrees(c));
+        if (shown || c->codes[token] == 0)
+            assert_true(shows(0, name));
+        acknowledged += c->codes[token] == 0;
+        lost += !shows(0, name);
+    }
+    assert_true(acknowledged >= 2 * 20 && lost > 0);
+}
+
+static void reconnect(uint32_t index)
+{
+    cluster_connect(c, index);
+}
+
+/* The others go on, so a block that only the isolated node had applied would be rolled back. */
+static void isolate_and_write(uint32_t index)
+{
+    mem_auto char *name = mem_printf("other%zu", c->token_count);
+    isolate(index);
+    submit((index + 1) % 3, name, false);
+}
+
+static void test_what_is_shown_survives_a_partition(void **state)
+{
+    (void)state;
+    strike_everywhere(isolate_and_write, reconnect);
+}
+
+static void crash(uint32_t index)
+{
+    cluster_kill(c, index);
+}
+
+static void restart(uint32_t index)
+{
+    cluster_start(c, index);
+    cluster_connect(c, index);
+}
+
+static void test_what_is_shown_survives_a_crash(void **state)
+{
+    (void)state;
+    strike_everywhere(crash, restart);
+}
+
+static void test_a_minority_refuses_programs_and_serves_people(void **state)
+{
+    (void)state;
+    begin(3);
+    isolate(2);
+    uint64_t height = height_of(2);
+    size_t program = submit(2, "program", true);
+    cluster_run(c, 5 * SECOND_US);
+    assert_int_equal(c->codes[program], ERR_UNAVAILABLE);
+    assert_int_equal(height_of(2), height);
+    size_t person = submit(2, "person", false);
+    cluster_run(c, SECOND_US);
+    assert_int_equal(c->codes[person], 0);
+    assert_false(shows(2, "program"));
+}
+
+static void test_an_idle_cluster_is_silent_afterwards(void **state)
+{
+    (void)state;
+    begin(3);
+    size_t token = submit(0, "a", true);
+    cluster_run(c, 5 * SECOND_US);
+    assert_int_equal(c->codes[token], 0);
+    for (uint32_t i = 0; i < c->count; i++)
+        c->nodes[i].sent = c->nodes[i].records = 0;
+    cluster_run(c, 60 * SECOND_US);
+    for (uint32_t i = 0; i < c->count; i++)
+        assert_int_equal(c->nodes[i].sent + c->nodes[i].records, 0);
+}
+
+static const struct CMUnitTest tests[] = {
+    cmocka_unit_test_teardown(test_finality_takes_round_trips, teardown),
+    cmocka_unit_test_teardown(test_one_of_two_rivals_succeeds, teardown),
+    cmocka_unit_test_teardown(test_what_is_shown_survives_a_partition, teardown),
+    cmocka_unit_test_teardown(test_what_is_shown_survives_a_crash, teardown),
+    cmocka_unit_test_teardown(test_a_minority_refuses_programs_and_serves_people, teardown),
+    cmocka_unit_test_teardown(test_an_idle_cluster_is_silent_afterwards, teardown),
+};
+UNIT_MAIN(tests)
