@@ -3,7 +3,7 @@
 
 # shellcheck disable=SC2154 # hack/bench has set what is used here
 
-KUBERNETES_PARTS=(idle watches lists fairness writes custom objects definitions)
+KUBERNETES_PARTS=(idle watches lists fairness writes custom objects definitions programs)
 kube_port=17444
 kube_pid=
 
@@ -11,11 +11,11 @@ kube_ready() {
     "$KUBECTL" "${kube_options[@]}" get --raw /readyz >/dev/null 2>&1
 }
 
-# start_kube DIR: it takes katena's clients.
+# start_kube DIR [ETCD-URLS]: it takes katena's clients. Without the URLs it gets an etcd of its own.
 start_kube() {
-    PATH=$1:$PATH start_etcd
+    [ $# = 2 ] || PATH=$1:$PATH start_etcd
     openssl genrsa -out "$work/accounts.key" 2048 2>/dev/null
-    "$1/kube-apiserver" --etcd-servers "http://127.0.0.1:$etcd_port" --bind-address 127.0.0.1 --secure-port $kube_port \
+    "$1/kube-apiserver" --etcd-servers "${2:-http://127.0.0.1:$etcd_port}" --bind-address 127.0.0.1 --secure-port $kube_port \
         --advertise-address 192.0.2.1 --endpoint-reconciler-type none --cert-dir "$work/kube" \
         --client-ca-file "$work/ca.pem" --authorization-mode Node,RBAC --service-cluster-ip-range 10.43.0.0/16 \
         --service-account-issuer https://kubernetes.default.svc --service-account-key-file "$work/accounts.key" \
@@ -272,6 +272,47 @@ kubernetes_definitions() {
     start_katena --control-plane-only
 }
 
+bench_objects() {
+    at_both -n bench create configmap one --from-literal=v="$(head -c 900 /dev/zero | tr '\0' x)"
+}
+
+# program_rows LABEL OPERATION: the tokens are set.
+program_rows() {
+    local clients both
+    for clients in 1 64; do
+        mapfile -t both < <(rates "$2" $clients)
+        pair "$1, $clients at a time" "${both[@]}"
+    done
+}
+
+# A service account on three servers, and on one kube-apiserver with three members of etcd. Both sides are new clusters.
+kubernetes_programs() {
+    local katena_token kube_token
+    stop_kube
+    stop_etcd
+    cluster_begin 3
+    PATH=$kubernetes:$PATH cluster_start_all_etcd
+    start_kube "$kubernetes" http://127.0.0.1:19001,http://127.0.0.1:19002,http://127.0.0.1:19003
+    "$KUBECTL" "${kube_options[@]}" create namespace bench >/dev/null
+    bench_objects
+    at_both -n bench create serviceaccount program
+    at_both -n bench create rolebinding program --clusterrole cluster-admin --serviceaccount bench:program
+    katena_token=$("$KUBECTL" -n bench create token program)
+    kube_token=$("$KUBECTL" "${kube_options[@]}" -n bench create token program)
+    (
+        export BENCH_CERT='' BENCH_KEY=''
+        katena_load() { BENCH_HOST=$(cluster_host 1) BENCH_PORT=$katena_port BENCH_TOKEN=$katena_token "$load" "$@"; }
+        kube_load() { BENCH_PORT=$kube_port BENCH_TOKEN=$kube_token "$load" "$@"; }
+        heading "a service account on three servers, per second" Kubernetes
+        program_rows "consistent gets" katena-get
+        program_rows "creates" katena-create
+        program_rows "updates" katena-update
+    )
+    stop_kube
+    cluster_end
+    start_kube "$kubernetes"
+}
+
 # bench_kubernetes DIR [PART...]
 bench_kubernetes() {
     local part wanted=("${@:2}")
@@ -282,7 +323,7 @@ bench_kubernetes() {
     start_kube "$1"
     at_both create namespace bench
     "$KUBECTL" "${kube_options[@]}" -n bench create serviceaccount default >/dev/null
-    at_both -n bench create configmap one --from-literal=v="$(head -c 900 /dev/zero | tr '\0' x)"
+    bench_objects
     echo "$(uname -sr), $(nproc) cores, $(date -u +%F); $("$1/kube-apiserver" --version), $("$1/etcd" --version | sed -n 1p)"
     for part in "${wanted[@]}"; do "kubernetes_$part"; done
 }

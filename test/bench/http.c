@@ -22,7 +22,7 @@ void load_fail(const char *format, ...)
 
 void http_open(struct http_connection *c, const struct target *target)
 {
-    *c = (struct http_connection){.accept = target->accept};
+    *c = (struct http_connection){.accept = target->accept, .token = target->token};
     transport_open(&c->transport, target, "http/1.1");
 }
 
@@ -122,8 +122,9 @@ static void send_request(struct http_connection *c, const char *method, const ch
     char request[8192];
     int n = snprintf(request, sizeof(request),
                      "%s %s HTTP/1.1\r\nHost: katena\r\nAccept: %s\r\nContent-Type: %s\r\n"
-                     "Content-Length: %zu\r\n\r\n",
-                     method, path, c->accept, content_type, body_len);
+                     "Content-Length: %zu\r\n%s%s%s\r\n",
+                     method, path, c->accept, content_type, body_len,
+                     *c->token ? "Authorization: Bearer " : "", c->token, *c->token ? "\r\n" : "");
     if ((size_t)n + body_len > sizeof(request))
         load_fail("the request is too long");
     if (body_len)

@@ -23,7 +23,7 @@
  *   load etcd-fill|etcd-pods COUNT
  *
  * What is named katena- goes to any Kubernetes API. Targets come from the environment: BENCH_HOST,
- * BENCH_PORT, BENCH_CA, BENCH_CERT, BENCH_KEY.
+ * BENCH_PORT, BENCH_CA, BENCH_CERT, BENCH_KEY, BENCH_TOKEN.
  */
 #include "load.h"
 
@@ -432,7 +432,8 @@ int main(int argc, char **argv)
                              environment("BENCH_CA", ""),
                              environment("BENCH_CERT", ""),
                              environment("BENCH_KEY", ""),
-                             environment("BENCH_ACCEPT", "application/json")};
+                             environment("BENCH_ACCEPT", "application/json"),
+                             environment("BENCH_TOKEN", "")};
     run_id = mem_printf("%llx", (unsigned long long)clock_wall_us());
     make_filler();
     samples = mem_calloc(SAMPLES_MAX, sizeof(*samples));

@@ -17,6 +17,7 @@ struct target {
     int port;
     const char *ca, *cert, *key; /* PEM files; "": in clear text */
     const char *accept;
+    const char *token; /* a bearer token; "": none */
 };
 
 #define BASE "/api/v1/namespaces/bench/"
@@ -39,6 +40,7 @@ size_t transport_take(struct transport *t, void *out, size_t len);
 struct http_connection {
     struct transport transport;
     const char *accept;
+    const char *token;
     char *buffer;
     size_t capacity;
     size_t length;

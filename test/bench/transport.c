@@ -53,8 +53,8 @@ static void shake_hands(struct transport *t, const struct target *target, const 
 {
     gnutls_certificate_allocate_credentials(&t->credentials);
     if (gnutls_certificate_set_x509_trust_file(t->credentials, target->ca, GNUTLS_X509_FMT_PEM) < 0 ||
-        gnutls_certificate_set_x509_key_file(t->credentials, target->cert, target->key, GNUTLS_X509_FMT_PEM) <
-            0)
+        (*target->cert && gnutls_certificate_set_x509_key_file(t->credentials, target->cert, target->key,
+                                                               GNUTLS_X509_FMT_PEM) < 0))
         load_fail("cannot read the client certificate");
     gnutls_init(&t->session, GNUTLS_CLIENT);
     gnutls_set_default_priority(t->session);
