@@ -67,6 +67,8 @@ struct node {
     struct local_volumes *local_volumes;
     struct trash *trash;
     struct replication *keep;
+    _Atomic int64_t merged_epoch; /* node_merges.c: in which the members have last confirmed a merge, … */
+    atomic_bool asks_members;     /* … and whether a thread is asking them */
     struct scheduler *scheduler;
     struct scheduler_opt_out *scheduler_opt_out; /* node_scheduler.h; NULL: it is not disabled here */
     struct manager *manager;

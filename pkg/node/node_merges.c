@@ -1,5 +1,5 @@
 /*
- * Detects whether a merge may be in progress, for pkg/storage/replication. This node asks each reachable
+ * Confirms for the merge gate (client/merge_gate.h) that a merge is over. This node asks each reachable
  * member for its head: when all heads are in this node's chain and nobody has rolled-back transactions
  * (orphans), it has seen all writes that they have accepted.
  */
@@ -10,7 +10,9 @@
 #include "base/mem.h"
 #include "blockstore/blockstore.h"
 #include "codec/json.h"
+#include "ledger/merging.h"
 #include "ledger/returns.h"
+#include "server/server.h"
 #include "validator/registry.h"
 
 #include <unistd.h>
@@ -20,11 +22,6 @@
 #define OLD_MEMBER_US INT64_C(20000000) /* for the replay of a release that does not answer */
 #define BLOCK_WAIT_US 50000
 #define BLOCK_WAITS 10
-
-static bool is_idle(const struct ledger_state *state)
-{
-    return !state->switching && !state->orphans && !state->behind && !state->needs_snapshot;
-}
 
 static int answer_head(void *arg, const json_t *question, struct sink answer, struct err *err)
 {
@@ -71,17 +68,37 @@ static size_t list_members(const struct node *node, struct ledger_validator **ou
     return count < REGISTRY_MAX ? count : REGISTRY_MAX;
 }
 
-static bool is_merged(void *arg)
+static bool ask_members(const struct node *node, bool metered_too)
 {
-    const struct node *node = arg;
     mem_auto struct ledger_validator *members = NULL;
     size_t count = list_members(node, &members);
-    struct ledger_state state;
-    for (size_t i = 0; i < count; i++)
-        if (members[i].live && !members[i].self && !is_merged_with(node, members[i].name))
+    for (const struct ledger_validator *m = members; m < members + count; m++)
+        if (m->live && !m->self && (metered_too || !m->metered) && !is_merged_with(node, m->name))
             return false;
-    ledger_state(node->ledger, &state);
-    return is_idle(&state);
+    return true;
+}
+
+/* It grows whenever a member returns or merges. */
+static int64_t merge_epoch(struct ledger *ledger)
+{
+    return ledger_last_return_us(ledger) + ledger_merge_activity(ledger);
+}
+
+/* Of many pods that vanish together, one asks for all. */
+static bool members_have_merged(void *arg, bool anew)
+{
+    struct node *node = arg;
+    int64_t epoch = merge_epoch(node->ledger);
+    if (!anew && atomic_load(&node->merged_epoch) == epoch)
+        return true;
+    if (!anew && atomic_exchange(&node->asks_members, true))
+        return false;
+    bool merged = ask_members(node, anew) && merge_epoch(node->ledger) == epoch;
+    if (merged)
+        atomic_store(&node->merged_epoch, epoch);
+    if (!anew)
+        atomic_store(&node->asks_members, false);
+    return merged;
 }
 
 static void count_members(void *arg, struct replication_members *out)
@@ -99,11 +116,12 @@ static void count_members(void *arg, struct replication_members *out)
 void node_merges_start(struct node *node)
 {
     peer_rpc_serve(node->neighbours, SERVICE, answer_head, node);
+    api_server_on_merge_gate(node->api, members_have_merged, node);
 }
 
 struct replication_cluster node_merges_view(struct node *node)
 {
-    return (struct replication_cluster){count_members, is_merged, node};
+    return (struct replication_cluster){count_members, node};
 }
 
 void node_merges_stop(struct node *node)

@@ -1,6 +1,6 @@
 /*
- * The merge status that pkg/storage/replication needs, and this node's responses to other members about its
- * own status.
+ * Asks the other members whether they have finished a merge, answers their questions about that, and counts
+ * them for pkg/storage/replication.
  */
 #ifndef KATENA_NODE_MERGES_H
 #define KATENA_NODE_MERGES_H

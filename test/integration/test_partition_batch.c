@@ -645,7 +645,8 @@ static void test_a_replacement_stays_while_the_original_is_unreachable(void **st
     }
     cluster_link(cluster, MAJORITY, MINORITY, true);
     eventually(job_count(MAJORITY, "job", "active") == 2 && job_count(MAJORITY, "indexed", "active") == 2);
-    eventually(client_settled(nodes[MAJORITY].user) && client_settled(nodes[MINORITY].user));
+    eventually(merge_gate_is_open(nodes[MAJORITY].user, GATE_ACT, GATE_LOCAL) &&
+               merge_gate_is_open(nodes[MINORITY].user, GATE_ACT, GATE_LOCAL));
     assert_true(manager_settle(nodes[MAJORITY].manager, 60000) &&
                 manager_settle(nodes[MINORITY].manager, 60000));
     for (size_t i = 0; i < 3; i++)

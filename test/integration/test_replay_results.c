@@ -633,7 +633,7 @@ static void test_a_revocation_waits_for_a_deferred_step(void **state)
 static bool shop_waits(struct cluster *c, void *client)
 {
     (void)c;
-    return !client_settled_in(client, "shop");
+    return !merge_gate_is_open(client, GATE_ACT, "shop");
 }
 
 static bool shop_is_settled(struct cluster *c, void *client)
@@ -649,7 +649,7 @@ static void test_components_wait_for_what_a_peer_announces(void **state)
     uint64_t shop = ledger_merge_scope("shop");
     ledger_merge_announce(merging, &shop, 1);
     assert_true(cluster_wait(shop_waits, cluster, client));
-    assert_true(client_settled_in(client, "default"));
+    assert_true(merge_gate_is_open(client, GATE_ACT, "default"));
     ledger_merge_announce(merging, NULL, 0);
     assert_true(cluster_wait(shop_is_settled, cluster, client));
     /* It is lost in the middle. */

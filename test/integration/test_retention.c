@@ -18,6 +18,7 @@ static struct {
     _Atomic size_t unreachable;
     _Atomic int64_t last_return_us;
     atomic_bool merging;
+    atomic_size_t asked; /* whether the merge is over */
     char volume[128], rows[512];
 } t;
 
@@ -27,9 +28,10 @@ static void members(void *arg, struct replication_members *out)
     *out = (struct replication_members){1, t.unreachable, t.last_return_us};
 }
 
-static bool is_merged(void *arg)
+static bool is_merged(void *arg, bool anew)
 {
-    (void)arg;
+    (void)arg, (void)anew;
+    t.asked++;
     return !t.merging;
 }
 
@@ -56,7 +58,8 @@ static int set_up(void **state)
     eventually(exists(&kube_serviceaccounts, "shop", "default"));
     struct peer_rpc *neighbours = peer_rpc_new("node", NULL, NULL);
     t.options = (struct replication_options){c.client,  neighbours, blobs_new(c.api.dir, neighbours),
-                                             c.api.dir, "node",     {members, is_merged, NULL}};
+                                             c.api.dir, "node",     {members, NULL}};
+    api_server_on_merge_gate(c.api.server, is_merged, NULL);
     t.unreachable = 0;
     t.merging = false;
     start_storage();
@@ -340,7 +343,7 @@ static void test_a_deletion_on_this_side_frees_the_disk(void **state)
     await_removal();
 }
 
-static void test_a_volume_unused_since_the_fork_is_removed(void **state)
+static void test_a_volume_unused_since_the_fork_is_removed_after_the_merge(void **state)
 {
     (void)state;
     use_claim("");
@@ -350,6 +353,11 @@ static void test_a_volume_unused_since_the_fork_is_removed(void **state)
     partition();
     begin_merge();
     delete (&keep_claims, "shop", "data-db-0", NULL);
+    eventually(volume_is("Released", "Delete"));
+    size_t asked = t.asked;
+    eventually(t.asked > asked + 2);
+    assert_int_equal(access(t.rows, F_OK), 0);
+    t.merging = false;
     await_removal();
 }
 
@@ -391,7 +399,7 @@ static const struct CMUnitTest tests[] = {
     TEST(test_the_pod_of_an_ephemeral_volume_is_deleted),
     TEST(test_a_drivers_volume_is_never_released_to_be_deleted),
     TEST(test_a_deletion_on_this_side_frees_the_disk),
-    TEST(test_a_volume_unused_since_the_fork_is_removed),
+    TEST(test_a_volume_unused_since_the_fork_is_removed_after_the_merge),
     TEST(test_a_deletion_after_a_relayed_merge_frees_the_disk),
     TEST(test_odd_owners_do_not_prolong_a_merge),
 };

@@ -121,9 +121,10 @@ static void member_on_members(struct client *client, client_members_fn fn, void 
     m->arg = arg;
 }
 
-static bool member_settled_in(struct client *client, const char *scope)
+static bool member_gate_is_open(struct client *client, enum gate_need need, const char *scope)
 {
     (void)client;
+    (void)need;
     (void)scope;
     return !n.merging;
 }
@@ -141,7 +142,7 @@ static void member_open(struct member *m, int index, const char *user)
     m->ops.liveness = member_liveness;
     m->ops.on_members = member_on_members;
     m->partition = *m->real->partition;
-    m->partition.settled_in = member_settled_in;
+    m->partition.gate_is_open = member_gate_is_open;
     m->ops.partition = &m->partition;
     m->client->ops = &m->ops;
 }

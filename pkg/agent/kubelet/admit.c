@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client/kube.h"
+#include "client/merge_gate.h"
 #include "codec/json.h"
 #include "kubelet/admit_plan.h"
 #include "kubelet/kubelet_internal.h"
@@ -49,7 +50,7 @@ static struct admit_refusal decide(struct kubelet_pod *pod, const json_t *object
  * between such failures grows while they go on. */
 static bool may_fail_now(struct kubelet *k, const json_t *object)
 {
-    if (static_pod_file(object) || !client_settled(k->client))
+    if (static_pod_file(object) || !merge_gate_is_open(k->client, GATE_ACT, kube_namespace(object)))
         return false;
     if (!kube_controller(object))
         return true;

@@ -537,7 +537,7 @@ static bool read_anew(struct turn *turn)
     struct client *client = pod->kubelet->client;
     json_auto_t *object = NULL;
     struct err err;
-    if (!client_settled_in(client, pod->namespace) ||
+    if (!merge_gate_is_open(client, GATE_ACT, pod->namespace) ||
         client_get(client, &kube_pods, pod->namespace, pod->name, &object, &err) ||
         strcmp(kube_uid(object), pod->uid) != 0) {
         turn_wake(turn, clock_wall_us() + SECOND);
@@ -702,9 +702,9 @@ static void look_for_vanished(struct kubelet_pod *pod, int64_t due_us, int64_t *
         suspicion_find_absent(pod, NULL); /* with a record, before another pod takes its room */
         return;
     }
-    if (!client_settled_in(pod->kubelet->client, pod->namespace)) {
+    if (!merge_gate_is_open(pod->kubelet->client, GATE_DESTROY, pod->namespace)) {
         suspicion_note_twin(pod);
-        *again_us = clock_mono_us() + PARTITION_SETTLE_POLL_US;
+        *again_us = clock_mono_us() + GATE_POLL_US;
         return;
     }
     json_auto_t *object = NULL;
@@ -751,7 +751,7 @@ static bool awaits_merge(const struct turn *turn)
 {
     const struct kubelet_pod *pod = turn->pod;
     return !pod->containers && !static_pod_file(turn->object) &&
-           !client_settled_in(pod->kubelet->client, pod->namespace);
+           !merge_gate_is_open(pod->kubelet->client, GATE_ACT, pod->namespace);
 }
 
 int64_t pod_sync(struct task *task)
@@ -773,7 +773,7 @@ int64_t pod_sync(struct task *task)
         return turn.gone ? remove_orphan(pod) : look_us ? look_us : POOL_NEVER;
     if (awaits_merge(&turn)) {
         json_decref(turn.object);
-        return clock_mono_us() + PARTITION_SETTLE_POLL_US;
+        return clock_mono_us() + GATE_POLL_US;
     }
     quarantine_auto struct quarantine_mark mark = mark_turn(&turn);
     if (mark.refused) {

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/wakeups.h"
 #include "client/kube.h"
+#include "client/merge_gate.h"
 #include "codec/json.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/static_pod_plan.h"
@@ -161,7 +162,7 @@ static int64_t run(struct task *task)
     mem_auto char *selector = mem_printf("spec.nodeName=%s", k->node_name);
     json_auto_t *node = NULL, *pods = NULL, *wanted = json_object();
     struct err err;
-    client_await_settled(k->client, &k->stopping);
+    merge_gate_await(k->client, GATE_LOCAL, &k->stopping);
     int rc = client_get(k->client, &kube_nodes, NULL, k->node_name, &node, &err);
     struct pass p = {.s = s, .node = node, .wanted = wanted, .told = json_object()};
     if (!rc)

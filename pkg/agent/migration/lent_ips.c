@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/worker.h"
 #include "client/kube.h"
+#include "client/merge_gate.h"
 #include "codec/json.h"
 #include "helpers/network.h"
 #include "helpers/partition/unreachable.h"
@@ -109,8 +110,8 @@ static bool sees_all(struct client *client)
     json_auto_t *away = NULL;
     struct err err;
     bool doubtful;
-    return client_settled(client) && !unreachable_find(client, &away, &doubtful, &err) &&
-           !json_object_size(away);
+    return merge_gate_is_open(client, GATE_DESTROY, GATE_LOCAL) &&
+           !unreachable_find(client, &away, &doubtful, &err) && !json_object_size(away);
 }
 
 /* Takes back what is no longer used, and has the Node list the rest. Under the lock. */

@@ -3,6 +3,7 @@
 
 #include "base/file.h"
 #include "base/log.h"
+#include "client/merge_gate.h"
 #include "pack/flow.h"
 
 #include <dirent.h>
@@ -125,9 +126,13 @@ static bool pod_is_gone(const struct moves *moves, const char *uid, const json_t
 {
     json_auto_t *pod = NULL;
     struct err err;
-    int rc = client_get(moves->kubelet->client, &kube_pods, json_str_or_empty(record, "namespace"),
-                        json_str_or_empty(record, "pod"), &pod, &err);
-    return client_settled(moves->client) && (rc ? rc == ERR_NOT_FOUND : strcmp(kube_uid(pod), uid) != 0);
+    const char *namespace = json_str_or_empty(record, "namespace");
+    if (!merge_gate_is_open(moves->client, GATE_DESTROY, namespace))
+        return false;
+    int rc = client_get(moves->kubelet->client, &kube_pods, namespace, json_str_or_empty(record, "pod"), &pod,
+                        &err);
+    return merge_gate_is_open(moves->client, GATE_ACT, namespace) &&
+           (rc ? rc == ERR_NOT_FOUND : strcmp(kube_uid(pod), uid) != 0);
 }
 
 void move_records_sweep(struct moves *moves)

@@ -95,14 +95,13 @@ static bool majority_is_current(struct client *client, int64_t age_us)
     return ask(client, json_pack("{ss}", "op", "majority"), false);
 }
 
-static bool settled_in(struct client *client, const char *scope)
+/* Offline, an agent goes on with what it has cached, and destroys nothing. */
+static bool gate_is_open(struct client *client, enum gate_need need, const char *scope)
 {
-    return ask(client, json_pack("{ss ss*}", "op", "settled", "scope", scope), true);
-}
-
-static bool settled(struct client *client)
-{
-    return settled_in(client, NULL);
+    return ask(client,
+               json_pack("{ss ss* sb}", "op", "settled", "scope", strcmp(scope, GATE_LOCAL) ? scope : NULL,
+                         "destroys", need == GATE_DESTROY),
+               need == GATE_ACT);
 }
 
 struct client *uplink_client(struct uplink *u)
@@ -110,7 +109,7 @@ struct client *uplink_client(struct uplink *u)
     static const struct client_partition_ops partition = {.view = view,
                                                           .created_on_this_side = created_on_this_side,
                                                           .is_final = is_final,
-                                                          .settled_in = settled_in,
+                                                          .gate_is_open = gate_is_open,
                                                           .majority_is_current = majority_is_current};
     static const struct client_ops ops = {.request = uplink__request,
                                           .watch_start = uplink__watch_start,
@@ -118,7 +117,6 @@ struct client *uplink_client(struct uplink *u)
                                           .owns = owns,
                                           .liveness = liveness,
                                           .on_members = on_members,
-                                          .settled = settled,
                                           .partition = &partition};
     struct uplink_client *client = mem_alloc(sizeof(*client));
     pthread_mutex_lock(&u->members_lock);

@@ -77,7 +77,8 @@ static bool awaits_merge(const struct served_feed *f, const char *namespace)
 {
     struct client *client = f->session->agents->client;
     return (f->what.own_pods || *f->what.name) &&
-           (!client_settled(client) || (*namespace && !client_settled_in(client, namespace)));
+           (!merge_gate_is_open(client, GATE_ACT, GATE_LOCAL) ||
+            (*namespace && !merge_gate_is_open(client, GATE_ACT, namespace)));
 }
 
 static bool pause_for_merge(struct served_feed *f, const char *namespace)
@@ -315,5 +316,5 @@ int64_t agents__tend_feeds(struct agent_session *s)
     if (!mux_is_congested(s->mux) && atomic_exchange(&s->has_paused_feeds, false))
         for (struct served_feed *f = s->feeds; f; f = f->next)
             resume(f);
-    return s->has_paused_feeds ? clock_mono_us() + PARTITION_SETTLE_POLL_US : s->recheck_us ?: INT64_MAX;
+    return s->has_paused_feeds ? clock_mono_us() + GATE_POLL_US : s->recheck_us ?: INT64_MAX;
 }

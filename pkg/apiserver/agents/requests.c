@@ -60,9 +60,9 @@ static int answer(const struct agent_session *s, const json_t *request, json_t *
     else if (!strcmp(op, "majority"))
         *out = json_boolean(has_current_majority(s->client));
     else if (!strcmp(op, "settled"))
-        *out =
-            json_boolean(json_str(request, "scope") ? client_settled_in(s->client, json_str(request, "scope"))
-                                                    : client_settled(s->client));
+        *out = json_boolean(merge_gate_is_open(s->client,
+                                               json_bool_at(request, "destroys") ? GATE_DESTROY : GATE_ACT,
+                                               json_str(request, "scope") ?: GATE_LOCAL));
     else
         return err_set(err, ERR_METHOD, "this server does not know the operation \"%.40s\"", op);
     return 0;

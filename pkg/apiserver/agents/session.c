@@ -72,7 +72,7 @@ static bool is_in_majority(struct api_server *server)
     while (!api_majority_is_current(server, PARTITION_CURRENT_US)) {
         if (clock_mono_us() > until_us)
             return false;
-        usleep(PARTITION_SETTLE_POLL_US);
+        usleep(GATE_POLL_US);
     }
     api_partition_view(server, NULL, &view);
     return view.majority;

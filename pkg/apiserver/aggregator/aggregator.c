@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/metric.h"
+#include "client/merge_gate.h"
 #include "kind/groups/api_service.h"
 #include "object/encoding/decode.h"
 #include "object/registry.h"
@@ -239,7 +240,7 @@ static int64_t pass(void *arg)
     struct api_aggregator *a = arg;
     json_auto_t *services = NULL;
     struct err err;
-    client_await_settled(a->client, &a->worker.stopping);
+    merge_gate_await(a->client, GATE_LOCAL, &a->worker.stopping);
     int rc = client_list(a->client, &aggregator__services, NULL, NULL, NULL, &services, &err);
     if (!rc)
         follow(a, services);

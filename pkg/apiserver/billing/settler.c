@@ -10,6 +10,7 @@
 #include "billing/settle_plan.h"
 #include "blockstore/hold.h"
 #include "client/kube.h"
+#include "client/merge_gate.h"
 #include "codec/json.h"
 #include "context/node_events.h"
 #include "context/partition.h"
@@ -127,7 +128,7 @@ static int64_t settle(struct settler *settler, struct settlement *s)
 {
     struct err payment, other;
     int64_t wait_s = 0;
-    if (api_partition_is_behind(s->server) || !client_settled(s->client))
+    if (!merge_gate_is_open(s->client, GATE_ACT, GATE_ALL))
         return SECOND_US;
     int unpaid = is_on(s) ? settle_pay(s, &wait_s, &payment) : 0;
     /* A deposit counts even while no payment can be made. */

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "client/agent_node.h"
 #include "client/kube.h"
+#include "client/merge_gate.h"
 #include "cluster/agent_confirm.h"
 #include "cluster/join_admit.h"
 #include "codec/json.h"
@@ -57,7 +58,7 @@ static bool is_current(const struct admission *a)
 {
     struct partition_view view;
     api_partition_view(a->server, NULL, &view);
-    return view.quorum && !api_partition_is_behind(a->server) && client_settled(a->client);
+    return view.quorum && merge_gate_is_open(a->client, GATE_ACT, GATE_ALL);
 }
 
 static int64_t head_rv(struct ledger *ledger)

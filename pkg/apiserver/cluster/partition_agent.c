@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/worker.h"
+#include "client/merge_gate.h"
 #include "cluster/out_of_service.h"
 #include "cluster/witness_plan.h"
 #include "cluster/witness_probe.h"
@@ -225,7 +226,8 @@ static int64_t drop_taint(struct partition_agent *a, const struct partition_memb
     struct err err = {0};
     if (!self->out_of_service)
         return WORKER_NEVER;
-    if (client_settled(a->client) && !out_of_service_drop(a->server, a->client, self->name, &err))
+    if (merge_gate_is_open(a->client, GATE_ACT, GATE_ALL) &&
+        !out_of_service_drop(a->server, a->client, self->name, &err))
         return WORKER_NEVER;
     if (!err.code || err.code == ERR_CONFLICT || err.code == ERR_UNAVAILABLE)
         return TAINT_RETRY_US;

@@ -69,6 +69,9 @@ struct api_server {
     void (*watch_lost)(void *arg); /* api_options */
     void *watch_lost_arg;
 
+    bool (*members_merged)(void *arg, bool anew); /* api_server_on_merge_gate */
+    void *members_arg;
+
     /* Set by api_server_set_peers. */
     pthread_rwlock_t peers_lock;
     struct peers *peers;

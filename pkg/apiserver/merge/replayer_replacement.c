@@ -5,7 +5,6 @@
  */
 #include "merge/replayer_pass.h"
 
-#include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/kube.h"
@@ -16,7 +15,6 @@
 
 #include <unistd.h>
 
-#define CATCH_UP_US 2000000
 #define POLL_US 10000
 
 /* The version of the pod that a step and those that build on it end with; the caller's. NULL: unknown. */
@@ -77,16 +75,19 @@ static bool is_unreachable(struct api_server *server, struct client *client, con
 }
 
 /* A node may begin to replay when it has only the final part of the winning branch. The rest may mark the
- * node as lost, or give the original a finalizer. Unlike a step's own inputs, the chain checks neither. */
-static void await_winning_branch(struct pass *pass)
+ * node as lost, or give the original a finalizer. Unlike a step's own inputs, the chain checks neither.
+ * False: the pass ends, or the branch has changed. */
+static bool await_winning_branch(struct pass *pass)
 {
     struct ledger_state chain;
-    for (;;) {
-        ledger_state(pass->o->server->ledger, &chain);
-        if (!chain.behind || replayer_has_switched(pass->o) || clock_mono_us() - pass->since_us > CATCH_UP_US)
-            return;
+    ledger_state(pass->o->server->ledger, &chain);
+    for (uint64_t known = chain.behind; chain.behind && chain.head_height < known;) {
+        if (replayer_has_switched(pass->o) || replayer_stopping(pass->o))
+            return false;
         usleep(POLL_US);
+        ledger_state(pass->o->server->ledger, &chain);
     }
+    return true;
 }
 
 /* As eviction_remove, but a switch may be waiting for this thread. */
@@ -129,9 +130,8 @@ void pass_keep_replacement(struct pass *pass, const struct merge_step *step)
     struct api_server *server = pass->o->server;
     const struct merge_object *object = &pass->plan.objects[step->outputs[0].object];
     if (step->role != MERGE_REPLAY || object->class != MERGE_POD || step->replaces == MERGE_NONE ||
-        replayer_is_included(pass->o, step->id))
+        replayer_is_included(pass->o, step->id) || !await_winning_branch(pass))
         return;
-    await_winning_branch(pass);
     json_auto_t *original = orphan_read_object(server, &object->key);
     if (!original || !may_give_way(pass, original))
         return;

@@ -416,11 +416,6 @@ static enum client_liveness local_liveness(struct client *base, const char *node
     return agent ? CLIENT_DOWN : CLIENT_LIVENESS_UNKNOWN;
 }
 
-static bool local_settled(struct client *base)
-{
-    return !ledger_is_merging(ledger_of(base));
-}
-
 static void on_node_event(void *arg, enum ledger_event event)
 {
     struct local_client *client = arg;
@@ -480,7 +475,6 @@ static const struct client_ops local_ops = {
     .overlooks = local_overlooks,
     .liveness = local_liveness,
     .on_members = local_on_members,
-    .settled = local_settled,
     .partition = &local_partition_ops,
 };
 

@@ -1,10 +1,10 @@
 /* client/partition.h for the in-process client. */
 #include "request/local_internal.h"
 
-#include "base/clock.h"
 #include "context/partition.h"
 #include "ledger/merging.h"
-#include "ledger/quorum.h"
+
+#include <string.h>
 
 static struct api_server *server_of(struct client *client)
 {
@@ -28,18 +28,32 @@ static bool is_final(struct client *client, const json_t *object)
 
 /* A node that catches up shows intermediate states, too: a Job without the pod that has long done its work.
  */
-static bool settled_in(struct client *client, const char *scope)
+static bool may_act(struct api_server *server, const char *scope)
 {
-    struct api_server *server = server_of(client);
-    return !api_partition_is_behind(server) && !ledger_merge_touches(server->ledger, scope);
+    if (!strcmp(scope, GATE_LOCAL))
+        return !ledger_is_merging(server->ledger);
+    return !api_partition_is_behind(server) &&
+           !ledger_merge_touches(server->ledger, strcmp(scope, GATE_ALL) ? scope : NULL);
 }
 
-static bool all_merged(struct client *client)
+static bool has_merged(struct ledger *ledger)
 {
-    struct ledger *ledger = server_of(client)->ledger;
-    const struct ledger_reach reach = ledger_reach(ledger);
-    bool just_returned = reach.members > 1 && clock_mono_us() - reach.returned_us < PARTITION_MERGE_BEGINS_US;
-    return reach.reachable == reach.members && !just_returned && !ledger_merge_anywhere(ledger);
+    struct ledger_state state;
+    ledger_state(ledger, &state);
+    return !state.switching && !state.orphans && !state.needs_snapshot && !state.outrun;
+}
+
+static bool gate_is_open(struct client *client, enum gate_need need, const char *scope)
+{
+    struct api_server *server = server_of(client);
+    if (!may_act(server, scope))
+        return false;
+    if (need == GATE_ACT)
+        return true;
+    return has_merged(server->ledger) &&
+           (!server->members_merged ||
+            server->members_merged(server->members_arg, !strcmp(scope, GATE_ALL))) &&
+           has_merged(server->ledger);
 }
 
 static void require_proof(struct client *client)
@@ -55,7 +69,6 @@ static bool majority_is_current(struct client *client, int64_t age_us)
 const struct client_partition_ops local_partition_ops = {.view = view,
                                                          .created_on_this_side = created_on_this_side,
                                                          .is_final = is_final,
-                                                         .all_merged = all_merged,
                                                          .majority_is_current = majority_is_current,
                                                          .require_proof = require_proof,
-                                                         .settled_in = settled_in};
+                                                         .gate_is_open = gate_is_open};

@@ -261,6 +261,12 @@ void api_server_set_peers(struct api_server *server, struct peers *peers)
     pthread_rwlock_unlock(&server->peers_lock);
 }
 
+void api_server_on_merge_gate(struct api_server *server, bool (*fn)(void *arg, bool anew), void *arg)
+{
+    server->members_merged = fn;
+    server->members_arg = arg;
+}
+
 void api_server_on_rotate(struct api_server *server, int (*fn)(void *arg, struct err *err), void *arg)
 {
     pthread_rwlock_wrlock(&server->peers_lock);

@@ -79,6 +79,10 @@ struct json_t *api_server_directions(struct api_server *server, const struct jso
 /* The kinds that are served: whoever makes others publishes a set here (kinds_publish). */
 struct kinds *api_server_kinds(struct api_server *server);
 
+/* What asks the members for GATE_DESTROY (client/merge_gate.h); anew: for GATE_ALL. It is set before the
+ * first component starts, and outlives the last. */
+void api_server_on_merge_gate(struct api_server *server, bool (*fn)(void *arg, bool anew), void *arg);
+
 /* What begins a change of this node's key: katena node rotate-keys. It returns when the change has begun. */
 void api_server_on_rotate(struct api_server *server, int (*fn)(void *arg, struct err *err), void *arg);
 

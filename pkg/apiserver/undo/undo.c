@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "client/event.h"
 #include "client/event_once.h"
+#include "client/merge_gate.h"
 #include "request/handle.h"
 #include "request/local.h"
 
@@ -51,7 +52,7 @@ static int undo_open(struct undo *undo, const struct undo_caller *caller, const 
     *undo = (struct undo){.caller = caller,
                           .history = history_open(caller->server),
                           .system = api_local_client(caller->server, UNDO_SYSTEM_USER, system_groups, 1)};
-    client_await_settled(undo->system, caller->left);
+    merge_gate_await(undo->system, GATE_ALL, caller->left);
     undo->kinds = client_kinds(undo->system);
     undo->read_us = clock_wall_us();
     int rc = undo_select_target(undo, input, err) ?: undo_make_steps(undo, err);

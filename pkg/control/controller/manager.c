@@ -460,7 +460,7 @@ static bool is_being_merged(const struct manager *m, const struct controller *c,
 {
     const char *at = c->type->scope ? c->type->scope(key) : key + strspn(key, "?!");
     mem_auto char *scope = mem_strndup(at, strcspn(at, "/|"));
-    return !client_settled_in(m->options.client, scope);
+    return !merge_gate_is_open(m->options.client, GATE_ACT, scope);
 }
 
 static void sync_item(struct manager *m, struct work_item *item)
@@ -472,7 +472,7 @@ static void sync_item(struct manager *m, struct work_item *item)
     bool owns = manager_owns(c, item->key) && !is_read_only(c, item->key);
     if (owns && (is_being_merged(m, c, item->key) ||
                  !client_majority_is_current(m->options.client, PARTITION_CURRENT_US))) {
-        again_us = PARTITION_SETTLE_POLL_US;
+        again_us = GATE_POLL_US;
     } else if (owns) {
         rc = sync_key(c, item->key, &again_us, &err);
         if (rc && (kube_namespace_terminating(&err) || minority_has_refused(&err)))

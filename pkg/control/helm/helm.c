@@ -12,6 +12,7 @@
 #include "base/worker.h"
 #include "client/event.h"
 #include "client/kube.h"
+#include "client/merge_gate.h"
 #include "codec/json.h"
 #include "helm/record.h"
 #include "helm/release.h"
@@ -284,7 +285,7 @@ static int64_t run_pass(void *arg)
     struct helm *h = arg;
     json_auto_t *all = NULL;
     struct err err;
-    client_await_settled(h->client, &h->worker.stopping);
+    merge_gate_await(h->client, GATE_ALL, &h->worker.stopping);
     if (client_list(h->client, &charts, NULL, NULL, NULL, &all, &err)) {
         log_warn("helm", "%s", err.message);
         return LOOK_US;

@@ -6,6 +6,7 @@
 #include "leader_election/component_internal.h"
 
 #include "base/disk_space.h"
+#include "client/merge_gate.h"
 #include "codec/json_texts.h"
 #include "leader_election/folder.h"
 #include "object/names.h"
@@ -340,8 +341,9 @@ void checkpoints_sweep(struct components *c)
     struct err err;
     pthread_mutex_lock(&c->blob_lock);
     json_auto_t *shelves = blob_shelves(c->o.blobs, CHECKPOINT_SHELF), *works = NULL;
-    if ((json_array_size(shelves) || json_object_size(c->announced)) && client_settled(c->o.client) &&
-        !components_open_works(c, &works, &err) && client_settled(c->o.client))
+    if ((json_array_size(shelves) || json_object_size(c->announced)) &&
+        merge_gate_is_open(c->o.client, GATE_DESTROY, GATE_LOCAL) &&
+        !components_open_works(c, &works, &err) && merge_gate_is_open(c->o.client, GATE_ACT, GATE_LOCAL))
         sweep_shelves(c, shelves, works);
     pthread_mutex_unlock(&c->blob_lock);
 }

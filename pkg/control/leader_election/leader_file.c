@@ -4,6 +4,7 @@
  */
 #include "leader_election/component_internal.h"
 
+#include "client/merge_gate.h"
 #include "leader_election/folder.h"
 #include "leader_election/guard.h"
 
@@ -193,7 +194,8 @@ int64_t leader_file_pass(void *arg)
     struct components *c = arg;
     struct plan_time time = {clock_mono_us(), WORKER_NEVER};
     struct err err;
-    if (atomic_exchange(&c->changed, false) && (!client_settled(c->o.client) || read_local_pods(c, &err))) {
+    if (atomic_exchange(&c->changed, false) &&
+        (!merge_gate_is_open(c->o.client, GATE_ACT, GATE_LOCAL) || read_local_pods(c, &err))) {
         c->changed = true;
         plan_due(&time, time.now_us + SECOND_US / 10);
     }

@@ -4,6 +4,7 @@
  */
 #include "leader_election/component_internal.h"
 
+#include "client/merge_gate.h"
 #include "leader_election/folder.h"
 
 #include <fcntl.h>
@@ -183,7 +184,7 @@ int64_t work_dir_pass(void *arg)
     char changes[4096];
     if (c->work_handler.fd >= 0 && read(c->work_handler.fd, changes, sizeof(changes)) > 0)
         usleep(DEBOUNCE_US);
-    client_await_settled(c->o.client, &c->work_handler.stopping);
+    merge_gate_await(c->o.client, GATE_LOCAL, &c->work_handler.stopping);
     mem_auto char *here = mem_printf("spec.nodeName=%s", c->o.node_name);
     json_auto_t *pods = NULL, *works = NULL, *nodes = c->o.nodes(c->o.arg);
     struct work_pass e = {c, nodes, c->attempts, .time = {clock_mono_us(), WORKER_NEVER}};

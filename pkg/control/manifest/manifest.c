@@ -426,7 +426,7 @@ static int64_t run_pass(void *arg)
         return m->quiet_at_us - now_us;
     bool review_is_due = m->review_at_us && m->review_at_us <= now_us;
     m->reviews = atomic_exchange(&m->wants_review_now, false) || review_is_due;
-    client_await_settled(m->client, &m->worker.stopping);
+    merge_gate_await(m->client, GATE_ALL, &m->worker.stopping);
     if (walk(m))
         request_reviews(m);
     now_us = clock_mono_us();

@@ -127,7 +127,7 @@ static int64_t sample(struct task *task)
     s->was_majority = reputation && side.majority;
     if (!reputation)
         return POOL_NEVER;
-    if (side.majority && !warming_up && client_settled_in(client, REPUTATION_NAME) &&
+    if (side.majority && !warming_up && merge_gate_is_open(client, GATE_ACT, REPUTATION_NAME) &&
         client_owns(client, &kube_reputations, work, strlen(work)))
         write_scores(s, reputation);
     int64_t pause_s = warming_up ? WARM_UP_S : REPUTATION_SAMPLE_S;

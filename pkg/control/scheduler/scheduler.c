@@ -745,7 +745,7 @@ static void try_key(struct scheduler *s, const char *key)
     pthread_mutex_unlock(&s->lock);
     mem_auto char *namespace = mem_strndup(key, strcspn(key, "/"));
     bool ours = is_ours(s, group, claims) && !minority_is_read_only(s->client, namespace);
-    bool settled = client_settled_in(s->client, namespace);
+    bool settled = merge_gate_is_open(s->client, GATE_ACT, namespace);
     if (ours && settled)
         schedule_unless_quarantined(s, key, group);
     pthread_mutex_lock(&s->lock);
@@ -754,7 +754,7 @@ static void try_key(struct scheduler *s, const char *key)
     if (!ours)
         queue_leave(&s->pending, key);
     else if (!settled)
-        queue_postpone(&s->pending, key, clock_mono_us() + PARTITION_SETTLE_POLL_US);
+        queue_postpone(&s->pending, key, clock_mono_us() + GATE_POLL_US);
 }
 
 static void work(void *arg)

@@ -32,7 +32,7 @@ static bool is_responsible(const struct sleeper *s, const json_t *object)
 {
     const char *namespace = kube_namespace(object);
     return !s->idler.stopping && client_owns(s->options.reader, NULL, namespace, strlen(namespace)) &&
-           client_settled_in(s->options.reader, namespace);
+           merge_gate_is_open(s->options.reader, GATE_ACT, namespace);
 }
 
 /* ---- asking all nodes ---- */

@@ -301,7 +301,7 @@ int64_t round_run(struct observed *observed)
     struct pass pass = {.w = observed->w, .observed = observed, .round = &observed->round};
     int64_t due_us = clock_mono_us() + RETRY_US;
     struct err err;
-    if (!client_settled_in(pass.w->o.reader, observed->namespace) ||
+    if (!merge_gate_is_open(pass.w->o.reader, GATE_ACT, observed->namespace) ||
         ledger_level(pass.w->o.ledger) < OBSERVATION_LEVEL)
         return due_us;
     int rc = client_get_lean(pass.w->o.reader, witness_kinds[observed->kind]->resource, observed->namespace,

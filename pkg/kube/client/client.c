@@ -3,10 +3,6 @@
 
 #include "codec/json.h"
 
-#include <poll.h>
-
-#define SETTLE_POLL_MS 10
-
 int client_do(struct client *client, const struct client_request *request, json_t **out, struct err *err)
 {
     return client->ops->request(client, request, out, err);
@@ -188,15 +184,4 @@ void client_on_members(struct client *client, client_members_fn fn, void *arg)
 {
     if (client->ops->on_members)
         client->ops->on_members(client, fn, arg);
-}
-
-bool client_settled(struct client *client)
-{
-    return !client->ops->settled || client->ops->settled(client);
-}
-
-void client_await_settled(struct client *client, const atomic_bool *stop)
-{
-    while (!client_settled(client) && !(stop && atomic_load(stop)))
-        poll(NULL, 0, SETTLE_POLL_MS);
 }

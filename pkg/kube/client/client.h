@@ -186,13 +186,6 @@ enum client_liveness client_liveness(struct client *client, const char *node);
 typedef void (*client_members_fn)(void *arg);
 void client_on_members(struct client *client, client_members_fn fn, void *arg);
 
-/* Whether what is read now is what stays. False while this node changes over to another history, until the
- * changes that were undone by that are back, which may be after watches were told: who acts on what is
- * missing for that moment does too much. Bounded: after some seconds it is true in any case.
- * client_await_settled waits, and looks at *stop (which may be NULL) meanwhile. */
-bool client_settled(struct client *client);
-void client_await_settled(struct client *client, const atomic_bool *stop);
-
 /* What an implementation provides; the functions above are made of these. */
 struct client_ops {
     int (*request)(struct client *client, const struct client_request *request, json_t **out,
@@ -215,7 +208,6 @@ struct client_ops {
     bool (*overlooks)(struct client *client, const struct client_resource *kind);
     enum client_liveness (*liveness)(struct client *client, const char *node);
     void (*on_members)(struct client *client, client_members_fn fn, void *arg);
-    bool (*settled)(struct client *client);
     const struct client_partition_ops *partition; /* client/partition.h */
 };
 

@@ -52,15 +52,3 @@ bool node_is_out_of_service(const json_t *node)
     }
     return false;
 }
-
-bool client_all_merged(struct client *client)
-{
-    const struct client_partition_ops *ops = client->ops->partition;
-    return ops && ops->all_merged ? ops->all_merged(client) : client_settled(client);
-}
-
-bool client_settled_in(struct client *client, const char *scope)
-{
-    const struct client_partition_ops *ops = client->ops->partition;
-    return ops && ops->settled_in ? ops->settled_in(client, scope) : client_settled(client);
-}

@@ -9,6 +9,7 @@
 #define KATENA_CLIENT_PARTITION_H
 
 #include "client/client.h"
+#include "client/merge_gate.h"
 
 enum partition_policy { PARTITION_AVAILABLE, PARTITION_SAFE, PARTITION_STRICT };
 
@@ -59,28 +60,17 @@ bool client_created_on_this_side(struct client *client, const json_t *object);
 /* Whether this version of an object is in a final block. */
 bool client_is_final(struct client *client, const json_t *object);
 
-/* Whether a merge, on this node or another one, has nothing more to change in a scope: a namespace, or the
- * name of an object that has none. Until then what is there may be an intermediate state, and work on it is
- * put off for PARTITION_SETTLE_POLL_US. It is true at most 10 s after a merge has last made progress. */
-#define PARTITION_SETTLE_POLL_US 200000
-bool client_settled_in(struct client *client, const char *scope);
-
-/* Whether all servers are reachable, have been so for long enough to begin a merge, and none merges. */
-#define PARTITION_MERGE_BEGINS_US INT64_C(30000000)
-bool client_all_merged(struct client *client);
-
 bool node_is_autonomous(const json_t *node);
 bool node_is_out_of_service(const json_t *node);
 
-/* What an implementation provides for the calls above. */
+/* What an implementation provides for the calls above, and for the merge gate. */
 struct client_partition_ops {
     void (*view)(struct client *client, const char *namespace, struct partition_view *out);
     bool (*created_on_this_side)(struct client *client, const json_t *object);
     bool (*is_final)(struct client *client, const json_t *object);
-    bool (*settled_in)(struct client *client, const char *scope);       /* NULL: client_settled does */
-    bool (*majority_is_current)(struct client *client, int64_t age_us); /* NULL: always */
-    bool (*all_merged)(struct client *client);                          /* NULL: client_settled does */
-    void (*require_proof)(struct client *client);                       /* may be NULL */
+    bool (*gate_is_open)(struct client *client, enum gate_need need, const char *scope); /* NULL: always */
+    bool (*majority_is_current)(struct client *client, int64_t age_us);                  /* NULL: always */
+    void (*require_proof)(struct client *client);                                        /* may be NULL */
 };
 
 #endif

@@ -419,6 +419,8 @@ uint64_t consensus_behind(const struct consensus *c)
     uint64_t behind = 0;
     for (uint32_t i = 0; i < c->direct_count; i++) {
         const struct node *n = &c->nodes[c->direct[i]];
+        if (c->chain.byzantine && n->avoid_until_us > c->now_us) /* it has not sent what it announced */
+            continue;
         if (!n->have_known && n->have_height > c->head.height && n->have_height > behind)
             behind = n->have_height;
     }

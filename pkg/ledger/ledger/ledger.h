@@ -232,6 +232,7 @@ struct ledger_validator {
     char name[254];
     uint8_t key[TX_KEY_SIZE];
     bool self, acting, live, producer, equivocated;
+    bool metered;  /* the link or the path to it */
     bool given_up; /* it is this node, and has told the others to count it as down, for its disk */
     uint64_t head_height;
 };
@@ -282,14 +283,16 @@ bool ledger_is_byzantine(const struct ledger *ledger);
 
 /* Called, on the thread that has the core, when the set of live validators or of validators has changed, when
  * there are new orphans, when blocks became final, when this node needs a snapshot, when versions would
- * run back (ledger_backward), and when ledger_placings grows: it should only wake somebody. */
+ * run back (ledger_backward), when ledger_placings grows, and for ledger_review_due (merging.h): it should
+ * only wake somebody. */
 enum ledger_event {
     LEDGER_EVENT_MEMBERS,
     LEDGER_EVENT_ORPHANS,
     LEDGER_EVENT_FINAL,
     LEDGER_EVENT_NEEDS_SNAPSHOT,
     LEDGER_EVENT_BACKWARD,
-    LEDGER_EVENT_PLACING
+    LEDGER_EVENT_PLACING,
+    LEDGER_EVENT_REVIEW
 };
 typedef void (*ledger_event_fn)(void *arg, enum ledger_event event);
 /* fn NULL ends all of them. */

@@ -110,10 +110,11 @@ struct hold {
     bool moved;                  /* it has come nearer to its end since the last look */
     int64_t answers_us;          /* when answers go out, told or not */
     bool answers_go;
-    uint64_t number;  /* 0: nothing is held */
-    size_t unsettled; /* orphans of this switch */
-    uint64_t fork_rv; /* the newest position that all branches have */
-    bool searched;    /* orphans are waited for no longer: what runs back is written again */
+    uint64_t number;        /* 0: nothing is held */
+    size_t unsettled;       /* orphans of this switch */
+    uint64_t fork_rv;       /* the newest position that all branches have */
+    bool searched;          /* orphans are waited for no longer: what runs back is written again */
+    uint64_t review_height; /* the review waits for the blocks that were known after the replay; 0: not yet */
     struct held_answer *first, **last;
 };
 
@@ -214,6 +215,8 @@ struct ledger {
     /* Held by the core's thread while the marks or what the hold knows change, and by others who read it. */
     pthread_mutex_t told_lock;
     _Atomic bool keeps_versions, versions_later;
+    const struct resource_key *_Atomic reviewed_kind; /* ledger_review_reorgs */
+    _Atomic uint64_t review_due, review_done;         /* by ledger_branch */
     struct marks marks;
     _Atomic bool has_marks;
     _Atomic int64_t marks_until_us;   /* monotonic: reads wait for them no longer, unless they get on */
@@ -333,6 +336,8 @@ void ledger_review_marks(struct ledger *ledger);
 void ledger_announce_placing(struct ledger *ledger);
 /* Whether there is something to be written again now, and somebody who does. */
 bool ledger_any_backward(const struct ledger *ledger);
+/* ledger_review.c: for a hold whose replay is over. Asks for the review when that is due. */
+bool ledger_awaits_review(struct ledger *ledger);
 
 /* ledger_shown.c. What was seen while the clock was hours ahead is beyond any block that is made now. */
 uint64_t ledger_reachable_rv(const struct ledger *ledger);

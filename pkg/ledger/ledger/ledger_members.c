@@ -266,6 +266,7 @@ static void list_validators(struct ledger *ledger, void *arg)
         *v = (struct ledger_validator){.self = !memcmp(found[i].key, self, TX_KEY_SIZE),
                                        .acting = found[i].acting,
                                        .live = ledger_counts_as_live(ledger, &found[i]),
+                                       .metered = found[i].metered,
                                        .producer = found[i].producer,
                                        .equivocated = found[i].equivocated,
                                        .head_height = found[i].head_height};

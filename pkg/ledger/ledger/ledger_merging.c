@@ -95,12 +95,13 @@ static void set_scopes(struct announcement *a, uint64_t *scopes, size_t count)
     a->count = kept;
 }
 
-static bool covers(const struct announcement *a, uint64_t scope, int64_t now_us)
+/* scope NULL: any. */
+static bool covers(const struct announcement *a, const uint64_t *scope, int64_t now_us)
 {
     if (now_us >= a->until_us)
         return false;
     return (a->flags & FLAG_EVERYTHING) ||
-           (a->count && bsearch(&scope, a->scopes, a->count, sizeof(scope), compare_scopes));
+           (a->count && (!scope || bsearch(scope, a->scopes, a->count, sizeof(*scope), compare_scopes)));
 }
 
 static uint64_t head_height(struct ledger *ledger)
@@ -292,7 +293,7 @@ static void add_relayed(struct ledger_merging *m, struct announcement *a, uint64
         a->flags = FLAG_EVERYTHING;
     a->until_us = now_us + RELAYED_US;
     atomic_store(&m->until_us, MAX(atomic_load(&m->until_us), a->until_us));
-    if (covers(a, scope, now_us))
+    if (covers(a, &scope, now_us))
         return;
     a->scopes = mem_reallocarray(a->scopes, a->count + 1, sizeof(scope));
     a->scopes[a->count++] = scope;
@@ -329,9 +330,9 @@ void ledger_merging_connected(struct ledger *ledger, const uint8_t key[TX_KEY_SI
 
 /* ---- questions ---- */
 
-bool ledger_merge_anywhere(struct ledger *ledger)
+int64_t ledger_merge_activity(struct ledger *ledger)
 {
-    return clock_mono_us() < atomic_load(&ledger->merging->until_us);
+    return atomic_load(&ledger->merging->until_us);
 }
 
 bool ledger_is_merging(struct ledger *ledger)
@@ -367,12 +368,13 @@ bool ledger_merge_touches(struct ledger *ledger, const char *name)
     int64_t now_us = clock_mono_us();
     if (now_us >= atomic_load(&m->until_us))
         return false;
-    uint64_t scope = ledger_merge_scope(name), height = head_height(ledger);
+    uint64_t named = name ? ledger_merge_scope(name) : 0, height = head_height(ledger);
+    const uint64_t *scope = name ? &named : NULL;
     pthread_mutex_lock(&m->lock);
     bool touches = covers(&m->own, scope, now_us), unplanned = m->unplanned;
     for (size_t i = 0; !touches && i < m->peer_count; i++)
         touches = covers(&m->peers[i].latest, scope, now_us) || covers(&m->peers[i].relayed, scope, now_us) ||
                   (height < m->peers[i].height && covers(&m->peers[i].before, scope, now_us));
     pthread_mutex_unlock(&m->lock);
-    return touches || (unplanned && ledger_is_merging(ledger));
+    return touches || ((unplanned || !name) && ledger_is_merging(ledger));
 }

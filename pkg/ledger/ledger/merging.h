@@ -1,6 +1,6 @@
 /*
  * Announces what a merge is about to change, on this node and on its peers. A node that replays rolled-back
- * transactions (orphans) announces their scopes; components wait only for these scopes (client_settled_in).
+ * transactions (orphans) announces their scopes; components wait only for these scopes (client/merge_gate.h).
  * An announcement expires unless it is repeated, so nobody waits long for a node that is lost or makes no
  * progress.
  *
@@ -23,16 +23,24 @@ void ledger_merge_progress(struct ledger *ledger);
 /* While the merge is stalled, as by a full disk, both calls above extend nothing. */
 void ledger_merge_stall(struct ledger *ledger, bool stalled);
 
-/* Whether a merge on any node may still change something in the scope. */
+/* Whether a merge on any node may still change something in the scope; NULL: in any. */
 bool ledger_merge_touches(struct ledger *ledger, const char *scope);
-/* Whether a merge on any node may still change anything. */
-bool ledger_merge_anywhere(struct ledger *ledger);
+/* A number that grows with each sign of a merge on any node. */
+int64_t ledger_merge_activity(struct ledger *ledger);
 /* Whether that node has announced anything. */
 bool ledger_peer_merges(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE]);
 /* Whether this node is switching branches or has orphans, and makes progress with that. */
 bool ledger_is_merging(struct ledger *ledger);
 /* When this node last left a branch, by ledger_clock_us; 0: not since it started. */
 int64_t ledger_rewound_us(struct ledger *ledger);
+
+/* From now on, a reorg that has changed objects of a kind is published only after a review, in which the
+ * caller may correct what subscribers would otherwise see. kind is static; NULL ends it. The wait is bounded
+ * like that for the replay. review_due, after LEDGER_EVENT_REVIEW: what to pass to review_done; 0: nothing.
+ */
+void ledger_review_reorgs(struct ledger *ledger, const struct resource_key *kind);
+uint64_t ledger_review_due(struct ledger *ledger);
+void ledger_review_done(struct ledger *ledger, uint64_t branch);
 
 /* As ledger_orphan_done, for an orphan that is not replayed because its own branch has undone it. */
 int ledger_orphan_superseded(struct ledger *ledger, uint64_t number, struct err *err);

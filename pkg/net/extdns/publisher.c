@@ -88,7 +88,8 @@ static int check_settled(const struct publisher *p, const struct name_state *sta
 {
     set_foreach (state->markers.records, data) {
         struct marker marker;
-        if (marker_parse(&marker, data) && !marker.of_node && !client_settled_in(p->client, marker.holder))
+        if (marker_parse(&marker, data) && !marker.of_node &&
+            !merge_gate_is_open(p->client, GATE_ACT, marker.holder))
             return err_set(err, ERR_TIMEOUT, "the namespace of %s is being merged", state->name);
     }
     return 0;

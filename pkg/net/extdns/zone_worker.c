@@ -186,10 +186,12 @@ static int64_t run(struct zone_worker *z, struct zone_pass *pass)
     struct err err;
     observe_cluster(z, view, now_us);
     int rc = zone_read(z, pass, &err);
-    if ((rc && rc != ERR_GONE) || !client_settled(z->client) || !client_settled_in(z->client, z->name))
+    if ((rc && rc != ERR_GONE) || !merge_gate_is_open(z->client, GATE_ACT, GATE_LOCAL) ||
+        !merge_gate_is_open(z->client, GATE_ACT, z->name))
         return now_us + ZONE_RETRY_US;
     if (rc)
-        return withdraw(z, pass);
+        return merge_gate_is_open(z->client, GATE_DESTROY, z->name) ? withdraw(z, pass)
+                                                                    : now_us + ZONE_RETRY_US;
     configure(z, pass, false);
     if (view->coordinates && view->goal == ZONE_PUBLISH && zone_read_requests(z, pass, &err))
         return now_us + ZONE_RETRY_US;

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/tree_remove.h"
 #include "client/kube.h"
+#include "client/merge_gate.h"
 #include "codec/json.h"
 #include "ingress/access_log.h"
 #include "ingress/gateway/addresses.h"
@@ -293,7 +294,7 @@ static int64_t run_pass(void *arg)
     struct ingress *in = arg;
     struct pass p = {.in = in};
     json_auto_t *stale = NULL;
-    client_await_settled(in->client, &in->worker.stopping);
+    merge_gate_await(in->client, GATE_LOCAL, &in->worker.stopping);
     const bool publishes = publisher_is_ready(in->publisher);
     if (!is_needed(in, &stale, &p.again) && !p.again && !has_traces(in)) {
         ingress_mirror_rest(in->mirror);

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/worker.h"
 #include "client/kube.h"
+#include "client/merge_gate.h"
 #include "cluster/nodes.h"
 #include "codec/json.h"
 #include "diagnosis/diagnosis.h"
@@ -143,7 +144,7 @@ static void explain(struct alerts *alerts, json_t *due)
 static int64_t pass(void *arg)
 {
     struct alerts *alerts = arg;
-    if (!client_settled(alerts->client))
+    if (!merge_gate_is_open(alerts->client, GATE_ACT, GATE_LOCAL))
         return alerts->look_us;
     json_auto_t *found = find_problems(alerts), *members = find_members(alerts), *told = read_told(alerts);
     const struct alert_facts facts = {

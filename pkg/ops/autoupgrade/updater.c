@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/worker.h"
 #include "client/kube.h"
+#include "client/merge_gate.h"
 #include "codec/json.h"
 #include "katena_version.h"
 
@@ -211,7 +212,7 @@ static int64_t pass(void *arg)
     struct err err;
     if (json_at(state, "trial")) /* else it is about to be started, or withdrawn */
         return binaries_on_trial(state) ? judge(u, json_at(state, "trial")) : SECOND_US;
-    client_await_settled(u->o.client, &u->worker.stopping);
+    merge_gate_await(u->o.client, GATE_ALL, &u->worker.stopping);
     int rc = client_get(u->o.client, &kube_configmaps, ORDER_NAMESPACE, ORDER_NAME, &order, &err);
     if (rc)
         return rc == ERR_NOT_FOUND ? WORKER_NEVER : RETRY_US;

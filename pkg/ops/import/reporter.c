@@ -7,6 +7,7 @@
 #include "base/thread_pool.h"
 #include "client/event_once.h"
 #include "client/kube.h"
+#include "client/merge_gate.h"
 #include "client/stack.h"
 #include "codec/json.h"
 #include "import/findings.h"
@@ -183,7 +184,7 @@ static int64_t check(struct task *task)
     struct findings_reporter *r = REPORTER_OF(task, check);
     json_auto_t *cache = json_object();
     struct findings_cluster cluster = {.list = list_resource, .arg = r, .cache = cache};
-    client_await_settled(r->client, &r->stopping);
+    merge_gate_await(r->client, GATE_LOCAL, &r->stopping);
     bool all = atomic_exchange(&r->context_changed, false), done = true;
     r->budget = EVENTS_PER_PASS;
     r->failed = false;

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/worker.h"
+#include "client/merge_gate.h"
 #include "helpers/partition/eviction.h"
 #include "replication/kept_placement_plan.h"
 
@@ -99,7 +100,7 @@ static int look(struct kept_pass *p, struct err *err)
     json_auto_t *nodes = NULL;
     size_t i;
     json_t *node;
-    client_await_settled(k->watcher, &k->stopping);
+    merge_gate_await(k->watcher, GATE_LOCAL, &k->stopping);
     int rc = client_get(k->client, &keep_volumes, NULL, p->kept->name, &v->volume, err);
     if (rc && rc != ERR_NOT_FOUND)
         return rc;

@@ -9,6 +9,7 @@
 #include "base/timefmt.h"
 #include "blob/peer_rpc_timed.h"
 #include "client/agent_node.h"
+#include "client/merge_gate.h"
 
 #include <limits.h>
 #include <sys/param.h>
@@ -164,7 +165,7 @@ int kept_serve_agent_check(void *keep, const json_t *question, struct sink answe
     json_t *volume;
     size_t i;
     client_partition(k->watcher, NULL, &side);
-    if (!side.majority || !replication_is_merged(k))
+    if (!side.majority || !merge_gate_is_open(k->watcher, GATE_DESTROY, GATE_ALL))
         return err_set(err, ERR_UNAVAILABLE, "server %s may lack recent changes", k->node);
     if (client_list(k->client, &kube_nodes, NULL, NULL, named, &nodes, err) ||
         client_list(k->watcher, &keep_volumes, NULL, NULL, NULL, &volumes, err))

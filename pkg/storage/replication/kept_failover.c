@@ -126,7 +126,7 @@ static int check_still_lost(const struct kept_pass *p, struct err *err)
     while (!client_majority_is_current(p->keep->watcher, PARTITION_CURRENT_US)) {
         if (p->keep->stopping || clock_mono_us() > deadline_us)
             return err_set(err, ERR_CONFLICT, "the majority does not answer");
-        usleep(PARTITION_SETTLE_POLL_US);
+        usleep(GATE_POLL_US);
     }
     client_partition(p->keep->watcher, json_str(p->view.volume, "spec", "claimRef", "namespace"), &now);
     if (client_liveness(p->keep->watcher, holder) == CLIENT_LIVE)

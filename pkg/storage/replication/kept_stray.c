@@ -10,6 +10,7 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/tree_remove.h"
+#include "client/merge_gate.h"
 #include "replication/retained_plan.h"
 #include "replication/split_brain_plan.h"
 
@@ -200,11 +201,9 @@ static bool is_certain(struct kept_pass *p)
     const json_t *volume = p->view.volume;
     if (!kept_waited(p, &p->kept->stray_since_us, DOUBT_US))
         return false;
-    bool certain =
-        (volume ? storage_is_kept(volume) || client_is_final(p->keep->watcher, volume)
-                : !mount_guard_holds(p->keep->guard, p->kept->name)) &&
-        (clock_mono_us() > replication_members(p->keep).last_return_us + REPLICATION_MERGE_MAX_US ||
-         replication_is_merged(p->keep));
+    bool certain = (volume ? storage_is_kept(volume) || client_is_final(p->keep->watcher, volume)
+                           : !mount_guard_holds(p->keep->guard, p->kept->name)) &&
+                   merge_gate_is_open(p->keep->watcher, GATE_DESTROY, GATE_ALL);
     if (!certain)
         kept_waited(p, &(int64_t){0}, LOOK_US);
     return certain;

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/worker.h"
+#include "client/merge_gate.h"
 #include "helpers/node_features.h"
 #include "replication/mount_guard_plan.h"
 #include "replication/retained_plan.h"
@@ -269,7 +270,7 @@ static bool is_known_to_all(struct round *r)
     if (r->members.unreachable)
         return false;
     if (!r->asked) {
-        r->merged = replication_is_merged(r->keep);
+        r->merged = merge_gate_is_open(r->keep->watcher, GATE_DESTROY, GATE_ALL);
         struct replication_members now = replication_members(r->keep);
         r->merged &= !now.unreachable && now.last_return_us == r->members.last_return_us;
     }
@@ -341,7 +342,7 @@ static int judge_all(struct round *r, struct err *err)
     int rc = 0;
     if (!json_object_size(records))
         return 0;
-    bool merged = !r->after_merge || replication_is_merged(r->keep);
+    bool merged = !r->after_merge || merge_gate_is_open(r->keep->watcher, GATE_DESTROY, GATE_ALL);
     r->again |= !merged;
     if (!merged && clock_mono_us() < r->members.last_return_us + REPLICATION_MERGE_MAX_US)
         return 0;

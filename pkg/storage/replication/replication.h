@@ -26,8 +26,6 @@ struct replication_members {
 /* Any thread. All NULL: this node is the whole cluster. */
 struct replication_cluster {
     void (*members)(void *arg, struct replication_members *out);
-    /* Whether this node has all changes that the reachable members have accepted. It asks them. */
-    bool (*is_merged)(void *arg);
     void *arg;
 };
 

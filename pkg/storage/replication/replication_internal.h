@@ -177,7 +177,6 @@ int replication_pods_at(struct replication *k, const json_t *volume, const char 
 /* Whether there is such a pod, or a container that has outlived its pod. True when it cannot tell. */
 bool replication_in_use(struct replication *k, const json_t *volume, const char *path);
 struct replication_members replication_members(struct replication *k);
-bool replication_is_merged(struct replication *k);
 
 /* ---- kept.c ---- */
 

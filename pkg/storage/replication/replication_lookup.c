@@ -79,8 +79,3 @@ struct replication_members replication_members(struct replication *k)
         k->cluster.members(k->cluster.arg, &members);
     return members;
 }
-
-bool replication_is_merged(struct replication *k)
-{
-    return !k->cluster.is_merged || k->cluster.is_merged(k->cluster.arg);
-}

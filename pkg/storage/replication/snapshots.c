@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/timefmt.h"
 #include "base/worker.h"
+#include "client/merge_gate.h"
 
 #include <sys/param.h>
 
@@ -158,6 +159,8 @@ static int64_t sweep_when_due(struct replication *k, const json_t *snapshots)
         }
         return k->sweep_due_us;
     }
+    if (k->sweep_due_us && !merge_gate_is_open(k->watcher, GATE_DESTROY, GATE_ALL))
+        return k->sweep_due_us = clock_mono_us() + DOUBT_US;
     bool littered = atomic_exchange(&k->snapshots_littered, false);
     bool done = k->sweep_due_us ? sweep(k, wanted) : !littered && kube_equal(wanted, k->snapshots_wanted);
     json_decref(k->snapshots_wanted);
@@ -184,7 +187,7 @@ int64_t snapshots_run(struct task *task)
     if (!k->snapshot_watch)
         k->snapshot_watch =
             client_watch_start(k->watcher, &replication_snapshots, NULL, NULL, on_snapshot, k);
-    client_await_settled(k->watcher, &k->stopping);
+    merge_gate_await(k->watcher, GATE_LOCAL, &k->stopping);
     if (k->stopping || client_list(k->client, &replication_snapshots, NULL, NULL, NULL, &snapshots, &err))
         return clock_mono_us() + DOUBT_US;
     int64_t make_us = make_all(k, snapshots), sweep_us = sweep_when_due(k, snapshots);

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client/kube.h"
+#include "client/merge_gate.h"
 #include "codec/json.h"
 #include "cri/plugin.h"
 #include "kubelet/device/cdi.h"
@@ -133,7 +134,7 @@ int64_t dra_check(struct kubelet_pod *pod, const json_t *object)
     for (size_t i = 0; !lost && i < json_array_size(entries); i++)
         if (is_lost(k, object, json_array_get(entries, i)))
             lost = json_array_get(entries, i);
-    if (!lost || !pod->claim_lost_us || !client_settled(k->client))
+    if (!lost || !pod->claim_lost_us || !merge_gate_is_open(k->client, GATE_ACT, kube_namespace(object)))
         pod->claim_lost_us = lost ? clock_mono_us() : 0;
     if (!lost)
         return INT64_MAX;

@@ -316,7 +316,7 @@ static bool awaits_replacement(const struct turn *turn)
     pthread_mutex_lock(&f->lock);
     bool recent = fence_clock_us() < f->confirmed_us + RESUME_US;
     pthread_mutex_unlock(&f->lock);
-    return recent || !client_settled_in(pod->kubelet->client, pod->namespace);
+    return recent || !merge_gate_is_open(pod->kubelet->client, GATE_ACT, pod->namespace);
 }
 
 static bool awaits_contact(struct kubelet_pod *pod, const json_t *object)
@@ -410,7 +410,7 @@ static bool majority_confirms(const struct kubelet_pod *pod)
     struct partition_view view;
     client_partition(client, pod->namespace, &view);
     /* The last question fails if the connection was lost and the cache has answered the others. */
-    return view.majority && !view.by_witness && client_settled_in(client, pod->namespace) &&
+    return view.majority && !view.by_witness && merge_gate_is_open(client, GATE_ACT, pod->namespace) &&
            is_still_wanted(pod) && client_majority_is_current(client, PARTITION_CURRENT_US);
 }
 

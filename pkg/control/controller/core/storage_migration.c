@@ -165,10 +165,23 @@ static int finish(struct migration *m, struct err *err)
     return rc ?: report(m, "Succeeded", "All objects are in the storage version", err);
 }
 
+static bool reaches_all(struct client *client)
+{
+    struct partition_view view;
+    client_partition(client, NULL, &view);
+    return view.reachable == view.members;
+}
+
+/* The gate asks only those that it reaches. */
+static bool all_have_merged(struct client *client)
+{
+    return reaches_all(client) && merge_gate_is_open(client, GATE_DESTROY, GATE_ALL) && reaches_all(client);
+}
+
 static int advance(struct migration *m, struct err *err)
 {
     /* The other side of a partition may store the earlier version until it hears of the new one. */
-    if (m->kind->custom && !client_all_merged(m->self->client)) {
+    if (m->kind->custom && !all_have_merged(m->self->client)) {
         json_object_del(m->progress, "left");
         *m->again_us = WAIT_US;
         return report(m, NULL, "Waiting until all servers are reachable and have merged their changes", err);

@@ -95,8 +95,9 @@ static int sync_all(struct controller *self, const struct sync_in *in, int64_t *
     for (size_t i = 0; i < json_array_size(claims); i++) {
         const json_t *claim = json_array_get(claims, i);
         int64_t due_us = device_taint_eviction_us(claim, of_slices, rules);
-        if (due_us <= in->now_us && !client_settled(self->client)) /* a merge may still remove the taint */
-            due_us = in->now_us + PARTITION_SETTLE_POLL_US;
+        if (due_us <= in->now_us &&
+            !merge_gate_is_open(self->client, GATE_ACT, GATE_ALL)) /* a merge may still remove the taint */
+            due_us = in->now_us + GATE_POLL_US;
         if (due_us <= in->now_us)
             rc = evict_consumers(self, claim, in->now_us, err) ?: rc;
         else

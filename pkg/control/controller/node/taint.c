@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/timefmt.h"
+#include "client/merge_gate.h"
 #include "codec/json.h"
 #include "controller/node/eviction_plan.h"
 #include "controller/node/node_plan.h"
@@ -193,8 +194,8 @@ static int sync_pod(struct controller *self, const json_t *pod, struct eviction_
     client_partition(self->client, kube_namespace(pod), &view->partition);
     struct eviction_plan plan = eviction_plan(pod, view);
     /* The merge may have brought the pod, from a node that is about to connect. */
-    if (plan.step != EVICTION_STAY && !client_settled_in(self->client, kube_namespace(pod)))
-        plan = (struct eviction_plan){EVICTION_STAY, view->now_us + PARTITION_SETTLE_POLL_US};
+    if (plan.step != EVICTION_STAY && !merge_gate_is_open(self->client, GATE_ACT, kube_namespace(pod)))
+        plan = (struct eviction_plan){EVICTION_STAY, view->now_us + GATE_POLL_US};
     if (plan.due_us < *next_us)
         *next_us = plan.due_us;
     return plan.step == EVICTION_STAY ? 0 : evict(self, pod, plan.step, view->now_us, err);

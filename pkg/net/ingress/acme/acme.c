@@ -8,6 +8,7 @@
 #include "base/worker.h"
 #include "client/event.h"
 #include "client/kube.h"
+#include "client/merge_gate.h"
 #include "codec/base64.h"
 #include "codec/json.h"
 #include "codec/utf8.h"
@@ -321,7 +322,7 @@ static int reconcile(struct pass *p)
 static int64_t run_pass(void *arg)
 {
     struct acme *acme = arg;
-    client_await_settled(acme->client, &acme->worker.stopping);
+    merge_gate_await(acme->client, GATE_LOCAL, &acme->worker.stopping);
     pthread_mutex_lock(&acme->lock);
     json_auto_t *wanted = json_deep_copy(acme->wanted);
     pthread_mutex_unlock(&acme->lock);

@@ -9,6 +9,7 @@
 #include "base/tree_remove.h"
 #include "client/event.h"
 #include "client/kube.h"
+#include "client/merge_gate.h"
 #include "client/task_pool.h"
 #include "codec/json.h"
 #include "object/storage.h"
@@ -99,7 +100,7 @@ static void tell_failure(struct local_volumes *l, const json_t *claim, const str
 static int check_claim(struct local_volumes *l, const json_t *claim, const json_t *volume, struct err *err)
 {
     json_auto_t *now = NULL;
-    client_await_settled(l->client, &l->stopping);
+    merge_gate_await(l->client, GATE_LOCAL, &l->stopping);
     int rc = client_get(l->client, &claims, kube_namespace(claim), kube_name(claim), &now, err);
     if (rc && rc != ERR_NOT_FOUND)
         return rc;
@@ -250,6 +251,8 @@ static int check_removable(void *arg, const json_t *volume, struct err *err)
         return err_set(err, ERR_INVALID, "%s is not a directory of this volume", path);
     if (!is_absent(path) && claim_volume_used(l->data_dir, path))
         return err_set(err, ERR_CONFLICT, "%s is still used by a pod", path);
+    if (!merge_gate_is_open(l->client, GATE_DESTROY, GATE_ALL))
+        return err_set(err, ERR_CONFLICT, "the servers have not finished a merge");
     int rc = client_get(l->client, &volumes, NULL, kube_name(volume), &now, err);
     return rc || json_equal(now, volume) ? rc : err_set(err, ERR_CONFLICT, "the volume has changed");
 }
@@ -293,7 +296,7 @@ static int find_claim(struct local_volumes *l, const json_t *volume, json_t **cl
 static int reconcile_volume(struct local_volumes *l, const char *name, struct err *err)
 {
     json_auto_t *volume = NULL, *claim = NULL;
-    client_await_settled(l->client, &l->stopping);
+    merge_gate_await(l->client, GATE_LOCAL, &l->stopping);
     int rc = client_get(l->client, &volumes, NULL, name, &volume, err);
     if (!rc)
         rc = find_claim(l, volume, &claim, err);

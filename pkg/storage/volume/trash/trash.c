@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/rand.h"
 #include "client/kube.h"
+#include "client/merge_gate.h"
 #include "client/stack.h"
 #include "object/storage.h"
 #include "object/storage_trash.h"
@@ -42,7 +43,7 @@ struct trash_time trash_now(void)
 
 int trash_get_volume(struct trash *t, const char *name, json_t **volume, struct err *err)
 {
-    client_await_settled(t->client, &t->stopping);
+    merge_gate_await(t->client, GATE_ALL, &t->stopping);
     if (t->stopping)
         return err_set(err, ERR_UNAVAILABLE, "node %s is stopping", t->node);
     int rc = client_get(t->client, &trash_volumes, NULL, name, volume, err);

@@ -4,6 +4,7 @@
 #include "base/thread.h"
 #include "base/tree_remove.h"
 #include "client/kube.h"
+#include "client/merge_gate.h"
 #include "codec/json.h"
 #include "mux/mux.h"
 #include "uplink/uplink.h"
@@ -65,11 +66,12 @@ static void a_failed_question_confirms_nothing(void **state)
                                                                   .dial = dial});
     struct client *client = uplink_client(uplink);
     sem_wait(&online);
-    assert_false(client_settled(client));
+    assert_false(merge_gate_is_open(client, GATE_ACT, GATE_LOCAL));
     assert_int_equal(client_get(client, &kube_pods, "default", "web", NULL, NULL), ERR_UNAVAILABLE);
 
     uplink_disconnect(uplink);
-    assert_true(client_settled(client)); /* cached pods start offline */
+    assert_true(merge_gate_is_open(client, GATE_ACT, GATE_LOCAL)); /* cached pods start offline */
+    assert_false(merge_gate_is_open(client, GATE_DESTROY, "default"));
     assert_int_equal(client_get(client, &kube_pods, "default", "web", NULL, NULL), ERR_UNAVAILABLE);
     uplink_free(uplink);
     pthread_join(thread, NULL);
