@@ -1,6 +1,7 @@
 /* See replayer.h: the thread, when it runs, and when a rolled-back transaction (orphan) is finished. */
 #include "merge/replayer_thread.h"
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
@@ -89,6 +90,7 @@ void replayer_report(struct api_orphans *o)
 
 bool replayer_keep_versions(struct api_orphans *o)
 {
+    replayer_keep_ready(o->server, o->started_us);
     pthread_mutex_lock(&o->lock);
     bool backward = o->backward;
     o->backward = false;
@@ -221,7 +223,7 @@ static void *replayer_run(void *arg)
 static void on_event(void *arg, enum ledger_event event)
 {
     struct api_orphans *o = arg;
-    if (event != LEDGER_EVENT_ORPHANS && event != LEDGER_EVENT_BACKWARD)
+    if (event != LEDGER_EVENT_ORPHANS && event != LEDGER_EVENT_BACKWARD && event != LEDGER_EVENT_REVIEW)
         return;
     pthread_mutex_lock(&o->lock);
     o->backward |= event == LEDGER_EVENT_BACKWARD;
@@ -235,6 +237,7 @@ int replayer_start(struct api_server *server, struct err *err)
     struct api_orphans *o = mem_zalloc(sizeof(*o));
     pthread_condattr_t attributes;
     o->server = server;
+    o->started_us = clock_wall_us();
     o->wake = true; /* an earlier run may have left some */
     o->conflicts = orphan_conflicts_new(server);
     pthread_mutex_init(&o->lock, NULL);
@@ -252,6 +255,7 @@ int replayer_start(struct api_server *server, struct err *err)
     }
     server->orphans = o;
     api_events_add(server, on_event, o);
+    ledger_review_reorgs(server->ledger, &replayer_reviewed_kind);
     ledger_keep_versions(server->ledger, true);
     return 0;
 }
@@ -261,6 +265,7 @@ void replayer_stop(struct api_server *server)
     struct api_orphans *o = server->orphans;
     if (!o)
         return;
+    ledger_review_reorgs(server->ledger, NULL);
     ledger_keep_versions(server->ledger, false);
     api_events_remove(server, on_event, o);
     pthread_mutex_lock(&o->lock);

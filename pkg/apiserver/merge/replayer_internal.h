@@ -238,6 +238,12 @@ const char *orphan_lost_definition(struct api_server *server, const struct orpha
  * who makes the blocks is behind, it is still too old. */
 bool replayer_write_again(struct api_server *server);
 
+/* ---- replayer_ready.c ---- */
+
+extern const struct resource_key replayer_reviewed_kind; /* for ledger_review_reorgs */
+/* Does the review, if one is due. running_since_us: when this process started, by the wall clock. */
+void replayer_keep_ready(struct api_server *server, int64_t running_since_us);
+
 /* ---- replayer_terms.c ---- */
 
 /* Whether another object has what only one may have, such as a Service's address. */

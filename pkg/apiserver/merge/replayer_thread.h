@@ -62,6 +62,7 @@ struct api_orphans {
     struct api_server *server;
     pthread_t thread;
     struct thread_owner owner;
+    int64_t started_us;   /* by the wall clock */
     pthread_mutex_t lock; /* for the next three, which any thread may set */
     pthread_cond_t cond;
     bool wake, stopping;

@@ -83,6 +83,7 @@ static void hold_begin(struct ledger *ledger, uint64_t fork_rv)
     hold->fork_rv = fork_rv < hold->fork_rv ? fork_rv : hold->fork_rv;
     pthread_mutex_unlock(&ledger->told_lock);
     hold->switched = hold->searched = false;
+    hold->review_height = 0;
     hold_prolong(hold, now);
     atomic_store(&ledger->branch, branch + 2);
 }
@@ -156,7 +157,7 @@ static void hold_end(struct ledger *ledger)
 static bool is_due(struct ledger *ledger, int64_t now_us)
 {
     struct hold *hold = &ledger->hold;
-    if (!is_settled(ledger) && !hold->searched && now_us < hold->latest_us)
+    if (!hold->searched && now_us < hold->latest_us && (!is_settled(ledger) || ledger_awaits_review(ledger)))
         return false;
     if (!hold->searched && hold->switched) {
         hold->searched = true;
