@@ -120,7 +120,8 @@ static int64_t follow_witness(struct partition_agent *a, const struct partition_
     }
     if (!half->begun_us)
         *half = (struct half){clock_mono_us(),
-                              .plan = witness_plan_begin(a->was_majority, state->view.reachable)};
+                              .plan = witness_plan_begin(a->was_majority, state->view.reachable,
+                                                         clock_mono_us() - state->view.heard_us)};
     if (clock_mono_us() < half->probe_us)
         return half->probe_us - clock_mono_us();
     int64_t answered_us = probe(a, state), now_us = clock_mono_us();

@@ -30,26 +30,33 @@ static void test_addresses(void **state)
 
 static void test_when_answers_count(void **state)
 {
-    /* A probe each second: a answered, . not; M the half counts as the majority then. */
+    /* A probe each second: a answered, . not, p this node is paused; M the half counts as the majority then.
+     */
     static const struct {
         bool from_majority;
         uint32_t size;
         const char *answers, *counts;
+        int64_t silence_us;
     } cases[] = {
-        {true, 1, "aa..a", "MMMMM"},
-        {true, 2, "aaaa", "--MM"},
-        {true, 1, "......", "------"},
-        {true, 1, "..aaaaaaaaaaaa", "------------MM"}, /* the switch is back */
-        {false, 1, "aaaaaaaaaaaa", "----------MM"},
-        {true, 1, "a.....aaaaaaaaaaa", "MMMMM-----------M"},
+        {true, 1, "aa..a", "MMMMM", 0},
+        {true, 2, "aaaa", "--MM", 0},
+        {true, 1, "......", "------", 0},
+        {true, 1, "..aaaaaaaaaaaa", "------------MM", 0}, /* the switch is back */
+        {false, 1, "aaaaaaaaaaaa", "----------MM", 0},
+        {true, 1, "a.....aaaaaaaaaaa", "MMMMM-----------M", 0},
+        {true, 1, "aaaa", "--MM", 3 * SECOND_US}, /* it may have been away itself */
+        {true, 1, "appppppaaaaaaaaaaa", "Mpppppp----------M", 0},
     };
     (void)state;
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
-        struct witness_plan plan = witness_plan_begin(cases[i].from_majority, cases[i].size);
+        struct witness_plan plan =
+            witness_plan_begin(cases[i].from_majority, cases[i].size, cases[i].silence_us);
         char counts[32] = "";
         for (size_t t = 0; cases[i].answers[t]; t++) {
             int64_t now_us = (int64_t)(t + 100) * SECOND_US;
-            counts[t] = witness_plan_step(&plan, cases[i].answers[t] == 'a' ? now_us : 0, now_us) ? 'M' : '-';
+            counts[t] = cases[i].answers[t];
+            if (counts[t] != 'p')
+                counts[t] = witness_plan_step(&plan, counts[t] == 'a' ? now_us : 0, now_us) ? 'M' : '-';
         }
         assert_string_equal(counts, cases[i].counts);
     }
