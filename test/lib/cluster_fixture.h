@@ -37,6 +37,7 @@ struct cluster_node {
     int64_t slow_us; /* that a write takes longer than others' */
     bool full;       /* its disk: no write succeeds … */
     bool lacks;      /* … and the last one would have been of a block that others have */
+    bool majority;   /* by a witness */
     int64_t wake_us;
     int64_t ahead_us;                   /* its clock, of the others' */
     struct consensus_evaluate evaluate; /* asked for last; difficulty 0: nothing */
@@ -128,6 +129,7 @@ static inline void cluster_step(struct cluster *c, uint32_t index, struct consen
     struct err err;
     event.now_us = c->now_us + c->nodes[index].ahead_us;
     event.steady_us = c->now_us - CLUSTER_BOOT_US;
+    event.majority = c->nodes[index].majority;
     int rc = consensus_step(c->nodes[index].core, &event, &update, &err);
     if (rc)
         fprintf(stderr, "node %u: %s\n", index, err.message);
@@ -367,6 +369,21 @@ static inline void cluster_join_all(struct cluster *c)
             fprintf(stderr, "node %u cannot register: code %d\n", i, c->codes[token]);
         assert(c->codes[token] == 0 && v.phase == REGISTRY_ACTING);
     }
+}
+
+/* As node 0 sees it, in the slot that has just begun. */
+static inline uint32_t cluster_producer(struct cluster *c)
+{
+    struct consensus_validator all[CLUSTER_MAX];
+    cluster_run(c, 1000000 - c->now_us % 1000000 + CLUSTER_DELAY_US);
+    for (uint32_t i = 0; i < c->count; i++)
+        if (c->nodes[i].core)
+            cluster_step(c, i, (struct consensus_event){.type = CONSENSUS_TICK});
+    size_t count = consensus_validators(c->nodes[0].core, all, CLUSTER_MAX), at = 0;
+    while (at < count && !all[at].producer)
+        at++;
+    assert(at < count);
+    return cluster_node_of(c, all[at].key);
 }
 
 static inline bool cluster_agrees(const struct cluster *c)

@@ -33,6 +33,15 @@ check majority_part_of_the_side 1 -DPART_OF_THE_SIDE
 check majority_false_taint 0 -DFALSE_TAINT
 check majority_claim_first 1 -DFALSE_TAINT -DCLAIM_FIRST
 
+model=$(dirname "$model")/staged.pml
+check staged 0
+check staged_no_adoption 1 -DNO_ADOPTION
+check staged_not_shared 1 -DNOT_SHARED
+
+model=$(dirname "$model")/short_fork.pml
+check short_fork 0
+check short_fork_no_wait 1 -DNO_WAIT
+
 model=$(dirname "$model")/committee.pml
 check committee 0
 check committee_one_liar 0 -DLIARS=4

@@ -8,8 +8,10 @@
 
 #include <assert.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define ASK_BODIES_MAX 64
+#define NEW_FORK_US 1000000 /* the attestations of all connected voters arrive within this time */
 
 struct fork_block fork_block_of(const struct block_header *header, uint32_t set)
 {
@@ -377,6 +379,21 @@ static const struct fork_node *choose_as_majority(struct consensus *c, const str
     return fork_choice_head(c->tree, staged, c->round);
 }
 
+/* A write is acknowledged when a quorum has its block, which is before they have attested to it. So at a new
+ * fork a node stays on its branch for as long as a quorum may be there too. */
+static const struct fork_node *choose_at_new_fork(struct consensus *c, const struct fork_node *start,
+                                                  const struct fork_node *best)
+{
+    const struct fork_node *head = tree_head(c), *common = fork_node_common(head, best);
+    if (common == head || common == best || !fork_node_leads_to(start, common))
+        return best;
+    const struct fork_node *own = step_towards(common, head), *rival = step_towards(common, best);
+    int64_t forked_us = MAX(fork_node_block(own)->time_us, fork_node_block(rival)->time_us);
+    bool is_new = c->now_us < forked_us + NEW_FORK_US + 2 * pace_distance_us(c);
+    bool stays = is_new && pace_live_voters(c) >= consensus_quorum(c) + fork_choice_rivals(c->tree, own);
+    return stays ? fork_choice_head(c->tree, own, c->round) : best;
+}
+
 static const struct fork_node *choose(struct consensus *c)
 {
     const struct fork_node *target = c->switching ? fork_choice_find(c->tree, c->target) : NULL;
@@ -391,6 +408,8 @@ static const struct fork_node *choose(struct consensus *c)
     const struct fork_node *best = fork_choice_head(c->tree, start, c->round);
     if (stage_is_waived(c))
         best = choose_as_majority(c, justified, best);
+    else
+        best = choose_at_new_fork(c, start, best);
     assert(fork_node_leads_to(start, best));
     avoided = choose_avoided(c, best);
     return avoided && fork_node_leads_to(avoided, best) ? choose_other(c, start, avoided) : best;

@@ -220,6 +220,7 @@ struct staged {
     int64_t since_us;  /* it is in the tree */
     int64_t resend_us; /* when to send it to the voters that have not voted for it */
     bool own, expired;
+    bool shared; /* with the voters of a side that has no quorum */
 };
 
 struct stage {
@@ -612,6 +613,7 @@ void pace_note_status(struct consensus *c, const struct message *status);
  */
 bool pace_is_stalled(const struct consensus *c);
 bool pace_quorum_is_live(const struct consensus *c);
+uint32_t pace_live_voters(const struct consensus *c);
 void pace_round_began(struct consensus *c);
 /* After how many rounds to repeat oneself: the further the votes are behind the clock, the more. */
 uint64_t pace_beat(const struct consensus *c);

@@ -71,13 +71,18 @@ uint64_t pace_beat(const struct consensus *c)
     return beat < BEAT_ROUNDS_MAX ? beat : BEAT_ROUNDS_MAX;
 }
 
-bool pace_quorum_is_live(const struct consensus *c)
+uint32_t pace_live_voters(const struct consensus *c)
 {
     uint32_t live = 0;
     const struct member_set *set = c->sets[c->head_set];
     for (const struct member *m = set->members; m < set->members + set->count; m++)
         live += node_votes(c, m->place) && node_is_live(c, m->place);
-    return live >= consensus_quorum(c);
+    return live;
+}
+
+bool pace_quorum_is_live(const struct consensus *c)
+{
+    return pace_live_voters(c) >= consensus_quorum(c);
 }
 
 bool pace_is_stalled(const struct consensus *c)

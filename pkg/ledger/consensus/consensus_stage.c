@@ -162,8 +162,10 @@ struct flight *stage_take(struct consensus *c, const uint8_t hash[HASH_SIZE])
 
 void stage_peer_up(struct consensus *c)
 {
-    for (size_t i = 0; i < c->stage.count; i++)
+    for (size_t i = 0; i < c->stage.count; i++) {
         c->stage.blocks[i].resend_us = c->now_us + c->settings.turn_us;
+        c->stage.blocks[i].shared = false;
+    }
 }
 
 void stage_clock_ran_back(struct consensus *c)
@@ -220,7 +222,17 @@ static bool has_voted_for(const struct consensus *c, uint32_t voter, const uint8
     return false;
 }
 
-/* It is on nobody's chain, so a voter that has missed it cannot fetch it. The pauses double. */
+/* It is on nobody's chain, so a voter that has missed it cannot fetch it. */
+static void send_to_voters(struct consensus *c, const struct block *block, bool metered_too)
+{
+    const struct member_set *set = c->sets[c->head_set];
+    for (const struct member *m = set->members; m < set->members + set->count; m++)
+        if (node_votes(c, m->place) && !has_voted_for(c, m->place, block->header.hash) &&
+            (metered_too || !node_is_metered(c, m->place)))
+            out_send(c, m->place, &(struct message){.type = MESSAGE_BLOCK, .block = (struct block *)block});
+}
+
+/* The pauses double. */
 static void resend(struct consensus *c, const struct fork_node *candidate)
 {
     size_t i = index_of(c, candidate);
@@ -230,11 +242,20 @@ static void resend(struct consensus *c, const struct fork_node *candidate)
         !(staged->own || candidate == justified_node(c)))
         return;
     staged->resend_us = c->now_us + (staged->expired ? timeout_us(c) : llabs(c->now_us - staged->since_us));
-    const struct member_set *set = c->sets[c->head_set];
-    for (const struct member *m = set->members; m < set->members + set->count; m++)
-        if (node_votes(c, m->place) && !has_voted_for(c, m->place, staged->hash) &&
-            (staged->expired || !node_is_metered(c, m->place)))
-            out_send(c, m->place, &(struct message){.type = MESSAGE_BLOCK, .block = (struct block *)block});
+    send_to_voters(c, block, staged->expired);
+}
+
+/* If this side becomes the majority, all its voters have to adopt the same one. */
+static void share(struct consensus *c)
+{
+    const struct fork_node *newest = stage_newest(c, justified_node(c));
+    size_t i = newest ? index_of(c, newest) : c->stage.count;
+    if (i == c->stage.count || c->stage.blocks[i].shared)
+        return;
+    const struct block *block = body_find(c, c->stage.blocks[i].hash);
+    c->stage.blocks[i].shared = true;
+    if (block)
+        send_to_voters(c, block, true);
 }
 
 /* A flight stays while its block is voted for, and once that is released. */
@@ -258,6 +279,8 @@ int stage_act(struct consensus *c, struct err *err)
         unprepare(c);
     if (candidate)
         resend(c, candidate);
+    if (c->tree && !pace_quorum_is_live(c))
+        share(c);
     if (!held || c->stage.prepared || c->flight || c->now_us < c->retry_us || !node_votes(c, c->self) ||
         fork_node_parent(held) != tree_head(c) || !body_find(c, fork_node_block(held)->hash))
         return 0;

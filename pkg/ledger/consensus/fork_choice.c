@@ -266,6 +266,15 @@ const struct fork_node *fork_choice_head(struct fork_choice *fc, const struct fo
     return start;
 }
 
+uint32_t fork_choice_rivals(const struct fork_choice *fc, const struct fork_node *node)
+{
+    uint32_t weight = 0;
+    for (size_t i = 1; i < fc->count; i++)
+        if (fc->nodes[i] != node && fc->nodes[i]->parent == node->parent)
+            weight += fc->nodes[i]->weight;
+    return weight;
+}
+
 /* Drops the nodes that are not marked as kept; the first that is becomes the root. */
 static void nodes_sift(struct fork_choice *fc)
 {

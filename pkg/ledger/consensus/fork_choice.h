@@ -80,6 +80,9 @@ bool fork_choice_is_excluded(const struct fork_choice *fc, uint32_t validator);
 const struct fork_node *fork_choice_head(struct fork_choice *fc, const struct fork_node *start,
                                          uint64_t round);
 
+/* How many attesters the last fork_choice_head has found on the branches of the block's siblings. */
+uint32_t fork_choice_rivals(const struct fork_choice *fc, const struct fork_node *node);
+
 /* Takes a block and all that descends from it out of the tree; it is not the root. */
 void fork_choice_reject(struct fork_choice *fc, const struct fork_node *node);
 

@@ -167,6 +167,46 @@ static void test_a_minority_refuses_programs_and_serves_people(void **state)
     assert_false(shows(2, "program"));
 }
 
+static void set_majority(uint32_t index, bool majority)
+{
+    c->nodes[index].majority = majority;
+    cluster_step(c, index, (struct consensus_event){.type = CONSENSUS_TICK});
+}
+
+/* The other half can justify the block with the vote of one node of this half, which the second has missed.
+ */
+static void test_a_majority_by_the_witness_adopts_what_it_has_voted_for(void **state)
+{
+    (void)state;
+    begin(4);
+    for (uint32_t i = 0; i < 40; i++) {
+        mem_auto char *name = mem_printf("staged%u", i), *later = mem_printf("later%u", i);
+        uint32_t producer = cluster_producer(c), voter = (producer + 2) % 4, other = (producer + 3) % 4;
+        c->linked[producer][other] = false;
+        submit(producer, name, true);
+        cluster_run(c, (int64_t)(i % 8) * CLUSTER_DISK_US);
+        c->linked[producer][other] = true;
+        for (uint32_t k = 0; k < 4; k++)
+            cluster_link(c, (producer + k / 2) % 4, k % 2 ? voter : other, false);
+        cluster_run(c, 2 * SECOND_US);
+
+        set_majority(other, true);
+        size_t token = submit(other, later, false);
+        cluster_run(c, SECOND_US / 2);
+        set_majority(voter, true);
+        cluster_run(c, 2 * SECOND_US);
+        assert_int_equal(c->codes[token], 0);
+
+        for (uint32_t k = 0; k < 4; k++) {
+            cluster_connect(c, k);
+            set_majority(k, false);
+        }
+        cluster_run(c, 40 * SECOND_US);
+        assert_true(cluster_agrees(c));
+        assert_true(shows(0, later));
+    }
+}
+
 static void test_an_idle_cluster_is_silent_afterwards(void **state)
 {
     (void)state;
@@ -187,6 +227,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_teardown(test_what_is_shown_survives_a_partition, teardown),
     cmocka_unit_test_teardown(test_what_is_shown_survives_a_crash, teardown),
     cmocka_unit_test_teardown(test_a_minority_refuses_programs_and_serves_people, teardown),
+    cmocka_unit_test_teardown(test_a_majority_by_the_witness_adopts_what_it_has_voted_for, teardown),
     cmocka_unit_test_teardown(test_an_idle_cluster_is_silent_afterwards, teardown),
 };
 UNIT_MAIN(tests)

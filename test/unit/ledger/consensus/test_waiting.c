@@ -210,7 +210,49 @@ static void test_a_voter_whose_disk_hangs_delays_one_write(void **state)
         assert_int_equal(copies_when_acknowledged(), 3);
 }
 
+static size_t submit_at(uint32_t index)
+{
+    mem_auto char *name = mem_printf("n%zu", c->token_count);
+    return cluster_submit(c, index, cluster_create(c, index, "namespaces", "", name));
+}
+
+/* The producer's messages to one node are lost. That one takes over just when the producer makes a block. */
+static void fork_briefly(size_t tokens[2])
+{
+    uint32_t first = cluster_producer(c), second = (first + 1) % 3;
+    c->linked[first][second] = c->linked[second][first] = false;
+    tokens[0] = submit_at(second);
+    while (!c->nodes[second].writing || c->nodes[second].writing->type != CONSENSUS_PERSIST_BLOCK)
+        cluster_run(c, 100);
+    tokens[1] = submit_at(first);
+    cluster_run(c, 100);
+    c->linked[first][second] = c->linked[second][first] = true;
+}
+
+static void test_an_acknowledged_block_wins_a_short_fork(void **state)
+{
+    (void)state;
+    size_t tokens[2], reorgs = 0;
+    begin(3);
+    for (int i = 0; i < 30; i++) {
+        fork_briefly(tokens);
+        cluster_run(c, 40 * SECOND_US);
+        assert_true(cluster_agrees(c));
+        for (size_t k = 0; k < 2; k++) {
+            const struct consensus_answer *answer = &c->answers[tokens[k]];
+            assert_int_equal(c->codes[tokens[k]], 0);
+            assert_in_range(answer->height, 1, height_of(0));
+            assert_int_equal(c->nodes[0].mem.chain[answer->height].block->header.time_us,
+                             block_time_of_rv(answer->rv));
+        }
+    }
+    for (uint32_t i = 0; i < c->count; i++)
+        reorgs += c->nodes[i].switches;
+    assert_true(reorgs >= 10);
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test_teardown(test_an_acknowledged_block_wins_a_short_fork, teardown),
     cmocka_unit_test_teardown(test_a_peer_that_cannot_store, teardown),
     cmocka_unit_test_teardown(test_a_peer_that_cannot_store_is_not_the_producer, teardown),
     cmocka_unit_test_teardown(test_a_peer_that_returns, teardown),
