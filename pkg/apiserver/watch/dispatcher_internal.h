@@ -144,6 +144,7 @@ struct api_watch {
     bool bookmarks;
     bool in_process;
     bool ordered;      /* the client goes by the versions that it is given, so they must increase */
+    bool exact;        /* a program's: it gets every version or 410, not the difference that a reorg makes */
     uint64_t given_rv; /* the greatest of them */
     struct dispatcher_position position; /* every change up to here is delivered or none of ours */
     struct dispatcher_position entry;    /* from here on the window leads on */

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "codec/json_lean.h"
 #include "context/custom.h"
+#include "context/programs.h"
 #include "context/renewed.h"
 #include "context/rv.h"
 #include "ledger/merging.h"
@@ -344,7 +345,7 @@ static bool runs_back(const struct api_watch *watch)
     const struct dispatcher_event *event = watch->current;
     const struct ledger *ledger = watch->hub->server->ledger;
     bool switched = event->at.branch % 2;
-    if (switched && !watch->in_process && event->at.branch <= ledger_early_branch(ledger))
+    if (switched && (watch->exact || (!watch->in_process && event->at.branch <= ledger_early_branch(ledger))))
         return true;
     bool unordered = switched && event->at.branch <= ledger_unordered_branch(ledger);
     return watch->ordered && (unordered || event->rv < watch->given_rv);
@@ -612,6 +613,16 @@ static int begin(struct api_call *call, struct api_watch *watch, bool initial, u
     return rc;
 }
 
+static bool is_programs(const struct api_call *call, const char *namespace)
+{
+    const struct api_user *user = &call->request->user;
+    if (call->request->in_process || !user_is_program(user) || programs_exempt(call->kind, namespace))
+        return false;
+    struct partition_view view;
+    api_partition_view(call->server, *namespace ? namespace : NULL, &view);
+    return program_needs_majority(call->server, user, &view);
+}
+
 int dispatcher_watch(struct api_call *call, struct api_watch **out)
 {
     struct dispatcher *hub = call->server->hub;
@@ -624,6 +635,7 @@ int dispatcher_watch(struct api_call *call, struct api_watch **out)
     watch->bookmarks = call->request->allow_bookmarks;
     watch->in_process = call->request->in_process;
     watch->ordered = watch->bookmarks && !watch->in_process;
+    watch->exact = is_programs(call, watch->namespace);
     int rc =
         call->kind->virtual_ ? err_set(&call->err, ERR_METHOD, "watch is not supported on this resource") : 0;
     if (!rc)
