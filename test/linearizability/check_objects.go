@@ -52,7 +52,7 @@ func checkObjects(objects map[string][]operation) (counterexamples []string, err
 		for _, o := range objects[name] {
 			input = append(input, porcupine.Operation{Input: o, Call: int64(o.call), Return: o.end()})
 		}
-		switch result, info := porcupine.CheckOperationsVerbose(model, input, searchTimeout); result {
+		switch result, info := porcupine.CheckOperationsVerbose(modelOf(stepFor(objects[name])), input, searchTimeout); result {
 		case porcupine.Illegal:
 			counterexamples = append(counterexamples, explain(objects[name], longestOrder(info)))
 		case porcupine.Unknown:
@@ -76,10 +76,11 @@ func longestOrder(info porcupine.LinearizationInfo) (longest []int) {
 func explain(operations []operation, order []int) string {
 	var text strings.Builder
 	var state register
+	step := stepFor(operations)
 	fmt.Fprintf(&text, "%s is not linearizable. The longest legal order has %d of %d operations, and ends with\n",
 		operations[0].name, len(order), len(operations))
 	for position, index := range order {
-		_, state = state.step(operations[index])
+		_, state = step(state, operations[index])
 		if position >= len(order)-contextLines {
 			fmt.Fprintf(&text, "  %v\n", operations[index])
 		}

@@ -26,7 +26,7 @@ func (s stream) completed() stream {
 // expectViolation: an empty text expects none.
 func expectViolation(t *testing.T, text string, operations []operation, streams ...stream) {
 	t.Helper()
-	found := strings.Join(checkWatches(history{operations, streams}), "\n")
+	found := strings.Join(checkWatches(history{operations: operations, streams: streams}), "\n")
 	if !strings.Contains(found, text) || text == "" && found != "" {
 		t.Errorf("wanted %q, got %q", text, found)
 	}

@@ -60,6 +60,7 @@ type operation struct {
 	response         response
 	client, endpoint int
 	call, done       time.Duration
+	replayed         bool // it went to the endpoint of minority.go
 }
 
 func (o operation) succeeded() bool {
@@ -105,6 +106,7 @@ func (s stream) until() uint64 {
 type history struct {
 	operations []operation // in the order of their calls
 	streams    []stream
+	terms      []term
 }
 
 func (o object) String() string {

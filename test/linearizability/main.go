@@ -22,23 +22,26 @@ func main() {
 	o, err := parseOptions()
 	exitOn(err)
 	fmt.Println("seed", o.seed)
-	h, counts := record(o)
-	fmt.Println(counts)
+	h, r := record(o)
+	fmt.Println(r.tally)
 	if o.output != "" {
 		exitOn(os.WriteFile(o.output, []byte(h.String()), 0o644))
 	}
 	objects := byObject(h.operations)
 	counterexamples, undecided := checkObjects(objects)
-	violations := checkWatches(h)
+	violations := checkTerms(h.terms)
+	if o.minority == 0 {
+		violations = append(violations, checkWatches(h)...)
+	}
 	if len(counterexamples)+len(violations) > 0 {
 		shown := append(counterexamples[:min(len(counterexamples), counterexamplesMax)], violations...)
 		fmt.Println(strings.Join(shown, "\n\n"))
-		fmt.Printf("rejected: %d of %d objects are not linearizable, and %d rules of watches are violated\n",
+		fmt.Printf("rejected: %d of %d objects are not linearizable, and %d rules of watches and Leases are violated\n",
 			len(counterexamples), len(objects), len(violations))
 		os.Exit(exitRejected)
 	}
-	exitOn(errors.Join(undecided, counts.check(o.faults), checkWatchProgress(h.streams, len(o.endpoints), o.faults)))
-	fmt.Printf("accepted: %d objects and %d watches\n", len(objects), len(h.streams))
+	exitOn(errors.Join(undecided, r.progress(), checkWatchProgress(h.streams, len(o.endpoints), o.faults)))
+	fmt.Printf("accepted: %d objects, %d watches and %d terms of a Lease\n", len(objects), len(h.streams), len(h.terms))
 }
 
 func exitOn(err error) {

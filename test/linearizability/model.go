@@ -18,9 +18,11 @@ type register struct {
 	newest  uint64 // the highest version that was shown, also before a deletion
 }
 
-var model = porcupine.Model{
-	Init: func() any { return register{} },
-	Step: func(state, input, _ any) (bool, any) { return state.(register).step(input.(operation)) },
+func modelOf(step func(register, operation) (bool, register)) porcupine.Model {
+	return porcupine.Model{
+		Init: func() any { return register{} },
+		Step: func(state, input, _ any) (bool, any) { return step(state.(register), input.(operation)) },
+	}
 }
 
 // step returns whether the operation's response is possible in this state, and the state after it. An operation with an

@@ -16,11 +16,11 @@ import (
 
 type options struct {
 	*cluster
-	clients            int
+	clients, minority  int
 	duration, patience time.Duration
 	faults             bool
 	seed               uint64
-	output             string
+	output, until      string
 }
 
 func parseOptions() (options, error) {
@@ -31,9 +31,11 @@ func parseOptions() (options, error) {
 	flag.StringVar(&o.namespace, "namespace", "default", "where the ConfigMaps are created; they are not removed")
 	flag.IntVar(&o.clients, "clients", 4, "the number of concurrent clients")
 	flag.DurationVar(&o.duration, "duration", 5*time.Second, "how long the clients run at least")
+	flag.StringVar(&o.until, "until", "", "a `file`: the duration counts from when it exists")
 	flag.DurationVar(&o.patience, "patience", time.Minute, "how much longer they may need for enough successes, and the watches for the last event")
 	flag.DurationVar(&o.timeout, "timeout", 10*time.Second, "the time after which the outcome of a request is unknown")
 	flag.BoolVar(&o.faults, "faults", false, "allow endpoints to be unavailable, and watches to expire")
+	flag.IntVar(&o.minority, "minority", 0, "with -faults: the `number` of an endpoint, from 1, that may answer from its own state")
 	flag.Uint64Var(&o.seed, "seed", uint64(rand.Uint32()), "the seed of the clients' choices")
 	flag.StringVar(&o.output, "output", "", "a `file` for the whole history, as text")
 	flag.Parse()

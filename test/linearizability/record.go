@@ -5,8 +5,10 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"sync"
 	"time"
@@ -19,6 +21,8 @@ const (
 	groupRequestsMax  = 300
 	groupUncertainMax = 8
 )
+
+const untilMax = 5 * time.Minute // the test that should create the file may have failed
 
 type group struct {
 	name    string
@@ -35,9 +39,11 @@ func newGroup(number int) *group {
 
 type recorder struct {
 	options
-	start time.Time
+	start    time.Time
+	election election
 
 	mutex               sync.Mutex
+	waited              time.Duration // for the file of -until
 	operations          []operation
 	tally               *tally
 	group               *group
@@ -45,11 +51,19 @@ type recorder struct {
 	requests, uncertain int // in this group
 }
 
+// progress returns what has not yet succeeded often enough.
+func (r *recorder) progress() error {
+	return errors.Join(r.tally.check(r.faults), r.election.progress(len(r.endpoints)))
+}
+
 // currentGroup returns nil when the run is over. On a busy machine the run is extended until enough has succeeded.
 func (r *recorder) currentGroup() *group {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	if extra := time.Since(r.start) - r.duration; extra >= r.patience || extra >= 0 && r.tally.check(r.faults) == nil {
+	if _, err := os.Stat(r.until); r.until != "" && err != nil {
+		r.waited = min(time.Since(r.start), untilMax)
+	}
+	if extra := time.Since(r.start) - r.waited - r.duration; extra >= r.patience || extra >= 0 && r.progress() == nil {
 		return nil
 	}
 	if r.group == nil || r.requests >= groupRequestsMax || r.uncertain >= groupUncertainMax {
@@ -64,7 +78,11 @@ func (r *recorder) perform(c *connection, o operation) operation {
 	o.call = time.Since(r.start)
 	o.response = c.do(o.request)
 	o.done = time.Since(r.start)
-	r.add(o)
+	if o.endpoint+1 == r.minority {
+		r.add(o.tentative())
+	} else {
+		r.add(o)
+	}
 	if !o.definite() {
 		time.Sleep(retryPause)
 	}
@@ -117,14 +135,14 @@ func (r *recorder) writeMarker(ctx context.Context) {
 	marker := request{verb: apply, group: &group{name: markerName}, name: markerName, value: markerName}
 	for attempt := 0; ctx.Err() == nil; attempt++ {
 		endpoint := attempt % len(r.endpoints)
-		if r.perform(r.connect(endpoint), operation{request: marker, endpoint: endpoint}).definite() {
+		if endpoint+1 != r.minority && r.perform(r.connect(endpoint), operation{request: marker, endpoint: endpoint}).definite() {
 			return
 		}
 	}
 }
 
-func record(o options) (history, *tally) {
-	r := recorder{options: o, tally: newTally(len(o.endpoints))}
+func record(o options) (history, *recorder) {
+	r := &recorder{options: o, tally: newTally(len(o.endpoints))}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	var watching, working sync.WaitGroup
@@ -136,18 +154,22 @@ func record(o options) (history, *tally) {
 		watching.Go(func() { w.follow(ctx) })
 	}
 	r.start = time.Now()
+	r.election.start = r.start
+	electing, endElection := context.WithCancel(ctx)
+	watching.Go(func() { r.election.hold(electing, o.cluster) })
 	for client := range o.clients {
 		working.Go(func() { r.runClient(client) })
 	}
 	working.Wait()
+	endElection()
 	time.AfterFunc(o.patience, cancel)
 	r.writeMarker(ctx)
 	watching.Wait()
 
-	h := history{operations: r.operations}
+	h := history{operations: r.operations, terms: r.election.terms}
 	slices.SortFunc(h.operations, func(a, b operation) int { return cmp.Compare(a.call, b.call) })
 	for _, w := range watchers {
 		h.streams = append(h.streams, w.streams...)
 	}
-	return h, r.tally
+	return h, r
 }

@@ -1,6 +1,6 @@
 # Clients on an agent see one copy of the data. An agent has no API port: its endpoint is the Service "kubernetes", for
-# which its proxy picks a server for each connection.
-. "$ROOT/e2e/linearizability.sh"
+# which its proxy picks a server for each connection. A service account also does while a server fails.
+. "$ROOT/e2e/linearizability_faults.sh"
 . "$ROOT/e2e/agents.sh"
 trap net_finish EXIT
 net_begin 4
@@ -11,3 +11,5 @@ wait_for 60 in_net 4 curl -sf -m 2 --noproxy '*' --cacert ca.pem "$service/ready
 LINEAR_ENTER=(in_net 4)
 LINEAR_ENDPOINTS+=("$service")
 linear_accepted_for_all -duration 10s
+LINEAR_OTHERS=(1 2) LINEAR_VICTIMS=(3)
+linear_accepted_under_faults "${LINEAR_PROGRAM[@]}"
