@@ -46,6 +46,7 @@ struct partition_agent {
     struct half half;
     int64_t catching_up_us; /* since when; 0: it is not */
     uint64_t final_height;  /* of then */
+    uint64_t known_height;  /* of blocks that the others had, and this node has not got; 0: none */
 };
 
 static const struct partition_member *find_self(const struct partition_state *state)
@@ -107,10 +108,23 @@ static void record_use(struct partition_agent *a, const struct partition_state *
     a->half.recorded = !partition_config_update(ledger, PARTITION_WITNESS_USES, node, use, &err);
 }
 
+/* The other half may have acknowledged writes in them. */
+static bool lacks_blocks(struct partition_agent *a, const struct partition_state *state)
+{
+    struct ledger_state chain;
+    ledger_state(a->server->ledger, &chain);
+    if (state->catching_up && chain.behind > a->known_height)
+        a->known_height = chain.behind;
+    if (chain.head_height >= a->known_height || (state->view.majority && !state->half))
+        a->known_height = 0;
+    return a->known_height != 0;
+}
+
 static int64_t follow_witness(struct partition_agent *a, const struct partition_state *state,
                               const char *node)
 {
     struct half *half = &a->half;
+    bool lacks = lacks_blocks(a, state);
     if (!state->half || !*state->witness) {
         if (half->begun_us)
             api_partition_set_witness(a->server, false, 0);
@@ -126,6 +140,14 @@ static int64_t follow_witness(struct partition_agent *a, const struct partition_
         return half->probe_us - clock_mono_us();
     int64_t answered_us = probe(a, state), now_us = clock_mono_us();
     bool counts = witness_plan_step(&half->plan, answered_us, now_us);
+    if (counts && lacks && !half->counted_us) {
+        if (!half->warned)
+            log_warn("partition",
+                     "this half has not caught up with the other, so the witness does not count. If that one "
+                     "is off for good, taint its nodes with " PARTITION_OUT_OF_SERVICE);
+        half->warned = true;
+        counts = false;
+    }
     api_partition_set_witness(a->server, counts, counts || half->counted_us ? half->plan.last_us : 0);
     if (counts != (half->counted_us != 0))
         log_info("partition",

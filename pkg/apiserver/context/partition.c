@@ -63,8 +63,9 @@ static int64_t heard_us(const struct api_partition *p, const struct partition_me
     return p->link.arg ? p->link.heard_us(p->link.arg, peer->key) : p->detached_us ?: now_us;
 }
 
-/* voters has room for REGISTRY_MAX. */
-static struct partition_facts gather_facts(const struct api_partition *p, struct partition_voter *voters)
+/* voters has room for REGISTRY_MAX. returned: whether those that are still catching up count as reachable. */
+static struct partition_facts gather_facts(const struct api_partition *p, struct partition_voter *voters,
+                                           bool returned)
 {
     int64_t now_us = clock_mono_us();
     struct partition_facts facts = {.voters = voters,
@@ -78,8 +79,9 @@ static struct partition_facts gather_facts(const struct api_partition *p, struct
                                     .witness_us = p->witness_us};
     for (const struct partition_member *m = p->members; m < p->members + p->count; m++)
         if (m->voting)
-            voters[facts.count++] = (struct partition_voter){m->reachable, m->out_of_service,
-                                                             m->self ? now_us : heard_us(p, m, now_us)};
+            voters[facts.count++] =
+                (struct partition_voter){m->reachable && (returned || !m->returning), m->out_of_service,
+                                         m->self ? now_us : heard_us(p, m, now_us)};
     return facts;
 }
 
@@ -89,16 +91,36 @@ static void call_on_change(const struct api_partition *p)
         p->on_change(p->on_change_arg);
 }
 
+/* A majority without a quorum goes on by itself until the others have caught up, since they could confirm
+ * nothing before that. */
+static bool decide_without_returning(struct api_partition *p)
+{
+    struct partition_voter voters[REGISTRY_MAX];
+    if (!p->lenient.majority || p->lenient.quorum)
+        return false;
+    const struct partition_facts facts = gather_facts(p, voters, false);
+    const struct partition_view view = partition_decide(&facts, PARTITION_SAFE, 0);
+    if (!view.majority || view.quorum)
+        return false;
+    p->lenient = view;
+    p->half = partition_is_half(&facts);
+    return true;
+}
+
 /* Returns whether this side has become the majority, or ceased to be. */
 static bool decide(struct api_partition *p)
 {
     struct partition_voter voters[REGISTRY_MAX];
-    struct partition_facts facts = gather_facts(p, voters);
+    struct partition_facts facts = gather_facts(p, voters, true);
     bool was_strict = p->strict.majority, was_lenient = p->lenient.majority;
-    p->half = partition_is_half(&facts) && !p->suspended && partition_config_uses(&p->config, PARTITION_SAFE);
-    facts.witness = p->witness = p->witness && p->half;
+    bool uses_witness = !p->suspended && partition_config_uses(&p->config, PARTITION_SAFE);
+    if (!uses_witness || !decide_without_returning(p)) {
+        p->half = uses_witness && partition_is_half(&facts);
+        facts.witness = p->witness && p->half;
+        p->lenient = partition_decide(&facts, PARTITION_SAFE, p->lenient.minority_since_us);
+    }
+    p->witness &= p->half;
     p->strict = partition_decide(&facts, PARTITION_STRICT, p->strict.minority_since_us);
-    p->lenient = partition_decide(&facts, PARTITION_SAFE, p->lenient.minority_since_us);
     ledger_set_majority(p->server->ledger, p->lenient.majority && !p->lenient.quorum);
     p->decided_us = clock_mono_us();
     if (!p->half)
@@ -183,12 +205,14 @@ static void refresh(struct api_partition *p)
     uint32_t reachable = 0, standby = 0, standby_reachable = 0;
     for (size_t i = 0; i < p->roster.count; i++) {
         const struct member_view_member *from = &p->roster.members[i];
-        members[i] = (struct partition_member){
-            .self = from->self,
-            .voting = from->acting,
-            .reachable = from->live,
-            .out_of_service = (from->self || !from->live) && is_out_of_service(p->server->ledger, from->name),
-            .outdated = is_outdated(p, from)};
+        members[i] =
+            (struct partition_member){.self = from->self,
+                                      .voting = from->acting,
+                                      .reachable = from->live,
+                                      .returning = from->returning,
+                                      .out_of_service = (from->self || !from->live || from->returning) &&
+                                                        is_out_of_service(p->server->ledger, from->name),
+                                      .outdated = is_outdated(p, from)};
         memcpy(members[i].name, from->name, sizeof(members[i].name));
         memcpy(members[i].key, from->key, TX_KEY_SIZE);
         reachable += from->acting && from->live;

@@ -34,7 +34,8 @@ struct partition_member {
     char name[254];
     uint8_t key[TX_KEY_SIZE];
     bool self, voting, reachable;
-    bool out_of_service; /* known of this node, and of unreachable ones */
+    bool returning;      /* it is reachable, but has yet to catch up with this node */
+    bool out_of_service; /* known of this node, and of unreachable and returning ones */
     bool outdated;       /* its binary does not know policies, so none is in force */
 };
 

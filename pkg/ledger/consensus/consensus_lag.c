@@ -1,6 +1,8 @@
 /* Lag detection: whether a peer, or this node, is far behind. See consensus_internal.h. */
 #include "consensus/consensus_internal.h"
 
+#include "consensus/holders.h"
+
 #define LAG_BLOCKS 128      /* who lacks more lags, until it is ready again */
 #define LAG_MIN_US 3000000  /* most catch up in that time by themselves */
 #define LAG_MAX_US 60000000 /* who has not by then is not spared any longer */
@@ -21,6 +23,26 @@ bool lag_is_catching_up(const struct consensus *c, const struct node *n)
     bool has_reported = n->have_known || n->have_height;
     return has_reported && n->have_height + READY_BLOCKS < c->head.height &&
            n->final_height <= c->final_height;
+}
+
+static bool is_returning(const struct consensus *c, uint32_t node)
+{
+    const struct node *n = &c->nodes[node];
+    return n->up && !n->indirect && !n->caught_up && n->final_height <= c->final_height;
+}
+
+bool consensus_is_returning(const struct consensus *c, const uint8_t key[TX_KEY_SIZE])
+{
+    uint32_t node = node_find(c, key);
+    return node != NO_NODE && is_returning(c, node);
+}
+
+uint32_t consensus_returning_voters(const struct consensus *c)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < c->direct_count; i++)
+        count += is_returning(c, c->direct[i]) && node_votes(c, c->direct[i]);
+    return count;
 }
 
 bool lag_has_straggler(const struct consensus *c)

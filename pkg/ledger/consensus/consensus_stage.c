@@ -8,6 +8,8 @@
  */
 #include "consensus/consensus_internal.h"
 
+#include "consensus/holders.h"
+
 #include <string.h>
 
 /* There is a delay for the block, and one for each of the two votes. */
@@ -107,12 +109,12 @@ bool stage_is_possible(const struct consensus *c)
 {
     bool pauses = c->stage.failed_us && c->now_us < c->stage.failed_us + timeout_us(c);
     return c->fine_since_us != INT64_MAX && set_sole(c, c->head_set) == NO_NODE && pace_quorum_is_live(c) &&
-           !pauses && !fork_node_is_withheld(justified_node(c));
+           !stage_is_waived(c) && !pauses && !fork_node_is_withheld(justified_node(c));
 }
 
 bool stage_is_waived(const struct consensus *c)
 {
-    return c->majority && !pace_quorum_is_live(c);
+    return c->majority && pace_live_voters(c) < consensus_quorum(c) + consensus_returning_voters(c);
 }
 
 /* ---- coming and going ---- */

@@ -8,6 +8,11 @@
  * chain's block at that height. */
 bool consensus_holds(const struct consensus *c, const uint8_t key[TX_KEY_SIZE], uint64_t height);
 
+/* Whether that validator is connected, but has not come close to this node's head since then. And how many
+ * voters are such. */
+bool consensus_is_returning(const struct consensus *c, const uint8_t key[TX_KEY_SIZE]);
+uint32_t consensus_returning_voters(const struct consensus *c);
+
 /* Up to where finality alone shows that a quorum has applied the chain. A staged block is final before that.
  */
 uint64_t consensus_quorum_final_height(const struct consensus *c);

@@ -14,6 +14,7 @@
  */
 #include "ledger/ledger_internal.h"
 
+#include "consensus/holders.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -111,8 +112,10 @@ static void publish(struct ledger *ledger)
     uint64_t final_height = consensus_final_height(ledger->core);
     if (final_height != atomic_load_explicit(&ledger->final_height, memory_order_relaxed))
         ledger_write_final(ledger, final_height);
-    if (ledger->members_changed) {
+    uint32_t returning = atomic_load(&ledger->majority) ? consensus_returning_voters(ledger->core) : 0;
+    if (ledger->members_changed || returning != ledger->returning_voters) {
         ledger->members_changed = false;
+        ledger->returning_voters = returning;
         ledger_members_refresh(ledger);
         ledger_emit(ledger, LEDGER_EVENT_MEMBERS);
     }

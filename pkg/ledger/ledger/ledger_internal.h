@@ -201,8 +201,9 @@ struct ledger {
     _Atomic uint64_t told_rv;  /* of the head that subscribers know */
     uint64_t finalized_height; /* that the store knows */
     bool members_changed, orphans_new, backward_said;
-    struct program *program; /* what this node says of its own; NULL: nothing yet */
-    bool unsaid;             /* that could not be written: it is said again after the next block */
+    uint32_t returning_voters; /* at the last LEDGER_EVENT_MEMBERS */
+    struct program *program;   /* what this node says of its own; NULL: nothing yet */
+    bool unsaid;               /* that could not be written: it is said again after the next block */
     struct shortcut shortcut;
     int64_t lacked_us; /* monotonic: since when peers lack what follows on lacked_height; 0: they do not */
     uint64_t lacked_height;

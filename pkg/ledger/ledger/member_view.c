@@ -1,6 +1,7 @@
 /* See member_view.h. */
 #include "ledger/member_view.h"
 
+#include "consensus/holders.h"
 #include "base/mem.h"
 #include "consensus/seats.h"
 #include "ledger/ledger_internal.h"
@@ -29,6 +30,7 @@ struct member_view ledger_member_view(struct ledger *ledger)
         member->acting = found[i].acting;
         member->standby = found[i].standby;
         member->live = ledger_counts_as_live(ledger, &found[i]);
+        member->returning = member->live && consensus_is_returning(ledger->core, member->key);
         member->level = v ? v->program.level : 0;
         member->common_height = consensus_common_height(ledger->core, member->key);
     }

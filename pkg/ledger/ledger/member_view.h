@@ -9,6 +9,7 @@ struct member_view_member {
     char name[REGISTRY_NAME_MAX]; /* "": the first node, before it has registered */
     uint8_t key[TX_KEY_SIZE];
     bool self, acting, standby, live;
+    bool returning;         /* it is live, but has not caught up with this node since it connected */
     uint32_t level;         /* of its binary; 0: it has not reported one */
     uint64_t common_height; /* the newest block of this node's branch that it has acknowledged */
 };
