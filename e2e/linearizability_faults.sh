@@ -1,4 +1,5 @@
 # Histories of linearizability.sh while servers fail. LINEAR_VICTIMS has their numbers, and LINEAR_OTHERS those of the rest.
+# LINEAR_AGENT goes on reaching all of them.
 . "$ROOT/e2e/linearizability.sh"
 
 linear_voters() { net_acting "${LINEAR_OTHERS[0]}"; }
@@ -20,7 +21,7 @@ linear_outage() {
 linear_fault_cut() {
     local i
     for i in "${LINEAR_VICTIMS[@]}"; do net_lose_gateway "$i"; done
-    net_cut "${LINEAR_OTHERS[*]}" "${LINEAR_VICTIMS[*]}"
+    net_cut "${LINEAR_OTHERS[*]} ${LINEAR_AGENT:-}" "${LINEAR_VICTIMS[*]} ${LINEAR_AGENT:-}"
     linear_outage "$1"
     net_heal
 }
@@ -53,7 +54,7 @@ linear_fault_crash() {
 linear_accepted_under_faults() {
     local fault voters checker i
     voters=$(linear_voters)
-    for fault in ${LINEAR_FAULTS:-cut one_way pause crash}; do
+    for fault in cut one_way pause crash; do
         echo "$fault"
         rm -f repaired
         linear_accepted "$@" -faults -timeout 4s -until repaired &

@@ -11,5 +11,5 @@ wait_for 60 in_net 4 curl -sf -m 2 --noproxy '*' --cacert ca.pem "$service/ready
 LINEAR_ENTER=(in_net 4)
 LINEAR_ENDPOINTS+=("$service")
 linear_accepted_for_all -duration 10s
-LINEAR_OTHERS=(1 2) LINEAR_VICTIMS=(3)
+LINEAR_OTHERS=(1 2) LINEAR_VICTIMS=(3) LINEAR_AGENT=4
 linear_accepted_under_faults "${LINEAR_PROGRAM[@]}"
