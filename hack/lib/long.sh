@@ -15,7 +15,7 @@ RACE_TESTS=(deployment service helm streams volumes heal kept undo trash graphs 
 # What "SUITE TEST" has to match. A test may be in several areas; one that is in none is in the area "other".
 declare -A LONG_AREAS=(
     [agents]='agent|uplink'
-    [api]='fuzz_(admission|cel|codec|http|kind|object|server|stream)_|conformance$|definitions|deadhook|fill|lostwatch|envtest|manager|operator|python|k9s|kubernetes-upgrade|storage-migration|linearizable|patroni'
+    [api]='fuzz_(admission|cel|codec|http|kind|object|server|stream)_|conformance$|definitions|deadhook|fill|lostwatch|envtest|manager|operator|python|k9s|kubernetes-upgrade|storage-migration|linearizable|patroni|cloudnativepg|flux'
     [backup]='backup|/lost$|partial-|recovery|restore'
     [consensus]='clustersim|gossip|ledger|blockstore|fuzz_(chain|consensus|peer|state|validator|renewal)_|byzantine|committee|overlay|metered|walk|/far$|alone|connections|forgotten|longago|irreversible|linearizable'
     [dashboard]='page|graphs|diagnose'
@@ -23,7 +23,7 @@ declare -A LONG_AREAS=(
     [install]='^vm |package|container|tutorial|upgrade|update|downgrade|mixed|import'
     [migration]='/move|plancut|paper_plans'
     [network]='dns|proxy|vip|service|cilium|metallb|ipv6|routed|otherplugin|pod-ranges|named'
-    [partitions]='workloadsim|replay|schedule-|partition|merges|heal$|halves|split|suspicions|elections|leaders|patroni|cut'
+    [partitions]='workloadsim|replay|schedule-|partition|merges|heal$|halves|split|suspicions|elections|leaders|patroni|cloudnativepg|flux|isolated|programs|merge-endpoints|cut'
     [pods]='kubelet|fuzz_cri_|pods$|pod-cert|userns|/dra$|device|resize|fsgroup|driverpod|deployment|streams|apps'
     [security]='lock(s|_)|stolen|rotation|revoke|compromised|exposure|pki|x509|https|owncert'
     [sleep]='zero|sleep'
