@@ -1,53 +1,11 @@
 # Cilium, by its own chart, takes the place of the built-in network and policies on two running nodes: first beside katena's
 # rules for Services, then with its replacement of kube-proxy, then without those rules. Then the built-in ones come back.
-. "$ROOT/e2e/netns.sh"
-. "$ROOT/e2e/replacing.sh"
-. "$ROOT/e2e/plugins.sh"
-replacing_begin 2 cilium
-replacing_own_hosts
-
-# Cilium takes the kernel for its own: it changes settings that have no namespace, and hooks into the sockets of all below the
-# root of control groups. So each node has a group that it takes for that root, and may only read the settings.
-groups=$(findmnt -nf -t cgroup2 -o TARGET)
-fence=$groups/${E2E_DIR##*/}
-trap 'replacing_finish $?; find "$fence" -depth -type d -delete' EXIT
-for i in 1 2; do
-    mkdir -p "$fence/$i"
-    sed 's/[^ ]\+/+&/g' "$fence/cgroup.controllers" >"$fence/cgroup.subtree_control"
-    in_net "$i" mount --mkdir --bind "$fence/$i" /run/groups
-    in_net "$i" mount --bind "$fence/$i" "$groups"
-    in_net "$i" mount --bind -o ro /proc/sys/kernel /proc/sys/kernel
-done
+. "$ROOT/e2e/cilium.sh"
+cilium_begin
 replacing_start
 plugins_service
 pods_start
 
-chart=$REPLACEMENTS/cilium/install/kubernetes/cilium
-cat >values.yaml <<'Y'
-ipam: {mode: kubernetes}
-defaultLBServiceIPAM: none
-# The rest is for the test. Its image has no Envoy, its nodes are not the hosts of process 1, and it may lack SYS_RESOURCE.
-image: {override: katena.local/cilium:1}
-operator: {image: {override: katena.local/cilium:1}, replicas: 1}
-envoy: {nodeSelector: {runs: nowhere}}
-cgroup: {autoMount: {enabled: false}, hostRoot: /run/groups}
-sysctlfix: {enabled: false}
-securityContext:
-  capabilities:
-    ciliumAgent: [CHOWN, KILL, NET_ADMIN, NET_RAW, IPC_LOCK, SYS_ADMIN, DAC_OVERRIDE, FOWNER, SETGID, SETUID, SYSLOG]
-    cleanCiliumState: [NET_ADMIN, SYS_ADMIN]
-rollOutCiliumPods: true
-Y
-# install_cilium [OPTION OF HELM...]
-install_cilium() {
-    replacing_helm upgrade --install cilium "$chart" -n kube-system -f values.yaml "$@" >/dev/null
-    nk 1 -n kube-system rollout status daemonset/cilium deployment/cilium-operator --timeout 15m
-}
-# agent I COMMAND...
-agent() {
-    nk 1 -n kube-system exec -c cilium-agent \
-        "$(nk 1 -n kube-system get pods -l k8s-app=cilium --field-selector "spec.nodeName=node$1" -o name)" -- "${@:2}"
-}
 # Those from before would go on with the old network, or the old programs of the agent.
 pods_anew() {
     nk 1 delete pod/pod1 pod/pod2 --ignore-not-found --grace-period 1 --timeout 5m
@@ -61,10 +19,10 @@ looks_up() {
 }
 
 replacing_configure 'disable: [network, policy]'
-install_cilium
+cilium_deploy
 pods_anew
 check_equal "$(nk 1 get ciliumendpoint pod2 -o 'jsonpath={.status.networking.addressing[0].ipv4}')" "$(address pod2)"
-check_contains "$(agent 2 ls /var/run/cilium/netns)" cni-
+check_contains "$(cilium_agent 2 ls /var/run/cilium/netns)" cni-
 nk 1 expose pod pod2 --name balanced --type LoadBalancer --port 8000 --target-port 80
 nk 1 create ingress web --rule '/*=pod2:80'
 for port in 8000 80; do wait_for 120 curl -sf -m 2 --noproxy '*' "http://10.99.0.1:$port/cgi-bin/who"; done
@@ -72,7 +30,7 @@ for port in 8000 80; do wait_for 120 curl -sf -m 2 --noproxy '*' "http://10.99.0
 echo "policies"
 admits nobody
 wait_for 600 refused # the agent may still be compiling its programs
-check_contains "$(agent 2 cilium-dbg bpf metrics list)" 'Policy denied'
+check_contains "$(cilium_agent 2 cilium-dbg bpf metrics list)" 'Policy denied'
 check_output_lacks 'chain policy' in_net 2 nft list chains ip
 policies_hold
 nk 1 create -f - <<'Y'
@@ -107,8 +65,8 @@ wait_equal 120 10.43.0.80 looks_up pod2
 nk 1 delete ciliumnetworkpolicy/one-name networkpolicy/inside
 
 echo "in the place of kube-proxy"
-for i in 1 2; do check_equal "$(agent "$i" stat -c %i /run/groups)" "$(stat -c %i "$fence/$i")"; done
-install_cilium --set kubeProxyReplacement=true,nodePort.enableHealthCheck=false,bpf.masquerade=true,bpf.hostLegacyRouting=true
+for i in 1 2; do check_equal "$(cilium_agent "$i" stat -c %i /run/groups)" "$(stat -c %i "$CILIUM_CGROUPS/$i")"; done
+cilium_deploy --set kubeProxyReplacement=true,nodePort.enableHealthCheck=false,bpf.masquerade=true,bpf.hostLegacyRouting=true
 pods_anew
 # Here katena's rules would show the pod the node's address.
 for port in 30080 8000; do wait_equal 120 10.99.0.254 outside "10.99.0.2:$port"; done
@@ -116,7 +74,7 @@ wait_for 60 nk 1 exec pod2 -- sh -c 'timeout 5 nc 10.99.0.1 6443 </dev/null' # a
 policies_hold
 
 echo "with disable-kube-proxy"
-install_cilium --set kubeProxyReplacement=true,bpf.masquerade=true,bpf.hostLegacyRouting=true,k8sServiceHost=10.99.0.1,k8sServicePort=6443
+cilium_deploy --set kubeProxyReplacement=true,bpf.masquerade=true,bpf.hostLegacyRouting=true,k8sServiceHost=10.99.0.1,k8sServicePort=6443
 replacing_configure 'disable: [network, policy]' 'disable-kube-proxy: true'
 service_rules() { in_net 1 nft list ruleset 2>/dev/null | grep -cF 10.43.0.80 || true; }
 wait_equal 60 0 service_rules
