@@ -155,8 +155,9 @@ static int commit(struct blockstore *store, const struct block *block, const str
            !memcmp(update->block_hash, block->header.hash, HASH_SIZE));
     struct log_place place;
     const struct draft draft = draft_of_block(store, block, tentative);
-    int rc = block->header.height && block->header.flags ? release_guard_ensure(store, err) : 0;
-    rc = rc ?: begin(store, draft, &place, err);
+    if (block->header.height && block->header.flags && release_guard_ensure(store, err))
+        return ERR_UNAVAILABLE;
+    int rc = begin(store, draft, &place, err);
     if (rc < 0)
         return rc;
     if (lmdb_batch_takes(store, log_record_meaning(draft.type), place.pos))
