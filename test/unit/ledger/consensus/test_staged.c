@@ -79,6 +79,24 @@ static void test_finality_takes_round_trips(void **state)
     }
 }
 
+/* Two links are then under way. If each that is justified caused another vote, none would ever be
+ * consecutive. */
+static void test_a_staged_block_amid_the_votes_for_its_parent(void **state)
+{
+    (void)state;
+    const int64_t vote_us = SECOND_US / 4;
+    begin(4);
+    for (uint32_t i = 0; i < 60; i++) {
+        mem_auto char *person = mem_printf("person%u", i), *program = mem_printf("program%u", i);
+        uint32_t producer = cluster_producer(c);
+        submit(producer, person, false);
+        cluster_run(c, vote_us - c->now_us % vote_us + ((int64_t)i - 30) * STEP_US);
+        size_t token = submit(producer, program, true);
+        cluster_run(c, 20 * CLUSTER_DELAY_US);
+        assert_int_equal(c->codes[token], 0);
+    }
+}
+
 static void test_one_of_two_rivals_succeeds(void **state)
 {
     (void)state;
@@ -223,6 +241,7 @@ static void test_an_idle_cluster_is_silent_afterwards(void **state)
 
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test_teardown(test_finality_takes_round_trips, teardown),
+    cmocka_unit_test_teardown(test_a_staged_block_amid_the_votes_for_its_parent, teardown),
     cmocka_unit_test_teardown(test_one_of_two_rivals_succeeds, teardown),
     cmocka_unit_test_teardown(test_what_is_shown_survives_a_partition, teardown),
     cmocka_unit_test_teardown(test_what_is_shown_survives_a_crash, teardown),
