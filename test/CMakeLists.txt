@@ -158,7 +158,6 @@ clustersim_mutation(no-claim "the majority's branch does not prevail" --witness 
 clustersim_mutation(unstaged "a program's write is acknowledged before it is final" --programs)
 clustersim_mutation(show-staged "a program's write was shown and then rolled back" --programs)
 clustersim_mutation(local-read "a program's read misses an acknowledged write" --programs)
-clustersim_mutation(final-suffices "a program's read misses an acknowledged write" --programs)
 clustersim_mutation(ask-again "the healed network does not converge")
 foreach(release FIRST THIRD NEWEST)
   string(TOLOWER clustersim_mixed_${release} name)

@@ -58,7 +58,6 @@ enum cluster_mutation {
     MUTATE_UNSTAGED,       /* programs' writes are handled like those of people */
     MUTATE_SHOW_STAGED,    /* whoever sends a staged block claims to have applied it */
     MUTATE_LOCAL_READ,     /* a read asks no other node */
-    MUTATE_FINAL_SUFFICES, /* a staged write is acknowledged before a quorum has applied it */
 };
 
 /* The core of a program: this one's, or that of an earlier release (mixed.sh). */

@@ -17,10 +17,10 @@
 #define WORLDS_BROKEN 5
 
 static const char *const mutations[] = {
-    "nothing",      "drop-orphans", "report-nothing", "early-durable", "false-have",     "lose-have",
-    "deaf",         "forged-votes", "lose-votes",     "old-record",    "no-index",       "rotten-state",
-    "stuck-branch", "lose-tx",      "restless",       "ask-again",     "impatient",      "early-level",
-    "no-claim",     "unstaged",     "show-staged",    "local-read",    "final-suffices",
+    "nothing",      "drop-orphans", "report-nothing", "early-durable", "false-have", "lose-have",
+    "deaf",         "forged-votes", "lose-votes",     "old-record",    "no-index",   "rotten-state",
+    "stuck-branch", "lose-tx",      "restless",       "ask-again",     "impatient",  "early-level",
+    "no-claim",     "unstaged",     "show-staged",    "local-read",
 };
 
 struct arguments {

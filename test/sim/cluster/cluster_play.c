@@ -499,11 +499,11 @@ bool cluster_play(struct cluster_world *w)
     cluster_run(w, 1500000);
     if (w->o.bare)
         grow(w);
+    w->members_min = w->o.liars ? 3 * w->o.liars + 1 : 3;
     if (w->o.programs) { /* the level may be raised just before a fault, and then be rolled back */
         cluster_upgrade_finish(w);
         traffic(w, cluster_draw(w, 4) ? 1000000 : 0, 50);
     }
-    w->members_min = w->o.liars ? 3 * w->o.liars + 1 : 3;
     if (w->o.slowness > 1 && !w->o.churn)
         steady_check(w);
     unsigned phases = 2 + cluster_draw(w, 2);

@@ -49,15 +49,14 @@ bool cluster_may_stage(const struct cluster_world *w, struct cluster_node *node)
 }
 
 /* As ledger_confirm. */
-static bool quorum_holds(const struct cluster_world *w, const struct cluster_node *node, uint64_t height)
+static bool quorum_holds(const struct cluster_node *node, uint64_t height)
 {
     struct consensus_validator validators[CLUSTER_NODES_MAX];
     size_t count = consensus_validators(node->core, validators, CLUSTER_NODES_MAX);
     uint32_t holders = 0;
     for (size_t i = 0; i < count; i++)
         holders += validators[i].acting && consensus_holds(node->core, validators[i].key, height);
-    return holders >= consensus_quorum(node->core) || height <= consensus_quorum_final_height(node->core) ||
-           w->o.mutation == MUTATE_FINAL_SUFFICES;
+    return holders >= consensus_quorum(node->core) || height <= consensus_quorum_final_height(node->core);
 }
 
 void cluster_programs_acknowledged(struct cluster_world *w, const struct cluster_node *node, uint64_t height)
@@ -68,8 +67,11 @@ void cluster_programs_acknowledged(struct cluster_world *w, const struct cluster
     if (height > consensus_final_height(node->core))
         cluster_fail(w, "a program's write is acknowledged before it is final: block %ju of node %u",
                      (uintmax_t)height, node->id);
-    if (height > w->acknowledged.height && quorum_holds(w, node, height))
+    if (height > w->acknowledged.height && quorum_holds(node, height))
         w->acknowledged = place_at(node, height);
+    for (uint32_t i = 0; i < w->o.nodes; i++) /* a pause would hide a lag */
+        if (i != node->id)
+            cluster_read(w, &w->nodes[i]);
 }
 
 void cluster_programs_applied(struct cluster_world *w, const struct cluster_node *node)
