@@ -213,15 +213,25 @@ static bool is_kept(const struct cluster_node *node, const uint8_t tx_id[TX_ID_S
 }
 
 /* A block that was had may be left again before others hear of it: its transactions are orphans then. */
+static bool is_in_block(const struct block *block, const uint8_t tx_id[TX_ID_SIZE])
+{
+    for (uint32_t i = 0; block && i < block->header.tx_count; i++)
+        if (memcmp(block->txs[i]->id, tx_id, TX_ID_SIZE) == 0)
+            return true;
+    return false;
+}
+
 static bool is_on_disk(const struct cluster_node *node, const uint8_t tx_id[TX_ID_SIZE])
 {
-    if (is_kept(node, tx_id))
-        return true;
-    for (size_t i = 0; i < node->store.side_count; i++)
-        for (uint32_t k = 0; k < node->store.sides[i]->header.tx_count; k++)
-            if (memcmp(node->store.sides[i]->txs[k]->id, tx_id, TX_ID_SIZE) == 0)
-                return true;
-    return false;
+    struct block *staged = NULL;
+    bool found = is_kept(node, tx_id);
+    for (size_t i = 0; !found && i < node->store.side_count; i++)
+        found = is_in_block(node->store.sides[i], tx_id);
+    if (!found && node->store.staged.len)
+        block_decode(&staged, (const uint8_t *)node->store.staged.data, node->store.staged.len, NULL);
+    found |= is_in_block(staged, tx_id);
+    block_free(staged);
+    return found;
 }
 
 /* One that has reported a head far behind is catching up, and is not waited for. */
