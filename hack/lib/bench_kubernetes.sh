@@ -299,6 +299,7 @@ kubernetes_programs() {
     at_both -n bench create rolebinding program --clusterrole cluster-admin --serviceaccount bench:program
     katena_token=$("$KUBECTL" -n bench create token program)
     kube_token=$("$KUBECTL" "${kube_options[@]}" -n bench create token program)
+    # shellcheck disable=SC2317 # in the place of those that the rates call
     (
         export BENCH_CERT='' BENCH_KEY=''
         katena_load() { BENCH_HOST=$(cluster_host 1) BENCH_PORT=$katena_port BENCH_TOKEN=$katena_token "$load" "$@"; }

@@ -361,19 +361,17 @@ int flight_failed(struct consensus *c, struct err *err)
     struct flight *f = flight_land(c, err);
     if (!f)
         return ERR_INTERNAL;
-    if (f->persist.type == CONSENSUS_PERSIST_RECORD) {
-        c->record_due = true;
-        c->retry_us = c->now_us + RETRY_US;
-    } else if (f->persist.type == CONSENSUS_PERSIST_REWIND) {
-        c->retry_us = c->now_us + RETRY_US;
-    } else if (f->from == NO_NODE) {
+    bool is_block = f->persist.type == CONSENSUS_PERSIST_BLOCK;
+    c->record_due |= f->persist.type == CONSENSUS_PERSIST_RECORD;
+    if (is_block && f->from == NO_NODE)
         own_block_failed(c, &f->batch);
-    } else {
-        body_put(c, f->batch.block, f->from);
+    if (is_block && f->persist.received) { /* an own staged block too: it is final by now */
+        body_put(c, f->batch.block, f->from == NO_NODE ? c->self : f->from);
         f->batch.block = NULL;
         c->head_stale = true;
-        c->retry_us = c->now_us + RETRY_US;
     }
+    if (!is_block || f->persist.received)
+        c->retry_us = c->now_us + RETRY_US;
     flight_unload(c, f);
     return 0;
 }

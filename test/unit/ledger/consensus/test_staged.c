@@ -169,6 +169,24 @@ static void test_what_is_shown_survives_a_crash(void **state)
     strike_everywhere(crash, restart);
 }
 
+static void test_a_producer_that_fails_to_apply_its_block_tries_again(void **state)
+{
+    (void)state;
+    begin(3);
+    uint32_t producer = cluster_producer(c);
+    struct cluster_node *node = &c->nodes[producer];
+    submit(producer, "a", true);
+    while (!node->writing || node->writing->type != CONSENSUS_PERSIST_BLOCK)
+        cluster_run(c, STEP_US);
+    node->full = true;
+    cluster_run(c, CLUSTER_DISK_US);
+    node->full = false;
+    assert_false(shows(producer, "a"));
+    isolate(producer);
+    cluster_run(c, 2 * SECOND_US);
+    assert_true(shows(producer, "a"));
+}
+
 static void test_a_minority_refuses_programs_and_serves_people(void **state)
 {
     (void)state;
@@ -245,6 +263,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_teardown(test_one_of_two_rivals_succeeds, teardown),
     cmocka_unit_test_teardown(test_what_is_shown_survives_a_partition, teardown),
     cmocka_unit_test_teardown(test_what_is_shown_survives_a_crash, teardown),
+    cmocka_unit_test_teardown(test_a_producer_that_fails_to_apply_its_block_tries_again, teardown),
     cmocka_unit_test_teardown(test_a_minority_refuses_programs_and_serves_people, teardown),
     cmocka_unit_test_teardown(test_a_majority_by_the_witness_adopts_what_it_has_voted_for, teardown),
     cmocka_unit_test_teardown(test_an_idle_cluster_is_silent_afterwards, teardown),
