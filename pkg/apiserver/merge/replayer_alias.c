@@ -30,6 +30,7 @@ void orphan_aliases_clear(struct orphan_aliases *aliases)
         free(aliases->items[i].to);
     }
     free(aliases->items);
+    json_decref(aliases->created);
     json_decref(aliases->batch);
     *aliases = (struct orphan_aliases){0};
 }

@@ -44,7 +44,8 @@ struct orphan_conflicts; /* replayer_conflict.c */
 struct orphan_aliases {
     struct orphan_alias *items;
     size_t count;
-    json_t *batch; /* what replayer_batch.c keeps for as long; NULL: nothing */
+    json_t *created; /* a set: the UIDs of the objects that the orphans so far create; NULL: none */
+    json_t *batch;   /* what replayer_batch.c keeps for as long; NULL: nothing */
 };
 
 /* ---- replayer_part.c ---- */

@@ -1,76 +1,90 @@
-/*
- * The same rollout on both sides creates two ReplicaSets of one name, and only the winning side's stays. The
- * garbage collector would delete the pods of the other one, although they may be the only ones that run. So
- * they go to the ReplicaSet that stays, which removes the surplus by its own ranking. See replayer_pass.h.
- */
-#include "merge/replayer_pass.h"
+/* See replayer_owner.h. */
+#include "merge/replayer_owner.h"
 
-#include "base/log.h"
 #include "client/kube.h"
+#include "context/custom_kinds.h"
 #include "merge/replayer_draft.h"
-#include "request/local.h"
+#include "object/selector/selector.h"
 
 #include <string.h>
 
-#define TRIES_MAX 3
-
-static bool was_created_on_branch(const struct merge_plan *plan, const char *uid)
+static bool was_created_on_branch(const struct orphan_aliases *known, const char *uid)
 {
-    for (uint32_t i = 0; i < plan->life_count; i++)
-        if (!strcmp(plan->lives[i].uid, uid))
-            return plan->lives[i].creation != MERGE_NONE;
-    return false;
+    return json_object_get(known->created, uid) != NULL;
 }
 
-static const json_t *template_hash(const json_t *object)
+/* A controller releases what its selector does not match, and nobody would delete that later. So it is with
+ * the pods of a Job, whose selector has its UID. Claims are not selected. */
+static bool would_release(const struct schema_kind *kind, const json_t *owner, const struct orphan_part *part,
+                          const json_t *dependent)
 {
-    return json_at(object, "metadata", "labels", "pod-template-hash");
-}
-
-/* Returns whether it has changed the pod. */
-static bool change_owner(struct pass *pass, json_t *pod)
-{
-    json_t *reference = (json_t *)kube_controller(pod);
-    if (!reference || !template_hash(pod) || kube_deleting(pod))
+    struct selector *selector;
+    bool selects = !strcmp(kind->group, "apps") || !strcmp(kind->group, "batch");
+    if (!selects || !json_at(owner, "spec", "selector") ||
+        !strcmp(part->output->key.resource, "persistentvolumeclaims") ||
+        selector_from_object(&selector, json_at(owner, "spec", "selector"), NULL))
         return false;
-    const char *uid = json_str_or_empty(reference, "uid");
-    const struct resource_key key = {kube_replicasets.group, kube_replicasets.resource, kube_namespace(pod),
+    bool matches = selector_matches_labels(selector, json_at(dependent, "metadata", "labels"));
+    selector_free(selector);
+    return !matches;
+}
+
+static bool redirect_reference(struct api_server *server, const struct orphan_part *part,
+                               const json_t *dependent, json_t *reference)
+{
+    kind_set_auto const struct kind_set *kinds = kinds_now(server->kinds);
+    const struct schema_kind *kind = kind_set_by_api_version(
+        kinds, json_str_or_empty(reference, "apiVersion"), json_str_or_empty(reference, "kind"));
+    if (!kind || kind_rules(kind)->stay_apart)
+        return false;
+    kind = schema_stored(kind);
+    const struct resource_key key = {kind->group, kind->plural,
+                                     kind->namespaced ? part->output->key.namespace : "",
                                      json_str_or_empty(reference, "name")};
-    json_auto_t *owner = orphan_read_object(pass->o->server, &key);
-    if (!owner || !strcmp(kube_uid(owner), uid) || kube_deleting(owner) ||
-        !json_equal(template_hash(owner), template_hash(pod)) || !was_created_on_branch(&pass->plan, uid))
+    if (orphan_exists(server, &key, json_str_or_empty(reference, "uid")))
+        return false;
+    json_auto_t *owner = orphan_read_object(server, &key);
+    if (!owner || kube_deleting(owner) ||
+        (json_bool_at(reference, "controller") && would_release(kind, owner, part, dependent)))
         return false;
     json_set_str(reference, "uid", kube_uid(owner));
     return true;
 }
 
-static int update(struct api_server *server, const json_t *pod, struct err *err)
+static bool redirect_object(struct api_server *server, const struct orphan_aliases *known,
+                            const struct orphan_part *part, json_t *object)
 {
-    static const char *const groups[] = {"system:masters"};
-    const struct client_request request = {.verb = CLIENT_UPDATE,
-                                           .resource = kube_pods,
-                                           .namespace = kube_namespace(pod),
-                                           .name = kube_name(pod),
-                                           .body = pod,
-                                           .in_switch = CLIENT_GO_ON};
-    struct client *client = api_local_client(server, ORPHAN_API_SERVER, groups, 1);
-    int rc = client_do(client, &request, NULL, err);
-    api_local_client_free(client);
-    return rc;
+    bool changed = false;
+    size_t i;
+    json_t *reference;
+    json_array_foreach(json_at(object, "metadata", "ownerReferences"), i, reference)
+    {
+        if (was_created_on_branch(known, json_str_or_empty(reference, "uid")))
+            changed |= redirect_reference(server, part, object, reference);
+    }
+    return changed;
 }
 
-void pass_keep_owned(struct pass *pass, const struct merge_step *step)
+/* Whether no object but this one has its name, and only the abandoned branch has written it. */
+static bool is_only_on_branch(struct api_server *server, const struct orphan_aliases *known,
+                              const struct tx_output *output)
 {
-    const struct merge_object *object = &pass->plan.objects[step->outputs[0].object];
-    if (step->role != MERGE_REPLAY || object->class != MERGE_POD || step->outputs[0].input)
-        return;
-    struct err err;
-    int rc = ERR_CONFLICT;
-    for (int tries = 0; rc == ERR_CONFLICT && tries < TRIES_MAX; tries++) {
-        json_auto_t *pod = orphan_read_object(pass->o->server, &object->key);
-        rc = change_owner(pass, pod) ? update(pass->o->server, pod, &err) : 0;
+    return was_created_on_branch(known, output->uid) &&
+           (orphan_exists(server, &output->key, output->uid) || !orphan_exists(server, &output->key, NULL));
+}
+
+bool orphan_redirect_owners(struct api_server *server, struct orphan_aliases *known, struct orphan_part *part)
+{
+    if (part->policy == ORPHAN_DROP || part->output->lock_len)
+        return false;
+    if (part->verb == REPLAY_CREATE) {
+        known->created = known->created ?: json_object();
+        json_object_set_new(known->created, part->output->uid, json_true());
     }
-    if (rc && rc != ERR_NOT_FOUND)
-        log_warn("replay", "cannot give the pod %s/%s to the ReplicaSet that stays: %s",
-                 object->key.namespace, object->key.name, err.message);
+    bool changed = redirect_object(server, known, part, part->base);
+    changed |= redirect_object(server, known, part, part->orphan);
+    /* It would have come back as it is, and so would each later change by a controller. */
+    if (changed && part->policy == ORPHAN_AS_IS && is_only_on_branch(server, known, part->output))
+        part->policy = ORPHAN_QUIET;
+    return changed;
 }

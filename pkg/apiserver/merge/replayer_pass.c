@@ -209,8 +209,6 @@ static bool run_batch(struct pass *pass, const struct merge_batch *batch)
     while (has_open_steps(pass, batch))
         if (!may_go_on(pass) || !pass_run_round(pass, batch))
             return false;
-    for (uint32_t i = batch->begin; i < batch->end && may_go_on(pass); i++)
-        pass_keep_owned(pass, &pass->plan.steps[pass->plan.order[i]]);
     ledger_merge_stall(o->server->ledger, false);
     if (orphan_conflicts_untold(o->conflicts) > REPLAYER_UNREPORTED_MAX)
         replayer_report(o); /* otherwise the rest comes back first */

@@ -47,10 +47,6 @@ bool pass_run_round(struct pass *pass, const struct merge_batch *batch);
  * node is still unreachable, this removes that pod (replayer_replacement.c). A failure is only logged. */
 void pass_keep_replacement(struct pass *pass, const struct merge_step *step);
 
-/* After the batch of a step. If it has created a pod for a ReplicaSet that both sides have created, this
- * gives the pod to the one that stays (replayer_owner.c). A failure is only logged. */
-void pass_keep_owned(struct pass *pass, const struct merge_step *step);
-
 /* Whether any node may decide about an orphan that does not hold as it is, and not only its signer. */
 bool pass_anyone_decides(const struct pass *pass, const struct tx *tx);
 /* Whether its signer may be about to bring it back. */

@@ -15,6 +15,7 @@
 #include "merge/replayer_eviction.h"
 #include "merge/replayer_lease.h"
 #include "merge/replayer_lock.h"
+#include "merge/replayer_owner.h"
 #include "request/verbs_lock.h"
 
 #include <assert.h>
@@ -390,6 +391,7 @@ static void replay_part(struct orphan_attempt *a, size_t index)
 {
     struct outcome *o = &a->outcomes[index];
     orphan_part_open(a->server, &o->part, a->original, index);
+    orphan_redirect_owners(a->server, a->aliases, &o->part);
     o->tell = o->part.policy == ORPHAN_MERGE;
     if (o->part.policy == ORPHAN_DROP || o->part.policy == ORPHAN_AS_IS)
         return;
@@ -595,6 +597,7 @@ void orphan_tell_past(struct api_server *server, struct orphan_aliases *aliases,
         if (!o->tell)
             continue;
         follow_alias(&a, &o->part);
+        orphan_redirect_owners(server, aliases, &o->part);
         if (!o->part.orphan && o->part.verb != REPLAY_DELETE)
             lost(o, unreadable);
         else if (past->tx && made)

@@ -10,6 +10,7 @@
 #include "blockstore/blockstore.h"
 #include "merge/replayer_batch.h"
 #include "merge/replayer_draft.h"
+#include "merge/replayer_owner.h"
 #include "validator/registry.h"
 
 #define JOIN_US 60000000 /* tried for so long */
@@ -32,6 +33,7 @@ void replayer_sort_out(struct api_orphans *o, struct trial *trial)
         struct orphan_part part;
         orphan_part_open(o->server, &part, trial->tx, i);
         trial->skip_as_is |= orphan_batch_sort(o->server, &o->aliases, &part, trial->fork_rv);
+        trial->skip_as_is |= orphan_redirect_owners(o->server, &o->aliases, &part);
         trial->joins |= registry_is_key(&part.output->key) && !strcmp(trial->tx->verb, "create");
         drop &= part.policy == ORPHAN_DROP;
         trial->tells |= part.policy == ORPHAN_MERGE;
