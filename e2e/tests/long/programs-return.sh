@@ -39,6 +39,14 @@ wait_for 60 grep "has not caught up with the other" "$TEST_DIR/node2.log"
 [ "$(head_of 2)" -lt "$missed" ] || fail "node 2 has caught up too early for this test"
 check_equal "$(net_side 2)" minority
 
+echo "nor after a restart"
+warnings() { grep -c "has not caught up with the other" "$TEST_DIR/node2.log"; }
+net_end 2 KILL
+: >"$TEST_DIR/node2.log"
+net_spawn 2
+wait_equal 120 1 warnings
+check_equal "$(net_side 2)" minority
+
 net_node_start 1
 wait_equal 300 majority net_side 2
 wait_equal 60 majority net_side 1

@@ -113,10 +113,15 @@ static bool lacks_blocks(struct partition_agent *a, const struct partition_state
 {
     struct ledger_state chain;
     ledger_state(a->server->ledger, &chain);
+    if (state->missing_height > a->known_height)
+        a->known_height = state->missing_height;
     if (state->catching_up && chain.behind > a->known_height)
         a->known_height = chain.behind;
     if (chain.head_height >= a->known_height || (state->view.majority && !state->half))
         a->known_height = 0;
+    /* The record is written only when its height no longer tells that blocks are missing. */
+    if (!a->known_height || chain.head_height >= state->missing_height)
+        api_partition_set_missing(a->server, a->known_height);
     return a->known_height != 0;
 }
 

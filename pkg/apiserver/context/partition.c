@@ -47,8 +47,9 @@ struct api_partition {
     int64_t witness_us, shared_us;
     struct partition_view strict, lenient; /* without and with the witness */
     int64_t decided_us;
-    json_t *acknowledged; /* see partition_record.h */
-    json_t *refused;      /* users' names, as members */
+    json_t *acknowledged;    /* see partition_record.h */
+    uint64_t missing_height; /* likewise */
+    json_t *refused;         /* users' names, as members */
     bool unsaved;
     struct partition_link link; /* zeros: none */
     int64_t detached_us;        /* the last contact that was known when the link went */
@@ -363,6 +364,7 @@ static void recall(struct api_partition *p)
     p->strict.minority_since_us = record.contact_us;
     p->lenient.minority_since_us = record.witnessed_us;
     p->acknowledged = record.acknowledged;
+    p->missing_height = record.missing_height;
 }
 
 struct start {
@@ -499,6 +501,7 @@ struct partition_state api_partition_state(struct api_server *server)
                                     .count = p->count,
                                     .view = p->strict,
                                     .catching_up = p->catching_up,
+                                    .missing_height = p->missing_height,
                                     .shared_us = p->shared_us,
                                     .half = p->half};
     snprintf(state.witness, sizeof(state.witness), "%s", partition_config_witness(&p->config) ?: "");
@@ -537,6 +540,15 @@ void api_partition_caught_up(struct api_server *server)
         api_events_emit(server, LEDGER_EVENT_MEMBERS);
 }
 
+void api_partition_set_missing(struct api_server *server, uint64_t height)
+{
+    struct api_partition *p = server->partition;
+    pthread_mutex_lock(&p->lock);
+    p->unsaved |= height != p->missing_height;
+    p->missing_height = height;
+    pthread_mutex_unlock(&p->lock);
+}
+
 int api_partition_save(struct api_server *server, struct err *err)
 {
     struct api_partition *p = server->partition;
@@ -545,7 +557,7 @@ int api_partition_save(struct api_server *server, struct err *err)
     if (p->unsaved && p->count > 1) {
         decide(p);
         record = (struct partition_record){p->strict.heard_us, p->lenient.heard_us,
-                                           json_deep_copy(p->acknowledged)};
+                                           json_deep_copy(p->acknowledged), p->missing_height};
         p->unsaved = false;
     }
     pthread_mutex_unlock(&p->lock);

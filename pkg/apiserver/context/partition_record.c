@@ -38,7 +38,8 @@ bool partition_record_load(struct partition_record *out, const char *data_dir)
     bool whole = json_is_object(acknowledged);
     *out = (struct partition_record){.contact_us = time_of(value, "contact", boot),
                                      .witnessed_us = time_of(value, "witnessed", boot),
-                                     .acknowledged = whole ? json_incref(acknowledged) : json_object()};
+                                     .acknowledged = whole ? json_incref(acknowledged) : json_object(),
+                                     .missing_height = (uint64_t)json_int_or(0, value, "missingHeight")};
     return whole;
 }
 
@@ -51,6 +52,7 @@ int partition_record_save(const struct partition_record *record, const char *dat
     json_set_int(value, "bootTime", clock_wall_us() - clock_mono_us());
     json_set_int(value, "contact", record->contact_us);
     json_set_int(value, "witnessed", record->witnessed_us);
+    json_set_int(value, "missingHeight", (json_int_t)record->missing_height);
     json_dump_buf(&text, value);
     return file_replace_durably(path, text.data, text.len, err);
 }

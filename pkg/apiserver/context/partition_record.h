@@ -15,7 +15,8 @@ struct partition_record {
     /* clock_mono_us of the last contact with a majority, without and with the witness. Before this boot it
      * is negative. */
     int64_t contact_us, witnessed_us;
-    json_t *acknowledged; /* a member's name -> the position of the chain that it had when it was lost */
+    json_t *acknowledged;    /* a member's name -> the position of the chain that it had when it was lost */
+    uint64_t missing_height; /* of a block that a peer had, and this node has not got; 0: none */
 };
 
 /* False: there is none that can be read. out->acknowledged is the caller's in any case. */
