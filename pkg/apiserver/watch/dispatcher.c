@@ -130,22 +130,26 @@ static void wake_all(struct dispatcher *hub, size_t count)
     pthread_cond_broadcast(&hub->woken);
 }
 
-/* Takes the lock for a round of wake calls, of which there is one at a time. */
-static void lock_for_round(struct dispatcher *hub)
+void dispatcher_lock_for_round(struct dispatcher *hub)
 {
     pthread_mutex_lock(&hub->lock);
     while (hub->in_round)
         pthread_cond_wait(&hub->woken, &hub->lock);
 }
 
+void dispatcher_wake_touched(struct dispatcher *hub)
+{
+    wake_all(hub, collect_waking(hub, false, false));
+}
+
 void dispatcher_wake_kind(struct api_server *server, const struct schema_kind *kind)
 {
     struct dispatcher *hub = server->hub;
-    lock_for_round(hub);
+    dispatcher_lock_for_round(hub);
     struct dispatcher_channel *channel = find_channel(hub, kind->group, kind->plural);
     if (channel) {
         channel->touched = true;
-        wake_all(hub, collect_waking(hub, false, false));
+        dispatcher_wake_touched(hub);
     }
     pthread_mutex_unlock(&hub->lock);
 }
@@ -177,7 +181,7 @@ static void on_block(void *arg, uint64_t height, uint64_t head_rv, const struct 
     struct dispatcher *hub = arg;
     int64_t now = clock_mono_us();
     uint64_t branch = ledger_branch(hub->server->ledger);
-    lock_for_round(hub);
+    dispatcher_lock_for_round(hub);
     bool switched = branch != hub->branch, revokes = switched;
     for (size_t i = 0; !revokes && i < count; i++)
         revokes = may_revoke(&changes[i]);
@@ -195,6 +199,7 @@ static void on_block(void *arg, uint64_t height, uint64_t head_rv, const struct 
         dispatcher_listed_compare(hub, changes, count);
         hub->branch = branch;
         hub->switch_rv = head_rv;
+        dispatcher_note_fork(hub);
         pthread_cond_broadcast(&hub->told);
     }
     dispatcher_window_trim(hub, now);
@@ -270,6 +275,7 @@ uint64_t dispatcher_attach(struct dispatcher *hub, struct api_watch *watch)
     if (watch->selects && !channel->selecting++)
         channel->old_since = head;
     watch->entry = (struct dispatcher_position){branch, hub->switch_rv};
+    watch->fork_rv = UINT64_MAX;
     watch->next = channel->watches;
     if (watch->next)
         watch->next->previous = watch;
@@ -322,6 +328,7 @@ void dispatcher_stop(struct api_server *server)
     if (!hub)
         return;
     ledger_subscribe(server->ledger, NULL, NULL);
+    dispatcher_confirm_end(hub);
     /* Whoever reads the watches has stopped before (http_stop, the local clients' ends). */
     while (hub->channels)
         detach(hub, hub->channels, hub->channels->watches);

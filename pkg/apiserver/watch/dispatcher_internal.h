@@ -16,7 +16,7 @@
  * index). So a watch that follows the window crosses over without reading the chain. One that reads the chain
  * begins after them, at switch_rv or later: that is its entry, and until it gets there it cannot use the
  * window, however many reorgs follow. Between a reorg and its publication by the ledger no watch reads the
- * chain, which does not match the window then.
+ * chain, which does not match the window then. A client's watch reads neither beyond hub->confirmed_rv.
  *
  * Locks: hub->lock guards channels, windows and the list of watches. A watch's own state belongs to the
  * thread that reads it. event->lock guards the lazily parsed values and is taken last.
@@ -24,6 +24,7 @@
 #ifndef KATENA_WATCH_DISPATCHER_INTERNAL_H
 #define KATENA_WATCH_DISPATCHER_INTERNAL_H
 
+#include "ledger/read_barrier.h"
 #include "watch/list.h"
 #include "watch/watch.h"
 
@@ -92,18 +93,23 @@ struct dispatcher_channel {
     struct dispatcher_event **window;   /* ring */
     size_t cap, first, count;
     uint64_t awaited_rv; /* the least position of the watches that wait for the head; 0: none does */
+    bool unconfirmed;    /* some watch waits for confirmed_rv to rise */
     bool touched;        /* by the block that is being published */
 };
 
 struct dispatcher {
     struct api_server *server;
     pthread_mutex_t lock;
-    pthread_cond_t woken; /* a round of wake calls has ended */
+    pthread_cond_t woken; /* a round of wake calls, or the barrier, has ended */
     pthread_cond_t told;  /* of a switch, or stopping is set */
     struct dispatcher_channel *channels;
-    uint64_t branch;    /* that the windows are of */
-    uint64_t head_rv;   /* on it */
-    uint64_t switch_rv; /* of the head when it was told: what is older is not in a window of this branch */
+    uint64_t branch;       /* that the windows are of */
+    uint64_t head_rv;      /* on it */
+    uint64_t switch_rv;    /* of the head when it was told: what is older is not in a window of this branch */
+    uint64_t confirmed_rv; /* up to here clients get the events of this branch (dispatcher_confirm.c) */
+    struct dispatcher_position confirming; /* the head when the barrier began */
+    struct ledger_barrier barrier;
+    bool is_confirming;
     size_t window_bytes, window_events; /* over all channels */
     size_t switch_bytes, switch_events; /* those of them that lead from one branch to another */
     struct buf listed;     /* versions that lists have shown in the switch under way (dispatcher_listed.c) */
@@ -171,7 +177,25 @@ struct api_watch {
     bool waking; /* its wake is being called */
     bool bookmark_due;
     struct dispatcher_position passed; /* the position that it has reached in the window */
+    uint64_t fork_rv; /* the oldest fork of the reorgs since position's branch; 0: not all were short forks */
 };
+
+/* dispatcher.c. There is one round of wake calls at a time; the second releases the lock meanwhile. */
+void dispatcher_lock_for_round(struct dispatcher *hub);
+void dispatcher_wake_touched(struct dispatcher *hub);
+
+/* dispatcher_confirm.c; hub->lock is held, except for the last two. Up to where a watch may read the hub's
+ * branch. */
+uint64_t dispatcher_confirmed_rv(const struct api_watch *watch);
+/* When the hub has gone over to a new branch. */
+void dispatcher_note_fork(struct dispatcher *hub);
+/* Moves a watch to the hub's branch if only short forks lie between, and it has given nothing beyond them. */
+void dispatcher_skip_fork(struct api_watch *watch);
+/* A watch has more to read than is confirmed, and will be woken. True: the caller must call the next one. */
+bool dispatcher_confirm_prepare(struct api_watch *watch);
+void dispatcher_confirm(struct dispatcher *hub);
+/* Waits until the barrier has passed. */
+void dispatcher_confirm_end(struct dispatcher *hub);
 
 /* dispatcher_window.c: the window of a channel; hub->lock is held. */
 void dispatcher_window_push(struct dispatcher *hub, struct dispatcher_channel *channel,

@@ -232,7 +232,15 @@ static bool next_past(struct api_watch *watch, struct api_watch_event *out)
 
 /* ---- live ---- */
 
-enum live_result { LIVE_EVENT, LIVE_BEHIND, LIVE_BOOKMARK, LIVE_NOTHING, LIVE_AHEAD, LIVE_LOST };
+enum live_result {
+    LIVE_EVENT,
+    LIVE_BEHIND,
+    LIVE_BOOKMARK,
+    LIVE_NOTHING,
+    LIVE_AHEAD,
+    LIVE_LOST,
+    LIVE_UNCONFIRMED
+};
 
 /* From where on the window has all that a watch needs; the lock is held. */
 static struct dispatcher_position window_since(const struct api_watch *watch)
@@ -287,7 +295,11 @@ static enum live_result compare_with_hub(struct api_watch *watch, struct dispatc
         return LIVE_NOTHING;
     watch->entry = entry;
     *until = dispatcher_before(since, entry) ? entry : since;
-    return LIVE_BEHIND;
+    uint64_t confirmed_rv = dispatcher_confirmed_rv(watch);
+    if (until->rv <= confirmed_rv)
+        return LIVE_BEHIND;
+    until->rv = confirmed_rv;
+    return watch->position.rv < confirmed_rv ? LIVE_BEHIND : LIVE_UNCONFIRMED;
 }
 
 /* All of the window is read; the lock is held. */
@@ -305,20 +317,33 @@ static enum live_result end_of_window(struct api_watch *watch)
     return result;
 }
 
+/* The lock is held. */
+static enum live_result next_of_window(struct api_watch *watch)
+{
+    struct dispatcher_event *event = dispatcher_window_after(watch->channel, watch->position);
+    if (!event)
+        return end_of_window(watch);
+    if (event->at.branch == watch->hub->branch && event->at.rv > dispatcher_confirmed_rv(watch))
+        return LIVE_UNCONFIRMED;
+    watch->current = dispatcher_event_retain(event);
+    watch->passed = watch->position;
+    watch->position = event->at;
+    return LIVE_EVENT;
+}
+
 static enum live_result next_live(struct api_watch *watch, struct dispatcher_position *until)
 {
     struct dispatcher *hub = watch->hub;
     pthread_mutex_lock(&hub->lock);
+    dispatcher_skip_fork(watch);
     enum live_result result = compare_with_hub(watch, until);
-    if (result == LIVE_EVENT && (watch->current = dispatcher_window_after(watch->channel, watch->position))) {
-        dispatcher_event_retain(watch->current);
-        watch->passed = watch->position;
-        watch->position = watch->current->at;
-    } else if (result == LIVE_EVENT) {
-        result = end_of_window(watch);
-    }
-    watch->armed = result == LIVE_NOTHING;
+    if (result == LIVE_EVENT)
+        result = next_of_window(watch);
+    bool confirms = result == LIVE_UNCONFIRMED && dispatcher_confirm_prepare(watch);
+    watch->armed = result == LIVE_NOTHING || result == LIVE_UNCONFIRMED;
     pthread_mutex_unlock(&hub->lock);
+    if (confirms)
+        dispatcher_confirm(hub);
     return result;
 }
 
@@ -360,6 +385,7 @@ static bool next_change(struct api_watch *watch, struct api_watch_event *out)
         struct err err = {0};
         switch (next_live(watch, &until)) {
         case LIVE_NOTHING:
+        case LIVE_UNCONFIRMED:
             return false;
         case LIVE_BOOKMARK:
             give_bookmark(watch, out, watch->kind, false);

@@ -113,6 +113,7 @@ struct hold {
     uint64_t number;        /* 0: nothing is held */
     size_t unsettled;       /* orphans of this switch */
     uint64_t fork_rv;       /* the newest position that all branches have */
+    uint64_t fork_height;   /* of its block */
     bool searched;          /* orphans are waited for no longer: what runs back is written again */
     uint64_t review_height; /* the review waits for the blocks that were known after the replay; 0: not yet */
     struct held_answer *first, **last;
@@ -225,7 +226,7 @@ struct ledger {
     _Atomic uint64_t newest_placing;  /* of any mark: that number, or the next */
     _Atomic uint64_t cleared_placing; /* the same, when the marks were last forgotten */
     _Atomic uint64_t unordered_branch, early_branch;
-    _Atomic uint64_t shown_rv;
+    _Atomic uint64_t shown_rv, short_fork_rv;
     _Atomic int64_t shown_until_us; /* monotonic */
     char *dir, *shown_path, *marks_path, *forks_path;
 

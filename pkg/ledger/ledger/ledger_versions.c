@@ -357,6 +357,11 @@ uint64_t ledger_whole_rv(struct ledger *ledger, const struct resource_key *key)
     return rv;
 }
 
+uint64_t ledger_short_fork_rv(const struct ledger *ledger)
+{
+    return atomic_load(&ledger->short_fork_rv);
+}
+
 uint64_t ledger_early_branch(const struct ledger *ledger)
 {
     return atomic_load(&ledger->early_branch);

@@ -67,7 +67,7 @@ static void hold_prolong(struct hold *hold, int64_t now_us)
     hold->moved = false;
 }
 
-static void hold_begin(struct ledger *ledger, uint64_t fork_rv)
+static void hold_begin(struct ledger *ledger, const struct block_header *fork)
 {
     struct hold *hold = &ledger->hold;
     uint64_t branch = atomic_load(&ledger->branch);
@@ -75,12 +75,15 @@ static void hold_begin(struct ledger *ledger, uint64_t fork_rv)
     pthread_mutex_lock(&ledger->told_lock);
     if (!hold->fold) {
         *hold = (struct hold){
-            .fold = coalescer_new(), .begun_us = now, .answers_us = now + ANSWERS_US, .fork_rv = fork_rv};
+            .fold = coalescer_new(), .begun_us = now, .answers_us = now + ANSWERS_US, .fork_rv = UINT64_MAX};
         hold->number = ++ledger->holds;
         hold->last = &hold->first;
         branch--; /* even to odd; from odd to odd otherwise */
     }
-    hold->fork_rv = fork_rv < hold->fork_rv ? fork_rv : hold->fork_rv;
+    if (block_head_rv(fork) < hold->fork_rv) {
+        hold->fork_rv = block_head_rv(fork);
+        hold->fork_height = fork->height;
+    }
     pthread_mutex_unlock(&ledger->told_lock);
     hold->switched = hold->searched = false;
     hold->review_height = 0;
@@ -123,6 +126,14 @@ static void note_disorder(struct ledger *ledger)
         atomic_store(&ledger->unordered_branch, ledger_branch(ledger));
 }
 
+/* No member has returned since the winning branch began, so it has no reaction to anybody's absence. */
+static bool is_short_fork(struct ledger *ledger, const struct hold *hold)
+{
+    struct block_header first;
+    return !blockstore_header_at(ledger->store, hold->fork_height + 1, &first, NULL) &&
+           ledger_clock_us(ledger) - first.time_us < clock_mono_us() - ledger_last_return_us(ledger);
+}
+
 /* Subscribers are told, then those whose answers waited for it. */
 static void hold_end(struct ledger *ledger)
 {
@@ -139,6 +150,7 @@ static void hold_end(struct ledger *ledger)
     struct state_snapshot *snapshot = ops->snapshot_begin(ledger->store);
     int rc = blockstore_head(ledger->store, &head, &err);
     struct delivery d = {ledger, head.header.height, ops->snapshot_rv(snapshot)};
+    atomic_store(&ledger->short_fork_rv, is_short_fork(ledger, &hold) ? hold.fork_rv : 0);
     atomic_fetch_add(&ledger->branch, 1);
     if (!rc)
         rc = coalescer_difference(hold.fold, ops, snapshot, ledger->told_rv, on_difference, &d, &err);
@@ -451,7 +463,7 @@ static int write_rewind(struct ledger *ledger, uint64_t height, struct err *err)
     ledger_note_rewind(ledger);
     atomic_store(&ledger->switching, true);
     /* Whoever reads history from here on reads another chain than subscribers know. */
-    hold_begin(ledger, block_head_rv(&fork));
+    hold_begin(ledger, &fork);
     ledger->undone_rv = block_head_rv(&head.header);
     rc = blockstore_rewind(ledger->store, height, err);
     ledger_shown_save_marks(ledger);

@@ -27,6 +27,10 @@ uint64_t ledger_whole_rv(struct ledger *ledger, const struct resource_key *key);
 /* The newest odd ledger_branch whose difference was told before its objects were in place; 0: none. */
 uint64_t ledger_early_branch(const struct ledger *ledger);
 
+/* The position of the fork of the reorg that was published last, if that was a short fork among connected
+ * members; otherwise 0. */
+uint64_t ledger_short_fork_rv(const struct ledger *ledger);
+
 /* A version was shown that the chain does not have: what is encoded from now on gets a greater one. */
 void ledger_note_shown(struct ledger *ledger, uint64_t rv);
 

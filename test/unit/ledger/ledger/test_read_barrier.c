@@ -1,80 +1,12 @@
 /* Real ledgers: what a node has when a barrier passes. */
-#include "ledger_cluster.h"
+#include "ledger_barriers.h"
 
 #include "ledger/metered.h"
-#include "ledger/read_barrier.h"
-
-#include <semaphore.h>
-
-struct reader {
-    struct ledger_barrier barrier;
-    sem_t passed;
-};
-
-static void on_passed(struct ledger_barrier *barrier)
-{
-    sem_post(&((struct reader *)barrier)->passed);
-}
-
-static void begin(struct reader *reader, struct ledger *ledger)
-{
-    sem_init(&reader->passed, 0, 0);
-    reader->barrier = (struct ledger_barrier){.passed = on_passed};
-    ledger_barrier_begin(ledger, &reader->barrier);
-}
-
-static void finish(struct reader *reader)
-{
-    sem_wait(&reader->passed);
-    sem_destroy(&reader->passed);
-}
-
-static void pass(struct ledger *ledger)
-{
-    struct reader reader;
-    begin(&reader, ledger);
-    finish(&reader);
-}
-
-static void set_delivery(struct cluster_node *node, bool delivers)
-{
-    if (delivers)
-        pthread_mutex_unlock(&node->delivery_lock);
-    else
-        pthread_mutex_lock(&node->delivery_lock);
-}
-
-/* Whether its barriers wait for an answer. */
-static bool is_in_sync(struct cluster *cluster, void *arg)
-{
-    struct cluster_node *node = arg;
-    struct reader reader;
-    (void)cluster;
-    set_delivery(node, false);
-    begin(&reader, node->ledger);
-    bool waits = sem_trywait(&reader.passed) != 0;
-    set_delivery(node, true);
-    if (waits)
-        finish(&reader);
-    return waits;
-}
 
 static struct cluster *cluster_of_this_release(size_t count)
 {
-    struct err err;
     struct cluster *cluster = cluster_new(count);
-    for (size_t i = 0; i < count; i++)
-        assert_false(ledger_needs_barrier(cluster->nodes[i].ledger)); /* earlier releases are not asked */
-    for (size_t i = 0; i < count; i++) {
-        struct registry_validator v = cluster_validator(&cluster->nodes[i]);
-        v.program = (struct program){.level = PROGRAM_LEVEL, .version = "test"};
-        assert_true(cluster_wait(cluster_agrees, cluster, NULL));
-        if (ledger_ensure_registered(cluster->nodes[i].ledger, &v, &err))
-            fail_msg("%s", err.message);
-    }
-    assert_true(cluster_wait(cluster_agrees, cluster, NULL));
-    for (size_t i = 0; i < count; i++)
-        assert_true(cluster_wait(is_in_sync, cluster, &cluster->nodes[i]));
+    cluster_enable_barriers(cluster);
     return cluster;
 }
 
