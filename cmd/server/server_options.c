@@ -182,43 +182,17 @@ static int parse_cluster_dns(const struct option_value *value, struct err *err)
     return 0;
 }
 
-/* What --disable takes. */
-static const struct {
-    const char *name;
-    const char *in_k3s;
-    unsigned part; /* enum node_part */
-} parts[] = {
-    {"dns", "coredns", NODE_DNS},
-    {"ingress", "traefik", NODE_INGRESS},
-    {"loadbalancer", "servicelb", NODE_LOAD_BALANCER},
-    {"storage", "local-storage", NODE_STORAGE},
-    {"metrics", "metrics-server", NODE_METRICS},
-    {"network", "flannel", NODE_NETWORK},
-    {"policy", "network-policy", NODE_POLICY},
-    {"helm", "helm-controller", NODE_HELM},
-    {"image-sharing", "embedded-registry", NODE_IMAGE_SHARING},
-    {"multicast", "multicast", NODE_MULTICAST},
-    {"tunnel", "tunnel", NODE_TUNNEL},
-    {"service-proxy", "kube-proxy", NODE_SERVICE_PROXY},
-    {"scheduler", "scheduler", NODE_SCHEDULER},
-    {"graphs", "graphs", NODE_GRAPHS},
-    /* What only k3s installs. */
-    {NULL, "runtimes", 0},
-    {NULL, "gateway-api-crd", 0},
-    {NULL, "ccm", 0},
-};
-
 static int parse_disable(const struct option_value *value, struct err *err)
 {
+    static const char *const only_in_k3s[] = {"runtimes", "gateway-api-crd", "ccm"};
     buf_auto struct buf names = BUF_INIT;
-    for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++) {
-        if ((parts[i].name && !strcmp(parts[i].name, value->text)) || !strcmp(parts[i].in_k3s, value->text)) {
-            value->node->disabled |= parts[i].part;
-            return 0;
-        }
-        if (parts[i].name)
-            buf_printf(&names, " %s", parts[i].name);
-    }
+    bool known = node_part_named(value->text);
+    for (size_t i = 0; i < sizeof(only_in_k3s) / sizeof(*only_in_k3s); i++)
+        known |= !strcmp(only_in_k3s[i], value->text);
+    value->node->disabled |= node_part_named(value->text);
+    if (known)
+        return 0;
+    node_part_names(&names);
     return err_set(err, ERR_INVALID, "names the unknown component \"%s\"; the components are:%s", value->text,
                    buf_str(&names));
 }

@@ -1,10 +1,7 @@
 /*
  * A node: wires all components together, and starts and stops them in order. Every other component knows only
- * those that it works with directly.
- *
- *   start: (joining) -> PKI -> ledger -> peers -> API server -> scheduler, controllers -> (DNS ->
- *          containerd -> service proxy -> kubelet -> ingress) -> manifests, Helm
- *   stop:  the same in reverse; containers, their shims, containerd and haproxy keep running.
+ * those that it works with directly. node_table.c lists them. After a stop, containers, their shims,
+ * containerd and haproxy keep running.
  */
 #ifndef KATENA_NODE_NODE_H
 #define KATENA_NODE_NODE_H
@@ -13,6 +10,7 @@
 #include "alert/alerts.h"
 #include "audit/audit.h"
 #include "backup/options.h"
+#include "base/buf.h"
 #include "base/err.h"
 #include "kubelet/node/registration.h"
 #include "kubelet/settings.h"
@@ -44,6 +42,10 @@ enum node_part {
     NODE_SCHEDULER = 1 << 12,     /* see node_scheduler.h */
     NODE_GRAPHS = 1 << 13,        /* keeps a day of resource usage */
 };
+
+/* The part that --disable names so; 0: none. The second appends all names, each after a space. */
+unsigned node_part_named(const char *name);
+void node_part_names(struct buf *out);
 
 struct node_options {
     const char *data_dir;

@@ -17,7 +17,6 @@
 #include "http/proxy/kubelet_gate.h"
 #include "node/agent_dial.h"
 #include "node/node_follow.h"
-#include "replication/agent_store.h"
 #include "volume/volume.h"
 
 #include <fcntl.h>
@@ -269,7 +268,7 @@ int node_agent_connect(struct node *node, struct err *err)
     node->agent = mem_alloc(sizeof(*node->agent));
     *node->agent =
         (struct node_agent){.lock_fd = -1, .gate = kubelet_gate_new(true), .lock = PTHREAD_MUTEX_INITIALIZER};
-    node->options.disabled |= NODE_MULTICAST | NODE_GRAPHS;
+    node->options.disabled |= NODE_MULTICAST;
     node->options.port = node->options.kubelet_port = 0;
     int rc = node_open_directory(node, err) ?: open_files(node, err) ?: find_identity(node, err);
     if (rc)
@@ -317,24 +316,10 @@ static void on_node(void *arg, enum client_event event, const json_t *own)
     node_agent_end(node, NODE_AGAIN);
 }
 
-static void start_replicas(struct node *node)
-{
-    struct node_agent *a = node->agent;
-    json_auto_t *own = uplink_node(a->uplink);
-    a->replicas = agent_store_start(
-        &(struct agent_store_options){.client = uplink_client(a->uplink),
-                                      .rpc = node->neighbours,
-                                      .blobs = node->blobs,
-                                      .data_dir = node->data_dir,
-                                      .allowed = node_is_allowed(own, AGENT_ALLOW_REPLICAS)});
-}
-
 void node_agent_serve(struct node *node)
 {
     struct node_agent *a = node->agent;
     mem_auto char *selector = mem_printf("metadata.name=%s", node->name);
-    if (!(node->options.disabled & NODE_STORAGE))
-        start_replicas(node);
     set_proxy(a, node->proxy);
     kubelet_gate_set(a->gate, &node->kubelet_ops, node->kubelet);
     a->watch = client_watch_start(a->client, &kube_nodes, NULL, selector, on_node, node);
@@ -352,13 +337,13 @@ void node_agent_disconnect(struct node *node)
     worker_stop(&a->renewer);
     uplink_disconnect(a->uplink);
     peer_rpc_interrupt(node->neighbours);
-    agent_store_stop(a->replicas);
     set_proxy(a, NULL);
 }
 
 void node_agent_free(struct node *node)
 {
     struct node_agent *a = node->agent;
+    blobs_free(node->blobs);
     if (a->uplink) {
         uplink_free(a->uplink);
         worker_free(&a->renewer);
@@ -369,7 +354,6 @@ void node_agent_free(struct node *node)
     kubelet_gate_free(a->gate);
     flow_close(&a->lock_fd);
     json_decref(a->pins);
-    node_follow_free(node);
     free(a->dir);
     free(a->cache_dir);
     free(a->key_file);

@@ -1,6 +1,6 @@
 /*
- * A node that is an agent. It has an uplink in place of the ledger and the API server, and node.c starts the
- * components that run pods on clients of that. For the thread that starts and stops the node.
+ * A node that is an agent. It has an uplink in place of the ledger and the API server, and the components
+ * that run pods get clients of that. For the thread that starts and stops the node.
  */
 #ifndef KATENA_NODE_AGENT_H
 #define KATENA_NODE_AGENT_H
@@ -21,7 +21,6 @@ struct node_agent {
     uint8_t key[UPLINK_KEY_SIZE]; /* of this machine alone: for the cache, and for containers' variables */
     struct uplink *uplink;
     struct kubelet_gate *gate;
-    struct agent_store *replicas;
     struct client *client;
     struct client_watch *watch;                  /* of its Node */
     bool allows_ingress, allows_hardware_labels; /* when it started */

@@ -1,60 +1,160 @@
-/* Starts leader election (ComponentNetworks), and provides it with the state of the nodes. */
-#include "node/node_internal.h"
+/* See node_components.h. */
+#include "node/node_agent.h"
 
 #include "base/mem.h"
-#include "leader_election/component.h"
-#include "ledger/ledger.h"
-#include "ledger/quorum.h"
-#include "request/local.h"
-#include "validator/registry.h"
+#include "base/watchdog.h"
+#include "kubelet/kubelet.h"
 
-static json_t *describe_nodes(void *node)
+#include <assert.h>
+
+struct owned_client {
+    struct client *client;
+    size_t row;
+};
+
+struct node_components {
+    const struct node_table *table;
+    struct buf clients;          /* of struct owned_client */
+    struct watchdog_probe probe; /* of the start or the stop of one component */
+    pthread_mutex_t lock;        /* for changes of the rest, and for other threads */
+    size_t current;              /* the row that is starting */
+    bool begun[NODE_COMPONENTS_MAX], runs[NODE_COMPONENTS_MAX];
+};
+
+static bool is_wanted(const struct node *node, const struct node_component *row)
 {
-    struct ledger *ledger = ((struct node *)node)->ledger;
-    const struct ledger_kind kind = {component_networks.group, component_networks.resource};
-    mem_auto struct ledger_validator *all = mem_alloc(REGISTRY_MAX * sizeof(*all));
-    size_t count = ledger_validators(ledger, all, REGISTRY_MAX);
-    json_t *nodes = json_object();
-    for (size_t i = 0; i < count && i < REGISTRY_MAX; i++)
-        json_object_set_new(nodes, all[i].name,
-                            json_pack("{sb sb sb sb}", "live", all[i].live || all[i].self, "givenUp",
-                                      all[i].given_up, "votes", all[i].acting, "serves",
-                                      all[i].self || !ledger_node_lacks(ledger, all[i].name, &kind)));
-    return nodes;
+    const struct node_options *o = &node->options;
+    unsigned roles = (o->agent ? ROLE_UPLINK : ROLE_CONTROL_PLANE) | (o->control_plane_only ? 0 : ROLE_PODS);
+    return !(row->needs & ~roles) && !(row->unless & o->disabled);
 }
 
-static json_t *directions(void *node, const json_t *names)
+struct client *node_client(struct node *node, const char *user, enum node_rights rights)
 {
-    return api_server_directions(((struct node *)node)->api, names);
+    const char *const groups[] = {rights == RIGHTS_OF_NODE ? "system:nodes" : "system:masters",
+                                  "system:authenticated"};
+    if (node->agent)
+        return uplink_client(node->agent->uplink);
+    mem_auto char *kubelet = rights == RIGHTS_OF_NODE ? mem_printf("system:node:%s", node->name) : NULL;
+    size_t first = rights == RIGHTS_OF_USER;
+    const struct owned_client owned = {
+        api_local_client(node->api, kubelet ?: user, groups + first, 2 - first), node->components->current};
+    buf_append(&node->components->clients, &owned, sizeof(owned));
+    return owned.client;
 }
 
-static int64_t reseated_us(void *node)
+static void free_clients(struct node_components *c, size_t row)
 {
-    return ledger_reach(((struct node *)node)->ledger).reseated_us;
+    const struct owned_client *all = (const void *)c->clients.data;
+    for (size_t i = 0; i < c->clients.len / sizeof(*all); i++)
+        if (all[i].row == row)
+            api_local_client_free(all[i].client);
 }
 
-void node_start_components(struct node *node)
+static bool has_work(void *arg)
 {
-    static const char *const groups[] = {"system:authenticated"};
-    node->components_client = api_local_client(node->api, COMPONENTS_USER, groups, 1);
-    struct components_options options = {.client = node->components_client,
-                                         .watch_client = node->controller_client,
-                                         .peers = node->neighbours,
-                                         .blobs = node->blobs,
-                                         .data_dir = node->data_dir,
-                                         .node_name = node->name,
-                                         .checkpoint_limit = node->options.checkpoint_limit,
-                                         .nodes = describe_nodes,
-                                         .directions = directions,
-                                         .reseated_us = reseated_us,
-                                         .arg = node};
-    node->components = components_start(&options);
+    (void)arg;
+    return true;
 }
 
-void node_stop_components(struct node *node)
+/* Until watchdog_remove. */
+static void probe_row(struct node_components *c, const struct node_component *row)
 {
-    if (!node->components)
-        return;
-    components_stop(node->components);
-    api_local_client_free(node->components_client);
+    c->probe = (struct watchdog_probe){.name = row->name, .lock = &c->lock, .has_work = has_work};
+    watchdog_add(&c->probe);
+}
+
+static void set_runs(struct node_components *c, size_t row, bool runs)
+{
+    pthread_mutex_lock(&c->lock);
+    c->begun[row] = true;
+    c->runs[row] = runs;
+    pthread_mutex_unlock(&c->lock);
+}
+
+static int start_row(struct node *node, size_t index, struct err *err)
+{
+    struct node_components *c = node->components;
+    const struct node_component *row = &c->table->rows[index];
+    c->current = index;
+    set_runs(c, index, false);
+    if (!row->may_wait)
+        probe_row(c, row);
+    if (row->start)
+        row->start(node);
+    int rc = row->try_start ? row->try_start(node, err) : 0;
+    watchdog_remove(&c->probe);
+    set_runs(c, index, !rc);
+    return rc;
+}
+
+int node_components_start(struct node *node, const struct node_table *table, struct err *err)
+{
+    int rc = 0;
+    assert(table->count <= NODE_COMPONENTS_MAX);
+    node->components = mem_alloc(sizeof(*node->components));
+    *node->components = (struct node_components){.table = table, .lock = PTHREAD_MUTEX_INITIALIZER};
+    for (size_t i = 0; !rc && i < table->count; i++)
+        if (is_wanted(node, &table->rows[i]))
+            rc = start_row(node, i, err);
+    return rc;
+}
+
+static void stop_rows(struct node *node, bool serve_requests)
+{
+    struct node_components *c = node->components;
+    for (size_t i = c->table->count; i-- > 0;) {
+        const struct node_component *row = &c->table->rows[i];
+        if (!c->begun[i] || row->serves_requests != serve_requests)
+            continue;
+        set_runs(c, i, false);
+        probe_row(c, row);
+        if (row->stop)
+            row->stop(node);
+        free_clients(c, i);
+        watchdog_remove(&c->probe);
+    }
+}
+
+/* Requests are answered to the last, so pods keep their tunnel and their names until then. The kubelet may
+ * take long to end its work, and does so while connections are still let in. */
+static void hand_over(struct node *node)
+{
+    bool listens = node->next && node->api;
+    if (listens)
+        api_server_drain(node->api);
+    kubelet_retire(node->kubelet);
+    if (listens) {
+        node->next->listen_fd = api_server_hand_over(node->api);
+        node->next->kubelet_fd = api_server_take_kubelet_port(node->api);
+    }
+}
+
+void node_components_stop(struct node *node)
+{
+    struct node_components *c = node->components;
+    const struct node_component *rows = c->table->rows;
+    for (size_t i = c->table->count; i-- > 0;)
+        if (c->begun[i] && rows[i].interrupt)
+            rows[i].interrupt(node);
+    stop_rows(node, false);
+    hand_over(node);
+    stop_rows(node, true);
+    for (size_t i = c->table->count; i-- > 0;)
+        if (c->begun[i] && rows[i].free)
+            rows[i].free(node);
+    buf_free(&c->clients);
+    pthread_mutex_destroy(&c->lock);
+    free(c);
+}
+
+json_t *node_components_report(void *node)
+{
+    struct node_components *c = ((struct node *)node)->components;
+    json_t *report = json_object();
+    pthread_mutex_lock(&c->lock);
+    for (size_t i = 0; i < c->table->count; i++)
+        if (c->begun[i] && (c->table->rows[i].start || c->table->rows[i].try_start))
+            json_object_set_new(report, c->table->rows[i].name, json_boolean(c->runs[i]));
+    pthread_mutex_unlock(&c->lock);
+    return report;
 }

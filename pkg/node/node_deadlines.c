@@ -6,11 +6,9 @@
 
 #include "base/clock.h"
 #include "base/deadline.h"
-#include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "health/late.h"
-#include "request/local.h"
 
 static int publish(void *arg)
 {
@@ -30,18 +28,13 @@ static int publish(void *arg)
 
 void node_start_deadlines(struct node *node)
 {
-    static const char *const groups[] = {"system:nodes", "system:authenticated"};
-    mem_auto char *user = mem_printf("system:node:%s", node->name);
-    node->deadlines_client = api_local_client(node->api, user, groups, 2);
+    node->deadlines_client = node_client(node, NULL, RIGHTS_OF_NODE);
     node->renewal_deadline = deadline_new("CertificateRenewal", NULL, NULL, NULL);
     node->deadline_monitor = deadline_monitor_start(publish, node);
 }
 
 void node_stop_deadlines(struct node *node)
 {
-    if (!node->deadline_monitor)
-        return;
     deadline_monitor_stop(node->deadline_monitor);
     deadline_free(node->renewal_deadline);
-    api_local_client_free(node->deadlines_client);
 }

@@ -1,15 +1,11 @@
-/*
- * Keeps network plugins from handling the Service kube-dns. It has no endpoints: only the node's own rules
- * route its address (dns/dns.h). A plugin that implements Services itself, as Cilium does, would reject the
- * pods' DNS queries before those rules see them. Kubernetes' label for that case makes it ignore the Service.
- */
+/* Starts and stops the cluster DNS. */
 #include "node/node_internal.h"
 
 #include "base/log.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "dns/dns.h"
 #include "helpers/network.h"
-#include "request/local.h"
 
 #include <string.h>
 
@@ -29,16 +25,40 @@ static int reserve(struct client *client, const char *address, struct err *err)
                         err);
 }
 
-void node_reserve_dns_service(struct node *node)
+/* The Service kube-dns has no endpoints: only the node's own rules route its address (dns/dns.h). A plugin
+ * that implements Services itself, as Cilium does, would reject the pods' DNS queries before those rules see
+ * them. Kubernetes' label for that case makes it ignore the Service. */
+static void reserve_service(struct node *node)
 {
-    static const char *const groups[] = {"system:masters", "system:authenticated"};
-    struct client *client = api_local_client(node->api, "system:katena", groups, 2);
     struct err err;
-    int rc = reserve(client, node->dns_address, &err);
+    int rc = reserve(node_client(node, "system:katena", RIGHTS_OF_ADMIN), node->dns_address, &err);
     if (rc && rc != ERR_NOT_FOUND)
         log_warn("node",
                  "a network plugin may block pods from the cluster DNS until the Service " SERVICE
                  " has the label " NETWORK_PROXY_NAME "=" NETWORK_OWN_PROXY ": %s",
                  err.message);
-    api_local_client_free(client);
+}
+
+int node_start_dns(struct node *node, struct err *err)
+{
+    if (!*node->dns_address)
+        return 0;
+    if (!node->agent && node->options.disabled & (NODE_NETWORK | NODE_SERVICE_PROXY))
+        reserve_service(node);
+    struct dns_options options = {.client = node_client(node, "system:katena:dns", RIGHTS_OF_USER),
+                                  .address = node->dns_address,
+                                  .cluster_cidr = node->pod_ranges,
+                                  .service_cidr = node->service_cidr,
+                                  .data_dir = node->data_dir,
+                                  .datagrams_fd = node->options.dns_fd};
+    node->options.dns_fd = 0;
+    return dns_start(&node->dns, &options, err);
+}
+
+void node_stop_dns(struct node *node)
+{
+    if (node->next)
+        node->next->dns_fd = dns_stop_for_next(node->dns);
+    else
+        dns_stop(node->dns);
 }

@@ -59,8 +59,6 @@ void node_extdns_start(struct node *node)
 
 void node_extdns_stop(struct node *node)
 {
-    if (!node->extdns)
-        return;
     api_events_remove(node->api, on_ledger_event, node->extdns);
     extdns_stop(node->extdns);
 }

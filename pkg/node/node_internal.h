@@ -4,7 +4,7 @@
 
 #include "base/ip.h"
 #include "controller/manager.h"
-#include "node/node.h"
+#include "node/node_components.h"
 #include "node/node_peers.h"
 #include "node/node_record.h"
 #include "node/state_check.h"
@@ -21,6 +21,9 @@
 
 struct node {
     struct node_options options; /* its strings are the caller's until node_start returns, then not used */
+    struct node_components *components;
+    bool reloaded;             /* it follows a node that has handed its sockets over */
+    struct node_options *next; /* during the stop: who takes the sockets over; NULL: nobody */
     char *data_dir;
     char *kubeconfig;
     char name[NODE_NAME_MAX];
@@ -55,8 +58,6 @@ struct node {
     struct peer_rpc *neighbours; /* the API's */
     struct blobs *blobs;
     struct client *kubelet_client, *scheduler_client, *controller_client, *proxy_client, *storage_client;
-    struct client *move_client;
-    struct client *dns_client, *ingress_client, *manifests_client, *helm_client;
     pid_t containerd_ahead; /* while it is not supervised yet */
     bool ends_containerd;   /* at the stop, if no containers run: the start has launched it and has not
                                succeeded */
@@ -67,6 +68,7 @@ struct node {
     struct local_volumes *local_volumes;
     struct trash *trash;
     struct replication *keep;
+    struct agent_store *replicas;
     _Atomic int64_t merged_epoch; /* node_merges.c: in which the members have last confirmed a merge, … */
     atomic_bool asks_members;     /* … and whether a thread is asking them */
     struct scheduler *scheduler;
@@ -75,17 +77,12 @@ struct node {
     struct findings_reporter *findings;
     struct hardware_labeler *hardware_labeler;
     struct scorer *scorer;
-    struct components *components;
-    struct client *components_client;
-    struct client *quarantine_client; /* both only if the start found something in quarantine */
-    struct event_recorder *quarantine_events;
+    struct components *leader_election;
+    struct event_recorder *quarantine_events; /* only if the start found something in quarantine */
     struct witness *witness;
-    struct client *witness_client;
     struct settler *settler;
     struct rebalance *balance;
-    struct client *balance_client;
     struct sleeper *sleeper;
-    struct client *sleep_client;
     struct proxy *proxy;
     struct dns *dns;
     struct ingress *ingress;
@@ -95,7 +92,6 @@ struct node {
     struct backup *backup;
     struct backup_service *backup_service;
     struct updater *updater;
-    struct client *backup_client, *update_client;
     struct alerts *alerts;
     struct deadline_monitor *deadline_monitor;
     struct client *deadlines_client;
@@ -122,39 +118,13 @@ int node_await_acceptance(struct node *node, struct err *err);
 /* After the API has stopped (node_handover.c). The result is logged. */
 void node_hand_over(struct node *node);
 
-/* As soon as the data directory is this process' alone (node.c). */
+/* node_runtime.c. containerd starts as soon as the data directory is this process' alone, and ends again if
+ * the node's start fails. */
 void node_start_runtime_ahead(struct node *node);
-
-/* After the control loops, and before them (node_components.c). */
-void node_start_components(struct node *node);
-void node_stop_components(struct node *node);
-
-/* After the scheduler (node_reputation.c). */
-void node_start_reputation(struct node *node);
-
-/* node_quarantine.c. Before the components start. */
-void node_report_quarantine(struct node *node);
-void node_stop_quarantine(struct node *node);
-
-/* After the API, and before it (node_deadlines.c). */
-void node_start_deadlines(struct node *node);
-void node_stop_deadlines(struct node *node);
-
-/* After all components, and before them (node_metrics.c). */
-void node_start_metrics(struct node *node);
-void node_stop_metrics(struct node *node);
-
-/* Starts after the kubelet and the peers, and stops before them (node_witness.c). */
-void node_start_witness(struct node *node);
-void node_stop_witness(struct node *node);
-
-/* After the kubelet, and before it (node_rebalance.c). */
-void node_start_balance(struct node *node);
-void node_stop_balance(struct node *node);
-
-/* After the proxy, and before it (node_sleep.c). */
-void node_start_sleep(struct node *node);
-void node_stop_sleep(struct node *node);
+void node_end_runtime_ahead(struct node *node);
+const char *node_runtime_socket(const struct node *node);
+/* The pods' addresses on this node; NULL: they get their network from somebody else. */
+const char *node_own_network(const struct node *node);
 
 /* Finds the address of the API; and, once the node knows its cluster, the networks and all addresses
  * (node_addresses.c). */
@@ -217,17 +187,9 @@ void node_note_servers(const struct node *node, const json_t *vips);
 /* A new object with the URL of each server's API, by name. */
 json_t *node_server_urls(void *node);
 
-/* node_tunnel.c. The first two are those of struct proxy_options; arg is the node. */
+/* node_tunnel.c. Those of struct proxy_options; arg is the node. */
 json_t *node_far_nodes(void *arg);
 void node_send_packet(void *arg, const char *to, const void *bytes, size_t len);
-void node_tunnel_start(struct node *node); /* after the proxy, if there is one */
-void node_tunnel_stop(struct node *node);  /* before it */
-
-/* node_storage.c; when the kubelet has written its Node. A failure is logged. */
-void node_settle_storage_class(struct node *node);
-
-/* node_dns.c; where the pods' network is another plugin's. A failure is logged. */
-void node_reserve_dns_service(struct node *node);
 
 /* node_settings.c; once the node knows its cluster. */
 int node_resolve_settings(struct node *node, struct err *err);
@@ -237,5 +199,73 @@ struct certificate_signer node_signer(struct node *node);
 
 /* node_partition.c. Stores the policy and the witness of a new cluster; else warns of options that differ. */
 int node_apply_partition_options(struct node *node, struct err *err);
+
+/* ---- the functions of the rows of node_table.c that have no header of their own ---- */
+
+int node_start_api(struct node *node, struct err *err);
+void node_interrupt_api(struct node *node);
+void node_stop_api(struct node *node);
+void node_make_shared_clients(struct node *node);
+void node_report_quarantine(struct node *node);
+void node_stop_quarantine(struct node *node);
+void node_start_deadlines(struct node *node);
+void node_stop_deadlines(struct node *node);
+int node_start_controllers(struct node *node, struct err *err);
+void node_stop_controllers(struct node *node);
+void node_start_agents(struct node *node);
+void node_stop_agents(struct node *node);
+void node_start_leader_election(struct node *node);
+void node_stop_leader_election(struct node *node);
+void node_start_reputation(struct node *node);
+void node_stop_reputation(struct node *node);
+void node_start_alerts(struct node *node);
+void node_stop_alerts(struct node *node);
+void node_start_billing(struct node *node);
+void node_stop_billing(struct node *node);
+void node_start_trash(struct node *node);
+void node_stop_trash(struct node *node);
+int node_start_dns(struct node *node, struct err *err);
+void node_stop_dns(struct node *node);
+int node_start_runtime(struct node *node, struct err *err);
+void node_stop_runtime(struct node *node);
+int node_start_proxy(struct node *node, struct err *err);
+void node_stop_proxy(struct node *node);
+void node_tunnel_start(struct node *node);
+void node_tunnel_stop(struct node *node);
+void node_start_sleep(struct node *node);
+void node_stop_sleep(struct node *node);
+int node_start_kubelet(struct node *node, struct err *err);
+void node_stop_kubelet(struct node *node);
+void node_start_labeler(struct node *node);
+void node_stop_labeler(struct node *node);
+void node_start_graphs(struct node *node);
+void node_stop_graphs(struct node *node);
+void node_settle_storage_class(struct node *node);
+void node_interrupt_replication(struct node *node);
+void node_start_replication(struct node *node);
+void node_stop_replication(struct node *node);
+void node_start_replica_store(struct node *node);
+void node_stop_replica_store(struct node *node);
+void node_start_local_volumes(struct node *node);
+void node_stop_local_volumes(struct node *node);
+void node_start_ingress(struct node *node);
+void node_stop_ingress(struct node *node);
+void node_start_witness(struct node *node);
+void node_stop_witness(struct node *node);
+void node_start_balance(struct node *node);
+void node_stop_balance(struct node *node);
+void node_start_backup(struct node *node);
+void node_stop_backup(struct node *node);
+void node_free_backup(struct node *node);
+void node_start_manifests(struct node *node);
+void node_stop_manifests(struct node *node);
+void node_start_helm(struct node *node);
+void node_stop_helm(struct node *node);
+void node_start_links(struct node *node);
+void node_stop_links(struct node *node);
+void node_start_updater(struct node *node);
+void node_stop_updater(struct node *node);
+void node_start_metrics(struct node *node);
+void node_stop_metrics(struct node *node);
 
 #endif

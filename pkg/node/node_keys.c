@@ -126,8 +126,6 @@ void node_keys_start(struct node *node)
 
 void node_keys_stop(struct node *node)
 {
-    if (!node->keys)
-        return;
     node->keys->stopping = true;
     api_server_end_waits(node->api);
     pool_stop(node->keys->pool);
@@ -135,8 +133,7 @@ void node_keys_stop(struct node *node)
 
 void node_keys_free(struct node *node)
 {
-    if (node->keys)
-        pool_free(node->keys->pool);
+    pool_free(node->keys->pool);
     free(node->keys);
 }
 

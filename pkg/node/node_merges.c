@@ -126,6 +126,5 @@ struct replication_cluster node_merges_view(struct node *node)
 
 void node_merges_stop(struct node *node)
 {
-    if (node->neighbours)
-        peer_rpc_withdraw(node->neighbours, SERVICE);
+    peer_rpc_withdraw(node->neighbours, SERVICE);
 }

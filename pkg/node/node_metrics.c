@@ -27,6 +27,5 @@ void node_start_metrics(struct node *node)
 
 void node_stop_metrics(struct node *node)
 {
-    if (node->api)
-        api_server_on_metrics(node->api, NULL, NULL);
+    api_server_on_metrics(node->api, NULL, NULL);
 }

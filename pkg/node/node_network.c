@@ -1,6 +1,7 @@
 /* Connects a node to its cluster's peer network: see node_internal.h. */
 #include "node/node_internal.h"
 
+#include "backup/restore.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -415,7 +416,9 @@ int node_join_network(struct node *node, struct err *err)
 {
     if (!node->options.peer_port)
         node->options.peer_port = PEER_PORT;
-    int rc = node_open_directory(node, err) ?: node_agent_check_absent(node->data_dir, err);
+    int rc = restore_check_finished(node->options.data_dir, err) ?: node_open_directory(node, err);
+    if (!rc)
+        rc = node_agent_check_absent(node->data_dir, err);
     if (!rc)
         rc = pki_install_staged(node->data_dir, err);
     if (!rc)
@@ -452,6 +455,7 @@ int node_join_network(struct node *node, struct err *err)
 
 void node_leave_network(struct node *node)
 {
+    node_end_runtime_ahead(node);
     state_check_stop(node->check);
     if (node->cloned && node->ledger)
         node_hand_over(node);
@@ -464,5 +468,4 @@ void node_leave_network(struct node *node)
         ledger_close(node->ledger);
     if (node->pki)
         pki_close(node->pki);
-    node_record_free(&node->record);
 }

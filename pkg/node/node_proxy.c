@@ -1,9 +1,15 @@
-/* The node's callbacks for the service proxy; see node_internal.h. */
-#include "node/node_internal.h"
+/* Starts and stops the service proxy and the ingress proxy. */
+#include "node/node_agent.h"
 
 #include "base/ip_lenient.h"
 #include "base/mem.h"
+#include "client/kube.h"
+#include "cri/containerd.h"
+#include "dns/dns.h"
+#include "helpers/network.h"
+#include "ingress/ingress.h"
 #include "ledger/ledger.h"
+#include "node/node_vip.h"
 #include "validator/registry.h"
 
 #include <string.h>
@@ -49,4 +55,72 @@ json_t *node_peer_addresses(void *arg)
         for (size_t k = 0; k < members[i].address_count; k++)
             json_array_append_new(all, peer_address(members[i].addresses[k]));
     return all;
+}
+
+static void restore_ports(void *arg)
+{
+    const struct node *node = arg;
+    if (node->containerd)
+        containerd_restore_ports(node->containerd);
+}
+
+/* Ways back came with this kind. */
+static bool sends_back(void *arg, const char *name)
+{
+    const struct node *node = arg;
+    const struct ledger_kind kind = {kube_servicecidrs.group, kube_servicecidrs.resource};
+    return !ledger_node_lacks(node->ledger, name, &kind);
+}
+
+int node_start_proxy(struct node *node, struct err *err)
+{
+    bool leaves_services = node->options.disabled & NODE_SERVICE_PROXY;
+    struct proxy_options options = {.client = node->proxy_client,
+                                    .node_name = node->name,
+                                    .data_dir = node->data_dir,
+                                    .pod_cidr = node_own_network(node),
+                                    .cluster_cidr = node->pod_ranges,
+                                    .service_cidr = leaves_services ? NULL : node->service_cidr,
+                                    .leaves_services = leaves_services,
+                                    .api_port = node->options.port,
+                                    .kubelet_port = node->options.kubelet_port,
+                                    .api_address = node->address,
+                                    .peer_port = node->options.peer_port,
+                                    .virtual_ips = node_vip_addresses(node->vip),
+                                    .dns_address = node->dns ? node->dns_address : NULL,
+                                    .dns_port = node->dns ? dns_port(node->dns) : 0,
+                                    .node_ips = node->ips,
+                                    .policies = !(node->options.disabled & NODE_POLICY),
+                                    .rules_lost = restore_ports,
+                                    .sends_back = sends_back,
+                                    .api_ready = node_api_ready,
+                                    .peer_addresses = node_peer_addresses,
+                                    .far_nodes = node_far_nodes,
+                                    .send_packet = node_send_packet,
+                                    .arg = node};
+    if (node->agent)
+        node_agent_adapt_proxy(&options);
+    return proxy_start(&node->proxy, &options, err);
+}
+
+void node_stop_proxy(struct node *node)
+{
+    proxy_stop(node->proxy);
+}
+
+void node_start_ingress(struct node *node)
+{
+    struct ingress_options options = {.client = node_client(node, "system:katena:ingress", RIGHTS_OF_USER),
+                                      .data_dir = node->data_dir,
+                                      .node_name = node->name,
+                                      .disabled = node->options.disabled & NODE_INGRESS,
+                                      .on_agent = node->agent != NULL,
+                                      .exclusive_hosts = node->options.ingress_exclusive_hosts,
+                                      .virtual_ips = node_vip_addresses(node->vip)};
+    node->ingress = ingress_start(&options);
+}
+
+void node_stop_ingress(struct node *node)
+{
+    ingress_stop(node->ingress);
 }

@@ -7,7 +7,6 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "quarantine/quarantine.h"
-#include "request/local.h"
 
 /* The object of an entry, the caller's; NULL: it is a file, or gone, or cannot be read now. */
 static json_t *check(struct client *client, const json_t *entry)
@@ -43,11 +42,10 @@ static void report(const struct node *node, struct event_recorder *events, const
 
 void node_report_quarantine(struct node *node)
 {
-    static const char *const groups[] = {"system:masters", "system:authenticated"};
     json_auto_t *before = quarantine_list();
     if (!json_array_size(before))
         return;
-    struct client *client = node->quarantine_client = api_local_client(node->api, "system:katena", groups, 2);
+    struct client *client = node_client(node, "system:katena", RIGHTS_OF_ADMIN);
     node->quarantine_events = event_recorder_new(client, "quarantine", node->name);
     for (size_t i = 0; i < json_array_size(before); i++)
         json_decref(check(client, json_array_get(before, i)));
@@ -61,5 +59,4 @@ void node_report_quarantine(struct node *node)
 void node_stop_quarantine(struct node *node)
 {
     event_recorder_free(node->quarantine_events);
-    api_local_client_free(node->quarantine_client);
 }

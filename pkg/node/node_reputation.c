@@ -21,3 +21,8 @@ void node_start_reputation(struct node *node)
     node->scorer = scorer_start(
         &(struct scorer_options){node->controller_client, node->scheduler, describe_members, node->ledger});
 }
+
+void node_stop_reputation(struct node *node)
+{
+    scorer_stop(node->scorer);
+}

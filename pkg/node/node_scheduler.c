@@ -15,7 +15,6 @@
 
 struct scheduler_opt_out {
     struct node *node;
-    struct client *client;
     struct client_watch *watch;
     pthread_mutex_t lock; /* what follows */
     json_t *names;        /* of the nodes that have the option, as members; may be NULL */
@@ -67,20 +66,18 @@ static bool other_member_schedules(void *arg)
 
 int node_start_scheduler(struct node *node, struct err *err)
 {
-    static const char *const groups[] = {"system:masters", "system:authenticated"};
-    struct client *client = api_local_client(node->api, "system:katena", groups, 2);
+    struct client *client = node_client(node, "system:katena", RIGHTS_OF_ADMIN);
+    api_local_client_measure(node->scheduler_client);
     bool disabled = node->options.disabled & NODE_SCHEDULER;
     struct err why;
     if (publish(client, node->name, disabled, &why))
         log_warn("node",
                  "other nodes do not learn whether the scheduler is disabled here until the next start: %s",
                  why.message);
-    if (!disabled) {
-        api_local_client_free(client);
+    if (!disabled)
         return scheduler_start(&node->scheduler, node->scheduler_client, err);
-    }
     struct scheduler_opt_out *o = node->scheduler_opt_out = mem_alloc(sizeof(*o));
-    *o = (struct scheduler_opt_out){.node = node, .client = client, .lock = PTHREAD_MUTEX_INITIALIZER};
+    *o = (struct scheduler_opt_out){.node = node, .lock = PTHREAD_MUTEX_INITIALIZER};
     int rc =
         scheduler_start_conditional(&node->scheduler, node->scheduler_client, other_member_schedules, o, err);
     if (!rc)
@@ -97,7 +94,6 @@ void node_stop_scheduler(struct node *node)
     scheduler_stop(node->scheduler);
     if (!o)
         return;
-    api_local_client_free(o->client);
     json_decref(o->names);
     pthread_mutex_destroy(&o->lock);
     free(o);

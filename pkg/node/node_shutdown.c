@@ -80,8 +80,7 @@ void node_shut_down(struct node *node)
     mem_auto char *volumes = mem_printf("%s/storage", node->data_dir);
     const char *storage_path = node->options.storage_path;
     bool runs_pods = node->kubelet != NULL;
-    node_vip_stop(node->vip, false); /* clients move on before the pods end */
-    node->vip = NULL;
+    node_vip_stop(node);                                   /* clients move on before the pods end */
     if (runs_pods && node_outcome(node) == NODE_REMOVED) { /* its routes get no updates any more */
         ingress_stop(node->ingress);
         node->ingress = NULL;

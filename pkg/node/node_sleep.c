@@ -5,7 +5,6 @@
 #include "codec/json.h"
 #include "helpers/sleep.h"
 #include "node/node_agent.h"
-#include "request/local.h"
 #include "sleep/sleep.h"
 #include "validator/registry.h"
 
@@ -27,13 +26,10 @@ static char *server_of_agent(void *node)
 
 void node_start_sleep(struct node *node)
 {
-    static const char *const groups[] = {"system:authenticated"};
-    if (!node->agent)
-        node->sleep_client = api_local_client(node->api, SLEEP_USER, groups, 1);
     const struct sleeper_options options = {
         .node_name = node->name,
         .reader = node->controller_client,
-        .writer = node->sleep_client,
+        .writer = node->agent ? NULL : node_client(node, SLEEP_USER, RIGHTS_OF_USER),
         .peers = node->neighbours,
         .proxy = node->options.disabled & NODE_SERVICE_PROXY ? NULL : node->proxy,
         .has_older_member = has_older_member,
@@ -44,9 +40,5 @@ void node_start_sleep(struct node *node)
 
 void node_stop_sleep(struct node *node)
 {
-    if (!node->sleeper)
-        return;
     sleeper_stop(node->sleeper);
-    if (node->sleep_client)
-        api_local_client_free(node->sleep_client);
 }

@@ -12,7 +12,6 @@
 #include "codec/json.h"
 #include "helpers/node_features.h"
 #include "object/storage.h"
-#include "request/local.h"
 
 #define NOTE_NAMESPACE "kube-system"
 #define NOTE STORAGE_LOCAL_CLASS "-put-away"
@@ -96,13 +95,11 @@ static int bring_back(struct client *client, struct err *err)
 
 void node_settle_storage_class(struct node *node)
 {
-    static const char *const groups[] = {"system:masters", "system:authenticated"};
-    struct client *client = api_local_client(node->api, "system:katena:storage-class", groups, 2);
+    struct client *client = node_client(node, "system:katena:storage-class", RIGHTS_OF_ADMIN);
     struct err err;
     int rc = node->options.disabled & NODE_STORAGE ? put_away(client, &err) : bring_back(client, &err);
     if (rc && rc != ERR_NOT_FOUND)
         log_warn("node",
                  "the StorageClass " STORAGE_LOCAL_CLASS " is left unchanged until the next start: %s",
                  err.message);
-    api_local_client_free(client);
 }

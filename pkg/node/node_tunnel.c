@@ -61,8 +61,6 @@ void node_tunnel_start(struct node *node)
 
 void node_tunnel_stop(struct node *node)
 {
-    if (node->peers)
-        tunnel_listen(node_peers_handle(node->peers), NULL);
-    if (node->api)
-        agents_listen(node->api->agents, NULL);
+    tunnel_listen(node_peers_handle(node->peers), NULL);
+    agents_listen(node->api->agents, NULL);
 }

@@ -338,13 +338,13 @@ static void on_ledger_event(void *arg, enum ledger_event event)
     eventfd_write(v->changed_fd, 1);
 }
 
-struct node_vip *node_vip_start(struct node *node, bool reloaded)
+void node_vip_start(struct node *node)
 {
     const struct node_options *o = &node->options;
-    struct node_vip *v = mem_zalloc(sizeof(*v));
+    struct node_vip *v = node->vip = mem_zalloc(sizeof(*v));
     v->node = node;
     v->entry = entry_of(o);
-    v->reloaded = reloaded;
+    v->reloaded = node->reloaded;
     v->fitness = (struct vip_fitness){
         .listens = {listens_at(o->bind_address, IP_V4), listens_at(o->bind_address, IP_V6)},
         .serves_ingress = !o->control_plane_only && !(o->disabled & NODE_INGRESS)};
@@ -358,7 +358,6 @@ struct node_vip *node_vip_start(struct node *node, bool reloaded)
                            "metadata.name=" CLUSTER_ADDRESSES_NAME, on_object, v);
     if (!node_vip_follow(v))
         eventfd_write(v->changed_fd, 1);
-    return v;
 }
 
 const json_t *node_vip_addresses(const struct node_vip *v)
@@ -366,10 +365,10 @@ const json_t *node_vip_addresses(const struct node_vip *v)
     return v ? v->vips : NULL;
 }
 
-void node_vip_serve(struct node_vip *v)
+void node_vip_serve(struct node *node)
 {
-    v->serves = true;
-    follow_elections(v);
+    node->vip->serves = true;
+    follow_elections(node->vip);
 }
 
 int node_vip_fd(const struct node_vip *v)
@@ -377,15 +376,23 @@ int node_vip_fd(const struct node_vip *v)
     return v ? v->changed_fd : -1;
 }
 
-void node_vip_stop(struct node_vip *v, bool reloads)
+void node_vip_interrupt(struct node *node)
 {
+    if (!node->next)
+        node_vip_stop(node);
+}
+
+void node_vip_stop(struct node *node)
+{
+    struct node_vip *v = node->vip;
     if (!v)
         return;
+    node->vip = NULL;
     api_events_remove(v->node->api, on_ledger_event, v);
     client_watch_stop(v->nodes_watch);
     client_watch_stop(v->zones_watch);
     client_watch_stop(v->configmap_watch);
-    vip_stop(v->vip, reloads);
+    vip_stop(v->vip, node->next != NULL);
     close(v->changed_fd);
     json_decref(v->vips);
     json_decref(v->reserved);

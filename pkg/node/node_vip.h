@@ -14,14 +14,14 @@ struct node_vip;
 /* Whether the node's own options fit its networks, once they are known. */
 int node_vip_check(const struct node *node, struct err *err);
 
-/* After the control loops, whose client it uses. reloaded: the node before it has ended with `reloads`. */
-struct node_vip *node_vip_start(struct node *node, bool reloaded);
+void node_vip_start(struct node *node);
 /* The array of the cluster's virtual IPs, borrowed until the next call of this header. May be NULL. */
 const json_t *node_vip_addresses(const struct node_vip *v);
 /* When all else runs: the node takes part in the elections. */
-void node_vip_serve(struct node_vip *v);
-/* Before the API stops; see vip_stop. NULL is fine. */
-void node_vip_stop(struct node_vip *v, bool reloads);
+void node_vip_serve(struct node *node);
+/* Clients move on at once, unless another node follows: then the addresses stay for that one. */
+void node_vip_interrupt(struct node *node);
+void node_vip_stop(struct node *node); /* may be called twice */
 
 /* node_vip_follow is due when the descriptor is readable. False: it has to be called again soon. */
 int node_vip_fd(const struct node_vip *v);

@@ -39,29 +39,25 @@ static int request_as(void *node, const json_t *author, const struct client_requ
 
 void node_start_witness(struct node *node)
 {
-    static const char *const groups[] = {"system:authenticated"};
-    node->witness_client = api_local_client(node->api, WITNESS_USER, groups, 1);
-    node->witness = witness_start(&(struct witness_options){.reader = node->controller_client,
-                                                            .writer = node->witness_client,
-                                                            .ledger = node->ledger,
-                                                            .kubelet_ops = &node->kubelet_ops,
-                                                            .kubelet = node->kubelet,
-                                                            .data_dir = node->data_dir,
-                                                            .node_name = node->name,
-                                                            .cluster_cidr = node->pod_ranges,
-                                                            .send = send_note,
-                                                            .request_as = request_as,
-                                                            .arg = node});
+    node->witness =
+        witness_start(&(struct witness_options){.reader = node->controller_client,
+                                                .writer = node_client(node, WITNESS_USER, RIGHTS_OF_USER),
+                                                .ledger = node->ledger,
+                                                .kubelet_ops = &node->kubelet_ops,
+                                                .kubelet = node->kubelet,
+                                                .data_dir = node->data_dir,
+                                                .node_name = node->name,
+                                                .cluster_cidr = node->pod_ranges,
+                                                .send = send_note,
+                                                .request_as = request_as,
+                                                .arg = node});
     if (peers_of(node))
         peers_divert_notes(peers_of(node), WITNESS_NOTE, on_note, node->witness);
 }
 
 void node_stop_witness(struct node *node)
 {
-    if (!node->witness)
-        return;
     if (peers_of(node))
         peers_divert_notes(peers_of(node), WITNESS_NOTE, NULL, NULL);
     witness_stop(node->witness);
-    api_local_client_free(node->witness_client);
 }

@@ -67,7 +67,8 @@ struct api_server {
     struct agents *agents;             /* agents/agents.h */
 
     void (*watch_lost)(void *arg); /* api_options */
-    void *watch_lost_arg;
+    json_t *(*components)(void *arg);
+    void *node_arg;
 
     bool (*members_merged)(void *arg, bool anew); /* api_server_on_merge_gate */
     void *members_arg;

@@ -76,7 +76,7 @@ static void give_up(struct local_watch *watch, const struct api_watch_event *err
     api_watch_close(watch->watch);
     watch->watch = NULL;
     if (watch->has_told && server->watch_lost)
-        server->watch_lost(server->watch_lost_arg);
+        server->watch_lost(server->node_arg);
 }
 
 /* A change lifts the object's quarantine before the callback hears of it. */

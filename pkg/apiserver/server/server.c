@@ -97,7 +97,8 @@ int api_server_start(struct api_server **out, const struct api_options *options,
     server->port = options->port;
     server->listen_fd = options->listen_fd;
     server->watch_lost = options->watch_lost;
-    server->watch_lost_arg = options->watch_lost_arg;
+    server->components = options->components;
+    server->node_arg = options->arg;
     server->kubelet = kubelet_gate_new(options->kubelet_comes);
     pthread_rwlock_init(&server->peers_lock, NULL);
     replay_requests_start(server);

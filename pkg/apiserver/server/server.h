@@ -28,7 +28,10 @@ struct api_options {
     /* An in-process watch has begun anew, and its user may never hear of some deletions: whatever has come
      * from such watches is to be dropped. Any thread; it must only wake somebody. May be NULL. */
     void (*watch_lost)(void *arg);
-    void *watch_lost_arg;
+    /* A new object with whether each component of the node runs, by name, for /readyz. Any thread. May be
+     * NULL. */
+    struct json_t *(*components)(void *arg);
+    void *arg;            /* of both */
     bool aggregates;      /* APIServices are kept and followed, which writes in the background */
     bool has_release_key; /* the node takes signed updates */
     bool kubelet_comes;   /* requests for it wait for api_server_set_kubelet */

@@ -96,16 +96,38 @@ static bool run_checks(struct http_request *request, enum probe probe, struct bu
     return passed;
 }
 
+/* The caller's; NULL: the probe has none. */
+static json_t *components_of(const struct http_request *request, enum probe probe)
+{
+    const struct api_server *server = request->http->server;
+    return probe == READYZ && server->components ? server->components(server->node_arg) : NULL;
+}
+
+/* They are no checks, since the API serves without them. */
+static void put_components(const struct http_request *request, enum probe probe, struct buf *out)
+{
+    json_auto_t *components = components_of(request, probe);
+    const char *name;
+    json_t *runs;
+    json_object_foreach(components, name, runs)
+    {
+        buf_printf(out, json_is_true(runs) ? "[+]%s ok\n" : "warn: %s is not running\n", name);
+    }
+}
+
 static enum MHD_Result reply_all(struct http_request *request, enum probe probe)
 {
     struct buf body = BUF_INIT;
     bool passed = run_checks(request, probe, &body);
+    bool verbose = !passed || MHD_lookup_connection_value_n(request->mhd, MHD_GET_ARGUMENT_KIND, "verbose", 7,
+                                                            NULL, NULL);
+    if (verbose)
+        put_components(request, probe, &body);
     mem_auto char *partition = probe == READYZ ? quorum_report(request->http->server, NULL) : NULL;
     if (partition) /* it is no check: the node serves its side */
         buf_printf(&body, "warn: %s\n", partition);
     buf_printf(&body, "%s check %s\n", probes[probe], passed ? "passed" : "failed");
-    if (passed &&
-        !MHD_lookup_connection_value_n(request->mhd, MHD_GET_ARGUMENT_KIND, "verbose", 7, NULL, NULL)) {
+    if (!verbose) {
         buf_clear(&body);
         buf_puts(&body, "ok");
     }
@@ -115,14 +137,18 @@ static enum MHD_Result reply_all(struct http_request *request, enum probe probe)
 static enum MHD_Result reply_one(struct http_request *request, enum probe probe)
 {
     const struct check *check = find_check(probe, request->route.check);
-    if (!check) {
+    json_auto_t *components = check ? NULL : components_of(request, probe);
+    const json_t *runs = json_object_get(components, request->route.check);
+    if (!check && !runs) {
         err_set(&request->err, ERR_NOT_FOUND,
                 "the server could not find the requested resource: /%s?verbose names the checks",
                 probes[probe]);
         return http_reply_err(request);
     }
     struct buf body = BUF_INIT;
-    const char *why = failure(request->http, check, probe);
+    const char *why = check                ? failure(request->http, check, probe)
+                      : json_is_true(runs) ? NULL
+                                           : "it is not running";
     if (why)
         buf_printf(&body, "internal server error: %s\n", why);
     else

@@ -1,0 +1,64 @@
+/*
+ * The components of a node, and the loop that starts and stops them (docs/internals/architecture.md). They
+ * start in the order of their table, in node_table.c. A stop has four passes, each in the reverse order:
+ * interrupt; stop, except what requests need; stop the rest, after the sockets have been handed over; free.
+ *
+ * Threads: the one that starts and stops the node, unless noted.
+ */
+#ifndef KATENA_NODE_COMPONENTS_H
+#define KATENA_NODE_COMPONENTS_H
+
+#include "node/node.h"
+
+#define NODE_COMPONENTS_MAX 64
+
+enum node_role {
+    ROLE_CONTROL_PLANE = 1 << 0, /* every server */
+    ROLE_PODS = 1 << 1,          /* every node that runs pods */
+    ROLE_UPLINK = 1 << 2,        /* every agent */
+};
+
+/* All functions may be NULL. The last three are also called after its own start has failed. */
+struct node_component {
+    const char *name;
+    unsigned needs;       /* a node with all these roles runs it, … */
+    unsigned unless;      /* … unless one of these parts (enum node_part) is disabled */
+    enum node_part part;  /* what `--disable NAME` sets; 0: there is no such option */
+    const char *k3s_name; /* another name for that option */
+    bool serves_requests; /* it runs until the API has responded to its last request */
+    bool may_wait;        /* for other machines, so the watchdog does not limit its start */
+    void (*start)(struct node *node);
+    int (*try_start)(struct node *node, struct err *err); /* instead of start */
+    void (*interrupt)(struct node *node);                 /* ends waits that would delay another's stop */
+    void (*stop)(struct node *node);
+    void (*free)(struct node *node); /* what callbacks of the ledger or the uplink use to the end */
+};
+
+struct node_table {
+    const struct node_component *rows;
+    size_t count;
+};
+extern const struct node_table node_table;
+
+/* node_start with another table, which outlives the node. */
+int node_start_with(struct node **out, const struct node_options *options, const struct node_table *table,
+                    struct err *err);
+
+/* After a failure, the stop has to follow too. */
+int node_components_start(struct node *node, const struct node_table *table, struct err *err);
+void node_components_stop(struct node *node);
+
+/* A new object with whether each component of this node runs, by name. Any thread. */
+json_t *node_components_report(void *node);
+
+enum node_rights {
+    RIGHTS_OF_USER, /* those that the built-in roles give its name */
+    RIGHTS_OF_NODE, /* a kubelet's; user is ignored */
+    RIGHTS_OF_ADMIN,
+};
+
+/* A client for the component that is starting, which is freed after that component's stop. On an agent every
+ * client has the agent's rights. */
+struct client *node_client(struct node *node, const char *user, enum node_rights rights);
+
+#endif

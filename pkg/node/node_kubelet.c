@@ -1,0 +1,138 @@
+/* Starts and stops the kubelet, and what reports on its behalf. */
+#include "node/node_agent.h"
+
+#include "base/mem.h"
+#include "cgroup/pod_freeze.h"
+#include "cri/containerd.h"
+#include "hardware/labeler.h"
+#include "helpers/move.h"
+#include "helpers/network.h"
+#include "helpers/pod_inspection.h"
+#include "http/proxy/kubelet_gate.h"
+#include "image/images.h"
+#include "kubelet/inspection.h"
+#include "kubelet/kubelet.h"
+#include "kubelet/metrics/metrics.h"
+#include "migration/migration.h"
+#include "replication/replication.h"
+#include "usage/sampler.h"
+
+/* The address at which other nodes reach this one's API. */
+static char *api_endpoint(const struct node *node)
+{
+    const char *bind = node->options.bind_address;
+    return ip_with_port(ip_is_any(bind) ? node->address : bind, node->options.port);
+}
+
+/* What the Node tells others of its part in load balancing. */
+static json_t *network_annotations(const struct node *node)
+{
+    const struct node_options *o = &node->options;
+    mem_auto char *link = node_link_of(node->ips);
+    json_t *ways = node_own_network(node)
+                       ? json_sprintf("%s" NETWORK_LINK_NODE_PORTS NETWORK_LINK_ALL_WAYS NETWORK_LINK_HOSTS,
+                                      link ?: NETWORK_LINK_NONE)
+                       : json_null();
+    json_t *ports = o->disabled & NODE_LOAD_BALANCER ? json_null()
+                    : node->agent                    ? json_string("")
+                                                     : json_sprintf("api=%d,peers=%d", o->port, o->peer_port);
+    return json_pack("{s:o, s:o}", NETWORK_LINK, ways, NETWORK_BALANCER, ports);
+}
+
+static int guard_pod(void *proxy, const json_t *pod, const char *addresses, struct err *err)
+{
+    return proxy_guard_pod(proxy, pod, addresses, err);
+}
+
+int node_start_kubelet(struct node *node, struct err *err)
+{
+    const char *endpoint = node_runtime_socket(node);
+    pod_thaw_left(node->data_dir);
+    replication_find_reverted(node->data_dir);
+    replication_find_outages(node->data_dir);
+    node_link_sample_image(node->data_dir);
+    node->kubelet_client = node_client(node, NULL, RIGHTS_OF_NODE);
+    if (!node->agent)
+        api_local_client_measure(node->kubelet_client);
+    struct client *move_client =
+        node->containerd && !node->agent ? node_client(node, MOVE_USER, RIGHTS_OF_USER) : NULL;
+    mem_auto char *reached_at = node->agent ? NULL : api_endpoint(node);
+    json_auto_t *annotations = network_annotations(node);
+    const struct images_sharing sharing = {node->neighbours, node->blobs, node->scheduler_client};
+    struct kubelet_options options = {
+        .client = node->kubelet_client,
+        .endpoint = endpoint,
+        .sharing = node->containerd && !(node->options.disabled & NODE_IMAGE_SHARING) ? &sharing : NULL,
+        .registries = node->containerd ? node->options.registries : NULL,
+        .imports_archives = true,
+        .data_dir = node->data_dir,
+        .node_name = node->name,
+        .agent = node->agent != NULL,
+        .own_containerd = node->containerd != NULL,
+        .copies_volumes = !(node->options.disabled & NODE_STORAGE),
+        .node_address = node->ips,
+        .external_address = node->external_ips,
+        .annotations = annotations,
+        .registration = node->options.registration,
+        .settings = node->options.kubelet,
+        .guard = {guard_pod, node->proxy},
+        .migrator = move_client ? migration_migrator() : NULL,
+        .move_client = move_client,
+        .neighbours = node->neighbours,
+        .pod_cidr = node->pod_cidr,
+        .api_endpoint = reached_at,
+        .plugin_dir = node->options.plugin_dir,
+        .host_log_dir = node->options.host_log_dir,
+        .sandbox_image = node->containerd ? CONTAINERD_PAUSE_IMAGE : NULL,
+        .eviction = node->options.eviction,
+        .unsafe_sysctls = node->options.unsafe_sysctls,
+        .selinux = node->options.selinux,
+        .cluster_dns = node->dns ? node->dns_address : node->options.cluster_dns,
+        .seal_key = !node->containerd ? NULL
+                    : node->agent     ? node->agent->key
+                                      : pki_seal_key(node->pki)};
+    int rc = kubelet_start(&node->kubelet, &options, err);
+    if (rc)
+        return rc;
+    node->kubelet_ops = *kubelet_api_ops();
+    if (node->options.disabled & NODE_METRICS)
+        node->kubelet_ops.usage = NULL;
+    peer_rpc_serve(node->neighbours, POD_INSPECTION_SERVICE, kubelet_inspection_serve, node->kubelet);
+    if (node->api)
+        api_server_set_kubelet(node->api, &node->kubelet_ops, node->kubelet);
+    return 0;
+}
+
+void node_stop_kubelet(struct node *node)
+{
+    if (node->kubelet)
+        peer_rpc_withdraw(node->neighbours, POD_INSPECTION_SERVICE);
+    kubelet_interrupt(node->kubelet);
+    if (node->api)
+        api_server_set_kubelet(node->api, NULL, NULL);
+    if (node->agent)
+        kubelet_gate_set(node->agent->gate, NULL, NULL);
+    kubelet_stop(node->kubelet);
+}
+
+void node_start_labeler(struct node *node)
+{
+    if (!node->agent || node->agent->allows_hardware_labels)
+        node->hardware_labeler =
+            hardware_labeler_start(node->kubelet_client, node->name, node->options.hardware_labels);
+}
+
+void node_stop_labeler(struct node *node)
+{
+    hardware_labeler_stop(node->hardware_labeler);
+}
+
+void node_start_graphs(struct node *node)
+{
+    node->usage = usage_sampler_start(node->api, kubelet_take_readings, node->kubelet);
+}
+
+void node_stop_graphs(struct node *node)
+{
+    usage_sampler_stop(node->usage);
+}

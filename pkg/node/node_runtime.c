@@ -1,0 +1,96 @@
+/* Starts the node's own containerd, or checks that of the host. */
+#include "node/node_agent.h"
+
+#include "base/mem.h"
+#include "cri/containerd.h"
+#include "cri/external.h"
+#include "kubelet/node/pod_network.h"
+#include "proxy/host_settings.h"
+
+/* The node's part of the pods' network is the chain's to give. */
+static int claim_pod_network(struct node *node, struct err *err)
+{
+    return pod_network_claim(node->pod_cidr, node_client(node, "system:katena", RIGHTS_OF_ADMIN), node->name,
+                             node->pod_ranges, &node->options.registration, err);
+}
+
+const char *node_own_network(const struct node *node)
+{
+    return node->options.disabled & NODE_NETWORK ? NULL : node->pod_cidr;
+}
+
+static char *seal_key_path(const struct node *node)
+{
+    return node->agent ? mem_strdup(node->agent->key_file) : mem_printf("%s/pki/seal.key", node->data_dir);
+}
+
+static struct containerd_options containerd_wanted(const struct node *node, const char *bridge,
+                                                   const char *seal_key_file)
+{
+    return (struct containerd_options){.data_dir = node->data_dir,
+                                       .pod_cidr = node_own_network(node),
+                                       .bridge = bridge,
+                                       .mtu = host_pod_mtu(node->ips, node->cluster_cidr),
+                                       .seal_key_file = seal_key_file,
+                                       .registries = node->options.registries,
+                                       .selinux = node->options.selinux,
+                                       .ahead = node->containerd_ahead};
+}
+
+void node_start_runtime_ahead(struct node *node)
+{
+    if (node->options.control_plane_only || node->options.container_runtime_endpoint)
+        return;
+    char *seal_key_file mem_auto = seal_key_path(node);
+    const struct containerd_options options = containerd_wanted(node, NULL, seal_key_file);
+    node->containerd_ahead = containerd_start_ahead(&options);
+    node->ends_containerd = node->containerd_ahead != 0;
+}
+
+void node_end_runtime_ahead(struct node *node)
+{
+    containerd_end_ahead(node->containerd_ahead);
+    if (node->ends_containerd)
+        containerd_end_if_unused(node->data_dir);
+    node->containerd_ahead = 0;
+    node->ends_containerd = false;
+}
+
+static int start_own_containerd(struct node *node, struct err *err)
+{
+    char bridge[16];
+    node_bridge_name(bridge, node->data_dir);
+    char interface[IFNAMSIZ];
+    if (node_network_taken(interface, node_own_network(node), bridge))
+        return err_set(err, ERR_CONFLICT,
+                       "the pod CIDR %s is in use: interface %s has an address in it. Choose another with "
+                       "--cluster-cidr, or remove the interface",
+                       node->pod_cidr, interface);
+    char *seal_key_file mem_auto = seal_key_path(node);
+    const struct containerd_options options = containerd_wanted(node, bridge, seal_key_file);
+    node->containerd_ahead = 0;
+    node->ends_containerd = true;
+    return containerd_start(&node->containerd, &options, err);
+}
+
+int node_start_runtime(struct node *node, struct err *err)
+{
+    const char *endpoint = node->options.container_runtime_endpoint;
+    int rc = node->agent ? 0 : node_await_acceptance(node, err) ?: claim_pod_network(node, err);
+    if (rc)
+        return rc;
+    return endpoint ? cri_check_cgroup_driver(cri_endpoint_path(endpoint), err)
+                    : start_own_containerd(node, err);
+}
+
+void node_stop_runtime(struct node *node)
+{
+    containerd_release(node->containerd);
+    node_end_runtime_ahead(node);
+}
+
+const char *node_runtime_socket(const struct node *node)
+{
+    const char *endpoint = node->options.container_runtime_endpoint;
+    return endpoint ? cri_endpoint_path(endpoint) : containerd_endpoint(node->containerd);
+}

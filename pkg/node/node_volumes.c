@@ -1,0 +1,103 @@
+/* Starts and stops what keeps the data of volumes: the trash, replicas, local volumes and backups. */
+#include "node/node_agent.h"
+
+#include "backup/backup.h"
+#include "backup/service.h"
+#include "client/agent_node.h"
+#include "node/node_merges.h"
+#include "replication/agent_store.h"
+#include "volume/local/local_volumes.h"
+#include "volume/trash/trash.h"
+
+/* Also without the provisioner, so that old entries expire. */
+void node_start_trash(struct node *node)
+{
+    node->storage_client = node_client(node, "system:kube-local-volumes", RIGHTS_OF_USER);
+    node->trash = trash_start(&(struct trash_options){.client = node->storage_client,
+                                                      .reader = node->controller_client,
+                                                      .rpc = node->neighbours,
+                                                      .data_dir = node->data_dir,
+                                                      .node_name = node->name});
+}
+
+void node_stop_trash(struct node *node)
+{
+    trash_stop(node->trash);
+}
+
+void node_start_replication(struct node *node)
+{
+    node->keep = replication_start(&(struct replication_options){node->controller_client, node->neighbours,
+                                                                 node->blobs, node->data_dir, node->name,
+                                                                 node_merges_view(node)});
+}
+
+void node_interrupt_replication(struct node *node)
+{
+    replication_interrupt(node->keep);
+}
+
+void node_stop_replication(struct node *node)
+{
+    replication_stop(node->keep);
+}
+
+void node_start_replica_store(struct node *node)
+{
+    json_auto_t *own = uplink_node(node->agent->uplink);
+    node->replicas = agent_store_start(
+        &(struct agent_store_options){.client = node_client(node, NULL, RIGHTS_OF_NODE),
+                                      .rpc = node->neighbours,
+                                      .blobs = node->blobs,
+                                      .data_dir = node->data_dir,
+                                      .allowed = node_is_allowed(own, AGENT_ALLOW_REPLICAS)});
+}
+
+void node_stop_replica_store(struct node *node)
+{
+    agent_store_stop(node->replicas);
+}
+
+void node_start_local_volumes(struct node *node)
+{
+    const struct local_volumes_options options = {.copies = node->keep ? replication_hooks(node->keep)
+                                                                       : (struct local_volumes_copies){0},
+                                                  .trash = node->trash,
+                                                  .client = node->storage_client,
+                                                  .path = node->options.storage_path,
+                                                  .data_dir = node->data_dir,
+                                                  .node_name = node->name};
+    node->local_volumes = local_volumes_start(&options);
+}
+
+void node_stop_local_volumes(struct node *node)
+{
+    local_volumes_stop(node->local_volumes);
+}
+
+/* It reads the store itself, so no role would keep anything from it. */
+void node_start_backup(struct node *node)
+{
+    struct backup_setup setup = {.options = &node->options.backup,
+                                 .server = node->api,
+                                 .ledger = node->ledger,
+                                 .client = node_client(node, "system:katena:backup", RIGHTS_OF_ADMIN),
+                                 .data_dir = node->data_dir,
+                                 .node_name = node->name,
+                                 .runtime = node->kubelet ? node_runtime_socket(node) : NULL};
+    if (backup_concerns(&node->options.backup, node->data_dir))
+        node->backup = backup_start(&setup);
+    node->backup_service =
+        backup_service_start(&setup, node->backup, node->local_volumes, node->options.storage_path);
+}
+
+void node_stop_backup(struct node *node)
+{
+    backup_service_stop(node->backup_service);
+    backup_stop(node->backup);
+}
+
+void node_free_backup(struct node *node)
+{
+    backup_free(node->backup);
+}
