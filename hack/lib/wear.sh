@@ -51,9 +51,10 @@ wear_create() {
         --json "{\"metadata\": {\"name\": \"$2\"}, \"data\": {\"v\": \"$wear_value\"}}"
 }
 
-# wear_katena DIR NET MEMBERS BINARY: leaves the report of katena check in DIR/check.json.
+# wear_katena DIR NET MEMBERS BINARY [GROUP]: the client is the administrator, or a user in that group. Leaves the report of
+# katena check in DIR/check.json, and the feature level in DIR/upgrade.json.
 wear_katena() {
-    local i join=() url=https://127.0.$2.1:17543
+    local i join=() url=https://127.0.$2.1:17543 admin=$1/1/data/kubeconfig client
     wear_begin "$1"
     for i in $(seq "$3"); do
         [ "$i" = 1 ] || join=(--join "$url" --token "$("$4" token create --data-dir "$1/1/data" 2>>"$1/log" | tail -1)")
@@ -62,12 +63,19 @@ wear_katena() {
         wear_pids+=($!)
         wear_await "https://127.0.$2.$i:17543/readyz"
     done
-    "$KUBECTL" --kubeconfig "$1/1/data/kubeconfig" config view --raw -o json |
+    client=$admin
+    if [ -n "${5:-}" ]; then
+        client=$1/kubeconfig
+        "$4" kubeconfig --user writer --group "$5" --data-dir "$1/1/data" >"$client" 2>>"$1/log"
+        "$KUBECTL" --kubeconfig "$admin" create rolebinding writer --clusterrole edit --user writer >/dev/null
+    fi
+    "$KUBECTL" --kubeconfig "$client" config view --raw -o json |
         jq -r '.users[0].user[] | @base64d' >"$1/client.pem"
     # A release that has not yet preallocated its second log segment does so now, and not among a few writes.
     wear_value=$(printf %0100000d 0) wear_create "$url" first >/dev/null
     wear_measure wear_create "$url"
     "$4" check --control-plane-only --data-dir "$1/1/data" -o json >"$1/check.json" 2>>"$1/log" || true
+    "$KUBECTL" --kubeconfig "$admin" get --raw /katena/v1/upgrade >"$1/upgrade.json" 2>>"$1/log" || true
 }
 
 wear_put() {
