@@ -61,7 +61,7 @@ check_equal "$(cat "$(member_dir 1)"/manifests*/own)" precious
 check_equal "$(cat "$(member_dir 1)/image-pulls.json")" "$pulls"
 member_start 1
 check_equal "$(price) $(identities)" "2 $before"
-check_equal "$(mkatena 1 partition status -o json | jq -r '.policy + " " + .witness')" "Available none"
+check_equal "$(mkatena 1 partition status -o json | jq -r '"\(.policy) \(.witness) \(.consistency)"')" "Available none on"
 check_fails NotFound "$KUBECTL" --kubeconfig old-kubeconfig get configmap mistake
 mkatena 1 chain verify --state
 set_price 3

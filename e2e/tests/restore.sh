@@ -23,6 +23,7 @@ join_refused() {
 
 member_start 1
 member_join 2 1
+mkatena 1 partition consistency off
 write good
 wait_for 60 mkatena 1 backup now
 check_contains "$(mkatena 2 backup verify)" "node member-2:"
@@ -38,6 +39,10 @@ check_contains "$(mkatena 1 restore --node-name member-1 --at "$moment")" \
 check_fails "the cluster was restored to $moment" restore_data --at 2100-01-01T00:00:00Z
 member_start 1
 token=$(member_token 1 --single-use) # a refusal does not use it up
+
+echo "consistency for programs stays declined, so it is not recommended"
+check_contains "$(mkatena 1 partition status)" "consistency off"
+check_output_lacks "katena partition consistency" mkatena 1 partition status
 
 echo "old volumes are refused, and so is the newest copy from a place that knows of no restore"
 mkdir -p "$(member_dir 2)/storage/volume"

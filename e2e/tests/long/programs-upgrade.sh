@@ -17,6 +17,13 @@ upgrade() {
     NET_PROGRAMS[$1]=$KATENA
     net_node_start "$1"
 }
+wipe() {
+    local i
+    for i in 1 2; do
+        net_end "$i" KILL
+        rm -r "$(net_dir "$i")"
+    done
+}
 # alone COMMAND...: runs it while node 1 is a minority.
 alone() {
     net_cut
@@ -54,10 +61,7 @@ net_node_start 2
 nk 2 get configmap staged
 
 echo "an earlier release that joins a new cluster suspends the rule, with an alert"
-for i in 1 2; do
-    net_end "$i" KILL
-    rm -r "$(net_dir "$i")"
-done
+wipe
 NET_PROGRAMS[2]=$newest
 start
 make_program
@@ -68,3 +72,21 @@ upgrade 2
 wait_for 60 katena_at 1 upgrade finish
 check_output_lacks ConsistencySuspended nk 1 get --raw /katena/v1/ui/troubles
 alone check_fails "is not in the majority" program get configmap suspended
+
+echo "it is off in a cluster that is restored from the earlier release's backup, and one command turns it on"
+wipe
+mkdir disk
+export KATENA_CONFIG=$TEST_DIR/config.yaml
+printf 'backup: %s/disk\nbackup-key: "%s"\n' "$TEST_DIR" "$("$newest" backup key)" >"$KATENA_CONFIG"
+NET_PROGRAMS[1]=$newest
+net_node_start 1
+wait_for 60 in_net 1 "$newest" backup now --data-dir "$(net_dir 1)"
+net_end 1 TERM
+rm -r "$(net_dir 1)"
+katena_at 1 restore
+upgrade 1
+check_contains "$(katena_at 1 partition status)" "consistency off"
+check_contains "$(katena_at 1 partition status)" "katena partition consistency on"
+check_contains "$(check)" "katena partition consistency on"
+check_contains "$(katena_at 1 partition consistency on)" "consistency on"
+check_output_lacks "katena partition consistency on" check
