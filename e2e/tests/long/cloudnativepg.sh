@@ -5,6 +5,7 @@
 # Instances are numbered by their nodes.
 . "$ROOT/e2e/netns.sh"
 . "$ROOT/e2e/replacing.sh"
+. "$ROOT/e2e/failover.sh"
 [ -e "$ROOT/build/images/replacements/cloudnativepg.tar" ] || skip "CloudNativePG is not built"
 ROWS=(/usr/bin/python3 "$ROOT/e2e/patroni_rows.py")
 OPERATOR=(-n cnpg-system deployment/cnpg-controller-manager)
@@ -65,8 +66,6 @@ instance() { nk "$1" get pods -l cnpg.io/podRole=instance --field-selector "spec
 restarts() { instance "$1" '.status.containerStatuses[0].restartCount'; }
 restarted() { [ "$(restarts "$1")" -gt "$2" ]; }
 
-isolate() { net_cut "$(seq 3 | grep -vx "$1" | paste -sd' ')"; }
-
 # kill_all I: kills what runs in node I's network, and the containers, which are its children. Succeeds if there was nothing.
 kill_all() {
     local pids
@@ -84,26 +83,10 @@ power_off() {
 
 replicas() { sql "$primary" "select count(*) from pg_stat_replication where state = 'streaming' and sync_state = 'quorum'"; }
 
-# flowing: the primary's newest timeline has rows of both kinds, enough to span some seconds.
-flowing() {
-    jq -es --argjson member "$primary" '(map(.timeline) | max) as $newest
-        | map(select(.member == $member and .timeline == $newest)) | group_by(.commit)
-        | length == 2 and all(length >= 25)' record
-}
-
-check_one_primary() {
-    local found
-    pid_running "$writer" || fail "the writer has ended"
-    found=$("${ROWS[@]}" check record 2>&1) || violated "two writable primaries: $found"
-}
-
 wait_healthy() {
     wait_equal 600 2 replicas
     wait_equal 300 "3 Cluster in healthy state" field "$primary" cluster/db ".status['readyInstances', 'phase']"
 }
-
-# The instance that has acknowledged the newest synchronous row, unless that is the primary.
-successor() { jq -es --argjson old "$primary" 'map(select(.commit == "on")) | last.member | select(. != $old)' record; }
 
 # The address of the instance that applications get.
 read_write() { in_net "$primary" "${PSQL[@]}" -h "$(field "$primary" service/db-rw .spec.clusterIP)" -c "select inet_server_addr()"; }

@@ -4,6 +4,7 @@
 #
 # Member I is a process in node I's network, and knows only that node's API. Its Pod only holds Patroni's annotations.
 . "$ROOT/e2e/netns.sh"
+. "$ROOT/e2e/failover.sh"
 [ -x "$TOOLS/patroni/bin/patroni" ] || skip "Patroni is not installed"
 POSTGRES=/usr/lib/postgresql/15/bin
 ROWS=("$TOOLS/patroni/bin/python" "$ROOT/e2e/patroni_rows.py")
@@ -69,8 +70,6 @@ patroni_start() {
 sql() { PGCONNECT_TIMEOUT=5 "$POSTGRES/psql" -XqAt -h "10.99.0.$1" -p 5432 -U postgres -d postgres -c "$2"; }
 annotation() { nk "$1" get endpoints "$2" -o "jsonpath={.metadata.annotations.$3}" 2>/dev/null; } # Endpoints are deprecated
 
-isolate() { net_cut "$(seq 3 | grep -vx "$1" | paste -sd' ')"; }
-
 # kill_all I: kills what runs in node I's network, and succeeds if there was nothing.
 kill_all() {
     local pids
@@ -89,27 +88,11 @@ replicated() {
         from pg_stat_replication where state = 'streaming'"
 }
 
-# flowing: the primary's newest timeline has rows of both kinds, enough to span some seconds.
-flowing() {
-    jq -es --argjson member "$primary" '(map(.timeline) | max) as $newest
-        | map(select(.member == $member and .timeline == $newest)) | group_by(.commit)
-        | length == 2 and all(length >= 25)' record
-}
-
-check_one_primary() {
-    local found
-    pid_running "$writer" || fail "the writer has ended"
-    found=$("${ROWS[@]}" check record 2>&1) || violated "two writable primaries: $found"
-}
-
 wait_healthy() {
     wait_equal 300 "2|t" replicated
     wait_for 120 flowing
     check_one_primary
 }
-
-# The member that has acknowledged the newest synchronous row, unless that is the primary.
-successor() { jq -es --argjson old "$primary" 'map(select(.commit == "on")) | last.member | select(. != $old)' record; }
 
 wait_failover() {
     old=$primary
