@@ -61,7 +61,7 @@ target_link_options(integration_trash PRIVATE -Wl,--wrap=fsync) # for its crashe
 # What the thread sanitizer looks at.
 get_property(threaded DIRECTORY PROPERTY TESTS)
 list(FILTER threaded INCLUDE REGEX
-  "^(unit_(ledger|rebalance|blob|blockstore|server|context|https|controller|client|helpers|quarantine|stream|peer|mux|node|kubelet|volume|replication|backup|proxy|dns|leader_election|scheduler|alert)_|unit_base_(deadline|thread|keyed)|unit_cri_grpc|integration_(retention|trash|webhooks|switch_))")
+  "^(unit_(ledger|rebalance|blob|blockstore|server|context|https|controller|client|helpers|quarantine|reconcile|stream|peer|mux|node|kubelet|volume|replication|backup|proxy|dns|leader_election|scheduler|alert)_|unit_base_(deadline|thread|keyed)|unit_cri_grpc|integration_(retention|trash|webhooks|switch_))")
 set_property(TEST ${threaded} APPEND PROPERTY LABELS threads)
 add_custom_target(threads_tests DEPENDS ${threaded})
 list(FILTER threaded INCLUDE REGEX "^unit_(mux|kubelet|volume|replication|backup|proxy|dns|leader_election|scheduler|alert)_")
@@ -111,8 +111,9 @@ target_include_directories(clustersim PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/lib)
 target_link_libraries(clustersim PRIVATE katena_consensus m ${CMAKE_DL_LIBS})
 set_target_properties(clustersim PROPERTIES ENABLE_EXPORTS ON) # for the cores of earlier releases
 add_test(NAME clustersim COMMAND clustersim --seeds 40)
+add_test(NAME clustersim_changing_sides COMMAND clustersim --far --seed 10 --seeds 1)
 add_test(NAME clustersim_random COMMAND clustersim --seeds 0 --random 8)
-set_tests_properties(clustersim clustersim_random PROPERTIES LABELS sim TIMEOUT 600)
+set_tests_properties(clustersim clustersim_changing_sides clustersim_random PROPERTIES LABELS sim TIMEOUT 600)
 set(long_timeout 3600) # they get the processors that the other long suites leave
 foreach(first 41 281 521 761) # a thousand together, side by side
   add_test(NAME clustersim_from_${first} COMMAND clustersim --seed ${first} --seeds 240)

@@ -337,6 +337,8 @@ static int64_t wake_at(struct consensus *c)
         wake = earlier(wake, c->retry_us);
     if (c->now_us < c->avoided_until_us)
         wake = earlier(wake, c->avoided_until_us);
+    if (c->now_us < c->switch_due_us)
+        wake = earlier(wake, c->switch_due_us);
     if (c->missing_since_us)
         wake = earlier(wake, c->missing_since_us + MISSING_US);
     return wake;

@@ -12,6 +12,8 @@
 
 #define ASK_BODIES_MAX 64
 #define NEW_FORK_US 1000000 /* the attestations of all connected voters arrive within this time */
+#define SWITCHES_AT_ONCE 2  /* at one fork */
+#define SWITCH_DOUBLINGS_MAX 4
 
 struct fork_block fork_block_of(const struct block_header *header, uint32_t set)
 {
@@ -381,16 +383,35 @@ static const struct fork_node *choose_as_majority(struct consensus *c, const str
 
 /* A write is acknowledged when a quorum has its block, which is before they have attested to it. So at a new
  * fork a node stays on its branch for as long as a quorum may be there too. */
-static const struct fork_node *choose_at_new_fork(struct consensus *c, const struct fork_node *start,
-                                                  const struct fork_node *best)
+static bool may_have_quorum(struct consensus *c, const struct fork_node *own, const struct fork_node *rival)
+{
+    int64_t forked_us = MAX(fork_node_block(own)->time_us, fork_node_block(rival)->time_us);
+    bool is_new = c->now_us < forked_us + NEW_FORK_US + 2 * pace_distance_us(c);
+    return is_new && pace_live_voters(c) >= consensus_quorum(c) + fork_choice_rivals(c->tree, own);
+}
+
+/* Voters that each follow attestations which their senders have just replaced can change sides in turn for
+ * ever. That ends when a rival has to lead for longer than an attestation travels. */
+static bool must_stay_best(struct consensus *c, const struct fork_node *common, int64_t due_us)
+{
+    if (fork_node_block(common)->height != c->fork_height || c->fork_switches < SWITCHES_AT_ONCE ||
+        !pace_quorum_is_live(c))
+        return false;
+    int64_t wait_us = c->settings.turn_us + 2 * pace_distance_us(c);
+    c->switch_due_us =
+        due_us ?: c->now_us + (wait_us << MIN(c->fork_switches - SWITCHES_AT_ONCE, SWITCH_DOUBLINGS_MAX));
+    return c->now_us < c->switch_due_us;
+}
+
+/* due_us: of the switch that has waited so far. */
+static const struct fork_node *choose_at_fork(struct consensus *c, const struct fork_node *start,
+                                              const struct fork_node *best, int64_t due_us)
 {
     const struct fork_node *head = tree_head(c), *common = fork_node_common(head, best);
     if (common == head || common == best || !fork_node_leads_to(start, common))
         return best;
-    const struct fork_node *own = step_towards(common, head), *rival = step_towards(common, best);
-    int64_t forked_us = MAX(fork_node_block(own)->time_us, fork_node_block(rival)->time_us);
-    bool is_new = c->now_us < forked_us + NEW_FORK_US + 2 * pace_distance_us(c);
-    bool stays = is_new && pace_live_voters(c) >= consensus_quorum(c) + fork_choice_rivals(c->tree, own);
+    const struct fork_node *own = step_towards(common, head);
+    bool stays = may_have_quorum(c, own, step_towards(common, best)) || must_stay_best(c, common, due_us);
     return stays ? fork_choice_head(c->tree, own, c->round) : best;
 }
 
@@ -406,10 +427,12 @@ static const struct fork_node *choose(struct consensus *c)
     const struct fork_node *start =
         fork_node_is_withheld(justified) ? fork_node_parent(justified) : justified;
     const struct fork_node *best = fork_choice_head(c->tree, start, c->round);
+    int64_t due_us = c->switch_due_us;
+    c->switch_due_us = 0;
     if (stage_is_waived(c))
         best = choose_as_majority(c, justified, best);
     else
-        best = choose_at_new_fork(c, start, best);
+        best = choose_at_fork(c, start, best, due_us);
     assert(fork_node_leads_to(start, best));
     avoided = choose_avoided(c, best);
     return avoided && fork_node_leads_to(avoided, best) ? choose_other(c, start, avoided) : best;
@@ -520,6 +543,8 @@ static void switch_begin(struct consensus *c, const struct fork_node *common, co
 {
     memcpy(c->target, fork_node_block(target)->hash, HASH_SIZE);
     c->switching = true;
+    c->fork_switches = 1 + (fork_node_block(common)->height == c->fork_height ? c->fork_switches : 0);
+    c->fork_height = fork_node_block(common)->height;
     stage_take(c, c->head.hash);
     flight_depart_rewind(c, fork_node_block(common)->height);
 }
@@ -533,7 +558,7 @@ int chain_advance(struct consensus *c, struct err *err)
         c->advancing = target != head;
         if (target == head) {
             c->switching = false;
-            c->head_stale = c->now_us < c->avoided_until_us;
+            c->head_stale = c->now_us < MAX(c->avoided_until_us, c->switch_due_us);
             missing_forget(c);
             return 0;
         }
@@ -543,7 +568,8 @@ int chain_advance(struct consensus *c, struct err *err)
             return 0;
         }
         if (common == target) { /* nothing better than an ancestor: the head stays */
-            c->head_stale = c->advancing = false;
+            c->head_stale = c->now_us < c->switch_due_us;
+            c->advancing = false;
             missing_forget(c);
             return 0;
         }

@@ -47,7 +47,7 @@ static void clock_ran_back(struct consensus *c)
         node_forget_times(c, i);
     while ((item = pending_next(c->pending, &place)))
         item->since_us = c->now_us;
-    c->retry_us = c->lost_us = c->take_until_us = c->avoided_until_us = 0;
+    c->retry_us = c->lost_us = c->take_until_us = c->avoided_until_us = c->switch_due_us = 0;
     missing_forget(c);
     slots_forget(c);
     c->spread.waiting_us = c->spread.resent_us = c->spread.block_us = 0;

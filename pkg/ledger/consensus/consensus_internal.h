@@ -300,6 +300,9 @@ struct consensus {
     bool advancing;  /* towards a block that is chosen already */
     bool switching;
     uint8_t target[HASH_SIZE]; /* of the switch */
+    uint64_t fork_height;      /* of the last switch, … */
+    uint32_t fork_switches;    /* … how many there were at that height, … */
+    int64_t switch_due_us;     /* … and when a further one may begin; 0: none waits */
     uint8_t avoided[HASH_SIZE];
     int64_t avoided_until_us;
     uint8_t missing[HASH_SIZE]; /* a body that was asked for */
