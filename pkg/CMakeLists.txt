@@ -36,27 +36,28 @@ katena_component(kube/kind DEPS cel object chain)
 katena_component(kube/client DEPS object)
 katena_component(kube/helpers DEPS client)
 katena_component(kube/quarantine DEPS client)
+katena_component(kube/reconcile DEPS quarantine)
 
 # Networking of pods and Services
 katena_component(net/dns DEPS helpers pattern LIBS PkgConfig::LDNS)
-katena_component(net/extdns DEPS dns peer)
-katena_component(net/proxy DEPS helpers quarantine LIBS PkgConfig::NFTABLES PkgConfig::MICROHTTPD)
+katena_component(net/extdns DEPS dns peer reconcile)
+katena_component(net/proxy DEPS helpers reconcile LIBS PkgConfig::NFTABLES PkgConfig::MICROHTTPD)
 target_link_options(katena_proxy INTERFACE # see nft.c
   LINKER:--undefined=mnl_socket_recvfrom,--export-dynamic-symbol=mnl_socket_recvfrom)
 katena_component(net/vip DEPS helpers)
-katena_component(net/ingress DEPS helpers https quarantine LIBS PkgConfig::OPENSSL PkgConfig::PCRE2 PkgConfig::PSL)
+katena_component(net/ingress DEPS helpers https reconcile LIBS PkgConfig::OPENSSL PkgConfig::PCRE2 PkgConfig::PSL)
 katena_embed(ingress ingress_filters_lua pkg/net/ingress/haproxy_filters.lua)
 
 # Scheduler and controllers
 katena_component(control/scheduler DEPS cel helpers quarantine)
-katena_component(control/controller DEPS client cel scheduler)
+katena_component(control/controller DEPS cel reconcile scheduler)
 katena_compile_schemas(object kind controller)
 katena_component(control/leader_election DEPS blob controller https)
 katena_component(control/witness DEPS controller https ledger)
 katena_component(control/rebalance DEPS blob controller ledger)
 katena_component(control/reputation DEPS controller)
 katena_component(control/sleep DEPS blob controller proxy)
-katena_component(control/helm DEPS cel pki helpers quarantine LIBS PkgConfig::ZLIB)
+katena_component(control/helm DEPS cel pki helpers reconcile LIBS PkgConfig::ZLIB)
 katena_component(control/manifest DEPS blob quarantine)
 
 # The container runtime and its images
@@ -66,7 +67,7 @@ katena_component(runtime/cgroup DEPS client)
 katena_component(runtime/image DEPS blob client cri)
 
 # Volumes
-katena_component(storage/volume DEPS blob cgroup cri pack pki helpers)
+katena_component(storage/volume DEPS blob cgroup cri pack pki helpers reconcile)
 katena_component(storage/replication DEPS blob volume)
 
 # What runs the pods of a node
@@ -107,7 +108,7 @@ katena_component(apiserver/server DEPS http merge)
 katena_component(ops/alert DEPS diagnosis)
 katena_component(ops/backup DEPS history https image ledger pack volume LIBS PkgConfig::NETTLE PkgConfig::ZLIB)
 katena_component(ops/import DEPS backup dns ingress pack volume)
-katena_component(ops/autoupgrade DEPS blob client)
+katena_component(ops/autoupgrade DEPS blob reconcile)
 katena_component(ops/envtest DEPS server controller scheduler LIBS PkgConfig::MICROHTTPD)
 
 # The node, which starts and connects all other components

@@ -17,7 +17,7 @@ static int get_metrics(void *api, const char *path, json_t **out, struct err *er
     return api_http_metrics(api, path, out, err);
 }
 
-int node_start_controllers(struct node *node, struct err *err)
+void node_start_controllers(struct node *node)
 {
     struct manager_options manager = {.client = node->controller_client,
                                       .ca_pem = pki_trusted_cas(node->pki),
@@ -29,7 +29,7 @@ int node_start_controllers(struct node *node, struct err *err)
                                       .node_name = node->options.control_plane_only ? NULL : node->name,
                                       .node_grace_us = node->options.node_monitor_grace_us};
     node->findings = findings_reporter_start(node->controller_client);
-    return manager_start(&node->manager, &manager, err);
+    node->manager = manager_start(&manager);
 }
 
 void node_stop_controllers(struct node *node)

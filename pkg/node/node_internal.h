@@ -210,7 +210,7 @@ void node_report_quarantine(struct node *node);
 void node_stop_quarantine(struct node *node);
 void node_start_deadlines(struct node *node);
 void node_stop_deadlines(struct node *node);
-int node_start_controllers(struct node *node, struct err *err);
+void node_start_controllers(struct node *node);
 void node_stop_controllers(struct node *node);
 void node_start_agents(struct node *node);
 void node_stop_agents(struct node *node);

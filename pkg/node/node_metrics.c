@@ -1,15 +1,15 @@
 /* Chooses which components' series each metrics endpoint has, besides the API server's and the kubelet's. */
 #include "node/node_internal.h"
 
-#include "controller/manager.h"
 #include "dns/metrics.h"
+#include "reconcile/reconciler.h"
 #include "scheduler/scheduler.h"
 
 static void put_metrics(void *arg, enum api_metrics_endpoint endpoint, struct buf *out)
 {
     struct node *node = arg;
     if (endpoint == API_METRICS_ALL)
-        manager_metrics_put(node->manager, out);
+        reconcile_metrics_put(out);
     if ((endpoint == API_METRICS_ALL || endpoint == API_METRICS_SCHEDULER) && node->scheduler)
         scheduler_metrics_put(node->scheduler, out);
     if ((endpoint == API_METRICS_ALL || endpoint == API_METRICS_DNS) && node->dns)

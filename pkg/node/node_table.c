@@ -35,7 +35,7 @@ static const struct node_component rows[] = {
     {"deadlines", SERVER, .serves_requests = true, .start = node_start_deadlines, .stop = node_stop_deadlines},
     {"merge-gate", SERVER, .start = node_merges_start, .stop = node_merges_stop},
     {"scheduler", SERVER, .part = NODE_SCHEDULER, .try_start = node_start_scheduler, .stop = node_stop_scheduler},
-    {"controllers", SERVER, .try_start = node_start_controllers, .stop = node_stop_controllers},
+    {"controllers", SERVER, .start = node_start_controllers, .stop = node_stop_controllers},
     {"agents", SERVER, .serves_requests = true, .start = node_start_agents, .stop = node_stop_agents},
     {"addresses", SERVER, .serves_requests = true,
      .start = node_vip_start, .interrupt = node_vip_interrupt, .stop = node_vip_stop},

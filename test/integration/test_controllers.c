@@ -616,8 +616,7 @@ static void test_garbage_of_the_past_is_found(void **state)
     manager_stop(c.manager);
     delete (&kube_configmaps, "default", "owner", NULL);
     struct manager_options options = {.client = c.client, .ca_pem = "CA TEXT\n", .node_name = "node"};
-    struct err err = {0};
-    assert_int_equal(manager_start(&c.manager, &options, &err), 0);
+    c.manager = manager_start(&options);
     eventually(!exists(&kube_configmaps, "default", "child"));
     eventually(!exists(&kube_configmaps, "default", "shared"));
     assert_true(ca_is("CA TEXT\n"));

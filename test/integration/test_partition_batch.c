@@ -234,8 +234,8 @@ static void start_node(size_t i)
     report_ready(i);
     struct manager_options options = {
         .client = nodes[i].controllers, .ca_pem = "CA", .node_name = names[i], .node_grace_us = 300000};
-    if (manager_start(&nodes[i].manager, &options, &err) ||
-        scheduler_start(&nodes[i].scheduler, nodes[i].scheduling, &err))
+    nodes[i].manager = manager_start(&options);
+    if (scheduler_start(&nodes[i].scheduler, nodes[i].scheduling, &err))
         fail_msg("%s", err.message);
 }
 

@@ -36,7 +36,7 @@ static void reconcile(struct api_fixture *side, size_t pods)
     struct manager_options options = {
         .client = client, .ca_pem = "CA", .node_name = "a", .node_grace_us = TIMEOUT_US};
     struct manager *manager;
-    assert_int_equal(manager_start(&manager, &options, NULL), 0);
+    manager = manager_start(&options);
     for (int64_t until_us = clock_mono_us() + TIMEOUT_US; !is_reconciled(side, pods); usleep(10000))
         assert_true(clock_mono_us() < until_us);
     manager_stop(manager);

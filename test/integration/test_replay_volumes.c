@@ -33,7 +33,7 @@ static void begin(struct actors *a, struct api_fixture *side, const char *nodes)
                          .storage_client = side_client_of(side, "system:kube-local-volumes")};
     struct manager_options options = {
         .client = a->controller_client, .ca_pem = "CA", .node_name = "a", .node_grace_us = TIMEOUT_US};
-    assert_int_equal(manager_start(&a->manager, &options, &err), 0);
+    a->manager = manager_start(&options);
     assert_int_equal(scheduler_start(&a->scheduler, a->scheduler_client, &err), 0);
     for (size_t i = 0; nodes[i]; i++) {
         const char name[] = {nodes[i], '\0'};

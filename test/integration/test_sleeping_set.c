@@ -20,10 +20,9 @@ static void test_it_wakes_although_its_annotation_stays(void **state)
 {
     json_auto_t *only = jq("{'replicaset':true}");
     const struct manager_options options = {.client = c.client, .ca_pem = "CA TEXT\n", .node_name = "node"};
-    struct err err;
     (void)state;
     manager_stop(c.manager);
-    assert_int_equal(manager_start_selected(&c.manager, &options, only, &err), 0);
+    c.manager = manager_start_selected(&options, only);
     create(&kube_deployments, "default",
            jq("{'metadata':{'name':'web','annotations':{'katena.io/idle-after':'1m'}}," SPEC "}"));
     set_sleep("True", "Idle");

@@ -357,7 +357,7 @@ static void test_controllers_of_a_strict_minority_only_drop_endpoints(void **sta
     struct client *client = api_local_client(t->loser->server, "system:kube-controller-manager", groups, 1);
     struct manager_options options = {
         .client = client, .ca_pem = "CA\n", .node_name = "node-0", .node_grace_us = 300000};
-    assert_int_equal(manager_start(&manager, &options, &err), 0);
+    manager = manager_start(&options);
     assert_true(cluster_wait(has_endpoint_not_ready, t->cluster, client));
     assert_false(has_replica(t->cluster, client));
     assert_int_equal(

@@ -431,7 +431,7 @@ static void test_a_kind_that_cannot_be_read(void **state)
     make_set("a", "a");
     struct manager_options options = {.client = api_local_client(c.api.server, user, NULL, 0)};
     struct manager *manager;
-    assert_int_equal(manager_start(&manager, &options, NULL), 0);
+    manager = manager_start(&options);
     eventually(count(&kube_pods, "default") == 1);
     delete (APPS("replicasets"), "default", "a", "Background");
     eventually(count(&kube_pods, "default") == 0);

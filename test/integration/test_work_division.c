@@ -174,8 +174,8 @@ static void node_start(int i)
     struct manager_options options = {
         .client = n.controller[i].client, .ca_pem = "CA", .node_name = name, .node_grace_us = 300000};
     struct err err = {0};
-    if (manager_start(&n.managers[i], &options, &err) ||
-        scheduler_start(&n.schedulers[i], n.scheduler[i].client, &err))
+    n.managers[i] = manager_start(&options);
+    if (scheduler_start(&n.schedulers[i], n.scheduler[i].client, &err))
         fail_msg("%s", err.message);
 }
 

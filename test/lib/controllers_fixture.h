@@ -136,9 +136,7 @@ static inline void start_manager(void)
                                       .ca_pem = "CA TEXT\n",
                                       .node_name = "node",
                                       .node_grace_us = silent_node_lives_us};
-    struct err err = {0};
-    if (manager_start(&c.manager, &options, &err))
-        fail_msg("%s", err.message);
+    c.manager = manager_start(&options);
 }
 
 static inline int cluster_open(void **state)

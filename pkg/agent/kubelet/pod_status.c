@@ -8,6 +8,7 @@
 #include "helpers/network.h"
 #include "helpers/sleep.h"
 #include "kubelet/restart_policy.h"
+#include "object/condition.h"
 #include "object/pod_size.h"
 #include "volume/fields.h"
 
@@ -227,18 +228,9 @@ static const char *shown_phase(const struct kubelet_pod *pod, const struct pod_s
 static void add_condition(json_t *conditions, const struct pod_status_context *context, const char *type,
                           bool is_true, const char *reason, const char *message)
 {
-    json_t *condition = json_object();
-    const char *status = is_true ? "True" : "False";
-    json_t *old = kube_condition(context->object, type);
-    json_set_str(condition, "type", type);
-    json_set_str(condition, "status", status);
+    json_t *condition = condition_new_observed(
+        context->object, &(struct condition){type, is_true, NULL, NULL}, context->now_us);
     json_object_set_new(condition, "lastProbeTime", json_null());
-    json_set_int(condition, "observedGeneration", json_int_or(0, context->object, "metadata", "generation"));
-    const char *since = json_str(old, "lastTransitionTime");
-    if (old && since && strcmp(json_str_or_empty(old, "status"), status) == 0)
-        json_set_str(condition, "lastTransitionTime", since);
-    else
-        set_time(condition, "lastTransitionTime", context->now_us);
     /* Null removes what a strategic merge would keep. */
     json_object_set_new(condition, "reason", !is_true && reason ? json_string(reason) : json_null());
     json_object_set_new(condition, "message",

@@ -6,8 +6,8 @@
 
 #include "admission/join_approval.h"
 #include "base/mem.h"
-#include "base/timefmt.h"
 #include "client/kube.h"
+#include "object/condition.h"
 #include "pki/csr.h"
 
 #define CLIENT_SIGNER "kubernetes.io/kube-apiserver-client"
@@ -97,20 +97,15 @@ static int check_escalation(struct api_call *call)
 
 static void date_conditions(const struct api_call *call, json_t *request)
 {
-    char now[TIMEFMT_MAX];
     size_t i;
     json_t *condition;
-    timefmt_seconds(now, call->now_us / 1000000);
     json_array_foreach(json_at(request, "status", "conditions"), i, condition)
     {
-        const json_t *old = kube_condition(call->live, json_str_or_empty(condition, "type"));
-        const char *since = json_equal(json_at(old, "status"), json_at(condition, "status"))
-                                ? json_str(old, "lastTransitionTime")
-                                : NULL;
         if (!json_str(condition, "lastUpdateTime"))
-            json_set_str(condition, "lastUpdateTime", now);
+            condition_stamp(condition, "lastUpdateTime", call->now_us);
         if (!json_str(condition, "lastTransitionTime"))
-            json_set_str(condition, "lastTransitionTime", since ?: now);
+            condition_date(condition, kube_condition(call->live, json_str_or_empty(condition, "type")),
+                           call->now_us);
     }
 }
 

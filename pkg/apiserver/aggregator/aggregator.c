@@ -5,7 +5,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/metric.h"
-#include "client/merge_gate.h"
 #include "kind/groups/api_service.h"
 #include "object/encoding/decode.h"
 #include "object/registry.h"
@@ -26,7 +25,7 @@ struct remote {
     bool told;         /* the condition was held against that of the APIService */
     bool available;
     json_t *resources; /* of the last time that it was; NULL: there was none */
-    int64_t due_us;    /* WORKER_NEVER: it is being asked */
+    int64_t due_us;    /* RECONCILE_NEVER: it is being asked */
     int64_t pause_us;
 };
 
@@ -48,7 +47,7 @@ static void note(struct remote *r, json_t *resources, const char *reason, const 
     r->pause_us = resources ? 0 : worker_backoff(r->pause_us, AGAIN_MIN_US, AGAIN_MAX_US);
     r->due_us = clock_mono_us() + (resources ? CHECK_US : r->pause_us);
     pthread_mutex_unlock(&a->lock);
-    worker_wake(&a->worker);
+    reconciler_wake(a->reconciler);
 }
 
 static void on_answer(void *remote, struct https_answer *answer, const struct err *why)
@@ -81,12 +80,12 @@ static const char *reason_of(int code)
 /* Returns how long it is until the next one is due. */
 static int64_t ask_due(struct api_aggregator *a)
 {
-    int64_t now = clock_mono_us(), next_us = WORKER_NEVER;
+    int64_t now = clock_mono_us(), next_us = RECONCILE_NEVER;
     for (struct remote *r = a->remotes; r; r = r->next) {
         pthread_mutex_lock(&a->lock);
         bool due = r->wanted && r->due_us <= now;
         if (due)
-            r->due_us = WORKER_NEVER;
+            r->due_us = RECONCILE_NEVER;
         else if (r->wanted && r->due_us < next_us)
             next_us = r->due_us;
         pthread_mutex_unlock(&a->lock);
@@ -94,7 +93,7 @@ static int64_t ask_due(struct api_aggregator *a)
         if (due && aggregator__discover(a, r->spec, on_answer, r, &err) && err.code != ERR_GONE)
             note(r, NULL, reason_of(err.code), err.message);
     }
-    return next_us == WORKER_NEVER ? WORKER_NEVER : next_us - now;
+    return next_us == RECONCILE_NEVER ? RECONCILE_NEVER : next_us - now;
 }
 
 /* ---- which there are ---- */
@@ -136,7 +135,7 @@ static void follow(struct api_aggregator *a, const json_t *services)
         r->said_down = !strcmp(json_str_or_empty(kube_condition(service, "Available"), "status"), "False");
     }
     for (struct remote **at = &a->remotes; *at;) {
-        if ((*at)->wanted || (*at)->due_us == WORKER_NEVER)
+        if ((*at)->wanted || (*at)->due_us == RECONCILE_NEVER)
             at = &(*at)->next;
         else
             drop(at);
@@ -240,7 +239,6 @@ static int64_t pass(void *arg)
     struct api_aggregator *a = arg;
     json_auto_t *services = NULL;
     struct err err;
-    merge_gate_await(a->client, GATE_LOCAL, &a->worker.stopping);
     int rc = client_list(a->client, &aggregator__services, NULL, NULL, NULL, &services, &err);
     if (!rc)
         follow(a, services);
@@ -255,32 +253,20 @@ static int64_t pass(void *arg)
     return rc && a->pause_us < next_us ? a->pause_us : next_us;
 }
 
-static void wake(void *arg)
-{
-    worker_wake(&((struct api_aggregator *)arg)->worker);
-}
-
-static void on_change(void *arg, enum client_event event, const json_t *object)
-{
-    (void)event;
-    (void)object;
-    wake(arg);
-}
-
 void aggregator_start(struct api_server *server)
 {
     static const char *const groups[] = {"system:masters"};
+    static const struct reconcile_source sources[] = {{&aggregator__services, .metadata = true}, {0}};
     struct api_aggregator *a = server->aggregator = mem_zalloc(sizeof(*a));
     a->server = server;
     a->client = api_local_client(server, "system:apiserver", groups, 1);
     a->others = aggregator__others_new(a);
-    a->follower = (struct kinds_follower){.fn = wake, .arg = a};
     pthread_mutex_init(&a->lock, NULL);
-    worker_init(&a->worker, pass, a);
-    client_follow_kinds(a->client, &a->follower);
-    client_on_members(a->client, wake, a);
-    a->service_watch = client_watch_start_metadata(a->client, &aggregator__services, on_change, a);
-    worker_start(&a->worker, "aggregator");
+    a->reconciler = reconciler_new(
+        &(struct reconciler_options){"aggregator", a->client, .arg = a, .pass = pass, .gate = GATE_LOCAL});
+    reconciler_follow_kinds(a->reconciler, NULL);
+    reconciler_follow_members(a->reconciler, NULL);
+    reconciler_watch(a->reconciler, sources);
 }
 
 struct other_servers *aggregator_other_servers(struct api_server *server)
@@ -299,12 +285,10 @@ void aggregator_stop(struct api_server *server)
     struct api_aggregator *a = server->aggregator;
     if (!a)
         return;
-    worker_stop(&a->worker);
+    reconciler_stop(a->reconciler);
     aggregator__others_free(a->others);
-    client_watch_stop(a->service_watch);
-    client_leave_kinds(a->client, &a->follower);
+    reconciler_free(a->reconciler);
     api_local_client_free(a->client);
-    worker_free(&a->worker);
     while (a->remotes)
         drop(&a->remotes);
     pthread_mutex_destroy(&a->lock);

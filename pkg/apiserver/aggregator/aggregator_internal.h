@@ -7,6 +7,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "https/pool.h"
+#include "reconcile/reconciler.h"
 
 #define AGGREGATOR_USER "system:auth-proxy"       /* in its certificate */
 #define AGGREGATOR_ASKER "system:kube-aggregator" /* the user of its own questions */
@@ -18,9 +19,7 @@ extern const struct client_resource aggregator__services;
 struct api_aggregator {
     struct api_server *server;
     struct client *client;
-    struct worker worker;
-    struct client_watch *service_watch;
-    struct kinds_follower follower;
+    struct reconciler *reconciler;
     int64_t pause_us; /* after a pass that failed */
     struct other_servers *others;
     atomic_bool interrupted;

@@ -255,7 +255,7 @@ static void follow(struct other_servers *self, other_servers_fn fn, void *arg)
     o->fn = fn;
     o->arg = arg;
     pthread_mutex_unlock(&o->lock);
-    worker_wake(&o->aggregator->worker);
+    reconciler_wake(o->aggregator->reconciler);
 }
 
 static void tell(struct other_servers *self, other_servers_fn fn, void *arg)

@@ -10,7 +10,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "context/partition.h"
-#include "controller/condition.h"
+#include "object/condition.h"
 
 #define GAP_MAX_S (INT64_C(31) * 86400)
 #define CONFIRMED_TIME "katena.io/confirmed-time"

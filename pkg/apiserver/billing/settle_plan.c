@@ -7,7 +7,7 @@
 #include "chain/hash.h"
 #include "client/kube.h"
 #include "codec/json.h"
-#include "controller/condition.h"
+#include "object/condition.h"
 
 #include <sys/param.h>
 

@@ -10,10 +10,10 @@
 #include "billing/settle_plan.h"
 #include "blockstore/hold.h"
 #include "client/kube.h"
-#include "client/merge_gate.h"
 #include "codec/json.h"
 #include "context/node_events.h"
 #include "context/partition.h"
+#include "reconcile/reconciler.h"
 #include "request/local.h"
 
 #include <sys/param.h>
@@ -28,32 +28,22 @@
 
 struct settler {
     struct api_server *server;
-    struct client *watcher;
-    struct client_watch *prices_watch;
-    bool running;
-    struct worker worker;
+    struct reconciler *reconciler;
     atomic_bool pods_muted;
 
-    /* The worker's. */
+    /* The pass's. */
     struct client *client;
-    struct client_watch *watches[3];
     int64_t unmute_us, failing_since_us, retry_us;
 };
 
 /* ---- events ---- */
-
-static void on_statement(void *arg, enum client_event event, const json_t *object)
-{
-    (void)event, (void)object;
-    worker_wake(&((struct settler *)arg)->worker);
-}
 
 static void on_account(void *arg, enum client_event event, const json_t *account)
 {
     if (event != CLIENT_MODIFIED ||
         !json_equal(json_at(account, "metadata", "generation"),
                     json_at(kube_condition(account, "Funded"), "observedGeneration")))
-        worker_wake(&((struct settler *)arg)->worker);
+        reconciler_wake(((struct settler *)arg)->reconciler);
 }
 
 static void on_pod(void *arg, enum client_event event, const json_t *pod)
@@ -61,24 +51,24 @@ static void on_pod(void *arg, enum client_event event, const json_t *pod)
     struct settler *settler = arg;
     (void)event;
     if (pod && !atomic_exchange(&settler->pods_muted, true))
-        worker_wake(&settler->worker);
+        reconciler_wake(settler->reconciler);
 }
 
 static void on_ledger(void *arg, enum ledger_event event)
 {
     if (event == LEDGER_EVENT_MEMBERS)
-        worker_wake(&((struct settler *)arg)->worker);
+        reconciler_wake(((struct settler *)arg)->reconciler);
 }
 
 static void subscribe(struct settler *settler)
 {
     static const char *const groups[] = {"system:authenticated"};
+    static const struct reconcile_source sources[] = {{&billing_statements, .metadata = true},
+                                                      {&billing_accounts, .fn = on_account},
+                                                      {&kube_pods, on_pod, .metadata = true},
+                                                      {0}};
     settler->client = api_local_client(settler->server, SETTLER_USER, groups, 1);
-    settler->watches[0] =
-        client_watch_start_metadata(settler->watcher, &billing_statements, on_statement, settler);
-    settler->watches[1] =
-        client_watch_start(settler->watcher, &billing_accounts, NULL, NULL, on_account, settler);
-    settler->watches[2] = client_watch_start_metadata(settler->watcher, &kube_pods, on_pod, settler);
+    reconciler_watch(settler->reconciler, sources);
     api_events_add(settler->server, on_ledger, settler);
 }
 
@@ -105,13 +95,13 @@ static int64_t pace_pods(struct settler *settler)
 {
     int64_t now_us = clock_mono_us();
     if (!settler->pods_muted)
-        return WORKER_NEVER;
+        return RECONCILE_NEVER;
     settler->unmute_us = settler->unmute_us ?: now_us + PODS_PAUSE_US;
     if (now_us < settler->unmute_us)
         return settler->unmute_us - now_us;
     settler->unmute_us = 0;
     settler->pods_muted = false;
-    return WORKER_NEVER;
+    return RECONCILE_NEVER;
 }
 
 static int64_t retry(struct settler *settler, const struct settlement *s, const char *problem)
@@ -136,14 +126,14 @@ static int64_t settle(struct settler *settler, struct settlement *s)
         return retry(settler, s, unpaid ? payment.message : other.message);
     settler->failing_since_us = settler->retry_us = 0;
     if (!is_on(s))
-        return WORKER_NEVER;
+        return RECONCILE_NEVER;
     return wait_s > 0 ? MIN(wait_s, SLEEP_MAX_S) * SECOND_US : 0;
 }
 
 static int64_t pass(void *arg)
 {
     struct settler *settler = arg;
-    int64_t pods_us = WORKER_NEVER, next_us = WORKER_NEVER;
+    int64_t pods_us = RECONCILE_NEVER, next_us = RECONCILE_NEVER;
     if (!settler->client)
         subscribe(settler);
     ledger_await_switch(settler->server->ledger);
@@ -152,7 +142,7 @@ static int64_t pass(void *arg)
                            billing_newest_statement(settler->server)};
     hold_blocks(&s);
     if (client_owns(settler->client, &billing_statements, SETTLER_USER, strlen(SETTLER_USER))) {
-        pods_us = s.prices ? pace_pods(settler) : WORKER_NEVER;
+        pods_us = s.prices ? pace_pods(settler) : RECONCILE_NEVER;
         next_us = settle(settler, &s);
     } else {
         settler->failing_since_us = settler->retry_us = 0;
@@ -164,34 +154,25 @@ static int64_t pass(void *arg)
 
 /* ---- start and stop ---- */
 
-static void run(struct settler *settler)
-{
-    if (settler->running) {
-        worker_wake(&settler->worker);
-        return;
-    }
-    settler->running = true;
-    worker_init(&settler->worker, pass, settler);
-    worker_start(&settler->worker, "billing");
-}
-
 static void on_prices(void *settler, enum client_event event, const json_t *prices)
 {
     (void)event;
     if (!strcmp(kube_name(prices), PRICE_LIST_IN_FORCE))
-        run(settler);
+        reconciler_wake(((struct settler *)settler)->reconciler);
 }
 
 struct settler *settler_start(struct api_server *server, struct client *watcher)
 {
+    static const struct reconcile_source sources[] = {{&kube_price_lists, .fn = on_prices}, {0}};
     struct settler *settler = mem_zalloc(sizeof(*settler));
     json_auto_t *statements = billing_names(server, &billing_statements);
     settler->server = server;
-    settler->watcher = watcher;
+    settler->reconciler =
+        reconciler_new(&(struct reconciler_options){"billing", watcher, .arg = settler, .pass = pass});
     /* The PriceList may be gone while the last payment, or the end of the hold, is still to come. */
     if (json_array_size(statements) || blockstore_held_us(ledger_store(server->ledger)) != BLOCKSTORE_NO_HOLD)
-        run(settler);
-    settler->prices_watch = client_watch_start(watcher, &kube_price_lists, NULL, NULL, on_prices, settler);
+        reconciler_wake(settler->reconciler);
+    reconciler_watch(settler->reconciler, sources);
     return settler;
 }
 
@@ -199,16 +180,10 @@ void settler_stop(struct settler *settler)
 {
     if (!settler)
         return;
-    client_watch_stop(settler->prices_watch);
-    if (settler->running)
-        worker_stop(&settler->worker);
-    if (settler->client) {
+    reconciler_stop(settler->reconciler);
+    if (settler->client)
         api_events_remove(settler->server, on_ledger, settler);
-        for (size_t i = 0; i < sizeof(settler->watches) / sizeof(settler->watches[0]); i++)
-            client_watch_stop(settler->watches[i]);
-        api_local_client_free(settler->client);
-    }
-    if (settler->running)
-        worker_free(&settler->worker);
+    api_local_client_free(settler->client);
+    reconciler_free(settler->reconciler);
     free(settler);
 }

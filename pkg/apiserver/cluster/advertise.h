@@ -15,7 +15,7 @@
 struct api_advertise;
 
 /* After the bootstrap. */
-int advertise_start(struct api_server *server, struct err *err);
+void advertise_start(struct api_server *server);
 void advertise_stop(struct api_server *server); /* before the verbs are stopped; takes a server without any */
 
 #endif

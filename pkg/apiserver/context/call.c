@@ -3,13 +3,13 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "base/timefmt.h"
 #include "cel/time_slice.h"
 #include "client/kube.h"
 #include "context/custom.h"
 #include "context/external_call.h"
 #include "context/guards.h"
 #include "context/renewed.h"
+#include "object/condition.h"
 #include "object/quote.h"
 
 #include <stdarg.h>
@@ -271,17 +271,10 @@ json_t *call_success(int code)
 
 json_t *call_pod_condition(const struct api_call *call, json_t *pod, const char *type)
 {
-    char now[TIMEFMT_MAX];
-    timefmt_seconds(now, call->now_us / 1000000);
-    json_t *conditions = json_array_ensure(json_object_ensure(pod, "status"), "conditions");
-    json_t *condition = kube_condition(pod, type);
-    if (!condition) {
-        condition = json_pack("{s:s}", "type", type);
-        json_array_append_new(conditions, condition);
-    }
-    json_set_str(condition, "status", "True");
+    json_t *condition = condition_update(json_object_ensure(pod, "status"),
+                                         &(struct condition){type, true, NULL, NULL}, call->now_us);
     json_object_set_new(condition, "lastProbeTime", json_null());
-    json_set_str(condition, "lastTransitionTime", now);
+    condition_date(condition, NULL, call->now_us);
     return condition;
 }
 

@@ -3,10 +3,10 @@
 
 #include "base/deadline.h"
 #include "base/mem.h"
-#include "base/timefmt.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "health/problem.h"
+#include "object/condition.h"
 
 #define SUFFIX "OnTime"
 #define REASON_MISSED "DeadlineMissed"
@@ -44,12 +44,10 @@ static json_t *shown_as_late(const json_t *node)
 
 static json_t *condition_of(const char *task, bool late, int64_t now_us)
 {
-    char now[TIMEFMT_MAX];
-    timefmt_seconds(now, now_us / 1000000);
-    return json_pack("{ss+ ss ss ss ss ss}", "type", task, SUFFIX, "status", late ? "False" : "True",
-                     "reason", late ? REASON_MISSED : "DeadlineMet", "message",
-                     late ? MESSAGE_MISSED : "No run is overdue.", "lastHeartbeatTime", now,
-                     "lastTransitionTime", now);
+    mem_auto char *type = mem_printf("%s" SUFFIX, task);
+    const struct condition on_time = {type, !late, late ? REASON_MISSED : "DeadlineMet",
+                                      late ? MESSAGE_MISSED : "No run is overdue."};
+    return condition_stamp(condition_new(NULL, &on_time, now_us), "lastHeartbeatTime", now_us);
 }
 
 json_t *late_condition_changes(const json_t *node, json_t *tasks, int64_t now_us)

@@ -1,8 +1,7 @@
-/* The lifetime of the component, and one task for each ClusterLink and LinkSubscription. See links.h. */
+/* The lifetime of the component, and one entry for each ClusterLink and LinkSubscription. See links.h. */
 #include "links/links_internal.h"
 
 #include "base/timefmt.h"
-#include "client/task_pool.h"
 #include "context/node_events.h"
 #include "https/https.h"
 #include "ledger/quorum.h"
@@ -10,6 +9,9 @@
 
 #include <unistd.h>
 
+#define ENTRIES_AT_ONCE_MAX 128
+#define LOG_RETRY_MIN_US 100000
+#define LOG_RETRY_MAX_US (30 * LINKS_SECOND_US)
 #define SLEEP_STEP_US 100000
 #define QUORUM_RETRY_US (5 * LINKS_SECOND_US)
 
@@ -18,9 +20,8 @@ const struct client_resource links_subscriptions = {LINKS_GROUP, "v1alpha1", "li
 
 /* ---- entries ---- */
 
-static void entry_release(struct task *task)
+static void entry_release(struct link_entry *entry)
 {
-    struct link_entry *entry = (struct link_entry *)task;
     struct links *links = entry->links;
     pthread_mutex_lock(&links->lock);
     if (--entry->references == 0) {
@@ -59,30 +60,23 @@ bool link_entry_is_current(struct link_entry *entry)
     return !entry->changed;
 }
 
-static int64_t entry_run(struct task *task)
+/* Returns how long it is until the next. */
+static int64_t entry_run(struct link_entry *entry)
 {
-    struct link_entry *entry = (struct link_entry *)task;
     struct links *links = entry->links;
-    pthread_mutex_lock(&links->lock);
-    bool removed = entry->removed;
-    pthread_mutex_unlock(&links->lock);
-    if (removed)
-        return POOL_RELEASE;
     bool assigned = is_assigned(entry);
     /* Two sides of a partition could accept different versions, and their merge would mix them. */
     if (!assigned || !ledger_reach(links->server->ledger).quorum) {
         entry->changed = true;
         json_decref(entry->pending);
         entry->pending = NULL;
-        return assigned ? clock_mono_us() + QUORUM_RETRY_US : POOL_NEVER;
+        return assigned ? QUORUM_RETRY_US : RECONCILE_NEVER;
     }
     if (atomic_exchange(&entry->changed, false)) {
         entry->assigned_us = clock_mono_us();
         entry->backoff_us = entry->reapply_us = 0;
     }
-    int64_t delay_us =
-        entry->resource == &links_cluster_links ? links_link_pass(entry) : links_subscription_pass(entry);
-    return clock_mono_us() + delay_us;
+    return entry->resource == &links_cluster_links ? links_link_pass(entry) : links_subscription_pass(entry);
 }
 
 static struct link_entry *entry_find(struct links *links, const char *namespace, const char *name,
@@ -95,21 +89,47 @@ static struct link_entry *entry_find(struct links *links, const char *namespace,
     return NULL;
 }
 
-/* With the lock held. */
-static void ensure_pool(struct links *links)
+/* One of that name that was deleted, and that its sync has not released yet; NULL: none. */
+static struct link_entry *take_removed(struct links *links, const char *namespace, const char *name)
 {
-    static const char *const groups[] = {"system:authenticated"};
-    if (!links->pool) {
-        links->pool = task_pool_new("links");
-        links->writer = api_local_client(links->server, "system:katena:links", groups, 1);
-    }
+    pthread_mutex_lock(&links->lock);
+    struct link_entry *entry = links->entries;
+    while (entry && (!entry->removed || entry->released || strcmp(entry->namespace, namespace) != 0 ||
+                     strcmp(entry->name, name) != 0))
+        entry = entry->next;
+    if (entry)
+        entry->released = true;
+    pthread_mutex_unlock(&links->lock);
+    return entry;
+}
+
+static int sync_entry(void *arg, const char *key, int64_t *again_us, struct err *err)
+{
+    struct links *links = arg;
+    mem_auto char *parts = mem_strdup(key);
+    const char *namespace, *name;
+    struct link_entry *entry;
+    (void)err;
+    kube_key_split(parts, &namespace, &name);
+    pthread_mutex_lock(&links->lock);
+    struct link_entry *current = entry_find(links, namespace, name, "");
+    pthread_mutex_unlock(&links->lock);
+    if (current)
+        *again_us = entry_run(current) ?: 1;
+    while ((entry = take_removed(links, namespace, name)))
+        entry_release(entry);
+    return 0;
+}
+
+static void entry_wake(const struct link_entry *entry)
+{
+    mem_auto char *key = mem_printf("%s%s%s", entry->namespace, *entry->namespace ? "/" : "", entry->name);
+    reconciler_add(entry->links->reconciler, key);
 }
 
 static struct link_entry *entry_add(struct links *links, const json_t *object)
 {
-    ensure_pool(links);
     struct link_entry *entry = mem_zalloc(sizeof(*entry));
-    task_init(&entry->task, entry_run, entry_release);
     entry->links = links;
     entry->namespace = mem_strdup(kube_namespace(object));
     entry->name = mem_strdup(kube_name(object));
@@ -120,7 +140,7 @@ static struct link_entry *entry_add(struct links *links, const json_t *object)
     return entry;
 }
 
-/* Runs the tasks of one resource, or with NULL of both. */
+/* Syncs the entries of one resource, or with NULL of both. */
 static void wake(struct links *links, const struct client_resource *resource)
 {
     /* A committee replaces voters by itself, so a log that has begun must keep up even without a link. */
@@ -128,11 +148,9 @@ static void wake(struct links *links, const struct client_resource *resource)
     pthread_mutex_lock(&links->lock);
     for (struct link_entry *entry = links->entries; entry; entry = entry->next)
         if (!entry->removed && (!resource || entry->resource == resource))
-            pool_schedule(links->pool, &entry->task, 0);
-    if (links->entries || logs) {
-        ensure_pool(links);
-        pool_schedule(links->pool, &links->log_task, 0);
-    }
+            entry_wake(entry);
+    if (links->entries || logs)
+        reconciler_wake(links->log);
     pthread_mutex_unlock(&links->lock);
 }
 
@@ -153,7 +171,7 @@ static bool note_object(struct links *links, enum client_event event, const json
         entry->version = version;
         entry->changed = true;
         entry->offer_us = 0;
-        pool_schedule(links->pool, &entry->task, 0);
+        entry_wake(entry);
     }
     pthread_mutex_unlock(&links->lock);
     return changed;
@@ -225,7 +243,7 @@ void link_peer_close(struct link_peer *peer)
     https_close(peer->https);
     json_decref(peer->object);
     if (peer->entry)
-        entry_release(&peer->entry->task);
+        entry_release(peer->entry);
 }
 
 bool link_take_token(struct link_peer *peer, int64_t *full_us, int burst, int64_t period_us)
@@ -255,7 +273,6 @@ struct links *links_new(struct api_server *server)
     links->server = server;
     pthread_mutex_init(&links->lock, NULL);
     pthread_mutex_init(&links->log_lock, NULL);
-    task_init(&links->log_task, links_log_run, NULL);
     link_keys_derive(&links->keys, pki_seal_key(server->pki));
     links->chain = link_hex(ledger_chain_id(server->ledger));
     return links;
@@ -263,35 +280,41 @@ struct links *links_new(struct api_server *server)
 
 void links_start(struct links *links, struct client *reader)
 {
+    static const char *const groups[] = {"system:authenticated"};
+    static const struct reconcile_source sources[] = {
+        {&links_cluster_links, .fn = on_link}, {&links_subscriptions, .fn = on_subscription}, {0}};
+    links->writer = api_local_client(links->server, "system:katena:links", groups, 1);
+    links->reconciler = reconciler_new(&(struct reconciler_options){
+        "links", reader, .arg = links, .sync = sync_entry, .keys_max = ENTRIES_AT_ONCE_MAX});
+    links->log = reconciler_new(
+        &(struct reconciler_options){"link-log", reader, .arg = links, .pass = links_log_run,
+                                     .backoff_min_us = LOG_RETRY_MIN_US, .backoff_max_us = LOG_RETRY_MAX_US});
     peer_rpc_serve(links->server->neighbours, LINKS_SIGN_SERVICE, links_sign_serve, links);
     peer_rpc_serve(links->server->neighbours, LINKS_CONTACT_SERVICE, links_contact_serve, links);
     api_events_add(links->server, on_ledger, links);
-    links->watches[0] = client_watch_start(reader, &links_cluster_links, NULL, NULL, on_link, links);
-    links->watches[1] = client_watch_start(reader, &links_subscriptions, NULL, NULL, on_subscription, links);
+    reconciler_watch(links->reconciler, sources);
 }
 
 void links_stop(struct links *links)
 {
     links->stopping = true;
-    if (!links->watches[0])
+    if (!links->reconciler)
         return;
-    client_watch_stop(links->watches[0]);
-    client_watch_stop(links->watches[1]);
+    reconciler_stop(links->reconciler);
+    reconciler_stop(links->log);
     links->ready = false;
     api_events_remove(links->server, on_ledger, links);
     peer_rpc_withdraw(links->server->neighbours, LINKS_SIGN_SERVICE);
     peer_rpc_withdraw(links->server->neighbours, LINKS_CONTACT_SERVICE);
-    if (links->pool)
-        pool_stop(links->pool);
 }
 
 void links_free(struct links *links)
 {
-    if (links->pool)
-        pool_free(links->pool);
+    reconciler_free(links->reconciler);
+    reconciler_free(links->log);
     for (struct link_entry *entry = links->entries, *next; entry; entry = next) {
         next = entry->next;
-        entry_release(&entry->task);
+        entry_release(entry);
     }
     api_local_client_free(links->writer);
     json_decref(links->digests);

@@ -9,10 +9,11 @@
 #include "blob/peer_rpc.h"
 #include "client/kube.h"
 #include "codec/json.h"
-#include "controller/condition.h"
+#include "object/condition.h"
 #include "links/anchor_plan.h"
 #include "links/links.h"
 #include "links/statement.h"
+#include "reconcile/reconciler.h"
 
 #define LINKS_GROUP "katena.io"
 #define LINKS_SECOND_US INT64_C(1000000)
@@ -23,7 +24,6 @@ extern const struct client_resource links_cluster_links, links_subscriptions;
 
 /* What this node remembers of a ClusterLink or a LinkSubscription. */
 struct link_entry {
-    struct task task;
     struct links *links;
     const struct client_resource *resource;
     char *namespace, *name;
@@ -31,7 +31,7 @@ struct link_entry {
     /* Under links->lock. */
     struct link_entry *next;
     int references;
-    bool removed;
+    bool removed, released;  /* by the watch; and its reference by the sync */
     struct link_hex version; /* of its UID and spec */
     struct link_hex key;     /* of the other cluster */
     char *holdings;          /* JSON, as the other cluster last sent them */
@@ -44,7 +44,7 @@ struct link_entry {
     _Atomic int64_t contact_us, holdings_us, offer_us;
     _Atomic int64_t clock_offset_us; /* from the monotonic clock to the other cluster's wall clock */
 
-    /* The task's own. */
+    /* The sync's own. */
     int64_t assigned_us, backoff_us, reapply_us, retry_us;
     json_t *pending; /* the verified objects, while some of them cannot be applied */
     char *empty;     /* the source in the export that has no objects, so nothing is pruned; NULL: none */
@@ -56,20 +56,18 @@ struct links {
     struct api_server *server;
     struct link_keys keys;
     struct link_hex chain;
-    struct client *writer; /* of statuses */
-    struct client_watch *watches[2];
+    struct client *writer;         /* of statuses */
+    struct reconciler *reconciler; /* of the entries */
     atomic_bool ready, stopping;
     atomic_int serving;
 
     pthread_mutex_t lock; /* never held while waiting */
-    struct pool *pool;
     struct link_entry *entries;
     json_t *digests; /* of exports at digests_height */
     uint64_t digests_height;
 
     pthread_mutex_t log_lock; /* held while a validator set is recorded */
-    struct task log_task;
-    int64_t log_backoff_us;
+    struct reconciler *log;
 };
 
 /* ---- links.c ---- */
@@ -135,7 +133,7 @@ json_t *links_current_set(struct links *links, struct err *err);
 json_t *links_log_page(struct links *links, int64_t from, const json_t *set, bool *complete);
 int links_check_set(struct links *links, const json_t *statement, struct err *err);
 bool links_log_has_begun(struct links *links);
-int64_t links_log_run(struct task *task);
+int64_t links_log_run(void *links);
 
 /* ---- signing.c ---- */
 

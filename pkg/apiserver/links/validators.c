@@ -14,8 +14,6 @@
 #include "context/feature_level.h"
 
 #define PAGE_BYTES 16384
-#define RETRY_MIN_US 100000
-#define RETRY_MAX_US (30 * LINKS_SECOND_US)
 
 /* A reset carries the records of the old chain over, so the name has the chain in it. */
 static char *record_name(const struct links *links, int64_t number)
@@ -158,18 +156,16 @@ json_t *links_log_page(struct links *links, int64_t from, const json_t *set, boo
 }
 
 /* Records a change at once, while the nodes that have to sign it are still members. */
-int64_t links_log_run(struct task *task)
+int64_t links_log_run(void *arg)
 {
-    struct links *links = (void *)((char *)task - offsetof(struct links, log_task));
+    struct links *links = arg;
     struct err err;
     uint64_t head = BLOCKSTORE_AT_HEAD;
     if (!client_owns(links->writer, &links_cluster_links, LINKS_VALIDATORS, strlen(LINKS_VALIDATORS)))
-        return POOL_NEVER;
+        return RECONCILE_NEVER;
     json_auto_t *set = links_current_set(links, &err), *last = NULL,
                 *coming = next_set(links, &head, &last, &err);
-    bool settled = json_equal(json_at(set, "keys"), json_at(coming, "keys"));
-    links->log_backoff_us = settled ? 0 : worker_backoff(links->log_backoff_us, RETRY_MIN_US, RETRY_MAX_US);
-    return settled ? POOL_NEVER : clock_mono_us() + links->log_backoff_us;
+    return json_equal(json_at(set, "keys"), json_at(coming, "keys")) ? RECONCILE_NEVER : RECONCILE_FAILED;
 }
 
 json_t *links_identity(struct links *links, struct err *err)

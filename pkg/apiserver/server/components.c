@@ -57,7 +57,7 @@ int api_verbs_start(struct api_server *server, struct err *err)
         rc = replayer_start(server, err);
     }
     if (!rc)
-        rc = advertise_start(server, err);
+        advertise_start(server);
     if (rc)
         api_verbs_stop(server);
     else

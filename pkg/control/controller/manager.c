@@ -1,32 +1,26 @@
-/* See manager.h. Lock order: the manager's lock is the innermost; controllers may hold their own around it.
- */
+/* See manager.h. Lock order: a controller's own, the manager's, the reconcilers'. */
 #include "controller/manager_internal.h"
 
 #include "base/clock.h"
-#include "base/deadline.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "client/partition.h"
-#include "client/worker_group.h"
 #include "controller/selection.h"
 #include "controller/watched.h"
-#include "controller/workqueue_metrics.h"
 #include "helpers/partition/minority.h"
 #include "object/custom/crd.h"
-#include "quarantine/quarantine.h"
+#include "reconcile/group.h"
 
-#include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
 #include <time.h>
+#include <unistd.h>
 
 #define WORKERS_DEFAULT 4
 #define KEYS_AT_ONCE_MAX 32 /* of one controller, which wait for webhooks */
 #define PATIENCE_US 2000000 /* with a watch that delivers nothing */
 #define NODE_GRACE_US 10000000LL
-#define AGAIN_DELAY_US 50000      /* nodes that come or go at once are one look through everything */
-#define AGAIN_PAUSE_US 1000000    /* and one that comes and goes costs one a second at most */
-#define SYNC_LIMIT_US 600000000LL /* from when a key is due until it is done */
+#define AGAIN_DELAY_US 50000   /* nodes that come or go at once are one look through everything */
+#define AGAIN_PAUSE_US 1000000 /* and one that comes and goes costs one a second at most */
 #define NEVER INT64_MAX
 
 /* The garbage collector is for all kinds; the others come with theirs. */
@@ -40,36 +34,24 @@ static size_t type_count(void)
     return controller__type_count + 1;
 }
 
-/* A key that a worker is busy with; on that worker's stack. */
-struct sync_run {
-    struct sync_run *next;
-    int64_t begun_us;
-};
-
 struct manager {
     struct manager_options options;
     char *ca_pem;
     char *node_name;
     struct controller **controllers;
-    bool *disabled;               /* by the index of a controller: it gets no events and no keys */
     pthread_mutex_t watched_lock; /* for changing and copying: */
     struct watched_list watched;
-    struct kinds_follower follower;
-    struct worker_group *workers;
-    struct deadline *deadline; /* of the most urgent key, such as a sweep of garbage or Events */
+    struct reconcile_group *group;
+    struct reconciler *upkeep; /* follows the kinds, and rescans */
     pthread_mutex_t lock;      /* everything below */
-    pthread_cond_t wake;       /* work, or the end */
-    pthread_cond_t idle;       /* a key is done */
+    pthread_cond_t told;       /* a kind was rescanned, or that is to end */
     bool other_kinds;          /* are served than those that are watched */
-    bool following;            /* the watches are being changed */
     size_t unsynced;           /* watches that have not delivered everything yet */
     uint64_t synced;           /* NEEDS of those that have */
-    int64_t begin_us;          /* no work before: keys fold while what exists is told */
-    int64_t again_due_us;      /* when to look through everything once more; NEVER: not */
+    int64_t begin_us;     /* no work before, so that keys fold while what exists is told; 0: it has begun */
+    int64_t again_due_us; /* when to look through everything once more; NEVER: not */
     int64_t again_last_us;
-    bool again_runs;
-    struct sync_run *runs;
-    atomic_bool stopping;
+    bool stopping;
 };
 
 static const struct {
@@ -138,17 +120,8 @@ static struct client_watch *watch_kind(struct manager *m, const struct watched *
 
 void controller_add_after(struct controller *self, const char *key, int64_t delay_us)
 {
-    struct manager *m = self->manager;
-    if (m->disabled[self->id])
-        return;
-    pthread_mutex_lock(&m->lock);
-    int64_t due_us = clock_mono_us() + delay_us;
-    if (due_us < workqueue_due(self->queue))
-        deadline_tighten(m->deadline, due_us + SYNC_LIMIT_US);
-    workqueue_add(self->queue, self->id, key, due_us);
-    if (clock_mono_us() >= m->begin_us)
-        pthread_cond_signal(&m->wake);
-    pthread_mutex_unlock(&m->lock);
+    if (!self->disabled)
+        reconciler_add_after(self->reconciler, key, delay_us);
 }
 
 void controller_add(struct controller *self, const char *key)
@@ -168,7 +141,8 @@ json_t *controller_reference(const struct controller *self, const json_t *owner)
     return kube_controller_ref(self->own->api_version, self->own->kind->kind, owner);
 }
 
-bool manager_owns(const struct controller *controller, const char *key)
+/* The one place where work is divided over nodes. */
+static bool owns(const struct controller *controller, const char *key)
 {
     const struct controller_type *type = controller->type;
     if (!controller->client->ops->owns || (type->shared && type->shared(key)))
@@ -192,13 +166,22 @@ struct watched_copy manager_watched(struct manager *m)
 
 static void plan_again(struct manager *m);
 
+/* A controller works once the kinds that it needs have been read. The lock is held. */
+static void resume_controllers(struct manager *m)
+{
+    for (size_t i = 0; !m->begin_us && i < type_count(); i++) {
+        const struct controller *c = m->controllers[i];
+        reconciler_set_paused(c->reconciler, (c->own && !c->own->synced) || (c->type->needs & ~m->synced));
+    }
+}
+
 static void watch_event(void *arg, enum client_event event, const json_t *object)
 {
     struct watched *w = arg;
     struct manager *m = w->manager;
     if (event != CLIENT_SYNCED) {
         for (size_t i = 0; i < type_count(); i++) {
-            if (type_at(i)->event && !m->disabled[i])
+            if (type_at(i)->event && !m->controllers[i]->disabled)
                 type_at(i)->event(m->controllers[i], w, event, object);
         }
         return;
@@ -209,23 +192,23 @@ static void watch_event(void *arg, enum client_event event, const json_t *object
         m->synced |= NEEDS(w->id);
         if (w->passed_over)
             plan_again(m);
-        if (--m->unsynced == 0)
+        if (--m->unsynced == 0 && m->begin_us) {
             m->begin_us = 0;
-        if (clock_mono_us() >= m->begin_us)
-            pthread_cond_broadcast(&m->wake);
+            reconciler_wake(m->upkeep);
+        }
+        resume_controllers(m);
     }
     pthread_mutex_unlock(&m->lock);
 }
 
 /* Waits, with the lock held, until a time of the monotonic clock or a signal. */
-static void wait_until(struct manager *m, pthread_cond_t *cond, int64_t due_us)
+static void wait_until(struct manager *m, int64_t due_us)
 {
-    if (due_us == NEVER) {
-        pthread_cond_wait(cond, &m->lock);
-        return;
-    }
-    struct timespec until = {.tv_sec = due_us / 1000000, .tv_nsec = due_us % 1000000 * 1000};
-    pthread_cond_timedwait(cond, &m->lock, &until);
+    const struct timespec until = {.tv_sec = due_us / 1000000, .tv_nsec = due_us % 1000000 * 1000};
+    if (due_us == NEVER)
+        pthread_cond_wait(&m->told, &m->lock);
+    else
+        pthread_cond_clockwait(&m->told, &m->lock, CLOCK_MONOTONIC, &until);
 }
 
 /* ---- other nodes come and go ---- */
@@ -236,6 +219,7 @@ static void plan_again(struct manager *m)
     int64_t due = clock_mono_us() + AGAIN_DELAY_US, next = m->again_last_us + AGAIN_PAUSE_US;
     if (m->again_due_us == NEVER)
         m->again_due_us = due > next ? due : next;
+    reconciler_add_after(m->upkeep, "", m->again_due_us - clock_mono_us());
 }
 
 static void members_changed(void *arg)
@@ -243,7 +227,6 @@ static void members_changed(void *arg)
     struct manager *m = arg;
     pthread_mutex_lock(&m->lock);
     plan_again(m);
-    pthread_cond_signal(&m->wake);
     pthread_mutex_unlock(&m->lock);
 }
 
@@ -261,7 +244,7 @@ static void again_event(void *arg, enum client_event event, const json_t *object
     t->heard_us = clock_mono_us();
     for (size_t i = 0; event == CLIENT_ADDED && i < type_count(); i++) {
         const struct controller_type *type = type_at(i);
-        if (m->disabled[i])
+        if (m->controllers[i]->disabled)
             continue;
         if (type->again)
             type->again(m->controllers[i], t->kind, object);
@@ -272,7 +255,7 @@ static void again_event(void *arg, enum client_event event, const json_t *object
         return;
     pthread_mutex_lock(&m->lock);
     t->told = true;
-    pthread_cond_broadcast(&m->idle);
+    pthread_cond_broadcast(&m->told);
     pthread_mutex_unlock(&m->lock);
 }
 
@@ -291,7 +274,7 @@ static void tell_kind(struct manager *m, const struct watched *kind)
     struct client_watch *watch = watch_kind(m, kind, again_event, &t);
     pthread_mutex_lock(&m->lock);
     while (!t.told && !m->stopping && !m->other_kinds && clock_mono_us() < patience_ends(&t))
-        wait_until(m, &m->idle, patience_ends(&t));
+        wait_until(m, patience_ends(&t));
     if (!t.told)
         plan_again(m); /* the other kinds first */
     pthread_mutex_unlock(&m->lock);
@@ -302,8 +285,6 @@ static void tell_kind(struct manager *m, const struct watched *kind)
 static void tell_again(struct manager *m)
 {
     m->again_due_us = NEVER;
-    m->again_runs = true;
-    pthread_cond_signal(&m->wake); /* another worker waits for the next key meanwhile */
     for (size_t i = 0; i < m->watched.count && !m->stopping && !m->other_kinds; i++) {
         struct watched *kind = m->watched.items[i];
         kind->passed_over = !kind->synced;
@@ -318,11 +299,9 @@ static void tell_again(struct manager *m)
         m->options.other_servers->tell(m->options.other_servers, garbage_again_elsewhere, m->controllers[0]);
         pthread_mutex_lock(&m->lock);
     }
-    m->again_runs = false;
     m->again_last_us = clock_mono_us();
     if (m->other_kinds)
         plan_again(m); /* from the start, with those */
-    pthread_cond_broadcast(&m->idle);
 }
 
 /* ---- kinds come and go ---- */
@@ -332,8 +311,8 @@ static void kinds_changed(void *arg)
     struct manager *m = arg;
     pthread_mutex_lock(&m->lock);
     m->other_kinds = true;
-    pthread_cond_signal(&m->wake);
-    pthread_cond_broadcast(&m->idle); /* whoever is told of a kind that is gone would wait for ever */
+    reconciler_wake(m->upkeep);
+    pthread_cond_broadcast(&m->told); /* whoever is told of a kind that is gone would wait for ever */
     pthread_mutex_unlock(&m->lock);
 }
 
@@ -369,9 +348,6 @@ static void start_watches(struct manager *m)
 /* The lock is held, and is released meanwhile. */
 static void follow_kinds(struct manager *m)
 {
-    m->following = true;
-    while (m->again_runs)
-        pthread_cond_wait(&m->idle, &m->lock);
     m->other_kinds = false;
     pthread_mutex_unlock(&m->lock);
     unsigned before = m->watched.ever;
@@ -382,65 +358,32 @@ static void follow_kinds(struct manager *m)
     pthread_mutex_lock(&m->lock);
     if (m->watched.ever != before)
         plan_again(m); /* what refers to objects of a kind may have come before it */
-    m->following = false;
-    pthread_cond_broadcast(&m->wake);
 }
 
-/* ---- workers ---- */
-
-/* The lock is held. */
-static bool may_work(const struct manager *m, const struct controller *c)
+static int64_t upkeep(void *arg)
 {
-    return (!c->own || c->own->synced) && !(c->type->needs & ~m->synced) && c->working < KEYS_AT_ONCE_MAX;
-}
-
-/* Whose key is due first, and when; NULL and NEVER: nobody's. The lock is held. */
-static struct controller *whose_turn(const struct manager *m, int64_t *due_us)
-{
-    struct controller *first = NULL;
-    *due_us = NEVER;
-    for (size_t i = 0; i < type_count(); i++) {
-        struct controller *c = m->controllers[i];
-        if (workqueue_due(c->queue) < *due_us && may_work(m, c)) {
-            first = c;
-            *due_us = workqueue_due(c->queue);
-        }
+    struct manager *m = arg;
+    pthread_mutex_lock(&m->lock);
+    if (m->other_kinds)
+        follow_kinds(m);
+    if (m->begin_us && clock_mono_us() >= m->begin_us) {
+        m->begin_us = 0;
+        resume_controllers(m);
     }
-    return first;
+    if (!m->begin_us && clock_mono_us() >= m->again_due_us)
+        tell_again(m);
+    int64_t due_us = m->begin_us ?: m->again_due_us;
+    pthread_mutex_unlock(&m->lock);
+    return due_us == NEVER ? RECONCILE_NEVER : due_us - clock_mono_us();
 }
 
-/* The next key that is due; NULL at the end. The lock is held, and is released meanwhile. */
-static struct work_item *next_item(struct manager *m)
-{
-    while (!m->stopping && !worker_group_replaced()) {
-        int64_t due, now = clock_mono_us(), again = m->again_runs || m->following ? NEVER : m->again_due_us;
-        struct controller *c = whose_turn(m, &due);
-        if (m->other_kinds && !m->following)
-            follow_kinds(m);
-        else if (now < m->begin_us)
-            wait_until(m, &m->wake, m->begin_us);
-        else if (again <= now)
-            tell_again(m);
-        else if (c && due <= now)
-            return workqueue_take(c->queue, now, &due);
-        else
-            wait_until(m, &m->wake, due < again ? due : again);
-    }
-    return NULL;
-}
+/* ---- keys ---- */
 
-static int sync_key(struct controller *c, const char *key, int64_t *again_us, struct err *err)
+static int sync_key(void *arg, const char *key, int64_t *again_us, struct err *err)
 {
-    char component[96];
-    snprintf(component, sizeof(component), "%s controller", c->type->name);
-    quarantine_auto struct quarantine_mark mark = {0};
-    const struct client_resource *named = c->type->keys ?: c->type->kind;
-    if (named)
-        mark = quarantine_begin(&(struct quarantine_work){component, named, .key = key});
-    if (!mark.refused)
-        return c->type->sync(c, &(struct sync_in){.key = key, .now_us = clock_wall_us()}, again_us, err);
-    *again_us = QUARANTINE_RETRY_US;
-    return 0;
+    struct controller *c = arg;
+    int rc = c->type->sync(c, &(struct sync_in){.key = key, .now_us = clock_wall_us()}, again_us, err);
+    return rc && (kube_namespace_terminating(err) || minority_has_refused(err)) ? 0 : rc;
 }
 
 /* On a minority under Strict only the endpoints follow what happens. Keys without a namespace may lead to
@@ -456,76 +399,28 @@ static bool is_read_only(const struct controller *c, const char *key)
     return minority_is_read_only(c->client, namespace);
 }
 
-static bool is_being_merged(const struct manager *m, const struct controller *c, const char *key)
+static enum reconcile_turn turn_of(void *arg, const char *key)
 {
+    struct controller *c = arg;
+    if (owns(c, key) && !is_read_only(c, key))
+        return client_majority_is_current(c->options->client, PARTITION_CURRENT_US) ? RECONCILE_NOW
+                                                                                    : RECONCILE_LATER;
+    if (c->type->left_out)
+        c->type->left_out(c, key);
+    return RECONCILE_SKIP;
+}
+
+static char *scope_of(void *arg, const char *key)
+{
+    const struct controller *c = arg;
     const char *at = c->type->scope ? c->type->scope(key) : key + strspn(key, "?!");
-    mem_auto char *scope = mem_strndup(at, strcspn(at, "/|"));
-    return !merge_gate_is_open(m->options.client, GATE_ACT, scope);
+    return mem_strndup(at, strcspn(at, "/|"));
 }
 
-static void sync_item(struct manager *m, struct work_item *item)
-{
-    struct controller *c = m->controllers[item->owner];
-    struct err err = {0};
-    int64_t again_us = 0;
-    int rc = 0;
-    bool owns = manager_owns(c, item->key) && !is_read_only(c, item->key);
-    if (owns && (is_being_merged(m, c, item->key) ||
-                 !client_majority_is_current(m->options.client, PARTITION_CURRENT_US))) {
-        again_us = GATE_POLL_US;
-    } else if (owns) {
-        rc = sync_key(c, item->key, &again_us, &err);
-        if (rc && (kube_namespace_terminating(&err) || minority_has_refused(&err)))
-            rc = 0;
-    } else if (c->type->left_out) {
-        c->type->left_out(c, item->key);
-    }
-    if (rc)
-        log_write(rc == ERR_CONFLICT || rc == ERR_NOT_FOUND ? LOG_LEVEL_DEBUG : LOG_LEVEL_WARN, "controller",
-                  "%s %s: %s", c->type->name, item->key, err.message);
-    int64_t now = clock_mono_us();
-    pthread_mutex_lock(&m->lock);
-    c->working--;
-    workqueue_done(c->queue, item, rc != 0, again_us > 0 ? now + again_us : 0, now);
-    pthread_cond_broadcast(&m->idle);
-    /* What has just become due may be another worker's. */
-    pthread_cond_signal(&m->wake);
-}
-
-/* The lock is held. */
-static void end_run(struct manager *m, const struct sync_run *run)
-{
-    int64_t oldest_us = NEVER;
-    struct sync_run **at = &m->runs;
-    while (*at != run)
-        at = &(*at)->next;
-    *at = run->next;
-    for (const struct sync_run *other = m->runs; other; other = other->next)
-        oldest_us = MIN(oldest_us, other->begun_us);
-    for (size_t i = 0; i < type_count(); i++)
-        oldest_us = MIN(oldest_us, workqueue_due(m->controllers[i]->queue));
-    deadline_set(m->deadline, oldest_us > NEVER - SYNC_LIMIT_US ? DEADLINE_NONE : oldest_us + SYNC_LIMIT_US);
-}
-
-static void work(void *arg)
-{
-    struct manager *m = arg;
-    pthread_mutex_lock(&m->lock);
-    for (struct work_item *item; (item = next_item(m));) {
-        struct sync_run run = {m->runs, clock_mono_us()};
-        m->runs = &run;
-        m->controllers[item->owner]->working++;
-        pthread_cond_signal(&m->wake); /* the others may not be waiting for the key that is due next */
-        pthread_mutex_unlock(&m->lock);
-        sync_item(m, item); /* returns with the lock held */
-        end_run(m, &run);
-    }
-    pthread_mutex_unlock(&m->lock);
-}
+/* ---- life ---- */
 
 static void make_controllers(struct manager *m, const json_t *names)
 {
-    m->disabled = mem_calloc(type_count(), sizeof(*m->disabled));
     m->controllers = mem_calloc(type_count(), sizeof(struct controller *));
     for (size_t i = 0; i < type_count(); i++) {
         const struct controller_type *type = type_at(i);
@@ -533,13 +428,21 @@ static void make_controllers(struct manager *m, const json_t *names)
         *c = (struct controller){.type = type,
                                  .manager = m,
                                  .client = client_as(m->options.client, type->account),
-                                 .queue = workqueue_new(),
                                  .options = &m->options,
-                                 .id = (int)i};
+                                 .disabled = names && !json_object_get(names, type->name)};
+        c->reconciler = reconciler_new(&(struct reconciler_options){.name = type->name,
+                                                                    .client = m->options.client,
+                                                                    .arg = c,
+                                                                    .sync = sync_key,
+                                                                    .turn = turn_of,
+                                                                    .scope = scope_of,
+                                                                    .keys = type->keys ?: type->kind,
+                                                                    .keys_max = KEYS_AT_ONCE_MAX,
+                                                                    .group = m->group});
+        reconciler_set_paused(c->reconciler, true);
         if (type->component)
             c->events = event_recorder_new(c->client, type->component, NULL);
         m->controllers[i] = c;
-        m->disabled[i] = names && !json_object_get(names, type->name);
         if (type->start)
             type->start(c);
     }
@@ -553,28 +456,17 @@ static void find_own_kinds(struct manager *m)
                 m->controllers[i]->own = m->watched.items[k];
 }
 
-static void init_conds(struct manager *m)
-{
-    pthread_condattr_t attr;
-    pthread_condattr_init(&attr);
-    pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
-    pthread_cond_init(&m->wake, &attr);
-    pthread_cond_init(&m->idle, &attr);
-    pthread_condattr_destroy(&attr);
-}
-
 const char *manager_controller_name(size_t index)
 {
     return index < type_count() ? type_at(index)->name : NULL;
 }
 
-int manager_start(struct manager **out, const struct manager_options *options, struct err *err)
+struct manager *manager_start(const struct manager_options *options)
 {
-    return manager_start_selected(out, options, NULL, err);
+    return manager_start_selected(options, NULL);
 }
 
-int manager_start_selected(struct manager **out, const struct manager_options *options, const json_t *names,
-                           struct err *err)
+struct manager *manager_start_selected(const struct manager_options *options, const json_t *names)
 {
     struct manager *m = mem_zalloc(sizeof(*m));
     m->options = *options;
@@ -583,42 +475,37 @@ int manager_start_selected(struct manager **out, const struct manager_options *o
     if (!m->options.node_grace_us)
         m->options.node_grace_us = NODE_GRACE_US;
     pthread_mutex_init(&m->lock, NULL);
-    init_conds(m);
+    pthread_cond_init(&m->told, NULL);
     pthread_mutex_init(&m->watched_lock, NULL);
     m->begin_us = clock_mono_us() + PATIENCE_US;
     m->again_due_us = NEVER;
-    m->deadline = deadline_new("Controllers", NULL, NULL, NULL);
+    m->group = reconcile_group_new(&(struct reconcile_group_options){
+        "controllers", options->workers > 0 ? options->workers : WORKERS_DEFAULT, true, "Controllers"});
+    m->upkeep = reconciler_new(&(struct reconciler_options){
+        .name = "rescan", .client = options->client, .arg = m, .pass = upkeep, .group = m->group});
+    reconciler_set_paused(m->upkeep, true);
     make_controllers(m, names);
-    m->follower = (struct kinds_follower){.fn = kinds_changed, .arg = m};
-    client_follow_kinds(options->client, &m->follower);
+    reconciler_follow_kinds(m->upkeep, kinds_changed);
     update_watched(m);
     find_own_kinds(m);
     start_watches(m);
-    client_on_members(options->client, members_changed, m);
+    reconciler_follow_members(m->upkeep, members_changed);
     if (options->other_servers)
         options->other_servers->follow(options->other_servers, event_elsewhere, m);
-    m->workers = worker_group_start("controllers", options->workers > 0 ? options->workers : WORKERS_DEFAULT,
-                                    work, m, err);
-    if (!m->workers) {
-        manager_stop(m);
-        return ERR_UNAVAILABLE;
-    }
-    *out = m;
-    return 0;
+    reconciler_add_after(m->upkeep, "", PATIENCE_US);
+    reconciler_set_paused(m->upkeep, false);
+    return m;
 }
 
 void manager_stop(struct manager *m)
 {
     if (!m)
         return;
-    client_on_members(m->options.client, NULL, NULL);
-    client_leave_kinds(m->options.client, &m->follower);
     pthread_mutex_lock(&m->lock);
     m->stopping = true;
-    pthread_cond_broadcast(&m->wake);
-    pthread_cond_broadcast(&m->idle);
+    pthread_cond_broadcast(&m->told);
     pthread_mutex_unlock(&m->lock);
-    worker_group_join(m->workers);
+    reconciler_stop(m->upkeep);   /* and with it the group */
     if (m->options.other_servers) /* only now: a worker must not find their kinds gone */
         m->options.other_servers->follow(m->options.other_servers, NULL, NULL);
     watched_list_free(&m->watched);
@@ -626,49 +513,37 @@ void manager_stop(struct manager *m)
         if (type_at(i)->stop)
             type_at(i)->stop(m->controllers[i]);
         event_recorder_free(m->controllers[i]->events);
-        workqueue_free(m->controllers[i]->queue);
+    }
+    for (size_t i = 0; i < type_count(); i++) {
+        reconciler_free(m->controllers[i]->reconciler);
         free(m->controllers[i]);
     }
+    reconciler_free(m->upkeep);
+    reconcile_group_free(m->group);
     pthread_mutex_destroy(&m->watched_lock);
-    deadline_free(m->deadline);
     free(m->controllers);
-    free(m->disabled);
-    pthread_cond_destroy(&m->wake);
-    pthread_cond_destroy(&m->idle);
+    pthread_cond_destroy(&m->told);
     pthread_mutex_destroy(&m->lock);
     free(m->ca_pem);
     free(m->node_name);
     free(m);
 }
 
-void manager_metrics_put(struct manager *m, struct buf *out)
+static bool has_read_all(struct manager *m)
 {
-    mem_auto struct workqueue_report *queues = mem_calloc(type_count(), sizeof(*queues));
     pthread_mutex_lock(&m->lock);
-    int64_t now = clock_mono_us();
-    for (size_t i = 0; i < type_count(); i++)
-        queues[i] =
-            (struct workqueue_report){type_at(i)->name, workqueue_stats(m->controllers[i]->queue, now)};
+    bool read = !m->unsynced && !m->other_kinds && m->again_due_us == NEVER;
     pthread_mutex_unlock(&m->lock);
-    workqueue_metrics_put(out, queues, type_count());
-}
-
-/* The lock is held. */
-static bool is_idle(const struct manager *m)
-{
-    for (size_t i = 0; i < type_count(); i++)
-        if (!workqueue_idle(m->controllers[i]->queue, clock_mono_us()))
-            return false;
-    return !m->unsynced && !m->again_runs && !m->other_kinds && !m->following && m->again_due_us == NEVER;
+    return read;
 }
 
 bool manager_settle(struct manager *m, int timeout_ms)
 {
-    int64_t deadline = clock_mono_us() + timeout_ms * 1000LL;
-    bool idle = false;
-    pthread_mutex_lock(&m->lock);
-    while (!(idle = is_idle(m)) && clock_mono_us() < deadline)
-        wait_until(m, &m->idle, clock_mono_us() + 5000);
-    pthread_mutex_unlock(&m->lock);
-    return idle;
+    int64_t until_us = clock_mono_us() + timeout_ms * 1000LL;
+    while (!(has_read_all(m) && reconcile_group_await_idle(m->group, until_us) && has_read_all(m))) {
+        if (clock_mono_us() >= until_us)
+            return false;
+        usleep(5000);
+    }
+    return true;
 }

@@ -2,12 +2,12 @@
  * The controller manager of a node: its controllers watch objects and reconcile the cluster to their desired
  * state.
  *
- * One watch per kind feeds all controllers. Their callbacks turn changes into keys in work queues, which
- * deduplicate keys and hold delayed ones; a few shared threads take keys out and reconcile. Only keys are
+ * One watch per kind feeds all controllers. Their callbacks turn changes into keys for their reconcilers
+ * (reconcile/reconciler.h), which share a few threads. Only keys are
  * stored, not objects: a reconciler reads what it needs through the client. Nothing runs while nothing
  * changes: there is no polling, and a timer exists only while something is due.
  *
- * Controllers fail independently. A thread that waits for a webhook is replaced (client/worker_group.h), and
+ * Controllers fail independently. A thread that waits for a webhook is replaced, and
  * a kind that cannot be read stops only the controllers that need it.
  *
  * The managers of several nodes shard the keys among themselves (client_owns). Each manager sees all events
@@ -53,13 +53,10 @@ struct manager_options {
 };
 
 /* Starts watches and workers; a controller begins when the kinds that it needs have been read. */
-int manager_start(struct manager **out, const struct manager_options *options, struct err *err);
+struct manager *manager_start(const struct manager_options *options);
 
 /* Ends the watches and the workers after the work at hand, and frees. */
 void manager_stop(struct manager *manager);
-
-/* Appends the series workqueue_* of all controllers. Any thread. */
-void manager_metrics_put(struct manager *manager, struct buf *out);
 
 /* For tests: waits until nothing is queued for now or being worked on; false after timeout_ms. Delayed keys
  * do not count. */

@@ -52,13 +52,10 @@ struct controller {
     struct manager *manager;
     struct client *client;
     const struct manager_options *options;
-    const struct watched *own; /* the kind that its type is for; NULL: it is for all */
-    int id;
+    const struct watched *own;     /* the kind that its type is for; NULL: it is for all */
+    bool disabled;                 /* it gets no events and no keys */
     struct event_recorder *events; /* NULL when the type has no component name */
-
-    /* The manager's, under its lock. */
-    struct workqueue *queue;
-    unsigned working; /* threads that are at its keys */
+    struct reconciler *reconciler;
 };
 
 /* What became of making or removing a pod. */
@@ -120,9 +117,6 @@ json_t *controller_reference(const struct controller *self, const json_t *owner)
 /* Records an event about such an object: controller_record(self, object, type, reason, format, …). */
 #define controller_record(self, object, ...) \
     event_record_kind((self)->events, (self)->own->api_version, (self)->own->kind->kind, object, __VA_ARGS__)
-
-/* The one place where work is divided over nodes. */
-bool manager_owns(const struct controller *controller, const char *key);
 
 enum kind_id kind_id_of(const struct schema_kind *kind);
 

@@ -2,9 +2,9 @@
 #include "controller/pod_control.h"
 
 #include "base/mem.h"
-#include "base/timefmt.h"
 #include "codec/json.h"
 #include "controller/pod_allowance.h"
+#include "object/condition.h"
 
 #include <string.h>
 
@@ -158,15 +158,12 @@ int pod_mark_disrupted(struct controller *self, const json_t *pod, const char *r
 {
     if (kube_condition(pod, "DisruptionTarget"))
         return 0;
-    char now[TIMEFMT_MAX];
-    timefmt_seconds(now, now_us / 1000000);
     json_t *conditions = json_deep_copy(json_at(pod, "status", "conditions"));
     if (!conditions)
         conditions = json_array();
-    json_array_append_new(conditions, json_pack("{ss ss ss ss ss sI}", "type", "DisruptionTarget", "status",
-                                                "True", "lastTransitionTime", now, "reason", reason,
-                                                "message", message, "observedGeneration",
-                                                (json_int_t)json_int_or(0, pod, "metadata", "generation")));
+    json_array_append_new(
+        conditions,
+        condition_new_observed(pod, &(struct condition){"DisruptionTarget", true, reason, message}, now_us));
     json_auto_t *patch =
         json_pack("{s{ss} s{so}}", "metadata", "uid", kube_uid(pod), "status", "conditions", conditions);
     return client_patch(self->client, &kube_pods, "status", kube_namespace(pod), kube_name(pod),

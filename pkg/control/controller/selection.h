@@ -11,7 +11,6 @@ const char *manager_controller_name(size_t index);
 
 /* As manager_start, with the controllers whose names are members of the object names, which is not kept.
  * NULL: all. */
-int manager_start_selected(struct manager **out, const struct manager_options *options, const json_t *names,
-                           struct err *err);
+struct manager *manager_start_selected(const struct manager_options *options, const json_t *names);
 
 #endif

@@ -12,12 +12,12 @@
 #include "base/worker.h"
 #include "client/event.h"
 #include "client/kube.h"
-#include "client/merge_gate.h"
 #include "codec/json.h"
 #include "helm/record.h"
 #include "helm/release.h"
 #include "helpers/partition/minority.h"
 #include "quarantine/quarantine.h"
+#include "reconcile/reconciler.h"
 
 #define BAD_INPUT "BadInput"
 #define FINALIZER "wrangler.cattle.io/on-helm-chart-remove" /* which objects from k3s have already */
@@ -34,9 +34,7 @@ struct helm {
     struct client *client;
     struct event_recorder *events;
     char *data_dir, *node;
-    struct client_watch *chart_watch, *config_watch;
-    struct worker worker;              /* all below is its thread's */
-    struct client_watch *secret_watch; /* from when a chart has named one */
+    struct reconciler *reconciler; /* all below belongs to its pass */
     /* By the uid of a chart: {"of": the digest that failed, "count", "pause", "until"; "others": until when
      * another node may work; "standBy": until when it may begin}. */
     json_t *delays;
@@ -51,25 +49,14 @@ struct turn {
     bool stands_by;       /* the chart is another node's */
 };
 
-static void wake(void *arg)
-{
-    worker_wake(&((struct helm *)arg)->worker);
-}
-
-static void on_event(void *arg, enum client_event event, const json_t *object)
-{
-    (void)event;
-    (void)object;
-    wake(arg);
-}
-
 static int get_beside(void *arg, const struct client_resource *resource, const char *name, json_t **out,
                       struct err *err)
 {
+    static const struct reconcile_source secrets[] = {{&kube_secrets, .metadata = true}, {0}};
     struct turn *t = arg;
     struct helm *h = t->h;
-    if (resource == &kube_secrets && !h->secret_watch)
-        h->secret_watch = client_watch_start_metadata(h->client, &kube_secrets, on_event, h);
+    if (resource == &kube_secrets)
+        reconciler_watch(h->reconciler, secrets);
     return client_get(h->client, resource, kube_namespace(t->chart), name, out, err);
 }
 
@@ -145,7 +132,7 @@ static int64_t pause_left(struct turn *t, const struct helm_plan *plan)
         json_set_str(t->delay, "of", of);
     }
     if (plan && json_int_or(0, t->delay, "count") > json_int_or(INT64_MAX, t->chart, "spec", "backOffLimit"))
-        return WORKER_NEVER;
+        return RECONCILE_NEVER;
     return json_int_or(0, t->delay, "until") - clock_mono_us();
 }
 
@@ -194,12 +181,12 @@ static int64_t carry_out(struct turn *t, const struct helm_plan *plan)
     if ((plan && !hold(t, true)) || !report(t, HELM_AT_WORK, "Helm is running", NULL))
         return RETRY_MIN_US;
     helm_records_migrate(t->h->client, t->chart);
-    int rc = helm_release(program, &t->in, plan, t->h->worker.stop_fd, &err);
-    if (rc && !t->h->worker.stopping)
+    int rc = helm_release(program, &t->in, plan, reconciler_stop_fd(t->h->reconciler), &err);
+    if (rc && !*reconciler_stopping(t->h->reconciler))
         report(t, plan ? "InstallFailed" : "UninstallFailed", err.message, NULL);
     bool done = !rc && (plan ? report(t, HELM_DEPLOYED, "the release matches the HelmChart", plan->digest)
                              : hold(t, false));
-    return done ? WORKER_NEVER : note_failure(t);
+    return done ? RECONCILE_NEVER : note_failure(t);
 }
 
 static int64_t deploy(struct turn *t)
@@ -207,7 +194,7 @@ static int64_t deploy(struct turn *t)
     json_auto_t *config = NULL;
     struct helm_plan plan = {.files = NULL};
     struct err err;
-    int64_t again_us = WORKER_NEVER;
+    int64_t again_us = RECONCILE_NEVER;
     int rc = get_beside(t, &configs, kube_name(t->chart), &config, &err);
     t->in.config = config;
     if (!rc || rc == ERR_NOT_FOUND)
@@ -238,7 +225,7 @@ static int64_t take_turn(struct helm *h, json_t *chart, json_t *delay, bool stan
     t.in = (struct helm_input){.chart = chart, .data_dir = h->data_dir, .get = get_beside, .arg = &t};
     int64_t again_us = !kube_deleting(chart)                  ? deploy(&t)
                        : kube_has_finalizer(chart, FINALIZER) ? uninstall(&t)
-                                                              : WORKER_NEVER;
+                                                              : RECONCILE_NEVER;
     json_decref(t.chart);
     return again_us;
 }
@@ -285,15 +272,14 @@ static int64_t run_pass(void *arg)
     struct helm *h = arg;
     json_auto_t *all = NULL;
     struct err err;
-    merge_gate_await(h->client, GATE_ALL, &h->worker.stopping);
     if (client_list(h->client, &charts, NULL, NULL, NULL, &all, &err)) {
         log_warn("helm", "%s", err.message);
         return LOOK_US;
     }
     json_auto_t *before = h->delays;
-    int64_t next_us = WORKER_NEVER;
+    int64_t next_us = RECONCILE_NEVER;
     h->delays = json_object();
-    for (size_t i = 0; i < json_array_size(all) && !h->worker.stopping; i++) {
+    for (size_t i = 0; i < json_array_size(all) && !*reconciler_stopping(h->reconciler); i++) {
         json_t *chart = json_array_get(all, i);
         bool stands_by = !is_for_this_node(h, chart);
         quarantine_auto struct quarantine_mark mark =
@@ -310,16 +296,17 @@ static int64_t run_pass(void *arg)
 
 struct helm *helm_start(const struct helm_options *options)
 {
+    static const struct reconcile_source sources[] = {
+        {&charts, .metadata = true}, {&configs, .metadata = true}, {0}};
     struct helm *h = mem_zalloc(sizeof(*h));
     h->client = options->client;
     h->events = event_recorder_new(h->client, "helm-controller", options->node_name);
     h->data_dir = mem_strdup(options->data_dir);
     h->node = mem_strdup(options->node_name);
-    worker_init(&h->worker, run_pass, h);
-    h->chart_watch = client_watch_start_metadata(h->client, &charts, on_event, h);
-    h->config_watch = client_watch_start_metadata(h->client, &configs, on_event, h);
-    client_on_members(h->client, wake, h);
-    worker_start(&h->worker, "helm");
+    h->reconciler = reconciler_new(
+        &(struct reconciler_options){"helm", h->client, .arg = h, .pass = run_pass, .gate = GATE_ALL});
+    reconciler_watch(h->reconciler, sources);
+    reconciler_follow_members(h->reconciler, NULL);
     return h;
 }
 
@@ -327,13 +314,7 @@ void helm_stop(struct helm *h)
 {
     if (!h)
         return;
-    worker_stop(&h->worker);
-    client_on_members(h->client, NULL, NULL);
-    client_watch_stop(h->chart_watch);
-    client_watch_stop(h->config_watch);
-    if (h->secret_watch)
-        client_watch_stop(h->secret_watch);
-    worker_free(&h->worker);
+    reconciler_free(h->reconciler);
     event_recorder_free(h->events);
     json_decref(h->delays);
     free(h->data_dir);

@@ -3,12 +3,12 @@
 
 #include "base/hex.h"
 #include "base/mem.h"
-#include "base/timefmt.h"
 #include "cel/duration.h"
 #include "client/kube.h"
 #include "codec/base64.h"
 #include "codec/json.h"
 #include "codec/utf8.h"
+#include "object/condition.h"
 
 #include <strings.h>
 
@@ -330,24 +330,13 @@ enum helm_repair helm_repair(const struct helm_input *in, const char *state)
     return !strcmp(policy, "abort") ? HELM_LEAVE : !strcmp(policy, "reinstall") ? HELM_UNINSTALL : HELM_GO_ON;
 }
 
-static json_t *condition(const json_t *chart, const char *type, bool holds, const char *reason,
-                         const char *message, int64_t now_us)
-{
-    const char *status = holds ? "True" : "False",
-               *since = json_str(kube_condition(chart, type), "lastTransitionTime");
-    char now[TIMEFMT_MAX];
-    timefmt_seconds(now, now_us / 1000000);
-    return json_pack("{ss ss sI ss ss ss}", "type", type, "status", status, "observedGeneration",
-                     (json_int_t)json_int_or(0, chart, "metadata", "generation"), "lastTransitionTime",
-                     since && !strcmp(kube_condition_status(chart, type), status) ? since : now, "reason",
-                     reason, "message", message);
-}
-
 json_t *helm_status(const json_t *chart, const char *node, const char *reason, const char *message,
                     const char *digest, int64_t now_us)
 {
     bool ready = !strcmp(reason, HELM_DEPLOYED), failed = !ready && strcmp(reason, HELM_AT_WORK) != 0;
-    return json_pack("{ss ss* s[oo]}", "node", node, "digest", digest, "conditions",
-                     condition(chart, "Ready", ready, reason, message, now_us),
-                     condition(chart, "Failed", failed, reason, failed ? message : "", now_us));
+    return json_pack(
+        "{ss ss* s[oo]}", "node", node, "digest", digest, "conditions",
+        condition_new_observed(chart, &(struct condition){"Ready", ready, reason, message}, now_us),
+        condition_new_observed(chart, &(struct condition){"Failed", failed, reason, failed ? message : ""},
+                               now_us));
 }

@@ -1,4 +1,4 @@
-/* Starts and stops leader election, and wakes its threads. See component.h. */
+/* Starts and stops leader election, and wakes its reconcilers. See component.h. */
 #include "leader_election/component_internal.h"
 
 #include "base/rand.h"
@@ -60,17 +60,17 @@ static void wake(void *arg)
 {
     struct components *c = arg;
     c->changed = true;
-    worker_wake(&c->file_writer);
-    worker_wake(&c->reconciler);
-    worker_wake(&c->work_handler);
+    reconciler_wake(c->file_writer);
+    reconciler_wake(c->reconciler);
+    reconciler_wake(c->work_handler);
 }
 
 static void on_work(void *arg, enum client_event event, const json_t *work)
 {
     struct components *c = arg;
     (void)event, (void)work;
-    worker_wake(&c->reconciler);
-    worker_wake(&c->work_handler);
+    reconciler_wake(c->reconciler);
+    reconciler_wake(c->work_handler);
 }
 
 static void on_other(void *arg, enum client_event event, const json_t *object)
@@ -87,28 +87,14 @@ static void on_other(void *arg, enum client_event event, const json_t *object)
 /* The watches are opened here, since a dispatcher may not. */
 static int64_t watch_and_pass(void *arg)
 {
-    static const struct client_resource *const kinds[COMPONENT_WATCHES] = {
-        &component_works, &kube_pods, &kube_services, &kube_deployments, &component_autoscalers};
+    static const struct reconcile_source sources[] = {
+        {&component_works, on_work, .metadata = true},        {&kube_pods, on_other, .metadata = true},
+        {&kube_services, on_other, .metadata = true},         {&kube_deployments, on_other, .metadata = true},
+        {&component_autoscalers, on_other, .metadata = true}, {0}};
     struct components *c = arg;
-    if (!c->watches[0]) {
-        client_on_members(c->o.client, wake, c);
-        for (size_t i = 0; i < COMPONENT_WATCHES; i++)
-            c->watches[i] = client_watch_start_metadata(c->o.client, kinds[i], i ? on_other : on_work, c);
-    }
+    reconciler_follow_members(c->reconciler, wake);
+    reconciler_watch(c->reconciler, sources);
     return reconciler_pass(c);
-}
-
-static void begin(struct components *c)
-{
-    c->events = event_recorder_new(c->o.client, "component-controller", c->o.node_name);
-    c->attempts = json_object();
-    worker_init(&c->reconciler, watch_and_pass, c);
-    worker_init(&c->file_writer, leader_file_pass, c);
-    worker_init(&c->work_handler, work_dir_pass, c);
-    worker_start(&c->reconciler, "leader-elect");
-    worker_start(&c->file_writer, "leader-file");
-    worker_start(&c->work_handler, "work-dir");
-    c->begun = true;
 }
 
 static void note(struct components *c, enum client_event event, const json_t *network)
@@ -133,54 +119,54 @@ static void on_network(void *arg, enum client_event event, const json_t *network
         note(c, event, network);
     else if (!json_array_size(leftovers))
         return;
-    if (!c->begun)
-        begin(c);
+    if (!c->events)
+        c->events = event_recorder_new(c->o.client, "component-controller", c->o.node_name);
     wake(c);
 }
 
 struct components *components_start(const struct components_options *options)
 {
+    static const struct reconcile_source networks[] = {{&component_networks, .fn = on_network}, {0}};
     struct components *c = mem_alloc(sizeof(*c));
     *c = (struct components){.o = *options,
                              .started_us = clock_mono_us(),
+                             .work_fd = -1,
+                             .attempts = json_object(),
                              .terms = json_object(),
                              .promises = json_object(),
                              .announced = json_object()};
     rand_suffix(c->process, sizeof(c->process) - 1);
     pthread_mutex_init(&c->lock, NULL);
     pthread_mutex_init(&c->blob_lock, NULL);
+    c->reconciler = reconciler_new(&(struct reconciler_options){"leader-election", c->o.client, .arg = c,
+                                                                .pass = watch_and_pass, .gate = GATE_LOCAL});
+    c->file_writer = reconciler_new(&(struct reconciler_options){"leader-file", c->o.watch_client, .arg = c,
+                                                                 .pass = leader_file_pass, .resident = true});
+    c->work_handler = reconciler_new(&(struct reconciler_options){"work-dir", c->o.client, .arg = c,
+                                                                  .pass = work_dir_pass, .gate = GATE_LOCAL});
     for (size_t i = 0; i < sizeof(services) / sizeof(*services); i++)
         peer_rpc_serve(c->o.peers, services[i].name, services[i].fn, c);
-    c->network_watch = client_watch_start(c->o.watch_client, &component_networks, NULL, NULL, on_network, c);
+    reconciler_watch(c->file_writer, networks);
     return c;
-}
-
-static void end(struct components *c)
-{
-    worker_stop(&c->file_writer);
-    leader_file_end(c);
-    lease_end(c);
-    worker_stop(&c->reconciler);
-    worker_stop(&c->work_handler);
-    client_on_members(c->o.client, NULL, NULL);
-    for (size_t i = 0; i < COMPONENT_WATCHES && c->watches[i]; i++)
-        client_watch_stop(c->watches[i]);
-    flow_close(&c->work_handler.fd);
-    worker_free(&c->file_writer);
-    worker_free(&c->reconciler);
-    worker_free(&c->work_handler);
-    event_recorder_free(c->events);
 }
 
 void components_stop(struct components *c)
 {
     if (!c)
         return;
-    client_watch_stop(c->network_watch);
     for (size_t i = 0; i < sizeof(services) / sizeof(*services); i++)
         peer_rpc_withdraw(c->o.peers, services[i].name);
-    if (c->begun)
-        end(c);
+    reconciler_stop(c->file_writer);
+    if (c->events) {
+        leader_file_end(c);
+        lease_end(c);
+    }
+    reconciler_stop(c->work_handler);
+    reconciler_free(c->reconciler);
+    reconciler_free(c->file_writer);
+    reconciler_free(c->work_handler);
+    flow_close(&c->work_fd);
+    event_recorder_free(c->events);
     json_decref(c->terms);
     json_decref(c->leading);
     json_decref(c->claims);

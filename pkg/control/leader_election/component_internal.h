@@ -1,5 +1,5 @@
 /*
- * Shared by the files of leader election. It has three threads, so that none blocks another: `reconciler`
+ * Shared by the files of leader election. It has three reconcilers, so that none blocks another: `reconciler`
  * decides and writes, `file_writer` reports to this node's pods whether they lead, and `work_handler`
  * delivers their Works.
  */
@@ -12,20 +12,19 @@
 #include "base/worker.h"
 #include "leader_election/component.h"
 #include "leader_election/plan.h"
+#include "reconcile/reconciler.h"
 
 #define COMPONENT_RETRY_US (2 * SECOND_US)
-#define COMPONENT_WATCHES 5
 
 extern const struct client_resource component_works, component_autoscalers;
 
 struct components {
     struct components_options o;
-    int64_t started_us; /* monotonic */
-    char process[17];   /* random */
-    struct client_watch *network_watch, *watches[COMPONENT_WATCHES];
-    struct event_recorder *events;
-    bool begun; /* the threads run */
-    struct worker reconciler, file_writer, work_handler;
+    int64_t started_us;            /* monotonic */
+    char process[17];              /* random */
+    struct event_recorder *events; /* from the first network on; no pass runs before */
+    struct reconciler *reconciler, *file_writer, *work_handler;
+    int work_fd;         /* work_handler's: inotify; -1: none yet */
     atomic_bool changed; /* for file_writer: networks or pods have changed */
 
     pthread_mutex_t lock; /* for the next four, and the voters' members */

@@ -170,7 +170,7 @@ static void publish(struct components *c, const json_t *nodes)
     lease_claim(c, claims, nodes);
     pthread_mutex_lock(&c->lock);
     if (!json_equal(leading, c->leading))
-        worker_wake(&c->reconciler);
+        reconciler_wake(c->reconciler);
     json_decref(c->leading);
     c->leading = leading;
     pthread_mutex_unlock(&c->lock);

@@ -109,7 +109,7 @@ static int64_t ask(void *arg)
             json_pack("{ss sI}", "holder", json_or_empty_(holder), "until", (json_int_t)asked_us + LEASE_US));
     }
     pthread_mutex_unlock(&c->lock);
-    worker_wake(&c->file_writer);
+    reconciler_wake(c->file_writer);
     struct plan_time time = {.due_us =
                                  asked_us + (json_object_size(granted) < wanted ? ASK_AGAIN_US : RENEW_US)};
     return wanted ? plan_time_left(&time, clock_mono_us()) : WORKER_NEVER;

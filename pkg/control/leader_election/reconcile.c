@@ -5,7 +5,7 @@
 #include "leader_election/component_internal.h"
 
 #include "client/merge_gate.h"
-#include "controller/condition.h"
+#include "object/condition.h"
 #include "object/selector/selector.h"
 
 #define WITNESSES 2
@@ -271,7 +271,6 @@ static void reconcile_all(struct round *r, const json_t *works, const json_t *la
 int64_t reconciler_pass(void *arg)
 {
     struct components *c = arg;
-    merge_gate_await(c->o.client, GATE_LOCAL, &c->reconciler.stopping);
     json_auto_t *labelled = NULL, *works = NULL, *networks = NULL, *queues = json_object(),
                 *nodes = c->o.nodes(c->o.arg);
     struct round r = {c, .nodes = nodes, .queues = queues, .time = {clock_wall_us(), WORKER_NEVER}};

@@ -58,9 +58,10 @@ static int deliver(struct work_pass *e, int all, const json_t *work, const char 
 static void watch(struct work_pass *e, int dir)
 {
     mem_auto char *path = mem_printf("/proc/self/fd/%d", dir);
-    int *fd = &e->c->work_handler.fd;
+    int *fd = &e->c->work_fd;
     if (*fd < 0)
         *fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+    reconciler_set_fd(e->c->work_handler, *fd);
     if (inotify_add_watch(*fd, path, IN_MOVED_TO | IN_CLOSE_WRITE) < 0)
         plan_due(&e->time, e->time.now_us + COMPONENT_RETRY_US);
 }
@@ -147,7 +148,7 @@ static void sync_work(struct work_pass *e, int all, json_t *work)
         plan_due(&e->time, e->time.now_us + COMPONENT_RETRY_US);
     }
     json_object_set_new(memory, "stuck", json_boolean(rc));
-    if (!e->c->work_handler.stopping)
+    if (!*reconciler_stopping(e->c->work_handler))
         report(e, work, status);
 }
 
@@ -182,9 +183,8 @@ int64_t work_dir_pass(void *arg)
 {
     struct components *c = arg;
     char changes[4096];
-    if (c->work_handler.fd >= 0 && read(c->work_handler.fd, changes, sizeof(changes)) > 0)
+    if (c->work_fd >= 0 && read(c->work_fd, changes, sizeof(changes)) > 0)
         usleep(DEBOUNCE_US);
-    merge_gate_await(c->o.client, GATE_LOCAL, &c->work_handler.stopping);
     mem_auto char *here = mem_printf("spec.nodeName=%s", c->o.node_name);
     json_auto_t *pods = NULL, *works = NULL, *nodes = c->o.nodes(c->o.arg);
     struct work_pass e = {c, nodes, c->attempts, .time = {clock_mono_us(), WORKER_NEVER}};
@@ -193,7 +193,7 @@ int64_t work_dir_pass(void *arg)
         return COMPONENT_RETRY_US;
     checkpoints_sweep(c);
     c->attempts = json_object();
-    for (size_t i = 0; i < json_array_size(pods) && !c->work_handler.stopping; i++)
+    for (size_t i = 0; i < json_array_size(pods) && !*reconciler_stopping(c->work_handler); i++)
         serve_pod(&e, json_array_get(pods, i), works);
     json_decref(e.attempts);
     return plan_time_left(&e.time, clock_mono_us());

@@ -103,7 +103,7 @@ int evict_answer(void *arg, const json_t *question, struct sink answer, struct e
             !peer_rpc_stays(answer, POLL_MS))
             break;
     }
-    worker_wake(&b->worker);
+    reconciler_wake(b->reconciler);
     json_auto_t *nothing = json_array();
     return peer_rpc_write_json(answer, nothing, err);
 }

@@ -29,7 +29,7 @@ int producer_answer(void *arg, const json_t *question, struct sink answer, struc
     if (!round_is_fresh(json_int_or(0, question, "round")))
         return err_set(err, ERR_INVALID, CLOCKS_DIFFER);
     b->wanted = true;
-    worker_wake(&b->worker);
+    reconciler_wake(b->reconciler);
     return 0;
 }
 

@@ -30,7 +30,7 @@ static int64_t sync_pods(struct rebalance *b)
 static int64_t produce_if_due(struct rebalance *b)
 {
     if (!b->wanted)
-        return WORKER_NEVER;
+        return RECONCILE_NEVER;
     if (!b->linger_until_us)
         b->linger_until_us = clock_mono_us() + LINGER_US;
     int64_t due_us = MAX(b->linger_until_us, b->produce_due_us);
@@ -47,23 +47,20 @@ static int64_t pass(void *arg)
     if (!b->on) {
         survey_forget(b);
         b->measure_due_us = 0;
-        return WORKER_NEVER;
+        return RECONCILE_NEVER;
     }
     /* A merge may bring a policy back before the level. */
     if (ledger_level(b->o.ledger) < PLAN_LEVEL)
         return ROUND_US;
-    int64_t pods_us = b->o.kubelet ? sync_pods(b) : WORKER_NEVER, produce_us = produce_if_due(b);
-    int64_t due_us = MIN(pods_us, produce_us), now_us = clock_mono_us();
-    return due_us == WORKER_NEVER ? due_us : MAX(due_us - now_us, 0);
+    int64_t pods_us = b->o.kubelet ? sync_pods(b) : RECONCILE_NEVER, produce_us = produce_if_due(b);
+    return reconcile_until(MIN(pods_us, produce_us));
 }
 
 static void begin(struct rebalance *b)
 {
-    worker_init(&b->worker, pass, b);
     for (size_t i = 0; i < sizeof(services) / sizeof(*services); i++)
         peer_rpc_serve(b->o.peers, services[i].name, services[i].fn, b);
     peer_rpc_serve(b->o.peers, SERVICE_REPORTS, gather_answer, b->o.peers);
-    worker_start(&b->worker, "balance");
     b->begun = true;
 }
 
@@ -79,32 +76,34 @@ static void on_policy(void *arg, enum client_event event, const json_t *policy)
     else
         json_object_del(b->policies, key);
     b->on = json_object_size(b->policies) > 0;
-    if (b->begun)
-        worker_wake(&b->worker);
-    else if (b->on)
+    if (b->on && !b->begun)
         begin(b);
+    if (b->begun)
+        reconciler_wake(b->reconciler);
 }
 
 struct rebalance *rebalance_start(const struct rebalance_options *options)
 {
+    static const struct reconcile_source sources[] = {{&kube_move_policies, .fn = on_policy}, {0}};
     struct rebalance *b = mem_alloc(sizeof(*b));
     *b = (struct rebalance){
         .o = *options, .policies = json_object(), .excluded = json_object(), .warm_up = SURVEY_WARM_UP};
     pthread_mutex_init(&b->lock, NULL);
-    b->watch = client_watch_start(b->o.reader, &kube_move_policies, NULL, NULL, on_policy, b);
+    b->reconciler =
+        reconciler_new(&(struct reconciler_options){"rebalancing", b->o.reader, .arg = b, .pass = pass});
+    reconciler_watch(b->reconciler, sources);
     return b;
 }
 
 void rebalance_stop(struct rebalance *b)
 {
-    client_watch_stop(b->watch);
+    reconciler_stop(b->reconciler);
     if (b->begun) {
-        worker_stop(&b->worker);
         peer_rpc_withdraw(b->o.peers, SERVICE_REPORTS);
         for (size_t i = 0; i < sizeof(services) / sizeof(*services); i++)
             peer_rpc_withdraw(b->o.peers, services[i].name);
-        worker_free(&b->worker);
     }
+    reconciler_free(b->reconciler);
     json_decref(b->policies);
     json_decref(b->gauge);
     json_decref(b->excluded);

@@ -1,6 +1,6 @@
 /*
  * Shared by the files of rebalancing. The handlers of peer requests run on the threads of blob/peer_rpc.h,
- * everything else on the worker's thread.
+ * everything else in the reconciler's pass.
  */
 #ifndef KATENA_REBALANCE_INTERNAL_H
 #define KATENA_REBALANCE_INTERNAL_H
@@ -8,7 +8,6 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/worker.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "helpers/move_policy.h"
@@ -16,6 +15,7 @@
 #include "rebalance/offer_plan.h"
 #include "rebalance/overlay.h"
 #include "rebalance/rebalance.h"
+#include "reconcile/reconciler.h"
 
 #define ROUND_US INT64_C(10000000)
 #define CLOCKS_DIFFER "the clocks of the nodes differ by more than a minute"
@@ -31,19 +31,18 @@ struct load_state {
 
 struct rebalance {
     struct rebalance_options o;
-    struct worker worker;
+    struct reconciler *reconciler;
     atomic_bool on;     /* some policy asks for it */
     atomic_bool wanted; /* a node has notified this one of a change */
 
     /* The dispatcher's. */
-    struct client_watch *watch;
     json_t *policies; /* the keys of those that ask, as a set */
     bool begun;
 
-    /* The worker's; times are monotonic. */
+    /* The pass's; times are monotonic. */
     int64_t measured_us, measure_due_us, produce_due_us, linger_until_us;
 
-    /* Under the lock. Only the worker changes the first four, so it reads them without. */
+    /* Under the lock. Only the pass changes the first four, so it reads them without. */
     pthread_mutex_t lock;
     json_t *gauge;
     int warm_up;              /* measurements until the gauge can be trusted */

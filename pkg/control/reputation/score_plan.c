@@ -5,7 +5,7 @@
 #include "base/timefmt.h"
 #include "client/kube.h"
 #include "codec/json.h"
-#include "controller/condition.h"
+#include "object/condition.h"
 #include "helpers/objective.h"
 #include "helpers/reputation.h"
 

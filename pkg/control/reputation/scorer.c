@@ -4,30 +4,27 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/thread_pool.h"
 #include "client/kube.h"
 #include "client/partition.h"
-#include "client/stack.h"
 #include "codec/json.h"
 #include "helpers/objective.h"
 #include "helpers/reputation.h"
+#include "reconcile/reconciler.h"
 #include "reputation/score_plan.h"
 #include "scheduler/scheduler.h"
 
+#include <pthread.h>
 #include <sys/param.h>
 
 #define SECOND_US INT64_C(1000000)
 #define WARM_UP_S 5 /* a node that has just reached the majority may still be connecting to the rest */
 
 struct scorer {
-    struct task task; /* first */
     struct scorer_options options;
     struct client *client;
-    struct pool *pool;
-    struct client_watch *watch;
+    struct reconciler *reconciler;
 
-    /* The task's. The namespaces change only while neither watch runs. */
-    struct client_watch *pod_watch, *objective_watch;
+    /* The pass's. The namespaces change only while they are not watched. */
     json_t *namespaces;
     bool was_majority;
 
@@ -41,7 +38,7 @@ static int64_t wall_s(void)
     return clock_wall_us() / SECOND_US;
 }
 
-/* A new status does not wake the task, or two nodes that disagree would answer each other without end. */
+/* A new status does not cause a pass, or two nodes that disagree would answer each other without end. */
 static void on_reputation(void *arg, enum client_event event, const json_t *object)
 {
     struct scorer *s = arg;
@@ -55,7 +52,7 @@ static void on_reputation(void *arg, enum client_event event, const json_t *obje
     s->reputation = json_deep_copy(current);
     pthread_mutex_unlock(&s->lock);
     if (!same_spec)
-        pool_schedule(s->pool, &s->task, 0);
+        reconciler_wake(s->reconciler);
 }
 
 static void on_pod(void *arg, enum client_event event, const json_t *pod)
@@ -79,21 +76,19 @@ static void on_objective(void *arg, enum client_event event, const json_t *objec
 /* With watches, because a finished pod may be deleted at once. */
 static void follow_namespaces(struct scorer *s, const json_t *namespaces)
 {
+    static const struct reconcile_source sources[] = {
+        {&kube_pods, on_pod, .selector = "status.phase=Succeeded"},
+        {&kube_service_objectives, .fn = on_objective},
+        {0}};
     if (kube_equal(namespaces, s->namespaces))
         return;
-    client_watch_stop(s->pod_watch);
-    client_watch_stop(s->objective_watch);
+    reconciler_unwatch(s->reconciler, sources);
     json_object_clear(s->jobs);
     json_object_clear(s->breaches);
     json_decref(s->namespaces);
-    s->pod_watch = s->objective_watch = NULL;
     s->namespaces = json_array_size(namespaces) ? json_deep_copy(namespaces) : NULL;
-    if (!s->namespaces)
-        return;
-    s->pod_watch =
-        client_watch_start(s->options.client, &kube_pods, NULL, "status.phase=Succeeded", on_pod, s);
-    s->objective_watch =
-        client_watch_start(s->options.client, &kube_service_objectives, NULL, NULL, on_objective, s);
+    if (s->namespaces)
+        reconciler_watch(s->reconciler, sources);
 }
 
 /* After a failure, the next sample counts the same time and events. */
@@ -111,10 +106,10 @@ static void write_scores(struct scorer *s, const json_t *reputation)
         log_warn("reputation", "cannot write the scores of the nodes: %s", err.message);
 }
 
-static int64_t sample(struct task *task)
+static int64_t sample(void *arg)
 {
     static const char work[] = "reputation";
-    struct scorer *s = (struct scorer *)task;
+    struct scorer *s = arg;
     struct client *client = s->options.client;
     pthread_mutex_lock(&s->lock);
     json_auto_t *reputation = json_deep_copy(s->reputation);
@@ -126,28 +121,26 @@ static int64_t sample(struct task *task)
     bool warming_up = side.majority && !s->was_majority;
     s->was_majority = reputation && side.majority;
     if (!reputation)
-        return POOL_NEVER;
+        return RECONCILE_NEVER;
     if (side.majority && !warming_up && merge_gate_is_open(client, GATE_ACT, REPUTATION_NAME) &&
         client_owns(client, &kube_reputations, work, strlen(work)))
         write_scores(s, reputation);
     int64_t pause_s = warming_up ? WARM_UP_S : REPUTATION_SAMPLE_S;
-    return clock_mono_us() + MIN(pause_s, reputation_interval_s(reputation)) * SECOND_US;
+    return MIN(pause_s, reputation_interval_s(reputation)) * SECOND_US;
 }
 
 struct scorer *scorer_start(const struct scorer_options *options)
 {
+    static const struct reconcile_source sources[] = {{&kube_reputations, .fn = on_reputation}, {0}};
     struct scorer *s = mem_alloc(sizeof(*s));
     *s = (struct scorer){.options = *options,
                          .client = client_as(options->client, "reputation-controller"),
                          .lock = PTHREAD_MUTEX_INITIALIZER,
                          .jobs = json_object(),
                          .breaches = json_object()};
-    task_init(&s->task, sample, NULL);
-    s->pool =
-        pool_new(&(struct pool_options){.thread = {.name = "reputation", .stack_size = CLIENT_STACK_SIZE},
-                                        .threads_max = 1,
-                                        .idle_us = SECOND_US});
-    s->watch = client_watch_start(options->client, &kube_reputations, NULL, NULL, on_reputation, s);
+    s->reconciler =
+        reconciler_new(&(struct reconciler_options){"reputation", options->client, .arg = s, .pass = sample});
+    reconciler_watch(s->reconciler, sources);
     return s;
 }
 
@@ -155,9 +148,8 @@ void scorer_stop(struct scorer *scorer)
 {
     if (!scorer)
         return;
-    client_watch_stop(scorer->watch);
-    pool_free(scorer->pool);
-    follow_namespaces(scorer, NULL);
+    reconciler_free(scorer->reconciler);
+    json_decref(scorer->namespaces);
     json_decref(scorer->reputation);
     json_decref(scorer->jobs);
     json_decref(scorer->breaches);

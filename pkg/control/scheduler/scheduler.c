@@ -11,7 +11,6 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/timefmt.h"
 #include "client/agent_node.h"
 #include "client/event.h"
 #include "client/kube.h"
@@ -21,6 +20,7 @@
 #include "helpers/partition/minority.h"
 #include "helpers/partition/start_gate.h"
 #include "helpers/partition/unreachable.h"
+#include "object/condition.h"
 #include "quarantine/quarantine.h"
 #include "scheduler/decide.h"
 #include "scheduler/queue.h"
@@ -314,17 +314,13 @@ static bool is_ours(const struct scheduler *s, uint64_t group, bool claims)
 }
 
 /* A condition of a pod, as a strategic patch wants it. */
-static json_t *condition_for(const json_t *pod, const char *type, const char *status, const char *reason,
+static json_t *condition_for(const json_t *pod, const char *type, bool holds, const char *reason,
                              const char *message)
 {
-    const json_t *old = kube_condition(pod, type);
-    char now[TIMEFMT_MAX];
-    timefmt_seconds(now, clock_wall_us() / 1000000);
-    bool same = old && !strcmp(json_str_or_empty(old, "status"), status);
-    return json_pack("{ss ss sn ss ss ss sI}", "type", type, "status", status, "lastProbeTime",
-                     "lastTransitionTime", same ? json_str_or_empty(old, "lastTransitionTime") : now,
-                     "reason", reason, "message", message, "observedGeneration",
-                     (json_int_t)json_int_or(0, pod, "metadata", "generation"));
+    json_t *condition =
+        condition_new_observed(pod, &(struct condition){type, holds, reason, message}, clock_wall_us());
+    json_object_set_new(condition, "lastProbeTime", json_null());
+    return condition;
 }
 
 /* version: of the pod that the patch was made for; NULL: whichever it is now. Takes status over. */
@@ -349,7 +345,7 @@ static int report_status(struct scheduler *s, const json_t *pod, const char *mes
     if (told && !moved)
         return 0;
     json_t *status = json_pack("{s[o]}", "conditions",
-                               condition_for(pod, "PodScheduled", "False", "Unschedulable", message));
+                               condition_for(pod, "PodScheduled", false, "Unschedulable", message));
     if (moved)
         json_object_set_new(status, "nominatedNodeName", *nominated ? json_string(nominated) : json_null());
     return patch_status(s, pod, json_str(pod, "metadata", "resourceVersion"), status, err);
@@ -380,7 +376,7 @@ static int evict(struct scheduler *s, const char *key, const json_t *preemptor, 
     int rc = client_get_lean(s->client, &kube_pods, namespace, name, &pod, err);
     if (rc || kube_deleting(pod) || strcmp(json_str_or_empty(pod, "spec", "nodeName"), node) != 0)
         return rc == ERR_NOT_FOUND ? 0 : rc;
-    json_t *condition = condition_for(pod, "DisruptionTarget", "True", "PreemptionByScheduler",
+    json_t *condition = condition_for(pod, "DisruptionTarget", true, "PreemptionByScheduler",
                                       SCHEDULER_NAME ": preempting to accommodate a higher priority pod");
     rc = patch_status(s, pod, NULL, json_pack("{s[o]}", "conditions", condition), err);
     json_auto_t *options = json_pack("{s{ss}}", "preconditions", "uid", kube_uid(pod));

@@ -25,7 +25,7 @@ static bool open_queue(struct sleeper *s)
     pthread_mutex_lock(&s->lock);
     s->queue_error = err;
     pthread_mutex_unlock(&s->lock);
-    worker_wake(&s->idler);
+    reconciler_wake(s->idler);
     return s->queue.fd >= 0;
 }
 
@@ -115,7 +115,7 @@ static int64_t wake_workloads(struct sleeper *s, json_t *workloads, const json_t
     s->due = json_incref(due);
     pthread_mutex_unlock(&s->lock);
     if (json_object_size(due))
-        worker_wake(&s->waker);
+        reconciler_wake(s->waker);
     return next_us;
 }
 
@@ -133,6 +133,6 @@ int64_t activator_pass(void *sleeper)
     if (!s->options.server)
         gate_services(s, workloads);
     /* A pass visits all held packets, so new ones are read in batches while they keep coming. */
-    s->activator.fd = arrived ? -1 : s->queue.fd;
+    reconciler_set_fd(s->activator, arrived ? -1 : s->queue.fd);
     return arrived ? MIN(next_us, (int64_t)s->held.count * PAUSE_PER_PACKET_US) : next_us;
 }

@@ -19,11 +19,11 @@ static const struct client_resource ingresses = {"networking.k8s.io", "v1", "ing
 struct source {
     struct sleep_cache *cache;
     enum source_id id;
-    struct client_watch *watch;
+    struct reconcile_source watched[2];
 };
 
 struct sleep_cache {
-    struct client *client;
+    struct reconciler *reconciler;
     void (*changed)(void *arg);
     void *arg;
     struct source sources[SOURCES];
@@ -121,8 +121,8 @@ static void watch(struct sleep_cache *c, enum source_id id, const struct client_
     struct source *source = &c->sources[id];
     if (source->cache)
         return;
-    *source = (struct source){.cache = c, .id = id};
-    source->watch = client_watch_start(c->client, resource, NULL, NULL, on_event, source);
+    *source = (struct source){c, id, {{resource, on_event, .arg = source}}};
+    reconciler_watch(c->reconciler, source->watched);
 }
 
 void sleep_cache_watch_triggers(struct sleep_cache *c)
@@ -185,10 +185,10 @@ void sleep_cache_forget(struct sleep_cache *c, const char *uid)
     unlock_after(c, !annotated && json_object_del(c->workloads, uid) == 0);
 }
 
-struct sleep_cache *sleep_cache_new(struct client *client, void (*changed)(void *arg), void *arg)
+struct sleep_cache *sleep_cache_new(struct reconciler *reconciler, void (*changed)(void *arg), void *arg)
 {
     struct sleep_cache *c = mem_alloc(sizeof(*c));
-    *c = (struct sleep_cache){.client = client,
+    *c = (struct sleep_cache){.reconciler = reconciler,
                               .changed = changed,
                               .arg = arg,
                               .workloads = json_object(),
@@ -201,9 +201,6 @@ struct sleep_cache *sleep_cache_new(struct client *client, void (*changed)(void 
 
 void sleep_cache_free(struct sleep_cache *c)
 {
-    for (size_t i = 0; i < SOURCES; i++)
-        if (c->sources[i].watch)
-            client_watch_stop(c->sources[i].watch);
     json_t *all[] = {c->workloads, c->on_demand, c->services, c->ingresses, c->view};
     for (size_t i = 0; i < sizeof(all) / sizeof(*all); i++)
         json_decref(all[i]);

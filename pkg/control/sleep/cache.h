@@ -2,12 +2,13 @@
 #ifndef KATENA_SLEEP_CACHE_H
 #define KATENA_SLEEP_CACHE_H
 
-#include "client/client.h"
+#include "reconcile/reconciler.h"
 
 struct sleep_cache;
 
-/* changed is called on the dispatcher's thread, and only if the cluster uses the feature. */
-struct sleep_cache *sleep_cache_new(struct client *client, void (*changed)(void *arg), void *arg);
+/* The watches are the reconciler's, which has to stop before the cache is freed. changed is called on the
+ * dispatcher's thread, and only if the cluster uses the feature. */
+struct sleep_cache *sleep_cache_new(struct reconciler *reconciler, void (*changed)(void *arg), void *arg);
 void sleep_cache_free(struct sleep_cache *c);
 
 /* The first starts the watches that detect a use. The second starts the others, unless it has done so. */

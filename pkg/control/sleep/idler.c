@@ -12,7 +12,7 @@
 #include "client/kube.h"
 #include "client/partition.h"
 #include "codec/json.h"
-#include "controller/condition.h"
+#include "object/condition.h"
 #include "object/selector/selector.h"
 
 #include <string.h>
@@ -31,7 +31,8 @@
 static bool is_responsible(const struct sleeper *s, const json_t *object)
 {
     const char *namespace = kube_namespace(object);
-    return !s->idler.stopping && client_owns(s->options.reader, NULL, namespace, strlen(namespace)) &&
+    return !*reconciler_stopping(s->idler) &&
+           client_owns(s->options.reader, NULL, namespace, strlen(namespace)) &&
            merge_gate_is_open(s->options.reader, GATE_ACT, namespace);
 }
 

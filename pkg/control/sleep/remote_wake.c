@@ -29,7 +29,7 @@ void remote_wake_gate(struct sleeper *s, const json_t *question)
     for (size_t i = 0; i < json_array_size(services); i++)
         json_set_int(s->gates, json_or_empty_(json_array_get(services, i)), clock_mono_us());
     pthread_mutex_unlock(&s->lock);
-    worker_wake(&s->activator);
+    sleeper_wake_activator(s);
 }
 
 static int64_t apply_gates(struct sleeper *s)
@@ -69,7 +69,7 @@ int64_t remote_wake_follow(struct sleeper *s, const json_t *rules)
     s->waiting = waiting;
     pthread_mutex_unlock(&s->lock);
     if (changed)
-        worker_wake(&s->waker);
+        reconciler_wake(s->waker);
     return apply_gates(s);
 }
 
@@ -95,7 +95,7 @@ int64_t remote_wake_pass(void *sleeper)
             json_object_del(s->gates, key);
     }
     pthread_mutex_unlock(&s->lock);
-    worker_wake(&s->activator);
+    sleeper_wake_activator(s);
     return RETRY_US;
 }
 

@@ -7,7 +7,7 @@
 #include "blob/peer_rpc.h"
 #include "client/kube.h"
 #include "codec/json.h"
-#include "controller/condition.h"
+#include "object/condition.h"
 #include "helpers/agent_protocol.h"
 #include "proxy/on_demand.h"
 
@@ -40,27 +40,31 @@ int sleeper_set_condition(struct sleeper *s, const json_t *workload, const char 
     return err.code;
 }
 
+void sleeper_wake_activator(struct sleeper *s)
+{
+    if (s->started_us && s->options.proxy)
+        reconciler_wake(s->activator);
+}
+
 static void wake_workers(void *arg)
 {
     struct sleeper *s = arg;
-    worker_wake(&s->activator);
-    worker_wake(&s->idler);
+    sleeper_wake_activator(s);
+    if (s->started_us)
+        reconciler_wake(s->idler);
 }
 
 static void cache_changed(void *arg)
 {
     struct sleeper *s = arg;
-    pthread_mutex_lock(&s->lock);
-    if (!s->started_us && !s->stopping) {
-        s->started_us = clock_mono_us();
-        worker_start(&s->idler, "idler");
-        if (s->options.proxy) {
-            worker_start(&s->activator, "activator");
-            worker_start(&s->waker, "waker");
-        }
-    }
-    pthread_mutex_unlock(&s->lock);
+    atomic_compare_exchange_strong(&s->started_us, &(int64_t){0}, clock_mono_us());
     wake_workers(s);
+}
+
+static struct reconciler *reconciler_of(struct sleeper *s, const char *name, int64_t (*pass)(void *sleeper))
+{
+    return reconciler_new(
+        &(struct reconciler_options){name, s->options.reader, .arg = s, .pass = pass, .resident = true});
 }
 
 struct sleeper *sleeper_start(const struct sleeper_options *options)
@@ -68,12 +72,12 @@ struct sleeper *sleeper_start(const struct sleeper_options *options)
     struct sleeper *s = mem_alloc(sizeof(*s));
     *s = (struct sleeper){.options = *options, .queue.fd = -1, .used = json_object(), .gates = json_object()};
     pthread_mutex_init(&s->lock, NULL);
-    worker_init(&s->idler, idler_pass, s);
-    worker_init(&s->activator, activator_pass, s);
-    worker_init(&s->waker, options->server ? remote_wake_pass : waker_pass, s);
+    s->idler = reconciler_of(s, "idler", idler_pass);
+    s->activator = reconciler_of(s, "activator", activator_pass);
+    s->waker = reconciler_of(s, "waker", options->server ? remote_wake_pass : waker_pass);
     if (options->proxy)
         proxy_follow_on_demand(options->proxy, wake_workers, s);
-    s->cache = sleep_cache_new(options->reader, cache_changed, s);
+    s->cache = sleep_cache_new(s->idler, cache_changed, s);
     if (options->server) {
         sleep_cache_watch_on_demand(s->cache);
     } else {
@@ -86,15 +90,9 @@ struct sleeper *sleeper_start(const struct sleeper_options *options)
 
 void sleeper_stop(struct sleeper *s)
 {
-    pthread_mutex_lock(&s->lock);
-    s->stopping = true;
-    pthread_mutex_unlock(&s->lock);
-    if (s->started_us)
-        worker_stop(&s->idler);
-    if (s->started_us && s->options.proxy) {
-        worker_stop(&s->activator);
-        worker_stop(&s->waker);
-    }
+    reconciler_stop(s->idler);
+    reconciler_stop(s->activator);
+    reconciler_stop(s->waker);
     peer_rpc_withdraw(s->options.peers, SLEEP_RPC);
     if (!s->options.server)
         peer_rpc_withdraw(s->options.peers, AGENT_WAKE_SERVICE);
@@ -104,9 +102,9 @@ void sleeper_stop(struct sleeper *s)
     if (s->queue.fd >= 0)
         close(s->queue.fd);
     held_packets_free(&s->held);
-    worker_free(&s->idler);
-    worker_free(&s->activator);
-    worker_free(&s->waker);
+    reconciler_free(s->idler);
+    reconciler_free(s->activator);
+    reconciler_free(s->waker);
     json_decref(s->due);
     json_decref(s->paths);
     json_decref(s->postponed);

@@ -2,37 +2,38 @@
 #ifndef KATENA_SLEEP_SLEEP_INTERNAL_H
 #define KATENA_SLEEP_SLEEP_INTERNAL_H
 
-#include "base/worker.h"
 #include "pack/flow.h"
 #include "proxy/nfqueue.h"
+#include "reconcile/reconciler.h"
 #include "sleep/cache.h"
 #include "sleep/held.h"
 #include "sleep/sleep.h"
 #include "sleep/sleep_plan.h"
+
+#include <pthread.h>
 
 #define SLEEP_RPC "idle"
 
 struct sleeper {
     struct sleeper_options options;
     struct sleep_cache *cache;
+    _Atomic int64_t started_us; /* when the feature came into use; 0: it has not, and no pass runs */
 
-    struct worker idler;
+    struct reconciler *idler;
     int64_t scan_due_us;
     json_t *postponed; /* a workload's UID to when the nodes may be asked about it again */
 
-    struct worker activator;
+    struct reconciler *activator;
     struct nfqueue queue;
     struct held_packets held;
 
-    struct worker waker;
+    struct reconciler *waker;
     json_t *wakes; /* a workload's UID to {resourceVersion, at} of the last attempt to wake it */
 
     pthread_mutex_t lock; /* everything below */
-    int64_t started_us;   /* when the threads started; 0: they have not */
-    bool stopping;
-    json_t *used;  /* a Service's key to when it last had a connection here */
-    json_t *paths; /* see activity.c; replaced, never modified */
-    json_t *due;   /* UID to {object, since} of the workloads to wake; the activator replaces it */
+    json_t *used;         /* a Service's key to when it last had a connection here */
+    json_t *paths;        /* see activity.c; replaced, never modified */
+    json_t *due;          /* UID to {object, since} of the workloads to wake; the activator replaces it */
     struct err queue_error;
     json_t *gates;   /* on an agent: a Service's key to when it was gated */
     json_t *waiting; /* on an agent: each held Service to whether it has endpoints; replaced */
@@ -40,6 +41,7 @@ struct sleeper {
 
 /* ---- sleep.c; any thread ---- */
 
+void sleeper_wake_activator(struct sleeper *s);
 /* A copy of the workload with that SLEEP_CONDITION; NULL: it has it already. */
 json_t *sleeper_with_condition(const json_t *workload, const char *reason, const char *message);
 void sleeper_log_failure(const json_t *workload, const struct err *err);
@@ -72,7 +74,7 @@ int64_t remote_wake_follow(struct sleeper *s, const json_t *rules);
  */
 int remote_wake_serve(void *sleeper, const json_t *question, struct sink answer, struct err *err);
 
-/* ---- the passes of the workers ---- */
+/* ---- the passes of the reconcilers ---- */
 
 int64_t idler_pass(void *sleeper);
 int64_t activator_pass(void *sleeper);

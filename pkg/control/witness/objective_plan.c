@@ -6,7 +6,7 @@
 #include "base/timefmt.h"
 #include "client/kube.h"
 #include "codec/json.h"
-#include "controller/condition.h"
+#include "object/condition.h"
 #include "helpers/network.h"
 #include "helpers/objective.h"
 #include "helpers/sleep.h"

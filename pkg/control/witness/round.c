@@ -168,7 +168,7 @@ static int attempt(struct pass *pass, struct err *err)
         round->slot - observation_slot(pass->observed->previous) <= HANDOVER_SLOTS * interval_s(pass))
         send_note(pass, note);
     replace(&round->note, note);
-    round->attempt_due_us = is_witness ? clock_mono_us() + ATTEMPT_US : POOL_NEVER;
+    round->attempt_due_us = is_witness ? clock_mono_us() + ATTEMPT_US : RECONCILE_NEVER;
     return 0;
 }
 
@@ -241,7 +241,7 @@ static int advance(struct pass *pass, int64_t *due_us, struct err *err)
     else if (round->note && !complete)
         combine(pass, notes);
     if (round->observation && json_at(round->note, "signature"))
-        round->attempt_due_us = POOL_NEVER;
+        round->attempt_due_us = RECONCILE_NEVER;
     *due_us = MIN(*due_us, round->attempt_due_us);
     return round->health ? publish_round(pass, due_us, err) : 0;
 }

@@ -1,4 +1,4 @@
-/* Keeps one task for each observed object, and delivers the other witnesses' notes to it. See witness.h. */
+/* Keeps the state of each observed object, and delivers the other witnesses' notes to it. See witness.h. */
 #include "witness/witness_internal.h"
 
 #include "base/file.h"
@@ -11,7 +11,6 @@
 #define THREADS_MAX 64
 #define NAMESPACE_THREADS_MAX 8
 #define NAMESPACE_WAIT_US (SECOND_US / 4)
-#define THREAD_IDLE_US (5 * SECOND_US)
 #define NOTE_BYTES_MAX 16384
 #define SAVED_FILE "%s/observations.json"
 
@@ -45,7 +44,7 @@ static void save_totals(const struct witness *w)
         log_warn("witness", "%s", err.message);
 }
 
-/* ---- tasks ---- */
+/* ---- objects ---- */
 
 static struct observed **find(struct witness *w, const char *uid)
 {
@@ -64,27 +63,8 @@ static bool has_free_thread(const struct witness *w, const char *namespace)
     return count < NAMESPACE_THREADS_MAX;
 }
 
-static int64_t run(struct task *task)
+static void release(struct observed *o)
 {
-    struct observed *o = (struct observed *)task;
-    pthread_mutex_lock(&o->w->lock);
-    bool deleted = o->deleted;
-    if (deleted)
-        *find(o->w, o->uid) = o->next;
-    bool runs = o->running = !deleted && has_free_thread(o->w, o->namespace);
-    pthread_mutex_unlock(&o->w->lock);
-    if (!runs)
-        return deleted ? POOL_RELEASE : clock_mono_us() + NAMESPACE_WAIT_US;
-    int64_t due_us = round_run(o);
-    pthread_mutex_lock(&o->w->lock);
-    o->running = false;
-    pthread_mutex_unlock(&o->w->lock);
-    return due_us;
-}
-
-static void release(struct task *task)
-{
-    struct observed *o = (struct observed *)task;
     round_clear(&o->round);
     json_decref(o->inbox);
     json_decref(o->previous);
@@ -93,6 +73,30 @@ static void release(struct task *task)
     free(o->namespace);
     free(o->name);
     free(o);
+}
+
+static int sync_object(void *arg, const char *uid, int64_t *again_us, struct err *err)
+{
+    struct witness *w = arg;
+    (void)err;
+    pthread_mutex_lock(&w->lock);
+    struct observed **at = find(w, uid), *o = *at;
+    if (o && o->deleted) {
+        *at = o->next;
+        release(o);
+        o = NULL;
+    }
+    bool runs = o && (o->running = has_free_thread(w, o->namespace));
+    pthread_mutex_unlock(&w->lock);
+    if (!runs) {
+        *again_us = o ? NAMESPACE_WAIT_US : 0;
+        return 0;
+    }
+    *again_us = reconcile_until(round_run(o));
+    pthread_mutex_lock(&w->lock);
+    o->running = false;
+    pthread_mutex_unlock(&w->lock);
+    return 0;
 }
 
 static struct observed *observed_new(struct witness *w, enum observation_kind kind, const json_t *object)
@@ -105,11 +109,10 @@ static struct observed *observed_new(struct witness *w, enum observation_kind ki
                            .name = mem_strdup(kube_name(object)),
                            .inbox = json_object(),
                            .trigger = UINT64_MAX};
-    task_init(&o->task, run, release);
     return o;
 }
 
-/* Of the changes to a status only the seed and an Oracle's value, which may need correcting, wake the task.
+/* Of the changes to a status only the seed and an Oracle's value, which may need correcting, cause a sync.
  * So nodes that disagree cannot keep each other writing. */
 static uint64_t trigger_of(const json_t *object)
 {
@@ -134,7 +137,7 @@ static void on_change(struct witness *w, enum observation_kind kind, enum client
     struct observed *o = *at = *at ?: observed_new(w, kind, object);
     o->deleted = event == CLIENT_DELETED || kube_deleting(object);
     if (o->deleted || o->trigger != trigger)
-        pool_schedule(w->pool, &o->task, 0);
+        reconciler_add(w->reconciler, o->uid);
     o->trigger = trigger;
     pthread_mutex_unlock(&w->lock);
 }
@@ -160,7 +163,7 @@ void witness_receive(struct witness *w, const uint8_t *key, const void *note, si
     struct observed *o = *find(w, json_str_or_empty(value, "uid"));
     if (o) {
         json_object_set(o->inbox, sender, value);
-        pool_schedule(w->pool, &o->task, 0);
+        reconciler_add(w->reconciler, o->uid);
     }
     json_decref(value);
     pthread_mutex_unlock(&w->lock);
@@ -168,23 +171,21 @@ void witness_receive(struct witness *w, const uint8_t *key, const void *note, si
 
 struct witness *witness_start(const struct witness_options *options)
 {
+    static const struct reconcile_source sources[] = {
+        {&kube_service_objectives, .fn = on_objective}, {&kube_oracles, .fn = on_oracle}, {0}};
     struct witness *w = mem_alloc(sizeof(*w));
     *w = (struct witness){.o = *options};
     pthread_mutex_init(&w->lock, NULL);
-    w->pool = pool_new(&(struct pool_options){
-        .thread = {.name = "witness"}, .threads_max = THREADS_MAX, .idle_us = THREAD_IDLE_US});
-    w->watches[OBSERVATION_OBJECTIVE] =
-        client_watch_start(w->o.reader, &kube_service_objectives, NULL, NULL, on_objective, w);
-    w->watches[OBSERVATION_ORACLE] = client_watch_start(w->o.reader, &kube_oracles, NULL, NULL, on_oracle, w);
+    w->reconciler = reconciler_new(&(struct reconciler_options){
+        "witness", w->o.reader, .arg = w, .sync = sync_object, .keys_max = THREADS_MAX});
+    reconciler_watch(w->reconciler, sources);
     return w;
 }
 
 void witness_stop(struct witness *w)
 {
     w->stopping = true;
-    for (size_t i = 0; i < OBSERVATION_KINDS; i++)
-        client_watch_stop(w->watches[i]);
-    pool_free(w->pool);
+    reconciler_free(w->reconciler);
     if (w->events) {
         save_totals(w);
         event_recorder_free(w->events);
@@ -192,7 +193,7 @@ void witness_stop(struct witness *w)
     while (w->objects) {
         struct observed *o = w->objects;
         w->objects = o->next;
-        release(&o->task);
+        release(o);
     }
     json_decref(w->saved);
     pthread_mutex_destroy(&w->lock);

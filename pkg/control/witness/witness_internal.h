@@ -4,15 +4,17 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "base/thread_pool.h"
+#include "base/thread.h"
 #include "client/event.h"
 #include "client/kube.h"
 #include "codec/json.h"
-#include "controller/condition.h"
+#include "object/condition.h"
 #include "helpers/objective.h"
+#include "reconcile/reconciler.h"
 #include "validator/observation.h"
 #include "witness/witness.h"
 
+#include <pthread.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -21,8 +23,7 @@
 
 struct witness {
     struct witness_options o;
-    struct client_watch *watches[OBSERVATION_KINDS];
-    struct pool *pool;
+    struct reconciler *reconciler; /* its keys are UIDs */
     struct event_recorder *events; /* from the first object on */
     json_t *saved;                 /* the same; by UID: the last observations before the start */
     atomic_bool stopping;
@@ -42,9 +43,8 @@ struct round {
     char *suspect;       /* a pod that has failed its probe */
 };
 
-/* A ServiceObjective or an Oracle. Only its task uses the members that are not marked. */
+/* A ServiceObjective or an Oracle. Only its sync uses the members that are not marked. */
 struct observed {
-    struct task task;
     struct witness *w;
     enum observation_kind kind;
     char *uid, *namespace, *name;
@@ -52,7 +52,7 @@ struct observed {
     json_t *inbox;         /* under the lock: the last note of each member, by its key */
     bool deleted;          /* under the lock */
     bool running;          /* under the lock */
-    uint64_t trigger;      /* under the lock: changes when the task has to look at the object at once */
+    uint64_t trigger;      /* under the lock: changes when the sync has to look at the object at once */
     struct round round;
     json_t *previous;          /* the newest known observation of an earlier slot */
     json_t *previous_health;   /* of the round before */
@@ -60,7 +60,7 @@ struct observed {
     int64_t remedy_due_us, remedy_backoff_s;
 };
 
-/* What one run of a task works with. */
+/* What one sync works with. */
 struct pass {
     struct witness *w;
     struct observed *observed;

@@ -3,6 +3,7 @@
 
 #include "base/timefmt.h"
 #include "codec/json.h"
+#include "object/condition.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -115,14 +116,7 @@ json_t *kube_controller_ref(const char *api_version, const char *kind, const jso
 
 json_t *kube_condition(const json_t *object, const char *type)
 {
-    size_t i;
-    json_t *condition;
-    json_array_foreach(json_at(object, "status", "conditions"), i, condition)
-    {
-        if (!strcmp(json_str_or_empty(condition, "type"), type))
-            return condition;
-    }
-    return NULL;
+    return condition_find(json_at(object, "status"), type);
 }
 
 const char *kube_condition_status(const json_t *object, const char *type)

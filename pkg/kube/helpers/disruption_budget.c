@@ -1,9 +1,9 @@
 /* See disruption_budget.h. */
 #include "helpers/disruption_budget.h"
 
-#include "base/timefmt.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "object/condition.h"
 #include "object/selector/selector.h"
 
 #include <string.h>
@@ -30,32 +30,10 @@ json_t *budgets_of(const json_t *all, const json_t *pod)
     return own;
 }
 
-static json_t *find_condition(json_t *conditions)
-{
-    size_t i;
-    json_t *condition;
-    json_array_foreach(conditions, i, condition)
-    {
-        if (!strcmp(json_str_or_empty(condition, "type"), "DisruptionAllowed"))
-            return condition;
-    }
-    condition = json_pack("{ss}", "type", "DisruptionAllowed");
-    json_array_append_new(conditions, condition);
-    return condition;
-}
-
 static void tell(json_t *status, bool allowed, const char *reason, const char *message, int64_t now_us)
 {
-    json_t *condition = find_condition(json_array_ensure(status, "conditions"));
-    const char *value = allowed ? "True" : "False";
-    if (strcmp(json_str_or_empty(condition, "status"), value) != 0) {
-        char now[TIMEFMT_MAX];
-        timefmt_seconds(now, now_us / 1000000);
-        json_set_str(condition, "lastTransitionTime", now);
-    }
-    json_set_str(condition, "status", value);
-    json_set_str(condition, "reason", reason);
-    json_set_str(condition, "message", message);
+    json_t *condition =
+        condition_update(status, &(struct condition){"DisruptionAllowed", allowed, reason, message}, now_us);
     json_set_int(condition, "observedGeneration", json_int_or(0, status, "observedGeneration"));
 }
 

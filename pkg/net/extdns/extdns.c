@@ -10,19 +10,16 @@
 #include "extdns/zone_internal.h"
 
 #define BATCH_US 250000 /* each change makes the workers read the cluster's objects again */
-#define WATCHES 4
 
 const struct client_resource extdns_zones = {"katena.io", "v1alpha1", "dnszones"};
 const struct client_resource extdns_ingresses = {"networking.k8s.io", "v1", "ingresses"};
 
 struct extdns {
     struct extdns_options options;
-    struct client_watch *zones_watch;
-    atomic_bool started;
-    struct worker supervisor;
+    atomic_bool started; /* there has been a DNSZone */
+    struct reconciler *supervisor;
     json_t *ingresses, *services; /* {UID: a hash of what it requests}; each belongs to its watch */
     /* The supervisor's: */
-    struct client_watch *watches[WATCHES];
     struct zone_worker *workers[DNS_ZONES_MAX];
     size_t count;
     int64_t next_us;
@@ -40,14 +37,6 @@ void extdns_node_names(json_t *out, const json_t *zones, const char *node)
     }
 }
 
-static void on_object(void *arg, enum client_event event, const json_t *object)
-{
-    struct extdns *e = arg;
-    (void)event;
-    (void)object;
-    worker_wake(&e->supervisor);
-}
-
 /* Takes the source over. */
 static void note_source(struct extdns *e, json_t *hashes, const char *uid, json_t *source)
 {
@@ -60,7 +49,7 @@ static void note_source(struct extdns *e, json_t *hashes, const char *uid, json_
         json_set_int(hashes, uid, hash);
     else
         json_object_del(hashes, uid);
-    worker_wake(&e->supervisor);
+    reconciler_wake(e->supervisor);
 }
 
 static void on_ingress(void *arg, enum client_event event, const json_t *object)
@@ -79,23 +68,18 @@ static void on_service(void *arg, enum client_event event, const json_t *object)
                     event == CLIENT_DELETED ? NULL : request_source_of_service(NULL, (json_t *)object));
 }
 
-static void start_watches(struct extdns *e)
-{
-    struct client *client = e->options.client;
-    zone_remember(&e->ingresses, json_object());
-    zone_remember(&e->services, json_object());
-    e->watches[0] = client_watch_start(client, &extdns_ingresses, NULL, NULL, on_ingress, e);
-    e->watches[1] = client_watch_start(client, &kube_services, NULL, NULL, on_service, e);
-    e->watches[2] = client_watch_start(client, &kube_secrets, ZONE_SECRET_NAMESPACE, NULL, on_object, e);
-    e->watches[3] = client_watch_start_metadata(client, &kube_namespaces, on_object, e);
-}
+static const struct reconcile_source while_there_are_zones[] = {
+    {&extdns_ingresses, .fn = on_ingress},
+    {&kube_services, .fn = on_service},
+    {&kube_secrets, .namespace = ZONE_SECRET_NAMESPACE},
+    {&kube_namespaces, .metadata = true},
+    {0}};
 
 static void stop_watches(struct extdns *e)
 {
-    for (size_t i = 0; i < WATCHES && e->watches[i]; i++) {
-        client_watch_stop(e->watches[i]);
-        e->watches[i] = NULL;
-    }
+    reconciler_unwatch(e->supervisor, while_there_are_zones);
+    zone_remember(&e->ingresses, json_object());
+    zone_remember(&e->services, json_object());
 }
 
 static void ensure_worker(struct extdns *e, const json_t *zone)
@@ -104,7 +88,7 @@ static void ensure_worker(struct extdns *e, const json_t *zone)
         if (!strcmp(e->workers[i]->name, kube_name(zone)))
             return;
     if (e->count < DNS_ZONES_MAX)
-        e->workers[e->count++] = zone_worker_start(&e->options, kube_name(zone), &e->supervisor);
+        e->workers[e->count++] = zone_worker_start(&e->options, kube_name(zone), e->supervisor);
 }
 
 static int64_t supervise(void *arg)
@@ -128,48 +112,42 @@ static int64_t supervise(void *arg)
         ensure_worker(e, json_array_get(zones, i));
     if (!e->count)
         stop_watches(e);
-    else if (!e->watches[0])
-        start_watches(e);
-    return WORKER_NEVER;
+    else
+        reconciler_watch(e->supervisor, while_there_are_zones);
+    return RECONCILE_NEVER;
 }
 
 static void on_zone(void *arg, enum client_event event, const json_t *zone)
 {
     struct extdns *e = arg;
     (void)event;
-    if (e->started) {
-        worker_wake(&e->supervisor);
-    } else if (zone) {
-        worker_init(&e->supervisor, supervise, e);
-        e->started = true;
-        worker_start(&e->supervisor, "external-dns");
-    }
+    e->started = e->started || zone;
+    extdns_members_changed(e);
 }
 
 void extdns_members_changed(struct extdns *e)
 {
     if (e->started)
-        worker_wake(&e->supervisor);
+        reconciler_wake(e->supervisor);
 }
 
 struct extdns *extdns_start(const struct extdns_options *options)
 {
-    struct extdns *e = mem_zalloc(sizeof(*e));
-    e->options = *options;
-    e->zones_watch = client_watch_start(options->client, &extdns_zones, NULL, NULL, on_zone, e);
+    static const struct reconcile_source sources[] = {{&extdns_zones, .fn = on_zone}, {0}};
+    struct extdns *e = mem_alloc(sizeof(*e));
+    *e = (struct extdns){.options = *options, .ingresses = json_object(), .services = json_object()};
+    e->supervisor = reconciler_new(
+        &(struct reconciler_options){"external-dns", options->client, .arg = e, .pass = supervise});
+    reconciler_watch(e->supervisor, sources);
     return e;
 }
 
 void extdns_stop(struct extdns *e)
 {
-    client_watch_stop(e->zones_watch);
-    if (e->started) {
-        worker_stop(&e->supervisor);
-        stop_watches(e);
-        for (size_t i = 0; i < e->count; i++)
-            zone_worker_stop(e->workers[i]);
-        worker_free(&e->supervisor);
-    }
+    reconciler_stop(e->supervisor);
+    for (size_t i = 0; i < e->count; i++)
+        zone_worker_stop(e->workers[i]);
+    reconciler_free(e->supervisor);
     json_decref(e->ingresses);
     json_decref(e->services);
     free(e);

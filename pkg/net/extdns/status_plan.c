@@ -2,10 +2,10 @@
 #include "extdns/status_plan.h"
 
 #include "base/mem.h"
-#include "base/timefmt.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "extdns/request_plan.h"
+#include "object/condition.h"
 
 #define RECORDS_LISTED_MAX 100
 
@@ -158,17 +158,12 @@ static const json_t *find(const json_t *records, bool (*matches)(const json_t *r
 static json_t *condition(const json_t *zone, const char *type, bool holds, const json_t *cause,
                          int64_t now_us)
 {
-    const char *status = holds ? "True" : "False", *since = NULL;
-    char now[TIMEFMT_MAX];
-    timefmt_seconds(now, now_us / 1000000);
-    if (!strcmp(kube_condition_status(zone, type), status))
-        since = json_str(kube_condition(zone, type), "lastTransitionTime");
-    json_t *message =
-        cause ? json_sprintf("%s: %s", json_str_or_empty(cause, "name"), json_str_or_empty(cause, "message"))
-              : json_string("");
-    return json_pack("{ss ss sI ss ss so}", "type", type, "status", status, "observedGeneration",
-                     (json_int_t)json_int_or(0, zone, "metadata", "generation"), "lastTransitionTime",
-                     since ?: now, "reason", json_str(cause, "state") ?: "Reconciled", "message", message);
+    mem_auto char *message =
+        cause ? mem_printf("%s: %s", json_str_or_empty(cause, "name"), json_str_or_empty(cause, "message"))
+              : NULL;
+    return condition_new_observed(
+        zone, &(struct condition){type, holds, json_str(cause, "state") ?: "Reconciled", message ?: ""},
+        now_us);
 }
 
 json_t *status_plan(const json_t *zone, const struct zone_report *report, int64_t now_us)

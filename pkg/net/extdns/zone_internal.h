@@ -8,6 +8,7 @@
 #include "extdns/extdns.h"
 #include "extdns/publisher.h"
 #include "extdns/status_plan.h"
+#include "reconcile/reconciler.h"
 
 #define ZONE_SECRET_NAMESPACE "kube-system"
 #define ZONE_RETRY_US INT64_C(1000000)
@@ -17,7 +18,8 @@ extern const struct client_resource extdns_ingresses;
 struct zone_worker {
     const struct extdns_options *options;
     char *name;
-    struct worker worker, *supervisor;
+    struct worker worker;
+    struct reconciler *supervisor;
     atomic_bool done;      /* the DNSZone is gone; the supervisor reads it */
     struct client *client; /* writes as the controller's account */
     json_t *addresses;     /* the set of this node's */
@@ -54,7 +56,7 @@ struct zone_pass {
 
 /* The supervisor's thread. */
 struct zone_worker *zone_worker_start(const struct extdns_options *options, const char *name,
-                                      struct worker *supervisor);
+                                      struct reconciler *supervisor);
 void zone_worker_stop(struct zone_worker *z);
 
 /* Takes the new value over, and returns whether it differs. */

@@ -174,7 +174,7 @@ static int64_t withdraw(struct zone_worker *z, struct zone_pass *pass)
                      err.message);
     }
     z->done = true;
-    worker_wake(z->supervisor);
+    reconciler_wake(z->supervisor);
     return WORKER_NEVER;
 }
 
@@ -241,7 +241,7 @@ static json_t *public_addresses(const char *list)
 }
 
 struct zone_worker *zone_worker_start(const struct extdns_options *options, const char *name,
-                                      struct worker *supervisor)
+                                      struct reconciler *supervisor)
 {
     struct zone_worker *z = mem_zalloc(sizeof(*z));
     z->options = options;

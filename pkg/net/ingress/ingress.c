@@ -1,4 +1,4 @@
-/* See ingress.h. This thread makes the plans and keeps haproxy up to date. It never writes to the API. */
+/* See ingress.h. Its pass makes the plans and keeps haproxy up to date. It never writes to the API. */
 #include "ingress/ingress.h"
 
 #include "base/clock.h"
@@ -8,7 +8,6 @@
 #include "base/mem.h"
 #include "base/tree_remove.h"
 #include "client/kube.h"
-#include "client/merge_gate.h"
 #include "codec/json.h"
 #include "ingress/access_log.h"
 #include "ingress/gateway/addresses.h"
@@ -35,8 +34,9 @@ struct ingress {
     char *dir, *node;
     bool disabled, exclusive_hosts, on_agent;
     pthread_mutex_t lock;
-    json_t *virtual_ips;  /* under lock */
-    struct worker worker; /* all below is its thread's */
+    json_t *virtual_ips;           /* under lock */
+    struct reconciler *reconciler; /* all below belongs to its pass */
+    int process_fd;                /* of haproxy; -1: none */
     struct ingress_mirror *mirror;
     struct publisher *publisher;
     struct ingress_rejections rejections;
@@ -198,12 +198,13 @@ static int follow_access_log(struct pass *p, struct err *err)
 }
 
 /* Its end makes for a pass. pid 0: nobody's. */
-static bool watch_process(struct worker *worker, int pid)
+static bool watch_process(struct ingress *in, int pid)
 {
-    if (worker->fd >= 0)
-        close(worker->fd);
-    worker->fd = pid ? (int)syscall(SYS_pidfd_open, pid, 0) : -1;
-    return !pid || worker->fd >= 0;
+    if (in->process_fd >= 0)
+        close(in->process_fd);
+    in->process_fd = pid ? (int)syscall(SYS_pidfd_open, pid, 0) : -1;
+    reconciler_set_fd(in->reconciler, in->process_fd);
+    return !pid || in->process_fd >= 0;
 }
 
 /* ---- passes ---- */
@@ -231,7 +232,7 @@ static void reconcile(struct pass *p)
         hindered(p, 0, "ProxyFailed", err.message);
         p->again = true;
     }
-    p->again |= !watch_process(&in->worker, p->running.pid);
+    p->again |= !watch_process(in, p->running.pid);
 }
 
 /* Whether this node has served Ingresses or Gateways, perhaps before its start, and has not taken that back.
@@ -294,18 +295,22 @@ static int64_t run_pass(void *arg)
     struct ingress *in = arg;
     struct pass p = {.in = in};
     json_auto_t *stale = NULL;
-    merge_gate_await(in->client, GATE_LOCAL, &in->worker.stopping);
     const bool publishes = publisher_is_ready(in->publisher);
     if (!is_needed(in, &stale, &p.again) && !p.again && !has_traces(in)) {
         ingress_mirror_rest(in->mirror);
-        return WORKER_NEVER;
+        return RECONCILE_NEVER;
     }
     if (!ingress_mirror_read(in->mirror, true, &p.world))
-        return WORKER_NEVER;
+        return RECONCILE_NEVER;
     if (!plan_and_apply(&p, stale, publishes) && !p.again && !publisher_is_behind(in->publisher))
         ingress_mirror_rest(in->mirror);
     in->retry_us = p.again ? worker_backoff(p.suspects ? 0 : in->retry_us, RETRY_MIN_US, RETRY_MAX_US) : 0;
-    return in->retry_us ?: WORKER_NEVER;
+    return in->retry_us ?: RECONCILE_NEVER;
+}
+
+static void on_kinds(void *ingress)
+{
+    ingress_mirror_note_kinds(((struct ingress *)ingress)->mirror);
 }
 
 struct ingress *ingress_start(const struct ingress_options *options)
@@ -320,11 +325,14 @@ struct ingress *ingress_start(const struct ingress_options *options)
     in->checked = json_object();
     in->virtual_ips = json_deep_copy(options->virtual_ips);
     pthread_mutex_init(&in->lock, NULL);
-    worker_init(&in->worker, run_pass, in);
-    in->mirror = ingress_mirror_new(in->client, in->node, options->on_agent, &in->worker);
-    in->publisher = publisher_new(options, &in->worker);
+    in->process_fd = -1;
+    in->reconciler = reconciler_new(&(struct reconciler_options){
+        "ingress", in->client, .node_name = in->node, .arg = in, .pass = run_pass, .gate = GATE_LOCAL});
+    in->mirror = ingress_mirror_new(in->client, options->on_agent, in->reconciler);
+    in->publisher = publisher_new(options, in->reconciler);
     in->rejections = (struct ingress_rejections){.check = check_setup, .arg = in};
-    worker_start(&in->worker, "ingress");
+    reconciler_follow_kinds(in->reconciler, on_kinds);
+    reconciler_wake(in->reconciler);
     return in;
 }
 
@@ -334,7 +342,7 @@ void ingress_set_virtual_ips(struct ingress *ingress, const json_t *addresses)
     if (!json_equal(ingress->virtual_ips, addresses)) {
         json_decref(ingress->virtual_ips);
         ingress->virtual_ips = json_deep_copy(addresses);
-        worker_wake(&ingress->worker);
+        reconciler_wake(ingress->reconciler);
     }
     pthread_mutex_unlock(&ingress->lock);
 }
@@ -343,12 +351,12 @@ void ingress_stop(struct ingress *ingress)
 {
     if (!ingress)
         return;
-    worker_stop(&ingress->worker);
+    reconciler_stop(ingress->reconciler);
     publisher_free(ingress->publisher);
     ingress_mirror_free(ingress->mirror);
     access_log_stop(ingress->access_log);
-    watch_process(&ingress->worker, 0);
-    worker_free(&ingress->worker);
+    watch_process(ingress, 0);
+    reconciler_free(ingress->reconciler);
     json_decref(ingress->rejections.objects);
     json_decref(ingress->checked);
     json_decref(ingress->virtual_ips);

@@ -69,19 +69,17 @@ struct mirrored {
     struct ingress_mirror *mirror;
     enum ingress_kind kind;
     struct client_resource resource;
-    struct client_watch *watch;
-    json_t *objects; /* under lock */
-    bool synced;     /* under lock */
+    struct reconcile_source watched[2]; /* without a resource: there is nothing to watch */
+    json_t *objects;                    /* under lock */
+    bool synced;                        /* under lock */
 };
 
 struct ingress_mirror {
     struct client *client;
-    struct worker *worker;
-    char *own_pods; /* a field selector */
+    struct reconciler *reconciler;
     bool on_agent;
     bool read_failed;                          /* since the last reading of the objects */
     json_t *certificates, *users, *client_cas; /* by the key of their Secret, with its "version" */
-    struct kinds_follower follower;            /* from the first reading on */
     atomic_bool kinds_changed;
     pthread_mutex_t lock;
     json_t *used; /* under lock; NULL: all matter */
@@ -130,14 +128,13 @@ static void on_event(void *arg, enum client_event event, const json_t *object)
         json_object_del(of->objects, key);
     pthread_mutex_unlock(&of->mirror->lock);
     if (wakes)
-        worker_wake(of->mirror->worker);
+        reconciler_wake(of->mirror->reconciler);
 }
 
-static void on_kinds(void *arg)
+void ingress_mirror_note_kinds(struct ingress_mirror *m)
 {
-    struct ingress_mirror *m = arg;
     m->kinds_changed = true;
-    worker_wake(m->worker);
+    reconciler_wake(m->reconciler);
 }
 
 static bool is_served(struct ingress_mirror *m, const struct client_resource *resource)
@@ -171,33 +168,31 @@ static void watch(struct ingress_mirror *m, enum ingress_kind kind)
     if (of->objects)
         return;
     *of = (struct mirrored){.mirror = m, .kind = kind, .objects = json_object()};
-    if (!find_resource(m, &sources[kind], &of->resource))
-        of->synced = true;
-    else if (sources[kind].selector)
-        of->watch = client_watch_start(m->client, &of->resource, INGRESS_SETTINGS_NAMESPACE,
-                                       sources[kind].selector, on_event, of);
-    else if (kind == INGRESS_SECRETS)
-        of->watch = client_watch_start_metadata(m->client, &of->resource, on_event, of);
-    else
-        of->watch = client_watch_start(m->client, &of->resource, NULL,
-                                       kind == INGRESS_PODS ? m->own_pods : NULL, on_event, of);
+    of->synced = !find_resource(m, &sources[kind], &of->resource);
+    if (of->synced)
+        return;
+    of->watched[0] =
+        (struct reconcile_source){&of->resource,
+                                  on_event,
+                                  .metadata = kind == INGRESS_SECRETS,
+                                  .namespace = sources[kind].selector ? INGRESS_SETTINGS_NAMESPACE : NULL,
+                                  .selector = sources[kind].selector,
+                                  .node_field = kind == INGRESS_PODS ? "spec.nodeName" : NULL,
+                                  .arg = of};
+    reconciler_watch(m->reconciler, of->watched);
 }
 
 static void forget(struct mirrored *of)
 {
-    if (of->watch)
-        client_watch_stop(of->watch);
+    if (of->mirror)
+        reconciler_unwatch(of->mirror->reconciler, of->watched);
     json_decref(of->objects);
-    *of = (struct mirrored){.watch = NULL};
+    *of = (struct mirrored){0};
 }
 
 /* A watch ends when its definition changes. */
 static void follow_kinds(struct ingress_mirror *m)
 {
-    if (!m->follower.fn) {
-        m->follower = (struct kinds_follower){.fn = on_kinds, .arg = m};
-        client_follow_kinds(m->client, &m->follower);
-    }
     if (!atomic_exchange(&m->kinds_changed, false))
         return;
     for (enum ingress_kind kind = 0; kind < INGRESS_KINDS; kind++)
@@ -263,7 +258,7 @@ bool ingress_mirror_read(struct ingress_mirror *m, bool all, struct ingress_worl
     for (enum ingress_kind kind = 0; kind < INGRESS_KINDS; kind++)
         if (all || (sources[kind].flags & ALWAYS))
             watch(m, kind);
-    out->has_gateway_api = m->kinds[INGRESS_GATEWAYS].watch;
+    out->has_gateway_api = m->kinds[INGRESS_GATEWAYS].watched->resource;
     pthread_mutex_lock(&m->lock);
     for (enum ingress_kind kind = 0; kind < INGRESS_KINDS; kind++)
         known &= m->kinds[kind].synced || !(all || (sources[kind].flags & ALWAYS));
@@ -329,13 +324,11 @@ void ingress_mirror_rest(struct ingress_mirror *m)
             forget(&m->kinds[kind]);
 }
 
-struct ingress_mirror *ingress_mirror_new(struct client *client, const char *node, bool on_agent,
-                                          struct worker *worker)
+struct ingress_mirror *ingress_mirror_new(struct client *client, bool on_agent, struct reconciler *reconciler)
 {
     struct ingress_mirror *m = mem_zalloc(sizeof(*m));
     m->client = client;
-    m->worker = worker;
-    m->own_pods = mem_printf("spec.nodeName=%s", node);
+    m->reconciler = reconciler;
     m->on_agent = on_agent;
     m->certificates = json_object();
     m->users = json_object();
@@ -350,13 +343,10 @@ void ingress_mirror_free(struct ingress_mirror *m)
         return;
     for (enum ingress_kind kind = 0; kind < INGRESS_KINDS; kind++)
         forget(&m->kinds[kind]);
-    if (m->follower.fn)
-        client_leave_kinds(m->client, &m->follower);
     pthread_mutex_destroy(&m->lock);
     json_decref(m->used);
     json_decref(m->certificates);
     json_decref(m->users);
     json_decref(m->client_cas);
-    free(m->own_pods);
     free(m);
 }

@@ -28,7 +28,7 @@ struct publisher {
     struct client *client;
     char *node;
     bool disabled;
-    struct worker *planner;
+    struct reconciler *planner;
     bool started; /* the planner's */
     pthread_mutex_t lock;
     struct publication *current;   /* under lock: from its submission until it has been written */
@@ -254,7 +254,7 @@ static int64_t run_pass(void *arg)
         pub->retry_us = p.failed ? worker_backoff(pub->retry_us, RETRY_MIN_US, RETRY_MAX_US) : 0;
     }
     if (wakes)
-        worker_wake(pub->planner);
+        reconciler_wake(pub->planner);
     return p.failed ? pub->retry_us : WORKER_NEVER;
 }
 
@@ -266,7 +266,7 @@ void publication_free(struct publication *publication)
     json_decref(publication->stale);
 }
 
-struct publisher *publisher_new(const struct ingress_options *options, struct worker *planner)
+struct publisher *publisher_new(const struct ingress_options *options, struct reconciler *planner)
 {
     struct publisher *pub = mem_alloc(sizeof(*pub));
     *pub = (struct publisher){.client = options->client,

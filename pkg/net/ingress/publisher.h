@@ -10,6 +10,7 @@
 #include "base/worker.h"
 #include "ingress/haproxy_config.h"
 #include "ingress/ingress.h"
+#include "reconcile/reconciler.h"
 
 struct publication {
     struct ingress_world world; /* only its objects and virtual IPs are used */
@@ -24,7 +25,7 @@ void publication_free(struct publication *publication); /* its members */
 struct publisher;
 
 /* `planner` is woken when another plan is wanted. */
-struct publisher *publisher_new(const struct ingress_options *options, struct worker *planner);
+struct publisher *publisher_new(const struct ingress_options *options, struct reconciler *planner);
 void publisher_free(struct publisher *publisher); /* waits for a write that is under way */
 
 /* Whether it takes the plan of the objects that are read next. While it writes, such a plan would miss its

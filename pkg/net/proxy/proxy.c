@@ -1,12 +1,12 @@
 /*
- * See proxy.h. Watch callbacks update the model under the lock; the proxy thread plans under the lock, and
+ * See proxy.h. Watch callbacks update the model under the lock; the pass plans under the lock, and
  * applies the plan without it.
  */
 #include "proxy/proxy.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "base/thread.h"
+#include "base/worker.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "helpers/network.h"
@@ -14,9 +14,11 @@
 #include "proxy/nft.h"
 #include "proxy/on_demand.h"
 #include "quarantine/quarantine.h"
+#include "reconcile/reconciler.h"
 
 #include <pthread.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 
 #define NEVER INT64_MAX
@@ -27,7 +29,6 @@
 #define CHECK_US 5000000LL /* see kernel_needs_checks */
 #define SWEEP_US 2000000LL /* endpoints that leave this close together cost one look at the flows */
 #define GUARD_US 10000000LL
-#define THREAD_STACK (1024 * 1024) /* libnftables parses on it */
 
 /* In the order in which they are watched: the last two only from the first policy or lent address on. */
 enum source_id { SERVICES, SLICES, NODES, POLICIES, NAMESPACES, PODS, SOURCES };
@@ -47,21 +48,20 @@ static const struct {
 struct source {
     struct proxy *proxy;
     proxy_model_note *note;
-    struct client_watch *watch;
+    struct reconcile_source watched[2];
 };
 
 struct proxy {
     struct proxy_options options;
     struct nft_watch *firewall_watch;
-    pthread_t thread;
-    /* the thread's */
+    struct reconciler *reconciler;
+    /* the pass's */
     struct kernel *kernel;
     struct source sources[SOURCES];
     size_t watched;
     int64_t retry_us;
 
     pthread_mutex_t lock; /* everything below */
-    pthread_cond_t wake;  /* of the thread */
     pthread_cond_t done;  /* of those who wait for the kernel */
     struct proxy_model model;
     size_t synced;                                  /* sources */
@@ -71,7 +71,6 @@ struct proxy {
     json_t *on_demand;
     void (*on_demand_changed)(void *arg);
     void *on_demand_arg;
-    bool stopping;
 };
 
 /* ---- with the lock held ---- */
@@ -81,7 +80,7 @@ static void ask(struct proxy *p, int64_t *due_us, int64_t delay_us)
     int64_t due = clock_mono_us() + delay_us;
     if (due < *due_us) {
         *due_us = due;
-        pthread_cond_signal(&p->wake);
+        reconciler_add_after(p->reconciler, "", delay_us);
     }
 }
 
@@ -89,14 +88,6 @@ static void changed(struct proxy *p, int64_t delay_us)
 {
     p->version++;
     ask(p, &p->update_us, delay_us);
-}
-
-/* False: the time has come. */
-static bool wait_until(struct proxy *p, pthread_cond_t *condition, int64_t until_us)
-{
-    const struct timespec until = {.tv_sec = until_us / 1000000, .tv_nsec = until_us % 1000000 * 1000};
-    return !(until_us == NEVER ? pthread_cond_wait(condition, &p->lock)
-                               : pthread_cond_timedwait(condition, &p->lock, &until));
 }
 
 static size_t sources_needed(const struct proxy *p)
@@ -135,7 +126,7 @@ static void object_event(void *arg, enum client_event event, const json_t *objec
     pthread_mutex_lock(&p->lock);
     if (event == CLIENT_SYNCED) {
         p->synced++;
-        pthread_cond_signal(&p->wake);
+        reconciler_wake(p->reconciler);
     } else if (!is_ignored(p, source) && source->note(&p->model, object, gone)) {
         changed(p, source == &p->sources[SLICES] && is_awaited(p, object) ? 0 : COALESCE_US);
     }
@@ -220,16 +211,15 @@ uint16_t proxy_queue_number(const struct proxy *p)
     return kernel_queue_number(p->options.data_dir);
 }
 
-/* ---- the thread: each step begins and ends with the lock held ---- */
+/* ---- the pass: each step begins and ends with the lock held ---- */
 
 static void watch_next(struct proxy *p)
 {
     size_t id = p->watched++;
     struct source *source = &p->sources[id];
-    *source = (struct source){.proxy = p, .note = kinds[id].note};
+    *source = (struct source){p, kinds[id].note, {{kinds[id].resource, object_event, .arg = source}}};
     pthread_mutex_unlock(&p->lock);
-    source->watch =
-        client_watch_start(p->options.client, kinds[id].resource, NULL, NULL, object_event, source);
+    reconciler_watch(p->reconciler, source->watched);
     pthread_mutex_lock(&p->lock);
 }
 
@@ -283,7 +273,7 @@ static void mend(struct proxy *p)
     publish_on_demand(p);
     if (!whole)
         ask(p, &p->mend_us, p->retry_us);
-    p->retry_us = whole ? RETRY_MIN_US : p->retry_us * 2 > RETRY_MAX_US ? RETRY_MAX_US : p->retry_us * 2;
+    p->retry_us = whole ? RETRY_MIN_US : worker_backoff(p->retry_us, RETRY_MIN_US, RETRY_MAX_US);
 }
 
 static void check(struct proxy *p)
@@ -308,37 +298,28 @@ static void sweep(struct proxy *p)
     p->sweep_us = due_us;
 }
 
-static int64_t earlier(int64_t a, int64_t b)
+static int64_t next_due_us(const struct proxy *p)
 {
-    return a < b ? a : b;
+    return p->synced < p->watched ? NEVER : MIN(MIN(p->update_us, p->mend_us), MIN(p->check_us, p->sweep_us));
 }
 
-/* Until all is known, the kernel keeps what it has. The first step then is an update, which is due from the
- * start. */
-static void *proxy_thread(void *arg)
+/* Takes one step. Until all is known, the kernel keeps what it has. The first step then is an update, which
+ * is due from the start. */
+static int64_t pass(void *arg)
 {
     struct proxy *p = arg;
     pthread_mutex_lock(&p->lock);
-    while (!p->stopping) {
-        int64_t next_us = earlier(earlier(p->update_us, p->mend_us), earlier(p->check_us, p->sweep_us));
-        int64_t due_us = p->synced < p->watched ? NEVER : next_us;
-        if (p->watched < sources_needed(p))
-            watch_next(p);
-        else if (due_us > clock_mono_us())
-            wait_until(p, &p->wake, due_us);
-        else if (due_us == p->update_us)
-            update(p);
-        else if (due_us == p->mend_us)
-            mend(p);
-        else if (due_us == p->check_us)
-            check(p);
-        else
-            sweep(p);
-    }
+    while (p->watched < sources_needed(p))
+        watch_next(p);
+    int64_t due_us = next_due_us(p);
+    if (due_us <= clock_mono_us())
+        (due_us == p->update_us  ? update
+         : due_us == p->mend_us  ? mend
+         : due_us == p->check_us ? check
+                                 : sweep)(p);
+    due_us = p->watched < sources_needed(p) ? 0 : next_due_us(p);
     pthread_mutex_unlock(&p->lock);
-    for (size_t i = 0; i < p->watched; i++)
-        client_watch_stop(p->sources[i].watch);
-    return NULL;
+    return reconcile_until(due_us);
 }
 
 /* ---- pods that start ---- */
@@ -362,36 +343,26 @@ static bool is_guarded(struct proxy *p, const json_t *pod, const char *addresses
 int proxy_guard_pod(struct proxy *p, const json_t *pod, const char *addresses, struct err *err)
 {
     int64_t until_us = clock_mono_us() + GUARD_US;
+    const struct timespec until = {until_us / 1000000, until_us % 1000000 * 1000};
     uint64_t version = 0;
     bool guarded;
     pthread_mutex_lock(&p->lock);
     do
         guarded = is_guarded(p, pod, addresses, &version);
-    while (!guarded && wait_until(p, &p->done, until_us));
+    while (!guarded && !pthread_cond_clockwait(&p->done, &p->lock, CLOCK_MONOTONIC, &until));
     pthread_mutex_unlock(&p->lock);
     return guarded ? 0 : err_set(err, ERR_TIMEOUT, "the pod's NetworkPolicies are not in force yet");
 }
 
 /* ---- start and end ---- */
 
-static void init_lock(struct proxy *p)
-{
-    pthread_condattr_t cond;
-    pthread_condattr_init(&cond);
-    pthread_condattr_setclock(&cond, CLOCK_MONOTONIC);
-    pthread_cond_init(&p->wake, &cond);
-    pthread_cond_init(&p->done, &cond);
-    pthread_condattr_destroy(&cond);
-    pthread_mutex_init(&p->lock, NULL);
-}
-
 static void proxy_free(struct proxy *p)
 {
     nft_watch_stop(p->firewall_watch);
+    reconciler_free(p->reconciler);
     kernel_close(p->kernel);
     proxy_model_free(&p->model);
     json_decref(p->on_demand);
-    pthread_cond_destroy(&p->wake);
     pthread_cond_destroy(&p->done);
     pthread_mutex_destroy(&p->lock);
     free(p);
@@ -402,23 +373,25 @@ int proxy_start(struct proxy **out, const struct proxy_options *options, struct 
     struct proxy *p = mem_alloc(sizeof(*p));
     *p = (struct proxy){.options = *options,
                         .retry_us = RETRY_MIN_US,
+                        .lock = PTHREAD_MUTEX_INITIALIZER,
+                        .done = PTHREAD_COND_INITIALIZER,
                         .version = 1,
                         .mend_us = NEVER,
                         .check_us = NEVER,
                         .sweep_us = NEVER};
     proxy_model_init(&p->model);
     p->model.virtual_ips = json_deep_copy(options->virtual_ips);
-    init_lock(p);
+    p->reconciler = reconciler_new(
+        &(struct reconciler_options){"proxy", options->client, .arg = p, .pass = pass, .resident = true});
     int rc = kernel_open(&p->kernel, &p->options, err);
     if (!rc)
         rc = nft_watch_start(&p->firewall_watch, firewall_event, p, err);
-    if (!rc)
-        rc = thread_start(&p->thread, THREAD("proxy", .stack_size = THREAD_STACK), proxy_thread, p, err);
     if (rc) {
         proxy_free(p);
         return rc;
     }
-    client_on_members(options->client, members_event, p);
+    reconciler_follow_members(p->reconciler, members_event);
+    reconciler_wake(p->reconciler);
     *out = p;
     return 0;
 }
@@ -427,11 +400,6 @@ void proxy_stop(struct proxy *p)
 {
     if (!p)
         return;
-    client_on_members(p->options.client, NULL, NULL);
-    pthread_mutex_lock(&p->lock);
-    p->stopping = true;
-    pthread_cond_signal(&p->wake);
-    pthread_mutex_unlock(&p->lock);
-    pthread_join(p->thread, NULL);
+    reconciler_stop(p->reconciler);
     proxy_free(p);
 }

@@ -7,14 +7,14 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/worker.h"
 #include "client/kube.h"
-#include "client/merge_gate.h"
 #include "codec/json.h"
 #include "katena_version.h"
+#include "reconcile/reconciler.h"
 
 #include <signal.h>
 #include <sys/param.h>
+#include <time.h>
 #include <unistd.h>
 
 #define SECOND_US INT64_C(1000000)
@@ -24,8 +24,7 @@
 
 struct updater {
     struct updater_options o;
-    struct worker worker;
-    struct client_watch *watch;
+    struct reconciler *reconciler;
     char *key; /* of this node in the order */
     int64_t started_us;
 };
@@ -137,7 +136,7 @@ static int64_t give_up(const struct step *s, const char *why)
 {
     json_object_set_new(s->data, s->u->o.is_agent ? ORDER_AGENT_FAILED : "failed",
                         json_sprintf("on %s, the new binary %s", s->u->o.node_name, why));
-    return rest(s, "went back", WORKER_NEVER);
+    return rest(s, "went back", RECONCILE_NEVER);
 }
 
 static int64_t begin(const struct step *s)
@@ -165,15 +164,15 @@ static int64_t follow(struct step *s, const json_t *state)
     bool has_turn = !strcmp(said, ORDER_TRYING), failed = order_has_failed(s->data, s->u->o.is_agent);
     struct err err;
     if (!strcmp(said, ORDER_DONE) || (failed && !has_turn))
-        return WORKER_NEVER;
+        return RECONCILE_NEVER;
     if (!strcmp(json_str_or_empty(state, "failed", "order"), kube_uid(s->order)))
         return give_up(s, json_str_or_empty(state, "failed", "why"));
     int rc = check(s, state, &err);
     if (*s->program.digest && !strcmp(json_str_or_empty(state, "current", "digest"), s->program.digest))
-        return rest(s, ORDER_DONE, WORKER_NEVER);
+        return rest(s, ORDER_DONE, RECONCILE_NEVER);
     if (rc) {
         err_wrap(&err, ORDER_REFUSES);
-        return rest(s, err.message, WORKER_NEVER);
+        return rest(s, err.message, RECONCILE_NEVER);
     }
     if (!fetch(s))
         return rest(s, "waits for the program", RETRY_US);
@@ -181,10 +180,10 @@ static int64_t follow(struct step *s, const json_t *state)
     if (wait_s)
         return rest(s, "waits for the window", MIN(wait_s, CLOCK_LOOK_S) * SECOND_US);
     if (another_tries(s) || failed)
-        return rest(s, ORDER_READY, WORKER_NEVER);
+        return rest(s, ORDER_READY, RECONCILE_NEVER);
     if (s->u->o.is_agent && agent_waits(s))
         return rest(s, ORDER_READY, AGENT_LOOK_US);
-    return has_turn ? begin(s) : rest(s, ORDER_TRYING, WORKER_NEVER);
+    return has_turn ? begin(s) : rest(s, ORDER_TRYING, RECONCILE_NEVER);
 }
 
 /* ---- in a trial ---- */
@@ -198,7 +197,7 @@ static int64_t judge(struct updater *u, const json_t *trial)
     if (left_us > 0)
         return left_us;
     if (json_object_size(json_at(trial, "peers")) && !json_object_size(live))
-        return WORKER_NEVER;
+        return RECONCILE_NEVER;
     if (!binaries_pass(u->o.data_dir, &err))
         return 0;
     log_warn("update", "%s", err.message);
@@ -212,10 +211,10 @@ static int64_t pass(void *arg)
     struct err err;
     if (json_at(state, "trial")) /* else it is about to be started, or withdrawn */
         return binaries_on_trial(state) ? judge(u, json_at(state, "trial")) : SECOND_US;
-    merge_gate_await(u->o.client, GATE_ALL, &u->worker.stopping);
+    merge_gate_await(u->o.client, GATE_ALL, reconciler_stopping(u->reconciler));
     int rc = client_get(u->o.client, &kube_configmaps, ORDER_NAMESPACE, ORDER_NAME, &order, &err);
     if (rc)
-        return rc == ERR_NOT_FOUND ? WORKER_NEVER : RETRY_US;
+        return rc == ERR_NOT_FOUND ? RECONCILE_NEVER : RETRY_US;
     json_t *data = json_object_ensure(order, "data");
     json_auto_t *others = order_others(data, u->o.node_name);
     struct step step = {.u = u, .order = order, .data = data, .others = others};
@@ -224,30 +223,20 @@ static int64_t pass(void *arg)
     return due_us;
 }
 
-static void on_members(void *worker)
-{
-    worker_wake(worker);
-}
-
-static void on_order(void *worker, enum client_event event, const json_t *order)
-{
-    (void)event;
-    (void)order;
-    worker_wake(worker);
-}
-
 struct updater *updater_start(const struct updater_options *options)
 {
+    static const struct reconcile_source sources[] = {
+        {&kube_configmaps, .namespace = ORDER_NAMESPACE, .selector = "metadata.name=" ORDER_NAME}, {0}};
     struct updater *u = mem_alloc(sizeof(*u));
     *u = (struct updater){
         .o = *options,
         .key = mem_printf("%s%s", options->is_agent ? ORDER_AGENT : ORDER_NODE, options->node_name),
         .started_us = clock_mono_us()};
-    worker_init(&u->worker, pass, u);
-    client_on_members(u->o.client, on_members, &u->worker);
-    u->watch = client_watch_start(u->o.client, &kube_configmaps, ORDER_NAMESPACE, "metadata.name=" ORDER_NAME,
-                                  on_order, &u->worker);
-    worker_start(&u->worker, "updater");
+    u->reconciler = reconciler_new(
+        &(struct reconciler_options){"updater", u->o.client, .arg = u, .pass = pass, .resident = true});
+    reconciler_follow_members(u->reconciler, NULL);
+    reconciler_watch(u->reconciler, sources);
+    reconciler_wake(u->reconciler); /* a trial is judged without a server too */
     return u;
 }
 
@@ -255,10 +244,7 @@ void updater_stop(struct updater *u)
 {
     if (!u)
         return;
-    client_watch_stop(u->watch);
-    client_on_members(u->o.client, NULL, NULL);
-    worker_stop(&u->worker);
-    worker_free(&u->worker);
+    reconciler_free(u->reconciler);
     free(u->key);
     free(u);
 }

@@ -23,6 +23,7 @@
 #include "codec/json.h"
 #include "context/shared.h"
 #include "ledger/restored.h"
+#include "object/condition.h"
 #include "pack/flow.h"
 
 #include <errno.h>
@@ -49,17 +50,18 @@ struct backup {
     struct backup_options options;
     char *data_dir, *node_name, *runtime_socket;
     struct journal *journal;
-    struct worker worker;
+    struct reconciler *rounds;
+    int request_fd; /* of `katena backup now`; -1: none */
     struct cri_runtime *runtime;
     atomic_bool give_up;
-    bool abandoned; /* the worker has not ended in time */
+    bool abandoned; /* a round has not ended in time */
     struct backup_triggers *triggers;
     atomic_bool triggered;
     _Atomic int64_t final_us; /* when the final round has to give up on the volumes; 0: none is wanted */
     atomic_bool finished;     /* that round is over, and has left its problems in unsaved */
     json_t *unsaved;
 
-    /* The worker's. */
+    /* The rounds'. */
     struct repository vault;
     struct round_memory memory;
     int64_t round_us, prune_us, retry_us;
@@ -108,16 +110,14 @@ static int show(struct backup *b)
     mem_auto char *late = find_lateness(b);
     const char *status = late ? "True" : "False";
     json_auto_t *node = NULL;
-    char now[TIMEFMT_MAX];
     struct err err;
     int rc = client_get(b->setup.client, &kube_nodes, NULL, b->setup.node_name, &node, &err);
     if (rc || !strcmp(kube_condition_status(node, CONDITION), status))
         return rc == ERR_NOT_FOUND ? 0 : rc;
-    timefmt_seconds(now, clock_wall_us() / 1000000);
-    json_t *message = json_string(late ?: "the backup is up to date");
-    json_auto_t *condition = json_pack("{ss ss ss so? ss ss}", "type", CONDITION, "status", status, "reason",
-                                       late ? "BackupFails" : "BackupFollows", "message", message,
-                                       "lastHeartbeatTime", now, "lastTransitionTime", now);
+    const struct condition wanted = {CONDITION, late != NULL, late ? "BackupFails" : "BackupFollows",
+                                     late ?: "the backup is up to date"};
+    json_auto_t *condition =
+        condition_stamp(condition_new(NULL, &wanted, clock_wall_us()), "lastHeartbeatTime", clock_wall_us());
     return patch_condition(&b->setup, condition);
 }
 
@@ -131,7 +131,6 @@ static void remove_condition(const struct backup_setup *s, const char *type)
 static void show_report(struct backup *b, const char *report)
 {
     json_auto_t *node = NULL, *message = report ? catalog_text(report) : NULL;
-    char now[TIMEFMT_MAX];
     if (client_get(b->setup.client, &kube_nodes, NULL, b->setup.node_name, &node, &(struct err){0}))
         return;
     const json_t *shown = kube_condition(node, DAMAGED_CONDITION);
@@ -139,10 +138,9 @@ static void show_report(struct backup *b, const char *report)
         remove_condition(&b->setup, DAMAGED_CONDITION);
     if (!report || json_equal(message, json_at(shown, "message")))
         return;
-    timefmt_seconds(now, clock_wall_us() / 1000000);
-    json_auto_t *condition = json_pack("{ss ss ss sO ss ss}", "type", DAMAGED_CONDITION, "status", "True",
-                                       "reason", "CannotRepair", "message", message, "lastHeartbeatTime", now,
-                                       "lastTransitionTime", json_str(shown, "lastTransitionTime") ?: now);
+    const struct condition wanted = {DAMAGED_CONDITION, true, "CannotRepair", json_string_value(message)};
+    json_auto_t *condition =
+        condition_stamp(condition_new(shown, &wanted, clock_wall_us()), "lastHeartbeatTime", clock_wall_us());
     patch_condition(&b->setup, condition);
 }
 
@@ -305,7 +303,7 @@ static int make_round(struct backup *b, bool requested, json_t *gaps, struct err
     int64_t final_us = b->final_us;
     struct round round = {.setup = &b->setup,
                           .runtime = b->runtime,
-                          .stop_fd = b->worker.stop_fd,
+                          .stop_fd = reconciler_stop_fd(b->rounds),
                           .node_lock = &b->lock,
                           .chunks = {.vault = &b->vault, .stored = stored, .deadline_us = final_us},
                           .problems = problems,
@@ -328,15 +326,15 @@ static void on_trigger(void *backup)
 {
     struct backup *b = backup;
     b->triggered = true;
-    worker_wake(&b->worker);
+    reconciler_wake(b->rounds);
 }
 
 static int64_t pass(void *arg)
 {
     struct backup *b = arg;
-    flow_auto_fd int asker = b->worker.fd < 0 ? -1 : accept4(b->worker.fd, NULL, NULL, SOCK_CLOEXEC);
+    flow_auto_fd int asker = b->request_fd < 0 ? -1 : accept4(b->request_fd, NULL, NULL, SOCK_CLOEXEC);
     if (b->finished)
-        return WORKER_NEVER;
+        return RECONCILE_NEVER;
     if (atomic_exchange(&b->triggered, false))
         b->round_us = MIN(b->round_us, clock_mono_us() + TRIGGER_US);
     int64_t early_us = b->round_us - clock_mono_us(), every_us = b->setup.options->every_us;
@@ -414,7 +412,7 @@ void backup_finish(struct backup *b, int64_t until_us)
     if (!json_object_size(claims))
         return;
     b->final_us = until_us - MIN((until_us - clock_mono_us()) / 4, POINT_US);
-    worker_wake(&b->worker);
+    reconciler_wake(b->rounds);
     while (!b->finished && clock_mono_us() < until_us)
         usleep(LOOK_US);
     bool finished = b->finished;
@@ -474,23 +472,22 @@ struct backup *backup_start(const struct backup_setup *setup)
     expect_round(b, first_us);
     repository_open(&b->vault, &b->options, b->node_name, &b->give_up);
     b->journal = journal_start(&b->setup, &b->give_up, b->parts[OBJECTS].deadline, on_journal, b);
-    worker_init(&b->worker, pass, b);
-    b->worker.fd = backup_request_listen(setup->data_dir);
-    if (b->worker.fd < 0)
+    b->rounds = reconciler_new(&(struct reconciler_options){
+        "backup-data", setup->client, .node_name = b->node_name, .arg = b, .pass = pass, .resident = true});
+    b->request_fd = backup_request_listen(setup->data_dir);
+    if (b->request_fd < 0)
         log_warn("backup", "cannot listen for `katena backup now`: %s", strerror(errno));
-    worker_start(&b->worker, "backup-data");
+    reconciler_set_fd(b->rounds, b->request_fd);
+    reconciler_wake(b->rounds);
     if (b->runtime)
-        b->triggers = backup_triggers_start(setup->client, b->node_name, on_trigger, b);
+        b->triggers = backup_triggers_start(b->rounds, b->node_name, on_trigger, b);
     return b;
 }
 
 /* Calls to the target end when they are given up; those on a volume's file system may not. */
 static void stop_rounds(struct backup *b)
 {
-    const struct timespec limit = {clock_wall_us() / 1000000 + ROUND_ENDS_S, 0};
-    b->worker.stopping = true;
-    eventfd_write(b->worker.stop_fd, 1);
-    b->abandoned = pthread_timedjoin_np(b->worker.thread, NULL, &limit) != 0;
+    b->abandoned = !reconciler_interrupt(b->rounds, clock_mono_us() + ROUND_ENDS_S * INT64_C(1000000));
     if (!b->abandoned)
         return;
     log_warn("backup", "a volume backup does not finish, and is abandoned");
@@ -519,11 +516,9 @@ void backup_stop(struct backup *b)
 static void *release(void *backup)
 {
     struct backup *b = backup;
-    if (b->abandoned)
-        pthread_join(b->worker.thread, NULL);
+    reconciler_free(b->rounds);
     journal_free(b->journal);
-    flow_close(&b->worker.fd);
-    worker_free(&b->worker);
+    flow_close(&b->request_fd);
     repository_close(&b->vault);
     round_memory_free(&b->memory);
     json_decref(b->unsaved);

@@ -5,9 +5,9 @@
 #include "backup/gaps_plan.h"
 #include "base/clock.h"
 #include "base/log.h"
-#include "base/timefmt.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "object/condition.h"
 
 #include <string.h>
 
@@ -18,14 +18,12 @@ static const struct client_resource claims_resource = {"", "v1", "persistentvolu
 static void show(struct client *client, const json_t *claim, const json_t *gap)
 {
     const json_t *shown = kube_condition(claim, BACKUP_CLAIM_CONDITION);
-    char now[TIMEFMT_MAX];
     struct err err;
     if (gap ? json_equal(json_at(shown, "message"), json_at(gap, "message")) : !shown)
         return;
-    timefmt_seconds(now, clock_wall_us() / 1000000);
-    json_t *condition = gap ? json_pack("{ss ss sO sO ss}", "type", BACKUP_CLAIM_CONDITION, "status", "False",
-                                        "reason", json_at(gap, "reason"), "message", json_at(gap, "message"),
-                                        "lastTransitionTime", json_str(shown, "lastTransitionTime") ?: now)
+    const struct condition wanted = {BACKUP_CLAIM_CONDITION, false, json_str(gap, "reason"),
+                                     json_str(gap, "message")};
+    json_t *condition = gap ? condition_new(shown, &wanted, clock_wall_us())
                             : json_pack("{ss ss}", "type", BACKUP_CLAIM_CONDITION, "$patch", "delete");
     json_auto_t *patch = json_pack("{s{s[o]}}", "status", "conditions", condition);
     int rc = client_patch(client, &claims_resource, "status", kube_namespace(claim), kube_name(claim),

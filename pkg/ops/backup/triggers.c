@@ -15,7 +15,8 @@ struct backup_triggers {
     const char *node;
     void (*fn)(void *arg);
     void *arg;
-    struct client_watch *node_watch, *pod_watch, *volume_watch;
+    struct reconciler *reconciler;
+    struct reconcile_source sources[4];
 
     pthread_mutex_t lock; /* for what follows */
     bool cordoned;
@@ -86,20 +87,21 @@ static void on_volume(void *arg, enum client_event event, const json_t *volume)
         t->fn(t->arg);
 }
 
-struct backup_triggers *backup_triggers_start(struct client *client, const char *node, void (*fn)(void *arg),
-                                              void *arg)
+struct backup_triggers *backup_triggers_start(struct reconciler *reconciler, const char *node,
+                                              void (*fn)(void *arg), void *arg)
 {
     struct backup_triggers *t = mem_alloc(sizeof(*t));
-    mem_auto char *named = mem_printf("metadata.name=%s", node), *here = mem_printf("spec.nodeName=%s", node);
     *t = (struct backup_triggers){.node = node,
                                   .fn = fn,
                                   .arg = arg,
+                                  .reconciler = reconciler,
+                                  .sources = {{&kube_nodes, on_node, .node_field = "metadata.name", .arg = t},
+                                              {&kube_pods, on_pod, .node_field = "spec.nodeName", .arg = t},
+                                              {&volumes, on_volume, .arg = t}},
                                   .lock = PTHREAD_MUTEX_INITIALIZER,
                                   .users = json_object(),
                                   .elsewhere = json_object()};
-    t->node_watch = client_watch_start(client, &kube_nodes, NULL, named, on_node, t);
-    t->pod_watch = client_watch_start(client, &kube_pods, NULL, here, on_pod, t);
-    t->volume_watch = client_watch_start(client, &volumes, NULL, NULL, on_volume, t);
+    reconciler_watch(reconciler, t->sources);
     return t;
 }
 
@@ -107,9 +109,7 @@ void backup_triggers_stop(struct backup_triggers *t)
 {
     if (!t)
         return;
-    client_watch_stop(t->node_watch);
-    client_watch_stop(t->pod_watch);
-    client_watch_stop(t->volume_watch);
+    reconciler_unwatch(t->reconciler, t->sources);
     json_decref(t->users);
     json_decref(t->elsewhere);
     free(t);

@@ -5,13 +5,14 @@
 #ifndef KATENA_BACKUP_TRIGGERS_H
 #define KATENA_BACKUP_TRIGGERS_H
 
-#include "client/client.h"
+#include "reconcile/reconciler.h"
 
 struct backup_triggers;
 
-/* What is passed in outlives it. fn is called on the thread of a watch, and must not block. */
-struct backup_triggers *backup_triggers_start(struct client *client, const char *node, void (*fn)(void *arg),
-                                              void *arg);
+/* They use the reconciler's watches. What is passed in outlives them. fn is called on the thread of a watch,
+ * and must not block. */
+struct backup_triggers *backup_triggers_start(struct reconciler *reconciler, const char *node,
+                                              void (*fn)(void *arg), void *arg);
 void backup_triggers_stop(struct backup_triggers *triggers); /* NULL is fine */
 
 #endif

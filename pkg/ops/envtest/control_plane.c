@@ -91,9 +91,9 @@ static int start_controllers(struct control_plane *plane, struct err *err)
         .metrics = {get_metrics, plane->api},
         .signer = {csr_subject, issue_certificate, confines_kubelets, plane->pki},
         .other_servers = aggregator_other_servers(plane->api)};
-    int rc = manager_start_selected(&plane->manager, &options, chosen, err);
-    if (rc || !json_object_get(chosen, ENVTEST_SCHEDULER))
-        return rc;
+    plane->manager = manager_start_selected(&options, chosen);
+    if (!json_object_get(chosen, ENVTEST_SCHEDULER))
+        return 0;
     plane->scheduler_client = api_local_client(plane->api, "system:kube-scheduler", groups, 1);
     return scheduler_start(&plane->scheduler, plane->scheduler_client, err);
 }

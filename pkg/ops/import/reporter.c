@@ -1,17 +1,16 @@
-/* See reporter.h. The watch callbacks only set flags; all else belongs to the pool's one thread. */
+/* See reporter.h. The watch callbacks only set flags; all else belongs to the reconciler, which syncs one of
+ * its two keys at a time. */
 #include "import/reporter.h"
 
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/thread_pool.h"
 #include "client/event_once.h"
 #include "client/kube.h"
-#include "client/merge_gate.h"
-#include "client/stack.h"
 #include "codec/json.h"
 #include "import/findings.h"
 #include "object/registry.h"
+#include "reconcile/reconciler.h"
 
 #include <sodium.h>
 #include <string.h>
@@ -20,15 +19,17 @@
 #define JITTER_US 3000000 /* so that one node records an Event, and the others find it */
 #define RETRY_US 60000000
 #define EVENTS_PER_PASS 100
+#define KEY_KINDS "kinds"
+#define KEY_CHECK "check"
 
 struct watched_kind {
     struct watched_kind *next;
     struct findings_reporter *reporter;
     const struct schema_kind *kind;
     char *resource;
-    const char *namespace; /* NULL: all */
-    bool short_lived;      /* pods and Jobs: many, and mostly created from a template that has the Event */
-    struct client_watch *watch;
+    struct client_resource of;
+    struct reconcile_source sources[2];
+    bool short_lived; /* pods and Jobs: many, and mostly created from a template that has the Event */
     atomic_bool changed;
     bool pending;     /* it has objects whose findings depend on other objects */
     json_t *recorded; /* the names of its Events, as members */
@@ -36,20 +37,14 @@ struct watched_kind {
 
 struct findings_reporter {
     struct client *client;
-    struct pool *pool;
-    struct task follow, check;
-    struct kinds_follower follower;
+    struct reconciler *reconciler;
     const struct kind_set *kinds;
     struct watched_kind *watched;
-    struct client_watch *ingresses;
     int64_t delay_us;
-    atomic_bool pending, context_changed, stopping;
+    atomic_bool pending, context_changed;
     int budget;  /* of Events in this pass */
     bool failed; /* a list of this pass, so that its findings may be wrong */
 };
-
-#define REPORTER_OF(task, member) \
-    ((struct findings_reporter *)((char *)(task)-offsetof(struct findings_reporter, member)))
 
 static struct client_resource resource_of(const struct schema_kind *kind)
 {
@@ -76,7 +71,7 @@ static bool is_candidate(const struct watched_kind *w, const json_t *object)
 
 static void check_soon(struct findings_reporter *r)
 {
-    pool_schedule(r->pool, &r->check, clock_mono_us() + r->delay_us);
+    reconciler_add_after(r->reconciler, KEY_CHECK, r->delay_us);
 }
 
 /* A component may be gone, or an Ingress new behind a policy. */
@@ -138,7 +133,7 @@ static bool record(struct watched_kind *w, const json_t *object, const char *mes
     struct event_once about = {FINDINGS_COMPONENT, FINDINGS_REASON, version, w->kind->kind, object};
     json_auto_t *event = event_once_new(&about, message, clock_wall_us());
     if (!json_at(w->recorded, kube_name(event))) {
-        if (r->failed || r->stopping || r->budget-- <= 0)
+        if (r->failed || *reconciler_stopping(r->reconciler) || r->budget-- <= 0)
             return false;
         int rc = client_create(r->client, &kube_events, kube_namespace(event), event, NULL, &err);
         if (rc && rc != ERR_EXISTS)
@@ -154,8 +149,8 @@ static bool record(struct watched_kind *w, const json_t *object, const char *mes
 static bool check_kind(struct watched_kind *w, struct findings_cluster *cluster)
 {
     struct client_request request = {.verb = CLIENT_LIST,
-                                     .resource = resource_of(w->kind),
-                                     .namespace = w->namespace,
+                                     .resource = w->of,
+                                     .namespace = w->sources->namespace,
                                      .extent = CLIENT_LEAN,
                                      .pick = pick_candidate,
                                      .pick_arg = w};
@@ -179,22 +174,21 @@ static bool check_kind(struct watched_kind *w, struct findings_cluster *cluster)
     return done && !w->reporter->failed;
 }
 
-static int64_t check(struct task *task)
+/* False: something is left for later. */
+static bool check(struct findings_reporter *r)
 {
-    struct findings_reporter *r = REPORTER_OF(task, check);
     json_auto_t *cache = json_object();
     struct findings_cluster cluster = {.list = list_resource, .arg = r, .cache = cache};
-    merge_gate_await(r->client, GATE_LOCAL, &r->stopping);
     bool all = atomic_exchange(&r->context_changed, false), done = true;
     r->budget = EVENTS_PER_PASS;
     r->failed = false;
-    for (struct watched_kind *w = r->watched; w && !r->stopping; w = w->next) {
+    for (struct watched_kind *w = r->watched; w && !*reconciler_stopping(r->reconciler); w = w->next) {
         if ((atomic_exchange(&w->changed, false) || (all && w->pending)) && !check_kind(w, &cluster)) {
             w->changed = true;
             done = false;
         }
     }
-    return done ? POOL_NEVER : clock_mono_us() + RETRY_US;
+    return done;
 }
 
 /* ---- kinds come and go ---- */
@@ -205,14 +199,15 @@ static struct watched_kind *watch_kind(struct findings_reporter *r, const struct
     const char *namespace = resource ? findings_watched_in(resource) : NULL;
     if (!namespace)
         return NULL;
-    struct client_resource of = resource_of(kind);
     struct watched_kind *w = mem_zalloc(sizeof(*w));
     w->reporter = r;
     w->kind = kind;
     w->resource = mem_strdup(resource);
-    w->namespace = *namespace ? namespace : NULL;
+    w->of = resource_of(kind);
+    w->sources[0] =
+        (struct reconcile_source){&w->of, on_object, .namespace = *namespace ? namespace : NULL, .arg = w};
     w->short_lived = !strcmp(resource, "pods") || !strcmp(resource, "jobs.batch");
-    w->watch = client_watch_start(r->client, &of, w->namespace, NULL, on_object, w);
+    reconciler_watch(r->reconciler, w->sources);
     return w;
 }
 
@@ -231,7 +226,7 @@ static void unwatch_all(struct findings_reporter *r)
     while (r->watched) {
         struct watched_kind *w = r->watched;
         r->watched = w->next;
-        client_watch_stop(w->watch);
+        reconciler_unwatch(r->reconciler, w->sources);
         json_decref(w->recorded);
         free(w->resource);
         free(w);
@@ -240,9 +235,8 @@ static void unwatch_all(struct findings_reporter *r)
         kind_set_release(r->kinds);
 }
 
-static int64_t follow(struct task *task)
+static void follow(struct findings_reporter *r)
 {
-    struct findings_reporter *r = REPORTER_OF(task, follow);
     const struct kind_set *kinds = client_kinds(r->client);
     struct watched_kind *served = NULL;
     for (size_t i = 0; i < kind_set_count(kinds); i++) {
@@ -256,30 +250,35 @@ static int64_t follow(struct task *task)
     unwatch_all(r);
     r->watched = served;
     r->kinds = kinds;
-    return POOL_NEVER;
+}
+
+static int sync_key(void *r, const char *key, int64_t *again_us, struct err *err)
+{
+    (void)err;
+    if (!strcmp(key, KEY_KINDS))
+        follow(r);
+    else if (!check(r))
+        *again_us = RETRY_US;
+    return 0;
 }
 
 static void on_kinds(void *arg)
 {
     struct findings_reporter *r = arg;
-    pool_schedule(r->pool, &r->follow, 0);
+    reconciler_add(r->reconciler, KEY_KINDS);
 }
 
 struct findings_reporter *findings_reporter_start(struct client *client)
 {
     static const struct client_resource ingresses = {"networking.k8s.io", "v1", "ingresses"};
+    static const struct reconcile_source sources[] = {{&ingresses, on_ingress, .metadata = true}, {0}};
     struct findings_reporter *r = mem_zalloc(sizeof(*r));
     r->client = client;
     r->delay_us = DELAY_US + randombytes_uniform(JITTER_US);
-    r->pool =
-        pool_new(&(struct pool_options){.thread = {.name = "k3s-findings", .stack_size = CLIENT_STACK_SIZE},
-                                        .threads_max = 1,
-                                        .idle_us = 1000000});
-    task_init(&r->follow, follow, NULL);
-    task_init(&r->check, check, NULL);
-    r->follower = (struct kinds_follower){.fn = on_kinds, .arg = r};
-    client_follow_kinds(client, &r->follower);
-    r->ingresses = client_watch_start_metadata(client, &ingresses, on_ingress, r);
+    r->reconciler = reconciler_new(
+        &(struct reconciler_options){"k3s-findings", client, .arg = r, .sync = sync_key, .gate = GATE_LOCAL});
+    reconciler_follow_kinds(r->reconciler, on_kinds);
+    reconciler_watch(r->reconciler, sources);
     on_kinds(r);
     return r;
 }
@@ -288,11 +287,8 @@ void findings_reporter_stop(struct findings_reporter *r)
 {
     if (!r)
         return;
-    r->stopping = true;
-    client_leave_kinds(r->client, &r->follower);
-    pool_stop(r->pool);
-    client_watch_stop(r->ingresses);
+    reconciler_stop(r->reconciler);
     unwatch_all(r);
-    pool_free(r->pool);
+    reconciler_free(r->reconciler);
     free(r);
 }

@@ -100,7 +100,6 @@ static int look(struct kept_pass *p, struct err *err)
     json_auto_t *nodes = NULL;
     size_t i;
     json_t *node;
-    merge_gate_await(k->watcher, GATE_LOCAL, &k->stopping);
     int rc = client_get(k->client, &keep_volumes, NULL, p->kept->name, &v->volume, err);
     if (rc && rc != ERR_NOT_FOUND)
         return rc;
@@ -188,7 +187,7 @@ int64_t kept_pass(struct kept *kept)
                           .place = {.blobs = k->blobs, .shelf = kept->shelf, .stopping = &k->stopping},
                           .view = {.nodes = json_object(), .live = json_object()},
                           .flush = kept_flush_is_wanted(kept),
-                          .due_us = POOL_NEVER};
+                          .due_us = RECONCILE_NEVER};
     if (atomic_exchange(&kept->touched, false)) /* a pod may have come and gone between two passes */
         kept->at_rest = false;
     struct err err = {0};
@@ -196,12 +195,12 @@ int64_t kept_pass(struct kept *kept)
     replication_leave_shelf(k, kept->shelf);
     rc = rc ?: retained_mind(&p, &err);
     note_outcome(&p, rc ?: kept_mind_strays(&p, &err), &err);
-    bool gone = !p.view.volume && p.due_us == POOL_NEVER;
+    bool gone = !p.view.volume && p.due_us == RECONCILE_NEVER;
     json_decref(p.view.volume);
     json_decref(p.view.state);
     json_decref(p.view.pods);
     json_decref(p.view.placement);
     json_decref(p.view.nodes);
     json_decref(p.view.live);
-    return gone ? POOL_RELEASE : p.due_us;
+    return gone ? KEPT_GONE : p.due_us;
 }

@@ -7,7 +7,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "base/timefmt.h"
+#include "object/condition.h"
 
 #include <sys/param.h>
 
@@ -45,7 +45,6 @@ static int write_condition(struct replication *k, const json_t *volume, json_t *
 {
     const json_t *ref = json_at(volume, "spec", "claimRef");
     json_auto_t *claim = NULL;
-    char now[TIMEFMT_MAX];
     int rc = ref ? client_get(k->client, &keep_claims, json_str_or_empty(ref, "namespace"),
                               json_str_or_empty(ref, "name"), &claim, err)
                  : 0;
@@ -53,10 +52,7 @@ static int write_condition(struct replication *k, const json_t *volume, json_t *
     if (strcmp(json_str_or_empty(claim, "spec", "volumeName"), kube_name(volume)) != 0 ||
         !needs_update(shown, wanted, checked))
         return rc == ERR_NOT_FOUND ? 0 : rc;
-    timefmt_seconds(now, clock_wall_us() / REPLICATION_SECOND);
-    json_set_str(wanted, "lastProbeTime", now);
-    if (!json_equal(json_at(shown, "status"), json_at(wanted, "status")))
-        json_set_str(wanted, "lastTransitionTime", now);
+    condition_date(condition_stamp(wanted, "lastProbeTime", clock_wall_us()), shown, clock_wall_us());
     if (shown)
         json_object_update(shown, wanted);
     else

@@ -26,14 +26,13 @@
 #define POLL_US (REPLICATION_SECOND / 2)
 
 struct mount_guard {
-    struct task task;
+    struct reconciler *reconciler;
     struct replication *keep;
     char *dir;
     pthread_mutex_t lock;
-    json_t *records;   /* by volume; the task changes it under the lock, and replaces records as a whole */
+    json_t *records;   /* by volume; the pass changes it under the lock, and replaces records as a whole */
     int64_t judged_us; /* under the lock: the return of a member whose merge all records were judged after */
     json_t *seen; /* under the lock: the claims of the pods that the watch has shown since the last pass */
-    struct client_watch *pod_watch, *claim_watch;
     int64_t retry_us;
     atomic_bool woken; /* since the last pass began */
 };
@@ -354,12 +353,12 @@ static int judge_all(struct round *r, struct err *err)
     return rc;
 }
 
-/* ---- the task ---- */
+/* ---- the pass ---- */
 
 void mount_guard_wake(struct mount_guard *g)
 {
     atomic_store(&g->woken, true);
-    pool_schedule(g->keep->pool, &g->task, 0);
+    reconciler_wake(g->reconciler);
 }
 
 static void on_pod(void *arg, enum client_event event, const json_t *pod)
@@ -385,13 +384,14 @@ static void on_claim(void *arg, enum client_event event, const json_t *claim)
 /* No event announces that the changes of an unreachable member have come through a third node. */
 static int64_t next_poll(const struct round *r)
 {
-    return r->members.unreachable && json_object_size(r->guard->records) ? clock_mono_us() + POLL_US
-                                                                         : POOL_NEVER;
+    return r->members.unreachable && json_object_size(r->guard->records) ? POLL_US : RECONCILE_NEVER;
 }
 
-static int64_t run(struct task *task)
+static int64_t run(void *arg)
 {
-    struct mount_guard *g = (struct mount_guard *)task;
+    static const struct reconcile_source sources[] = {
+        {&kube_pods, on_pod, .node_field = "spec.nodeName"}, {&keep_claims, .fn = on_claim}, {0}};
+    struct mount_guard *g = arg;
     struct replication *k = g->keep;
     replication_follow_members(k);
     bool woken = atomic_exchange(&g->woken, false);
@@ -399,12 +399,8 @@ static int64_t run(struct task *task)
     struct round r = {.guard = g, .keep = k, .members = replication_members(k), .used = used};
     struct err err = {0};
     if (k->stopping || (!r.members.others && !json_object_size(g->records)))
-        return POOL_NEVER;
-    if (!g->pod_watch) {
-        mem_auto char *here = mem_printf("spec.nodeName=%s", k->node);
-        g->pod_watch = client_watch_start(k->watcher, &kube_pods, NULL, here, on_pod, g);
-        g->claim_watch = client_watch_start(k->watcher, &keep_claims, NULL, NULL, on_claim, g);
-    }
+        return RECONCILE_NEVER;
+    reconciler_watch(g->reconciler, sources);
     r.after_merge = g->judged_us != r.members.last_return_us;
     if (!woken && !r.after_merge && !g->retry_us)
         return next_poll(&r);
@@ -415,7 +411,7 @@ static int64_t run(struct task *task)
     g->retry_us = rc || r.again
                       ? worker_backoff(g->retry_us, RETRY_MIN_US, merging ? 2 * RETRY_MIN_US : RETRY_MAX_US)
                       : 0;
-    return g->retry_us ? clock_mono_us() + g->retry_us : next_poll(&r);
+    return g->retry_us ?: next_poll(&r);
 }
 
 struct mount_guard *mount_guard_new(struct replication *k)
@@ -427,7 +423,8 @@ struct mount_guard *mount_guard_new(struct replication *k)
                               .seen = json_object(),
                               .judged_us = -1};
     pthread_mutex_init(&g->lock, NULL);
-    task_init(&g->task, run, NULL);
+    g->reconciler = reconciler_new(
+        &(struct reconciler_options){"mount-guard", k->watcher, .node_name = k->node, .arg = g, .pass = run});
     load_records(g);
     return g;
 }
@@ -438,10 +435,14 @@ void mount_guard_start(struct mount_guard *g)
         mount_guard_wake(g);
 }
 
+void mount_guard_stop(struct mount_guard *g)
+{
+    reconciler_stop(g->reconciler);
+}
+
 void mount_guard_free(struct mount_guard *g)
 {
-    client_watch_stop(g->pod_watch);
-    client_watch_stop(g->claim_watch);
+    reconciler_free(g->reconciler);
     pthread_mutex_destroy(&g->lock);
     json_decref(g->records);
     json_decref(g->seen);

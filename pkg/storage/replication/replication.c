@@ -8,6 +8,8 @@
 #include "replication/retained_plan.h"
 #include "volume/local/size_limit.h"
 
+#define VOLUMES_AT_ONCE_MAX 250
+
 const struct client_resource keep_volumes = {"", "v1", "persistentvolumes"};
 const struct client_resource keep_claims = {"", "v1", "persistentvolumeclaims"};
 const struct client_resource replication_snapshots = {STORAGE_SNAPSHOT_GROUP, "v1alpha1", "claimsnapshots"};
@@ -84,9 +86,9 @@ int replication_copy(struct replication *k, const struct copy_place *at, const j
     return rc ?: copy_commit(at, memory, err);
 }
 
-/* ---- the tasks of kept volumes ---- */
+/* ---- the syncs of kept volumes ---- */
 
-/* The deadline runs from the request on, so it is missed if the task never runs. The lock is held. */
+/* The deadline runs from the request on, so it is missed if the sync never runs. The lock is held. */
 static void expect_pass(struct kept *kept)
 {
     if (kept->check_limit_us)
@@ -97,7 +99,7 @@ static void wake_locked(struct kept *kept)
 {
     kept->woken = true;
     expect_pass(kept);
-    pool_schedule(kept->keep->pool, &kept->task, 0);
+    reconciler_add(kept->keep->reconciler, kept->name);
 }
 
 /* It is repeated while the deadline is missed: a pass, or a merge, may write over the condition. */
@@ -106,7 +108,7 @@ static int on_deadline(void *arg)
     struct kept *kept = arg;
     if (deadline_missed(kept->deadline))
         return kept_show_overdue(kept->keep, kept->name) ?: ERR_TIMEOUT;
-    pool_schedule(kept->keep->pool, &kept->task, 0); /* its pass may have come before the write above */
+    reconciler_add(kept->keep->reconciler, kept->name); /* its pass may have come before the write above */
     return 0;
 }
 
@@ -129,8 +131,7 @@ static void on_members(void *arg)
 /* The watcher's callback is that of the controllers. */
 void replication_follow_members(struct replication *k)
 {
-    if (!atomic_exchange(&k->follows_members, true))
-        client_on_members(k->client, on_members, k);
+    reconciler_follow_members(k->reconciler, on_members);
 }
 
 static void on_node(void *arg, enum client_event event, const json_t *node)
@@ -173,34 +174,8 @@ void replication_copy_soon(struct replication *k, const char *volume)
     pthread_mutex_unlock(&k->lock);
 }
 
-static int64_t run(struct task *task)
+static void release(struct kept *kept)
 {
-    struct kept *kept = (struct kept *)task;
-    struct replication *k = kept->keep;
-    if (!atomic_exchange(&k->watches_kept, true)) {
-        replication_follow_members(k);
-        k->node_watch = client_watch_start(k->watcher, &kube_nodes, NULL, NULL, on_node, k);
-        k->pod_watch = client_watch_start(k->watcher, &kube_pods, NULL, NULL, on_pod, k);
-    }
-    blob_scrubber_wake(k->scrubber);
-    pthread_mutex_lock(&k->lock);
-    kept->woken = false;
-    pthread_mutex_unlock(&k->lock);
-    int64_t due_us = kept_pass(kept);
-    pthread_mutex_lock(&k->lock);
-    if (kept->woken) {
-        due_us = clock_mono_us();
-        expect_pass(kept);
-    }
-    if (due_us == POOL_RELEASE)
-        *place_of(k, kept->name) = kept->next;
-    pthread_mutex_unlock(&k->lock);
-    return due_us;
-}
-
-static void release(struct task *task)
-{
-    struct kept *kept = (struct kept *)task;
     deadline_free(kept->deadline);
     retained_unlock(kept);
     copy_forget(&kept->memory);
@@ -209,6 +184,36 @@ static void release(struct task *task)
     free(kept->name);
     free(kept->shelf);
     free(kept);
+}
+
+static int sync_volume(void *arg, const char *name, int64_t *again_us, struct err *err)
+{
+    static const struct reconcile_source sources[] = {
+        {&kube_nodes, .fn = on_node}, {&kube_pods, .fn = on_pod}, {0}};
+    struct replication *k = arg;
+    (void)err;
+    replication_follow_members(k);
+    reconciler_watch(k->reconciler, sources);
+    blob_scrubber_wake(k->scrubber);
+    pthread_mutex_lock(&k->lock);
+    struct kept *kept = *place_of(k, name);
+    if (kept)
+        kept->woken = false;
+    pthread_mutex_unlock(&k->lock);
+    if (!kept)
+        return 0;
+    int64_t due_us = kept_pass(kept);
+    pthread_mutex_lock(&k->lock);
+    bool gone = due_us == KEPT_GONE && !kept->woken;
+    if (kept->woken)
+        expect_pass(kept);
+    if (gone)
+        *place_of(k, name) = kept->next;
+    pthread_mutex_unlock(&k->lock);
+    if (gone)
+        release(kept);
+    *again_us = gone ? 0 : reconcile_until(due_us);
+    return 0;
 }
 
 /* With parameters that are invalid no check is made, and the deadline passes. */
@@ -232,7 +237,6 @@ static void wake(struct replication *k, const char *name, const json_t *volume)
                                 .name = mem_strdup(name),
                                 .shelf = mem_printf(KEPT_SHELF "%s", name),
                                 .agents = json_object()};
-        task_init(&(*place)->task, run, release);
         (*place)->deadline = deadline_new("VolumeReplication", name, on_deadline, *place);
     }
     if (volume) {
@@ -262,7 +266,7 @@ static void wake_for_disk(struct replication *k)
     json_object_foreach(notes, path, note) wake(k, json_str_or_empty(note, "volume"), NULL);
 }
 
-static bool has_task(struct replication *k, const char *name)
+static bool is_known(struct replication *k, const char *name)
 {
     pthread_mutex_lock(&k->lock);
     bool has = *place_of(k, name);
@@ -277,10 +281,10 @@ static void on_volume(void *arg, enum client_event event, const json_t *volume)
         wake_for_disk(k);
     else
         mount_guard_wake(k->guard);
-    if (storage_is_kept(volume) || retained_is(volume) || has_task(k, kube_name(volume)))
+    if (storage_is_kept(volume) || retained_is(volume) || is_known(k, kube_name(volume)))
         wake(k, kube_name(volume), volume);
     if (local_volume_is_here(volume, k->node))
-        pool_schedule(k->pool, &k->snapshots, 0);
+        reconciler_wake(k->snapshots);
 }
 
 static void on_scrubbed(void *arg, const char *shelf)
@@ -288,7 +292,7 @@ static void on_scrubbed(void *arg, const char *shelf)
     struct replication *k = arg;
     if (!strncmp(shelf, SNAPSHOT_SHELF, strlen(SNAPSHOT_SHELF))) {
         k->snapshots_suspect = true;
-        pool_schedule(k->pool, &k->snapshots, 0);
+        reconciler_wake(k->snapshots);
         return;
     }
     pthread_mutex_lock(&k->lock);
@@ -338,13 +342,17 @@ struct replication *replication_start(const struct replication_options *options)
                               .data_dir = mem_strdup(options->data_dir),
                               .root = mem_printf("%s/storage", options->data_dir),
                               .node = mem_strdup(options->node_name),
-                              .pool = task_pool_new("replication"),
+                              .pool = task_pool_new("scrubber"),
                               .busy = json_object(),
                               .snapshots_suspect = true};
     k->events = event_recorder_new(k->client, REPLICATION_ACCOUNT, k->node);
     pthread_mutex_init(&k->lock, NULL);
     pthread_mutex_init(&k->copying, NULL);
-    task_init(&k->snapshots, snapshots_run, NULL);
+    k->reconciler = reconciler_new(
+        &(struct reconciler_options){"replication", k->client, k->watcher, .arg = k, .sync = sync_volume,
+                                     .gate = GATE_LOCAL, .keys_max = VOLUMES_AT_ONCE_MAX, .resident = true});
+    k->snapshots = reconciler_new(&(struct reconciler_options){"snapshots", k->watcher, .arg = k,
+                                                               .pass = snapshots_run, .gate = GATE_LOCAL});
     static const char *const shelves[] = {KEPT_SHELF, SNAPSHOT_SHELF, NULL};
     k->scrubber = blob_scrubber_new(k->blobs, k->pool, shelves, on_scrubbed, k);
     k->guard = mount_guard_new(k);
@@ -367,15 +375,16 @@ void replication_stop(struct replication *k)
     for (size_t i = 0; i < sizeof(services) / sizeof(*services); i++)
         peer_rpc_withdraw(k->neighbours, services[i].name);
     pool_stop(k->pool);
-    client_on_members(k->client, NULL, NULL);
-    mount_guard_free(k->guard);
-    client_watch_stop(k->pod_watch);
-    client_watch_stop(k->node_watch);
-    client_watch_stop(k->snapshot_watch);
+    mount_guard_stop(k->guard);
+    reconciler_stop(k->snapshots);
+    reconciler_stop(k->reconciler);
     for (struct kept *next; k->volumes; k->volumes = next) {
         next = k->volumes->next;
-        release(&k->volumes->task);
+        release(k->volumes);
     }
+    mount_guard_free(k->guard);
+    reconciler_free(k->snapshots);
+    reconciler_free(k->reconciler);
     pool_free(k->pool);
     blob_scrubber_free(k->scrubber);
     event_recorder_free(k->events);

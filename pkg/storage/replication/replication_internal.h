@@ -1,7 +1,7 @@
 /*
  * Shared by the files of volume replication:
  *
- *     replication.c         watches, and a task for each replicated volume
+ *     replication.c         watches, and a key for each replicated volume
  *     copy*.c               directories stored as blobs
  *     kept_plan.c           which node acts, and what happens to a directory
  *     kept.c                one reconcile pass over a replicated volume
@@ -32,6 +32,7 @@
 #include "codec/json.h"
 #include "helpers/agent_replicas.h"
 #include "object/storage.h"
+#include "reconcile/reconciler.h"
 #include "replication/baseline.h"
 #include "replication/copy.h"
 #include "replication/kept_plan.h"
@@ -53,6 +54,7 @@
 /* Nothing waits longer for the end of a merge. */
 #define REPLICATION_MERGE_MAX_US (120 * REPLICATION_SECOND)
 #define KEPT_LOCKS 2
+#define KEPT_GONE (-1)
 #define SNAPSHOT_SHELF "snapshots-"
 /* A failure of replication_copy that has cost the pods their time, and would again. */
 #define REPLICATION_TOO_SLOW                                                                        \
@@ -69,7 +71,8 @@ struct replication {
     struct blobs *blobs;
     struct event_recorder *events;
     char *data_dir, *root, *node;
-    struct pool *pool;
+    struct reconciler *reconciler; /* its keys are the names of volumes */
+    struct pool *pool;             /* of the scrubber */
     struct blob_scrubber *scrubber;
     atomic_bool stopping;
     atomic_bool halting;     /* the host shuts down, and the pods have had their time */
@@ -77,13 +80,10 @@ struct replication {
     pthread_mutex_t lock;
     struct kept *volumes; /* under lock */
     json_t *busy;         /* under lock: shelves that somebody writes to */
-    atomic_bool watches_kept, follows_members;
-    struct client_watch *pod_watch, *node_watch;
 
     atomic_bool snapshots_littered; /* their shelves may have what no snapshot needs */
     atomic_bool snapshots_suspect;  /* their shelves may have lost blobs */
-    struct task snapshots;          /* all below is its own */
-    struct client_watch *snapshot_watch;
+    struct reconciler *snapshots;   /* all below is its own */
     int64_t snapshots_retry_us, snapshots_due_us;
     int64_t sweep_due_us;     /* 0: nothing waits to be removed */
     json_t *snapshots_wanted; /* by shelf, the ids that were wanted at some time since the last sweep */
@@ -93,7 +93,6 @@ enum kept_flush { KEPT_FLUSH_NONE, KEPT_FLUSH_WANTED, KEPT_FLUSH_OVER };
 
 /* A kept or retained volume, as each node knows it. Times are monotonic; 0: not so. */
 struct kept {
-    struct task task;
     struct replication *keep;
     char *name, *shelf;
     struct deadline *deadline; /* of the holder's next check */
@@ -180,7 +179,7 @@ struct replication_members replication_members(struct replication *k);
 
 /* ---- kept.c ---- */
 
-/* When the next is due; POOL_RELEASE: nothing is left of the volume. */
+/* When the next is due; KEPT_GONE: nothing is left of the volume. */
 int64_t kept_pass(struct kept *kept);
 /* Whether its copies are to go. The provisioner of its holder removes the directory. */
 bool kept_is_over(const json_t *volume);
@@ -297,6 +296,7 @@ void split_brain_drop_baselines(const struct replication *k, const char *volume)
 
 struct mount_guard *mount_guard_new(struct replication *k);
 void mount_guard_start(struct mount_guard *g);
+void mount_guard_stop(struct mount_guard *g); /* it may still be woken */
 void mount_guard_free(struct mount_guard *g); /* after the pool has stopped */
 void mount_guard_wake(struct mount_guard *g);
 /* Whether the volume's data has to stay, at least until a merge has ended. Any thread. */
@@ -320,7 +320,7 @@ int retained_serve_diff(void *keep, const json_t *question, struct sink answer, 
 
 /* ---- snapshots.c ---- */
 
-int64_t snapshots_run(struct task *task);
+int64_t snapshots_run(void *replication);
 void snapshots_tidy(struct replication *k);
 /* Of an array of snapshots, repairs those on this node that have lost blobs, or marks them as not ready. */
 int snapshots_repair(struct replication *k, const json_t *snapshots, struct err *err);

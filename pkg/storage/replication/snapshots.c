@@ -104,7 +104,7 @@ static int64_t make_all(struct replication *k, const json_t *snapshots)
     }
     k->snapshots_retry_us = failed ? worker_backoff(k->snapshots_retry_us, RETRY_MIN_US, RETRY_MAX_US) : 0;
     k->snapshots_due_us = clock_mono_us() + k->snapshots_retry_us;
-    return failed ? k->snapshots_due_us : POOL_NEVER;
+    return failed ? k->snapshots_due_us : RECONCILE_NEVER;
 }
 
 /* ---- removing ---- */
@@ -166,38 +166,28 @@ static int64_t sweep_when_due(struct replication *k, const json_t *snapshots)
     json_decref(k->snapshots_wanted);
     k->snapshots_wanted = json_incref(wanted);
     k->sweep_due_us = done ? 0 : clock_mono_us() + DOUBT_US;
-    return done ? POOL_NEVER : k->sweep_due_us;
+    return done ? RECONCILE_NEVER : k->sweep_due_us;
 }
 
-/* ---- the task ---- */
+/* ---- the pass ---- */
 
-static void on_snapshot(void *arg, enum client_event event, const json_t *snapshot)
+int64_t snapshots_run(void *replication)
 {
-    struct replication *k = arg;
-    (void)event;
-    (void)snapshot;
-    pool_schedule(k->pool, &k->snapshots, 0);
-}
-
-int64_t snapshots_run(struct task *task)
-{
-    struct replication *k = (struct replication *)((char *)task - offsetof(struct replication, snapshots));
+    static const struct reconcile_source sources[] = {{.resource = &replication_snapshots}, {0}};
+    struct replication *k = replication;
     json_auto_t *snapshots = NULL;
     struct err err;
-    if (!k->snapshot_watch)
-        k->snapshot_watch =
-            client_watch_start(k->watcher, &replication_snapshots, NULL, NULL, on_snapshot, k);
-    merge_gate_await(k->watcher, GATE_LOCAL, &k->stopping);
+    reconciler_watch(k->snapshots, sources);
     if (k->stopping || client_list(k->client, &replication_snapshots, NULL, NULL, NULL, &snapshots, &err))
-        return clock_mono_us() + DOUBT_US;
+        return DOUBT_US;
     int64_t make_us = make_all(k, snapshots), sweep_us = sweep_when_due(k, snapshots);
-    int64_t due_us = make_us < sweep_us ? make_us : sweep_us;
+    int64_t left_us = reconcile_until(MIN(make_us, sweep_us));
     if (json_array_size(snapshots))
         blob_scrubber_wake(k->scrubber);
     if (!atomic_exchange(&k->snapshots_suspect, false) || !snapshots_repair(k, snapshots, &err))
-        return due_us;
+        return left_us;
     k->snapshots_suspect = true;
-    return MIN(due_us, clock_mono_us() + DOUBT_US);
+    return MIN(left_us, DOUBT_US);
 }
 
 /* ---- restoring ---- */
@@ -231,5 +221,5 @@ int snapshots_fill(void *arg, const json_t *claim, const char *folder, struct er
 void snapshots_tidy(struct replication *k)
 {
     k->snapshots_littered = true;
-    pool_schedule(k->pool, &k->snapshots, 0);
+    reconciler_wake(k->snapshots);
 }

@@ -8,7 +8,6 @@
 #include "base/disk_size.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/timefmt.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "helpers/network.h"
@@ -16,6 +15,7 @@
 #include "kubelet/device/devices.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/partition/fence.h"
+#include "object/condition.h"
 #include "volume/volume_records.h"
 
 #include <stddef.h>
@@ -130,18 +130,15 @@ static void add_advertised(json_t *status, const json_t *node)
     }
 }
 
-static void add_condition(json_t *list, const json_t *node, const char *type, const char *status,
-                          const char *reason, const char *message)
+static void add_condition(json_t *list, const json_t *node, const struct condition *wanted)
 {
-    char now[TIMEFMT_MAX];
-    timefmt_seconds(now, clock_wall_us() / 1000000);
-    const json_t *old = kube_condition(node, type);
-    const char *since = json_str(old, "lastTransitionTime"), *seen = json_str(old, "lastHeartbeatTime");
-    bool same = strcmp(kube_condition_status(node, type), status) == 0;
-    json_array_append_new(list,
-                          json_pack("{s:s, s:s, s:s, s:s, s:s, s:s}", "type", type, "status", status,
-                                    "lastHeartbeatTime", same && seen ? seen : now, "lastTransitionTime",
-                                    same && since ? since : now, "reason", reason, "message", message));
+    json_t *old = kube_condition(node, wanted->type),
+           *condition = condition_new(old, wanted, clock_wall_us());
+    condition_stamp(condition, "lastHeartbeatTime", clock_wall_us());
+    if (json_equal(json_at(old, "status"), json_at(condition, "status")) &&
+        json_str(old, "lastHeartbeatTime"))
+        json_object_set(condition, "lastHeartbeatTime", json_at(old, "lastHeartbeatTime"));
+    json_array_append_new(list, condition);
 }
 
 /* Of each pair, the second is for a node under pressure. */
@@ -166,9 +163,10 @@ static json_t *node_conditions(const struct kubelet *k, const json_t *node)
     for (size_t i = 0; i < PRESSURES; i++) {
         mem_auto char *reason = mem_printf("KubeletHas%s", pressures[i].states[under[i]]);
         mem_auto char *message = mem_printf("kubelet has %s", pressures[i].messages[under[i]]);
-        add_condition(list, node, pressures[i].type, under[i] ? "True" : "False", reason, message);
+        add_condition(list, node, &(struct condition){pressures[i].type, under[i], reason, message});
     }
-    add_condition(list, node, "Ready", "True", "KubeletReady", "kubelet is posting ready status");
+    add_condition(list, node,
+                  &(struct condition){"Ready", true, "KubeletReady", "kubelet is posting ready status"});
     return list;
 }
 

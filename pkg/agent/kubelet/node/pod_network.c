@@ -4,11 +4,11 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/timefmt.h"
 #include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "helpers/network.h"
+#include "object/condition.h"
 #include "object/pod_ranges.h"
 
 #include <stdint.h>
@@ -133,15 +133,14 @@ static int ensure_node(struct claim *claim, struct err *err)
     int rc = client_get(claim->client, &kube_nodes, NULL, claim->node_name, &claim->node, err);
     if (rc != ERR_NOT_FOUND)
         return rc;
-    char now[TIMEFMT_MAX];
-    timefmt_seconds(now, clock_wall_us() / 1000000);
-    json_auto_t *node =
-        json_pack("{s:s, s:s, s:{s:s, s:{s:s}}, s:{s:[{s:s, s:s}]}, s:{s:[{s:s, s:s, s:s, s:s, s:s, s:s}]}}",
-                  "apiVersion", "v1", "kind", "Node", "metadata", "name", claim->node_name, "labels",
-                  "kubernetes.io/hostname", claim->node_name, "spec", "taints", "key",
-                  "node.kubernetes.io/not-ready", "effect", "NoSchedule", "status", "conditions", "type",
-                  "Ready", "status", "False", "reason", "KubeletNotReady", "message",
-                  "the container runtime is starting", "lastHeartbeatTime", now, "lastTransitionTime", now);
+    const struct condition starting = {"Ready", false, "KubeletNotReady",
+                                       "the container runtime is starting"};
+    json_auto_t *node = json_pack(
+        "{s:s, s:s, s:{s:s, s:{s:s}}, s:{s:[{s:s, s:s}]}, s:{s:[o]}}", "apiVersion", "v1", "kind", "Node",
+        "metadata", "name", claim->node_name, "labels", "kubernetes.io/hostname", claim->node_name, "spec",
+        "taints", "key", "node.kubernetes.io/not-ready", "effect", "NoSchedule", "status", "conditions",
+        condition_stamp(condition_new(NULL, &starting, clock_wall_us()), "lastHeartbeatTime",
+                        clock_wall_us()));
     return registration_apply(node, claim->registration, claim->client, err)
                ?: client_create(claim->client, &kube_nodes, NULL, node, &claim->node, err);
 }

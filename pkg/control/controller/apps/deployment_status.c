@@ -2,10 +2,10 @@
 #include "controller/apps/deployment_internal.h"
 
 #include "base/mem.h"
-#include "base/timefmt.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "helpers/sleep.h"
+#include "object/condition.h"
 
 #include <string.h>
 
@@ -15,19 +15,7 @@ bool deployment_has_deadline(const json_t *deployment)
     return seconds != INT32_MAX;
 }
 
-static json_t *condition_of(const json_t *status, const char *type)
-{
-    size_t i;
-    json_t *condition;
-    json_array_foreach(json_object_get(status, "conditions"), i, condition)
-    {
-        if (!strcmp(json_str_or_empty(condition, "type"), type))
-            return condition;
-    }
-    return NULL;
-}
-
-static void condition_remove(json_t *status, const char *type)
+static void remove_condition(json_t *status, const char *type)
 {
     json_t *conditions = json_object_get(status, "conditions");
     for (size_t i = json_array_size(conditions); i-- > 0;) {
@@ -37,19 +25,17 @@ static void condition_remove(json_t *status, const char *type)
 }
 
 /* Replaces a condition unless status and reason are as before; force: also then, with a new update time. */
-static void condition_set(json_t *status, const char *type, const char *value, const char *reason,
+static void set_condition(json_t *status, const char *type, const char *value, const char *reason,
                           const char *message, bool force, int64_t now_us)
 {
-    json_t *old = condition_of(status, type);
+    json_t *old = condition_find(status, type);
     bool same_status = old && !strcmp(json_str_or_empty(old, "status"), value);
     if (!force && same_status && !strcmp(json_str_or_empty(old, "reason"), reason))
         return;
-    char now[TIMEFMT_MAX];
-    timefmt_seconds(now, now_us / 1000000);
-    const char *since = same_status ? json_str_or_empty(old, "lastTransitionTime") : now;
-    json_t *condition = json_pack("{ss ss ss ss ss ss}", "type", type, "status", value, "lastUpdateTime", now,
-                                  "lastTransitionTime", since, "reason", reason, "message", message);
-    condition_remove(status, type);
+    json_t *condition =
+        json_pack("{ss ss ss ss}", "type", type, "status", value, "reason", reason, "message", message);
+    condition_date(condition_stamp(condition, "lastUpdateTime", now_us), old, now_us);
+    remove_condition(status, type);
     json_array_append_new(json_array_ensure(status, "conditions"), condition);
 }
 
@@ -127,7 +113,7 @@ static void progress_set(const json_t *deployment, const struct deployment_plan 
     const json_t *set = plan->new_index < 0 ? NULL : plan->sets[plan->new_index].rs;
     mem_auto char *message = mem_printf("%s \"%s\" %s", set ? "ReplicaSet" : "Deployment",
                                         kube_name(set ? set : deployment), words);
-    condition_set(plan->status, "Progressing", value, reason, message, force, now_us);
+    set_condition(plan->status, "Progressing", value, reason, message, force, now_us);
 }
 
 /* That the new set was made, or found where the deployment did not know of it. */
@@ -138,10 +124,10 @@ static void note_new_set(const json_t *deployment, struct deployment_plan *plan,
     const char *name = kube_name(plan->sets[plan->new_index].rs);
     if (plan->create) {
         mem_auto char *message = mem_printf("Created new replica set \"%s\"", name);
-        condition_set(plan->status, "Progressing", "True", "NewReplicaSetCreated", message, false, now_us);
+        set_condition(plan->status, "Progressing", "True", "NewReplicaSetCreated", message, false, now_us);
     } else if (!kube_condition(deployment, "Progressing")) {
         mem_auto char *message = mem_printf("Found new replica set \"%s\"", name);
-        condition_set(plan->status, "Progressing", "True", "FoundNewReplicaSet", message, false, now_us);
+        set_condition(plan->status, "Progressing", "True", "FoundNewReplicaSet", message, false, now_us);
     }
 }
 
@@ -153,7 +139,7 @@ static bool has_old_pods(const json_t *status)
 static void rollout_progress(const json_t *deployment, struct deployment_plan *plan, int64_t now_us)
 {
     json_t *status = plan->status;
-    const json_t *current = condition_of(status, "Progressing");
+    const json_t *current = condition_find(status, "Progressing");
     /* A return to an earlier set may show in nothing but that all old pods went at once. */
     bool settled = !has_old_pods(status) && !has_old_pods(json_at(deployment, "status")) && current &&
                    !strcmp(json_str_or_empty(current, "reason"), "NewReplicaSetAvailable");
@@ -169,7 +155,7 @@ static void rollout_progress(const json_t *deployment, struct deployment_plan *p
         progress_set(deployment, plan, "False", "ProgressDeadlineExceeded", "has timed out progressing.",
                      false, now_us);
     if (!deployment_complete(deployment, status)) {
-        deadline = deadline_us(deployment, condition_of(status, "Progressing"));
+        deadline = deadline_us(deployment, condition_find(status, "Progressing"));
         plan->due_us = deadline ? deadline + 1000000 : 0;
     }
 }
@@ -183,10 +169,10 @@ static void copy_failure(const struct deployment_plan *plan)
     for (size_t i = 0; !failure && i < plan->count; i++)
         failure = kube_condition(plan->sets[i].rs, "ReplicaFailure");
     if (!failure) {
-        condition_remove(plan->status, "ReplicaFailure");
+        remove_condition(plan->status, "ReplicaFailure");
         return;
     }
-    condition_set(plan->status, "ReplicaFailure", json_str_or_empty(failure, "status"),
+    set_condition(plan->status, "ReplicaFailure", json_str_or_empty(failure, "status"),
                   json_str_or_empty(failure, "reason"), json_str_or_empty(failure, "message"), false,
                   kube_time(json_str(failure, "lastTransitionTime")));
 }
@@ -194,16 +180,16 @@ static void copy_failure(const struct deployment_plan *plan)
 /* Pausing stops the clock of the deadline; resuming starts it anew. */
 static void note_pause(const json_t *deployment, struct deployment_plan *plan, int64_t now_us)
 {
-    const char *reason = json_str_or_empty(condition_of(plan->status, "Progressing"), "reason");
+    const char *reason = json_str_or_empty(condition_find(plan->status, "Progressing"), "reason");
     bool paused = json_bool_at(deployment, "spec", "paused");
     bool noted = !strcmp(reason, "DeploymentPaused");
     if (!strcmp(reason, "ProgressDeadlineExceeded"))
         return;
     if (paused && !noted)
-        condition_set(plan->status, "Progressing", "Unknown", "DeploymentPaused", "Deployment is paused",
+        set_condition(plan->status, "Progressing", "Unknown", "DeploymentPaused", "Deployment is paused",
                       false, now_us);
     else if (!paused && noted)
-        condition_set(plan->status, "Progressing", "Unknown", "DeploymentResumed", "Deployment is resumed",
+        set_condition(plan->status, "Progressing", "Unknown", "DeploymentResumed", "Deployment is resumed",
                       false, now_us);
 }
 
@@ -211,7 +197,7 @@ void deployment_status(const json_t *deployment, struct deployment_plan *plan, b
 {
     plan->status = count_status(deployment, plan);
     if (sleep_condition_is_stale(deployment))
-        condition_remove(plan->status, SLEEP_CONDITION);
+        remove_condition(plan->status, SLEEP_CONDITION);
     bool deadline = deployment_has_deadline(deployment);
     if (deadline && !kube_deleting(deployment))
         note_pause(deployment, plan, now_us);
@@ -220,15 +206,15 @@ void deployment_status(const json_t *deployment, struct deployment_plan *plan, b
     int64_t available = json_int_or(0, plan->status, "availableReplicas");
     bool enough = available >= deployment_replicas(deployment) - deployment_max_unavailable(deployment);
     if (enough)
-        condition_set(plan->status, "Available", "True", "MinimumReplicasAvailable",
+        set_condition(plan->status, "Available", "True", "MinimumReplicasAvailable",
                       "Deployment has minimum availability.", false, now_us);
     else
-        condition_set(plan->status, "Available", "False", "MinimumReplicasUnavailable",
+        set_condition(plan->status, "Available", "False", "MinimumReplicasUnavailable",
                       "Deployment does not have minimum availability.", false, now_us);
     if (!rollout)
         return;
     if (!deadline)
-        condition_remove(plan->status, "Progressing");
+        remove_condition(plan->status, "Progressing");
     else if (!plan->create)
         rollout_progress(deployment, plan, now_us);
     copy_failure(plan);
@@ -243,6 +229,6 @@ json_t *deployment_failed_status(const json_t *deployment, const char *set_name,
     if (!status)
         status = json_object();
     mem_auto char *message = mem_printf("Failed to create new replica set \"%s\": %s", set_name, why);
-    condition_set(status, "Progressing", "False", "ReplicaSetCreateError", message, false, now_us);
+    set_condition(status, "Progressing", "False", "ReplicaSetCreateError", message, false, now_us);
     return status;
 }

@@ -4,10 +4,10 @@
 #include "controller/apps/replicaset_plan.h"
 
 #include "base/mem.h"
-#include "base/timefmt.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "helpers/partition/eviction.h"
+#include "object/condition.h"
 
 #include <string.h>
 
@@ -291,11 +291,9 @@ static json_t *status_conditions(const json_t *rs, const char *reason, const cha
         json_array_append(conditions, old);
         return conditions;
     }
-    char now[TIMEFMT_MAX];
-    timefmt_seconds(now, now_us / 1000000);
-    json_array_append_new(conditions,
-                          json_pack("{ss ss ss ss ss}", "type", "ReplicaFailure", "status", "True",
-                                    "lastTransitionTime", now, "reason", reason, "message", message));
+    json_array_append_new(
+        conditions,
+        condition_new(NULL, &(struct condition){"ReplicaFailure", true, reason, message}, now_us));
     return conditions;
 }
 

@@ -3,7 +3,7 @@
 
 #include "client/kube.h"
 #include "codec/json.h"
-#include "controller/condition.h"
+#include "object/condition.h"
 #include "helpers/sleep.h"
 
 #include <string.h>

@@ -5,6 +5,7 @@
 #include "base/timefmt.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "object/condition.h"
 #include "object/metric.h"
 
 #define NEWS_PARTS 20
@@ -29,25 +30,12 @@ void autoscaler_plan_free(struct autoscaler_plan *plan)
 void autoscaler_condition(struct autoscaler_plan *plan, const char *type, bool holds, const char *reason,
                           const char *format, ...)
 {
-    const char *status = holds ? "True" : "False";
-    char now[TIMEFMT_MAX];
-    timefmt_seconds(now, plan->now_us / 1000000);
-    const char *since = strcmp(kube_condition_status(plan->before, type), status)
-                            ? now
-                            : json_str(kube_condition(plan->before, type), "lastTransitionTime");
     va_list args;
     va_start(args, format);
-    json_t *condition = json_pack("{ss ss ss? ss so*}", "type", type, "status", status, "lastTransitionTime",
-                                  since, "reason", reason, "message", json_vsprintf(format, args));
+    json_auto_t *message = json_vsprintf(format, args);
     va_end(args);
-    json_t *conditions = json_array_ensure(plan->status, "conditions");
-    for (size_t i = 0; i < json_array_size(conditions); i++) {
-        if (!strcmp(json_str_or_empty(json_array_get(conditions, i), "type"), type)) {
-            json_array_set_new(conditions, i, condition);
-            return;
-        }
-    }
-    json_array_append_new(conditions, condition);
+    const struct condition wanted = {type, holds, reason, json_string_value(message)};
+    condition_replace(plan->status, condition_new(kube_condition(plan->before, type), &wanted, plan->now_us));
 }
 
 void autoscaler_warn(struct autoscaler_plan *plan, const char *reason, const char *message)

@@ -8,6 +8,7 @@
 #include "codec/json.h"
 #include "controller/batch/job_internal.h"
 #include "helpers/partition/eviction.h"
+#include "object/condition.h"
 
 #include <string.h>
 
@@ -46,23 +47,11 @@ static void put_time(json_t *object, const char *name, int64_t now_us)
     json_set_str(object, name, text);
 }
 
-static void put_condition(json_t *status, const char *type, const char *value, const char *reason,
+static void put_condition(json_t *status, const char *type, bool holds, const char *reason,
                           const char *message, int64_t now_us)
 {
-    json_t *conditions = json_array_ensure(status, "conditions"), *old, *condition;
-    size_t i;
-    condition =
-        json_pack("{ss ss ss ss}", "type", type, "status", value, "reason", reason, "message", message);
-    put_time(condition, "lastProbeTime", now_us);
-    put_time(condition, "lastTransitionTime", now_us);
-    json_array_foreach(conditions, i, old)
-    {
-        if (strcmp(json_str_or_empty(old, "type"), type) != 0)
-            continue;
-        json_array_set_new(conditions, i, condition);
-        return;
-    }
-    json_array_append_new(conditions, condition);
+    json_t *condition = condition_new(NULL, &(struct condition){type, holds, reason, message}, now_us);
+    condition_replace(status, condition_stamp(condition, "lastProbeTime", now_us));
 }
 
 static void tell(struct job_plan *out, const char *type, const char *reason, const char *message)
@@ -76,10 +65,10 @@ static void note_suspension(struct job_plan *out, const struct job_view *view)
     bool suspend = json_bool_at(view->spec, "suspend");
     bool was = !strcmp(kube_condition_status(view->job, "Suspended"), "True");
     if (suspend && !was) {
-        put_condition(out->status, "Suspended", "True", "JobSuspended", "Job suspended", view->now_us);
+        put_condition(out->status, "Suspended", true, "JobSuspended", "Job suspended", view->now_us);
         tell(out, EVENT_NORMAL, "Suspended", "Job suspended");
     } else if (!suspend && was) {
-        put_condition(out->status, "Suspended", "False", "JobResumed", "Job resumed", view->now_us);
+        put_condition(out->status, "Suspended", false, "JobResumed", "Job resumed", view->now_us);
         tell(out, EVENT_NORMAL, "Resumed", "Job resumed");
         put_time(out->status, "startTime", view->now_us);
     }
@@ -93,10 +82,10 @@ static void finish(struct job_plan *out, const struct job_view *view, const stru
 {
     const char *target = end->succeeds ? "SuccessCriteriaMet" : "FailureTarget";
     if (strcmp(kube_condition_status(view->job, target), "True") != 0)
-        put_condition(out->status, target, "True", end->reason, end->message, view->now_us);
+        put_condition(out->status, target, true, end->reason, end->message, view->now_us);
     if (tally->active || tally->terminating || tally->tracked)
         return;
-    put_condition(out->status, end->succeeds ? "Complete" : "Failed", "True", end->reason, end->message,
+    put_condition(out->status, end->succeeds ? "Complete" : "Failed", true, end->reason, end->message,
                   view->now_us);
     if (end->succeeds)
         put_time(out->status, "completionTime", view->now_us);
@@ -225,7 +214,7 @@ static json_t *overrule_failure(const json_t *job, const json_t *pods, int64_t n
         if (!strcmp(type, "FailureTarget") || !strcmp(type, "Failed"))
             json_array_remove(conditions, i);
     }
-    put_condition(json_at(copy, "status"), "SuccessCriteriaMet", "True", "CompletionsReached",
+    put_condition(json_at(copy, "status"), "SuccessCriteriaMet", true, "CompletionsReached",
                   "Reached expected number of succeeded pods", now_us);
     return copy;
 }

@@ -3,8 +3,8 @@
 #include "controller/manager_internal.h"
 
 #include "base/mem.h"
-#include "base/timefmt.h"
 #include "codec/json.h"
+#include "object/condition.h"
 
 static const struct client_resource schemas = {"flowcontrol.apiserver.k8s.io", "v1", "flowschemas"};
 static const struct client_resource levels = {"flowcontrol.apiserver.k8s.io", "v1",
@@ -23,19 +23,16 @@ static void flowschema_event(struct controller *self, const struct watched *kind
 static json_t *make_patch(const json_t *schema, const json_t *present, int64_t now_us)
 {
     const char *level = json_str_or_empty(schema, "spec", "priorityLevelConfiguration", "name");
-    char now[TIMEFMT_MAX];
     bool found = false;
     for (size_t i = 0; i < json_array_size(present); i++)
         found |= !strcmp(kube_name(json_array_get(present, i)), level);
     if (!strcmp(kube_condition_status(schema, "Dangling"), found ? "False" : "True"))
         return NULL;
-    timefmt_seconds(now, now_us / 1000000);
     mem_auto char *message =
         mem_printf("This FlowSchema references the PriorityLevelConfiguration object named \"%s\" %s", level,
                    found ? "and it exists" : "but there is no such object");
-    return json_pack("{s{s[{ss ss ss ss ss}]}}", "status", "conditions", "type", "Dangling", "status",
-                     found ? "False" : "True", "lastTransitionTime", now, "reason",
-                     found ? "Found" : "NotFound", "message", message);
+    const struct condition dangling = {"Dangling", !found, found ? "Found" : "NotFound", message};
+    return json_pack("{s{s[o]}}", "status", "conditions", condition_new(NULL, &dangling, now_us));
 }
 
 static int flowschema_sync(struct controller *self, const struct sync_in *in, int64_t *again_us,

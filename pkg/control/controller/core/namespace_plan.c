@@ -2,8 +2,8 @@
 #include "controller/core/namespace_plan.h"
 
 #include "base/buf.h"
-#include "base/timefmt.h"
 #include "codec/json.h"
+#include "object/condition.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -55,32 +55,6 @@ static void append_failures(struct buf *out, const json_t *failures)
         buf_printf(out, "%s%s", i ? ", " : "", json_or_empty_(json_array_get(failures, i)));
 }
 
-static void set_condition(json_t *conditions, const char *type, const char *status, const char *reason,
-                          const char *message, int64_t now_us)
-{
-    char now[TIMEFMT_MAX];
-    timefmt_seconds(now, now_us / 1000000);
-    json_t *found = NULL;
-    size_t i;
-    json_t *condition;
-    json_array_foreach(conditions, i, condition)
-    {
-        if (!strcmp(json_str_or_empty(condition, "type"), type))
-            found = condition;
-    }
-    if (!found) {
-        found = json_object();
-        json_set_str(found, "type", type);
-        json_array_append_new(conditions, found);
-    }
-    if (strcmp(json_str_or_empty(found, "status"), status) != 0) {
-        json_set_str(found, "status", status);
-        json_set_str(found, "lastTransitionTime", now);
-    }
-    json_set_str(found, "reason", reason);
-    json_set_str(found, "message", message);
-}
-
 json_t *namespace_status(const json_t *namespace, const json_t *remaining, const json_t *finalizers,
                          const json_t *failures, int64_t now_us)
 {
@@ -88,7 +62,6 @@ json_t *namespace_status(const json_t *namespace, const json_t *remaining, const
     if (!status)
         status = json_object();
     json_set_str(status, "phase", "Terminating");
-    json_t *conditions = json_array_ensure(status, "conditions");
     for (int i = 0; i < VERDICT_COUNT; i++) {
         struct buf text = BUF_INIT;
         const char *reason = NULL;
@@ -104,9 +77,11 @@ json_t *namespace_status(const json_t *namespace, const json_t *remaining, const
             buf_puts(&text, "Some content in the namespace has finalizers remaining: ");
             append_counts(&text, finalizers, "in");
         }
-        set_condition(conditions, verdicts[i].type, reason ? "True" : "False",
-                      reason ? reason : verdicts[i].ok_reason,
-                      reason ? buf_str(&text) : verdicts[i].ok_message, now_us);
+        condition_update(status,
+                         &(struct condition){verdicts[i].type, reason != NULL,
+                                             reason ? reason : verdicts[i].ok_reason,
+                                             reason ? buf_str(&text) : verdicts[i].ok_message},
+                         now_us);
         buf_free(&text);
     }
     return status;

@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "client/partition.h"
 #include "codec/json.h"
-#include "controller/condition.h"
+#include "object/condition.h"
 #include "object/custom/crd.h"
 
 #include <sys/param.h>

@@ -5,7 +5,7 @@
 #include "controller/manager_internal.h"
 
 #include "codec/json.h"
-#include "controller/condition.h"
+#include "object/condition.h"
 #include "helpers/network.h"
 
 #include <string.h>

@@ -6,7 +6,7 @@
 #include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
-#include "controller/condition.h"
+#include "object/condition.h"
 #include "controller/network/service_pool_plan.h"
 #include "helpers/address_pool.h"
 #include "helpers/network.h"

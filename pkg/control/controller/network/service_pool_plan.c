@@ -5,7 +5,7 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
-#include "controller/condition.h"
+#include "object/condition.h"
 #include "helpers/address_pool.h"
 #include "helpers/cluster_addresses.h"
 #include "helpers/network.h"

@@ -7,7 +7,7 @@
 #include "base/mem.h"
 #include "client/partition.h"
 #include "codec/json.h"
-#include "controller/condition.h"
+#include "object/condition.h"
 #include "controller/node/device_taint_plan.h"
 #include "controller/pod_control.h"
 #include "helpers/dra.h"

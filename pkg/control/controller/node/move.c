@@ -8,6 +8,7 @@
 #include "codec/json.h"
 #include "controller/node/move_plan.h"
 #include "helpers/move_policy.h"
+#include "object/condition.h"
 
 #include <string.h>
 
@@ -108,10 +109,9 @@ static int point(struct controller *self, const struct sync_in *in, const json_t
         *again_us = wait_us;
         return 0;
     }
-    json_t *condition =
-        move ? json_pack("{ss ss ss sO}", "type", MOVE_CONDITION, "status", "True", "message", message,
-                         "lastTransitionTime", json_at(move, "metadata", "creationTimestamp"))
-             : json_pack("{ss ss}", "type", MOVE_CONDITION, "$patch", "delete");
+    json_t *condition = move ? condition_new(NULL, &(struct condition){MOVE_CONDITION, true, NULL, message},
+                                             kube_created(move))
+                             : json_pack("{ss ss}", "type", MOVE_CONDITION, "$patch", "delete");
     json_auto_t *patch =
         json_pack("{s{ss} s{s[o]}}", "metadata", "uid", kube_uid(pod), "status", "conditions", condition);
     return client_patch(self->client, &kube_pods, "status", kube_namespace(pod), kube_name(pod),

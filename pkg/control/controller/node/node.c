@@ -13,9 +13,9 @@
 #include "controller/manager_internal.h"
 
 #include "base/mem.h"
-#include "base/timefmt.h"
 #include "codec/json.h"
 #include "controller/node/node_plan.h"
+#include "object/condition.h"
 
 #include <string.h>
 
@@ -90,10 +90,7 @@ static int mark_pod_not_ready(struct controller *self, json_t *pod, int64_t now_
     json_t *ready = kube_condition(pod, "Ready");
     if (!ready || strcmp(json_str_or_empty(ready, "status"), "True") != 0)
         return 0;
-    char now[TIMEFMT_MAX];
-    timefmt_seconds(now, now_us / 1000000);
-    json_set_str(ready, "status", "False");
-    json_set_str(ready, "lastTransitionTime", now);
+    condition_update(json_at(pod, "status"), &(struct condition){.type = "Ready"}, now_us);
     int rc = client_update(self->client, &kube_pods, "status", pod, NULL, err);
     if (!rc)
         event_record_kind(self->events, "v1", "Pod", pod, EVENT_WARNING, "NodeNotReady", "Node is not ready");

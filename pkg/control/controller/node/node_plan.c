@@ -5,6 +5,7 @@
 #include "base/timefmt.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "object/condition.h"
 
 #include <string.h>
 
@@ -90,21 +91,12 @@ json_t *node_taints(const json_t *node, int64_t now_us)
 json_t *node_lost_status(const json_t *node, int64_t now_us)
 {
     static const char *const types[] = {"Ready", "MemoryPressure", "DiskPressure", "PIDPressure"};
-    char now[TIMEFMT_MAX];
-    timefmt_seconds(now, now_us / 1000000);
     json_t *status = json_deep_copy(json_at(node, "status"));
     if (!status)
         status = json_object();
     json_t *conditions = json_array_ensure(status, "conditions");
     for (size_t t = 0; t < sizeof(types) / sizeof(types[0]); t++) {
-        json_t *found = NULL;
-        size_t i;
-        json_t *condition;
-        json_array_foreach(conditions, i, condition)
-        {
-            if (!strcmp(json_str_or_empty(condition, "type"), types[t]))
-                found = condition;
-        }
+        json_t *found = condition_find(status, types[t]);
         if (found && !strcmp(json_str_or_empty(found, "status"), "Unknown"))
             continue;
         bool never = !found;
@@ -113,7 +105,7 @@ json_t *node_lost_status(const json_t *node, int64_t now_us)
             json_array_append_new(conditions, found);
         }
         json_set_str(found, "status", "Unknown");
-        json_set_str(found, "lastTransitionTime", now);
+        condition_date(found, NULL, now_us);
         json_set_str(found, "reason", never ? "NodeStatusNeverUpdated" : "NodeStatusUnknown");
         json_set_str(found, "message",
                      never ? "Kubelet never posted node status." : "Kubelet stopped posting node status.");

@@ -2,10 +2,10 @@
 #include "helpers/partition/eviction.h"
 
 #include "base/mem.h"
-#include "base/timefmt.h"
 #include "client/kube.h"
 #include "client/partition.h"
 #include "codec/json.h"
+#include "object/condition.h"
 #include "object/storage.h"
 
 #include <string.h>
@@ -89,25 +89,19 @@ static void remove_condition(json_t *pod, const char *type)
 }
 
 /* reason and message may be NULL. */
-static void set_condition(json_t *pod, const char *type, const char *status, const char *reason,
-                          const char *message, int64_t now_us)
+static void set_condition(json_t *pod, const char *type, bool holds, const char *reason, const char *message,
+                          int64_t now_us)
 {
-    char now[TIMEFMT_MAX];
-    timefmt_seconds(now, now_us / 1000000);
-    json_t *wanted = json_pack("{ss ss sn ss ss* ss*}", "type", type, "status", status, "lastProbeTime",
-                               "lastTransitionTime", now, "reason", reason, "message", message);
-    json_t *old = kube_condition(pod, type);
-    if (old)
-        json_object_update_new(old, wanted);
-    else
-        json_array_append_new(json_array_ensure(json_object_ensure(pod, "status"), "conditions"), wanted);
+    json_t *condition = condition_update(json_object_ensure(pod, "status"),
+                                         &(struct condition){type, holds, reason, message}, now_us);
+    json_object_set_new(condition, "lastProbeTime", json_null());
+    condition_date(condition, NULL, now_us);
 }
 
 void eviction_mark(json_t *pod, int64_t now_us)
 {
-    set_condition(pod, DISRUPTION, "True", BY_TAINT, "Taint manager: deleting due to NoExecute taint",
-                  now_us);
-    set_condition(pod, EVICTION_CONDITION, "True", "NodeUnreachable",
+    set_condition(pod, DISRUPTION, true, BY_TAINT, "Taint manager: deleting due to NoExecute taint", now_us);
+    set_condition(pod, EVICTION_CONDITION, true, "NodeUnreachable",
                   "The eviction is revoked if the node returns while the pod still runs", now_us);
 }
 
@@ -120,7 +114,7 @@ void eviction_mark_removed(json_t *pod)
 
 void eviction_confirm(json_t *pod, int64_t now_us)
 {
-    set_condition(pod, EVICTION_CONDITION, "False", "Deleted", "The pod was deleted after its eviction",
+    set_condition(pod, EVICTION_CONDITION, false, "Deleted", "The pod was deleted after its eviction",
                   now_us);
 }
 
@@ -134,9 +128,9 @@ void eviction_unmark(json_t *pod, int64_t now_us)
         json_set_str(status, "phase", "Running");
     /* In the same write, so that it serves again before its replacement is removed. */
     if (unready_with_its_node(pod))
-        set_condition(pod, "Ready", "True", NULL, NULL, now_us);
+        set_condition(pod, "Ready", true, NULL, NULL, now_us);
     remove_condition(pod, DISRUPTION);
-    set_condition(pod, EVICTION_CONDITION, "False", REASON_RETURNED,
+    set_condition(pod, EVICTION_CONDITION, false, REASON_RETURNED,
                   "The node returned while the pod still ran", now_us);
 }
 

@@ -3,10 +3,10 @@
 #include "kind/table/table_internal.h"
 #include "kind/validate/validate_internal.h"
 
-#include "base/timefmt.h"
 #include "codec/json.h"
 #include "kind/claim.h"
 #include "kind/core/core_pod.h"
+#include "object/condition.h"
 #include "object/patch/places.h"
 #include "object/pod_resources.h"
 #include "object/quantity.h"
@@ -134,11 +134,11 @@ const char *core_pod__qos_class(const json_t *pod)
 /* One with scheduling gates says why nobody places it. */
 static json_t *gated_conditions(int64_t now_us)
 {
-    char now[TIMEFMT_MAX];
-    timefmt_seconds(now, now_us / 1000000);
-    return json_pack("[{s:s, s:s, s:n, s:s, s:s, s:s}]", "type", "PodScheduled", "status", "False",
-                     "lastProbeTime", "lastTransitionTime", now, "reason", "SchedulingGated", "message",
-                     "Scheduling is blocked due to non-empty scheduling gates");
+    const struct condition gated = {"PodScheduled", false, "SchedulingGated",
+                                    "Scheduling is blocked due to non-empty scheduling gates"};
+    json_t *condition = condition_new(NULL, &gated, now_us);
+    json_object_set_new(condition, "lastProbeTime", json_null());
+    return json_pack("[o]", condition);
 }
 
 static void create(json_t *object, int64_t now_us)

@@ -4,8 +4,8 @@
 #include "kind/validate/validate_webhook.h"
 
 #include "base/mem.h"
-#include "base/timefmt.h"
 #include "codec/json.h"
+#include "object/condition.h"
 #include "object/registry.h"
 
 bool api_service_may_take_over(const char *group)
@@ -29,14 +29,7 @@ json_t *api_service_local(void)
 
 static json_t *available(const json_t *service)
 {
-    size_t i;
-    json_t *condition;
-    json_array_foreach(json_at(service, "status", "conditions"), i, condition)
-    {
-        if (!strcmp(text_at(condition, "type"), "Available"))
-            return condition;
-    }
-    return NULL;
+    return condition_find(json_at(service, "status"), "Available");
 }
 
 bool api_service_set_available(json_t *service, json_t *condition, int64_t now_us)
@@ -45,15 +38,9 @@ bool api_service_set_available(json_t *service, json_t *condition, int64_t now_u
     bool same_status = !strcmp(text_at(own, "status"), text_at(condition, "status"));
     if (same_status && !strcmp(text_at(own, "reason"), text_at(condition, "reason")))
         return false;
-    if (!own) {
-        own = json_pack("{ss}", "type", "Available");
-        json_array_append_new(json_array_ensure(json_object_ensure(service, "status"), "conditions"), own);
-    }
-    char now[TIMEFMT_MAX];
-    timefmt_seconds(now, now_us / 1000000);
-    json_object_update(own, condition);
-    if (!same_status)
-        json_set_str(own, "lastTransitionTime", now);
+    const struct condition wanted = {"Available", !strcmp(text_at(condition, "status"), "True"),
+                                     json_str(condition, "reason"), json_str(condition, "message")};
+    condition_update(json_object_ensure(service, "status"), &wanted, now_us);
     return true;
 }
 

@@ -2,53 +2,30 @@
 #include "object/custom/crd_status.h"
 
 #include "base/mem.h"
-#include "base/timefmt.h"
 #include "codec/json.h"
+#include "object/condition.h"
 #include "object/custom/crd.h"
 
 #include <string.h>
 
 struct judging {
     json_t *status;
-    char now[TIMEFMT_MAX];
+    int64_t now_us;
     json_t *resources, *kinds; /* the names that others of the group have, as sets */
     const char *reason, *name; /* of the last conflict; NULL: there is none */
 };
 
 /* ---- conditions ---- */
 
-static json_t *find_condition(const json_t *status, const char *type)
-{
-    size_t i;
-    json_t *condition;
-    json_array_foreach(json_object_get(status, "conditions"), i, condition)
-    {
-        if (!strcmp(json_str_or_empty(condition, "type"), type))
-            return condition;
-    }
-    return NULL;
-}
-
 static bool holds(const json_t *status, const char *type)
 {
-    return !strcmp(json_str_or_empty(find_condition(status, type), "status"), "True");
+    return !strcmp(json_str_or_empty(condition_find(status, type), "status"), "True");
 }
 
 static void set_condition(struct judging *j, const char *type, bool is, const char *reason,
                           const char *message)
 {
-    json_t *condition = find_condition(j->status, type);
-    if (!condition) {
-        condition = json_pack("{s:s}", "type", type);
-        json_array_append_new(json_array_ensure(j->status, "conditions"), condition);
-    }
-    const char *value = is ? "True" : "False";
-    if (strcmp(json_str_or_empty(condition, "status"), value) != 0) {
-        json_set_str(condition, "status", value);
-        json_set_str(condition, "lastTransitionTime", j->now);
-    }
-    json_set_str(condition, "reason", reason);
-    json_set_str(condition, "message", message);
+    condition_update(j->status, &(struct condition){type, is, reason, message}, j->now_us);
 }
 
 bool crd_status_established(const json_t *object)
@@ -172,7 +149,7 @@ bool crd_status_update(json_t *object, const struct kind_set *kinds, int64_t now
     const json_t *before = json_object_ensure(object, "status");
     json_auto_t *resources = json_object(), *names = json_object();
     struct judging j = {.status = json_deep_copy(before), .resources = resources, .kinds = names};
-    timefmt_seconds(j.now, now_us / 1000000);
+    j.now_us = now_us;
     collect_taken(&j, json_object_get(object, "spec"), kinds);
     judge_names(&j, json_at(object, "spec", "names"));
     judge_approval(&j, object);

@@ -2,11 +2,11 @@
 #include "ingress/gateway/status.h"
 
 #include "base/mem.h"
-#include "base/timefmt.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "helpers/address_pool.h"
 #include "ingress/gateway/addresses.h"
+#include "object/condition.h"
 
 #define ADDRESSES_MAX 16
 #define PARENTS_MAX 32
@@ -73,15 +73,10 @@ static void add_unless(json_t *conditions, const char *type, const struct gatewa
 static json_t *merged(const json_t *ours, const json_t *before, const json_t *object, int64_t now_us)
 {
     json_t *all = json_deep_copy(ours), *condition;
-    char now[TIMEFMT_MAX];
     size_t i;
-    timefmt_seconds(now, now_us / 1000000);
     json_array_foreach(all, i, condition)
     {
-        const json_t *old = find(before, "type", json_at(condition, "type"));
-        const bool stays = json_equal(json_at(old, "status"), json_at(condition, "status"));
-        json_set_str(condition, "lastTransitionTime",
-                     stays ? json_str_or_empty(old, "lastTransitionTime") : now);
+        condition_date(condition, find(before, "type", json_at(condition, "type")), now_us);
         json_set_int(condition, "observedGeneration", json_int_or(0, object, "metadata", "generation"));
     }
     json_array_foreach(before, i, condition)

@@ -2,10 +2,10 @@
 #include "volume/csi/csi_plan.h"
 
 #include "base/mem.h"
-#include "base/timefmt.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "helpers/csi.h"
+#include "object/condition.h"
 #include "object/storage.h"
 
 #include <string.h>
@@ -208,18 +208,14 @@ static bool gives_up(const struct volume_origin *source, const struct err *why)
 
 json_t *csi_unexpanded_claim(const struct volume_origin *source, const struct err *why, int64_t now_us)
 {
-    char now[TIMEFMT_MAX];
-    timefmt_seconds(now, now_us / 1000000);
+    mem_auto char *message = mem_printf("failed to expand pvc with %s", why->message);
     json_auto_t *claim = json_deep_copy(source->claim);
     json_t *status = json_object_ensure(claim, "status"),
            *steps = json_at(status, "allocatedResourceStatuses");
     if (json_at(steps, "storage"))
         json_set_str(steps, "storage", gives_up(source, why) ? INFEASIBLE : "NodeResizeInProgress");
     if (!kube_condition(claim, "NodeResizeError"))
-        json_array_append_new(json_array_ensure(status, "conditions"),
-                              json_pack("{ss ss ss so*}", "type", "NodeResizeError", "status", "True",
-                                        "lastTransitionTime", now, "message",
-                                        json_sprintf("failed to expand pvc with %s", why->message)));
+        condition_update(status, &(struct condition){"NodeResizeError", true, NULL, message}, now_us);
     return json_equal(claim, source->claim) ? NULL : json_incref(claim);
 }
 

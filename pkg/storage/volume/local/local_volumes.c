@@ -1,21 +1,18 @@
-/* See local_volumes.h. The watch callbacks queue the names of claims and volumes; one task processes them. */
+/* See local_volumes.h. Its keys are "namespace/name" of claims and "name" of volumes. */
 #include "volume/local/local_volumes.h"
 
-#include "base/clock.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/thread_pool.h"
 #include "base/tree_remove.h"
 #include "client/event.h"
 #include "client/kube.h"
-#include "client/merge_gate.h"
-#include "client/task_pool.h"
 #include "codec/json.h"
 #include "object/storage.h"
 #include "object/storage_trash.h"
 #include "pack/disk_reserve.h"
 #include "pack/flow.h"
+#include "reconcile/reconciler.h"
 #include "volume/claim_volume.h"
 #include "volume/local/image_mounts.h"
 #include "volume/local/kept_lineage.h"
@@ -28,7 +25,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
-#include <pthread.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -46,31 +42,15 @@ struct local_volumes {
     char *data_dir, *root, *path, *node;
     struct local_volumes_copies copies;
     struct trash *trash;
-    struct pool *pool;
-    struct task task;
-    int64_t retry_us; /* task: how long to wait after the next failure */
-    struct client_watch *claim_watch, *volume_watch;
-    atomic_bool stopping;
-    pthread_mutex_t lock;
-    json_t *due; /* under lock: "ns/name" of claims, "name" of volumes; false: it has failed */
+    struct reconciler *reconciler;
 };
-
-static void note(struct local_volumes *l, const json_t *object)
-{
-    char key[KUBE_KEY_MAX];
-    kube_key(key, object);
-    pthread_mutex_lock(&l->lock);
-    json_object_set_new(l->due, key, json_true());
-    pthread_mutex_unlock(&l->lock);
-    pool_schedule(l->pool, &l->task, 0);
-}
 
 static void on_claim(void *arg, enum client_event event, const json_t *claim)
 {
     struct local_volumes *l = arg;
     if (event != CLIENT_SYNCED && event != CLIENT_DELETED &&
         (local_volume_wanted(claim, l->node) || local_volume_outgrown(claim)))
-        note(l, claim);
+        reconciler_add_object(l->reconciler, claim);
 }
 
 /* Whatever it is bound to: who has it is looked at then. */
@@ -82,7 +62,7 @@ static void on_volume(void *arg, enum client_event event, const json_t *volume)
         local_volume_is_here(volume, l->node);
     if (event != CLIENT_SYNCED && event != CLIENT_DELETED &&
         (needs_setup || local_volume_end(volume, NULL, l->node) != LOCAL_VOLUME_STAYS))
-        note(l, volume);
+        reconciler_add_object(l->reconciler, volume);
     if (l->copies.on_volume)
         l->copies.on_volume(l->copies.arg, event, volume);
 }
@@ -100,7 +80,7 @@ static void tell_failure(struct local_volumes *l, const json_t *claim, const str
 static int check_claim(struct local_volumes *l, const json_t *claim, const json_t *volume, struct err *err)
 {
     json_auto_t *now = NULL;
-    merge_gate_await(l->client, GATE_LOCAL, &l->stopping);
+    merge_gate_await(l->client, GATE_LOCAL, reconciler_stopping(l->reconciler));
     int rc = client_get(l->client, &claims, kube_namespace(claim), kube_name(claim), &now, err);
     if (rc && rc != ERR_NOT_FOUND)
         return rc;
@@ -259,7 +239,7 @@ static int check_removable(void *arg, const json_t *volume, struct err *err)
 
 static int remove_data(struct local_volumes *l, const json_t *volume, struct err *err)
 {
-    const struct trash_caller caller = {&l->stopping, check_removable, l};
+    const struct trash_caller caller = {reconciler_stopping(l->reconciler), check_removable, l};
     if ((l->trash && trash_offer(l->trash, volume, &caller, err)) || delete_data(volume, err))
         return err->code;
     image_mounts_remove(l->data_dir, volume);
@@ -296,7 +276,6 @@ static int find_claim(struct local_volumes *l, const json_t *volume, json_t **cl
 static int reconcile_volume(struct local_volumes *l, const char *name, struct err *err)
 {
     json_auto_t *volume = NULL, *claim = NULL;
-    merge_gate_await(l->client, GATE_LOCAL, &l->stopping);
     int rc = client_get(l->client, &volumes, NULL, name, &volume, err);
     if (!rc)
         rc = find_claim(l, volume, &claim, err);
@@ -314,53 +293,19 @@ static int reconcile_volume(struct local_volumes *l, const char *name, struct er
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-/* ---- the task ---- */
-
-static int work(struct local_volumes *l, const char *key)
+static int sync_key(void *l, const char *key, int64_t *again_us, struct err *err)
 {
-    struct err err = {0};
     mem_auto char *parts = mem_strdup(key);
     const char *namespace, *name;
+    (void)again_us;
     kube_key_split(parts, &namespace, &name);
-    int rc = *namespace ? provision(l, namespace, name, &err) : reconcile_volume(l, name, &err);
-    if (rc)
-        log_write(rc == ERR_CONFLICT ? LOG_LEVEL_DEBUG : LOG_LEVEL_WARN, "storage", "%s: %s", key,
-                  err.message);
-    return rc;
-}
-
-static int64_t run(struct task *task)
-{
-    struct local_volumes *l = (struct local_volumes *)((char *)task - offsetof(struct local_volumes, task));
-    json_auto_t *failed = json_object();
-    const char *key;
-    json_t *value;
-    pthread_mutex_lock(&l->lock);
-    json_auto_t *due = l->due;
-    l->due = json_object();
-    pthread_mutex_unlock(&l->lock);
-    json_object_foreach(due, key, value)
-    {
-        if (l->stopping || !work(l, key))
-            continue;
-        json_object_set_new(failed, key, json_false());
-        if (json_is_true(value)) /* it is not to wait as long as one that fails again and again */
-            l->retry_us = RETRY_MIN_US;
-    }
-    pthread_mutex_lock(&l->lock);
-    json_object_update_missing(l->due, failed);
-    pthread_mutex_unlock(&l->lock);
-    if (!json_object_size(failed)) {
-        l->retry_us = RETRY_MIN_US;
-        return POOL_NEVER;
-    }
-    int64_t delay = l->retry_us;
-    l->retry_us = delay * 2 < RETRY_MAX_US ? delay * 2 : RETRY_MAX_US;
-    return clock_mono_us() + delay;
+    return *namespace ? provision(l, namespace, name, err) : reconcile_volume(l, name, err);
 }
 
 struct local_volumes *local_volumes_start(const struct local_volumes_options *options)
 {
+    static const struct reconcile_source sources[] = {
+        {&claims, .fn = on_claim}, {&volumes, .fn = on_volume}, {0}};
     struct local_volumes *l = mem_zalloc(sizeof(*l));
     l->client = options->client;
     l->events = event_recorder_new(l->client, STORAGE_LOCAL, options->node_name);
@@ -370,13 +315,10 @@ struct local_volumes *local_volumes_start(const struct local_volumes_options *op
     l->node = mem_strdup(options->node_name);
     l->copies = options->copies;
     l->trash = options->trash;
-    l->pool = task_pool_new("local-volumes");
-    l->retry_us = RETRY_MIN_US;
-    l->due = json_object();
-    pthread_mutex_init(&l->lock, NULL);
-    task_init(&l->task, run, NULL);
-    l->claim_watch = client_watch_start(l->client, &claims, NULL, NULL, on_claim, l);
-    l->volume_watch = client_watch_start(l->client, &volumes, NULL, NULL, on_volume, l);
+    l->reconciler = reconciler_new(&(struct reconciler_options){
+        "local-volumes", l->client, .arg = l, .sync = sync_key, .gate = GATE_LOCAL,
+        .backoff_min_us = RETRY_MIN_US, .backoff_max_us = RETRY_MAX_US, .resident = true});
+    reconciler_watch(l->reconciler, sources);
     return l;
 }
 
@@ -384,13 +326,8 @@ void local_volumes_stop(struct local_volumes *l)
 {
     if (!l)
         return;
-    l->stopping = true;
-    client_watch_stop(l->claim_watch);
-    client_watch_stop(l->volume_watch);
-    pool_free(l->pool);
+    reconciler_free(l->reconciler);
     event_recorder_free(l->events);
-    json_decref(l->due);
-    pthread_mutex_destroy(&l->lock);
     free(l->data_dir);
     free(l->root);
     free(l->path);

@@ -1,6 +1,6 @@
 /* See workqueue.h. A hash table finds an item by its key, a binary heap the earliest; an item that is being
  * worked on is in the table only. */
-#include "controller/workqueue.h"
+#include "reconcile/workqueue.h"
 
 #include "base/fnv.h"
 #include "base/mem.h"
@@ -15,10 +15,9 @@ struct node {
     struct node *chain;
     uint64_t hash;
     int64_t due_us, taken_us;
-    int64_t again_us; /* asked for while being worked on; NEVER: not asked for */
-    uint64_t seq;     /* order of adding */
-    size_t heap;      /* index; HEAP_NONE: being worked on */
-    unsigned failures;
+    int64_t again_us;      /* asked for while being worked on; NEVER: not asked for */
+    uint64_t seq;          /* order of adding */
+    size_t heap;           /* index; HEAP_NONE: being worked on */
     struct work_item item; /* last: its key follows */
 };
 
@@ -29,13 +28,16 @@ struct workqueue {
     struct node **heap;
     size_t heap_count, heap_cap;
     uint64_t seq;
+    int64_t backoff_min_us, backoff_max_us;
     struct workqueue_stats stats; /* without the depth */
 };
 
-struct workqueue *workqueue_new(void)
+struct workqueue *workqueue_new(int64_t backoff_min_us, int64_t backoff_max_us)
 {
     struct workqueue *q = mem_zalloc(sizeof(*q));
-    q->bucket_count = 64;
+    q->backoff_min_us = backoff_min_us;
+    q->backoff_max_us = backoff_max_us;
+    q->bucket_count = 4;
     q->buckets = mem_calloc(q->bucket_count, sizeof(struct node *));
     return q;
 }
@@ -78,7 +80,7 @@ static void heap_up(struct workqueue *q, size_t at, struct node *n)
 static void heap_push(struct workqueue *q, struct node *n)
 {
     if (q->heap_count == q->heap_cap) {
-        q->heap_cap = q->heap_cap ? q->heap_cap * 2 : 64;
+        q->heap_cap = q->heap_cap ? q->heap_cap * 2 : 4;
         q->heap = mem_reallocarray(q->heap, q->heap_cap, sizeof(struct node *));
     }
     heap_up(q, q->heap_count++, n);
@@ -106,11 +108,6 @@ static struct node *heap_pop(struct workqueue *q)
     return top;
 }
 
-static uint64_t key_hash(int owner, const char *key)
-{
-    return fnv64_text(FNV64_START ^ (unsigned)owner, key);
-}
-
 static void table_grow(struct workqueue *q)
 {
     size_t count = q->bucket_count * 2;
@@ -127,7 +124,7 @@ static void table_grow(struct workqueue *q)
     q->bucket_count = count;
 }
 
-static struct node *node_new(struct workqueue *q, int owner, const char *key, uint64_t hash)
+static struct node *node_new(struct workqueue *q, const char *key, uint64_t hash)
 {
     if (q->count >= q->bucket_count)
         table_grow(q);
@@ -135,7 +132,6 @@ static struct node *node_new(struct workqueue *q, int owner, const char *key, ui
     struct node *n = mem_zalloc(sizeof(*n) + len);
     n->hash = hash;
     n->again_us = NEVER;
-    n->item.owner = owner;
     memcpy(n->item.key, key, len);
     n->chain = q->buckets[hash & (q->bucket_count - 1)];
     q->buckets[hash & (q->bucket_count - 1)] = n;
@@ -150,14 +146,14 @@ static void node_schedule(struct workqueue *q, struct node *n, int64_t due_us)
     heap_push(q, n);
 }
 
-void workqueue_add(struct workqueue *q, int owner, const char *key, int64_t due_us)
+void workqueue_add(struct workqueue *q, const char *key, int64_t due_us)
 {
-    uint64_t hash = key_hash(owner, key);
+    uint64_t hash = fnv64_text(FNV64_START, key);
     struct node *n = q->buckets[hash & (q->bucket_count - 1)];
-    while (n && (n->hash != hash || n->item.owner != owner || strcmp(n->item.key, key) != 0))
+    while (n && (n->hash != hash || strcmp(n->item.key, key) != 0))
         n = n->chain;
     if (!n) {
-        node_schedule(q, node_new(q, owner, key, hash), due_us);
+        node_schedule(q, node_new(q, key, hash), due_us);
     } else if (n->heap == HEAP_NONE) {
         if (due_us < n->again_us)
             n->again_us = due_us;
@@ -193,12 +189,12 @@ static void node_free(struct workqueue *q, struct node *n)
     q->count--;
 }
 
-static int64_t backoff_us(unsigned failures)
+static int64_t backoff_us(const struct workqueue *q, unsigned failures)
 {
-    int64_t delay = WORKQUEUE_BACKOFF_MIN_US;
-    while (failures-- > 1 && delay < WORKQUEUE_BACKOFF_MAX_US)
+    int64_t delay = q->backoff_min_us;
+    while (failures-- > 1 && delay < q->backoff_max_us)
         delay *= 2;
-    return delay < WORKQUEUE_BACKOFF_MAX_US ? delay : WORKQUEUE_BACKOFF_MAX_US;
+    return delay < q->backoff_max_us ? delay : q->backoff_max_us;
 }
 
 void workqueue_done(struct workqueue *q, struct work_item *item, bool failed, int64_t again_us,
@@ -208,8 +204,8 @@ void workqueue_done(struct workqueue *q, struct work_item *item, bool failed, in
     assert(n->heap == HEAP_NONE);
     metric_histogram_add(&q->stats.working, now_us - n->taken_us);
     q->stats.retries += failed;
-    n->failures = failed ? n->failures + 1 : 0;
-    int64_t due = failed ? now_us + backoff_us(n->failures) : again_us ? again_us : NEVER;
+    n->item.failures = failed ? n->item.failures + 1 : 0;
+    int64_t due = failed ? now_us + backoff_us(q, n->item.failures) : again_us ? again_us : NEVER;
     if (n->again_us < due)
         due = n->again_us;
     n->again_us = NEVER;

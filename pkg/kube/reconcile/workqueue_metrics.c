@@ -1,5 +1,5 @@
 /* See workqueue_metrics.h. */
-#include "controller/workqueue_metrics.h"
+#include "reconcile/workqueue_metrics.h"
 
 static const struct metric adds = METRIC("workqueue_adds_total", "counter", "name",
                                          "Keys that have become due for a controller."),

@@ -1,5 +1,5 @@
 /*
- * The work queue of the controllers: keys to reconcile, now or later. Pure: time is an argument, and the
+ * The work queue of a reconciler: keys to reconcile, now or later. Pure: time is an argument, and the
  * caller does the locking.
  *
  *   - A key is queued once, however often it is added; the earliest requested time applies.
@@ -7,8 +7,8 @@
  *   - A key that failed is retried after a delay that doubles with each failure.
  *   - A key that is not pending takes no memory.
  */
-#ifndef KATENA_CONTROLLER_WORKQUEUE_H
-#define KATENA_CONTROLLER_WORKQUEUE_H
+#ifndef KATENA_RECONCILE_WORKQUEUE_H
+#define KATENA_RECONCILE_WORKQUEUE_H
 
 #include "base/metric.h"
 
@@ -22,15 +22,15 @@
 struct workqueue;
 
 struct work_item {
-    int owner;  /* the controller */
-    char key[]; /* NUL-terminated */
+    unsigned failures; /* in a row */
+    char key[];        /* NUL-terminated */
 };
 
-struct workqueue *workqueue_new(void);
+struct workqueue *workqueue_new(int64_t backoff_min_us, int64_t backoff_max_us);
 void workqueue_free(struct workqueue *q);
 
-/* Asks for (owner, key) at due_us, a monotonic time; the past means now. */
-void workqueue_add(struct workqueue *q, int owner, const char *key, int64_t due_us);
+/* Asks for a key at due_us, a monotonic time; the past means now. */
+void workqueue_add(struct workqueue *q, const char *key, int64_t due_us);
 
 /* The earliest key that is due, marked as being worked on until workqueue_done; the queue owns it. NULL:
  * none; then *next_due_us is when one will be (INT64_MAX: never). Equal times come in the order of adding. */

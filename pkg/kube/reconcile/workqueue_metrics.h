@@ -1,8 +1,8 @@
 /* The series workqueue_*, under client-go's names and labels. Pure. */
-#ifndef KATENA_CONTROLLER_WORKQUEUE_METRICS_H
-#define KATENA_CONTROLLER_WORKQUEUE_METRICS_H
+#ifndef KATENA_RECONCILE_WORKQUEUE_METRICS_H
+#define KATENA_RECONCILE_WORKQUEUE_METRICS_H
 
-#include "controller/workqueue.h"
+#include "reconcile/workqueue.h"
 
 struct workqueue_report {
     const char *name; /* of its controller */

@@ -1,7 +1,7 @@
 /* The work queue: what comes when, once, and never twice at the same time. */
 #include "unit.h"
 
-#include "controller/workqueue.h"
+#include "reconcile/workqueue.h"
 
 static int64_t next;
 
@@ -21,14 +21,12 @@ static struct work_item *take(struct workqueue *q, int64_t now, const char *key)
 static void test_equal_keys_fold(void **state)
 {
     (void)state;
-    struct workqueue *q = workqueue_new();
-    workqueue_add(q, 0, "a", 0);
-    workqueue_add(q, 0, "b", 0);
-    workqueue_add(q, 0, "a", 0);
-    workqueue_add(q, 1, "a", 0);
-    struct work_item *a = take(q, 10, "a"), *b = take(q, 10, "b"), *other = take(q, 10, "a");
-    assert_int_equal(a->owner, 0);
-    assert_int_equal(other->owner, 1);
+    struct workqueue *q = workqueue_new(WORKQUEUE_BACKOFF_MIN_US, WORKQUEUE_BACKOFF_MAX_US);
+    workqueue_add(q, "a", 0);
+    workqueue_add(q, "b", 0);
+    workqueue_add(q, "a", 0);
+    workqueue_add(q, "c", 0);
+    struct work_item *a = take(q, 10, "a"), *b = take(q, 10, "b"), *other = take(q, 10, "c");
     take(q, 10, NULL);
     assert_int_equal(next, INT64_MAX);
     assert_false(workqueue_idle(q, 10));
@@ -43,10 +41,10 @@ static void test_equal_keys_fold(void **state)
 static void test_added_while_worked_on_comes_again(void **state)
 {
     (void)state;
-    struct workqueue *q = workqueue_new();
-    workqueue_add(q, 0, "a", 0);
+    struct workqueue *q = workqueue_new(WORKQUEUE_BACKOFF_MIN_US, WORKQUEUE_BACKOFF_MAX_US);
+    workqueue_add(q, "a", 0);
     struct work_item *a = take(q, 10, "a");
-    workqueue_add(q, 0, "a", 11);
+    workqueue_add(q, "a", 11);
     take(q, 20, NULL);
     workqueue_done(q, a, false, 0, 20);
     a = take(q, 20, "a");
@@ -58,11 +56,11 @@ static void test_added_while_worked_on_comes_again(void **state)
 static void test_earliest_time_counts(void **state)
 {
     (void)state;
-    struct workqueue *q = workqueue_new();
-    workqueue_add(q, 0, "a", 100);
-    workqueue_add(q, 0, "b", 60);
-    workqueue_add(q, 0, "a", 50);
-    workqueue_add(q, 0, "a", 200);
+    struct workqueue *q = workqueue_new(WORKQUEUE_BACKOFF_MIN_US, WORKQUEUE_BACKOFF_MAX_US);
+    workqueue_add(q, "a", 100);
+    workqueue_add(q, "b", 60);
+    workqueue_add(q, "a", 50);
+    workqueue_add(q, "a", 200);
     take(q, 49, NULL);
     assert_int_equal(next, 50);
     workqueue_done(q, take(q, 50, "a"), false, 80, 50);
@@ -76,8 +74,8 @@ static void test_earliest_time_counts(void **state)
 static void test_failures_back_off(void **state)
 {
     (void)state;
-    struct workqueue *q = workqueue_new();
-    workqueue_add(q, 0, "a", 0);
+    struct workqueue *q = workqueue_new(WORKQUEUE_BACKOFF_MIN_US, WORKQUEUE_BACKOFF_MAX_US);
+    workqueue_add(q, "a", 0);
     int64_t now = 0, delay = WORKQUEUE_BACKOFF_MIN_US;
     for (int i = 0; i < 30; i++) {
         workqueue_done(q, take(q, now, "a"), true, 0, now);
@@ -89,9 +87,9 @@ static void test_failures_back_off(void **state)
     assert_int_equal(delay, WORKQUEUE_BACKOFF_MAX_US);
     /* A change does not wait for the back-off, and success forgets it. */
     workqueue_done(q, take(q, now, "a"), true, 0, now);
-    workqueue_add(q, 0, "a", now);
+    workqueue_add(q, "a", now);
     workqueue_done(q, take(q, now, "a"), false, 0, now);
-    workqueue_add(q, 0, "a", now);
+    workqueue_add(q, "a", now);
     workqueue_done(q, take(q, now, "a"), true, 0, now);
     take(q, now, NULL);
     assert_int_equal(next - now, WORKQUEUE_BACKOFF_MIN_US);
@@ -102,13 +100,13 @@ static void test_failures_back_off(void **state)
 static void test_many_keys_in_order(void **state)
 {
     (void)state;
-    struct workqueue *q = workqueue_new();
+    struct workqueue *q = workqueue_new(WORKQUEUE_BACKOFF_MIN_US, WORKQUEUE_BACKOFF_MAX_US);
     uint32_t random = 1;
     char key[16];
     for (int i = 0; i < 5000; i++) {
         random = random * 1664525 + 1013904223;
         snprintf(key, sizeof(key), "%d", i);
-        workqueue_add(q, i & 3, key, random >> 16);
+        workqueue_add(q, key, random >> 16);
     }
     int64_t last = 0;
     for (int i = 0; i < 5000; i++) {
@@ -126,10 +124,10 @@ static void test_many_keys_in_order(void **state)
 static void test_a_delay_is_neither_depth_nor_waiting(void **state)
 {
     (void)state;
-    struct workqueue *q = workqueue_new();
-    workqueue_add(q, 0, "a", 100);
-    workqueue_add(q, 0, "b", 110);
-    workqueue_add(q, 0, "c", 9000);
+    struct workqueue *q = workqueue_new(WORKQUEUE_BACKOFF_MIN_US, WORKQUEUE_BACKOFF_MAX_US);
+    workqueue_add(q, "a", 100);
+    workqueue_add(q, "b", 110);
+    workqueue_add(q, "c", 9000);
     workqueue_done(q, take(q, 130, "a"), true, 0, 200);
     struct workqueue_stats stats = workqueue_stats(q, 200);
     assert_true(stats.depth == 1 && stats.retries == 1);
