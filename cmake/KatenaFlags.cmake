@@ -22,7 +22,7 @@ file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/version/katena_version.h CONTENT [[
 #define KUBERNETES_RELEASE KUBERNETES_MAJOR "." KUBERNETES_MINOR
 ]])
 include_directories(${CMAKE_BINARY_DIR}/version)
-foreach(layer lib ledger kube net control runtime storage agent apiserver ops)
+foreach(layer lib ledger kube net control runtime storage agent apiserver feature ops)
   include_directories(${CMAKE_SOURCE_DIR}/pkg/${layer})
 endforeach()
 include_directories(${CMAKE_SOURCE_DIR}/pkg)

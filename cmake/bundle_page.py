@@ -1,4 +1,4 @@
-"""Makes the table of pkg/apiserver/dashboard/files.h: bundle_page.py ESBUILD MODULES UI_DIR OUTPUT.c
+"""Makes the table of pkg/feature/dashboard/files.h: bundle_page.py ESBUILD MODULES UI_DIR OUTPUT.c
 
 Each import() in ui/ and each style sheet becomes a file of its own, which the browser loads on demand.
 """
@@ -46,7 +46,7 @@ def c_table(files: dict[str, bytes]) -> str:
         arrays += f"static const unsigned char file{index}[] = {{\n{lines}}};\n"
         rows += f'{{"{name}", "{TYPES[Path(name).suffix]}; charset=utf-8", "W/\\"{tag}\\"", '
         rows += f"file{index}, {len(packed)}, {len(plain)}}},\n"
-    return f'#include "dashboard/files.h"\n{arrays}const struct page_file page_files[] = {{\n{rows}{{0}}}};\n'
+    return f'#include "http/extension.h"\n{arrays}const struct api_file page_files[] = {{\n{rows}{{0}}}};\n'
 
 
 def main() -> None:

@@ -6,7 +6,7 @@
 
 #include "base/mem.h"
 #include "codec/json.h"
-#include "dashboard/sessions.h"
+#include "sessions/sessions.h"
 #include "pki/remote_kubeconfig.h"
 
 #include <stdio.h>

@@ -1,3 +1,5 @@
+add_compile_definitions(KATENA_APISERVER) # tests look into the server
+
 # One program per test/unit/<layer>/<component>/test_*.c; see cmake/KatenaComponent.cmake.
 get_property(components GLOBAL PROPERTY KATENA_COMPONENTS)
 foreach(component ${components})
@@ -55,7 +57,7 @@ endforeach()
 # It holds requests up until a chain switch has begun.
 target_link_options(integration_switch_reads PRIVATE -Wl,--wrap=api_handle)
 target_link_libraries(integration_switch_reads PRIVATE katena_manifest)
-target_link_libraries(integration_retention PRIVATE katena_replication)
+target_link_libraries(integration_retention PRIVATE katena_replication katena_health)
 target_link_options(integration_trash PRIVATE -Wl,--wrap=fsync) # for its crashes
 
 # What the thread sanitizer looks at.

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "blob/blob.h"
 #include "cluster/partition_agent.h"
+#include "features/features.h"
 #include "helpers/network.h"
 #include "node/node_follow.h"
 #include "node/node_vip.h"
@@ -72,6 +73,7 @@ int node_start_api(struct node *node, struct err *err)
                               .watch_lost = on_watch_lost,
                               .components = node_components_report,
                               .arg = node,
+                              .extensions = api_features,
                               .aggregates = true,
                               .has_release_key = node->options.release_key != NULL,
                               .kubelet_comes = !node->options.control_plane_only,
@@ -85,7 +87,7 @@ int node_start_api(struct node *node, struct err *err)
         return rc;
     open_kubelet_port(node);
     node_follow_start(node);
-    node->neighbours = api_server_peer_rpc(node->api);
+    node->neighbours = api_peer_rpc(node->api);
     node->blobs = blobs_new(node->data_dir, node->neighbours);
     api_server_set_peers(node->api, node_peers_handle(node->peers));
     api_server_on_rotate(node->api, node_rotate_key, node);

@@ -40,13 +40,13 @@ void node_stop_controllers(struct node *node)
 
 void node_start_agents(struct node *node)
 {
-    agents_start(node->api->agents,
+    agents_start(api_server_agents(node->api),
                  &(struct agents_options){node->controller_client, node_server_urls, node_agent_pins, node});
 }
 
 void node_stop_agents(struct node *node)
 {
-    agents_stop(node->api->agents);
+    agents_stop(api_server_agents(node->api));
 }
 
 void node_start_alerts(struct node *node)
@@ -111,12 +111,12 @@ void node_stop_helm(struct node *node)
 
 void node_start_links(struct node *node)
 {
-    links_start(node->api->links, node->controller_client);
+    links_start(api_extension_state(node->api, &links_extension), node->controller_client);
 }
 
 void node_stop_links(struct node *node)
 {
-    links_stop(node->api->links);
+    links_stop(api_extension_state(node->api, &links_extension));
 }
 
 void node_start_updater(struct node *node)

@@ -18,14 +18,14 @@ json_t *node_far_nodes(void *arg)
         if (list[i].way != PEER_WAY_DIRECT)
             json_object_set_new(far, list[i].name, json_boolean(list[i].way == PEER_WAY_TUNNEL));
     if (!(node->options.disabled & NODE_TUNNEL))
-        agents_add_far(node->api->agents, far);
+        agents_add_far(api_server_agents(node->api), far);
     return far;
 }
 
 void node_send_packet(void *arg, const char *to, const void *bytes, size_t len)
 {
     const struct node *node = arg;
-    if (!agents_send_packet(node->api->agents, to, bytes, len))
+    if (!agents_send_packet(api_server_agents(node->api), to, bytes, len))
         tunnel_send_packet(node_peers_handle(node->peers), to, bytes, len);
 }
 
@@ -39,7 +39,7 @@ static void on_packet(void *arg, const char *from, const void *bytes, size_t len
 /* A server without pods relays the packets of agents too. */
 static void on_peer_packet(void *node, const char *from, const void *bytes, size_t len)
 {
-    if (!agents_receive_packet(((struct node *)node)->api->agents, bytes, len))
+    if (!agents_receive_packet(api_server_agents(((struct node *)node)->api), bytes, len))
         on_packet(node, from, bytes, len);
 }
 
@@ -54,7 +54,7 @@ void node_tunnel_start(struct node *node)
 {
     tunnel_listen(node_peers_handle(node->peers),
                   &(struct tunnel_listener){node, on_peer_packet, on_ways_changed});
-    agents_listen(node->api->agents, &(struct agents_listener){node, on_packet, on_ways_changed});
+    agents_listen(api_server_agents(node->api), &(struct agents_listener){node, on_packet, on_ways_changed});
     if (peers_list(node_peers_handle(node->peers), NULL, 0)) /* one may have come since the proxy asked */
         on_ways_changed(node);
 }
@@ -62,5 +62,5 @@ void node_tunnel_start(struct node *node)
 void node_tunnel_stop(struct node *node)
 {
     tunnel_listen(node_peers_handle(node->peers), NULL);
-    agents_listen(node->api->agents, NULL);
+    agents_listen(api_server_agents(node->api), NULL);
 }

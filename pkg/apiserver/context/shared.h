@@ -20,6 +20,15 @@
     "https://kubernetes.default.svc.cluster.local" /* the default and the API's own \
                                                     */
 
+/* What other layers may use of it. Each is constant while the server runs. */
+struct ledger *api_ledger(const struct api_server *server);
+struct pki *api_pki(const struct api_server *server);
+const char *api_node_name(const struct api_server *server);
+const char *api_data_dir(const struct api_server *server);
+/* The way to other nodes (blob/peer_rpc.h); api_server_end_waits interrupts it. */
+struct peer_rpc *api_peer_rpc(const struct api_server *server);
+
+#ifdef KATENA_APISERVER /* only the components of pkg/apiserver are compiled with it */
 struct api_server {
     struct ledger *ledger;
     struct pki *pki;
@@ -61,10 +70,11 @@ struct api_server {
     struct peer_rpc *neighbours;         /* blob/peer_rpc.h */
     struct api_http *http;               /* http/http.h */
 
-    struct api_aggregator *aggregator; /* aggregator/aggregator.h; NULL: there is none */
-    struct kubelet_gate *kubelet;      /* http/proxy/kubelet_gate.h */
-    struct links *links;               /* links/links.h */
-    struct agents *agents;             /* agents/agents.h */
+    struct api_aggregator *aggregator;             /* aggregator/aggregator.h; NULL: there is none */
+    struct kubelet_gate *kubelet;                  /* http/proxy/kubelet_gate.h */
+    struct agents *agents;                         /* agents/agents.h */
+    const struct api_extension *const *extensions; /* http/extension.h */
+    void **extension_states;
 
     void (*watch_lost)(void *arg); /* api_options */
     json_t *(*components)(void *arg);
@@ -79,6 +89,7 @@ struct api_server {
     int (*rotate)(void *arg, struct err *err); /* api_server_on_rotate */
     void *rotate_arg;
 };
+#endif
 
 /* ---- authorization (authz.c) ---- */
 

@@ -4,6 +4,8 @@
 
 #include "context/shared.h"
 
+struct api_http;
+
 /* start listens before it returns. stop ends every connection. */
 int api_http_start(struct api_server *server, struct err *err);
 void api_http_stop(struct api_server *server);
@@ -28,5 +30,9 @@ void api_http_on_metrics(struct api_http *http, api_metrics_fn fn, void *arg); /
 /* What a GET of a path of the metrics APIs answers, for autoscalers; *out is the caller's. Takes a second or
  * more. */
 int api_http_metrics(struct api_server *server, const char *path, json_t **out, struct err *err);
+
+/* Of extension.h: before api_http_start, and after api_http_stop. */
+void api_extensions_start(struct api_server *server);
+void api_extensions_stop(struct api_server *server);
 
 #endif

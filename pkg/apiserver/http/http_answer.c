@@ -192,8 +192,19 @@ static void finish_aside(struct http_request *request)
  * started the rotation still gets its response. */
 static bool is_withheld(struct http_request *request)
 {
-    return request->answer.status != MHD_HTTP_SERVICE_UNAVAILABLE && request->route.what != ROUTE_NODES &&
-           http_check_keys(request);
+    return request->answer.status != MHD_HTTP_SERVICE_UNAVAILABLE &&
+           !http_endpoint_has(request, ENDPOINT_REPLACES_KEYS) && http_check_keys(request);
+}
+
+enum MHD_Result http_reply_not_found(struct http_request *request)
+{
+    err_set(&request->err, ERR_NOT_FOUND, "the server could not find the requested resource");
+    return http_reply_err(request);
+}
+
+int http_refuse_method(struct err *err)
+{
+    return err_set(err, ERR_METHOD, "the server does not allow this method on the requested resource");
 }
 
 enum MHD_Result http_answer_send(struct http_request *request)

@@ -10,15 +10,14 @@
 #include <string.h>
 
 /* Probes and scrapes come to an idle cluster too, and must be answered at once when it is in trouble. */
-static bool is_about_this_node(enum route_what route)
+static bool is_about_this_node(const struct http_request *request)
 {
-    static const enum route_what routes[] = {ROUTE_NONE, ROUTE_HEALTH, ROUTE_VERSION, ROUTE_METRICS,
-                                             ROUTE_SLIS, ROUTE_STATUS, ROUTE_USAGE,   ROUTE_NEIGHBOURS,
-                                             ROUTE_PAGE, ROUTE_CA};
+    static const enum route_what routes[] = {ROUTE_NONE, ROUTE_HEALTH,     ROUTE_VERSION, ROUTE_METRICS,
+                                             ROUTE_SLIS, ROUTE_NEIGHBOURS, ROUTE_PAGE};
     for (size_t i = 0; i < sizeof(routes) / sizeof(*routes); i++)
-        if (route == routes[i])
+        if (request->route.what == routes[i])
             return true;
-    return false;
+    return http_endpoint_has(request, ENDPOINT_LOCAL);
 }
 
 static void on_passed(struct ledger_barrier *barrier)
@@ -46,7 +45,7 @@ bool http_barrier_pass(struct http_request *request)
 {
     struct api_server *server = request->http->server;
     if (!request->barrier.passed) {
-        if (!ledger_needs_barrier(server->ledger) || is_about_this_node(request->route.what) ||
+        if (!ledger_needs_barrier(server->ledger) || is_about_this_node(request) ||
             api_node_is_autonomous(server, server->node_name))
             return true;
         begin_wait(request);

@@ -60,13 +60,13 @@ static int check_framing(struct http_request *request, unsigned long long *out)
 static int too_large(struct http_request *request)
 {
     return err_set(&request->err, ERR_TOO_LARGE, "Request entity too large: limit is %d",
-                   http_katena_public(request) ? PUBLIC_MAX : API_BODY_MAX);
+                   http_endpoint_has(request, ENDPOINT_PUBLIC) ? PUBLIC_MAX : API_BODY_MAX);
 }
 
 /* Makes room for a body of len bytes. */
 static int make_room(struct http_request *request, size_t len)
 {
-    if (len > (http_katena_public(request) ? PUBLIC_MAX : API_BODY_MAX))
+    if (len > (http_endpoint_has(request, ENDPOINT_PUBLIC) ? PUBLIC_MAX : API_BODY_MAX))
         return too_large(request);
     if (len > SMALL && len > request->held[HTTP_POOL_BODIES] &&
         http_share_hold(request, HTTP_POOL_BODIES, len))

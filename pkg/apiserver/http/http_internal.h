@@ -19,8 +19,7 @@
  *     resource/http_list.c, resource/http_watch.c, proxy/http_logs.c, proxy/http_upgrade.c
  *     paths/http_paths.c        non-resource paths: health, version, discovery, OpenAPI, metrics
  *     paths/http_chain.c        katena chain, for remote clients
- *     paths/http_katena.c       joining, the nodes of the cluster, the status of a transaction
- *     paths/http_dashboard.c    the dashboard, with http_dashboard_session.c and http_dashboard_watch.c
+ *     http_extension.c          calls the endpoints below /katena/v1: those of paths/, and of extensions
  *     paths/http_usage.c        resource metrics of nodes and pods, through http_work.c
  *     proxy/http_relay.c        responses of other servers; http_proxy.c finds them for the proxy subresource
  *
@@ -44,6 +43,7 @@
 #include "base/rand.h"
 #include "base/fair_share.h"
 #include "context/fair_queue.h"
+#include "http/extension.h"
 #include "http/http_send.h"
 #include "http/paths/metrics.h"
 #include "http/resource/query.h"
@@ -122,6 +122,8 @@ struct http_request {
     char path_verb[16]; /* the method in small letters */
     int64_t started_us;
     struct route route;
+    const struct api_endpoint *endpoint; /* NULL: it has another route */
+    void *endpoint_state;
     struct query query;
     const struct kind_set *kinds; /* see http_kinds */
     const struct schema_kind *kind;
@@ -212,7 +214,6 @@ struct api_http {
     struct http_fairness *fairness;
     struct sessions *sessions; /* of the page */
     struct session_replicator *session_replicator;
-    struct partition_log *cuts;
     void (*on_aside)(
         void *arg); /* tests: called before what costs much is computed, on the thread that does it */
     void *on_aside_arg;
@@ -276,6 +277,8 @@ enum MHD_Result http_reply(struct http_request *request, int status, const char 
 enum MHD_Result http_reply_object(struct http_request *request, int status, struct buf *text);
 /* A Status made of request->err. */
 enum MHD_Result http_reply_err(struct http_request *request);
+enum MHD_Result http_reply_not_found(struct http_request *request);
+int http_refuse_method(struct err *err); /* returns ERR_METHOD */
 /* What a client may keep, and ask for again by its tag: 304 when it has it already. */
 enum MHD_Result http_reply_tagged(struct http_request *request, const char *content_type, const char *tag,
                                   struct buf *body);
@@ -381,14 +384,36 @@ enum MHD_Result http_chain_run(struct http_request *request);
 enum MHD_Result http_chain_resume(struct http_request *request);
 void http_chain_free(struct http_chain *chain);
 
-/* ---- http_katena.c ---- */
+/* ---- http_extension.c ---- */
 
-bool http_katena_handles(const struct http_request *request);
-/* Those that need no authentication: what they give away is public, or guarded by a token in the body. */
-bool http_katena_public(const struct http_request *request);
-enum MHD_Result http_katena_run(struct http_request *request);
-/* Again, after it waited for finality. */
-enum MHD_Result http_katena_resume(struct http_request *request);
+/* Of paths/http_NAME.c. */
+extern const struct api_endpoint http_admin_endpoints[], http_backups_endpoints[], http_images_endpoints[],
+    http_join_endpoints[], http_locks_endpoints[], http_session_endpoints[], http_trash_endpoints[],
+    http_volumes_endpoints[];
+
+/* Sets request->endpoint, or else turns ROUTE_ENDPOINT into ROUTE_NONE. */
+void http_endpoint_find(struct http_request *request);
+bool http_endpoint_has(const struct http_request *request, unsigned any_of_flags);
+enum MHD_Result http_endpoint_run(struct http_request *request);
+enum MHD_Result http_endpoint_resume(struct http_request *request);
+void http_extensions_metrics(struct api_server *server, bool costly, struct buf *out);
+const struct api_file *http_extensions_file(const struct api_server *server, const char *name); /* or NULL */
+
+/* ---- http_tx.c, http_files.c, http_watches.c ---- */
+
+enum MHD_Result http_tx_run(struct http_request *request);
+enum MHD_Result http_tx_reply(struct http_request *request); /* after it waited for finality */
+enum MHD_Result http_files_run(struct http_request *request);
+enum MHD_Result http_watches_run(struct http_request *request);
+enum MHD_Result http_watches_reply(struct http_request *request);
+void http_watches_free(struct http_watches *watches); /* NULL is fine */
+
+/* ---- http_sessions.c ---- */
+
+/* The token of a request, the caller's; NULL: it has none. */
+char *http_bearer_token(struct http_request *request);
+/* api_authn_bearer, which also knows the secrets of sessions/sessions.h. Fills request->own. */
+int http_bearer_identify(struct http_request *request, const char *token, struct err *err);
 
 /* ---- http_work.c ---- */
 
@@ -397,7 +422,6 @@ enum MHD_Result http_katena_resume(struct http_request *request);
 struct http_work {
     struct http_request *request;
     int (*fn)(struct http_work *work);
-    int status;       /* 200 unless fn sets it */
     const char *type; /* of the body, static; JSON unless fn sets it */
     struct buf body;
 };
@@ -411,7 +435,7 @@ void http_work_free(struct http_work *work);
 bool http_usage_handles(const struct http_request *request);
 enum MHD_Result http_usage_run(struct http_request *request);
 /* What this node and its pods use, for the other nodes. */
-int http_usage_own(struct http_work *work);
+int http_usage_own(struct api_exchange *x);
 
 /* ---- http_final.c ---- */
 

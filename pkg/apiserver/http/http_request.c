@@ -6,7 +6,6 @@
  * before the first byte of a body is buffered (http_body.c).
  */
 #include "http/http_internal.h"
-#include "http/paths/http_history.h"
 #include "http/paths/http_kubelet.h"
 
 #include "base/clock.h"
@@ -20,9 +19,6 @@
 #include "http/http_fairness.h"
 #include "http/http_grant.h"
 #include "http/http_share.h"
-#include "http/paths/http_dashboard.h"
-#include "http/paths/http_undo.h"
-#include "http/paths/http_links.h"
 #include "http/paths/http_peer_rpc.h"
 #include "http/proxy/http_agent.h"
 #include "http/proxy/http_aggregate.h"
@@ -142,7 +138,7 @@ static const struct api_identity *certificate_identity(struct http_request *requ
 static bool anonymous_may_ask(const struct http_request *request)
 {
     return request->route.what == ROUTE_HEALTH || request->route.what == ROUTE_VERSION ||
-           request->route.what == ROUTE_PAGE || http_katena_public(request);
+           request->route.what == ROUTE_PAGE || http_endpoint_has(request, ENDPOINT_PUBLIC);
 }
 
 /* A certificate that names nobody is no better than a token that does. */
@@ -150,7 +146,7 @@ static bool shows_bad_certificate(struct http_request *request)
 {
     const union MHD_ConnectionInfo *info =
         MHD_get_connection_info(request->mhd, MHD_CONNECTION_INFO_GNUTLS_SESSION);
-    return info && authn_shows_certificate(info->tls_session) && !http_katena_public(request);
+    return info && authn_shows_certificate(info->tls_session) && !http_endpoint_has(request, ENDPOINT_PUBLIC);
 }
 
 int http_check_keys(struct http_request *request)
@@ -342,12 +338,10 @@ static int prepare(struct http_request *request)
     http_aggregate_find(request);
     if (request->route.what == ROUTE_RESOURCE)
         return request->elsewhere ? http_aggregate_prepare(request) : http_resource_prepare(request);
-    if (request->route.what == ROUTE_LOCKS) /* RBAC on the objects decides what it lists */
+    if (request->route.what == ROUTE_PAGE || request->route.what == ROUTE_WATCHES ||
+        http_endpoint_has(request, ENDPOINT_PUBLIC | ENDPOINT_ANY_USER))
         return 0;
-    if (http_katena_public(request) || http_dashboard_handles(request) || request->route.what == ROUTE_UNDO)
-        return 0;
-    return http_history_authorizes(request) || request->route.what == ROUTE_BILLING ? 0
-                                                                                    : authorize_path(request);
+    return authorize_path(request);
 }
 
 /* JSON is laid out for whoever asks for it, and for the programs that people read it in. */
@@ -380,6 +374,7 @@ static struct http_request *request_new(struct api_http *http, struct MHD_Connec
     atomic_fetch_add(&http->active, 1);
     atomic_init(&request->meeting, HTTP_RUNNING);
     route_parse(&request->route, request->connection->to_kubelet ? NO_ROUTE : url);
+    http_endpoint_find(request);
     query_init(&request->query);
     read_pretty(request);
     request->represent.include_object = "Metadata";
@@ -414,14 +409,14 @@ static enum MHD_Result run(struct http_request *request)
         return http_peer_rpc_run(request);
     if (request->route.what == ROUTE_AGENT)
         return http_agent_connect(request);
-    if (request->route.what == ROUTE_LINK || request->route.what == ROUTE_LINKS)
-        return http_links_run(request);
-    if (request->route.what == ROUTE_UNDO)
-        return http_undo_run(request);
-    if (http_katena_handles(request))
-        return http_katena_run(request);
-    if (http_dashboard_handles(request))
-        return http_dashboard_run(request);
+    if (request->route.what == ROUTE_ENDPOINT)
+        return http_endpoint_run(request);
+    if (request->route.what == ROUTE_TX)
+        return http_tx_run(request);
+    if (request->route.what == ROUTE_PAGE)
+        return http_files_run(request);
+    if (request->route.what == ROUTE_WATCHES)
+        return http_watches_run(request);
     if (http_kubelet_subresource(request))
         return http_kubelet_run(request);
     return http_paths_run(request);
@@ -436,6 +431,21 @@ static enum MHD_Result run_in_turn(struct http_request *request)
     if (!request->in_ledger)
         http_turn_leave(request);
     return result;
+}
+
+static enum MHD_Result resume(struct http_request *request)
+{
+    if (request->route.what == ROUTE_RESOURCE)
+        return http_resource_resume(request);
+    if (request->work)
+        return http_work_resume(request);
+    if (request->endpoint)
+        return http_endpoint_resume(request);
+    if (request->route.what == ROUTE_TX)
+        return http_tx_reply(request);
+    if (request->watches)
+        return http_watches_reply(request);
+    return request->chain ? http_chain_resume(request) : http_resource_resume(request);
 }
 
 enum MHD_Result http_access(void *cls, struct MHD_Connection *mhd, const char *url, const char *method,
@@ -461,17 +471,7 @@ enum MHD_Result http_access(void *cls, struct MHD_Connection *mhd, const char *u
         return MHD_NO;
     if (request->relay)
         return http_relay_resume(request);
-    if (atomic_load(&request->meeting) == HTTP_DONE && http_dashboard_handles(request))
-        return http_dashboard_resume(request);
-    if (atomic_load(&request->meeting) == HTTP_DONE && request->route.what == ROUTE_UNDO)
-        return http_undo_resume(request);
-    if (request->work && atomic_load(&request->meeting) == HTTP_DONE && request->route.what != ROUTE_RESOURCE)
-        return http_work_resume(request);
-    if (atomic_load(&request->meeting) == HTTP_DONE && http_katena_handles(request))
-        return http_katena_resume(request);
-    if (atomic_load(&request->meeting) == HTTP_DONE)
-        return request->chain ? http_chain_resume(request) : http_resource_resume(request);
-    return run_in_turn(request);
+    return atomic_load(&request->meeting) == HTTP_DONE ? resume(request) : run_in_turn(request);
 }
 
 void http_completed(void *cls, struct MHD_Connection *mhd, void **request_cls,

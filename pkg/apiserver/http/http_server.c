@@ -5,8 +5,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "context/profile.h"
-#include "dashboard/partition_log.h"
-#include "dashboard/session_replicator.h"
+#include "sessions/session_replicator.h"
 #include "http/http.h"
 #include "http/http_fairness.h"
 #include "http/http_grant.h"
@@ -273,7 +272,6 @@ static void http_free(struct api_http *http)
     session_replicator_stop(http->session_replicator);
     sessions_free(http->sessions);
     metrics_free(&http->metrics);
-    partition_log_stop(http->cuts);
     pthread_mutex_destroy(&http->kubelet_lock);
     pthread_mutex_destroy(&http->lock);
     free(http);
@@ -295,7 +293,6 @@ int api_http_start(struct api_server *server, struct err *err)
     http->sessions = sessions_new();
     http->session_replicator = session_replicator_start(server, http->sessions);
     metrics_init(&http->metrics);
-    http->cuts = partition_log_start(server);
     int code = 0;
     if (server->listen_fd)
         http->listen_fd = server->listen_fd;

@@ -22,8 +22,7 @@ enum MHD_Result http_work_run(struct http_request *request, int (*fn)(struct htt
     if (http_share_hold(request, HTTP_POOL_WORKERS, 1))
         return http_reply_err(request);
     struct http_work *work = mem_zalloc(sizeof(*work));
-    *work =
-        (struct http_work){.request = request, .fn = fn, .status = MHD_HTTP_OK, .type = "application/json"};
+    *work = (struct http_work){.request = request, .fn = fn, .type = "application/json"};
     request->work = work;
     http_holds_port(request, true);
     if (thread_start(NULL, THREAD("http-work"), work_main, work, &request->err))
@@ -36,7 +35,7 @@ enum MHD_Result http_work_resume(struct http_request *request)
     struct http_work *work = request->work;
     if (request->err.code)
         return http_reply_err(request);
-    return http_reply(request, work->status, work->type, &work->body);
+    return http_reply(request, MHD_HTTP_OK, work->type, &work->body);
 }
 
 void http_work_free(struct http_work *work)

@@ -74,46 +74,24 @@ static void parse_openapi(struct route *out, const struct parts *parts)
     }
 }
 
-/* /katena/v1/WHAT, and for some /katena/v1/WHAT/NAME. */
 static void parse_katena(struct route *out, const struct parts *parts)
 {
     static const struct {
-        const char *word;
+        const char *word, *name; /* NULL: any */
         enum route_what what;
-        size_t parts_max;
-    } known[] = {{"chain", ROUTE_CHAIN, 4},
-                 {"billing", ROUTE_BILLING, 4},
-                 {"agent", ROUTE_AGENT, 4},
-                 {"ca", ROUTE_CA, 3},
-                 {"join", ROUTE_JOIN, 4},
-                 {"link", ROUTE_LINK, 3},
-                 {"links", ROUTE_LINKS, 4},
-                 {"locks", ROUTE_LOCKS, 3},
-                 {"status", ROUTE_STATUS, 3},
-                 {"nodes", ROUTE_NODES, 4},
-                 {"tx", ROUTE_TX, 4},
-                 {"usage", ROUTE_USAGE, 3},
-                 {"upgrade", ROUTE_UPGRADE, 3},
-                 {"committee", ROUTE_COMMITTEE, 3},
-                 {"partition", ROUTE_PARTITION, 3},
-                 {"backups", ROUTE_BACKUPS, 4},
-                 {"volumes", ROUTE_VOLUMES, 4},
-                 {"ui", ROUTE_PAGE_VIEW, 4},
-                 {"neighbours", ROUTE_NEIGHBOURS, 4},
-                 {"images", ROUTE_IMAGES, 4},
-                 {"undo", ROUTE_UNDO, 4},
-                 {"trash", ROUTE_TRASH, 3},
-                 {"revocations", ROUTE_REVOCATIONS, 3},
-                 {"voidings", ROUTE_VOIDINGS, 3},
-                 {"podranges", ROUTE_POD_RANGES, 3},
-                 {"exposure", ROUTE_EXPOSURE, 4},
-                 {"history", ROUTE_HISTORY, 4}};
-    for (size_t i = 0; i < sizeof(known) / sizeof(*known); i++)
-        if (parts->count >= 3 && parts->count <= known[i].parts_max && strcmp(part_at(parts, 1), "v1") == 0 &&
-            strcmp(part_at(parts, 2), known[i].word) == 0) {
-            out->what = known[i].what;
-            out->name = part_at(parts, 3);
-        }
+    } own[] = {{"chain", NULL, ROUTE_CHAIN},
+               {"agent", NULL, ROUTE_AGENT},
+               {"tx", NULL, ROUTE_TX},
+               {"neighbours", NULL, ROUTE_NEIGHBOURS},
+               {"ui", "watch", ROUTE_WATCHES}};
+    if (parts->count < 3 || parts->count > 4 || strcmp(part_at(parts, 1), "v1") != 0)
+        return;
+    out->what = ROUTE_ENDPOINT;
+    out->word = part_at(parts, 2);
+    out->name = part_at(parts, 3);
+    for (size_t i = 0; i < sizeof(own) / sizeof(*own); i++)
+        if (!strcmp(out->word, own[i].word) && !strcmp(out->name, own[i].name ?: out->name))
+            out->what = own[i].what;
 }
 
 static void parse_other(struct route *out, const struct parts *parts)
@@ -161,6 +139,7 @@ void route_parse(struct route *out, const char *path)
         .namespace = "",
         .name = "",
         .subresource = "",
+        .word = "",
         .check = "",
         .storage = mem_strdup(path),
     };

@@ -25,33 +25,12 @@ enum route_what {
     ROUTE_JWKS,             /* /openid/v1/jwks */
     ROUTE_OPENID,           /* /.well-known/openid-configuration */
     ROUTE_PAGE,             /* /ui, /ui/FILE (its name) */
-    ROUTE_UNDO,             /* /katena/v1/undo/NAME */
-    ROUTE_PAGE_VIEW,        /* /katena/v1/ui/NAME */
     ROUTE_CHAIN,            /* /katena/v1/chain, /katena/v1/chain/SUBCOMMAND (its name) */
-    ROUTE_HISTORY,          /* /katena/v1/history/NAME */
-    ROUTE_LOCKS,            /* /katena/v1/locks */
-    ROUTE_BILLING,          /* /katena/v1/billing/NAME */
-    ROUTE_CA,               /* /katena/v1/ca */
-    ROUTE_JOIN,             /* /katena/v1/join */
-    ROUTE_LINK,             /* /katena/v1/link */
-    ROUTE_LINKS,            /* /katena/v1/links/NAME */
-    ROUTE_STATUS,           /* /katena/v1/status */
-    ROUTE_NODES,            /* /katena/v1/nodes, /katena/v1/nodes/NAME */
     ROUTE_AGENT,            /* /katena/v1/agent/connect */
     ROUTE_NEIGHBOURS,       /* /katena/v1/neighbours/SERVICE (its name) */
-    ROUTE_USAGE,            /* /katena/v1/usage */
-    ROUTE_COMMITTEE,        /* /katena/v1/committee */
-    ROUTE_PARTITION,        /* /katena/v1/partition */
-    ROUTE_BACKUPS,          /* /katena/v1/backups, /katena/v1/backups/NODE */
-    ROUTE_VOLUMES,          /* /katena/v1/volumes/NAME */
-    ROUTE_TRASH,            /* /katena/v1/trash */
-    ROUTE_VOIDINGS,         /* /katena/v1/voidings */
-    ROUTE_REVOCATIONS,      /* /katena/v1/revocations */
-    ROUTE_POD_RANGES,       /* /katena/v1/podranges */
-    ROUTE_EXPOSURE,         /* /katena/v1/exposure/NODE */
-    ROUTE_IMAGES,           /* /katena/v1/images, /katena/v1/images/NODE */
-    ROUTE_UPGRADE,          /* /katena/v1/upgrade */
     ROUTE_TX,               /* /katena/v1/tx, /katena/v1/tx/ID (its name) */
+    ROUTE_WATCHES,          /* /katena/v1/ui/watch */
+    ROUTE_ENDPOINT,         /* any other /katena/v1/WORD[/NAME]: extension.h */
 };
 
 struct route {
@@ -62,6 +41,7 @@ struct route {
     const char *namespace;
     const char *name;
     const char *subresource;
+    const char *word;  /* behind /katena/v1 */
     const char *check; /* of ROUTE_HEALTH: the one check asked for */
     bool watch;        /* the old form, /api/v1/watch/… */
     bool deep;         /* more path behind the subresource: for proxies only */

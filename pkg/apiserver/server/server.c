@@ -11,14 +11,11 @@
 #include "cluster/replay_request.h"
 #include "codec/metered.h"
 #include "context/partition_state.h"
-#include "diagnosis/diagnosis.h"
-#include "history/peers.h"
 #include "http/http.h"
 #include "http/paths/http_peer_rpc.h"
 #include "http/proxy/kubelet_gate.h"
 #include "https/pool.h"
 #include "ledger/metered.h"
-#include "links/links.h"
 #include "peer/meter.h"
 #include "peer/overlay.h"
 #include "peer/pause.h"
@@ -34,9 +31,7 @@
 static void server_free(struct api_server *server)
 {
     audit_close(server->audit);
-    links_free(server->links);
     agents_free(server->agents);
-    history_peers_stop(server);
     replay_requests_stop(server);
     agent_confirm_stop(server);
     key_rotation_stop(server);
@@ -98,13 +93,12 @@ int api_server_start(struct api_server **out, const struct api_options *options,
     server->listen_fd = options->listen_fd;
     server->watch_lost = options->watch_lost;
     server->components = options->components;
+    server->extensions = options->extensions;
     server->node_arg = options->arg;
     server->kubelet = kubelet_gate_new(options->kubelet_comes);
     pthread_rwlock_init(&server->peers_lock, NULL);
     replay_requests_start(server);
     agent_confirm_start(server);
-    history_peers_start(server);
-    server->links = links_new(server);
     server->agents = agents_new(server, http_peer_rpc_dial_server);
 
     int code = api_bearers_start(server, &options->authn, err);
@@ -114,18 +108,19 @@ int api_server_start(struct api_server **out, const struct api_options *options,
         code = key_rotation_start(server, err);
     if (!code)
         code = api_verbs_start(server, err);
-    if (!code && options->aggregates)
-        aggregator_start(server);
-    if (!code && server->port > 0) {
-        code = api_http_start(server, err);
-        if (code)
-            api_verbs_stop(server);
-    }
     if (code) {
         server_free(server);
         return code;
     }
-    diagnosis_service_start(server);
+    if (options->aggregates)
+        aggregator_start(server);
+    api_extensions_start(server);
+    if (server->port > 0 && (code = api_http_start(server, err))) {
+        api_extensions_stop(server);
+        api_verbs_stop(server);
+        server_free(server);
+        return code;
+    }
     *out = server;
     return 0;
 }
@@ -137,7 +132,7 @@ void api_server_stop(struct api_server *server)
     api_verbs_quiesce(server);
     if (server->http)
         api_http_stop(server);
-    diagnosis_service_stop(server);
+    api_extensions_stop(server);
     api_verbs_stop(server);
     server_free(server);
 }
@@ -187,9 +182,9 @@ void api_server_set_kubelet(struct api_server *server, const struct api_kubelet_
     kubelet_gate_set(server->kubelet, ops, kubelet);
 }
 
-struct peer_rpc *api_server_peer_rpc(struct api_server *server)
+struct agents *api_server_agents(struct api_server *server)
 {
-    return server->neighbours;
+    return server->agents;
 }
 
 json_t *api_server_directions(struct api_server *server, const json_t *names)

@@ -22,6 +22,7 @@ struct api_options {
     const char *dns_address; /* of the Service kube-dns, which is made when it is missing; NULL: it is not */
     const char *advertise_address;
     int listen_fd; /* what api_server_hand_over gave, which becomes the server's; 0: none */
+    const struct api_extension *const *extensions; /* http/extension.h; up to NULL. May be NULL. */
     struct authn_options authn;
     struct audit_options audit;
     struct toleration_options tolerations; /* valid ones */
@@ -73,10 +74,8 @@ void api_server_on_metrics(struct api_server *server, api_metrics_fn fn, void *a
 struct peers;
 void api_server_set_peers(struct api_server *server, struct peers *peers);
 
-/* The way to other nodes (blob/peer_rpc.h). It lives as long as the server, and api_server_end_waits
- * interrupts it. */
-struct peer_rpc *api_server_peer_rpc(struct api_server *server);
-/* The same for another process: see http_peer_rpc_directions. */
+struct agents *api_server_agents(struct api_server *server); /* agents/agents.h */
+/* How another process reaches these nodes: see http_peer_rpc_directions. */
 struct json_t *api_server_directions(struct api_server *server, const struct json_t *names);
 
 /* The kinds that are served: whoever makes others publishes a set here (kinds_publish). */

@@ -61,7 +61,7 @@ static bool all_are_well(json_t *counts)
 static json_t *find_problems(struct alerts *alerts)
 {
     struct ledger_state state;
-    ledger_state(alerts->server->ledger, &state);
+    ledger_state(api_ledger(alerts->server), &state);
     if (memcmp(alerts->head, state.head_hash, TX_ID_SIZE) != 0 ||
         clock_mono_us() - alerts->judged_us > (alerts->starting ? STARTING_AGING_US : AGING_US)) {
         json_auto_t *counts = json_object();
@@ -148,7 +148,7 @@ static int64_t pass(void *arg)
         return alerts->look_us;
     json_auto_t *found = find_problems(alerts), *members = find_members(alerts), *told = read_told(alerts);
     const struct alert_facts facts = {
-        alerts->server->node_name, members, found, told, alerts->options.after_us, clock_mono_us(),
+        api_node_name(alerts->server), members, found, told, alerts->options.after_us, clock_mono_us(),
         alerts->options.ignored};
     json_auto_t *plan = told ? alert_plan(&facts, alerts->since) : NULL;
     json_t *due = json_object_get(plan, "alerts");
@@ -187,7 +187,7 @@ struct alerts *alerts_start(struct api_server *server, const struct alert_option
     alerts->limit_us = MAX(MIN(5 * after_us, LIMIT_MAX_US), LIMIT_MIN_US);
     alerts->deadline = deadline_new(ALERT_TASK, NULL, NULL, NULL);
     deadline_set(alerts->deadline, clock_mono_us() + alerts->limit_us);
-    alerts->outbox = outbox_start(&alerts->options, server->node_name, alerts->look_us, alerts->limit_us);
+    alerts->outbox = outbox_start(&alerts->options, api_node_name(server), alerts->look_us, alerts->limit_us);
     worker_init(&alerts->worker, pass, alerts);
     worker_start(&alerts->worker, "alerts");
     return alerts;

@@ -448,7 +448,7 @@ static void copy_setup(struct backup *b, const struct backup_setup *setup)
 {
     b->setup = *setup;
     b->options = *setup->options;
-    b->options.limited_by = setup->server ? setup->server->neighbours : NULL;
+    b->options.limited_by = setup->server ? api_peer_rpc(setup->server) : NULL;
     b->setup.options = &b->options;
     b->setup.data_dir = b->data_dir = mem_strdup(setup->data_dir);
     b->setup.node_name = b->node_name = mem_strdup(setup->node_name);

@@ -41,11 +41,11 @@ int backup_key_check(const struct backup_setup *setup, struct err *err)
     struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(setup->ledger));
     uint32_t declared = rotation_compromised(ops, snapshot, ledger_chain_id(setup->ledger));
     ops->snapshot_end(snapshot);
-    uint32_t installed = pki_compromised_generation(setup->server->pki);
+    uint32_t installed = pki_compromised_generation(api_pki(setup->server));
     if (!declared && !installed)
         return 0;
     uint8_t mac[MAC_SIZE];
-    make_mac(mac, setup->options->key_bytes, pki_seal_key(setup->server->pki));
+    make_mac(mac, setup->options->key_bytes, pki_seal_key(api_pki(setup->server)));
     if (declared <= installed && !memcmp(mac, setup->options->key_bytes + RANDOM_SIZE, MAC_SIZE))
         return 0;
     return err_set(err, ERR_FORBIDDEN,

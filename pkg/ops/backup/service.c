@@ -130,7 +130,7 @@ struct backup_service *backup_service_start(const struct backup_setup *setup, st
     *s = (struct backup_service){
         .setup = *setup, .backup = backup, .has_volumes = has_volumes, .storage_path = storage_path};
     keyed_mutex_init(&s->claims);
-    peer_rpc_serve(setup->server->neighbours, BACKUPS_SERVICE, serve, s);
+    peer_rpc_serve(api_peer_rpc(setup->server), BACKUPS_SERVICE, serve, s);
     return s;
 }
 
@@ -139,7 +139,7 @@ void backup_service_stop(struct backup_service *s)
     if (!s)
         return;
     s->stopping = true;
-    peer_rpc_withdraw(s->setup.server->neighbours, BACKUPS_SERVICE);
+    peer_rpc_withdraw(api_peer_rpc(s->setup.server), BACKUPS_SERVICE);
     keyed_mutex_destroy(&s->claims);
     free(s);
 }

@@ -7,6 +7,7 @@
 #include "context/profile.h"
 #include "controller/selection.h"
 #include "envtest/controllers.h"
+#include "features/features.h"
 #include "pki/csr.h"
 #include "scheduler/scheduler.h"
 
@@ -49,6 +50,7 @@ static int start_api(struct control_plane *plane, struct err *err)
     options.data_dir = plane->data_dir;
     options.node_name = NODE_NAME;
     options.aggregates = true;
+    options.extensions = api_features;
     return api_server_start(&plane->api, &options, err);
 }
 

@@ -69,7 +69,7 @@ static bool newer_copy_exists(const struct kept_pass *p, const json_t *note)
     return false;
 }
 
-/* For the alert (pkg/apiserver/health). path: NULL when nothing is left to do. */
+/* For the alert (pkg/feature/health). path: NULL when nothing is left to do. */
 static int announce(struct kept_pass *p, const char *path, const char *consequence, struct err *err)
 {
     char now[TIMEFMT_MAX];

@@ -314,7 +314,7 @@ WRAP(int, http_peer_rpc_dial, void *server, const char *name, const char *servic
         return err_set(err, ERR_UNAVAILABLE, "node %s cannot be reached", name);
     }
     struct host *own = fiber_move_to(&to->process);
-    int rc = peer_rpc_answer(api_server_peer_rpc(to->api), service, question, fd, err);
+    int rc = peer_rpc_answer(api_peer_rpc(to->api), service, question, fd, err);
     fiber_move_to(own);
     return rc;
 }

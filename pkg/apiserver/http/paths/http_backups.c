@@ -1,52 +1,53 @@
-/* See http_backups.h. */
-#include "http/paths/http_backups.h"
+/*
+ * GET  /katena/v1/backups       the state of each node's backup
+ * GET  /katena/v1/backups/NODE  what that node's backup contains, with ?at= and ?namespace=
+ * POST /katena/v1/backups/NODE  any request of backup/service.h; without NODE, to this node
+ */
+#include "http/http_internal.h"
 
 #include "cluster/backups.h"
 #include "codec/json.h"
 
 /* A backup has the Secrets and files of all tenants, past and present, so a role for all paths is not enough.
  */
-static int authorize(struct http_request *request)
+static int authorize(struct api_exchange *x)
 {
-    struct api_user user = api_identity_user(request->who);
-    const struct rbac_attributes everything = {
-        .verb = "*", .group = "*", .resource = "*", .subresource = "", .namespace = "", .name = ""};
-    if (api_authorize(request->http->server, &user, &everything, &request->err))
-        return err_wrap(&request->err, "only cluster administrators can use backups");
-    return 0;
+    return exchange_require(x, "*", "*", "*")
+               ? err_wrap(&x->err, "only cluster administrators can use backups")
+               : 0;
 }
 
-static int forward(struct http_work *work, const json_t *question)
+static int forward(struct api_exchange *x, const json_t *question)
 {
-    struct http_request *request = work->request;
-    struct api_server *server = request->http->server;
+    struct api_server *server = x->server;
     if (!json_is_object(question))
-        return err_set(&request->err, ERR_BAD_REQUEST, "the request must be a JSON object in UTF-8");
-    return backups_ask(server, *request->route.name ? request->route.name : server->node_name, question,
-                       &work->body, &request->err);
+        return err_set(&x->err, ERR_BAD_REQUEST, "the request must be a JSON object in UTF-8");
+    return backups_ask(server, *x->name ? x->name : server->node_name, question, x->out, &x->err);
 }
 
-int http_backups_get(struct http_work *work)
+static int backups_get(struct api_exchange *x)
 {
-    struct http_request *request = work->request;
-    if (authorize(request))
-        return request->err.code;
-    if (*request->route.name) {
+    if (authorize(x))
+        return x->err.code;
+    if (*x->name) {
         json_auto_t *question =
-            json_pack("{ss ss* ss*}", "action", "list", "at", http_argument(request, "at"), "namespace",
-                      http_argument(request, "namespace"));
-        return forward(work, question);
+            json_pack("{ss ss* ss*}", "action", "list", "at", exchange_argument(x, "at", NULL), "namespace",
+                      exchange_argument(x, "namespace", NULL));
+        return forward(x, question);
     }
-    json_auto_t *states = backups_states(request->http->server);
-    json_dump_buf(&work->body, states);
-    return 0;
+    return exchange_reply(x, backups_states(x->server));
 }
 
-int http_backups_post(struct http_work *work)
+static int backups_post(struct api_exchange *x)
 {
-    struct http_request *request = work->request;
-    if (authorize(request))
-        return request->err.code;
-    json_auto_t *question = json_parse_without_nul(buf_str(&request->body), request->body.len, NULL);
-    return forward(work, question);
+    if (authorize(x))
+        return x->err.code;
+    json_auto_t *question = exchange_json(x);
+    return forward(x, question);
 }
+
+const struct api_endpoint http_backups_endpoints[] = {
+    {"GET", "backups", NULL, backups_get, .flags = ENDPOINT_ON_THREAD},
+    {"POST", "backups", NULL, backups_post, .flags = ENDPOINT_ON_THREAD},
+    {0},
+};

@@ -1,5 +1,8 @@
-/* See http_images.h. */
-#include "http/paths/http_images.h"
+/*
+ * /katena/v1/images/NODE: the images of a node; without a name, of this one. GET lists them. POST passes its
+ * body on to the node's service (IMAGES_SERVICE of image/images.h).
+ */
+#include "http/http_internal.h"
 
 #include "blob/peer_rpc.h"
 #include "codec/json.h"
@@ -8,45 +11,40 @@
 #define LIST_PATIENCE_S 30
 #define CHANGE_PATIENCE_S (4 * 3600) /* gigabytes, onto an SD card */
 
-/* A role for all paths is not enough: it takes the right to do the same to all Nodes. */
-static int authorize(struct http_request *request, const char *verb)
+static int ask(struct api_exchange *x, const json_t *question, int patience_s)
 {
-    struct api_user user = api_identity_user(request->who);
-    const struct rbac_attributes nodes = {
-        .verb = verb, .group = "", .resource = "nodes", .subresource = "", .namespace = "", .name = ""};
-    return api_authorize(request->http->server, &user, &nodes, &request->err);
-}
-
-static int ask(struct http_work *work, const json_t *question, int patience_s)
-{
-    struct http_request *request = work->request;
-    struct api_server *server = request->http->server;
-    const char *node = *request->route.name ? request->route.name : server->node_name;
+    struct api_server *server = x->server;
+    const char *node = *x->name ? x->name : server->node_name;
     json_auto_t *answer = NULL;
     int rc = server->neighbours ? peer_rpc_ask_json(server->neighbours, node, SERVICE, question, patience_s,
-                                                    &answer, &request->err)
+                                                    &answer, &x->err)
                                 : ERR_METHOD;
     if (rc == ERR_METHOD)
-        return err_set(&request->err, ERR_NOT_ACCEPTABLE,
+        return err_set(&x->err, ERR_NOT_ACCEPTABLE,
                        "it is still starting, runs no pods, or runs an earlier release");
     if (!rc)
-        json_dump_buf(&work->body, answer);
+        json_dump_buf(x->out, answer);
     return rc;
 }
 
-int http_images_list(struct http_work *work)
+/* A role for all paths is not enough: it takes the right to do the same to all Nodes. */
+static int images_list(struct api_exchange *x)
 {
     json_auto_t *question = json_pack("{ss}", "action", "list");
-    return authorize(work->request, "list") ?: ask(work, question, LIST_PATIENCE_S);
+    return exchange_require(x, "list", "", "nodes") ?: ask(x, question, LIST_PATIENCE_S);
 }
 
-int http_images_change(struct http_work *work)
+static int images_change(struct api_exchange *x)
 {
-    struct http_request *request = work->request;
-    if (authorize(request, "delete"))
-        return request->err.code;
-    json_auto_t *question = json_parse_without_nul(buf_str(&request->body), request->body.len, NULL);
-    return json_is_object(question)
-               ? ask(work, question, CHANGE_PATIENCE_S)
-               : err_set(&request->err, ERR_BAD_REQUEST, "the body must be a JSON object");
+    if (exchange_require(x, "delete", "", "nodes"))
+        return x->err.code;
+    json_auto_t *question = exchange_json(x);
+    return json_is_object(question) ? ask(x, question, CHANGE_PATIENCE_S)
+                                    : err_set(&x->err, ERR_BAD_REQUEST, "the body must be a JSON object");
 }
+
+const struct api_endpoint http_images_endpoints[] = {
+    {"GET", "images", NULL, images_list, .flags = ENDPOINT_ON_THREAD},
+    {"POST", "images", NULL, images_change, .flags = ENDPOINT_ON_THREAD},
+    {0},
+};

@@ -1,16 +1,18 @@
-/* See http_locks.h. */
-#include "http/paths/http_locks.h"
+/*
+ * GET /katena/v1/locks: the locked objects, optionally by namespace and uid. Every user may ask, and sees
+ * those that they may list; with a uid, also one that they may get.
+ */
+#include "http/http_internal.h"
 
 #include "admission/kubelets.h"
 #include "base/hex.h"
 #include "codec/json.h"
 #include "lock/lock.h"
 
-static bool is_selected(struct http_request *request, const struct state_object *object)
+static bool is_selected(struct api_exchange *x, const struct state_object *object)
 {
-    const char *namespace = http_argument(request, "namespace"), *uid = http_argument(request, "uid");
+    const char *namespace = exchange_argument(x, "namespace", NULL), *uid = exchange_argument(x, "uid", NULL);
     const struct resource_key *key = &object->key;
-    const struct api_user user = api_identity_user(request->who);
     const struct rbac_attributes attributes = {.verb = uid ? "get" : "list",
                                                .group = key->group,
                                                .resource = key->resource,
@@ -19,13 +21,13 @@ static bool is_selected(struct http_request *request, const struct state_object 
                                                .name = key->name};
     struct err err;
     return (!namespace || !strcmp(namespace, key->namespace)) && (!uid || !strcmp(uid, object->uid)) &&
-           !api_authorize(request->http->server, &user, &attributes, &err) &&
-           !kubelet_authorize(request->http->server, &user, &attributes, NULL, &err);
+           !api_authorize(x->server, &x->user, &attributes, &err) &&
+           !kubelet_authorize(x->server, &x->user, &attributes, NULL, &err);
 }
 
-static int list_locks(struct http_work *work)
+static int list_locks(struct api_exchange *x)
 {
-    struct ledger *ledger = work->request->http->server->ledger;
+    struct ledger *ledger = x->server->ledger;
     const struct state_store_ops *ops = ledger_store_ops(ledger);
     struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(ledger));
     struct state_iter *iter = ops->iter_index(snapshot, LOCK_TERM, LOCK_TERM_VALUE);
@@ -34,7 +36,7 @@ static int list_locks(struct http_work *work)
     json_auto_t *list = json_pack("{ss s[]}", "chainID", chain, "items");
     for (struct state_object object; ops->iter_next(iter, &object);) {
         struct lock lock;
-        if (!lock_decode(&lock, object.lock, object.lock_len) || !is_selected(work->request, &object))
+        if (!lock_decode(&lock, object.lock, object.lock_len) || !is_selected(x, &object))
             continue;
         json_t *item = json_pack("{ss ss ss ss}", "group", object.key.group, "resource", object.key.resource,
                                  "namespace", object.key.namespace, "name", object.key.name);
@@ -43,11 +45,11 @@ static int list_locks(struct http_work *work)
     }
     ops->iter_end(iter);
     ops->snapshot_end(snapshot);
-    json_dump_buf(&work->body, list);
+    json_dump_buf(x->out, list);
     return 0;
 }
 
-enum MHD_Result http_locks_run(struct http_request *request)
-{
-    return http_work_run(request, list_locks);
-}
+const struct api_endpoint http_locks_endpoints[] = {
+    {"GET", "locks", "", list_locks, .flags = ENDPOINT_ON_THREAD | ENDPOINT_ANY_USER},
+    {0},
+};

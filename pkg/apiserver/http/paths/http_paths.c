@@ -10,11 +10,7 @@
 #include "cluster/nodes.h"
 #include "codec/json.h"
 #include "context/profile.h"
-#include "health/survey.h"
 #include "http/http_fairness.h"
-#include "http/paths/http_billing.h"
-#include "http/paths/http_history.h"
-#include "http/paths/http_locks.h"
 #include "http/paths/http_health.h"
 #include "http/proxy/http_aggregate.h"
 #include "http/resource/discovery.h"
@@ -32,12 +28,6 @@
 static enum MHD_Result reply_json(struct http_request *request, struct buf *body)
 {
     return http_reply(request, MHD_HTTP_OK, JSON_TYPE, body);
-}
-
-static enum MHD_Result reply_not_found(struct http_request *request)
-{
-    err_set(&request->err, ERR_NOT_FOUND, "the server could not find the requested resource");
-    return http_reply_err(request);
 }
 
 static enum MHD_Result reply_document(struct http_request *request, const char *type, struct buf *body)
@@ -103,7 +93,7 @@ static enum MHD_Result reply_discovery(struct http_request *request)
     if (old_form(request, &text))
         return http_reply_object(request, MHD_HTTP_OK, &text);
     buf_free(&text);
-    return reply_not_found(request);
+    return http_reply_not_found(request);
 }
 
 /* ---- version ---- */
@@ -179,7 +169,7 @@ static enum MHD_Result reply_openapi_v3(struct http_request *request)
         return http_reply_err(request);
     }
     if (!openapi_v3_has(http_kinds(request), request->route.group, request->route.version))
-        return reply_not_found(request);
+        return http_reply_not_found(request);
     request->lasting = names_current_hash(request);
     return reply_openapi(request, JSON_TYPE);
 }
@@ -250,12 +240,12 @@ static enum MHD_Result reply_openid(struct http_request *request)
 }
 
 /* Scrapers take this port for the kubelet's, because the Node names it. */
-static void make_metrics(struct http_request *request, struct buf *body)
+static void make_metrics(struct http_request *request, bool costly, struct buf *body)
 {
     struct api_http *http = request->http;
     metrics_write(http, body);
     nodes_metrics(http->server, body);
-    survey_node_metrics(http->server, body);
+    http_extensions_metrics(http->server, costly, body);
     http_fairness_metrics(http, body);
     aggregator_metrics(http->server, body);
     http_kubelet_put_metrics(http->server, body);
@@ -265,15 +255,14 @@ static void make_metrics(struct http_request *request, struct buf *body)
 static void make_metrics_with_problems(struct http_request *request, struct buf *body)
 {
     request_classes_put(&request->http->metrics.classes, body);
-    make_metrics(request, body);
-    survey_problem_metrics(request->http->server, body);
+    make_metrics(request, true, body);
 }
 
 static int work_on_metrics(struct http_work *work)
 {
     work->type = HTTP_METRICS_TYPE;
     request_metrics_put(work->request->http->metrics.requests, &work->body);
-    make_metrics(work->request, &work->body);
+    make_metrics(work->request, false, &work->body);
     return 0;
 }
 
@@ -289,9 +278,9 @@ enum MHD_Result http_paths_run(struct http_request *request)
 {
     struct buf body = BUF_INIT;
     if (request->route.what == ROUTE_NONE)
-        return reply_not_found(request);
+        return http_reply_not_found(request);
     if (strcmp(request->method, "GET") != 0 && strcmp(request->method, "HEAD") != 0) {
-        err_set(&request->err, ERR_METHOD, "the server does not allow this method on the requested resource");
+        http_refuse_method(&request->err);
         return http_reply_err(request);
     }
     if (query_put(&request->query, "timeout", http_argument(request, "timeout") ?: "", &request->err))
@@ -322,12 +311,6 @@ enum MHD_Result http_paths_run(struct http_request *request)
         return http_reply(request, MHD_HTTP_OK, "application/jwk-set+json", &body);
     case ROUTE_OPENID:
         return reply_openid(request);
-    case ROUTE_LOCKS:
-        return http_locks_run(request);
-    case ROUTE_BILLING:
-        return http_billing_run(request);
-    case ROUTE_HISTORY:
-        return http_history_run(request);
     case ROUTE_CHAIN:
         return http_chain_run(request);
     default:

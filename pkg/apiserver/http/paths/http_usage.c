@@ -184,13 +184,10 @@ static int find_usage(struct http_work *work)
     return rc;
 }
 
-int http_usage_own(struct http_work *work)
+int http_usage_own(struct api_exchange *x)
 {
-    json_auto_t *usage = NULL;
-    int rc = own_usage(work->request->http->server, &usage, &work->request->err);
-    if (!rc)
-        json_dump_buf(&work->body, usage);
-    return rc;
+    json_t *usage = NULL;
+    return own_usage(x->server, &usage, &x->err) ?: exchange_reply(x, usage);
 }
 
 int api_http_metrics(struct api_server *server, const char *path, json_t **out, struct err *err)

@@ -1,5 +1,9 @@
-/* See http_volumes.h. */
-#include "http/paths/http_volumes.h"
+/*
+ * GET /katena/v1/volumes/NAME: the files in which a retained volume differs from its claim's
+ * (replication/diff.h). ?node= names the node that compares them; the default is this node. With ?probe=true
+ * no file is read, and it fails only if a node cannot take part.
+ */
+#include "http/http_internal.h"
 
 #include "blob/peer_rpc.h"
 #include "codec/json.h"
@@ -8,32 +12,27 @@
 #define PATIENCE_S 120
 
 /* A role for all paths is not to show what volumes hold: it takes the right to mount any of them. */
-static int authorize(struct http_request *request)
+static int volumes_diff(struct api_exchange *x)
 {
-    struct api_user user = api_identity_user(request->who);
-    const struct rbac_attributes mounts = {
-        .verb = "create", .group = "", .resource = "pods", .subresource = "", .namespace = "", .name = ""};
-    return api_authorize(request->http->server, &user, &mounts, &request->err);
-}
-
-int http_volumes_diff(struct http_work *work)
-{
-    struct http_request *request = work->request;
-    struct api_server *server = request->http->server;
-    const char *node = http_argument(request, "node") ?: server->node_name;
-    bool probe = !strcmp(http_argument(request, "probe") ?: "", "true");
-    json_auto_t *question = json_pack("{ss sb}", "volume", request->route.name, "probe", probe),
-                *answer = NULL;
-    if (authorize(request))
-        return request->err.code;
-    if (!question || !*request->route.name || !server->neighbours)
-        return err_set(&request->err, ERR_NOT_FOUND, "there is no such volume");
+    struct api_server *server = x->server;
+    const char *node = exchange_argument(x, "node", server->node_name);
+    bool probe = !strcmp(exchange_argument(x, "probe", ""), "true");
+    json_auto_t *question = json_pack("{ss sb}", "volume", x->name, "probe", probe), *answer = NULL;
+    if (exchange_require(x, "create", "", "pods"))
+        return x->err.code;
+    if (!question || !*x->name || !server->neighbours)
+        return err_set(&x->err, ERR_NOT_FOUND, "there is no such volume");
     int rc = peer_rpc_ask_json(server->neighbours, node, STORAGE_DIFF_SERVICE, question, PATIENCE_S, &answer,
-                               &request->err);
+                               &x->err);
     if (rc == ERR_METHOD)
-        return err_set(&request->err, ERR_BAD_REQUEST,
-                       "node %s runs an earlier release, or has storage disabled", node);
+        return err_set(&x->err, ERR_BAD_REQUEST, "node %s runs an earlier release, or has storage disabled",
+                       node);
     if (!rc)
-        json_dump_buf(&work->body, answer);
+        json_dump_buf(x->out, answer);
     return rc;
 }
+
+const struct api_endpoint http_volumes_endpoints[] = {
+    {"GET", "volumes", NULL, volumes_diff, .flags = ENDPOINT_ON_THREAD},
+    {0},
+};

@@ -67,14 +67,14 @@ static void test_other_paths(void **state)
     check("/openid/v1/jwks", ROUTE_JWKS, "", "", "", "", "", "");
     check("/.well-known/openid-configuration", ROUTE_OPENID, "", "", "", "", "", "");
     check("/katena/v1/chain", ROUTE_CHAIN, "", "", "", "", "", "");
-    check("/katena/v1/history/diff", ROUTE_HISTORY, "", "", "", "", "diff", "");
+    check("/katena/v1/history/diff", ROUTE_ENDPOINT, "", "", "", "", "diff", "");
     check("/katena/v1/chain/log", ROUTE_CHAIN, "", "", "", "", "log", "");
-    check("/katena/v1/ca", ROUTE_CA, "", "", "", "", "", "");
-    check("/katena/v1/join", ROUTE_JOIN, "", "", "", "", "", "");
-    check("/katena/v1/join/exchange", ROUTE_JOIN, "", "", "", "", "exchange", "");
-    check("/katena/v1/status", ROUTE_STATUS, "", "", "", "", "", "");
-    check("/katena/v1/nodes", ROUTE_NODES, "", "", "", "", "", "");
-    check("/katena/v1/nodes/a", ROUTE_NODES, "", "", "", "", "a", "");
+    check("/katena/v1/ca", ROUTE_ENDPOINT, "", "", "", "", "", "");
+    check("/katena/v1/join", ROUTE_ENDPOINT, "", "", "", "", "", "");
+    check("/katena/v1/join/exchange", ROUTE_ENDPOINT, "", "", "", "", "exchange", "");
+    check("/katena/v1/status", ROUTE_ENDPOINT, "", "", "", "", "", "");
+    check("/katena/v1/nodes", ROUTE_ENDPOINT, "", "", "", "", "", "");
+    check("/katena/v1/nodes/a", ROUTE_ENDPOINT, "", "", "", "", "a", "");
     check("/katena/v1/tx/00ff", ROUTE_TX, "", "", "", "", "00ff", "");
     static const char *const nothing[] = {"/versions",
                                           "/katena/v1/join/exchange/x",

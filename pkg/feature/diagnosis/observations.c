@@ -1,0 +1,89 @@
+/* What this node observes, as {"node": …, "pods": {UID: …}} in the form of struct diagnosis_facts. */
+#include "diagnosis/gather_internal.h"
+
+#include "base/clock.h"
+#include "blob/peer_rpc.h"
+#include "codec/json.h"
+#include "diagnosis/core/baseline.h"
+#include "health/survey.h"
+#include "helpers/pod_inspection.h"
+#include "http/extension.h"
+#include "usage/usage.h"
+
+#define PATIENCE_S 2
+
+struct period {
+    struct usage_window window;
+    struct usage_result result;
+};
+
+static struct period fetch(struct api_server *server, enum usage_subject subject, int64_t span_s)
+{
+    const struct usage_query query = {.subject = subject,
+                                      .window = usage_window_last(span_s, clock_wall_us() / 1000000),
+                                      .node = api_node_name(server)};
+    return (struct period){query.window, usage_fetch(server, &query)};
+}
+
+static struct baseline_series series_of(const struct period *period, const char *uid,
+                                        enum usage_metric metric)
+{
+    for (size_t i = 0; i < period->result.count; i++)
+        if (!strcmp(period->result.series[i].uid, uid))
+            return (struct baseline_series){period->result.series[i].values[metric], period->window.points,
+                                            period->window.start_s, period->window.step_s};
+    return (struct baseline_series){0};
+}
+
+/* out: the node's observations, or those of the pods by uid. */
+static void add_usage(json_t *out, struct api_server *server, enum usage_subject subject)
+{
+    struct period hour = fetch(server, subject, USAGE_FINE_SPAN_S),
+                  day = fetch(server, subject, USAGE_COARSE_SPAN_S);
+    for (size_t i = 0; i < hour.result.count; i++) {
+        const char *uid = hour.result.series[i].uid;
+        json_t *observed = *uid ? json_object_ensure(out, uid) : out;
+        json_object_set_new(
+            observed, "cpu",
+            baseline_summarize(series_of(&hour, uid, USAGE_CPU), series_of(&day, uid, USAGE_CPU)));
+        json_object_set_new(
+            observed, "memory",
+            baseline_summarize(series_of(&hour, uid, USAGE_MEMORY), series_of(&day, uid, USAGE_MEMORY)));
+        if (*uid) {
+            json_set_int(observed, "written", baseline_total(series_of(&hour, uid, USAGE_DISK_WRITE)));
+        } else {
+            json_set_int(observed, "diskGrowth", baseline_growth(series_of(&hour, uid, USAGE_DISK_USED)));
+            json_set_int(observed, "cpuCapacity", hour.result.sources[0].cpu);
+        }
+    }
+    usage_result_free(&hour.result);
+    usage_result_free(&day.result);
+}
+
+static int serve(void *arg, const json_t *question, struct sink answer, struct err *err)
+{
+    struct api_server *server = arg;
+    json_auto_t *all = json_object();
+    json_t *node = json_object_ensure(all, "node"), *pods = NULL;
+    struct err no_kubelet;
+    if (!peer_rpc_ask_json(api_peer_rpc(server), api_node_name(server), POD_INSPECTION_SERVICE, question,
+                           PATIENCE_S, &pods, &no_kubelet))
+        json_object_set_new(all, "pods", pods);
+    add_usage(json_object_ensure(all, "pods"), server, USAGE_OF_PODS);
+    add_usage(node, server, USAGE_OF_NODES);
+    survey_node(server, json_object_ensure(node, "problems"));
+    return peer_rpc_write_json(answer, all, err);
+}
+
+static void *start(struct api_server *server)
+{
+    peer_rpc_serve(api_peer_rpc(server), OBSERVATIONS_SERVICE, serve, server);
+    return server;
+}
+
+static void stop(void *server)
+{
+    peer_rpc_withdraw(api_peer_rpc(server), OBSERVATIONS_SERVICE);
+}
+
+const struct api_extension diagnosis_extension = {.start = start, .stop = stop};

@@ -1,0 +1,99 @@
+/* See sampler.h. */
+#include "usage/sampler.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "base/thread_pool.h"
+#include "blob/peer_rpc.h"
+#include "client/kube.h"
+#include "codec/json.h"
+#include "usage/ring.h"
+#include "usage/usage_internal.h"
+
+#define STEP_US (USAGE_FINE_STEP_S * INT64_C(1000000))
+#define MARGIN_US 50000         /* so that a timer that is a little early stays in its step */
+#define INTERVAL_MIN_US 1000000 /* the kernel's counters are too coarse for less */
+
+struct usage_sampler {
+    struct task task; /* first */
+    struct api_server *server;
+    void (*take)(void *arg, struct readings *out);
+    void *arg;
+    struct pool *pool;
+    pthread_mutex_t lock; /* of the ring */
+    struct usage_ring *ring;
+};
+
+/* Of the built-in controllers, only ReplicaSets and Jobs stand between a workload and its pods. */
+static char *workload_of(void *server, const json_t *pod)
+{
+    const json_t *reference = kube_controller(pod);
+    const char *kind = json_str_or_empty(reference, "kind");
+    bool job = !strcmp(kind, "Job");
+    if (!job && strcmp(kind, "ReplicaSet") != 0)
+        return NULL;
+    const struct resource_key key = {job ? "batch" : "apps", job ? "jobs" : "replicasets",
+                                     kube_namespace(pod), json_str_or_empty(reference, "name")};
+    json_auto_t *controller = usage_stored_object(server, &key);
+    return usage_owner_of(controller);
+}
+
+static int64_t sample(struct task *task)
+{
+    struct usage_sampler *s = (struct usage_sampler *)task;
+    struct readings readings;
+    s->take(s->arg, &readings);
+    int64_t wait_us = STEP_US - readings.wall_us % STEP_US + MARGIN_US;
+    int64_t next_us = readings.mono_us + (wait_us > INTERVAL_MIN_US ? wait_us : INTERVAL_MIN_US);
+    pthread_mutex_lock(&s->lock);
+    usage_ring_record(s->ring, readings);
+    pthread_mutex_unlock(&s->lock);
+    return next_us;
+}
+
+static int serve(void *sampler, const json_t *question, struct sink answer, struct err *err)
+{
+    struct usage_sampler *s = sampler;
+    struct usage_query query;
+    if (!usage_query_from_json(&query, question))
+        return err_set(err, ERR_METHOD, "node %s keeps no such series", api_node_name(s->server));
+    pthread_mutex_lock(&s->lock);
+    struct usage_result result = usage_ring_query(s->ring, &query);
+    pthread_mutex_unlock(&s->lock);
+    json_auto_t *head = usage_source_to_json(result.sources);
+    json_set_int(head, "count", (int64_t)result.count);
+    int rc = peer_rpc_write_json(answer, head, err);
+    for (size_t i = 0; !rc && i < result.count; i++) {
+        json_auto_t *series = usage_series_to_json(&result.series[i], query.window.points);
+        rc = peer_rpc_write_json(answer, series, err);
+    }
+    usage_result_free(&result);
+    return rc;
+}
+
+struct usage_sampler *usage_sampler_start(struct api_server *server,
+                                          void (*take)(void *arg, struct readings *out), void *arg)
+{
+    struct usage_sampler *s = mem_zalloc(sizeof(*s));
+    task_init(&s->task, sample, NULL);
+    s->server = server;
+    s->take = take;
+    s->arg = arg;
+    s->ring = usage_ring_new(api_node_name(server), workload_of, server);
+    pthread_mutex_init(&s->lock, NULL);
+    s->pool = pool_new(&(struct pool_options){.thread = {.name = "usage"}, .threads_max = 1});
+    pool_schedule(s->pool, &s->task, 0);
+    peer_rpc_serve(api_peer_rpc(server), USAGE_SERVICE, serve, s);
+    return s;
+}
+
+void usage_sampler_stop(struct usage_sampler *s)
+{
+    if (!s)
+        return;
+    peer_rpc_withdraw(api_peer_rpc(s->server), USAGE_SERVICE);
+    pool_free(s->pool);
+    usage_ring_free(s->ring);
+    pthread_mutex_destroy(&s->lock);
+    free(s);
+}
