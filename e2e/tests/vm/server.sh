@@ -78,7 +78,8 @@ server_logout() {
     check_contains "$(sessions)" "katena secret"
     vm katena kubectl delete pod --all --timeout 10m
     check_equal "$(sessions)" "default open"
-    check_no_output vm 'find /etc/iscsi -name "katena-*"; grep -rl sesame /etc/iscsi; ls /var/lib/katena/csi; grep /devices/ /proc/1/mounts; true'
+    check_no_output vm 'find /etc/iscsi -name "katena-*"; grep -rl sesame /etc/iscsi || [ $? = 1 ]'
+    check_no_output vm 'ls /var/lib/katena/csi; grep /devices/ /proc/1/mounts || [ $? = 1 ]'
     vm_wait '[ -z "$(katena kubectl get node box -o jsonpath={.status.volumesInUse[*]})" ]'
 }
 
