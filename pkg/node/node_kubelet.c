@@ -129,7 +129,8 @@ void node_stop_labeler(struct node *node)
 
 void node_start_graphs(struct node *node)
 {
-    node->usage = usage_sampler_start(node->api, kubelet_take_readings, node->kubelet);
+    node->usage =
+        usage_sampler_start(node->api, node->neighbours, node->name, kubelet_take_readings, node->kubelet);
 }
 
 void node_stop_graphs(struct node *node)

@@ -27,4 +27,7 @@ void gather_changes(struct gather *gather);
 /* gather_observations.c, after the objects */
 void gather_observations(struct gather *gather);
 
+/* Those of this server or of an agent, the caller's. NULL: the agent does not respond. */
+json_t *observations_of(struct api_server *server, const char *node);
+
 #endif

@@ -6,27 +6,34 @@
 #include "blob/peer_rpc.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "context/agent_identity.h"
 #include "context/partition_state.h"
 #include "health/problem.h"
 
 #define PATIENCE_S 5
 #define AT_ONCE 16
 
+struct asked {
+    const char *name;
+    bool agent, reachable;
+    json_t *answer; /* NULL: none */
+};
+
 struct round {
     struct api_server *server;
-    struct partition_state cluster;
-    json_t **answers; /* for each member; NULL: none */
+    struct asked *nodes;
 };
 
 static void ask(void *arg, size_t i)
 {
-    struct round *round = arg;
-    const struct partition_member *member = &round->cluster.members[i];
+    const struct round *round = arg;
+    struct asked *node = &round->nodes[i];
     json_auto_t *question = json_object();
-    struct err err;
-    if (member->self || member->reachable)
-        peer_rpc_ask_json(api_peer_rpc(round->server), member->name, OBSERVATIONS_SERVICE, question,
-                          PATIENCE_S, &round->answers[i], &err);
+    if (node->agent)
+        node->answer = observations_of(round->server, node->name);
+    else if (node->reachable)
+        peer_rpc_ask_json(api_peer_rpc(round->server), node->name, OBSERVATIONS_SERVICE, question, PATIENCE_S,
+                          &node->answer, &(struct err){0});
 }
 
 static bool may_list_metrics(const struct gather *gather, const char *resource, const char *namespace)
@@ -97,27 +104,50 @@ static void add_node(struct gather *gather, const char *name, const json_t *obse
     }
 }
 
+/* The nodes that are examined, or have pods that are, as members of a new object. */
+static json_t *nodes_in_scope(const struct gather *gather)
+{
+    json_t *nodes = json_object(), *pods, *each;
+    const char *namespace, *name;
+    json_object_foreach(json_at(gather->facts.objects, "Node", ""), name, each)
+        json_object_set_new(nodes, name, json_true());
+    json_object_foreach(json_at(gather->facts.objects, "Pod"), namespace, pods)
+    {
+        json_object_foreach(pods, name, each)
+            json_object_set_new(nodes, json_str_or_empty(each, "spec", "nodeName"), json_true());
+    }
+    return nodes;
+}
+
 void gather_observations(struct gather *gather)
 {
-    struct round round = {gather->sight->server, api_partition_state(gather->sight->server), NULL};
-    json_auto_t *answers = json_object();
-    const char *namespace;
-    json_t *pods;
-    round.answers = mem_calloc(round.cluster.count + 1, sizeof(json_t *));
-    thread_parallel_for(THREAD("diagnosis"), round.cluster.count, AT_ONCE, ask, &round);
-    for (size_t i = 0; i < round.cluster.count; i++) {
-        const char *name = round.cluster.members[i].name;
-        add_node(gather, name, json_at(round.answers[i], "node"));
-        json_object_set_new(answers, name, round.answers[i]);
-        if (!round.answers[i] && json_at(gather->facts.objects, "Node", "", name))
+    struct api_server *server = gather->sight->server;
+    struct partition_state cluster = api_partition_state(server);
+    json_auto_t *answers = json_object(), *scope = nodes_in_scope(gather);
+    mem_auto struct asked *nodes = mem_calloc(cluster.count + json_object_size(scope) + 1, sizeof(*nodes));
+    size_t count = 0;
+    const char *name;
+    json_t *each;
+    for (const struct partition_member *m = cluster.members; m < cluster.members + cluster.count; m++)
+        nodes[count++] = (struct asked){.name = m->name, .reachable = m->self || m->reachable};
+    json_object_foreach(scope, name, each)
+    {
+        json_auto_t *agent = agent_find(server, name);
+        if (agent)
+            nodes[count++] = (struct asked){.name = name, .agent = true};
+    }
+    thread_parallel_for(THREAD("diagnosis"), count, AT_ONCE, ask, &(struct round){server, nodes});
+    for (const struct asked *node = nodes; node < nodes + count; node++) {
+        add_node(gather, node->name, json_at(node->answer, "node"));
+        json_object_set_new(answers, node->name, node->answer);
+        if (!node->answer && json_at(scope, node->name))
             json_array_append_new(
                 gather->notes,
                 json_sprintf(
                     "Node %s gave no usage, ports or logs: it does not respond, or runs an earlier release.",
-                    name));
+                    node->name));
     }
-    json_object_foreach(json_at(gather->facts.objects, "Pod"), namespace, pods)
-        add_pods(gather, namespace, pods, answers);
-    free(round.answers);
-    free(round.cluster.members);
+    json_object_foreach(json_at(gather->facts.objects, "Pod"), name, each)
+        add_pods(gather, name, each, answers);
+    free(cluster.members);
 }

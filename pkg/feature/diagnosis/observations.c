@@ -1,4 +1,4 @@
-/* What this node observes, as {"node": …, "pods": {UID: …}} in the form of struct diagnosis_facts. */
+/* What a node observes, as {"node": …, "pods": {UID: …}} in the form of struct diagnosis_facts. */
 #include "diagnosis/gather_internal.h"
 
 #include "base/clock.h"
@@ -17,11 +17,11 @@ struct period {
     struct usage_result result;
 };
 
-static struct period fetch(struct api_server *server, enum usage_subject subject, int64_t span_s)
+static struct period fetch(struct api_server *server, const char *node, enum usage_subject subject,
+                           int64_t span_s)
 {
-    const struct usage_query query = {.subject = subject,
-                                      .window = usage_window_last(span_s, clock_wall_us() / 1000000),
-                                      .node = api_node_name(server)};
+    const struct usage_query query = {
+        .subject = subject, .window = usage_window_last(span_s, clock_wall_us() / 1000000), .node = node};
     return (struct period){query.window, usage_fetch(server, &query)};
 }
 
@@ -36,10 +36,10 @@ static struct baseline_series series_of(const struct period *period, const char 
 }
 
 /* out: the node's observations, or those of the pods by uid. */
-static void add_usage(json_t *out, struct api_server *server, enum usage_subject subject)
+static void add_usage(json_t *out, struct api_server *server, const char *node, enum usage_subject subject)
 {
-    struct period hour = fetch(server, subject, USAGE_FINE_SPAN_S),
-                  day = fetch(server, subject, USAGE_COARSE_SPAN_S);
+    struct period hour = fetch(server, node, subject, USAGE_FINE_SPAN_S),
+                  day = fetch(server, node, subject, USAGE_COARSE_SPAN_S);
     for (size_t i = 0; i < hour.result.count; i++) {
         const char *uid = hour.result.series[i].uid;
         json_t *observed = *uid ? json_object_ensure(out, uid) : out;
@@ -60,18 +60,26 @@ static void add_usage(json_t *out, struct api_server *server, enum usage_subject
     usage_result_free(&day.result);
 }
 
-static int serve(void *arg, const json_t *question, struct sink answer, struct err *err)
+json_t *observations_of(struct api_server *server, const char *node)
 {
-    struct api_server *server = arg;
-    json_auto_t *all = json_object();
-    json_t *node = json_object_ensure(all, "node"), *pods = NULL;
-    struct err no_kubelet;
-    if (!peer_rpc_ask_json(api_peer_rpc(server), api_node_name(server), POD_INSPECTION_SERVICE, question,
-                           PATIENCE_S, &pods, &no_kubelet))
-        json_object_set_new(all, "pods", pods);
-    add_usage(json_object_ensure(all, "pods"), server, USAGE_OF_PODS);
-    add_usage(node, server, USAGE_OF_NODES);
-    survey_node(server, json_object_ensure(node, "problems"));
+    json_auto_t *question = json_object(), *pods = NULL;
+    bool own = !strcmp(node, api_node_name(server));
+    peer_rpc_ask_json(api_peer_rpc(server), node, POD_INSPECTION_SERVICE, question, PATIENCE_S, &pods,
+                      &(struct err){0});
+    if (!own && !json_is_object(pods))
+        return NULL;
+    json_t *all = json_pack("{s{} sO*}", "node", "pods", pods);
+    add_usage(json_object_ensure(all, "pods"), server, node, USAGE_OF_PODS);
+    add_usage(json_at(all, "node"), server, node, USAGE_OF_NODES);
+    if (own)
+        survey_node(server, json_object_ensure(json_at(all, "node"), "problems"));
+    return all;
+}
+
+static int serve(void *server, const json_t *question, struct sink answer, struct err *err)
+{
+    json_auto_t *all = observations_of(server, api_node_name(server));
+    (void)question;
     return peer_rpc_write_json(answer, all, err);
 }
 

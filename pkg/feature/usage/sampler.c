@@ -13,16 +13,29 @@
 #define STEP_US (USAGE_FINE_STEP_S * INT64_C(1000000))
 #define MARGIN_US 50000         /* so that a timer that is a little early stays in its step */
 #define INTERVAL_MIN_US 1000000 /* the kernel's counters are too coarse for less */
+#define CRON_DIGITS 8
 
 struct usage_sampler {
     struct task task; /* first */
-    struct api_server *server;
+    struct peer_rpc *rpc;
+    const char *node;
     void (*take)(void *arg, struct readings *out);
     void *arg;
     struct pool *pool;
     pthread_mutex_t lock; /* of the ring */
     struct usage_ring *ring;
 };
+
+/* An agent may not read the controller. A Deployment appends the hash of the template to its own name, and a
+ * CronJob the minutes since 1970. */
+static char *workload_by_name(const json_t *pod, const char *name, bool job)
+{
+    const char *dash = strrchr(name, '-');
+    if (!dash || (job ? strspn(dash + 1, "0123456789") != CRON_DIGITS || dash[CRON_DIGITS + 1]
+                      : strcmp(dash + 1, kube_label(pod, "pod-template-hash") ?: "") != 0))
+        return NULL;
+    return mem_printf("%s/%.*s", job ? "CronJob" : "Deployment", (int)(dash - name), name);
+}
 
 /* Of the built-in controllers, only ReplicaSets and Jobs stand between a workload and its pods. */
 static char *workload_of(void *server, const json_t *pod)
@@ -32,6 +45,8 @@ static char *workload_of(void *server, const json_t *pod)
     bool job = !strcmp(kind, "Job");
     if (!job && strcmp(kind, "ReplicaSet") != 0)
         return NULL;
+    if (!server)
+        return workload_by_name(pod, json_str_or_empty(reference, "name"), job);
     const struct resource_key key = {job ? "batch" : "apps", job ? "jobs" : "replicasets",
                                      kube_namespace(pod), json_str_or_empty(reference, "name")};
     json_auto_t *controller = usage_stored_object(server, &key);
@@ -56,7 +71,7 @@ static int serve(void *sampler, const json_t *question, struct sink answer, stru
     struct usage_sampler *s = sampler;
     struct usage_query query;
     if (!usage_query_from_json(&query, question))
-        return err_set(err, ERR_METHOD, "node %s keeps no such series", api_node_name(s->server));
+        return err_set(err, ERR_METHOD, "node %s keeps no such series", s->node);
     pthread_mutex_lock(&s->lock);
     struct usage_result result = usage_ring_query(s->ring, &query);
     pthread_mutex_unlock(&s->lock);
@@ -71,19 +86,20 @@ static int serve(void *sampler, const json_t *question, struct sink answer, stru
     return rc;
 }
 
-struct usage_sampler *usage_sampler_start(struct api_server *server,
+struct usage_sampler *usage_sampler_start(struct api_server *server, struct peer_rpc *rpc, const char *node,
                                           void (*take)(void *arg, struct readings *out), void *arg)
 {
     struct usage_sampler *s = mem_zalloc(sizeof(*s));
     task_init(&s->task, sample, NULL);
-    s->server = server;
+    s->rpc = rpc;
+    s->node = node;
     s->take = take;
     s->arg = arg;
-    s->ring = usage_ring_new(api_node_name(server), workload_of, server);
+    s->ring = usage_ring_new(node, workload_of, server);
     pthread_mutex_init(&s->lock, NULL);
     s->pool = pool_new(&(struct pool_options){.thread = {.name = "usage"}, .threads_max = 1});
     pool_schedule(s->pool, &s->task, 0);
-    peer_rpc_serve(api_peer_rpc(server), USAGE_SERVICE, serve, s);
+    peer_rpc_serve(rpc, USAGE_SERVICE, serve, s);
     return s;
 }
 
@@ -91,7 +107,7 @@ void usage_sampler_stop(struct usage_sampler *s)
 {
     if (!s)
         return;
-    peer_rpc_withdraw(api_peer_rpc(s->server), USAGE_SERVICE);
+    peer_rpc_withdraw(s->rpc, USAGE_SERVICE);
     pool_free(s->pool);
     usage_ring_free(s->ring);
     pthread_mutex_destroy(&s->lock);

@@ -9,11 +9,12 @@
 #define USAGE_SERVICE "usage"
 
 struct api_server;
+struct peer_rpc;
 struct readings;
 struct usage_sampler;
 
-/* take is called on the sampler's thread, until usage_sampler_stop. */
-struct usage_sampler *usage_sampler_start(struct api_server *server,
+/* take is called on the sampler's thread, until usage_sampler_stop. server is NULL on an agent. */
+struct usage_sampler *usage_sampler_start(struct api_server *server, struct peer_rpc *rpc, const char *node,
                                           void (*take)(void *arg, struct readings *out), void *arg);
 void usage_sampler_stop(struct usage_sampler *sampler); /* NULL is fine */
 

@@ -5,8 +5,10 @@
 #include "base/mem.h"
 #include "base/thread.h"
 #include "blob/peer_rpc.h"
+#include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "context/agent_identity.h"
 #include "context/object_bytes.h"
 #include "context/partition_state.h"
 #include "usage/ring.h"
@@ -40,6 +42,12 @@ static enum usage_node_state state_of(const struct partition_state *cluster, con
     return USAGE_NODE_UNSUPPORTED;
 }
 
+static enum usage_node_state state_of_agent(const struct partition_state *cluster, const json_t *agent)
+{
+    bool connected = state_of(cluster, kube_annotation(agent, AGENT_SERVER) ?: "") == USAGE_NODE_OK;
+    return connected ? USAGE_NODE_OK : USAGE_NODE_UNREACHABLE;
+}
+
 static void find_sources(struct usage_result *result, struct api_server *server, const char *only)
 {
     struct partition_state cluster = api_partition_state(server);
@@ -51,10 +59,12 @@ static void find_sources(struct usage_result *result, struct api_server *server,
     for (struct state_object node; ops->iter_next(iter, &node);) {
         if (only && strcmp(only, node.key.name) != 0)
             continue;
+        json_auto_t *agent = agent_find_in(server, snapshot, node.key.name);
         result->sources =
             mem_reallocarray(result->sources, result->source_count + 1, sizeof(*result->sources));
         result->sources[result->source_count++] = (struct usage_source){
-            .node = mem_strdup(node.key.name), .state = state_of(&cluster, node.key.name)};
+            .node = mem_strdup(node.key.name),
+            .state = agent ? state_of_agent(&cluster, agent) : state_of(&cluster, node.key.name)};
     }
     ops->iter_end(iter);
     ops->snapshot_end(snapshot);
@@ -72,6 +82,7 @@ static int read_answer(struct peer_rpc_call *call, size_t points, struct usage_s
     while (!rc && answer->count < count) {
         json_auto_t *series = NULL;
         rc = peer_rpc_read_json(peer_rpc_source(call), &series, err);
+        json_object_set_new(series, "node", json_string(source->node)); /* it speaks for no other */
         if (!rc)
             usage_result_add(answer, usage_series_from_json(series, points));
     }
