@@ -14,7 +14,9 @@
 #include "codec/metered.h"
 #include "context/agent_identity.h"
 #include "context/cluster_keys.h"
+#include "context/internal_object.h"
 #include "context/partition.h"
+#include "context/partition_config.h"
 #include "context/pod_range_settings.h"
 #include "kubelet/node/pod_network.h"
 #include "pki/client_key.h"
@@ -138,6 +140,15 @@ static int describe_node(const struct admission *a, const json_t *token, json_t 
     return 0;
 }
 
+/* In a cluster that an earlier release has created, the administrator opts in. */
+static void allow_load_balancers(const struct admission *a, json_t *node)
+{
+    json_auto_t *settings = internal_object_get(a->server->ledger, PARTITION_SETTINGS,
+                                                PARTITION_SETTINGS_NAME, (uint8_t[TX_ID_SIZE]){0});
+    if (json_bool_at(settings, "agentLoadBalancers") && !kube_label(node, AGENT_ALLOW_LOAD_BALANCER))
+        json_set_str(json_at(node, "metadata", "labels"), AGENT_ALLOW_LOAD_BALANCER, "true");
+}
+
 static int create_node(struct admission *a, json_t *token, struct err *err)
 {
     json_auto_t *node = json_object();
@@ -145,6 +156,7 @@ static int create_node(struct admission *a, json_t *token, struct err *err)
     if (check_name(a, err) || describe_node(a, token, node, err) ||
         join_admit_claim_token(a->client, token, user, err))
         return err->code;
+    allow_load_balancers(a, node);
     return client_create(a->client, &kube_nodes, NULL, node, &a->node, err);
 }
 

@@ -17,6 +17,7 @@
 
 /* Labels with which an administrator allows an agent more, with the value "true". */
 #define AGENT_ALLOW_INGRESS "katena.io/allow-ingress"
+#define AGENT_ALLOW_LOAD_BALANCER "katena.io/allow-load-balancer" /* the first includes it */
 #define AGENT_ALLOW_REPLICAS "katena.io/allow-replicas"
 #define AGENT_ALLOW_HARDWARE_LABELS "katena.io/allow-hardware-labels"
 #define AGENT_ALLOW_STATIC_PODS "katena.io/allow-static-pods"

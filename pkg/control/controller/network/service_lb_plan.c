@@ -134,7 +134,8 @@ static void gather_nodes(struct plan *plan)
     json_array_foreach(plan->view->nodes, i, node)
     {
         const char *own = kube_annotation(node, NETWORK_BALANCER), *enabled = kube_label(node, LABEL_ENABLED);
-        if (own && node_is_allowed(node, AGENT_ALLOW_INGRESS))
+        if (own &&
+            (node_is_allowed(node, AGENT_ALLOW_LOAD_BALANCER) || node_is_allowed(node, AGENT_ALLOW_INGRESS)))
             json_object_set_new(plan->taken, kube_name(node), ports_of_node(own));
         add_ports_of_gateways(json_at(plan->taken, kube_name(node)), node);
         json_object_set_new(plan->ingress, kube_name(node), ports_of_ingress(node));
