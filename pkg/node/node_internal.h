@@ -90,6 +90,7 @@ struct node {
     struct extdns *extdns;
     struct manifests *manifests;
     struct backup *backup;
+    struct backup_relay *backup_relay;
     struct backup_service *backup_service;
     struct updater *updater;
     struct alerts *alerts;

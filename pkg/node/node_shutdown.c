@@ -2,6 +2,7 @@
 #include "node/node_internal.h"
 
 #include "backup/backup.h"
+#include "backup/service.h"
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/log.h"
@@ -69,6 +70,7 @@ static void save_volumes(struct node *node, int64_t end_us)
         replication_flush_await(node->keep, end_us - (end_us - clock_mono_us()) / 2);
         backup_finish(node->backup, end_us);
     }
+    backup_service_finish(node->backup_service, end_us);
     replication_flush_await(node->keep, end_us);
     replication_flush_report(node->keep);
 }

@@ -63,7 +63,7 @@ static const struct node_component rows[] = {
     {"metrics", .part = NODE_METRICS, .k3s_name = "metrics-server"},
     {"image-sharing", .part = NODE_IMAGE_SHARING, .k3s_name = "embedded-registry"},
     {"hardware-labels", PODS, .start = node_start_labeler, .stop = node_stop_labeler},
-    {"graphs", SERVER | PODS, NODE_GRAPHS, .part = NODE_GRAPHS, .serves_requests = true,
+    {"graphs", PODS, NODE_GRAPHS, .part = NODE_GRAPHS, .serves_requests = true,
      .start = node_start_graphs, .stop = node_stop_graphs},
 
     /* Volumes. */
@@ -79,7 +79,7 @@ static const struct node_component rows[] = {
     {"virtual-ip", SERVER, .start = node_vip_serve},
     {"objectives", SERVER, .start = node_start_witness, .stop = node_stop_witness},
     {"rebalancing", SERVER, .start = node_start_balance, .stop = node_stop_balance},
-    {"backup", SERVER, .start = node_start_backup, .stop = node_stop_backup, .free = node_free_backup},
+    {"backup", .start = node_start_backup, .stop = node_stop_backup, .free = node_free_backup},
     {"manifests", SERVER, .start = node_start_manifests, .stop = node_stop_manifests},
     {"helm", SERVER, NODE_HELM, .part = NODE_HELM, .k3s_name = "helm-controller",
      .start = node_start_helm, .stop = node_stop_helm},

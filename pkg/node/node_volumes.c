@@ -2,8 +2,10 @@
 #include "node/node_agent.h"
 
 #include "backup/backup.h"
+#include "backup/relay.h"
 #include "backup/service.h"
 #include "client/agent_node.h"
+#include "codec/json.h"
 #include "node/node_merges.h"
 #include "replication/agent_store.h"
 #include "volume/local/local_volumes.h"
@@ -75,17 +77,28 @@ void node_stop_local_volumes(struct node *node)
     local_volumes_stop(node->local_volumes);
 }
 
+static json_t *live_servers(void *node)
+{
+    json_auto_t *state = uplink_state(((struct node *)node)->agent->uplink);
+    return json_deep_copy(json_at(state, "live")) ?: json_object();
+}
+
 /* It reads the store itself, so no role would keep anything from it. */
 void node_start_backup(struct node *node)
 {
+    node->backup_relay = node->api ? backup_relay_start(node->neighbours, node->name) : NULL;
     struct backup_setup setup = {.options = &node->options.backup,
                                  .server = node->api,
                                  .ledger = node->ledger,
+                                 .rpc = node->neighbours,
+                                 .relay = node->backup_relay,
+                                 .servers = live_servers,
+                                 .arg = node,
                                  .client = node_client(node, "system:katena:backup", RIGHTS_OF_ADMIN),
                                  .data_dir = node->data_dir,
                                  .node_name = node->name,
                                  .runtime = node->kubelet ? node_runtime_socket(node) : NULL};
-    if (backup_concerns(&node->options.backup, node->data_dir))
+    if (node->api && backup_concerns(&node->options.backup, node->data_dir))
         node->backup = backup_start(&setup);
     node->backup_service =
         backup_service_start(&setup, node->backup, node->local_volumes, node->options.storage_path);
@@ -95,6 +108,7 @@ void node_stop_backup(struct node *node)
 {
     backup_service_stop(node->backup_service);
     backup_stop(node->backup);
+    backup_relay_stop(node->backup_relay);
 }
 
 void node_free_backup(struct node *node)

@@ -112,12 +112,18 @@ static bool runs_image(const struct agent_session *s, const char *name)
     return json_bool_at(images, name);
 }
 
+static bool is_about_backups(const char *service)
+{
+    return !strcmp(service, AGENT_BACKUP_CHUNKS) || !strcmp(service, AGENT_BACKUP_NOW);
+}
+
 /* The server that has the layers checks them against the "images" of the question. */
 static bool may_ask(const struct agent_session *s, const char *service, const json_t *question)
 {
     if (!strcmp(service, "image-offer"))
         return json_bool_at(question, "imported") || runs_image(s, json_str_or_empty(question, "name"));
     return !strcmp(service, "image-blobs") || !strcmp(service, AGENT_WAKE_SERVICE) ||
+           is_about_backups(service) ||
            (!strcmp(service, "blobs") && !strcmp(json_str_or_empty(question, "shelf"), ORDER_SHELF));
 }
 
@@ -154,6 +160,8 @@ static int open_service(const struct agent_session *s, const json_t *request, in
     if (!json_is_object(question))
         return err_set(err, ERR_BAD_REQUEST, "the question is not an object");
     json_object_set_new(question, "forAgent", json_true());
+    if (is_about_backups(service))
+        json_set_str(question, "agent", s->name);
     if (!strcmp(service, "image-blobs"))
         json_object_set_new(question, "images", images_of(s));
     if (is_download(request) || json_at(question, "bulkFor"))

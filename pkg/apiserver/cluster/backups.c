@@ -5,6 +5,7 @@
 #include "blob/peer_rpc.h"
 #include "cluster/nodes.h"
 #include "codec/json.h"
+#include "context/agent_identity.h"
 
 #define STATE_PATIENCE_S 10
 #define PATIENCE_S 900 /* one request to a slow bucket, or syncing a restored volume to an SD card */
@@ -43,7 +44,18 @@ static int ask(struct api_server *server, const char *node, const json_t *questi
 int backups_ask(struct api_server *server, const char *node, const json_t *question, struct buf *answer,
                 struct err *err)
 {
-    return ask(server, node, question, PATIENCE_S, answer, err);
+    const char *action = json_str_or_empty(question, "action"), *owner = json_str_or_empty(question, "node");
+    json_auto_t *agent = agent_find(server, node), *addressed = json_copy((json_t *)question);
+    json_object_del(addressed, "agent");
+    if (!agent)
+        return ask(server, node, addressed, PATIENCE_S, answer, err);
+    if (strcmp(action, "volume") != 0 && strcmp(action, "file") != 0)
+        return err_set(err, ERR_NOT_FOUND, "node %s is an agent: its volumes are in the backup of a server",
+                       node);
+    /* The server whose backup has the copy knows its target. */
+    json_set_str(addressed, "agent", node);
+    bool by_owner = !json_at(question, "source") && !check_running(server, owner, &(struct err){0});
+    return ask(server, by_owner ? owner : server->node_name, addressed, PATIENCE_S, answer, err);
 }
 
 struct survey {

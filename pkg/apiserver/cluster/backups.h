@@ -8,7 +8,8 @@
 #define BACKUPS_PATH "/katena/v1/backups"
 #define BACKUPS_ANSWER_MAX ((size_t)60 << 20)
 
-/* Replaces the contents of answer with the JSON text of a node's response. */
+/* Replaces the contents of answer with the JSON text of a node's response. For an agent, a server restores.
+ */
 int backups_ask(struct api_server *server, const char *node, const json_t *question, struct buf *answer,
                 struct err *err);
 

@@ -8,6 +8,9 @@
 #define AGENT_CONNECT_PATH "/katena/v1/agent/connect"
 #define AGENT_PROTOCOL "katena-agent.v1"
 #define AGENT_WAKE_SERVICE "wake" /* of a server, for scale to zero */
+/* Of backup/relay.h and backup/agent_requests.h. The agent's server sets "agent" to its name. */
+#define AGENT_BACKUP_CHUNKS "backup-chunks"
+#define AGENT_BACKUP_NOW "backup-now"
 #define AGENT_HELLO_TIMEOUT_US INT64_C(20000000)
 
 int64_t agent_heartbeat_us(bool metered);

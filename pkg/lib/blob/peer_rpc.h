@@ -50,6 +50,8 @@ struct peer_rpc_call;
  * worth another try. The service's own error comes with a read, or with peer_rpc_finish. */
 int peer_rpc_ask(struct peer_rpc *n, const char *node, const char *service, const json_t *question,
                  int patience_s, struct peer_rpc_call **out, struct err *err);
+/* Reading fails after this time of clock_mono_us, even if the other keeps sending. */
+void peer_rpc_set_deadline(struct peer_rpc_call *call, int64_t deadline_us);
 struct source peer_rpc_source(struct peer_rpc_call *call);
 int peer_rpc_read_json(struct source from, json_t **out, struct err *err); /* *out is the caller's */
 /* Waits for the end of an answer that was read, and tells how the service ended. */

@@ -56,6 +56,11 @@ size_t peer_rpc_piece(struct peer_rpc_call *call, size_t len)
     return bandwidth_piece(&call->flow, len);
 }
 
+void peer_rpc_set_deadline(struct peer_rpc_call *call, int64_t deadline_us)
+{
+    call->deadline_us = deadline_us;
+}
+
 void peer_rpc_hang_up(struct peer_rpc_call *call)
 {
     if (call)

@@ -1,6 +1,7 @@
 /* See backup.h. */
 #include "backup/backup.h"
 
+#include "backup/agent_requests.h"
 #include "backup/catalog.h"
 #include "backup/changes.h"
 #include "backup/gaps_plan.h"
@@ -21,7 +22,6 @@
 #include "cgroup/pod_freeze.h"
 #include "client/kube.h"
 #include "codec/json.h"
-#include "context/shared.h"
 #include "ledger/restored.h"
 #include "object/condition.h"
 #include "pack/flow.h"
@@ -60,6 +60,8 @@ struct backup {
     _Atomic int64_t final_us; /* when the final round has to give up on the volumes; 0: none is wanted */
     atomic_bool finished;     /* that round is over, and has left its problems in unsaved */
     json_t *unsaved;
+    struct round_agents *agents;
+    struct agent_requests *requests;
 
     /* The rounds'. */
     struct repository vault;
@@ -236,12 +238,14 @@ static int make_point(struct backup *b, struct round *round, struct err *err)
         round_find_damage(round, err))
         return err->code;
     round->point = json_deep_copy(before) ?: json_object();
-    if (!round->final)
+    json_auto_t *orders = round_agents_begin(round);
+    if (!round->final && !round->only_agents)
         round_folders(round);
-    if (b->runtime && !round->final)
+    if (b->runtime && !round->final && !round->only_agents)
         round_images(round);
-    if (b->runtime)
+    if (b->runtime && (round->final || !round->only_agents))
         round_volumes(round);
+    round_agents_end(round, orders);
     if (json_equal(round->point, before) && before_us == newest_us)
         return 0;
     return write_point(b, round, MAX(newest_us, json_int_or(0, restored, "data", "time")), err);
@@ -261,8 +265,9 @@ static void prune(struct backup *b, struct round *round)
     if (clock_mono_us() < b->prune_us)
         return;
     b->prune_us = clock_mono_us() + MIN(keep_us, PRUNE_US);
+    json_auto_t *in_use = round_agents_tags(b->agents);
     if (runs_prune(&b->vault, keep_us, &err) || changes_prune(&b->vault, keep_us, &err) ||
-        points_prune(&b->vault, keep_us, &err)) {
+        points_prune(&b->vault, keep_us, in_use, &err)) {
         err_wrap(&err, "cannot remove backups that are older than backup-keep");
         log_warn("backup", "%s", err.message);
         round_failed(round, &err);
@@ -290,15 +295,18 @@ static void fill_round(struct backup *b, struct round *round, json_t *gaps)
         round_failed_for_all(round, &err);
     if (claimed && journal_sync(b->journal, 0, &err))
         round_failed(round, &err);
-    if (!claimed || round->final)
+    if (!claimed || round->final || round->only_agents)
         return;
     if (!rc && round_report_gaps(round, gaps, &err))
         round_failed(round, &err);
     prune(b, round);
 }
 
-static int make_round(struct backup *b, bool requested, json_t *gaps, struct err *err)
+/* Unless it is due, it copies only the agents that have asked. */
+static int make_round(struct backup *b, bool due, bool requested, json_t *gaps, struct err *err)
 {
+    json_auto_t *askers = agent_requests_take(b->requests), *agent_copies = json_object(),
+                *outcomes = json_object();
     json_auto_t *stored = json_object(), *damaged = json_object(), *problems = json_object();
     int64_t final_us = b->final_us;
     struct round round = {.setup = &b->setup,
@@ -310,9 +318,14 @@ static int make_round(struct backup *b, bool requested, json_t *gaps, struct err
                           .requested = requested,
                           .final = final_us,
                           .final_us = &b->final_us,
+                          .agents = b->agents,
+                          .only_agents = due && !final_us ? NULL : askers,
+                          .agent_copies = agent_copies,
+                          .agent_outcomes = outcomes,
                           .memory = &b->memory,
                           .damaged = damaged};
     fill_round(b, &round, gaps);
+    agent_requests_answer(b->requests, askers, outcomes, json_str(problems, ROUND_ALL_VOLUMES));
     json_decref(round.point);
     if (round.final) {
         b->unsaved = json_incref(problems);
@@ -339,10 +352,14 @@ static int64_t pass(void *arg)
         b->round_us = MIN(b->round_us, clock_mono_us() + TRIGGER_US);
     int64_t early_us = b->round_us - clock_mono_us(), every_us = b->setup.options->every_us;
     struct err err;
-    if (asker < 0 && early_us > 0 && !b->final_us)
-        return early_us;
+    if (asker < 0 && early_us > 0 && !b->final_us) {
+        if (!agent_requests_waiting(b->requests))
+            return early_us;
+        make_round(b, false, false, NULL, &err);
+        return 0;
+    }
     json_auto_t *gaps = json_array();
-    int rc = make_round(b, asker >= 0, gaps, &err);
+    int rc = make_round(b, true, asker >= 0, gaps, &err);
     note(b, DATA, rc ? &err : NULL, asker >= 0);
     show_damage(b);
     if (asker >= 0)
@@ -403,6 +420,15 @@ static json_t *own_volumes(const struct backup *b)
     return claims;
 }
 
+void round_log_final(const char *claim, const char *problem)
+{
+    if (problem)
+        log_warn("backup", "the node shuts down without a final backup of the volume of %s: %s", claim,
+                 problem);
+    else
+        log_info("backup", "the volume of %s has its final backup", claim);
+}
+
 /* The round gives up on the volumes early enough to write a point with those that it has. */
 void backup_finish(struct backup *b, int64_t until_us)
 {
@@ -419,11 +445,7 @@ void backup_finish(struct backup *b, int64_t until_us)
     json_object_foreach(claims, volume, claim)
     {
         const char *problem = !finished ? "the time ran out" : json_str(b->unsaved, volume) ?: json_str(b->unsaved, ROUND_ALL_VOLUMES);
-        if (problem)
-            log_warn("backup", "the node shuts down without a final backup of the volume of %s: %s",
-                     json_or_empty_(claim), problem);
-        else
-            log_info("backup", "the volume of %s has its final backup", json_or_empty_(claim));
+        round_log_final(json_or_empty_(claim), problem);
     }
 }
 
@@ -448,7 +470,7 @@ static void copy_setup(struct backup *b, const struct backup_setup *setup)
 {
     b->setup = *setup;
     b->options = *setup->options;
-    b->options.limited_by = setup->server ? api_peer_rpc(setup->server) : NULL;
+    b->options.limited_by = setup->rpc;
     b->setup.options = &b->options;
     b->setup.data_dir = b->data_dir = mem_strdup(setup->data_dir);
     b->setup.node_name = b->node_name = mem_strdup(setup->node_name);
@@ -472,11 +494,13 @@ struct backup *backup_start(const struct backup_setup *setup)
     expect_round(b, first_us);
     repository_open(&b->vault, &b->options, b->node_name, &b->give_up);
     b->journal = journal_start(&b->setup, &b->give_up, b->parts[OBJECTS].deadline, on_journal, b);
+    b->agents = round_agents_new(&b->setup, &b->give_up);
     b->rounds = reconciler_new(&(struct reconciler_options){
         "backup-data", setup->client, .node_name = b->node_name, .arg = b, .pass = pass, .resident = true});
     b->request_fd = backup_request_listen(setup->data_dir);
     if (b->request_fd < 0)
         log_warn("backup", "cannot listen for `katena backup now`: %s", strerror(errno));
+    b->requests = agent_requests_start(b->setup.rpc, b->rounds);
     reconciler_set_fd(b->rounds, b->request_fd);
     reconciler_wake(b->rounds);
     if (b->runtime)
@@ -499,6 +523,7 @@ void backup_stop(struct backup *b)
     struct err err;
     if (!b)
         return;
+    agent_requests_stop(b->requests);
     backup_triggers_stop(b->triggers);
     if (backup_flush(b, &err))
         log_warn("backup", "the last changes are not backed up: %s", err.message);
@@ -509,6 +534,7 @@ void backup_stop(struct backup *b)
         cri_abort(b->runtime);
     journal_stop(b->journal);
     stop_rounds(b);
+    round_agents_stop(b->agents);
     for (enum part which = OBJECTS; which < PARTS; which++)
         deadline_free(b->parts[which].deadline);
 }
@@ -517,6 +543,8 @@ static void *release(void *backup)
 {
     struct backup *b = backup;
     reconciler_free(b->rounds);
+    round_agents_free(b->agents);
+    agent_requests_free(b->requests);
     journal_free(b->journal);
     flow_close(&b->request_fd);
     repository_close(&b->vault);

@@ -11,13 +11,17 @@
 #include "backup/repository.h"
 #include "client/client.h"
 
-/* The server, the ledger and the client last until backup_stop, the texts of the options as long as the
- * process. */
+/* What it points to lasts until backup_stop, the texts of the options as long as the process. An agent has
+ * no server, ledger or relay. */
 struct backup_setup {
     const struct backup_options *options;
     struct api_server *server;
     struct ledger *ledger;
     struct client *client;
+    struct peer_rpc *rpc;
+    struct backup_relay *relay;
+    json_t *(*servers)(void *arg); /* on an agent: a new object with the live ones as its members */
+    void *arg;
     const char *data_dir, *node_name;
     const char *runtime; /* its socket; NULL: the node runs no pods */
 };

@@ -136,34 +136,41 @@ static void consider(const struct selection *s, const char *node, json_t *item)
             item, json_pack("{ss so sO}", "node", node, "time", catalog_time(time_us), "copy", copy));
 }
 
-/* Shortly after a failover, only the previous node has a copy of a replicated volume. */
+/* Shortly after a failover, only the previous node has a copy of a replicated volume. That of an agent, which
+ * may have gone, is with any server. */
 static const char *find_copy(const struct selection *s, json_t *item)
 {
     const json_t *volume = json_at(item, "volume");
-    bool built_in = storage_is_built_in(kube_annotation(volume, STORAGE_MADE_BY));
+    bool built_in = storage_is_built_in(kube_annotation(volume, STORAGE_MADE_BY)), on_server = false,
+         on_agent = false;
     const char *owner = built_in ? local_volume_node(volume) : "";
+    json_auto_t *servers = json_pack("{sb}", s->catalog->vault->node, false);
+    const char *name;
+    json_t *has_it;
     if (*owner)
         consider(s, owner, item);
     if (json_at(item, "copy"))
         return NULL;
-    bool on_agent = false;
     for (const struct state_object *o = s->all; o < s->all + s->count; o++) {
         json_auto_t *node = key_is_core(&o->key, "nodes") ? selection_get(s, &o->key, NULL) : NULL;
-        bool has_it = node && backup_takes_volume(volume, node);
-        if (has_it) {
-            owner = o->key.name;
-            on_agent = node_is_agent(node);
-        }
-        if (has_it || (node && storage_is_kept(volume)))
-            consider(s, o->key.name, item);
+        bool takes = node && backup_takes_volume(volume, node);
+        owner = takes ? o->key.name : owner;
+        on_server |= takes && !node_is_agent(node);
+        on_agent |= takes && node_is_agent(node);
+        if (node && !node_is_agent(node))
+            json_object_set_new(servers, o->key.name, json_boolean(takes));
+    }
+    json_object_foreach(servers, name, has_it)
+    {
+        if (json_is_true(has_it) || storage_is_kept(volume) || (!on_server && backup_includes_volume(volume)))
+            consider(s, name, item);
     }
     if (json_at(item, "copy"))
         return NULL;
     if (!*owner || !strcmp(kube_annotation(volume, BACKUP_ANNOTATION) ?: "", "false"))
         return "backups do not include this volume";
-    if (on_agent)
-        return "it is on an agent, and agents are not backed up";
-    return json_str(s->points, owner) ?: "the backup has no copy of it from before that time";
+    return (!on_agent ? json_str(s->points, owner) : NULL)
+               ?: "the backup has no copy of it from before that time";
 }
 
 json_t *catalog_volume(const struct selection *s, const struct resource_key *key)

@@ -74,12 +74,44 @@ int chunks_forget_damage(struct repository *vault, const char *chunk, struct err
     return repository_remove(vault, record_of(chunk).text, err);
 }
 
-static int get(struct repository *vault, const char *chunk, struct buf *out, struct err *err)
+int chunks_get(struct repository *vault, const char *chunk, struct buf *out, struct err *err)
 {
     int rc = repository_get(vault, file_of(chunk).text, out, err);
     if (chunks_is_damage(rc) && *chunk)
         chunks_record_damage(vault, chunk, &(struct err){0}); /* a reader may have no right to write */
     return rc;
+}
+
+/* ---- the chunks of agents ---- */
+
+void chunks_tag_as(struct repository *vault, const char *uid)
+{
+    uint8_t key[BACKUP_KEY_SIZE];
+    crypto_generichash(key, sizeof(key), (const uint8_t *)uid, strlen(uid), vault->chunk_key, sizeof(key));
+    memcpy(vault->chunk_key, key, sizeof(key));
+    explicit_bzero(key, sizeof(key));
+    vault->tags_chunks = true;
+}
+
+static void put_tag(uint8_t out[CHUNK_TAG_SIZE], const struct repository *vault)
+{
+    uint8_t hash[crypto_generichash_BYTES];
+    crypto_generichash(hash, sizeof(hash), vault->chunk_key, BACKUP_KEY_SIZE, NULL, 0);
+    memcpy(out, hash, CHUNK_TAG_SIZE);
+}
+
+struct chunk_tag chunks_tag(const struct repository *vault)
+{
+    uint8_t bytes[CHUNK_TAG_SIZE];
+    struct chunk_tag tag;
+    put_tag(bytes, vault);
+    hex_encode(tag.text, bytes, sizeof(bytes));
+    return tag;
+}
+
+const char *chunks_tag_of(const char *chunk)
+{
+    return strlen(chunk) == CHUNK_NAME_MAX - 1 ? chunk + (size_t)2 * (CHUNK_ID_SIZE - CHUNK_TAG_SIZE) : "";
 }
 
 /* ---- writing ---- */
@@ -100,6 +132,8 @@ static int store(struct chunks *to, const void *bytes, size_t len, uint8_t id[CH
 {
     char name[CHUNK_NAME_MAX];
     crypto_generichash(id, CHUNK_ID_SIZE, bytes, len, to->vault->chunk_key, BACKUP_KEY_SIZE);
+    if (to->vault->tags_chunks)
+        put_tag(id + CHUNK_ID_SIZE - CHUNK_TAG_SIZE, to->vault);
     hex_encode(name, id, CHUNK_ID_SIZE);
     if (to->deadline_us && clock_mono_us() > to->deadline_us)
         return err_set(err, ERR_TIMEOUT, "it timed out");
@@ -151,7 +185,7 @@ int chunks_write(void *writer, const void *bytes, size_t len, struct err *err)
     return 0;
 }
 
-static int store_spooled(void *chunks, const void *bytes, size_t len, struct err *err)
+int chunks_put(void *chunks, const void *bytes, size_t len, struct err *err)
 {
     uint8_t id[CHUNK_ID_SIZE];
     return store(chunks, bytes, len, id, err);
@@ -159,7 +193,7 @@ static int store_spooled(void *chunks, const void *bytes, size_t len, struct err
 
 int chunks_unspool(struct chunks *chunks, struct spool *spool, struct err *err)
 {
-    return spool_read(spool, store_spooled, chunks, err);
+    return spool_read(spool, chunks_put, chunks, err);
 }
 
 int chunks_finish(struct chunk_writer *w, char stream[CHUNK_NAME_MAX], struct err *err)
@@ -178,7 +212,7 @@ int chunks_finish(struct chunk_writer *w, char stream[CHUNK_NAME_MAX], struct er
 int chunks_open(struct chunk_reader *r, struct repository *vault, const char *stream, struct err *err)
 {
     *r = (struct chunk_reader){.vault = vault};
-    return get(vault, stream, &r->ids, err);
+    return chunks_get(vault, stream, &r->ids, err);
 }
 
 void chunk_reader_free(struct chunk_reader *r)
@@ -201,7 +235,7 @@ int chunks_next(struct chunk_reader *r, struct err *err)
     char name[CHUNK_NAME_MAX];
     buf_clear(&r->chunk);
     r->taken = 0;
-    return next_name(r, name) ? get(r->vault, name, &r->chunk, err) : 0;
+    return next_name(r, name) ? chunks_get(r->vault, name, &r->chunk, err) : 0;
 }
 
 int chunks_read(void *reader, void *out, size_t len, struct err *err)
@@ -220,7 +254,7 @@ int chunks_read(void *reader, void *out, size_t len, struct err *err)
 int chunks_check(struct repository *vault, const char *chunk, struct err *err)
 {
     buf_auto struct buf bytes = BUF_INIT;
-    return get(vault, chunk, &bytes, err);
+    return chunks_get(vault, chunk, &bytes, err);
 }
 
 /* ---- forgetting ---- */
@@ -237,7 +271,7 @@ int chunks_mark(struct repository *vault, const char *stream, json_t *used, stru
     return rc;
 }
 
-int chunks_sweep(struct repository *vault, const json_t *used, struct err *err)
+int chunks_sweep(struct repository *vault, const json_t *used, const json_t *spared, struct err *err)
 {
     json_auto_t *stored = json_object();
     const char *name;
@@ -245,7 +279,7 @@ int chunks_sweep(struct repository *vault, const json_t *used, struct err *err)
     int rc = chunks_list(vault, stored, err);
     json_object_foreach(stored, name, value)
     {
-        if (!rc && !json_object_get(used, name))
+        if (!rc && !json_object_get(used, name) && !json_object_get(spared, chunks_tag_of(name)))
             rc = repository_remove(vault, file_of(name).text, err);
     }
     return rc;

@@ -20,6 +20,17 @@
 /* Makes the names of the chunks that a vault has members of `names`. */
 int chunks_list(struct repository *vault, json_t *names, struct err *err);
 
+/* An agent's chunks have a key of their own, and names that end in a tag which follows from that key. So
+ * whatever it sends, it replaces or refers to no other's chunk. */
+#define CHUNK_TAG_SIZE 6
+struct chunk_tag {
+    char text[2 * CHUNK_TAG_SIZE + 1];
+};
+/* From now on, the vault names chunks as those of the agent whose Node has that UID. */
+void chunks_tag_as(struct repository *vault, const char *uid);
+struct chunk_tag chunks_tag(const struct repository *vault);
+const char *chunks_tag_of(const char *chunk); /* the end of any chunk's name */
+
 /* Where streams are written to. */
 struct chunks {
     struct repository *vault;
@@ -27,6 +38,8 @@ struct chunks {
     struct spool *spool; /* where new chunks wait; NULL: they are stored at once */
     int64_t deadline_us; /* monotonic, after which writing is ERR_TIMEOUT; 0: none */
 };
+/* Stores one in a struct chunks. */
+int chunks_put(void *chunks, const void *bytes, size_t len, struct err *err);
 /* Stores what waits in a spool, which is not that of chunks. */
 int chunks_unspool(struct chunks *chunks, struct spool *spool, struct err *err);
 
@@ -64,8 +77,9 @@ int chunks_list_damaged(struct repository *vault, json_t *names, struct err *err
 int chunks_record_damage(struct repository *vault, const char *chunk, struct err *err);
 int chunks_forget_damage(struct repository *vault, const char *chunk, struct err *err);
 /* Reads one. */
+int chunks_get(struct repository *vault, const char *chunk, struct buf *out, struct err *err);
 int chunks_check(struct repository *vault, const char *chunk, struct err *err);
-/* Removes all that are not used. */
-int chunks_sweep(struct repository *vault, const json_t *used, struct err *err);
+/* Removes all that are not used, except those whose tag is a member of spared (may be NULL). */
+int chunks_sweep(struct repository *vault, const json_t *used, const json_t *spared, struct err *err);
 
 #endif

@@ -32,6 +32,18 @@ static json_t *own_gap(const struct gap_view *v, const json_t *volume)
                           : json_sprintf("node %s has not copied it yet", v->node));
 }
 
+static json_t *agent_gap(const struct gap_view *v, const json_t *volume, const json_t *agent, bool *unknown)
+{
+    if (json_at(v->point, "volumes", kube_name(volume)))
+        return NULL;
+    bool own = backup_copies_agents(v->nodes, v->node);
+    if (unknown)
+        *unknown = !own;
+    json_t *gap = own ? own_gap(v, volume) : NULL;
+    json_object_set_new(gap, "agent", json_string(kube_name(agent)));
+    return gap;
+}
+
 json_t *backup_gap(const struct gap_view *v, const json_t *volume, bool *unknown)
 {
     const json_t *node, *owner = NULL;
@@ -39,6 +51,9 @@ json_t *backup_gap(const struct gap_view *v, const json_t *volume, bool *unknown
     size_t i;
     if (!backup_includes_volume(volume) || !has_wanted_data(volume))
         return NULL;
+    const json_t *agent = backup_agent_of(volume, v->nodes);
+    if (agent)
+        return agent_gap(v, volume, agent, unknown);
     json_array_foreach(v->nodes, i, node)
     {
         if (!backup_volume_is_on(volume, node))
@@ -60,7 +75,8 @@ json_t *backup_gap(const struct gap_view *v, const json_t *volume, bool *unknown
         return gap_of(volume, "NoNode", json_string("it is on no node of the cluster"));
     if (node_is_agent(owner))
         return gap_of(volume, "OnAgent",
-                      json_sprintf("it is on the agent %s, and agents are not backed up", kube_name(owner)));
+                      json_sprintf("it is on the agent %s and on other nodes, so its copy would be ambiguous",
+                                   kube_name(owner)));
     return gap_of(volume, "NodeWithoutBackup",
                   json_sprintf("it is on node %s, which has no backup configured", kube_name(owner)));
 }

@@ -1,7 +1,7 @@
 /*
  * Gaps: the volumes that should be in a backup, and of which none has a copy. Pure; results are the caller's.
  *
- * A gap is {"volume", "namespace", "claim", "reason", "message"}.
+ * A gap is {"volume", "namespace", "claim", "reason", "message"}, and the "agent" that has it.
  */
 #ifndef KATENA_BACKUP_GAPS_PLAN_H
 #define KATENA_BACKUP_GAPS_PLAN_H

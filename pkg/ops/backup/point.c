@@ -155,7 +155,7 @@ int point_verify(struct repository *vault, const json_t *point, json_t *damaged,
                : err_set(err, ERR_CORRUPT, "the backup of %s has damaged or missing files", vault->node);
 }
 
-int points_prune(struct repository *vault, int64_t keep_us, struct err *err)
+int points_prune(struct repository *vault, int64_t keep_us, const json_t *spared, struct err *err)
 {
     numbers_auto struct numbers times = {0};
     json_auto_t *used = json_object();
@@ -170,5 +170,5 @@ int points_prune(struct repository *vault, int64_t keep_us, struct err *err)
             rc = repository_get_json(vault, name.text, &point, err)
                      ?: point_each(point, mark_item, &(struct walk){.vault = vault, .chunks = used}, err);
     }
-    return rc || !times.count ? rc : chunks_sweep(vault, used, err);
+    return rc || !times.count ? rc : chunks_sweep(vault, used, spared, err);
 }

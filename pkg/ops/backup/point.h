@@ -2,8 +2,8 @@
  * A restore point: a node's data other than its objects at one time, as copies (copy.h). A new one is written
  * only when it differs from the previous one, and after everything that it refers to.
  *
- *   points/TIME = {"volumes": {NAME: folder, with "time" and "claim"}, "folders": {NAME: folder},
- *                  "images": {ID: {"names", "size", "file"}}}
+ *   points/TIME = {"volumes": {NAME: folder, with "time", "claim" and perhaps "agent"}, "folders": {NAME:
+ * folder}, "images": {ID: {"names", "size", "file"}}}
  *
  * Threads and errors: as in repository.h.
  */
@@ -44,7 +44,7 @@ int point_list_damaged(struct repository *vault, const json_t *point, json_t *da
 int point_verify(struct repository *vault, const json_t *point, json_t *damaged, struct err *err);
 
 /* Removes points that have expired (numbers_expired), and chunks that no other needs. Nobody may write chunks
- * meanwhile. No chunk goes while a point cannot be read. */
-int points_prune(struct repository *vault, int64_t keep_us, struct err *err);
+ * meanwhile, except with the tags in spared (chunks_sweep). No chunk goes while a point cannot be read. */
+int points_prune(struct repository *vault, int64_t keep_us, const json_t *spared, struct err *err);
 
 #endif

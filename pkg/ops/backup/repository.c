@@ -58,6 +58,8 @@ int repository_may_go_on(const struct repository *vault, struct err *err)
 
 int repository_put(struct repository *vault, const char *name, const void *bytes, size_t len, struct err *err)
 {
+    if (!vault->target)
+        return vault->remote.put(vault->remote.arg, name, bytes, len, err);
     mem_auto char *path = mem_printf("%s/%s", vault->node, name);
     buf_auto struct buf file = BUF_INIT;
     uLongf packed = compressBound(len);
@@ -113,9 +115,11 @@ static int fetch(struct repository *vault, const char *path, struct buf *file, s
 
 int repository_get(struct repository *vault, const char *name, struct buf *out, struct err *err)
 {
+    buf_clear(out);
+    if (!vault->target)
+        return repository_may_go_on(vault, err) ?: vault->remote.get(vault->remote.arg, name, out, err);
     mem_auto char *path = mem_printf("%s/%s", vault->node, name);
     buf_auto struct buf file = BUF_INIT;
-    buf_clear(out);
     int rc = repository_may_go_on(vault, err) ?: fetch(vault, path, &file, err);
     if (!rc && !unseal(vault, path, &file, out))
         rc = err_set(err, ERR_CORRUPT, "%s of the backup is damaged, or was made with another backup-key",

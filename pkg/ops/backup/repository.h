@@ -24,8 +24,17 @@
 
 #define REPOSITORY_CLUSTER "cluster"
 
+/* On an agent, which has neither the target nor its keys: a server does it. Only these two calls work. */
+struct repository_remote {
+    int (*get)(void *arg, const char *name, struct buf *out, struct err *err);
+    int (*put)(void *arg, const char *name, const void *bytes, size_t len, struct err *err);
+    void *arg;
+};
+
 struct repository {
-    struct target *target;
+    struct target *target; /* NULL: it is remote */
+    struct repository_remote remote;
+    bool tags_chunks; /* chunks_tag_as */
     const char *node;
     const atomic_bool *give_up; /* may be NULL */
     FILE *patient; /* not NULL: reading waits a minute for a target that is away, and says so there */

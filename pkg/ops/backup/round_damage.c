@@ -82,7 +82,8 @@ int round_find_damage(struct round *r, struct err *err)
 {
     const char *chunk;
     json_t *value;
-    if (!r->final && scrub(r, err)) { /* a target that refuses to return old data may still take new data */
+    if (!r->final && !r->only_agents &&
+        scrub(r, err)) { /* a target that refuses to return old data may still take new data */
         err_wrap(err, "reading back old data");
         round_failed(r, err);
     }

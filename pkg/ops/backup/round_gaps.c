@@ -64,8 +64,8 @@ static int report(struct round *r, json_t *gaps, struct err *err)
     {
         bool unknown = false;
         json_auto_t *gap = backup_gap(&view, volume, &unknown);
-        if (gap && !strcmp(json_str_or_empty(gap, "reason"), BACKUP_GAP_NO_COPY) && r->runtime &&
-            !json_at(r->problems, kube_name(volume)))
+        if (gap && !strcmp(json_str_or_empty(gap, "reason"), BACKUP_GAP_NO_COPY) &&
+            (r->runtime || json_at(gap, "agent")) && !json_at(r->problems, kube_name(volume)))
             continue; /* it has come during the round */
         json_array_append(gaps, gap);
         json_object_set(found, kube_name(volume), unknown ? json_true() : gap);

@@ -37,6 +37,11 @@ struct round {
     bool final;       /* of a shutdown: the pods have exited, and there is time only for the volumes */
     const _Atomic int64_t *final_us; /* not 0: a shutdown waits for its final round */
 
+    struct round_agents *agents;
+    const json_t *only_agents; /* not NULL: it copies no agents but these members, which have asked for it */
+    json_t *agent_copies;      /* by volume: the newest */
+    json_t *agent_outcomes;    /* by agent: {"NAMESPACE/CLAIM": why it has no new copy, or ""} */
+
     struct round_memory *memory;
     json_t *damaged; /* the chunks that were recorded as such at its start, as members */
     bool suspects;   /* the point before may refer to chunks that are damaged or gone */
@@ -70,10 +75,28 @@ static inline void round_release_node(struct round *round)
     pthread_mutex_unlock(round->node_lock);
 }
 
+/* At a shutdown. problem NULL: the volume has its copy. */
+void round_log_final(const char *claim, const char *problem);
+
 /* Each brings its member of the point up to date. */
 void round_volumes(struct round *round);
 void round_folders(struct round *round);
 void round_images(struct round *round);
+/* The part of round_volumes that an agent does, for the volumes that its server names. */
+void round_copy_volumes(struct round *round, const json_t *volumes, const json_t *node);
+
+/* ---- round_agents.c ---- */
+
+/* Both arguments outlive it. */
+struct round_agents *round_agents_new(const struct backup_setup *setup, const atomic_bool *give_up);
+void round_agents_stop(struct round_agents *agents); /* after give_up and peer_rpc_interrupt */
+void round_agents_free(struct round_agents *agents);
+/* The tags of the chunks that are being written, as members of a new object. */
+json_t *round_agents_tags(struct round_agents *agents);
+
+/* Before and after round_volumes. The second takes what the first returns, which stays the caller's. */
+json_t *round_agents_begin(struct round *round);
+void round_agents_end(struct round *round, json_t *orders);
 
 /* ---- round_damage.c ---- */
 

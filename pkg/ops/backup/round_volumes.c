@@ -88,8 +88,9 @@ static int copy_frozen(struct round *r, const json_t *volumes, const json_t *pod
                        json_t *copies, struct err *err)
 {
     spool_auto struct spool spool = {.dir = r->setup->data_dir};
-    struct chunks to = {r->chunks.vault, r->chunks.stored, &spool,
-                        clock_mono_us() + FROZEN_MAX_S * INT64_C(1000000)};
+    struct repository vault = *r->chunks.vault;
+    vault.on_access = NULL; /* it may wait for another node */
+    struct chunks to = {&vault, r->chunks.stored, &spool, clock_mono_us() + FROZEN_MAX_S * INT64_C(1000000)};
     json_t *held;
     int rc = pod_freeze(r->setup->data_dir, pods, &held, err) ?: copy_all(&to, volumes, indexes, copies, err);
     pod_thaw(r->setup->data_dir, held);
@@ -207,11 +208,11 @@ static int copy_group(struct round *r, const json_t *group, json_t *copies, stru
     return copy_frozen(r, volumes, writers, indexes, copies, err);
 }
 
-void round_volumes(struct round *r)
+void round_copy_volumes(struct round *r, const json_t *volumes, const json_t *node)
 {
-    json_auto_t *node = NULL, *volumes = NULL, *pods = NULL;
+    json_auto_t *pods = NULL;
     struct err err;
-    if (list_volumes(r, &node, &volumes, &err) || list_pods(r, &pods, &err)) {
+    if (list_pods(r, &pods, &err)) {
         round_failed_for_all(r, &err);
         return;
     }
@@ -236,6 +237,16 @@ void round_volumes(struct round *r)
         }
     }
     json_object_set(r->point, "volumes", all);
+}
+
+void round_volumes(struct round *r)
+{
+    json_auto_t *node = NULL, *volumes = NULL;
+    struct err err;
+    if (list_volumes(r, &node, &volumes, &err))
+        round_failed_for_all(r, &err);
+    else
+        round_copy_volumes(r, volumes, node);
 }
 
 void round_folders(struct round *r)

@@ -12,8 +12,7 @@
 #define LOCK_WAIT_US 1000000
 #define CLOCK_SKEW_S 10
 
-/* Keeps the client waiting, or fails if the work must end. */
-static int keep_going(void *request, struct err *err)
+int service_keep_going(void *request, struct err *err)
 {
     struct service_request *r = request;
     const char *node = r->service->setup.node_name;
@@ -23,6 +22,14 @@ static int keep_going(void *request, struct err *err)
         return err_set(err, ERR_TOO_LARGE, "less than %d%% of the disk of %s on node %s would remain free",
                        DISK_RESERVE_SPARE_PERCENT, r->destination, node);
     return r->client.write(r->client.arg, "", 0, err);
+}
+
+int service_lock(struct service_request *r, const char *key, struct err *err)
+{
+    while (!keyed_mutex_try_lock(&r->service->claims, key, LOCK_WAIT_US))
+        if (service_keep_going(r, err))
+            return err->code;
+    return 0;
 }
 
 static int no_backup(const struct backup_service *s, struct err *err)
@@ -45,7 +52,7 @@ static int open_backup(struct service_request *r, struct backup_options *options
     if (!options->target)
         return no_backup(s, err);
     repository_open(&r->vault, options, node, &s->stopping);
-    r->vault.on_access = keep_going;
+    r->vault.on_access = service_keep_going;
     r->vault.on_access_arg = r;
     return 0;
 }
@@ -55,9 +62,8 @@ static int write_to_claim(struct service_request *r, bool whole, json_t *answer,
     struct backup_service *s = r->service;
     mem_auto char *key = mem_printf("%s/%s", json_str_or_empty(r->question, "namespace"),
                                     json_str_or_empty(r->question, "claim"));
-    while (!keyed_mutex_try_lock(&s->claims, key, LOCK_WAIT_US))
-        if (keep_going(r, err))
-            return err->code;
+    if (service_lock(r, key, err))
+        return err->code;
     int rc = whole ? service_restore_volume(r, answer, err) : service_restore_file(r, answer, err);
     keyed_mutex_unlock(&s->claims, key);
     return rc;
@@ -103,7 +109,8 @@ static int act(struct service_request *r, json_t **answer, struct err *err)
     }
     if (!strcmp(action, "now")) {
         *answer = json_pack("{sb}", "upToDate", true);
-        return s->backup ? backup_now(s->setup.data_dir, keep_going, r, NULL, err) : no_backup(s, err);
+        return s->backup ? backup_now(s->setup.data_dir, service_keep_going, r, NULL, err)
+                         : no_backup(s, err);
     }
     if (open_backup(r, &options, err))
         return err->code;
@@ -116,7 +123,8 @@ static int serve(void *service, const json_t *question, struct sink client, stru
 {
     struct service_request r = {.service = service, .question = question, .client = client};
     json_t *answer = NULL;
-    int rc = act(&r, &answer, err) ?: peer_rpc_write_json(client, answer, err);
+    int rc = (r.service->agent ? service_agent_act : act)(&r, &answer, err)
+                 ?: peer_rpc_write_json(client, answer, err);
     json_decref(answer);
     free(r.destination);
     mem_trim();
@@ -130,7 +138,8 @@ struct backup_service *backup_service_start(const struct backup_setup *setup, st
     *s = (struct backup_service){
         .setup = *setup, .backup = backup, .has_volumes = has_volumes, .storage_path = storage_path};
     keyed_mutex_init(&s->claims);
-    peer_rpc_serve(api_peer_rpc(setup->server), BACKUPS_SERVICE, serve, s);
+    s->agent = setup->server ? NULL : service_agent_start(s);
+    peer_rpc_serve(setup->rpc, BACKUPS_SERVICE, serve, s);
     return s;
 }
 
@@ -139,7 +148,11 @@ void backup_service_stop(struct backup_service *s)
     if (!s)
         return;
     s->stopping = true;
-    peer_rpc_withdraw(api_peer_rpc(s->setup.server), BACKUPS_SERVICE);
+    if (s->agent)
+        service_agent_interrupt(s->agent);
+    peer_rpc_withdraw(s->setup.rpc, BACKUPS_SERVICE);
+    if (s->agent)
+        service_agent_free(s->agent);
     keyed_mutex_destroy(&s->claims);
     free(s);
 }

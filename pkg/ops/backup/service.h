@@ -9,6 +9,14 @@
  *
  * The last two read the backup of "node", from the target with the options "source" if there are any, and
  * only check with "dryRun". They continue when the client disconnects, and can be repeated.
+ * With "agent", the volume is on that node.
+ *
+ * An agent has other actions, for which its server has checked the claim and gives it a grant (relay.h):
+ *
+ *   copy    see agent_copy.h
+ *   root    the "path" of new volumes like the "volume", if it "hasVolumes"
+ *   fill    creates the directory of the "target" volume with a "limit", and responds with its "annotations"
+ *   file    as above, into the "target" volume
  */
 #ifndef KATENA_BACKUP_SERVICE_H
 #define KATENA_BACKUP_SERVICE_H
@@ -22,5 +30,8 @@ struct backup_service;
 struct backup_service *backup_service_start(const struct backup_setup *setup, struct backup *backup,
                                             bool has_volumes, const char *storage_path);
 void backup_service_stop(struct backup_service *service); /* NULL is fine */
+
+/* backup_finish for an agent, whose servers do it. On a server it does nothing. */
+void backup_service_finish(struct backup_service *service, int64_t until_us);
 
 #endif

@@ -6,6 +6,7 @@
 #include "backup/service_internal.h"
 
 #include "backup/copy.h"
+#include "backup/relay.h"
 #include "backup/restore_file.h"
 #include "backup/volumes_plan.h"
 #include "base/file.h"
@@ -62,6 +63,47 @@ static void watch_disk(struct service_request *r, const json_t *volume)
         r->destination[strrchr(path, '/') - path + 1] = '\0';
 }
 
+/* ---- on an agent ---- */
+
+static const char *destination(const struct service_request *r)
+{
+    return json_str(r->question, "agent") ?: r->service->setup.node_name;
+}
+
+/* Takes the question. With `reads`, the agent may read the request's copy meanwhile. */
+static int ask_agent(struct service_request *r, json_t *taken, bool reads, json_t **answer, struct err *err)
+{
+    const struct backup_setup *s = &r->service->setup;
+    json_auto_t *question = taken, *chunks = json_object();
+    struct backup_grant grant = {.agent = destination(r), .vault = &r->vault, .chunks = chunks};
+    struct peer_rpc_call *call = NULL;
+    if (reads && copy_folder_mark(&r->vault, json_at(r->question, "copy"), chunks, err))
+        return err->code;
+    json_object_update_missing(question, (json_t *)r->question);
+    json_object_del(question, "source"); /* it has the target's keys */
+    backup_grant_open(s->relay, &grant, question);
+    int rc = backup_ask_agent(s->rpc, grant.agent, question, &call, err);
+    rc = rc ?: peer_rpc_read_json(peer_rpc_source(call), answer, err) ?: peer_rpc_finish(call, err);
+    peer_rpc_hang_up(call);
+    backup_grant_close(s->relay, &grant);
+    return rc;
+}
+
+/* The server creates the volume, so it takes no more from the agent than these two annotations. */
+static int fill_on_agent(struct service_request *r, json_t *volume, const char *limit, struct err *err)
+{
+    json_auto_t *answer = NULL;
+    json_t *annotations = json_at(volume, "metadata", "annotations");
+    if (ask_agent(r, json_pack("{ss sO ss*}", "action", "fill", "target", volume, "limit", limit), true,
+                  &answer, err))
+        return err->code;
+    if (json_str(answer, "annotations", STORAGE_LIMITED_BY))
+        json_set_str(annotations, STORAGE_LIMITED_BY, json_str(answer, "annotations", STORAGE_LIMITED_BY));
+    if (!json_at(answer, "annotations", PATH_LINK))
+        json_object_del(annotations, PATH_LINK);
+    return 0;
+}
+
 /* ---- a whole volume ---- */
 
 /* An interrupted attempt may have unpacked another copy. The directory itself carries the size limit. */
@@ -98,7 +140,37 @@ static int fill(struct service_request *r, json_t *volume, const char *limit, st
                : err_set_errno(err, "cannot remove %s", marker);
 }
 
-static int provision(struct service_request *r, const json_t *claim, struct err *err)
+int service_fill_volume(struct service_request *r, json_t *volume, const char *limit, struct err *err)
+{
+    int rc = fill(r, volume, limit, err);
+    if (!rc && path_link_make(volume, &(struct err){0})) /* a retained original may still have that path */
+        json_object_del(json_at(volume, "metadata", "annotations"), PATH_LINK);
+    return rc;
+}
+
+char *service_storage_root(const struct backup_service *s, const json_t *original)
+{
+    return s->storage_path && !storage_is_kept(original) ? mem_strdup(s->storage_path)
+                                                         : mem_printf("%s/storage", s->setup.data_dir);
+}
+
+static int find_root(struct service_request *r, char **root, struct err *err)
+{
+    const json_t *original = json_at(r->question, "volume");
+    bool on_agent = json_at(r->question, "agent");
+    json_auto_t *answer = NULL;
+    if (on_agent && storage_is_kept(original))
+        return err_set(err, ERR_INVALID, "a replicated volume cannot be on the agent %s", destination(r));
+    if (on_agent && ask_agent(r, json_pack("{ss}", "action", "root"), false, &answer, err))
+        return err->code;
+    if (on_agent ? !json_bool_at(answer, "hasVolumes") : !r->service->has_volumes)
+        return err_set(err, ERR_INVALID, "node %s runs no pods, or has storage disabled", destination(r));
+    *root =
+        on_agent ? mem_strdup(json_str_or_empty(answer, "path")) : service_storage_root(r->service, original);
+    return 0;
+}
+
+static int provision(struct service_request *r, const json_t *claim, const char *root, struct err *err)
 {
     const struct backup_service *s = r->service;
     const json_t *original = json_at(r->question, "volume");
@@ -109,45 +181,49 @@ static int provision(struct service_request *r, const json_t *claim, struct err 
     if (rc && rc != ERR_NOT_FOUND)
         return rc;
     json_auto_t *class = backup_restored_class(original, present);
-    mem_auto char *root = s->storage_path && !storage_is_kept(original)
-                              ? mem_strdup(s->storage_path)
-                              : mem_printf("%s/storage", s->setup.data_dir);
-    json_auto_t *volume = backup_restored_volume(original, claim, class, root, s->setup.node_name, err);
-    if (!volume || fill(r, volume, local_volume_limit(class), err))
+    json_auto_t *volume = backup_restored_volume(original, claim, class, root, destination(r), err);
+    if (!volume || (json_at(r->question, "agent") ? fill_on_agent : service_fill_volume)(
+                       r, volume, local_volume_limit(class), err))
         return err->code;
-    if (path_link_make(volume, &(struct err){0})) /* a retained original may still have that path */
-        json_object_del(json_at(volume, "metadata", "annotations"), PATH_LINK);
     return client_create(s->setup.client, &volumes, NULL, volume, NULL, err);
 }
 
 int service_restore_volume(struct service_request *r, json_t *answer, struct err *err)
 {
-    const struct backup_service *s = r->service;
     json_auto_t *claim = NULL, *volume = NULL;
-    if (!s->has_volumes)
-        return err_set(err, ERR_INVALID, "node %s runs no pods, or has storage disabled", s->setup.node_name);
-    json_set_str(answer, "node", s->setup.node_name);
-    int rc = check_copy(r, err);
+    mem_auto char *root = NULL;
+    json_set_str(answer, "node", destination(r));
+    int rc = find_root(r, &root, err) ?: check_copy(r, err);
     if (rc || json_bool_at(r->question, "dryRun"))
         return rc;
     rc = find_claim(r, &claim, &volume, err);
-    return rc || volume ? rc : provision(r, claim, err);
+    return rc || volume ? rc : provision(r, claim, root, err);
 }
 
 /* ---- a file ---- */
 
-int service_restore_file(struct service_request *r, json_t *answer, struct err *err)
+int service_write_file(struct service_request *r, const json_t *volume, json_t *answer, struct err *err)
 {
-    const struct backup_setup *s = &r->service->setup;
-    json_auto_t *claim = NULL, *volume = NULL, *node = NULL;
-    if (find_claim(r, &claim, &volume, err) ||
-        client_get(s->client, &kube_nodes, NULL, s->node_name, &node, err))
-        return err->code;
-    if (!backup_volume_is_on(volume, node))
-        return err_set(err, ERR_CONFLICT, "the volume of the claim %s is not on node %s", kube_name(claim),
-                       s->node_name);
-    if (check_copy(r, err) || size_limit_open(volume, err))
+    if (size_limit_open(volume, err))
         return err->code;
     watch_disk(r, volume);
     return restore_file(&r->vault, r->question, local_volume_path(volume), answer, err);
+}
+
+int service_restore_file(struct service_request *r, json_t *answer, struct err *err)
+{
+    json_auto_t *claim = NULL, *volume = NULL, *node = NULL, *result = NULL;
+    if (find_claim(r, &claim, &volume, err) ||
+        client_get(r->service->setup.client, &kube_nodes, NULL, destination(r), &node, err))
+        return err->code;
+    if (!backup_volume_is_on(volume, node))
+        return err_set(err, ERR_CONFLICT, "the volume of the claim %s is not on node %s", kube_name(claim),
+                       destination(r));
+    if (check_copy(r, err))
+        return err->code;
+    if (!json_at(r->question, "agent"))
+        return service_write_file(r, volume, answer, err);
+    int rc = ask_agent(r, json_pack("{sO}", "target", volume), true, &result, err);
+    json_object_update(answer, result);
+    return rc;
 }

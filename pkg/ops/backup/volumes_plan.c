@@ -1,7 +1,9 @@
 /* See volumes_plan.h. */
 #include "backup/volumes_plan.h"
 
+#include "backup/gaps_plan.h"
 #include "base/mem.h"
+#include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "helpers/placement.h"
@@ -37,6 +39,51 @@ bool backup_includes_volume(const json_t *volume)
 bool backup_takes_volume(const json_t *volume, const json_t *node)
 {
     return backup_includes_volume(volume) && backup_volume_is_on(volume, node);
+}
+
+const json_t *backup_agent_of(const json_t *volume, const json_t *nodes)
+{
+    const json_t *found = NULL, *node;
+    size_t i;
+    json_array_foreach(nodes, i, node)
+    {
+        if (!backup_volume_is_on(volume, node))
+            continue;
+        if (found || !node_is_agent(node))
+            return NULL;
+        found = node;
+    }
+    return found;
+}
+
+json_t *backup_agent_volumes(const json_t *volumes, const json_t *nodes)
+{
+    json_t *agents = json_object(), *volume;
+    size_t i;
+    json_array_foreach(volumes, i, volume)
+    {
+        const json_t *node = backup_includes_volume(volume) ? backup_agent_of(volume, nodes) : NULL;
+        if (!node)
+            continue;
+        json_t *agent = json_object_ensure(agents, kube_name(node));
+        json_object_set_new(agent, "node", json_pack("{sO}", "metadata", json_at(node, "metadata")));
+        json_array_append(json_array_ensure(agent, "volumes"), volume);
+    }
+    return agents;
+}
+
+bool backup_copies_agents(const json_t *nodes, const char *server)
+{
+    const json_t *node;
+    size_t i;
+    json_array_foreach(nodes, i, node)
+    {
+        if (!node_is_agent(node) && strcmp(kube_name(node), server) < 0 &&
+            !strcmp(kube_condition_status(node, "Ready"), "True") &&
+            !strcmp(kube_condition_status(node, BACKUP_NODE_CONDITION), "False"))
+            return false;
+    }
+    return true;
 }
 
 bool backup_pod_uses(const json_t *pod, const json_t *volume)

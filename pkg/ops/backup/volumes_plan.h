@@ -19,6 +19,14 @@ bool backup_volume_is_on(const json_t *volume, const json_t *node);
 bool backup_includes_volume(const json_t *volume);
 bool backup_takes_volume(const json_t *volume, const json_t *node);
 
+/* Of an array of Nodes, the agent that alone has the volume, borrowed; NULL: none. */
+const json_t *backup_agent_of(const json_t *volume, const json_t *nodes);
+/* {AGENT: {"node", "volumes": those that belong in a backup}}, the caller's. */
+json_t *backup_agent_volumes(const json_t *volumes, const json_t *nodes);
+/* Whether this server copies the volumes of agents: no server with an earlier name is ready and has a backup
+ * that is up to date. So one without a Node keeps no other from it. */
+bool backup_copies_agents(const json_t *nodes, const char *server);
+
 bool backup_pod_uses(const json_t *pod, const json_t *volume);
 
 /* What has to be of one moment: the volumes of a pod, and so on through all pods that share one.

@@ -49,11 +49,15 @@ static int ask_for_volume(const struct partial *p, const struct step *step, bool
 
 static int plan_copy(struct partial *p, struct step *step, struct err *err)
 {
-    const char *original = json_str_or_empty(step->volume, "node");
+    const char *agent = json_str(step->volume, "copy", "agent");
+    const char *original = agent ?: json_str_or_empty(step->volume, "node");
     struct err why;
     if (!p->nodes && import_ask(&p->options->source.cluster, "GET", BACKUPS_PATH, NULL, &p->nodes, err))
         return err->code;
-    step->node = p->options->to_node ?: choose_node(p->nodes, original);
+    step->node = p->options->to_node ?: agent;
+    /* The states are those of servers, so no agent gets another node's data unless it is named. */
+    if (!step->node || (!p->options->to_node && ask_for_volume(p, step, true, &why)))
+        step->node = choose_node(p->nodes, original);
     if (ask_for_volume(p, step, true, &why)) {
         step->action = STEP_BLOCKED;
         step->note = json_sprintf("%s; --to-node chooses another node", why.message);

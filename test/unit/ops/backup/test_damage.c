@@ -163,7 +163,7 @@ static void damage_to_old_data_is_reported_until_its_point_is_pruned(void **stat
         assert_non_null(strstr(memory.report ?: "", "volume of shop/db"));
     }
     ok(verify(points));
-    ok(points_prune(&vault, 1, &err));
+    ok(points_prune(&vault, 1, NULL, &err));
     ok(run_round(true));
     assert_null(memory.report);
     sh("test -z \"$(ls node/damaged)\"");

@@ -41,7 +41,8 @@ static void each_volume_without_a_copy_has_its_reason(void **state)
     assert_gap(volume_on("other", "v"), NULL, "");
     assert_gap(volume_on("self", "new"), "NoCopy", "not copied it yet");
     assert_gap(volume_on("self", "failed"), "NoCopy", "disk error");
-    assert_gap(volume_on("till", "v"), "OnAgent", "agent till");
+    assert_gap(volume_on("till", "copied"), NULL, "");
+    assert_gap(volume_on("till", "failed"), "NoCopy", "disk error");
     assert_gap(volume_on("bare", "v"), "NodeWithoutBackup", "node bare");
     assert_gap(volume_on("removed", "v"), "NoNode", "");
 }
@@ -56,10 +57,29 @@ static void only_wanted_data_is_missed(void **state)
     json_set_str(json_at(released, "status"), "phase", "Released");
     assert_gap(json_incref(released), NULL, "");
     json_set_str(json_at(released, "spec"), "persistentVolumeReclaimPolicy", "Retain");
-    assert_gap(released, "OnAgent", "");
+    assert_gap(released, "NoCopy", "");
+}
+
+#define CONDITIONS(ready, late) \
+    "'conditions':[{'type':'Ready','status':'" ready "'},{'type':'BackupLate','status':'" late "'}]"
+
+static void the_first_working_server_copies_the_agents(void **state)
+{
+    (void)state;
+    json_auto_t *nodes =
+        jq("[" NODE("a", ",'annotations':{'" AGENT_KEY "':'00'}", CONDITIONS("True", "False")) "," NODE(
+            "b", "",
+            CONDITIONS("Unknown", "False")) "," NODE("c", "",
+                                                     CONDITIONS("True",
+                                                                "True")) "," NODE("d", "",
+                                                                                  CONDITIONS("True",
+                                                                                             "False")) "]");
+    assert_true(backup_copies_agents(nodes, "d"));
+    assert_false(backup_copies_agents(nodes, "e"));
 }
 
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(the_first_working_server_copies_the_agents),
     cmocka_unit_test(each_volume_without_a_copy_has_its_reason),
     cmocka_unit_test(only_wanted_data_is_missed),
 };

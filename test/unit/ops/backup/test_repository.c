@@ -70,7 +70,7 @@ static void what_is_the_same_is_stored_once_and_outlives_pruning(void **state)
     assert_int_equal(both - first, 6); /* a chunk and its list, of the file, the pack and the index */
     assert_int_equal(make_point(40), both);
     make_point(50);
-    ok(points_prune(&vault, 15, &err));
+    ok(points_prune(&vault, 15, NULL, &err));
     ok(point_load(&vault, 19, &point, &time_us, &err));
     assert_null(point);
     ok(point_load(&vault, 25, &point, &time_us, &err));
