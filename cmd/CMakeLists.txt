@@ -15,7 +15,7 @@ target_link_libraries(katena PRIVATE katena_commands)
 set_target_properties(katena PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 
 # The libraries that not every node uses.
-foreach(library CURL LDNS NFTABLES NGHTTP2 OPENSSL PCRE2 PSL RE2 WEBSOCKETS YAML ZLIB ZSTD)
+foreach(library CURL LDNS NFTABLES NGHTTP2 OPENSSL PCRE2 PSL RE2 SECCOMP WEBSOCKETS YAML ZLIB ZSTD)
   list(APPEND deferred ${${library}_LINK_LIBRARIES})
 endforeach()
 list(FILTER deferred INCLUDE REGEX "\\.so$")

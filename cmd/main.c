@@ -70,6 +70,7 @@ const struct command commands[] = {
     {cmd_oci_runtime, .internal_name = "oci-runtime"},
     {cmd_leader_guard, .internal_name = "leader-guard"},
     {cmd_fencing_watchdog, .internal_name = "fencing-watchdog"},
+    {cmd_dns_server, .internal_name = "dns-server"},
     {cmd_backup_folder, .internal_name = "backup-folder"},
     {cmd_takes_port, .internal_name = "takes-port"},
     {cmd_server_options, .internal_name = "server-options"},

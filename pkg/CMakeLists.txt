@@ -4,6 +4,7 @@
 katena_component(lib/base LIBS PkgConfig::SODIUM Threads::Threads)
 katena_component(lib/pattern DEPS base)
 target_link_libraries(katena_pattern PRIVATE PkgConfig::RE2) # its flags are for C++
+katena_component(lib/sandbox DEPS base LIBS PkgConfig::SECCOMP)
 katena_component(lib/codec DEPS base LIBS PkgConfig::JANSSON PkgConfig::YAML)
 katena_component(lib/https DEPS base LIBS PkgConfig::CURL PkgConfig::GNUTLS)
 katena_component(lib/pack DEPS codec LIBS PkgConfig::ZSTD)
@@ -39,7 +40,7 @@ katena_component(kube/quarantine DEPS client)
 katena_component(kube/reconcile DEPS quarantine)
 
 # Networking of pods and Services
-katena_component(net/dns DEPS helpers pattern LIBS PkgConfig::LDNS)
+katena_component(net/dns DEPS helpers pattern sandbox LIBS PkgConfig::LDNS)
 katena_component(net/extdns DEPS dns peer reconcile)
 katena_component(net/proxy DEPS helpers reconcile LIBS PkgConfig::NFTABLES PkgConfig::MICROHTTPD)
 target_link_options(katena_proxy INTERFACE # see nft.c

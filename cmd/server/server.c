@@ -149,6 +149,7 @@ static int run_until_signal(struct server_arguments *arguments)
     struct ending end;
     block_signals(&signals);
     options->ended = on_ended;
+    options->dns_process = true;
     server_inherit(options);
     int status;
     watchdog_start(WATCHDOG_INTERVAL_US);

@@ -111,6 +111,27 @@ net_cut "1" "2"
 all_names
 net_heal
 
+# The server is a confined process, which is started again, and which serves on while its node hangs or is dead.
+server=$(pgrep -P "$(net_pid 2)" -x katena-dns)
+check_equal "$(awk '/^(Uid|CapEff|NoNewPrivs|Seccomp):/ { print $2 }' "/proc/$server/status" | xargs)" "65534 0000000000000000 1 2"
+kill -KILL "$server"
+wait_for 20 eval "! pid_running $server"
+wait_for 20 pgrep -P "$(net_pid 2)" -x katena-dns
+all_names
+server=$(pgrep -P "$(net_pid 2)" -x katena-dns)
+client=$(nk 2 exec client -- readlink /proc/self/ns/net)
+client=$(for pid in $(pgrep -fx 'sleep 600'); do [ "$(readlink "/proc/$pid/ns/net")" != "$client" ] || echo "$pid"; done)
+lookup() { nsenter -t "$client" -n -m -r nslookup -type=a "$1" 10.153.0.10; }
+for signal in STOP KILL; do
+    kill "-$signal" "$(net_pid 2)"
+    check_contains "$(lookup web.default.svc.cluster.local)" 10.153.0.20
+    check_contains "$(lookup www.example.com)" 192.0.2.7
+done
+wait_for 20 eval "! net_alive 2"
+net_node_start 2
+wait_for 20 eval "! pid_running $server"
+all_names
+
 # Neighbours get no answer from the port behind the address.
 port=$(in_net 2 ss -Hlun 'sport >= :20000 and sport < :30000' | sed 's/.*0\.0\.0\.0:\(2[0-9]*\) .*/\1/')
 # ask ADDRESS PORT: whether it answers a question for the name of the root.

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "cgroup/pod_freeze.h"
 #include "cri/containerd.h"
+#include "dns/dns.h"
 #include "ingress/ingress.h"
 #include "kubelet/host_logs.h"
 #include "kubelet/partition/fence_watchdog.h"
@@ -120,6 +121,7 @@ int node_cleanup(const char *data_dir, struct err *err)
     if (!path)
         return err_set_errno(err, "cannot use the data directory %s", data_dir);
     ingress_cleanup(path);
+    dns_cleanup(path);
     host_logs_withdraw(path);
     pod_thaw_left(path);
     int rc = containerd_stop_all(path, err);

@@ -79,6 +79,7 @@ struct node_options {
     const char *kubeconfig_name;              /* of cluster, user and context in it; NULL: "katena" */
     int kubelet_port;                         /* of the kubelet API; 0: it has none of its own */
     const char *host_log_dir;                 /* see kubelet.h */
+    bool dns_process;                         /* see dns_options.own_process */
     int listen_fd, kubelet_fd, dns_fd;        /* of node_stop_for_next, which become the node's; 0: none */
     bool agent;                               /* only pods: no chain and no API. `join` names its servers */
     bool control_plane_only;                  /* no kubelet, no service proxy, no root */

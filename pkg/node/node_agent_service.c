@@ -3,7 +3,7 @@
 
 #include "blob/peer_rpc.h"
 #include "codec/json.h"
-#include "dns/metrics.h"
+#include "dns/dns.h"
 #include "http/paths/http_kubelet.h"
 #include "http/proxy/kubelet_gate.h"
 #include "mux/reply.h"
@@ -20,7 +20,7 @@ static void serve_rpc(const struct node *node, const json_t *request, int fd)
         mux_copy(fd, source);
 }
 
-static void serve_report(const struct kubelet_service *service, const char *path, int fd)
+static void serve_report(const struct kubelet_service *service, struct dns *dns, const char *path, int fd)
 {
     buf_auto struct buf body = BUF_INIT;
     struct err err = {0};
@@ -28,7 +28,7 @@ static void serve_report(const struct kubelet_service *service, const char *path
     if (!strcmp(path, "/healthz"))
         buf_puts(&body, "ok");
     else if (!strcmp(path, "/metrics/dns"))
-        dns_metrics_put(&body);
+        dns_put_metrics(dns, &body);
     else
         rc = http_kubelet_report(&body, path, service->ops, service->kubelet, &err);
     json_auto_t *text = json_string(buf_str(&body));
@@ -50,7 +50,7 @@ void node_agent_serve_stream(void *arg, const json_t *request, int fd)
     if (!strcmp(op, "rpc"))
         serve_rpc(node, request, fd);
     else if (!strcmp(op, "report"))
-        serve_report(&service, json_str_or_empty(request, "path"), fd);
+        serve_report(&service, node->dns, json_str_or_empty(request, "path"), fd);
     else
         kubelet_service_serve(&service, request, fd);
     kubelet_gate_leave(node->agent->gate);

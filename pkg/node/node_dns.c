@@ -50,6 +50,7 @@ int node_start_dns(struct node *node, struct err *err)
                                   .cluster_cidr = node->pod_ranges,
                                   .service_cidr = node->service_cidr,
                                   .data_dir = node->data_dir,
+                                  .own_process = node->options.dns_process,
                                   .datagrams_fd = node->options.dns_fd};
     node->options.dns_fd = 0;
     return dns_start(&node->dns, &options, err);

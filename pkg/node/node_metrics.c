@@ -1,7 +1,7 @@
 /* Chooses which components' series each metrics endpoint has, besides the API server's and the kubelet's. */
 #include "node/node_internal.h"
 
-#include "dns/metrics.h"
+#include "dns/dns.h"
 #include "reconcile/reconciler.h"
 #include "scheduler/scheduler.h"
 
@@ -13,7 +13,7 @@ static void put_metrics(void *arg, enum api_metrics_endpoint endpoint, struct bu
     if ((endpoint == API_METRICS_ALL || endpoint == API_METRICS_SCHEDULER) && node->scheduler)
         scheduler_metrics_put(node->scheduler, out);
     if ((endpoint == API_METRICS_ALL || endpoint == API_METRICS_DNS) && node->dns)
-        dns_metrics_put(out);
+        dns_put_metrics(node->dns, out);
     if (endpoint == API_METRICS_SCHEDULER && node->scheduler)
         api_local_client_metrics(node->scheduler_client, out);
     if (endpoint == API_METRICS_KUBELET && node->kubelet_client)

@@ -1,6 +1,8 @@
 /* What any client may send: an answer within the limit that is a message again, or none. */
 #include "dns/answer.h"
 
+#include "dns_zone.h"
+
 #include <stdint.h>
 #include <stdlib.h>
 

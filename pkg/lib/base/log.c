@@ -27,6 +27,16 @@ bool log_set_format(const char *name)
     return as_json || !strcmp(name, "text");
 }
 
+enum log_level log_current_level(void)
+{
+    return (enum log_level)log_level_min;
+}
+
+const char *log_current_format(void)
+{
+    return as_json ? "json" : "text";
+}
+
 /* A text may have what somebody else chose: that begins no line of its own, and tells a terminal nothing. */
 static void make_plain(char *text)
 {

@@ -14,6 +14,9 @@ void log_set_level(enum log_level level);
 
 /* "text", or "json": {"time", "level", "component", "msg"}. False for any other. Any thread. */
 bool log_set_format(const char *name);
+/* For a child process. */
+enum log_level log_current_level(void);
+const char *log_current_format(void);
 
 /* Writes one line; component is a short name such as "kubelet". Any thread. */
 void log_write(enum log_level level, const char *component, const char *format, ...)

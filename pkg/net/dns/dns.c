@@ -1,238 +1,340 @@
-/* See dns.h. Watch callbacks update the zone under the lock; the DNS thread reads it under the lock. */
-#include "dns/dns_internal.h"
+/* See dns.h. Watch callbacks write to the channel under the lock; one thread reads it, and supervises. */
+#include "dns/dns.h"
 
-#include "base/fnv.h"
+#include "base/child.h"
+#include "base/clock.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
-#include "client/kube.h"
+#include "codec/json.h"
+#include "dns/custom.h"
+#include "dns/dns_server.h"
+#include "dns/dns_sockets.h"
+#include "dns/reporter.h"
+#include "dns/zone.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
 #include <string.h>
-#include <sys/epoll.h>
+#include <sys/eventfd.h>
 #include <sys/socket.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
-#define PORT_FIRST 20000 /* below the ports of Services and of outgoing connections */
-#define PORT_COUNT 10000
-#define PORT_TRIES 100
-#define BACKLOG 64
-#define OPTIONAL_WAIT_S 2
+#define SECOND_US INT64_C(1000000)
+#define OPTIONAL_WAIT_US (2 * SECOND_US)
+#define STALL_US (30 * SECOND_US) /* in which the server takes nothing */
+#define STOP_US (2 * SECOND_US)
+#define LOOK_MS 100
+#define RESTART_MS 250
+#define MESSAGE_MAX_BYTES ((size_t)1 << 20)
+#define EXIT_POLLS 200
 #define THREAD_STACK (512 * 1024)
+#define KINDS (ZONE_NODE + 1)
+
+struct dns {
+    struct dns_options options; /* without its texts */
+    char *address, *root;
+    json_t *settings;
+    int sockets[CHANNEL_SOCKETS], port, wake_fd;
+    struct reporter *reporter;
+    struct custom *custom; /* its watch's; NULL: there is none */
+    pthread_t supervisor;
+    atomic_bool stopping;
+
+    /* Of one run of the server. */
+    pid_t pid;
+    pthread_t thread;
+    struct kind_watch {
+        struct dns *dns;
+        enum zone_kind kind;
+    } kinds[KINDS];
+    struct client_watch *watches[KINDS + 1];
+
+    pthread_mutex_t lock; /* for what follows */
+    pthread_cond_t answered;
+    struct channel channel;
+    int unsynced, unsynced_optional;
+    int64_t serve_us; /* when it begins without the optional watches; 0: there is no such time */
+    char *metrics;
+    uint64_t metrics_count;
+};
+
+/* Under the lock. Takes the message. */
+static void send_locked(struct dns *dns, json_t *message)
+{
+    bool waits = dns->channel.out.len;
+    channel_send(&dns->channel, message);
+    if (!waits && dns->channel.out.len)
+        eventfd_write(dns->wake_fd, 1);
+}
+
+static void send_message(struct dns *dns, json_t *message)
+{
+    pthread_mutex_lock(&dns->lock);
+    send_locked(dns, message);
+    pthread_mutex_unlock(&dns->lock);
+}
 
 /* ---- the names ---- */
 
-static void note(struct dns *dns, enum zone_kind kind, enum client_event event, const json_t *object)
+/* Until all names are known, queries wait in the sockets. Nodes and the custom configuration are read by
+ * other roles, which a cluster may lack; Services resolve without them. */
+static void note_synced(struct dns *dns, bool optional)
 {
     pthread_mutex_lock(&dns->lock);
-    if (event == CLIENT_DELETED)
-        zone_remove(&dns->zone, kind, object);
-    else if (event != CLIENT_SYNCED)
-        zone_set(&dns->zone, kind, object);
-    else if (--*(kind == ZONE_NODE ? &dns->unsynced_optional : &dns->unsynced) == 0)
-        pthread_cond_signal(&dns->wake);
+    --*(optional ? &dns->unsynced_optional : &dns->unsynced);
+    if (!dns->unsynced && !dns->unsynced_optional)
+        send_locked(dns, json_pack("{sb}", "synced", true));
+    else if (!dns->unsynced && !optional)
+        dns->serve_us = clock_mono_us() + OPTIONAL_WAIT_US;
+    eventfd_write(dns->wake_fd, 1);
     pthread_mutex_unlock(&dns->lock);
 }
 
-static void service_event(void *arg, enum client_event event, const json_t *service)
+static void on_object(void *arg, enum client_event event, const json_t *object)
 {
-    note(arg, ZONE_SERVICE, event, service);
-}
-
-static void slice_event(void *arg, enum client_event event, const json_t *slice)
-{
-    note(arg, ZONE_SLICE, event, slice);
-}
-
-static void pod_event(void *arg, enum client_event event, const json_t *pod)
-{
-    note(arg, ZONE_POD, event, pod);
-}
-
-static void node_event(void *arg, enum client_event event, const json_t *node)
-{
-    note(arg, ZONE_NODE, event, node);
-}
-
-/* configmap NULL: it is gone. */
-static void set_custom(struct dns *dns, const json_t *configmap)
-{
-    struct custom *old = dns->custom, *custom = configmap ? custom_read(configmap, dns->address, old) : NULL;
-    pthread_mutex_lock(&dns->lock);
-    dns->custom = custom;
-    pthread_mutex_unlock(&dns->lock);
-    custom_free(old);
-    reporter_set(dns->reporter, configmap, custom ? custom_problems(custom) : NULL);
-}
-
-static void custom_event(void *arg, enum client_event event, const json_t *configmap)
-{
-    struct dns *dns = arg;
-    if (event != CLIENT_SYNCED) {
-        set_custom(dns, event == CLIENT_DELETED ? NULL : configmap);
+    const struct kind_watch *w = arg;
+    char key[ZONE_KEY_MAX];
+    if (event == CLIENT_SYNCED) {
+        note_synced(w->dns, w->kind == ZONE_NODE);
         return;
     }
-    pthread_mutex_lock(&dns->lock);
-    dns->unsynced_optional--;
-    pthread_cond_signal(&dns->wake);
-    pthread_mutex_unlock(&dns->lock);
+    zone_key(key, w->kind, object);
+    send_message(w->dns, json_pack("{ss so*}", "key", key, "records",
+                                   event == CLIENT_DELETED ? NULL : zone_records(w->kind, object)));
 }
 
-/* ---- the sockets ---- */
-
-/* Of the family of the cluster's DNS address alone: the rules keep strangers away only there. */
-static int open_socket(const struct dns *dns, int type, int port)
-{
-    bool six = ip_family_of(dns->address) == IP_V6;
-    /* Family and port are in the same places in both kinds. */
-    union dns_socket_address address = {
-        .six = {.sin6_family = six ? AF_INET6 : AF_INET, .sin6_port = htons((uint16_t)port)}};
-    int fd = socket(address.any.sa_family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), one = 1;
-    if (six)
-        setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &one, sizeof(one));
-    if (type == SOCK_STREAM)
-        setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
-    else
-        setsockopt(fd, six ? IPPROTO_IPV6 : IPPROTO_IP, six ? IPV6_RECVPKTINFO : IP_PKTINFO, &one,
-                   sizeof(one));
-    if (fd >= 0 && !bind(fd, &address.any, sizeof(address)) && (type == SOCK_DGRAM || !listen(fd, BACKLOG)))
-        return fd;
-    int why = errno;
-    if (fd >= 0)
-        close(fd);
-    errno = why;
-    return -1;
-}
-
-/* Takes a socket for datagrams, and opens one for streams at the same port; false: it is taken, or errno says
- * what else is wrong. */
-static bool listen_beside(struct dns *dns, int datagrams)
-{
-    union dns_socket_address address = {.six.sin6_port = 0};
-    socklen_t size = sizeof(address);
-    bool bound = datagrams >= 0 && !getsockname(datagrams, &address.any, &size);
-    int port = bound ? ntohs(address.six.sin6_port) : 0,
-        streams = port ? open_socket(dns, SOCK_STREAM, port) : -1;
-    if (streams < 0) {
-        if (datagrams >= 0)
-            close(datagrams);
-        return false;
-    }
-    dns->port = port;
-    dns->datagrams = (struct loop_source){.ready = dns_datagram_ready, .due_us = LOOP_NEVER};
-    dns->streams = (struct loop_source){.ready = dns_stream_ready, .due_us = LOOP_NEVER};
-    loop_add(&dns->loop, &dns->datagrams, datagrams, EPOLLIN);
-    loop_add(&dns->loop, &dns->streams, streams, EPOLLIN);
-    return true;
-}
-
-/* A port that is the same after each restart, as long as nobody else has taken it: the kernel remembers for a
- * while where it sent a client's packets. */
-static int listen_somewhere(struct dns *dns, const char *data_dir, struct err *err)
-{
-    uint32_t h = fnv32(data_dir, strlen(data_dir));
-    for (uint32_t i = 0; i < PORT_TRIES; i++)
-        if (listen_beside(dns, open_socket(dns, SOCK_DGRAM, PORT_FIRST + (int)((h + i) % PORT_COUNT))))
-            return 0;
-    return err_set_errno(err, "cannot listen for DNS queries from pods");
-}
-
-/* ---- the thread ---- */
-
-/* Until all names are known, questions wait in the sockets. Nodes and the custom configuration are read by
- * other roles, which a cluster may lack; Services resolve without them. */
-static bool await_names(struct dns *dns)
-{
-    pthread_mutex_lock(&dns->lock);
-    while (dns->unsynced && !dns->stopping)
-        pthread_cond_wait(&dns->wake, &dns->lock);
-    struct timespec until;
-    clock_gettime(CLOCK_MONOTONIC, &until);
-    until.tv_sec += OPTIONAL_WAIT_S;
-    for (int rc = 0; dns->unsynced_optional && !dns->stopping && !rc;)
-        rc = pthread_cond_clockwait(&dns->wake, &dns->lock, CLOCK_MONOTONIC, &until);
-    bool stopping = dns->stopping;
-    pthread_mutex_unlock(&dns->lock);
-    return !stopping;
-}
-
-static void *dns_thread(void *arg)
+/* The node reads it too, so that it need not believe the server's account of its problems. */
+static void on_custom(void *arg, enum client_event event, const json_t *object)
 {
     struct dns *dns = arg;
-    if (await_names(dns))
-        loop_run(&dns->loop);
+    if (event == CLIENT_SYNCED) {
+        note_synced(dns, true);
+        return;
+    }
+    const json_t *configmap = event == CLIENT_DELETED ? NULL : object;
+    struct custom *old = dns->custom;
+    dns->custom = configmap ? custom_read(configmap, dns->address, old) : NULL;
+    custom_free(old);
+    send_message(dns, json_pack("{sO?}", "custom", configmap));
+    reporter_set(dns->reporter, configmap, dns->custom ? custom_problems(dns->custom) : NULL);
+}
+
+static void watch(struct dns *dns)
+{
+    const struct client_resource *const resources[KINDS] = {&kube_services, &kube_endpointslices, &kube_pods,
+                                                            &kube_nodes};
+    struct client *client = dns->options.client;
+    for (enum zone_kind kind = 0; kind < KINDS; kind++) {
+        dns->kinds[kind] = (struct kind_watch){dns, kind};
+        dns->watches[kind] =
+            client_watch_start(client, resources[kind], NULL, NULL, on_object, &dns->kinds[kind]);
+    }
+    dns->watches[KINDS] = client_watch_start(client, &kube_configmaps, CUSTOM_NAMESPACE,
+                                             "metadata.name=" CUSTOM_CONFIGMAP, on_custom, dns);
+}
+
+/* ---- one run of the server ---- */
+
+static void *run_in_thread(void *fd)
+{
+    dns_server_run((int)(intptr_t)fd, false);
     return NULL;
 }
 
-/* ---- */
+/* Takes fd. */
+static int spawn(struct dns *dns, int fd, struct err *err)
+{
+    const char *const argv[] = {"katena", DNS_SERVER_COMMAND, NULL};
+    int rc = 0;
+    if (!dns->options.own_process)
+        rc = thread_start(&dns->thread, THREAD("dns", .stack_size = THREAD_STACK), run_in_thread,
+                          (void *)(intptr_t)fd, err);
+    else if ((errno = child_start_detached(&dns->pid, argv, fd, -1)))
+        rc = err_set_errno(err, "cannot start the DNS server");
+    if (rc || dns->options.own_process)
+        close(fd);
+    return rc;
+}
+
+static int begin_run(struct dns *dns, struct err *err)
+{
+    int ends[2];
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends))
+        return err_set_errno(err, "cannot start the DNS server");
+    channel_send_sockets(ends[0], dns->sockets); /* without them it ends, and is started again */
+    if (spawn(dns, ends[1], err)) {
+        close(ends[0]);
+        return err->code;
+    }
+    json_object_set_new(dns->settings, "servers", resolver_upstreams(dns->root, dns->address));
+    pthread_mutex_lock(&dns->lock);
+    dns->channel = (struct channel){.fd = ends[0]};
+    dns->unsynced = ZONE_NODE;
+    dns->unsynced_optional = 2;
+    dns->serve_us = 0;
+    send_locked(dns, json_incref(dns->settings));
+    pthread_mutex_unlock(&dns->lock);
+    watch(dns);
+    return 0;
+}
+
+static void end_run(struct dns *dns)
+{
+    for (size_t i = 0; i <= KINDS; i++)
+        client_watch_stop(dns->watches[i]);
+    if (dns->options.own_process) {
+        kill(dns->pid, SIGKILL);
+        TEMP_FAILURE_RETRY(waitpid(dns->pid, NULL, 0));
+    } else {
+        pthread_join(dns->thread, NULL);
+    }
+    pthread_mutex_lock(&dns->lock);
+    channel_close(&dns->channel);
+    pthread_mutex_unlock(&dns->lock);
+}
+
+static void on_message(void *arg, const json_t *message)
+{
+    struct dns *dns = arg;
+    if (json_at(message, "servers"))
+        send_message(dns, json_pack("{so}", "servers", resolver_upstreams(dns->root, dns->address)));
+    if (json_str(message, "loop"))
+        reporter_add_loop(dns->reporter, json_str(message, "loop"));
+    if (!json_str(message, "metrics"))
+        return;
+    pthread_mutex_lock(&dns->lock);
+    free(dns->metrics);
+    dns->metrics = mem_strdup(json_str(message, "metrics"));
+    dns->metrics_count++;
+    pthread_cond_broadcast(&dns->answered);
+    pthread_mutex_unlock(&dns->lock);
+}
+
+/* Writes what is due. Returns whether more is; *stalled_us is since when the server takes nothing, or 0. */
+static bool flush(struct dns *dns, int64_t *stalled_us, bool *has_timer)
+{
+    pthread_mutex_lock(&dns->lock);
+    if (dns->serve_us && (clock_mono_us() >= dns->serve_us || !dns->unsynced_optional)) {
+        dns->serve_us = 0;
+        send_locked(dns, json_pack("{sb}", "synced", true));
+    }
+    bool moved = channel_flush(&dns->channel), more = dns->channel.out.len;
+    *stalled_us = !more || moved ? 0 : *stalled_us ?: clock_mono_us();
+    *has_timer = dns->serve_us;
+    pthread_mutex_unlock(&dns->lock);
+    return more;
+}
+
+/* Until the server has ended or hangs. At a stop, it first answers the queries that it has read. */
+static void attend(struct dns *dns)
+{
+    int64_t stalled_us = 0, stop_us = 0;
+    for (bool has_timer;;) {
+        if (dns->stopping && !stop_us) {
+            stop_us = clock_mono_us() + STOP_US;
+            send_message(dns, json_pack("{sb}", "stop", true));
+        }
+        bool more = flush(dns, &stalled_us, &has_timer);
+        struct pollfd fds[] = {{dns->channel.fd, more ? POLLIN | POLLOUT : POLLIN, 0},
+                               {dns->wake_fd, POLLIN, 0}};
+        bool late =
+            (stalled_us && clock_mono_us() > stalled_us + STALL_US) || (stop_us && clock_mono_us() > stop_us);
+        if (late && dns->options.own_process)
+            return;
+        poll(fds, 2, more || has_timer || stop_us ? LOOK_MS : -1);
+        eventfd_read(dns->wake_fd, &(eventfd_t){0});
+        if (!channel_receive(&dns->channel, MESSAGE_MAX_BYTES, on_message, dns))
+            return;
+    }
+}
+
+static void *supervise(void *arg)
+{
+    struct dns *dns = arg;
+    struct err err;
+    for (bool runs = true;;) {
+        if (runs) {
+            attend(dns);
+            end_run(dns);
+        }
+        if (dns->stopping)
+            break;
+        log_warn("dns", "%s; it is started again", runs ? "the DNS server has ended or hangs" : err.message);
+        eventfd_read(dns->wake_fd, &(eventfd_t){0});
+        poll(&(struct pollfd){dns->wake_fd, POLLIN, 0}, 1, dns->stopping ? 0 : RESTART_MS);
+        runs = !dns->stopping && !begin_run(dns, &err);
+    }
+    return NULL;
+}
+
+/* ---- start and end ---- */
+
+void dns_cleanup(const char *data_dir)
+{
+    struct flock lock = {.l_type = F_WRLCK};
+    int dir = open(data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (dir < 0)
+        return;
+    bool found = !fcntl(dir, F_GETLK, &lock) && lock.l_type == F_RDLCK && lock.l_pid > 0;
+    close(dir);
+    mem_auto char *path = mem_printf("/proc/%d/comm", found ? lock.l_pid : 0);
+    buf_auto struct buf name = BUF_INIT;
+    if (!found || file_read(&name, path, NULL) || strcmp(buf_str(&name), DNS_SERVER_NAME "\n") != 0)
+        return;
+    for (int i = 0; i < EXIT_POLLS && !kill(lock.l_pid, SIGKILL); i++) /* its port is free when it has gone */
+        usleep(1000);
+}
 
 static void dns_free(struct dns *dns)
 {
-    struct loop_source *source;
-    if (dns->port) {
-        loop_remove(&dns->loop, &dns->datagrams);
-        loop_remove(&dns->loop, &dns->streams);
-    }
-    forwarders_free(dns->forwarders);
-    upstream_free(dns->upstream);
-    while ((source = TAILQ_FIRST(&dns->loop.sources)))
-        source->expired(source); /* a connection, which nothing keeps any more */
-    loop_close(&dns->loop);
+    for (size_t i = 0; dns->port && i < CHANNEL_SOCKETS; i++)
+        close(dns->sockets[i]);
+    if (dns->wake_fd >= 0)
+        close(dns->wake_fd);
     reporter_free(dns->reporter);
     custom_free(dns->custom);
-    zone_free(&dns->zone);
-    pthread_cond_destroy(&dns->wake);
-    pthread_mutex_destroy(&dns->lock);
+    json_decref(dns->settings);
+    free(dns->metrics);
     free(dns->address);
     free(dns->root);
     free(dns);
 }
 
-static void init_zone(struct dns *dns, const struct dns_options *options)
+static json_t *settings_of(const struct dns_options *o)
 {
-    zone_init(&dns->zone);
-    if (options->cluster_cidr)
-        zone_add_network(&dns->zone, options->cluster_cidr);
-    if (options->service_cidr)
-        zone_add_network(&dns->zone, options->service_cidr);
+    return json_pack("{ss ss* ss* ss so* si ss}", "address", o->address, "clusterCIDR", o->cluster_cidr,
+                     "serviceCIDR", o->service_cidr, "domain", resolver_cluster_domain(), "dataDir",
+                     json_string(o->data_dir), "logLevel", (int)log_current_level(), "logFormat",
+                     log_current_format());
 }
 
 int dns_start(struct dns **out, const struct dns_options *options, struct err *err)
 {
-    struct dns *dns = mem_zalloc(sizeof(*dns));
-    int rc = loop_open(&dns->loop, err);
-    if (rc) {
-        if (options->datagrams_fd)
-            close(options->datagrams_fd);
-        free(dns);
-        return rc;
-    }
-    dns->address = mem_strdup(options->address);
-    dns->root = mem_strdup(options->root ? options->root : "");
-    dns->upstream = upstream_new(&dns->loop, dns->root, dns->address);
-    dns->forwarders = forwarders_new(&dns->loop);
-    dns->reporter = reporter_new(options->client);
-    dns->unsynced = 3;
-    dns->unsynced_optional = DNS_WATCHES - dns->unsynced;
-    pthread_mutex_init(&dns->lock, NULL);
-    pthread_cond_init(&dns->wake, NULL);
-    init_zone(dns, options);
-    if (!options->datagrams_fd || !listen_beside(dns, options->datagrams_fd))
-        rc = listen_somewhere(dns, options->data_dir, err);
-    thread_owner_release(&dns->loop.owner);
-    if (!rc)
-        rc = thread_start(&dns->thread, THREAD("dns", .stack_size = THREAD_STACK), dns_thread, dns, err);
-    if (rc) {
+    struct dns *dns = mem_alloc(sizeof(*dns));
+    *dns = (struct dns){.options = {.client = options->client, .own_process = options->own_process},
+                        .address = mem_strdup(options->address),
+                        .root = mem_strdup(options->root ?: ""),
+                        .settings = settings_of(options),
+                        .wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
+                        .reporter = reporter_new(options->client),
+                        .lock = PTHREAD_MUTEX_INITIALIZER,
+                        .answered = PTHREAD_COND_INITIALIZER};
+    struct err why = {0};
+    if (dns->wake_fd < 0)
+        err_set_errno(&why, "cannot start the DNS server");
+    dns_cleanup(options->data_dir);
+    dns->port = dns_sockets_open(dns->sockets, options, &why);
+    if (why.code || begin_run(dns, &why)) {
         dns_free(dns);
-        return rc;
+        return err_set(err, why.code, "%s", why.message);
     }
-    dns->watches[0] = client_watch_start(options->client, &kube_services, NULL, NULL, service_event, dns);
-    dns->watches[1] = client_watch_start(options->client, &kube_endpointslices, NULL, NULL, slice_event, dns);
-    dns->watches[2] = client_watch_start(options->client, &kube_pods, NULL, NULL, pod_event, dns);
-    dns->watches[3] = client_watch_start(options->client, &kube_nodes, NULL, NULL, node_event, dns);
-    dns->watches[4] = client_watch_start(options->client, &kube_configmaps, CUSTOM_NAMESPACE,
-                                         "metadata.name=" CUSTOM_CONFIGMAP, custom_event, dns);
+    thread_start_or_abort(&dns->supervisor, THREAD("dns-supervisor", .stack_size = THREAD_STACK), supervise,
+                          dns);
     log_info("dns", "serving cluster DNS at %s, from port %d", dns->address, dns->port);
     *out = dns;
     return 0;
@@ -242,20 +344,15 @@ void dns_stop(struct dns *dns)
 {
     if (!dns)
         return;
-    for (size_t i = 0; i < DNS_WATCHES; i++)
-        client_watch_stop(dns->watches[i]);
-    pthread_mutex_lock(&dns->lock);
     dns->stopping = true;
-    pthread_cond_signal(&dns->wake);
-    pthread_mutex_unlock(&dns->lock);
-    loop_end(&dns->loop);
-    pthread_join(dns->thread, NULL);
+    eventfd_write(dns->wake_fd, 1);
+    pthread_join(dns->supervisor, NULL);
     dns_free(dns);
 }
 
 int dns_stop_for_next(struct dns *dns)
 {
-    int fd = dns ? fcntl(dns->datagrams.fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1) : 0;
+    int fd = dns ? fcntl(dns->sockets[0], F_DUPFD_CLOEXEC, STDERR_FILENO + 1) : 0;
     dns_stop(dns);
     return fd > 0 ? fd : 0;
 }
@@ -263,4 +360,21 @@ int dns_stop_for_next(struct dns *dns)
 int dns_port(const struct dns *dns)
 {
     return dns->port;
+}
+
+void dns_put_metrics(struct dns *dns, struct buf *out)
+{
+    struct timespec until;
+    if (!dns)
+        return;
+    clock_gettime(CLOCK_MONOTONIC, &until);
+    until.tv_sec++;
+    pthread_mutex_lock(&dns->lock);
+    uint64_t before = dns->metrics_count;
+    send_locked(dns, json_pack("{sb}", "metrics", true));
+    for (int rc = 0; !rc && dns->metrics_count == before;)
+        rc = pthread_cond_clockwait(&dns->answered, &dns->lock, CLOCK_MONOTONIC, &until);
+    if (dns->metrics_count != before)
+        buf_puts(out, dns->metrics);
+    pthread_mutex_unlock(&dns->lock);
 }

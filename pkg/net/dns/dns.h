@@ -3,14 +3,16 @@
  * while every link is down. External names are forwarded to the host's own servers (upstream.h).
  *
  * Watches of Services, EndpointSlices, pods and nodes maintain the cluster's names (zone.h), and another one
- * the custom configuration (custom.h). A dedicated thread serves UDP and TCP on a port of its own. The
- * service proxy's rules redirect port 53 of the cluster's DNS address to it, as long as the Service with that
- * address has no endpoints, and block all other access. So it conflicts with nothing else on the host, and
- * leaves nothing behind.
+ * the custom configuration (custom.h). They send the records to the server (dns_server.h), a confined process
+ * that serves UDP and TCP on a port of its own, and is started again if it ends or hangs. The service proxy's
+ * rules redirect port 53 of the cluster's DNS address to it, as long as the Service with that address has no
+ * endpoints, and block all other access. So it conflicts with nothing else on the host, and leaves nothing
+ * behind.
  */
 #ifndef KATENA_DNS_DNS_H
 #define KATENA_DNS_DNS_H
 
+#include "base/buf.h"
 #include "base/err.h"
 #include "client/client.h"
 
@@ -23,6 +25,7 @@ struct dns_options {
     const char *data_dir;                    /* the port follows from it, so it is the same after a restart */
     int datagrams_fd;                        /* of dns_stop_for_next, which becomes the DNS's; 0: none */
     const char *root;                        /* before the paths of the host's files; NULL: the host itself */
+    bool own_process; /* false: the server is a thread, for programs other than katena */
 };
 
 /* Answers from the moment on when all names are known; who asks before waits. */
@@ -35,5 +38,11 @@ int dns_stop_for_next(struct dns *dns);
 
 /* Where it listens, on all addresses. */
 int dns_port(const struct dns *dns);
+
+/* Appends the series of metrics.h, unless the server takes more than a second. dns may be NULL. */
+void dns_put_metrics(struct dns *dns, struct buf *out);
+
+/* Ends a server that has outlived its node. dns_start does that too. */
+void dns_cleanup(const char *data_dir);
 
 #endif

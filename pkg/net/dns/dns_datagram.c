@@ -38,7 +38,8 @@ static ssize_t receive(int fd, struct dns_client *client, char bytes[QUESTION_MA
 
 void dns_datagram_ready(struct loop_source *source)
 {
-    struct dns *dns = (struct dns *)(void *)((char *)source - offsetof(struct dns, datagrams));
+    struct dns_server *dns =
+        (struct dns_server *)(void *)((char *)source - offsetof(struct dns_server, datagrams));
     char bytes[QUESTION_MAX];
     for (int i = 0; i < AT_ONCE; i++) {
         struct dns_client client = {.connection = NULL};
@@ -49,7 +50,7 @@ void dns_datagram_ready(struct loop_source *source)
     }
 }
 
-void dns_datagram_send(struct dns *dns, const struct dns_client *client, const struct buf *bytes)
+void dns_datagram_send(struct dns_server *dns, const struct dns_client *client, const struct buf *bytes)
 {
     union control control;
     memset(&control, 0, sizeof(control));

@@ -1,43 +1,40 @@
-/* What the files of the DNS thread share. */
+/* What the files of the DNS server share. It has one thread. */
 #ifndef KATENA_DNS_INTERNAL_H
 #define KATENA_DNS_INTERNAL_H
 
+#include "dns/channel.h"
 #include "dns/custom.h"
-#include "dns/dns.h"
 #include "dns/forwarders.h"
 #include "dns/loop.h"
 #include "dns/message.h"
-#include "dns/reporter.h"
 #include "dns/upstream.h"
 #include "dns/zone.h"
 
 #include <netinet/in.h>
-#include <pthread.h>
 
 #define DNS_CONNECTIONS_MAX 64
-#define DNS_WATCHES 5
 
-struct dns {
-    char *address, *root;
-    int port;
-    struct client_watch *watches[DNS_WATCHES];
-    struct reporter *reporter;
-    pthread_t thread;
-    pthread_mutex_t lock; /* from zone to stopping */
-    pthread_cond_t wake;
+struct dns_server {
+    struct channel node;
+    json_t *settings; /* its first message */
     struct zone zone;
-    struct custom *custom; /* NULL: there is none. Only its watch changes it */
-    int unsynced;          /* watches of Services, EndpointSlices and pods */
-    int unsynced_optional; /* the others */
-    bool stopping;
-    /* the thread's */
+    struct custom *custom; /* NULL: there is none */
+    json_t *servers;       /* of the host, as last heard */
+    bool awaits_servers;
     struct loop loop;
     struct upstream *upstream;
     struct forwarders *forwarders;
-    struct loop_source datagrams, streams;
+    struct loop_source messages, datagrams, streams;
+    bool serves; /* the sockets are in the loop */
     int connections;
     unsigned turn;
 };
+
+/* ---- dns_server.c ---- */
+
+/* Applies what the node has sent, so that no query gets an older answer. */
+void dns_server_catch_up(struct dns_server *dns);
+void dns_server_send(struct dns_server *dns, json_t *message); /* takes it */
 
 /* ---- dns_request.c ---- */
 
@@ -58,12 +55,12 @@ struct dns_client {
 };
 
 /* Answers a client's bytes, now or when another server has answered. */
-void dns_request(struct dns *dns, const struct dns_client *client, const void *bytes, size_t len);
+void dns_request(struct dns_server *dns, const struct dns_client *client, const void *bytes, size_t len);
 
 /* ---- dns_datagram.c and dns_stream.c: the sockets ---- */
 
 void dns_datagram_ready(struct loop_source *source);
-void dns_datagram_send(struct dns *dns, const struct dns_client *client, const struct buf *bytes);
+void dns_datagram_send(struct dns_server *dns, const struct dns_client *client, const struct buf *bytes);
 
 void dns_stream_ready(struct loop_source *source);
 /* A question of a connection waits for its answer, which keeps it; bytes: that answer, or NULL for none. */

@@ -12,7 +12,7 @@
 #define RECORD_SIZE_MIN 16 /* a name that stood before, type, class, TTL, length, an IPv4 address */
 
 struct request {
-    struct dns *dns;
+    struct dns_server *dns;
     struct dns_client client;
     size_t size_max; /* of the reply */
     int64_t began_us;
@@ -105,11 +105,11 @@ static void on_answer(void *arg, ldns_pkt *answer)
 }
 
 /* Whether a query is this node's own test for a forwarding loop. It is then reported, and fails. */
-static bool has_looped(struct dns *dns, ldns_pkt *reply)
+static bool has_looped(struct dns_server *dns, ldns_pkt *reply)
 {
     const char *servers = forwarders_probed(dns->forwarders, ldns_rr_owner(message_question(reply)));
     if (servers) {
-        reporter_add_loop(dns->reporter, servers);
+        dns_server_send(dns, json_pack("{ss}", "loop", servers));
         ldns_pkt_set_rcode(reply, LDNS_RCODE_SERVFAIL);
     }
     return servers != NULL;
@@ -118,25 +118,23 @@ static bool has_looped(struct dns *dns, ldns_pkt *reply)
 /* As answer_from_zone. */
 static ldns_rdf *answer_locally(struct request *r, ldns_pkt *reply, struct answer_forward *forward)
 {
-    struct dns *dns = r->dns;
+    struct dns_server *dns = r->dns;
     struct answer_options options = {
         .forward = forward, .records_max = r->size_max / RECORD_SIZE_MIN + 1, .turn = dns->turn++};
     char name[NAME_MAX_SIZE];
     name_from_wire(name, ldns_rr_owner(message_question(reply)));
-    pthread_mutex_lock(&dns->lock);
     options.custom = dns->custom;
     r->logged = custom_logged(dns->custom, name);
-    ldns_rdf *outside = answer_from_zone(reply, &dns->zone, &options);
-    pthread_mutex_unlock(&dns->lock);
-    return outside;
+    return answer_from_zone(reply, &dns->zone, &options);
 }
 
-void dns_request(struct dns *dns, const struct dns_client *client, const void *bytes, size_t len)
+void dns_request(struct dns_server *dns, const struct dns_client *client, const void *bytes, size_t len)
 {
     struct request request = {.dns = dns, .client = *client, .began_us = clock_mono_us()};
     ldns_pkt *query message_auto = NULL, *reply = NULL;
     if (!message_read_query(&query, &reply, bytes, len))
         return;
+    dns_server_catch_up(dns);
     dns_metrics_request(query, client->connection != NULL, client->address.any.sa_family == AF_INET6, len);
     if (client->connection)
         dns_stream_hold(client->connection);

@@ -21,7 +21,7 @@
 
 struct dns_connection {
     struct loop_source source; /* first: callbacks get it */
-    struct dns *dns;
+    struct dns_server *dns;
     union dns_socket_address address;
     struct buf in, out;
     int held;    /* questions that wait for their answers */
@@ -129,7 +129,8 @@ static void connection_expired(struct loop_source *source)
 
 void dns_stream_ready(struct loop_source *source)
 {
-    struct dns *dns = (struct dns *)(void *)((char *)source - offsetof(struct dns, streams));
+    struct dns_server *dns =
+        (struct dns_server *)(void *)((char *)source - offsetof(struct dns_server, streams));
     union dns_socket_address address = {.six.sin6_port = 0};
     socklen_t size = sizeof(address);
     int fd = accept4(source->fd, &address.any, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);

@@ -36,7 +36,8 @@ struct loop {
 int loop_open(struct loop *loop, struct err *err);
 void loop_close(struct loop *loop); /* all sources are removed before */
 
-/* events: EPOLLIN, EPOLLOUT. The descriptor becomes the source's; loop_remove closes it. */
+/* events: EPOLLIN, EPOLLOUT. The descriptor becomes the source's; loop_remove closes it. -1: it is
+ * only a timer. */
 void loop_add(struct loop *loop, struct loop_source *source, int fd, uint32_t events);
 void loop_expect(struct loop *loop, struct loop_source *source, uint32_t events);
 void loop_remove(struct loop *loop, struct loop_source *source);

@@ -160,3 +160,15 @@ json_t *resolver_read_outer(const char *root)
     }
     return first;
 }
+
+json_t *resolver_upstreams(const char *root, const char *address)
+{
+    json_auto_t *outer = resolver_read_outer(root);
+    /* One on the loopback that tells nobody whom it asks can be asked itself, from here. */
+    json_auto_t *host = json_array_size(json_object_get(outer, "servers")) ? NULL : resolver_read_host(root);
+    json_t *servers = json_object_get(host ?: outer, "servers");
+    for (size_t i = json_array_size(servers); i-- > 0;)
+        if (!strcmp(json_string_value(json_array_get(servers, i)), address))
+            json_array_remove(servers, i);
+    return json_incref(servers);
+}

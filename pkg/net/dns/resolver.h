@@ -35,4 +35,7 @@ json_t *resolver_read_host(const char *root);
  * own file. */
 json_t *resolver_read_outer(const char *root);
 
+/* The servers to which the cluster DNS at that address forwards, as a new array. */
+json_t *resolver_upstreams(const char *root, const char *address);
+
 #endif

@@ -11,7 +11,6 @@
 #include "dns/cache.h"
 #include "dns/message.h"
 #include "dns/metrics.h"
-#include "dns/resolver.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -29,7 +28,8 @@
 
 struct upstream {
     struct loop *loop;
-    const char *root, *avoid; /* NULL: the servers are fixed */
+    json_t *(*read)(void *arg); /* NULL: the servers are fixed */
+    void *arg;
     json_t *servers;
     struct cache *cache;
     int64_t read_us; /* when they were read */
@@ -92,28 +92,20 @@ static void clear_cache(const struct upstream *u)
 static void read_servers(struct upstream *u)
 {
     int64_t now = clock_mono_us();
-    if (!u->root && now >= u->read_us + FIRST_AGAIN_US) {
+    if (!u->read && now >= u->read_us + FIRST_AGAIN_US) {
         u->read_us = now;
         u->first = 0;
     }
-    if (!u->root || (u->servers && now < u->read_us + READ_AGAIN_US))
+    if (!u->read || (u->servers && now < u->read_us + READ_AGAIN_US))
         return;
     u->read_us = now;
-    json_auto_t *resolver = resolver_read_outer(u->root);
-    json_t *servers = json_object_get(resolver, "servers");
-    /* One on the loopback that tells nobody whom it asks can be asked itself, from here. */
-    json_auto_t *host = json_array_size(servers) ? NULL : resolver_read_host(u->root);
-    if (host)
-        servers = json_object_get(host, "servers");
-    for (size_t i = json_array_size(servers); i-- > 0;)
-        if (!strcmp(json_string_value(json_array_get(servers, i)), u->avoid))
-            json_array_remove(servers, i);
+    json_t *servers = u->read(u->arg);
     if (!json_equal(u->servers, servers)) {
         u->first = 0;
         clear_cache(u);
     }
     json_decref(u->servers);
-    u->servers = json_incref(servers);
+    u->servers = servers;
 }
 
 /* There may be fewer servers than when the question came, or none. */
@@ -441,12 +433,12 @@ size_t upstream_waiting(const struct upstream *u)
     return u->count;
 }
 
-struct upstream *upstream_new(struct loop *loop, const char *root, const char *avoid)
+struct upstream *upstream_new(struct loop *loop, json_t *(*servers)(void *arg), void *arg)
 {
     struct upstream *u = mem_zalloc(sizeof(*u));
     u->loop = loop;
-    u->root = root;
-    u->avoid = avoid;
+    u->read = servers;
+    u->arg = arg;
     u->cache = cache_new();
     TAILQ_INIT(&u->all);
     return u;

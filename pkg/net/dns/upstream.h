@@ -1,6 +1,6 @@
 /*
  * DNS forwarding: asks the host's own servers for names that the cluster does not know. The server list is
- * reread from the host's files when it may have changed. If a server does not answer, or refuses, the next
+ * read again when it may have changed. If a server does not answer, or refuses, the next
  * one is tried, though a late answer still counts, and the one that answered last is asked first. A query
  * whose answer does not fit into a datagram is repeated over TCP. Answers are cached (cache.h), and equal
  * queries that wait at the same time are sent once.
@@ -18,9 +18,8 @@
 
 struct upstream;
 
-/* root: before the paths of the host's files, "" for the host itself. avoid: the address of the cluster's own
- * DNS, which the host may have among its servers. Both borrowed until the end. */
-struct upstream *upstream_new(struct loop *loop, const char *root, const char *avoid);
+/* servers returns a new array of the host's, and is called every two seconds at most. */
+struct upstream *upstream_new(struct loop *loop, json_t *(*servers)(void *arg), void *arg);
 /* The same with fixed servers: "192.0.2.1#53 2001:db8::1#5353". Every 30 seconds, it begins with the first
  * one again. */
 struct upstream *upstream_new_fixed(struct loop *loop, const char *servers);

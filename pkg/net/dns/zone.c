@@ -2,7 +2,6 @@
 #include "dns/zone.h"
 
 #include "base/mem.h"
-#include "client/kube.h"
 #include "codec/json.h"
 #include "dns/records.h"
 
@@ -20,8 +19,7 @@ static void drop_from_name(struct zone *z, const char *name, const char *object)
         json_object_del(z->names, name);
 }
 
-/* Replaces the records of an object by those in `records` (taken), {name: [record]}; NULL: none. */
-static void replace(struct zone *z, const char *object, json_t *records)
+void zone_replace(struct zone *z, const char *object, json_t *records)
 {
     json_auto_t *old = json_incref(json_object_get(z->objects, object));
     const char *name;
@@ -44,7 +42,7 @@ static void replace(struct zone *z, const char *object, json_t *records)
 void zone_init(struct zone *z)
 {
     *z = (struct zone){.names = json_object(), .objects = json_object()};
-    replace(z, "", records_of_zone());
+    zone_replace(z, "", records_of_zone());
 }
 
 void zone_free(struct zone *z)
@@ -62,26 +60,17 @@ void zone_add_network(struct zone *z, const char *cidr)
             z->networks[z->network_count++] = pair->items[i];
 }
 
-static void object_key(char out[KUBE_KEY_MAX + 2], enum zone_kind kind, const json_t *object)
+void zone_key(char out[ZONE_KEY_MAX], enum zone_kind kind, const json_t *object)
 {
     out[0] = "sepn"[kind];
     kube_key(out + 1, object);
 }
 
-void zone_set(struct zone *z, enum zone_kind kind, const json_t *object)
+json_t *zone_records(enum zone_kind kind, const json_t *object)
 {
     static json_t *(*const records_of[])(const json_t *object) = {records_of_service, records_of_slice,
                                                                   records_of_pod, records_of_node};
-    char key[KUBE_KEY_MAX + 2];
-    object_key(key, kind, object);
-    replace(z, key, records_of[kind](object));
-}
-
-void zone_remove(struct zone *z, enum zone_kind kind, const json_t *object)
-{
-    char key[KUBE_KEY_MAX + 2];
-    object_key(key, kind, object);
-    replace(z, key, NULL);
+    return records_of[kind](object);
 }
 
 bool zone_owns(const struct zone *z, const char *name)

@@ -1,10 +1,11 @@
 /*
  * The cluster's DNS zone: the records of all objects (records.h), indexed by name. A change of an object
- * replaces its own records, and nothing else is recomputed. Pure; the owner does the locking.
+ * replaces its own records, and nothing else is recomputed. Pure.
  */
 #ifndef KATENA_DNS_ZONE_H
 #define KATENA_DNS_ZONE_H
 
+#include "client/kube.h"
 #include "dns/name.h"
 #include "dns/resolver.h"
 #include "object/pod_ranges.h"
@@ -29,9 +30,12 @@ void zone_add_network(struct zone *zone, const char *cidr);
 
 enum zone_kind { ZONE_SERVICE, ZONE_SLICE, ZONE_POD, ZONE_NODE };
 
-/* Takes note of an object as it is now, or that it is gone. */
-void zone_set(struct zone *zone, enum zone_kind kind, const json_t *object);
-void zone_remove(struct zone *zone, enum zone_kind kind, const json_t *object);
+/* What stands for an object in the zone, and its records (records.h), the caller's. */
+#define ZONE_KEY_MAX (KUBE_KEY_MAX + 2)
+void zone_key(char out[ZONE_KEY_MAX], enum zone_kind kind, const json_t *object);
+json_t *zone_records(enum zone_kind kind, const json_t *object);
+/* Takes the records. NULL: the object is gone. */
+void zone_replace(struct zone *zone, const char *object, json_t *records);
 
 /* Whether the zone is the one to ask for a name. */
 bool zone_owns(const struct zone *zone, const char *name);

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "dns/answer.h"
+#include "dns_zone.h"
 #include "helpers/network.h"
 
 #define SOA \

@@ -1,5 +1,6 @@
 /* What is answered for nodes and with the ConfigMap coredns-custom, and which problems that has. */
 #include "dns_fixture.h"
+#include "dns_zone.h"
 #include "json_text.h"
 
 #include "base/mem.h"
