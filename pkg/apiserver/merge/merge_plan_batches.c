@@ -51,13 +51,19 @@ struct ranking {
     struct bytemap scopes; /* the same, by name */
 };
 
+/* The removal of the old one is no step any more if a pass that a further reorg cut short has superseded it.
+ */
 static void find_recreations(struct ranking *r)
 {
+    mem_auto bool *marked = mem_calloc(r->plan->object_count, sizeof(*marked));
     for (uint32_t place = 0; place < r->plan->step_count; place++) {
         const struct merge_step *step = &r->plan->steps[r->plan->order[place]];
         uint32_t object = step->outputs[0].object;
-        if (step->replaces != MERGE_NONE && merge_is_container(r->plan->objects[object].class))
+        bool follows_deletion = step->role == MERGE_REPLAY && !step->outputs[0].input && marked[object];
+        if ((step->replaces != MERGE_NONE || follows_deletion) &&
+            merge_is_container(r->plan->objects[object].class))
             r->recreations[object] = r->last_recreation = place;
+        marked[object] |= step->role == MERGE_REPLAY && step->marks;
     }
 }
 

@@ -180,6 +180,18 @@ static void test_a_new_namespace_follows_the_end_of_the_old_one(void **state)
     assert_batches("1 2 | 0 3 4 5");
 }
 
+static void test_it_does_so_when_only_the_request_to_delete_is_left(void **state)
+{
+    (void)state;
+    struct thing old = thing("namespaces", "", "a"), new = thing("namespaces", "", "a"),
+                 pod = thing("pods", "a", "p");
+    step(&old, "deletecollection"); /* in this fixture, the verb that marks without removing */
+    step(&new, "create");
+    step(&pod, "create");
+    finish(100);
+    assert_batches("0 | 1 2");
+}
+
 static void test_a_large_merge_is_cut_between_namespaces(void **state)
 {
     (void)state;
@@ -249,6 +261,7 @@ static const struct CMUnitTest tests[] = {
     CASE(test_inputs_count_for_more_than_clocks),
     CASE(test_the_last_of_a_name_replaces_the_first),
     CASE(test_a_new_namespace_follows_the_end_of_the_old_one),
+    CASE(test_it_does_so_when_only_the_request_to_delete_is_left),
     CASE(test_a_large_merge_is_cut_between_namespaces),
     CASE(test_a_large_namespace_is_cut_between_families),
     CASE(test_a_binding_outlasts_what_it_allowed),
