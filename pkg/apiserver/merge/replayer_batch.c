@@ -146,6 +146,14 @@ static bool has_run(struct api_server *server, struct orphan_aliases *known, con
     return found && json_at(versions_since(server, known, &key, newest, fork_rv), "scheduled", minute);
 }
 
+/* The garbage collector would delete it, but only after it has run once more. */
+static bool has_lost_cronjob(struct api_server *server, const struct orphan_aliases *known,
+                             const struct orphan_part *part)
+{
+    return !orphan_alias_of(known, json_str_or_empty(kube_controller(part->orphan), "uid")) &&
+           orphan_loses_owners(server, part->output);
+}
+
 /* By the condition that all releases write. An eviction may be revoked on the same branch. */
 static void note_eviction(struct orphan_aliases *known, const json_t *pod)
 {
@@ -172,7 +180,7 @@ bool orphan_batch_sort(struct api_server *server, struct orphan_aliases *known, 
     if (is_of(part, "", "pods"))
         note_eviction(known, part->orphan);
     bool fires = is_job(part) && part->verb == REPLAY_CREATE && start_is_scheduled(part->orphan);
-    if ((fires && has_run(server, known, part->orphan, fork_rv)) ||
+    if ((fires && (has_run(server, known, part->orphan, fork_rv) || has_lost_cronjob(server, known, part))) ||
         (is_of(part, "", "events") && warns_of_suspect_job(known, part->orphan)))
         part->policy = ORPHAN_DROP;
     const struct batch_step step = {
