@@ -25,6 +25,7 @@ struct round_agents {
     const struct backup_setup *setup;
     const atomic_bool *give_up;
     struct reconciler *copies;
+    json_t *checked; /* the rounds': the agents that have looked for lost chunks since the last suspicion */
     pthread_mutex_t lock;
     json_t *jobs; /* by agent: {"tag", "order", "stored"}, and its "result" when it has ended */
 };
@@ -52,7 +53,8 @@ static int copy(void *arg, const char *agent, int64_t *again_us, struct err *err
 struct round_agents *round_agents_new(const struct backup_setup *setup, const atomic_bool *give_up)
 {
     struct round_agents *a = mem_alloc(sizeof(*a));
-    *a = (struct round_agents){setup, give_up, .lock = PTHREAD_MUTEX_INITIALIZER, .jobs = json_object()};
+    *a = (struct round_agents){setup, give_up, .lock = PTHREAD_MUTEX_INITIALIZER, .checked = json_object(),
+                               .jobs = json_object()};
     a->copies = reconciler_new(&(struct reconciler_options){"backup-agents", setup->client, .arg = a,
                                                             .sync = copy, .keys_max = AT_ONCE});
     return a;
@@ -66,6 +68,7 @@ void round_agents_stop(struct round_agents *a)
 void round_agents_free(struct round_agents *a)
 {
     reconciler_free(a->copies);
+    json_decref(a->checked);
     json_decref(a->jobs);
     free(a);
 }
@@ -105,8 +108,10 @@ static bool take_result(struct round *r, const char *agent)
     json_object_update(r->chunks.stored, json_at(job, "stored"));
     json_object_update(r->agent_copies, json_at(result, "volumes"));
     json_object_update(r->problems, json_at(result, "problems"));
-    if (json_str(result, "failure"))
+    if (json_str(result, "failure")) {
+        json_object_del(a->checked, agent);
         fail(r, json_str(result, "failure"));
+    }
     return false;
 }
 
@@ -146,7 +151,8 @@ static void begin_copy(struct round *r, json_t *order)
         if (json_at(stored, json_str_or_empty(last, "pack")))
             json_object_set(before, kube_name(each), last);
     }
-    json_object_set_new(order, "suspects", json_boolean(r->suspects));
+    json_object_set_new(order, "suspects", json_boolean(!json_at(r->agents->checked, kube_name(node))));
+    json_object_set_new(r->agents->checked, kube_name(node), json_true());
     pthread_mutex_lock(&r->agents->lock);
     json_object_set_new(
         r->agents->jobs, kube_name(node),
@@ -202,6 +208,8 @@ json_t *round_agents_begin(struct round *r)
     struct err err;
     if (list(r, &nodes, &volumes, &err))
         round_failed_for_all(r, &err);
+    if (r->suspects)
+        json_object_clear(r->agents->checked);
     keep_copies(r, volumes);
     take_late_results(r);
     json_t *orders = backup_copies_agents(nodes, r->setup->node_name) ? backup_agent_volumes(volumes, nodes)

@@ -245,7 +245,7 @@ int round_settle_damage(struct round *r, struct err *err)
         memory->unrepaired = json_incref(damaged);
         memory->report = report;
     }
-    if (!r->failure.code && !current)
+    if (!r->failure.code && !current && !(r->suspects && r->only_agents))
         memory->fingerprint = fingerprint(r->chunks.stored);
     return current ? err_set(err, ERR_CORRUPT, "%s", report) : 0;
 }
