@@ -114,7 +114,7 @@ net_heal
 # The server is a confined process, which is started again, and which serves on while its node hangs or is dead.
 server=$(pgrep -P "$(net_pid 2)" -x katena-dns)
 check_equal "$(awk '/^(Uid|CapEff|NoNewPrivs|Seccomp):/ { print $2 }' "/proc/$server/status" | xargs)" "65534 0000000000000000 1 2"
-check_equal "$(tr -d '\0' <"/proc/$server/environ")" ""
+check_no_output tr -d '\0' <"/proc/$server/environ"
 kill -KILL "$server"
 wait_for 20 eval "! pid_running $server"
 wait_for 20 pgrep -P "$(net_pid 2)" -x katena-dns

@@ -37,6 +37,7 @@ FOR_THEIR_KINDS = [
     "merge/merge_plan.c",  # the kinds that decide about a merge's order
     "merge/replayer_account.c",  # what a token is revoked by
     "merge/replayer_conflict.c",  # writes Conflicts
+    "merge/replayer_owner.c",  # the built-in owners that select their dependents
     "merge/release/release_drop.c",  # what holds a Helm release's data
     "merge/release/release_units.c",  # Helm's records
     "merge/release/release_verdict.c",  # the Events that claim a Helm release

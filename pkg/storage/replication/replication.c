@@ -86,7 +86,7 @@ int replication_copy(struct replication *k, const struct copy_place *at, const j
     return rc ?: copy_commit(at, memory, err);
 }
 
-/* ---- the syncs of kept volumes ---- */
+/* ---- the syncs of replicated volumes ---- */
 
 /* The deadline runs from the request on, so it is missed if the sync never runs. The lock is held. */
 static void expect_pass(struct kept *kept)

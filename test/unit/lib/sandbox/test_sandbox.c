@@ -30,7 +30,8 @@ static bool refused(long result)
 static bool reaches_nothing(void)
 {
     return refused(open("/etc/passwd", O_RDONLY)) && refused(socket(AF_UNIX, SOCK_STREAM, 0)) &&
-           refused(socket(AF_INET, SOCK_RAW, 1)) && refused(kill(1, 0)) && refused(execl("/bin/false", "false", NULL)) &&
+           refused(socket(AF_INET, SOCK_RAW, 1)) && refused(kill(1, 0)) &&
+           refused(execl("/bin/false", "false", NULL)) &&
            refused((long)mmap(NULL, 4096, PROT_READ | PROT_EXEC, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0));
 }
 
