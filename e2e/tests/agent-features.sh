@@ -73,7 +73,8 @@ echo "graphs, diagnosis and a load balancer"
 usage() { nk 1 get --raw "/katena/v1/ui/usage?$1" | jq -r "$2"; }
 wait_equal 60 node2 usage 'of=pods&span=5m&namespace=default&owner=Deployment/till' '.series[].node'
 diagnosis() { KUBECONFIG=$(net_config 1) in_net 1 "$KATENA" diagnose service/wrong || [ $? = 1 ]; }
-check_contains "$(diagnosis)" "8081"
+names_port() { [[ $(diagnosis) = *8081* ]]; }
+wait_for 60 names_port
 wait_equal 60 42 in_net 1 curl -s --max-time 2 http://10.99.0.3:8090/rows
 
 echo "a shutdown makes a last copy"

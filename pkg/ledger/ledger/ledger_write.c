@@ -455,7 +455,7 @@ static int write_rewind(struct ledger *ledger, uint64_t height, struct err *err)
     int rc = blockstore_head(ledger->store, &head, err);
     if (!rc)
         rc = blockstore_header_at(ledger->store, height, &fork, err);
-    if (rc < 0)
+    if (rc)
         return rc;
     ledger_save_next_fork(ledger, block_head_rv(&fork));
     ledger_shown_note(ledger);
