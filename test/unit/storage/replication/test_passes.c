@@ -17,8 +17,8 @@ static struct {
     struct client_ops ops;
     struct replication_options options;
     struct replication *keep;
-    client_members_fn on_members;
-    void *members_arg;
+    _Atomic client_members_fn on_members; /* a pass sets it */
+    void *_Atomic members_arg;
     atomic_bool reached, asked; /* node b */
 } t;
 
@@ -32,8 +32,8 @@ static enum client_liveness liveness(struct client *client, const char *node)
 static void on_members(struct client *client, client_members_fn fn, void *arg)
 {
     (void)client;
-    t.on_members = fn;
     t.members_arg = arg;
+    t.on_members = fn;
 }
 
 static int dial(void *arg, const char *node, const char *service, const json_t *question, int *fd,
@@ -103,7 +103,7 @@ static bool rests(void)
     pthread_mutex_lock(&t.keep->lock);
     bool passed = !(t.keep->volumes && t.keep->volumes->woken) && !json_object_size(t.keep->busy);
     pthread_mutex_unlock(&t.keep->lock);
-    return told && passed;
+    return told && passed && t.on_members;
 }
 
 static bool asks_for_copy(void)
@@ -124,8 +124,7 @@ static void a_node_that_is_back_gets_its_copy(void **state)
     make_volume();
     await(rests);
     t.reached = true;
-    if (t.on_members)
-        t.on_members(t.members_arg);
+    atomic_load(&t.on_members)(t.members_arg);
     await(asks_for_copy);
 }
 
@@ -173,18 +172,18 @@ static void a_check_that_hangs_is_shown_by_another_thread(void **state)
     await(rests);
     pthread_mutex_lock(&t.keep->copying);
     t.reached = true;
-    t.on_members(t.members_arg);
+    atomic_load(&t.on_members)(t.members_arg);
     await(is_kept);
     pthread_mutex_lock(&t.keep->lock);
     t.keep->volumes->check_limit_us = REPLICATION_SECOND / 10;
     pthread_mutex_unlock(&t.keep->lock);
-    t.on_members(t.members_arg);
+    atomic_load(&t.on_members)(t.members_arg);
     await(is_overdue);
     pthread_mutex_unlock(&t.keep->copying);
     await(has_failed); /* since node b refuses it */
     assert_false(is_on_time());
     t.reached = false; /* without another node no check is owed */
-    t.on_members(t.members_arg);
+    atomic_load(&t.on_members)(t.members_arg);
     await(is_on_time);
     deadline_monitor_stop(monitor);
 }
