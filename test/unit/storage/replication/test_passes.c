@@ -36,6 +36,12 @@ static void on_members(struct client *client, client_members_fn fn, void *arg)
     t.on_members = fn;
 }
 
+static void members_changed(void)
+{
+    client_members_fn fn = t.on_members;
+    fn(t.members_arg);
+}
+
 static int dial(void *arg, const char *node, const char *service, const json_t *question, int *fd,
                 struct err *err)
 {
@@ -124,7 +130,7 @@ static void a_node_that_is_back_gets_its_copy(void **state)
     make_volume();
     await(rests);
     t.reached = true;
-    atomic_load(&t.on_members)(t.members_arg);
+    members_changed();
     await(asks_for_copy);
 }
 
@@ -172,18 +178,18 @@ static void a_check_that_hangs_is_shown_by_another_thread(void **state)
     await(rests);
     pthread_mutex_lock(&t.keep->copying);
     t.reached = true;
-    atomic_load(&t.on_members)(t.members_arg);
+    members_changed();
     await(is_kept);
     pthread_mutex_lock(&t.keep->lock);
     t.keep->volumes->check_limit_us = REPLICATION_SECOND / 10;
     pthread_mutex_unlock(&t.keep->lock);
-    atomic_load(&t.on_members)(t.members_arg);
+    members_changed();
     await(is_overdue);
     pthread_mutex_unlock(&t.keep->copying);
     await(has_failed); /* since node b refuses it */
     assert_false(is_on_time());
     t.reached = false; /* without another node no check is owed */
-    atomic_load(&t.on_members)(t.members_arg);
+    members_changed();
     await(is_on_time);
     deadline_monitor_stop(monitor);
 }
