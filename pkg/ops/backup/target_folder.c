@@ -5,10 +5,13 @@
  *
  * A FAT32 directory is full at about 13,000 of our names. Further files of DIR then go to DIR+2, DIR+3 and so
  * on, which are never removed, so that the first missing one ends a search.
+ *
+ * Several processes may use one directory at a time, without locks, which not every file server has.
  */
 #include "backup/target.h"
 
 #include "base/mem.h"
+#include "base/rand.h"
 #include "blockstore/dir.h"
 #include "pack/flow.h"
 
@@ -21,11 +24,16 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <time.h>
 #include <unistd.h>
 
 #define READ_PIECE (64u << 10)
 #define NAMES_PER_PROGRESS 256
 #define ROOM_FOR_DIRECTORY (1u << 20)
+#define TEMPORARY ".new"
+#define TEMPORARY_LETTERS 8
+#define TEMPORARY_MAX_S 86400 /* an older file is left from a crash */
+#define PUT_ATTEMPTS 5
 
 struct folder {
     struct target target;
@@ -100,17 +108,16 @@ static int remove_before(const char *path, int limit, struct err *err)
 
 /* ---- the calls ---- */
 
-/* ERR_TOO_LARGE: there is no room. */
+/* ERR_TOO_LARGE: there is no room. ERR_NOT_FOUND: the directory is gone. */
 static int cannot_write(const char *path, struct err *err)
 {
-    bool full = errno == ENOSPC;
+    int rc = errno == ENOSPC ? ERR_TOO_LARGE : errno == ENOENT ? ERR_NOT_FOUND : ERR_IO;
     err_set_errno(err, "cannot write %s", path);
-    return full ? ERR_TOO_LARGE : ERR_IO;
+    return rc;
 }
 
 static int write_synced(const char *path, const struct buf *bytes, struct err *err)
 {
-    unlink(path); /* what lies there may be a link of somebody's who shares the folder */
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0)
         return cannot_write(path, err);
@@ -125,15 +132,25 @@ static int write_synced(const char *path, const struct buf *bytes, struct err *e
 /* ERR_TOO_LARGE: the directory takes no further name. */
 static int put_at(const char *path, const struct buf *bytes, struct err *err)
 {
-    /* One name for each folder, so that power cuts leave no more than that. */
+    char letters[TEMPORARY_LETTERS + 1];
+    rand_suffix(letters, TEMPORARY_LETTERS);
     const char *slash = strrchr(path, '/');
-    mem_auto char *beside = mem_printf("%.*s/.new", (int)(slash - path), path);
+    mem_auto char *beside = mem_printf("%.*s/" TEMPORARY "%s", (int)(slash - path), path, letters);
     int rc = write_synced(beside, bytes, err);
     if (!rc && rename(beside, path) != 0)
         rc = cannot_write(path, err);
     if (rc)
         unlink(beside);
     return rc ? rc : dir_sync_parent(path, err);
+}
+
+/* Whoever removes the last file of a directory also removes the directory, even if we have just made it. */
+static int make_and_put(char *path, size_t from, const struct buf *bytes, struct err *err)
+{
+    int rc = ERR_NOT_FOUND;
+    for (int i = 0; rc == ERR_NOT_FOUND && i < PUT_ATTEMPTS; i++)
+        rc = make_folders(path, from, err) ?: put_at(path, bytes, err);
+    return rc;
 }
 
 static int put(struct target *target, const char *name, const struct buf *bytes, struct err *err)
@@ -143,7 +160,7 @@ static int put(struct target *target, const char *name, const struct buf *bytes,
         return ERR_IO;
     for (int n = 1;; n++) {
         mem_auto char *known = next_place(path, n), *place = continued(path, n);
-        int rc = make_folders(place, strlen(path) - strlen(name), err) ?: put_at(place, bytes, err);
+        int rc = make_and_put(place, strlen(path) - strlen(name), bytes, err);
         if (!rc)
             return remove_before(path, n, err); /* a reader would find what it replaces */
         if (!known)
@@ -194,12 +211,21 @@ static int remove_file(struct target *target, const char *name, struct err *err)
     return 0;
 }
 
+static void remove_if_abandoned(DIR *dir, const char *name)
+{
+    struct stat st;
+    if (!strncmp(name, TEMPORARY, strlen(TEMPORARY)) &&
+        !fstatat(dirfd(dir), name, &st, AT_SYMLINK_NOFOLLOW) && st.st_mtime < time(NULL) - TEMPORARY_MAX_S)
+        unlinkat(dirfd(dir), name, 0);
+}
+
 static int list_at(const struct target *target, const char *path, json_t *names, struct err *err)
 {
     DIR *dir = opendir(path);
     if (!dir)
         return errno == ENOENT ? 0 : err_set_errno(err, "cannot read %s", path);
     for (const struct dirent *entry; errno = 0, (entry = readdir(dir));) {
+        remove_if_abandoned(dir, entry->d_name);
         if (*entry->d_name != '.' && !strchr(entry->d_name, '+'))
             json_object_set_new(names, entry->d_name, json_true());
         if (json_object_size(names) % NAMES_PER_PROGRESS == 0)

@@ -25,6 +25,8 @@ int rename(const char *from, const char *to)
 {
     mem_auto char *copy = mem_strdup(to);
     DIR *dir = opendir(dirname(copy));
+    if (!dir)
+        return -1;
     int count = 0;
     for (const struct dirent *entry; (entry = readdir(dir));)
         count += *entry->d_name != '.';
@@ -67,6 +69,63 @@ static void a_full_directory_is_continued(void **state)
         assert_int_equal(count_names(target, "n/d/"), 4 - i);
     }
     target->close(target);
+    scratch_remove(&scratch);
+}
+
+struct writer {
+    const char *root, *name;
+    int failures;
+};
+
+static void *write_read_and_remove(void *arg)
+{
+    struct writer *w = arg;
+    struct target *target = target_folder(w->root, NULL);
+    for (int i = 0; i < 200; i++) {
+        buf_auto struct buf bytes = BUF_INIT, back = BUF_INIT;
+        buf_printf(&bytes, "%s %d", w->name, i);
+        w->failures += target->put(target, w->name, &bytes, NULL) ||
+                       target->get(target, w->name, &back, NULL) ||
+                       strcmp(buf_str(&back), buf_str(&bytes)) != 0 || target->remove(target, w->name, NULL);
+    }
+    target->close(target);
+    return NULL;
+}
+
+/* As a server's round and the copies of its agents do. */
+static void two_writers_share_a_directory(void **state)
+{
+    struct scratch scratch;
+    pthread_t thread;
+    (void)state;
+    scratch_make(&scratch);
+    struct writer a = {scratch.path, "n/d/a", 0}, b = {scratch.path, "n/d/b", 0};
+    assert_int_equal(pthread_create(&thread, NULL, write_read_and_remove, &a), 0);
+    write_read_and_remove(&b);
+    pthread_join(thread, NULL);
+    assert_int_equal(a.failures + b.failures, 0);
+    scratch_remove(&scratch);
+}
+
+static void only_old_temporary_files_are_removed(void **state)
+{
+    struct scratch scratch;
+    (void)state;
+    scratch_make(&scratch);
+    int dir = open(scratch.path, O_DIRECTORY);
+    static const char *const names[] = {".newrecent", ".newold", ".other", "file"};
+    for (size_t i = 0; i < 4; i++) {
+        close(openat(dir, names[i], O_WRONLY | O_CREAT, 0600));
+        if (i)
+            assert_int_equal(utimensat(dir, names[i], (struct timespec[2]){{.tv_sec = 1}, {.tv_sec = 1}}, 0),
+                             0);
+    }
+    struct target *target = target_folder(scratch.path, NULL);
+    assert_int_equal(count_names(target, ""), 1);
+    for (size_t i = 0; i < 4; i++)
+        assert_int_equal(faccessat(dir, names[i], F_OK, 0), i == 1 ? -1 : 0);
+    target->close(target);
+    close(dir);
     scratch_remove(&scratch);
 }
 
@@ -210,6 +269,8 @@ static void downloads_count_for_the_bandwidth_limit(void **state)
 
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_full_directory_is_continued),
+    cmocka_unit_test(two_writers_share_a_directory),
+    cmocka_unit_test(only_old_temporary_files_are_removed),
     cmocka_unit_test(only_versions_that_nothing_needs_are_stale),
     cmocka_unit_test(files_that_are_replaced_in_turn_leave_no_versions),
     cmocka_unit_test(downloads_count_for_the_bandwidth_limit),
