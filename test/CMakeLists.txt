@@ -245,12 +245,14 @@ foreach(source ${fuzz_sources})
   target_link_libraries(${program} PRIVATE katena_${component} PkgConfig::CMOCKA)
   set(corpus ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/corpus/${program})
   if(KATENA_FUZZ)
-    # An input that breaks a target is kept, and tried first from then on.
+    # An input that breaks a target is kept, and tried first from then on. By default libFuzzer would
+    # report it with 77, which means "skipped" here.
     set(new ${CMAKE_CURRENT_BINARY_DIR}/new_${program})
     set(found ${CMAKE_CURRENT_BINARY_DIR}/found_${program})
     file(MAKE_DIRECTORY ${new} ${found})
     add_test(NAME ${program}
-      COMMAND ${program} -max_total_time=10 -timeout=10 -artifact_prefix=${found}/ ${new} ${found} ${corpus})
+      COMMAND ${program} -max_total_time=10 -timeout=10 -error_exitcode=1 -artifact_prefix=${found}/
+              ${new} ${found} ${corpus})
   else()
     add_test(NAME ${program} COMMAND ${program} ${corpus})
   endif()

@@ -15,7 +15,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct err err;
     if (log_record_decode(&record, &found, &err) < 0)
         return 0;
-    assert(record.bytes >= found.bytes && record.bytes + record.len == found.bytes + found.len);
+    assert(record.bytes >= found.bytes);
+    assert(record.bytes + record.len + record.staged_len == found.bytes + found.len);
+    assert(!record.staged || record.staged == record.bytes + record.len);
     if (record.type == LOG_RECORD_REWIND || record.type == LOG_RECORD_BASE) {
         uint8_t again[LOG_HEIGHT_SIZE];
         log_height_encode(again, record.height, record.hash);

@@ -25,7 +25,8 @@ static bool decode_staged(struct log_record *out, const struct blocklog_record *
     struct wire_reader in = wire_reader(out->bytes, out->len);
     out->offset = wire_get_u32(&in);
     out->len = out->type == LOG_RECORD_NOTE ? wire_get_u32(&in) : 0;
-    out->bytes = wire_get_raw(&in, out->len);
+    out->bytes = in.next; /* not NULL, even for an empty note */
+    wire_get_raw(&in, out->len);
     if (in.bad || out->len > LOG_NOTE_MAX)
         return false;
     if (out->offset)
