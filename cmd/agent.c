@@ -36,6 +36,7 @@ static const struct help_entry options[] = {
     {"--allowed-unsafe-sysctls NAME[,NAME...]", "Unsafe sysctls that pods may set."},
     {"--protect-kernel-defaults", "Do not change kernel settings."},
     {"--eviction-hard THRESHOLDS", "Thresholds at which pods are evicted."},
+    {"--kubelet-port PORT", "Port of the kubelet API (default 10250; 0: none)."},
     {"--kubelet-root-dir DIR", "Directory in which plugins register with the kubelet."},
     {"--host-log-dir DIR", "Directory for links to the logs of pods, or none."},
     {"--shutdown-grace-period DURATION", "Time that pods get to terminate when the host shuts down."},

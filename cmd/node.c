@@ -406,7 +406,8 @@ static int remove_node(struct remote *remote, const void *arguments, const char 
         return code;
     if (node_agents_has(members, word))
         return node_agents_remove(
-            remote, members, &(struct agent_removal){word, a->compromised, a->allow_data_loss, a->since_us},
+            remote, members,
+            &(struct agent_removal){word, a->compromised, a->allow_data_loss, a->since_us, a->timeout_us},
             err);
     if (a->compromised)
         return remove_compromised(remote, a, members, word, err);

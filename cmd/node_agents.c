@@ -106,7 +106,7 @@ int node_agents_remove(struct remote *remote, const json_t *members, const struc
     if (!code && removal->compromised)
         code = delete_token(remote, kube_annotation(node, AGENT_TOKEN) ?: "", result, &notes, err);
     else if (!code && !removal->allow_data_loss)
-        code = node_volumes_check(remote, members, name, err);
+        code = node_volumes_await(remote, members, name, removal->timeout_us, err);
     code = code ?: delete_node(remote, path, err);
     if (code)
         return code;

@@ -13,7 +13,8 @@ struct agent_removal {
     const char *name;
     bool compromised; /* the token with which it joined is deleted, too */
     bool allow_data_loss;
-    int64_t since_us; /* for the report on a compromised one; 0: none */
+    int64_t since_us;   /* for the report on a compromised one; 0: none */
+    int64_t timeout_us; /* for the handover of its replicated volumes */
 };
 /* Prints the result. */
 int node_agents_remove(struct remote *remote, const json_t *members, const struct agent_removal *removal,

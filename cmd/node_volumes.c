@@ -110,11 +110,11 @@ static const char *need_of(const struct cluster *c, const json_t *volume)
     return last ? "last reachable replica of a replicated volume" : NULL;
 }
 
-static void note_members(struct cluster *c, const json_t *members)
+static void note_nodes(struct cluster *c, const json_t *nodes)
 {
     size_t i;
     json_t *member;
-    json_array_foreach(json_at(members, "items"), i, member)
+    json_array_foreach(nodes, i, member)
     {
         const char *name = json_str_or_empty(member, "name");
         if (!strcmp(name, c->leaving))
@@ -169,7 +169,8 @@ static int check(struct remote *remote, const json_t *members, struct cluster c,
 {
     json_auto_t *running = json_object(), *lines = json_array();
     c.running = running;
-    note_members(&c, members);
+    note_nodes(&c, json_at(members, "items"));
+    note_nodes(&c, json_at(members, "agents"));
     for (bool moving = false;; usleep(LOOK_US)) {
         json_array_clear(lines);
         if (find_needs(remote, &c, lines, &moving, err))

@@ -72,10 +72,13 @@ static int fetch(const struct arguments *a, json_t **object, json_t **members, s
 /* NULL: that is not known. */
 static json_t *is_member(const json_t *members, const json_t *signature)
 {
-    for (size_t i = 0; i < json_array_size(json_at(members, "items")); i++) {
-        const json_t *member = json_array_get(json_at(members, "items"), i);
-        if (json_equal(json_at(member, "name"), json_at(signature, "node")))
-            return json_boolean(json_equal(json_at(member, "key"), json_at(signature, "key")));
+    json_auto_t *nodes = json_array();
+    json_array_extend(nodes, json_at(members, "items"));
+    json_array_extend(nodes, json_at(members, "agents"));
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *node = json_array_get(nodes, i);
+        if (json_equal(json_at(node, "name"), json_at(signature, "node")))
+            return json_boolean(json_equal(json_at(node, "key"), json_at(signature, "key")));
     }
     return members ? json_false() : NULL;
 }
@@ -131,6 +134,7 @@ static int audit_latest(const struct arguments *a, const json_t *object, const j
         return err_set(err, ERR_INVALID, "the latest observation names no cluster");
     struct observation_subject subject = {a->is_oracle ? OBSERVATION_ORACLE : OBSERVATION_OBJECTIVE, object,
                                           chain_id, members ? acting : NULL, count};
+    mem_auto struct registry_validator *witnesses = observation_add_agents(&subject);
     return observation_audit_latest(&subject, err);
 }
 

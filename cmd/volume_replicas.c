@@ -6,13 +6,13 @@
 
 #include "base/mem.h"
 #include "codec/json.h"
-#include "replication/agent_store.h"
+#include "replication/replica_records.h"
 
 #include <unistd.h>
 
 static void list(const char *data_dir)
 {
-    json_auto_t *all = json_pack("{so}", "items", agent_store_list(data_dir));
+    json_auto_t *all = json_pack("{so}", "items", replica_records_list(data_dir));
     json_auto_t *rows = json_pack("[[ssss]]", "NAMESPACE", "CLAIM", "COPIED", "VOLUME");
     const json_t *item;
     size_t i;
@@ -32,7 +32,7 @@ static void list(const char *data_dir)
 static int extract(const char *data_dir, const char *volume, const char *directory)
 {
     struct err err;
-    if (agent_store_extract(data_dir, volume, directory, &err)) {
+    if (replica_records_extract(data_dir, volume, directory, &err)) {
         output_error("%s", err.message);
         return 1;
     }

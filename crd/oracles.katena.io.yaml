@@ -76,6 +76,21 @@ spec:
                     items:
                       type: "string"
                     description: "The groups that the user had then."
+              agents:
+                type: "array"
+                x-kubernetes-list-type: "atomic"
+                items:
+                  type: "object"
+                  description: "An agent that may be a witness of an Oracle."
+                  required: ["name"]
+                  properties:
+                    name:
+                      type: "string"
+                      description: "The name of its Node."
+                    key:
+                      type: "string"
+                      description: "Its Ed25519 public key, in hexadecimal. Default: the one that the agent had when it was added here."
+                description: "Up to 16 agents that may be witnesses, besides the servers. Adding one takes the permission to update its Node."
           status:
             type: "object"
             description: "The observed state."

@@ -13,6 +13,22 @@ kubeApiServer:
       sourceLabels: [__name__]
       regex: (coredns|kubelet|scheduler|storage_operation|volume_manager)_.*
 
+# An agent may be behind NAT, so it is scraped through a server. The first rule is the chart's own.
+kubelet:
+  serviceMonitor:
+    attachMetadata: {node: true}
+    relabelings: &agents
+    - {action: replace, sourceLabels: [__metrics_path__], targetLabel: metrics_path}
+    - {action: replace, sourceLabels: [__address__], targetLabel: instance}
+    - action: replace
+      sourceLabels: [__meta_kubernetes_node_annotationpresent_katena_io_agent_key, __meta_kubernetes_node_name]
+      regex: true;(.+)
+      targetLabel: __param_node
+    - {action: replace, sourceLabels: [__param_node], regex: .+, targetLabel: __address__, replacement: "kubernetes.default.svc:443"}
+    cAdvisorRelabelings: *agents
+    probesRelabelings: *agents
+    resourceRelabelings: *agents
+
 # The chart looks for the scheduler and CoreDNS in pods. Here they are part of each node's API server, so the endpoints of the
 # Service "kubernetes" list them as nodes come and go.
 extraManifests:

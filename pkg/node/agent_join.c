@@ -16,7 +16,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define KEY_FILE "%s/agent.key"
 #define CREDENTIALS_FILE "%s/agent-credentials.json"
 #define HTTP_GONE 410
 
@@ -45,6 +44,11 @@ static int read_stored(json_t **out, const char *data_dir, struct err *err)
     if (agent_trust_decode(&trust, json_at(*out, "trust")))
         return 0;
     return err_set(err, ERR_CORRUPT, "%s is damaged: delete it, and start the agent with a token", path);
+}
+
+char *agent_key_file(const char *data_dir)
+{
+    return mem_printf("%s/agent.key", data_dir);
 }
 
 void agent_pins_fingerprint(char out[FINGERPRINT_MAX], const struct agent_trust *trust)
@@ -158,7 +162,7 @@ static int request_certificate(struct joiner *joiner, const struct join_server *
 
 static int begin(struct agent_joiner *j, const struct agent_join_options *options, struct err *err)
 {
-    mem_auto char *path = mem_printf(KEY_FILE, options->data_dir), *public_key = NULL;
+    mem_auto char *path = agent_key_file(options->data_dir), *public_key = NULL;
     j->where = (struct node_join_options){.data_dir = options->data_dir, .servers = options->servers};
     j->base.options = &j->where;
     j->base.as_agent = request_certificate;

@@ -30,6 +30,9 @@ void agent_credentials_free(struct agent_credentials *credentials);
 struct agent_trust;
 void agent_pins_fingerprint(char out[FINGERPRINT_MAX], const struct agent_trust *trust);
 
+/* The path of the key that the agent has registered, the caller's. */
+char *agent_key_file(const char *data_dir);
+
 /* ERR_NOT_FOUND: the agent has not joined. */
 int agent_credentials_load(struct agent_credentials *out, const char *data_dir, struct err *err);
 

@@ -14,6 +14,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "codec/metered.h"
+#include "helpers/agent_protocol.h"
 #include "http/proxy/kubelet_gate.h"
 #include "node/agent_dial.h"
 #include "node/node_follow.h"
@@ -237,6 +238,12 @@ static int await_cluster(struct node *node, struct err *err)
     }
 }
 
+bool node_agent_has_level(const struct node *node)
+{
+    json_auto_t *state = uplink_state(node->agent->uplink);
+    return json_int_or(0, state, "level") >= AGENT_FEATURES_LEVEL;
+}
+
 static int learn_cluster(struct node *node, struct err *err)
 {
     struct node_agent *a = node->agent;
@@ -252,6 +259,7 @@ static int learn_cluster(struct node *node, struct err *err)
              second ? "," : "", second ?: "");
     node->pod_ranges = mem_strdup(json_str_or_empty(state, "podRanges"));
     node_follow_start(node);
+    a->has_features = node_agent_has_level(node);
     a->allows_ingress = node_is_allowed(own, AGENT_ALLOW_INGRESS);
     a->allows_hardware_labels = node_is_allowed(own, AGENT_ALLOW_HARDWARE_LABELS);
     if (node->options.hardware_labels && !a->allows_hardware_labels)
@@ -269,7 +277,7 @@ int node_agent_connect(struct node *node, struct err *err)
     *node->agent =
         (struct node_agent){.lock_fd = -1, .gate = kubelet_gate_new(true), .lock = PTHREAD_MUTEX_INITIALIZER};
     node->options.disabled |= NODE_MULTICAST;
-    node->options.port = node->options.kubelet_port = 0;
+    node->options.port = 0;
     int rc = node_open_directory(node, err) ?: open_files(node, err) ?: find_identity(node, err);
     if (rc)
         return rc;

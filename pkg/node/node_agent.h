@@ -10,6 +10,7 @@
 #include "node/node_internal.h"
 #include "proxy/proxy.h"
 #include "uplink/uplink.h"
+#include "witness/sensor.h"
 
 #define NODE_AGENT_REMOVED                                                                               \
     "this agent was removed from its cluster, so its pods are stopped. To join again, move %s away and " \
@@ -21,9 +22,13 @@ struct node_agent {
     uint8_t key[UPLINK_KEY_SIZE]; /* of this machine alone: for the cache, and for containers' variables */
     struct uplink *uplink;
     struct kubelet_gate *gate;
+    struct agent_kubelet_port *kubelet_port;
+    struct sensor sensor;
+    char *node_key_file;
     struct client *client;
     struct client_watch *watch;                  /* of its Node */
     bool allows_ingress, allows_hardware_labels; /* when it started */
+    bool has_features;                           /* its cluster had AGENT_FEATURES_LEVEL then */
     atomic_bool stopping;
 
     pthread_mutex_t lock; /* for the proxy, which gets packets */
@@ -44,6 +49,19 @@ void node_agent_serve(struct node *node);
 /* Before the components stop; and after that. Both follow node_agent_connect, also if it has failed. */
 void node_agent_disconnect(struct node *node);
 void node_agent_free(struct node *node);
+
+void node_agent_open_kubelet_port(struct node *node);
+void node_agent_close_kubelet_port(struct node *node);
+void node_agent_start_sensor(struct node *node);
+void node_agent_stop_sensor(struct node *node);
+
+/* Whether the node is a server, or an agent with the features of AGENT_FEATURES_LEVEL. */
+static inline bool node_has_all_features(const struct node *node)
+{
+    return !node->agent || node->agent->has_features;
+}
+/* Whether that holds for an agent by the latest state of its server. Any thread. */
+bool node_agent_has_level(const struct node *node);
 
 /* Replaces the options that only a server can provide. */
 void node_agent_adapt_proxy(struct proxy_options *options);

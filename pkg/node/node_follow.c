@@ -139,5 +139,9 @@ bool node_follow_is_outdated(struct node *node)
 {
     uint64_t expirations;
     (void)!read(node->follow_fd, &expirations, sizeof(expirations));
+    if (!node_has_all_features(node) && node_agent_has_level(node)) {
+        log_info("node", "restarting with the features of the cluster's new level");
+        return true;
+    }
     return has_other_pod_ranges(node) || (!node->agent && replace_revoked_kubeconfig(node));
 }

@@ -245,8 +245,6 @@ void node_settle_storage_class(struct node *node);
 void node_interrupt_replication(struct node *node);
 void node_start_replication(struct node *node);
 void node_stop_replication(struct node *node);
-void node_start_replica_store(struct node *node);
-void node_stop_replica_store(struct node *node);
 void node_start_local_volumes(struct node *node);
 void node_stop_local_volumes(struct node *node);
 void node_start_ingress(struct node *node);

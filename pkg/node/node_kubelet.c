@@ -7,6 +7,7 @@
 #include "hardware/labeler.h"
 #include "helpers/move.h"
 #include "helpers/network.h"
+#include "helpers/node_features.h"
 #include "helpers/pod_inspection.h"
 #include "http/proxy/kubelet_gate.h"
 #include "image/images.h"
@@ -39,6 +40,13 @@ static json_t *network_annotations(const struct node *node)
     return json_pack("{s:o, s:o}", NETWORK_LINK, ways, NETWORK_BALANCER, ports);
 }
 
+static json_t *declared_features(const struct node *node)
+{
+    bool copies = !(node->options.disabled & NODE_STORAGE);
+    return json_pack("[s* s*]", copies ? NEEDS_COPIES : NULL,
+                     copies && node->agent && node->agent->has_features ? NEEDS_OWN_COPIES : NULL);
+}
+
 static int guard_pod(void *proxy, const json_t *pod, const char *addresses, struct err *err)
 {
     return proxy_guard_pod(proxy, pod, addresses, err);
@@ -55,9 +63,9 @@ int node_start_kubelet(struct node *node, struct err *err)
     if (!node->agent)
         api_local_client_measure(node->kubelet_client);
     struct client *move_client =
-        node->containerd && !node->agent ? node_client(node, MOVE_USER, RIGHTS_OF_USER) : NULL;
+        node->containerd && node_has_all_features(node) ? node_client(node, MOVE_USER, RIGHTS_OF_USER) : NULL;
     mem_auto char *reached_at = node->agent ? NULL : api_endpoint(node);
-    json_auto_t *annotations = network_annotations(node);
+    json_auto_t *annotations = network_annotations(node), *features = declared_features(node);
     const struct images_sharing sharing = {node->neighbours, node->blobs, node->scheduler_client};
     struct kubelet_options options = {
         .client = node->kubelet_client,
@@ -69,7 +77,7 @@ int node_start_kubelet(struct node *node, struct err *err)
         .node_name = node->name,
         .agent = node->agent != NULL,
         .own_containerd = node->containerd != NULL,
-        .copies_volumes = !(node->options.disabled & NODE_STORAGE),
+        .features = features,
         .node_address = node->ips,
         .external_address = node->external_ips,
         .annotations = annotations,
@@ -81,6 +89,7 @@ int node_start_kubelet(struct node *node, struct err *err)
         .neighbours = node->neighbours,
         .pod_cidr = node->pod_cidr,
         .api_endpoint = reached_at,
+        .daemon_port = node->agent ? node->options.kubelet_port : node->options.port,
         .plugin_dir = node->options.plugin_dir,
         .host_log_dir = node->options.host_log_dir,
         .sandbox_image = node->containerd ? CONTAINERD_PAUSE_IMAGE : NULL,

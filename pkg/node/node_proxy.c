@@ -115,6 +115,7 @@ void node_start_ingress(struct node *node)
                                       .node_name = node->name,
                                       .disabled = node->options.disabled & NODE_INGRESS,
                                       .on_agent = node->agent != NULL,
+                                      .for_agents = node->options.control_plane_only,
                                       .exclusive_hosts = node->options.ingress_exclusive_hosts,
                                       .virtual_ips = node_vip_addresses(node->vip)};
     node->ingress = ingress_start(&options);

@@ -66,10 +66,10 @@ static void begin_final_copies(void *arg)
  */
 static void save_volumes(struct node *node, int64_t end_us)
 {
-    if (node->backup) {
+    if (node->backup || node->agent)
         replication_flush_await(node->keep, end_us - (end_us - clock_mono_us()) / 2);
+    if (node->backup)
         backup_finish(node->backup, end_us);
-    }
     backup_service_finish(node->backup_service, end_us);
     replication_flush_await(node->keep, end_us);
     replication_flush_report(node->keep);

@@ -32,7 +32,7 @@ static const struct node_component rows[] = {
     {"quarantine", SERVER, .start = node_report_quarantine, .stop = node_stop_quarantine},
     {"key-rotation", SERVER, .start = node_keys_start, .interrupt = node_keys_stop, .free = node_keys_free},
     {"tokens", SERVER, .start = node_token_apply},
-    {"deadlines", SERVER, .serves_requests = true, .start = node_start_deadlines, .stop = node_stop_deadlines},
+    {"deadlines", .serves_requests = true, .start = node_start_deadlines, .stop = node_stop_deadlines},
     {"merge-gate", SERVER, .start = node_merges_start, .stop = node_merges_stop},
     {"scheduler", SERVER, .part = NODE_SCHEDULER, .try_start = node_start_scheduler, .stop = node_stop_scheduler},
     {"controllers", SERVER, .start = node_start_controllers, .stop = node_stop_controllers},
@@ -47,6 +47,7 @@ static const struct node_component rows[] = {
 
     /* Pods. The kubelet empties the trash before it evicts. */
     {"trash", .serves_requests = true, .start = node_start_trash, .stop = node_stop_trash},
+    {"kubelet-port", AGENT, .start = node_agent_open_kubelet_port, .stop = node_agent_close_kubelet_port},
     {"dns", PODS, .part = NODE_DNS, .k3s_name = "coredns", .serves_requests = true,
      .try_start = node_start_dns, .stop = node_stop_dns},
     {"runtime", PODS, .serves_requests = true, .may_wait = true,
@@ -68,16 +69,16 @@ static const struct node_component rows[] = {
 
     /* Volumes. */
     {"storage-class", SERVER | PODS, .start = node_settle_storage_class},
-    {"replication", SERVER | PODS, NODE_STORAGE,
+    {"replication",
      .start = node_start_replication, .interrupt = node_interrupt_replication, .stop = node_stop_replication},
-    {"replica-store", AGENT, NODE_STORAGE, .start = node_start_replica_store, .stop = node_stop_replica_store},
     {"storage", PODS, NODE_STORAGE, .part = NODE_STORAGE, .k3s_name = "local-storage",
      .start = node_start_local_volumes, .stop = node_stop_local_volumes},
 
     /* What builds on running pods. Ingress starts in any case, to stop the haproxy of an earlier start. */
-    {"ingress", PODS, .part = NODE_INGRESS, .k3s_name = "traefik", .start = node_start_ingress, .stop = node_stop_ingress},
+    {"ingress", .part = NODE_INGRESS, .k3s_name = "traefik", .start = node_start_ingress, .stop = node_stop_ingress},
     {"virtual-ip", SERVER, .start = node_vip_serve},
     {"objectives", SERVER, .start = node_start_witness, .stop = node_stop_witness},
+    {"oracles", AGENT, .start = node_agent_start_sensor, .stop = node_agent_stop_sensor},
     {"rebalancing", SERVER, .start = node_start_balance, .stop = node_stop_balance},
     {"backup", .start = node_start_backup, .stop = node_stop_backup, .free = node_free_backup},
     {"manifests", SERVER, .start = node_start_manifests, .stop = node_stop_manifests},

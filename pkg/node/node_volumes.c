@@ -27,24 +27,20 @@ void node_stop_trash(struct node *node)
     trash_stop(node->trash);
 }
 
-void node_start_replication(struct node *node)
+static void count_servers(void *node, struct replication_members *out)
 {
-    node->keep = replication_start(&(struct replication_options){node->controller_client, node->neighbours,
-                                                                 node->blobs, node->data_dir, node->name,
-                                                                 node_merges_view(node)});
+    struct uplink *uplink = ((struct node *)node)->agent->uplink;
+    json_auto_t *state = uplink_state(uplink);
+    size_t servers = json_object_size(json_at(state, "live"));
+    int64_t online_us = uplink_online_us(uplink);
+    *out = (struct replication_members){servers, online_us ? 0 : servers, online_us, !online_us};
+    const char *name;
+    json_t *live;
+    json_object_foreach(json_at(state, "live"), name, live) out->unreachable +=
+        online_us && !json_is_true(live);
 }
 
-void node_interrupt_replication(struct node *node)
-{
-    replication_interrupt(node->keep);
-}
-
-void node_stop_replication(struct node *node)
-{
-    replication_stop(node->keep);
-}
-
-void node_start_replica_store(struct node *node)
+static void start_replica_store(struct node *node)
 {
     json_auto_t *own = uplink_node(node->agent->uplink);
     node->replicas = agent_store_start(
@@ -55,8 +51,35 @@ void node_start_replica_store(struct node *node)
                                       .allowed = node_is_allowed(own, AGENT_ALLOW_REPLICAS)});
 }
 
-void node_stop_replica_store(struct node *node)
+void node_start_replication(struct node *node)
 {
+    bool has_disk = !node->options.control_plane_only && !(node->options.disabled & NODE_STORAGE);
+    struct replication_options options = {.client = node->controller_client,
+                                          .neighbours = node->neighbours,
+                                          .blobs = node->blobs,
+                                          .data_dir = node->data_dir,
+                                          .node_name = node->name,
+                                          .cluster = node_merges_view(node),
+                                          .role =
+                                              has_disk ? REPLICATION_SERVER : REPLICATION_DISKLESS_SERVER};
+    if (node->agent) {
+        options.cluster = (struct replication_cluster){count_servers, node};
+        options.role = REPLICATION_AGENT;
+    }
+    if (has_disk && !node_has_all_features(node))
+        start_replica_store(node);
+    else if (has_disk || !node->agent)
+        node->keep = replication_start(&options);
+}
+
+void node_interrupt_replication(struct node *node)
+{
+    replication_interrupt(node->keep);
+}
+
+void node_stop_replication(struct node *node)
+{
+    replication_stop(node->keep);
     agent_store_stop(node->replicas);
 }
 

@@ -1,5 +1,5 @@
 /* Starts and stops the witness of ServiceObjectives and Oracles, and connects it to the peers and the API. */
-#include "node/node_internal.h"
+#include "node/node_agent.h"
 
 #include "base/mem.h"
 #include "codec/json.h"
@@ -43,6 +43,7 @@ void node_start_witness(struct node *node)
         witness_start(&(struct witness_options){.reader = node->controller_client,
                                                 .writer = node_client(node, WITNESS_USER, RIGHTS_OF_USER),
                                                 .ledger = node->ledger,
+                                                .rpc = node->neighbours,
                                                 .kubelet_ops = &node->kubelet_ops,
                                                 .kubelet = node->kubelet,
                                                 .data_dir = node->data_dir,
@@ -60,4 +61,18 @@ void node_stop_witness(struct node *node)
     if (peers_of(node))
         peers_divert_notes(peers_of(node), WITNESS_NOTE, NULL, NULL);
     witness_stop(node->witness);
+}
+
+void node_agent_start_sensor(struct node *node)
+{
+    struct node_agent *a = node->agent;
+    a->node_key_file = agent_key_file(node->data_dir);
+    a->sensor = (struct sensor){&node->kubelet_ops, node->kubelet, a->client, node->name, a->node_key_file};
+    peer_rpc_serve(node->neighbours, SENSOR_SERVICE, sensor_serve, &a->sensor);
+}
+
+void node_agent_stop_sensor(struct node *node)
+{
+    peer_rpc_withdraw(node->neighbours, SENSOR_SERVICE);
+    free(node->agent->node_key_file);
 }

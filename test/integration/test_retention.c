@@ -25,7 +25,7 @@ static struct {
 static void members(void *arg, struct replication_members *out)
 {
     (void)arg;
-    *out = (struct replication_members){1, t.unreachable, t.last_return_us};
+    *out = (struct replication_members){1, t.unreachable, .last_return_us = t.last_return_us};
 }
 
 static bool is_merged(void *arg, bool anew)
@@ -58,7 +58,7 @@ static int set_up(void **state)
     eventually(exists(&kube_serviceaccounts, "shop", "default"));
     struct peer_rpc *neighbours = peer_rpc_new("node", NULL, NULL);
     t.options = (struct replication_options){c.client,  neighbours, blobs_new(c.api.dir, neighbours),
-                                             c.api.dir, "node",     {members, NULL}};
+                                             c.api.dir, "node",     .cluster.members = members};
     api_server_on_merge_gate(c.api.server, is_merged, NULL);
     t.unreachable = 0;
     t.merging = false;

@@ -316,7 +316,8 @@ static struct kubelet *kubelet_new(const struct kubelet_options *options)
     k->taints = mem_strdup(options->registration.taints);
     k->settings = options->settings;
     k->guard = options->guard;
-    k->copies_volumes = options->copies_volumes;
+    k->daemon_port = options->daemon_port;
+    k->features = json_deep_copy(options->features);
     k->pod_cidr = mem_strdup(options->pod_cidr);
     k->api_endpoint = mem_strdup(options->api_endpoint);
     k->unsafe_sysctls = mem_strdup(options->unsafe_sysctls);
@@ -504,5 +505,6 @@ void kubelet_stop(struct kubelet *k)
     free(k->selinux_label);
     free(k->cluster_dns);
     json_decref(k->abilities);
+    json_decref(k->features);
     free(k);
 }

@@ -34,9 +34,9 @@ struct kubelet_options {
     const char *host_log_dir;  /* see host_logs.h; absolute, or "none". NULL: the usual place */
     const char *sandbox_image; /* static; NULL: not known */
     const char *node_name;
-    bool agent;          /* the node is one: it may start without a server, and is not fenced */
-    bool own_containerd; /* not an external runtime */
-    bool copies_volumes; /* the Node is to declare NEEDS_COPIES */
+    bool agent;             /* the node is one: it may start without a server, and fences only if told to */
+    bool own_containerd;    /* not an external runtime */
+    const json_t *features; /* an array of further ones that the Node is to declare; may be NULL */
     const struct images_sharing *sharing; /* image/images.h; NULL: no images from and to other nodes */
     const json_t *registries;             /* cri/registries.h; outlives the kubelet; may be NULL */
     bool imports_archives;                /* those in <data-dir>/images */
@@ -54,6 +54,7 @@ struct kubelet_options {
     struct client *move_client;
     struct peer_rpc *neighbours;
     const char *api_endpoint; /* "HOST:PORT" by which other nodes reach this one's API; NULL: not told */
+    int daemon_port;          /* at which scrapers find the kubelet API; 0: none */
     const char
         *unsafe_sysctls;     /* that pods may set, as NEEDS_SYSCTLS of helpers/node_features.h; NULL: none */
     bool selinux;            /* the runtime gives labels to containers */

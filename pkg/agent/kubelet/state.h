@@ -228,7 +228,8 @@ struct kubelet {
     char *host_log_dir; /* see host_logs.h; NULL: the logs are not published */
     char *data_dir, *node_name, *node_address, *pod_cidr, *api_endpoint;
     char *node_addresses, *external_addresses; /* with a comma; node_address is the first */
-    bool copies_volumes;
+    int daemon_port;
+    json_t *features; /* as in kubelet_options */
     json_t *annotations;
     bool agent, own_containerd; /* see kubelet.h */
     char *labels, *taints;      /* see registration.h */

@@ -34,8 +34,6 @@
 #include "pack/disk_reserve.h"
 
 #define MOVE_SECOND INT64_C(1000000)
-#define MOVE_SERVICE_FOLDERS "move-folders"
-#define MOVE_SERVICE_STREAM "move-stream"
 #define MOVE_UNFINISHED ".new" /* ends the name of a layer that is being packed */
 
 enum move_part {

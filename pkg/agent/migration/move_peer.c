@@ -3,7 +3,6 @@
 
 #include "blob/peer_rpc.h"
 
-#define SERVICE_STATE "move"
 #define PATIENCE_S 5
 #define OFFER_PAUSE_MS 20
 
@@ -96,7 +95,7 @@ static int ask_state(struct kubelet_pod *pod, const json_t *question, struct err
 {
     json_t *answer = NULL;
     int rc = peer_rpc_ask_json(pod->kubelet->moves->neighbours, json_str_or_empty(pod->move->record, "other"),
-                               SERVICE_STATE, question, PATIENCE_S, &answer, err);
+                               MOVE_SERVICE_STATE, question, PATIENCE_S, &answer, err);
     if (!rc)
         move_hear(pod, answer);
     return rc;
@@ -118,14 +117,14 @@ int move_reach(struct kubelet_pod *pod, struct err *err)
 
 void move_serve(struct moves *moves)
 {
-    peer_rpc_serve(moves->neighbours, SERVICE_STATE, answer_state, moves);
+    peer_rpc_serve(moves->neighbours, MOVE_SERVICE_STATE, answer_state, moves);
     peer_rpc_serve(moves->neighbours, MOVE_SERVICE_FOLDERS, move_answer_folders, moves);
     peer_rpc_serve(moves->neighbours, MOVE_SERVICE_STREAM, move_answer_stream, moves);
 }
 
 void move_withdraw(struct moves *moves)
 {
-    peer_rpc_withdraw(moves->neighbours, SERVICE_STATE);
+    peer_rpc_withdraw(moves->neighbours, MOVE_SERVICE_STATE);
     peer_rpc_withdraw(moves->neighbours, MOVE_SERVICE_FOLDERS);
     peer_rpc_withdraw(moves->neighbours, MOVE_SERVICE_STREAM);
 }

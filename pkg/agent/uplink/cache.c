@@ -9,6 +9,7 @@
 /* A server that is merging histories may refuse an object that is still needed. */
 #define RETRIES 3
 #define RETRY_US (5 * SECOND_US)
+#define RECHECK_US (60 * SECOND_US)
 
 /* Takes the message. */
 static void send_message(const struct uplink *u, json_t *message)
@@ -16,6 +17,18 @@ static void send_message(const struct uplink *u, json_t *message)
     if (u->mux)
         mux_send(u->mux, message);
     json_decref(message);
+}
+
+void cache_recheck(struct uplink *u)
+{
+    send_message(u, json_pack("{sb}", "recheck", true));
+}
+
+void cache_recheck_later(struct uplink *u)
+{
+    if (!u->recheck_us)
+        worker_wake(&u->saver);
+    u->recheck_us = clock_mono_us() + RECHECK_US;
 }
 
 json_t *cache_parse(const json_t *text)
@@ -112,7 +125,7 @@ static void follow_pod(struct uplink *u, struct feed *f, const json_t *before, c
     if (!before || !strcmp(kube_uid(before), kube_uid(after)))
         return;
     forget_tokens(u, kube_uid(before));
-    send_message(u, json_pack("{sb}", "recheck", true));
+    cache_recheck(u);
 }
 
 /* The ingress reads only Secrets that a watch has shown it. */
@@ -129,7 +142,13 @@ static void follow_ingress(struct uplink *u, const json_t *before, const json_t 
             cache_open(u, id);
     }
     if (json_at(before, "spec", "tls"))
-        send_message(u, json_pack("{sb}", "recheck", true));
+        cache_recheck(u);
+}
+
+static bool names_certificates(const struct feed *f)
+{
+    const char *resource = f->what.resource ? f->what.resource->resource : "";
+    return !strcmp(resource, "gateways") || !strcmp(resource, "referencegrants");
 }
 
 /* The UIDs of this node's pods in an EndpointSlice, as members of a new object. */
@@ -182,6 +201,8 @@ void cache_put(struct uplink *u, struct feed *f, const char *key, const json_t *
         follow_pod(u, f, before, object);
     else if (!strcmp(f->id, "ingresses"))
         follow_ingress(u, before, object);
+    else if (before && names_certificates(f) && !json_equal(json_at(before, "spec"), json_at(object, "spec")))
+        cache_recheck(u);
     else if (!strcmp(f->id, "endpointslices"))
         follow_slice(u, f, before, object);
 }

@@ -117,8 +117,13 @@ void cache_hasten_saves(struct uplink *u)
 int64_t cache_maintain(void *uplink)
 {
     struct uplink *u = uplink;
-    int64_t now_us = clock_mono_us(), due_us = WORKER_NEVER;
+    int64_t now_us = clock_mono_us();
     pthread_mutex_lock(&u->lock);
+    if (u->recheck_us && u->recheck_us <= now_us) {
+        u->recheck_us = 0;
+        cache_recheck(u);
+    }
+    int64_t due_us = u->recheck_us ?: WORKER_NEVER;
     for (struct feed *f = u->feeds, *next; f; f = next) {
         if (f->save_us && f->save_us <= now_us)
             save(u, f);

@@ -69,6 +69,7 @@ void uplink__hang_up(struct uplink *u)
         cache_hasten_saves(u);
     u->connection = NULL;
     u->mux = NULL;
+    u->majority_us = 0;
     announce(u);
 }
 
@@ -94,6 +95,7 @@ static void on_state(struct connection *c, json_t *state)
     if (u->mux)
         return;
     u->mux = c->mux;
+    u->online_us = clock_mono_us();
     json_object_clear(u->errors);
     log_info("agent", "connected to server %s at %s", json_str_or_empty(state, "server"), c->url);
     publish(u, json_pack("{ss ss}", "server", json_str_or_empty(state, "server"), "url", c->url));
@@ -263,11 +265,11 @@ int64_t uplink__dial(void *uplink)
 
 /* ---- other threads ---- */
 
-int uplink__call(struct uplink *u, const json_t *request, int timeout_s, json_t **result, int *fd,
-                 struct err *err)
+static int call(struct uplink *u, const json_t *request, bool duplex, int timeout_s, json_t **result, int *fd,
+                struct err *err)
 {
     pthread_mutex_lock(&u->lock);
-    int stream = u->mux && request ? mux_open(u->mux, request, false) : -1;
+    int stream = u->mux && request ? mux_open(u->mux, request, duplex) : -1;
     pthread_mutex_unlock(&u->lock);
     if (stream < 0)
         return err_set(err, ERR_IO, "the agent is not connected to a server");
@@ -277,6 +279,20 @@ int uplink__call(struct uplink *u, const json_t *request, int timeout_s, json_t 
     else
         close(stream);
     return rc;
+}
+
+int uplink__call(struct uplink *u, const json_t *request, int timeout_s, json_t **result, int *fd,
+                 struct err *err)
+{
+    return call(u, request, false, timeout_s, result, fd, err);
+}
+
+int uplink_open(struct uplink *u, const char *op)
+{
+    json_auto_t *request = json_pack("{ss}", "op", op);
+    int fd = -1;
+    call(u, request, true, SERVICE_S, NULL, &fd, &(struct err){0});
+    return fd;
 }
 
 int uplink_dial_service(void *uplink, const char *node, const char *service, const json_t *question, int *fd,

@@ -1,7 +1,7 @@
 /*
- * The requests of an agent's components. Secrets, ConfigMaps, Services, ClusterTrustBundles and the list of
- * Nodes are read from the cache. All else goes to the server; what was read there is cached from then on, for
- * when there is none.
+ * The requests of an agent's components. Secrets, ConfigMaps, Services, ClusterTrustBundles and the lists of
+ * all Nodes and pods are read from the cache. All else goes to the server; what was read there is cached from
+ * then on, for when there is none.
  */
 #include "uplink/uplink_internal.h"
 
@@ -46,8 +46,8 @@ static char *feed_for(const struct uplink *u, const struct client_request *r)
         (is(r, CLIENT_LIST, "pods", "") && !strcmp(r->field_selector ?: "", own)))
         return mem_strdup(AGENT_OWN_PODS);
     if (is(r, CLIENT_GET, "services", "") || is(r, CLIENT_LIST, "services", "") ||
-        is(r, CLIENT_LIST, "nodes", "") || is(r, CLIENT_GET, "clustertrustbundles", "") ||
-        is(r, CLIENT_LIST, "clustertrustbundles", ""))
+        is(r, CLIENT_LIST, "nodes", "") || is(r, CLIENT_LIST, "pods", "") ||
+        is(r, CLIENT_GET, "clustertrustbundles", "") || is(r, CLIENT_LIST, "clustertrustbundles", ""))
         return r->field_selector ? NULL : mem_strdup(r->resource.resource);
     mem_auto char *id = mem_printf("%s/%s/%s", r->resource.resource, r->namespace ?: "", r->name ?: "");
     return r->verb == CLIENT_GET && agent_feed_parse(&valid, id) ? mem_strdup(id) : NULL;
@@ -144,6 +144,9 @@ static int ask_server(struct uplink *u, const struct client_request *r, const ch
         cache_open(u, id);
     else if (!rc && *out && is(r, CLIENT_CREATE, "serviceaccounts", "token"))
         keep_token(u, r, *out);
+    if (!rc && is(r, CLIENT_GET, "pods", "") &&
+        strcmp(json_str_or_empty(*out, "spec", "nodeName"), u->o.node_name) != 0)
+        cache_recheck_later(u); /* a pod that fails to migrate here leaves its Secrets */
     pthread_mutex_unlock(&u->lock);
     /* A pod of that name may be on another node by now. */
     return rc == ERR_FORBIDDEN && is(r, CLIENT_GET, "pods", "") ? not_found(r, err) : rc;

@@ -1,11 +1,13 @@
 /* Start and stop, and what clients ask about other nodes; see uplink.h. */
 #include "uplink/uplink_internal.h"
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "client/agent_node.h"
 #include "client/partition.h"
 #include "codec/json.h"
 
+#include <sys/param.h>
 #include <unistd.h>
 
 #define QUESTION_S 10
@@ -56,7 +58,8 @@ static void view(struct client *client, const char *namespace, struct partition_
         .reachable = (uint32_t)json_int_or(0, now, "reachable"),
         .quorum = json_bool_at(now, "quorum"),
         .majority = json_bool_at(now, "majority"),
-        .by_witness = json_bool_at(now, "byWitness")};
+        .by_witness = json_bool_at(now, "byWitness"),
+        .heard_us = u->majority_us ?: -1};
     pthread_mutex_unlock(&u->lock);
 }
 
@@ -89,10 +92,25 @@ static bool is_final(struct client *client, const json_t *object)
     return ask(client, question_about("final", object), false);
 }
 
+/* The contact counts from the question, which is no later than the answer. Servers before 0.11.0 answer with
+ * a boolean. */
 static bool majority_is_current(struct client *client, int64_t age_us)
 {
-    (void)age_us;
-    return ask(client, json_pack("{ss}", "op", "majority"), false);
+    struct uplink *u = uplink_of(client);
+    int64_t asked_us = clock_mono_us();
+    pthread_mutex_lock(&u->lock);
+    int64_t online_us = u->online_us;
+    bool recent = u->majority_us && asked_us - u->majority_us < age_us && json_bool_at(u->state, "majority");
+    pthread_mutex_unlock(&u->lock);
+    json_auto_t *question = json_pack("{ss sI}", "op", "majority", "ageUs", (json_int_t)age_us),
+                *answer = NULL;
+    if (recent || uplink__call(u, question, QUESTION_S, &answer, NULL, NULL))
+        return recent;
+    pthread_mutex_lock(&u->lock);
+    if (json_at(answer, "ageUs") && u->mux && u->online_us == online_us)
+        u->majority_us = MAX(u->majority_us, asked_us - json_int_or(0, answer, "ageUs"));
+    pthread_mutex_unlock(&u->lock);
+    return json_is_true(answer) || json_bool_at(answer, "majority");
 }
 
 /* Offline, an agent goes on with what it has cached, and destroys nothing. */
@@ -147,6 +165,14 @@ json_t *uplink_state(struct uplink *u)
     json_t *state = json_incref(u->state);
     pthread_mutex_unlock(&u->lock);
     return state;
+}
+
+int64_t uplink_online_us(struct uplink *u)
+{
+    pthread_mutex_lock(&u->lock);
+    int64_t since_us = u->mux ? u->online_us : 0;
+    pthread_mutex_unlock(&u->lock);
+    return since_us;
 }
 
 json_t *uplink_node(struct uplink *u)

@@ -52,8 +52,13 @@ enum uplink_readiness uplink_readiness(struct uplink *uplink);
 /* The last state that a server has sent, and this agent's Node; NULL: there is none yet. */
 json_t *uplink_state(struct uplink *uplink);
 json_t *uplink_node(struct uplink *uplink);
+/* Since when it has its present connection, by clock_mono_us; 0: it has none. */
+int64_t uplink_online_us(struct uplink *uplink);
 /* An array of some servers' URLs, the most promising first. */
 json_t *uplink_urls(struct uplink *uplink);
+
+/* Opens a stream for both directions, which the caller closes; -1: no server has accepted it. */
+int uplink_open(struct uplink *uplink, const char *op);
 
 /* These three have the uplink as their argument: see proxy/proxy.h and blob/peer_rpc.h. */
 json_t *uplink_far_nodes(void *uplink);

@@ -54,10 +54,13 @@ struct uplink {
     struct mux *mux;               /* of that, once the server has accepted it: the agent is online */
     unsigned threads;              /* of connections */
     bool starts_over,
-        timed_out;      /* for the dialer: the situation has changed; how the last connection ended */
-    json_t *state;      /* replaced, never changed */
-    json_t *errors;     /* the last one that was logged, by URL */
-    json_t *unreported; /* pods whose end the server does not know, by key */
+        timed_out;       /* for the dialer: the situation has changed; how the last connection ended */
+    int64_t online_us;   /* since when it is */
+    int64_t majority_us; /* when the majority last had it as reachable, by this connection; 0: not known */
+    int64_t recheck_us;  /* when to ask the server which feeds it still allows; 0: never */
+    json_t *state;       /* replaced, never changed */
+    json_t *errors;      /* the last one that was logged, by URL */
+    json_t *unreported;  /* pods whose end the server does not know, by key */
     struct feed *feeds;
     struct uplink_watch *watches, *busy;
     struct delivery *deliveries, **deliveries_end;
@@ -80,6 +83,8 @@ struct feed *cache_feed(const struct uplink *u, const char *id);
 struct feed *cache_open(struct uplink *u, const char *id);
 void cache_drop(struct uplink *u, struct feed *feed);
 void cache_subscribe(struct uplink *u, struct feed *feed);
+void cache_recheck(struct uplink *u);
+void cache_recheck_later(struct uplink *u);
 /* Applies a server's message. */
 void cache_apply(struct uplink *u, const json_t *message);
 /* object NULL removes it. */

@@ -56,6 +56,7 @@ static const struct step {
     {FILL, CREATE | UPDATE, "", "events", admission_agent_event},
     {FILL, CREATE | UPDATE, "", "nodes/*", admission_agent_node},
     {FILL, ALL, "", "persistentvolumes", admission_agent_volume},
+    {FILL, UPDATE, "katena.io", "claimsnapshots/*", admission_agent_snapshot_status},
     {FILL, CREATE | UPDATE, "", "pods/*", admission_agent_pod},
     {FILL, CREATE, "", "pods", admission_limits},
     {FILL, CREATE, "", "pods", admission_service_account},
@@ -85,6 +86,7 @@ static const struct step {
     {MUTATE, UPDATE, CERTIFICATES, "certificatesigningrequests/status", admission_certificate_status},
 
     {ALLOCATE, CREATE | UPDATE, "", "services", allocate_service},
+    {ALLOCATE, CREATE | UPDATE, "katena.io", "oracles", admission_oracle_agents},
     {ALLOCATE, CREATE | UPDATE, "katena.io", "oracles", admission_author},
     {ALLOCATE, CREATE | UPDATE, "katena.io", "serviceobjectives", admission_author},
 

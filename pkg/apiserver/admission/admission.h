@@ -105,6 +105,7 @@ int admission_move_policies(struct api_call *call, const json_t *pod, json_t **o
 /* ServiceObjectives and Oracles (admission_witnessed.c). */
 int admission_author(struct api_call *call, json_t *object);
 int admission_objective(struct api_call *call, json_t *objective);
+int admission_oracle_agents(struct api_call *call, json_t *oracle);
 int admission_oracle(struct api_call *call, json_t *oracle);
 int admission_witnessed_status(struct api_call *call, json_t *object);
 

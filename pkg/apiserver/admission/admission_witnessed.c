@@ -4,6 +4,9 @@
  */
 #include "admission/admission.h"
 
+#include "client/agent_node.h"
+#include "client/kube.h"
+#include "context/agent_identity.h"
 #include "helpers/objective.h"
 #include "validator/observation.h"
 #include "context/feature_level.h"
@@ -63,6 +66,52 @@ int admission_objective(struct api_call *call, json_t *objective)
                                            .name = admission_name(objective)};
     int rc = check_level(call, objective) ?: require(call, objective, "spec.service", probe);
     return rc || !objective_credit(objective) ? rc : require(call, objective, "spec.credit", credit);
+}
+
+static const char *key_among(const json_t *agents, const char *name)
+{
+    for (size_t i = 0; i < json_array_size(agents); i++)
+        if (!strcmp(json_str_or_empty(json_array_get(agents, i), "name"), name))
+            return json_str(json_array_get(agents, i), "key");
+    return NULL;
+}
+
+static int admit_agent(struct api_call *call, const json_t *oracle, json_t *agent)
+{
+    const char *name = json_str_or_empty(agent, "name");
+    const struct rbac_attributes right = {
+        .verb = "update", .group = "", .resource = "nodes", .subresource = "", .namespace = "", .name = name};
+    if (api_authorize(call->server, &call->request->user, &right, NULL))
+        return call_forbidden(call, admission_name(oracle),
+                              "spec.agents: adding %s requires the verb update on its Node", name);
+    json_auto_t *node = agent_find_in(call->server, call_snapshot(call), name);
+    const char *key = kube_annotation(node, AGENT_KEY);
+    if (!key || strcmp(json_str(agent, "key") ?: key, key) != 0)
+        return call_forbidden(call, admission_name(oracle), "spec.agents: there is no agent %s%s", name,
+                              key ? " with that key" : "");
+    if (!call_require_level(call, OBSERVATION_AGENTS_LEVEL))
+        return call_forbidden(call, admission_name(oracle),
+                              "spec.agents requires feature level %d, and " FEATURE_LEVEL_ADVICE,
+                              OBSERVATION_AGENTS_LEVEL);
+    json_set_str(agent, "key", key);
+    return 0;
+}
+
+/* An entry keeps its key, so a machine that joins under that name later is no witness. */
+int admission_oracle_agents(struct api_call *call, json_t *oracle)
+{
+    json_t *agent;
+    size_t i;
+    json_array_foreach(json_at(oracle, "spec", "agents"), i, agent)
+    {
+        const char *known =
+            key_among(json_at(call->admission.old, "spec", "agents"), json_str_or_empty(agent, "name"));
+        if (known && !strcmp(json_str(agent, "key") ?: known, known))
+            json_set_str(agent, "key", known);
+        else if (admit_agent(call, oracle, agent))
+            return call->err.code;
+    }
+    return 0;
 }
 
 int admission_oracle(struct api_call *call, json_t *oracle)

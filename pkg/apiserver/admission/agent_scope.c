@@ -1,6 +1,7 @@
 /* See agent_scope.h. */
 #include "admission/agent_scope.h"
 
+#include "admission/agent_relations.h"
 #include "admission/agent_write_plan.h"
 #include "admission/kubelets.h"
 #include "base/mem.h"
@@ -8,13 +9,16 @@
 #include "client/kube.h"
 #include "codec/json_texts.h"
 #include "context/object_mention.h"
+#include "helpers/cluster_addresses.h"
 #include "ingress/acme/record.h"
 #include "ingress/claims.h"
 #include "ingress/filter/nginx.h"
 #include "ingress/filter/users.h"
+#include "ingress/gateway/plan.h"
 #include "ingress/settings.h"
 #include "ingress/traefik_values.h"
 #include "object/storage.h"
+#include "replication/kept_rights_plan.h"
 
 struct access {
     struct api_server *server;
@@ -24,6 +28,8 @@ struct access {
     const struct rbac_attributes *what;
     const char *field_selector;
 };
+
+#define VIEW(a) (&(struct agent_view){(a)->server, (a)->snapshot, (a)->node})
 
 static bool verb_is(const struct access *a, const char *verb)
 {
@@ -98,6 +104,12 @@ static bool is_own_pod(const struct access *a)
     return (status && verb_is(a, "update")) || ((status || !*a->what->subresource) && as_kubelet(a));
 }
 
+static bool is_migrating_pod(const struct access *a)
+{
+    json_auto_t *pod = verb_is(a, "get") && reads(a) ? read_requested(a) : NULL;
+    return agent_migrates_pod(VIEW(a), pod);
+}
+
 static bool is_own_token(const struct access *a)
 {
     return !strcmp(a->what->subresource, "token") && as_kubelet(a);
@@ -115,7 +127,7 @@ static bool is_needed_config(const struct access *a)
 {
     static const char *const for_all[] = {"coredns-custom", "katena-update", NULL};
     static const char *const for_ingress[] = {INGRESS_RECORD_NAME, INGRESS_SETTINGS_NAME, ACME_RECORD_NAME,
-                                              NULL};
+                                              CLUSTER_ADDRESSES_NAME, NULL};
     bool shared = schema_has_text(for_all, a->what->name) ||
                   (reads_for_ingress(a) && schema_has_text(for_ingress, a->what->name));
     return reads(a) && ((shared && !strcmp(a->what->namespace, "kube-system")) || as_kubelet(a));
@@ -154,6 +166,37 @@ static bool middleware_refers(const struct access *a, const json_t *middleware)
     return !strcmp(json_str_or_empty(middleware, "spec", "basicAuth", "secret"), a->what->name);
 }
 
+static bool is_granted(const struct access *a, const char *to_namespace)
+{
+    buf_auto struct buf prefix = BUF_INIT;
+    bool granted = false;
+    key_encode(&prefix, &(struct resource_key){GATEWAY_GROUP, "referencegrants", a->what->namespace, ""});
+    struct state_iter *iter = a->ops->iter_begin(a->snapshot, prefix.data, prefix.len, NULL, 0);
+    for (struct state_object state; !granted && a->ops->iter_next(iter, &state);) {
+        json_auto_t *grant = object_parse(a->server, &state, NULL);
+        granted = gateway_grant_allows_secret(grant, to_namespace, a->what->name);
+    }
+    a->ops->iter_end(iter);
+    return granted;
+}
+
+static bool gateway_refers(const struct access *a, const json_t *gateway)
+{
+    const json_t *listener, *ref;
+    const char *own = kube_namespace(gateway);
+    size_t i, k;
+    json_array_foreach(json_at(gateway, "spec", "listeners"), i, listener)
+    {
+        json_array_foreach(json_at(listener, "tls", "certificateRefs"), k, ref)
+        {
+            if (!strcmp(json_str_or_empty(ref, "name"), a->what->name) &&
+                !strcmp(json_str(ref, "namespace") ?: own, a->what->namespace))
+                return !strcmp(own, a->what->namespace) || is_granted(a, own);
+        }
+    }
+    return false;
+}
+
 static bool is_ingress_certificate(const struct access *a, const json_t *secret)
 {
     const struct resource_key ingresses = {"networking.k8s.io", "ingresses", a->what->namespace, ""};
@@ -162,7 +205,8 @@ static bool is_ingress_certificate(const struct access *a, const json_t *secret)
                : !strncmp(a->what->name, ACME_SECRET_PREFIX, strlen(ACME_SECRET_PREFIX)))
         return true;
     return (!secret || json_at(secret, "data", "tls.crt")) &&
-           (some_refers(a, ingresses, ingress_refers) || some_refers(a, settings, settings_refer));
+           (some_refers(a, ingresses, ingress_refers) || some_refers(a, settings, settings_refer) ||
+            some_refers(a, (struct resource_key){GATEWAY_GROUP, "gateways", NULL, ""}, gateway_refers));
 }
 
 static bool is_ingress_user_list(const struct access *a, const json_t *secret)
@@ -261,6 +305,15 @@ static bool is_needed_claim(const struct access *a)
            some_refers(a, (struct resource_key){"", "persistentvolumes", "", ""}, own_volume_refers);
 }
 
+/* For its condition Kept. */
+static bool is_claim_of_replicated_volume(const struct access *a)
+{
+    json_auto_t *claim = read_requested(a), *volume = agent_volume_of(VIEW(a), claim);
+    return storage_is_kept(volume) && (verb_is(a, "get") || !strcmp(a->what->subresource, "status")) &&
+           (agent_owns_volume(volume, kube_name(a->node)) || agent_may_take_volume(VIEW(a), volume));
+}
+
+/* Any agent may still have a directory or a copy of a replicated volume. Admission checks its updates. */
 static bool is_needed_volume(const struct access *a)
 {
     json_auto_t *volume = read_requested(a);
@@ -268,7 +321,18 @@ static bool is_needed_volume(const struct access *a)
         return false;
     if (!volume)
         return creates(a) || *a->what->name;
-    return agent_owns_volume(volume, kube_name(a->node)) || reads_as_kubelet(a);
+    return agent_owns_volume(volume, kube_name(a->node)) || reads_as_kubelet(a) ||
+           (kept_is_managed(volume) && (verb_is(a, "get") || verb_is(a, "update")));
+}
+
+static bool is_needed_snapshot(const struct access *a)
+{
+    json_auto_t *snapshot = read_requested(a);
+    if (!snapshot)
+        return verb_is(a, "get") && *a->what->name;
+    if (verb_is(a, "update") && !strcmp(a->what->subresource, "status"))
+        return agent_owns_snapshot(VIEW(a), snapshot);
+    return reads(a) && (agent_owns_snapshot(VIEW(a), snapshot) || agent_restores_snapshot(VIEW(a), snapshot));
 }
 
 static bool is_own_attachment(const struct access *a)
@@ -286,8 +350,10 @@ static const struct {
     {"", "namespaces", reads},
     {"", "nodes", is_own_node},
     {"", "persistentvolumeclaims", is_needed_claim},
+    {"", "persistentvolumeclaims", is_claim_of_replicated_volume},
     {"", "persistentvolumes", is_needed_volume},
     {"", "pods", is_own_pod},
+    {"", "pods", is_migrating_pod},
     {"", "secrets", is_needed_secret},
     {"", "serviceaccounts", is_own_token},
     {"", "serviceaccounts", reads_as_kubelet},
@@ -298,7 +364,15 @@ static const struct {
     {"certificates.k8s.io", "podcertificaterequests", as_kubelet},
     {"coordination.k8s.io", "leases", as_kubelet},
     {"discovery.k8s.io", "endpointslices", reads},
+    {GATEWAY_GROUP, "backendtlspolicies", reads_for_ingress},
+    {GATEWAY_GROUP, "gatewayclasses", reads_for_ingress},
+    {GATEWAY_GROUP, "gateways", reads_for_ingress},
+    {GATEWAY_GROUP, "grpcroutes", reads_for_ingress},
+    {GATEWAY_GROUP, "httproutes", reads_for_ingress},
+    {GATEWAY_GROUP, "referencegrants", reads_for_ingress},
+    {GATEWAY_GROUP, "tlsroutes", reads_for_ingress},
     {"helm.cattle.io", "helmchartconfigs", is_traefik_config},
+    {"katena.io", "claimsnapshots", is_needed_snapshot},
     {"networking.k8s.io", "ingressclasses", reads_for_ingress},
     {"networking.k8s.io", "ingresses", reads_for_ingress},
     {"networking.k8s.io", "networkpolicies", reads},

@@ -19,11 +19,12 @@ int admission_agent_event(struct api_call *call, json_t *event);
 int admission_agent_finalizers(struct api_call *call, json_t *object);
 int admission_agent_node(struct api_call *call, json_t *node);
 int admission_agent_pod(struct api_call *call, json_t *pod);
+int admission_agent_snapshot_status(struct api_call *call, json_t *snapshot);
 int admission_agent_volume(struct api_call *call, json_t *volume);
 
 /* For all writers: only a server changes the annotations that register an agent. */
 int admission_agent_registration(struct api_call *call, json_t *node);
-/* Likewise: refuses a ClaimSnapshot of a volume on an agent, which nobody would take. */
+/* Likewise: refuses a ClaimSnapshot of a volume on an agent that would not take it. */
 int admission_agent_snapshot(struct api_call *call, json_t *snapshot);
 
 #endif

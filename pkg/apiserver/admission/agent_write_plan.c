@@ -5,6 +5,7 @@
 #include "base/timefmt.h"
 #include "client/agent_node.h"
 #include "client/kube.h"
+#include "client/partition.h"
 #include "codec/json.h"
 #include "helpers/address_pool.h"
 #include "helpers/cluster_addresses.h"
@@ -14,6 +15,8 @@
 #include "object/schema.h"
 #include "object/storage.h"
 #include "object/storage_trash.h"
+#include "replication/retained_plan.h"
+#include "volume/local/local_volume_plan.h"
 
 #include <string.h>
 
@@ -111,10 +114,10 @@ static bool may_annotate(const char *key, const void *node)
         return !len;
     if (len > SHARED_ANNOTATION_MAX && is_listed(key, LIST(NETWORK_LINK, NETWORK_INGRESS_PORTS)))
         return false;
-    if (!strcmp(key, NETWORK_INGRESS_PORTS))
+    if (is_listed(key, LIST(NETWORK_INGRESS_PORTS, NETWORK_GATEWAY_PORTS)))
         return node_is_allowed(node, AGENT_ALLOW_INGRESS) || !kube_annotation(node, key);
-    return is_listed(key, LIST(NEEDS_OWN_NODE, NEEDS_SYSCTLS, NETWORK_LINK, "katena.io/hardware-labels",
-                               "csi.volume.kubernetes.io/nodeid",
+    return is_listed(key, LIST(NEEDS_OWN_NODE, NEEDS_SYSCTLS, NETWORK_LINK, PARTITION_PROBE,
+                               "katena.io/hardware-labels", "csi.volume.kubernetes.io/nodeid",
                                "volumes.kubernetes.io/controller-managed-attach-detach"));
 }
 
@@ -288,18 +291,14 @@ static bool is_annotated(const json_t *object, const char *key, const char *valu
 
 bool agent_owns_volume(const json_t *volume, const char *node)
 {
-    json_auto_t *pinned =
-        json_pack("{s{s[{s[{ss ss s[s]}]}]}}", "required", "nodeSelectorTerms", "matchExpressions", "key",
-                  "kubernetes.io/hostname", "operator", "In", "values", node);
-    return is_annotated(volume, STORAGE_MADE_BY, STORAGE_LOCAL) &&
-           json_equal(json_at(volume, "spec", "nodeAffinity"), pinned);
+    return local_volume_is_here(volume, node);
 }
 
 /* A volume from the trash has its former labels and annotations. */
 static bool is_harmless_on_volume(const char *key, const void *arg)
 {
     (void)arg;
-    return !strstr(key, "katena.io/") ||
+    return !strstr(key, "katena.io/") || has_prefix(key, "kept.katena.io/") ||
            is_listed(key, LIST(STORAGE_LIMITED_BY, TRASH_ANNOTATION, TRASH_RESTORED_FROM, "katena.io/backup",
                                "katena.io/path-link"));
 }
@@ -310,7 +309,7 @@ static bool waits_for(const json_t *claim, const json_t *volume, const char *nod
     mem_auto char *usual = local_volume_name(claim, node);
     const char *named = json_str_or_empty(claim, "spec", "volumeName");
     return is_annotated(claim, STORAGE_SELECTED_NODE, node) &&
-           is_annotated(claim, STORAGE_PROVISIONER, STORAGE_LOCAL) &&
+           is_annotated(claim, STORAGE_PROVISIONER, kube_annotation(volume, STORAGE_MADE_BY)) &&
            !strcmp(kube_name(volume), *named ? named : usual) &&
            !strcmp(json_str_or_empty(volume, "spec", "claimRef", "uid"), kube_uid(claim));
 }
@@ -329,6 +328,31 @@ int agent_check_new_volume(const json_t *volume, const json_t *claim, const char
     return check_part(volume, NULL, "spec",
                       LIST("accessModes", "capacity", "claimRef", "hostPath", "local", "nodeAffinity",
                            "persistentVolumeReclaimPolicy", "storageClassName", "volumeMode"),
+                      err);
+}
+
+/* It names a claim that is gone or has another volume, so that it is bound to none. */
+int agent_check_retained_volume(const json_t *volume, const json_t *claim, const char *node, struct err *err)
+{
+    const char *uid = json_str_or_empty(volume, "spec", "claimRef", "uid");
+    const char *bound = json_str_or_empty(claim, "spec", "volumeName");
+    json_auto_t *record = retained_record(volume);
+    if (!agent_owns_volume(volume, node) || storage_is_kept(volume) ||
+        !has_prefix(kube_name(volume), "left-") || !*uid || retained_has_claim(volume) ||
+        strcmp(json_str_or_empty(record, "node"), node) != 0 ||
+        strcmp(json_str_or_empty(record, "claim"), json_str_or_empty(volume, "spec", "claimRef", "name")) !=
+            0 ||
+        (!strcmp(uid, kube_uid(claim)) && (!*bound || !strcmp(bound, kube_name(volume)))))
+        return err_set(err, ERR_FORBIDDEN, "retain anything but its own replicas of volumes");
+    const char *key = forbidden_change(json_at(volume, "metadata", "annotations"), NULL, is_listed,
+                                       LIST(STORAGE_MADE_BY, RETAINED_RECORD))
+                          ?: forbidden_change(json_at(volume, "metadata", "labels"), NULL, is_listed,
+                                              LIST(STORAGE_RETAINED));
+    if (key)
+        return err_set(err, ERR_FORBIDDEN, "set %s on a volume", key);
+    return check_part(volume, NULL, "spec",
+                      LIST("accessModes", "capacity", "claimRef", "local", "nodeAffinity",
+                           "persistentVolumeReclaimPolicy", "volumeMode"),
                       err);
 }
 

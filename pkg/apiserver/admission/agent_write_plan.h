@@ -38,6 +38,9 @@ int agent_check_pod(const json_t *pod, const json_t *old, const json_t *node, st
 bool agent_owns_volume(const json_t *volume, const char *node);
 /* claim is the one that the volume names, or NULL. */
 int agent_check_new_volume(const json_t *volume, const json_t *claim, const char *node, struct err *err);
+/* A retained volume for one of its directories. claim is the one that it names, or NULL. */
+int agent_check_retained_volume(const json_t *volume, const json_t *claim, const char *node, struct err *err);
+/* A change of one that is neither replicated nor retained. */
 int agent_check_volume(const json_t *volume, const json_t *old, struct err *err);
 
 /* An annotation with AGENT_ANNOTATION_PREFIX that differs, borrowed; NULL: none. old may be NULL. */

@@ -2,16 +2,22 @@
 #include "admission/agent_scope.h"
 
 #include "admission/admission.h"
+#include "admission/agent_relations.h"
 #include "admission/agent_write_plan.h"
 #include "base/mem.h"
+#include "client/agent_node.h"
 #include "client/kube.h"
 #include "context/pod_range_settings.h"
 #include "helpers/cluster_addresses.h"
 #include "helpers/network.h"
+#include "helpers/node_features.h"
 #include "object/registry.h"
 #include "object/storage.h"
+#include "replication/kept_rights_plan.h"
+#include "replication/retained_plan.h"
 #include "validator/program.h"
 #include "validator/registry.h"
+#include "volume/local/local_volume_plan.h"
 
 /* NULL: the writer is not an agent. */
 static const char *writer(const struct api_call *call)
@@ -134,21 +140,76 @@ int admission_agent_pod(struct api_call *call, json_t *pod)
     return agent_check_pod(pod, call->live, node, &why) ? refuse(call, pod, why.message) : 0;
 }
 
+static int check_update(struct api_call *call, const json_t *volume, struct err *why)
+{
+    if (!kept_is_managed(call->live))
+        return agent_check_volume(volume, call->live, why);
+    json_auto_t *node = find(call, "nodes", "", writer(call));
+    const struct agent_view view = {call->server, call_snapshot(call), node};
+    return kept_check_update(volume, call->live, writer(call),
+                             node && agent_may_take_volume(&view, call->live), why);
+}
+
+/* Unless the replicated volume bears out that the agent may have had it, the tenant gets no claim for it. */
+static void verify_origin(struct api_call *call, json_t *retained)
+{
+    json_auto_t *origin = find(call, "persistentvolumes", "", kube_label(retained, STORAGE_RETAINED));
+    json_auto_t *node = find(call, "nodes", "", writer(call)), *record = retained_record(retained);
+    static const char *const identity[] = {"namespace", "name", "uid"};
+    bool verified = kept_is_managed(origin) &&
+                    (kept_involves(origin, writer(call)) || node_is_allowed(node, AGENT_ALLOW_REPLICAS));
+    for (size_t i = 0; i < sizeof(identity) / sizeof(*identity); i++)
+        verified &= json_equal(json_at(origin, "spec", "claimRef", identity[i]),
+                               json_at(retained, "spec", "claimRef", identity[i]));
+    if (verified)
+        return;
+    json_set_str(record, "namespaceUID", "");
+    retained_set_record(retained, record);
+}
+
+static int check_creation(struct api_call *call, json_t *volume, struct err *why)
+{
+    const json_t *ref = json_at(volume, "spec", "claimRef");
+    json_auto_t *claim = find(call, "persistentvolumeclaims", json_str_or_empty(ref, "namespace"),
+                              json_str_or_empty(ref, "name"));
+    if (!retained_is(volume))
+        return agent_check_new_volume(volume, claim, writer(call), why);
+    int rc = agent_check_retained_volume(volume, claim, writer(call), why);
+    if (!rc)
+        verify_origin(call, volume);
+    return rc;
+}
+
 int admission_agent_volume(struct api_call *call, json_t *volume)
 {
     struct err why;
     if (!writer(call))
         return 0;
-    if (call->live && !agent_owns_volume(call->live, writer(call)))
+    if (call->live && !agent_owns_volume(call->live, writer(call)) &&
+        !(volume && kept_is_managed(call->live)))
         return refuse(call, call->live, "write volumes of other nodes");
-    if (agent_check_finalizers(volume, call->live, true, &why))
-        return refuse(call, volume, why.message);
-    if (call->live)
-        return volume && agent_check_volume(volume, call->live, &why) ? refuse(call, volume, why.message) : 0;
-    const json_t *ref = json_at(volume, "spec", "claimRef");
-    json_auto_t *claim = find(call, "persistentvolumeclaims", json_str_or_empty(ref, "namespace"),
-                              json_str_or_empty(ref, "name"));
-    return agent_check_new_volume(volume, claim, writer(call), &why) ? refuse(call, volume, why.message) : 0;
+    if (!volume)
+        return 0;
+    int rc = agent_check_finalizers(volume, call->live, true, &why)
+                 ?: (call->live ? check_update(call, volume, &why) : check_creation(call, volume, &why));
+    return rc ? refuse(call, volume, why.message) : 0;
+}
+
+/* Whoever restores the snapshot fetches from the node and the volume that it names. */
+int admission_agent_snapshot_status(struct api_call *call, json_t *snapshot)
+{
+    const json_t *status = json_at(snapshot, "status");
+    if (!writer(call))
+        return 0;
+    json_auto_t *claim = find(call, "persistentvolumeclaims", call->request->namespace,
+                              json_str_or_empty(call->live, "spec", "claim"));
+    const char *volume =
+        json_str(call->live, "status", "volume") ?: json_str_or_empty(claim, "spec", "volumeName");
+    bool made = json_at(status, "node") || json_at(status, "volume") || json_at(status, "copy");
+    if (made && (strcmp(json_str_or_empty(status, "node"), writer(call)) != 0 ||
+                 strcmp(json_str_or_empty(status, "volume"), volume) != 0))
+        return refuse(call, snapshot, "name another node or volume in a snapshot");
+    return admission_agent_finalizers(call, snapshot);
 }
 
 int admission_agent_registration(struct api_call *call, json_t *node)
@@ -170,11 +231,13 @@ int admission_agent_snapshot(struct api_call *call, json_t *snapshot)
 {
     json_auto_t *claim = find(call, "persistentvolumeclaims", call->request->namespace,
                               json_str_or_empty(snapshot, "spec", "claim"));
-    json_auto_t *agent =
-        agent_find_in(call->server, call_snapshot(call), kube_annotation(claim, STORAGE_SELECTED_NODE) ?: "");
-    if (!agent)
+    json_auto_t *volume = find(call, "persistentvolumes", "", json_str_or_empty(claim, "spec", "volumeName"));
+    const char *name = volume ? local_volume_node(volume) : kube_annotation(claim, STORAGE_SELECTED_NODE);
+    json_auto_t *node = find(call, "nodes", "", name ?: "");
+    if (!node_is_agent(node) || needs_copies_met(node))
         return 0;
     return call_forbidden(call, admission_name(snapshot),
-                          "spec.claim: its volume is on the agent %s, and only servers take snapshots",
-                          kube_name(agent));
+                          "spec.claim: its volume is on the agent %s, which needs release 0.11.0 and feature "
+                          "level 8 for snapshots",
+                          kube_name(node));
 }

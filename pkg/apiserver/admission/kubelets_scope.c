@@ -1,6 +1,7 @@
 /* See kubelets.h. */
 #include "admission/kubelets.h"
 
+#include "admission/agent_relations.h"
 #include "base/mem.h"
 #include "client/kube.h"
 #include "context/agent_identity.h"
@@ -145,6 +146,13 @@ static json_t *read_asked(const struct asked *a)
         (struct resource_key){a->what->group, a->what->resource, a->what->namespace, a->what->name});
 }
 
+/* An agent prepares a pod that migrates to it before that is bound to it. */
+static json_t *arriving_pods(const struct asked *a, const char *namespace)
+{
+    json_auto_t *node = agent_find_in(a->server, a->snapshot, a->node);
+    return node ? agent_arriving_pods(&(struct agent_view){a->server, a->snapshot, node}, namespace) : NULL;
+}
+
 /* Pods that the kubelet has made itself give it nothing. */
 static bool some_pod_needs(const struct asked *a, const char *resource, const char *namespace,
                            const char *name)
@@ -162,12 +170,25 @@ static bool some_pod_needs(const struct asked *a, const char *resource, const ch
         needs = !kube_annotation(pod, KUBELET_MIRROR) && kubelet_pod_needs(pod, resource, name);
     }
     a->ops->iter_end(iter);
+    json_auto_t *arriving = needs ? NULL : arriving_pods(a, namespace);
+    for (size_t i = 0; i < json_array_size(arriving); i++)
+        needs |= kubelet_pod_needs(json_array_get(arriving, i), resource, name);
     return needs;
 }
 
 static bool is_needed(const struct asked *a)
 {
     return some_pod_needs(a, a->what->resource, a->what->namespace, a->what->name);
+}
+
+static bool volumes_need(const struct asked *a, const json_t *pod)
+{
+    json_auto_t *volumes =
+        kube_annotation(pod, KUBELET_MIRROR) ? NULL : kubelet_pod_volumes(a->server, a->snapshot, pod);
+    for (size_t i = 0; i < json_array_size(volumes); i++)
+        if (kubelet_volume_needs(json_array_get(volumes, i), a->what->namespace, a->what->name))
+            return true;
+    return false;
 }
 
 static bool some_volume_needs(const struct asked *a)
@@ -180,12 +201,12 @@ static bool some_volume_needs(const struct asked *a)
         if (!object_may_mention(&state, "claimName") && !object_may_mention(&state, "\"ephemeral\""))
             continue;
         json_auto_t *pod = strcmp(state.key.resource, "pods") ? NULL : object_parse(a->server, &state, &err);
-        json_auto_t *volumes =
-            kube_annotation(pod, KUBELET_MIRROR) ? NULL : kubelet_pod_volumes(a->server, a->snapshot, pod);
-        for (size_t i = 0; i < json_array_size(volumes); i++)
-            needs |= kubelet_volume_needs(json_array_get(volumes, i), a->what->namespace, a->what->name);
+        needs = volumes_need(a, pod);
     }
     a->ops->iter_end(iter);
+    json_auto_t *arriving = needs ? NULL : arriving_pods(a, NULL);
+    for (size_t i = 0; i < json_array_size(arriving); i++)
+        needs |= volumes_need(a, json_array_get(arriving, i));
     return needs;
 }
 

@@ -1,6 +1,7 @@
 /* See kubelets.h. */
 #include "admission/kubelets.h"
 
+#include "admission/agent_relations.h"
 #include "client/kube.h"
 #include "helpers/certificates.h"
 #include "context/agent_identity.h"
@@ -176,6 +177,15 @@ static json_t *find(struct api_call *call, const char *group, const char *resour
                : object_parse(call->server, &state, &err);
 }
 
+/* Whether the pod is bound to the writer, or migrates to or from it. */
+static bool runs(struct api_call *call, const json_t *pod)
+{
+    if (!strcmp(json_str_or_empty(pod, "spec", "nodeName"), writer(call)))
+        return true;
+    json_auto_t *agent = agent_find_in(call->server, call_snapshot(call), writer(call));
+    return agent && agent_migrates_pod(&(struct agent_view){call->server, call_snapshot(call), agent}, pod);
+}
+
 /* ---- pods ---- */
 
 static int check_owner(struct api_call *call, const json_t *pod)
@@ -278,8 +288,7 @@ int admission_kubelet_certificate(struct api_call *call, json_t *request)
     if (strcmp(json_str_or_empty(spec, "nodeName"), writer(call)) != 0 ||
         strcmp(json_str_or_empty(spec, "nodeUID"), kube_uid(node)) != 0)
         return refuse(call, request, "request certificates", "for another node");
-    if (strcmp(json_str_or_empty(spec, "podUID"), kube_uid(pod)) != 0 ||
-        strcmp(json_str_or_empty(pod, "spec", "nodeName"), writer(call)) != 0 ||
+    if (strcmp(json_str_or_empty(spec, "podUID"), kube_uid(pod)) != 0 || !runs(call, pod) ||
         kube_annotation(pod, KUBELET_MIRROR))
         return refuse(call, request, "request certificates", "for a pod that is not scheduled to it");
     if (strcmp(json_str_or_empty(pod, "spec", "serviceAccountName"), account_name) != 0 ||
@@ -362,7 +371,7 @@ int admission_kubelet_token(struct api_call *call, json_t *request)
     json_auto_t *pod = find(call, "", "pods", call->request->namespace, name);
     if (!pod)
         return call_not_found(call, registry_by_resource("", "v1", "pods"), name);
-    if (strcmp(json_str_or_empty(pod, "spec", "nodeName"), writer(call)) != 0)
+    if (!runs(call, pod))
         return call_forbidden(call, call->request->name,
                               "node requested token bound to a pod scheduled on a different node");
     return check_audience(call, pod, json_at(request, "spec", "audiences"));

@@ -43,6 +43,9 @@ static bool note_node(struct agents *a, const char *name, json_t *node)
 {
     const json_t *before = json_object_get(a->nodes, name);
     bool replaced = strcmp(kube_uid(before), kube_uid(node)) != 0;
+    /* Its feeds depend on this, and begin again with the next connection. */
+    bool relabelled =
+        node_is_allowed(before, AGENT_ALLOW_REPLICAS) != node_is_allowed(node, AGENT_ALLOW_REPLICAS);
     bool moved =
         strcmp(agents__annotation(a, name, AGENT_SITE), kube_annotation(node, AGENT_SITE) ?: "") != 0;
     if (node)
@@ -52,7 +55,7 @@ static bool note_node(struct agents *a, const char *name, json_t *node)
     for (struct agent_session *s = a->sessions; s; s = s->next) {
         if (strcmp(s->name, name) != 0)
             continue;
-        if (replaced)
+        if (replaced || relabelled)
             mux_close(s->mux);
         else if (s->greeted)
             agents__update_session(s);
@@ -117,11 +120,12 @@ int agents_open(struct agents *a, const char *node, const json_t *request, bool 
     return *fd < 0 ? err_set(err, ERR_UNAVAILABLE, "agent %s is not connected", node) : 0;
 }
 
-struct agents *agents_new(struct api_server *server, peer_rpc_dial_fn dial)
+struct agents *agents_new(struct api_server *server, peer_rpc_dial_fn dial, agents_kubelet_fn serve_kubelet)
 {
     struct agents *a = mem_alloc(sizeof(*a));
     *a = (struct agents){.server = server,
                          .dial = dial,
+                         .serve_kubelet = serve_kubelet,
                          .lock = PTHREAD_MUTEX_INITIALIZER,
                          .ended = PTHREAD_COND_INITIALIZER,
                          .listener_lock = PTHREAD_RWLOCK_INITIALIZER,

@@ -13,8 +13,12 @@
 
 struct agents;
 
-/* dial reaches the services of other servers, with the server as its argument. */
-struct agents *agents_new(struct api_server *server, peer_rpc_dial_fn dial);
+/* Serves the kubelet API of an agent on *fd, the caller's, as if that were connected from the address. */
+typedef int (*agents_kubelet_fn)(struct api_server *server, const char *agent, const char *address, int *fd,
+                                 struct err *err);
+
+/* dial reaches the services of other nodes, with the server as its argument. */
+struct agents *agents_new(struct api_server *server, peer_rpc_dial_fn dial, agents_kubelet_fn serve_kubelet);
 void agents_free(struct agents *agents);
 
 struct agents_options {

@@ -36,7 +36,7 @@ struct agent_session {
 
     pthread_mutex_t lock; /* for the rest, and what the feeds have sent */
     json_t *cluster;      /* see struct agents; NULL before the hello */
-    json_t *namespaces;   /* in which it has had pods, as members */
+    json_t *namespaces;   /* in which it has had pods or replicated volumes, as members */
     json_t *state;        /* the last one that was sent */
     bool metered;
 };
@@ -44,6 +44,7 @@ struct agent_session {
 struct agents {
     struct api_server *server;
     peer_rpc_dial_fn dial;
+    agents_kubelet_fn serve_kubelet;
     struct agents_options options;
     struct rate_limit *requests, *renewals;
     struct client_watch *watch;
@@ -102,11 +103,18 @@ void agents__recheck(struct agent_session *session);
 /* Does that, and starts new and paused feeds. Returns when it is due again. */
 int64_t agents__tend_feeds(struct agent_session *session);
 
-/* ---- replicas.c ---- */
+/* ---- services.c and delegated.c; on the thread of a stream ---- */
 
-/* Whether this is a request about replicas that the agent may make. If so, it is rewritten for its target. */
-bool agents__admit_replica_request(const struct agent_session *session, const char **service,
-                                   json_t *question);
+/* Begins a node-to-node request, if the agent may make it. *fd is the caller's. */
+int agents__open_service(const struct agent_session *session, const json_t *request, int *fd,
+                         struct err *err);
+bool agents__is_download(const json_t *request);
+
+/* As client_do. */
+typedef int agents_delegate_fn(const struct agent_session *session, const struct client_request *request,
+                               json_t **out, struct err *err);
+/* NULL: the request runs with the agent's own rights. */
+agents_delegate_fn *agents__delegate_for(const struct client_request *request);
 
 /* ---- requests.c and packets.c: callbacks of the mux ---- */
 

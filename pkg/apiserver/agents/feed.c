@@ -12,8 +12,12 @@
 #include "agents/upgrade_plan.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "client/agent_node.h"
 #include "client/partition.h"
 #include "codec/json.h"
+#include "context/agent_identity.h"
+#include "ingress/mirror.h"
+#include "replication/kept_rights_plan.h"
 
 #include <sys/param.h>
 
@@ -114,9 +118,12 @@ static void put(struct served_feed *f, const char *key, const json_t *object)
     json_auto_t *content = feed_content(&f->what, object);
     buf_auto struct buf text = BUF_INIT;
     char digest[AGENT_DIGEST_MAX];
-    if (f->what.own_pods && !json_object_get(s->namespaces, kube_namespace(object))) {
-        json_object_set_new(s->namespaces, kube_namespace(object), json_true());
-        agents__send_state(s); /* the partition policy comes before the pod */
+    const char *namespace = f->what.own_pods          ? kube_namespace(object)
+                            : kept_is_managed(object) ? json_str(object, "spec", "claimRef", "namespace")
+                                                      : NULL;
+    if (namespace && !json_object_get(s->namespaces, namespace)) {
+        json_object_set_new(s->namespaces, namespace, json_true());
+        agents__send_state(s); /* the partition policy comes before the object */
     }
     if (!strcmp(f->what.resource->resource, "configmaps"))
         upgrade_plan_trim(content, s->name);
@@ -143,6 +150,16 @@ static void finish_sync(struct served_feed *f)
     send_event(f->session, f->id, "synced", json_true());
 }
 
+/* An agent may read every replicated volume, but each copy changes one. */
+static bool is_irrelevant(const struct served_feed *f, const json_t *object)
+{
+    if (*f->what.name || strcmp(f->what.resource->resource, "persistentvolumes") != 0 ||
+        !kept_is_managed(object) || kept_involves(object, f->session->name))
+        return false;
+    json_auto_t *node = agent_find(f->session->agents->server, f->session->name);
+    return !node_is_allowed(node, AGENT_ALLOW_REPLICAS);
+}
+
 static void pass_on(struct served_feed *f, enum client_event event, const json_t *object)
 {
     char key[KUBE_KEY_MAX];
@@ -152,7 +169,8 @@ static void pass_on(struct served_feed *f, enum client_event event, const json_t
         return;
     if (event == CLIENT_SYNCED)
         finish_sync(f);
-    else if (event == CLIENT_DELETED || authorize(f, kube_namespace(object), kube_name(object), &err))
+    else if (event == CLIENT_DELETED || is_irrelevant(f, object) ||
+             authorize(f, kube_namespace(object), kube_name(object), &err))
         withdraw(f, key);
     else
         put(f, key, object);
@@ -257,11 +275,10 @@ void agents__subscribe(struct agent_session *s, const char *id, json_t *have)
     pause_feed(f);
 }
 
-static bool is_served(const struct served_feed *f)
+static bool is_served(const struct served_feed *f, const struct client_resource *r)
 {
-    const struct client_resource *r = f->what.resource;
     kind_set_auto const struct kind_set *kinds = client_kinds(f->session->agents->client);
-    return kind_set_by_resource(kind_set_served(kinds), r->group, r->version, r->resource);
+    return r->version && kind_set_by_resource(kind_set_served(kinds), r->group, r->version, r->resource);
 }
 
 static void start(struct served_feed *f)
@@ -274,14 +291,17 @@ static void start(struct served_feed *f)
     json_object_clear(f->has);
     f->paused = false;
     f->watch = NULL;
-    if (!is_served(f)) {
+    struct client_resource resource = *what->resource;
+    if (!is_served(f, &resource))
+        resource.version = ingress_older_version(&resource);
+    if (!is_served(f, &resource)) {
         on_event(f, CLIENT_SYNCED, NULL);
         return;
     }
     mem_auto char *selector = what->own_pods ? mem_printf("spec.nodeName=%s", f->session->name)
                               : *what->name  ? mem_printf("metadata.name=%s", what->name)
                                              : NULL;
-    f->watch = client_watch_start(f->session->agents->client, what->resource,
+    f->watch = client_watch_start(f->session->agents->client, &resource,
                                   *what->namespace ? what->namespace : NULL, selector, on_event, f);
 }
 

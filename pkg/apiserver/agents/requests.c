@@ -1,31 +1,19 @@
-/* Serves the streams that an agent opens: requests to the API, and downloads of images and binaries. */
+/* Serves the streams that an agent opens: requests to the API, and to other nodes (services.c). */
 #include "agents/agents_internal.h"
 
-#include "agents/upgrade_plan.h"
-#include "base/mem.h"
+#include "base/clock.h"
+#include "client/agent_node.h"
 #include "client/partition.h"
 #include "codec/json.h"
-#include "codec/metered.h"
-#include "image/image_name.h"
-#include "ledger/metered.h"
+#include "context/partition.h"
+#include "helpers/partition/eviction.h"
 #include "mux/reply.h"
 
 #include <poll.h>
+#include <sys/param.h>
 
-/* ---- the API ---- */
-
-static bool reports_upgrade(const struct client_request *r)
-{
-    return r->verb == CLIENT_UPDATE && !strcmp(r->resource.resource, "configmaps") &&
-           !strcmp(r->namespace ?: "", ORDER_NAMESPACE) && !strcmp(r->name, ORDER_NAME);
-}
-
-static int report_upgrade(const struct agent_session *s, const json_t *order, struct err *err)
-{
-    json_auto_t *patch = upgrade_plan_report(order, s->name);
-    return client_patch(s->agents->client, &kube_configmaps, NULL, ORDER_NAMESPACE, ORDER_NAME,
-                        CLIENT_PATCH_MERGE, patch, NULL, err);
-}
+#define DOWNLOAD_POLL_MS 100
+#define CONTACT_AGE_MIN_US INT64_C(2000000) /* each younger one may cost a probe of a metered link */
 
 static int run_request(const struct agent_session *s, const json_t *value, json_t **out, struct err *err)
 {
@@ -33,9 +21,9 @@ static int run_request(const struct agent_session *s, const json_t *value, json_
     if (agents_charge(s->agents, s->name, json_dumpb(value, NULL, 0, JSON_COMPACT), true, err) ||
         agent_api_decode(&request, value, err))
         return err->code;
-    int rc = reports_upgrade(&request)
-                 ? report_upgrade(s, request.body, err)
-                 : client_do(s->client, &request, json_bool_at(value, "quiet") ? NULL : out, err);
+    agents_delegate_fn *delegate = agents__delegate_for(&request);
+    json_t **wanted = json_bool_at(value, "quiet") ? NULL : out;
+    int rc = delegate ? delegate(s, &request, wanted, err) : client_do(s->client, &request, wanted, err);
     agents__audit(s, json_str(value, "verb"), &request, rc);
     return rc;
 }
@@ -48,6 +36,32 @@ static bool has_current_majority(struct client *client)
     return current && view.majority;
 }
 
+static bool is_tainted_unreachable(const json_t *node)
+{
+    const json_t *taints = json_at(node, "spec", "taints");
+    for (size_t i = 0; i < json_array_size(taints); i++)
+        if (!strcmp(json_str_or_empty(json_array_get(taints, i), "key"), EVICTION_UNREACHABLE_TAINT))
+            return true;
+    return false;
+}
+
+/* For fencing, "ageUs" says how long ago the majority had the agent as reachable for certain. */
+static json_t *describe_contact(const struct agent_session *s, int64_t age_us)
+{
+    struct api_server *server = s->agents->server;
+    struct partition_view view;
+    json_auto_t *node = NULL;
+    api_require_proof_of_contact(server);
+    bool current = api_majority_is_current(server, age_us);
+    api_partition_view(server, NULL, &view);
+    client_get_lean(s->agents->client, &kube_nodes, NULL, s->name, &node, &(struct err){0});
+    json_t *contact = json_pack("{sb}", "majority", current && view.majority);
+    if (view.majority && !view.by_witness && !is_tainted_unreachable(node) &&
+        !strcmp(kube_annotation(node, AGENT_SERVER) ?: "", server->node_name))
+        json_set_int(contact, "ageUs", clock_mono_us() - view.heard_us);
+    return contact;
+}
+
 static int answer(const struct agent_session *s, const json_t *request, json_t **out, struct err *err)
 {
     const char *op = json_str_or_empty(request, "op");
@@ -57,6 +71,8 @@ static int answer(const struct agent_session *s, const json_t *request, json_t *
         *out = json_boolean(client_is_final(s->client, request));
     else if (!strcmp(op, "createdOnThisSide"))
         *out = json_boolean(client_created_on_this_side(s->client, request));
+    else if (!strcmp(op, "majority") && json_at(request, "ageUs"))
+        *out = describe_contact(s, MAX(json_int_or(0, request, "ageUs"), CONTACT_AGE_MIN_US));
     else if (!strcmp(op, "majority"))
         *out = json_boolean(has_current_majority(s->client));
     else if (!strcmp(op, "settled"))
@@ -68,106 +84,14 @@ static int answer(const struct agent_session *s, const json_t *request, json_t *
     return 0;
 }
 
-/* ---- downloads ---- */
-
-#define DOWNLOAD_POLL_MS 100
-
-static void add_images(json_t *images, const json_t *pod)
+static void serve_kubelet_port(const struct agent_session *s, int fd)
 {
-    static const char *const lists[] = {"containers", "initContainers", "ephemeralContainers", "volumes"};
-    for (size_t k = 0; k < sizeof(lists) / sizeof(*lists); k++) {
-        size_t i;
-        const json_t *item;
-        json_array_foreach(json_at(pod, "spec", lists[k]), i, item)
-        {
-            const char *image = json_str(item, "image") ?: json_str(item, "image", "reference");
-            mem_auto char *used = image ? image_name_full(image) : NULL;
-            if (used)
-                json_object_set_new(images, used, json_true());
-        }
-    }
-}
-
-/* The full names of its pods' images, as members of a new object. It chooses those of static pods itself. */
-static json_t *images_of(const struct agent_session *s)
-{
-    mem_auto char *selector = mem_printf("spec.nodeName=%s", s->name);
-    json_t *images = json_object();
-    json_auto_t *pods = NULL;
-    struct err err;
-    size_t i;
-    const json_t *pod;
-    client_list(s->agents->client, &kube_pods, NULL, NULL, selector, &pods, &err);
-    json_array_foreach(pods, i, pod)
-    {
-        if (!kube_annotation(pod, "kubernetes.io/config.mirror"))
-            add_images(images, pod);
-    }
-    return images;
-}
-
-static bool runs_image(const struct agent_session *s, const char *name)
-{
-    json_auto_t *images = images_of(s);
-    return json_bool_at(images, name);
-}
-
-static bool is_about_backups(const char *service)
-{
-    return !strcmp(service, AGENT_BACKUP_CHUNKS) || !strcmp(service, AGENT_BACKUP_NOW);
-}
-
-/* The server that has the layers checks them against the "images" of the question. */
-static bool may_ask(const struct agent_session *s, const char *service, const json_t *question)
-{
-    if (!strcmp(service, "image-offer"))
-        return json_bool_at(question, "imported") || runs_image(s, json_str_or_empty(question, "name"));
-    return !strcmp(service, "image-blobs") || !strcmp(service, AGENT_WAKE_SERVICE) ||
-           is_about_backups(service) ||
-           (!strcmp(service, "blobs") && !strcmp(json_str_or_empty(question, "shelf"), ORDER_SHELF));
-}
-
-static bool is_download(const json_t *request)
-{
-    const char *service = json_str_or_empty(request, "service");
-    return !strcmp(service, "blobs") || !strcmp(service, "image-blobs");
-}
-
-/* Whose bandwidth limit the source applies: this server's, if the download crosses a link that it limits. */
-static const char *limited_node(const struct agent_session *s, const char *source)
-{
-    const struct api_server *server = s->agents->server;
-    json_auto_t *self = ledger_read_node(server->ledger, server->node_name, false);
-    json_auto_t *other = ledger_read_node(server->ledger, source, false);
-    bool relays = strcmp(source, server->node_name) != 0;
-    return relays && metered_link(self, other) && (metered_limit(self) || metered_limit(other))
-               ? server->node_name
-               : s->name;
-}
-
-static int open_service(const struct agent_session *s, const json_t *request, int *fd, struct err *err)
-{
-    struct api_server *server = s->agents->server;
-    const char *node = json_str_or_empty(request, "node"), *service = json_str_or_empty(request, "service");
-    json_auto_t *question = json_copy(json_at(request, "question"));
-    pthread_mutex_lock(&s->agents->lock);
-    bool is_server = json_at(s->agents->cluster, "live", node) != NULL;
-    pthread_mutex_unlock(&s->agents->lock);
-    if (!may_ask(s, service, question) && !agents__admit_replica_request(s, &service, question))
-        return err_set(err, ERR_METHOD, "agents may not make this request to \"%.40s\"", service);
-    if (!is_server)
-        return err_set(err, ERR_NOT_FOUND, "agents download only from servers");
-    if (!json_is_object(question))
-        return err_set(err, ERR_BAD_REQUEST, "the question is not an object");
-    json_object_set_new(question, "forAgent", json_true());
-    if (is_about_backups(service))
-        json_set_str(question, "agent", s->name);
-    if (!strcmp(service, "image-blobs"))
-        json_object_set_new(question, "images", images_of(s));
-    if (is_download(request) || json_at(question, "bulkFor"))
-        json_set_str(question, "bulkFor", limited_node(s, node));
-    return strcmp(node, server->node_name) ? s->agents->dial(server, node, service, question, fd, err)
-                                           : peer_rpc_answer(server->neighbours, service, question, fd, err);
+    flow_auto_fd int connection = -1;
+    struct err err = {0};
+    int rc = s->agents->serve_kubelet(s->agents->server, s->name, s->address, &connection, &err);
+    mux_reply(fd, rc, NULL, &err);
+    if (!rc)
+        mux_join(fd, connection);
 }
 
 static void serve(struct agent_session *session, const json_t *request, int fd)
@@ -175,8 +99,9 @@ static void serve(struct agent_session *session, const json_t *request, int fd)
     json_auto_t *result = NULL;
     flow_auto_fd int source = -1;
     struct err err = {0};
-    int rc = strcmp(json_str_or_empty(request, "op"), "rpc") ? answer(session, request, &result, &err)
-                                                             : open_service(session, request, &source, &err);
+    int rc = strcmp(json_str_or_empty(request, "op"), "rpc")
+                 ? answer(session, request, &result, &err)
+                 : agents__open_service(session, request, &source, &err);
     mux_reply(fd, rc, result, &err);
     if (source >= 0)
         mux_copy(fd, source);
@@ -194,9 +119,12 @@ static bool await_download(struct agent_session *s, int fd)
 void agents__serve(void *session, const json_t *request, int fd)
 {
     struct agent_session *s = session;
-    if (!s->began || (is_download(request) && !await_download(s, fd)))
+    if (!s->began || (agents__is_download(request) && !await_download(s, fd)))
         return;
-    serve(s, request, fd);
-    if (is_download(request))
+    if (!strcmp(json_str_or_empty(request, "op"), AGENT_KUBELET_OP))
+        serve_kubelet_port(s, fd);
+    else
+        serve(s, request, fd);
+    if (agents__is_download(request))
         sem_post(&s->downloads);
 }

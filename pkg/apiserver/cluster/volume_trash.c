@@ -90,15 +90,18 @@ int volume_trash_check(struct api_server *server, const json_t *old_volume, stru
 }
 
 /* An agent may create volumes only for claims that are assigned to it. */
-static int assign_to_agent(struct api_server *server, const json_t *claim, const char *node, struct err *err)
+static int assign_to_agent(struct api_server *server, const json_t *claim, const json_t *volume,
+                           struct err *err)
 {
     static const char *const administrators[] = {"system:masters"};
     static const struct client_resource claims = {"", "v1", "persistentvolumeclaims"};
+    const char *node = local_volume_node(volume);
     json_auto_t *agent = agent_find(server, node);
     if (!agent)
         return 0;
     json_auto_t *patch = json_pack("{s{ss s{ss ss}}}", "metadata", "uid", kube_uid(claim), "annotations",
-                                   STORAGE_SELECTED_NODE, node, STORAGE_PROVISIONER, STORAGE_LOCAL);
+                                   STORAGE_SELECTED_NODE, node, STORAGE_PROVISIONER,
+                                   storage_is_kept(volume) ? STORAGE_KEPT : STORAGE_LOCAL);
     struct client *client = api_local_client(server, AGENT_REGISTRAR, administrators, 1);
     int rc = client_patch(client, &claims, NULL, kube_namespace(claim), kube_name(claim), CLIENT_PATCH_MERGE,
                           patch, NULL, err);
@@ -111,7 +114,7 @@ int volume_trash_restore(struct api_server *server, const json_t *old_volume, co
 {
     json_auto_t *question =
         json_pack("{ss sO sO}", "action", "restore", "volume", old_volume, "claim", new_claim);
-    return assign_to_agent(server, new_claim, local_volume_node(old_volume), err)
+    return assign_to_agent(server, new_claim, old_volume, err)
                ?: ask_holder(server, old_volume, question, CHANGE_PATIENCE_S, err);
 }
 

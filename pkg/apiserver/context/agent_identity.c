@@ -1,6 +1,7 @@
 /* See agent_identity.h. */
 #include "context/agent_identity.h"
 
+#include "base/mem.h"
 #include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
@@ -57,6 +58,30 @@ json_t *agent_find(struct api_server *server, const char *name)
     json_t *node = agent_find_in(server, snapshot, name);
     ops->snapshot_end(snapshot);
     return node;
+}
+
+static enum client_liveness member_liveness(struct ledger *ledger, const char *node)
+{
+    mem_auto struct ledger_validator *validators = mem_alloc(REGISTRY_MAX * sizeof(*validators));
+    size_t count = ledger_validators(ledger, validators, REGISTRY_MAX);
+    for (size_t i = 0; i < count && i < REGISTRY_MAX; i++)
+        if (!strcmp(validators[i].name, node))
+            return validators[i].live || validators[i].self ? CLIENT_LIVE : CLIENT_DOWN;
+    return CLIENT_LIVENESS_UNKNOWN;
+}
+
+enum client_liveness api_liveness_in(struct api_server *server, struct state_snapshot *snapshot,
+                                     const char *node)
+{
+    enum client_liveness liveness = member_liveness(server->ledger, node);
+    if (liveness != CLIENT_LIVENESS_UNKNOWN)
+        return liveness;
+    json_auto_t *agent = snapshot ? agent_find_in(server, snapshot, node) : agent_find(server, node);
+    const char *through = kube_annotation(agent, AGENT_SERVER);
+    if (through &&
+        (!strcmp(through, server->node_name) || member_liveness(server->ledger, through) == CLIENT_LIVE))
+        return CLIENT_LIVE;
+    return agent ? CLIENT_DOWN : CLIENT_LIVENESS_UNKNOWN;
 }
 
 bool agent_is_registered(struct api_server *server, const struct api_user *user)

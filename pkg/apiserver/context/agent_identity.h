@@ -5,6 +5,7 @@
 #ifndef KATENA_CONTEXT_AGENT_IDENTITY_H
 #define KATENA_CONTEXT_AGENT_IDENTITY_H
 
+#include "client/client.h"
 #include "context/shared.h"
 
 #define AGENT_USER_PREFIX "system:node:"
@@ -27,6 +28,11 @@ bool agent_name_is_member(struct api_server *server, struct state_snapshot *snap
  * such agent, or it is being deleted. */
 json_t *agent_find(struct api_server *server, const char *name);
 json_t *agent_find_in(struct api_server *server, struct state_snapshot *snapshot, const char *name);
+
+/* Of a server, or of an agent, which is reachable through the server that has its connection. snapshot NULL:
+ * at the head. */
+enum client_liveness api_liveness_in(struct api_server *server, struct state_snapshot *snapshot,
+                                     const char *node);
 
 /* api_authorize refuses an agent every resource, because its role is safe only together with the checks of
  * admission/agent_scope.h. This is the part that those begin with. */

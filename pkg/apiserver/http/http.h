@@ -15,6 +15,12 @@ int api_http_hand_over(struct api_http *http); /* see api_server_hand_over */
 /* See api_server_open_kubelet_port and api_server_take_kubelet_port. */
 int api_http_open_kubelet_port(struct api_http *http, int port, int inherited_fd, struct err *err);
 int api_http_take_kubelet_port(struct api_http *http);
+/* An agents_kubelet_fn (agents/agents.h). */
+int api_http_serve_agent_kubelet(struct api_server *server, const char *agent, const char *address, int *fd,
+                                 struct err *err);
+
+/* A listening TCP socket that does not block. */
+int http_listen(int *fd, const char *address, int port, struct err *err);
 
 /* The endpoints that have series of the node's other components. */
 enum api_metrics_endpoint {

@@ -88,7 +88,8 @@ struct http_connection {
     char *tenant; /* for whom it counts (http_share.h); NULL: nobody. Changed by its thread, under the lock */
     bool surplus; /* beyond the limit: answered with 429 */
     bool leaving; /* cut for somebody else */
-    bool to_kubelet;     /* it was made to the kubelet's port */
+    bool to_kubelet;     /* it was made to the kubelet's port, … */
+    char *agent;         /* … of this agent; NULL: of this server */
     bool identity_known; /* the client certificate has been looked at … */
     bool has_identity;   /* … and named somebody */
     struct api_identity identity;
@@ -113,6 +114,8 @@ struct http_answer {
 };
 
 struct http_request {
+    bool to_kubelet;   /* it is for the kubelet API alone, … */
+    const char *agent; /* … of this agent; NULL: of this server */
     struct api_http *http;
     struct http_connection *connection;
     struct MHD_Connection *mhd;
@@ -236,6 +239,7 @@ struct api_http {
 
     pthread_mutex_t lock;
     struct http_connection *connections;
+    json_t *relayed; /* the agents of the connections that are being added, by descriptor */
     unsigned connection_count;
     unsigned connections_max, strangers_max; /* those that have named nobody */
     unsigned leaving;                        /* of them */
@@ -262,7 +266,6 @@ struct api_http {
 /* ---- http_server.c ---- */
 
 /* *fd: a listening socket that does not block, the caller's; -1 after a failure. */
-int http_listen(int *fd, const char *address, int port, struct err *err);
 /* Passes up to max waiting connections to the daemon. Returns the errno that ended it, or 0. http->lock is
  * not held. */
 int http_accept(struct api_http *http, int listen_fd, unsigned max);

@@ -2,10 +2,13 @@
 #include "http/http_kubelet_port.h"
 
 #include "base/ip.h"
+#include "base/mem.h"
+#include "codec/json.h"
 #include "http/http.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <stdio.h>
 #include <sys/epoll.h>
 #include <unistd.h>
 
@@ -91,4 +94,47 @@ void http_kubelet_port_pause(struct api_http *http)
     if (http->kubelet_fd)
         epoll_ctl(http->epoll_fd, EPOLL_CTL_DEL, http->kubelet_fd, NULL);
     pthread_mutex_unlock(&http->kubelet_lock);
+}
+
+/* ---- the ports of agents ---- */
+
+int api_http_serve_agent_kubelet(struct api_server *server, const char *agent, const char *address, int *fd,
+                                 struct err *err)
+{
+    struct api_http *http = server->http;
+    struct sockaddr_in v4 = {.sin_family = AF_INET};
+    struct sockaddr_in6 v6 = {.sin6_family = AF_INET6};
+    bool is_v6 = inet_pton(AF_INET6, address, &v6.sin6_addr) == 1;
+    inet_pton(AF_INET, address, &v4.sin_addr);
+    int pair[2];
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair))
+        return err_set_errno(err, "serve the kubelet API of %s", agent);
+    mem_auto char *key = mem_printf("%d", pair[0]);
+    pthread_mutex_lock(&http->lock);
+    http->relayed = http->relayed ?: json_object();
+    json_set_str(http->relayed, key, agent);
+    pthread_mutex_unlock(&http->lock);
+    pthread_mutex_lock(&http->kubelet_lock);
+    if (http->leaving_port)
+        close(pair[0]);
+    else /* takes the descriptor in any case */
+        MHD_add_connection(http->daemon, pair[0], is_v6 ? (void *)&v6 : (void *)&v4,
+                           is_v6 ? sizeof(v6) : sizeof(v4));
+    pthread_mutex_unlock(&http->kubelet_lock);
+    *fd = pair[1];
+    return 0;
+}
+
+/* The entry of a connection that the daemon has refused stays, and may name a TCP socket by now. */
+char *http_kubelet_port_agent(struct api_http *http, int fd)
+{
+    char key[16];
+    snprintf(key, sizeof(key), "%d", fd);
+    pthread_mutex_lock(&http->lock);
+    char *agent = json_at(http->relayed, key) && !local_port(fd, NULL)
+                      ? mem_strdup(json_str(http->relayed, key))
+                      : NULL;
+    json_object_del(http->relayed, key);
+    pthread_mutex_unlock(&http->lock);
+    return agent;
 }

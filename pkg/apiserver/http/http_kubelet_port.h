@@ -10,6 +10,8 @@
 
 /* Whether a connection was made to that port. Any thread. */
 bool http_kubelet_port_has(struct api_http *http, int fd);
+/* The agent that relays a new connection, the caller's; NULL: none does. */
+char *http_kubelet_port_agent(struct api_http *http, int fd);
 /* Accepts the connections that wait. http->lock is not held. */
 void http_kubelet_port_accept(struct api_http *http);
 /* From here on, only explicit calls of http_kubelet_port_accept accept any. */

@@ -281,7 +281,7 @@ struct rbac_attributes http_attributes(struct http_request *request)
     if (route->what != ROUTE_RESOURCE && http_kubelet_subresource(request)) {
         a.resource = "nodes";
         a.subresource = http_kubelet_subresource(request);
-        a.name = request->http->server->node_name;
+        a.name = request->agent ?: request->http->server->node_name;
         a.path = NULL;
     }
     if (route->what != ROUTE_RESOURCE)
@@ -373,7 +373,8 @@ static struct http_request *request_new(struct api_http *http, struct MHD_Connec
     request->counted = true;
     atomic_fetch_add(&http->active, 1);
     atomic_init(&request->meeting, HTTP_RUNNING);
-    route_parse(&request->route, request->connection->to_kubelet ? NO_ROUTE : url);
+    http_kubelet_address(request, url);
+    route_parse(&request->route, request->to_kubelet ? NO_ROUTE : url);
     http_endpoint_find(request);
     query_init(&request->query);
     read_pretty(request);

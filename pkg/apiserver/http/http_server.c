@@ -102,6 +102,7 @@ static void connection_remove(struct api_http *http, struct http_connection *con
     pthread_mutex_unlock(&http->lock);
     api_identity_free(&connection->identity);
     buf_free(&connection->uri);
+    free(connection->agent);
     free(connection);
     if (crowd_left)
         mem_trim(); /* some 40 KiB each, which the allocator would keep */
@@ -116,7 +117,8 @@ static void on_connection(void *cls, struct MHD_Connection *mhd, void **socket_c
         const union MHD_ConnectionInfo *info =
             MHD_get_connection_info(mhd, MHD_CONNECTION_INFO_CONNECTION_FD);
         connection->fd = info ? info->connect_fd : -1;
-        connection->to_kubelet = http_kubelet_port_has(http, connection->fd);
+        connection->agent = http_kubelet_port_agent(http, connection->fd);
+        connection->to_kubelet = connection->agent || http_kubelet_port_has(http, connection->fd);
         info = MHD_get_connection_info(mhd, MHD_CONNECTION_INFO_GNUTLS_SESSION);
         if (info && info->tls_session) {
             http_send_start(&connection->sender, info->tls_session, connection->fd);
@@ -274,6 +276,7 @@ static void http_free(struct api_http *http)
     metrics_free(&http->metrics);
     pthread_mutex_destroy(&http->kubelet_lock);
     pthread_mutex_destroy(&http->lock);
+    json_decref(http->relayed);
     free(http);
 }
 

@@ -8,6 +8,7 @@
 
 #include "merge/replayer_batch.h"
 #include "merge/replayer_eviction.h"
+#include "object/storage.h"
 #include "validator/registry.h"
 
 #include <string.h>
@@ -71,6 +72,14 @@ static bool autoscales_to_zero(const struct orphan_part *part)
            !strcmp(part->tx->subresource, "scale") && json_int_or(1, part->orphan, "spec", "replicas") == 0;
 }
 
+/* On a server, replication writes as a controller. */
+static bool is_replication_by_agent(const struct orphan_part *part)
+{
+    return !strncmp(part->tx->user, NODE_PREFIX, strlen(NODE_PREFIX)) && changes(part) &&
+           kind_rules(part->kind)->one_sided && storage_is_kept(part->orphan) &&
+           json_at(part->orphan, "spec", "local");
+}
+
 enum orphan_policy orphan_policy_of(const struct orphan_part *part)
 {
     const struct tx *tx = part->tx;
@@ -91,7 +100,7 @@ enum orphan_policy orphan_policy_of(const struct orphan_part *part)
         return ORPHAN_QUIET;
     if (user_is(part, SCHEDULER))
         return changes(part) ? ORPHAN_DROP : ORPHAN_AS_IS;
-    if (orphan_is_by_controller(tx))
+    if (orphan_is_by_controller(tx) || is_replication_by_agent(part))
         return is_one_sided(part) ? ORPHAN_DROP : as_is(part);
     /* A node knows best how it and its pods are. */
     if (!strncmp(tx->user, NODE_PREFIX, strlen(NODE_PREFIX)) || !strcmp(tx->subresource, "status") ||

@@ -389,31 +389,9 @@ static bool local_overlooks(struct client *base, const struct client_resource *k
     return ledger_overlooks(ledger_of(base), kind ? &on : NULL);
 }
 
-static enum client_liveness member_liveness(struct client *base, const char *node)
-{
-    struct ledger_validator *validators = mem_alloc(REGISTRY_MAX * sizeof(*validators));
-    size_t count = ledger_validators(ledger_of(base), validators, REGISTRY_MAX);
-    enum client_liveness liveness = CLIENT_LIVENESS_UNKNOWN;
-    for (size_t i = 0; i < count && i < REGISTRY_MAX; i++) {
-        if (!strcmp(validators[i].name, node))
-            liveness = validators[i].live || validators[i].self ? CLIENT_LIVE : CLIENT_DOWN;
-    }
-    free(validators);
-    return liveness;
-}
-
-/* An agent is reachable through the server that has its connection. */
 static enum client_liveness local_liveness(struct client *base, const char *node)
 {
-    enum client_liveness liveness = member_liveness(base, node);
-    if (liveness != CLIENT_LIVENESS_UNKNOWN)
-        return liveness;
-    struct api_server *server = ((struct local_client *)base)->server;
-    json_auto_t *agent = agent_find(server, node);
-    const char *through = kube_annotation(agent, AGENT_SERVER);
-    if (through && (!strcmp(through, server->node_name) || member_liveness(base, through) == CLIENT_LIVE))
-        return CLIENT_LIVE;
-    return agent ? CLIENT_DOWN : CLIENT_LIVENESS_UNKNOWN;
+    return api_liveness_in(((struct local_client *)base)->server, NULL, node);
 }
 
 static void on_node_event(void *arg, enum ledger_event event)

@@ -20,10 +20,11 @@ static json_t *reference(const char *name, const char *uid)
     return json_pack("{s:s, s:s}", "name", name, "uid", uid);
 }
 
-/* The node that a bound pod runs on goes into the token too (KEP-4193). */
+/* The node that a bound pod runs on goes into the token too (KEP-4193). The target of a migration asks before
+ * the pod is bound to it. */
 static void add_node(struct api_call *call, json_t *claims, const json_t *pod)
 {
-    const char *name = json_str_or_empty(pod, "spec", "nodeName");
+    const char *name = agent_name(&call->request->user) ?: json_str_or_empty(pod, "spec", "nodeName");
     struct state_object node;
     if (*name && !call_find(call, registry_by_resource("", "v1", "nodes"), "", name, &node))
         json_object_set_new(claims, "node", reference(name, node.uid));

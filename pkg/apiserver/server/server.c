@@ -99,7 +99,7 @@ int api_server_start(struct api_server **out, const struct api_options *options,
     pthread_rwlock_init(&server->peers_lock, NULL);
     replay_requests_start(server);
     agent_confirm_start(server);
-    server->agents = agents_new(server, http_peer_rpc_dial_server);
+    server->agents = agents_new(server, http_peer_rpc_dial, api_http_serve_agent_kubelet);
 
     int code = api_bearers_start(server, &options->authn, err);
     if (!code)

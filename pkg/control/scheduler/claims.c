@@ -152,6 +152,7 @@ void sched_claims_free(struct sched_claims *claims)
         json_decref(claims->items[i].claim);
         json_decref(claims->items[i].capacities);
         json_decref(claims->items[i].nodes);
+        free(claims->items[i].snapshot_node);
     }
     json_decref(claims->holders);
     json_decref(claims->limits);
@@ -236,6 +237,24 @@ const json_t *sched_claims_choice(const struct sched_claims *claims, size_t inde
     return choice;
 }
 
+/* Whether the volume would bring data from another node. */
+static bool brings_data(const struct sched_claim *item, const struct sched_node *node)
+{
+    if (!item->class)
+        return item->follows;
+    return storage_snapshot_of(item->claim) && strcmp(item->snapshot_node ?: "", node->name) != 0;
+}
+
+static const char *refuse_agent(const struct sched_claim *item, const struct sched_node *node)
+{
+    if ((item->class ? needs_copies(item->claim, item->class) : item->follows) &&
+        !needs_copies_met(node->told))
+        return "node(s) were agents without replicated volumes and snapshots, which need feature level 8";
+    if (brings_data(item, node) && strcmp(json_str_or_empty(node->labels, AGENT_ALLOW_REPLICAS), "true") != 0)
+        return "node(s) were agents without the label " AGENT_ALLOW_REPLICAS "=true";
+    return NULL;
+}
+
 const char *sched_claims_refuse(const struct sched_claims *claims, const struct sched_model *model,
                                 const json_t *pod, const struct sched_node *node)
 {
@@ -243,9 +262,8 @@ const char *sched_claims_refuse(const struct sched_claims *claims, const struct 
         return TAKEN;
     for (size_t i = 0; claims && i < claims->count; i++) {
         const struct sched_claim *item = &claims->items[i];
-        if (node_is_agent(node->told) &&
-            (item->class ? needs_copies(item->claim, item->class) : item->follows))
-            return "node(s) were agents, which cannot mount replicated volumes or snapshots";
+        if (node_is_agent(node->told) && refuse_agent(item, node))
+            return refuse_agent(item, node);
         if (!item->class) {
             if (!item->volume)
                 return NO_VOLUME;

@@ -16,7 +16,8 @@ struct sched_claim {
     const json_t *class;  /* where it has none yet */
     json_t *capacities;   /* all CSIStorageCapacities, where the driver of its class tells them; else NULL */
     json_t *nodes; /* as members, those that have its driver, if that keeps pods off the others; else NULL */
-    bool follows;  /* the pod moves, and takes this replicated volume along */
+    char *snapshot_node; /* that has the snapshot from which it is to be filled; NULL: none */
+    bool follows;        /* the pod moves, and takes this replicated volume along */
 };
 
 struct sched_claims {

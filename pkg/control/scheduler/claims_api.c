@@ -84,6 +84,22 @@ static int read_drivers(struct sched_claims *claims, struct client *client, stru
     return rc;
 }
 
+/* Until the snapshot is made, its claim's node counts. Without the node, only servers and allowed agents do.
+ */
+static void read_snapshot_node(struct sched_claim *item, struct client *client)
+{
+    static const struct client_resource snapshots = {STORAGE_SNAPSHOT_GROUP, "v1alpha1", "claimsnapshots"};
+    const char *namespace = kube_namespace(item->claim), *name = storage_snapshot_of(item->claim);
+    json_auto_t *snapshot = NULL, *source = NULL;
+    if (!item->class || !name || client_get(client, &snapshots, namespace, name, &snapshot, NULL))
+        return;
+    const char *node = json_str(snapshot, "status", "node");
+    if (!node)
+        client_get(client, &claim_resource, namespace, json_str_or_empty(snapshot, "spec", "claim"), &source,
+                   NULL);
+    item->snapshot_node = mem_strdup(node ?: kube_annotation(source, STORAGE_SELECTED_NODE));
+}
+
 int sched_claims_read_mounted(struct sched_claims *claims, struct client *client, struct err *err)
 {
     json_auto_t *pods = NULL, *volumes = NULL;
@@ -104,6 +120,8 @@ int sched_claims_read(struct sched_claims **out, struct client *client, const js
         rc = read_volumes(client, claims, &volumes, &classes, err);
     if (!rc && any) {
         *out = sched_claims_new(pod, claims, volumes, classes);
+        for (size_t i = 0; i < (*out)->count; i++)
+            read_snapshot_node(&(*out)->items[i], client);
         return read_drivers(*out, client, err);
     }
     json_decref(claims);

@@ -5,13 +5,10 @@
 #include "witness/witness_internal.h"
 
 #include "witness/oracle_plan.h"
+#include "witness/sensor.h"
 
-#include <errno.h>
-#include <unistd.h>
-
-#define LOG_LINES 10
-#define LOG_BYTES 16384
 #define FRESH_INTERVALS 2
+#define AGENT_S 3
 
 static bool is_wanted(const struct pass *pass, const json_t *pod, const json_t *nodes)
 {
@@ -48,53 +45,71 @@ static int prepare(struct pass *pass, struct err *err)
     json_auto_t *nodes = oracle_nodes(&pass->subject, all, pass->round->targets),
                 *tolerances = oracle_tolerances(pass->object);
     pass->round->statement = observation_statement(&pass->subject, pass->round->slot, nodes, tolerances);
+    json_decref(pass->round->unlisted);
+    pass->round->unlisted = oracle_unlisted_agents(&pass->subject, all);
     if (client_owns(reader, &kube_oracles, uid, strlen(uid)))
         delete_unwanted(pass, nodes);
     return 0;
 }
 
-static int read_pod(const struct pass *pass, const json_t *pod, json_t **values, struct err *err)
+static const char *container_of(const struct pass *pass)
 {
-    const struct witness_options *o = &pass->w->o;
-    int64_t fresh_s = FRESH_INTERVALS * json_int_or(0, pass->object, "spec", "everySeconds"), reading;
-    const json_t *container =
-        json_array_get(json_at(pass->object, "spec", "template", "spec", "containers"), 0);
-    struct api_pod_log_options options = {.container = json_str_or_empty(container, "name"),
-                                          .tail_lines = LOG_LINES,
-                                          .limit_bytes = LOG_BYTES,
-                                          .since_time_us = clock_wall_us() - fresh_s * SECOND_US};
-    json_auto_t *copy = json_deep_copy(pod); /* the kubelet keeps it on another thread */
-    int fd;
-    if (!o->kubelet || o->kubelet_ops->logs(o->kubelet, copy, &options, &fd, err))
-        return err_set(err, ERR_UNAVAILABLE, "pod %s is not running", kube_name(pod));
-    mem_auto char *output = mem_alloc(LOG_BYTES);
-    size_t len = 0;
-    for (ssize_t n; (n = TEMP_FAILURE_RETRY(read(fd, output + len, LOG_BYTES - len))) > 0;)
-        len += (size_t)n;
-    close(fd);
-    if (!oracle_reading(&reading, output, len))
-        return err_set(err, ERR_INVALID, "pod %s has printed no number in the last %lld s", kube_name(pod),
-                       (long long)fresh_s);
-    *values = json_pack("[I]", (json_int_t)reading);
-    return 0;
+    const json_t *containers = json_at(pass->object, "spec", "template", "spec", "containers");
+    return json_str_or_empty(json_array_get(containers, 0), "name");
 }
 
-static int measure(struct pass *pass, json_t **values, struct err *err)
+static int64_t fresh_s(const struct pass *pass)
+{
+    return FRESH_INTERVALS * json_int_or(0, pass->object, "spec", "everySeconds");
+}
+
+/* Borrowed. NULL, with err: the node has none yet, and it is created. */
+static const json_t *ensure_pod(const struct pass *pass, const char *node, struct err *err)
 {
     const struct witness_options *o = &pass->w->o;
-    json_auto_t *wanted = oracle_pod(pass->object, o->node_name);
+    json_auto_t *wanted = oracle_pod(pass->object, node);
     for (size_t i = 0; i < json_array_size(pass->round->targets); i++) {
         const json_t *pod = json_array_get(pass->round->targets, i);
         if (!strcmp(kube_name(pod), kube_name(wanted)))
-            return read_pod(pass, pod, values, err);
+            return pod;
     }
     struct client_request create = {.verb = CLIENT_CREATE,
                                     .resource = kube_pods,
                                     .namespace = pass->observed->namespace,
                                     .body = wanted,
                                     .field_manager = WITNESS_MANAGER};
-    return o->request_as(o->arg, json_at(pass->object, "spec", "author"), &create, err)
-               ?: err_set(err, ERR_UNAVAILABLE, "pod %s is not running", kube_name(wanted));
+    int rc = o->request_as(o->arg, json_at(pass->object, "spec", "author"), &create, err);
+    if (!rc || rc == ERR_EXISTS)
+        err_set(err, ERR_UNAVAILABLE, "pod %s is not running", kube_name(wanted));
+    return NULL;
+}
+
+static int measure(struct pass *pass, json_t **values, struct err *err)
+{
+    const struct witness_options *o = &pass->w->o;
+    const json_t *pod = ensure_pod(pass, o->node_name, err);
+    const struct sensor sensor = {.kubelet_ops = o->kubelet_ops, .kubelet = o->kubelet};
+    return pod ? sensor_read(&sensor, pod, container_of(pass), fresh_s(pass), values, err) : err->code;
+}
+
+int oracle_ask_agent(const struct pass *pass, const char *agent, json_t **signature, struct err *err)
+{
+    const json_t *pod = ensure_pod(pass, agent, err);
+    struct peer_rpc_call *call = NULL;
+    if (!pod)
+        return err->code;
+    json_auto_t *question = json_pack(
+        "{s{s{ss ss}} ss ss sI so}", "oracle", "metadata", "namespace", pass->observed->namespace, "uid",
+        pass->observed->uid, "pod", kube_name(pod), "container", container_of(pass), "freshSeconds",
+        (json_int_t)fresh_s(pass), "statement", json_deep_copy(pass->round->statement));
+    int64_t deadline_us = clock_mono_us() + AGENT_S * SECOND_US;
+    int rc = peer_rpc_ask(pass->w->o.rpc, agent, SENSOR_SERVICE, question, AGENT_S, &call, err);
+    if (!rc) {
+        peer_rpc_set_deadline(call, deadline_us);
+        rc = peer_rpc_read_json(peer_rpc_source(call), signature, err);
+    }
+    peer_rpc_hang_up(call);
+    return rc;
 }
 
 const struct witness_kind witness_oracles = {

@@ -1,8 +1,10 @@
 /* See oracle_plan.h. */
 #include "witness/oracle_plan.h"
 
+#include "base/hex.h"
 #include "base/millionths.h"
 #include "base/timefmt.h"
+#include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "controller/pod_template.h"
@@ -30,6 +32,37 @@ static bool runs_on(const json_t *pods, const json_t *node_name)
     return false;
 }
 
+/* An agent of that name may have been replaced by another machine. */
+static bool may_witness(const struct observation_subject *subject, const json_t *node)
+{
+    uint8_t key[TX_KEY_SIZE];
+    if (!node_is_agent(node))
+        return true;
+    const struct registry_validator *listed =
+        hex_decode(key, sizeof(key), kube_annotation(node, AGENT_KEY))
+            ? registry_find(subject->members, subject->member_count, key)
+            : NULL;
+    return listed && !strcmp(listed->name, kube_name(node));
+}
+
+static bool is_selected(const struct observation_subject *subject, const json_t *node)
+{
+    return placement_selects(json_at(subject->object, "spec", "template"), kube_name(node),
+                             json_at(node, "metadata", "labels"));
+}
+
+json_t *oracle_unlisted_agents(const struct observation_subject *subject, const json_t *nodes)
+{
+    json_t *names = json_array(), *node;
+    size_t i;
+    json_array_foreach(nodes, i, node)
+    {
+        if (!may_witness(subject, node) && is_selected(subject, node))
+            json_array_append_new(names, json_string(kube_name(node)));
+    }
+    return names;
+}
+
 /* The draw does not change with the hour, so that the pods keep running. A node that is down or drained stays
  * a witness unless another can replace it, and so is reported as missing. */
 json_t *oracle_nodes(const struct observation_subject *subject, const json_t *nodes, const json_t *pods)
@@ -40,7 +73,7 @@ json_t *oracle_nodes(const struct observation_subject *subject, const json_t *no
     for (size_t i = 0; i < json_array_size(drawn); i++) {
         json_t *name = json_array_get(drawn, i);
         const json_t *node = node_named(nodes, json_string_value(name));
-        if (!node || !placement_selects(template, kube_name(node), json_at(node, "metadata", "labels")))
+        if (!node || !is_selected(subject, node) || !may_witness(subject, node))
             continue;
         bool ready = !strcmp(kube_condition_status(node, "Ready"), "True");
         if (ready && placement_tolerates(template, json_at(node, "spec", "taints"), runs_on(pods, name)))

@@ -8,6 +8,8 @@
 
 /* The names of the nodes that should run its pod, given the Nodes and its current pods. */
 json_t *oracle_nodes(const struct observation_subject *subject, const json_t *nodes, const json_t *pods);
+/* The names of the agents that its template selects, but that may not be witnesses. */
+json_t *oracle_unlisted_agents(const struct observation_subject *subject, const json_t *nodes);
 /* Its pod for a node. The name changes with the template and the author. */
 json_t *oracle_pod(const json_t *oracle, const char *node);
 

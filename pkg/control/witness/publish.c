@@ -19,21 +19,6 @@ int publish_status(struct pass *pass, const json_t *next, struct err *err)
     return 0;
 }
 
-/* How many live witnesses come before this node; -1: it writes nothing. If no witness is live, one of the
- * other nodes reports that. */
-static int turn_of(const struct pass *pass)
-{
-    const char *uid = pass->observed->uid;
-    int live = 0;
-    for (size_t i = 0; i < json_array_size(pass->round->witnesses); i++) {
-        const char *node = json_or_empty_(json_array_get(pass->round->witnesses, i));
-        if (!strcmp(node, pass->w->o.node_name))
-            return live;
-        live += round_is_live(pass, node);
-    }
-    return !live && client_owns(pass->w->o.reader, NULL, uid, strlen(uid)) ? 0 : -1;
-}
-
 static void set_conditions(const struct pass *pass, json_t *next)
 {
     const struct round *round = pass->round;
@@ -44,7 +29,11 @@ static void set_conditions(const struct pass *pass, json_t *next)
         return;
     size_t found = json_array_size(round->witnesses),
            wanted = (size_t)json_int_or(0, next, "spec", "witnesses");
-    mem_auto char *few = mem_printf("there are nodes for %zu of %zu witnesses", found, wanted);
+    const char *agent = json_string_value(json_array_get(round->unlisted, 0));
+    mem_auto char *hint =
+        agent ? mem_printf("; the agent %s counts only if spec.agents has it, with its present key", agent)
+              : NULL;
+    mem_auto char *few = mem_printf("there are nodes for %zu of %zu witnesses%s", found, wanted, hint ?: "");
     struct condition witnessed = {"Witnessed", !failure, failure ? "NoMajority" : "Signed", failure ?: ""};
     struct condition degraded = {"Degraded", false, "AllSigned", ""};
     if (missing || found < wanted)
@@ -98,7 +87,7 @@ int publish_round(struct pass *pass, int64_t *due_us, struct err *err)
 {
     const struct round *round = pass->round;
     const json_t *previous = pass->observed->previous;
-    int turn = turn_of(pass);
+    int turn = round_turn(pass);
     if (turn < 0 || (turn && !round->observation))
         return 0;
     int64_t turn_us = round->combined_us + turn * TURN_US;

@@ -29,6 +29,7 @@ void round_clear(struct round *round)
     json_decref(round->targets);
     json_decref(round->statement);
     json_decref(round->witnesses);
+    json_decref(round->unlisted);
     json_decref(round->note);
     json_decref(round->observation);
     json_decref(round->health);
@@ -39,6 +40,28 @@ void round_clear(struct round *round)
 bool round_is_live(const struct pass *pass, const char *node)
 {
     return client_liveness(pass->w->o.reader, node) == CLIENT_LIVE;
+}
+
+static bool is_server(const struct pass *pass, const char *node)
+{
+    for (size_t i = 0; i < pass->server_count; i++)
+        if (!strcmp(pass->subject.members[i].name, node))
+            return true;
+    return false;
+}
+
+/* If no server among the witnesses is live, one of the others takes their place. */
+int round_turn(const struct pass *pass)
+{
+    const char *uid = pass->observed->uid;
+    int live = 0;
+    for (size_t i = 0; i < json_array_size(pass->round->witnesses); i++) {
+        const char *node = json_or_empty_(json_array_get(pass->round->witnesses, i));
+        if (!strcmp(node, pass->w->o.node_name))
+            return live;
+        live += is_server(pass, node) && round_is_live(pass, node);
+    }
+    return !live && client_owns(pass->w->o.reader, NULL, uid, strlen(uid)) ? 0 : -1;
 }
 
 static int64_t interval_s(const struct pass *pass)
@@ -70,7 +93,7 @@ static void send_note(const struct pass *pass, const json_t *note)
     buf_auto struct buf bytes = BUF_INIT;
     buf_putc(&bytes, WITNESS_NOTE);
     json_dump_buf(&bytes, note);
-    for (size_t i = 0; i < pass->subject.member_count; i++) {
+    for (size_t i = 0; i < pass->server_count; i++) {
         const struct registry_validator *member = &pass->subject.members[i];
         if (observation_place(pass->round->witnesses, member->name) >= 0 &&
             strcmp(member->name, o->node_name) != 0)
@@ -147,6 +170,25 @@ static void measure_and_sign(struct pass *pass, json_t *note)
     explicit_bzero(secret_key, sizeof(secret_key));
 }
 
+/* Its response counts as its note. */
+static void ask_agent(const struct pass *pass, const struct registry_validator *agent)
+{
+    json_t *signature = NULL;
+    char key[2 * TX_KEY_SIZE + 1];
+    buf_auto struct buf reason = BUF_INIT;
+    struct err err;
+    if (observation_place(pass->round->witnesses, agent->name) < 0 || !round_is_live(pass, agent->name))
+        return;
+    if (oracle_ask_agent(pass, agent->name, &signature, &err))
+        put_reason(&reason, err.message);
+    hex_encode(key, agent->key, TX_KEY_SIZE);
+    pthread_mutex_lock(&pass->w->lock);
+    json_object_set_new(pass->observed->inbox, key,
+                        json_pack("{sI so* ss*}", "slot", (json_int_t)pass->round->slot, "signature",
+                                  signature, "error", reason.data));
+    pthread_mutex_unlock(&pass->w->lock);
+}
+
 static int attempt(struct pass *pass, struct err *err)
 {
     struct round *round = pass->round;
@@ -168,7 +210,10 @@ static int attempt(struct pass *pass, struct err *err)
         round->slot - observation_slot(pass->observed->previous) <= HANDOVER_SLOTS * interval_s(pass))
         send_note(pass, note);
     replace(&round->note, note);
-    round->attempt_due_us = is_witness ? clock_mono_us() + ATTEMPT_US : RECONCILE_NEVER;
+    size_t agents = round_turn(pass) >= 0 ? pass->subject.member_count - pass->server_count : 0;
+    for (size_t i = 0; i < agents; i++)
+        ask_agent(pass, &pass->subject.members[pass->server_count + i]);
+    round->attempt_due_us = is_witness || agents ? clock_mono_us() + ATTEMPT_US : RECONCILE_NEVER;
     return 0;
 }
 
@@ -240,7 +285,7 @@ static int advance(struct pass *pass, int64_t *due_us, struct err *err)
         *due_us = MIN(*due_us, deadline_us);
     else if (round->note && !complete)
         combine(pass, notes);
-    if (round->observation && json_at(round->note, "signature"))
+    if (round->observation && !json_at(round->note, "error"))
         round->attempt_due_us = RECONCILE_NEVER;
     *due_us = MIN(*due_us, round->attempt_due_us);
     return round->health ? publish_round(pass, due_us, err) : 0;
@@ -286,6 +331,8 @@ static int run_pass(struct pass *pass, int64_t *due_us, struct err *err)
     ops->snapshot_end(snapshot);
     pass->subject = (struct observation_subject){pass->observed->kind, pass->object, ledger_chain_id(ledger),
                                                  members, count};
+    pass->server_count = count;
+    mem_auto struct registry_validator *witnesses = observation_add_agents(&pass->subject);
     pass->now_us = ledger_clock_us(ledger);
     struct partition_view view;
     client_partition(pass->w->o.reader, pass->observed->namespace, &view);

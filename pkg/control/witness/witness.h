@@ -7,11 +7,12 @@
  *     publish.c     writes the status
  *     objective.c   probes a Service                objective_plan.c, probe.c
  *     remedy.c      carries out spec.onBreach       remedy_plan.c
- *     oracle.c      runs and reads a sensor's pod   oracle_plan.c
+ *     oracle.c      runs and reads a sensor's pod   oracle_plan.c, sensor.c
  */
 #ifndef KATENA_WITNESS_WITNESS_H
 #define KATENA_WITNESS_WITNESS_H
 
+#include "blob/peer_rpc.h"
 #include "client/client.h"
 #include "client/kubelet_ops.h"
 #include "ledger/ledger.h"
@@ -23,6 +24,7 @@ struct witness_options {
     struct client *reader; /* may read everything */
     struct client *writer; /* WITNESS_USER */
     struct ledger *ledger;
+    struct peer_rpc *rpc; /* to agents */
     const struct api_kubelet_ops *kubelet_ops;
     void *kubelet; /* NULL: this node runs no pods */
     const char *data_dir, *node_name, *cluster_cidr;

@@ -37,6 +37,7 @@ struct round {
     int64_t began_us, attempt_due_us, combined_us;
     json_t *targets; /* the pods to probe or read */
     json_t *statement, *witnesses;
+    json_t *unlisted;    /* the agents that an Oracle's template selects and its spec does not name */
     json_t *note;        /* what this node has sent: {uid, slot, signature or error, previous} */
     json_t *observation; /* once a majority has signed */
     json_t *health;      /* {failure, missing}, once no more notes are expected; empty if all is well */
@@ -67,7 +68,8 @@ struct pass {
     struct round *round;
     json_t *object;
     struct observation_subject subject;
-    int64_t now_us; /* the chain's time */
+    size_t server_count; /* of the subject's members; the rest are agents */
+    int64_t now_us;      /* the chain's time */
 };
 
 /* What differs between the kinds. */
@@ -88,6 +90,12 @@ extern const struct witness_kind witness_objectives, witness_oracles, *const wit
 int64_t round_run(struct observed *observed);
 void round_clear(struct round *round);
 bool round_is_live(const struct pass *pass, const char *node);
+
+/* How many live servers among the witnesses come before this node; -1: it writes nothing. */
+int round_turn(const struct pass *pass);
+
+/* *signature is the caller's, and unchecked. */
+int oracle_ask_agent(const struct pass *pass, const char *agent, json_t **signature, struct err *err);
 
 /* Writes the status of `next` unless it is unchanged. The pass then has the new version. */
 int publish_status(struct pass *pass, const json_t *next, struct err *err);

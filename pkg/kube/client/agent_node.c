@@ -22,3 +22,9 @@ const char *node_katena_version(const json_t *node)
     const char *found = strstr(json_str_or_empty(node, "status", "nodeInfo", "kubeletVersion"), mark);
     return found ? found + strlen(mark) : "";
 }
+
+bool agent_has_confirmed_fencing(const json_t *pod, const char *agent)
+{
+    return !strcmp(kube_condition_status(pod, AGENT_FENCES_POD), "True") &&
+           !strcmp(json_str_or_empty(kube_condition(pod, AGENT_FENCES_POD), "message"), agent);
+}

@@ -19,13 +19,22 @@
 #define AGENT_ALLOW_INGRESS "katena.io/allow-ingress"
 #define AGENT_ALLOW_LOAD_BALANCER "katena.io/allow-load-balancer" /* the first includes it */
 #define AGENT_ALLOW_REPLICAS "katena.io/allow-replicas"
+#define AGENT_ALLOW_MIGRATION "katena.io/allow-migration"
 #define AGENT_ALLOW_HARDWARE_LABELS "katena.io/allow-hardware-labels"
 #define AGENT_ALLOW_STATIC_PODS "katena.io/allow-static-pods"
+
+/* A label with which an administrator has an agent fence its pods under Strict, with the value "true". The
+ * agent confirms that for each pod by a condition, whose message is its name. */
+#define AGENT_FENCING "katena.io/fencing"
+#define AGENT_FENCES_POD "katena.io/FencedWhenUnreachable"
 
 bool node_is_agent(const json_t *node);
 
 /* Whether a Node has one of these labels, or needs none because it is not an agent. */
 bool node_is_allowed(const json_t *node, const char *label);
+
+/* Whether a pod has that confirmation of this agent. */
+bool agent_has_confirmed_fencing(const json_t *pod, const char *agent);
 
 /* The release of katena that a Node reports, borrowed and unchecked; "" for another kubelet. */
 const char *node_katena_version(const json_t *node);

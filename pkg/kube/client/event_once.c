@@ -52,6 +52,8 @@ int event_once_record(struct client *client, const struct event_once *about, con
 {
     json_auto_t *event = event_once_new(about, message, clock_wall_us()), *found = NULL;
     int rc = client_get(client, &kube_events, kube_namespace(event), kube_name(event), &found, err);
+    if (rc == ERR_FORBIDDEN) /* an agent may not read the one that another node has recorded */
+        return 0;
     if (rc == ERR_NOT_FOUND)
         rc = client_create(client, &kube_events, kube_namespace(event), event, NULL, err);
     return rc == ERR_EXISTS ? 0 : rc;

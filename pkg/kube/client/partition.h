@@ -15,6 +15,7 @@ enum partition_policy { PARTITION_AVAILABLE, PARTITION_SAFE, PARTITION_STRICT };
 
 #define PARTITION_POLICY_LABEL "katena.io/partition-policy" /* of a Namespace */
 #define PARTITION_AUTONOMOUS "katena.io/autonomous"         /* annotation of a Node */
+#define PARTITION_PROBE "katena.io/majority-probe" /* annotation by which a Node confirms its contact */
 #define PARTITION_OUT_OF_SERVICE "node.kubernetes.io/out-of-service"
 
 /* Under Strict: how much longer than toleration and grace period the majority waits for a node to stop a pod.

@@ -13,6 +13,7 @@
 
 #define SECOND_US INT64_C(1000000)
 #define BODY_MAX (3u << 20)
+#define GATEWAY_API "gateway.networking.k8s.io"
 #define COUNT(array) (sizeof(array) / sizeof(*(array)))
 
 int64_t agent_heartbeat_us(bool metered)
@@ -43,7 +44,15 @@ static const struct {
     {{"certificates.k8s.io", "v1", "clustertrustbundles"}, false, false},
     {{"coordination.k8s.io", "v1", "leases"}, true, true},
     {{"discovery.k8s.io", "v1", "endpointslices"}, true, false},
+    {{GATEWAY_API, "v1", "backendtlspolicies"}, true, false},
+    {{GATEWAY_API, "v1", "gatewayclasses"}, false, false},
+    {{GATEWAY_API, "v1", "gateways"}, true, false},
+    {{GATEWAY_API, "v1", "grpcroutes"}, true, false},
+    {{GATEWAY_API, "v1", "httproutes"}, true, false},
+    {{GATEWAY_API, "v1", "referencegrants"}, true, false},
+    {{GATEWAY_API, "v1", "tlsroutes"}, true, false},
     {{"helm.cattle.io", "v1", "helmchartconfigs"}, true, true},
+    {{"katena.io", "v1alpha1", "claimsnapshots"}, true, false},
     {{"networking.k8s.io", "v1", "ingressclasses"}, false, false},
     {{"networking.k8s.io", "v1", "ingresses"}, true, false},
     {{"networking.k8s.io", "v1", "networkpolicies"}, true, false},
@@ -61,7 +70,7 @@ static const struct {
 
 bool agent_feed_is_custom(const struct client_resource *resource)
 {
-    return *resource->group && !strstr(resource->group, ".k8s.io");
+    return *resource->group && (!strstr(resource->group, ".k8s.io") || !strcmp(resource->group, GATEWAY_API));
 }
 
 char *agent_feed_id(const struct client_resource *resource)

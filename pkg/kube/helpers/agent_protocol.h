@@ -7,7 +7,10 @@
 
 #define AGENT_CONNECT_PATH "/katena/v1/agent/connect"
 #define AGENT_PROTOCOL "katena-agent.v1"
-#define AGENT_WAKE_SERVICE "wake" /* of a server, for scale to zero */
+/* From this feature level on, agents have replicated volumes, snapshots and migrations. */
+#define AGENT_FEATURES_LEVEL 8
+#define AGENT_KUBELET_OP "kubelet" /* a stream that carries a connection to the agent's kubelet port */
+#define AGENT_WAKE_SERVICE "wake"  /* of a server, for scale to zero */
 /* Of backup/relay.h and backup/agent_requests.h. The agent's server sets "agent" to its name. */
 #define AGENT_BACKUP_CHUNKS "backup-chunks"
 #define AGENT_BACKUP_NOW "backup-now"

@@ -167,15 +167,19 @@ static int unfit(struct err *err, const json_t *node, const char *why)
 
 static int check_node(const json_t *node, enum move_mode mode, struct err *err)
 {
-    if (node_is_agent(node))
-        return unfit(err, node,
-                     "is an agent, and pods migrate only between servers; delete or evict the pod instead");
+    if (node_is_agent(node) && !declares(node, MOVE_FEATURE))
+        return unfit(
+            err, node,
+            "cannot migrate pods: an agent needs release 0.11.0, feature level 8 and its own containerd");
     if (!declares(node, MOVE_FEATURE))
         return unfit(
             err, node,
             "cannot migrate pods: it runs a release before 0.2.0, or uses an external container runtime");
     if (strcmp(kube_condition_status(node, "Ready"), "True") != 0)
         return unfit(err, node, "is not ready");
+    if (mode == MOVE_MEMORY && !node_is_allowed(node, AGENT_ALLOW_MIGRATION))
+        return unfit(err, node,
+                     "is an agent without the label " AGENT_ALLOW_MIGRATION "=true; try another mode");
     if (mode == MOVE_MEMORY && !declares(node, MOVE_FEATURE_MEMORY))
         return unfit(err, node, "has no CRIU, or uses SELinux; try mode Files or Restart");
     return 0;
@@ -188,6 +192,9 @@ int move_check_target(const json_t *pod, const json_t *from, const json_t *to, e
         return unfit(err, to, "already runs the pod");
     if (json_bool_at(to, "spec", "unschedulable"))
         return unfit(err, to, "is cordoned");
+    if (mode != MOVE_RESTART && !node_is_allowed(to, AGENT_ALLOW_MIGRATION))
+        return unfit(err, to,
+                     "is an agent without the label " AGENT_ALLOW_MIGRATION "=true; try mode Restart");
     if (check_node(to, mode, err))
         return ERR_INVALID;
     if (mode == MOVE_MEMORY && !kube_equal(json_at(from, "status", "nodeInfo", "architecture"),
@@ -210,11 +217,14 @@ static int check_all(const json_t *pod, const json_t *from, const json_t *to, en
     return check_node(from, mode, err) ?: to ? move_check_target(pod, from, to, mode, err) : 0;
 }
 
-static int check_address(const json_t *pod, const json_t *from, enum move_mode mode, struct err *err)
+static int check_address(const json_t *pod, const json_t *from, const json_t *to, enum move_mode mode,
+                         struct err *err)
 {
     json_auto_t *ports = network_pod_ports(pod);
     if (mode != MOVE_MEMORY)
         return err_set(err, ERR_INVALID, "connections can only be kept in mode Memory");
+    if (node_is_agent(from) || node_is_agent(to)) /* each is trusted only with the addresses of its range */
+        return err_set(err, ERR_INVALID, "connections can only be kept between servers");
     const char *link = kube_annotation(from, NETWORK_LINK) ?: NETWORK_LINK_NONE;
     if (network_pod_ip(pod, IP_V6) || !strncmp(link, NETWORK_LINK_NONE, strlen(NETWORK_LINK_NONE)))
         return err_set(err, ERR_INVALID,
@@ -241,7 +251,7 @@ int move_check(const json_t *move, const json_t *pod, const json_t *from, const 
         *mode = !move_keeps_address(move) && check_all(pod, from, to, MOVE_MEMORY, NULL) ? MOVE_FILES
                                                                                          : MOVE_MEMORY;
     int rc = check_all(pod, from, to, *mode, err);
-    return rc || !move_keeps_address(move) ? rc : check_address(pod, from, *mode, err);
+    return rc || !move_keeps_address(move) ? rc : check_address(pod, from, to, *mode, err);
 }
 
 /* ---- its course ---- */
@@ -277,6 +287,19 @@ bool move_is_for(const json_t *move, const char *pod_uid, const char *side, cons
     return !move_ended(move) && !kube_deleting(move) &&
            !strcmp(json_str_or_empty(move, "status", "podUID"), pod_uid) &&
            !strcmp(json_str_or_empty(move, "status", side), node);
+}
+
+bool move_entitles(const json_t *move, const json_t *pod, const char *node)
+{
+    const char *from = json_str_or_empty(move, "status", "from"),
+               *to = json_str_or_empty(move, "status", "to");
+    const char *bound = json_str_or_empty(pod, "spec", "nodeName");
+    if (!*to || strcmp(json_str_or_empty(move, "status", "podUID"), kube_uid(pod)) != 0)
+        return false;
+    if (!move_ended(move))
+        return !strcmp(node, from) || !strcmp(node, to);
+    bool arrived = !strcmp(json_str_or_empty(move, "status", "phase"), "Succeeded");
+    return !strcmp(node, arrived ? to : from) && !strcmp(bound, arrived ? from : to);
 }
 
 void move_end(json_t *status, const char *failure, int64_t now_us)

@@ -26,6 +26,11 @@
 #define MOVE_FEATURE "Moves"
 #define MOVE_FEATURE_MEMORY "MemoryMoves"
 
+/* The node-to-node requests of migration/move_internal.h. Each question has the pod's "uid". */
+#define MOVE_SERVICE_STATE "move"
+#define MOVE_SERVICE_FOLDERS "move-folders"
+#define MOVE_SERVICE_STREAM "move-stream"
+
 #define MOVE_LATE "it took longer than spec.timeoutSeconds"
 
 extern const struct client_resource kube_moves;
@@ -58,6 +63,9 @@ bool move_keeps_address(const json_t *move);
 bool move_ended(const json_t *move);
 /* Whether it is under way for this pod, with the node as its "from" or "to". */
 bool move_is_for(const json_t *move, const char *pod_uid, const char *side, const char *node);
+/* Whether the node may read and bind the pod as a party to its latest Move: while that is under way, and
+ * afterwards if it has the pod and a merge has bound that to the other party. */
+bool move_entitles(const json_t *move, const json_t *pod, const char *node);
 /* Ends a status. failure NULL: it has succeeded. */
 void move_end(json_t *status, const char *failure, int64_t now_us);
 

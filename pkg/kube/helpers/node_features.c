@@ -259,7 +259,7 @@ static bool declares(const json_t *node, const char *feature)
 
 bool needs_copies_met(const json_t *node)
 {
-    return declares(node, NEEDS_COPIES) && !node_is_agent(node); /* whatever it declares */
+    return declares(node, NEEDS_COPIES) && (!node_is_agent(node) || declares(node, NEEDS_OWN_COPIES));
 }
 
 bool needs_replicas_met(const json_t *node)

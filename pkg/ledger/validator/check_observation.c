@@ -1,6 +1,7 @@
 /* Applies the rules of observation.h to an output; docs/internals/chain-format.md numbers them. */
 #include "validator/validator_internal.h"
 
+#include "base/mem.h"
 #include "codec/json.h"
 #include "validator/observation.h"
 #include "validator/upgrade.h"
@@ -46,5 +47,7 @@ int validator_check_observations(struct validator *v, const struct tx_output *ou
         return err_set(err, ERR_INVALID, "%s must be plain JSON objects", output->key.resource);
     struct observation_subject subject = {kind, before, v->chain->id, v->chain->registry,
                                           v->chain->registry_count};
+    mem_auto struct registry_validator *witnesses =
+        level >= OBSERVATION_AGENTS_LEVEL ? observation_add_agents(&subject) : NULL;
     return observation_check_update(&subject, next, seed.seed, state_view_time_us(v->view), err);
 }

@@ -116,7 +116,7 @@ static int compare_tickets(const void *left, const void *right)
 /* Rendezvous hashing: a member that joins or leaves replaces at most one witness. */
 json_t *observation_draw(const struct observation_subject *subject, const json_t *statement)
 {
-    struct ticket tickets[REGISTRY_MAX];
+    struct ticket tickets[REGISTRY_MAX + OBSERVATION_AGENTS_MAX];
     size_t count = 0;
     for (size_t i = 0; i < subject->member_count; i++) {
         const char *name = subject->members[i].name;
@@ -252,6 +252,37 @@ int observation_check_signature(const struct observation_subject *subject, const
     if (json_array_size(json_at(signature, "values")) != value_counts[subject->kind])
         return err_set(err, ERR_INVALID, "a signature has the wrong number of values");
     return 0;
+}
+
+static bool is_taken(const struct observation_subject *subject, const struct registry_validator *agent)
+{
+    for (size_t i = 0; i < subject->member_count; i++)
+        if (!strcmp(subject->members[i].name, agent->name))
+            return true;
+    return registry_find(subject->members, subject->member_count, agent->key);
+}
+
+struct registry_validator *observation_add_agents(struct observation_subject *subject)
+{
+    const json_t *agents =
+        subject->kind == OBSERVATION_ORACLE ? json_at(subject->object, "spec", "agents") : NULL;
+    size_t count = MIN(json_array_size(agents), OBSERVATION_AGENTS_MAX);
+    if (!count || !subject->members)
+        return NULL;
+    struct registry_validator *all = mem_calloc(subject->member_count + count, sizeof(*all));
+    subject->members = memcpy(all, subject->members, subject->member_count * sizeof(*all));
+    for (size_t i = 0; i < count; i++) {
+        const json_t *name = json_at(json_array_get(agents, i), "name");
+        struct registry_validator agent = {.phase = REGISTRY_ACTING};
+        if (!json_string_length(name) || json_string_length(name) >= sizeof(agent.name) ||
+            json_has_nul(name) ||
+            !read_hex(agent.key, TX_KEY_SIZE, json_at(json_array_get(agents, i), "key")))
+            continue;
+        memcpy(agent.name, json_string_value(name), json_string_length(name));
+        if (!is_taken(subject, &agent))
+            all[subject->member_count++] = agent;
+    }
+    return all;
 }
 
 static int check_distinct(const json_t *signatures, struct err *err)

@@ -14,7 +14,9 @@
 
 #include "validator/registry.h"
 
-#define OBSERVATION_LEVEL 6 /* the feature level from which the rules apply */
+#define OBSERVATION_LEVEL 6        /* the feature level from which the rules apply */
+#define OBSERVATION_AGENTS_LEVEL 8 /* from which an Oracle's spec.agents count */
+#define OBSERVATION_AGENTS_MAX 16
 #define OBSERVATION_WITNESSES_MAX 7
 #define OBSERVATION_NODES_MAX 16
 #define OBSERVATION_CHANGES_MAX 32
@@ -31,6 +33,9 @@ struct observation_subject {
     const struct registry_validator *members;
     size_t member_count;
 };
+
+/* Adds the agents that an Oracle's spec names to the subject's members, in an array that the caller frees. */
+struct registry_validator *observation_add_agents(struct observation_subject *subject);
 
 int64_t observation_slot(const json_t *observation); /* 0 for NULL */
 int64_t observation_day(const json_t *observation);

@@ -85,3 +85,18 @@ void mux_copy(int stream, int from)
             return;
     }
 }
+
+void mux_join(int stream, int socket)
+{
+    char block[BLOCK];
+    for (;;) {
+        struct pollfd fds[] = {{.fd = stream, .events = POLLIN}, {.fd = socket, .events = POLLIN}};
+        if (poll(fds, 2, -1) < 0)
+            continue;
+        for (int i = 0; i < 2; i++) {
+            ssize_t n = fds[i].revents ? read(fds[i].fd, block, sizeof(block)) : 0;
+            if (fds[i].revents && (n <= 0 || !send_all(fds[!i].fd, block, (size_t)n)))
+                return;
+        }
+    }
+}

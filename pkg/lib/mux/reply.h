@@ -16,5 +16,7 @@ int mux_read_reply(int fd, int timeout_s, json_t **result, struct err *err);
 
 /* Copies from a descriptor to a stream until either ends. */
 void mux_copy(int stream, int from);
+/* The same in both directions, with a socket. */
+void mux_join(int stream, int socket);
 
 #endif

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/tree_remove.h"
+#include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "ingress/access_log.h"
@@ -32,7 +33,8 @@
 struct ingress {
     struct client *client;
     char *dir, *node;
-    bool disabled, exclusive_hosts, on_agent;
+    bool disabled, exclusive_hosts, on_agent, for_agents;
+    atomic_bool has_serving_agent; /* there has been one */
     pthread_mutex_t lock;
     json_t *virtual_ips;           /* under lock */
     struct reconciler *reconciler; /* all below belongs to its pass */
@@ -173,7 +175,7 @@ static int carry(struct pass *p, struct err *err)
     int rc = haproxy_look(in->dir, &p->running, err);
     if (rc)
         return rc;
-    if (!in->disabled)
+    if (!in->disabled && !in->for_agents)
         choose_ports(p, &setup.ports);
     const bool is_wanted = setup.ports.http || setup.ports.https || *setup.ports.gateways;
     setup.as_nobody = is_wanted && !has_haproxy_user();
@@ -295,6 +297,8 @@ static int64_t run_pass(void *arg)
     struct ingress *in = arg;
     struct pass p = {.in = in};
     json_auto_t *stale = NULL;
+    if (in->for_agents && !in->has_serving_agent)
+        return RECONCILE_NEVER;
     const bool publishes = publisher_is_ready(in->publisher);
     if (!is_needed(in, &stale, &p.again) && !p.again && !has_traces(in)) {
         ingress_mirror_rest(in->mirror);
@@ -313,6 +317,17 @@ static void on_kinds(void *ingress)
     ingress_mirror_note_kinds(((struct ingress *)ingress)->mirror);
 }
 
+static void on_node(void *arg, enum client_event event, const json_t *node)
+{
+    struct ingress *in = arg;
+    (void)event;
+    if (node && node_is_agent(node) && node_is_allowed(node, AGENT_ALLOW_INGRESS) &&
+        !atomic_exchange(&in->has_serving_agent, true))
+        reconciler_wake(in->reconciler);
+}
+
+static const struct reconcile_source node_sources[] = {{&kube_nodes, on_node, .metadata = true}, {0}};
+
 struct ingress *ingress_start(const struct ingress_options *options)
 {
     struct ingress *in = mem_zalloc(sizeof(*in));
@@ -322,6 +337,7 @@ struct ingress *ingress_start(const struct ingress_options *options)
     in->disabled = options->disabled;
     in->exclusive_hosts = options->exclusive_hosts;
     in->on_agent = options->on_agent;
+    in->for_agents = options->for_agents;
     in->checked = json_object();
     in->virtual_ips = json_deep_copy(options->virtual_ips);
     pthread_mutex_init(&in->lock, NULL);
@@ -332,6 +348,8 @@ struct ingress *ingress_start(const struct ingress_options *options)
     in->publisher = publisher_new(options, in->reconciler);
     in->rejections = (struct ingress_rejections){.check = check_setup, .arg = in};
     reconciler_follow_kinds(in->reconciler, on_kinds);
+    if (in->for_agents)
+        reconciler_watch(in->reconciler, node_sources);
     reconciler_wake(in->reconciler);
     return in;
 }

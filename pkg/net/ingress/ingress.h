@@ -23,6 +23,7 @@ struct ingress_options {
     const char *node_name;
     bool disabled; /* it only takes back what an earlier start has left */
     bool on_agent;
+    bool for_agents;           /* the node runs no pods: it only publishes, once an agent may serve Ingress */
     bool exclusive_hosts;      /* see plan.h */
     const json_t *virtual_ips; /* as for ingress_set_virtual_ips */
 };

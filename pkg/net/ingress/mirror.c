@@ -16,7 +16,7 @@
 enum {
     ALWAYS = 1,   /* it is watched in any case */
     CUSTOM = 2,   /* it may not be served */
-    GATEWAYS = 4, /* it is watched only by a server that has the Gateway API */
+    GATEWAYS = 4, /* a server watches it only if it has the Gateway API */
 };
 
 static const struct source {
@@ -63,6 +63,14 @@ static const struct source {
 const struct client_resource *ingress_resource_of(enum ingress_kind kind)
 {
     return &sources[kind].resource;
+}
+
+const char *ingress_older_version(const struct client_resource *resource)
+{
+    for (const struct source *s = sources; s < sources + INGRESS_KINDS; s++)
+        if (!strcmp(s->resource.resource, resource->resource) && !strcmp(s->resource.group, resource->group))
+            return s->older_version;
+    return NULL;
 }
 
 struct mirrored {
@@ -146,7 +154,7 @@ static bool is_served(struct ingress_mirror *m, const struct client_resource *re
 
 static bool has_gateway_api(struct ingress_mirror *m)
 {
-    return !m->on_agent && is_served(m, ingress_resource_of(INGRESS_GATEWAY_CLASSES)) &&
+    return is_served(m, ingress_resource_of(INGRESS_GATEWAY_CLASSES)) &&
            is_served(m, ingress_resource_of(INGRESS_GATEWAYS));
 }
 
@@ -154,9 +162,11 @@ static bool has_gateway_api(struct ingress_mirror *m)
 static bool find_resource(struct ingress_mirror *m, const struct source *source, struct client_resource *out)
 {
     *out = source->resource;
+    if (m->on_agent)
+        return true;
     if ((source->flags & GATEWAYS) && !has_gateway_api(m))
         return false;
-    if (!(source->flags & CUSTOM) || m->on_agent || is_served(m, out))
+    if (!(source->flags & CUSTOM) || is_served(m, out))
         return true;
     out->version = source->older_version;
     return is_served(m, out);
@@ -258,7 +268,7 @@ bool ingress_mirror_read(struct ingress_mirror *m, bool all, struct ingress_worl
     for (enum ingress_kind kind = 0; kind < INGRESS_KINDS; kind++)
         if (all || (sources[kind].flags & ALWAYS))
             watch(m, kind);
-    out->has_gateway_api = m->kinds[INGRESS_GATEWAYS].watched->resource;
+    out->has_gateway_api = !m->on_agent && m->kinds[INGRESS_GATEWAYS].watched->resource;
     pthread_mutex_lock(&m->lock);
     for (enum ingress_kind kind = 0; kind < INGRESS_KINDS; kind++)
         known &= m->kinds[kind].synced || !(all || (sources[kind].flags & ALWAYS));

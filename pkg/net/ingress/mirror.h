@@ -35,4 +35,7 @@ bool ingress_mirror_narrow(struct ingress_mirror *m, const struct ingress_plan *
 /* Forgets the other kinds. */
 void ingress_mirror_rest(struct ingress_mirror *m);
 
+/* The version in which older definitions serve a resource; NULL: there is none. */
+const char *ingress_older_version(const struct client_resource *resource);
+
 #endif

@@ -224,7 +224,7 @@ static void publish(struct pass *p)
     report_faults(p, speaks_for_all && !pub->disabled ? 0 : of->common_faults);
     if (speaks_for_all)
         write_statuses(p, addresses);
-    if (!pub->disabled) {
+    if (!pub->disabled && of->world.has_gateway_api) {
         p->failed |= !gateway_write_classes(pub->client, &of->world);
         p->failed |= !gateway_release(pub->client, &of->world, pub->gateways);
         p->failed |= !gateway_write_all(pub->client, &of->world, &of->plan.gateway, pub->node);

@@ -14,6 +14,7 @@
 #include "base/tree_remove.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/node_features.h"
 #include "object/storage.h"
 #include "volume/claim_volume.h"
 #include "volume/local/local_volume_plan.h"
@@ -158,9 +159,11 @@ static int find_root(struct service_request *r, char **root, struct err *err)
 {
     const json_t *original = json_at(r->question, "volume");
     bool on_agent = json_at(r->question, "agent");
-    json_auto_t *answer = NULL;
-    if (on_agent && storage_is_kept(original))
-        return err_set(err, ERR_INVALID, "a replicated volume cannot be on the agent %s", destination(r));
+    json_auto_t *answer = NULL, *node = NULL;
+    if (on_agent && client_get(r->service->setup.client, &kube_nodes, NULL, destination(r), &node, err))
+        return err->code;
+    if (on_agent && storage_is_kept(original) && !needs_copies_met(node))
+        return err_set(err, ERR_INVALID, "the agent %s cannot have replicated volumes", destination(r));
     if (on_agent && ask_agent(r, json_pack("{ss}", "action", "root"), false, &answer, err))
         return err->code;
     if (on_agent ? !json_bool_at(answer, "hasVolumes") : !r->service->has_volumes)

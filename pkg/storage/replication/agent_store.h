@@ -1,9 +1,7 @@
 /*
- * The replicas that an agent holds for servers (docs/internals/agents.md#replicas). It stores the copies that
- * primaries send, and deletes those that no volume lists any more. It does nothing while it holds none.
- *
- * <data-dir>/replicas/volume-NAME records the newest complete copy of each volume, so that the data can be
- * recovered without a server. volume-NAME_retained records a copy that a primary replaced without knowing it.
+ * The replicas of an agent whose cluster is below feature level 8, where it can read no replicated volume
+ * (docs/internals/agents.md#replicas). It stores the copies that primaries send, and deletes those that no
+ * volume lists any more. It does nothing while it holds none.
  */
 #ifndef KATENA_REPLICATION_AGENT_STORE_H
 #define KATENA_REPLICATION_AGENT_STORE_H
@@ -25,12 +23,5 @@ struct agent_store_options {
 
 struct agent_store *agent_store_start(const struct agent_store_options *options);
 void agent_store_stop(struct agent_store *store); /* after peer_rpc_interrupt; NULL is fine */
-
-/* ---- for another process, whether or not the agent runs ---- */
-
-/* [{"volume", "namespace", "claim", "time", "id"}], the caller's. */
-json_t *agent_store_list(const char *data_dir);
-/* Writes the files of the newest copy into "data" in a new, private directory. A failure leaves none. */
-int agent_store_extract(const char *data_dir, const char *volume, const char *directory, struct err *err);
 
 #endif

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/worker.h"
+#include "client/agent_node.h"
 #include "client/merge_gate.h"
 #include "helpers/partition/eviction.h"
 #include "replication/kept_placement_plan.h"
@@ -14,6 +15,7 @@
 
 #define RETRY_MIN_US REPLICATION_SECOND
 #define RETRY_MAX_US (120 * REPLICATION_SECOND)
+#define OFFLINE_LOOK_US (10 * REPLICATION_SECOND)
 
 bool kept_waited(struct kept_pass *p, int64_t *since_us, int64_t us)
 {
@@ -82,12 +84,12 @@ static int find_placement(struct kept_pass *p, struct err *err)
     const char *name;
     json_t *each;
     size_t i;
-    if (!json_array_size(v->pods)) {
+    int rc = replication_siblings(p->keep, v->volume, v->pods, siblings, err);
+    if (!json_array_size(v->pods) || rc == ERR_FORBIDDEN) {
         v->placement = json_incref(json_object_get(v->state, "placement")) ?: kept_placement_default();
         return 0;
     }
     v->placement = json_array();
-    int rc = replication_siblings(p->keep, v->volume, v->pods, siblings, err);
     json_array_foreach(v->pods, i, each) kept_placement_add_pod(v->placement, each);
     json_object_foreach(siblings, name, each) kept_placement_add_volume(v->placement, each);
     return rc;
@@ -154,6 +156,32 @@ static int play_part(struct kept_pass *p, struct err *err)
     return 0;
 }
 
+/* An agent may write neither the pods of other nodes nor claims and Conflicts. */
+static int act_for_agent(struct kept_pass *p, struct err *err)
+{
+    const json_t *volume = p->view.volume;
+    if (!node_is_agent(json_object_get(p->view.nodes, local_volume_node(volume))) ||
+        !client_owns(p->keep->watcher, &keep_volumes, p->kept->name, strlen(p->kept->name)))
+        return 0;
+    return storage_is_kept(volume) ? kept_end_lost_pods(p, err) : retained_mind_objects(p, err);
+}
+
+/* The volume may fail over meanwhile, and the later comparison has to know whether its pods have run here. */
+static int observe_offline(struct kept_pass *p, struct err *err)
+{
+    deadline_set(p->kept->deadline, DEADLINE_NONE);
+    if (p->flush)
+        kept_flush_end(p, "the agent has no connection to a server", false);
+    client_get(p->keep->client, &keep_volumes, NULL, p->kept->name, &p->view.volume, &(struct err){0});
+    if (!storage_is_kept(p->view.volume) || !local_volume_is_here(p->view.volume, p->keep->node))
+        return 0;
+    const char *path = local_volume_path(p->view.volume);
+    bool used = claim_volume_used(p->keep->data_dir, path) && kept_directory_is_mounted(path);
+    if (!used) /* no event announces that a container starts */
+        kept_waited(p, &(int64_t){0}, OFFLINE_LOOK_US);
+    return kept_record_service(p, used, err);
+}
+
 /* The names of a pod's files may be any bytes. */
 void replication_plain(char *message)
 {
@@ -191,11 +219,17 @@ int64_t kept_pass(struct kept *kept)
     if (atomic_exchange(&kept->touched, false)) /* a pod may have come and gone between two passes */
         kept->at_rest = false;
     struct err err = {0};
-    int rc = look(&p, &err) ?: play_part(&p, &err);
+    bool offline = replication_members(k).offline;
+    bool stores = !offline && k->role != REPLICATION_DISKLESS_SERVER;
+    int rc = offline ? observe_offline(&p, &err) : look(&p, &err);
+    if (!rc && stores)
+        rc = play_part(&p, &err);
     replication_leave_shelf(k, kept->shelf);
-    rc = rc ?: retained_mind(&p, &err);
-    note_outcome(&p, rc ?: kept_mind_strays(&p, &err), &err);
-    bool gone = !p.view.volume && p.due_us == RECONCILE_NEVER;
+    rc = rc ?: act_for_agent(&p, &err);
+    if (!rc && stores)
+        rc = retained_mind(&p, &err) ?: kept_mind_strays(&p, &err);
+    note_outcome(&p, rc, &err);
+    bool gone = !offline && !p.view.volume && p.due_us == RECONCILE_NEVER;
     json_decref(p.view.volume);
     json_decref(p.view.state);
     json_decref(p.view.pods);

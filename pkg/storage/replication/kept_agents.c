@@ -1,7 +1,4 @@
-/*
- * The servers' side of replicas on agents (agent_store.h). An agent cannot read or write the volume, so
- * servers keep its entry there correct.
- */
+/* Agents as secondaries, from the side of the primary and the servers. They are trusted less than servers. */
 #include "replication/replication_internal.h"
 
 #include "base/clock.h"
@@ -10,6 +7,7 @@
 #include "blob/peer_rpc_timed.h"
 #include "client/agent_node.h"
 #include "client/merge_gate.h"
+#include "helpers/node_features.h"
 
 #include <limits.h>
 #include <sys/param.h>
@@ -27,20 +25,26 @@ static void set_recipient(struct kept *kept, const char *agent)
 }
 
 /* The next copy waits for this, so the time is limited. The agent keeps the chunks that it has received. */
-int kept_send_to_agent(struct kept_pass *p, const char *agent, const char *id, struct err *err)
+int kept_send_to_agent(struct kept_pass *p, const char *agent, const json_t *question, struct err *err)
 {
     const json_t *claim = json_at(p->view.volume, "spec", "claimRef");
     char now[TIMEFMT_MAX];
     timefmt_seconds(now, clock_wall_us() / REPLICATION_SECOND);
     json_auto_t *request =
-        json_pack("{ss ss ss ss* ss* ss ss*}", "volume", p->kept->name, "holder", p->keep->node, "id", id,
-                  "namespace", json_str(claim, "namespace"), "claim", json_str(claim, "name"), "time", now,
-                  "last", json_str(p->view.state, "on", agent, "id"));
+        json_pack("{ss* ss* ss ss*}", "namespace", json_str(claim, "namespace"), "claim",
+                  json_str(claim, "name"), "time", now, "last", json_str(p->view.state, "on", agent, "id"));
+    json_object_update(request, (json_t *)question);
+    bool passive = !needs_copies_met(json_object_get(p->view.nodes, agent));
+    if (passive) {
+        json_object_del(request, "state");
+        json_object_del(request, "note");
+    }
     json_object_set_new(p->kept->agents, agent, json_true());
     json_set_str(request, "run", p->kept->run);
     int limit_s = (int)MIN(MAX(p->keeping.every_us / REPLICATION_SECOND, STORE_MIN_S), INT_MAX);
     set_recipient(p->kept, agent);
-    int rc = peer_rpc_ask_within(p->keep->neighbours, agent, AGENT_REPLICAS_STORE, request, limit_s, err);
+    int rc = peer_rpc_ask_within(p->keep->neighbours, agent, passive ? AGENT_REPLICAS_STORE : KEPT_SERVICE,
+                                 request, limit_s, err);
     set_recipient(p->kept, NULL);
     if (rc == ERR_TIMEOUT)
         return err_set(err, rc,
@@ -78,7 +82,7 @@ void kept_delete_from_agents(struct kept_pass *p)
         if (p->view.volume && (json_at(p->view.state, "on", agent) || !kept_is_barred(&p->view, agent)))
             continue;
         peer_rpc_ask_within(p->keep->neighbours, agent, AGENT_REPLICAS_DELETE, request, DELETE_TIMEOUT_S,
-                            &(struct err){0}); /* an agent that misses this finds out at its next check */
+                            &(struct err){0}); /* an agent that misses or lacks this finds out by itself */
         json_object_del(p->kept->agents, agent);
     }
 }
@@ -125,7 +129,7 @@ int kept_reconcile_agents(struct kept_pass *p, struct err *err)
     return withdraw(p, permitted, err);
 }
 
-/* ---- an agent's check ---- */
+/* ---- the check of an agent that cannot read volumes (agent_store.h) ---- */
 
 /* As in kept_secondary.c, the entry stays while the primary is lost. */
 static int forget_copy(struct replication *k, const json_t *volume, const char *agent, struct err *err)

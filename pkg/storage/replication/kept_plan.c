@@ -214,7 +214,7 @@ bool kept_wanted_elsewhere(const struct kept_view *v)
 static bool suits(const struct kept_view *v, const json_t *node)
 {
     return kept_placement_allows(v->pods, node) && kept_placement_allows(v->placement, node) &&
-           !node_is_agent(node) && !json_bool_at(node, "spec", "unschedulable");
+           (!node_is_agent(node) || needs_copies_met(node)) && !json_bool_at(node, "spec", "unschedulable");
 }
 
 const char *kept_follows_to(const struct kept_view *v)
@@ -269,6 +269,21 @@ json_t *kept_sources(const struct kept_view *v)
     return names;
 }
 
+/* Only these agents take part in a comparison: any other could claim the most changes. */
+static void note_former(struct kept_view *v, const char *holder)
+{
+    json_t *former = json_at(v->state, "former"), *path;
+    const char *agent;
+    void *next;
+    json_object_foreach_safe(former, next, agent, path)
+    {
+        if (!json_object_get(v->nodes, agent))
+            json_object_del(former, agent);
+    }
+    if (node_is_agent(json_object_get(v->nodes, holder)) && kept_node_lost(v, holder))
+        json_set_str(json_object_ensure(v->state, "former"), holder, local_volume_path(v->volume));
+}
+
 void kept_note_leaving(struct kept_view *v, const char *id)
 {
     const char *holder = local_volume_node(v->volume), *before = json_str(v->state, "from", "id");
@@ -280,6 +295,7 @@ void kept_note_leaving(struct kept_view *v, const char *id)
                         json_pack("{ss ss ss sb}", "node", holder, "path", local_volume_path(v->volume), "id",
                                   id, "lost", kept_node_lost(v, holder)));
     json_object_del(v->state, "last");
+    note_former(v, holder);
 }
 
 bool kept_went_on_with(const json_t *state, const char *id)
@@ -332,9 +348,8 @@ json_t *kept_note(const json_t *volume, const char *base, bool held)
                      json_at(spec, "storageClassName"), "base", base, "held", held);
 }
 
-/* Returns the reason why no other server could take the volume over, and appends the details; NULL: one
- * could. Without another server there are only replicas on agents, which serve to restore the volume's own
- * node. */
+/* Returns the reason why no other node could take the volume over, and appends the details; NULL: one could.
+ * If there are only agents, and none that could, their replicas serve to restore the volume's own node. */
 static const char *failover_obstacle(const struct kept_view *v, struct buf *text)
 {
     buf_auto struct buf shortage = BUF_INIT;
@@ -343,10 +358,10 @@ static const char *failover_obstacle(const struct kept_view *v, struct buf *text
     for (size_t i = 0; i < count; i++) {
         const json_t *node = json_object_get(v->nodes, names[i]);
         int64_t lacking = json_int_or(0, v->state, "lacking", names[i]);
-        if (!strcmp(names[i], local_volume_node(v->volume)) || node_is_agent(node) ||
-            !needs_replicas_met(node) || kept_node_lost(v, names[i]))
+        if (!strcmp(names[i], local_volume_node(v->volume)) || !needs_replicas_met(node) ||
+            kept_node_lost(v, names[i]))
             continue;
-        servers++;
+        servers += !node_is_agent(node);
         if (!suits(v, node))
             continue;
         if (!lacking)
@@ -354,12 +369,14 @@ static const char *failover_obstacle(const struct kept_view *v, struct buf *text
         if (!shortage.len)
             buf_printf(&shortage, "%s lacks %jd MiB", names[i], (intmax_t)((lacking - 1) >> 20) + 1);
     }
+    if (!servers)
+        return NULL;
     if (shortage.len)
         buf_printf(text, ": no node has the free disk space to restore it; %s", shortage.data);
-    else if (servers)
+    else
         buf_puts(text, ": it cannot fail over, because each other server is cordoned, or is ruled out by the "
                        "pods' node selector, affinity, tolerations or other volumes");
-    return shortage.len ? "NoSpace" : servers ? KEPT_NO_ELIGIBLE_NODE : NULL;
+    return shortage.len ? "NoSpace" : KEPT_NO_ELIGIBLE_NODE;
 }
 
 json_t *kept_condition(const struct kept_view *v, const char *problem)

@@ -11,6 +11,7 @@
  *     "from"       {"node", "path", "id", "lost"}: the previous primary, and the copy that the failover
  *                  restored ("": none)
  *     "had"        the ids of the copies that the most recent failovers before that restored
+ *     "former"     {NODE: path}: agents that were lost as the primary, until they have no such directory
  *     "stale"      {"node", "time", "path": until that is replaced}: the last directory that was found stale
  *     "displaced"  {PATH: {"node", "changedBytes", "volumeChangedBytes", "common": an id}}: replicas that
  *                  lost a comparison (split_brain_plan.h), until their nodes have set them aside

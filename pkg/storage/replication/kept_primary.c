@@ -11,6 +11,7 @@
 #include "client/agent_node.h"
 #include "helpers/partition/eviction.h"
 #include "replication/kept_placement_plan.h"
+#include "replication/replica_records.h"
 
 #include <sys/param.h>
 
@@ -45,7 +46,7 @@ static int remember_placement(struct kept_pass *p, struct err *err)
 }
 
 /* Nobody else ends them, and a StatefulSet makes no other pod before. */
-static int end_lost_pods(struct kept_pass *p, struct err *err)
+int kept_end_lost_pods(struct kept_pass *p, struct err *err)
 {
     int rc = 0;
     size_t i;
@@ -63,7 +64,7 @@ static int end_lost_pods(struct kept_pass *p, struct err *err)
 static int send_copy(struct kept_pass *p, const char *node, const json_t *question, struct err *err)
 {
     if (node_is_agent(json_object_get(p->view.nodes, node)))
-        return kept_send_to_agent(p, node, json_str(question, "id"), err);
+        return kept_send_to_agent(p, node, question, err);
     return peer_rpc_ask_json(p->keep->neighbours, node, KEPT_SERVICE, question,
                              p->keep->halting ? FLUSH_PATIENCE_S : PATIENCE_S, NULL, err);
 }
@@ -175,6 +176,7 @@ static int copy_round(struct kept_pass *p, const json_t *keepers, bool last, str
         json_pack("{ss ss ss sI sI}", "id", id, "time", now, "of", local_volume_path(v->volume), "bytes",
                   (json_int_t)p->kept->memory.bytes, "storedBytes", (json_int_t)p->kept->memory.stored_bytes);
     json_auto_t *only = json_pack("[s]", id);
+    replica_records_remove(p->keep->data_dir, p->place.shelf);
     copy_keep_only(&p->place, only);
     rc = kept_record_copy(p, copy, newest_file, err);
     if (!rc && p->flush)
@@ -289,7 +291,9 @@ int kept_hold(struct kept_pass *p, struct err *err)
         return kept_write(p, err);
     if (kept_reconcile_agents(p, err))
         return err->code;
-    int rc = note_held(p, err) ?: kept_record_service(p, used, err) ?: end_lost_pods(p, err);
+    int rc = note_held(p, err) ?: kept_record_service(p, used, err);
+    if (!rc && p->keep->role != REPLICATION_AGENT)
+        rc = kept_end_lost_pods(p, err);
     rc = rc ?: remember_placement(p, err) ?: kept_show(p, err);
     json_auto_t *keepers = kept_keepers(&p->view);
     copy_when_due(p, keepers, used, last);

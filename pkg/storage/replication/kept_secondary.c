@@ -2,6 +2,8 @@
 #include "replication/replication_internal.h"
 
 #include "base/mem.h"
+#include "client/merge_gate.h"
+#include "replication/replica_records.h"
 
 #define SPARE_US (3600 * REPLICATION_SECOND) /* longer than a volume is away while histories are merged */
 #define BUSY_MS 100
@@ -30,6 +32,8 @@ int kept_take_copy(const struct copy_place *at, const json_t *question, json_t *
 static int take_copy(struct replication *k, const struct copy_place *at, const json_t *question,
                      const json_t *state, struct sink answer, struct err *err)
 {
+    if (k->role == REPLICATION_AGENT)
+        return replica_records_take_copy(k->data_dir, at, question, answer, err);
     json_auto_t *old = json_pack("[s* s*]", json_str(state, "on", k->node, "id"),
                                  json_str(question, "state", "on", k->node, "id"));
     return kept_take_copy(at, question, old, answer, err);
@@ -76,7 +80,7 @@ int kept_serve(void *arg, const json_t *question, struct sink answer, struct err
         rc
             ?: take_copy(k, &(struct copy_place){.blobs = k->blobs, .shelf = shelf, .stopping = &k->stopping},
                          question, state, answer, err);
-    if (!rc)
+    if (!rc && k->role != REPLICATION_AGENT) /* it is not asked in a comparison */
         split_brain_keep_baseline(k, volume, json_at(note, "origin"), answer);
     replication_leave_shelf(k, shelf);
     return rc;
@@ -85,6 +89,7 @@ int kept_serve(void *arg, const json_t *question, struct sink answer, struct err
 void kept_drop_copies(struct kept_pass *p)
 {
     split_brain_drop_baselines(p->keep, p->kept->name);
+    replica_records_remove(p->keep->data_dir, p->place.shelf);
     copy_keep_only(&p->place, NULL);
 }
 
@@ -109,15 +114,33 @@ static int check_copy(struct kept_pass *p, const char *id, struct err *err)
     return kept_write(p, err);
 }
 
+/* An agent may have changed to a server that lacks recent changes. */
+static void drop_when_certain(struct kept_pass *p)
+{
+    if (p->keep->role != REPLICATION_AGENT ||
+        (p->view.partition.majority && merge_gate_is_open(p->keep->watcher, GATE_DESTROY, GATE_ALL)))
+        kept_drop_copies(p);
+    else if (p->view.partition.majority)
+        kept_waited(p, &(int64_t){0}, REPLICATION_SECOND);
+}
+
+/* Without the permission, an agent keeps a copy only while the volume may need it. */
+static bool must_delete(const struct kept_pass *p)
+{
+    const char *holder = local_volume_node(p->view.volume);
+    return kept_is_barred(&p->view, p->keep->node) && json_object_get(p->view.live, holder) &&
+           strcmp(holder, p->keep->node) != 0;
+}
+
 int kept_mind_copy(struct kept_pass *p, struct err *err)
 {
     const json_t *on = json_object_get(p->view.state, "on");
     const char *id = json_str(on, p->keep->node, "id");
     json_auto_t *here = blob_shelves(p->keep->blobs, p->place.shelf);
     bool enough = !p->view.volume || json_object_size(on) >= p->keeping.copies;
-    if (id || !enough || !json_array_size(here))
+    if (id || !json_array_size(here) || !(enough || must_delete(p)))
         p->kept->spare_since_us = 0;
-    else if (kept_waited(p, &p->kept->spare_since_us, SPARE_US))
-        kept_drop_copies(p);
+    else if (must_delete(p) || kept_waited(p, &p->kept->spare_since_us, SPARE_US))
+        drop_when_certain(p);
     return id ? check_copy(p, id, err) : 0;
 }

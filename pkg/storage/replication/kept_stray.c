@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/tree_remove.h"
 #include "client/merge_gate.h"
+#include "replication/kept_rights_plan.h"
 #include "replication/retained_plan.h"
 #include "replication/split_brain_plan.h"
 
@@ -179,13 +180,18 @@ static int withdraw_verdicts(struct kept_pass *p, const json_t *strays, struct e
         if (!strcmp(json_str_or_empty(verdict, "node"), p->keep->node) && !json_object_get(strays, path))
             json_object_del(displaced, path);
     }
-    return json_object_size(displaced) == before ? 0 : kept_write(p, err);
+    bool settled =
+        !json_object_size(strays) && !json_object_del(json_at(p->view.state, "former"), p->keep->node);
+    return json_object_size(displaced) == before && !settled ? 0 : kept_write(p, err);
 }
 
+/* An agent whose takeover a merge has undone may write no verdict, so its replica is retained. */
 static bool needs_comparison(const struct kept_pass *p, const json_t *strays)
 {
     const char *path;
     json_t *note;
+    if (p->keep->role == REPLICATION_AGENT && !kept_awaits_comparison(p->view.state, p->keep->node))
+        return false;
     json_object_foreach((json_t *)strays, path, note)
     {
         if (kept_is_undecided(&p->view, path, note) && access(path, F_OK) == 0)

@@ -1,6 +1,7 @@
 /*
  * Protects mounted volumes from deletion by a merge, as mount_guard_plan.h decides. One task maintains the
- * records, in <data-dir>/mounted-volumes, and retains volumes. A single-node cluster records nothing.
+ * records, in <data-dir>/mounted-volumes, and retains volumes. A single-node cluster records nothing, and
+ * neither does an agent.
  */
 #include "replication/replication_internal.h"
 
@@ -358,7 +359,8 @@ static int judge_all(struct round *r, struct err *err)
 void mount_guard_wake(struct mount_guard *g)
 {
     atomic_store(&g->woken, true);
-    reconciler_wake(g->reconciler);
+    if (g->keep->role == REPLICATION_SERVER)
+        reconciler_wake(g->reconciler);
 }
 
 static void on_pod(void *arg, enum client_event event, const json_t *pod)

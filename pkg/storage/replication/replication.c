@@ -5,10 +5,12 @@
 #include "base/mem.h"
 #include "cgroup/pod_freeze.h"
 #include "client/task_pool.h"
+#include "replication/kept_rights_plan.h"
 #include "replication/retained_plan.h"
 #include "volume/local/size_limit.h"
 
 #define VOLUMES_AT_ONCE_MAX 250
+#define AGENT_VOLUMES_AT_ONCE_MAX 16 /* each takes one of the streams of its connection */
 
 const struct client_resource keep_volumes = {"", "v1", "persistentvolumes"};
 const struct client_resource keep_claims = {"", "v1", "persistentvolumeclaims"};
@@ -194,7 +196,8 @@ static int sync_volume(void *arg, const char *name, int64_t *again_us, struct er
     (void)err;
     replication_follow_members(k);
     reconciler_watch(k->reconciler, sources);
-    blob_scrubber_wake(k->scrubber);
+    if (k->role != REPLICATION_DISKLESS_SERVER)
+        blob_scrubber_wake(k->scrubber);
     pthread_mutex_lock(&k->lock);
     struct kept *kept = *place_of(k, name);
     if (kept)
@@ -220,7 +223,8 @@ static int sync_volume(void *arg, const char *name, int64_t *again_us, struct er
 static int64_t check_limit_of(const struct replication *k, const json_t *volume)
 {
     struct local_keeping keeping;
-    if (!storage_is_kept(volume) || !local_volume_is_here(volume, k->node))
+    if (!storage_is_kept(volume) || !local_volume_is_here(volume, k->node) ||
+        k->role == REPLICATION_DISKLESS_SERVER)
         return 0;
     return kept_check_limit_us(local_volume_keeping(volume, &keeping, NULL) ? 0 : keeping.every_us);
 }
@@ -287,6 +291,13 @@ static void on_volume(void *arg, enum client_event event, const json_t *volume)
         reconciler_wake(k->snapshots);
 }
 
+static void on_volume_without_disk(void *arg, enum client_event event, const json_t *volume)
+{
+    (void)event;
+    if (kept_is_managed(volume) || is_known(arg, kube_name(volume)))
+        wake(arg, kube_name(volume), volume);
+}
+
 static void on_scrubbed(void *arg, const char *shelf)
 {
     struct replication *k = arg;
@@ -318,25 +329,30 @@ struct local_volumes_copies replication_hooks(struct replication *k)
 static const struct {
     const char *name;
     peer_rpc_service_fn fn;
+    bool without_disk;
 } services[] = {
-    {KEPT_SERVICE, kept_serve},
-    {AGENT_REPLICAS_BLOBS, kept_serve_agent_blobs},
-    {AGENT_REPLICAS_CHECK, kept_serve_agent_check},
-    {REPLICATION_REPLICAS_SERVICE, split_brain_serve_replicas},
-    {REPLICATION_CHANGES_SERVICE, split_brain_serve_changes},
-    {REPLICATION_BASELINE_SERVICE, split_brain_serve_baseline},
-    {REPLICATION_PACK_SERVICE, retained_serve_pack},
-    {STORAGE_DIFF_SERVICE, retained_serve_diff},
-    {REPLICATION_LISTING_SERVICE, retained_serve_listing},
+    {KEPT_SERVICE, kept_serve, false},
+    {AGENT_REPLICAS_BLOBS, kept_serve_agent_blobs, false},
+    {AGENT_REPLICAS_CHECK, kept_serve_agent_check, true},
+    {REPLICATION_REPLICAS_SERVICE, split_brain_serve_replicas, false},
+    {REPLICATION_CHANGES_SERVICE, split_brain_serve_changes, false},
+    {REPLICATION_BASELINE_SERVICE, split_brain_serve_baseline, false},
+    {REPLICATION_PACK_SERVICE, retained_serve_pack, false},
+    {STORAGE_DIFF_SERVICE, retained_serve_diff, true},
+    {REPLICATION_LISTING_SERVICE, retained_serve_listing, false},
 };
 
 struct replication *replication_start(const struct replication_options *options)
 {
+    static const struct reconcile_source volumes[] = {{&keep_volumes, .fn = on_volume_without_disk}, {0}};
+    bool has_disk = options->role != REPLICATION_DISKLESS_SERVER;
+    int at_once = options->role == REPLICATION_AGENT ? AGENT_VOLUMES_AT_ONCE_MAX : VOLUMES_AT_ONCE_MAX;
     struct replication *k = mem_alloc(sizeof(*k));
     *k = (struct replication){.watcher = options->client,
                               .client = client_as(options->client, REPLICATION_ACCOUNT),
                               .retention = client_as(options->client, REPLICATION_RETENTION_ACCOUNT),
                               .cluster = options->cluster,
+                              .role = options->role,
                               .neighbours = options->neighbours,
                               .blobs = options->blobs,
                               .data_dir = mem_strdup(options->data_dir),
@@ -350,7 +366,7 @@ struct replication *replication_start(const struct replication_options *options)
     pthread_mutex_init(&k->copying, NULL);
     k->reconciler = reconciler_new(
         &(struct reconciler_options){"replication", k->client, k->watcher, .arg = k, .sync = sync_volume,
-                                     .gate = GATE_LOCAL, .keys_max = VOLUMES_AT_ONCE_MAX, .resident = true});
+                                     .gate = GATE_LOCAL, .keys_max = at_once, .resident = true});
     k->snapshots = reconciler_new(&(struct reconciler_options){"snapshots", k->watcher, .arg = k,
                                                                .pass = snapshots_run, .gate = GATE_LOCAL});
     static const char *const shelves[] = {KEPT_SHELF, SNAPSHOT_SHELF, NULL};
@@ -358,7 +374,10 @@ struct replication *replication_start(const struct replication_options *options)
     k->guard = mount_guard_new(k);
     mount_guard_start(k->guard);
     for (size_t i = 0; i < sizeof(services) / sizeof(*services); i++)
-        peer_rpc_serve(k->neighbours, services[i].name, services[i].fn, k);
+        if (has_disk || services[i].without_disk)
+            peer_rpc_serve(k->neighbours, services[i].name, services[i].fn, k);
+    if (!has_disk)
+        reconciler_watch(k->reconciler, volumes);
     return k;
 }
 

@@ -4,7 +4,8 @@
  * too (docs/storage/snapshots.md). This component also retains the data of volumes that a merge would delete
  * or replace (docs/concepts/partitions.md).
  *
- * The provisioner notifies it of volumes. It watches and runs nothing until there is one.
+ * The provisioner notifies it of volumes. It watches and runs nothing until there is one. An agent runs it
+ * within the rights of kept_rights_plan.h, and a server writes for it what concerns other objects.
  */
 #ifndef KATENA_REPLICATION_H
 #define KATENA_REPLICATION_H
@@ -21,12 +22,19 @@ struct replication_members {
     size_t others, unreachable;
     int64_t
         last_return_us; /* monotonic: when one has last become reachable, before any of its changes came */
+    bool offline;       /* it is an agent without a server */
 };
 
 /* Any thread. All NULL: this node is the whole cluster. */
 struct replication_cluster {
     void (*members)(void *arg, struct replication_members *out);
     void *arg;
+};
+
+enum replication_role {
+    REPLICATION_SERVER,
+    REPLICATION_DISKLESS_SERVER, /* it has no provisioner, and only acts for agents */
+    REPLICATION_AGENT,
 };
 
 /* Texts are copied; the rest outlives it. */
@@ -37,6 +45,7 @@ struct replication_options {
     struct blobs *blobs;
     const char *data_dir, *node_name;
     struct replication_cluster cluster;
+    enum replication_role role;
 };
 
 /* Marks the directories of replicated volumes that were emptied or restored while the node was not running.

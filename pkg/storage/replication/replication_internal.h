@@ -11,7 +11,8 @@
  *     kept_condition.c      the claim's condition, which shows whether the copies are on time
  *     kept_secondary.c      secondaries store the copies
  *     kept_space.c          whether this node has the disk space for a failover
- *     kept_agents.c         agents as secondaries; agent_store.c is their side
+ *     kept_agents.c         agents as secondaries; replica_records.c and agent_store.c are on their side
+ *     kept_rights_plan.c    what agents may do
  *     kept_failover.c       failover to a secondary
  *     kept_stale.c          a directory that is older than the copies
  *     kept_stray.c          a directory that the volume no longer points to
@@ -43,19 +44,12 @@
 #include <pthread.h>
 
 #define REPLICATION_SECOND INT64_C(1000000)
-#define KEPT_SERVICE "volume-copy"
-#define REPLICATION_REPLICAS_SERVICE "volume-replicas"
-#define REPLICATION_BASELINE_SERVICE "volume-baseline"
-#define REPLICATION_CHANGES_SERVICE "volume-changes"
-#define REPLICATION_PACK_SERVICE "volume-pack"
-#define REPLICATION_LISTING_SERVICE "volume-listing"
 /* When a partition heals, all members connect within this time. */
 #define REPLICATION_RECONNECT_US (10 * REPLICATION_SECOND)
 /* Nothing waits longer for the end of a merge. */
 #define REPLICATION_MERGE_MAX_US (120 * REPLICATION_SECOND)
 #define KEPT_LOCKS 2
 #define KEPT_GONE (-1)
-#define SNAPSHOT_SHELF "snapshots-"
 /* A failure of replication_copy that has cost the pods their time, and would again. */
 #define REPLICATION_TOO_SLOW                                                                        \
     "the copy takes longer than the pods may stand still: raise the PersistentVolume's annotation " \
@@ -66,6 +60,7 @@ extern const struct client_resource keep_volumes, keep_claims, replication_snaps
 struct replication {
     struct client *watcher, *client, *retention;
     struct replication_cluster cluster;
+    enum replication_role role;
     struct mount_guard *guard;
     struct peer_rpc *neighbours;
     struct blobs *blobs;
@@ -166,7 +161,8 @@ int replication_get(struct replication *k, const struct client_resource *resourc
 /* Likewise the volume that a claim is bound to. */
 int replication_volume_of(struct replication *k, const char *namespace, const char *claim, json_t **volume,
                           struct err *err);
-/* Adds the other volumes of an array of pods to siblings, by their names. */
+/* Adds the other volumes of an array of pods to siblings, by their names. ERR_FORBIDDEN: this is an agent,
+ * and those that it may not read are missing. */
 int replication_siblings(struct replication *k, const json_t *volume, const json_t *pods, json_t *siblings,
                          struct err *err);
 /* The pods of this node, in the volume's namespace, that have the directory and have not ended; the caller's.
@@ -197,6 +193,7 @@ int kept_delete_pod(struct replication *k, const json_t *pod, struct err *err);
 void replication_plain(char *message); /* makes it fit for an object */
 
 int kept_hold(struct kept_pass *p, struct err *err);
+int kept_end_lost_pods(struct kept_pass *p, struct err *err);
 int kept_mind_copy(struct kept_pass *p, struct err *err);
 void kept_drop_copies(struct kept_pass *p);
 /* Fetches the copy "id" from the request's "holder", and removes all others except the ids in old. */
@@ -236,7 +233,7 @@ void kept_release_space(struct kept *kept); /* the volume will not fail over to 
 
 /* ---- kept_agents.c ---- */
 
-int kept_send_to_agent(struct kept_pass *p, const char *agent, const char *id, struct err *err);
+int kept_send_to_agent(struct kept_pass *p, const char *agent, const json_t *question, struct err *err);
 /* For the primary, before it copies: moves replicas away from agents that have lost their permission. */
 int kept_reconcile_agents(struct kept_pass *p, struct err *err);
 /* From those agents once the volume no longer lists them; from all if the volume is gone. */
@@ -310,6 +307,7 @@ int mount_guard_cascades(struct replication *k, const json_t *claim, bool *goes,
 json_t *retained_record_new(const struct replication *k, const char *reason); /* the caller's */
 void retained_announce(struct replication *k, const json_t *volume);
 int retained_mind(struct kept_pass *p, struct err *err);
+int retained_mind_objects(struct kept_pass *p, struct err *err); /* its claim and its Conflict */
 int retained_follow_pods(struct kept_pass *p, struct err *err);
 int retained_fetch(struct kept_pass *p, struct err *err);
 int retained_swap(struct kept_pass *p, struct err *err);

@@ -28,6 +28,7 @@ int replication_siblings(struct replication *k, const json_t *volume, const json
 {
     json_t *pod, *entry;
     size_t i, n;
+    int result = 0;
     json_array_foreach(pods, i, pod)
     {
         json_array_foreach(json_at(pod, "spec", "volumes"), n, entry)
@@ -37,13 +38,15 @@ int replication_siblings(struct replication *k, const json_t *volume, const json
             json_auto_t *other = NULL;
             if (!claim || !strcmp(claim, json_str_or_empty(volume, "spec", "claimRef", "name")))
                 continue;
-            if (replication_volume_of(k, kube_namespace(pod), claim, &other, err))
-                return err->code;
+            int rc = replication_volume_of(k, kube_namespace(pod), claim, &other, err);
+            if (rc && rc != ERR_FORBIDDEN)
+                return rc;
+            result = result ?: rc;
             if (other)
                 json_object_set(siblings, kube_name(other), other);
         }
     }
-    return 0;
+    return result;
 }
 
 int replication_pods_at(struct replication *k, const json_t *volume, const char *path, json_t **pods,

@@ -87,6 +87,7 @@ static int give_claim(struct kept_pass *p, struct err *err)
     if (rc || !claim)
         return rc;
     json_auto_t *former = json_pack("{sO}", "metadata", json_at(volume, "spec", "claimRef"));
+    json_auto_t *record = retained_record(volume);
     json_object_set_new(json_object_get(volume, "spec"), "claimRef", retained_claim_ref(claim));
     json_object_del(json_at(volume, "metadata", "annotations"), STORAGE_GIVEN_UP);
     if (replication_write(p, err))
@@ -95,8 +96,8 @@ static int give_claim(struct kept_pass *p, struct err *err)
              kube_name(claim));
     event_record_kind(
         k->events, "v1", "PersistentVolumeClaim", former, EVENT_WARNING, "VolumeSetAside",
-        "Data from node %s is retained in the claim %s until you decide: see `katena volume list`", k->node,
-        kube_name(claim));
+        "Data from node %s is retained in the claim %s until you decide: see `katena volume list`",
+        json_str_or_empty(record, "node"), kube_name(claim));
     return 0;
 }
 
@@ -146,16 +147,23 @@ static int end_retention(struct kept_pass *p, struct err *err)
     return replication_write(p, err);
 }
 
-static int mind_own(struct kept_pass *p, struct err *err)
+int retained_mind_objects(struct kept_pass *p, struct err *err)
 {
     const json_t *volume = p->view.volume;
+    if (!storage_awaits_decision(volume))
+        return 0;
     if (retained_is_given_up(volume))
         return end_retention(p, err);
     bool lacks_claim = *json_str_or_empty(volume, "spec", "claimRef", "uid") && !retained_has_claim(volume);
     int rc = raise_conflict(p->keep, volume, err);
-    if (!rc && lacks_claim && !kube_deleting(volume))
-        rc = give_claim(p, err);
-    return rc ?: add_size(p, err);
+    return !rc && lacks_claim && !kube_deleting(volume) ? give_claim(p, err) : rc;
+}
+
+static int mind_own(struct kept_pass *p, struct err *err)
+{
+    bool ends = retained_is_given_up(p->view.volume);
+    int rc = p->keep->role == REPLICATION_AGENT ? 0 : retained_mind_objects(p, err);
+    return rc || ends ? rc : add_size(p, err);
 }
 
 /* One that is being deleted with the policy Delete is discarded. */

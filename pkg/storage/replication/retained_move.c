@@ -158,6 +158,6 @@ int retained_follow_pods(struct kept_pass *p, struct err *err)
         return 0;
     const char *bound = json_str(first, "spec", "nodeName");
     if (!bound && node_beside(p, first, &beside, err))
-        return err->code;
+        return err->code == ERR_FORBIDDEN ? 0 : err->code; /* that volume is not on this agent */
     return strcmp(bound ?: beside ?: "", p->keep->node) != 0 ? 0 : retained_fetch(p, err);
 }

@@ -172,7 +172,7 @@ int retained_swap(struct kept_pass *p, struct err *err)
         return finish(p, NULL, err);
     if (replication_volume_of(p->keep, json_str_or_empty(p->view.volume, "spec", "claimRef", "namespace"),
                               json_str_or_empty(record, "claim"), &volume, err))
-        return err->code;
+        return err->code == ERR_FORBIDDEN && !here ? 0 : err->code; /* it does not concern this agent */
     if (!here && !local_volume_is_here(volume, p->keep->node)) {
         retained_unlock(p->kept);
         return 0;

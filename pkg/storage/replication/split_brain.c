@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "replication/baseline.h"
 #include "client/agent_node.h"
+#include "replication/kept_rights_plan.h"
 #include "replication/split_brain_plan.h"
 
 #include <unistd.h>
@@ -151,13 +152,16 @@ static void lineup_free(struct lineup *f)
 }
 #define lineup_auto __attribute__((cleanup(lineup_free)))
 
-static void add_replicas(struct lineup *f, const json_t *found)
+/* A node speaks only for itself. */
+static void add_replicas(struct lineup *f, const char *node, const json_t *found)
 {
     const struct kept_view view = {.volume = f->volume, .state = f->state};
     json_t *replica;
     size_t i;
     json_array_foreach(found, i, replica)
     {
+        if (strcmp(json_str_or_empty(replica, "node"), node) != 0)
+            continue;
         const char *path = json_str_or_empty(replica, "path");
         bool named = !strcmp(json_str_or_empty(replica, "node"), local_volume_node(f->volume)) &&
                      !strcmp(path, local_volume_path(f->volume));
@@ -183,15 +187,16 @@ static int gather(struct kept_pass *p, json_t *volume, struct lineup *f, struct 
     json_object_set_new(nodes, p->keep->node, json_true());
     json_object_foreach(nodes, node, value)
     {
-        if (node_is_agent(json_object_get(p->view.nodes, node)))
-            continue; /* it has no directory, and a stolen one could claim the most changes */
+        if (node_is_agent(json_object_get(p->view.nodes, node)) && !local_volume_is_here(volume, node) &&
+            !kept_awaits_comparison(f->state, node))
+            continue;
         json_auto_t *found = NULL;
         int rc = peer_rpc_ask_json(p->keep->neighbours, node, REPLICATION_REPLICAS_SERVICE, question,
                                    PATIENCE_S, &found, err);
         bool needed = !strcmp(node, p->keep->node) || !strcmp(node, local_volume_node(volume));
         if (rc && rc != ERR_METHOD && needed)
             return err_wrap(err, "compare with the replica on node %s", node);
-        add_replicas(f, found);
+        add_replicas(f, node, found);
     }
     f->base = f->holder ? split_brain_base(f->replicas, f->baselines, f->holder) : NULL;
     return 0;
@@ -234,7 +239,7 @@ static int find_siblings(struct kept_pass *p, json_t *siblings, struct err *err)
         if (storage_is_kept(volume) && json_object_get(p->view.live, local_volume_node(volume)))
             json_object_set(siblings, name, volume);
     }
-    return rc;
+    return rc == ERR_FORBIDDEN ? 0 : rc;
 }
 
 static int add_changes_of(struct kept_pass *p, json_t *sibling, struct lineup *own, struct err *err)

@@ -41,6 +41,7 @@ static json_t *declared_features(const struct kubelet *k)
     /* A checkpoint has the labels of the node that it comes from. */
     if (k->moves && criu_possible() && !k->selinux_label)
         json_array_append_new(list, json_string(MOVE_FEATURE_MEMORY));
+    json_array_extend(list, k->features);
     return list;
 }
 
@@ -78,8 +79,6 @@ int kubelet_find_abilities(struct kubelet *k, struct err *err)
         json_pack("{s:{s:{s:s*}}, s:{s:o, s:{s:b}, s:o}}", "metadata", "annotations", NEEDS_SYSCTLS,
                   k->unsafe_sysctls, "status", "runtimeHandlers", runtime_handlers(status), "features",
                   "supplementalGroupsPolicy", groups, "declaredFeatures", declared_features(k));
-    if (k->copies_volumes)
-        json_array_append_new(json_at(k->abilities, "status", "declaredFeatures"), json_string(NEEDS_COPIES));
     cri_free(status);
     k->read_only_trees = needs_handler_can(k->abilities, "recursiveReadOnlyMounts");
     return 0;

@@ -198,10 +198,9 @@ static json_t *node_status(struct kubelet *k, const json_t *node, const struct u
     add_addresses(addresses, "InternalIP", k->node_addresses);
     add_addresses(addresses, "ExternalIP", k->external_addresses);
     add_addresses(addresses, "Hostname", k->node_name);
-    const char *colon = k->api_endpoint ? strrchr(k->api_endpoint, ':') : NULL;
-    if (colon)
+    if (k->daemon_port)
         json_object_set_new(status, "daemonEndpoints",
-                            json_pack("{s:{s:i}}", "kubeletEndpoint", "Port", atoi(colon + 1)));
+                            json_pack("{s:{s:i}}", "kubeletEndpoint", "Port", k->daemon_port));
     json_object_set_new(status, "nodeInfo", info);
     json_object_update(status, json_object_get(k->abilities, "status"));
     return status;

@@ -5,17 +5,18 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cgroup/processes.h"
+#include "client/agent_node.h"
 #include "client/partition.h"
 #include "codec/json.h"
 #include "helpers/partition/eviction.h"
 #include "helpers/partition/unreachable.h"
 #include "kubelet/partition/fence_watchdog.h"
 #include "kubelet/restart_policy.h"
+#include "object/condition.h"
 
 #include <string.h>
 
 #define CONTACTS_PER_TOLERATION 5
-#define PROBE_ANNOTATION "katena.io/majority-probe"
 #define PROBE_POLL_US 100000
 #define PROBE_LIMIT_US 10000000 /* one that is not final by then is written anew */
 #define RESUME_US 5000000       /* for another node to find its pod gone after a merge, and to restore it */
@@ -24,15 +25,16 @@ struct fence {
     struct task task;
     struct kubelet *kubelet;
     atomic_bool view_changed, node_tainted, node_autonomous;
-    int64_t probe_us;     /* task: when the write was made that is to confirm the contact; 0: none */
-    pthread_mutex_t lock; /* after the kubelet's; for the rest, and the file */
+    atomic_bool node_exempt; /* it is autonomous, or an agent that is not to fence */
+    int64_t probe_us;        /* task: when the write was made that is to confirm the contact; 0: none */
+    pthread_mutex_t lock;    /* after the kubelet's; for the rest, and the file */
     struct fence_contact contact;
     struct fence_deferral deferral;
     int64_t confirmed_us; /* when the contact was last confirmed */
     bool node_known;
-    bool resumed;    /* the file had pods at the start, so the node was not autonomous */
-    bool autonomous; /* as the majority knows it, too */
-    json_t *pods;    /* those to be fenced, as in the file */
+    bool resumed; /* the file had pods at the start, so the node was not exempt */
+    bool exempt;  /* as the majority knows it, too */
+    json_t *pods; /* those to be fenced, as in the file */
     pid_t watchdog;
 };
 
@@ -79,14 +81,14 @@ static bool probe(struct fence *f, const struct partition_view *view)
     if (write) {
         request.verb = CLIENT_PATCH;
         request.patch = CLIENT_PATCH_MERGE;
-        patch = json_pack("{s{s{ss}}}", "metadata", "annotations", PROBE_ANNOTATION, token);
+        patch = json_pack("{s{s{ss}}}", "metadata", "annotations", PARTITION_PROBE, token);
         request.body = patch;
     }
     if (client_do(k->client, &request, &node, &err)) {
         f->probe_us = 0;
         return false;
     }
-    return !strcmp(json_str_or_empty(node, "metadata", "annotations", PROBE_ANNOTATION), token) &&
+    return !strcmp(json_str_or_empty(node, "metadata", "annotations", PARTITION_PROBE), token) &&
            !is_tainted(node) && (!view->quorum || client_is_final(k->client, node));
 }
 
@@ -116,14 +118,15 @@ static bool poll_contact(struct fence *f)
     return confirmed || renewed;
 }
 
-/* An annotation that was set in a partition is unknown to the majority. Returns whether it has changed. */
-static bool follow_autonomy(struct fence *f)
+/* A change of the Node that was made in a partition is unknown to the majority. Returns whether it has
+ * changed. */
+static bool follow_exemption(struct fence *f)
 {
     pthread_mutex_lock(&f->lock);
-    bool before = f->autonomous;
-    if (!f->node_autonomous || f->contact.confirmed || !json_object_size(f->pods))
-        f->autonomous = f->node_autonomous;
-    bool changed = f->autonomous != before;
+    bool before = f->exempt;
+    if (!f->node_exempt || f->contact.confirmed || !json_object_size(f->pods))
+        f->exempt = f->node_exempt;
+    bool changed = f->exempt != before;
     pthread_mutex_unlock(&f->lock);
     return changed;
 }
@@ -176,7 +179,7 @@ static int64_t fence_task(struct task *task)
     struct fence *f = (struct fence *)task;
     bool wake = atomic_exchange(&f->view_changed, false);
     wake |= poll_contact(f);
-    wake |= follow_autonomy(f);
+    wake |= follow_exemption(f);
     if (!visit_pods(f, wake))
         return POOL_NEVER;
     refresh_contact(f);
@@ -191,6 +194,7 @@ struct fence *fence_new(struct kubelet *k)
     f->kubelet = k;
     f->pods = fence_file_read(k->data_dir, &f->contact);
     f->resumed = json_object_size(f->pods) > 0;
+    f->node_exempt = f->exempt = k->agent && !f->resumed;
     return f;
 }
 
@@ -211,11 +215,13 @@ void fence_view_changed(void *fence)
 void fence_note_node(struct fence *f, const json_t *node)
 {
     bool tainted = is_tainted(node), autonomous = node_is_autonomous(node);
+    bool exempt = autonomous || !node_is_allowed(node, AGENT_FENCING);
     bool changed = atomic_exchange(&f->node_tainted, tainted) != tainted;
-    changed |= atomic_exchange(&f->node_autonomous, autonomous) != autonomous;
+    changed |= atomic_exchange(&f->node_exempt, exempt) != exempt;
+    f->node_autonomous = autonomous;
     pthread_mutex_lock(&f->lock);
-    if (!f->node_known && !f->resumed && autonomous) {
-        f->autonomous = true;
+    if (!f->node_known && !f->resumed && exempt) {
+        f->exempt = true;
         f->view_changed = true;
     }
     changed |= !f->node_known && f->resumed;
@@ -243,9 +249,9 @@ static bool applies(struct kubelet_pod *pod, const json_t *object)
     struct partition_view view;
     client_partition(pod->kubelet->client, pod->namespace, &view);
     pthread_mutex_lock(&f->lock);
-    bool autonomous = f->autonomous;
+    bool exempt = f->exempt;
     pthread_mutex_unlock(&f->lock);
-    return view.policy == PARTITION_STRICT && view.members > 1 && !autonomous && !pod->kubelet->agent &&
+    return view.policy == PARTITION_STRICT && (view.members > 1 || pod->kubelet->agent) && !exempt &&
            fence_toleration_us(object) != FENCE_NEVER && is_stateful(pod, object);
 }
 
@@ -368,11 +374,32 @@ static void report_stop(struct turn *turn)
     pod->end_message = mem_strdup(FENCE_MESSAGE);
 }
 
+/* The servers replace the pod of an agent only if it has this condition. It follows the watchdog's file. */
+static void confirm_fencing(struct turn *turn)
+{
+    const struct kubelet_pod *pod = turn->pod;
+    struct kubelet *k = pod->kubelet;
+    if (pod->fence.enlisted == agent_has_confirmed_fencing(turn->object, k->node_name) || turn->gone)
+        return;
+    json_t *condition =
+        pod->fence.enlisted
+            ? condition_new(NULL, &(struct condition){AGENT_FENCES_POD, true, NULL, k->node_name},
+                            clock_wall_us())
+            : json_pack("{ss ss}", "type", AGENT_FENCES_POD, "$patch", "delete");
+    json_auto_t *patch =
+        json_pack("{s{ss} s{s[o]}}", "metadata", "uid", pod->uid, "status", "conditions", condition);
+    if (client_patch(k->client, &kube_pods, "status", pod->namespace, pod->name, CLIENT_PATCH_STRATEGIC,
+                     patch, NULL, &(struct err){0}))
+        turn_wake(turn, clock_wall_us() + FENCE_POLL_US);
+}
+
 bool fence_holds(struct turn *turn)
 {
     struct kubelet_pod *pod = turn->pod;
     const char *data_dir = pod->kubelet->data_dir;
     bool was_held = pod->fence.held, held = must_hold(turn);
+    if (pod->kubelet->agent)
+        confirm_fencing(turn);
     bool by_watchdog = pod->fence.enlisted && fence_marked(data_dir, pod->uid);
     if (by_watchdog) {
         fence_unmark(data_dir, pod->uid);
@@ -416,10 +443,12 @@ static bool majority_confirms(const struct kubelet_pod *pod)
 
 bool fence_delays_agent(struct kubelet_pod *pod, const json_t *object)
 {
+    if (pod->fence.enlisted && pod->fence.held)
+        return false;
     bool waited = pod->container_count && !strcmp(pod->containers[0]->wait_reason ?: "", FENCE_WAIT_REASON);
     struct partition_view view;
     client_partition(pod->kubelet->client, pod->namespace, &view);
-    bool waits = view.policy == PARTITION_STRICT && pod_has_stateful_owner(object) &&
+    bool waits = !pod->fence.enlisted && view.policy == PARTITION_STRICT && is_stateful(pod, object) &&
                  !pod->kubelet->fence->node_autonomous && fence_toleration_us(object) != FENCE_NEVER &&
                  !majority_confirms(pod);
     for (size_t i = 0; waits != waited && i < pod->container_count; i++)

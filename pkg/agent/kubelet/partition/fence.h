@@ -27,8 +27,8 @@ bool fence_holds(struct turn *turn);
  * fenced. After an error it must not start. */
 int fence_admit_container(struct kubelet_pod *pod, const json_t *object, struct err *err);
 
-/* An agent stops no pod, but its cache may have one that was replaced while it was off. Before a sandbox is
- * made: whether it has to wait for the majority to confirm the pod. Blocks. */
+/* An agent that does not fence may have a pod in its cache that was replaced while it was off. Before a
+ * sandbox is made: whether it has to wait for the majority to confirm the pod. Blocks. */
 bool fence_delays_agent(struct kubelet_pod *pod, const json_t *object);
 
 #endif

@@ -48,8 +48,8 @@ int64_t pod_commit_wait(struct kubelet_pod *pod, const json_t *object)
     client_partition(pod->kubelet->client, pod->namespace, &view);
     const char *level = json_str_or_empty(object, "metadata", "annotations", "katena.io/commit");
     bool irreversible = !strcmp(level, "irreversible");
-    bool unique = pod->kubelet->agent ? view.policy == PARTITION_STRICT && pod_has_stateful_owner(object)
-                                      : pod->fence.enlisted;
+    bool unique = pod->fence.enlisted ||
+                  (pod->kubelet->agent && view.policy == PARTITION_STRICT && pod_has_stateful_owner(object));
     bool waits = (irreversible || (unique && fence_needs_final_binding(&view))) &&
                  !has_started(pod, object) && !client_is_final(pod->kubelet->client, object);
     report(pod, object, waits && irreversible);

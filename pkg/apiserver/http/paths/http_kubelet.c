@@ -5,6 +5,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "http/paths/http_host_logs.h"
+#include "http/proxy/http_agent.h"
 #include "http/proxy/kubelet_gate.h"
 #include "http/paths/http_health.h"
 
@@ -103,10 +104,20 @@ static bool is_health(const char *path)
     return !strcmp(path, "/healthz") || !strcmp(path, "/healthz/ping");
 }
 
+/* The parameter is for scrapers that cannot reach an agent's port, as behind NAT. */
+void http_kubelet_address(struct http_request *request, const char *path)
+{
+    const char *node = request->connection->agent;
+    if (!node && !strncmp(path, "/metrics", strlen("/metrics")))
+        node = http_argument(request, "node");
+    request->to_kubelet = node || request->connection->to_kubelet;
+    request->agent = node && strcmp(node, request->http->server->node_name) != 0 ? node : NULL;
+}
+
 const char *http_kubelet_subresource(const struct http_request *request)
 {
     const char *path = request->path;
-    if (!request->connection->to_kubelet && !http_kubelet_shares(path))
+    if (!request->to_kubelet && !http_kubelet_shares(path))
         return NULL;
     if (http_host_logs_has(path))
         return "log";
@@ -195,6 +206,8 @@ enum MHD_Result http_kubelet_run(struct http_request *request)
         err_set(&request->err, ERR_METHOD, HTTP_KUBELET_PATHS);
         return http_reply_err(request);
     }
+    if (request->agent)
+        return http_agent_kubelet(request);
     const struct report *report = report_at(request->path);
     if (report->path)
         return http_work_run(request, report->what == COMPONENT ? work_on_component : work_on_report);

@@ -32,4 +32,7 @@ void http_kubelet_put_metrics(struct api_server *server, struct buf *out);
 int http_kubelet_report(struct buf *out, const char *path, const struct api_kubelet_ops *ops, void *kubelet,
                         struct err *err);
 
+/* Sets to_kubelet and agent of a new request. */
+void http_kubelet_address(struct http_request *request, const char *path);
+
 #endif

@@ -7,6 +7,7 @@
 
 #include "blob/peer_rpc.h"
 #include "codec/json.h"
+#include "context/agent_identity.h"
 #include "object/storage.h"
 
 #define PATIENCE_S 120
@@ -22,6 +23,8 @@ static int volumes_diff(struct api_exchange *x)
         return x->err.code;
     if (!question || !*x->name || !server->neighbours)
         return err_set(&x->err, ERR_NOT_FOUND, "there is no such volume");
+    json_auto_t *agent = agent_find(server, node); /* it may not list the files of other nodes */
+    node = agent ? server->node_name : node;
     int rc = peer_rpc_ask_json(server->neighbours, node, STORAGE_DIFF_SERVICE, question, PATIENCE_S, &answer,
                                &x->err);
     if (rc == ERR_METHOD)

@@ -101,7 +101,7 @@ static const char *path_of(const struct route *route)
 
 void metrics_count(struct http_request *request)
 {
-    if (request->connection->to_kubelet || !request->status)
+    if (request->to_kubelet || !request->status)
         return;
     struct request_sample sample = {.code = request->status,
                                     .duration_us = clock_mono_us() - request->started_us,

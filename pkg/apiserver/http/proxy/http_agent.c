@@ -107,16 +107,13 @@ int http_agent_usage(struct api_server *server, const char *node, json_t **out, 
     return 0;
 }
 
-/* The name in the route is [SCHEME:]NAME[:PORT]. The agent does not choose the content type. */
-static int fetch_report(struct http_work *work)
+/* The agent does not choose the content type. */
+static int fetch_report(struct http_work *work, const char *node, const char *path)
 {
     struct http_request *request = work->request;
-    const char *id = request->route.name, *colon = strchr(id, ':');
-    const char *name = colon && strchr(colon + 1, ':') ? colon + 1 : id;
-    mem_auto char *node = mem_strndup(name, strcspn(name, ":"));
-    json_auto_t *options = http_connect_options(request), *text = NULL;
-    const char *path = json_str_or_empty(options, "path");
-    json_auto_t *question = json_pack("{ss ss}", "op", "report", "path", path);
+    json_auto_t *question = json_pack("{ss ss}", "op", "report", "path", path), *text = NULL;
+    if (!question)
+        return err_set(&request->err, ERR_NOT_FOUND, "the server could not find the requested resource");
     int rc = http_agent_call(request->http->server, node, question, false, &text, NULL, &request->err);
     if (!strncmp(path, "/metrics", strlen("/metrics")) || !strcmp(path, "/healthz"))
         work->type = HTTP_METRICS_TYPE;
@@ -124,7 +121,32 @@ static int fetch_report(struct http_work *work)
     return rc;
 }
 
+/* The name in the route is [SCHEME:]NAME[:PORT]. */
+static int fetch_for_proxy(struct http_work *work)
+{
+    const char *id = work->request->route.name, *colon = strchr(id, ':');
+    const char *name = colon && strchr(colon + 1, ':') ? colon + 1 : id;
+    mem_auto char *node = mem_strndup(name, strcspn(name, ":"));
+    json_auto_t *options = http_connect_options(work->request);
+    return fetch_report(work, node, json_str_or_empty(options, "path"));
+}
+
 enum MHD_Result http_agent_proxy(struct http_request *request)
 {
-    return http_work_run(request, fetch_report);
+    return http_work_run(request, fetch_for_proxy);
+}
+
+static int fetch_for_kubelet_api(struct http_work *work)
+{
+    struct http_request *request = work->request;
+    mem_auto char *server = agents_server_of(request->http->server->agents, request->agent);
+    if (!server)
+        return err_set(&request->err, ERR_NOT_FOUND,
+                       "the parameter node has to name an agent, or this server");
+    return fetch_report(work, request->agent, request->path);
+}
+
+enum MHD_Result http_agent_kubelet(struct http_request *request)
+{
+    return http_work_run(request, fetch_for_kubelet_api);
 }

@@ -22,4 +22,7 @@ int http_agent_usage(struct api_server *server, const char *node, json_t **out, 
 /* Responds to a GET of nodes/NAME/proxy for an agent's kubelet. */
 enum MHD_Result http_agent_proxy(struct http_request *request);
 
+/* The same for a request to the kubelet API that names an agent. */
+enum MHD_Result http_agent_kubelet(struct http_request *request);
+
 #endif

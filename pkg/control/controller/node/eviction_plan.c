@@ -106,6 +106,12 @@ static bool is_unknown_to_its_node(const json_t *pod, const struct eviction_view
     return view->created_here && view->liveness == CLIENT_DOWN && !json_at(pod, "status", "startTime");
 }
 
+static bool is_fenced_by_node(const json_t *pod, const json_t *node)
+{
+    return !node_is_agent(node) ||
+           (node_is_allowed(node, AGENT_FENCING) && agent_has_confirmed_fencing(pod, kube_name(node)));
+}
+
 static struct eviction_plan plan_unreachable(const json_t *pod, const struct eviction_view *view)
 {
     static const struct eviction_plan stay = {EVICTION_STAY, NEVER};
@@ -122,8 +128,7 @@ static struct eviction_plan plan_unreachable(const json_t *pod, const struct evi
         return (struct eviction_plan){EVICTION_REMOVE, 0};
     if (!any_side && !view->partition.majority)
         return stay;
-    /* A node that is no member stops nothing by itself. */
-    if (strict && workload == WORKLOAD_STATEFUL && node_is_agent(view->node))
+    if (strict && workload == WORKLOAD_STATEFUL && !is_fenced_by_node(pod, view->node))
         return stay;
     if (strict && workload == WORKLOAD_STATEFUL && view->liveness == CLIENT_DOWN)
         return (struct eviction_plan){EVICTION_REMOVE, fenced_us(pod, taints, view)};

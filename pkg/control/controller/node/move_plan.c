@@ -131,8 +131,8 @@ static void add_pods(struct sched_model *model, const struct move_cluster *clust
 
 /* Nodes that are out of the question stay in the picture, for what their pods mean to others. Returns whether
  * any is not; else err says why one is. */
-static bool add_nodes(struct sched_model *model, const struct move_cluster *cluster, const json_t *pod,
-                      const json_t *to, enum move_mode mode, struct err *err)
+static bool add_nodes(struct sched_model *model, const struct move_cluster *cluster, const json_t *move,
+                      const json_t *pod, const json_t *to, enum move_mode mode, struct err *err)
 {
     const json_t *from = named(cluster->nodes, json_str_or_empty(pod, "spec", "nodeName"));
     json_auto_t *policies = move_policies_of(cluster->policies, pod);
@@ -143,7 +143,8 @@ static bool add_nodes(struct sched_model *model, const struct move_cluster *clus
     json_array_foreach(cluster->nodes, i, node)
     {
         bool open = to ? node == to : node != from && !move_check_target(pod, from, node, mode, err);
-        open = open && !move_policies_check(policies, node, err);
+        open = open && !move_policies_check(policies, node, err) &&
+               !(move_keeps_address(move) && move_check(move, pod, from, node, &mode, err));
         sched_model_set_node(model, node);
         struct sched_node *seen = sched_model_node(model, kube_name(node));
         seen->unschedulable = !open;
@@ -155,8 +156,8 @@ static bool add_nodes(struct sched_model *model, const struct move_cluster *clus
 }
 
 /* Returns as add_nodes. */
-static bool make_model(struct sched_model *model, const struct move_cluster *cluster, const json_t *pod,
-                       const json_t *to, enum move_mode mode, struct err *err)
+static bool make_model(struct sched_model *model, const struct move_cluster *cluster, const json_t *move,
+                       const json_t *pod, const json_t *to, enum move_mode mode, struct err *err)
 {
     size_t i;
     json_t *namespace;
@@ -165,7 +166,7 @@ static bool make_model(struct sched_model *model, const struct move_cluster *clu
     {
         sched_model_set_namespace(model, kube_name(namespace), json_at(namespace, "metadata", "labels"));
     }
-    bool any = add_nodes(model, cluster, pod, to, mode, err);
+    bool any = add_nodes(model, cluster, move, pod, to, mode, err);
     add_pods(model, cluster, pod);
     return any;
 }
@@ -229,7 +230,7 @@ int move_place(json_t *move, const json_t *pod, const struct move_cluster *clust
     json_set_str(status, "from", kube_name(from));
     json_set_str(status, "mode", move_mode_name(mode));
     struct sched_model model;
-    bool any = make_model(&model, cluster, pod, to, mode, err);
+    bool any = make_model(&model, cluster, move, pod, to, mode, err);
     int rc = any ? choose(status, &model, pod, cluster->claims, err) : ERR_INVALID;
     sched_model_free(&model);
     return rc;
@@ -244,8 +245,8 @@ json_t *move_targets(const json_t *move, const json_t *pod, const struct move_cl
     json_auto_t *unbound = json_deep_copy(pod);
     struct sched_model model;
     json_object_del(json_at(unbound, "spec"), "nodeName");
-    json_t *names =
-        make_model(&model, cluster, pod, NULL, mode, NULL) ? sched_fitting(&model, unbound) : json_object();
+    json_t *names = make_model(&model, cluster, move, pod, NULL, mode, NULL) ? sched_fitting(&model, unbound)
+                                                                             : json_object();
     sched_model_free(&model);
     return names;
 }

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #define WITNESSES_MAX 7
+#define AGENTS_MAX 16
 #define EVERY_MIN_S 5
 #define EVERY_MAX_S 3600
 #define LATENCY_MAX_MS 10000
@@ -109,6 +110,8 @@ static void validate_oracle(struct field_errors *errors, const json_t *oracle, c
         error_too_long(errors, AT(at, "unit"), UNIT_BYTES_MAX);
     check_amount(errors, at, spec, "minChange");
     check_amount(errors, at, spec, "tolerance");
+    if (json_array_size(json_at(spec, "agents")) > AGENTS_MAX)
+        error_forbidden(errors, AT(at, "agents"), "must have at most 16 items");
 }
 
 static json_t *cell_witnessed(const struct table__call *call)

@@ -23,7 +23,8 @@ bool gateway_sockets_have(const char *sockets, int socket)
 /* A node that has gone back to an earlier release keeps its annotation. */
 static bool knows_gateways(const json_t *node)
 {
-    return !node_is_agent(node) && strverscmp(node_katena_version(node), FIRST_VERSION) >= 0;
+    return node_is_allowed(node, AGENT_ALLOW_INGRESS) &&
+           strverscmp(node_katena_version(node), FIRST_VERSION) >= 0;
 }
 
 json_t *gateway_nodes(const struct ingress_world *world, int socket)
@@ -39,6 +40,14 @@ json_t *gateway_nodes(const struct ingress_world *world, int socket)
             json_array_append(nodes, node);
     }
     return nodes;
+}
+
+const json_t *gateway_first_server(const json_t *nodes)
+{
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        if (!node_is_agent(json_array_get(nodes, i)))
+            return json_array_get(nodes, i);
+    return NULL;
 }
 
 json_t *gateway_requested_addresses(const json_t *gateway)
@@ -90,7 +99,7 @@ static json_t *shared_addresses(const struct ingress_world *world, const struct 
         const int socket = gateway->listeners[i].socket;
         json_auto_t *nodes = socket ? gateway_nodes(world, socket) : NULL;
         if (json_array_size(nodes))
-            return ingress_addresses_of(world, nodes, true);
+            return ingress_addresses_of(world, nodes, gateway_first_server(nodes));
     }
     return NULL;
 }

@@ -19,4 +19,7 @@ json_t *gateway_requested_addresses(const json_t *gateway);
 /* Where a Gateway is reachable, as a new array; only where it has asked to be, if it has. */
 json_t *gateway_addresses(const struct ingress_world *world, const struct gateway *gateway);
 
+/* Of an array of Nodes, borrowed; NULL: all are agents. */
+const json_t *gateway_first_server(const json_t *nodes);
+
 #endif

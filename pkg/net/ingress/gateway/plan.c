@@ -55,14 +55,18 @@ static char *referrer_key(const char *granting, const char *kind, const char *na
     return mem_printf("%s/%s/%s", granting, kind, namespace);
 }
 
+static bool is_granted(const json_t *names, const char *name)
+{
+    return json_object_get(names, ANY_NAME) || json_object_get(names, name);
+}
+
 bool gateway_may_refer(const struct gateway_planning *g, const json_t *from, const char *from_kind,
                        const char *kind, const char *namespace, const char *name)
 {
     if (!strcmp(kube_namespace(from), namespace))
         return true;
     mem_auto char *key = referrer_key(namespace, from_kind, kube_namespace(from));
-    const json_t *names = json_at(g->grants, key, kind);
-    return json_object_get(names, ANY_NAME) || json_object_get(names, name);
+    return is_granted(json_at(g->grants, key, kind), name);
 }
 
 static void add_targets(json_t *by_kind, const json_t *targets)
@@ -75,6 +79,26 @@ static void add_targets(json_t *by_kind, const json_t *targets)
     }
 }
 
+static void index_grant(json_t *index, const json_t *grant)
+{
+    const json_t *referrers = json_at(grant, "spec", "from");
+    for (size_t i = 0; i < json_array_size(referrers) && i < GRANT_ENTRIES_MAX; i++) {
+        const json_t *from = json_array_get(referrers, i);
+        mem_auto char *key = referrer_key(kube_namespace(grant), json_str_or_empty(from, "kind"),
+                                          json_str_or_empty(from, "namespace"));
+        if (!strcmp(json_str_or_empty(from, "group"), GATEWAY_GROUP))
+            add_targets(json_object_ensure(index, key), json_at(grant, "spec", "to"));
+    }
+}
+
+bool gateway_grant_allows_secret(const json_t *grant, const char *from_namespace, const char *name)
+{
+    json_auto_t *index = json_object();
+    mem_auto char *key = referrer_key(kube_namespace(grant), "Gateway", from_namespace);
+    index_grant(index, grant);
+    return is_granted(json_at(index, key, "Secret"), name);
+}
+
 /* So that a reference costs the same, however many grants a namespace has. */
 static json_t *index_grants(json_t *grants)
 {
@@ -82,14 +106,7 @@ static json_t *index_grants(json_t *grants)
     const char *name;
     json_object_foreach(grants, name, grant)
     {
-        const json_t *referrers = json_at(grant, "spec", "from");
-        for (size_t i = 0; i < json_array_size(referrers) && i < GRANT_ENTRIES_MAX; i++) {
-            const json_t *from = json_array_get(referrers, i);
-            mem_auto char *key = referrer_key(kube_namespace(grant), json_str_or_empty(from, "kind"),
-                                              json_str_or_empty(from, "namespace"));
-            if (!strcmp(json_str_or_empty(from, "group"), GATEWAY_GROUP))
-                add_targets(json_object_ensure(index, key), json_at(grant, "spec", "to"));
-        }
+        index_grant(index, grant);
     }
     return index;
 }

@@ -87,6 +87,9 @@ extern const char *const gateway_route_kinds[GATEWAY_ROUTE_KINDS];
 /* Whether a Gateway is for us; classes are all GatewayClasses by their names. */
 bool gateway_is_ours(const json_t *gateway, const json_t *classes);
 
+/* Whether a ReferenceGrant lets the Gateways of a namespace refer to a Secret in its own. */
+bool gateway_grant_allows_secret(const json_t *grant, const char *from_namespace, const char *name);
+
 /* Whether it is accepted, and has the certificates that it needs. */
 bool gateway_listener_is_valid(const struct gateway_listener *listener);
 

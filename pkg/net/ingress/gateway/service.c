@@ -3,6 +3,7 @@
 
 #include "base/fingerprint.h"
 #include "base/mem.h"
+#include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "ingress/gateway/addresses.h"
@@ -146,6 +147,13 @@ static bool serves(const json_t *node, const struct gateway *gateway)
     return false;
 }
 
+/* Other nodes cannot reach an agent behind NAT. They prefer ready endpoints, while it takes its own. */
+static json_t *conditions_of(const json_t *node)
+{
+    return kube_annotation(node, AGENT_SITE) ? json_pack("{sb sb}", "ready", false, "serving", true)
+                                             : json_pack("{sb}", "ready", true);
+}
+
 static json_t *endpoints_of(const json_t *nodes, const struct gateway *gateway, enum ip_family family)
 {
     json_t *endpoints = json_array(), *node;
@@ -154,8 +162,8 @@ static json_t *endpoints_of(const json_t *nodes, const struct gateway *gateway, 
     {
         const char *address = network_node_ip(node, "InternalIP", family);
         if (address && serves(node, gateway))
-            json_array_append_new(endpoints, json_pack("{s[s] s{sb} ss}", "addresses", address, "conditions",
-                                                       "ready", true, "nodeName", kube_name(node)));
+            json_array_append_new(endpoints, json_pack("{s[s] so ss}", "addresses", address, "conditions",
+                                                       conditions_of(node), "nodeName", kube_name(node)));
     }
     return endpoints;
 }

@@ -231,8 +231,9 @@ bool gateway_write_all(struct client *client, const struct ingress_world *world,
     struct writing w = {client, world, clock_wall_us(), .failed = false}, statuses = w;
     json_auto_t *nodes = gateway_nodes(world, 0), *kept = json_object();
     struct err err;
-    if (!world->has_gateway_api || (json_object_size(plan->sockets) && json_array_size(nodes) &&
-                                    strcmp(kube_name(json_array_get(nodes, 0)), node) != 0))
+    const json_t *first = gateway_first_server(nodes);
+    if (!world->has_gateway_api ||
+        (json_object_size(plan->sockets) && first && strcmp(kube_name(first), node) != 0))
         return true;
     for (size_t i = 0; i < plan->count; i++) {
         const struct gateway *gateway = &plan->gateways[in_turn(&w, i, plan->count)];

@@ -10,6 +10,7 @@
 #include "fake_client.h"
 #include "json_text.h"
 #include "replication/agent_store.h"
+#include "replication/replica_records.h"
 #include "replication/replication_internal.h"
 #include "replication/retained_plan.h"
 #include "scratch.h"
@@ -148,7 +149,7 @@ static void make_cluster(void)
         struct peer_rpc *neighbours = peer_rpc_new(node->name, dial, NULL);
         node->options =
             (struct replication_options){&t.api->base,   neighbours, blobs_new(node->dir.path, neighbours),
-                                         node->dir.path, node->name, {.members = members}};
+                                         node->dir.path, node->name, .cluster.members = members};
         json_auto_t *object = json_pack("{s{ss} s{s[s]}}", "metadata", "name", node->name, "status",
                                         "declaredFeatures", NEEDS_COPIES);
         assert_int_equal(client_create(&t.api->base, &kube_nodes, NULL, object, NULL, NULL), 0);
@@ -695,7 +696,7 @@ static void send_unlisted(const char *run, const char *time)
 
 static size_t replicas_on_agent(void)
 {
-    json_auto_t *records = agent_store_list(node_named("c")->dir.path);
+    json_auto_t *records = replica_records_list(node_named("c")->dir.path);
     return json_array_size(records);
 }
 
@@ -710,7 +711,7 @@ static void an_agent_retains_a_copy_that_the_primary_does_not_know(void **state)
     for (int i = 0; i < 3; i++)
         send_unlisted("second", "2026-01-02T00:00:00Z");
     assert_int_equal(replicas_on_agent(), 2);
-    assert_int_equal(agent_store_extract(dir, name, out, &(struct err){0}), 0);
+    assert_int_equal(replica_records_extract(dir, name, out, &(struct err){0}), 0);
     assert_int_equal(stat(rows, &st), 0);
     assert_int_equal(st.st_size, 10);
     assert_int_equal(stat(out, &st), 0);

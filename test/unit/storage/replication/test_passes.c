@@ -64,7 +64,7 @@ static int set_up(void **state)
     t.api->base.ops = &t.ops;
     struct peer_rpc *neighbours = peer_rpc_new("a", dial, NULL);
     t.options = (struct replication_options){&t.api->base, neighbours, blobs_new(t.dir.path, neighbours),
-                                             t.dir.path,   "a",        {0}};
+                                             t.dir.path, .node_name = "a"};
     t.keep = replication_start(&t.options);
     return 0;
 }
