@@ -1,5 +1,5 @@
 # Agents among the nodes of netns.sh. Node 1 is a server.
-. "$ROOT/e2e/netns.sh"
+[ -n "${NET_SWITCH:-}" ] || . "$ROOT/e2e/netns.sh"
 
 # net_agent_spawn I OPTION...: the process alone.
 net_agent_spawn() {

@@ -13,7 +13,7 @@ DATA, KUBECTL = sys.argv[1:]
 def prepare(request: Message) -> bytes:
     claim = decode(request[1][0])
     uid = text(claim, 2)
-    get = [KUBECTL, f"--kubeconfig={DATA}/kubeconfig", "-n", text(claim, 1), "-ojson", "get", "resourceclaim"]
+    get = [KUBECTL, "-n", text(claim, 1), "-ojson", "get", "resourceclaim"]
     status = json.loads(subprocess.check_output([*get, text(claim, 3)]))["status"]
     devices, answer = [], b""
     for result in status["allocation"]["devices"]["results"]:

@@ -78,10 +78,12 @@ retention_conflicts() { nk "$1" get conflicts -A -o json | jq '[.items[] | selec
 db_container() { nk "$1" get pod db-0 -o json | jq -er 'select(.metadata.deletionTimestamp | not) | .status.containerStatuses[0].containerID'; }
 # run_with I NAME SCRIPT CLAIM...: a pod runs the script to its end on node I, with each claim at /CLAIM.
 run_with() {
+    local server=$1
+    [ -e "$(net_config "$1")" ] || server=1 # an agent has none
     jq -n --arg node "node$1" --arg name "$2" --arg script "$3" '{apiVersion: "v1", kind: "Pod", metadata: {name: $name}, spec: {
         restartPolicy: "Never", hostNetwork: true, nodeSelector: {"kubernetes.io/hostname": $node},
         volumes: [$ARGS.positional[] | {name: ., persistentVolumeClaim: {claimName: .}}],
         containers: [{name: "c", image: "katena.local/busybox:1", command: ["sh", "-c", $script],
-            volumeMounts: [$ARGS.positional[] | {name: ., mountPath: "/\(.)"}]}]}}' --args "${@:4}" | nk "$1" create -f -
-    wait_equal 120 Succeeded nk "$1" get pod "$2" -o 'jsonpath={.status.phase}'
+            volumeMounts: [$ARGS.positional[] | {name: ., mountPath: "/\(.)"}]}]}}' --args "${@:4}" | nk "$server" create -f -
+    wait_equal 120 Succeeded nk "$server" get pod "$2" -o 'jsonpath={.status.phase}'
 }

@@ -4,7 +4,10 @@ TOOLS=$ROOT/build/tools
 KATENA=${KATENA:-$ROOT/build/katena}
 E2E_PORT=${E2E_PORT:-16443}
 E2E_DIR=$(mktemp -d /tmp/katena-e2e.XXXXXX)
+E2E_ROLE=server # of the node; see control_plane_start
 DATA_DIR=$E2E_DIR/data
+SERVER_DIR=$DATA_DIR
+API_ADDRESS=127.0.0.1:$E2E_PORT
 export KUBECONFIG=$DATA_DIR/kubeconfig
 KUBECTL=$TOOLS/kubectl-1.35
 HELM=$TOOLS/helm-4
@@ -36,6 +39,29 @@ node_prepare() {
     cp "$ROOT"/build/images/*.tar "$DATA_DIR/images/"
 }
 
+# With the role agent, the node joins a server without pods, which is a host of its own at the other end of eth0. Both
+# write to one log. The agent is allowed all that a label can allow.
+control_plane_start() {
+    SERVER_DIR=$E2E_DIR/server
+    KUBECONFIG=$SERVER_DIR/kubeconfig
+    API_ADDRESS=192.0.2.2:$E2E_PORT
+    ip netns add server
+    ip link set outside netns server
+    printf '%s\n' "link set lo up" "addr add 192.0.2.2/24 dev outside" "link set outside up" | ip -n server -batch -
+    nsenter --net=/run/netns/server "$KATENA" server --data-dir "$SERVER_DIR" --node-name control-plane \
+        --control-plane-only --bind-address 192.0.2.2 --https-listen-port "$E2E_PORT" "${NODE_RANGES[@]}" \
+        >>"$E2E_DIR/katena.log" 2>&1 &
+    disown
+    wait_for 60 curl -ksf "https://$API_ADDRESS/readyz"
+    AGENT_TOKEN=$(agent_token_allowing_all "$SERVER_DIR")
+}
+
+# agent_token_allowing_all DATA_DIR
+agent_token_allowing_all() {
+    "$KATENA" token create --agent --data-dir "$1" \
+        --node-label=katena.io/{allow-{hardware-labels,ingress,migration,replicas,static-pods},fencing}=true | tail -1
+}
+
 # Its process id stands in a file, since a test that restarts it runs in a shell of its own.
 node_pid() {
     cat "$E2E_DIR/pid" 2>/dev/null
@@ -52,11 +78,21 @@ node_running() {
     pid=$(node_pid) && pid_running "$pid"
 }
 
+NODE_RANGES=(--cluster-cidr "${E2E_CLUSTER_CIDR:-10.142.0.0/16}" --service-cidr "${E2E_SERVICE_CIDR:-10.143.0.0/16}")
+
 # The calling shell becomes the node. The umask is that of a hardened host.
 node_exec() {
     umask 077
-    KATENA_CONFIG=$E2E_DIR/config.yaml exec "$KATENA" server --data-dir "$DATA_DIR" --https-listen-port "$E2E_PORT" --peer-port "$((E2E_PORT + 1))" \
-        --cluster-cidr "${E2E_CLUSTER_CIDR:-10.142.0.0/16}" --service-cidr "${E2E_SERVICE_CIDR:-10.143.0.0/16}"
+    export KATENA_CONFIG=$E2E_DIR/config.yaml
+    [ "$E2E_ROLE" = server ] || exec "$KATENA" agent --data-dir "$DATA_DIR" --server "https://$API_ADDRESS" --token "$AGENT_TOKEN"
+    exec "$KATENA" server --data-dir "$DATA_DIR" --https-listen-port "$E2E_PORT" --peer-port "$((E2E_PORT + 1))" "${NODE_RANGES[@]}"
+}
+
+node_ready() {
+    case $E2E_ROLE in
+    server) curl -ksf -o /dev/null "https://$API_ADDRESS/readyz" ;;
+    agent) "$KATENA" agent status --data-dir "$DATA_DIR" &>/dev/null && node_started && "$KUBECTL" wait --for=condition=Ready node --all &>/dev/null ;;
+    esac
 }
 
 # Starts the node (again, with the same data) and waits until it is ready.
@@ -67,7 +103,7 @@ node_start() {
     echo $! >"$E2E_DIR/pid"
     local _
     for _ in $(seq 600); do
-        if curl -ksf -o /dev/null "https://127.0.0.1:$E2E_PORT/readyz"; then return 0; fi
+        if node_ready; then return 0; fi
         node_running || break
         sleep 0.05
     done
@@ -78,7 +114,7 @@ node_start() {
 
 # node_configure [LINE...]: the node goes on with this configuration. Who gives it one takes it away in the end.
 node_configure() {
-    local starts=(grep -c "server: ready" "$E2E_DIR/katena.log") before
+    local starts=(grep -c "$E2E_ROLE: ready" "$E2E_DIR/katena.log") before
     wait_for 60 node_started
     before=$("${starts[@]}")
     printf '%s\n' "$@" >"$E2E_DIR/config.yaml"
@@ -88,7 +124,7 @@ node_configure() {
 
 # The API is ready before the rest of the node is.
 node_started() {
-    grep -E "server: (ready|.*stopping)" "$E2E_DIR/katena.log" | tail -1 | grep -q ready
+    grep -E "$E2E_ROLE: (ready|.*stopping)" "$E2E_DIR/katena.log" | tail -1 | grep -q ready
 }
 
 # node_end SIGNAL: ends the node with a signal and waits for it.
@@ -105,7 +141,7 @@ node_finish() {
         return
     fi
     node_end TERM
-    "$KATENA" server --cleanup --data-dir "$DATA_DIR" >>"$E2E_DIR/katena.log" 2>&1 || tail -5 "$E2E_DIR/katena.log"
+    "$KATENA" "$E2E_ROLE" --cleanup --data-dir "$DATA_DIR" >>"$E2E_DIR/katena.log" 2>&1 || tail -5 "$E2E_DIR/katena.log"
     rm -rf --one-file-system "$E2E_DIR"
 }
 

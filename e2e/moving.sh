@@ -22,7 +22,8 @@ nodes_open() {
     nk 1 get nodes -o json | jq '[.items[] | select(.status.declaredFeatures and (.spec.taints | not))] | length'
 }
 
-# moving_begin NODES [FAR]: node FAR is behind a router. The file "witnessed" gets what counters say, wherever they run.
+# moving_begin NODES [FAR [STARTED]]: node FAR is behind a router; STARTED nodes are started (all). The file "witnessed"
+# gets what counters say, wherever they run.
 moving_begin() {
     local i
     net_begin "$1"
@@ -37,6 +38,7 @@ while True:
     counter_image
     for i in $(seq "$1"); do
         install -D counter.tar "$(net_dir "$i")/images/counter.tar"
+        [ "$i" -le "${3:-$1}" ] || continue
         if [ "$i" = "${2:-}" ]; then
             net_behind_router "$i"
             net_spawn_member "$i" --bind-address 0.0.0.0
@@ -44,7 +46,7 @@ while True:
             net_node_start "$i"
         fi
     done
-    wait_equal 120 "$1" nodes_open
+    wait_equal 120 "${3:-$1}" nodes_open
 }
 
 moving_finish() {

@@ -7,6 +7,7 @@
 #   net_heal
 #   net_end I SIGNAL; net_finish   (with KEEP_LOGS=DIR what the nodes said is copied there)
 #
+# With the role agent (e2e/run), all nodes but the first are agents, and what would ask one of them asks the first.
 # NET_PROGRAMS[I] and NET_PORTS[I] give node I another program, or its API another port.
 # Node I has the address 10.99.0.I, and the test reaches all of them, whatever is cut. The switch and the names of the
 # namespaces are in a network that is the run's own (e2e/run).
@@ -14,6 +15,7 @@
 NET_SWITCH=katena-e2e
 NET_COUNT=0
 NET_OPTIONS=(--control-plane-only)
+NET_AGENT_OPTIONS=()
 NET_PROGRAMS=()
 NET_PORTS=()
 
@@ -74,7 +76,12 @@ net_pid() {
     cat "$TEST_DIR/node$1.pid" 2>/dev/null
 }
 
+net_is_agent() {
+    [ "$E2E_ROLE" = agent ] && [ "$1" != 1 ]
+}
+
 net_config() {
+    ! net_is_agent "$1" || set -- 1
     echo "$TEST_DIR/node$1/kubeconfig"
 }
 
@@ -115,6 +122,10 @@ YAML
 }
 
 net_ready() {
+    if net_is_agent "$1"; then
+        "$KATENA" agent status --data-dir "$(net_dir "$1")" &>/dev/null
+        return
+    fi
     curl -ksf -m 2 -o /dev/null "https://10.99.0.$1:${NET_PORTS[$1]:-6443}/readyz"
 }
 
@@ -135,11 +146,12 @@ in_net() {
 net_spawn() {
     local i=$1 ENTER
     shift
+    local role=(server --bind-address "10.99.0.$i" --https-listen-port "${NET_PORTS[$i]:-6443}" "${NET_OPTIONS[@]}")
+    ! net_is_agent "$i" || role=(agent "${NET_AGENT_OPTIONS[@]}")
     net_enter "$i"
     # Not by in_net: the process id would be that of a shell around it.
-    "${ENTER[@]}" "${NET_PROGRAMS[$i]:-$KATENA}" server --data-dir "$(net_dir "$i")" \
-        --bind-address "10.99.0.$i" --https-listen-port "${NET_PORTS[$i]:-6443}" --node-name "node$i" \
-        "${NET_OPTIONS[@]}" "$@" >>"$TEST_DIR/node$i.log" 2>&1 &
+    "${ENTER[@]}" "${NET_PROGRAMS[$i]:-$KATENA}" "${role[@]}" --data-dir "$(net_dir "$i")" --node-name "node$i" "$@" \
+        >>"$TEST_DIR/node$i.log" 2>&1 &
     echo $! >"$TEST_DIR/node$i.pid"
     disown # that it is killed is no news
 }
@@ -162,19 +174,24 @@ net_wait_ready() {
 
 # What node I says of all nodes.
 net_nodes() {
+    ! net_is_agent "$1" || set -- 1
     "$KATENA" node list --data-dir "$(net_dir "$1")" -o json
 }
 
-# How many of them vote and are there.
+# How many of them vote and are there. With the role agent, connected agents count, too.
 net_acting() {
-    net_nodes "$1" | jq '[.items[] | select(.phase == "Acting" and .live)] | length'
+    net_nodes "$1" | jq --arg role "$E2E_ROLE" '[(.items[] | select(.phase == "Acting")),
+        (select($role == "agent") | .agents[]?) | select(.live)] | length'
 }
 
 # net_spawn_member I OPTION...: net_spawn, with a token for one that has yet to join.
 net_spawn_member() {
     local i=$1
     shift
-    if [ "$i" != 1 ] && [ -z "$(ls -A "$(net_dir "$i")/chain" 2>/dev/null)" ]; then
+    if net_is_agent "$i"; then
+        [ -d "$(net_dir "$i")/uplink" ] ||
+            set -- --server https://10.99.0.1:6443 --token "$(agent_token_allowing_all "$(net_dir 1)")" "$@"
+    elif [ "$i" != 1 ] && [ -z "$(ls -A "$(net_dir "$i")/chain" 2>/dev/null)" ]; then
         local token
         token=$("$KATENA" token create --data-dir "$(net_dir 1)" | tail -1)
         set -- --join https://10.99.0.1:6443 --token "$token" "$@"

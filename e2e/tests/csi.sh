@@ -1,6 +1,7 @@
 # A volume of a CSI driver from its claim to its end, over a restart of the node; an inline volume; a raw device. The
 # driver is a gRPC server, and kubectl does what its provisioner, attacher and resizer would.
 plugins=$DATA_DIR/kubelet
+[ "$E2E_ROLE" = server ] || k label nodes --all test.io/rack=a # an agent sets no topology labels
 wait_for 60 [ -d "$plugins/plugins_registry" ]
 /usr/bin/python3 -Bu "$ROOT/e2e/csi_driver.py" "$plugins" >calls &
 driver=$!
@@ -73,7 +74,7 @@ wait_equal 60 'red sesame stays ey' inline
 check_output_lacks "not attached to the node yet" k events
 in_use() { k get node "$node" -o 'jsonpath={.status.volumesInUse[*]},{.status.volumesAttached[*].name}'; }
 wait_equal 60 'kubernetes.io/csi/test.io^h1,kubernetes.io/csi/test.io^h1' in_use
-used() { k get --raw /metrics/volumes | grep "^kubelet_volume_stats_used_bytes{namespace=.$NS.,persistentvolumeclaim=.data.} 7$"; }
+used() { k get --raw "/api/v1/nodes/$node/proxy/metrics/volumes" | grep "^kubelet_volume_stats_used_bytes{namespace=.$NS.,persistentvolumeclaim=.data.} 7$"; }
 wait_for 60 used
 
 # A pod that has ended gives its volumes back, but the other pod's stays staged. It mounts as a driver's pod does.

@@ -37,6 +37,6 @@ k delete pods chain items honest
 
 { printf 'apiVersion: v1\nkind: ConfigMap\na: &a ' && cat large && printf '\nb: [%s]\n' "$(printf '*a,%.0s' {1..100})"; } >aliases.yaml
 answer=$(curl -sk -H "Authorization: Bearer $(k create token default)" -H 'Content-Type: application/yaml' --data-binary @aliases.yaml \
-    "https://127.0.0.1:$E2E_PORT/apis/authentication.k8s.io/v1/selfsubjectreviews")
+    "https://$API_ADDRESS/apis/authentication.k8s.io/v1/selfsubjectreviews")
 check_contains "$answer" "excessive aliasing"
 check_equal "$(jq .code <<<"$answer")" 400

@@ -11,12 +11,14 @@ k run client --image=katena.local/busybox:1 --restart=Never --command -- sleep 3
 k wait --for=condition=Ready pod/client --timeout=60s
 check_contains "$(k exec client -- wget -qO- "http://$ip:8080/")" "Hello from a pod"
 check_equal "$(k get endpointslices -l kubernetes.io/service-name=web -o 'jsonpath={.items[0].endpoints[*].conditions.ready}')" "true true"
-# A Service does not get the node's own ports.
-k create service clusterip grab --tcp="$E2E_PORT,$((E2E_PORT + 1))"
-k patch service grab -p '{"spec": {"externalIPs": ["192.0.2.1"]}}'
-wait_contains 60 "is in use by katena itself (api), and is not routed to this Service (2 conflicts in all)" k describe service grab
-curl -ksf --noproxy '*' --max-time 30 "https://192.0.2.1:$E2E_PORT/readyz"
-k delete service grab
+# A Service does not get a server's own ports.
+if [ "$E2E_ROLE" = server ]; then
+    k create service clusterip grab --tcp="$E2E_PORT,$((E2E_PORT + 1))"
+    k patch service grab -p '{"spec": {"externalIPs": ["192.0.2.1"]}}'
+    wait_contains 60 "is in use by katena itself (api), and is not routed to this Service (2 conflicts in all)" k describe service grab
+    curl -ksf --noproxy '*' --max-time 30 "https://192.0.2.1:$E2E_PORT/readyz"
+    k delete service grab
+fi
 k scale deployment web --replicas=0
 wait_equal 30 "" k get endpointslices -l kubernetes.io/service-name=web -o 'jsonpath={.items[*].endpoints[*].addresses}'
 wait_for 10 sh -c "! curl -sf --max-time 1 http://$ip:8080/"

@@ -24,7 +24,7 @@ for part in certificate key; do
 done
 curl -ksN --http1.1 -m 20 --cert certificate.pem --key key.pem -H 'Connection: Upgrade' -H 'Upgrade: websocket' \
     -H 'Sec-WebSocket-Version: 13' -H 'Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==' -H 'Sec-WebSocket-Protocol: binary.k8s.io' \
-    -i "https://127.0.0.1:$E2E_PORT/api/v1/namespaces/$NS/pods/box/log?tailLines=1" >log.bin
+    -i "https://$API_ADDRESS/api/v1/namespaces/$NS/pods/box/log?tailLines=1" >log.bin
 check_contains "$(tr -d '\0' <log.bin)" "101 Switching Protocols"
 check_contains "$(tr -d '\0' <log.bin)" "line "
 check_equal "$(k logs box --since=1s | grep -c line | awk '{print ($1 > 0 && $1 < 12)}')" 1

@@ -39,6 +39,7 @@ k delete pod busy --grace-period=1
 wait_equal 60 idle running
 
 echo "the host's logs"
+[ "$E2E_ROLE" = server ] || return 0 # an agent does not serve its /var/log
 mount -t tmpfs none /var/log # of this run alone
 trap 'umount -l /var/log' EXIT
 mkdir "/var/log/a <b>"

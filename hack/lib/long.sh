@@ -12,6 +12,11 @@ RACE_TESTS=(deployment service helm streams volumes heal kept undo trash graphs 
     scale-to-zero locks observations billing reputation links extdns agent compromised revoke committee metered
     ingress-filters ingress-acme gateway pod-certificates device-taints storage-migration)
 
+# The tests of node features, which the suite matrix runs once more with agents as the nodes.
+AGENT_TESTS=(autoscaler csi daemonset debug device-taints devices dra ended flex gateway hardware images imagevolumes ingress job
+    limits local-device move network pod-certificates pods pressure probes resize runtimeclass scale-to-zero service sizes snapshots
+    statefulset staticpods streams subpath top trash volumes long/{moveclaims,movepods})
+
 # What "SUITE TEST" has to match. A test may be in several areas; one that is in none is in the area "other".
 declare -A LONG_AREAS=(
     [agents]='agent|uplink'
@@ -42,7 +47,8 @@ product_digest() {
 
 # test_digest TEST: an end-to-end test has a file; the others share the directory test.
 test_digest() {
-    if [ -e "$ROOT/e2e/tests/$1.sh" ]; then digest "e2e/tests/$1.sh"; else echo "${TESTS_DIGEST:?}"; fi
+    local file=e2e/tests/${1#agent/}.sh
+    if [ -e "$ROOT/$file" ]; then digest "$file"; else echo "${TESTS_DIGEST:?}"; fi
 }
 
 # Results are recorded for the code as it was at the start of the run.
@@ -61,7 +67,7 @@ long_tests() {
     fuzz) basename -s .c "$ROOT"/test/fuzz/fuzz_*.c ;;
     races) printf '%s\n' "${SLOW_THREADS[@]}" "${RACE_TESTS[@]}" ;;
     vm) printf '%s\n' bookworm trixie ;;
-    matrix) e2e_folder long ;;
+    matrix) e2e_folder long && printf 'agent/%s\n' "${AGENT_TESTS[@]}" ;;
     soak) e2e_folder soak ;;
     conformance) echo conformance ;;
     esac
@@ -126,7 +132,7 @@ long_run_one() {
 long_lane() {
     local test
     for test in "${@:4}"; do
-        mkdir "$3/${test##*/}" 2>/dev/null || continue
+        mkdir "$3/${test//\//_}" 2>/dev/null || continue
         long_run_one "$1" "$test" "$2"
         echo "$long_status" >>"$3/statuses"
     done

@@ -7,9 +7,9 @@ for i in 1 2; do net_give_busybox $i; done
 net_node_start 1 --disable storage
 net_node_start 2
 wait_equal 120 2 net_acting 1
-net_agent_start 3
 CLASS=kept kept_set katena.local/busybox:1 70 "exec sleep 3000"
 wait_equal 120 2 runs_on 1
+net_agent_start 3
 in_db 1 "seq 100 >/data/rows"
 nk 1 label node node3 katena.io/allow-replicas=true
 nk 1 wait --for=condition=Kept pvc/data-db-0 --timeout 120s

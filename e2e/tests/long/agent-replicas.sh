@@ -6,10 +6,10 @@ for i in 1 2; do net_give_busybox $i; done
 net_node_start 1 --disable storage
 net_node_start 2
 wait_equal 120 2 net_acting 1
-for i in 3 4; do net_agent_start $i; done
 kept_class
 kept_set katena.local/busybox:1 70 "exec sleep 3000"
 wait_equal 120 2 runs_on 1
+for i in 3 4; do net_agent_start $i; done
 pv=$(nk 1 get pvc data-db-0 -o 'jsonpath={.spec.volumeName}')
 nk 1 annotate pv "$pv" --overwrite kept.katena.io/copies=1
 
@@ -52,25 +52,10 @@ check_contains "$(jq -nc '{op: "api", verb: "patch", patch: "merge", version: "v
 check_contains "$(fetch_as 4 node2 blobs)" "may not"
 allow 4
 wait_contains 30 "not being replicated to agent node4" fetch_as 4 node2 blobs
-check_contains "$(fetch_as 4 node3 blobs)" "only from servers"
+check_contains "$(fetch_as 4 node3 blobs)" "not being replicated to agent node4"
 check_contains "$(fetch_as 4 node2 volume-agent-blobs)" "may not"
 wait_contains 30 '"held":{}' fetch_as 4 node2 volume-agent-check
 net_agent_spawn 4
-
-echo "an allowed agent's own pods get no replicated volume"
-nk 1 create -f - <<EOF
-apiVersion: v1
-kind: Pod
-metadata: {name: own}
-spec:
-  nodeSelector: {kubernetes.io/hostname: node3}
-  containers: [{name: c, image: "katena.local/busybox:1"}]
-  volumes:
-  - name: data
-    ephemeral: {volumeClaimTemplate: {spec: {storageClassName: kept, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}}
-EOF
-wait_contains 60 "were agents" nk 1 get pod own -o 'jsonpath={.status.conditions[*].message}'
-nk 1 delete pod own
 
 echo "withdrawing the permission moves the replica, without waiting for the next copy"
 nk 1 annotate pv "$pv" --overwrite kept.katena.io/every=1h

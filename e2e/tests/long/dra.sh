@@ -13,7 +13,7 @@ for i in 1 2; do
 done
 for i in 1 2; do
     wait_for 120 test -d "$(net_dir "$i")/kubelet/plugins_registry"
-    /usr/bin/python3 -Bu "$ROOT/e2e/dra_driver.py" "$(net_dir "$i")" "$KUBECTL" >"asked$i" &
+    KUBECONFIG=$(net_config "$i") /usr/bin/python3 -Bu "$ROOT/e2e/dra_driver.py" "$(net_dir "$i")" "$KUBECTL" >"asked$i" &
     drivers+=($!)
 done
 wait_equal 60 2 net_acting 1

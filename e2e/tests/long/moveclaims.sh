@@ -56,7 +56,7 @@ wait_equal 60 node2 kept_at 1
 wait_equal 60 "" find node1/storage -name counts
 
 echo "the source has let go, and is back before the target, which no object shows to have been away"
-starts() { grep -c "server: ready" "node$1.log"; }
+starts() { grep -cE "(server|agent): ready" "node$1.log"; }
 restart_in_turn() {
     local before
     before=$(starts "$1")

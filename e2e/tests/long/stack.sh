@@ -1,10 +1,10 @@
 # The chart kube-prometheus-stack with the shipped values and its own intervals: all targets are up as nodes come and go, no alert
 # fires, and the dashboards have data. KUBE_PROMETHEUS_STACK is the absolute path of the chart, as `helm pull` fetches it.
 [ -n "${KUBE_PROMETHEUS_STACK:-}" ] || skip "KUBE_PROMETHEUS_STACK does not name the chart"
-. "$ROOT/e2e/netns.sh"
+. "$ROOT/e2e/agents.sh"
 . "$ROOT/e2e/replacing.sh"
-replacing_begin 3
-for i in 1 2 3; do ln -s "$ROOT"/build/images/monitoring/*.tar "$(net_dir "$i")/images/"; done
+replacing_begin 4
+for i in 1 2 3 4; do ln -s "$ROOT"/build/images/monitoring/*.tar "$(net_dir "$i")/images/"; done
 # Volumes get a disk of their own, which nothing else on the host fills.
 truncate -s 256M disk
 mkfs.ext4 -q disk
@@ -40,15 +40,18 @@ targets() {
     api 'targets?state=active' | jq -r '.data.activeTargets[] | "\(.labels.job | sub("stack-kube-prometheus-stack?-"; "")):\(.health)\(.lastError)"' |
         sort | uniq -c | awk '{ $1 = $1 "x"; print }' | paste -sd ' '
 }
+# all_up SERVERS NODES
 all_up() {
-    soon 600 "2x alertmanager:up $1x apiserver:up $1x coredns:up $1x kube-scheduler:up 1x kube-state-metrics:up $(($1 * 3))x kubelet:up \
-$1x node-exporter:up 1x operator:up 2x prometheus:up" targets
+    soon 600 "2x alertmanager:up $1x apiserver:up $1x coredns:up $1x kube-scheduler:up 1x kube-state-metrics:up $(($2 * 3))x kubelet:up \
+$2x node-exporter:up 1x operator:up 2x prometheus:up" targets
 }
-all_up 2
+all_up 2 2
 
-echo "a node joins"
+echo "a server and an agent join"
 net_node_start 3
-all_up 3
+net_agent_start 4
+all_up 3 4
+check_equal "$(api 'query?query=kubelet_node_name' | jq -r '[.data.result[].metric | "\(.node)@\(.instance)"] | sort | last')" node4@10.99.0.4:10250
 
 echo "no endpoint repeats a series"
 for path in /metrics{,/cadvisor,/probes,/scheduler,/dns}; do
@@ -88,4 +91,4 @@ soon 600 Watchdog alerts
 echo "a node leaves"
 net_end 3 TERM
 wait_for 120 "$KATENA" node remove --force node3 --data-dir "$(net_dir 1)"
-all_up 2
+all_up 2 3
