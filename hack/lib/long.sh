@@ -15,7 +15,7 @@ RACE_TESTS=(deployment service helm streams volumes heal kept undo trash graphs 
 # The tests of node features, which the suite matrix runs once more with agents as the nodes.
 AGENT_TESTS=(autoscaler csi daemonset debug device-taints devices dra ended flex gateway hardware images imagevolumes ingress job
     limits local-device move network pod-certificates pods pressure probes resize runtimeclass scale-to-zero service sizes snapshots
-    statefulset staticpods streams subpath top trash volumes long/{moveclaims,movepods})
+    statefulset staticpods streams subpath top trash volumes long/{moveclaims,movepods,tutorial})
 
 # What "SUITE TEST" has to match. A test may be in several areas; one that is in none is in the area "other".
 declare -A LONG_AREAS=(
@@ -69,7 +69,7 @@ long_tests() {
     vm) printf '%s\n' bookworm trixie ;;
     matrix) e2e_folder long && printf 'agent/%s\n' "${AGENT_TESTS[@]}" ;;
     soak) e2e_folder soak ;;
-    conformance) echo conformance ;;
+    conformance) printf '%s\n' conformance agent/conformance ;;
     esac
 }
 

@@ -55,6 +55,7 @@ move_despite kill_both Files Here
 wait_equal 60 node2 kept_at 1
 wait_equal 60 "" find node1/storage -name counts
 
+[ "$E2E_ROLE" = server ] || return 0 # an agent cannot be back before its server
 echo "the source has let go, and is back before the target, which no object shows to have been away"
 starts() { grep -cE "(server|agent): ready" "node$1.log"; }
 restart_in_turn() {

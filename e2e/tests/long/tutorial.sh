@@ -11,6 +11,7 @@
 #   keep WORD    the last line of its output replaces WORD in later blocks
 #
 # Two comments stand alone, and wait for what the page only describes: "voters COUNT" and "alert REASON STATUS".
+# With the role agent, the blocks are changed as the tutorial's section on agents says.
 . "$ROOT/e2e/netns.sh"
 trap 'kill $(jobs -p); net_finish' EXIT
 
@@ -56,9 +57,9 @@ export -f apt systemctl pid_running
 
 # ---- running a page ----
 
-starts() { grep -sc "server: ready" "$TEST_DIR/node$1.log" || true; }
+starts() { grep -scE "(server|agent): ready" "$TEST_DIR/node$1.log" || true; }
 started_since() { [[ $(starts "$1") -gt $2 ]]; }
-voters() { on_machine 1 "katena node list" | grep -cw Acting; }
+voters() { on_machine 1 "katena node list" | grep -cwE "Acting|Agent"; }
 alerted() { jq -se --arg reason "$1" --arg status "$2" 'any(.[].alerts[]; .reason == $reason and .status == $status)' posts; }
 
 # on_machine I BLOCK [STAND_IN]
@@ -112,6 +113,18 @@ run_on_its_machines() {
     [ -n "$ran" ] || fail "no such machine: $names"
 }
 
+# for_agents BLOCK
+for_agents() {
+    local block=$1 token='katena token create --agent --node-label katena.io/allow-ingress=true'
+    grep -qF "\`$token\`" "$ROOT/docs/tutorial.md" || fail "the tutorial has another command for the token"
+    block=${block/katena token create/$token}
+    block=${block/join:/$'agent: true\nserver:'}
+    block=${block/# on barn, shed and gate/# on barn}
+    block=${block/$'# on shed\nkatena'/$'# on barn\nkatena'}
+    block=${block/$'# on barn\nsystemctl'/$'# on shed\nsystemctl'}
+    echo "${block/get node barn/get node shed}"
+}
+
 run_page() {
     local lines line reason status block='' inside='' how='' text='' blocks=0
     mapfile -t lines <"$ROOT/docs/$1"
@@ -119,6 +132,7 @@ run_page() {
         case $inside:$line in
         ':```sh') inside=yes ;;
         'yes:```')
+            [ "$E2E_ROLE:$1" != agent:tutorial.md ] || block=$(for_agents "$block")$'\n'
             run_on_its_machines "$block" "$how" "$text"
             block='' inside='' how='' text='' blocks=$((blocks + 1))
             ;;
