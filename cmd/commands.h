@@ -71,6 +71,7 @@ int cmd_completion(int argc, char **argv);
 int cmd_complete(int argc, char **argv); /* for the completion scripts */
 int cmd_leader_guard(int argc, char **argv);
 int cmd_dns_server(int argc, char **argv);
+int cmd_mdns_reply(int argc, char **argv);
 int cmd_fencing_watchdog(int argc, char **argv);
 int cmd_takes_port(int argc, char **argv);   /* for the previous version: see server_replace.c */
 int cmd_envtest_etcd(int argc, char **argv); /* for the scripts that cmd_envtest writes */

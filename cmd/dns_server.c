@@ -1,7 +1,8 @@
-/* katena dns-server: see dns/dns_server.h. The channel is its standard input. */
+/* The confined processes of dns/dns_server.h and dns/mdns.h. Each has a socket as its standard input. */
 #include "commands.h"
 
 #include "dns/dns_server.h"
+#include "dns/mdns.h"
 
 #include <unistd.h>
 
@@ -12,4 +13,12 @@ int cmd_dns_server(int argc, char **argv)
         return 2;
     dns_server_run(STDIN_FILENO, true);
     _exit(0); /* exit handlers may need what the sandbox refuses */
+}
+
+int cmd_mdns_reply(int argc, char **argv)
+{
+    (void)argv;
+    if (argc != 1)
+        return 2;
+    mdns_run_helper();
 }

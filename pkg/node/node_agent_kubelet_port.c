@@ -10,7 +10,6 @@
 #include "base/mem.h"
 #include "base/thread.h"
 #include "helpers/agent_protocol.h"
-#include "http/http.h"
 #include "mux/reply.h"
 #include "pack/flow.h"
 #include "reconcile/reconciler.h"
@@ -83,7 +82,7 @@ void node_agent_open_kubelet_port(struct node *node)
     int fd;
     if (!o->kubelet_port)
         return;
-    if (http_listen(&fd, o->bind_address, o->kubelet_port, &err)) {
+    if (listener_open(&fd, o->bind_address, o->kubelet_port, &err)) {
         mem_auto char *owner = listener_of(o->kubelet_port);
         log_warn("node",
                  "the kubelet API has no port: %s%s%s. Free it and reload katena, or set --kubelet-port",

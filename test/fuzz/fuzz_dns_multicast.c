@@ -14,6 +14,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         buf_auto struct buf out = BUF_INIT;
         message_auto ldns_pkt *reply = NULL;
         mdns_reply(&out, &host, data, size, plain);
+        if (out.len && !mdns_mentions(host.name, data, size))
+            abort();
         if (out.len && (out.len > MESSAGE_UDP_PLAIN ||
                         ldns_wire2pkt(&reply, (const uint8_t *)out.data, out.len) != LDNS_STATUS_OK ||
                         !ldns_pkt_qr(reply) || !ldns_pkt_ancount(reply)))

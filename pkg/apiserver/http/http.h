@@ -19,9 +19,6 @@ int api_http_take_kubelet_port(struct api_http *http);
 int api_http_serve_agent_kubelet(struct api_server *server, const char *agent, const char *address, int *fd,
                                  struct err *err);
 
-/* A listening TCP socket that does not block. */
-int http_listen(int *fd, const char *address, int port, struct err *err);
-
 /* The endpoints that have series of the node's other components. */
 enum api_metrics_endpoint {
     API_METRICS_ALL,       /* /metrics at the API's port */

@@ -2,6 +2,7 @@
 #include "http/http_kubelet_port.h"
 
 #include "base/ip.h"
+#include "base/listener.h"
 #include "base/mem.h"
 #include "codec/json.h"
 #include "http/http.h"
@@ -48,7 +49,7 @@ int api_http_open_kubelet_port(struct api_http *http, int port, int inherited_fd
     }
     if (!port)
         return 0;
-    int rc = fd ? 0 : http_listen(&fd, http->server->bind_address, port, err);
+    int rc = fd ? 0 : listener_open(&fd, http->server->bind_address, port, err);
     if (rc)
         return rc;
     pthread_mutex_lock(&http->kubelet_lock);

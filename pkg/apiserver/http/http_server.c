@@ -2,6 +2,7 @@
 #include "http/http_internal.h"
 
 #include "base/clock.h"
+#include "base/listener.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "context/profile.h"
@@ -18,7 +19,6 @@
 #include <arpa/inet.h>
 #include <assert.h>
 #include <errno.h>
-#include <netdb.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
@@ -26,7 +26,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define BACKLOG 1024
 #define STRANGERS_MAX 4096
 #define CONNECTIONS_LEAST 4096
 #define CONNECTIONS_MOST 32768
@@ -165,33 +164,6 @@ __attribute__((format(printf, 2, 0))) static void on_log(void *cls, const char *
 
 /* ---- start ---- */
 
-int http_listen(int *out, const char *address, int port, struct err *err)
-{
-    char service[16];
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
-                             .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV | AI_PASSIVE};
-    struct addrinfo *info = NULL;
-    *out = -1;
-    snprintf(service, sizeof(service), "%d", port);
-    if (getaddrinfo(address, service, &hints, &info) != 0)
-        return err_set(err, ERR_BAD_REQUEST, "bind address \"%s\" is not an IP address", address);
-    int code = 0;
-    const int one = 1, zero = 0;
-    int fd = socket(info->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (fd >= 0 && info->ai_family == AF_INET6) /* "::" is both families, whatever the host's default */
-        setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &zero, sizeof(zero));
-    if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one)) != 0 ||
-        bind(fd, info->ai_addr, info->ai_addrlen) != 0 || listen(fd, BACKLOG) != 0) {
-        code = err_set_errno(err, "listen on %s port %d", address, port);
-        if (fd >= 0)
-            close(fd);
-        fd = -1;
-    }
-    freeaddrinfo(info);
-    *out = fd;
-    return code;
-}
-
 int http_accept(struct api_http *http, int listen_fd, unsigned max)
 {
     for (unsigned i = 0; i < max; i++) {
@@ -300,7 +272,7 @@ int api_http_start(struct api_server *server, struct err *err)
     if (server->listen_fd)
         http->listen_fd = server->listen_fd;
     else
-        code = http_listen(&http->listen_fd, server->bind_address, server->port, err);
+        code = listener_open(&http->listen_fd, server->bind_address, server->port, err);
     server->listen_fd = 0;
     if (!code)
         code = http_poller_start(http, err);

@@ -5,11 +5,40 @@
 #include "base/mem.h"
 
 #include <glob.h>
+#include <netdb.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
 #include <unistd.h>
 
+#define BACKLOG 1024
 #define LINK_MAX_LEN 48
+
+int listener_open(int *out, const char *address, int port, struct err *err)
+{
+    char service[16];
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
+                             .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV | AI_PASSIVE};
+    struct addrinfo *info = NULL;
+    *out = -1;
+    snprintf(service, sizeof(service), "%d", port);
+    if (getaddrinfo(address, service, &hints, &info) != 0)
+        return err_set(err, ERR_BAD_REQUEST, "bind address \"%s\" is not an IP address", address);
+    int code = 0;
+    const int one = 1, zero = 0;
+    int fd = socket(info->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd >= 0 && info->ai_family == AF_INET6) /* "::" is both families, whatever the host's default */
+        setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &zero, sizeof(zero));
+    if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one)) != 0 ||
+        bind(fd, info->ai_addr, info->ai_addrlen) != 0 || listen(fd, BACKLOG) != 0) {
+        code = err_set_errno(err, "listen on %s port %d", address, port);
+        if (fd >= 0)
+            close(fd);
+        fd = -1;
+    }
+    freeaddrinfo(info);
+    *out = fd;
+    return code;
+}
 
 /* What the socket's links in /proc/PID/fd say. */
 static bool find_socket(char link[LINK_MAX_LEN], const char *table, int port)

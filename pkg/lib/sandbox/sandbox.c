@@ -5,6 +5,7 @@
 #include <grp.h>
 #include <linux/capability.h>
 #include <seccomp.h>
+#include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
@@ -66,6 +67,8 @@ static int load_filter(scmp_filter_ctx filter)
 
 int sandbox_enter(struct err *err)
 {
+    for (char **variable = environ; *variable; variable++) /* one may have a token */
+        explicit_bzero(*variable, strlen(*variable));
     scmp_filter_ctx filter = seccomp_init(SCMP_ACT_ERRNO(EPERM)); /* only root may be able to load it */
     int rc = drop_privileges(err), failure = filter ? load_filter(filter) : -ENOMEM;
     seccomp_release(filter);

@@ -159,8 +159,6 @@ static void confine(const json_t *settings)
     ldns_get_random();
     pattern_free(pattern_compile("", 0, &err));
     rand_below(2);
-    for (char **variable = environ; *variable; variable++) /* one may have a token */
-        explicit_bzero(*variable, strlen(*variable));
     if (sandbox_enter(&err))
         log_warn("dns", "the DNS server is not fully confined: %s", err.message);
 }

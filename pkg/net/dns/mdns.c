@@ -2,13 +2,20 @@
 #include "dns/mdns.h"
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/multicast.h"
+#include "dns/message.h"
+#include "dns/name.h"
+#include "sandbox/helper.h"
 
 #include <linux/filter.h>
+#include <stdio.h>
+#include <string.h>
 
 #define MDNS_PORT 5353
-#define TURN_MAX 32     /* datagrams, before the owner has its thread back */
+#define TURN_MAX 32 /* datagrams, before the owner has its thread back */
+#define TURN_US 1000000
 #define AGAIN_US 900000 /* between two answers to a whole link */
 #define FLAGS_AT 10     /* behind UDP's header and the id */
 
@@ -17,6 +24,15 @@ struct mdns {
     struct multicast multicast;
     int64_t quiet_until_us[MULTICAST_LINKS_MAX];
 };
+
+/* What the helper is sent, up to the end of the datagram. */
+struct query {
+    char name[NAME_MAX_SIZE];
+    struct ip_pair addresses;
+    bool plain;
+    uint8_t bytes[MULTICAST_DATAGRAM_MAX];
+};
+_Static_assert(sizeof(struct query) <= SANDBOX_MESSAGE_MAX, "a query is one message");
 
 /* What printers and phones announce wakes nobody. */
 static void take_only_questions(int fd)
@@ -74,14 +90,32 @@ void mdns_follow(struct mdns *mdns)
     }
 }
 
-static void answer(struct mdns *mdns, const struct multicast_datagram *in)
+static void compute_reply(struct buf *reply, const void *request, size_t len)
+{
+    const struct query *query = request;
+    mdns_reply(reply, &(struct mdns_host){query->name, query->addresses}, query->bytes,
+               len - offsetof(struct query, bytes), query->plain);
+}
+
+void mdns_run_helper(void)
+{
+    ldns_pkt_free(ldns_pkt_new()); /* loads the library, which is out of reach afterwards */
+    sandbox_helper_serve(compute_reply);
+}
+
+static void answer(struct mdns *mdns, struct sandbox_helper *helper, const struct multicast_datagram *in)
 {
     buf_auto struct buf reply = BUF_INIT;
-    const struct mdns_host host = host_on(mdns, in->link);
     int64_t *quiet_until_us = &mdns->quiet_until_us[in->link - mdns->multicast.links];
     bool plain = ntohs(in->from.four.sin_port) != MDNS_PORT;
-    if (plain || clock_mono_us() >= *quiet_until_us)
-        mdns_reply(&reply, &host, in->bytes, in->len, plain);
+    struct err err;
+    if (!mdns_mentions(mdns->name, in->bytes, in->len) || (!plain && clock_mono_us() < *quiet_until_us))
+        return;
+    struct query query = {.addresses = host_on(mdns, in->link).addresses, .plain = plain};
+    snprintf(query.name, sizeof(query.name), "%s", mdns->name);
+    memcpy(query.bytes, in->bytes, in->len);
+    if (sandbox_helper_call(helper, &query, offsetof(struct query, bytes) + in->len, &reply, &err))
+        log_debug("mdns", "%s", err.message);
     if (!reply.len)
         return;
     multicast_send(&mdns->multicast, in->link, plain ? &in->from : NULL, reply.data, reply.len);
@@ -92,6 +126,10 @@ static void answer(struct mdns *mdns, const struct multicast_datagram *in)
 void mdns_serve(struct mdns *mdns)
 {
     struct multicast_datagram in;
-    for (int i = 0; i < TURN_MAX && multicast_receive(&mdns->multicast, &in); i++)
-        answer(mdns, &in);
+    struct sandbox_helper helper = {.command = MDNS_COMMAND};
+    int64_t until_us = clock_mono_us() + TURN_US;
+    for (int i = 0; i < TURN_MAX && clock_mono_us() < until_us && multicast_receive(&mdns->multicast, &in);
+         i++)
+        answer(mdns, &helper, &in);
+    sandbox_helper_end(&helper);
 }

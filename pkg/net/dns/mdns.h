@@ -3,13 +3,16 @@
  * links with the node's address. It does not contend for the name, and answers only what an avahi on the same
  * host would, so that the two do not conflict.
  *
- * It has no thread: the owner waits on its file descriptor.
+ * It has no thread: the owner waits on its file descriptor. Anybody on a link can send queries, so those that
+ * contain the name are parsed by a confined process (sandbox/helper.h), and the others by none.
  */
 #ifndef KATENA_DNS_MDNS_H
 #define KATENA_DNS_MDNS_H
 
 #include "base/buf.h"
 #include "base/ip.h"
+
+#define MDNS_COMMAND "mdns-reply"
 
 struct mdns;
 
@@ -20,8 +23,10 @@ int mdns_fd(const struct mdns *mdns);
 
 /* Looks at the host's links, and announces the name if they have changed. */
 void mdns_follow(struct mdns *mdns);
-/* Answers what has come; does not wait. */
+/* Answers what has come; waits only for that process. */
 void mdns_serve(struct mdns *mdns);
+/* Runs that process. */
+_Noreturn void mdns_run_helper(void);
 
 /* ---- mdns_plan.c: pure ---- */
 
@@ -30,6 +35,9 @@ struct mdns_host {
     const char *name; /* "barn.local" */
     struct ip_pair addresses;
 };
+
+/* Whether the bytes contain the name's first label, as each query for it does. */
+bool mdns_mentions(const char *name, const void *bytes, size_t len);
 
 void mdns_announcement(struct buf *out, const struct mdns_host *host);
 /* Appends the reply to a message, if it gets one. plain: it is from a resolver that knows only DNS. */

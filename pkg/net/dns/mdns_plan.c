@@ -38,6 +38,16 @@ void mdns_announcement(struct buf *out, const struct mdns_host *host)
     write_answer(out, message);
 }
 
+bool mdns_mentions(const char *name, const void *bytes, size_t len)
+{
+    const char *text = bytes;
+    size_t label = strcspn(name, ".");
+    for (size_t i = 0; i + label < len; i++)
+        if ((size_t)text[i] == label && !strncasecmp(text + i + 1, name, label))
+            return true;
+    return false;
+}
+
 static bool asks_for(const ldns_rr *question, enum ip_family family)
 {
     ldns_rr_type type = ldns_rr_get_type(question);

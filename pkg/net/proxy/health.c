@@ -1,22 +1,29 @@
 /* See health.h. */
 #include "proxy/health.h"
 
+#include "base/listener.h"
 #include "base/mem.h"
+#include "base/thread.h"
 #include "codec/json.h"
 
-#include <microhttpd.h>
+#include <errno.h>
+#include <poll.h>
 #include <stdatomic.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
-#define CONNECTIONS_MAX 64U
-#define TIMEOUT_S 5U
+#define CONNECTIONS_MAX 64 /* a further one displaces the oldest */
+#define TIMEOUT_MS 5000
+#define RETRY_MS 100
 #define THREAD_STACK ((size_t)256 * 1024)
 
 struct health {
     struct health *next;
-    struct MHD_Daemon *daemon;
     char *service; /* "ns/name" */
     int port;
+    int fd; /* -1: it is not served */
+    pthread_t thread;
     atomic_int endpoints;
 };
 
@@ -56,28 +63,92 @@ json_t *health_plan(const struct proxy_model *m, const char *node_name)
     return plan;
 }
 
-static enum MHD_Result answer(void *arg, struct MHD_Connection *connection, const char *url,
-                              const char *method, const char *version, const char *upload,
-                              size_t *upload_size, void **state)
+static void respond(struct health *h, int fd)
 {
-    (void)url, (void)method, (void)version, (void)upload, (void)upload_size, (void)state;
-    struct health *h = arg;
     int count = atomic_load(&h->endpoints), slash = (int)strcspn(h->service, "/");
     json_auto_t *body = json_pack("{s{ss# ss} si sb}", "service", "namespace", h->service, slash, "name",
                                   h->service + slash + 1, "localEndpoints", count, "serviceProxyHealthy", 1);
-    mem_auto char *weight = mem_printf("%d", count);
-    struct buf text buf_auto = BUF_INIT;
+    buf_auto struct buf text = BUF_INIT;
     json_dump_buf(&text, body);
-    struct MHD_Response *response =
-        MHD_create_response_from_buffer(text.len, text.data, MHD_RESPMEM_MUST_COPY);
-    if (!response)
-        return MHD_NO;
-    MHD_add_response_header(response, "Content-Type", "application/json");
-    MHD_add_response_header(response, "X-Load-Balancing-Endpoint-Weight", weight);
-    enum MHD_Result result =
-        MHD_queue_response(connection, count ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE, response);
-    MHD_destroy_response(response);
-    return result;
+    mem_auto char *response = mem_printf(
+        "HTTP/1.1 %s\r\nConnection: close\r\nContent-Type: application/json\r\nContent-Length: %zu\r\n"
+        "X-Load-Balancing-Endpoint-Weight: %d\r\n\r\n%s",
+        count ? "200 OK" : "503 Service Unavailable", text.len, count, buf_str(&text));
+    send(fd, response, strlen(response), MSG_NOSIGNAL);
+    shutdown(fd, SHUT_WR);
+}
+
+/* The last descriptor is the listener's. poll skips those that are -1. */
+struct connections {
+    struct pollfd fds[CONNECTIONS_MAX + 1];
+    bool answered[CONNECTIONS_MAX];
+    size_t accepted, open;
+};
+
+static void hang_up(struct connections *c, size_t i)
+{
+    if (c->fds[i].fd < 0)
+        return;
+    close(c->fds[i].fd);
+    c->fds[i].fd = -1;
+    c->open--;
+}
+
+/* It reads to the end, since closing with unread data could reset the connection before the response. */
+static void read_request(struct health *h, struct connections *c, size_t i)
+{
+    char ignored[4096];
+    if (recv(c->fds[i].fd, ignored, sizeof(ignored), 0) <= 0)
+        hang_up(c, i);
+    else if (!c->answered[i])
+        respond(h, c->fds[i].fd);
+    c->answered[i] = true;
+}
+
+/* False: the listener has been shut down. */
+static bool accept_next(struct health *h, struct connections *c)
+{
+    int fd = accept4(h->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    if (fd < 0 && errno == EINVAL)
+        return false;
+    if (fd < 0) {
+        poll(NULL, 0, RETRY_MS); /* without descriptors the listener stays readable */
+        return true;
+    }
+    size_t i = c->accepted++ % CONNECTIONS_MAX;
+    hang_up(c, i);
+    c->fds[i].fd = fd;
+    c->answered[i] = false;
+    c->open++;
+    return true;
+}
+
+static void *serve(void *arg)
+{
+    struct health *h = arg;
+    struct connections c = {.open = 0};
+    for (size_t i = 0; i <= CONNECTIONS_MAX; i++)
+        c.fds[i] = (struct pollfd){i < CONNECTIONS_MAX ? -1 : h->fd, .events = POLLIN};
+    for (bool listens = true; listens;) {
+        int ready = poll(c.fds, CONNECTIONS_MAX + 1, c.open ? TIMEOUT_MS : -1);
+        for (size_t i = 0; ready > 0 && i < CONNECTIONS_MAX; i++)
+            if (c.fds[i].revents)
+                read_request(h, &c, i);
+        listens = ready <= 0 || !c.fds[CONNECTIONS_MAX].revents || accept_next(h, &c);
+        for (size_t i = 0; (!ready || !listens) && i < CONNECTIONS_MAX; i++)
+            hang_up(&c, i);
+    }
+    return NULL;
+}
+
+static void open_port(struct health *h, bool six)
+{
+    struct err err;
+    if (listener_open(&h->fd, six ? "::" : "0.0.0.0", h->port, &err) ||
+        !thread_start(&h->thread, THREAD("health-port", .stack_size = THREAD_STACK), serve, h, &err))
+        return;
+    close(h->fd);
+    h->fd = -1;
 }
 
 static void close_unwanted(struct health **list, const json_t *plan)
@@ -89,8 +160,11 @@ static void close_unwanted(struct health **list, const json_t *plan)
             continue;
         }
         *list = h->next;
-        if (h->daemon)
-            MHD_stop_daemon(h->daemon);
+        if (h->fd >= 0) {
+            shutdown(h->fd, SHUT_RD);
+            pthread_join(h->thread, NULL);
+            close(h->fd);
+        }
         free(h->service);
         free(h);
     }
@@ -103,13 +177,13 @@ static struct health *find_or_add(struct health **list, const char *service)
     if (!*list) {
         *list = mem_zalloc(sizeof(**list));
         (*list)->service = mem_strdup(service);
+        (*list)->fd = -1;
     }
     return *list;
 }
 
 int health_apply(struct health **list, json_t *plan, bool six, struct err *err)
 {
-    unsigned flags = MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC | (six ? MHD_USE_DUAL_STACK : 0);
     const char *service;
     json_t *wanted;
     int rc = 0;
@@ -119,12 +193,9 @@ int health_apply(struct health **list, json_t *plan, bool six, struct err *err)
         struct health *h = find_or_add(list, service);
         h->port = (int)json_int_or(0, wanted, "port");
         atomic_store(&h->endpoints, (int)json_int_or(0, wanted, "endpoints"));
-        if (!h->daemon)
-            h->daemon =
-                MHD_start_daemon(flags, (uint16_t)h->port, NULL, NULL, answer, h, MHD_OPTION_CONNECTION_LIMIT,
-                                 CONNECTIONS_MAX, MHD_OPTION_CONNECTION_TIMEOUT, TIMEOUT_S,
-                                 MHD_OPTION_THREAD_STACK_SIZE, THREAD_STACK, MHD_OPTION_END);
-        if (!h->daemon)
+        if (h->fd < 0)
+            open_port(h, six);
+        if (h->fd < 0)
             rc = err_set(err, ERR_IO, "cannot listen at port %d, the healthCheckNodePort of the Service %s",
                          h->port, service);
     }

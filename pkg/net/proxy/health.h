@@ -1,7 +1,7 @@
 /*
  * The healthCheckNodePort server, where external load balancers ask whether this node has endpoints of a
- * Service: any request gets 200 if it has, else 503. One thread calls these functions; each port is served by
- * its own thread.
+ * Service: any request gets 200 if it has, else 503. Requests are not parsed. One thread calls these
+ * functions; each port is served by its own thread.
  */
 #ifndef KATENA_PROXY_HEALTH_H
 #define KATENA_PROXY_HEALTH_H

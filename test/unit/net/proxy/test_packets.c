@@ -641,7 +641,12 @@ static void local_traffic(void)
     visit(CLIENT, host_ip(NODE_B), 30080);
     assert_string_equal(seen, host_ip(CLIENT));
     assert_health(NODE_A, " 503 ", "\"localEndpoints\":0");
+    int silent[80]; /* more than a port holds */
+    for (size_t i = 0; i < sizeof(silent) / sizeof(*silent); i++)
+        silent[i] = host_socket(CLIENT, SOCK_STREAM, host_ip(NODE_B), 31000);
     assert_health(NODE_B, " 200 ", "\"localEndpoints\":1");
+    for (size_t i = 0; i < sizeof(silent) / sizeof(*silent); i++)
+        close(silent[i]);
 }
 
 static void affinity(void)

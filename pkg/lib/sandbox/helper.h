@@ -1,0 +1,30 @@
+/*
+ * Has a confined process of this binary compute replies to untrusted input. The process starts at the first
+ * call, and lives until sandbox_helper_end. One thread; the calls block.
+ */
+#ifndef KATENA_SANDBOX_HELPER_H
+#define KATENA_SANDBOX_HELPER_H
+
+#include "base/buf.h"
+#include "base/err.h"
+
+#include <sys/types.h>
+
+#define SANDBOX_MESSAGE_MAX 4096 /* of a request, and of a reply */
+
+/* Zeroed but for the command, it has no process. */
+struct sandbox_helper {
+    const char *command; /* of katena, which calls sandbox_helper_serve */
+    pid_t pid;
+    int fd;
+};
+
+/* Appends the reply, which may be empty and is as untrusted as the input. An error ends the process. */
+int sandbox_helper_call(struct sandbox_helper *helper, const void *request, size_t len, struct buf *reply,
+                        struct err *err);
+void sandbox_helper_end(struct sandbox_helper *helper);
+
+/* In the process: confines it, and serves its standard input. */
+_Noreturn void sandbox_helper_serve(void (*compute)(struct buf *reply, const void *request, size_t len));
+
+#endif
