@@ -1,4 +1,5 @@
 # A DaemonSet by kubectl: a pod on the node, update, history, undo, restart, and a drain that leaves it alone.
+# Roles: server, agent
 k apply -f - <<'YAML'
 apiVersion: apps/v1
 kind: DaemonSet

@@ -1,4 +1,5 @@
 # A device plugin's devices are a resource of the node, and no two containers get the same, also after a restart.
+# Roles: server, agent
 plugin=(/usr/bin/python3 -Bu "$ROOT/e2e/device_plugin.py" "$DATA_DIR/kubelet")
 counts() { k get nodes -o 'jsonpath={.items[0].status.capacity.test\.io/thing} {.items[0].status.allocatable.test\.io/thing}'; }
 plugin_start() {

@@ -1,4 +1,5 @@
 # Pods that their node ends: kubectl shows why, and no depth of directories hides what they have written.
+# Roles: server, agent
 wait_for 60 node_started
 node=$(k get nodes -o 'jsonpath={.items[0].metadata.name}')
 # pod NAME SPEC [CONTAINER]

@@ -1,4 +1,5 @@
 # FlexVolume: a driver that mounts a folder of the host, in a pod and behind a claim.
+# Roles: server, agent
 drivers=$DATA_DIR/kubelet/volumeplugins
 mkdir -p "$drivers"/example.com~{folder,disk} folder
 trap 'rm -r "$drivers"' EXIT

@@ -1,4 +1,5 @@
 # A node labels its real processor, and follows a GPU that is added and exchanged in a directory that stands in for the PCI bus.
+# Roles: server, agent
 . "$ROOT/e2e/netns.sh"
 trap net_finish EXIT
 NET_OPTIONS=(--disable ingress)

@@ -1,4 +1,5 @@
 # Ingresses are carried by haproxy: hosts, paths, TLS, gRPC and WebSocket; no request is lost by changes or a new katena.
+# Roles: server, agent
 wait_for 60 node_started
 address=$(k get nodes -o 'jsonpath={.items[0].status.addresses[?(@.type=="InternalIP")].address}')
 address=${address%% *}

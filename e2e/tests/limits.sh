@@ -1,5 +1,6 @@
 # An object that would expand beyond a limit fails alone, and says why.
 # shellcheck disable=SC2016 # the dollar signs are for the kubelet and the container
+# Roles: server, agent
 events() { k get events --field-selector "involvedObject.name=$1" -o 'jsonpath={.items[*].message}'; }
 # pod NAME JQ
 pod() {

@@ -1,5 +1,6 @@
 # A local volume on a block device, for files: a blank device gets a file system once, which pods share and find again. One
 # that holds something else is left as it is.
+# Roles: server, agent
 truncate -s 16M blank taken
 mkswap -q taken
 before=$(sha256sum <taken)

@@ -1,5 +1,6 @@
 # A running pod goes to another node with its memory, a drain brings it back with its files, and it leaves with nothing.
 # One short case of each mode: all others are in long/.
+# Roles: server, agent
 . "$ROOT/e2e/moving.sh"
 require_criu
 moving_begin 2

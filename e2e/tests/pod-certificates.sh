@@ -1,4 +1,5 @@
 # Pods on a server and on an agent get a certificate for their own key, and trust bundles that follow the API.
+# Roles: server, agent
 . "$ROOT/e2e/agents.sh"
 . "$ROOT/e2e/pod_signer.sh"
 trap net_finish EXIT

@@ -1,4 +1,5 @@
 # Pods: init containers, environment, volumes, restart with back-off, logs, exec, describe, events.
+# Roles: server, agent
 printf 'a\0b' >nul.txt
 k create configmap conf --from-literal=key=from-config --from-file=nul.txt
 k create secret generic cred --from-literal=pass=hidden

@@ -1,4 +1,5 @@
 # Probes and hooks decide readiness and restarts; resources reach the cgroup; configuration is updated live.
+# Roles: server, agent
 k create configmap live --from-literal=word=old
 cat >p.yaml <<'Y'
 apiVersion: v1

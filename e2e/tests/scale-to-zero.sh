@@ -1,4 +1,5 @@
 # An idle Deployment loses its pods, and 100 connections wake it. The other cases are in long/zero-*.sh.
+# Roles: server, agent
 . "$ROOT/e2e/zero.sh"
 wait_for 60 node_started
 k create deployment web --image=katena.local/nginx:1

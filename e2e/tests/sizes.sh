@@ -1,5 +1,6 @@
 # Local volumes hold no more than their claims say, grow, and go without a remainder: in an image, and on btrfs where the
 # kernel has it.
+# Roles: server, agent
 mkdir image btrfs
 ways=(image)
 truncate -s 256M disk

@@ -1,5 +1,6 @@
 # A snapshot has a volume's data of one moment, outlives its claim, and begins another one.
 # use NAME CLASS SIZE [SOURCE]: a claim, and a pod that has it.
+# Roles: server, agent
 use() {
     k create -f - <<EOF
 apiVersion: v1

@@ -1,4 +1,5 @@
 # Parts of volumes: made when missing, files and directories, links within the volume; and no way out of it.
+# Roles: server, agent
 k create configmap conf --from-literal=one=1 --from-literal=two=2
 cat >pod.yaml <<'Y'
 apiVersion: v1

@@ -12,11 +12,6 @@ RACE_TESTS=(deployment service helm streams volumes heal kept undo trash graphs 
     scale-to-zero locks observations billing reputation links extdns agent compromised revoke committee metered
     ingress-filters ingress-acme gateway pod-certificates device-taints storage-migration)
 
-# The tests of node features, which the suite matrix runs once more with agents as the nodes.
-AGENT_TESTS=(autoscaler csi daemonset debug device-taints devices dra ended flex gateway hardware images imagevolumes ingress job
-    limits local-device move network pod-certificates pods pressure probes resize runtimeclass scale-to-zero service sizes snapshots
-    statefulset staticpods streams subpath top trash volumes long/{moveclaims,movepods,tutorial})
-
 # What "SUITE TEST" has to match. A test may be in several areas; one that is in none is in the area "other".
 declare -A LONG_AREAS=(
     [agents]='agent|uplink'
@@ -60,6 +55,12 @@ e2e_folder() {
     find "$ROOT/e2e/tests/$1" -name '*.sh' -printf "$1/%f\n" | sed 's/\.sh$//' | LC_ALL=C sort
 }
 
+# The tests of node features, which run once more with agents as their nodes.
+e2e_with_agents() {
+    find "$ROOT/e2e/tests" -name '*.sh' -exec grep -qx '# Roles: server, agent' {} \; -printf 'agent/%P\n' |
+        sed 's/\.sh$//' | LC_ALL=C sort
+}
+
 # long_tests SUITE: their names. Those of seeds come from the release build.
 long_tests() {
     case $1 in
@@ -67,7 +68,7 @@ long_tests() {
     fuzz) basename -s .c "$ROOT"/test/fuzz/fuzz_*.c ;;
     races) printf '%s\n' "${SLOW_THREADS[@]}" "${RACE_TESTS[@]}" ;;
     vm) printf '%s\n' bookworm trixie ;;
-    matrix) e2e_folder long && printf 'agent/%s\n' "${AGENT_TESTS[@]}" ;;
+    matrix) e2e_folder long && e2e_with_agents ;;
     soak) e2e_folder soak ;;
     conformance) printf '%s\n' conformance agent/conformance ;;
     esac

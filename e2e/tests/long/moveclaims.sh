@@ -1,4 +1,5 @@
 # A pod moves with a volume that both nodes reach, and with a kept one, which follows it. No count is lost.
+# Roles: server, agent
 . "$ROOT/e2e/moving.sh"
 moving_begin 2
 claim() { # NAME CLASS MODE

@@ -1,4 +1,5 @@
 # What else a pod may have that moves, and who is refused.
+# Roles: server, agent
 . "$ROOT/e2e/moving.sh"
 require_criu
 moving_begin 2

@@ -12,6 +12,7 @@
 #
 # Two comments stand alone, and wait for what the page only describes: "voters COUNT" and "alert REASON STATUS".
 # With the role agent, the blocks are changed as the tutorial's section on agents says.
+# Roles: server, agent
 . "$ROOT/e2e/netns.sh"
 trap 'kill $(jobs -p); net_finish' EXIT
 
@@ -119,9 +120,9 @@ for_agents() {
     grep -qF "\`$token\`" "$ROOT/docs/tutorial.md" || fail "the tutorial has another command for the token"
     block=${block/katena token create/$token}
     block=${block/join:/$'agent: true\nserver:'}
-    block=${block/# on barn, shed and gate/# on barn}
-    block=${block/$'# on shed\nkatena'/$'# on barn\nkatena'}
-    block=${block/$'# on barn\nsystemctl'/$'# on shed\nsystemctl'}
+    block=${block/\# on barn, shed and gate/# on barn}
+    block=${block/\#$' on shed\nkatena'/$'# on barn\nkatena'}
+    block=${block/\#$' on barn\nsystemctl'/$'# on shed\nsystemctl'}
     echo "${block/get node barn/get node shed}"
 }
 

@@ -12,6 +12,7 @@
 static json_t *volume_at(const char *node, const char *path, const char *state)
 {
     json_auto_t *members = jq("{%s}", state);
+    json_object_ensure(members, "on");
     json_t *volume = jq("{'metadata': {'name': 'pv', 'annotations': {'" STORAGE_MADE_BY "': '" STORAGE_KEPT
                         "'}}, 'spec': {'claimRef': {'name': 'data'}}}");
     char *text = json_dumps(members, 0);
