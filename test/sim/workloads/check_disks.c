@@ -124,7 +124,7 @@ static void check_serving_stays(const struct container *c)
             continue;
         if (!other->ended_us || other->ended_us > c->started_us - FAILOVER_US)
             return;
-        replaces |= other->volume && strcmp(other->volume, c->volume) != 0 && other->ended_us > e->fork_us;
+        replaces |= other->volume && strcmp(other->volume, c->volume) != 0 && other->ended_us >= e->fork_us;
     }
     const char *live = live_directory(c->workload);
     if (replaces && live && rows_between(c, e->fork_us, e->heal_us))

@@ -46,6 +46,7 @@ static int usage(const char *program)
             "  --seeds N      how many (1)\n"
             "  --nodes N      2 to 4, instead of what the seed says\n"
             "  --policy NAME  Available, Safe or Strict, instead of what the seed says\n"
+            "  --lost         each fault is the loss of a node\n"
             "  --trace        print what happens; twice: also each write\n"
             "  --repeat       run the first seed twice, and compare the traces\n"
             "  --keep-going   go on after a seed that fails\n"
@@ -79,6 +80,8 @@ static bool parse_option(struct arguments *a, int option)
         return partition_policy_parse(&policy, optarg) && (a->policy = (int)policy) >= 0;
     case 'm':
         return mutation_choose(optarg);
+    case 'x':
+        return world.only_losses = true;
     case 't':
         return ++a->trace;
     case 'r':
@@ -96,17 +99,13 @@ static bool parse_option(struct arguments *a, int option)
 
 static bool parse_arguments(struct arguments *a, int argc, char **argv)
 {
-    static const struct option options[] = {{"seed", required_argument, NULL, 's'},
-                                            {"seeds", required_argument, NULL, 'n'},
-                                            {"nodes", required_argument, NULL, 'o'},
-                                            {"policy", required_argument, NULL, 'p'},
-                                            {"mutate", required_argument, NULL, 'm'},
-                                            {"trace", no_argument, NULL, 't'},
-                                            {"repeat", no_argument, NULL, 'r'},
-                                            {"keep-going", no_argument, NULL, 'k'},
-                                            {"complete", no_argument, NULL, 'c'},
-                                            {"list", no_argument, NULL, 'l'},
-                                            {0}};
+    static const struct option options[] = {
+        {"seed", required_argument, NULL, 's'},   {"seeds", required_argument, NULL, 'n'},
+        {"nodes", required_argument, NULL, 'o'},  {"policy", required_argument, NULL, 'p'},
+        {"mutate", required_argument, NULL, 'm'}, {"lost", no_argument, NULL, 'x'},
+        {"trace", no_argument, NULL, 't'},        {"repeat", no_argument, NULL, 'r'},
+        {"keep-going", no_argument, NULL, 'k'},   {"complete", no_argument, NULL, 'c'},
+        {"list", no_argument, NULL, 'l'},         {0}};
     for (int option; (option = getopt_long(argc, argv, "", options, NULL)) != -1;)
         if (!parse_option(a, option))
             return false;

@@ -81,7 +81,7 @@ static void set_up(void)
 
 static const char *draw_sides(struct episode *e)
 {
-    int64_t kind = draw(0, 9);
+    int64_t kind = world.only_losses ? 2 : draw(0, 9);
     struct sim_node *lone = draw_node();
     if (kind < 2) {
         each_node(node) e->side[node->index] = node->index;

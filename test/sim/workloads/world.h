@@ -133,6 +133,7 @@ struct world {
     struct sim_node nodes[NODES_MAX];
     enum partition_policy policy;
     bool has_witness;
+    bool only_losses; /* --lost */
     int64_t latency_us;
     struct space *spaces[2];
     struct workload *release; /* NULL: none */
