@@ -128,6 +128,31 @@ static void follow_pod(struct uplink *u, struct feed *f, const json_t *before, c
     cache_recheck(u);
 }
 
+static bool is_token_of_own_pod(struct uplink *u, const char *key)
+{
+    const char *name;
+    const json_t *text;
+    json_object_foreach(cache_feed(u, AGENT_OWN_PODS)->texts, name, text)
+    {
+        json_auto_t *pod = cache_parse(text);
+        if (!strncmp(key, kube_uid(pod), strlen(kube_uid(pod))))
+            return true;
+    }
+    return false;
+}
+
+void cache_forget_stray_tokens(struct uplink *u)
+{
+    json_auto_t *tokens = json_copy(cache_feed(u, CACHE_TOKENS)->texts);
+    const char *key;
+    const json_t *text;
+    json_object_foreach(tokens, key, text)
+    {
+        if (!is_token_of_own_pod(u, key))
+            forget_tokens(u, key);
+    }
+}
+
 /* The ingress reads only Secrets that a watch has shown it. */
 static void follow_ingress(struct uplink *u, const json_t *before, const json_t *after)
 {

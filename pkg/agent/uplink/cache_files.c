@@ -122,6 +122,7 @@ int64_t cache_maintain(void *uplink)
     if (u->recheck_us && u->recheck_us <= now_us) {
         u->recheck_us = 0;
         cache_recheck(u);
+        cache_forget_stray_tokens(u);
     }
     int64_t due_us = u->recheck_us ?: WORKER_NEVER;
     for (struct feed *f = u->feeds, *next; f; f = next) {

@@ -107,8 +107,9 @@ static void keep_token(struct uplink *u, const struct client_request *r, const j
     json_auto_t *pod = cache_get(cache_feed(u, AGENT_OWN_PODS), name);
     json_auto_t *kept = json_pack("{s{sb}}", "status", "cached", true);
     json_object_update(json_at(kept, "status"), json_at(response, "status"));
-    if (json_equal(json_at(pod, "metadata", "uid"), json_at(owner, "uid")))
-        cache_put(u, cache_feed(u, CACHE_TOKENS), key, kept);
+    cache_put(u, cache_feed(u, CACHE_TOKENS), key, kept);
+    if (!json_equal(json_at(pod, "metadata", "uid"), json_at(owner, "uid")))
+        cache_recheck_later(u); /* it is migrating here, or has just been deleted */
 }
 
 static int answer_offline(struct uplink *u, const struct client_request *r, const char *id, json_t **out,

@@ -85,6 +85,7 @@ void cache_drop(struct uplink *u, struct feed *feed);
 void cache_subscribe(struct uplink *u, struct feed *feed);
 void cache_recheck(struct uplink *u);
 void cache_recheck_later(struct uplink *u);
+void cache_forget_stray_tokens(struct uplink *u); /* those of pods that are not this node's */
 /* Applies a server's message. */
 void cache_apply(struct uplink *u, const json_t *message);
 /* object NULL removes it. */

@@ -172,8 +172,27 @@ static void test_strict_does_not_count_on_an_agent_to_stop_a_pod(void **state)
     }
 }
 
+static void test_strict_counts_on_an_agent_that_is_to_fence_and_has_confirmed_it(void **state)
+{
+    (void)state;
+    for (int known = 0; known < 4; known++) {
+        json_auto_t *pod = pod_of("StatefulSet"), *node = node_with(EVICTION_UNREACHABLE_TAINT);
+        json_object_set_new(node, "metadata",
+                            jq("{'name':'barn', 'annotations':{'" AGENT_KEY
+                               "':'00'}, 'labels':{'" AGENT_FENCING "':'%s'}}",
+                               known & 1 ? "true" : "false"));
+        json_array_append_new(json_array_ensure(json_at(pod, "status"), "conditions"),
+                              jq("{'type':'" AGENT_FENCES_POD "', 'status':'True', 'message':'%s'}",
+                                 known & 2 ? "barn" : "shed"));
+        struct eviction_view view = view_of(node, PARTITION_STRICT, true);
+        view.now_us = TAINTED + 349 * SECOND;
+        assert_int_equal(eviction_plan(pod, &view).due_us, known == 3 ? TAINTED + 350 * SECOND : INT64_MAX);
+    }
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_strict_does_not_count_on_an_agent_to_stop_a_pod),
+    cmocka_unit_test(test_strict_counts_on_an_agent_that_is_to_fence_and_has_confirmed_it),
     cmocka_unit_test(test_the_table),
     cmocka_unit_test(test_a_node_that_returns_through_others_keeps_its_pods),
     cmocka_unit_test(test_live_and_autonomous_nodes_keep_their_pods),

@@ -84,6 +84,38 @@ static void test_one_liar_of_three_changes_nothing(void **state)
     expect_refusal("0,1, 1,1", "not from a witness");
 }
 
+/* agents: pairs of the member whose name an entry has, and the one whose key it has. Only n0 is a server. */
+static struct registry_validator *begin_with_agents(enum observation_kind kind, const char *agents)
+{
+    json_auto_t *pairs = jq("[%s]", agents);
+    begin(kind, 1);
+    for (size_t i = 0; i < json_array_size(pairs); i += 2) {
+        char key[2 * TX_KEY_SIZE + 1];
+        hex_encode(key, fixture_members[json_integer_value(json_array_get(pairs, i + 1))].key, TX_KEY_SIZE);
+        json_array_append_new(
+            json_array_ensure(json_at(object, "spec"), "agents"),
+            jq("{'name': 'n%lld', 'key': '%s'}", json_integer_value(json_array_get(pairs, i)), key));
+    }
+    return observation_add_agents(&subject);
+}
+
+static void test_listed_agents_have_one_vote_each(void **state)
+{
+    (void)state;
+    struct registry_validator *members = begin_with_agents(OBSERVATION_ORACLE, "1,1, 2,2");
+    expect_median("1,214, 2,215", 214);
+    expect_refusal("2,5", "only 1 of 3");
+    expect_refusal("2,5, 3,5", "not from a witness");
+    free(members);
+    members = begin_with_agents(OBSERVATION_ORACLE, "1,1, 2,3"); /* n2 is another machine by now */
+    expect_refusal("1,5, 2,5", "not from a witness");
+    free(members);
+    members = begin_with_agents(OBSERVATION_ORACLE, "1,1, 2,1, 1,2, 0,3, 4,0");
+    assert_int_equal(subject.member_count, 2);
+    free(members);
+    assert_null(begin_with_agents(OBSERVATION_OBJECTIVE, "1,1"));
+}
+
 static void test_signatures_are_bound(void **state)
 {
     static const char *const edits[] = {"{'slot': 120}",       "{'values': [7]}",   "{'nodes': ['n0', 'n1']}",
@@ -251,6 +283,7 @@ static void test_blocks_are_bound_from_the_level_on(void **state)
 
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_one_liar_of_three_changes_nothing),
+    cmocka_unit_test(test_listed_agents_have_one_vote_each),
     cmocka_unit_test(test_signatures_are_bound),
     cmocka_unit_test(test_the_draw_is_fair_and_avoids_serving_nodes),
     cmocka_unit_test(test_history_is_bounded_and_only_appended_to),
