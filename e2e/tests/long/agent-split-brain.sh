@@ -33,14 +33,14 @@ ask() {
     jq -nc --arg node "$1" --arg service "$2" "{op: \"rpc\", \$node, \$service, question: $3}" |
         python3 "$ROOT/e2e/agent_client.py" "$(net_dir 4)" 10.99.0.1
 }
+update() { as_agent 1 get pv "$pv" -o json | jq "$1" | as_agent 1 replace --validate=false -f -; }
 check_refused() {
     check_contains "$(ask node3 blobs "{shelf: \"snapshots-$pv\"}")" "may not"
     for service in volume-{pack,copy,replicas,baseline,changes,listing,delete}; do
         check_contains "$(ask node3 "$service" "{volume: \"$pv\"}")" "may not"
     done
-    check_fails "not allowed to modify" as_agent 1 annotate pv "$pv" --overwrite 'katena.io/copies={"on": {"node4": {"number": 99}}}'
-    as_agent 1 get pv "$pv" -o json | jq '.spec.nodeAffinity.required.nodeSelectorTerms[0].matchExpressions[0].values = ["node4"]' >taken.json
-    check_fails "not allowed to modify" as_agent 1 replace --validate=false -f taken.json
+    check_fails "not allowed to modify" update '.metadata.annotations["katena.io/copies"] |= (fromjson | .on.node4.number = 99 | tojson)'
+    check_fails "not allowed to modify" update '.spec.nodeAffinity.required.nodeSelectorTerms[0].matchExpressions[0].values = ["node4"]'
     check_fails Forbidden as_agent 1 get claimsnapshot monday
 }
 check_contains "$(ask node1 blobs "{shelf: \"volume-$pv\"}")" "may not"

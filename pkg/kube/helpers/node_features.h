@@ -26,7 +26,7 @@
 #define NEEDS_DRIVERS "VolumeDrivers" /* volumes of CSI and NFS, and raw devices */
 #define NEEDS_DISKS "SCSIVolumes"     /* iscsi and fc */
 #define NEEDS_FLEX "FlexVolumes"
-#define NEEDS_COPIES "VolumeCopies"          /* kept volumes, and snapshots */
+#define NEEDS_COPIES "VolumeCopies"          /* replicated volumes, and snapshots */
 #define NEEDS_OWN_COPIES "AgentVolumeCopies" /* without it, an agent has only the replicas of others */
 /* On a Node that katena runs, of whatever release. */
 #define NEEDS_OWN_NODE "katena.io/api-endpoint"
