@@ -1,4 +1,4 @@
-# An agent in a cluster that 0.8.0 has made: labels from its token, the volume trash, what needs a server, eviction,
+# An agent in a cluster that 0.8.0 has made: labels from its token, the volume trash, what needs another node, eviction,
 # an expired certificate, both kinds of CA rotation, and a removal during a partition.
 . "$ROOT/e2e/agent_access.sh"
 . "$ROOT/hack/lib/release.sh"
@@ -46,11 +46,11 @@ start_pod
 check_equal "$(nk 1 exec till -- cat /data/file)" receipts
 original=$(container)
 
-echo "what needs a server is refused"
+echo "what needs another node is refused"
 check_fails "only copy" at 1 node remove node4
 nk 1 create deployment wiki --image katena.local/busybox:1 -- sleep 9999
 nk 1 wait --for=condition=Ready pod -l app=wiki --timeout=120s
-check_fails "is an agent" at 1 move "$(nk 1 get pods -l app=wiki -o 'jsonpath={.items[0].metadata.name}')"
+check_fails "there is no other node" at 1 move "$(nk 1 get pods -l app=wiki -o 'jsonpath={.items[0].metadata.name}')"
 nk 1 delete deployment wiki
 
 echo "its pod is evicted while it is away, and stays when it returns with an expired certificate"
