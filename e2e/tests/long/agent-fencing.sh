@@ -15,6 +15,7 @@ for i in 2 3; do net_agent_start $i; done
 
 # running APP: the nodes on which it has started and not stopped.
 running() { awk -v app="$1" '$4 == app { n[$6] += ($2 == "start") - ($2 == "stop") } END { for (k in n) if (n[k]) print k }' shared/records | sort | xargs; }
+# shellcheck disable=SC2016 # awk's fields
 check_never_two() { check_no_output awk '$2 == "start" && n[$4]++ { print } $2 == "stop" { n[$4]-- }' shared/records; }
 confirmed() { nk 1 get pod "$1-0" -o 'jsonpath={.status.conditions[?(@.type=="katena.io/FencedWhenUnreachable")].message}'; }
 start() {
