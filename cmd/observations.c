@@ -135,6 +135,7 @@ static int audit_latest(const struct arguments *a, const json_t *object, const j
     struct observation_subject subject = {a->is_oracle ? OBSERVATION_ORACLE : OBSERVATION_OBJECTIVE, object,
                                           chain_id, members ? acting : NULL, count};
     mem_auto struct registry_validator *witnesses = observation_add_agents(&subject);
+    (void)witnesses; /* the subject borrows it */
     return observation_audit_latest(&subject, err);
 }
 

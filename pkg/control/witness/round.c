@@ -333,6 +333,7 @@ static int run_pass(struct pass *pass, int64_t *due_us, struct err *err)
                                                  members, count};
     pass->server_count = count;
     mem_auto struct registry_validator *witnesses = observation_add_agents(&pass->subject);
+    (void)witnesses; /* the subject borrows it */
     pass->now_us = ledger_clock_us(ledger);
     struct partition_view view;
     client_partition(pass->w->o.reader, pass->observed->namespace, &view);

@@ -49,5 +49,6 @@ int validator_check_observations(struct validator *v, const struct tx_output *ou
                                           v->chain->registry_count};
     mem_auto struct registry_validator *witnesses =
         level >= OBSERVATION_AGENTS_LEVEL ? observation_add_agents(&subject) : NULL;
+    (void)witnesses; /* the subject borrows it */
     return observation_check_update(&subject, next, seed.seed, state_view_time_us(v->view), err);
 }
