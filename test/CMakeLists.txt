@@ -66,7 +66,8 @@ list(FILTER threaded INCLUDE REGEX
   "^(unit_(ledger|rebalance|blob|blockstore|server|context|https|controller|client|helpers|quarantine|reconcile|stream|peer|mux|node|kubelet|volume|replication|backup|proxy|dns|leader_election|scheduler|alert)_|unit_base_(deadline|thread|keyed)|unit_cri_grpc|integration_(retention|trash|webhooks|switch_))")
 set_property(TEST ${threaded} APPEND PROPERTY LABELS threads)
 add_custom_target(threads_tests DEPENDS ${threaded})
-list(FILTER threaded INCLUDE REGEX "^unit_(mux|kubelet|volume|replication|backup|proxy|dns|leader_election|scheduler|alert)_")
+list(FILTER threaded INCLUDE REGEX
+  "^(unit_(mux|kubelet|volume|replication|backup|proxy|dns|leader_election|scheduler|alert)_|integration_(retention|trash))")
 set_property(TEST ${threaded} APPEND PROPERTY ENVIRONMENT_MODIFICATION
   TSAN_OPTIONS=path_list_append:suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan-jansson.supp)
 
