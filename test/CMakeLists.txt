@@ -63,11 +63,11 @@ target_link_options(integration_trash PRIVATE -Wl,--wrap=fsync) # for its crashe
 # What the thread sanitizer looks at.
 get_property(threaded DIRECTORY PROPERTY TESTS)
 list(FILTER threaded INCLUDE REGEX
-  "^(unit_(ledger|rebalance|blob|blockstore|server|context|https|controller|client|helpers|quarantine|reconcile|stream|peer|mux|node|kubelet|volume|replication|backup|proxy|dns|leader_election|scheduler|alert)_|unit_base_(deadline|thread|keyed)|unit_cri_grpc|integration_(retention|trash|webhooks|switch_))")
+  "^(unit_(ledger|rebalance|blob|blockstore|server|context|https|controller|client|helpers|quarantine|reconcile|stream|peer|mux|ipc_client|node|kubelet|volume|replication|backup|proxy|dns|leader_election|scheduler|alert)_|unit_base_(deadline|thread|keyed)|unit_cri_grpc|integration_(retention|trash|webhooks|switch_))")
 set_property(TEST ${threaded} APPEND PROPERTY LABELS threads)
 add_custom_target(threads_tests DEPENDS ${threaded})
 list(FILTER threaded INCLUDE REGEX
-  "^(unit_(mux|kubelet|volume|replication|backup|proxy|dns|leader_election|scheduler|alert)_|integration_(retention|trash))")
+  "^(unit_(mux|ipc_client|kubelet|volume|replication|backup|proxy|dns|leader_election|scheduler|alert)_|integration_(retention|trash|webhooks))")
 set_property(TEST ${threaded} APPEND PROPERTY ENVIRONMENT_MODIFICATION
   TSAN_OPTIONS=path_list_append:suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan-jansson.supp)
 
