@@ -60,20 +60,30 @@ static int64_t charge(struct bandwidth_account *account, enum bandwidth_directio
     return *busy_until_us - now_us;
 }
 
-void bandwidth_spend(struct bandwidth_flow *flow, size_t len)
+void bandwidth_charge_by(struct peer_rpc *n, bandwidth_charge_fn fn)
+{
+    n->charge = fn;
+}
+
+int64_t bandwidth_charge(struct bandwidth_flow *flow, size_t len)
 {
     struct peer_rpc *n = flow->n;
-    if (!n)
-        return;
+    if (n->charge)
+        return n->charge(n->limits_arg, flow, len);
     refresh_limits(flow);
     pthread_mutex_lock(&n->lock);
     int64_t own_us = charge(&n->own_account, flow->direction, len, flow->limits.own);
     int64_t peer_us =
         flow->peer ? charge(account_of(n, flow->peer), flow->direction, len, flow->limits.peer) : 0;
     pthread_mutex_unlock(&n->lock);
-    int ms = (int)(MAX(own_us, peer_us) / 1000);
+    return MAX(own_us, peer_us);
+}
+
+void bandwidth_spend(struct bandwidth_flow *flow, size_t len)
+{
+    int ms = flow->n ? (int)(bandwidth_charge(flow, len) / 1000) : 0;
     if (ms > 0)
-        peer_rpc__wait(n, -1, 0, ms, NULL);
+        peer_rpc__wait(flow->n, -1, 0, ms, NULL);
 }
 
 void bandwidth_metrics(struct peer_rpc *n, struct buf *out)

@@ -41,6 +41,12 @@ size_t bandwidth_piece(struct bandwidth_flow *flow, size_t len);
 /* Counts bytes, and waits for as long as the limits require, or until peer_rpc_interrupt. */
 void bandwidth_spend(struct bandwidth_flow *flow, size_t len);
 
+/* The first half of that: returns how long to wait. */
+int64_t bandwidth_charge(struct bandwidth_flow *flow, size_t len);
+/* Has another process of the node keep the accounts. fn gets the argument of bandwidth_limit_by. */
+typedef int64_t (*bandwidth_charge_fn)(void *arg, const struct bandwidth_flow *flow, size_t len);
+void bandwidth_charge_by(struct peer_rpc *n, bandwidth_charge_fn fn);
+
 void bandwidth_metrics(struct peer_rpc *n, struct buf *out);
 
 #endif

@@ -109,6 +109,14 @@ void peer_rpc_withdraw(struct peer_rpc *n, const char *service)
     free(found);
 }
 
+void peer_rpc_fall_back(struct peer_rpc *n, peer_rpc_dial_fn answer, void *arg)
+{
+    pthread_mutex_lock(&n->lock);
+    n->fallback = answer;
+    n->fallback_arg = arg;
+    pthread_mutex_unlock(&n->lock);
+}
+
 /* ---- an answer ---- */
 
 /* Nothing may follow on half a frame. */
@@ -191,7 +199,10 @@ int peer_rpc_answer(struct peer_rpc *n, const char *service, const json_t *quest
     bool room = found && found->answers < (json_bool_at(question, FOR_AGENT) ? ANSWERS_MAX / 2 : ANSWERS_MAX);
     if (room)
         found->answers++;
+    peer_rpc_dial_fn fallback = found ? NULL : n->fallback;
     pthread_mutex_unlock(&n->lock);
+    if (fallback)
+        return fallback(n->fallback_arg, n->own_name, service, question, fd, err);
     if (!found)
         return err_set(err, ERR_METHOD, "node %s does not offer \"%s\"", n->own_name, service);
     if (!room)

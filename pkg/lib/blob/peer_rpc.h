@@ -37,6 +37,13 @@ int peer_rpc_linger(struct sink answer, int ms, struct err *err);
 /* The same without a word, for one who asked and does not read: whether it is still there after so long. */
 bool peer_rpc_stays(struct sink answer, int ms);
 
+/* Questions for a service that is not offered here go to another process of this node. The argument lives as
+ * long as n. */
+void peer_rpc_fall_back(struct peer_rpc *n, peer_rpc_dial_fn answer, void *arg);
+/* For that process: begins an answer of any node, which it reads itself. *fd is the caller's. */
+int peer_rpc_dial(struct peer_rpc *n, const char *node, const char *service, const json_t *question, int *fd,
+                  struct err *err);
+
 /* For the API: begins an answer, without waiting. *fd is the caller's. */
 int peer_rpc_answer(struct peer_rpc *n, const char *service, const json_t *question, int *fd,
                     struct err *err);

@@ -23,14 +23,20 @@ struct peer_rpc_call {
     struct bandwidth_flow flow;
 };
 
+int peer_rpc_dial(struct peer_rpc *n, const char *node, const char *service, const json_t *question, int *fd,
+                  struct err *err)
+{
+    if (n->interrupted)
+        return err_set(err, ERR_UNAVAILABLE, "node %s is stopping", n->own_name);
+    return !strcmp(node, n->own_name) ? peer_rpc_answer(n, service, question, fd, err)
+                                      : n->dial(n->dial_arg, node, service, question, fd, err);
+}
+
 int peer_rpc_ask(struct peer_rpc *n, const char *node, const char *service, const json_t *question,
                  int patience_s, struct peer_rpc_call **out, struct err *err)
 {
     struct peer_rpc_call call = {.n = n, .patience_ms = patience_s * 1000};
-    if (n->interrupted)
-        return err_set(err, ERR_UNAVAILABLE, "node %s is stopping", n->own_name);
-    int rc = !strcmp(node, n->own_name) ? peer_rpc_answer(n, service, question, &call.fd, err)
-                                        : n->dial(n->dial_arg, node, service, question, &call.fd, err);
+    int rc = peer_rpc_dial(n, node, service, question, &call.fd, err);
     if (!rc)
         *out = mem_dup(&call, sizeof(call));
     return rc;

@@ -29,7 +29,10 @@ struct peer_rpc {
     pthread_cond_t answered;
     struct peer_rpc_service *services;               /* under lock */
     struct bandwidth_account own_account, *accounts; /* under lock */
+    peer_rpc_dial_fn fallback;                       /* under lock, with its argument */
+    void *fallback_arg;
     bandwidth_limits_fn limits;
+    bandwidth_charge_fn charge;
     void *limits_arg;
 };
 

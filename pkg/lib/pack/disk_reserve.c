@@ -5,9 +5,20 @@
 #include "pack/disk_reclaim.h"
 
 #include <pthread.h>
+#include <sys/mman.h>
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static _Atomic uint64_t reserved; /* changed under lock */
+static _Atomic uint64_t own, *reserved = &own; /* changed under lock */
+
+void disk_reserve_share(void)
+{
+    void *shared = reserved != &own
+                       ? (void *)reserved
+                       : mmap(NULL, sizeof(own), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (shared != MAP_FAILED)
+        reserved = shared;
+    *reserved = 0;
+}
 
 struct need {
     uint64_t bytes;
@@ -31,7 +42,7 @@ uint64_t disk_reserve_lacking_urgently(const char *path, uint64_t bytes, unsigne
 
 uint64_t disk_reserve_lacking(const char *path, uint64_t bytes)
 {
-    return disk_reserve_lacking_urgently(path, bytes + reserved, DISK_RESERVE_SPARE_PERCENT);
+    return disk_reserve_lacking_urgently(path, bytes + *reserved, DISK_RESERVE_SPARE_PERCENT);
 }
 
 uint64_t disk_reserve_available(const char *path)
@@ -60,7 +71,7 @@ uint64_t disk_reserve_take(struct disk_reserve *room, const char *path, uint64_t
     uint64_t lacking = bytes ? disk_reserve_lacking(path, bytes) : 0;
     if (!lacking) {
         room->bytes += bytes;
-        reserved += bytes;
+        *reserved += bytes;
     }
     pthread_mutex_unlock(&lock);
     return lacking;
@@ -71,6 +82,6 @@ void disk_reserve_give_back(struct disk_reserve *room, uint64_t bytes)
     pthread_mutex_lock(&lock);
     bytes = bytes < room->bytes ? bytes : room->bytes;
     room->bytes -= bytes;
-    reserved -= bytes;
+    *reserved -= bytes;
     pthread_mutex_unlock(&lock);
 }

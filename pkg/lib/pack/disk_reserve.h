@@ -1,7 +1,7 @@
 /*
  * Reserves free disk space for copies, on the disk of the data directory. The chain and the pods are on the
  * same disk, and have priority. A writer that cannot abort halfway reserves what it will write, and that
- * counts as used for all others in this process.
+ * counts as used for all others in this node.
  *
  * Any thread. A disk that cannot be measured counts as having enough space. Space counts as lacking only if
  * deleting expendable data cannot provide it (disk_reclaim.h).
@@ -23,6 +23,10 @@ uint64_t disk_reserve_available(const char *path);
 
 /* For a writer that goes on in any case: deletes expendable data while less than the spare is free. */
 void disk_reserve_reclaim(const char *path);
+
+/* From now on, the processes that this one forks count each other's reservations. All that has been reserved
+ * is forgotten. Before there are threads. */
+void disk_reserve_share(void);
 
 /* A reservation. Begins as zeros, and has to be given back. */
 struct disk_reserve {
