@@ -10,7 +10,11 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <stdbool.h>
 #include <unistd.h>
+
+#define LOCK_TRIES 100
+#define LOCK_RETRY_US 10000
 
 #define BESIDE_MAX 10000
 
@@ -63,13 +67,22 @@ int dir_exchange(const char *a, const char *b, struct err *err)
     return err_set_errno(err, "cannot exchange %s and %s", a, b);
 }
 
+/* The writer of a node that was killed may still be exiting when the next node starts. */
+static bool await_lock(int fd)
+{
+    for (int tries = 1; flock(fd, LOCK_EX | LOCK_NB) < 0; tries++)
+        if (errno != EWOULDBLOCK || tries == LOCK_TRIES || usleep(LOCK_RETRY_US))
+            return false;
+    return true;
+}
+
 int dir_lock(int dir_fd, const char *path, int *lock_fd, struct err *err)
 {
     *lock_fd = openat(dir_fd, "lock", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (*lock_fd < 0)
         return err_set_errno(err, "cannot open %s/lock", path);
     char pid[24] = "";
-    if (flock(*lock_fd, LOCK_EX | LOCK_NB) < 0) {
+    if (!await_lock(*lock_fd)) {
         if (errno != EWOULDBLOCK)
             return err_set_errno(err, "cannot lock %s", path);
         ssize_t n = pread(*lock_fd, pid, sizeof(pid) - 1, 0);
