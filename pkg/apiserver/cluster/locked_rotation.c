@@ -58,7 +58,7 @@ static int reencrypt_state(struct api_server *server, const struct state_object 
     struct lock lock;
     if (!lock_decode(&lock, old->lock, old->lock_len))
         return ERR_NOT_FOUND;
-    int rc = locked_decrypt(server, old, salt, &text, err);
+    int rc = locked_decrypt(server->seal_keys, old, salt, &text, err);
     if (rc)
         return rc;
     struct lock_authorization authorization = {.action = LOCK_REENCRYPT, .policy = lock.policy};

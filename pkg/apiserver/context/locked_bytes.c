@@ -48,14 +48,14 @@ bool locked_encrypt(struct api_server *server, const struct resource_key *key, c
     return true;
 }
 
-int locked_decrypt(struct api_server *server, const struct state_object *state, uint8_t salt[LOCK_SALT_SIZE],
-                   struct buf *out, struct err *err)
+int locked_decrypt(const struct encryption_keys *keys, const struct state_object *state,
+                   uint8_t salt[LOCK_SALT_SIZE], struct buf *out, struct err *err)
 {
     buf_auto struct buf text = BUF_INIT;
     struct lock lock;
     lock_decode(&lock, state->lock, state->lock_len);
-    for (size_t i = encryption_keys_count(server->seal_keys); i-- > 0;) {
-        const uint8_t *secret = encryption_keys_at(server->seal_keys, i);
+    for (size_t i = encryption_keys_count(keys); i-- > 0;) {
+        const uint8_t *secret = encryption_keys_at(keys, i);
         if (!object_decrypt(state, secret, &text))
             continue;
         json_auto_t *object = lock_parse(text.data, text.len, state->rv_offset);

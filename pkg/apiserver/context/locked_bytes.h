@@ -7,6 +7,7 @@
 #ifndef KATENA_CONTEXT_LOCKED_BYTES_H
 #define KATENA_CONTEXT_LOCKED_BYTES_H
 
+#include "context/encryption_keys.h"
 #include "context/shared.h"
 #include "lock/content.h"
 
@@ -16,7 +17,7 @@ bool locked_encrypt(struct api_server *server, const struct resource_key *key, c
                     uint32_t rv_offset, struct lock *lock, uint8_t salt[LOCK_SALT_SIZE], struct buf *out);
 
 /* Appends the text. ERR_CORRUPT: no key decrypts it, or it is not the content that was signed. */
-int locked_decrypt(struct api_server *server, const struct state_object *state, uint8_t salt[LOCK_SALT_SIZE],
-                   struct buf *out, struct err *err);
+int locked_decrypt(const struct encryption_keys *keys, const struct state_object *state,
+                   uint8_t salt[LOCK_SALT_SIZE], struct buf *out, struct err *err);
 
 #endif

@@ -286,16 +286,16 @@ bool object_decrypt(const struct state_object *state, const uint8_t key[PKI_SEAL
     return true;
 }
 
-static int unseal(struct api_server *server, const struct state_object *state, struct buf *out,
+static int unseal(const struct encryption_keys *keys, const struct state_object *state, struct buf *out,
                   struct err *err)
 {
     uint8_t salt[LOCK_SALT_SIZE];
     if (lock_has_keys(state->lock, state->lock_len))
-        return locked_decrypt(server, state, salt, out, err);
+        return locked_decrypt(keys, state, salt, out, err);
     if (state->content_len < SEAL_NONCE + SEAL_TAG)
         return err_set(err, ERR_CORRUPT, "encrypted object %s is too short", state->key.name);
-    for (size_t i = encryption_keys_count(server->seal_keys); i-- > 0;)
-        if (object_decrypt(state, encryption_keys_at(server->seal_keys, i), out))
+    for (size_t i = encryption_keys_count(keys); i-- > 0;)
+        if (object_decrypt(state, encryption_keys_at(keys, i), out))
             return 0;
     return err_set(err, ERR_CORRUPT, "encrypted object %s cannot be decrypted with this node's key",
                    state->key.name);
@@ -305,14 +305,12 @@ static int unseal(struct api_server *server, const struct state_object *state, s
 
 #define UNREADABLE "katena.io/unreadable"
 
-static int open_text(struct api_server *server, const struct state_object *state, struct buf *out,
+static int open_text(const struct encryption_keys *keys, const struct state_object *state, struct buf *out,
                      struct err *err)
 {
     size_t start = out->len;
     if (state->encoding == TX_CONTENT_SEALED) {
-        int rc = unseal(server, state, out, err);
-        if (rc && cluster_keys_learn(server))
-            rc = unseal(server, state, out, err);
+        int rc = unseal(keys, state, out, err);
         if (rc)
             return rc;
     } else {
@@ -363,7 +361,9 @@ static bool is_sound(const struct state_object *state, const char *text, size_t 
 int object_open(struct api_server *server, const struct state_object *state, struct buf *out, struct err *err)
 {
     size_t start = out->len;
-    int rc = open_text(server, state, out, err);
+    int rc = open_text(server->seal_keys, state, out, err);
+    if (rc && cluster_keys_learn(server))
+        rc = open_text(server->seal_keys, state, out, err);
     const char *text = buf_str(out) + start;
     size_t len = out->len - start;
     struct err why;
@@ -425,6 +425,13 @@ json_t *object_parse(struct api_server *server, const struct state_object *state
     if (object_open(server, state, &text, err))
         return NULL;
     return json_parse_stored(buf_str(&text), text.len, err);
+}
+
+json_t *object_parse_with_keys(const struct encryption_keys *keys, const struct state_object *state,
+                               struct err *err)
+{
+    buf_auto struct buf text = BUF_INIT;
+    return open_text(keys, state, &text, err) ? NULL : json_parse_stored(buf_str(&text), text.len, err);
 }
 
 json_t *object_parse_shown(struct api_server *server, const struct state_object *state)

@@ -22,6 +22,10 @@ int object_open(struct api_server *server, const struct state_object *state, str
                 struct err *err);
 /* The same, parsed; NULL with err. */
 json_t *object_parse(struct api_server *server, const struct state_object *state, struct err *err);
+/* The same without a server. */
+struct encryption_keys;
+json_t *object_parse_with_keys(const struct encryption_keys *keys, const struct state_object *state,
+                               struct err *err);
 /* A content with this hash is made by object_write: who opens it next need not look through it. */
 void object_note_sound(const uint8_t *content_hash);
 /* Opening for lists, watches and deletions, which one object must not stop: for one that cannot be read

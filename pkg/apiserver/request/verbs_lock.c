@@ -291,7 +291,7 @@ int lock_show(struct api_call *call)
     if (rc)
         return rc == ERR_NOT_FOUND ? call_not_found(call, call->kind, call->request->name) : rc;
     if (state.encoding == TX_CONTENT_SEALED && lock_has_keys(state.lock, state.lock_len))
-        locked_decrypt(call->server, &state, salt, &text, NULL);
+        locked_decrypt(call->server->seal_keys, &state, salt, &text, NULL);
     return respond(call, object_parse(call->server, &state, NULL), state.lock, state.lock_len, salt,
                    lock_origin_of(&state).time_us);
 }
