@@ -71,6 +71,7 @@ const struct command commands[] = {
     {cmd_leader_guard, .internal_name = "leader-guard"},
     {cmd_fencing_watchdog, .internal_name = "fencing-watchdog"},
     {cmd_dns_server, .internal_name = "dns-server"},
+    {cmd_stored_objects, .internal_name = "stored-objects"},
     {cmd_mdns_reply, .internal_name = "mdns-reply"},
     {cmd_backup_folder, .internal_name = "backup-folder"},
     {cmd_takes_port, .internal_name = "takes-port"},

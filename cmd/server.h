@@ -31,6 +31,19 @@ json_t *server_settings_complete(json_t *given, json_t *mistakes);
 /* What becomes of the next program when the settings are others now. */
 enum server_next server_settings_allow(enum server_next next, const json_t *before, const json_t *now);
 
+/* How the run of a node has ended. */
+struct server_result {
+    int status;   /* of the process */
+    bool ran;     /* a start has succeeded */
+    bool replace; /* another program is to follow, with the sockets of the options */
+};
+struct server_arguments;
+typedef struct server_result server_run_fn(struct server_arguments *arguments);
+/* server_supervisor.c. Calls run_node in a process of its own, beside the kubelet's, until it ends in order.
+ * The caller has no threads, and has blocked the signals, which are passed on. */
+struct server_result server_supervise(struct server_arguments *arguments, const sigset_t *signals,
+                                      server_run_fn *run_node);
+
 /* server.c. Reads the options as a node would, and has them used. Returns the exit status. */
 int server_with_options(int argc, char **argv, int (*use)(const struct node_options *options));
 

@@ -24,7 +24,7 @@ portable_pods() {
 }
 
 portable_node_pid() {
-    vm 'grep -las "^/opt/[k]atena/bin/katena.server" /proc/[0-9]*/cmdline | cut -d/ -f3 | grep .'
+    vm 'grep -las "^/opt/[k]atena/bin/katena.server" /proc/[0-9]*/cmdline | sed s/cmdline/comm/ | xargs -r grep -lx katena | cut -d/ -f3 | grep .'
 }
 
 # portable_upgrade LOG-COMMAND...: a new archive is reloaded, new arguments restart the service, and neither touches the pod.

@@ -26,7 +26,7 @@ fill() {
         {terminationGracePeriodSeconds, securityContext, containers: [.containers[0] | {name: "c",
             image: "katena.local/busybox:1", command, securityContext}]})}}}' "$ROOT/e2e/fill.json" | k create -f -
     k rollout status deployment backend --timeout 120s
-    KUBECTL=$KUBECTL NS=$NS NODE_PID=$(node_pid) DATA_DIR=$DATA_DIR python3 "$ROOT/e2e/fill.py" "$SEED" "$1" "$2" || {
+    KUBECTL=$KUBECTL NS=$NS NODE_PID=$(control_of "$(node_pid)") DATA_DIR=$DATA_DIR python3 "$ROOT/e2e/fill.py" "$SEED" "$1" "$2" || {
         start_afresh
         return 1
     }

@@ -73,6 +73,36 @@ pid_running() {
     ! grep -qs '^State:.Z' "/proc/$1/status" || [ "$(ls "/proc/$1/task" 2>/dev/null | wc -l)" -gt 1 ]
 }
 
+# processes_of PID: those of the node with that first process. A server with pods has three.
+processes_of() {
+    echo "$1"
+    ps -o pid=,comm= --ppid "$1" | awk '$2 ~ /^katena-(control|kubelet)$/ { print $1 }'
+}
+
+# control_of PID: the one of them that has the API.
+control_of() {
+    pgrep -P "$1" -x katena-control || echo "$1"
+}
+
+# signal_all SIGNAL PID: to each of them, as when the machine is paused.
+signal_all() {
+    processes_of "$2" | xargs kill "-$1"
+}
+
+# end_processes SIGNAL PID: signals the first, and waits for all of them.
+end_processes() {
+    local all pid tries=0
+    [ -n "$2" ] || return 0
+    all=$(processes_of "$2")
+    kill "-$1" "$2" 2>/dev/null || return 0
+    for pid in $all; do
+        while pid_running "$pid"; do
+            [ $((++tries)) -le 200 ] || return 1
+            sleep 0.05
+        done
+    done
+}
+
 node_running() {
     local pid
     pid=$(node_pid) && pid_running "$pid"
@@ -129,10 +159,7 @@ node_started() {
 
 # node_end SIGNAL: ends the node with a signal and waits for it.
 node_end() {
-    kill "-$1" "$(node_pid)" 2>/dev/null
-    local _
-    for _ in $(seq 200); do node_running || return 0; sleep 0.05; done
-    return 1
+    end_processes "$1" "$(node_pid)"
 }
 
 node_finish() {
@@ -209,10 +236,7 @@ member_join() {
 }
 
 member_end() {
-    local _
-    kill "-$2" "$(member_pid "$1")" 2>/dev/null
-    for _ in $(seq 200); do member_running "$1" || return 0; sleep 0.05; done
-    fail "member $1 does not end"
+    end_processes "$2" "$(member_pid "$1")" || fail "member $1 does not end"
 }
 
 member_wipe() {
@@ -346,7 +370,7 @@ got: $output"
 
 # thread_names PID
 thread_names() {
-    ps -L -o comm= -p "$1"
+    ps -L -o comm= -p "$(processes_of "$1" | paste -sd,)"
 }
 
 # check_fails EXPECTED_TEXT COMMAND...: the command fails, and says so.

@@ -38,9 +38,9 @@ linear_fault_one_way() {
 
 linear_fault_pause() {
     local i
-    for i in "${LINEAR_VICTIMS[@]}"; do kill -STOP "$(net_pid "$i")"; done
+    for i in "${LINEAR_VICTIMS[@]}"; do signal_all STOP "$(net_pid "$i")"; done
     linear_outage "$1"
-    for i in "${LINEAR_VICTIMS[@]}"; do kill -CONT "$(net_pid "$i")"; done
+    for i in "${LINEAR_VICTIMS[@]}"; do signal_all CONT "$(net_pid "$i")"; done
 }
 
 linear_fault_crash() {

@@ -265,14 +265,7 @@ net_heal() {
 
 # net_end I SIGNAL: ends a node and waits for it.
 net_end() {
-    local pid _
-    pid=$(net_pid "$1") || return 0
-    kill "-$2" "$pid" 2>/dev/null || return 0
-    for _ in $(seq 200); do
-        net_alive "$1" || return 0
-        sleep 0.05
-    done
-    fail "node $1 does not end"
+    end_processes "$2" "$(net_pid "$1")" || fail "node $1 does not end"
 }
 
 net_finish() {

@@ -119,4 +119,4 @@ katena_component(ops/autoupgrade DEPS blob reconcile)
 katena_component(ops/envtest DEPS server features controller scheduler LIBS PkgConfig::MICROHTTPD)
 
 # The node, which starts and connects all other components
-katena_component(node DEPS server features alert replication autoupgrade import leader_election witness rebalance sleep reputation backup peer scheduler controller dns extdns hardware kubelet migration uplink proxy vip ingress manifest helm https)
+katena_component(node DEPS server features alert replication autoupgrade import leader_election witness rebalance sleep reputation backup peer scheduler controller dns extdns hardware kubelet migration uplink ipc_client proxy vip ingress manifest helm https)

@@ -97,17 +97,9 @@ static struct ending await_end(struct node *node, const struct server_arguments 
     }
 }
 
-/* The cluster runs its pods elsewhere. Those of an earlier start may still be running. */
-static int stop_workloads(const struct node_options *options)
-{
-    struct err err;
-    if (node_stop_workloads(options, &err))
-        report(&err);
-    return REMOVED_STATUS;
-}
-
 /* Runs a node to its end. */
-static int run_once(struct server_arguments *arguments, const sigset_t *signals, struct ending *end)
+static int run_once(struct server_arguments *arguments, const sigset_t *signals, struct ending *end,
+                    bool *ran)
 {
     struct node_options *options = &arguments->node;
     struct err err;
@@ -122,8 +114,9 @@ static int run_once(struct server_arguments *arguments, const sigset_t *signals,
             return 0;
         }
         report(&err);
-        return err.code == ERR_GONE ? stop_workloads(options) : 1;
+        return err.code == ERR_GONE ? REMOVED_STATUS : 1;
     }
+    *ran = true;
     if (options->agent) {
         log_info("agent", "ready");
     } else {
@@ -137,30 +130,46 @@ static int run_once(struct server_arguments *arguments, const sigset_t *signals,
         node_shut_down(node);
     else
         node_stop(node);
-    return end->outcome == NODE_REMOVED ? stop_workloads(options) : 0;
+    return end->outcome == NODE_REMOVED ? REMOVED_STATUS : 0;
 }
 
 /* A node that has to fetch its chain anew, or to renew its certificates, is stopped and started; its pods do
  * not notice. */
+static struct server_result run_node(struct server_arguments *arguments)
+{
+    struct server_result result = {0};
+    sigset_t signals;
+    struct ending end;
+    block_signals(&signals);
+    watchdog_start(WATCHDOG_INTERVAL_US);
+    quarantine_open(arguments->node.data_dir);
+    do
+        result.status = run_once(arguments, &signals, &end, &result.ran);
+    while (end.outcome == NODE_AGAIN);
+    quarantine_close();
+    watchdog_stop();
+    result.replace = end.next;
+    return result;
+}
+
 static int run_until_signal(struct server_arguments *arguments)
 {
     struct node_options *options = &arguments->node;
     sigset_t signals;
-    struct ending end;
+    struct err err;
     block_signals(&signals);
     options->ended = on_ended;
     options->dns_process = true;
     server_inherit(options);
-    int status;
-    watchdog_start(WATCHDOG_INTERVAL_US);
-    quarantine_open(options->data_dir);
-    do
-        status = run_once(arguments, &signals, &end);
-    while (end.outcome == NODE_AGAIN);
-    quarantine_close();
-    watchdog_stop();
-    bool goes_back = status && server_on_trial(options->data_dir);
-    return end.next || goes_back ? server_replace(arguments->argc, arguments->argv, options) : status;
+    struct server_result result = options->agent || options->control_plane_only
+                                      ? run_node(arguments)
+                                      : server_supervise(arguments, &signals, run_node);
+    /* The cluster runs its pods elsewhere. Those of an earlier start may still be running. */
+    if (result.status == REMOVED_STATUS && node_stop_workloads(options, &err))
+        report(&err);
+    bool goes_back = result.status && server_on_trial(options->data_dir);
+    return result.replace || goes_back ? server_replace(arguments->argc, arguments->argv, options)
+                                       : result.status;
 }
 
 /* k3s may still run on this host, so its file is not taken without being asked for. */

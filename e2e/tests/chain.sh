@@ -90,5 +90,5 @@ for _ in 1 2 3 4 5 6; do
     curl -ks --max-time 0.01 -H "Authorization: Bearer $token" "$server$path/verify" >/dev/null || true
     timeout 0.05 "$KATENA" chain verify >/dev/null || true
 done
-no_children() { ! pgrep -P "$(node_pid)" -f -- '--served' >/dev/null; }
+no_children() { ! pgrep -P "$(control_of "$(node_pid)")" -f -- '--served' >/dev/null; }
 wait_for 10 no_children

@@ -112,19 +112,19 @@ all_names
 net_heal
 
 # The server is a confined process, which is started again, and which serves on while its node hangs or is dead.
-server=$(pgrep -P "$(net_pid 2)" -x katena-dns)
+server=$(pgrep -P "$(control_of "$(net_pid 2)")" -x katena-dns)
 check_equal "$(awk '/^(Uid|CapEff|NoNewPrivs|Seccomp):/ { print $2 }' "/proc/$server/status" | xargs)" "65534 0000000000000000 1 2"
 check_no_output tr -d '\0' <"/proc/$server/environ"
 kill -KILL "$server"
 wait_for 20 eval "! pid_running $server"
-wait_for 20 pgrep -P "$(net_pid 2)" -x katena-dns
+wait_for 20 pgrep -P "$(control_of "$(net_pid 2)")" -x katena-dns
 all_names
-server=$(pgrep -P "$(net_pid 2)" -x katena-dns)
+server=$(pgrep -P "$(control_of "$(net_pid 2)")" -x katena-dns)
 client=$(nk 2 exec client -- readlink /proc/self/ns/net)
 client=$(for pid in $(pgrep -fx 'sleep 600'); do [ "$(readlink "/proc/$pid/ns/net")" != "$client" ] || echo "$pid"; done)
 lookup() { nsenter -t "$client" -n -m -r nslookup -type=a "$1" 10.153.0.10; }
 for signal in STOP KILL; do
-    kill "-$signal" "$(net_pid 2)"
+    signal_all "$signal" "$(net_pid 2)"
     check_contains "$(lookup web.default.svc.cluster.local)" 10.153.0.20
     check_contains "$(lookup www.example.com)" 192.0.2.7
 done

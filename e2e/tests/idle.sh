@@ -7,7 +7,7 @@ for i in 2 3; do member_join $i 1; done
 mk 3 create configmap before >/dev/null
 written() {
     local pid
-    for pid in "$(node_pid)" "$(member_pid 1)" "$(member_pid 2)" "$(member_pid 3)"; do
+    for pid in $(processes_of "$(node_pid)") "$(member_pid 1)" "$(member_pid 2)" "$(member_pid 3)"; do
         awk '/^write_bytes/ {print $2}' "/proc/$pid/io"
     done
 }
@@ -18,4 +18,4 @@ quiet() {
     [ "$(written)" = "$before" ]
 }
 wait_for 120 quiet
-check_equal "$(written | grep -c .)" 4
+check_equal "$(written | grep -c .)" 6

@@ -6,7 +6,7 @@
 cut_power() {
     local process program own
     own=$(readlink /proc/self/ns/mnt)
-    kill -KILL "$(node_pid)"
+    signal_all KILL "$(node_pid)"
     for process in /proc/[0-9]*; do
         program=$(readlink "$process/exe" || true)
         case $program in

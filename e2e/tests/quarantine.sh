@@ -1,4 +1,4 @@
-# A node that runs out of memory at one pod, at each start, quarantines it and works on. Kills alone quarantine nothing.
+# A kubelet that runs out of memory at one pod, at each start, quarantines it and works on. Kills alone quarantine nothing.
 events() { k get events --field-selector reason=Quarantined -o 'jsonpath={.items[*].message}'; }
 quarantined() { k get --raw '/metrics?troubles=true' | sed -n 's/^katena_troubles{reason="Quarantined"} //p'; }
 pod() { # NAME FILES: with so many files of 1 MB
@@ -7,12 +7,16 @@ pod() { # NAME FILES: with so many files of 1 MB
         containers: [{name: "c", image: "katena.local/busybox:1", command: ["sleep", "999"], volumeMounts: [{name: "v", mountPath: "/v"}]}]}}' |
         k create -f -
 }
-# start_with KIB: the node may have so much data. Small stacks keep the number of its threads from mattering.
+# start_with KIB: each process of the node may have so much data. Small stacks keep the number of threads from mattering.
 start_with() {
     (ulimit -S -s 512 -d "$1" && node_exec) >>"$E2E_DIR/katena.log" 2>&1 &
     echo $! >"$E2E_DIR/pid"
 }
-died() { ! node_running; }
+child() { pgrep -P "$(node_pid)" -x "katena-$1"; }
+# Each control plane inherits the limit that is meant for the kubelet.
+spare_control_plane() {
+    while sleep 0.01; do prlimit --pid "$(child control)" --data=unlimited 2>/dev/null || true; done
+}
 restore() { node_end TERM || true; node_start; }
 trap restore EXIT
 expect_crashes
@@ -31,19 +35,18 @@ done
 check_equal "$(quarantined)" 0
 
 echo "with 40 MiB to spare, a pod with 60 MB of files"
-limit=$(($(awk '/^VmData/ {print $2}' "/proc/$(node_pid)/status") + 40 * 1024))
+limit=$(($(awk '/^VmData/ {print $2}' "/proc/$(child kubelet)/status") + 40 * 1024))
 pod greedy 60
 k wait --for condition=Ready pod/greedy --timeout 120s
 node_end KILL
-for _ in 1 2; do
-    start_with $limit
-    wait_for 120 died
-done
 start_with $limit
+spare_control_plane &
+sparing=$!
+wait_for 120 grep -q "pods $NS/greedy is in quarantine" "$E2E_DIR/katena.log"
+kill $sparing
+for pid in $(processes_of "$(node_pid)"); do prlimit --pid "$pid" --data=unlimited || true; done
 wait_contains 120 "kubectl delete pods greedy -n $NS" events
-check_contains "$(cat "$E2E_DIR/katena.log")" "pods $NS/greedy is in quarantine"
-check_equal "$(quarantined)" 1
-prlimit --pid "$(node_pid)" --data=unlimited
+wait_equal 60 1 quarantined
 pod later 1
 k wait --for condition=Ready pod/later --timeout 120s
 

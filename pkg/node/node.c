@@ -11,6 +11,7 @@
 #include "kubelet/partition/fence_watchdog.h"
 #include "node/node_follow.h"
 #include "node/node_keys.h"
+#include "node/node_processes.h"
 #include "proxy/proxy.h"
 #include "volume/local/image_mounts.h"
 
@@ -67,7 +68,7 @@ int node_start_with(struct node **out, const struct node_options *options, const
         node_stop(node);
         return rc;
     }
-    node->ends_containerd = false;
+    node_take_step(node, STEP_KEEP_RUNTIME);
     if (!node->agent)
         log_info("node", "%s serves the API on %s:%d", node->name, options->bind_address, options->port);
     *out = node;

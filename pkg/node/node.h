@@ -23,7 +23,9 @@
 
 #define NODE_KUBELET_PORT 10250
 
+struct ipc;
 struct node;
+struct resource_key;
 
 /* Parts that a node can do without. */
 enum node_part {
@@ -81,6 +83,7 @@ struct node_options {
     const char *host_log_dir;                 /* see kubelet.h */
     bool dns_process;                         /* see dns_options.own_process */
     int listen_fd, kubelet_fd, dns_fd;        /* of node_stop_for_next, which become the node's; 0: none */
+    struct ipc *kubelet_process;              /* see kubelet_process_start; NULL: all runs in this process */
     bool agent;                               /* only pods: no chain and no API. `join` names its servers */
     bool control_plane_only;                  /* no kubelet, no service proxy, no root */
     int64_t node_monitor_grace_us; /* how long a node may be out of reach before it counts as lost; 0: 10 s */
@@ -150,6 +153,23 @@ const char *node_kubeconfig(const struct node *node);
 
 /* {"server", "url"} or {"error"} of the agent that runs in a directory, the caller's; NULL: none does. */
 json_t *node_agent_status(const char *data_dir);
+
+/* ---- a server's runtime and kubelet in a process of their own ---- */
+
+/* In that process: serves the node whose options.kubelet_process is the other end, and those that follow it
+ * after a crash. The options' texts outlive it. */
+struct kubelet_process *kubelet_process_start(const struct node_options *options, struct ipc *ipc);
+/* Stops what a crashed node has left running; with halts_pods, as for a host that is switched off. */
+void kubelet_process_stop(struct kubelet_process *process, bool halts_pods);
+/* In the node's process: until the other one serves. */
+void node_await_kubelet_process(struct ipc *ipc);
+
+/* For the helper through which that process reads while there is no node: appends the object with a key to an
+ * array, if it exists, or with the name "" all of the namespace. */
+#define NODE_STORED_COMMAND "stored-objects"
+int node_stored_objects(const char *data_dir, const struct resource_key *key, json_t *items, struct err *err);
+
+/* ---- what a node leaves on its host ---- */
 
 /* Ends what the containers of a stopped node left on the host: pods, shims, containerd, mounts, network
  * namespaces, the bridge, the service proxy's nftables table, its entries in /var/log. Needs root. */

@@ -99,7 +99,7 @@ void node_interrupt_api(struct node *node)
 {
     if (node->api)
         api_server_end_waits(node->api);
-    if (node->api && !node->kubelet)
+    if (node->api && !node->kubelet_context)
         api_server_set_kubelet(node->api, NULL, NULL); /* after a start that failed, some may wait for it */
 }
 

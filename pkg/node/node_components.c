@@ -3,7 +3,8 @@
 
 #include "base/mem.h"
 #include "base/watchdog.h"
-#include "kubelet/kubelet.h"
+#include "ipc_client/ipc_client.h"
+#include "node/node_processes.h"
 
 #include <assert.h>
 
@@ -25,29 +26,48 @@ static bool is_wanted(const struct node *node, const struct node_component *row)
 {
     const struct node_options *o = &node->options;
     unsigned roles = (o->agent ? ROLE_UPLINK : ROLE_CONTROL_PLANE) | (o->control_plane_only ? 0 : ROLE_PODS);
-    return !(row->needs & ~roles) && !(row->unless & o->disabled);
+    return !(row->needs & ~roles) && !(row->unless & o->disabled) &&
+           (row->with_kubelet || !node->is_kubelet_process);
+}
+
+static bool is_elsewhere(const struct node *node, const struct node_component *row)
+{
+    return row->with_kubelet && node->options.kubelet_process;
+}
+
+struct client *node_local_client(struct node *node, const char *user, enum node_rights rights)
+{
+    const char *const groups[] = {rights == RIGHTS_OF_NODE ? "system:nodes" : "system:masters",
+                                  "system:authenticated"};
+    size_t first = rights == RIGHTS_OF_USER;
+    return api_local_client(node->api, user, groups + first, 2 - first);
 }
 
 struct client *node_client(struct node *node, const char *user, enum node_rights rights)
 {
-    const char *const groups[] = {rights == RIGHTS_OF_NODE ? "system:nodes" : "system:masters",
-                                  "system:authenticated"};
     if (node->agent)
         return uplink_client(node->agent->uplink);
     mem_auto char *kubelet = rights == RIGHTS_OF_NODE ? mem_printf("system:node:%s", node->name) : NULL;
-    size_t first = rights == RIGHTS_OF_USER;
-    const struct owned_client owned = {
-        api_local_client(node->api, kubelet ?: user, groups + first, 2 - first), node->components->current};
+    const struct owned_client owned = {(node->is_kubelet_process
+                                            ? kubelet_process_client
+                                            : node_local_client)(node, kubelet ?: user, rights),
+                                       node->components->current};
     buf_append(&node->components->clients, &owned, sizeof(owned));
     return owned.client;
 }
 
-static void free_clients(struct node_components *c, size_t row)
+static void free_clients(struct node *node, size_t row)
 {
-    const struct owned_client *all = (const void *)c->clients.data;
-    for (size_t i = 0; i < c->clients.len / sizeof(*all); i++)
+    struct buf *clients = &node->components->clients;
+    struct owned_client *all = (void *)clients->data;
+    size_t kept = 0;
+    for (size_t i = 0; i < clients->len / sizeof(*all); i++) {
         if (all[i].row == row)
-            api_local_client_free(all[i].client);
+            (node->is_kubelet_process ? ipc_client_free : api_local_client_free)(all[i].client);
+        else
+            all[kept++] = all[i];
+    }
+    clients->len = kept * sizeof(*all);
 }
 
 static bool has_work(void *arg)
@@ -77,42 +97,81 @@ static int start_row(struct node *node, size_t index, struct err *err)
     const struct node_component *row = &c->table->rows[index];
     c->current = index;
     set_runs(c, index, false);
-    if (!row->may_wait)
+    bool elsewhere = is_elsewhere(node, row);
+    if (!row->may_wait && !elsewhere)
         probe_row(c, row);
-    if (row->start)
+    if (row->start && !elsewhere)
         row->start(node);
-    int rc = row->try_start ? row->try_start(node, err) : 0;
+    int rc = elsewhere        ? kubelet_link_start_row(node, index, err)
+             : row->try_start ? row->try_start(node, err)
+                              : 0;
     watchdog_remove(&c->probe);
     set_runs(c, index, !rc);
     return rc;
 }
 
-int node_components_start(struct node *node, const struct node_table *table, struct err *err)
+void node_components_init(struct node *node, const struct node_table *table)
 {
-    int rc = 0;
     assert(table->count <= NODE_COMPONENTS_MAX);
     node->components = mem_alloc(sizeof(*node->components));
     *node->components = (struct node_components){.table = table, .lock = PTHREAD_MUTEX_INITIALIZER};
-    for (size_t i = 0; !rc && i < table->count; i++)
-        if (is_wanted(node, &table->rows[i]))
-            rc = start_row(node, i, err);
+}
+
+static void stop_row(struct node *node, size_t index)
+{
+    struct node_components *c = node->components;
+    const struct node_component *row = &c->table->rows[index];
+    set_runs(c, index, false);
+    if (is_elsewhere(node, row)) {
+        kubelet_link_stop_row(node, index);
+        return;
+    }
+    probe_row(c, row);
+    if (row->stop)
+        row->stop(node);
+    free_clients(node, index);
+    watchdog_remove(&c->probe);
+}
+
+bool node_components_stop_from(struct node *node, size_t first)
+{
+    struct node_components *c = node->components;
+    bool left = false;
+    for (size_t i = c->table->count; i-- > 0;) {
+        if (c->begun[i] && i >= first)
+            stop_row(node, i);
+        c->begun[i] &= i < first;
+        left |= c->begun[i];
+    }
+    return left;
+}
+
+int node_components_start_to(struct node *node, size_t last, struct err *err)
+{
+    struct node_components *c = node->components;
+    int rc = 0;
+    for (size_t i = 0; !rc && i <= last; i++) {
+        if (c->runs[i] || !is_wanted(node, &c->table->rows[i]))
+            continue;
+        if (c->begun[i]) /* its start has failed */
+            node_components_stop_from(node, i);
+        rc = start_row(node, i, err);
+    }
     return rc;
+}
+
+int node_components_start(struct node *node, const struct node_table *table, struct err *err)
+{
+    node_components_init(node, table);
+    return node_components_start_to(node, table->count - 1, err);
 }
 
 static void stop_rows(struct node *node, bool serve_requests)
 {
     struct node_components *c = node->components;
-    for (size_t i = c->table->count; i-- > 0;) {
-        const struct node_component *row = &c->table->rows[i];
-        if (!c->begun[i] || row->serves_requests != serve_requests)
-            continue;
-        set_runs(c, i, false);
-        probe_row(c, row);
-        if (row->stop)
-            row->stop(node);
-        free_clients(c, i);
-        watchdog_remove(&c->probe);
-    }
+    for (size_t i = c->table->count; i-- > 0;)
+        if (c->begun[i] && c->table->rows[i].serves_requests == serve_requests)
+            stop_row(node, i);
 }
 
 /* Requests are answered to the last, so pods keep their tunnel and their names until then. The kubelet may
@@ -122,7 +181,8 @@ static void hand_over(struct node *node)
     bool listens = node->next && node->api;
     if (listens)
         api_server_drain(node->api);
-    kubelet_retire(node->kubelet);
+    if (node->kubelet_context)
+        node_take_step(node, STEP_RETIRE_KUBELET);
     if (listens) {
         node->next->listen_fd = api_server_hand_over(node->api);
         node->next->kubelet_fd = api_server_take_kubelet_port(node->api);

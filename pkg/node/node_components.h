@@ -25,6 +25,7 @@ struct node_component {
     unsigned unless;      /* … unless one of these parts (enum node_part) is disabled */
     enum node_part part;  /* what `--disable NAME` sets; 0: there is no such option */
     const char *k3s_name; /* another name for that option */
+    bool with_kubelet;    /* a server runs it in the kubelet's process (node_processes.h) */
     bool serves_requests; /* it runs until the API has responded to its last request */
     bool may_wait;        /* for other machines, so the watchdog does not limit its start */
     void (*start)(struct node *node);
@@ -48,6 +49,12 @@ int node_start_with(struct node **out, const struct node_options *options, const
 int node_components_start(struct node *node, const struct node_table *table, struct err *err);
 void node_components_stop(struct node *node);
 
+/* The same in parts, for the kubelet's process. The second starts its rows up to this one, except those that
+ * run. The third stops those from this one on, and returns whether any is left. */
+void node_components_init(struct node *node, const struct node_table *table);
+int node_components_start_to(struct node *node, size_t last, struct err *err);
+bool node_components_stop_from(struct node *node, size_t first);
+
 /* A new object with whether each component of this node runs, by name. Any thread. */
 json_t *node_components_report(void *node);
 
@@ -60,5 +67,7 @@ enum node_rights {
 /* A client for the component that is starting, which is freed after that component's stop. On an agent every
  * client has the agent's rights. */
 struct client *node_client(struct node *node, const char *user, enum node_rights rights);
+/* The same on a server's API, for any thread. The caller frees it with api_local_client_free. */
+struct client *node_local_client(struct node *node, const char *user, enum node_rights rights);
 
 #endif

@@ -9,6 +9,7 @@
 #include "node/node_record.h"
 #include "node/state_check.h"
 #include "peer/tls_warmup.h"
+#include "pki/pki.h"
 #include "server/server.h"
 
 #include <net/if.h>
@@ -62,9 +63,13 @@ struct node {
     bool ends_containerd;   /* at the stop, if no containers run: the start has launched it and has not
                                succeeded */
     struct containerd *containerd;
-    struct kubelet *kubelet;
+    struct kubelet *kubelet; /* only in the process that runs it, like the three before and the next */
     struct usage_sampler *usage;
-    struct api_kubelet_ops kubelet_ops; /* those that the API may use */
+    bool is_kubelet_process;             /* node_processes.h */
+    struct kubelet_link *kubelet_link;   /* to that process; NULL: there is none */
+    struct api_kubelet_ops kubelet_ops;  /* those that the API may use, … */
+    void *kubelet_context;               /* … and their first argument; NULL: no kubelet runs */
+    uint8_t seal_key[PKI_SEAL_KEY_SIZE]; /* for the variables of containers */
     struct local_volumes *local_volumes;
     struct trash *trash;
     struct replication *keep;
@@ -90,6 +95,7 @@ struct node {
     struct extdns *extdns;
     struct manifests *manifests;
     struct backup *backup;
+    char *runtime_socket; /* for the hooks of backups */
     struct backup_relay *backup_relay;
     struct backup_service *backup_service;
     struct updater *updater;
@@ -119,11 +125,10 @@ int node_await_acceptance(struct node *node, struct err *err);
 /* After the API has stopped (node_handover.c). The result is logged. */
 void node_hand_over(struct node *node);
 
-/* node_runtime.c. containerd starts as soon as the data directory is this process' alone, and ends again if
- * the node's start fails. */
+/* node_runtime.c. The first two are steps of node_processes.h. The caller frees the socket's path. */
 void node_start_runtime_ahead(struct node *node);
 void node_end_runtime_ahead(struct node *node);
-const char *node_runtime_socket(const struct node *node);
+char *node_runtime_socket(const struct node *node);
 /* The pods' addresses on this node; NULL: they get their network from somebody else. */
 const char *node_own_network(const struct node *node);
 
@@ -195,6 +200,11 @@ void node_send_packet(void *arg, const char *to, const void *bytes, size_t len);
 /* node_settings.c; once the node knows its cluster. */
 int node_resolve_settings(struct node *node, struct err *err);
 
+/* node_shutdown.c. The first is a step of node_processes.h, and calls the second, with the node, when the
+ * pods with claims have exited. */
+void node_halt_pods(struct node *node);
+void node_release_volumes(void *node);
+
 /* node_signer.c */
 struct certificate_signer node_signer(struct node *node);
 
@@ -227,6 +237,7 @@ void node_start_trash(struct node *node);
 void node_stop_trash(struct node *node);
 int node_start_dns(struct node *node, struct err *err);
 void node_stop_dns(struct node *node);
+int node_claim_pod_network(struct node *node, struct err *err);
 int node_start_runtime(struct node *node, struct err *err);
 void node_stop_runtime(struct node *node);
 int node_start_proxy(struct node *node, struct err *err);
@@ -235,8 +246,12 @@ void node_tunnel_start(struct node *node);
 void node_tunnel_stop(struct node *node);
 void node_start_sleep(struct node *node);
 void node_stop_sleep(struct node *node);
+void node_start_kubelet_client(struct node *node);
+void node_stop_kubelet_client(struct node *node);
 int node_start_kubelet(struct node *node, struct err *err);
 void node_stop_kubelet(struct node *node);
+void node_start_kubelet_api(struct node *node);
+void node_stop_kubelet_api(struct node *node);
 void node_start_labeler(struct node *node);
 void node_stop_labeler(struct node *node);
 void node_start_graphs(struct node *node);

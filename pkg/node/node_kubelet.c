@@ -1,6 +1,7 @@
 /* Starts and stops the kubelet, and what reports on its behalf. */
 #include "node/node_agent.h"
 
+#include "base/file.h"
 #include "base/mem.h"
 #include "cgroup/pod_freeze.h"
 #include "cri/containerd.h"
@@ -15,8 +16,11 @@
 #include "kubelet/kubelet.h"
 #include "kubelet/metrics/metrics.h"
 #include "migration/migration.h"
+#include "node/node_processes.h"
 #include "replication/replication.h"
 #include "usage/sampler.h"
+
+#define OPEN_FILES 16384 /* each log that is followed takes three */
 
 /* The address at which other nodes reach this one's API. */
 static char *api_endpoint(const struct node *node)
@@ -52,9 +56,9 @@ static int guard_pod(void *proxy, const json_t *pod, const char *addresses, stru
     return proxy_guard_pod(proxy, pod, addresses, err);
 }
 
-int node_start_kubelet(struct node *node, struct err *err)
+/* Before the kubelet, and in the control plane's process. */
+void node_start_kubelet_client(struct node *node)
 {
-    const char *endpoint = node_runtime_socket(node);
     pod_thaw_left(node->data_dir);
     replication_find_reverted(node->data_dir);
     replication_find_outages(node->data_dir);
@@ -62,13 +66,33 @@ int node_start_kubelet(struct node *node, struct err *err)
     node->kubelet_client = node_client(node, NULL, RIGHTS_OF_NODE);
     if (!node->agent)
         api_local_client_measure(node->kubelet_client);
+    if (node->options.kubelet_process)
+        node->kubelet_link = kubelet_link_open(node);
+}
+
+void node_stop_kubelet_client(struct node *node)
+{
+    kubelet_link_close(node->kubelet_link);
+}
+
+static struct kubelet_guard guard_of(struct node *node)
+{
+    return node->is_kubelet_process ? (struct kubelet_guard){kubelet_process_guard_pod, node}
+                                    : (struct kubelet_guard){guard_pod, node->proxy};
+}
+
+int node_start_kubelet(struct node *node, struct err *err)
+{
+    mem_auto char *endpoint = node_runtime_socket(node);
+    file_raise_limit(OPEN_FILES); /* after the start of containerd, whose containers would inherit it */
     struct client *move_client =
         node->containerd && node_has_all_features(node) ? node_client(node, MOVE_USER, RIGHTS_OF_USER) : NULL;
     mem_auto char *reached_at = node->agent ? NULL : api_endpoint(node);
     json_auto_t *annotations = network_annotations(node), *features = declared_features(node);
-    const struct images_sharing sharing = {node->neighbours, node->blobs, node->scheduler_client};
+    const struct images_sharing sharing = {node->neighbours, node->blobs,
+                                           node_client(node, "system:kube-scheduler", RIGHTS_OF_USER)};
     struct kubelet_options options = {
-        .client = node->kubelet_client,
+        .client = node->kubelet_client ?: node_client(node, NULL, RIGHTS_OF_NODE),
         .endpoint = endpoint,
         .sharing = node->containerd && !(node->options.disabled & NODE_IMAGE_SHARING) ? &sharing : NULL,
         .registries = node->containerd ? node->options.registries : NULL,
@@ -83,7 +107,7 @@ int node_start_kubelet(struct node *node, struct err *err)
         .annotations = annotations,
         .registration = node->options.registration,
         .settings = node->options.kubelet,
-        .guard = {guard_pod, node->proxy},
+        .guard = guard_of(node),
         .migrator = move_client ? migration_migrator() : NULL,
         .move_client = move_client,
         .neighbours = node->neighbours,
@@ -96,32 +120,60 @@ int node_start_kubelet(struct node *node, struct err *err)
         .eviction = node->options.eviction,
         .unsafe_sysctls = node->options.unsafe_sysctls,
         .selinux = node->options.selinux,
-        .cluster_dns = node->dns ? node->dns_address : node->options.cluster_dns,
+        .cluster_dns = *node->dns_address ? node->dns_address : node->options.cluster_dns,
         .seal_key = !node->containerd ? NULL
                     : node->agent     ? node->agent->key
-                                      : pki_seal_key(node->pki)};
+                                      : node->seal_key};
     int rc = kubelet_start(&node->kubelet, &options, err);
-    if (rc)
-        return rc;
-    node->kubelet_ops = *kubelet_api_ops();
-    if (node->options.disabled & NODE_METRICS)
-        node->kubelet_ops.usage = NULL;
-    peer_rpc_serve(node->neighbours, POD_INSPECTION_SERVICE, kubelet_inspection_serve, node->kubelet);
-    if (node->api)
-        api_server_set_kubelet(node->api, &node->kubelet_ops, node->kubelet);
-    return 0;
+    if (!rc)
+        peer_rpc_serve(node->neighbours, POD_INSPECTION_SERVICE, kubelet_inspection_serve, node->kubelet);
+    return rc;
 }
 
 void node_stop_kubelet(struct node *node)
 {
     if (node->kubelet)
         peer_rpc_withdraw(node->neighbours, POD_INSPECTION_SERVICE);
-    kubelet_interrupt(node->kubelet);
+    kubelet_stop(node->kubelet);
+    node->kubelet = NULL;
+}
+
+void node_start_kubelet_api(struct node *node)
+{
+    struct ipc *elsewhere = node->options.kubelet_process;
+    node->kubelet_ops = elsewhere ? kubelet_link_ops : *kubelet_api_ops();
+    node->kubelet_context = elsewhere ? (void *)elsewhere : node->kubelet;
+    if (node->options.disabled & NODE_METRICS)
+        node->kubelet_ops.usage = NULL;
+    if (node->api)
+        api_server_set_kubelet(node->api, &node->kubelet_ops, node->kubelet_context);
+}
+
+void node_stop_kubelet_api(struct node *node)
+{
+    node_take_step(node, STEP_INTERRUPT_KUBELET);
     if (node->api)
         api_server_set_kubelet(node->api, NULL, NULL);
     if (node->agent)
         kubelet_gate_set(node->agent->gate, NULL, NULL);
-    kubelet_stop(node->kubelet);
+}
+
+void node_take_step(struct node *node, enum node_step step)
+{
+    if (node->options.kubelet_process)
+        kubelet_link_take_step(node, step);
+    else if (step == STEP_START_RUNTIME_AHEAD)
+        node_start_runtime_ahead(node);
+    else if (step == STEP_END_RUNTIME_AHEAD)
+        node_end_runtime_ahead(node);
+    else if (step == STEP_KEEP_RUNTIME)
+        node->ends_containerd = false;
+    else if (step == STEP_HALT_PODS)
+        node_halt_pods(node);
+    else if (step == STEP_RETIRE_KUBELET)
+        kubelet_retire(node->kubelet);
+    else
+        kubelet_interrupt(node->kubelet);
 }
 
 void node_start_labeler(struct node *node)
@@ -138,8 +190,9 @@ void node_stop_labeler(struct node *node)
 
 void node_start_graphs(struct node *node)
 {
+    struct client *client = node->agent ? NULL : node_client(node, "system:katena:graphs", RIGHTS_OF_ADMIN);
     node->usage =
-        usage_sampler_start(node->api, node->neighbours, node->name, kubelet_take_readings, node->kubelet);
+        usage_sampler_start(client, node->neighbours, node->name, kubelet_take_readings, node->kubelet);
 }
 
 void node_stop_graphs(struct node *node)

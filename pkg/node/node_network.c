@@ -15,6 +15,7 @@
 #include "ledger/stamp.h"
 #include "node/node_join.h"
 #include "node/node_keys.h"
+#include "node/node_processes.h"
 #include "node/node_token.h"
 #include "node/node_vip.h"
 #include "object/names.h"
@@ -449,13 +450,13 @@ int node_join_network(struct node *node, struct err *err)
         rc = remember(node, err);
     if (rc)
         return rc;
-    node_start_runtime_ahead(node);
+    node_take_step(node, STEP_START_RUNTIME_AHEAD);
     return connect_chain(node, fresh, err);
 }
 
 void node_leave_network(struct node *node)
 {
-    node_end_runtime_ahead(node);
+    node_take_step(node, STEP_END_RUNTIME_AHEAD);
     state_check_stop(node->check);
     if (node->cloned && node->ledger)
         node_hand_over(node);

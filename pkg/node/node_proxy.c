@@ -60,8 +60,8 @@ json_t *node_peer_addresses(void *arg)
 static void restore_ports(void *arg)
 {
     const struct node *node = arg;
-    if (node->containerd)
-        containerd_restore_ports(node->containerd);
+    if (!node->options.container_runtime_endpoint)
+        containerd_restore_ports(node->data_dir);
 }
 
 /* Ways back came with this kind. */

@@ -11,7 +11,7 @@ void node_start_balance(struct node *node)
                                     .ledger = node->ledger,
                                     .peers = node->neighbours,
                                     .kubelet_ops = &node->kubelet_ops,
-                                    .kubelet = node->kubelet,
+                                    .kubelet = node->kubelet_context,
                                     .data_dir = node->data_dir,
                                     .node_name = node->name});
 }

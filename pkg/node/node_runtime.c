@@ -7,11 +7,15 @@
 #include "kubelet/node/pod_network.h"
 #include "proxy/host_settings.h"
 
+#include <string.h>
+
 /* The node's part of the pods' network is the chain's to give. */
-static int claim_pod_network(struct node *node, struct err *err)
+int node_claim_pod_network(struct node *node, struct err *err)
 {
-    return pod_network_claim(node->pod_cidr, node_client(node, "system:katena", RIGHTS_OF_ADMIN), node->name,
-                             node->pod_ranges, &node->options.registration, err);
+    memcpy(node->seal_key, pki_seal_key(node->pki), sizeof(node->seal_key));
+    return node_await_acceptance(node, err)
+               ?: pod_network_claim(node->pod_cidr, node_client(node, "system:katena", RIGHTS_OF_ADMIN),
+                                    node->name, node->pod_ranges, &node->options.registration, err);
 }
 
 const char *node_own_network(const struct node *node)
@@ -76,9 +80,6 @@ static int start_own_containerd(struct node *node, struct err *err)
 int node_start_runtime(struct node *node, struct err *err)
 {
     const char *endpoint = node->options.container_runtime_endpoint;
-    int rc = node->agent ? 0 : node_await_acceptance(node, err) ?: claim_pod_network(node, err);
-    if (rc)
-        return rc;
     return endpoint ? cri_check_cgroup_driver(cri_endpoint_path(endpoint), err)
                     : start_own_containerd(node, err);
 }
@@ -86,11 +87,12 @@ int node_start_runtime(struct node *node, struct err *err)
 void node_stop_runtime(struct node *node)
 {
     containerd_release(node->containerd);
+    node->containerd = NULL;
     node_end_runtime_ahead(node);
 }
 
-const char *node_runtime_socket(const struct node *node)
+char *node_runtime_socket(const struct node *node)
 {
     const char *endpoint = node->options.container_runtime_endpoint;
-    return endpoint ? cri_endpoint_path(endpoint) : containerd_endpoint(node->containerd);
+    return endpoint ? mem_strdup(cri_endpoint_path(endpoint)) : containerd_socket(node->data_dir);
 }

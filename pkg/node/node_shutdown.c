@@ -13,6 +13,7 @@
 #include "cri/runtime.h"
 #include "ingress/ingress.h"
 #include "kubelet/kubelet.h"
+#include "node/node_processes.h"
 #include "node/node_vip.h"
 #include "replication/replication.h"
 #include "volume/local/image_mounts.h"
@@ -55,11 +56,19 @@ static bool is_volume(const char *point, const char *relative)
 }
 
 /* A node that has left the cluster can publish no copy. `katena node remove` has waited for them. */
-static void begin_final_copies(void *arg)
+void node_release_volumes(void *arg)
 {
     struct node *node = arg;
     if (node_outcome(node) != NODE_REMOVED)
         replication_flush_begin(node->keep);
+}
+
+void node_halt_pods(struct node *node)
+{
+    if (node->kubelet)
+        kubelet_halt_pods(node->kubelet, node->options.shutdown_grace_us ?: GRACE_US,
+                          node->is_kubelet_process ? kubelet_process_release_volumes : node_release_volumes,
+                          node);
 }
 
 /* The replicas come first, since a failover uses them. But one that hangs leaves the backup half of the time.
@@ -81,7 +90,7 @@ void node_shut_down(struct node *node)
     mem_auto char *pods = mem_printf("%s/pods", node->data_dir);
     mem_auto char *volumes = mem_printf("%s/storage", node->data_dir);
     const char *storage_path = node->options.storage_path;
-    bool runs_pods = node->kubelet != NULL;
+    bool runs_pods = node->kubelet_context != NULL;
     node_vip_stop(node);                                   /* clients move on before the pods end */
     if (runs_pods && node_outcome(node) == NODE_REMOVED) { /* its routes get no updates any more */
         ingress_stop(node->ingress);
@@ -92,8 +101,8 @@ void node_shut_down(struct node *node)
         log_info("node", "%s: terminating its pods",
                  node_outcome(node) == NODE_REMOVED ? "the node is leaving the cluster"
                                                     : "the host is shutting down");
-        int64_t grace_us = node->options.shutdown_grace_us ?: GRACE_US, end_us = clock_mono_us() + grace_us;
-        kubelet_halt_pods(node->kubelet, grace_us, begin_final_copies, node);
+        int64_t end_us = clock_mono_us() + (node->options.shutdown_grace_us ?: GRACE_US);
+        node_take_step(node, STEP_HALT_PODS);
         if (node_outcome(node) != NODE_REMOVED)
             save_volumes(node, end_us);
     }

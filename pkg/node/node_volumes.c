@@ -110,6 +110,7 @@ static json_t *live_servers(void *node)
 void node_start_backup(struct node *node)
 {
     node->backup_relay = node->api ? backup_relay_start(node->neighbours, node->name) : NULL;
+    node->runtime_socket = node->kubelet_context ? node_runtime_socket(node) : NULL;
     struct backup_setup setup = {.options = &node->options.backup,
                                  .server = node->api,
                                  .ledger = node->ledger,
@@ -120,7 +121,7 @@ void node_start_backup(struct node *node)
                                  .client = node_client(node, "system:katena:backup", RIGHTS_OF_ADMIN),
                                  .data_dir = node->data_dir,
                                  .node_name = node->name,
-                                 .runtime = node->kubelet ? node_runtime_socket(node) : NULL};
+                                 .runtime = node->runtime_socket};
     if (node->api && backup_concerns(&node->options.backup, node->data_dir))
         node->backup = backup_start(&setup);
     node->backup_service =
@@ -137,4 +138,5 @@ void node_stop_backup(struct node *node)
 void node_free_backup(struct node *node)
 {
     backup_free(node->backup);
+    free(node->runtime_socket);
 }

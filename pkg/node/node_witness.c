@@ -45,7 +45,7 @@ void node_start_witness(struct node *node)
                                                 .ledger = node->ledger,
                                                 .rpc = node->neighbours,
                                                 .kubelet_ops = &node->kubelet_ops,
-                                                .kubelet = node->kubelet,
+                                                .kubelet = node->kubelet_context,
                                                 .data_dir = node->data_dir,
                                                 .node_name = node->name,
                                                 .cluster_cidr = node->pod_ranges,
@@ -67,7 +67,8 @@ void node_agent_start_sensor(struct node *node)
 {
     struct node_agent *a = node->agent;
     a->node_key_file = agent_key_file(node->data_dir);
-    a->sensor = (struct sensor){&node->kubelet_ops, node->kubelet, a->client, node->name, a->node_key_file};
+    a->sensor =
+        (struct sensor){&node->kubelet_ops, node->kubelet_context, a->client, node->name, a->node_key_file};
     peer_rpc_serve(node->neighbours, SENSOR_SERVICE, sensor_serve, &a->sensor);
 }
 

@@ -65,7 +65,7 @@ idle_minute() {
     [ "$metered" -lt 1536 ] && [ -z "$(find "$(net_dir 6)/uplink" -newer began)" ]
 }
 idle_minute || idle_minute || idle_minute || fail "$metered bytes in a minute, or the cache was written"
-memory() { grep -E '^(Rss|Anonymous):' "/proc/$(net_pid "$1")/smaps_rollup" | xargs; }
+memory() { grep -E '^(Rss|Anonymous):' "/proc/$(control_of "$(net_pid "$1")")/smaps_rollup" | xargs; }
 echo "bytes a minute: $unmetered, metered $metered; after the join $(memory 5); after a restart $(memory 4)" | tee figures.log
 
 echo "failover to a server that it has learnt of"

@@ -31,9 +31,9 @@ for round in 1 2 3; do
     (for n in $(seq 15); do nk 1 create configmap "load-$round-$n"; done >/dev/null) &
     writer=$!
     wait_for 60 nk 6 get configmap "load-$round-3"
-    kill -STOP "$(net_pid 6)"
+    signal_all STOP "$(net_pid 6)"
     cp -a "$(net_dir 6)" image
-    kill -CONT "$(net_pid 6)"
+    signal_all CONT "$(net_pid 6)"
     wait "$writer"
     net_end 6 KILL
     rm -r "$(net_dir 6)"

@@ -94,9 +94,9 @@ whole
 echo "the node of a strict leader hangs"
 wait_for 60 find_leader strict
 term=$(highest strict)
-kill -STOP "$(net_pid "$old")"
+signal_all STOP "$(net_pid "$old")"
 wait_for 60 leads_after strict "$term"
-kill -CONT "$(net_pid "$old")"
+signal_all CONT "$(net_pid "$old")"
 wait_equal 120 3 net_acting "$old"
 whole
 

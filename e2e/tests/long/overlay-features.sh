@@ -40,12 +40,12 @@ check_pods
 echo "Strict: a pod outlives its toleration by the answers of indirect voters, also when a relay hangs"
 relay() { peers 17 '.name != "node1" and .phase == "Acting" and (.indirect | not)' | cut -d' ' -f1; }
 hung=$(relay)
-kill -STOP "$(net_pid "$hung")"
+signal_all STOP "$(net_pid "$hung")"
 wait_equal 120 16 net_acting 17
 write_final 17 around
 has_outlived() { [ $((SECONDS - started)) -gt $((TOLERATION + 10)) ]; }
 wait_for 120 has_outlived
-kill -CONT "$(net_pid "$hung")"
+signal_all CONT "$(net_pid "$hung")"
 check_equal "$(count start) $(count stop)" "1 0"
 wait_equal 120 17 net_acting 17
 

@@ -54,11 +54,11 @@ done
 echo "katena hangs, and resumes"
 settle
 victim=$(holders $VIP)
-kill -STOP "$(net_pid "$victim")"
+signal_all STOP "$(net_pid "$victim")"
 wait_for 60 has_one_holder $VIP "$victim"
 wait_for 60 vip_serves
 successor=$(holders $VIP)
-kill -CONT "$(net_pid "$victim")"
+signal_all CONT "$(net_pid "$victim")"
 settle
 check_equal "$(holders $VIP)" "$successor"
 

@@ -10,7 +10,7 @@ net_begin 2
 who_install "$(net_dir 1)" "$(net_dir 2)"
 net_node_start 1
 k() { nk 1 "$@"; }
-threads() { cat "/proc/$(net_pid 1)"/task/*/comm 2>/dev/null | grep -cxE 'idler|activator' || true; }
+threads() { thread_names "$(net_pid 1)" | grep -cxE 'idler|activator' || true; }
 wait_for 60 k get serviceaccount default
 service web web '.spec.type = "NodePort" | .spec.ports[0].nodePort = 30080' | k create -f -
 workload web '.metadata.annotations["katena.io/idle-after"] = "never"' | k create -f -

@@ -6,7 +6,7 @@ moves=${PAPER_MOVES:-1000}
 # What a move might leave behind.
 holdings() {
     local proc
-    proc=/proc/$(net_pid 1)
+    proc=/proc/$(pgrep -P "$(net_pid 1)" -x katena-kubelet)
     echo "$(awk '/^RssAnon/ {mib = $2 / 1024} /^Threads/ {printf "%d MiB, %d threads", mib, $2}' "$proc/status")," \
         "$(find "$proc/fd" -type l | wc -l) open files, $(grep -c "$(net_dir 1)" "$proc/mounts") mounts"
 }

@@ -6,7 +6,7 @@ net_cluster_start
 wait_for 60 katena upgrade finish
 web_start node1
 address=$(field service/web .spec.clusterIP)
-cpu_ms() { awk '{print ($14 + $15) * 10}' "/proc/$(net_pid 2)/stat"; }
+cpu_ms() { awk '{print ($14 + $15) * 10}' "/proc/$(control_of "$(net_pid 2)")/stat"; }
 height() { k get --raw /katena/v1/status | jq .head; }
 responds() { in_net 2 curl -sf -m 1 --noproxy '*' -o /dev/null "http://$address/"; }
 witness_lies 3

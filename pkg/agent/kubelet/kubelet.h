@@ -20,7 +20,8 @@ struct api_kubelet_ops;
 struct cri_runtime;
 
 /* Asked before a container starts in a pod that has a network of its own, with the pod's addresses; may wait.
- * After an error the start is tried again later. */
+ * After an error the start is tried again later. ERR_UNAVAILABLE, for a guard that is away, allows restarts.
+ */
 struct kubelet_guard {
     int (*ask)(void *arg, const json_t *pod, const char *addresses, struct err *err); /* NULL: nobody is */
     void *arg;

@@ -346,6 +346,13 @@ int pod_ask_guard(const struct kubelet_pod *pod, const json_t *object, struct er
                : 0;
 }
 
+/* While the guard is away, the rules stay with which a container has run in this sandbox before. */
+static int ask_guard_for(const struct kubelet_container *c, const json_t *object, struct err *err)
+{
+    int rc = pod_ask_guard(c->pod, object, err);
+    return rc == ERR_UNAVAILABLE && c->now.id && !c->now.former ? 0 : rc;
+}
+
 static int check_non_root(const struct kubelet_container *c, const json_t *object, const json_t *spec,
                           const Cri__Image *image, struct err *err)
 {
@@ -581,7 +588,7 @@ void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct k
     }
     rc = check_needs(c, spec, &err);
     if (rc == 0 && !migrator_restores(pod))
-        rc = pod_ask_guard(c->pod, object, &err);
+        rc = ask_guard_for(c, object, &err);
     if (rc == 0)
         rc = check_non_root(c, object, spec, image->image, &err);
     if (rc == 0)

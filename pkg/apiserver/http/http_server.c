@@ -2,6 +2,7 @@
 #include "http/http_internal.h"
 
 #include "base/clock.h"
+#include "base/file.h"
 #include "base/listener.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -177,20 +178,6 @@ int http_accept(struct api_http *http, int listen_fd, unsigned max)
     return 0;
 }
 
-/* Returns how many descriptors there may be now. */
-static rlim_t raise_descriptor_limit(rlim_t wanted)
-{
-    struct rlimit limit;
-    if (getrlimit(RLIMIT_NOFILE, &limit) != 0)
-        return 0;
-    rlim_t before = limit.rlim_cur;
-    limit.rlim_cur = MAX(before, MIN(wanted, limit.rlim_max));
-    if (setrlimit(RLIMIT_NOFILE, &limit) == 0)
-        return limit.rlim_cur;
-    log_warn("http", "cannot raise the limit of open files: %s", strerror(errno));
-    return before;
-}
-
 /* Each watch takes a connection, so a large machine gets many. With few descriptors everything shrinks in
  * proportion: a connection that cannot be accepted would hang in the kernel's queue. */
 static void set_connection_limits(struct api_http *http)
@@ -198,7 +185,7 @@ static void set_connection_limits(struct api_http *http)
     uint64_t memory = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
     rlim_t least = CONNECTIONS_LEAST + DESCRIPTORS_ELSE;
     rlim_t wanted = MAX(least, MIN(memory / MEMORY_FOR_CONNECTION, CONNECTIONS_MOST) + DESCRIPTORS_ELSE);
-    rlim_t given = raise_descriptor_limit(wanted) ?: least;
+    rlim_t given = file_raise_limit(wanted) ?: least;
     if (given >= least) {
         http->connections_max = (unsigned)(MIN(wanted, given) - DESCRIPTORS_ELSE);
         http->surplus_max = CONNECTIONS_SURPLUS;

@@ -38,18 +38,24 @@ static char *workload_by_name(const json_t *pod, const char *name, bool job)
 }
 
 /* Of the built-in controllers, only ReplicaSets and Jobs stand between a workload and its pods. */
-static char *workload_of(void *server, const json_t *pod)
+static char *workload_of(void *client, const json_t *pod)
 {
     const json_t *reference = kube_controller(pod);
     const char *kind = json_str_or_empty(reference, "kind");
     bool job = !strcmp(kind, "Job");
     if (!job && strcmp(kind, "ReplicaSet") != 0)
         return NULL;
-    if (!server)
+    if (!client)
         return workload_by_name(pod, json_str_or_empty(reference, "name"), job);
-    const struct resource_key key = {job ? "batch" : "apps", job ? "jobs" : "replicasets",
-                                     kube_namespace(pod), json_str_or_empty(reference, "name")};
-    json_auto_t *controller = usage_stored_object(server, &key);
+    const struct client_resource owners = {job ? "batch" : "apps", "v1", job ? "jobs" : "replicasets"};
+    const struct client_request request = {.verb = CLIENT_GET,
+                                           .resource = owners,
+                                           .namespace = kube_namespace(pod),
+                                           .name = json_str_or_empty(reference, "name"),
+                                           .extent = CLIENT_LEAN,
+                                           .in_switch = CLIENT_GO_ON};
+    json_auto_t *controller = NULL;
+    client_do(client, &request, &controller, NULL);
     return usage_owner_of(controller);
 }
 
@@ -86,7 +92,7 @@ static int serve(void *sampler, const json_t *question, struct sink answer, stru
     return rc;
 }
 
-struct usage_sampler *usage_sampler_start(struct api_server *server, struct peer_rpc *rpc, const char *node,
+struct usage_sampler *usage_sampler_start(struct client *client, struct peer_rpc *rpc, const char *node,
                                           void (*take)(void *arg, struct readings *out), void *arg)
 {
     struct usage_sampler *s = mem_zalloc(sizeof(*s));
@@ -95,7 +101,7 @@ struct usage_sampler *usage_sampler_start(struct api_server *server, struct peer
     s->node = node;
     s->take = take;
     s->arg = arg;
-    s->ring = usage_ring_new(node, workload_of, server);
+    s->ring = usage_ring_new(node, workload_of, client);
     pthread_mutex_init(&s->lock, NULL);
     s->pool = pool_new(&(struct pool_options){.thread = {.name = "usage"}, .threads_max = 1});
     pool_schedule(s->pool, &s->task, 0);

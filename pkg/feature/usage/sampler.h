@@ -8,13 +8,14 @@
 /* The question is a usage_query. The answer is the source with the number of series, and then each series. */
 #define USAGE_SERVICE "usage"
 
-struct api_server;
+struct client;
 struct peer_rpc;
 struct readings;
 struct usage_sampler;
 
-/* take is called on the sampler's thread, until usage_sampler_stop. server is NULL on an agent. */
-struct usage_sampler *usage_sampler_start(struct api_server *server, struct peer_rpc *rpc, const char *node,
+/* take is called on the sampler's thread, until usage_sampler_stop. client reads ReplicaSets and Jobs, and
+ * is NULL on an agent. */
+struct usage_sampler *usage_sampler_start(struct client *client, struct peer_rpc *rpc, const char *node,
                                           void (*take)(void *arg, struct readings *out), void *arg);
 void usage_sampler_stop(struct usage_sampler *sampler); /* NULL is fine */
 

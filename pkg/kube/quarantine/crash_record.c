@@ -264,9 +264,9 @@ static bool is_ours(int fd)
            flock(fd, LOCK_EX | LOCK_NB) == 0;
 }
 
-bool crash_record_open(const char *data_dir, struct crash_verdict *verdict)
+bool crash_record_open(const char *data_dir, const char *name, struct crash_verdict *verdict)
 {
-    mem_auto char *path = file_run_dir(data_dir, "run");
+    mem_auto char *path = file_run_dir(data_dir, name);
     bool died = access(path, F_OK) == 0;
     int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0) {

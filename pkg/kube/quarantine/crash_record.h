@@ -21,9 +21,10 @@ struct crash_verdict {
     bool crashed; /* else it took the memory */
 };
 
-/* Begins the record of this run. True: the runs before it have convicted *verdict. Neither this nor close may
+/* Begins the record of this run, which has a name of its own in each process of a node.
+ * True: the runs before it have convicted *verdict. Neither this nor close may
  * run beside the other functions. */
-bool crash_record_open(const char *data_dir, struct crash_verdict *verdict);
+bool crash_record_open(const char *data_dir, const char *name, struct crash_verdict *verdict);
 void crash_record_close(void);
 
 /* Any thread. */

@@ -20,6 +20,7 @@ static struct {
     atomic_bool any;      /* there are entries */
     pthread_mutex_t lock; /* the rest */
     char *path;
+    bool follows; /* another process changes the file */
     json_t
         *entries; /* of {component, group, resource, key, family, cause}; once seen also {version, owner} */
 } list = {.lock = PTHREAD_MUTEX_INITIALIZER};
@@ -40,6 +41,16 @@ static void save(void)
         unlink(list.path);
     else if (file_replace(list.path, text.data, text.len, &err))
         log_warn("quarantine", "%s", err.message);
+}
+
+static void load(void)
+{
+    buf_auto struct buf text = BUF_INIT;
+    json_auto_t *stored = file_read(&text, list.path, NULL) ? NULL : json_parse(text.data, text.len, NULL);
+    json_decref(list.entries);
+    list.entries = json_array();
+    json_array_extend(list.entries, stored);
+    list.any = json_array_size(list.entries) > 0;
 }
 
 /* ---- lifting ---- */
@@ -147,7 +158,9 @@ static bool is_refused(const struct crash_subject *subject)
 {
     bool refused = false;
     pthread_mutex_lock(&list.lock);
-    if (!*subject->resource)
+    if (list.follows)
+        load();
+    else if (!*subject->resource)
         check_files();
     for (size_t i = 0; i < json_array_size(list.entries); i++) {
         const json_t *entry = json_array_get(list.entries, i);
@@ -227,23 +240,31 @@ static json_t *entry_of(const struct crash_verdict *verdict)
                      verdict->crashed ? "crashed" : "ran out of memory");
 }
 
-void quarantine_open(const char *data_dir)
+static void open_list(const char *data_dir, const char *record, bool follows)
 {
-    buf_auto struct buf text = BUF_INIT;
     struct crash_verdict verdict;
-    bool found = crash_record_open(data_dir, &verdict);
+    bool found = crash_record_open(data_dir, record, &verdict);
     pthread_mutex_lock(&list.lock);
     list.path = mem_printf("%s/quarantine.json", data_dir);
-    json_auto_t *stored = file_read(&text, list.path, NULL) ? NULL : json_parse(text.data, text.len, NULL);
-    list.entries = json_array();
-    json_array_extend(list.entries, stored);
-    list.any = json_array_size(list.entries) > 0;
+    list.follows = follows;
+    load();
     if (found) {
         json_array_append_new(list.entries, entry_of(&verdict));
         save();
     }
-    check_files();
+    if (!follows)
+        check_files();
     pthread_mutex_unlock(&list.lock);
+}
+
+void quarantine_open(const char *data_dir)
+{
+    open_list(data_dir, "run", false);
+}
+
+void quarantine_open_beside(const char *data_dir, const char *name)
+{
+    open_list(data_dir, name, true);
 }
 
 void quarantine_close(void)

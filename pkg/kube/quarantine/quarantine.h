@@ -48,6 +48,9 @@ json_t *quarantine_list(void);
 /* Before the node starts, and after it has stopped in order; no other thread is at work then. Open finds out
  * how the last run ended. Failures are logged: a node starts without this, too. */
 void quarantine_open(const char *data_dir);
+/* For a further process of the node, before the one that has the API calls quarantine_open. That one lifts
+ * the quarantines, and this one follows its file. */
+void quarantine_open_beside(const char *data_dir, const char *name);
 void quarantine_close(void);
 
 #endif

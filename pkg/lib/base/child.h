@@ -12,6 +12,10 @@
 /* With --served, a command that fails ends with this status less its error's code. */
 #define CHILD_CODE_STATUS 64
 
+/* The names of the processes that a server with pods forks. */
+#define CHILD_CONTROL_PLANE "katena-control"
+#define CHILD_KUBELET "katena-kubelet"
+
 /* The path of this program. Another one may take its place there: so a process that lives long asks first of
  * all, and is given the same later. */
 const char *child_program(void);

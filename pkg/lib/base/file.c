@@ -2,11 +2,15 @@
 #include "base/file.h"
 
 #include "base/fingerprint.h"
+#include "base/log.h"
 #include "base/mem.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
 #include <stdio.h>
+#include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 int file_read(struct buf *out, const char *path, struct err *err)
@@ -63,4 +67,17 @@ char *file_run_dir(const char *data_dir, const char *part)
     fingerprint(hex, data_dir, strlen(data_dir));
     return mem_printf("%s/katena-%s-%.16s", geteuid() ? getenv("XDG_RUNTIME_DIR") ?: "/dev/shm" : "/run",
                       part, hex);
+}
+
+rlim_t file_raise_limit(rlim_t wanted)
+{
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_NOFILE, &limit) != 0)
+        return 0;
+    rlim_t before = limit.rlim_cur;
+    limit.rlim_cur = MAX(before, MIN(wanted, limit.rlim_max));
+    if (setrlimit(RLIMIT_NOFILE, &limit) == 0)
+        return limit.rlim_cur;
+    log_warn("node", "cannot raise the limit of open files: %s", strerror(errno));
+    return before;
 }

@@ -5,6 +5,8 @@
 #include "base/buf.h"
 #include "base/err.h"
 
+#include <sys/resource.h>
+
 /* Appends what is in a file. After a failure errno tells why, too. */
 int file_read(struct buf *out, const char *path, struct err *err);
 
@@ -17,5 +19,8 @@ int file_replace_durably(const char *path, const void *data, size_t len, struct 
 /* The path of a directory in memory for a part of the node with this data directory: for keys, which are not
  * to lie on a disk, and for sockets, whose paths have to be short. The caller frees it. */
 char *file_run_dir(const char *data_dir, const char *part);
+
+/* Raises the soft limit of open files as far as the hard one allows, and returns it; 0: it is not known. */
+rlim_t file_raise_limit(rlim_t wanted);
 
 #endif

@@ -1,6 +1,7 @@
 /* See listener.h. /proc gives the inode of a socket, and the process that has it open. */
 #include "base/listener.h"
 
+#include "base/child.h"
 #include "base/file.h"
 #include "base/mem.h"
 
@@ -71,12 +72,22 @@ static long find_process(const char *link)
     return pid;
 }
 
+/* Users know a node by its first process, and the ports belong to a child of that. */
+static long main_process(long pid)
+{
+    static const char child[] = " (" CHILD_CONTROL_PLANE ") ";
+    mem_auto char *path = mem_printf("/proc/%ld/stat", pid);
+    buf_auto struct buf stat = BUF_INIT;
+    const char *name = file_read(&stat, path, NULL) ? NULL : strstr(buf_str(&stat), child);
+    return name ? strtol(name + strlen(child) + 1, NULL, 10) : pid; /* behind the state */
+}
+
 char *listener_of(int port)
 {
     char link[LINK_MAX_LEN];
     if (!find_socket(link, "/proc/net/tcp", port) && !find_socket(link, "/proc/net/tcp6", port))
         return NULL;
-    long pid = find_process(link);
+    long pid = main_process(find_process(link));
     mem_auto char *path = mem_printf("/proc/%ld/comm", pid);
     buf_auto struct buf name = BUF_INIT;
     if (file_read(&name, path, NULL))

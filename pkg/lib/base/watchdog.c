@@ -22,6 +22,7 @@
 #define WAITING_CHECKS_MAX 6  /* at which no thread ran: a deadlock */
 #define RUNNING_CHECKS_MAX 90 /* at which some thread ran: an endless loop */
 #define SYSTEMD_INTERVALS 9
+#define NOTIFY_LIMIT_S 5
 
 enum activity { ALL_WAIT, SOME_RUN, SOME_WAIT_FOR_IO };
 
@@ -38,7 +39,7 @@ static struct {
 static void notify(const char *message)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
-    const struct timeval limit = {dog.interval_us / 1000000, dog.interval_us % 1000000};
+    const struct timeval limit = {NOTIFY_LIMIT_S, 0};
     size_t len = dog.notify_socket ? strlen(dog.notify_socket) : 0;
     if (!len || len >= sizeof(address.sun_path))
         return;
@@ -55,29 +56,35 @@ static void notify(const char *message)
 }
 
 /* As in proc(5); 0: the thread has ended. */
-static char thread_state(const char *id)
+static char thread_state(const char *tasks, const char *id)
 {
     buf_auto struct buf stat = BUF_INIT;
-    mem_auto char *path = mem_printf("/proc/self/task/%s/stat", id);
+    mem_auto char *path = mem_printf("%s/%s/stat", tasks, id);
     const char *name_end = file_read(&stat, path, NULL) ? NULL : strrchr(buf_str(&stat), ')');
     return name_end && name_end[1] ? name_end[2] : 0;
 }
 
-/* Of the other threads. */
-static enum activity find_activity(void)
+/* Of the threads in a directory of /proc, except this one. */
+static enum activity find_activity(const char *tasks)
 {
     enum activity found = ALL_WAIT;
-    DIR *threads = opendir("/proc/self/task");
+    DIR *threads = opendir(tasks);
     if (!threads)
         return SOME_RUN;
     for (const struct dirent *entry; found != SOME_WAIT_FOR_IO && (entry = readdir(threads));) {
         if (entry->d_name[0] == '.' || strtol(entry->d_name, NULL, 10) == gettid())
             continue;
-        char state = thread_state(entry->d_name);
+        char state = thread_state(tasks, entry->d_name);
         found = state == 'D' ? SOME_WAIT_FOR_IO : state == 'R' ? SOME_RUN : found;
     }
     closedir(threads);
     return found;
+}
+
+bool watchdog_waits_for_io(pid_t process)
+{
+    mem_auto char *tasks = mem_printf("/proc/%d/task", process);
+    return find_activity(tasks) == SOME_WAIT_FOR_IO;
 }
 
 static bool is_stalled(struct watchdog_probe *probe)
@@ -93,7 +100,7 @@ static bool is_stalled(struct watchdog_probe *probe)
 static void check(struct watchdog_probe *probe)
 {
     enum activity activity = ALL_WAIT;
-    if (!is_stalled(probe) || (activity = find_activity()) == SOME_WAIT_FOR_IO) {
+    if (!is_stalled(probe) || (activity = find_activity("/proc/self/task")) == SOME_WAIT_FOR_IO) {
         probe->waiting_checks = probe->running_checks = 0;
         return;
     }
@@ -109,18 +116,23 @@ static void check(struct watchdog_probe *probe)
     abort();
 }
 
-static int64_t pass(void *arg)
+/* Each message arms it, so none of them is essential. */
+void watchdog_feed(int64_t interval_us)
 {
     char message[64];
+    snprintf(message, sizeof(message), "WATCHDOG_USEC=%lld\nWATCHDOG=1",
+             (long long)interval_us * SYSTEMD_INTERVALS);
+    notify(message);
+}
+
+static int64_t pass(void *arg)
+{
     (void)arg;
     pthread_mutex_lock(&dog.lock);
     for (struct watchdog_probe *probe = dog.probes; probe; probe = probe->next)
         check(probe);
     pthread_mutex_unlock(&dog.lock);
-    /* Each message arms it, so none of them is essential. */
-    snprintf(message, sizeof(message), "WATCHDOG_USEC=%lld\nWATCHDOG=1",
-             (long long)dog.interval_us * SYSTEMD_INTERVALS);
-    notify(message);
+    watchdog_feed(dog.interval_us);
     return dog.interval_us;
 }
 
@@ -145,10 +157,16 @@ void watchdog_remove(struct watchdog_probe *probe)
     pthread_mutex_unlock(&dog.lock);
 }
 
-void watchdog_start(int64_t interval_us)
+void watchdog_claim(void)
 {
+    free(dog.notify_socket); /* the parent's */
     dog.notify_socket = mem_strdup(getenv(NOTIFY_VARIABLE));
     unsetenv(NOTIFY_VARIABLE);
+}
+
+void watchdog_start(int64_t interval_us)
+{
+    watchdog_claim();
     dog.interval_us = interval_us;
     dog.started = true;
     worker_init(&dog.worker, pass, NULL);
@@ -159,6 +177,11 @@ void watchdog_stop(void)
 {
     worker_stop(&dog.worker);
     worker_free(&dog.worker);
+    watchdog_release();
+}
+
+void watchdog_release(void)
+{
     notify("WATCHDOG_USEC=0");
     if (dog.notify_socket)
         setenv(NOTIFY_VARIABLE, dog.notify_socket, 1);

@@ -1,6 +1,6 @@
 /*
  * Ends a process that is deadlocked, so that its service manager starts it again
- * (docs/operations/troubleshooting.md#deadlocks).
+ * (docs/operations/troubleshooting.md#crashes-and-deadlocks).
  *
  * A thread looks at the registered probes at a fixed interval, without waking what they watch. It also arms
  * and feeds systemd's watchdog, which covers the case that this thread is stuck too.
@@ -13,6 +13,7 @@
 #include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #define WATCHDOG_INTERVAL_US (20 * INT64_C(1000000))
 
@@ -42,5 +43,13 @@ void watchdog_start(int64_t interval_us);
 /* Disarms systemd's watchdog and restores the environment. A binary that replaces this one may not know how
  * to feed it. */
 void watchdog_stop(void);
+
+/* The same three things without a thread, for a process that supervises others: it takes NOTIFY_SOCKET, feeds
+ * systemd's watchdog at least at this interval, and disarms it. Its children feed nothing. */
+void watchdog_claim(void);
+void watchdog_feed(int64_t interval_us);
+void watchdog_release(void);
+/* Whether a thread of that process waits for a disk. */
+bool watchdog_waits_for_io(pid_t process);
 
 #endif

@@ -300,11 +300,6 @@ int containerd_start(struct containerd **out, const struct containerd_options *o
     return 0;
 }
 
-const struct containerd__paths *containerd__paths_of(const struct containerd *c)
-{
-    return &c->paths;
-}
-
 const char *containerd_endpoint(const struct containerd *c)
 {
     return c->paths.socket;

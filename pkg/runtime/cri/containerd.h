@@ -58,7 +58,7 @@ char *containerd_socket(const char *data_dir);
 
 /* Opens the hostPorts of running pods again, after somebody has removed their rules. Takes a moment for each
  * pod that has some; on any thread. */
-void containerd_restore_ports(const struct containerd *c);
+void containerd_restore_ports(const char *data_dir);
 
 /* Ends the supervision and frees c; containerd, the shims and the containers go on. NULL is fine. */
 void containerd_release(struct containerd *c);

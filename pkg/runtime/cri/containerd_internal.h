@@ -26,7 +26,6 @@ struct containerd__paths {
 };
 
 void containerd__paths_init(struct containerd__paths *paths, const char *data_dir);
-const struct containerd__paths *containerd__paths_of(const struct containerd *c);
 void containerd__paths_free(struct containerd__paths *paths);
 
 /* Writes config.toml and the CNI configuration; *changed says whether config.toml differs from before. */

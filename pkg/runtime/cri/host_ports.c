@@ -94,12 +94,14 @@ static void restore(const char *path, const json_t *note, const char *bridge)
         run_plugin("DEL", note);
 }
 
-void containerd_restore_ports(const struct containerd *c)
+void containerd_restore_ports(const char *data_dir)
 {
-    const struct containerd__paths *paths = containerd__paths_of(c);
-    char *bridge mem_auto = containerd__read_file(paths->bridge);
+    struct containerd__paths paths;
+    containerd__paths_init(&paths, data_dir);
+    char *bridge mem_auto = containerd__read_file(paths.bridge);
     if (bridge)
-        containerd__each_note(paths, NOTES, restore, bridge);
+        containerd__each_note(&paths, NOTES, restore, bridge);
+    containerd__paths_free(&paths);
 }
 
 static void close_ports(const char *path, const json_t *note, const char *bridge)

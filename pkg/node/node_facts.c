@@ -1,0 +1,49 @@
+/* See node_processes.h. */
+#include "node/node_processes.h"
+
+#include "base/hex.h"
+#include "base/mem.h"
+#include "codec/json.h"
+#include "dns/resolver.h"
+
+#include <stdio.h>
+
+#define TEXT(member)                                                                  \
+    {                                                                                 \
+#member, offsetof(struct node, member), sizeof(((struct node *)NULL)->member) \
+    }
+
+static const struct {
+    const char *name;
+    size_t offset, size;
+} texts[] = {TEXT(name),         TEXT(address),  TEXT(ips),         TEXT(external_ips),
+             TEXT(cluster_cidr), TEXT(pod_cidr), TEXT(dns_address), TEXT(record.cluster_domain)};
+
+json_t *node_facts(const struct node *node)
+{
+    const struct node_options *o = &node->options;
+    char key[2 * sizeof(node->seal_key) + 1];
+    hex_encode(key, node->seal_key, sizeof(node->seal_key));
+    json_t *facts =
+        json_pack("{so ss ss si si}", "dataDir", json_string_nocheck(node->data_dir), "sealKey", key,
+                  "bindAddress", o->bind_address, "peerPort", o->peer_port, "kubeletPort", o->kubelet_port);
+    for (size_t i = 0; i < sizeof(texts) / sizeof(*texts); i++)
+        json_set_str(facts, texts[i].name, (const char *)node + texts[i].offset);
+    return facts;
+}
+
+/* The node borrows from the facts. */
+void node_take_facts(struct node *node, const json_t *facts)
+{
+    struct node_options *o = &node->options;
+    for (size_t i = 0; i < sizeof(texts) / sizeof(*texts); i++)
+        snprintf((char *)node + texts[i].offset, texts[i].size, "%s",
+                 json_str_or_empty(facts, texts[i].name));
+    free(node->data_dir);
+    node->data_dir = mem_strdup(json_str_or_empty(facts, "dataDir"));
+    hex_decode(node->seal_key, sizeof(node->seal_key), json_str_or_empty(facts, "sealKey"));
+    o->bind_address = json_str_or_empty(facts, "bindAddress");
+    o->peer_port = (int)json_int_or(0, facts, "peerPort");
+    o->kubelet_port = (int)json_int_or(0, facts, "kubeletPort");
+    resolver_configure(node->record.cluster_domain, o->resolv_conf);
+}
