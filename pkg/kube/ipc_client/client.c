@@ -42,23 +42,34 @@ static int request(struct client *client, const struct client_request *r, json_t
     return rc;
 }
 
-/* Offline, the policy stays, and so does the time of the last contact, from which pods are fenced. */
+/* With the lock. The policy stays, and so does the time of the last contact, from which pods are fenced. What
+ * is not known is taken to be what fences them: Strict, with other members. */
+static struct partition_view offline_view(const struct ipc_client *c, const char *namespace)
+{
+    const json_t *own = json_at(c->views, namespace), *known = own ?: json_at(c->views, "");
+    if (!known)
+        return (struct partition_view){PARTITION_STRICT, .members = 2, .minority_since_us = -1,
+                                       .heard_us = -1};
+    struct partition_view last = ipc_client__decode_view(known);
+    return (struct partition_view){.policy = own ? last.policy : PARTITION_STRICT,
+                                   .members = last.members,
+                                   .minority_since_us = last.minority_since_us ?: last.heard_us,
+                                   .heard_us = last.heard_us};
+}
+
 static void view(struct client *client, const char *namespace, struct partition_view *out)
 {
     struct ipc_client *c = (struct ipc_client *)client;
     json_auto_t *answer = ask(client, CALL_VIEW, json_pack("{ss*}", "namespace", namespace));
     pthread_mutex_lock(&c->lock);
-    if (answer && json_object_size(c->views) >= VIEWS_MAX)
-        json_object_clear(c->views);
-    if (answer)
+    if (answer && json_object_size(c->views) >= VIEWS_MAX) /* the oldest goes */
+        json_object_del(c->views, json_object_iter_key(json_object_iter(c->views)));
+    if (answer) {
+        json_object_del(c->views, namespace ?: "");
         json_object_set(c->views, namespace ?: "", answer);
-    *out = ipc_client__decode_view(json_at(c->views, namespace ?: "") ?: json_at(c->views, ""));
+    }
+    *out = answer ? ipc_client__decode_view(answer) : offline_view(c, namespace ?: "");
     pthread_mutex_unlock(&c->lock);
-    if (!answer)
-        *out = (struct partition_view){.policy = out->policy,
-                                       .members = out->members,
-                                       .minority_since_us = out->minority_since_us ?: out->heard_us,
-                                       .heard_us = out->heard_us};
 }
 
 static json_t *version_of(const json_t *object)

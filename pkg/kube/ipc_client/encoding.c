@@ -62,12 +62,12 @@ json_t *ipc_client__encode_view(const struct partition_view *v)
 
 struct partition_view ipc_client__decode_view(const json_t *v)
 {
-    return (struct partition_view){.policy = json_int_or(PARTITION_SAFE, v, "policy"),
-                                   .members = (uint32_t)json_int_or(1, v, "members"),
+    return (struct partition_view){.policy = json_int_or(0, v, "policy"),
+                                   .members = (uint32_t)json_int_or(0, v, "members"),
                                    .reachable = (uint32_t)json_int_or(0, v, "reachable"),
                                    .quorum = json_bool_at(v, "quorum"),
                                    .majority = json_bool_at(v, "majority"),
                                    .by_witness = json_bool_at(v, "byWitness"),
-                                   .minority_since_us = json_int_or(-1, v, "minoritySinceUs"),
-                                   .heard_us = json_int_or(-1, v, "heardUs")};
+                                   .minority_since_us = json_int_or(0, v, "minoritySinceUs"),
+                                   .heard_us = json_int_or(0, v, "heardUs")};
 }

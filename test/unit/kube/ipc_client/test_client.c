@@ -151,6 +151,8 @@ static void test_offline_it_is_a_minority_that_destroys_nothing(void **state)
     assert_false(after.majority || after.quorum);
     assert_int_equal(after.policy, before.policy);
     assert_int_equal(after.heard_us, before.heard_us);
+    client_partition(client, "never-asked", &after);
+    assert_true(after.policy == PARTITION_STRICT && after.members > 1);
     assert_true(merge_gate_is_open(client, GATE_ACT, "shop"));
     assert_false(merge_gate_is_open(client, GATE_DESTROY, "shop"));
     assert_false(client_majority_is_current(client, PARTITION_CURRENT_US));
