@@ -80,7 +80,8 @@ rm www/index.html
 await_state web Breached
 check_equal "$(field slo/web ".status.record.days[-1].values | .[1] > $observed and .[2] > 0")" true
 
-echo "observation goes on when the clocks are set back"
+echo "observation goes on when the clocks are set back while nothing is written"
+await_probes 2
 dd if=/dev/zero of=ahead bs=8 count=1 conv=notrunc status=none
 await_probes 2
 echo hello >www/index.html

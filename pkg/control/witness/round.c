@@ -334,6 +334,9 @@ static int run_pass(struct pass *pass, int64_t *due_us, struct err *err)
     pass->server_count = count;
     mem_auto struct registry_validator *witnesses = observation_add_agents(&pass->subject);
     (void)witnesses; /* the subject borrows it */
+    if (ledger_clock_us(ledger) / SECOND_US <
+        observation_slot(json_at(pass->object, "status", "record", "latest")))
+        ledger_check_clock(ledger); /* else no observation could follow, and no write would wake the ledger */
     pass->now_us = ledger_clock_us(ledger);
     struct partition_view view;
     client_partition(pass->w->o.reader, pass->observed->namespace, &view);

@@ -43,6 +43,9 @@ void ledger_close(struct ledger *ledger);
 int64_t ledger_ahead_us(const struct ledger *ledger);
 /* The chain's time. It is further ahead yet while the clock is behind what is final. */
 int64_t ledger_clock_us(const struct ledger *ledger);
+/* An idle ledger does not notice that the clock was set back. For who finds ledger_clock_us behind a time in
+ * the chain: afterwards it has caught up, if that time is final. Blocks; not from a callback. */
+void ledger_check_clock(struct ledger *ledger);
 
 const uint8_t *ledger_chain_id(const struct ledger *ledger);    /* TX_ID_SIZE bytes */
 const uint8_t *ledger_node_public(const struct ledger *ledger); /* TX_KEY_SIZE bytes */

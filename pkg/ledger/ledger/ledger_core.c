@@ -180,6 +180,17 @@ static bool handle(struct ledger *ledger, struct consensus_event *event)
     return carry_out(ledger, &update);
 }
 
+static void tick(struct ledger *ledger, void *arg)
+{
+    (void)arg;
+    handle(ledger, &(struct consensus_event){.type = CONSENSUS_TICK});
+}
+
+void ledger_check_clock(struct ledger *ledger)
+{
+    ledger_call(ledger, tick, NULL);
+}
+
 /* Goes on with what a peer's thread has begun; its messages are sent. */
 static void take_handed(struct ledger *ledger)
 {
@@ -292,10 +303,8 @@ static void do_work(struct ledger *ledger, struct work *work)
 static void make_blocks(struct ledger *ledger)
 {
     bool progress = true;
-    while (progress && (consensus_pending(ledger->core) || ledger->core_wake_us <= ledger_clock_us(ledger))) {
-        struct consensus_event tick = {.type = CONSENSUS_TICK};
-        progress = handle(ledger, &tick);
-    }
+    while (progress && (consensus_pending(ledger->core) || ledger->core_wake_us <= ledger_clock_us(ledger)))
+        progress = handle(ledger, &(struct consensus_event){.type = CONSENSUS_TICK});
 }
 
 /* When the ledger's thread has to look again, on the monotonic clock. */
