@@ -274,7 +274,7 @@ static void take_turn(struct supervisor *s)
         s->check_us = now_us + CHECK_US;
         check(&s->control);
         check(&s->kubelet);
-        watchdog_feed(WATCHDOG_INTERVAL_US);
+        watchdog_feed();
     } else {
         int number = sigtimedwait(&s->signals, NULL,
                                   &(struct timespec){wait_us / SECOND_US, wait_us % SECOND_US * 1000});
@@ -305,7 +305,7 @@ struct server_result server_supervise(struct server_arguments *arguments, const 
     s.mask_of_children = before;
     sigaddset(&s.mask_of_children, SIGNAL_STOP);
     sigaddset(&s.mask_of_children, SIGNAL_HALT_PODS);
-    watchdog_claim();
+    watchdog_claim(WATCHDOG_INTERVAL_US);
     while (!s.done || s.kubelet.pid)
         take_turn(&s);
     watchdog_release();

@@ -22,7 +22,6 @@
 #define WAITING_CHECKS_MAX 6  /* at which no thread ran: a deadlock */
 #define RUNNING_CHECKS_MAX 90 /* at which some thread ran: an endless loop */
 #define SYSTEMD_INTERVALS 9
-#define NOTIFY_LIMIT_S 5
 
 enum activity { ALL_WAIT, SOME_RUN, SOME_WAIT_FOR_IO };
 
@@ -39,7 +38,7 @@ static struct {
 static void notify(const char *message)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
-    const struct timeval limit = {NOTIFY_LIMIT_S, 0};
+    const struct timeval limit = {dog.interval_us / 1000000, dog.interval_us % 1000000};
     size_t len = dog.notify_socket ? strlen(dog.notify_socket) : 0;
     if (!len || len >= sizeof(address.sun_path))
         return;
@@ -117,11 +116,11 @@ static void check(struct watchdog_probe *probe)
 }
 
 /* Each message arms it, so none of them is essential. */
-void watchdog_feed(int64_t interval_us)
+void watchdog_feed(void)
 {
     char message[64];
     snprintf(message, sizeof(message), "WATCHDOG_USEC=%lld\nWATCHDOG=1",
-             (long long)interval_us * SYSTEMD_INTERVALS);
+             (long long)dog.interval_us * SYSTEMD_INTERVALS);
     notify(message);
 }
 
@@ -132,7 +131,7 @@ static int64_t pass(void *arg)
     for (struct watchdog_probe *probe = dog.probes; probe; probe = probe->next)
         check(probe);
     pthread_mutex_unlock(&dog.lock);
-    watchdog_feed(dog.interval_us);
+    watchdog_feed();
     return dog.interval_us;
 }
 
@@ -157,8 +156,9 @@ void watchdog_remove(struct watchdog_probe *probe)
     pthread_mutex_unlock(&dog.lock);
 }
 
-void watchdog_claim(void)
+void watchdog_claim(int64_t interval_us)
 {
+    dog.interval_us = interval_us;
     free(dog.notify_socket); /* the parent's */
     dog.notify_socket = mem_strdup(getenv(NOTIFY_VARIABLE));
     unsetenv(NOTIFY_VARIABLE);
@@ -166,8 +166,7 @@ void watchdog_claim(void)
 
 void watchdog_start(int64_t interval_us)
 {
-    watchdog_claim();
-    dog.interval_us = interval_us;
+    watchdog_claim(interval_us);
     dog.started = true;
     worker_init(&dog.worker, pass, NULL);
     worker_start(&dog.worker, "watchdog");

@@ -46,8 +46,8 @@ void watchdog_stop(void);
 
 /* The same three things without a thread, for a process that supervises others: it takes NOTIFY_SOCKET, feeds
  * systemd's watchdog at least at this interval, and disarms it. Its children feed nothing. */
-void watchdog_claim(void);
-void watchdog_feed(int64_t interval_us);
+void watchdog_claim(int64_t interval_us);
+void watchdog_feed(void);
 void watchdog_release(void);
 /* Whether a thread of that process waits for a disk. */
 bool watchdog_waits_for_io(pid_t process);
