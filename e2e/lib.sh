@@ -76,7 +76,7 @@ pid_running() {
 # processes_of PID: those of the node with that first process. A server with pods has three.
 processes_of() {
     echo "$1"
-    ps -o pid=,comm= --ppid "$1" | awk '$2 ~ /^katena-(control|kubelet)$/ { print $1 }'
+    ps -o pid=,comm= --ppid "$1" | awk '$2 ~ /^katena-(control|kubelet)$/ { print $1 }' || true # ps fails if there are none
 }
 
 # control_of PID: the one of them that has the API.
