@@ -726,23 +726,33 @@ static void test_the_twin_of_a_pinned_job_does_not_run(void **state)
     eventually(count(MAJORITY, &jobs, "running") == 0);
 }
 
-/* A merge may bring one. The gate is asked directly, since the Job controller races with the scheduler. */
-static void test_a_pod_of_a_complete_job_is_not_bound(void **state)
+/* By a scheduler that has seen nothing wait. */
+static enum start_verdict binding_verdict(const json_t *pod)
 {
-    (void)state;
-    enter("safe", "Safe");
-    create_job(MAJORITY, "done", "", "");
-    json_auto_t *pod = await_pod(MAJORITY, "done");
-    report(MAJORITY, "done", "Succeeded");
-    eventually(job_is(MAJORITY, "done", "Complete"));
-    await_rest();
     start_check_auto struct start_check check = {0};
     struct start_gate gate;
     json_auto_t *owner = NULL;
     start_gate_init(&gate);
     assert_int_equal(start_check_binding(&check, &gate, nodes[MAJORITY].scheduling, pod, &owner, NULL), 0);
-    assert_int_equal(check.verdict, START_MERGING);
     start_gate_free(&gate);
+    return check.verdict;
+}
+
+/* A merge may bring one. The gate is asked directly, since the Job controller races with the scheduler. */
+static void test_a_pod_of_a_running_or_complete_job_is_not_bound(void **state)
+{
+    (void)state;
+    enter("safe", "Safe");
+    create_job(MAJORITY, "done", "", "");
+    json_auto_t *pod = await_pod(MAJORITY, "done"), *twin = json_deep_copy(pod);
+    json_set_str(json_object_get(twin, "metadata"), "uid", "of-the-other-side");
+    await_rest();
+    assert_int_equal(binding_verdict(pod), START_NOW);
+    assert_int_equal(binding_verdict(twin), START_MERGING);
+    report(MAJORITY, "done", "Succeeded");
+    eventually(job_is(MAJORITY, "done", "Complete"));
+    await_rest();
+    assert_int_equal(binding_verdict(pod), START_MERGING);
 }
 
 #define PARTITION_TEST(name) cmocka_unit_test_setup_teardown(name, open_cluster, close_cluster)
@@ -759,6 +769,6 @@ static const struct CMUnitTest tests[] = {
     PARTITION_TEST(test_a_replacement_stays_while_the_original_is_unreachable),
     PARTITION_TEST(test_a_replacement_keeps_the_name_while_the_original_is_unreachable),
     PARTITION_TEST(test_the_twin_of_a_pinned_job_does_not_run),
-    PARTITION_TEST(test_a_pod_of_a_complete_job_is_not_bound),
+    PARTITION_TEST(test_a_pod_of_a_running_or_complete_job_is_not_bound),
 };
 UNIT_MAIN(tests)

@@ -10,6 +10,7 @@
 
 #define REJOIN_US 2000000      /* until the merge has begun, for which controllers wait by themselves */
 #define REJOIN_MAX_US 30000000 /* for a node that was found lost to report that it is ready */
+#define SIBLINGS_MAX 200       /* pods of a Job that are read for each binding */
 #define SOON_US 500000
 #define LATER_US 30000000 /* labels of nodes, and claims, may change without waking the owner */
 
@@ -199,8 +200,33 @@ int64_t start_check_again_us(const struct start_check *check)
     return check->verdict == START_NOW ? 0 : start_reason(check->verdict) ? LATER_US : SOON_US;
 }
 
-/* A merge may bring a pod whose Job the other side has completed, or cleared away. Its controller or the
- * garbage collector deletes it in a moment. */
+/* Whether as many pods as the Job allows have a node already. */
+static bool is_saturated(struct client *client, const json_t *job, const json_t *pod)
+{
+    int64_t places = json_int_or(1, job, "spec", "parallelism");
+    const struct client_request request = {.verb = CLIENT_LIST,
+                                           .resource = kube_pods,
+                                           .namespace = kube_namespace(job),
+                                           .owner_uid = kube_uid(job),
+                                           .extent = CLIENT_LEAN};
+    json_auto_t *list = NULL;
+    if (places + json_int_or(0, job, "status", "succeeded") + json_int_or(0, job, "status", "failed") >
+            SIBLINGS_MAX ||
+        client_do(client, &request, &list, NULL))
+        return false;
+    size_t i;
+    const json_t *other;
+    json_array_foreach(json_at(list, "items"), i, other)
+    {
+        places -= kube_pod_active(other) && *json_str_or_empty(other, "spec", "nodeName") &&
+                  strcmp(kube_uid(other), kube_uid(pod)) != 0;
+    }
+    return places <= 0;
+}
+
+/* A merge may bring a pod whose Job the other side is running, has completed, or has cleared away. Its
+ * controller or the garbage collector deletes it in a moment. The scheduler that gets it need not be one that
+ * has seen it wait. */
 static bool is_left_over(struct client *client, const json_t *pod)
 {
     json_auto_t *job = NULL;
@@ -211,7 +237,8 @@ static bool is_left_over(struct client *client, const json_t *pod)
         return true;
     return !json_at(job, "spec", "managedBy") &&
            (!strcmp(kube_condition_status(job, "Complete"), "True") ||
-            !strcmp(kube_condition_status(job, "SuccessCriteriaMet"), "True"));
+            !strcmp(kube_condition_status(job, "SuccessCriteriaMet"), "True") ||
+            is_saturated(client, job, pod));
 }
 
 int start_check_binding(struct start_check *check, struct start_gate *gate, struct client *client,

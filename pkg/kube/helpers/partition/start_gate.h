@@ -1,8 +1,8 @@
 /*
  * Gates the start of pods during a partition, for a controller or the scheduler: applies start_plan.h, and
  * remembers the owners whose pods wait. When nodes return, those wait a little longer, since the other side
- * may have done their work. While all members are reachable and nothing has waited, the only object read is
- * the Job of a pod that is to be bound.
+ * may have done their work. While all members are reachable and nothing has waited, the only objects read are
+ * the Job of a pod that is to be bound, and its pods.
  *
  * Threads: any thread may use a gate, but only one a check. Calls with a client block, and return its errors.
  */
