@@ -73,6 +73,8 @@ int cmd_leader_guard(int argc, char **argv);
 int cmd_stored_objects(int argc, char **argv);
 int cmd_dns_server(int argc, char **argv);
 int cmd_mdns_reply(int argc, char **argv);
+int cmd_beacon_parser(int argc, char **argv);
+int cmd_packet_parser(int argc, char **argv);
 int cmd_fencing_watchdog(int argc, char **argv);
 int cmd_takes_port(int argc, char **argv);   /* for the previous version: see server_replace.c */
 int cmd_envtest_etcd(int argc, char **argv); /* for the scripts that cmd_envtest writes */

@@ -28,7 +28,7 @@ katena_component(ledger/factory DEPS pending validator)
 katena_component(ledger/gossip DEPS chain)
 katena_component(ledger/consensus DEPS factory state gossip)
 katena_component(ledger/blockstore DEPS state LIBS PkgConfig::LMDB)
-katena_component(ledger/peer DEPS chain gossip LIBS PkgConfig::WEBSOCKETS PkgConfig::OPENSSL PkgConfig::ZSTD)
+katena_component(ledger/peer DEPS chain gossip sandbox LIBS PkgConfig::WEBSOCKETS PkgConfig::OPENSSL PkgConfig::ZSTD)
 katena_component(ledger/ledger DEPS consensus blockstore)
 
 # Kubernetes objects, their rules, and the client that components use
@@ -59,7 +59,7 @@ katena_component(control/leader_election DEPS blob controller https)
 katena_component(control/witness DEPS blob controller https ledger)
 katena_component(control/rebalance DEPS blob controller ledger)
 katena_component(control/reputation DEPS controller)
-katena_component(control/sleep DEPS blob controller proxy)
+katena_component(control/sleep DEPS blob controller proxy sandbox)
 katena_component(control/helm DEPS cel pki helpers reconcile LIBS PkgConfig::ZLIB)
 katena_component(control/manifest DEPS blob quarantine)
 

@@ -50,3 +50,12 @@ check_equal "$("${by_name[@]}" config view --minify -o 'jsonpath={.clusters[0].c
 echo "an address goes, with all routes, and comes back"
 move 1 10.98.0.11
 wait_for 60 ask 10.98.0.11
+
+echo "beacons are decoded by a confined process, which ends with the search"
+parser() { pgrep -P "$(control_of "$(net_pid 1)")" -x katena-parser; }
+privileges() { awk '/^(Uid|CapEff|Seccomp):/ { print $2 }' "/proc/$(parser)/status" | xargs; }
+in_net 1 nft 'add table inet apart; add chain inet apart in { type filter hook input priority 0; };
+    add rule inet apart in tcp dport 6444 drop; add rule inet apart in tcp sport 6444 drop'
+wait_equal 30 "65534 0000000000000000 2" privileges
+in_net 1 nft delete table inet apart
+wait_for 30 eval '! parser'

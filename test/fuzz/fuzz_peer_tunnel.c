@@ -14,7 +14,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     buf_auto struct buf again = BUF_INIT;
     struct tunnel_frame frame;
     struct beacon beacon;
-    if (beacon_decode(&beacon, data, size, 0) && beacon_holds(&beacon, data, size, chain_id))
+    if (beacon_decode(&beacon, data, size) && beacon_verify(&beacon, chain_id))
         abort();
     if (!tunnel_frame_decode(&frame, data, size))
         return 0;

@@ -1,13 +1,17 @@
 /*
  * The activator, on each node that serves Services: gates the Services of sleeping workloads, wakes a
- * workload for the packets in the kernel's queue, and releases them when the rules lead to a pod.
+ * workload for the packets in the kernel's queue, and releases them when the rules lead to a pod. Any client
+ * can send such packets, so a confined process parses their headers, which runs while packets are held.
  */
 #include "sleep/sleep_internal.h"
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "codec/json.h"
 #include "proxy/on_demand.h"
+#include "sleep/packet.h"
 
+#include <string.h>
 #include <sys/param.h>
 
 #define READS_MAX 4096 /* in one pass, so that a flood does not keep it from the rest */
@@ -41,6 +45,46 @@ int activator_check(struct sleeper *s, struct err *err)
     return rc;
 }
 
+/* What the confined process replies. */
+struct parsed {
+    struct conntrack_flow flow;
+    uint32_t size; /* 0: the packet is malformed */
+};
+
+static void parse(struct buf *reply, const void *packet, size_t len)
+{
+    struct parsed parsed = {.size = 0};
+    parsed.size = (uint32_t)packet_parse(&parsed.flow, packet, len);
+    buf_append(reply, &parsed, sizeof(parsed));
+}
+
+void sleeper_run_packet_parser(void)
+{
+    sandbox_helper_serve(parse);
+}
+
+static struct conntrack_end checked_end(const struct conntrack_end *end)
+{
+    return (struct conntrack_end){ip_from_bytes(end->ip.family == IP_V6 ? IP_V6 : IP_V4, end->ip.bytes),
+                                  end->port};
+}
+
+static bool hold(struct sleeper *s, const struct nfqueue_packet *packet, const json_t *rules, int64_t now_us)
+{
+    buf_auto struct buf reply = BUF_INIT;
+    struct parsed parsed;
+    struct err err;
+    if (packet->len && sandbox_helper_call(&s->parser, packet->bytes, packet->len, &reply, &err))
+        log_warn("sleep", "a packet is dropped: %s", err.message);
+    if (reply.len != sizeof(parsed))
+        return false;
+    memcpy(&parsed, reply.data, sizeof(parsed));
+    const struct conntrack_flow flow = {checked_end(&parsed.flow.client),
+                                        checked_end(&parsed.flow.destination),
+                                        .protocol = parsed.flow.protocol};
+    return parsed.size && held_packets_add(&s->held, packet->id, &flow, parsed.size, rules, now_us);
+}
+
 /* Returns how many there were. */
 static size_t read_packets(struct sleeper *s, const json_t *rules)
 {
@@ -50,7 +94,7 @@ static size_t read_packets(struct sleeper *s, const json_t *rules)
     const json_t *slots;
     size_t count = 0;
     for (; count < READS_MAX && nfqueue_read(&s->queue, &packet); count++)
-        if (!held_packets_add(&s->held, &packet, rules, now_us))
+        if (!hold(s, &packet, rules, now_us))
             nfqueue_drop(&s->queue, packet.id);
     json_object_foreach(s->held.services, service, slots) activity_note(s, service, now_us);
     return count;
@@ -132,6 +176,8 @@ int64_t activator_pass(void *sleeper)
     int64_t next_us = MIN(release_us, wake_us);
     if (!s->options.server)
         gate_services(s, workloads);
+    if (!arrived && !s->held.count)
+        sandbox_helper_end(&s->parser);
     /* A pass visits all held packets, so new ones are read in batches while they keep coming. */
     reconciler_set_fd(s->activator, arrived ? -1 : s->queue.fd);
     return arrived ? MIN(next_us, (int64_t)s->held.count * PAUSE_PER_PACKET_US) : next_us;

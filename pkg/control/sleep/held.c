@@ -46,15 +46,11 @@ static size_t charge(struct held_packets *held, const json_t *route, size_t slot
     return total;
 }
 
-bool held_packets_add(struct held_packets *held, const struct nfqueue_packet *packet, const json_t *rules,
-                      int64_t now_us)
+bool held_packets_add(struct held_packets *held, uint32_t id, const struct conntrack_flow *flow, size_t size,
+                      const json_t *rules, int64_t now_us)
 {
-    struct held_packet entry = {.id = packet->id, .since_us = now_us};
-    size_t size = packet_parse(&entry.flow, packet->bytes, packet->len);
-    if (!size)
-        return false;
-    const json_t *route = packet_route(rules, &entry.flow);
-    entry.slots = howmany(size, HELD_SLOT_BYTES);
+    const struct held_packet entry = {*flow, id, howmany(size, HELD_SLOT_BYTES), now_us};
+    const json_t *route = packet_route(rules, flow);
     if (charge(held, route, 0) + entry.slots > HELD_SERVICE_SLOTS || held->slots + entry.slots > HELD_SLOTS ||
         is_retransmission(held, &entry.flow))
         return false;

@@ -5,7 +5,7 @@
 #ifndef KATENA_SLEEP_HELD_H
 #define KATENA_SLEEP_HELD_H
 
-#include "proxy/nfqueue.h"
+#include "proxy/conntrack.h"
 
 #include <jansson.h>
 
@@ -23,9 +23,9 @@ struct held_packets {
     json_t *services; /* the key of each that has packets, or was refused one, to its slots */
 };
 
-/* False: the caller drops it, because it is malformed, a retransmission, or beyond the limits. */
-bool held_packets_add(struct held_packets *held, const struct nfqueue_packet *packet, const json_t *rules,
-                      int64_t now_us);
+/* False: the caller drops it, because it is a retransmission, or beyond the limits. */
+bool held_packets_add(struct held_packets *held, uint32_t id, const struct conntrack_flow *flow, size_t size,
+                      const json_t *rules, int64_t now_us);
 
 /* Removes the packets that the rules hold no longer (pass) or that have expired, in their order. Returns in
  * how long the next is due, or INT64_MAX. */

@@ -70,7 +70,11 @@ static struct reconciler *reconciler_of(struct sleeper *s, const char *name, int
 struct sleeper *sleeper_start(const struct sleeper_options *options)
 {
     struct sleeper *s = mem_alloc(sizeof(*s));
-    *s = (struct sleeper){.options = *options, .queue.fd = -1, .used = json_object(), .gates = json_object()};
+    *s = (struct sleeper){.options = *options,
+                          .queue.fd = -1,
+                          .parser.command = SLEEP_PARSER_COMMAND,
+                          .used = json_object(),
+                          .gates = json_object()};
     pthread_mutex_init(&s->lock, NULL);
     s->idler = reconciler_of(s, "idler", idler_pass);
     s->activator = reconciler_of(s, "activator", activator_pass);
@@ -101,6 +105,7 @@ void sleeper_stop(struct sleeper *s)
     sleep_cache_free(s->cache);
     if (s->queue.fd >= 0)
         close(s->queue.fd);
+    sandbox_helper_end(&s->parser);
     held_packets_free(&s->held);
     reconciler_free(s->idler);
     reconciler_free(s->activator);

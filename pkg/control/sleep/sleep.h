@@ -34,4 +34,8 @@ struct sleeper *sleeper_start(const struct sleeper_options *options);
 /* Drops the packets that are held; TCP sends them again. Workloads stay as they are. */
 void sleeper_stop(struct sleeper *s);
 
+/* The command of katena that calls this, with a socket as its standard input (sandbox/helper.h). */
+#define SLEEP_PARSER_COMMAND "packet-parser"
+_Noreturn void sleeper_run_packet_parser(void);
+
 #endif

@@ -5,6 +5,8 @@
 #include "pack/flow.h"
 #include "proxy/nfqueue.h"
 #include "reconcile/reconciler.h"
+#include "proxy/nfqueue.h"
+#include "sandbox/helper.h"
 #include "sleep/cache.h"
 #include "sleep/held.h"
 #include "sleep/sleep.h"
@@ -25,6 +27,7 @@ struct sleeper {
 
     struct reconciler *activator;
     struct nfqueue queue;
+    struct sandbox_helper parser;
     struct held_packets held;
 
     struct reconciler *waker;

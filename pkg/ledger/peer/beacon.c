@@ -4,15 +4,24 @@
 #include "chain/wire.h"
 
 #include <sodium.h>
+#include <stdio.h>
+#include <string.h>
 
 #define VERSION 1
-#define LIFE_US 30000000 /* more than the clocks of peers may differ */
 
-static void put_statement(struct buf *out, const uint8_t chain_id[32], const void *said, size_t len)
+static void put_fields(struct buf *out, const struct beacon *beacon)
+{
+    wire_put_u8(out, VERSION);
+    buf_append(out, beacon->key, PEER_KEY_SIZE);
+    wire_put_u64(out, (uint64_t)beacon->wall_us);
+    wire_put_string(out, beacon->address);
+}
+
+static void put_statement(struct buf *out, const struct beacon *beacon, const uint8_t chain_id[32])
 {
     wire_put_string(out, "katena beacon");
     buf_append(out, chain_id, 32);
-    buf_append(out, said, len);
+    put_fields(out, beacon);
 }
 
 void beacon_encode(struct buf *out, const struct beacon *beacon, const uint8_t chain_id[32],
@@ -20,32 +29,32 @@ void beacon_encode(struct buf *out, const struct beacon *beacon, const uint8_t c
 {
     buf_auto struct buf statement = BUF_INIT;
     uint8_t signature[crypto_sign_BYTES];
-    size_t start = out->len;
-    wire_put_u8(out, VERSION);
-    buf_append(out, beacon->key, PEER_KEY_SIZE);
-    wire_put_u64(out, (uint64_t)beacon->wall_us);
-    wire_put_string(out, beacon->address);
-    put_statement(&statement, chain_id, out->data + start, out->len - start);
+    put_statement(&statement, beacon, chain_id);
     crypto_sign_detached(signature, NULL, (const uint8_t *)statement.data, statement.len, secret_key);
+    put_fields(out, beacon);
     buf_append(out, signature, sizeof(signature));
 }
 
-bool beacon_decode(struct beacon *out, const uint8_t *bytes, size_t len, int64_t now_us)
+bool beacon_decode(struct beacon *out, const uint8_t *bytes, size_t len)
 {
     struct wire_reader in = wire_reader(bytes, len);
     uint8_t version = wire_get_u8(&in);
+    memset(out, 0, sizeof(*out));
     wire_get_copy(&in, out->key, PEER_KEY_SIZE);
     out->wall_us = (int64_t)wire_get_u64(&in);
-    out->address = wire_get_string(&in, PEER_ADDRESS_MAX - 1);
-    return version == VERSION && wire_left(&in) == crypto_sign_BYTES && out->wall_us > now_us - LIFE_US &&
-           out->wall_us < now_us + LIFE_US;
+    snprintf(out->address, sizeof(out->address), "%s", wire_get_string(&in, PEER_ADDRESS_MAX - 1));
+    if (version != VERSION || wire_left(&in) != sizeof(out->signature))
+        return false;
+    wire_get_copy(&in, out->signature, sizeof(out->signature));
+    return true;
 }
 
-bool beacon_holds(const struct beacon *beacon, const uint8_t *bytes, size_t len, const uint8_t chain_id[32])
+bool beacon_verify(const struct beacon *beacon, const uint8_t chain_id[32])
 {
     buf_auto struct buf statement = BUF_INIT;
-    size_t said = len - crypto_sign_BYTES;
-    put_statement(&statement, chain_id, bytes, said);
-    return !crypto_sign_verify_detached(bytes + said, (const uint8_t *)statement.data, statement.len,
+    if (!memchr(beacon->address, '\0', sizeof(beacon->address)))
+        return false;
+    put_statement(&statement, beacon, chain_id);
+    return !crypto_sign_verify_detached(beacon->signature, (const uint8_t *)statement.data, statement.len,
                                         beacon->key);
 }

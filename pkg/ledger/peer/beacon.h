@@ -10,13 +10,16 @@
 struct beacon {
     uint8_t key[PEER_KEY_SIZE];
     int64_t wall_us;
-    const char *address; /* HOST:PORT; borrowed from the bytes */
+    char address[PEER_ADDRESS_MAX]; /* HOST:PORT */
+    uint8_t signature[64];
 };
 
+/* Ignores beacon->signature. */
 void beacon_encode(struct buf *out, const struct beacon *beacon, const uint8_t chain_id[32],
                    const uint8_t secret_key[64]);
-/* False: it is none, or not from about now. What it says counts only once beacon_holds. */
-bool beacon_decode(struct beacon *out, const uint8_t *bytes, size_t len, int64_t now_us);
-bool beacon_holds(const struct beacon *beacon, const uint8_t *bytes, size_t len, const uint8_t chain_id[32]);
+/* False: it is none. What it says counts only once it is verified. */
+bool beacon_decode(struct beacon *out, const uint8_t *bytes, size_t len);
+/* Takes any bytes in the struct. */
+bool beacon_verify(const struct beacon *beacon, const uint8_t chain_id[32]);
 
 #endif

@@ -173,4 +173,8 @@ int64_t peers_heard_us(struct peers *peers, const uint8_t key[PEER_KEY_SIZE]);
 /* Prometheus text, with names katena_peer_*. */
 void peers_metrics(struct peers *peers, struct buf *out);
 
+/* The command of katena that calls this, with a socket as its standard input (sandbox/helper.h). */
+#define PEER_BEACON_COMMAND "beacon-parser"
+_Noreturn void peers_run_beacon_parser(void);
+
 #endif

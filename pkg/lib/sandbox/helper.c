@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <signal.h>
 #include <stddef.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -34,21 +35,36 @@ static int start(struct sandbox_helper *helper, struct err *err)
     return 0;
 }
 
+static int give_up(struct sandbox_helper *helper, struct err *err)
+{
+    sandbox_helper_end(helper);
+    return err_set(err, ERR_UNAVAILABLE, "%s has not responded", helper->command);
+}
+
+/* A request for which there is no room is dropped, as a socket drops packets. */
+int sandbox_helper_send(struct sandbox_helper *helper, const void *request, size_t len, struct err *err)
+{
+    if (!helper->pid && start(helper, err))
+        return err->code;
+    if (send(helper->fd, request, len, MSG_NOSIGNAL | MSG_DONTWAIT) < 0 && errno != EAGAIN)
+        return give_up(helper, err);
+    return 0;
+}
+
+int sandbox_helper_receive(struct sandbox_helper *helper, struct buf *reply, struct err *err)
+{
+    char message[1 + SANDBOX_MESSAGE_MAX];
+    ssize_t got = TEMP_FAILURE_RETRY(recv(helper->fd, message, sizeof(message), 0));
+    if (got < 1)
+        return give_up(helper, err);
+    buf_append(reply, message + 1, (size_t)got - 1);
+    return 0;
+}
+
 int sandbox_helper_call(struct sandbox_helper *helper, const void *request, size_t len, struct buf *reply,
                         struct err *err)
 {
-    char message[1 + SANDBOX_MESSAGE_MAX];
-    if (!helper->pid && start(helper, err))
-        return err->code;
-    ssize_t got = send(helper->fd, request, len, MSG_NOSIGNAL | MSG_DONTWAIT) < 0
-                      ? -1
-                      : TEMP_FAILURE_RETRY(recv(helper->fd, message, sizeof(message), 0));
-    if (got < 1) {
-        sandbox_helper_end(helper);
-        return err_set(err, ERR_UNAVAILABLE, "%s has not responded", helper->command);
-    }
-    buf_append(reply, message + 1, (size_t)got - 1);
-    return 0;
+    return sandbox_helper_send(helper, request, len, err) ?: sandbox_helper_receive(helper, reply, err);
 }
 
 void sandbox_helper_end(struct sandbox_helper *helper)
@@ -65,6 +81,7 @@ void sandbox_helper_serve(void (*compute)(struct buf *reply, const void *request
 {
     _Alignas(max_align_t) char request[SANDBOX_MESSAGE_MAX];
     struct err err;
+    prctl(PR_SET_NAME, "katena-parser");
     if (sandbox_enter(&err)) /* not a warning: there is a process for each few requests */
         log_debug("sandbox", "not fully confined: %s", err.message);
     for (ssize_t len; (len = recv(STDIN_FILENO, request, sizeof(request), 0)) > 0;) {

@@ -1,6 +1,6 @@
 /*
  * Has a confined process of this binary compute replies to untrusted input. The process starts at the first
- * call, and lives until sandbox_helper_end. One thread; the calls block.
+ * request, and lives until sandbox_helper_end. One thread.
  */
 #ifndef KATENA_SANDBOX_HELPER_H
 #define KATENA_SANDBOX_HELPER_H
@@ -19,7 +19,12 @@ struct sandbox_helper {
     int fd;
 };
 
-/* Appends the reply, which may be empty and is as untrusted as the input. An error ends the process. */
+/* Does not wait for the reply, which makes helper->fd readable. An error ends the process. */
+int sandbox_helper_send(struct sandbox_helper *helper, const void *request, size_t len, struct err *err);
+/* Waits for the next reply and appends it. It may be empty, and is as untrusted as the input. An error ends
+ * the process. */
+int sandbox_helper_receive(struct sandbox_helper *helper, struct buf *reply, struct err *err);
+/* Both of them. */
 int sandbox_helper_call(struct sandbox_helper *helper, const void *request, size_t len, struct buf *reply,
                         struct err *err);
 void sandbox_helper_end(struct sandbox_helper *helper);

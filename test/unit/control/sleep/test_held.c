@@ -2,6 +2,7 @@
 #include "json_text.h"
 
 #include "helpers/sleep.h"
+#include "proxy/nfqueue.h"
 #include "sleep/held.h"
 #include "sleep/packet.h"
 
@@ -28,7 +29,9 @@ static struct nfqueue_packet packet(uint8_t protocol, int from, uint8_t to)
 
 static bool add(struct held_packets *held, const json_t *rules, struct nfqueue_packet p)
 {
-    return held_packets_add(held, &p, rules, 0);
+    struct conntrack_flow flow;
+    size_t size = packet_parse(&flow, p.bytes, p.len);
+    return size && held_packets_add(held, p.id, &flow, size, rules, 0);
 }
 
 /* Each port from 1 to 9 belongs to another Service. */

@@ -69,13 +69,14 @@ static void test_beacon_holds_only_as_it_was_signed(void **state)
     memcpy(said.key, a.public_key, sizeof(said.key));
     beacon_encode(&out, &said, chain, a.secret_key);
     uint8_t *bytes = (uint8_t *)out.data;
-    assert_false(beacon_decode(&heard, bytes, out.len, 60000000));
-    assert_true(beacon_decode(&heard, bytes, out.len, 0) && beacon_holds(&heard, bytes, out.len, chain));
+    assert_true(beacon_decode(&heard, bytes, out.len) && beacon_verify(&heard, chain));
     assert_string_equal(heard.address, said.address);
-    assert_false(beacon_holds(&heard, bytes, out.len, other));
+    assert_false(beacon_verify(&heard, other));
+    memset(heard.address, 'x', sizeof(heard.address));
+    assert_false(beacon_verify(&heard, chain));
     for (size_t i = 0; i < out.len; i++) {
         bytes[i] ^= 1;
-        assert_false(beacon_decode(&heard, bytes, out.len, 0) && beacon_holds(&heard, bytes, out.len, chain));
+        assert_false(beacon_decode(&heard, bytes, out.len) && beacon_verify(&heard, chain));
         bytes[i] ^= 1;
     }
 }

@@ -1,8 +1,10 @@
-/* The confined processes of dns/dns_server.h and dns/mdns.h. Each has a socket as its standard input. */
+/* The confined processes that parse packets. Each has a socket as its standard input. */
 #include "commands.h"
 
 #include "dns/dns_server.h"
 #include "dns/mdns.h"
+#include "peer/peer.h"
+#include "sleep/sleep.h"
 
 #include <unistd.h>
 
@@ -21,4 +23,20 @@ int cmd_mdns_reply(int argc, char **argv)
     if (argc != 1)
         return 2;
     mdns_run_helper();
+}
+
+int cmd_beacon_parser(int argc, char **argv)
+{
+    (void)argv;
+    if (argc != 1)
+        return 2;
+    peers_run_beacon_parser();
+}
+
+int cmd_packet_parser(int argc, char **argv)
+{
+    (void)argv;
+    if (argc != 1)
+        return 2;
+    sleeper_run_packet_parser();
 }
