@@ -351,9 +351,7 @@ static const struct fork_node *choose_other(const struct consensus *c, const str
 static const struct fork_node *step_towards(const struct fork_node *from, const struct fork_node *node)
 {
     assert(from != node && fork_node_leads_to(from, node));
-    while (fork_node_parent(node) != from)
-        node = fork_node_parent(node);
-    return node;
+    return fork_node_at_height(node, fork_node_block(from)->height + 1);
 }
 
 /* What a head should not stand on: a block that cannot be had, or one of the future. */
@@ -464,9 +462,10 @@ static void bodies_ask(struct consensus *c, const struct fork_node *next, const 
 {
     uint8_t hashes[ASK_BODIES_MAX][HASH_SIZE];
     size_t count = 0;
-    for (const struct fork_node *n = target;; n = fork_node_parent(n)) {
+    uint64_t last_height = fork_node_block(next)->height + ASK_BODIES_MAX - 1;
+    for (const struct fork_node *n = fork_node_at_height(target, last_height);; n = fork_node_parent(n)) {
         if (!body_find(c, fork_node_block(n)->hash))
-            memcpy(hashes[count++ % ASK_BODIES_MAX], fork_node_block(n)->hash, HASH_SIZE);
+            memcpy(hashes[count++], fork_node_block(n)->hash, HASH_SIZE);
         if (n == next)
             break;
     }
@@ -474,7 +473,7 @@ static void bodies_ask(struct consensus *c, const struct fork_node *next, const 
     if (memcmp(c->missing, missing, HASH_SIZE) != 0) {
         memcpy(c->missing, missing, HASH_SIZE);
         c->missing_since_us = c->now_us;
-        sync_ask_blocks(c, target, hashes, count < ASK_BODIES_MAX ? count : ASK_BODIES_MAX);
+        sync_ask_blocks(c, target, hashes, count);
     } else if (c->now_us - c->missing_since_us >= MISSING_US) {
         memcpy(c->avoided, missing, HASH_SIZE);
         c->avoided_until_us = c->now_us + UNAVAILABLE_US;

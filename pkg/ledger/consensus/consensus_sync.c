@@ -321,9 +321,8 @@ static bool has_enough(const struct consensus *c)
 
 static const struct fork_node *ancestor(const struct fork_node *node, uint64_t steps)
 {
-    while (steps-- > 0 && fork_node_parent(node))
-        node = fork_node_parent(node);
-    return node;
+    uint64_t height = fork_node_block(node)->height;
+    return fork_node_at_height(node, height > steps ? height - steps : 0);
 }
 
 /* The lowest block of this chain that stands on shared and that the peer was asked about in vain. */
@@ -373,11 +372,10 @@ static size_t locate_tips(const struct consensus *c, const struct fork_node *but
 {
     const struct fork_node *head = tree_head(c);
     size_t count = 0;
-    for (size_t i = fork_choice_count(c->tree); i-- > 0 && count < LOCATOR_TIPS;) {
-        const struct fork_node *node = fork_choice_node(c->tree, i);
-        if (fork_node_is_tip(node) && node != head && node != but)
-            memcpy(hashes[count++], fork_node_block(node)->hash, HASH_SIZE);
-    }
+    for (const struct fork_node *tip = NULL;
+         count < LOCATOR_TIPS && (tip = fork_choice_next_tip(c->tree, tip));)
+        if (tip != head && tip != but)
+            memcpy(hashes[count++], fork_node_block(tip)->hash, HASH_SIZE);
     return count;
 }
 

@@ -9,14 +9,22 @@
 struct fork_node {
     struct fork_block block;
     struct fork_node *parent;
-    struct fork_node *jump;  /* see jump_set */
-    uint32_t weight;         /* of the branch that begins here; while a head is being chosen */
-    uint64_t height_max;     /* of that branch */
-    bool majority;           /* some block of that branch claims it */
-    struct fork_node *heavy; /* its best child */
+    struct fork_node *jump; /* see jump_set */
+    uint64_t claim_height;  /* of the newest block up to this one that claims the majority; 0: none */
+    uint32_t segment;
     uint32_t children;
     bool withheld;
     bool kept;
+};
+
+/* A longest run of blocks without a fork. The head is chosen among segments. */
+struct segment {
+    const struct fork_node *first, *last;
+    /* Of the branch that begins with it, at the last choice: */
+    uint32_t weight;
+    uint64_t height_max;
+    bool majority;
+    const struct segment *heavy; /* its best child */
 };
 
 struct attestation {
@@ -29,7 +37,8 @@ struct attestation {
 struct fork_choice {
     struct fork_node **nodes; /* parents before children; the root first */
     size_t count, cap;
-    size_t forks; /* blocks with more than one child */
+    struct segment *segments; /* in the same order */
+    uint32_t segment_count;
     struct bytemap by_hash;
     struct attestation *latest; /* by validator */
     uint32_t validators;
@@ -46,6 +55,26 @@ static void jump_set(struct fork_node *node)
     node->jump = alike ? far : parent;
 }
 
+/* Its parent has a segment, and the right number of children. */
+static void segment_assign(struct fork_choice *fc, struct fork_node *node)
+{
+    if (node->parent && node->parent->children == 1) {
+        node->segment = node->parent->segment;
+    } else {
+        node->segment = fc->segment_count++;
+        fc->segments = mem_reallocarray(fc->segments, fc->segment_count, sizeof(*fc->segments));
+        fc->segments[node->segment] = (struct segment){.first = node};
+    }
+    fc->segments[node->segment].last = node;
+}
+
+static void segments_rebuild(struct fork_choice *fc)
+{
+    fc->segment_count = 0;
+    for (size_t i = 0; i < fc->count; i++)
+        segment_assign(fc, fc->nodes[i]);
+}
+
 static struct fork_node *node_add(struct fork_choice *fc, const struct fork_block *block,
                                   struct fork_node *parent)
 {
@@ -60,11 +89,16 @@ static struct fork_node *node_add(struct fork_choice *fc, const struct fork_bloc
         node->block.height = parent->block.height + 1;
         node->withheld = block->staged;
         parent->withheld = false;
-        fc->forks += ++parent->children == 2;
+        node->claim_height = block->majority ? node->block.height : parent->claim_height;
+        parent->children++;
     }
     jump_set(node);
     fc->nodes[fc->count] = node;
     bytemap_set(&fc->by_hash, node->block.hash, HASH_SIZE, (uint32_t)fc->count++);
+    if (parent && parent->children == 2)
+        segments_rebuild(fc);
+    else
+        segment_assign(fc, node);
     return node;
 }
 
@@ -86,6 +120,7 @@ void fork_choice_free(struct fork_choice *fc)
     for (size_t i = 0; i < fc->count; i++)
         free(fc->nodes[i]);
     free(fc->nodes);
+    free(fc->segments);
     bytemap_free(&fc->by_hash);
     free(fc->latest);
     free(fc);
@@ -128,9 +163,20 @@ const struct fork_node *fork_node_parent(const struct fork_node *node)
     return node->parent;
 }
 
-bool fork_node_is_tip(const struct fork_node *node)
+static uint32_t index_of(const struct fork_choice *fc, const struct fork_node *node)
 {
-    return node->children == 0;
+    return bytemap_get(&fc->by_hash, node->block.hash, HASH_SIZE);
+}
+
+const struct fork_node *fork_choice_next_tip(const struct fork_choice *fc, const struct fork_node *tip)
+{
+    uint32_t end = tip ? index_of(fc, tip) : UINT32_MAX;
+    const struct fork_node *next = NULL;
+    for (const struct segment *s = fc->segments; s < fc->segments + fc->segment_count; s++)
+        if (!s->last->children && index_of(fc, s->last) < end &&
+            (!next || index_of(fc, s->last) > index_of(fc, next)))
+            next = s->last;
+    return next;
 }
 
 bool fork_node_is_withheld(const struct fork_node *node)
@@ -147,8 +193,7 @@ bool fork_choice_release(struct fork_choice *fc, const uint8_t hash[HASH_SIZE])
     return true;
 }
 
-/* The newest on the way to node that is no higher; at least the root. */
-static const struct fork_node *at_height(const struct fork_node *node, uint64_t height)
+const struct fork_node *fork_node_at_height(const struct fork_node *node, uint64_t height)
 {
     while (node->block.height > height && node->parent)
         node = node->jump->block.height >= height ? node->jump : node->parent;
@@ -157,13 +202,13 @@ static const struct fork_node *at_height(const struct fork_node *node, uint64_t 
 
 bool fork_node_leads_to(const struct fork_node *a, const struct fork_node *b)
 {
-    return a == at_height(b, a->block.height);
+    return a == fork_node_at_height(b, a->block.height);
 }
 
 const struct fork_node *fork_node_common(const struct fork_node *a, const struct fork_node *b)
 {
-    a = at_height(a, b->block.height);
-    b = at_height(b, a->block.height);
+    a = fork_node_at_height(a, b->block.height);
+    b = fork_node_at_height(b, a->block.height);
     while (a != b) {
         bool apart = a->jump != b->jump;
         a = apart ? a->jump : a->parent;
@@ -185,7 +230,7 @@ const struct fork_node *fork_choice_node(const struct fork_choice *fc, size_t i)
 const struct fork_node *fork_node_at_time(const struct fork_node *node, int64_t time_us)
 {
     while (node->block.time_us > time_us && node->parent)
-        node = node->parent;
+        node = node->jump->block.time_us > time_us ? node->jump : node->parent;
     return node;
 }
 
@@ -218,7 +263,7 @@ bool fork_choice_is_excluded(const struct fork_choice *fc, uint32_t validator)
     return fc->latest[validator].excluded;
 }
 
-static bool is_better(const struct fork_node *a, const struct fork_node *b)
+static bool is_better(const struct segment *a, const struct segment *b)
 {
     if (a->majority != b->majority)
         return a->majority;
@@ -226,52 +271,61 @@ static bool is_better(const struct fork_node *a, const struct fork_node *b)
         return a->weight > b->weight;
     if (a->height_max != b->height_max)
         return a->height_max > b->height_max;
-    return memcmp(a->block.hash, b->block.hash, HASH_SIZE) < 0;
+    return memcmp(a->first->block.hash, b->first->block.hash, HASH_SIZE) < 0;
+}
+
+/* Only a block without a child can be withheld. */
+static const struct fork_node *last_released(const struct segment *segment)
+{
+    return segment->last->withheld ? segment->last->parent : segment->last;
+}
+
+static void segments_weigh(struct fork_choice *fc, uint64_t round)
+{
+    for (struct segment *s = fc->segments; s < fc->segments + fc->segment_count; s++) {
+        const struct fork_node *last = last_released(s);
+        *s = (struct segment){s->first, s->last, .height_max = last->block.height,
+                              .majority = last->claim_height >= s->first->block.height};
+    }
+    for (uint32_t v = 0; v < fc->validators; v++) {
+        const struct attestation *latest = &fc->latest[v];
+        const struct fork_node *node;
+        if (latest->given && !latest->excluded && latest->round + fc->recent_rounds >= round &&
+            (node = find(fc, latest->head)))
+            fc->segments[node->segment].weight++;
+    }
+    /* Children come after their parents, so from the end each branch is complete when it is its turn. */
+    for (const struct segment *s = fc->segments + fc->segment_count - 1; s > fc->segments; s--) {
+        struct segment *parent = &fc->segments[s->first->parent->segment];
+        parent->weight += s->weight;
+        if (s->first->withheld)
+            continue;
+        parent->majority |= s->majority;
+        if (s->height_max > parent->height_max)
+            parent->height_max = s->height_max;
+        if (!parent->heavy || is_better(s, parent->heavy))
+            parent->heavy = s;
+    }
 }
 
 const struct fork_node *fork_choice_head(struct fork_choice *fc, const struct fork_node *start,
                                          uint64_t round)
 {
-    const struct fork_node *last = fc->nodes[fc->count - 1];
+    const struct segment *segment = &fc->segments[start->segment];
     assert(!start->withheld);
-    if (fc->forks == 0)
-        return last->withheld ? last->parent : last; /* one line: there is nothing to choose */
-    for (size_t i = 0; i < fc->count; i++) {
-        fc->nodes[i]->weight = 0;
-        fc->nodes[i]->height_max = fc->nodes[i]->block.height;
-        fc->nodes[i]->majority = fc->nodes[i]->block.majority;
-        fc->nodes[i]->heavy = NULL;
-    }
-    for (uint32_t v = 0; v < fc->validators; v++) {
-        const struct attestation *latest = &fc->latest[v];
-        struct fork_node *node;
-        if (latest->given && !latest->excluded && latest->round + fc->recent_rounds >= round &&
-            (node = find(fc, latest->head)))
-            node->weight++;
-    }
-    /* Children come after their parents, so from the end each branch is complete when it is its turn. */
-    for (size_t i = fc->count - 1; i > 0; i--) {
-        struct fork_node *node = fc->nodes[i], *parent = node->parent;
-        parent->weight += node->weight;
-        if (node->withheld)
-            continue;
-        parent->majority |= node->majority;
-        if (node->height_max > parent->height_max)
-            parent->height_max = node->height_max;
-        if (!parent->heavy || is_better(node, parent->heavy))
-            parent->heavy = node;
-    }
-    while (start->heavy)
-        start = start->heavy;
-    return start;
+    if (fc->segment_count > 1)
+        segments_weigh(fc, round);
+    while (segment->heavy)
+        segment = segment->heavy;
+    return last_released(segment);
 }
 
 uint32_t fork_choice_rivals(const struct fork_choice *fc, const struct fork_node *node)
 {
     uint32_t weight = 0;
-    for (size_t i = 1; i < fc->count; i++)
-        if (fc->nodes[i] != node && fc->nodes[i]->parent == node->parent)
-            weight += fc->nodes[i]->weight;
+    for (const struct segment *s = fc->segments + 1; s < fc->segments + fc->segment_count; s++)
+        if (s->first != node && s->first->parent == node->parent)
+            weight += s->weight;
     return weight;
 }
 
@@ -280,13 +334,11 @@ static void nodes_sift(struct fork_choice *fc)
 {
     size_t kept = 0;
     bytemap_clear(&fc->by_hash);
-    fc->forks = 0;
     for (size_t i = 0; i < fc->count; i++) {
         struct fork_node *node = fc->nodes[i];
-        node->heavy = NULL;
         node->children = 0;
         if (node->kept && node->parent && node->parent->kept)
-            fc->forks += ++node->parent->children == 2;
+            node->parent->children++;
     }
     for (size_t i = fc->count; i-- > 0;)
         if (fc->nodes[i]->parent && !fc->nodes[i]->parent->kept)
@@ -303,6 +355,7 @@ static void nodes_sift(struct fork_choice *fc)
     }
     assert(kept > 0 && kept == fc->by_hash.count && !fc->nodes[0]->parent);
     fc->count = kept;
+    segments_rebuild(fc);
 }
 
 void fork_choice_finalize(struct fork_choice *fc, const struct fork_node *root)

@@ -13,6 +13,9 @@
  * The root of the tree is the finalized block. fork_choice_finalize moves the root and drops all blocks that
  * do not descend from it, so no head ever abandons a finalized block.
  *
+ * Nothing may be final for months. So only a new fork, fork_choice_finalize and fork_choice_reject visit
+ * every block; the rest takes time by the number of forks, or logarithmic in the length of a branch.
+ *
  * Pure; one thread. Validators are identified by their index (place), 0 to n - 1, in the validator set.
  */
 #ifndef KATENA_CONSENSUS_FORK_CHOICE_H
@@ -51,7 +54,6 @@ const struct fork_node *fork_choice_find(const struct fork_choice *fc, const uin
 const struct fork_node *fork_choice_root(const struct fork_choice *fc);
 const struct fork_block *fork_node_block(const struct fork_node *node);
 const struct fork_node *fork_node_parent(const struct fork_node *node); /* NULL: the root */
-bool fork_node_is_tip(const struct fork_node *node);                    /* nothing stands on it */
 
 bool fork_node_is_withheld(const struct fork_node *node);
 
@@ -60,6 +62,9 @@ bool fork_choice_release(struct fork_choice *fc, const uint8_t hash[HASH_SIZE]);
 
 /* Whether a is b or an ancestor of it. */
 bool fork_node_leads_to(const struct fork_node *a, const struct fork_node *b);
+
+/* The newest block on the way from the root to node that is no higher; at least the root. */
+const struct fork_node *fork_node_at_height(const struct fork_node *node, uint64_t height);
 
 /* The newest block on the way from the root to node that was made at or before time_us; at least the root. */
 const struct fork_node *fork_node_at_time(const struct fork_node *node, int64_t time_us);
@@ -89,6 +94,10 @@ void fork_choice_reject(struct fork_choice *fc, const struct fork_node *node);
 /* Blocks in the tree, and its i-th one; parents before children. */
 size_t fork_choice_count(const struct fork_choice *fc);
 const struct fork_node *fork_choice_node(const struct fork_choice *fc, size_t i);
+
+/* The blocks without a child, in the reverse order of their arrival: the one after `tip`, or with NULL the
+ * first. NULL: no more. */
+const struct fork_node *fork_choice_next_tip(const struct fork_choice *fc, const struct fork_node *tip);
 
 /* The newest block that both are or descend from. */
 const struct fork_node *fork_node_common(const struct fork_node *a, const struct fork_node *b);

@@ -242,7 +242,82 @@ static void ancestry_over_long_branches(void **state)
     fork_choice_free(fc);
 }
 
+/* ---- random trees, against the rule as it is stated ---- */
+
+#define BLOCKS 40
+
+struct branch {
+    bool majority;
+    uint32_t weight;
+    uint64_t height;
+};
+
+static struct branch weigh(const struct fork_choice *fc, const struct fork_node *first, const char votes[5])
+{
+    struct branch b = {0};
+    for (size_t i = 0; i < fork_choice_count(fc); i++) {
+        const struct fork_node *n = fork_choice_node(fc, i);
+        if (!fork_node_leads_to(first, n))
+            continue;
+        for (size_t v = 0; v < 5; v++)
+            b.weight += votes[v] == (char)fork_node_block(n)->hash[0];
+        b.majority |= !fork_node_is_withheld(n) && fork_node_block(n)->majority;
+        if (!fork_node_is_withheld(n) && fork_node_block(n)->height > b.height)
+            b.height = fork_node_block(n)->height;
+    }
+    return b;
+}
+
+static const struct fork_node *plain_head(const struct fork_choice *fc, const struct fork_node *at,
+                                          const char votes[5])
+{
+    const struct fork_node *best = NULL;
+    uint64_t best_rank = 0;
+    for (size_t i = 0; i < fork_choice_count(fc); i++) {
+        const struct fork_node *n = fork_choice_node(fc, i);
+        if (fork_node_parent(n) != at || fork_node_is_withheld(n))
+            continue;
+        const struct branch b = weigh(fc, n, votes);
+        uint64_t rank = (uint64_t)b.majority << 24 | b.weight << 16 | b.height << 8 |
+                        (255u - fork_node_block(n)->hash[0]);
+        if (rank > best_rank) {
+            best = n;
+            best_rank = rank;
+        }
+    }
+    return best ? plain_head(fc, best, votes) : at;
+}
+
+static void random_trees_follow_the_rule(void **state)
+{
+    (void)state;
+    for (unsigned trial = 0; trial < 300; trial++) {
+        unsigned seed = trial;
+        struct fork_choice *fc = tree_new();
+        char votes[5] = {0};
+        for (uint8_t i = 1; i <= BLOCKS; i++) {
+            size_t count = fork_choice_count(fc),
+                   parent = rand_r(&seed) % 3 ? count - 1 : (size_t)rand_r(&seed) % count;
+            struct fork_block block = {
+                .hash = {i}, .majority = rand_r(&seed) % 20 == 0, .staged = rand_r(&seed) % 4 == 0};
+            memcpy(block.parent, fork_node_block(fork_choice_node(fc, parent))->hash, HASH_SIZE);
+            fork_choice_add(fc, &block);
+            votes[i % 5] = (char)(1 + rand_r(&seed) % i);
+            fork_choice_withdraw(fc, i % 5u);
+            attest(fc, i % 5u, 1, votes[i % 5]);
+            const struct fork_node *start = fork_choice_node(fc, (size_t)rand_r(&seed) % (count + 1));
+            if (fork_node_is_withheld(start))
+                continue;
+            assert_ptr_equal(fork_choice_head(fc, start, 1), plain_head(fc, start, votes));
+            if (rand_r(&seed) % 30 == 0)
+                fork_choice_finalize(fc, start);
+        }
+        fork_choice_free(fc);
+    }
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(random_trees_follow_the_rule),
     cmocka_unit_test(without_attestations_the_longer_then_the_lower),
     cmocka_unit_test(more_validators_beat_a_longer_chain),
     cmocka_unit_test(the_latest_attestation_counts_once),
