@@ -348,6 +348,10 @@ static struct kubelet *kubelet_new(const struct kubelet_options *options)
     task_init(&k->rotate_task, kubelet_rotate_logs, NULL);
     task_init(&k->sweep_task, kubelet_sweep, NULL);
     task_init(&k->disk_task, kubelet_check_disk, NULL);
+    task_init(&k->stall_task, kubelet_note_stall, NULL);
+    k->host_defects = kubelet_host_defects();
+    if (k->host_defects)
+        log_warn("kubelet", "%s", k->host_defects);
     k->disk_deadline = deadline_new("ImageGC", NULL, NULL, NULL);
     task_init(&k->pressure_task, kubelet_relieve, NULL);
     task_init(&k->node_task, kubelet_node_task, NULL);
@@ -489,6 +493,7 @@ void kubelet_stop(struct kubelet *k)
     free(k->snapshotter);
     free(k->image_dir);
     free(k->victim);
+    free(k->host_defects);
     free(k->data_dir);
     free(k->plugin_dir);
     free(k->host_log_dir);

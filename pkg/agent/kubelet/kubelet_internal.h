@@ -108,6 +108,16 @@ int64_t kubelet_rotate_logs(struct task *task);
 /* Removes the logs, rotated or not, and the termination messages of all runs before that one. */
 void container_remove_logs(const struct kubelet_container *c, uint32_t attempt);
 
+/* host_health.c */
+void kubelet_probe_disk(struct kubelet *k); /* on the disk task, for as long as the disk stalls */
+int64_t kubelet_note_stall(struct task *task);
+struct disk_fault {
+    const char *message; /* "": there is none */
+    bool lasts;          /* if not, the node task is scheduled for when it does */
+};
+struct disk_fault kubelet_disk_fault(struct kubelet *k);
+char *kubelet_host_defects(void); /* with their remedies, the caller's; NULL: none */
+
 /* disk_pressure.c */
 int64_t kubelet_check_disk(struct task *task);
 void kubelet_evict(struct kubelet *k, const json_t *object,

@@ -256,6 +256,10 @@ struct kubelet {
     int64_t starved_us;     /* disk task: when the disk was last too full, monotonic */
     int64_t measure_due_us; /* disk task: when to look again what pods take, monotonic */
     atomic_bool disk_pressure;
+    struct task stall_task;        /* due while a probe of the disk runs */
+    atomic_int disk_error;         /* an errno; ETIMEDOUT: it stalls */
+    _Atomic int64_t disk_error_us; /* since when, monotonic */
+    char *host_defects;            /* NULL: none */
     struct pressure_threshold thresholds[PRESSURE_SIGNALS];
     struct pressure_soft soft; /* since_us: of the task that checks the signal */
     struct pressure_threshold

@@ -6,6 +6,7 @@
 #include "client/kube.h"
 #include "codec/base64.h"
 #include "codec/json.h"
+#include "helpers/node_features.h"
 #include "ingress/acme/record.h"
 #include "helpers/reputation.h"
 #include "codec/utf8.h"
@@ -38,6 +39,8 @@ static const char *const reason_names[PROBLEM_REASONS] = {
     [PROBLEM_NODE_PRESSURE] = "NodePressure",
     [PROBLEM_DISK_FILLS] = "DiskFills",
     [PROBLEM_DISK_FORGETS] = "DiskForgets",
+    [PROBLEM_DISK_FAILING] = "DiskFailing",
+    [PROBLEM_CLOCK_WRONG] = "ClockWrong",
     [PROBLEM_BACKUP_LATE] = "BackupLate",
     [PROBLEM_BACKUP_INCOMPLETE] = "BackupIncomplete",
     [PROBLEM_VOLUME_NOT_KEPT] = "VolumeNotKept",
@@ -61,6 +64,7 @@ static const char *const reason_names[PROBLEM_REASONS] = {
     [PROBLEM_INGRESS_UNAVAILABLE] = "IngressUnavailable",
     [PROBLEM_POD_WAITING] = "PodWaiting",
     [PROBLEM_WORKLOAD_SHORT] = "WorkloadShort",
+    [PROBLEM_HOST_DEFECT] = "HostDefect",
     [PROBLEM_CANNOT_SLEEP] = "CannotSleep",
     [PROBLEM_LOAD_BALANCER_PENDING] = "LoadBalancerPending",
     [PROBLEM_ERROR_BUDGET_EXHAUSTED] = "ErrorBudgetExhausted",
@@ -160,6 +164,14 @@ static const char *condition_says(const json_t *object, const char *type, const 
 
 /* ---- nodes ---- */
 
+json_t *problem_of_disk(json_t *problems, const char *node, const char *detail)
+{
+    json_t *problem = problem_add(problems, PROBLEM_DISK_FAILING, node, detail,
+                                  "The disk of node %s takes no writes", node);
+    json_set_int(problem, "count", 1);
+    return problem;
+}
+
 static bool judge_node(json_t *problems, const json_t *node, int64_t now_us)
 {
     static const struct {
@@ -173,11 +185,15 @@ static bool judge_node(json_t *problems, const json_t *node, int64_t now_us)
         {"PIDPressure", "True", "has too many processes", PROBLEM_NODE_PRESSURE},
         {"BackupLate", "True", "has an overdue backup", PROBLEM_BACKUP_LATE},
         {"BackupDamaged", "True", "has damaged restore points", PROBLEM_BACKUP_INCOMPLETE},
+        {NODE_HOST_DEFECT, "True", "runs on a host with a defect", PROBLEM_HOST_DEFECT},
     };
     (void)now_us;
     for (size_t i = 0; i < sizeof(signs) / sizeof(*signs); i++) {
         const char *says = condition_says(node, signs[i].type, signs[i].status);
-        if (says)
+        const char *reason = json_str_or_empty(kube_condition(node, signs[i].type), "reason");
+        if (says && !strcmp(reason, NODE_DISK_FAILING))
+            refer(problem_of_disk(problems, kube_name(node), says), node);
+        else if (says)
             refer(problem_add(problems, signs[i].reason, kube_name(node), says, "Node %s %s", kube_name(node),
                               signs[i].what),
                   node);

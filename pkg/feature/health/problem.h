@@ -27,6 +27,8 @@ enum problem_reason {
     PROBLEM_NODE_PRESSURE,
     PROBLEM_DISK_FILLS,
     PROBLEM_DISK_FORGETS,
+    PROBLEM_DISK_FAILING,
+    PROBLEM_CLOCK_WRONG,
     PROBLEM_BACKUP_LATE,
     PROBLEM_BACKUP_INCOMPLETE,
     PROBLEM_VOLUME_NOT_KEPT,
@@ -50,6 +52,7 @@ enum problem_reason {
     PROBLEM_INGRESS_UNAVAILABLE,
     PROBLEM_POD_WAITING, /* from here on they are not urgent: the dashboard shows them as warnings */
     PROBLEM_WORKLOAD_SHORT,
+    PROBLEM_HOST_DEFECT,
     PROBLEM_CANNOT_SLEEP,
     PROBLEM_LOAD_BALANCER_PENDING,
     PROBLEM_ERROR_BUDGET_EXHAUSTED,
@@ -72,6 +75,9 @@ json_t *problem_add(json_t *problems, enum problem_reason reason, const char *su
 /* The same with the title "KIND NAMESPACE/NAME what", and a reference to the object. */
 void problem_of_object(json_t *problems, enum problem_reason reason, const json_t *object, const char *what,
                        const char *detail);
+
+/* Adds PROBLEM_DISK_FAILING, once however many signs there are. Returns it, borrowed. */
+json_t *problem_of_disk(json_t *problems, const char *node, const char *detail);
 
 /* The resources that are looked at, up to one whose name is NULL. */
 struct problem_judge {

@@ -65,4 +65,7 @@ bool needs_sysctl_safe(const char *name);
 /* The name of a sysctl with dots, though it may be written with slashes. The caller's. */
 char *needs_sysctl_name(const char *name);
 
+#define NODE_HOST_DEFECT "HostDefect"          /* a condition, on Nodes that have or had one */
+#define NODE_DISK_FAILING "KubeletDiskFailing" /* a reason for DiskPressure, and for not being Ready */
+
 #endif

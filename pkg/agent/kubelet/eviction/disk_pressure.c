@@ -251,6 +251,7 @@ int64_t kubelet_check_disk(struct task *task)
     int64_t now_us = clock_mono_us();
     deadline_set(k->disk_deadline, now_us + DISK_CHECK_LIMIT_US);
     kubelet_check_pressure(k);
+    kubelet_probe_disk(k);
     if (!k->image_dir)
         find_images(k);
     choose_thresholds(k, k->data_dir, PRESSURE_NODE_FS, now_us);

@@ -11,6 +11,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "helpers/network.h"
+#include "helpers/node_features.h"
 #include "katena_version.h"
 #include "kubelet/device/devices.h"
 #include "kubelet/kubelet_internal.h"
@@ -155,18 +156,30 @@ static const struct {
 };
 #define PRESSURES (sizeof(pressures) / sizeof(*pressures))
 
-static json_t *node_conditions(const struct kubelet *k, const json_t *node)
+static json_t *node_conditions(struct kubelet *k, const json_t *node)
 {
     const bool under[PRESSURES] = {k->pressure[PRESSURE_MEMORY], k->disk_pressure,
                                    k->pressure[PRESSURE_PIDS]};
+    const struct disk_fault fault = kubelet_disk_fault(k);
     json_t *list = json_array();
     for (size_t i = 0; i < PRESSURES; i++) {
         mem_auto char *reason = mem_printf("KubeletHas%s", pressures[i].states[under[i]]);
         mem_auto char *message = mem_printf("kubelet has %s", pressures[i].messages[under[i]]);
-        add_condition(list, node, &(struct condition){pressures[i].type, under[i], reason, message});
+        if (*fault.message && !strcmp(pressures[i].type, "DiskPressure"))
+            add_condition(list, node,
+                          &(struct condition){"DiskPressure", true, NODE_DISK_FAILING, fault.message});
+        else
+            add_condition(list, node, &(struct condition){pressures[i].type, under[i], reason, message});
     }
-    add_condition(list, node,
-                  &(struct condition){"Ready", true, "KubeletReady", "kubelet is posting ready status"});
+    if (k->host_defects || kube_condition(node, NODE_HOST_DEFECT))
+        add_condition(list, node,
+                      &(struct condition){NODE_HOST_DEFECT, k->host_defects != NULL,
+                                          k->host_defects ? "KubeletFoundDefect" : "KubeletFoundNoDefect",
+                                          k->host_defects ?: "the host has no known defect"});
+    add_condition(
+        list, node,
+        fault.lasts ? &(struct condition){"Ready", false, NODE_DISK_FAILING, fault.message}
+                    : &(struct condition){"Ready", true, "KubeletReady", "kubelet is posting ready status"});
     return list;
 }
 
@@ -313,6 +326,9 @@ static void tell_pressures(struct kubelet *k, const json_t *node, const json_t *
             event_record_kind(k->events, "v1", "Node", node, EVENT_NORMAL, reason,
                               "Node %s status is now: %s", k->node_name, reason);
     }
+    if (k->host_defects && strcmp(kube_condition_status(node, NODE_HOST_DEFECT), "True") != 0)
+        event_record_kind(k->events, "v1", "Node", node, EVENT_WARNING, NODE_HOST_DEFECT, "%s",
+                          k->host_defects);
 }
 
 int kubelet_register_node(struct kubelet *k, struct err *err)
@@ -344,7 +360,7 @@ int kubelet_register_node(struct kubelet *k, struct err *err)
     if (rc)
         return err_wrap(err, "status of node %s", k->node_name);
     tell_pressures(k, node, patch);
-    if (strcmp(kube_condition_status(node, "Ready"), "True") != 0)
+    if (strcmp(kube_condition_status(node, "Ready"), "True") != 0 && !k->disk_error)
         log_info("kubelet", "node %s is ready", k->node_name);
     return 0;
 }
