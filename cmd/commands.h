@@ -71,6 +71,7 @@ int cmd_completion(int argc, char **argv);
 int cmd_complete(int argc, char **argv); /* for the completion scripts */
 int cmd_leader_guard(int argc, char **argv);
 int cmd_stored_objects(int argc, char **argv);
+int cmd_scrub(int argc, char **argv);
 int cmd_dns_server(int argc, char **argv);
 int cmd_mdns_reply(int argc, char **argv);
 int cmd_beacon_parser(int argc, char **argv);

@@ -72,6 +72,7 @@ const struct command commands[] = {
     {cmd_fencing_watchdog, .internal_name = "fencing-watchdog"},
     {cmd_dns_server, .internal_name = "dns-server"},
     {cmd_stored_objects, .internal_name = "stored-objects"},
+    {cmd_scrub, .internal_name = "scrub"},
     {cmd_mdns_reply, .internal_name = "mdns-reply"},
     {cmd_beacon_parser, .internal_name = "beacon-parser"},
     {cmd_packet_parser, .internal_name = "packet-parser"},

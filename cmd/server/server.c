@@ -55,6 +55,16 @@ static void on_ended(void *arg)
     kill(getpid(), SIGTERM);
 }
 
+/* A supervisor starts the control plane again. Without one, the process replaces itself. */
+static void restart(void *arg)
+{
+    const struct server_arguments *arguments = arg;
+    if (arguments->node.kubelet_process)
+        _exit(1);
+    watchdog_release();
+    _exit(server_replace(arguments->argc, arguments->argv, &(struct node_options){0}));
+}
+
 /* What comes after a node. */
 struct ending {
     enum node_outcome outcome;
@@ -159,6 +169,8 @@ static int run_until_signal(struct server_arguments *arguments)
     struct err err;
     block_signals(&signals);
     options->ended = on_ended;
+    options->restart = restart;
+    options->arg = arguments;
     options->dns_process = true;
     server_inherit(options);
     struct server_result result = options->agent || options->control_plane_only

@@ -21,7 +21,7 @@ BUILD_PACKAGES=(
     gcc g++ libc6-dev cmake ninja-build pkg-config python3 esbuild node-preact node-xterm libre2-dev libzstd-dev
     libmicrohttpd-dev libgnutls28-dev nettle-dev libjansson-dev libyaml-dev libsodium-dev liblmdb-dev libnghttp2-dev
     libcurl4-gnutls-dev libprotobuf-c-dev protobuf-c-compiler libnftables-dev zlib1g-dev libgmp-dev libwebsockets-dev libssl-dev libldns-dev libcmocka-dev
-    libpcre2-dev libpsl-dev libseccomp-dev libjs-codemirror node-yaml node-diff node-chart.js
+    libpcre2-dev libpsl-dev libseccomp-dev libxxhash-dev libjs-codemirror node-yaml node-diff node-chart.js
 )
 RUN_PACKAGES=(containerd runc containernetworking-plugins iproute2 nftables curl haproxy)
 

@@ -105,6 +105,10 @@ struct node_options {
     /* The node cannot go on as it is: it is to be stopped, and node_outcome tells what then. On some thread
      * of the node, which must not stop it itself. */
     void (*ended)(void *arg);
+    /* Ends the process at once, from any thread, and has it started again. NULL: this is not the program
+     * katena, so the store is neither scrubbed nor repaired while the node runs, and the time is the host's.
+     */
+    void (*restart)(void *arg);
     void *arg;
     const char *release_key;      /* that signs updates, and outlives the node; NULL: it takes none */
     struct backup_options backup; /* its texts outlive the node */

@@ -1,9 +1,12 @@
 /* Opens the chain on this node's disk, rebuilds it, or fetches it from peers. See node_internal.h. */
 #include "node/node_internal.h"
 
+#include "base/fatal_signal.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "blockstore/blockstore.h"
+#include "blockstore/checkpoint.h"
 #include "blockstore/dir.h"
 #include "health/survey.h"
 #include "ledger/ledger.h"
@@ -12,14 +15,30 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #define HEALING "healing"    /* where a chain comes to be that replaces a usable one */
 #define PATIENCE_US 10000000 /* for others who have it, while this node has one to go on with */
 #define METERED_PATIENCE_US 90000000
 #define CHECK_WAIT_US 300000 /* at the start, for the state to be checked */
+/* Says what a read has found damaged. After a crash, which damage may have caused, it is empty. */
+#define SUSPECT "chain.suspect"
 
 static const struct ledger_sync_range any_snapshot;
+
+static void on_damaged_read(void *arg, const char *what, bool in_state)
+{
+    struct node *node = arg;
+    if (!in_state)
+        scrubber_hurry(node->scrubber);
+    if (!in_state || node->unrepaired || !node->options.restart)
+        return;
+    mem_auto char *suspect = mem_printf("%s/" SUSPECT, node->data_dir);
+    log_error("node", "%s. The node restarts and repairs it", what);
+    file_replace(suspect, what, strlen(what), NULL);
+    node->options.restart(node->options.arg);
+}
 
 static int open_ledger(struct node *node, struct err *err)
 {
@@ -29,7 +48,9 @@ static int open_ledger(struct node *node, struct err *err)
                                      .aggregates = node->options.aggregates,
                                      .chain_id = node->record.has_chain ? node->record.chain_id : NULL,
                                      .versions_later = true,
-                                     .ahead_us = node->record.ahead_us};
+                                     .ahead_us = node->record.ahead_us,
+                                     .damage = {on_damaged_read, node, node->record.damaged}};
+    node->unrepaired = node->record.damaged;
     return ledger_open(&node->ledger, &options, err);
 }
 
@@ -47,7 +68,9 @@ static int set_chain_aside(struct node *node, bool outdated, struct err *err)
 {
     char aside[PATH_MAX];
     mem_auto char *dir = mem_printf("%s/chain", node->data_dir);
-    int rc = blockstore_set_aside(dir, aside, sizeof(aside), err);
+    mem_auto char *recovering = mem_printf("%s/" BLOCKSTORE_RECOVERING, dir);
+    int rc = outdated ? 0 : file_replace_durably(recovering, "", 0, err);
+    rc = rc ?: blockstore_set_aside(dir, aside, sizeof(aside), err);
     if (!rc && outdated && !node->record.damaged)
         keep_as_outdated(node, aside);
     if (!rc)
@@ -125,40 +148,84 @@ static int take_shortcut(struct node *node, struct err *err)
 
 /* ---- a damaged state ---- */
 
-/* Better a state with some damage than none: where nobody has a whole one, this node goes on with what it
- * has.
- */
-static void heal(struct node *node)
+static void log_lost(const char *what)
 {
-    struct err err;
+    log_error(
+        "node",
+        "%s, and there is no intact copy. Requests that need it fail. To get it back, restore a backup with "
+        "`katena restore`",
+        what);
+}
+
+/* What a reader crashes on must not be read to save its orphans. Without a checkpoint it is not. */
+static int fetch_instead(struct node *node, struct err *err)
+{
+    mem_auto char *checkpoint = mem_printf("%s/chain/" CHECKPOINT_NAME, node->data_dir);
+    struct err why;
+    int rc = fetch_beside(node, &any_snapshot, PATIENCE_US, err);
+    if (!rc && node->options.restart && state_check_finds_damage(node->data_dir, STATE_CHECK_OBJECTS, &why) &&
+        strstr(why.message, STATE_CHECK_CRASHES))
+        unlink(checkpoint);
+    return rc ?: adopt_fetched(node, false, err);
+}
+
+/* Where nobody has a whole state, this node goes on with what is intact. was_read: the damage was found by
+ * the last process, so it is there even if a check misses it. */
+static void heal(struct node *node, bool was_read)
+{
+    struct err err, why;
     mem_auto char *dir = mem_printf("%s/chain", node->data_dir);
     int rc = blockstore_forget_state(dir, &err);
     if (!rc)
         log_info("node", "rebuilding the state from the block log");
     else if (node->has_others)
-        rc = fetch_beside(node, &any_snapshot, PATIENCE_US, &err) ?: adopt_fetched(node, false, &err);
+        rc = fetch_instead(node, &err);
     node->record.damaged = rc != 0;
-    if (rc)
-        log_error("node", "the damaged state could not be replaced: %s. The next start tries again",
-                  err.message);
+    if (!rc)
+        return;
+    log_error("node", "the damaged state could not be replaced: %s", err.message);
+    if (node->options.restart && state_check_finds_damage(node->data_dir, STATE_CHECK_SCRUB, &why))
+        log_lost(why.message);
+    else if (node->options.restart && !was_read) /* it was in the page cache only */
+        node->record.damaged = false;
 }
 
-/* On the thread of the check. Returns whether the node has to end. */
-static bool on_damaged(void *arg, const char *why)
+/* Returns whether a read of the last process has found damage. */
+static bool examine_suspect(struct node *node)
+{
+    mem_auto char *path = mem_printf("%s/" SUSPECT, node->data_dir);
+    buf_auto struct buf what = BUF_INIT;
+    struct err why;
+    if (!node->options.restart)
+        return false;
+    fatal_signal_create(path);
+    if (file_read(&what, path, NULL))
+        return false;
+    bool was_read = what.len > 0;
+    if (!was_read && node->found_chain && state_check_finds_damage(node->data_dir, STATE_CHECK_OBJECTS, &why))
+        buf_puts(&what, why.message);
+    if (what.len) {
+        survey_note_damage(node->data_dir, buf_str(&what));
+        node->record.damaged = true;
+    }
+    unlink(path);
+    return was_read;
+}
+
+/* On the thread of a check. Returns whether the node has to end. */
+static bool on_damaged(void *arg, const struct err *why)
 {
     struct node *node = arg;
-    struct blockstore_stats stats;
-    struct err err;
-    bool has_log = !blockstore_stats(ledger_store(node->ledger), &stats, &err) && !stats.oldest_body;
-    survey_note_damage(node->data_dir, why);
-    if (!has_log && !node->has_others) {
-        log_error("node",
-                  "%s. The block log does not go back to the beginning, and there are no other nodes to get "
-                  "it from: restore a backup, or rewrite the damaged objects",
-                  why);
+    survey_note_damage(node->data_dir, why->message);
+    if (why->code == ERR_GONE && !node_peers_have_others(node->peers)) {
+        log_error("node", "%s. The objects are intact, but their history is not", why->message);
         return false;
     }
-    log_error("node", "%s. The node restarts and replaces it", why);
+    if (node->unrepaired) {
+        log_lost(why->message);
+        return false;
+    }
+    log_error("node", "%s. The node restarts and repairs it", why->message);
     node_peers_end_damaged(node->peers);
     return true;
 }
@@ -166,9 +233,11 @@ static bool on_damaged(void *arg, const char *why)
 void node_check_state(struct node *node)
 {
     struct err err;
-    if (node->found_chain && !node->record.damaged &&
-        state_check_start(&node->check, node->data_dir, on_damaged, node, &err))
+    if (node->found_chain && !node->unrepaired &&
+        state_check_start(&node->check, node->data_dir, STATE_CHECK_OBJECTS, on_damaged, node, &err))
         log_warn("node", "the state is not checked: %s", err.message);
+    if (node->options.restart)
+        node->scrubber = scrubber_start(node->data_dir, on_damaged, node);
 }
 
 int node_await_check(struct node *node, struct err *err)
@@ -186,6 +255,7 @@ int node_open_chain(struct node *node, struct err *err)
     const bool others = record->peer_count > 0;
     node->has_others = others;
     node->found_chain = has_store(node);
+    bool was_read = examine_suspect(node);
     if (record->has_chain && others && !node->found_chain)
         return fetch_chain(node, err);
     if (record->outdated && others) {
@@ -197,7 +267,7 @@ int node_open_chain(struct node *node, struct err *err)
     if (shortcut && take_shortcut(node, err))
         return err->code;
     if (record->damaged)
-        heal(node);
+        heal(node, was_read);
     int rc = open_ledger(node, err);
     if (!rc && shortcut)
         shortcut_pause(node->ledger);

@@ -17,7 +17,7 @@ static json_t *describe_nodes(void *node)
     for (size_t i = 0; i < count && i < REGISTRY_MAX; i++)
         json_object_set_new(nodes, all[i].name,
                             json_pack("{sb sb sb sb}", "live", all[i].live || all[i].self, "givenUp",
-                                      all[i].given_up, "votes", all[i].acting, "serves",
+                                      all[i].self && all[i].given_up, "votes", all[i].acting, "serves",
                                       all[i].self || !ledger_node_lacks(ledger, all[i].name, &kind)));
     return nodes;
 }

@@ -284,6 +284,12 @@ static void on_ended(void *arg, enum node_end why)
         node->options.ended(node->options.arg);
 }
 
+static void on_suspicious(void *arg)
+{
+    struct node *node = arg;
+    scrubber_hurry(node->scrubber);
+}
+
 int node_start_peers(struct node *node, struct err *err)
 {
     uint8_t secret_key[NODE_KEY_SIZE];
@@ -311,6 +317,7 @@ int node_start_peers(struct node *node, struct err *err)
                                          .secret_key = secret_key,
                                          .record = &node->record,
                                          .ended = on_ended,
+                                         .suspicious = on_suspicious,
                                          .arg = node};
     if (!rc)
         rc = node_peers_start(&node->peers, &options, err);
@@ -458,6 +465,7 @@ void node_leave_network(struct node *node)
 {
     node_take_step(node, STEP_END_RUNTIME_AHEAD);
     state_check_stop(node->check);
+    scrubber_stop(node->scrubber);
     if (node->cloned && node->ledger)
         node_hand_over(node);
     if (node->ledger) {

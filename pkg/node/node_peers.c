@@ -1,6 +1,8 @@
 /* See node_peers.h. */
 #include "node/node_peers_internal.h"
 
+#include "base/clock.h"
+#include "base/disk_probe.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "ledger/shortcut.h"
@@ -19,6 +21,8 @@
 #define STILL_JOINING "this node is still joining and knows only some of the others"
 #define HINTS_MAX 8
 #define LONELY_LOOK_US 1000000
+#define REOPEN_US INT64_C(30000000)
+#define REPLACE_US INT64_C(600000000) /* the peers may be damaged too */
 
 int node_removed_err(struct err *err, const char *data_dir)
 {
@@ -75,7 +79,7 @@ static void on_block(void *arg, uint64_t height, uint64_t head_rv, const struct 
 
 static void on_event(void *arg, enum ledger_event event)
 {
-    if (event == LEDGER_EVENT_NEEDS_SNAPSHOT)
+    if (event == LEDGER_EVENT_NEEDS_SNAPSHOT || event == LEDGER_EVENT_STORE_FAILED)
         node_peers_wake(arg, false);
 }
 
@@ -282,12 +286,6 @@ static void send_message(void *arg, const uint8_t *key, const void *bytes, size_
         peers_send(p->peers, key, PEER_CHANNEL_CONSENSUS, bytes, len);
 }
 
-static void flush(void *arg)
-{
-    struct node_peers *p = arg;
-    peers_flush(p->peers);
-}
-
 void node_peers_send_sync(void *arg, const uint8_t *key, const void *bytes, size_t len)
 {
     struct node_peers *p = arg;
@@ -298,6 +296,8 @@ static void blame(void *arg, const uint8_t *key, bool proof, const char *reason)
 {
     struct node_peers *p = arg;
     peers_blame(p->peers, key, proof, reason);
+    if (proof)
+        p->options.suspicious(p->options.arg);
 }
 
 static bool says_program(void *arg, const uint8_t *key)
@@ -310,7 +310,6 @@ void node_peers_attach(struct node_peers *p, struct ledger *ledger)
 {
     const struct ledger_peer_ops ops = {.arg = p,
                                         .send = send_message,
-                                        .flush = flush,
                                         .blame = blame,
                                         .says_program = says_program,
                                         .send_sync = node_peers_send_sync};
@@ -454,6 +453,8 @@ static void end_node(struct node_peers *p, enum node_end why)
         log_error("node", "%s", err.message);
     } else if (why == NODE_END_ACCEPTED) {
         log_info("node", "a peer accepts this node as a member: restarting with pods");
+    } else if (why == NODE_END_DISK_BACK) {
+        log_info("node", "the disk takes writes again: restarting");
     } else if (why == NODE_END_ROTATES) {
         log_info("node", "the old key was removed from the cluster: joining again with a new one");
     }
@@ -477,6 +478,28 @@ static bool wait_for_work(struct node_peers *p, bool lonely)
     return go_on;
 }
 
+/* Whether a restart would open a store again that has failed, or replace one that could not be repaired. A
+ * peer's state replaces this one only when nothing would be lost with it. */
+static bool has_remedy(struct node_peers *p, bool connected, enum node_end *why)
+{
+    struct ledger_state state = {.head_height = 0};
+    pthread_rwlock_rdlock(&p->target_lock);
+    bool failed = p->ledger && blockstore_has_failed(ledger_store(p->ledger));
+    bool replaceable = p->ledger && connected && p->options.record->damaged;
+    if (replaceable)
+        ledger_state(p->ledger, &state);
+    pthread_rwlock_unlock(&p->target_lock);
+    int64_t now_us = clock_mono_us();
+    int64_t next_us = now_us + (failed ? REOPEN_US : REPLACE_US);
+    p->retry_us = failed || replaceable ? p->retry_us ?: next_us : 0;
+    if (!p->retry_us || now_us < p->retry_us)
+        return false;
+    p->retry_us = next_us;
+    *why = failed ? NODE_END_DISK_BACK : NODE_END_DAMAGED;
+    return failed ? !disk_probe(p->options.data_dir, DISK_PROBE_WRITE)
+                  : state.final_height == state.head_height || state.outrun;
+}
+
 /* False: the node goes on. */
 static bool find_end(struct node_peers *p, bool gone, bool connected, enum node_end *why)
 {
@@ -494,7 +517,7 @@ static bool find_end(struct node_peers *p, bool gone, bool connected, enum node_
     else if (p->options.record->removed && connected && clone == CLONE_NONE)
         *why = NODE_END_ACCEPTED;
     else
-        return false;
+        return has_remedy(p, connected, why);
     return true;
 }
 
@@ -502,7 +525,7 @@ static void *thread_main(void *arg)
 {
     struct node_peers *p = arg;
     bool lonely = false, ended = false;
-    while (wait_for_work(p, (lonely || p->options.record->removed) && !ended)) {
+    while (wait_for_work(p, (lonely || p->retry_us || p->options.record->removed) && !ended)) {
         bool changed = take_changed(p);
         bool gone = changed && apply_members(p);
         if (changed || p->marks_changed)

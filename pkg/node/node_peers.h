@@ -27,7 +27,8 @@ enum node_end {
     NODE_END_NEEDS_SNAPSHOT,
     NODE_END_ROTATES,
     NODE_END_DAMAGED,
-    NODE_END_OUTGROWN, /* the cluster's level is beyond this program: its next start says so */
+    NODE_END_DISK_BACK, /* a write has failed, and the disk works again */
+    NODE_END_OUTGROWN,  /* the cluster's level is beyond this program: its next start says so */
 };
 
 struct node_peers_options {
@@ -42,6 +43,8 @@ struct node_peers_options {
     const uint8_t *secret_key;                   /* of the node: 64 bytes */
     struct node_record *record;                  /* kept current by the thread; has_chain is set */
     void (*ended)(void *arg, enum node_end why); /* on the thread: asks for the node's end */
+    void (*suspicious)(
+        void *arg); /* any thread: a peer's block was found invalid, which damage here would cause too */
     void *arg;
 };
 
@@ -72,6 +75,9 @@ void node_peers_end_damaged(struct node_peers *peers);
  * seconds more, for what it has may be of no use. ERR_GONE: it was removed. ERR_EXPIRED: nobody has what it
  * lacks any more. */
 int node_peers_catch_up(struct node_peers *peers, int64_t timeout_us, struct err *err);
+
+/* Whether the cluster has other members. */
+bool node_peers_have_others(struct node_peers *p);
 
 /* Whether this node may be about to end: peers refuse it as a clone, or its removal is being confirmed. */
 bool node_peers_in_doubt(struct node_peers *peers);

@@ -44,7 +44,9 @@ struct node_peers {
     size_t member_count;
     uint32_t level; /* of the cluster, as of the chain (validator/upgrade.h) */
     bool was_member;
-    bool outgrown; /* the thread's: the cluster's level is beyond this program */
+    bool outgrown;    /* the thread's: the cluster's level is beyond this program */
+    int64_t retry_us; /* the thread's, monotonic: when to try the remedy for a failed or damaged store; 0:
+                         none waits */
 
     pthread_mutex_t wake_lock;
     pthread_cond_t wake;
@@ -98,9 +100,6 @@ enum clone_verdict node_peers_clone_verdict(struct node_peers *p);
 
 /* Has the members' thread look at things; changed: the members are out of date. */
 void node_peers_wake(struct node_peers *p, bool changed);
-
-/* Whether the cluster has other members. */
-bool node_peers_have_others(struct node_peers *p);
 
 /* A frame to a peer, for struct ledger_sync_options. */
 void node_peers_send_sync(void *arg, const uint8_t *key, const void *bytes, size_t len);

@@ -16,8 +16,9 @@
 #include <unistd.h>
 
 struct state_check {
-    bool (*damaged)(void *arg, const char *why);
+    state_damaged_fn *damaged;
     void *arg;
+    enum state_check_kind kind;
     pid_t child;
     int errors; /* what it says when it fails */
     pthread_t thread;
@@ -31,11 +32,12 @@ static bool is_damage(const struct state_check *check, int status, struct err *e
 {
     if (WIFSIGNALED(status)) {
         int signal = WTERMSIG(status);
-        err_set(err, ERR_CORRUPT, "data.mdb is damaged: reading it crashes with the signal \"%s\"",
+        err_set(err, ERR_CORRUPT, "data.mdb is damaged: " STATE_CHECK_CRASHES " with the signal \"%s\"",
                 strsignal(signal));
         return signal == SIGSEGV || signal == SIGBUS || signal == SIGABRT;
     }
-    return WEXITSTATUS(status) && child_error(WEXITSTATUS(status), check->errors, err) == ERR_CORRUPT;
+    int code = WEXITSTATUS(status) ? child_error(WEXITSTATUS(status), check->errors, err) : 0;
+    return code == ERR_CORRUPT || (code == ERR_GONE && check->kind == STATE_CHECK_SCRUB);
 }
 
 static void *wait_for_child(void *arg)
@@ -54,7 +56,7 @@ static void *wait_for_child(void *arg)
     pthread_mutex_unlock(&check->lock);
     bool found = !stopping && is_damage(check, status, &err);
     if (found)
-        found = check->damaged(check->arg, err.message);
+        found = check->damaged(check->arg, &err);
     else if (!stopping && status)
         log_warn("node", "the state could not be checked: %s", err.message);
     pthread_mutex_lock(&check->lock);
@@ -74,20 +76,23 @@ static void state_check_free(struct state_check *check)
     free(check);
 }
 
-int state_check_start(struct state_check **out, const char *data_dir,
-                      bool (*damaged)(void *arg, const char *why), void *arg, struct err *err)
+int state_check_start(struct state_check **out, const char *data_dir, enum state_check_kind kind,
+                      state_damaged_fn *damaged, void *arg, struct err *err)
 {
     struct state_check *check = mem_zalloc(sizeof(*check));
     const char *const arguments[] = {"katena",   "chain",      "verify", "--state",
                                      "--served", "--data-dir", data_dir, NULL};
+    const char *const scrub[] = {"katena", STATE_SCRUB_COMMAND, data_dir, NULL};
     check->damaged = damaged;
     check->arg = arg;
+    check->kind = kind;
     pthread_mutex_init(&check->lock, NULL);
     pthread_cond_init(&check->changed, NULL);
     check->errors = memfd_create("katena-check-errors", MFD_CLOEXEC);
     int rc = check->errors < 0 ? err_set_errno(err, "check the state") : 0;
     if (!rc)
-        rc = child_start(&check->child, arguments, check->errors, check->errors, err);
+        rc = child_start(&check->child, kind == STATE_CHECK_SCRUB ? scrub : arguments, check->errors,
+                         check->errors, err);
     if (!rc) {
         rc = thread_start(&check->thread, THREAD("state-check"), wait_for_child, check, err);
         if (rc) {
@@ -113,6 +118,31 @@ bool state_check_wait(struct state_check *check, int64_t timeout_us)
         rc = pthread_cond_clockwait(&check->changed, &check->lock, CLOCK_MONOTONIC, &at);
     bool found = check->found;
     pthread_mutex_unlock(&check->lock);
+    return found;
+}
+
+bool state_check_is_done(struct state_check *check)
+{
+    pthread_mutex_lock(&check->lock);
+    bool done = check->done;
+    pthread_mutex_unlock(&check->lock);
+    return done;
+}
+
+static bool keep_reason(void *out, const struct err *why)
+{
+    *(struct err *)out = *why;
+    return true;
+}
+
+bool state_check_finds_damage(const char *data_dir, enum state_check_kind kind, struct err *why)
+{
+    struct state_check *check;
+    if (state_check_start(&check, data_dir, kind, keep_reason, why, NULL))
+        return false;
+    pthread_join(check->thread, NULL);
+    bool found = check->found;
+    state_check_free(check);
     return found;
 }
 

@@ -97,6 +97,8 @@ static void put_acting(json_t *node, const struct ledger_validator *v, const str
 {
     set_bool(node, "self", v && v->self);
     set_bool(node, "live", v && v->live);
+    if (v && v->given_up)
+        set_bool(node, "diskFailing", true);
     set_bool(node, "acting", v && v->acting);
     set_bool(node, "producer", v && v->producer);
     set_bool(node, "equivocated", v && v->equivocated);

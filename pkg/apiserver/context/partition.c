@@ -74,7 +74,7 @@ static struct partition_facts gather_facts(const struct api_partition *p, struct
                                     .committee = p->committee,
                                     .standby = p->standby,
                                     .standby_reachable = p->standby_reachable,
-                                    .withdrawn = p->withdrawn,
+                                    .withdrawn = p->withdrawn || ledger_is_stalled(p->server->ledger),
                                     .catching_up = p->catching_up,
                                     .witness = p->witness,
                                     .witness_us = p->witness_us};

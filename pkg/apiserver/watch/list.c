@@ -736,6 +736,15 @@ static void begin(struct api_call *call, struct api_list *list)
         walk_keys(list);
 }
 
+/* Once its items are being sent, a list has no way to fail. */
+static int verify_objects(struct api_call *call, const struct api_list *list)
+{
+    buf_auto struct buf prefix = BUF_INIT;
+    const char *namespace = *list->namespace ? list->namespace : NULL;
+    key_encode(&prefix, &(struct resource_key){list->kind->group, list->kind->plural, namespace, ""});
+    return blockstore_verify_range(list->snapshot, prefix.data, prefix.len, &call->err);
+}
+
 int list_open(struct api_call *call, struct api_list **out)
 {
     struct api_list *list = mem_zalloc(sizeof(*list));
@@ -771,6 +780,8 @@ int list_open(struct api_call *call, struct api_list **out)
     }
     if (!rc && list->rv < least)
         rc = call_merging(call);
+    if (!rc)
+        rc = verify_objects(call, list);
     if (rc) {
         api_list_free(list);
         return rc;

@@ -319,6 +319,21 @@ static void look_at_volume_disks(struct api_server *server, json_t *problems)
     }
 }
 
+static char *describe_damage(struct api_server *server, const char *path)
+{
+    const struct state_store_ops *ops = ledger_store_ops(api_ledger(server));
+    struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(api_ledger(server)));
+    struct err lost;
+    int rc = blockstore_verify_range(snapshot, "", 0, &lost);
+    ops->snapshot_end(snapshot);
+    return rc ? mem_printf("%s, and there is no intact copy. Replace the disk, and restore a backup with "
+                           "`katena restore`.",
+                           lost.message)
+              : mem_printf("It returned different data than was written. Replace it, then move %s out of the "
+                           "data directory: it may contain changes that only this node had.",
+                           path);
+}
+
 static void look_at_disk(struct api_server *server, json_t *problems)
 {
     const char *name = api_node_name(server);
@@ -332,12 +347,11 @@ static void look_at_disk(struct api_server *server, json_t *problems)
                                  "The disk of node %s is almost full", name),
                      "node", name);
     }
+    if (blockstore_has_failed(ledger_store(api_ledger(server))))
+        problem_of_disk(problems, name, "A write has failed. See dmesg there.");
     find_files(&damaged, server, "chain.damaged*");
     if (damaged.gl_pathc) {
-        mem_auto char *detail =
-            mem_printf("It returned different data than was written. Replace it, then move %s out of the "
-                       "data directory: it may contain changes that only this node had.",
-                       damaged.gl_pathv[0]);
+        mem_auto char *detail = describe_damage(server, damaged.gl_pathv[0]);
         json_set_str(problem_add(problems, PROBLEM_DISK_FORGETS, name, detail,
                                  "The disk of node %s corrupts data", name),
                      "node", name);

@@ -21,7 +21,7 @@ struct blocklog {
     int dir_fd;
     bool read_only;
     bool recovered;
-    bool failed; /* a sync failed: what is on disk is unknown until the log is read again */
+    atomic_bool failed; /* a sync failed: what is on disk is unknown until the log is read again */
     uint32_t first_segment;
     struct segment current;
     uint64_t next_seq;
@@ -443,6 +443,11 @@ static int write_failed(struct blocklog *log, uint64_t need, struct err *err)
     return rc;
 }
 
+bool blocklog_has_failed(const struct blocklog *log)
+{
+    return log->failed;
+}
+
 int blocklog_begin(struct blocklog *log, uint8_t type, const struct iovec *parts, int count,
                    struct blocklog_pos *pos, struct err *err)
 {
@@ -450,8 +455,9 @@ int blocklog_begin(struct blocklog *log, uint8_t type, const struct iovec *parts
     struct iovec all[1 + BLOCKLOG_PARTS_MAX] = {{.iov_base = frame, .iov_len = sizeof(frame)}};
     size_t len = 0;
     if (log->failed)
-        return err_set(err, ERR_IO,
-                       "an earlier write to the block log failed; check the disk and restart the node");
+        return err_set(
+            err, ERR_IO,
+            "an earlier write to the block log failed; the node restarts when the disk works again");
     assert(log->recovered && !log->read_only && !log->pending && count <= BLOCKLOG_PARTS_MAX);
     for (int i = 0; i < count; i++) {
         all[1 + i] = parts[i];

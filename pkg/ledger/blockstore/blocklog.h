@@ -49,6 +49,8 @@ struct blocklog_options {
 /* Opens the log in dir, or makes its first segment. Nothing can be appended before blocklog_recover. */
 int blocklog_open(struct blocklog **out, const struct blocklog_options *options, struct err *err);
 void blocklog_close(struct blocklog *log); /* takes NULL */
+/* Whether it takes no more records, since a write has failed. Any thread. */
+bool blocklog_has_failed(const struct blocklog *log);
 
 struct blocklog_record {
     uint64_t seq; /* records are counted from 0 on */

@@ -34,6 +34,7 @@ struct blockstore *blockstore_new(const struct blockstore_options *options)
     store->options.dir = store->dir;
     store->dir_fd = store->lock_fd = -1;
     store->head_time_us = store->base_time_us = INT64_MIN;
+    store->damaged = options->damage.known;
     store->recent = recent_new();
     lmdb_batch_init(&store->batch);
     pthread_mutex_init(&store->pool_lock, NULL);
@@ -70,6 +71,7 @@ void blockstore_free(struct blockstore *store)
     lmdb_close(store);
     blocklog_close(store->log);
     recent_free(store->recent);
+    verified_free(store->verified);
     block_free(store->side_block);
     hash_filter_free(&store->filter);
     if (store->lock_fd >= 0)
@@ -93,6 +95,11 @@ void blockstore_close(struct blockstore *store)
 {
     if (store)
         blockstore_free(store);
+}
+
+bool blockstore_has_failed(struct blockstore *store)
+{
+    return store->lost || blocklog_has_failed(store->log);
 }
 
 enum trust {
@@ -391,6 +398,16 @@ static int open_readable(struct blockstore *store, struct err *err)
     return rc ? rc : blockstore_head(store, &head, err);
 }
 
+/* A state with one damaged object is worth more than a log that ends at its damage. */
+static int check_whole_log(const struct blockstore *store, struct err *err)
+{
+    struct blocklog *log = NULL;
+    int rc = blocklog_open(&log, &(struct blocklog_options){.dir = store->dir, .read_only = true}, err)
+                 ?: blocklog_recover(log, (struct blocklog_pos){0, 0}, 0, NULL, NULL, err);
+    blocklog_close(log);
+    return rc;
+}
+
 int blockstore_forget_state(const char *dir, struct err *err)
 {
     struct blockstore_options options = {.dir = dir};
@@ -400,7 +417,7 @@ int blockstore_forget_state(const char *dir, struct err *err)
     if (!rc)
         rc = dir_lock(store->dir_fd, dir, &store->lock_fd, err);
     if (!rc)
-        rc = remove_env(store, false, err);
+        rc = check_whole_log(store, err) ?: remove_env(store, false, err);
     blockstore_free(store);
     return rc;
 }

@@ -20,6 +20,7 @@
 #define KATENA_BLOCKSTORE_BLOCKSTORE_H
 
 #include "base/err.h"
+#include "blockstore/damage.h"
 #include "chain/block.h"
 #include "chain/lthash.h"
 #include "state/state.h"
@@ -41,6 +42,8 @@ struct blockstore_options {
     /* Appends the keys of those who may come back with blocks of their own (retained_ids.h); on a thread of
      * the store. NULL: all who ever made one. */
     void (*members)(struct state_snapshot *snapshot, struct buf *keys);
+    struct blockstore_damage damage;
+    uint64_t check_bytes_per_s; /* limits blockstore_check_state and blockstore_scrub; 0: nothing does */
 };
 
 /* Opens the store and recovers: afterwards the state is that of the last whole block in the log. With
@@ -74,7 +77,8 @@ struct blockstore_checked {
 int blockstore_check_state(struct blockstore *store, struct blockstore_checked *out, struct err *err);
 
 /* Removes a state that is damaged, so that the next blockstore_open makes it again from the block log.
- * ERR_CORRUPT, with nothing changed, where the log does not go back to the chain's beginning. */
+ * ERR_CORRUPT, with nothing changed, where the log does not go back to the chain's beginning, or is damaged
+ * too. */
 int blockstore_forget_state(const char *dir, struct err *err);
 
 /* The newest block; ERR_NOT_FOUND in a store without a genesis. */

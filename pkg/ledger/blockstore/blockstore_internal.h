@@ -139,6 +139,10 @@ struct blockstore {
 
     struct lmdb_batch batch;
 
+    _Atomic(struct verified *) verified; /* verify.c; NULL until the first read */
+    atomic_bool damaged;                 /* some read of the state has failed */
+    int64_t paced_until_us;              /* monotonic; see blockstore_pace */
+
     /* Readers: transactions that wait for their next use (lmdb_pool.c). */
     pthread_mutex_t pool_lock;
     pthread_cond_t pool_changed;
@@ -223,6 +227,26 @@ int lmdb_hash_get(struct blockstore *store, MDB_txn *txn, struct lthash *out, st
 /* Reads and decodes the block whose record is at pos. */
 int lmdb_body_get(struct blockstore *store, struct blocklog_pos pos, const uint8_t hash[HASH_SIZE],
                   struct block **out, struct err *err);
+
+/* verify.c. Damage is reported (damage.h), and gives ERR_IO. ERR_CORRUPT would be a verdict: a block that is
+ * checked against this state would be refused, and whoever sent it be blamed. */
+void blockstore_report_damage(struct blockstore *store, const char *what, bool in_state);
+int lmdb_damaged(struct blockstore *store, struct err *err, const char *what);
+/* Decodes an entry of `objects`. */
+int lmdb_verify_record(struct state_snapshot *snapshot, const MDB_val *key, const MDB_val *value,
+                       struct state_object *out, struct err *err);
+/* All of it but the content. */
+int lmdb_verify_key(struct state_snapshot *snapshot, const MDB_val *key, const MDB_val *value,
+                    struct err *err);
+/* The entries on both sides of a key, which is not empty. */
+int lmdb_verify_gap(struct state_snapshot *snapshot, const MDB_val *key, struct err *err);
+/* These two report nothing. The text is the caller's. */
+bool lmdb_record_is_intact(struct state_object *out, const MDB_val *key, const MDB_val *value);
+char *lmdb_describe_damage(const MDB_val *key);
+void verified_free(struct verified *cache);
+
+/* scrub.c: after a check has read so much; sleeps to keep to check_bytes_per_s. */
+void blockstore_pace(struct blockstore *store, size_t bytes);
 
 /* lmdb_commit.c: one block and its update in one transaction; a note; the head alone. Each sets store->head.
  * What undoes a tentative block is kept. No blocks wait in the overlay. */

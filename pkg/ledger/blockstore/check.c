@@ -7,8 +7,7 @@
 #include "blockstore/claim_sums.h"
 #include "blockstore/lmdb_key.h"
 
-#include "state/entry.h"
-#include "state/record.h"
+#include "base/mem.h"
 
 #include <sodium.h>
 #include <string.h>
@@ -63,19 +62,12 @@ static void add_terms(struct check *check, const struct state_object *object, co
 static int check_object(struct check *check, const MDB_val *key, const MDB_val *value, struct err *err)
 {
     struct state_object object;
-    uint8_t bytes[LMDB_KEY_MAX], content[HASH_SIZE], entry[HASH_SIZE];
-    if (!state_record_decode(&object, value->mv_data, value->mv_size))
-        return damaged(err, "an object cannot be read");
-    size_t len = lmdb_key_of(bytes, &object.key);
-    hash_content(content, object.content, object.content_len);
-    state_entry_rebuild(entry, &object);
-    if (len != key->mv_size || memcmp(bytes, key->mv_data, len) != 0 ||
-        memcmp(content, object.content_hash, HASH_SIZE) != 0 ||
-        memcmp(entry, object.entry_hash, HASH_SIZE) != 0)
-        return err_set(err, ERR_CORRUPT, "data.mdb is damaged: %s %s%s%s does not match the chain",
-                       object.key.resource, object.key.namespace, *object.key.namespace ? "/" : "",
-                       object.key.name);
-    lthash_add(&check->hash, entry);
+    blockstore_pace(check->store, value->mv_size);
+    if (!lmdb_record_is_intact(&object, key, value)) {
+        mem_auto char *what = lmdb_describe_damage(key);
+        return damaged(err, what);
+    }
+    lthash_add(&check->hash, object.entry_hash);
     claim_sums_add(&check->claims, &object);
     add_terms(check, &object, key);
     check->objects++;

@@ -191,6 +191,9 @@ static int walk_next(struct walk *walk, MDB_val *key, MDB_val *record)
         int order = !laid      ? -1
                     : walk->rc ? 1
                                : key_order(walk->key.mv_data, walk->key.mv_size, laid->key, laid->key_len);
+        struct state_object object;
+        if (order < 0 && lmdb_verify_record(export->snapshot, &walk->key, &walk->value, &object, NULL))
+            return MDB_CORRUPTED;
         if (order < 0) {
             *key = walk->key;
             *record = walk->value;

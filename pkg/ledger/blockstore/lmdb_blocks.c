@@ -4,6 +4,7 @@
 
 #include "base/hex.h"
 #include "base/mem.h"
+#include "state/entry.h"
 #include "state/record.h"
 
 #include <dirent.h>
@@ -104,6 +105,8 @@ int lmdb_body_get(struct blockstore *store, struct blocklog_pos pos, const uint8
     }
     if (rc < 0)
         *out = NULL;
+    if (rc == ERR_CORRUPT || rc == ERR_IO)
+        blockstore_report_damage(store, "a block cannot be read from the block log", false);
     return rc;
 }
 
@@ -333,7 +336,11 @@ int blockstore_undo_at(struct blockstore *store, uint64_t rv, struct buf *record
     lmdb_snapshot_end(snapshot);
     if (rc == MDB_NOTFOUND)
         return ERR_NOT_FOUND;
-    return rc ? lmdb_error(err, rc, "read a replaced version") : 0;
+    if (rc)
+        return lmdb_error(err, rc, "read a replaced version");
+    struct state_object object;
+    bool intact = state_record_decode(&object, record->data, record->len) && state_entry_is_intact(&object);
+    return intact ? 0 : lmdb_damaged(store, err, "a replaced version does not match the chain");
 }
 
 int64_t blockstore_horizon_us(struct blockstore *store)

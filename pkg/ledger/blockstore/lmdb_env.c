@@ -277,5 +277,12 @@ int lmdb_block_get(struct blockstore *store, MDB_txn *txn, uint64_t height, stru
     out->pos = pos_get(p);
     memcpy(out->hash, p + 8, HASH_SIZE);
     memcpy(out->header, p + 8 + HASH_SIZE, BLOCK_HEADER_SIZE);
-    return 0;
+    struct block_header header;
+    if (!block_header_decode(&header, out->header, BLOCK_HEADER_SIZE, NULL) && header.height == height &&
+        !memcmp(header.hash, out->hash, HASH_SIZE))
+        return 0;
+    mem_auto char *what = mem_printf("data.mdb is damaged: the header of block %llu does not match its hash",
+                                     (unsigned long long)height);
+    blockstore_report_damage(store, what, true);
+    return err_set(err, ERR_CORRUPT, "%s", what);
 }

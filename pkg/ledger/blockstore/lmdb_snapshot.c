@@ -4,7 +4,6 @@
 #include "blockstore/lmdb_key.h"
 
 #include "base/mem.h"
-#include "state/record.h"
 
 #include <string.h>
 #include <sys/param.h>
@@ -35,6 +34,7 @@ struct state_iter {
     /* By index term; NULL otherwise. */
     char *term;
     char *value_text;
+    struct err damage; /* the last that was skipped */
 };
 
 static uint64_t snapshot_rv(struct state_snapshot *snapshot)
@@ -53,23 +53,6 @@ static uint64_t snapshot_rv(struct state_snapshot *snapshot)
     return block_head_rv(&header);
 }
 
-/* Not ERR_CORRUPT, which is a verdict: a block that is checked against this state would be refused, and
- * whoever sent it be blamed. */
-static int unreadable(struct err *err, int rc, const char *what)
-{
-    lmdb_error(err, rc, what);
-    if (err)
-        err->code = ERR_IO;
-    return ERR_IO;
-}
-
-static int record_of(struct state_object *out, const MDB_val *value, struct err *err)
-{
-    if (state_record_decode(out, value->mv_data, value->mv_size))
-        return 0;
-    return unreadable(err, MDB_CORRUPTED, "read an object");
-}
-
 static int snapshot_get(struct state_snapshot *snapshot, const struct resource_key *key,
                         struct state_object *out, struct err *err)
 {
@@ -84,8 +67,11 @@ static int snapshot_get(struct state_snapshot *snapshot, const struct resource_k
     }
     int rc = mdb_get(snapshot->txn, snapshot->store->dbs.objects, &k, &value);
     if (rc == MDB_NOTFOUND)
-        return ERR_NOT_FOUND;
-    return rc ? unreadable(err, rc, "read an object") : record_of(out, &value, err);
+        return lmdb_verify_gap(snapshot, &k, err) ?: ERR_NOT_FOUND;
+    if (rc == MDB_BAD_VALSIZE)
+        return lmdb_error(err, rc, "read an object");
+    return rc ? lmdb_damaged(snapshot->store, err, mdb_strerror(rc))
+              : lmdb_verify_record(snapshot, &k, &value, out, err);
 }
 
 static int snapshot_claimed(struct state_snapshot *snapshot, const char *node, struct tx_claim *out,
@@ -99,7 +85,7 @@ static int snapshot_claimed(struct state_snapshot *snapshot, const char *node, s
     if (rc == MDB_NOTFOUND)
         return 0;
     if (rc || value.mv_size != 24)
-        return unreadable(err, rc ? rc : MDB_CORRUPTED, "read a node's claims");
+        return lmdb_damaged(snapshot->store, err, "a node's resource total cannot be read");
     const uint8_t *p = value.mv_data;
     out->cpu_milli = (int64_t)bytes_get64(p);
     out->memory_bytes = (int64_t)bytes_get64(p + 8);
@@ -132,6 +118,8 @@ static struct state_iter *iter_new(struct state_snapshot *snapshot, MDB_dbi dbi)
     iter->snapshot = snapshot;
     /* It fails in a transaction that has met damage. */
     iter->ended = mdb_cursor_open(snapshot->txn, dbi, &iter->cursor) != 0;
+    if (iter->ended)
+        lmdb_damaged(snapshot->store, &iter->damage, "the objects cannot be read");
     return iter;
 }
 
@@ -166,32 +154,41 @@ static bool has_prefix(const struct state_iter *iter, const void *key, size_t le
     return len >= iter->prefix_len && !memcmp(key, iter->prefix, iter->prefix_len);
 }
 
+static int seek_start(struct state_iter *iter)
+{
+    /* No key is longer: the place of such a start is that of its first bytes. */
+    iter->key = lmdb_val(iter->start, MIN(iter->start_len, LMDB_KEY_MAX));
+    if (iter->start_len)
+        lmdb_verify_gap(iter->snapshot, &iter->key, &iter->damage);
+    return mdb_cursor_get(iter->cursor, &iter->key, &iter->value,
+                          iter->start_len ? MDB_SET_RANGE : MDB_FIRST);
+}
+
 /* LMDB's next object whose key begins with the prefix. */
 static int load_by_prefix(struct state_iter *iter)
 {
-    int rc;
-    if (iter->started)
-        rc = mdb_cursor_get(iter->cursor, &iter->key, &iter->value, MDB_NEXT);
-    else if (iter->start_len > LMDB_KEY_MAX || !iter->start_len) {
-        /* No key is as long as that: the place is that of its first bytes. */
-        iter->key = lmdb_val(iter->start, iter->start_len ? LMDB_KEY_MAX : 0);
-        rc = mdb_cursor_get(iter->cursor, &iter->key, &iter->value,
-                            iter->start_len ? MDB_SET_RANGE : MDB_FIRST);
-    } else {
-        iter->key = lmdb_val(iter->start, iter->start_len);
-        rc = mdb_cursor_get(iter->cursor, &iter->key, &iter->value, MDB_SET_RANGE);
-    }
-    return !rc && !has_prefix(iter, iter->key.mv_data, iter->key.mv_size) ? MDB_NOTFOUND : rc;
+    const MDB_val before = iter->key;
+    int rc =
+        iter->started ? mdb_cursor_get(iter->cursor, &iter->key, &iter->value, MDB_NEXT) : seek_start(iter);
+    if (!rc && iter->started &&
+        overlay_compare(before.mv_data, before.mv_size, iter->key.mv_data, iter->key.mv_size) >= 0)
+        return MDB_CORRUPTED;
+    if (rc || has_prefix(iter, iter->key.mv_data, iter->key.mv_size))
+        return rc;
+    lmdb_verify_key(iter->snapshot, &iter->key, &iter->value, &iter->damage); /* it must not end too early */
+    return MDB_NOTFOUND;
 }
 
-/* LMDB's next object with the term; an object that is gone by now has none in LMDB. */
+/* LMDB's next object with the term. */
 static int load_by_term(struct state_iter *iter)
 {
     uint8_t bytes[LMDB_KEY_MAX];
     MDB_val term = lmdb_val(bytes, lmdb_term_key(bytes, iter->term, iter->value_text));
     int rc = mdb_cursor_get(iter->cursor, &term, &iter->key, iter->started ? MDB_NEXT_DUP : MDB_SET);
-    return rc ? rc
-              : mdb_get(iter->snapshot->txn, iter->snapshot->store->dbs.objects, &iter->key, &iter->value);
+    if (rc)
+        return rc;
+    rc = mdb_get(iter->snapshot->txn, iter->snapshot->store->dbs.objects, &iter->key, &iter->value);
+    return rc == MDB_NOTFOUND ? MDB_CORRUPTED : rc;
 }
 
 /* A long walk would wait for memory at each record, so several are asked for at once: the more, the longer it
@@ -200,8 +197,11 @@ static void load_more(struct state_iter *iter)
 {
     size_t wanted = MIN(2 * iter->count + 1, AHEAD_MAX);
     for (iter->next = iter->count = 0; iter->count < wanted; iter->count++) {
-        iter->ended = (iter->term ? load_by_term(iter) : load_by_prefix(iter)) != 0;
+        int rc = iter->term ? load_by_term(iter) : load_by_prefix(iter);
+        iter->ended = rc != 0;
         iter->started = true;
+        if (rc && rc != MDB_NOTFOUND)
+            lmdb_damaged(iter->snapshot->store, &iter->damage, mdb_strerror(rc));
         if (iter->ended)
             return;
         iter->ahead[iter->count] = (struct pair){iter->key, iter->value};
@@ -246,8 +246,8 @@ static bool iter_next(struct state_iter *iter, struct state_object *out)
             if (entry->change->type == STATE_DELETED)
                 continue;
             *out = entry->change->object;
-        } else if (record_of(out, &pair->value, NULL) < 0) {
-            return false;
+        } else if (lmdb_verify_record(iter->snapshot, &pair->key, &pair->value, out, &iter->damage)) {
+            continue;
         }
         if (!iter->term || state_has_term(out, iter->term, iter->value_text))
             return true;
@@ -263,6 +263,18 @@ static void iter_end(struct state_iter *iter)
     free(iter->term);
     free(iter->value_text);
     free(iter);
+}
+
+int blockstore_verify_range(struct state_snapshot *snapshot, const void *prefix, size_t len, struct err *err)
+{
+    if (!atomic_load(&snapshot->store->damaged))
+        return 0;
+    struct state_iter *iter = iter_begin(snapshot, prefix, len, NULL, 0);
+    for (struct state_object object; !iter->damage.code && iter_next(iter, &object);)
+        continue;
+    int rc = iter->damage.code ? err_set(err, ERR_IO, "%s", iter->damage.message) : 0;
+    iter_end(iter);
+    return rc;
 }
 
 const struct state_store_ops *blockstore_ops(void)

@@ -358,6 +358,7 @@ int consensus_step(struct consensus *c, const struct consensus_event *event, str
     c->head_stale |= c->majority != event->majority;
     c->majority = event->majority;
     int rc = step_event(c, event, err);
+    recovery_act(c);
     if ((!c->alone || c->peers_up) && !event->more) {
         int staged = stage_act(c, rc ? NULL : err);
         rc = rc ?: staged;

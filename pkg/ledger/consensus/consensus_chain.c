@@ -529,7 +529,7 @@ static int enter(struct consensus *c, const struct fork_node *next, struct err *
 }
 
 /* Blocks of the future are left even where nobody has others. That the clock is right now, and was wrong
- * then, only a peer shows: nodes whose clocks differ refuse each other. */
+ * then, only a peer shows: connected nodes go by the same time. */
 static bool returns_to_the_present(const struct consensus *c, const struct fork_node *ancestor)
 {
     const struct fork_node *justified = fork_choice_find(c->tree, finality_justified(c->finality)->block);

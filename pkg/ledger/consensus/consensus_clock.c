@@ -35,7 +35,8 @@ static void rounds_forget(struct consensus *c)
     uint64_t attested = c->round < c->attest_until ? c->round : c->attest_until;
     if (c->attest_from <= attested)
         c->attest_from = attested + 1;
-    c->round = c->seen_round = c->middle_round = c->repeated_round = c->started_round = 0;
+    c->round = c->seen_round = c->middle_round = c->repeated_round = 0;
+    c->started_round = c->recovery.round;
     c->pace = (struct pace){0};
 }
 

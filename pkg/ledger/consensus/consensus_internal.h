@@ -18,6 +18,7 @@
  *   consensus_shares.c      aggregate certificates for many validators
  *   consensus_seed.c        the seeds of epochs
  *   consensus_record.c      the voting state that must survive a restart
+ *   consensus_recovery.c    when a node that has lost that state votes again
  *   consensus_sync.c        fetching missing data from peers, and serving their requests
  *   consensus_gossip.c      what differs when messages travel over the overlay
  *   consensus_lag.c         detection of nodes that are far behind
@@ -131,6 +132,9 @@ struct node {
     bool have_known;
     struct checkpoint final; /* as it said last */
     uint64_t final_height;
+    uint64_t justified_round;
+    bool has_reported;       /* those, since this node started */
+    bool recovered_from;     /* see consensus_recovery.c */
     uint64_t overdue_height; /* a write waited in vain for its copy of that block */
     uint64_t told_height;    /* of the newest block that it was told this node has */
     int64_t unknown_since_us;
@@ -352,6 +356,8 @@ struct consensus {
         bool done, heard;
         uint64_t justified; /* the latest round that a peer has reported */
         int64_t since_us;   /* when the last peer came */
+        bool lost;          /* consensus_is_recovering */
+        uint64_t round;     /* of the clock: the latest in which a lost vote can have been cast */
     } recovery;             /* see has_recovered */
     bool may_vote;          /* the justified checkpoint is one that others know */
     bool record_due, record_in_flight_votes;
@@ -671,6 +677,10 @@ void seed_evaluated(struct consensus *c, const uint8_t *proof);
 void record_encode(struct consensus *c, struct buf *out);
 void record_derive(struct consensus *c);
 int record_load(struct consensus *c, const void *bytes, size_t len, struct err *err);
+
+/* ---- consensus_recovery.c ---- */
+
+void recovery_act(struct consensus *c);
 
 /* ---- consensus_sync.c ---- */
 

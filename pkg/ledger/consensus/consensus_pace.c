@@ -322,6 +322,8 @@ void pace_note_status(struct consensus *c, const struct message *status)
  * justified. A peer that only claims so delays it for a moment. */
 static bool has_recovered(struct consensus *c)
 {
+    if (c->recovery.lost)
+        return false;
     if (c->recovery.done || !c->peers_up)
         return true;
     bool informed = c->recovery.heard && finality_justified(c->finality)->round >= c->recovery.justified;

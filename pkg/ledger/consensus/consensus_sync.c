@@ -219,6 +219,8 @@ void receive_status(struct consensus *c, uint32_t from, const struct message *me
         return;
     }
     pace_note_status(c, message);
+    c->nodes[from].has_reported = true;
+    c->nodes[from].justified_round = message->justified.round;
     c->nodes[from].final = message->finalized;
     c->nodes[from].final_height = message->finalized_height;
     sync_note_have(c, from, message->height, message->hash, true);

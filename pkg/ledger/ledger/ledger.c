@@ -80,6 +80,7 @@ static struct ledger *ledger_new(void)
     pthread_rwlock_init(&ledger->ops_lock, NULL);
     pthread_rwlock_init(&ledger->subscribers_lock, NULL);
     pthread_mutex_init(&ledger->finals_lock, NULL);
+    pthread_mutex_init(&ledger->stuck_lock, NULL);
     pthread_mutex_init(&ledger->told_lock, NULL);
     pthread_rwlock_init(&ledger->members_lock, NULL);
     ledger->memory = tx_memory_new();
@@ -107,7 +108,8 @@ int ledger_open(struct ledger **out, const struct ledger_options *options, struc
                                                .retention_us = options->retention_us,
                                                .checkpoint_us = options->checkpoint_us,
                                                .first_segment = options->first_segment,
-                                               .members = member_keys};
+                                               .members = member_keys,
+                                               .damage = options->damage};
     int rc = dir_make(options->data_dir, err);
     atomic_store(&ledger->ahead_us, options->ahead_us);
     atomic_store(&ledger->versions_later, options->versions_later);
@@ -152,6 +154,7 @@ void ledger_close(struct ledger *ledger)
     pthread_rwlock_destroy(&ledger->ops_lock);
     pthread_rwlock_destroy(&ledger->subscribers_lock);
     pthread_mutex_destroy(&ledger->finals_lock);
+    pthread_mutex_destroy(&ledger->stuck_lock);
     pthread_mutex_destroy(&ledger->told_lock);
     pthread_rwlock_destroy(&ledger->members_lock);
     explicit_bzero(ledger->secret_key, sizeof(ledger->secret_key));

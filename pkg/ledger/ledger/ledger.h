@@ -11,6 +11,7 @@
 #define KATENA_LEDGER_LEDGER_H
 
 #include "base/err.h"
+#include "blockstore/damage.h"
 #include "chain/tx.h"
 #include "state/state_store.h"
 #include "validator/rbac.h"
@@ -29,6 +30,7 @@ struct ledger_options {
     const uint8_t *chain_id;
     int64_t ahead_us;    /* how far the cluster's time is ahead, as others have told (ledger_ahead_us) */
     bool versions_later; /* ledger_keep_versions will be called: a switch before that is told after it */
+    struct blockstore_damage damage;
 };
 
 /* Opens the chain in data_dir, or makes a new one (genesis, node key) when there is none. Recovery from a
@@ -170,7 +172,6 @@ int ledger_history(struct ledger *ledger, uint64_t since, uint64_t until, ledger
 struct ledger_peer_ops {
     void *arg;
     void (*send)(void *arg, const uint8_t *key, const void *bytes, size_t len);
-    void (*flush)(void *arg); /* all is queued that is to be sent before a disk is waited for; may be NULL */
     void (*blame)(void *arg, const uint8_t *key, bool proof, const char *reason);
     /* Whether a connected peer runs a program that says in the chain what it can; NULL: all do. */
     bool (*says_program)(void *arg, const uint8_t *key);
@@ -224,7 +225,7 @@ struct ledger_state {
     bool heard;      /* peers are connected, and all of them have said where they are */
     bool switching;
     bool needs_snapshot; /* what it lacks is pruned everywhere: only a snapshot helps (ledger/sync.h) */
-    bool stuck;          /* it cannot write what others made: the disk is full or fails */
+    bool stuck;          /* it cannot write what others made: the disk is full, fails or stalls */
 };
 /* Its head includes every write that this node has acknowledged. */
 void ledger_state(struct ledger *ledger, struct ledger_state *out);
@@ -236,7 +237,7 @@ struct ledger_validator {
     uint8_t key[TX_KEY_SIZE];
     bool self, acting, live, producer, equivocated;
     bool metered;  /* the link or the path to it */
-    bool given_up; /* it is this node, and has told the others to count it as down, for its disk */
+    bool given_up; /* it has told the others to count it as down, for its disk */
     uint64_t head_height;
 };
 size_t ledger_validators(struct ledger *ledger, struct ledger_validator *out, size_t max);
@@ -295,11 +296,16 @@ enum ledger_event {
     LEDGER_EVENT_NEEDS_SNAPSHOT,
     LEDGER_EVENT_BACKWARD,
     LEDGER_EVENT_PLACING,
-    LEDGER_EVENT_REVIEW
+    LEDGER_EVENT_REVIEW,
+    LEDGER_EVENT_STORE_FAILED /* blockstore_has_failed */
 };
 typedef void (*ledger_event_fn)(void *arg, enum ledger_event event);
 /* fn NULL ends all of them. */
 void ledger_subscribe_events(struct ledger *ledger, ledger_event_fn fn, void *arg);
+
+/* Whether the peers were told to count this node as down while a write hangs. No event can say so. Any
+ * thread. */
+bool ledger_is_stalled(const struct ledger *ledger);
 
 /* Orphans (blockstore.h), one after the other. They are submitted as they are by ledger_submit_again, since a
  * rejection is not the end of one; what takes its place like any transaction. ledger_orphan_done when either

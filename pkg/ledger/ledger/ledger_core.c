@@ -2,12 +2,11 @@
  * The ledger's event loop: which thread runs the consensus core ("has the core"), and with which events.
  *
  * One thread at a time has the core. The ledger's own thread takes everything that is queued, builds one
- * block from it, commits it, responds, and checks the queue again. A thread that brings an event and finds
- * the core free runs one such round itself, which saves two hand-offs between threads. Events that arrive
+ * block from it, commits it, responds, and checks the queue again. A request's thread that finds the core
+ * free runs one such round itself, which saves two hand-offs between threads. Events that arrive
  * during a round wait in the queue, so submissions share the next block's commit (group commit).
  *
- * A peer's thread leaves a round to the ledger's thread if the round has both a disk write and messages: the
- * peer's thread sends the messages, and should do so in parallel with the write.
+ * The peer manager's thread never takes the core: any round may wait for the disk, and heartbeats must not.
  *
  * The ledger's thread also runs the timers: it sleeps until the next deadline of the core, of held watch
  * events, or of a caller that waits for a final block. An idle single node has no deadline.
@@ -15,6 +14,7 @@
 #include "ledger/ledger_internal.h"
 
 #include "consensus/holders.h"
+#include "consensus/recovery.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -31,18 +31,6 @@
 /* This thread has the core of some ledger, so it must not wait for one. */
 static _Thread_local bool has_core;
 
-/* Whether some thread is in a round. The caller has the lock or the core. */
-static bool is_in_round(const struct ledger *ledger)
-{
-    return ledger->owner != CORE_FREE && ledger->owner != CORE_HANDED_OVER;
-}
-
-/* Whether a write waits for the ledger's thread. The caller has the core. */
-static bool has_handed(const struct ledger *ledger)
-{
-    return ledger->handed.persist != NULL;
-}
-
 /* ---- one event ---- */
 
 /* Steps the core; an error is of the store, and there is nobody but the log to tell. */
@@ -51,7 +39,7 @@ static void step(struct ledger *ledger, struct consensus_event *event, struct co
     struct err err = {0};
     /* The step after a request to write reports its result, so the core never reads a store that is ahead. */
     bool reports = event->type == CONSENSUS_PERSISTED || event->type == CONSENSUS_PERSIST_FAILED;
-    assert(is_in_round(ledger) && !has_handed(ledger));
+    assert(has_core);
     assert(reports == consensus_is_persisting(ledger->core));
     if (ledger->only_member)
         ledger_clock_follow(ledger, consensus_head(ledger->core)->time_us);
@@ -130,8 +118,6 @@ static void send_all(struct ledger *ledger, const struct consensus_update *updat
     const struct ledger_peer_ops *ops = ledger->ops;
     for (size_t i = 0; ops && i < update->send_count; i++)
         ops->send(ops->arg, update->sends[i].to, update->sends[i].bytes, update->sends[i].len);
-    if (ops && ops->flush)
-        ops->flush(ops->arg);
     for (size_t i = 0; ops && ops->blame && i < update->blame_count; i++)
         ops->blame(ops->arg, update->blames[i].peer, update->blames[i].proof, update->blames[i].reason);
     pthread_rwlock_unlock(&ledger->ops_lock);
@@ -154,7 +140,7 @@ static bool write_and_answer(struct ledger *ledger, struct consensus_update *upd
 }
 
 /* Does what an update asks for, and what follows from that. False: there was nothing to write and nobody to
- * answer, or the rest was handed over. */
+ * answer. */
 static bool carry_out(struct ledger *ledger, struct consensus_update *update)
 {
     bool progress = false;
@@ -163,10 +149,6 @@ static bool carry_out(struct ledger *ledger, struct consensus_update *update)
         send_all(ledger, update);
         if (update->evaluate)
             vdf_worker_start(ledger->vdf, update->evaluate->seed, update->evaluate->difficulty);
-        if (ledger->owner == CORE_PEER_THREAD && update->persist && update->send_count) {
-            ledger->handed = *update;
-            return false;
-        }
         progress |= update->persist || update->answer_count;
         if (!write_and_answer(ledger, update))
             return progress;
@@ -189,18 +171,6 @@ static void tick(struct ledger *ledger, void *arg)
 void ledger_check_clock(struct ledger *ledger)
 {
     ledger_call(ledger, tick, NULL);
-}
-
-/* Goes on with what a peer's thread has begun; its messages are sent. */
-static void take_handed(struct ledger *ledger)
-{
-    if (!has_handed(ledger))
-        return;
-    assert(ledger->owner == CORE_LEDGER_THREAD);
-    struct consensus_update update = ledger->handed;
-    ledger->handed = (struct consensus_update){0};
-    if (write_and_answer(ledger, &update))
-        carry_out(ledger, &update);
 }
 
 static void submission_begin(struct ledger *ledger, struct work *work)
@@ -249,6 +219,7 @@ static void do_work(struct ledger *ledger, struct work *work)
         event.type = work->type == WORK_PEER_UP ? CONSENSUS_PEER_UP : CONSENSUS_PEER_DOWN;
         ledger->members_changed = true;
         ledger_stuck_note(ledger, work->peer, false);
+        ledger_stuck_say(ledger);
         shortcut_peer_down(ledger, work->peer);
         handle(ledger, &event);
         break;
@@ -303,7 +274,8 @@ static void do_work(struct ledger *ledger, struct work *work)
 static void make_blocks(struct ledger *ledger)
 {
     bool progress = true;
-    while (progress && (consensus_pending(ledger->core) || ledger->core_wake_us <= ledger_clock_us(ledger)))
+    while (progress && !atomic_load(&ledger->stalled) &&
+           (consensus_pending(ledger->core) || ledger->core_wake_us <= ledger_clock_us(ledger)))
         progress = handle(ledger, &(struct consensus_event){.type = CONSENSUS_TICK});
 }
 
@@ -312,6 +284,9 @@ static int64_t next_deadline(struct ledger *ledger)
 {
     int64_t now = clock_mono_us();
     int64_t deadline = ledger_hold_check(ledger, now, false);
+    if (ledger->stalled ||
+        ledger->recovering != consensus_is_recovering(ledger->core)) /* for the next round */
+        deadline = now;
     read_barriers_follow_head(ledger); /* a reorg may have been published */
     int64_t confirm_us = ledger_confirmations_check(ledger);
     deadline = confirm_us < deadline ? confirm_us : deadline;
@@ -352,7 +327,7 @@ static void assert_round_ended(const struct ledger *ledger)
 {
     const struct hold *hold = &ledger->hold;
     bool holds = hold->fold != NULL;
-    assert(consensus_is_persisting(ledger->core) == has_handed(ledger));
+    assert(!consensus_is_persisting(ledger->core));
     assert(atomic_load(&ledger->final_height) == consensus_final_height(ledger->core));
     assert(ledger->finalized_height == consensus_final_height(ledger->core));
     assert(holds == (ledger_branch(ledger) % 2 == 1));
@@ -362,17 +337,19 @@ static void assert_round_ended(const struct ledger *ledger)
 /* All of a detached queue into one block, or as many as it takes. The caller has the core. */
 static int64_t run_round(struct ledger *ledger, struct work *list)
 {
+    int64_t begun_us = clock_mono_us();
     has_core = true;
-    take_handed(ledger);
     sign_submitted(ledger, list);
     while (list) {
         struct work *work = list;
         list = work->next;
         do_work(ledger, work);
     }
-    if (!has_handed(ledger))
-        make_blocks(ledger);
-    int64_t deadline_us = has_handed(ledger) ? INT64_MAX : next_deadline(ledger);
+    bool recovered = ledger_recovery_end(ledger);
+    if (ledger_stall_end(ledger, begun_us) || recovered)
+        publish(ledger);
+    make_blocks(ledger);
+    int64_t deadline_us = next_deadline(ledger);
     assert_round_ended(ledger);
     has_core = false;
     return deadline_us;
@@ -406,7 +383,7 @@ static int64_t deadline(struct ledger *ledger)
 static bool has_work(void *arg)
 {
     struct ledger *ledger = arg;
-    return ledger->owner != CORE_FREE || ledger->first || deadline(ledger) <= clock_mono_us();
+    return ledger->in_round || ledger->first || deadline(ledger) <= clock_mono_us();
 }
 
 static void sleep_until(struct ledger *ledger, int64_t until_us)
@@ -429,19 +406,19 @@ static void *ledger_run(void *arg)
         .name = "the ledger", .lock = &ledger->lock, .has_work = has_work, .arg = ledger};
     watchdog_add(&ledger->probe);
     for (;;) {
-        if (is_in_round(ledger)) {
+        if (ledger->in_round) {
             sleep_until(ledger, INT64_MAX);
             continue;
         }
         int64_t until = deadline(ledger);
-        bool work = ledger->first || ledger->owner == CORE_HANDED_OVER;
+        bool work = ledger->first;
         if (!work && ledger->stopping)
             break;
         if (!work && (until == INT64_MAX || until > clock_mono_us())) {
             sleep_until(ledger, until);
             continue;
         }
-        ledger->owner = CORE_LEDGER_THREAD;
+        ledger->in_round = true;
         do {
             struct work *list = detach_queue(ledger);
             pthread_mutex_unlock(&ledger->lock);
@@ -449,7 +426,7 @@ static void *ledger_run(void *arg)
             pthread_mutex_lock(&ledger->lock);
             publish_state(ledger, next);
         } while (ledger->first);
-        ledger->owner = CORE_FREE;
+        ledger->in_round = false;
     }
     pthread_mutex_unlock(&ledger->lock);
     watchdog_remove(&ledger->probe);
@@ -462,7 +439,7 @@ static void *ledger_run(void *arg)
 static bool append(struct ledger *ledger, struct work *work)
 {
     ledger->queued_bytes += work->bytes;
-    bool wake = ledger->owner == CORE_FREE && !ledger->first;
+    bool wake = !ledger->in_round && !ledger->first;
     *ledger->last = work;
     ledger->last = &work->next;
     return wake;
@@ -472,7 +449,7 @@ void ledger_enqueue(struct ledger *ledger, struct work *list)
 {
     bool wake = false;
     pthread_mutex_lock(&ledger->lock);
-    assert(!ledger->stopping || ledger->owner != CORE_FREE);
+    assert(!ledger->stopping || ledger->in_round);
     for (struct work *next; list; list = next) {
         next = list->next;
         list->next = NULL;
@@ -486,9 +463,8 @@ void ledger_enqueue(struct ledger *ledger, struct work *list)
 void ledger_give(struct ledger *ledger, struct work *work)
 {
     pthread_mutex_lock(&ledger->lock);
-    bool idle = ledger->owner == CORE_FREE && !ledger->first && !ledger->stopping;
-    if (idle)
-        ledger->owner = work->type == WORK_MESSAGE ? CORE_PEER_THREAD : CORE_CALLER;
+    bool idle = !ledger->in_round && !ledger->first && !ledger->stopping;
+    ledger->in_round |= idle;
     pthread_mutex_unlock(&ledger->lock);
     if (!idle) {
         ledger_enqueue(ledger, work);
@@ -497,10 +473,9 @@ void ledger_give(struct ledger *ledger, struct work *work)
     int64_t next = run_round(ledger, work);
     pthread_mutex_lock(&ledger->lock);
     publish_state(ledger, next);
-    ledger->owner = has_handed(ledger) ? CORE_HANDED_OVER : CORE_FREE;
+    ledger->in_round = false;
     /* While a round is going on the thread sleeps without a time. */
-    bool wake = ledger->owner == CORE_HANDED_OVER || ledger->first || ledger->stopping ||
-                deadline(ledger) < ledger->asleep_until_us;
+    bool wake = ledger->first || ledger->stopping || deadline(ledger) < ledger->asleep_until_us;
     pthread_mutex_unlock(&ledger->lock);
     if (wake)
         pthread_cond_signal(&ledger->wake);
@@ -509,7 +484,7 @@ void ledger_give(struct ledger *ledger, struct work *work)
 void ledger_nudge(struct ledger *ledger)
 {
     pthread_mutex_lock(&ledger->lock);
-    bool wake = ledger->owner == CORE_FREE && deadline(ledger) < ledger->asleep_until_us;
+    bool wake = !ledger->in_round && deadline(ledger) < ledger->asleep_until_us;
     pthread_mutex_unlock(&ledger->lock);
     if (wake)
         pthread_cond_signal(&ledger->wake);
@@ -596,6 +571,7 @@ int ledger_core_start(struct ledger *ledger, struct err *err)
     explicit_bzero(options.secret_key, sizeof(options.secret_key));
     if (rc < 0)
         return rc;
+    ledger_recovery_begin(ledger);
     ledger->vdf = vdf_worker_new(on_evaluated, ledger);
     ledger->core_wake_us = 0; /* the thread begins with a tick */
     ledger_write_init(ledger);

@@ -15,7 +15,7 @@
  *   ledger_registry.c  the validators' objects
  *   ledger_history.c   watch history
  *   ledger_behind.c    whether this node can still catch up with its peers
- *   ledger_stuck.c     a node whose disk accepts no blocks
+ *   ledger_stuck.c     a node whose disk accepts no blocks, or stalls
  *   ledger_merging.c   what merges are about to change, on this node and on peers
  *   read_barrier.c     requests that wait for the writes which other servers have acknowledged
  *   shortcut*.c        a snapshot instead of many blocks over a metered link
@@ -145,16 +145,6 @@ struct abandoned {
     uint64_t orphan; /* the number of the newest one that came of it */
 };
 
-/* Which thread has the core. Only that thread changes it, except that any may take a core that is free, and
- * the ledger's thread one that is handed over. */
-enum core_owner {
-    CORE_FREE,
-    CORE_LEDGER_THREAD,
-    CORE_CALLER,      /* a thread that brought work, for one round */
-    CORE_PEER_THREAD, /* the same with a message; it hands over a write that goes with messages to send */
-    CORE_HANDED_OVER, /* nobody, in the middle of a round: the ledger's thread is to continue it */
-};
-
 struct ledger_merging;
 struct read_barriers;
 struct sync_frame;
@@ -179,7 +169,7 @@ struct ledger {
     pthread_cond_t wake;
     struct work *first, **last;
     size_t queued_bytes;
-    enum core_owner owner; /* the owner may read it without the lock */
+    bool in_round; /* some thread has the core */
     bool stopping;
     struct watchdog_probe probe;
     struct rbac_policy *policy; /* of the head; a reference */
@@ -192,9 +182,8 @@ struct ledger {
 
     /* Belongs to the owner of the core. */
     struct consensus *core;
-    int64_t core_wake_us;           /* by ledger_clock_us */
-    struct consensus_update handed; /* its messages are sent, the rest is to be done; persist NULL: none */
-    struct work *unanswered;        /* the newest */
+    int64_t core_wake_us;               /* by ledger_clock_us */
+    struct work *unanswered;            /* the newest */
     struct confirmation *confirmations; /* that wait: ledger_quorum.c */
     struct hold hold;
     uint64_t holds;            /* ever */
@@ -210,7 +199,8 @@ struct ledger {
     uint64_t lacked_height;
     uint64_t shared_height; /* up to where, above what is final, their chains are the same; 0: not known */
     uint64_t orphan_newest; /* number */
-    bool stuck_said;        /* to the peers */
+    bool failing;           /* the disk does not take the others' blocks */
+    bool stuck_said;        /* to the peers, as the members were last refreshed */
     struct buf stuck_peers; /* the keys of those who have said so */
     bool any_busy;          /* among the members */
 
@@ -244,6 +234,14 @@ struct ledger {
     _Atomic int64_t stuck_until_us; /* monotonic; see struct ledger_state */
     _Atomic bool switching;         /* between a rewind and the last block of the new branch */
     pthread_cond_t switched;        /* with lock: it is over */
+
+    /* Held while the peers are told about the disk, so that they hear it in order. */
+    pthread_mutex_t stuck_lock;
+    _Atomic int64_t
+        stall_at_us;      /* monotonic: when the write in progress counts as stalled; 0: there is none */
+    _Atomic bool stalled; /* from then until the node has caught up with its queue */
+    int64_t stall_said_us;
+    atomic_bool recovering; /* consensus_is_recovering */
 
     pthread_rwlock_t ops_lock; /* held for reading while peers are called */
     const struct ledger_peer_ops *ops;
@@ -396,9 +394,20 @@ void ledger_merging_connected(struct ledger *ledger, const uint8_t key[TX_KEY_SI
 /* If the peer is, *until_us (monotonic) is lowered to when that expires. */
 bool ledger_merging_is_busy(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], int64_t *until_us);
 
-/* ledger_stuck.c; the caller has the core. */
-void ledger_stuck_say(struct ledger *ledger, bool stuck);
+/* ledger_stuck.c; any thread. Tells the peers if a write has stalled. */
+void ledger_stall_check(struct ledger *ledger);
+/* The caller has the core. Around a write that should take less than limit_us. */
+void ledger_write_begin(struct ledger *ledger, int64_t limit_us);
+void ledger_write_end(struct ledger *ledger);
+/* When the events of a round are handled. Returns whether a stall is over. */
+bool ledger_stall_end(struct ledger *ledger, int64_t round_begun_us);
+/* Before the first step, and after the events of each round. end returns whether a recovery is over. */
+void ledger_recovery_begin(struct ledger *ledger);
+bool ledger_recovery_end(struct ledger *ledger);
+void ledger_stuck_say(struct ledger *ledger); /* how things stand */
+void ledger_set_failing(struct ledger *ledger, bool failing);
 void ledger_stuck_note(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], bool stuck);
+bool ledger_peer_is_stuck(const struct ledger *ledger, const uint8_t key[TX_KEY_SIZE]);
 /* Whether it is there, and can work. */
 bool ledger_counts_as_live(const struct ledger *ledger, const struct consensus_validator *validator);
 

@@ -270,7 +270,7 @@ static void list_validators(struct ledger *ledger, void *arg)
                                        .producer = found[i].producer,
                                        .equivocated = found[i].equivocated,
                                        .head_height = found[i].head_height};
-        v->given_up = v->self && ledger->stuck_said;
+        v->given_up = v->self ? ledger->stuck_said : ledger_peer_is_stuck(ledger, found[i].key);
         memcpy(v->key, found[i].key, TX_KEY_SIZE);
         if (found[i].name)
             strncpy(v->name, found[i].name, sizeof(v->name) - 1);

@@ -33,10 +33,9 @@ static struct work *peer_work(enum work_type type, const uint8_t key[TX_KEY_SIZE
 
 void ledger_peer_up(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE])
 {
-    ledger_give(ledger, peer_work(WORK_PEER_UP, key));
+    ledger_enqueue(ledger, peer_work(WORK_PEER_UP, key));
 }
 
-/* They come by the hundred, and one round of the ledger's thread takes them together. */
 void ledger_peer_indirect(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE])
 {
     ledger_enqueue(ledger, peer_work(WORK_PEER_INDIRECT, key));
@@ -44,29 +43,29 @@ void ledger_peer_indirect(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE])
 
 void ledger_peer_down(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE])
 {
-    ledger_give(ledger, peer_work(WORK_PEER_DOWN, key));
+    ledger_enqueue(ledger, peer_work(WORK_PEER_DOWN, key));
 }
 
 void ledger_peer_stuck(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], bool stuck)
 {
-    ledger_give(ledger, peer_work(stuck ? WORK_PEER_STUCK : WORK_PEER_FOLLOWS, key));
+    ledger_enqueue(ledger, peer_work(stuck ? WORK_PEER_STUCK : WORK_PEER_FOLLOWS, key));
 }
 
 void ledger_peer_metered(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], bool metered)
 {
-    ledger_give(ledger, peer_work(metered ? WORK_METERED : WORK_UNMETERED, key));
+    ledger_enqueue(ledger, peer_work(metered ? WORK_METERED : WORK_UNMETERED, key));
 }
 
 void ledger_peer_merging(struct ledger *ledger)
 {
-    ledger_give(ledger, peer_work(WORK_PEER_MERGING, ledger_node_public(ledger)));
+    ledger_enqueue(ledger, peer_work(WORK_PEER_MERGING, ledger_node_public(ledger)));
 }
 
 void ledger_peer_distance(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], int64_t round_trip_us)
 {
     struct work *work = peer_work(WORK_DISTANCE, key);
     work->round_trip_us = round_trip_us;
-    ledger_give(ledger, work);
+    ledger_enqueue(ledger, work);
 }
 
 static void blame(struct ledger *ledger, const uint8_t *key, const char *reason)
@@ -156,6 +155,7 @@ static void reduce_far_block(struct ledger *ledger, struct message *message)
 void ledger_peer_message(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], const void *bytes, size_t len)
 {
     struct err err = {0};
+    ledger_stall_check(ledger);
     if (has_too_much(ledger))
         return;
     struct message *message = mem_zalloc(sizeof(*message));
@@ -182,8 +182,5 @@ void ledger_peer_message(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], 
     struct work *work = peer_work(WORK_MESSAGE, key);
     work->message = message;
     work->bytes = len;
-    if (outrun) /* the next block is checked while the core takes this one */
-        ledger_enqueue(ledger, work);
-    else
-        ledger_give(ledger, work);
+    ledger_enqueue(ledger, work);
 }

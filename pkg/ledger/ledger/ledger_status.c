@@ -233,7 +233,7 @@ void ledger_state(struct ledger *ledger, struct ledger_state *out)
     out->orphans = blockstore_orphan_count(ledger->store);
     out->needs_snapshot = atomic_load(&ledger->needs_snapshot);
     out->outrun = atomic_load(&ledger->outrun_height) > 0;
-    out->stuck = ledger_is_stuck(ledger);
+    out->stuck = ledger_is_stuck(ledger) || ledger->stalled || ledger->recovering;
     out->final_height = atomic_load(&ledger->final_height);
     if (out->final_height > out->head_height)
         out->final_height = out->head_height;

@@ -20,10 +20,12 @@
 #include <assert.h>
 #include <string.h>
 
-#define STALLED_US (8 * 1000 * 1000) /* a hold that comes no nearer to its end for so long is over */
-#define HOLD_US (30 * 1000 * 1000)   /* and so is any other, but for what is to be written again */
-#define ANSWERS_US (300 * 1000)      /* for answers: clients wait for them */
-#define STUCK_US (5 * 1000 * 1000)   /* after a failure; the core tries again each second */
+#define STALLED_US (8 * 1000 * 1000)       /* a hold that comes no nearer to its end for so long is over */
+#define HOLD_US (30 * 1000 * 1000)         /* and so is any other, but for what is to be written again */
+#define ANSWERS_US (300 * 1000)            /* for answers: clients wait for them */
+#define STUCK_US (5 * 1000 * 1000)         /* after a failure; the core tries again each second */
+#define STALL_US (2 * 1000 * 1000)         /* less than the silence after which a connection ends */
+#define REWIND_STALL_US (20 * 1000 * 1000) /* it may undo the blocks of months */
 #define FOLD_BYTES_MAX (64u << 20)
 
 /* ---- telling ---- */
@@ -482,10 +484,10 @@ static void note_stuck(struct ledger *ledger, const struct consensus_persist *pe
     if (!failed)
         atomic_store(&ledger->stuck_until_us, 0);
     if (!failed && persist->type == CONSENSUS_PERSIST_BLOCK)
-        ledger_stuck_say(ledger, false);
+        ledger_set_failing(ledger, false);
     if (!failed || !persist->received)
         return;
-    ledger_stuck_say(ledger, true);
+    ledger_set_failing(ledger, true);
     atomic_store(&ledger->stuck_until_us, clock_mono_us() + STUCK_US);
     ledger_answer_all(ledger);
 }
@@ -494,6 +496,7 @@ bool ledger_write(struct ledger *ledger, const struct consensus_persist *persist
 {
     struct err err = {0};
     int rc = 0;
+    ledger_write_begin(ledger, persist->type == CONSENSUS_PERSIST_REWIND ? REWIND_STALL_US : STALL_US);
     switch (persist->type) {
     case CONSENSUS_PERSIST_BLOCK:
         rc = write_block(ledger, persist, &err);
@@ -506,8 +509,11 @@ bool ledger_write(struct ledger *ledger, const struct consensus_persist *persist
                                    &err);
         break;
     }
+    ledger_write_end(ledger);
     if (rc < 0)
         log_error("ledger", "%s", err.message);
+    if (rc < 0 && blockstore_has_failed(ledger->store))
+        ledger_emit(ledger, LEDGER_EVENT_STORE_FAILED);
     note_stuck(ledger, persist, rc < 0);
     return rc == 0;
 }
@@ -517,7 +523,10 @@ void ledger_write_final(struct ledger *ledger, uint64_t final_height)
     struct err err = {0};
     assert(final_height > atomic_load(&ledger->final_height) && final_height >= ledger->finalized_height);
     bool late = final_height != ledger->finalized_height;
-    if (late && blockstore_finalize(ledger->store, final_height, &err) < 0)
+    ledger_write_begin(ledger, STALL_US);
+    int rc = late ? blockstore_finalize(ledger->store, final_height, &err) : 0;
+    ledger_write_end(ledger);
+    if (rc < 0)
         log_error("ledger", "cannot record that block %llu is final: %s", (unsigned long long)final_height,
                   err.message);
     ledger->finalized_height = final_height;

@@ -168,7 +168,8 @@ void read_barriers_receive(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE]
     }
     const struct sync_frame answer = {.type = SYNC_HEAD, .question = frame->question, .head = b->index.head};
     pthread_mutex_unlock(&b->lock);
-    send_frame(ledger, key, 1, &answer);
+    if (!ledger->recovering)
+        send_frame(ledger, key, 1, &answer);
 }
 
 void read_barriers_free(struct read_barriers *b)

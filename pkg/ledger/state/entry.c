@@ -22,7 +22,8 @@ void state_entry_hash(uint8_t out[HASH_SIZE], uint64_t rv, const uint8_t tx_id[T
     crypto_generichash_final(&state, out, HASH_SIZE);
 }
 
-void state_entry_rebuild(uint8_t out[HASH_SIZE], const struct state_object *object)
+static void rebuild(uint8_t out[HASH_SIZE], const struct state_object *object,
+                    const uint8_t content_hash[HASH_SIZE])
 {
     struct tx_index_term terms[TX_INDEX_TERMS_MAX];
     struct tx_output output = {
@@ -42,10 +43,31 @@ void state_entry_rebuild(uint8_t out[HASH_SIZE], const struct state_object *obje
             break;
         else
             output.term_count++;
-    hash_content(output.content_hash, object->content, object->content_len);
+    memcpy(output.content_hash, content_hash, HASH_SIZE);
     buf_auto struct buf encoding = BUF_INIT;
     tx_output_encode(&encoding, &output);
     state_entry_hash(out, object->rv, object->tx_id, (const uint8_t *)encoding.data, encoding.len);
+}
+
+void state_entry_rebuild(uint8_t out[HASH_SIZE], const struct state_object *object)
+{
+    uint8_t content_hash[HASH_SIZE];
+    hash_content(content_hash, object->content, object->content_len);
+    rebuild(out, object, content_hash);
+}
+
+bool state_entry_is_intact_but_content(const struct state_object *object)
+{
+    uint8_t hash[HASH_SIZE];
+    rebuild(hash, object, object->content_hash);
+    return !memcmp(hash, object->entry_hash, HASH_SIZE);
+}
+
+bool state_entry_is_intact(const struct state_object *object)
+{
+    uint8_t hash[HASH_SIZE];
+    hash_content(hash, object->content, object->content_len);
+    return !memcmp(hash, object->content_hash, HASH_SIZE) && state_entry_is_intact_but_content(object);
 }
 
 void state_object_of_output(struct state_object *out, const struct tx *tx, size_t index, uint64_t rv)

@@ -16,6 +16,11 @@ void state_entry_hash(uint8_t out[HASH_SIZE], uint64_t rv, const uint8_t tx_id[T
 /* The same, rebuilt from a stored object and its content: for checking a state against its hash. */
 void state_entry_rebuild(uint8_t out[HASH_SIZE], const struct state_object *object);
 
+/* Whether a stored object has the two hashes that are stored with it. */
+bool state_entry_is_intact(const struct state_object *object);
+/* The same without reading its content. */
+bool state_entry_is_intact_but_content(const struct state_object *object);
+
 /* The object that an output of tx makes at rv. Its bytes are the transaction's; entry_hash is left zero. */
 void state_object_of_output(struct state_object *out, const struct tx *tx, size_t index, uint64_t rv);
 

@@ -6,5 +6,7 @@
 /* From now on a crash prints "katena: fatal signal SIGSEGV in thread NAME", and then takes its usual course.
  * A stack overflow prints nothing. Before other threads are started. */
 void fatal_signal_log(void);
+/* It also creates this file, if that does not exist. The path is copied. */
+void fatal_signal_create(const char *path);
 
 #endif

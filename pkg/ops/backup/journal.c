@@ -159,7 +159,7 @@ static int spool_state(struct journal *j, struct spool *spool, json_t *head, str
     struct state_iter *iter = ops->iter_begin(snapshot, "", 0, NULL, 0);
     int rc = branch % 2 || branch != ledger_branch(ledger)
                  ? err_set(err, ERR_UNAVAILABLE, "the node is in the middle of a reorg")
-                 : 0;
+                 : blockstore_verify_range(snapshot, "", 0, err);
     while (!rc && ops->iter_next(iter, &object)) {
         if (part.len >= BASE_PART) {
             rc = spool_add(spool, part.data, part.len, err);

@@ -123,7 +123,7 @@ static void test_damage_is_no_verdict(void **state)
     struct err err;
     struct state_object object;
     const struct resource_key key = tx_fixture_key_of("pods", "default", "b");
-    expect_damage("objects", CUT, "an object cannot be read");
+    expect_damage("objects", CUT, "pods default/b does not match the chain");
     struct state_snapshot *snapshot = blockstore_ops()->snapshot_begin(store);
     assert_int_equal(blockstore_ops()->get(snapshot, &key, &object, &err), ERR_IO);
     assert_int_equal(err.code, ERR_IO);
