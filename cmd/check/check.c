@@ -278,8 +278,7 @@ static bool run_checks(struct check *c)
         check_storage_path(c);
     int clock_state = adjtimex(&(struct timex){.modes = 0});
     tell(c, clock_state >= 0 && clock_state != TIME_ERROR, WANTED,
-         "nodes refuse a peer whose clock is off by more than 10 s: install systemd-timesyncd or chrony",
-         "clock synchronization");
+         "pods go by the host's clock: install systemd-timesyncd or chrony", "clock synchronization");
     check_policy(c);
     return true;
 }

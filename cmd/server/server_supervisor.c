@@ -9,6 +9,7 @@
 #include "server_options.h"
 
 #include "base/clock.h"
+#include "base/clock_agreed.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/watchdog.h"
@@ -299,6 +300,7 @@ struct server_result server_supervise(struct server_arguments *arguments, const 
     }
     s.control = (struct child){.what = "the control plane", .end = ends[0]};
     s.kubelet = (struct child){.what = "the kubelet", .end = ends[1]};
+    clock_share();
     signal(SIGCHLD, SIG_DFL);
     sigaddset(&s.signals, SIGCHLD);
     sigprocmask(SIG_BLOCK, &s.signals, &before);

@@ -9,6 +9,7 @@
 #include "ingress/ingress.h"
 #include "kubelet/host_logs.h"
 #include "kubelet/partition/fence_watchdog.h"
+#include "node/node_clock.h"
 #include "node/node_follow.h"
 #include "node/node_keys.h"
 #include "node/node_processes.h"
@@ -91,6 +92,8 @@ void node_stop(struct node *node)
     close_unused(node->options.kubelet_fd);
     close_unused(node->options.dns_fd);
     close(node->watch_lost_fd);
+    node_clock_stop(node->clock);
+    scrubber_free(node->scrubber);
     node_follow_free(node);
     node_record_free(&node->record);
     free(node->kubeconfig);

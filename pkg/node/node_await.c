@@ -7,10 +7,12 @@
 #include "node/node_internal.h"
 
 #include "base/clock.h"
+#include "base/clock_agreed.h"
 #include "base/deadline.h"
 #include "base/host_ip.h"
 #include "base/log.h"
 #include "dns/mdns.h"
+#include "node/node_clock.h"
 #include "node/node_follow.h"
 #include "node/node_keys.h"
 #include "node/node_vip.h"
@@ -33,12 +35,13 @@
 #define VIP_RETRY_MS 2000
 #define SETTLE_MS 1000 /* addresses and routes come one after the other */
 
-enum { SIGNALS, CLOCK, ADDRESSES, QUESTIONS, WATCH_LOST, VIP, FOLLOW, SOURCES };
+enum { SIGNALS, CLOCK, ADDRESSES, QUESTIONS, TIME, WATCH_LOST, VIP, FOLLOW, SOURCES };
 
 struct host {
     struct pollfd sources[SOURCES];
     struct mdns *mdns; /* NULL: the node has no such name */
     bool changed;      /* its network, since the last look */
+    bool clock_set;    /* likewise */
     struct node_vip *vip;
     int follow_fd;
     int64_t vip_retry_ms; /* INT64_MAX: none is due */
@@ -59,6 +62,7 @@ static void open_sources(struct host *host, const sigset_t *ending, bool six, in
         [CLOCK] = timerfd_create(CLOCK_REALTIME, TFD_CLOEXEC | TFD_NONBLOCK),
         [ADDRESSES] = host_ip_watch(six),
         [QUESTIONS] = host->mdns ? mdns_fd(host->mdns) : -1,
+        [TIME] = clock_set_fd(),
         [WATCH_LOST] = watch_lost_fd,
         [VIP] = node_vip_fd(host->vip),
         [FOLLOW] = host->follow_fd,
@@ -102,7 +106,7 @@ static int wait_for_host(struct host *host)
 {
     struct pollfd *sources = host->sources;
     int64_t until_ms = clock_mono_us() / 1000 + LOOK_MS;
-    host->changed = false;
+    host->changed = host->clock_set = false;
     for (int64_t left_ms; (left_ms = until_ms - clock_mono_us() / 1000) > 0;) {
         int ready = poll(sources, SOURCES, follow_vip(host, left_ms));
         struct signalfd_siginfo caught;
@@ -111,10 +115,12 @@ static int wait_for_host(struct host *host)
             return (int)caught.ssi_signo;
         if (ready > 0 && (sources[WATCH_LOST].revents || sources[FOLLOW].revents))
             return 0;
-        if (ready > 0 && sources[CLOCK].revents) {
+        if (ready > 0 && (sources[CLOCK].revents || sources[TIME].revents)) {
             uint64_t times;
             (void)!read(sources[CLOCK].fd, &times, sizeof(times));
+            (void)!read(sources[TIME].fd, &times, sizeof(times));
             arm_clock(sources[CLOCK].fd);
+            host->clock_set = true;
             return 0;
         }
         if (ready > 0 && sources[ADDRESSES].revents && drain(sources[ADDRESSES].fd)) {
@@ -191,6 +197,9 @@ int node_await(struct node *node, const sigset_t *ending)
         if (host.changed && node->proxy) /* routes go with an address, and do not come back with it */
             proxy_check_routes(node->proxy);
         caught = wait_for_host(&host);
+        node_clock_check(node->clock);
+        if (host.clock_set && node->ledger)
+            ledger_check_clock(node->ledger);
     }
     for (int i = 0; i < QUESTIONS; i++)
         if (host.sources[i].fd >= 0)

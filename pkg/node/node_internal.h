@@ -52,8 +52,11 @@ struct node {
     struct peers_warmer warmer; /* during the start */
     struct node_peers *peers;
     struct state_check *check; /* of the state on the disk, at the start */
-    bool has_others;           /* there were other nodes when this one was started */
-    bool found_chain;          /* it is one that an earlier start left */
+    _Atomic(struct scrubber *) scrubber;
+    struct node_clock *clock; /* NULL: it goes by the host's */
+    bool unrepaired;          /* the store was opened with damage */
+    bool has_others;          /* there were other nodes when this one was started */
+    bool found_chain;         /* it is one that an earlier start left */
     struct api_server *api;
     struct partition_agent *partition_agent;
     struct peer_rpc *neighbours; /* the API's */

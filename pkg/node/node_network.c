@@ -13,6 +13,7 @@
 #include "ledger/node_key.h"
 #include "node/node_agent.h"
 #include "ledger/stamp.h"
+#include "node/node_clock.h"
 #include "node/node_join.h"
 #include "node/node_keys.h"
 #include "node/node_processes.h"
@@ -316,6 +317,7 @@ int node_start_peers(struct node *node, struct err *err)
                                          .pki = node->pki,
                                          .secret_key = secret_key,
                                          .record = &node->record,
+                                         .clock = node->clock,
                                          .ended = on_ended,
                                          .suspicious = on_suspicious,
                                          .arg = node};
@@ -433,6 +435,8 @@ int node_join_network(struct node *node, struct err *err)
         rc = node_resolve_name(node, err);
     if (rc)
         return rc;
+    if (node->options.restart)
+        node->clock = node_clock_start(node->data_dir, &node->record);
     if (node->record.peer_count)
         peers_warm_begin(&node->warmer);
     node_resolve_address(node);

@@ -9,8 +9,10 @@
 #include "base/thread.h"
 #include "consensus/message.h"
 #include "ledger/indirect.h"
+#include "node/node_clock.h"
 #include "peer/meter.h"
 #include "peer/overlay.h"
+#include "pki/pki_clock.h"
 #include "validator/upgrade.h"
 
 #include <errno.h>
@@ -60,13 +62,20 @@ void node_peers_wake(struct node_peers *p, bool changed)
     pthread_mutex_unlock(&p->wake_lock);
 }
 
+static void note_chain_time(const struct node_peers *p, int64_t head_us, int64_t final_us)
+{
+    int64_t ahead_us = ledger_ahead_us(p->clocked);
+    pki_clock_note(head_us);
+    node_clock_note_chain(p->options.clock, head_us - ahead_us, final_us ? final_us - ahead_us : 0);
+}
+
 /* On the ledger's thread. */
 static void on_block(void *arg, uint64_t height, uint64_t head_rv, const struct state_change *changes,
                      size_t count)
 {
     struct node_peers *p = arg;
     (void)height;
-    (void)head_rv;
+    note_chain_time(p, block_time_of_rv(head_rv), 0);
     for (size_t i = 0; i < count; i++) {
         const struct resource_key *key = &changes[i].object.key;
         node_metered_note(p, &changes[i].object);
@@ -213,6 +222,7 @@ static void on_up(void *arg, const uint8_t key[PEER_KEY_SIZE])
 
 static void disconnected(struct node_peers *p, const uint8_t *key, bool indirect)
 {
+    node_clock_peer_down(p->options.clock, key);
     pthread_rwlock_wrlock(&p->target_lock);
     set_indirect(p, key, indirect);
     for (size_t i = 0; i < p->connected_count; i++)
@@ -248,6 +258,10 @@ static void on_frame(void *arg, const uint8_t key[PEER_KEY_SIZE], enum peer_chan
     struct node_peers *p = arg;
     if (gossip_is_frame(bytes, len)) /* the block that enables the overlay has not arrived yet */
         return;
+    if (channel == PEER_CHANNEL_SYNC && len && *(const uint8_t *)bytes == NODE_CLOCK_FRAME) {
+        node_clock_receive(p->options.clock, key, bytes, len);
+        return;
+    }
     pthread_rwlock_rdlock(&p->target_lock);
     if (channel == PEER_CHANNEL_CONSENSUS && p->ledger)
         ledger_peer_message(p->ledger, key, bytes, len);
@@ -267,6 +281,12 @@ static void on_distance(void *arg, const uint8_t key[PEER_KEY_SIZE], int64_t rou
     if (p->ledger)
         ledger_peer_distance(p->ledger, key, round_trip_us);
     pthread_rwlock_unlock(&p->target_lock);
+}
+
+static void on_clock(void *arg, const uint8_t key[PEER_KEY_SIZE], int64_t offset_us, int64_t round_trip_us)
+{
+    const struct node_peers *p = arg;
+    node_clock_sample(p->options.clock, key, offset_us, round_trip_us);
 }
 
 /* ---- what the ledger sends ---- */
@@ -313,6 +333,10 @@ void node_peers_attach(struct node_peers *p, struct ledger *ledger)
                                         .blame = blame,
                                         .says_program = says_program,
                                         .send_sync = node_peers_send_sync};
+    struct ledger_state state;
+    ledger_state(ledger, &state);
+    p->clocked = ledger;
+    note_chain_time(p, state.head_time_us, state.final_time_us);
     pthread_rwlock_wrlock(&p->target_lock);
     p->ledger = ledger;
     ledger_attach_peers(ledger, &ops);
@@ -665,7 +689,8 @@ static int start_peers(struct node_peers *p, struct err *err)
                       .frame = on_frame,
                       .denied = node_peers_on_denied,
                       .metered = node_metered_on_change,
-                      .distance = on_distance},
+                      .distance = on_distance,
+                      .clock = on_clock},
     };
     memcpy(options.chain_id, o->record->chain_id, sizeof(options.chain_id));
     memcpy(options.secret_key, o->secret_key, sizeof(options.secret_key));
@@ -694,6 +719,7 @@ int node_peers_start(struct node_peers **out, const struct node_peers_options *o
     members_from_record(p);
     int code = start_peers(p, err);
     if (!code) {
+        node_clock_attach(options->clock, node_peers_send_sync, p);
         peers_compress_by(p->peers, node_metered_segment_end);
         node_metered_apply(p);
         code = thread_start(&p->thread, THREAD("node-members"), thread_main, p, err);
@@ -719,6 +745,7 @@ void node_peers_stop(struct node_peers *p)
         pthread_join(p->thread, NULL);
     }
     node_peers_detach(p);
+    node_clock_detach(p->options.clock);
     peers_stop(p->peers);
     buf_free(&p->indirect);
     free(p->members);

@@ -17,6 +17,7 @@
 #include "pki/pki.h"
 
 struct ledger_sync_range;
+struct node_clock;
 struct node_peers;
 
 /* Why a node cannot go on as it is. */
@@ -39,6 +40,7 @@ struct node_peers_options {
     bool searches;                          /* as in struct peers_options, … */
     const char *node_address, *api_address; /* … and needed only for the start */
     const struct pki *pki;
+    struct node_clock *clock;                    /* may be NULL */
     const char *labels;                          /* of --node-label; may be NULL */
     const uint8_t *secret_key;                   /* of the node: 64 bytes */
     struct node_record *record;                  /* kept current by the thread; has_chain is set */

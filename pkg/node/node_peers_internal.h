@@ -28,7 +28,8 @@ struct node_peers {
     struct node_peers_options options;
     struct peers *peers;
     uint8_t own_key[TX_KEY_SIZE];
-    _Atomic bool gossips; /* the cluster uses the overlay */
+    struct ledger *clocked; /* the attached one, for its own thread, which takes no lock */
+    _Atomic bool gossips;   /* the cluster uses the overlay */
 
     pthread_rwlock_t target_lock;
     struct ledger *ledger;

@@ -6,6 +6,7 @@
 #include "https/certificate.h"
 #include "pki/client_cert.h"
 #include "pki/dn.h"
+#include "pki/pki_clock.h"
 #include "request/revocations.h"
 
 #include <gnutls/crypto.h>
@@ -16,14 +17,26 @@
 #define PARTS_MAX 256
 #define OID_UID "1.3.6.1.4.1.57683.2" /* of Kubernetes */
 
-/* Whether the chain is good for a TLS client. */
-static bool peer_verified(gnutls_session_t session)
+/* Returns the faults of the chain for a TLS client. */
+static unsigned verify_peer(gnutls_session_t session)
 {
     char client[] = GNUTLS_KP_TLS_WWW_CLIENT;
     gnutls_typed_vdata_st data = {
         .type = GNUTLS_DT_KEY_PURPOSE_OID, .data = (unsigned char *)client, .size = 0};
     unsigned status = 0;
-    return gnutls_certificate_verify_peers(session, &data, 1, &status) >= 0 && status == 0;
+    return gnutls_certificate_verify_peers(session, &data, 1, &status) < 0 ? GNUTLS_CERT_INVALID : status;
+}
+
+/* The host may have booted with an old date. */
+static bool peer_verified(gnutls_session_t session)
+{
+    unsigned faults = verify_peer(session);
+    if (faults != (GNUTLS_CERT_INVALID | GNUTLS_CERT_NOT_ACTIVATED))
+        return !faults;
+    pki_clock_use_chain(true);
+    faults = verify_peer(session);
+    pki_clock_use_chain(false);
+    return !faults;
 }
 
 /* The parts of the subject of one type, the caller's; NULL when they are too many, or no plain texts. */

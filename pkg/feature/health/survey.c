@@ -2,6 +2,7 @@
 #include "health/survey.h"
 
 #include "base/clock.h"
+#include "base/clock_agreed.h"
 #include "base/disk_space.h"
 #include "base/file.h"
 #include "base/mem.h"
@@ -27,7 +28,8 @@
 
 #define FREE_MIN_PERCENT 10          /* unused images have gone at 15, and pods go at 5 */
 #define CLONE_US INT64_C(3600000000) /* the refused machine stops within seconds */
-#define SEALED_MAX 65536             /* no certificate, but many a release of Helm, is larger */
+#define CLOCK_WRONG_US INT64_C(10000000)
+#define SEALED_MAX 65536 /* no certificate, but many a release of Helm, is larger */
 
 /* ---- objects ---- */
 
@@ -185,6 +187,19 @@ static void look_at_metering(const struct api_server *server, const json_t *node
         "node", api_node_name(server));
 }
 
+/* A peer's offset is from this host's clock, which may be the wrong one. */
+static void look_at_clock(const json_t *node, json_t *problems)
+{
+    const char *name = json_str_or_empty(node, "name");
+    int64_t off_us = json_int_or(0, node, "clockOffsetUs") + clock_host_us() - clock_wall_us();
+    if (llabs(off_us) <= CLOCK_WRONG_US || !(json_bool_at(node, "self") || json_bool_at(node, "connected")))
+        return;
+    mem_auto char *detail = mem_printf("It is %lld s %s. katena goes by the cluster's time, but the pods "
+                                       "there do not. Set the clock, and run NTP.",
+                                       llabs(off_us) / 1000000, off_us > 0 ? "ahead" : "behind");
+    problem_add(problems, PROBLEM_CLOCK_WRONG, name, detail, "The clock of node %s is wrong", name);
+}
+
 static bool is_out_of_service(struct api_server *server, const char *name)
 {
     struct partition_state state = api_partition_state(server);
@@ -236,7 +251,12 @@ static void look_at_members(struct api_server *server, json_t *problems)
         look_for_clone(server, node, problems);
         look_at_metering(server, node, problems);
         look_at_path(server, node, problems);
-        if (json_bool_at(node, "live") || strcmp(json_str_or_empty(node, "phase"), "Acting") != 0)
+        look_at_clock(node, problems);
+        if (json_bool_at(node, "diskFailing"))
+            problem_of_disk(problems, name,
+                            "It is full, failing or stalled, so the node counts as down. See dmesg there.");
+        if (json_bool_at(node, "live") || json_bool_at(node, "diskFailing") ||
+            strcmp(json_str_or_empty(node, "phase"), "Acting") != 0)
             continue;
         mem_auto char *detail = describe_absence(server, name);
         json_t *problem = problem_add(problems, PROBLEM_NODE_AWAY, name, "", "Node %s is unreachable", name);

@@ -89,6 +89,9 @@ int net_tls_open(struct peers *peers, struct err *err)
         return tls_error(err, "create a TLS context", "");
     if (SSL_CTX_load_verify_locations(context, peers->ca_file, NULL) != 1)
         return tls_error(err, "read the CA certificate", peers->ca_file);
+    /* Servers learn the time from each other. A peer is identified by its node key, which has to be a
+     * member's. */
+    X509_STORE_set_flags(SSL_CTX_get_cert_store(context), X509_V_FLAG_NO_CHECK_TIME);
     if (SSL_CTX_use_certificate_chain_file(context, peers->cert_file) != 1)
         return tls_error(err, "read the peer certificate", peers->cert_file);
     if (!use_key(context, peers->key_file))

@@ -68,6 +68,8 @@ struct peers_callbacks {
     /* With each heartbeat of a peer that is far away or slow, its usual round trip; once 0 when it is no
      * longer. May be NULL. */
     void (*distance)(void *arg, const uint8_t key[PEER_KEY_SIZE], int64_t round_trip_us);
+    /* After `up`, and with each heartbeat: how far its host's clock is ahead of this one's. May be NULL. */
+    void (*clock)(void *arg, const uint8_t key[PEER_KEY_SIZE], int64_t offset_us, int64_t round_trip_us);
     /* The connection of a peer that is up has become metered (meter.h), or ceased to be. May be NULL. */
     void (*metered)(void *arg, const uint8_t key[PEER_KEY_SIZE], bool metered);
     /* Only with overlay.h: the peer is live without a connection. This may precede or follow `up`. */
@@ -84,7 +86,7 @@ struct peers_options {
     const char *const *advertise; /* own HOST:PORT addresses, NULL-terminated */
     const char *const *seeds;     /* HOST:PORT addresses to try, NULL-terminated */
     int64_t heartbeat_us;         /* 0: 1 s; silence of three means down */
-    int64_t clock_tolerance_us;   /* 0: 500 ms; beyond it is reported, beyond twenty times refused */
+    int64_t clock_tolerance_us;   /* 0: 500 ms; a larger offset is logged */
     const char *const *hints;     /* as seeds, but tried only while a node is missed */
     bool searches;                /* for missed nodes, by multicast */
     const char *node_address;     /* at which neighbours reach its pods; NULL: it takes no part in tunnels */

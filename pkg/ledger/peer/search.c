@@ -22,7 +22,6 @@
 #define CALLERS 8
 #define TURN_MAX 32
 #define CHECKS_PER_S 100.0
-#define BEACON_LIFE_US 30000000 /* more than the clocks of peers may differ */
 
 struct search {
     struct net_source source;
@@ -54,9 +53,7 @@ static void hear(struct search *search, const struct beacon *beacon)
 {
     struct peers *peers = search->peers;
     struct contact *contact = contact_find(peers, beacon->key);
-    int64_t now_us = clock_wall_us();
     if (!contact || contact_is_direct(contact) || contact->indirect || beacon->wall_us <= contact->heard_us ||
-        beacon->wall_us <= now_us - BEACON_LIFE_US || beacon->wall_us >= now_us + BEACON_LIFE_US ||
         !bucket_take(&search->checks, CHECKS_PER_S, CHECKS_PER_S, clock_mono_us()) ||
         !beacon_verify(beacon, peers->chain_id))
         return;

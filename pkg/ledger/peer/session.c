@@ -8,6 +8,7 @@
 #include "peer/peer_internal.h"
 
 #include "base/clock.h"
+#include "base/clock_agreed.h"
 #include "base/hex.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -20,8 +21,7 @@
 #include <sodium.h>
 #include <stdio.h>
 
-#define CLOCK_REFUSED 20 /* times the tolerance */
-#define FAR_US 50000     /* a shorter round trip is not worth telling */
+#define FAR_US 50000 /* a shorter round trip is not worth telling */
 #define CLOCK_WARN_US 60000000
 
 /* The beginning of the nonce of a node that has the tunnel's channels. For other programs it is chance. */
@@ -30,7 +30,7 @@ static const char tunnel_mark[] = "tunnel1";
 static void session_send(struct conn *conn, struct control *control)
 {
     conn->last_stamp_us = clock_mono_us();
-    control->stamp = estimate_stamp(&conn->estimate, clock_wall_us(), conn->last_stamp_us);
+    control->stamp = estimate_stamp(&conn->estimate, clock_host_us(), conn->last_stamp_us);
     conn_send(conn, control);
 }
 
@@ -49,7 +49,7 @@ void session_open(struct conn *conn)
         .type = CONTROL_HELLO,
         .version = CONTROL_VERSION,
         .instance = peers->instance,
-        .stamp = estimate_stamp(&conn->estimate, clock_wall_us(), clock_mono_us()),
+        .stamp = estimate_stamp(&conn->estimate, clock_host_us(), clock_mono_us()),
         .self = peers->self,
     };
     memcpy(hello.chain_id, peers->chain_id, sizeof(hello.chain_id));
@@ -169,6 +169,16 @@ static void session_report_clock(struct conn *conn)
     peers_lock(conn->peers);
     estimate_get(&conn->estimate, &contact->clock_offset_us, &contact->round_trip_us);
     peers_unlock(conn->peers);
+    const struct peers_callbacks *callbacks = &conn->peers->callbacks;
+    if (callbacks->clock)
+        callbacks->clock(callbacks->arg, conn->key, contact->clock_offset_us, contact->round_trip_us);
+    int64_t now = clock_mono_us();
+    if (llabs(contact->clock_offset_us) - contact->round_trip_us / 2 > conn->peers->clock_tolerance_us &&
+        (!contact->clock_warned_us || now - contact->clock_warned_us > CLOCK_WARN_US)) {
+        contact->clock_warned_us = now;
+        log_warn("peer", "the clock of %s is off by %+.3f s", contact_label(contact),
+                 (double)contact->clock_offset_us / 1e6);
+    }
 }
 
 static void session_report_distance(struct conn *conn)
@@ -202,14 +212,15 @@ static void session_up(struct conn *conn)
     contact->since_us = clock_wall_us();
     contact->last_error[0] = '\0';
     memcpy(contact->address, conn->remote, sizeof(contact->address));
+    estimate_get(&conn->estimate, &contact->clock_offset_us, &contact->round_trip_us);
     peers_unlock(peers);
-    session_report_clock(conn);
     log_info("peer", "connected %s %s at %s, round trip %.1f ms, clock offset %+.1f ms",
              conn->dialed ? "to" : "by", contact_label(contact), conn->remote,
              (double)contact->round_trip_us / 1e3, (double)contact->clock_offset_us / 1e3);
     overlay_conn_up(conn);
     if (conn->state != CONN_UP) /* the overlay is full */
         return;
+    session_report_clock(conn);
     session_report_distance(conn);
     tunnel_up(conn);
     if (!conn->relay)
@@ -236,30 +247,6 @@ static bool session_preferred(const struct conn *conn)
             memcmp(ours->key, conn->key, PEER_KEY_SIZE) == 0)
             return false; /* of two, the one that the lower key opened */
     return true;
-}
-
-/* True, and the connection is refused, when the clocks differ too much. */
-static bool session_clock_refused(struct conn *conn)
-{
-    struct peers *peers = conn->peers;
-    int64_t offset, round_trip;
-    if (!estimate_get(&conn->estimate, &offset, &round_trip))
-        return false;
-    int64_t apart = offset < 0 ? -offset : offset;
-    apart -= round_trip / 2; /* as far as it is certain */
-    if (apart > CLOCK_REFUSED * peers->clock_tolerance_us) {
-        conn_refuse(conn, REFUSAL_CLOCK, "the clocks differ by %.1f s: synchronize them",
-                    (double)apart / 1e6);
-        return true;
-    }
-    int64_t now = clock_mono_us();
-    struct contact *contact = conn->contact;
-    if (apart > peers->clock_tolerance_us && contact &&
-        (!contact->clock_warned_us || now - contact->clock_warned_us > CLOCK_WARN_US)) {
-        contact->clock_warned_us = now;
-        log_warn("peer", "the clock of %s is off by %+.3f s", contact_label(contact), (double)offset / 1e6);
-    }
-    return false;
 }
 
 bool session_program_refused(struct conn *conn)
@@ -296,7 +283,7 @@ static void session_admit(struct conn *conn, const struct control_node *self)
         conn_refuse(conn, REFUSAL_BLAMED, "it violated the protocol and is temporarily banned");
         return;
     }
-    if (session_program_refused(conn) || session_clock_refused(conn) || clone_refused(conn))
+    if (session_program_refused(conn) || clone_refused(conn))
         return;
     routes_replace(peers, contact, self, ROUTE_CLAIMED);
     conn->state = CONN_WAITING;
@@ -356,7 +343,7 @@ static void on_hello(struct conn *conn, const struct control *hello, const uint8
     conn->instance = hello->instance;
     conn->reader.tunnels = peers->node_address && !memcmp(hello->nonce, tunnel_mark, sizeof(tunnel_mark));
     conn->reader.compressed = meter_is_offered(hello);
-    estimate_add(&conn->estimate, &hello->stamp, clock_wall_us(), clock_mono_us());
+    estimate_add(&conn->estimate, &hello->stamp, clock_host_us(), clock_mono_us());
     session_prove(conn);
 }
 
@@ -364,7 +351,7 @@ static void on_auth(struct conn *conn, const struct control *auth)
 {
     struct control hello;
     struct err err;
-    estimate_add(&conn->estimate, &auth->stamp, clock_wall_us(), clock_mono_us());
+    estimate_add(&conn->estimate, &auth->stamp, clock_host_us(), clock_mono_us());
     if (!session_proof_holds(conn, auth->signature)) {
         conn_refuse(conn, REFUSAL_PROOF, "it does not prove that it holds its key");
         return;
@@ -425,11 +412,9 @@ static void on_addresses(struct conn *conn, const struct control *addresses)
 
 static void on_heartbeat(struct conn *conn, const struct control *control)
 {
-    estimate_add(&conn->estimate, &control->stamp, clock_wall_us(), clock_mono_us());
+    estimate_add(&conn->estimate, &control->stamp, clock_host_us(), clock_mono_us());
     clone_note_stamp(conn, &control->stamp);
     session_report_clock(conn);
-    if (session_clock_refused(conn))
-        return;
     session_report_distance(conn);
     if (control->type == CONTROL_HEARTBEAT)
         session_heartbeat(conn, CONTROL_ANSWER);
@@ -483,7 +468,7 @@ void session_control(struct conn *conn, const uint8_t *bytes, size_t len)
             on_auth(conn, &control);
             break;
         case CONTROL_READY:
-            estimate_add(&conn->estimate, &control.stamp, clock_wall_us(), clock_mono_us());
+            estimate_add(&conn->estimate, &control.stamp, clock_host_us(), clock_mono_us());
             on_ready(conn);
             break;
         case CONTROL_REFUSE:

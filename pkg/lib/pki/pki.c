@@ -13,9 +13,11 @@
  */
 #include "pki/pki_internal.h"
 
+#include "base/clock.h"
 #include "base/host_ip.h"
 #include "base/mem.h"
 #include "base/rand.h"
+#include "pki/pki_clock.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -322,8 +324,9 @@ static int directory_lock(const char *data_dir, const char *dir, int *fd, struct
 int pki_open(struct pki **out, const struct pki_options *options, struct err *err)
 {
     int lock = -1;
-    int64_t now_s = time(NULL);
+    int64_t now_s = clock_wall_us() / 1000000;
     struct pki *pki = mem_zalloc(sizeof(*pki));
+    pki_clock_install();
     pki->expires_s = INT64_MAX;
     pki->spread_s = rand_below(PKI_RENEW_SPREAD_S);
     pki->dir = mem_printf("%s/pki", options->data_dir);
@@ -428,7 +431,8 @@ int pki_issue_client(struct pki *pki, const char *user, const char *const *group
     int code = pki_key_make(&private_key, err);
     if (code)
         return code;
-    code = pki_cert_make(pki, &crt, private_key, PKI_CLIENT, &subject, time(NULL), lifetime_s, err);
+    code = pki_cert_make(pki, &crt, private_key, PKI_CLIENT, &subject, clock_wall_us() / 1000000, lifetime_s,
+                         err);
     if (!code) {
         code = pki_cert_export(crt, cert, err);
         if (!code)

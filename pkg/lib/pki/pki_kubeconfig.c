@@ -2,6 +2,7 @@
  */
 #include "pki/pki_internal.h"
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "codec/base64.h"
 
@@ -101,7 +102,7 @@ int pki_write_kubeconfig(struct pki *pki, const char *path, const char *server_u
     int code = pki_file_read(dir, file, &text, err);
     if (code && code != ERR_NOT_FOUND)
         return code;
-    if (!code && kubeconfig_valid(pki, buf_str(&text), server_url, shown, time(NULL)))
+    if (!code && kubeconfig_valid(pki, buf_str(&text), server_url, shown, clock_wall_us() / 1000000))
         return 0;
     mem_auto char *cert = NULL;
     mem_auto char *key = NULL;

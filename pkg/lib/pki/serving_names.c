@@ -1,6 +1,7 @@
 /* See serving_names.h. Sessions do not count their references to credentials, so all stay until pki_close. */
 #include "pki/serving_names.h"
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "pki/pki_internal.h"
@@ -76,7 +77,7 @@ static int issue(struct pki_reissued *out, struct pki *pki, const char *const *n
     explicit_bzero(pem.data, pem.len);
     if (rc)
         return rc;
-    rc = pki_serving_make(pki, &out->cert, key, names, time(NULL), err) ?: load(out, pki, err);
+    rc = pki_serving_make(pki, &out->cert, key, names, clock_wall_us() / 1000000, err) ?: load(out, pki, err);
     gnutls_x509_privkey_deinit(key);
     return rc;
 }

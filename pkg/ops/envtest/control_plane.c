@@ -9,6 +9,7 @@
 #include "envtest/controllers.h"
 #include "features/features.h"
 #include "pki/csr.h"
+#include "pki/pki_clock.h"
 #include "scheduler/scheduler.h"
 
 #include <gnutls/gnutls.h>
@@ -26,16 +27,6 @@ struct control_plane {
     struct manager *manager;
     struct scheduler *scheduler;
 };
-
-/* envtest uses a client certificate in the second in which it begins to be valid. time() lags by up to a
- * tick, so it may still be in the second before. */
-static time_t precise_time(time_t *out)
-{
-    time_t now = clock_wall_us() / 1000000;
-    if (out)
-        *out = now;
-    return now;
-}
 
 static int start_api(struct control_plane *plane, struct err *err)
 {
@@ -73,7 +64,7 @@ static int get_metrics(void *arg, const char *path, json_t **out, struct err *er
 static int issue_certificate(void *pki, const char *request, int64_t lifetime_s, struct buf *out,
                              struct err *err)
 {
-    return csr_issue(pki, request, precise_time(NULL), lifetime_s, out, err);
+    return csr_issue(pki, request, clock_wall_us() / 1000000, lifetime_s, out, err);
 }
 
 static bool confines_kubelets(void *pki)
@@ -115,7 +106,7 @@ int control_plane_start(struct control_plane **out, const struct envtest_setting
                     .standalone = true,
                     .prompt_events = true}};
     api_profile_set(&plane->profile);
-    gnutls_global_set_time_function(precise_time);
+    pki_clock_install(); /* envtest uses a certificate in its first second, and time() lags by up to a tick */
     int rc = start_api(plane, err);
     if (!rc && !settings->allows_all)
         rc = withdraw_allow_all(plane, err);

@@ -145,10 +145,6 @@ static void test_hello_of_others(void **state)
     open_raw(&raw);
     peer_raw_greet(&raw, true);
     expect_refusal(&raw, REFUSAL_PROOF, "does not prove");
-    open_raw(&raw);
-    raw.hello.stamp.wall_us += 11000000;
-    peer_raw_greet(&raw, false);
-    expect_refusal(&raw, REFUSAL_CLOCK, "clocks differ by 1");
     node.deny_all = true;
     open_raw(&raw);
     peer_raw_greet(&raw, false);
