@@ -39,7 +39,8 @@ def connect(url, data_dir):
 def damage(data_dir, seed):
     draw = random.Random(seed)
     chain = data_dir / "chain"
-    path = chain / "data.mdb" if draw.random() < 0.8 else draw.choice(sorted(chain.glob("log-0*.seg")))
+    segments = [path for path in sorted(chain.glob("log-0*.seg")) if any(path.read_bytes())]
+    path = chain / "data.mdb" if draw.random() < 0.8 or not segments else draw.choice(segments)
     data = path.read_bytes()
     used = [at for at in range(0, len(data), SECTOR) if any(data[at : at + SECTOR])]
     at = draw.choice(used)

@@ -97,6 +97,7 @@ int node_start_proxy(struct node *node, struct err *err)
                                     .peer_addresses = node_peer_addresses,
                                     .far_nodes = node_far_nodes,
                                     .send_packet = node_send_packet,
+                                    .probes_routes = !(node->options.disabled & NODE_TUNNEL),
                                     .arg = node};
     if (node->agent)
         node_agent_adapt_proxy(&options);

@@ -169,7 +169,7 @@ static inline void hosts_apply(void)
     for (int n = 0; n < HOSTS_NODES; n++) {
         host_enter(n);
         pthread_mutex_lock(&hosts.lock);
-        int rc = hosts.kernels[n] ? 0 : kernel_open(&hosts.kernels[n], &hosts.options[n], &err);
+        int rc = hosts.kernels[n] ? 0 : kernel_open(&hosts.kernels[n], &hosts.options[n], NULL, &err);
         pthread_mutex_unlock(&hosts.lock);
         if (rc)
             fail_msg("%s", err.message);

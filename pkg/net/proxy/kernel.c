@@ -17,6 +17,7 @@
 #include "proxy/host_settings.h"
 #include "proxy/migrated_ips.h"
 #include "proxy/nft.h"
+#include "proxy/paths.h"
 #include "proxy/routes.h"
 #include "proxy/rules.h"
 #include "proxy/service_conflicts.h"
@@ -33,7 +34,7 @@
 #define TOLD_MAX 1000
 #define OLD_TABLE "katena" /* that all nodes used before each had its own */
 
-enum problem { RULES, ROUTES, HEALTH, FIREWALL, CLASH, BRIDGE, HIDDEN, POLICIES, FLOWS, PROBLEMS };
+enum problem { RULES, ROUTES, HEALTH, FIREWALL, CLASH, BRIDGE, HIDDEN, POLICIES, FLOWS, PATHS, PROBLEMS };
 
 struct kernel {
     struct thread_owner owner; /* between kernel_open and kernel_close */
@@ -48,6 +49,7 @@ struct kernel {
     struct routes routes;
     struct far_networks far;
     struct tun *tun;
+    struct paths *paths;
     char interface[IFNAMSIZ]; /* of that */
     json_t *ways, *health_plan;
     json_t *ports, *ports_seen; /* of load balancers here, and those at the last look for other listeners */
@@ -119,7 +121,7 @@ static void tell(struct kernel *k, enum problem problem, const char *text)
 }
 
 /* Of a node that was not connected since the start, its address has to tell. */
-static void find_far(const struct kernel *k, struct proxy_model *m)
+static void find_far(struct kernel *k, struct proxy_model *m)
 {
     json_auto_t *told = k->options->far_nodes(k->options->arg);
     json_t *far = json_object(), *certain;
@@ -130,6 +132,13 @@ static void find_far(const struct kernel *k, struct proxy_model *m)
         if (json_is_true(certain) || (address && !neighbour_at(address)))
             json_object_set_new(far, name, json_true());
     }
+    buf_auto struct buf names = BUF_INIT;
+    paths_follow(k->paths, m, far, &names);
+    mem_auto char *text =
+        mem_printf("the network drops packets between pods, or those of full size, so they go through the "
+                   "slower tunnel to these nodes:%s",
+                   buf_str(&names));
+    tell(k, PATHS, names.len ? text : NULL);
     proxy_model_far(m, far);
 }
 
@@ -264,7 +273,8 @@ static void apply_routes(struct kernel *k)
 
 void kernel_receive_packet(struct kernel *k, const char *node, const void *bytes, size_t len)
 {
-    tun_receive(k->tun, node, bytes, len);
+    if (!paths_receive(k->paths, node, bytes, len))
+        tun_receive(k->tun, node, bytes, len);
 }
 
 static bool apply_rules(struct kernel *k)
@@ -428,7 +438,8 @@ static const char *find_dns_host(struct kernel *k)
     return host_find_address(&address) ? ip_print(k->dns_host, &address) : NULL;
 }
 
-int kernel_open(struct kernel **out, const struct proxy_options *options, struct err *err)
+int kernel_open(struct kernel **out, const struct proxy_options *options, struct paths *paths,
+                struct err *err)
 {
     struct pod_ranges ranges;
     if (!pod_ranges_parse(&ranges, options->cluster_cidr))
@@ -466,6 +477,7 @@ int kernel_open(struct kernel **out, const struct proxy_options *options, struct
     host_tune_conntrack();
     k->dead_flows = dead_flows_new(&k->ruleset, options->client);
     k->rules = rules_new(&k->ruleset);
+    k->paths = paths;
     k->tun = tun_new(k->interface, options);
     *out = k;
     return 0;

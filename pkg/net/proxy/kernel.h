@@ -10,9 +10,11 @@
 #include "proxy/proxy.h"
 
 struct kernel;
+struct paths;
 
-/* Says at once when rules may not be changed. options outlives it. */
-int kernel_open(struct kernel **out, const struct proxy_options *options, struct err *err);
+/* Says at once when rules may not be changed. options and paths outlive it. */
+int kernel_open(struct kernel **out, const struct proxy_options *options, struct paths *paths,
+                struct err *err);
 void kernel_close(struct kernel *k);
 
 /* Asks the node about its members and its API, for the next plan. Without the model's lock. */

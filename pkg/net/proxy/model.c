@@ -5,6 +5,7 @@
 #include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "codec/metered.h"
 #include "helpers/address_pool.h"
 #include "helpers/network.h"
 #include "helpers/sleep.h"
@@ -408,13 +409,20 @@ static json_t *annotated_ports(const json_t *node, const char *annotation, const
     return ports;
 }
 
+static bool is_metered(const json_t *node)
+{
+    return strcmp(kube_label(node, METERED_LABEL) ?: "false", "false") != 0 ||
+           kube_annotation(node, METERED_PEERS);
+}
+
 static json_t *node_of(const json_t *node)
 {
     json_t *pods = pair_of(network_of(json_str_or_empty(node, "spec", "podCIDR")),
                            network_of(json_or_empty_(json_array_get(json_at(node, "spec", "podCIDRs"), 1))));
     const char *link = kube_annotation(node, NETWORK_LINK);
     return json_pack(
-        "{ss* ss* so so so ss* so* sb sb sb sI so so so}", "site", kube_annotation(node, AGENT_SITE), "lent",
+        "{so* ss* ss* so so so ss* so* sb sb sb sI so so so}", "metered",
+        is_metered(node) ? json_true() : NULL, "site", kube_annotation(node, AGENT_SITE), "lent",
         kube_annotation(node, NETWORK_LENT), "pods", pods, "inner", node_ips(node, "InternalIP"), "outer",
         node_ips(node, "ExternalIP"), "zone", kube_label(node, "topology.kubernetes.io/zone"), "link",
         link_of(link), "nodePorts", link && strstr(link, NETWORK_LINK_NODE_PORTS), "allWays",

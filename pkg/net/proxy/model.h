@@ -35,7 +35,7 @@ struct proxy_model {
      * serving}]}} */
     json_t *slices;
     json_t *slice_services; /* "ns/slice" to "ns/service" */
-    /* name to {pods, inner, outer: PAIR, zone, link, nodePorts, allWays, hosts, created,
+    /* name to {pods, inner, outer: PAIR, zone, link, nodePorts, allWays, hosts, created, metered,
      *   addresses: [all], ownPorts and ingressPorts: [{use, port}]} */
     json_t *nodes;
     json_t *far;        /* the names of the nodes that are behind the tunnel, as members */

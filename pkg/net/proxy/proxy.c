@@ -13,6 +13,7 @@
 #include "proxy/kernel.h"
 #include "proxy/nft.h"
 #include "proxy/on_demand.h"
+#include "proxy/paths.h"
 #include "quarantine/quarantine.h"
 #include "reconcile/reconciler.h"
 
@@ -56,6 +57,7 @@ struct proxy {
     struct nft_watch *firewall_watch;
     struct reconciler *reconciler;
     /* the pass's */
+    struct paths *paths;
     struct kernel *kernel;
     struct source sources[SOURCES];
     size_t watched;
@@ -157,6 +159,11 @@ void proxy_check_routes(struct proxy *p)
     p->model.stale_nodes = true;
     ask(p, &p->update_us, COALESCE_US);
     pthread_mutex_unlock(&p->lock);
+}
+
+static void on_paths_changed(void *proxy)
+{
+    proxy_check_routes(proxy);
 }
 
 void proxy_set_virtual_ips(struct proxy *p, const json_t *addresses)
@@ -359,8 +366,10 @@ int proxy_guard_pod(struct proxy *p, const json_t *pod, const char *addresses, s
 static void proxy_free(struct proxy *p)
 {
     nft_watch_stop(p->firewall_watch);
+    paths_stop(p->paths);
     reconciler_free(p->reconciler);
     kernel_close(p->kernel);
+    paths_free(p->paths);
     proxy_model_free(&p->model);
     json_decref(p->on_demand);
     pthread_cond_destroy(&p->done);
@@ -383,7 +392,8 @@ int proxy_start(struct proxy **out, const struct proxy_options *options, struct 
     p->model.virtual_ips = json_deep_copy(options->virtual_ips);
     p->reconciler = reconciler_new(
         &(struct reconciler_options){"proxy", options->client, .arg = p, .pass = pass, .resident = true});
-    int rc = kernel_open(&p->kernel, &p->options, err);
+    p->paths = paths_new(&p->options, on_paths_changed, p);
+    int rc = kernel_open(&p->kernel, &p->options, p->paths, err);
     if (!rc)
         rc = nft_watch_start(&p->firewall_watch, firewall_event, p, err);
     if (rc) {

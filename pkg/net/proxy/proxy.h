@@ -47,6 +47,7 @@ struct proxy_options {
      * (true), or may be (false). */
     json_t *(*far_nodes)(void *arg);
     void (*send_packet)(void *arg, const char *node, const void *bytes, size_t len);
+    bool probes_routes; /* and uses the tunnel for those that do not work (paths.h) */
     void *arg;
 };
 
