@@ -439,6 +439,7 @@ static inline struct consensus_options chain_store_options(struct chain_store *s
         .settings = CONSENSUS_SETTINGS_DEFAULT,
         .now_us = now_us,
     };
+    options.settings.resident_blocks = 2; /* so that short chains are evicted too */
     memcpy(options.secret_key, secret_key, sizeof(options.secret_key));
     return options;
 }

@@ -79,10 +79,12 @@ struct consensus_settings {
     int64_t round_us;         /* attestations and votes go out once in a round; divides the slot */
     int64_t turn_us;          /* how long each place in the slot's order waits for those before it */
     uint32_t patience_rounds; /* how long a voter waits for a quorum at most; 0: it goes by the clock alone */
+    uint32_t resident_blocks; /* of those that are not final, the newest stay in memory (fork_choice.h) */
 };
 
 /* Slots of 1 s, rounds of 125 ms, turns of 250 ms, patience for 32 s. */
-#define CONSENSUS_SETTINGS_DEFAULT ((struct consensus_settings){ROLES_SETTINGS_DEFAULT, 125000, 250000, 256})
+#define CONSENSUS_SETTINGS_DEFAULT \
+    ((struct consensus_settings){ROLES_SETTINGS_DEFAULT, 125000, 250000, 256, 256})
 
 struct consensus_options {
     const struct block_header *genesis;

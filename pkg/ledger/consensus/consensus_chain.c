@@ -118,12 +118,35 @@ static void final_set(struct consensus *c, uint64_t height, const uint8_t hash[H
     memcpy(c->final_hash, hash, HASH_SIZE);
 }
 
+static bool stored_height(void *arg, const uint8_t hash[HASH_SIZE], uint64_t *height)
+{
+    const struct consensus *c = arg;
+    return c->chain_ops->height_of(c->store, hash, height, NULL) == 0;
+}
+
+/* Only a damaged store fails here, and that is repaired at the next start. */
+static struct fork_block stored_block(void *arg, uint64_t height)
+{
+    const struct consensus *c = arg;
+    struct block_header header;
+    int rc = c->chain_ops->header_at(c->store, height, &header, NULL);
+    assert(rc == 0);
+    return fork_block_of(&header, 0);
+}
+
+void tree_new(struct consensus *c, const struct fork_block *root)
+{
+    c->tree = fork_choice_new(NODES_MAX, ATTESTATION_ROUNDS, root);
+    fork_choice_use_store(c->tree,
+                          &(struct fork_store){c, stored_height, stored_block, c->settings.resident_blocks});
+}
+
 void tree_ensure(struct consensus *c)
 {
     if (c->tree)
         return;
     struct fork_block root = fork_block_of(&c->head, c->head_set);
-    c->tree = fork_choice_new(NODES_MAX, ATTESTATION_ROUNDS, &root);
+    tree_new(c, &root);
     finality_begin(c, &c->head);
     final_set(c, c->head.height, c->head.hash);
 }
@@ -371,10 +394,8 @@ static const struct fork_node *choose_as_majority(struct consensus *c, const str
     const struct fork_node *staged = stage_newest(c, justified);
     if (!staged || fork_node_leads_to(staged, best))
         return best;
-    const struct fork_node *common = fork_node_common(staged, best);
-    for (const struct fork_node *node = best; node != common; node = fork_node_parent(node))
-        if (fork_node_block(node)->majority)
-            return best;
+    if (fork_node_claim_height(best) > fork_node_block(fork_node_common(staged, best))->height)
+        return best;
     tree_release(c, fork_node_block(staged)->hash);
     return fork_choice_head(c->tree, staged, c->round);
 }
@@ -545,11 +566,14 @@ static void switch_begin(struct consensus *c, const struct fork_node *common, co
     c->fork_switches = 1 + (fork_node_block(common)->height == c->fork_height ? c->fork_switches : 0);
     c->fork_height = fork_node_block(common)->height;
     stage_take(c, c->head.hash);
+    fork_choice_load_above(c->tree, tree_head(c), c->fork_height);
     flight_depart_rewind(c, fork_node_block(common)->height);
 }
 
 int chain_advance(struct consensus *c, struct err *err)
 {
+    if (c->tree)
+        fork_choice_evict(c->tree, tree_head(c));
     if (!c->tree || !(c->head_stale || c->switching) || c->now_us < c->retry_us)
         return 0;
     while (!c->flight && c->now_us >= c->retry_us) {

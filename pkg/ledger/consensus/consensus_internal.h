@@ -493,6 +493,7 @@ void flight_abandon(struct consensus *c, struct flight *f);
 /* ---- consensus_chain.c ---- */
 
 struct fork_block fork_block_of(const struct block_header *header, uint32_t set);
+void tree_new(struct consensus *c, const struct fork_block *root);
 void tree_ensure(struct consensus *c);
 void tree_drop(struct consensus *c);
 /* The root becomes a new head that is final at once. */

@@ -253,12 +253,8 @@ uint64_t consensus_quorum_final_height(const struct consensus *c)
 
 bool consensus_claims_majority(const struct consensus *c, uint64_t height)
 {
-    for (const struct fork_node *node = tree_head(c); node; node = fork_node_parent(node)) {
-        const struct fork_block *block = fork_node_block(node);
-        if (block->height < height || block->majority)
-            return block->height >= height;
-    }
-    return false;
+    const struct fork_node *head = tree_head(c);
+    return head && fork_node_claim_height(head) >= (height ?: 1);
 }
 
 static struct waiting *waiting_add(struct consensus *c, const struct submitter *to, uint64_t height)

@@ -181,7 +181,7 @@ static int tree_load(struct consensus *c, uint64_t height, uint32_t set, struct 
     if (rc)
         return rc;
     struct fork_block block = fork_block_of(&header, set);
-    c->tree = fork_choice_new(NODES_MAX, ATTESTATION_ROUNDS, &block);
+    tree_new(c, &block);
     while (++height <= c->head.height) {
         struct block *body = NULL;
         rc = c->chain_ops->block_at(c->store, height, &body, err);
@@ -196,6 +196,7 @@ static int tree_load(struct consensus *c, uint64_t height, uint32_t set, struct 
         fork_choice_release(c->tree, block.hash);
         if (final)
             fork_choice_finalize(c->tree, fork_choice_find(c->tree, block.hash));
+        fork_choice_evict(c->tree, fork_choice_find(c->tree, block.hash));
     }
     return 0;
 }

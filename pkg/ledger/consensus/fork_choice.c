@@ -1,21 +1,9 @@
-#include "consensus/fork_choice.h"
+#include "consensus/fork_tree.h"
 
 #include "base/mem.h"
-#include "chain/bytemap.h"
 
 #include <assert.h>
 #include <string.h>
-
-struct fork_node {
-    struct fork_block block;
-    struct fork_node *parent;
-    struct fork_node *jump; /* see jump_set */
-    uint64_t claim_height;  /* of the newest block up to this one that claims the majority; 0: none */
-    uint32_t segment;
-    uint32_t children;
-    bool withheld;
-    bool kept;
-};
 
 /* A longest run of blocks without a fork. The head is chosen among segments. */
 struct segment {
@@ -34,24 +22,14 @@ struct attestation {
     bool excluded;
 };
 
-struct fork_choice {
-    struct fork_node **nodes; /* parents before children; the root first */
-    size_t count, cap;
-    struct segment *segments; /* in the same order */
-    uint32_t segment_count;
-    struct bytemap by_hash;
-    struct attestation *latest; /* by validator */
-    uint32_t validators;
-    uint32_t recent_rounds;
-};
-
 /* An ancestor 1, 3, 7, 15, … blocks back, by the distance from the root alone (Myers' random-access stack).
  * So any other is reached in logarithmic time, also where nothing has been final for a year. */
 static void jump_set(struct fork_node *node)
 {
     struct fork_node *parent = node->parent, *near = parent ? parent->jump : NULL,
                      *far = near ? near->jump : NULL;
-    bool alike = far && parent->block.height - near->block.height == near->block.height - far->block.height;
+    bool alike = far && parent->depth - near->depth == near->depth - far->depth;
+    node->depth = parent ? parent->depth + 1 : 0;
     node->jump = alike ? far : parent;
 }
 
@@ -84,14 +62,17 @@ static struct fork_node *node_add(struct fork_choice *fc, const struct fork_bloc
     }
     struct fork_node *node = mem_zalloc(sizeof(*node));
     node->block = *block;
+    node->tree = fc;
     node->parent = parent;
     if (parent) {
         node->block.height = parent->block.height + 1;
         node->withheld = block->staged;
         parent->withheld = false;
-        node->claim_height = block->majority ? node->block.height : parent->claim_height;
+        node->claim_height = parent->claim_height;
         parent->children++;
     }
+    if (block->majority)
+        node->claim_height = node->block.height;
     jump_set(node);
     fc->nodes[fc->count] = node;
     bytemap_set(&fc->by_hash, node->block.hash, HASH_SIZE, (uint32_t)fc->count++);
@@ -129,6 +110,10 @@ void fork_choice_free(struct fork_choice *fc)
 static struct fork_node *find(const struct fork_choice *fc, const uint8_t hash[HASH_SIZE])
 {
     uint32_t at = bytemap_get(&fc->by_hash, hash, HASH_SIZE);
+    if (at == BYTEMAP_NONE && fc->evicted_max) {
+        fork_load_hash(fc->nodes[0]->tree, hash);
+        at = bytemap_get(&fc->by_hash, hash, HASH_SIZE);
+    }
     return at == BYTEMAP_NONE ? NULL : fc->nodes[at];
 }
 
@@ -139,6 +124,8 @@ enum fork_added fork_choice_add(struct fork_choice *fc, const struct fork_block 
     struct fork_node *parent = find(fc, block->parent);
     if (!parent)
         return FORK_NO_PARENT;
+    if (parent->children == 1) /* its sibling */
+        fork_load_height(fc, parent->block.height + 1);
     node_add(fc, block, parent);
     return FORK_ADDED;
 }
@@ -160,7 +147,14 @@ const struct fork_block *fork_node_block(const struct fork_node *node)
 
 const struct fork_node *fork_node_parent(const struct fork_node *node)
 {
+    if (fork_node_has_gap(node))
+        fork_load_before(node, node->block.height - 1);
     return node->parent;
+}
+
+uint64_t fork_node_claim_height(const struct fork_node *node)
+{
+    return node->claim_height >= node->tree->nodes[0]->block.height ? node->claim_height : 0;
 }
 
 static uint32_t index_of(const struct fork_choice *fc, const struct fork_node *node)
@@ -195,20 +189,30 @@ bool fork_choice_release(struct fork_choice *fc, const uint8_t hash[HASH_SIZE])
 
 const struct fork_node *fork_node_at_height(const struct fork_node *node, uint64_t height)
 {
-    while (node->block.height > height && node->parent)
+    while (node->block.height > height && node->parent) {
+        if (node->parent->block.height < height)
+            fork_load_before(node, height);
         node = node->jump->block.height >= height ? node->jump : node->parent;
+    }
+    return node;
+}
+
+static const struct fork_node *at_depth(const struct fork_node *node, uint32_t depth)
+{
+    while (node->depth > depth)
+        node = node->jump->depth >= depth ? node->jump : node->parent;
     return node;
 }
 
 bool fork_node_leads_to(const struct fork_node *a, const struct fork_node *b)
 {
-    return a == fork_node_at_height(b, a->block.height);
+    return a == at_depth(b, a->depth);
 }
 
 const struct fork_node *fork_node_common(const struct fork_node *a, const struct fork_node *b)
 {
-    a = fork_node_at_height(a, b->block.height);
-    b = fork_node_at_height(b, a->block.height);
+    a = at_depth(a, b->depth);
+    b = at_depth(b, a->depth);
     while (a != b) {
         bool apart = a->jump != b->jump;
         a = apart ? a->jump : a->parent;
@@ -229,8 +233,12 @@ const struct fork_node *fork_choice_node(const struct fork_choice *fc, size_t i)
 
 const struct fork_node *fork_node_at_time(const struct fork_node *node, int64_t time_us)
 {
-    while (node->block.time_us > time_us && node->parent)
-        node = node->jump->block.time_us > time_us ? node->jump : node->parent;
+    while (node->block.time_us > time_us && node->parent) {
+        if (node->parent->block.time_us < time_us && fork_node_has_gap(node))
+            fork_load_middle(node);
+        else
+            node = node->jump->block.time_us > time_us ? node->jump : node->parent;
+    }
     return node;
 }
 
@@ -329,11 +337,18 @@ uint32_t fork_choice_rivals(const struct fork_choice *fc, const struct fork_node
     return weight;
 }
 
-/* Drops the nodes that are not marked as kept; the first that is becomes the root. */
-static void nodes_sift(struct fork_choice *fc)
+void fork_tree_reindex(struct fork_choice *fc)
+{
+    bytemap_clear(&fc->by_hash);
+    for (size_t i = 0; i < fc->count; i++) {
+        jump_set(fc->nodes[i]);
+        bytemap_set(&fc->by_hash, fc->nodes[i]->block.hash, HASH_SIZE, (uint32_t)i);
+    }
+}
+
+void fork_tree_sift(struct fork_choice *fc)
 {
     size_t kept = 0;
-    bytemap_clear(&fc->by_hash);
     for (size_t i = 0; i < fc->count; i++) {
         struct fork_node *node = fc->nodes[i];
         node->children = 0;
@@ -344,17 +359,14 @@ static void nodes_sift(struct fork_choice *fc)
         if (fc->nodes[i]->parent && !fc->nodes[i]->parent->kept)
             fc->nodes[i]->parent = NULL;
     for (size_t i = 0; i < fc->count; i++) {
-        struct fork_node *node = fc->nodes[i];
-        if (!node->kept) {
-            free(node);
-            continue;
-        }
-        jump_set(node);
-        bytemap_set(&fc->by_hash, node->block.hash, HASH_SIZE, (uint32_t)kept);
-        fc->nodes[kept++] = node;
+        if (fc->nodes[i]->kept)
+            fc->nodes[kept++] = fc->nodes[i];
+        else
+            free(fc->nodes[i]);
     }
-    assert(kept > 0 && kept == fc->by_hash.count && !fc->nodes[0]->parent);
+    assert(kept > 0 && !fc->nodes[0]->parent);
     fc->count = kept;
+    fork_tree_reindex(fc);
     segments_rebuild(fc);
 }
 
@@ -364,7 +376,8 @@ void fork_choice_finalize(struct fork_choice *fc, const struct fork_node *root)
         struct fork_node *node = fc->nodes[i];
         node->kept = node == root || (node->parent && node->parent->kept);
     }
-    nodes_sift(fc);
+    fork_tree_sift(fc);
+    fc->settled_count = fc->count;
     assert(fc->nodes[0] == root);
 }
 
@@ -375,5 +388,5 @@ void fork_choice_reject(struct fork_choice *fc, const struct fork_node *rejected
         struct fork_node *node = fc->nodes[i];
         node->kept = node != rejected && (!node->parent || node->parent->kept);
     }
-    nodes_sift(fc);
+    fork_tree_sift(fc);
 }

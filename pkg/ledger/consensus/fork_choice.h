@@ -14,7 +14,8 @@
  * do not descend from it, so no head ever abandons a finalized block.
  *
  * Nothing may be final for months. So only a new fork, fork_choice_finalize and fork_choice_reject visit
- * every block; the rest takes time by the number of forks, or logarithmic in the length of a branch.
+ * every block; the rest takes time by the number of forks, or logarithmic in the length of a branch. And old
+ * blocks of the stored chain are evicted from memory, and loaded again by any function that needs them.
  *
  * Pure; one thread. Validators are identified by their index (place), 0 to n - 1, in the validator set.
  */
@@ -38,12 +39,26 @@ struct fork_block {
 };
 
 struct fork_choice;
-struct fork_node; /* a block in the tree; valid until it is dropped by fork_choice_finalize */
+struct fork_node; /* a block in the tree; valid until it is dropped or evicted */
 
 /* recent_rounds: an attestation of round r counts in the rounds up to r + recent_rounds. */
 struct fork_choice *fork_choice_new(uint32_t validators, uint32_t recent_rounds,
                                     const struct fork_block *root);
 void fork_choice_free(struct fork_choice *fc);
+
+/* The stored chain. */
+struct fork_store {
+    void *arg;
+    bool (*height_of)(void *arg, const uint8_t hash[HASH_SIZE], uint64_t *height);
+    struct fork_block (*block_at)(void *arg, uint64_t height); /* of an evicted block; its tag is ignored */
+    uint32_t resident; /* so many blocks up to the head are not evicted; 0: none is */
+};
+void fork_choice_use_store(struct fork_choice *fc, const struct fork_store *store);
+
+/* head is that of the stored chain. Takes constant time on average. */
+void fork_choice_evict(struct fork_choice *fc, const struct fork_node *head);
+/* Before the stored chain is rewound from head to height. */
+void fork_choice_load_above(struct fork_choice *fc, const struct fork_node *head, uint64_t height);
 
 enum fork_added { FORK_ADDED, FORK_KNOWN, FORK_NO_PARENT };
 
@@ -54,6 +69,9 @@ const struct fork_node *fork_choice_find(const struct fork_choice *fc, const uin
 const struct fork_node *fork_choice_root(const struct fork_choice *fc);
 const struct fork_block *fork_node_block(const struct fork_node *node);
 const struct fork_node *fork_node_parent(const struct fork_node *node); /* NULL: the root */
+
+/* Of the newest block on the way from the root to node that claims the majority; 0: none does. */
+uint64_t fork_node_claim_height(const struct fork_node *node);
 
 bool fork_node_is_withheld(const struct fork_node *node);
 
@@ -91,7 +109,7 @@ uint32_t fork_choice_rivals(const struct fork_choice *fc, const struct fork_node
 /* Takes a block and all that descends from it out of the tree; it is not the root. */
 void fork_choice_reject(struct fork_choice *fc, const struct fork_node *node);
 
-/* Blocks in the tree, and its i-th one; parents before children. */
+/* Blocks in memory, and the i-th one; parents before children. Tips and forks are among them. */
 size_t fork_choice_count(const struct fork_choice *fc);
 const struct fork_node *fork_choice_node(const struct fork_choice *fc, size_t i);
 

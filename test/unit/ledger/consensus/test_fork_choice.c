@@ -316,7 +316,137 @@ static void random_trees_follow_the_rule(void **state)
     }
 }
 
+/* ---- eviction, against a tree without it ---- */
+
+#define LONG_BLOCKS 3000
+
+static struct {
+    struct fork_choice *whole;
+    const struct fork_node *head; /* of the stored chain, in that tree */
+} stored;
+
+static bool stored_height(void *arg, const uint8_t hash[HASH_SIZE], uint64_t *height)
+{
+    (void)arg;
+    const struct fork_node *found = fork_choice_find(stored.whole, hash);
+    *height = found ? fork_node_block(found)->height : 0;
+    return found && fork_node_leads_to(found, stored.head);
+}
+
+static struct fork_block stored_block(void *arg, uint64_t height)
+{
+    (void)arg;
+    struct fork_block block = *fork_node_block(fork_node_at_height(stored.head, height));
+    block.tag = 0;
+    return block;
+}
+
+static const struct fork_node *twin(const struct fork_choice *fc, const struct fork_node *of)
+{
+    return fork_choice_find(fc, fork_node_block(of)->hash);
+}
+
+static void assert_alike(const struct fork_node *a, const struct fork_node *b)
+{
+    assert_int_equal(!a, !b);
+    if (!a)
+        return;
+    assert_memory_equal(fork_node_block(a)->hash, fork_node_block(b)->hash, HASH_SIZE);
+    assert_int_equal(fork_node_block(a)->tag, fork_node_block(b)->tag);
+    assert_int_equal(fork_node_claim_height(a), fork_node_claim_height(b));
+}
+
+static const struct fork_node *any_block(unsigned *seed)
+{
+    return fork_choice_node(stored.whole, (size_t)rand_r(seed) % fork_choice_count(stored.whole));
+}
+
+static void compare_answers(struct fork_choice *fc, unsigned *seed)
+{
+    const struct fork_node *a = any_block(seed), *b = any_block(seed), *tip = twin(fc, stored.head);
+    const struct fork_block *at = fork_node_block(any_block(seed));
+    assert_alike(fork_node_at_height(tip, at->height), fork_node_at_height(stored.head, at->height));
+    int64_t time_us = fork_node_block(any_block(seed))->time_us + rand_r(seed) % 2;
+    assert_alike(fork_node_at_time(tip, time_us), fork_node_at_time(stored.head, time_us));
+    assert_alike(fork_node_parent(twin(fc, a)), fork_node_parent(a));
+    assert_alike(fork_node_common(twin(fc, a), twin(fc, b)), fork_node_common(a, b));
+    assert_int_equal(fork_node_leads_to(twin(fc, a), twin(fc, b)), fork_node_leads_to(a, b));
+    const uint8_t *vote = fork_node_block(any_block(seed))->hash;
+    struct fork_choice *both[] = {fc, stored.whole};
+    for (size_t i = 0; i < 2; i++) {
+        fork_choice_withdraw(both[i], 0);
+        fork_choice_attest(both[i], 0, 1, vote);
+    }
+    assert_alike(fork_choice_head(fc, fork_choice_root(fc), 1),
+                 fork_choice_head(stored.whole, fork_choice_root(stored.whole), 1));
+}
+
+/* The stored chain follows a child of its head, and now and then one of a new fork. */
+static void grow(struct fork_choice *fc, uint32_t number, bool forks, unsigned *seed)
+{
+    const struct fork_node *parent = forks && rand_r(seed) % 100 == 0 ? any_block(seed) : stored.head;
+    struct fork_block block = *fork_node_block(parent);
+    memcpy(block.parent, block.hash, HASH_SIZE);
+    memcpy(block.hash + 1, &number, sizeof(number));
+    block.time_us += 2;
+    block.majority ^= forks && rand_r(seed) % 50 == 0;
+    block.tag += forks && rand_r(seed) % 50 == 0;
+    assert_int_equal(fork_choice_add(fc, &block), FORK_ADDED);
+    fork_choice_add(stored.whole, &block);
+    if (parent != stored.head && rand_r(seed) % 3)
+        return;
+    fork_choice_load_above(fc, twin(fc, stored.head),
+                           fork_node_block(fork_node_common(parent, stored.head))->height);
+    stored.head = fork_choice_find(stored.whole, block.hash);
+    fork_choice_evict(fc, twin(fc, stored.head));
+}
+
+static struct fork_choice *evicting_tree_new(uint32_t resident)
+{
+    struct fork_choice *fc = tree_new();
+    stored.whole = tree_new();
+    stored.head = fork_choice_root(stored.whole);
+    fork_choice_use_store(fc, &(struct fork_store){NULL, stored_height, stored_block, resident});
+    return fc;
+}
+
+static void eviction_changes_no_answer(void **state)
+{
+    (void)state;
+    for (unsigned trial = 0; trial < 20; trial++) {
+        unsigned seed = trial;
+        struct fork_choice *fc = evicting_tree_new(trial % 2 ? 2 : 32);
+        for (uint32_t i = 1; i <= LONG_BLOCKS; i++) {
+            grow(fc, i, true, &seed);
+            if (rand_r(&seed) % 40 == 0)
+                compare_answers(fc, &seed);
+            if (rand_r(&seed) % 1000)
+                continue;
+            const struct fork_node *final = fork_node_common(any_block(&seed), stored.head);
+            fork_choice_finalize(fc, twin(fc, final));
+            fork_choice_finalize(stored.whole, final);
+        }
+        fork_choice_free(fc);
+        fork_choice_free(stored.whole);
+    }
+}
+
+static void a_long_chain_takes_bounded_memory(void **state)
+{
+    (void)state;
+    unsigned seed = 0;
+    struct fork_choice *fc = evicting_tree_new(32);
+    for (uint32_t i = 1; i <= LONG_BLOCKS; i++) {
+        grow(fc, i, false, &seed);
+        assert_in_range(fork_choice_count(fc), 1, 8 * 32);
+    }
+    fork_choice_free(fc);
+    fork_choice_free(stored.whole);
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(eviction_changes_no_answer),
+    cmocka_unit_test(a_long_chain_takes_bounded_memory),
     cmocka_unit_test(random_trees_follow_the_rule),
     cmocka_unit_test(without_attestations_the_longer_then_the_lower),
     cmocka_unit_test(more_validators_beat_a_longer_chain),
