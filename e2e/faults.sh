@@ -19,6 +19,13 @@ disk_attach() {
     mount -o loop "disk$1" "${FAULT_DISKS[$1]}"
 }
 
+# disk_in_memory I: the same with a tmpfs, for a node that is to make many blocks quickly.
+disk_in_memory() {
+    FAULT_DISKS[$1]=$(net_dir "$1")
+    mkdir -p "${FAULT_DISKS[$1]}"
+    mount -t tmpfs none "${FAULT_DISKS[$1]}"
+}
+
 # Between the two, every write of node I blocks.
 disk_stall() { fsfreeze --freeze "${FAULT_DISKS[$1]:?}"; }
 disk_resume() { fsfreeze --unfreeze "${FAULT_DISKS[$1]:?}"; }
@@ -37,6 +44,9 @@ with open(sys.argv[1], "r+b") as file, mmap.mmap(file.fileno(), 0) as data:
         data[at:at + len(old)] = new
 PYTHON
 }
+
+# disk_damage I SEED: a bit or a sector, somewhere in its state or its log.
+disk_damage() { python3 -B "$ROOT/e2e/history/corrupt.py" - "$(net_dir "$1")" damage "$2"; }
 
 # clock_attach I: before node I starts, gives it a wall clock of its own.
 clock_attach() {

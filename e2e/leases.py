@@ -120,6 +120,14 @@ def races():
             assert [one.result()[0] for one in both] != [200, 200]
 
 
+def returned():
+    """The last node has missed renewals. It shows no older ones than those on standard input."""
+    for lease in json.load(sys.stdin)["items"]:
+        name = lease["metadata"]["name"]
+        shown = get(-1, f"/{name}")
+        assert shown["spec"]["renewTime"] >= lease["spec"]["renewTime"], (shown, lease)
+
+
 def thawed():
     """A candidate at a node that was stopped, and hears nobody afterwards, has to wait before it gets the Lease."""
     stopped, other = (int(pid) for pid in os.environ["PIDS"].split())
@@ -140,4 +148,4 @@ def thawed():
     raise AssertionError(answer)
 
 
-{"create": create, "thawed": thawed, "renewals": renewals, "views": views, "races": races}[sys.argv[1]]()
+{"create": create, "returned": returned, "thawed": thawed, "renewals": renewals, "views": views, "races": races}[sys.argv[1]]()

@@ -1,4 +1,4 @@
-# Renewals of Leases make no blocks while all nodes are there, and their programs know how (docs/internals/leases.md).
+# Renewals of Leases make no blocks while the programs of all nodes know how (docs/internals/leases.md).
 . "$ROOT/hack/lib/release.sh"
 trap members_finish EXIT
 first_release=$(release_build)
@@ -53,9 +53,23 @@ wait_for 60 clients races
 echo "one is away"
 member_end 3 KILL
 asked=(1 2)
-[ "$(blocks)" -ge 30 ] || fail "renewals are not written while a node is away"
+wait_equal 60 0 blocks
+wait_for 60 clients races
+
+echo "it comes back"
+clients renewals
+clients renewals
+mk 1 get leases -o json >renewed
+mk 1 create configmap after
+member_start 3
+wait_for 30 mk 3 get configmap after
+asked=(1 2 3)
+clients returned <renewed
+wait_equal 60 0 blocks
 
 echo "it comes back with the first release"
+member_end 3 KILL
+asked=(1 2)
 KATENA=$first_release member_start 3
 wait_for 30 mk 3 get lease operator-9
 [ "$(blocks)" -ge 30 ] || fail "renewals are not written beside the first release"

@@ -112,6 +112,7 @@ struct api_call {
         bool overtaken;  /* live was renewed since it was read */
         bool opens;      /* the version that is written may be renewed without a write */
         int64_t time_us; /* of a renewal for which that is tried; 0: it is none */
+        char without[TX_TERM_VALUE_MAX]; /* the members that the version excludes, if it opens */
     } renewal;
     struct {
         bool warned;                 /* that this node has no quorum */

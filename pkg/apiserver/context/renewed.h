@@ -12,6 +12,8 @@
 /* The index term of an open version. */
 #define RENEWED_TERM "renewal"
 #define RENEWED_TERM_VALUE "open"
+/* And that of the members which it excludes, if any: eight hexadecimal digits of each key, and a comma. */
+#define RENEWED_WITHOUT_TERM "renewalWithout"
 
 struct api_renewed {
     pthread_mutex_t lock;

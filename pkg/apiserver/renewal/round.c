@@ -42,8 +42,10 @@ static void propose(struct renewal_round *round, struct renewal_table *table,
     uint64_t last = table->newest > table->head ? table->newest : table->head;
     round->note.head = table->head;
     round->note.renewal.rv = (last / members->count + 1) * members->count + members->place;
-    memset(round->agreed, 0, sizeof(round->agreed));
-    round->missing = members->count;
+    memcpy(round->agreed, members->excluded, sizeof(round->agreed));
+    round->missing = 0;
+    for (size_t place = 0; place < members->count; place++)
+        round->missing += !round->agreed[place];
     round->tries++;
     round->asking = true;
     round->due_us = now->mono_us + PATIENCE_US;

@@ -1,5 +1,5 @@
 /*
- * A replication round: a node asks all members to serve a Lease renewal. If one of them does not agree, for
+ * A replication round: a node asks the members to serve a Lease renewal. If one of them does not agree, for
  * any reason, the renewal becomes an ordinary write. Pure; one thread at a time.
  */
 #ifndef KATENA_RENEWAL_ROUND_H
@@ -12,8 +12,9 @@
 /* The members at the table's head, in an order that all have. */
 struct renewal_members {
     size_t count;
-    size_t place;  /* of this node */
-    bool complete; /* it is one of them, and reaches all others */
+    size_t place;                       /* of this node */
+    bool complete;                      /* it is among those that are not excluded, and reaches all of them */
+    bool excluded[RENEWAL_MEMBERS_MAX]; /* by the version, of which they are unsure (table.h) */
 };
 
 struct renewal_round {

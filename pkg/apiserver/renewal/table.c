@@ -152,6 +152,13 @@ enum renewal_standing renewal_close(struct renewal_table *table, uint64_t base, 
     return entry->shown.rv == rv ? RENEWAL_CURRENT : RENEWAL_OVERTAKEN;
 }
 
+void renewal_close_excluding(struct renewal_table *table)
+{
+    for (struct renewal_entry *entry = table->entries; entry < table->entries + table->count; entry++)
+        if (entry->excludes && entry->state != RENEWAL_UNSURE)
+            entry->state = RENEWAL_CLOSED;
+}
+
 /* ---- reading ---- */
 
 bool renewal_withholds(const struct renewal_table *table, const char *namespace, const char *name,

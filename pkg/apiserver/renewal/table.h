@@ -2,12 +2,15 @@
  * A node's table of in-memory Lease renewals, which are not in the chain, and the rules for accepting them
  * (docs/internals/leases.md).
  *
- * A version in the chain may be open: its renewals are then served without being written. Three rules keep a
+ * A version in the chain may be open: its renewals are then served without being written. Four rules keep a
  * write from ignoring an acknowledged renewal:
  *
- *   1. A renewal is acknowledged when every member of the cluster serves it (round.h).
+ *   1. A renewal is acknowledged when every member of the cluster serves it (round.h), but for those that
+ *      the version excludes: they were unreachable when it was written.
  *   2. A node closes a version before it overwrites it, and accepts no renewal of a closed one.
  *   3. A node that may have missed or forgotten renewals of a version marks it as unsure, permanently.
+ *      So does one that is excluded.
+ *   4. A node closes a version that excludes members before it lets one of them have that version.
  *
  * The resourceVersions of renewals lie in the gap between the head and the next block, so that they and the
  * chain's are in one order.
@@ -35,6 +38,7 @@ struct renewal_entry {
     char *namespace, *name;
     struct renewal shown;
     enum renewal_state state;
+    bool excludes;     /* some members; set by the caller */
     int64_t due_us;    /* monotonic: when it is to be written */
     uint64_t seen;     /* a greater version than this one, which clients may know of the object; 0: none */
     int64_t opened_us; /* monotonic */
@@ -91,6 +95,8 @@ enum renewal_standing {
 };
 /* Before a write over the open version base, which its writer has read as rv. */
 enum renewal_standing renewal_close(struct renewal_table *table, uint64_t base, uint64_t rv, bool switching);
+/* Rule 4: when other members are unreachable than before. */
+void renewal_close_excluding(struct renewal_table *table);
 
 /* ---- reading ---- */
 

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/worker.h"
 #include "chain/block.h"
+#include "chain/wire.h"
 #include "ledger/versions.h"
 #include "object/registry.h"
 #include "renewal/round.h"
@@ -12,7 +13,12 @@
 #include "validator/registry.h"
 #include "watch/watch.h"
 
-#define RENEWALS_LEVEL 3                   /* earlier programs would write over renewals */
+#include <inttypes.h>
+#include <stdio.h>
+#include <sys/param.h>
+
+#define RENEWALS_LEVEL 3  /* earlier programs would write over renewals */
+#define EXCLUSION_LEVEL 8 /* earlier programs would be sure of a version that excludes them */
 #define WRITE_AGAIN_US (3 * 1000 * 1000LL) /* after a write that has not come into the chain */
 #define RESPITE_US (10 * 1000 * 1000LL)    /* renewals are written after one has waited in vain */
 #define START_WAIT_S 3
@@ -20,9 +26,14 @@
 
 _Static_assert(RENEWAL_MEMBERS_MAX >= REGISTRY_MAX, "a round has room for all");
 
+#define MARK_FORMAT "%08" PRIx32 ","
+#define MARK_LEN 9
+_Static_assert(LEDGER_ABSENT_MAX *MARK_LEN < TX_TERM_VALUE_MAX, "a term has room for all marks");
+
 struct submission {
     struct submission *next;
     struct renewal_round round;
+    char without[TX_TERM_VALUE_MAX];
     enum renewal_step step;
     struct tx *tx;
     ledger_done_fn done;
@@ -40,7 +51,8 @@ struct api_renewals {
     uint64_t branch;
     uint8_t (*members)[TX_KEY_SIZE]; /* NULL: still to be read */
     size_t member_count;
-    bool all_can; /* their programs, as they say */
+    uint32_t least_level;    /* of their programs, as they say */
+    uint64_t absent_changes; /* of struct ledger_reach, at the last look */
     struct submission *submissions;
     int64_t respite_until_us;
     uint64_t told_rv; /* the newest renewal that watches were woken for */
@@ -56,10 +68,10 @@ static void read_members(struct api_renewals *r)
     r->member_count = registry_load(&list, ops, snapshot);
     ops->snapshot_end(snapshot);
     r->members = mem_calloc(r->member_count + 1, sizeof(*r->members));
-    r->all_can = true;
+    r->least_level = PROGRAM_LEVEL;
     for (size_t i = 0; i < r->member_count; i++) {
         memcpy(r->members[i], list[i].key, TX_KEY_SIZE);
-        r->all_can &= list[i].program.level >= RENEWALS_LEVEL;
+        r->least_level = MIN(r->least_level, list[i].program.level);
     }
     free(list);
 }
@@ -89,15 +101,44 @@ static bool may_go_back(const struct api_renewals *r)
     return ledger_level(r->server->ledger) < RENEWALS_LEVEL;
 }
 
-static struct renewal_members members_now(struct api_renewals *r)
+static void mark_absent(char without[TX_TERM_VALUE_MAX], const struct ledger_reach *reach)
 {
-    struct renewal_members members;
+    *without = '\0';
+    for (size_t i = 0; i < reach->absent_count; i++)
+        snprintf(without + i * MARK_LEN, MARK_LEN + 1, MARK_FORMAT, reach->absent[i]);
+}
+
+/* Before a renewal is accepted. */
+static struct ledger_reach follow_absences(struct api_renewals *r)
+{
+    const struct ledger_reach reach = ledger_reach(r->server->ledger);
+    if (reach.absent_changes != r->absent_changes)
+        renewal_close_excluding(&r->shared.table);
+    r->absent_changes = reach.absent_changes;
+    return reach;
+}
+
+/* Members whose keys begin alike are excluded together. */
+static bool is_excluded(const char *without, const uint8_t key[TX_KEY_SIZE])
+{
+    char mark[MARK_LEN + 1];
+    return *without && snprintf(mark, sizeof(mark), MARK_FORMAT, wire_load_u32(key)) && strstr(without, mark);
+}
+
+static struct renewal_members members_now(struct api_renewals *r, const char *without)
+{
+    struct renewal_members members = {0};
+    uint32_t level = *without ? EXCLUSION_LEVEL : RENEWALS_LEVEL;
     members.complete = find_member(r, ledger_node_public(r->server->ledger), &members.place);
-    members.complete &= r->all_can || !may_go_back(r);
+    members.complete &= r->least_level >= level || ledger_level(r->server->ledger) >= level;
     members.count = r->member_count;
-    for (size_t i = 0; members.complete && i < members.count; i++)
+    for (size_t i = 0; members.complete && i < members.count; i++) {
+        members.excluded[i] = is_excluded(without, r->members[i]);
         members.complete =
-            i == members.place || (r->link.reaches && r->link.reaches(r->link.arg, r->members[i]));
+            i == members.place
+                ? !members.excluded[i]
+                : members.excluded[i] || (r->link.reaches && r->link.reaches(r->link.arg, r->members[i]));
+    }
     return members;
 }
 
@@ -148,9 +189,10 @@ static struct submission *step_rounds(struct api_renewals *r, int64_t *due_us)
     if (!r->submissions)
         return NULL;
     struct submission *ended = NULL;
-    struct renewal_members members = members_now(r);
+    follow_absences(r);
     struct renewal_moment now = moment_now(r);
     for (struct submission **at = &r->submissions, *s; (s = *at);) {
+        const struct renewal_members members = members_now(r, s->without);
         s->step = renewal_round_step(&s->round, &r->shared.table, &members, &now);
         note_renewals(r);
         if (s->step == RENEWAL_SEND) {
@@ -259,6 +301,24 @@ static void outdate(struct api_renewals *r, const struct state_object *object, u
     wake(r);
 }
 
+/* The lock is held. */
+static void open_version(struct api_renewals *r, const struct state_object *object, bool fresh)
+{
+    const uint8_t *self = ledger_node_public(r->server->ledger);
+    const char *without = state_term(object, RENEWED_WITHOUT_TERM);
+    const struct ledger_reach reach = follow_absences(r);
+    char absent[TX_TERM_VALUE_MAX];
+    size_t place;
+    bool witnessed = fresh && find_member(r, self, &place) && !is_excluded(without, self);
+    renewal_open(&r->shared.table, object->key.namespace, object->key.name, object->rv, witnessed,
+                 clock_mono_us());
+    struct renewal_entry *entry = &r->shared.table.entries[r->shared.table.count - 1];
+    entry->excludes = *without;
+    mark_absent(absent, &reach);
+    if (witnessed && *without && strcmp(without, absent) != 0)
+        entry->state = RENEWAL_CLOSED;
+}
+
 /* fresh: it comes with its own block. A node that is no member yet was not asked about what it catches up
  * with. The lock is held. */
 static void note_version(struct api_renewals *r, const struct state_object *object, bool deleted, bool fresh)
@@ -274,9 +334,7 @@ static void note_version(struct api_renewals *r, const struct state_object *obje
     }
     if (deleted || !state_has_term(object, RENEWED_TERM, RENEWED_TERM_VALUE))
         return;
-    size_t place;
-    bool witnessed = fresh && find_member(r, ledger_node_public(r->server->ledger), &place);
-    renewal_open(&r->shared.table, key->namespace, key->name, object->rv, witnessed, clock_mono_us());
+    open_version(r, object, fresh);
     wake(r);
 }
 
@@ -299,7 +357,7 @@ static void on_block(void *arg, uint64_t height, uint64_t head_rv, const struct 
     }
     if (!r->members && r->shared.table.count && may_go_back(r)) {
         read_members(r);
-        if (!r->all_can)
+        if (r->least_level < RENEWALS_LEVEL)
             write_all(r);
     }
     pthread_mutex_unlock(&r->shared.lock);
@@ -429,6 +487,7 @@ void renewals_hear(struct api_server *server, const uint8_t key[TX_KEY_SIZE], co
     pthread_mutex_lock(&r->shared.lock);
     if (note.type == RENEWAL_PROPOSE) {
         struct renewal_moment now = moment_now(r);
+        follow_absences(r);
         note.type = renewal_consider(&r->shared.table, &note, false, &now);
         note_renewals(r);
         send_note(r, key, &note);
@@ -447,18 +506,20 @@ int64_t renewals_missed_us(struct api_server *server)
     struct api_renewals *r = server->renewals;
     pthread_mutex_lock(&r->shared.lock);
     int64_t missed_us = r->link.pause_us ? r->link.pause_us(r->link.arg) : 0;
-    if (missed_us && members_now(r).count < 2)
+    if (missed_us && members_now(r, "").count < 2)
         missed_us = 0;
     pthread_mutex_unlock(&r->shared.lock);
     return missed_us;
 }
 
-bool renewals_may_open(struct api_server *server, uint64_t base)
+bool renewals_may_open(struct api_server *server, uint64_t base, const struct ledger_reach *reach,
+                       char without[TX_TERM_VALUE_MAX])
 {
     struct api_renewals *r = server->renewals;
+    mark_absent(without, reach);
     pthread_mutex_lock(&r->shared.lock);
     bool may = (r->shared.table.count < RENEWAL_OPEN_MAX || renewal_find(&r->shared.table, base)) &&
-               clock_mono_us() >= r->respite_until_us && !is_switching(r) && members_now(r).complete;
+               clock_mono_us() >= r->respite_until_us && !is_switching(r) && members_now(r, without).complete;
     pthread_mutex_unlock(&r->shared.lock);
     return may;
 }
@@ -472,11 +533,12 @@ enum renewal_standing renewals_close(struct api_server *server, uint64_t base, u
     return standing;
 }
 
-void renewals_submit(struct api_server *server, const struct renewal *wish, struct tx *tx,
-                     ledger_done_fn done, void *arg)
+void renewals_submit(struct api_server *server, const struct renewal *wish, const char *without,
+                     struct tx *tx, ledger_done_fn done, void *arg)
 {
     struct api_renewals *r = server->renewals;
     struct submission s = {.tx = tx, .done = done, .arg = arg};
+    snprintf(s.without, sizeof(s.without), "%s", without);
     pthread_mutex_lock(&r->shared.lock);
     bool begun = renewal_round_begin(&s.round, &r->shared.table, wish->base, wish->rv, wish->time_us);
     if (begun) {

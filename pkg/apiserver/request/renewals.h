@@ -10,6 +10,7 @@
 #define KATENA_REQUEST_RENEWALS_H
 
 #include "context/renewed.h"
+#include "ledger/quorum.h"
 
 /* After dispatcher_start, so that the hub knows a block before a renewal follows it. */
 void renewals_start(struct api_server *server);
@@ -34,13 +35,16 @@ void renewals_hear(struct api_server *server, const uint8_t key[TX_KEY_SIZE], co
 /* For how long this node has just stood still while others went on; 0: it has not. */
 int64_t renewals_missed_us(struct api_server *server);
 
-/* Whether the version that follows on base may be an open one. */
-bool renewals_may_open(struct api_server *server, uint64_t base);
+/* Whether the version that follows on base may be an open one. If so, without gets the value of its
+ * RENEWED_WITHOUT_TERM, which names the members that reach has as absent. */
+bool renewals_may_open(struct api_server *server, uint64_t base, const struct ledger_reach *reach,
+                       char without[TX_TERM_VALUE_MAX]);
 
 /* As ledger_submit, for a transaction that renews the open version wish->base, read as wish->rv. Where all
- * members agree it is dropped, and the result has the height 0. done may be called before this returns. */
-void renewals_submit(struct api_server *server, const struct renewal *wish, struct tx *tx,
-                     ledger_done_fn done, void *arg);
+ * members but those in `without` agree it is dropped, and the result has the height 0. done may be called
+ * before this returns. */
+void renewals_submit(struct api_server *server, const struct renewal *wish, const char *without,
+                     struct tx *tx, ledger_done_fn done, void *arg);
 
 /* As renewal_close. */
 enum renewal_standing renewals_close(struct api_server *server, uint64_t base, uint64_t rv);

@@ -191,6 +191,8 @@ static int add_terms(struct api_call *call, const struct tx *tx, const json_t *o
     kind_terms_collect(terms, call->kind, object);
     if (call->renewal.opens)
         kind_terms_add(terms, RENEWED_TERM, RENEWED_TERM_VALUE);
+    if (call->renewal.opens && *call->renewal.without)
+        kind_terms_add(terms, RENEWED_WITHOUT_TERM, call->renewal.without);
     if (renewed_kind(call->kind))
         election_add_terms(call, terms);
     int rc = counters_claim(call, object, !sodium_is_zero(tx->original, TX_ID_SIZE), terms, &texts->counters);
@@ -399,7 +401,7 @@ static void on_accepted(struct api_call *call, const struct ledger_result *resul
     }
     call->request->deleted += (int64_t)call->deleting;
     call->rv = result->rv;
-    if (call->partition.confirms && call->has_tx) /* all members have a renewal that is not written */
+    if (call->partition.confirms && call->has_tx) /* see is_confirmed_by for a renewal in memory */
         ledger_confirm(call->server->ledger, call->tx_id, call->partition.holders, on_confirmed, call);
     else
         on_confirmed(call, true);
@@ -452,7 +454,7 @@ static void submit(struct api_call *call, struct tx *tx)
         on_done(call, &(struct ledger_result){.code = ERR_STALE});
     } else if (call->renewal.time_us) {
         struct renewal wish = {call->renewal.base, call->live_state.rv, call->renewal.time_us};
-        renewals_submit(call->server, &wish, tx, on_done, call);
+        renewals_submit(call->server, &wish, call->renewal.without, tx, on_done, call);
     } else if (call->request->may_block) {
         ledger_submit_inline(call->server->ledger, tx, on_done, call);
     } else {

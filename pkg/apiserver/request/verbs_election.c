@@ -32,11 +32,7 @@
 /* "": the live version has none. */
 static const char *live_term(const struct api_call *call, const char *name)
 {
-    struct tx_index_term term;
-    for (size_t pos = 0; call->has_live && state_term_next(&call->live_state, &pos, &term);)
-        if (!strcmp(term.name, name))
-            return term.value;
-    return "";
+    return call->has_live ? state_term(&call->live_state, name) : "";
 }
 
 static uint64_t pinned_since(const struct api_call *call)

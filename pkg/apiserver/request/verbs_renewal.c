@@ -28,12 +28,21 @@ static int64_t renewed_to(const struct api_call *call, const struct call_write *
     return meta_same(write->object, renewed) ? time_us : 0;
 }
 
-/* What is renewed seldom would lapse in between, and be written twice. Only the chain checks a lock. */
-static bool may_open(const struct api_call *call, int64_t time_us)
+/* Whether it is confirmed, as far as the partition policy asks, when all members in reach serve it. */
+static bool is_confirmed_by(const struct api_call *call, const struct ledger_reach *reach)
 {
+    return !call->partition.confirms ||
+           (call->partition.holders ? reach->voters_reachable >= call->partition.holders : reach->quorum);
+}
+
+/* What is renewed seldom would lapse in between, and be written twice. Only the chain checks a lock. */
+static bool may_open(struct api_call *call, int64_t time_us)
+{
+    const struct ledger_reach reach = ledger_reach(call->server->ledger);
     return time_us - kind_rules(call->kind)->renewal->time_us(call->live) < RENEWAL_LAPSE_US / 2 &&
            !call->request->commit_final && !commit_wants_final(call->live) && !call->quota.names &&
-           !call->live_state.lock_len && renewals_may_open(call->server, call->renewal.base);
+           !call->live_state.lock_len && is_confirmed_by(call, &reach) &&
+           renewals_may_open(call->server, call->renewal.base, &reach, call->renewal.without);
 }
 
 /* The server's own writes are made from what the chain has. They bring along what was renewed since, or may
@@ -93,7 +102,8 @@ int commit_renewal(struct api_call *call, const struct call_write *write)
         bring_along(call, write->object);
         return 0;
     }
-    if (!call->renewal.opens || election_repins(call))
+    if (!call->renewal.opens || election_repins(call) ||
+        strcmp(call->renewal.without, state_term(&call->live_state, RENEWED_WITHOUT_TERM)) != 0)
         return close_version(call, time_us || (write->remove && !write->strict));
     /* The answer has to be what readers get: the stored object with another time. */
     json_t *managers = json_at(call->live, "metadata", "managedFields");

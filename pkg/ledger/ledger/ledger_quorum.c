@@ -27,12 +27,13 @@ struct voters {
     uint32_t standby, standby_reachable;
     uint64_t digest; /* of the keys of all voters */
     bool has_self;   /* among the voters or on standby */
+    uint32_t absent[LEDGER_ABSENT_MAX], absent_count;
 };
 
 static void read_voters(struct ledger *ledger, struct voters *out)
 {
     size_t found = consensus_validators(ledger->core, out->list, REGISTRY_MAX);
-    out->count = out->members = out->standby = out->standby_reachable = 0;
+    out->count = out->members = out->standby = out->standby_reachable = out->absent_count = 0;
     out->digest = 0;
     out->has_self = false;
     for (size_t i = 0; i < found && i < REGISTRY_MAX; i++) {
@@ -46,6 +47,8 @@ static void read_voters(struct ledger *ledger, struct voters *out)
         out->has_self |= (voter.acting || voter.standby) && self;
         if (voter.acting && live)
             out->list[out->count++] = voter;
+        if (!live && out->absent_count < LEDGER_ABSENT_MAX)
+            out->absent[out->absent_count++] = wire_load_u32(voter.key);
     }
 }
 
@@ -72,6 +75,11 @@ void ledger_reach_refresh(struct ledger *ledger)
     reach->voters = voters.members;
     reach->voters_reachable = voters.count;
     reach->quorum = quorum;
+    reach->absent_changes +=
+        reach->absent_count != voters.absent_count ||
+        memcmp(reach->absent, voters.absent, voters.absent_count * sizeof(*voters.absent)) != 0;
+    reach->absent_count = voters.absent_count;
+    memcpy(reach->absent, voters.absent, voters.absent_count * sizeof(*voters.absent));
     pthread_rwlock_unlock(&ledger->members_lock);
 }
 

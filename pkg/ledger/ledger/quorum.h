@@ -4,6 +4,8 @@
 
 #include "ledger/ledger.h"
 
+#define LEDGER_ABSENT_MAX 16
+
 struct ledger_reach {
     uint32_t members, reachable; /* voters and standby servers; this node is reachable */
     uint32_t voters, voters_reachable;
@@ -13,6 +15,9 @@ struct ledger_reach {
      * became reachable. */
     int64_t regained_us, returned_us;
     int64_t reseated_us; /* the same for when the voters of a committee last changed */
+    /* The first four bytes of the keys of the unreachable members, or of so many of them. */
+    uint32_t absent[LEDGER_ABSENT_MAX], absent_count;
+    uint64_t absent_changes; /* grows with that list, before a member that has returned is sent a block */
 };
 /* Current when a submission is answered. Cheap; any thread. */
 struct ledger_reach ledger_reach(struct ledger *ledger);

@@ -110,6 +110,15 @@ bool state_term_next(const struct state_object *object, size_t *pos, struct tx_i
     return true;
 }
 
+const char *state_term(const struct state_object *object, const char *name)
+{
+    struct tx_index_term term;
+    for (size_t pos = 0; state_term_next(object, &pos, &term);)
+        if (strcmp(term.name, name) == 0)
+            return term.value;
+    return "";
+}
+
 bool state_has_term(const struct state_object *object, const char *name, const char *value)
 {
     struct tx_index_term term;

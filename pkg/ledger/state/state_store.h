@@ -39,6 +39,8 @@ struct state_object {
 /* The next index term of an object; *pos starts at 0. false at the end. */
 bool state_term_next(const struct state_object *object, size_t *pos, struct tx_index_term *term);
 bool state_has_term(const struct state_object *object, const char *name, const char *value);
+/* The value of its first term of that name; "": it has none. */
+const char *state_term(const struct state_object *object, const char *name);
 
 enum state_change_type { STATE_ADDED, STATE_MODIFIED, STATE_DELETED };
 

@@ -14,12 +14,21 @@
 
 enum { NODES = 3, LEASES = 2, CLIENTS = 4, NOTES = 32, WRITES = 8, STEPS = 2000, SEEDS = 200 };
 
-enum mutation { NONE, NOT_CLOSED, SURE_AFTER_START, SILENCE_AGREES, RIVALS_AGREE };
+enum mutation {
+    NONE,
+    NOT_CLOSED,
+    SURE_AFTER_START,
+    SILENCE_AGREES,
+    RIVALS_AGREE,
+    EXCLUDED_IS_SURE,
+    SENT_OPEN
+};
 
 struct version {
     uint64_t rv;
     int64_t time_us;
     bool open;
+    bool excluded[NODES];
     int64_t answered_us; /* its latest renewal that was answered without a write */
     int64_t known_us;    /* the latest that the write over it knew of; 0: there is none, or that renews */
 };
@@ -120,18 +129,35 @@ static void note_version(struct node *n, int lease, bool witnessed)
     renewal_replace(&n->table, "", names[lease]);
     if (version->open)
         renewal_open(&n->table, "", names[lease], version->rv, witnessed, w.now_us);
+    for (int i = 0; version->open && i < NODES; i++)
+        renewal_find(&n->table, version->rv)->excludes |= version->excluded[i];
+}
+
+/* A node that the block's version excludes gets it from one that it does not. */
+static bool is_sent(const struct node *to, int height)
+{
+    const struct version *version = &w.versions[height];
+    int from = draw(NODES);
+    if (!version->excluded[to - w.nodes])
+        return true;
+    if (version->excluded[from] || w.nodes[from].told < height)
+        return false;
+    if (w.mutation != SENT_OPEN)
+        renewal_close_excluding(&w.nodes[from].table);
+    return true;
 }
 
 static void follow(struct node *n)
 {
     if (n->told == n->stored) {
-        n->stored += n->stored < w.height && !n->cut;
+        n->stored += n->stored < w.height && !n->cut && is_sent(n, n->stored + 1);
         return;
     }
     renewal_advance(&n->table, w.versions[++n->told].rv);
     for (int lease = 0; lease < LEASES; lease++)
         if (w.state[n->told][lease] == &w.versions[n->told])
-            note_version(n, lease, true);
+            note_version(n, lease,
+                         !w.versions[n->told].excluded[n - w.nodes] || w.mutation == EXCLUDED_IS_SURE);
 }
 
 static void start(struct node *n, int height)
@@ -182,7 +208,9 @@ static void step_round(int place, int lease)
     if (!n->own[lease].runs)
         return;
     const struct write *write = &n->own[lease].write;
-    struct renewal_members members = {NODES, (size_t)place, true};
+    struct renewal_members members = {
+        .count = NODES, .place = (size_t)place, .complete = !write->over->excluded[place]};
+    memcpy(members.excluded, write->over->excluded, NODES);
     struct renewal_moment now = moment(n);
     enum renewal_step step = renewal_round_step(&n->own[lease].round, &n->table, &members, &now);
     for (int to = 0; step == RENEWAL_SEND && to < NODES; to++)
@@ -210,8 +238,8 @@ static struct renewal get(struct node *n, int lease)
     if (shown.rv == shown.base)
         shown.time_us = version->time_us;
     const struct renewal_entry *entry = renewal_find(&n->table, version->rv);
-    require(w.mutation || shown.time_us >= version->answered_us || (entry && entry->state == RENEWAL_UNSURE),
-            "a read is stale");
+    bool lags = entry ? entry->state == RENEWAL_UNSURE : version->excluded[n - w.nodes];
+    require(w.mutation || shown.time_us >= version->answered_us || lags, "a read is stale");
     uint64_t position = renewal_gap_at(&n->table, w.versions[n->stored].rv).last;
     require(shown.rv >= n->shown[lease] && position >= n->position && position >= shown.rv,
             "a version runs back");
@@ -237,6 +265,8 @@ static void update(struct node *n, int lease, struct renewal read, bool renews)
                           .made = {.time_us = w.now_us, .open = renews},
                           .known_us = renews ? 0 : read.time_us,
                           .read = read.rv};
+    for (int i = 0; i < NODES; i++) /* rightly or not, they seem unreachable */
+        write.made.excluded[i] = &w.nodes[i] != n && (w.nodes[i].cut || !draw(10));
     /* Mostly the version is compared at once. Otherwise a renewal comes between that and the write. */
     if (read.base != write.over->rv || (draw(20) && get(n, lease).rv != read.rv))
         return;
@@ -322,9 +352,9 @@ static void test_no_renewal_is_passed_over(void **state)
 static void test_each_broken_rule_is_noticed(void **state)
 {
     (void)state;
-    for (enum mutation mutation = NOT_CLOSED; mutation <= RIVALS_AGREE; mutation++) {
+    for (enum mutation mutation = NOT_CLOSED; mutation <= SENT_OPEN; mutation++) {
         int seed = 1;
-        while (seed < SEEDS && !run(seed, mutation))
+        while (seed < 20 * SEEDS && !run(seed, mutation))
             seed++;
         assert_non_null(w.violated);
         print_message("mutation %d, seed %d: %s\n", mutation, seed, w.violated);
