@@ -297,7 +297,9 @@ static int unseal(const struct encryption_keys *keys, const struct state_object 
     for (size_t i = encryption_keys_count(keys); i-- > 0;)
         if (object_decrypt(state, encryption_keys_at(keys, i), out))
             return 0;
-    return err_set(err, ERR_CORRUPT, "encrypted object %s cannot be decrypted with this node's key",
+    return err_set(err, ERR_CORRUPT,
+                   "encrypted object %s cannot be decrypted with this node's key; if other servers can, copy "
+                   "pki/seal.key from one",
                    state->key.name);
 }
 

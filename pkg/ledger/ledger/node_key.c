@@ -12,6 +12,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#define DAMAGED                                                                                             \
+    "the node key %s is damaged: move the data directory away, and join again with --replace; on the only " \
+    "server, restore a backup"
+
 int node_key_load(uint8_t out[NODE_KEY_SIZE], const char *path, struct err *err)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -27,14 +31,14 @@ int node_key_load(uint8_t out[NODE_KEY_SIZE], const char *path, struct err *err)
     else if (st.st_mode & 077)
         rc = err_set(err, ERR_FORBIDDEN, "the node key %s can be read by others: chmod 600 it", path);
     else if (st.st_size != NODE_KEY_SIZE || read(fd, out, NODE_KEY_SIZE) != NODE_KEY_SIZE)
-        rc = err_set(err, ERR_CORRUPT, "the node key %s is damaged", path);
+        rc = err_set(err, ERR_CORRUPT, DAMAGED, path);
     close(fd);
     if (rc)
         return rc;
     memcpy(seed, out, sizeof(seed));
     crypto_sign_seed_keypair(public_key, secret, seed);
     if (memcmp(secret, out, NODE_KEY_SIZE) != 0)
-        rc = err_set(err, ERR_CORRUPT, "the node key %s is damaged", path);
+        rc = err_set(err, ERR_CORRUPT, DAMAGED, path);
     sodium_memzero(secret, sizeof(secret));
     sodium_memzero(seed, sizeof(seed));
     return rc;

@@ -8,8 +8,9 @@
  *     seal.key                  encrypts Secrets at rest
  *
  * A key is written before what is made from it, so after a crash between the two the second is simply made
- * again. A file that exists but cannot be read is an error: silently replacing a CA would lock out every
- * client, and replacing the encryption key would lose every Secret.
+ * again. So are the node's own keys and certificates if they are damaged. In the other files that is an
+ * error: silently replacing a CA would lock out every client, and replacing the encryption key would lose
+ * every Secret.
  */
 #include "pki/pki_internal.h"
 
@@ -103,16 +104,42 @@ static void addresses_collect(struct address_list *list, const struct pki_option
     addresses_of_host(list);
 }
 
+int pki_file_damaged(const struct pki *pki, const char *name, struct err *err)
+{
+    return err_set(err, ERR_CORRUPT,
+                   "%s/%s is damaged: copy the file from another server, or restore a backup", pki->dir,
+                   name);
+}
+
+int pki_key_load(gnutls_x509_privkey_t *out, const struct pki *pki, const char *name, const struct buf *pem,
+                 struct err *err)
+{
+    if (pki_key_import(out, pem, err))
+        return pki_file_damaged(pki, name, err);
+    if (!gnutls_x509_privkey_verify_params(*out))
+        return 0;
+    gnutls_x509_privkey_deinit(*out);
+    *out = NULL;
+    return pki_file_damaged(pki, name, err);
+}
+
+/* own: the file is only this node's, and is replaced if it is damaged. */
+static bool is_to_make(int code, bool own)
+{
+    return code == ERR_NOT_FOUND || (own && code == ERR_CORRUPT);
+}
+
 /* The key of a file, made when there is none. */
-static int key_ensure(struct pki *pki, const char *name, gnutls_x509_privkey_t *out, struct err *err)
+static int key_ensure(struct pki *pki, const char *name, bool own, gnutls_x509_privkey_t *out,
+                      struct err *err)
 {
     buf_auto struct buf pem = BUF_INIT;
     int code = pki_file_read(pki->dir, name, &pem, err);
     if (!code)
-        code = pki_key_import(out, &pem, err) ? err_wrap(err, "%s/%s", pki->dir, name) : 0;
+        code = pki_key_load(out, pki, name, &pem, err);
     if (pem.data)
         explicit_bzero(pem.data, pem.len);
-    if (code != ERR_NOT_FOUND)
+    if (!is_to_make(code, own))
         return code;
     mem_auto char *text = NULL;
     if ((code = pki_key_make(out, err)) != 0)
@@ -128,16 +155,17 @@ static int key_ensure(struct pki *pki, const char *name, gnutls_x509_privkey_t *
 }
 
 /* Loads a certificate; *out stays NULL when there is none. */
-static int cert_load(struct pki *pki, const char *name, gnutls_x509_crt_t *out, struct err *err)
+static int cert_load(struct pki *pki, const char *name, bool own, gnutls_x509_crt_t *out, struct err *err)
 {
     buf_auto struct buf pem = BUF_INIT;
     *out = NULL;
     int code = pki_file_read(pki->dir, name, &pem, err);
-    if (code == ERR_NOT_FOUND) {
-        err_clear(err);
-        return 0;
-    }
-    return code ? code : pki_cert_import(out, &pem, err) ? err_wrap(err, "%s/%s", pki->dir, name) : 0;
+    if (!code && pki_cert_import(out, &pem, err))
+        code = pki_file_damaged(pki, name, err);
+    if (!is_to_make(code, own))
+        return code;
+    err_clear(err);
+    return 0;
 }
 
 /* How long a CA is good that takes the place of old (NULL: of none). It follows from old, and hardly from
@@ -163,9 +191,9 @@ static int64_t ca_signs_until_s(const struct pki *pki)
 
 static int ca_open(struct pki *pki, int64_t now_s, struct err *err)
 {
-    int code = key_ensure(pki, "ca.key", &pki->ca_key, err);
+    int code = key_ensure(pki, "ca.key", false, &pki->ca_key, err);
     if (!code)
-        code = cert_load(pki, "ca.crt", &pki->ca, err);
+        code = cert_load(pki, "ca.crt", false, &pki->ca, err);
     if (code)
         return code;
     bool ours = pki->ca && pki_cert_matches_key(pki->ca, pki->ca_key);
@@ -217,9 +245,9 @@ static int node_cert_open(struct pki *pki, const struct node_cert *own, int64_t 
 {
     gnutls_x509_privkey_t key = NULL;
     gnutls_x509_crt_t cert = NULL;
-    int code = key_ensure(pki, own->key_file, &key, err);
+    int code = key_ensure(pki, own->key_file, true, &key, err);
     if (!code)
-        code = cert_load(pki, own->cert_file, &cert, err);
+        code = cert_load(pki, own->cert_file, true, &cert, err);
     bool good = !code && cert && pki_cert_fresh(pki, cert, now_s) && pki_cert_matches_key(cert, key);
     if (!code && !(good && pki_cert_covers(cert, own->addresses))) {
         if (cert)
@@ -297,8 +325,7 @@ static int seal_key_open(struct pki *pki, struct err *err)
     if (code)
         return code;
     if (bytes.len != sizeof(pki->seal_key))
-        return err_set(err, ERR_CORRUPT, "%s/seal.key has %zu bytes, not %zu", pki->dir, bytes.len,
-                       sizeof(pki->seal_key));
+        return pki_file_damaged(pki, "seal.key", err);
     memcpy(pki->seal_key, bytes.data, bytes.len);
     explicit_bzero(bytes.data, bytes.len);
     return 0;

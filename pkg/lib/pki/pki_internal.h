@@ -107,6 +107,11 @@ int pki_key_make(gnutls_x509_privkey_t *out, struct err *err);
 #define PKI_SEC1_LABEL "EC PRIVATE KEY"
 int pki_key_export(gnutls_x509_privkey_t key, char **pem, struct err *err);
 int pki_key_export_for_client(gnutls_x509_privkey_t key, char **pem, struct err *err);
+/* For a file that all servers share: ERR_CORRUPT, with the remedy. */
+int pki_file_damaged(const struct pki *pki, const char *name, struct err *err);
+/* As pki_key_import for the text of that file, and checks that the key's parts fit together. */
+int pki_key_load(gnutls_x509_privkey_t *out, const struct pki *pki, const char *name, const struct buf *pem,
+                 struct err *err);
 int pki_key_import(gnutls_x509_privkey_t *out, const struct buf *pem, struct err *err);
 
 struct pki_period {

@@ -90,8 +90,8 @@ static int token_key_load(struct pki *pki, struct err *err)
         }
     } else if (code) {
         return code;
-    } else if (pki_key_import(&key, &pem, err) != 0) {
-        return err_wrap(err, "%s/service-account.key", pki->dir);
+    } else if (pki_key_load(&key, pki, "service-account.key", &pem, err) != 0) {
+        return err->code;
     }
     int rc = gnutls_privkey_init(&pki->token_key);
     if (rc >= 0)

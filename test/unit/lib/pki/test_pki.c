@@ -279,10 +279,30 @@ static void test_damaged_keys_are_refused(void **state)
         struct pki_options options = {.data_dir = dir, .node_name = "node-a"};
         assert_true(pki_open(&again, &options, &err) < 0);
         assert_null(again);
-        assert_non_null(strstr(err.message, "/pki/"));
+        assert_non_null(strstr(err.message, names[i]));
+        assert_non_null(strstr(err.message, "copy the file from another server"));
         pki_close(pki);
         directory_remove(dir);
     }
+}
+
+static void test_damaged_files_of_the_node_are_made_again(void **state)
+{
+    (void)state;
+    static const char *const names[] = {"serving.key", "serving.crt", "peer.key", "peer.crt"};
+    char *dir = directory_make();
+    struct pki *pki = open_at(dir, NULL);
+    for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
+        buf_auto struct buf text = BUF_INIT;
+        assert_int_equal(pki_file_write(pki->dir, names[i], "garbage", 7, NULL), 0);
+        struct pki *again = open_at(dir, NULL);
+        assert_string_equal(pki_ca_cert(again), pki_ca_cert(pki));
+        assert_int_equal(pki_file_read(pki->dir, names[i], &text, NULL), 0);
+        assert_non_null(strstr(buf_str(&text), "-----BEGIN "));
+        pki_close(again);
+    }
+    pki_close(pki);
+    directory_remove(dir);
 }
 
 static void test_client_certificate(void **state)
@@ -528,6 +548,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_what_is_not_valid_yet_is_renewed),
     cmocka_unit_test(test_a_foreign_or_lost_certificate_is_replaced),
     cmocka_unit_test(test_damaged_keys_are_refused),
+    cmocka_unit_test(test_damaged_files_of_the_node_are_made_again),
     cmocka_unit_test(test_client_certificate),
     cmocka_unit_test(test_kubeconfig_of_another_user),
     cmocka_unit_test(test_kubeconfig_is_kept_while_valid),
