@@ -2,6 +2,8 @@
 # LINEAR_AGENT goes on reaching all of them.
 . "$ROOT/e2e/linearizability.sh"
 
+LINEAR_FAULTS=(cut one_way pause crash)
+
 linear_voters() { net_acting "${LINEAR_OTHERS[0]}"; }
 linear_versions() { nk "${LINEAR_OTHERS[0]}" get configmaps -o 'jsonpath={.items[*].metadata.resourceVersion}'; }
 linear_has_changed() { [ "$(linear_versions)" != "$1" ]; }
@@ -54,7 +56,7 @@ linear_fault_crash() {
 linear_accepted_under_faults() {
     local fault voters checker i
     voters=$(linear_voters)
-    for fault in cut one_way pause crash; do
+    for fault in "${LINEAR_FAULTS[@]}"; do
         echo "$fault"
         rm -f repaired
         linear_accepted "$@" -faults -timeout 4s -until repaired &

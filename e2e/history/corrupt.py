@@ -5,6 +5,7 @@ damage SEED   changes one place that is in use in a file of the chain
 read          exits with 1 after an error, and with 3 after a wrong answer
 """
 
+import contextlib
 import json
 import os
 import random
@@ -79,12 +80,14 @@ def read(call):
 
 
 def main(url, data_dir, command, *arguments):
+    if command == "damage":
+        with contextlib.suppress(FileNotFoundError):  # the node is replacing its files
+            damage(Path(data_dir), int(arguments[0]))
+        return
     call = connect(url, Path(data_dir))
     if command == "fill":
         for n in range(OBJECTS):
             call(PATH, {"metadata": {"name": f"o-{n}"}, "data": {"v": value(n)}})
-    elif command == "damage":
-        damage(Path(data_dir), int(arguments[0]))
     else:
         read(call)
 

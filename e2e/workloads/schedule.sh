@@ -4,14 +4,15 @@
 #
 #   SEED=N        draws the schedule again that printed this seed
 #   STOCK=1       leaves all timers as they are, so a round takes some eight minutes
-#   FAULTS=...    of dead-switch, power-cut and slow-link, those that may be drawn; all by default
+#   FAULTS=...    of dead-switch, power-cut, slow-link, wrong-clock, disk-stall and damage, those that may be
+#                 drawn; all by default
 #   OUTAGE=N      every heal has a power cut, of so many seconds; with 15 the other nodes take pods and volumes over
 #   ELECTOR=PATH  the program of test/elector, of which each node gets one
-. "$ROOT/e2e/netns.sh"
+. "$ROOT/e2e/faults.sh"
 . "$ROOT/e2e/workloads/manifests.sh"
 
 SEED=${SEED:-$RANDOM}
-FAULTS=${FAULTS-dead-switch power-cut slow-link}
+FAULTS=${FAULTS-dead-switch power-cut slow-link wrong-clock disk-stall damage}
 PATIENCE=180 # seconds for what is due at once
 ELECTORS=()
 
@@ -53,6 +54,9 @@ start_cluster() {
         echo "node $1 is behind a slow link"
         net_far "$1" 150
     fi
+    sick=$((RANDOM % $1 + 1))
+    if one_in 1 wrong-clock; then clock_attach "$sick"; fi
+    if one_in 1 disk-stall; then disk_attach "$sick"; fi
     net_cluster_start
     check_no_match "partition policy .* not in force" node*.log
 }
@@ -139,6 +143,23 @@ partition() {
     if [ $witness = yes ]; then net_cut "${sides[@]}"; else net_switch_off; fi
     for side in "${sides[@]}"; do wait_equal $PATIENCE "$(wc -w <<<"$side")" net_acting "${side%% *}"; done
     record noticed
+}
+
+# Each is short enough that no pod has to be replaced for it.
+fail_host() {
+    local offsets=(30 -30 -86400 $((10 * 366 * 86400)) $((60 - EPOCHSECONDS)))
+    if one_in 1 wrong-clock; then
+        echo "round $round: the clock of node $sick jumps"
+        clock_set "$sick" "${offsets[RANDOM % ${#offsets[@]}]}"
+    fi
+    if one_in 2 disk-stall; then
+        echo "round $round: the disk of node $sick stalls"
+        disk_stall "$sick"
+        sleep 2.5
+        disk_resume "$sick"
+    fi
+    if one_in 2 damage; then disk_damage "$sick" $RANDOM; fi
+    wait_equal $PATIENCE "$NET_COUNT" net_acting "$sick"
 }
 
 # check_write I HAS_QUORUM: whether writes are accepted there, and that the user is told what they are worth.
@@ -237,6 +258,7 @@ more_merges_than() {
 play_round() {
     local i side merges
     prepare_round
+    fail_host
     merges=$(merge_count)
     partition
     for side in "${sides[@]}"; do use_side "$side"; done
@@ -269,7 +291,7 @@ keep_state() {
 schedule_end() {
     [ ${#ELECTORS[@]} = 0 ] || kill "${ELECTORS[@]}" || true
     [ -z "${KEEP_LOGS:-}" ] || keep_state "$KEEP_LOGS"
-    net_finish
+    faults_finish
 }
 
 schedule_run() {

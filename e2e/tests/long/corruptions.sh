@@ -28,7 +28,7 @@ answers() {
 first=${SEED:-$RANDOM}
 for seed in $(seq "$first" $((first + ${CORRUPTIONS:-200} - 1))); do
     answers
-    client 3 damage "$seed"
+    disk_damage 3 "$seed"
     answers
     ((seed % 5)) || nk 1 create configmap "written-$seed" --request-timeout 20s >/dev/null
 done

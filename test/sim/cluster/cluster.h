@@ -58,6 +58,10 @@ enum cluster_mutation {
     MUTATE_UNSTAGED,       /* programs' writes are handled like those of people */
     MUTATE_SHOW_STAGED,    /* whoever sends a staged block claims to have applied it */
     MUTATE_LOCAL_READ,     /* a read asks no other node */
+    MUTATE_NO_RECOVERY,    /* a node whose store was replaced votes at once */
+    MUTATE_SILENT_DISK,    /* a node does not report that its disk stalls or fails */
+    MUTATE_OWN_CLOCK,      /* each node goes by its host's clock */
+    MUTATE_NO_EVICTION,    /* all blocks that are not final stay in memory */
 };
 
 /* The core of a program: this one's, or that of an earlier release (mixed.sh). */
@@ -89,6 +93,7 @@ struct cluster_options {
     bool witness;       /* one half is the majority by a witness, and the other one writes more */
     bool programs;      /* half of the writes are staged, once the level allows that; clients read too */
     bool back;          /* all clocks are set back by hours, and right again */
+    bool hosts;         /* disks stall, fail or lose their data, clocks jump, and nodes are dead for long */
     bool deep;          /* branches part long after the last final block */
     int trace;          /* 1: what happens, 2: messages too */
     enum cluster_mutation mutation;
@@ -159,6 +164,13 @@ struct cluster_node {
     bool asks_from_head; /* as cluster_ask.c has it */
     uint32_t incarnation;
     int64_t skew, set_back_us;
+    struct {
+        bool sick;  /* it has no clients */
+        bool stuck; /* as its peers were told */
+        bool fails, has_failed;
+        int64_t stalls_until, writing_since;
+        int64_t ahead_us; /* its clock */
+    } host;               /* cluster_host.c */
     struct chain_store store;
     const struct cluster_program *program;
     struct consensus *core;
@@ -328,6 +340,7 @@ void cluster_packet_drop(struct cluster_packet *packet);
 void cluster_node_start(struct cluster_world *w, struct cluster_node *node);
 void cluster_node_stop(struct cluster_world *w, struct cluster_node *node);
 void cluster_crash(struct cluster_world *w, struct cluster_node *node, int64_t down_us); /* -1: for good */
+void cluster_node_wake(struct cluster_world *w, struct cluster_node *node);
 void cluster_node_peer(struct cluster_world *w, struct cluster_node *node, uint32_t peer, bool up);
 void cluster_node_receive(struct cluster_world *w, struct cluster_node *node, struct cluster_packet *packet);
 void cluster_node_submit(struct cluster_world *w, struct cluster_node *node, struct tx *tx, void *token);
@@ -382,6 +395,8 @@ void cluster_setup_again(struct cluster_world *w, struct cluster_node *node); /*
 void cluster_key_make(struct cluster_world *w, struct cluster_node *node);
 void cluster_setup_snapshot(struct cluster_world *w, struct cluster_node *node,
                             const struct cluster_node *from);
+/* The same with its old key. */
+void cluster_setup_copy(struct cluster_world *w, struct cluster_node *node, const struct cluster_node *from);
 void cluster_churn(struct cluster_world *w);
 /* Submits that who is Lost. False: it is no longer Acting, as by sees it. */
 bool cluster_lose(struct cluster_world *w, struct cluster_node *by, const struct cluster_node *who);
@@ -391,6 +406,9 @@ bool cluster_change_is_over(const struct cluster_node *node); /* nobody is joini
 
 /* In a converged world with an even number of nodes; leaves it healed. */
 void cluster_witness_phase(struct cluster_world *w);
+
+/* In a converged world without churn and liars; leaves it healed. */
+void cluster_host_phase(struct cluster_world *w);
 
 /* Committees. A world begins with the settings, and with all validators still voting. */
 void cluster_committee_setup(const struct cluster_world *w, struct tx *setup);

@@ -241,7 +241,7 @@ static bool has_peer_that_keeps_up(struct cluster_world *w, const struct cluster
     size_t count = node->program->validators(node->core, validators, CLUSTER_NODES_MAX);
     for (size_t i = 0; i < count; i++) {
         uint32_t peer = cluster_node_of_key(w, validators[i].key);
-        if (validators[i].live && peer != CLUSTER_NONE && peer != node->id &&
+        if (validators[i].live && peer != CLUSTER_NONE && peer != node->id && !w->nodes[peer].host.stuck &&
             cluster_is_connected(w, node->id, peer) &&
             validators[i].head_height + CATCHING_UP_BLOCKS + 1 >= node->store.count)
             return true;

@@ -13,6 +13,9 @@ void cluster_disk_begin(struct cluster_world *w, struct cluster_node *node,
     int64_t takes = cluster_draw_us(w, w->o.write_min_us, w->o.write_max_us);
     if (cluster_draw(w, 100) < 2)
         takes *= 10;
+    if (w->now < node->host.stalls_until)
+        takes += node->host.stalls_until - w->now;
+    node->host.writing_since = w->now;
     node->writing = persist;
     node->writes++;
     cluster_at(w, takes,

@@ -1,6 +1,6 @@
 /* clustersim [--seed N] [--seeds N] [--random N] [--nodes N] [--mutate NAME] [--phases N] [--skew-ms N]
  * [--trace | --messages] [--earlier LIBRARY] [--far] [--starved] [--lost] [--back] [--aggregates] [--cost]
- * [--committee] [--witness] [--programs] [--until VIOLATION]; see cluster.h. */
+ * [--committee] [--witness] [--programs] [--hosts] [--until VIOLATION]; see cluster.h. */
 #include "cluster.h"
 
 #include "seed.h"
@@ -17,10 +17,11 @@
 #define WORLDS_BROKEN 5
 
 static const char *const mutations[] = {
-    "nothing",      "drop-orphans", "report-nothing", "early-durable", "false-have", "lose-have",
-    "deaf",         "forged-votes", "lose-votes",     "old-record",    "no-index",   "rotten-state",
-    "stuck-branch", "lose-tx",      "restless",       "ask-again",     "impatient",  "early-level",
-    "no-claim",     "unstaged",     "show-staged",    "local-read",
+    "nothing",      "drop-orphans", "report-nothing", "early-durable", "false-have",  "lose-have",
+    "deaf",         "forged-votes", "lose-votes",     "old-record",    "no-index",    "rotten-state",
+    "stuck-branch", "lose-tx",      "restless",       "ask-again",     "impatient",   "early-level",
+    "no-claim",     "unstaged",     "show-staged",    "local-read",    "no-recovery", "silent-disk",
+    "own-clock",    "no-eviction",
 };
 
 struct arguments {
@@ -33,7 +34,7 @@ struct arguments {
     int64_t skew_us;   /* at most that in place of what the seed says; -1: as it says */
     int trace;
     bool cost;
-    bool far, starved, lost, back, committee, witness, programs;
+    bool far, starved, lost, back, committee, witness, programs, hosts;
     struct cluster_program earlier; /* zeros: none */
     bool aggregates;
 };
@@ -44,7 +45,7 @@ static int usage(const char *program)
             "usage: %s [--seed N] [--seeds N] [--random N] [--nodes N] [--mutate NAME] [--phases N] "
             "[--skew-ms N] "
             "[--trace | --messages] [--earlier LIBRARY] [--far] [--starved] [--lost] [--back] [--aggregates] "
-            "[--committee] [--witness] [--programs] [--cost] [--until VIOLATION]\nmutations:",
+            "[--committee] [--witness] [--programs] [--hosts] [--cost] [--until VIOLATION]\nmutations:",
             program);
     for (size_t i = 1; i < sizeof(mutations) / sizeof(mutations[0]); i++)
         fprintf(stderr, " %s", mutations[i]);
@@ -79,6 +80,8 @@ static bool arguments_parse(struct arguments *a, int argc, char **argv)
             a->witness = true;
         } else if (strcmp(argv[i], "--programs") == 0) {
             a->programs = true;
+        } else if (strcmp(argv[i], "--hosts") == 0) {
+            a->hosts = true;
         } else if (strcmp(argv[i], "--back") == 0) {
             a->back = true;
         } else if (strcmp(argv[i], "--far") == 0) {
@@ -142,6 +145,16 @@ static void options_committee(struct cluster_options *o, const struct arguments 
     o->deep = false;
 }
 
+static void options_hosts(struct cluster_options *o, const struct arguments *a)
+{
+    static const uint32_t sizes[] = {1, 2, 3, 5};
+    o->hosts = true;
+    o->nodes = a->nodes ?: sizes[o->seed % 4];
+    o->phases = a->phases ?: 1;
+    o->churn = o->bare = o->deep = o->evaluates = false;
+    o->liars = 0;
+}
+
 /* A world's size and manners come from its seed too. */
 static struct cluster_options options_draw(const struct arguments *a, uint64_t seed)
 {
@@ -185,6 +198,8 @@ static struct cluster_options options_draw(const struct arguments *a, uint64_t s
         o.churn = o.bare = o.deep = false;
         o.liars = 0;
     }
+    if (a->hosts)
+        options_hosts(&o, a);
     if (a->committee && !a->lost && !a->witness)
         options_committee(&o, a, &dice);
     if (a->aggregates) {

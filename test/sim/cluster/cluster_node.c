@@ -173,6 +173,11 @@ static void wake_at(struct cluster_world *w, struct cluster_node *node, int64_t 
     node_at(w, node, delay + 1 + cluster_draw(w, 100), EVENT_WAKE, node->wake_stamp);
 }
 
+void cluster_node_wake(struct cluster_world *w, struct cluster_node *node)
+{
+    node_at(w, node, 1, EVENT_WAKE, ++node->wake_stamp);
+}
+
 /* What the ledger does after a step: batches end, finality reaches the store, orphans are looked after. */
 static void step_after(struct cluster_world *w, struct cluster_node *node, enum consensus_event_type type)
 {
@@ -225,7 +230,8 @@ static void step(struct cluster_world *w, struct cluster_node *node, struct cons
 
 static bool must_wait(const struct cluster_world *w, const struct cluster_node *node)
 {
-    return node->busy || (w->o.serial_disk && node->writing);
+    return node->busy ||
+           (node->writing && (w->o.serial_disk || node->host.writing_since < node->host.stalls_until));
 }
 
 static void wait_push(struct cluster_node *node, struct cluster_waiting waiting)
@@ -428,7 +434,8 @@ static void written(struct cluster_world *w, struct cluster_node *node)
     const struct consensus_persist *persist = node->writing;
     struct consensus_event event = {.type = CONSENSUS_PERSISTED};
     node->writing = NULL;
-    if (w->o.write_fails && !w->healed && cluster_draw(w, 10000) < w->o.write_fails) {
+    node->host.has_failed = node->host.fails;
+    if (node->host.fails || (w->o.write_fails && !w->healed && cluster_draw(w, 10000) < w->o.write_fails)) {
         cluster_trace(w, "a write of node %u fails", node->id);
         w->stats.write_failures++;
         event.type = CONSENSUS_PERSIST_FAILED;
@@ -538,6 +545,8 @@ void cluster_node_start(struct cluster_world *w, struct cluster_node *node)
         blind(&options);
     if (w->o.mutation == MUTATE_IMPATIENT)
         options.settings.patience_rounds = 0;
+    if (w->o.mutation == MUTATE_NO_EVICTION)
+        options.settings.resident_blocks = 0;
     struct err err;
     node->up = true;
     cluster_trace(w, "node %u starts at block %zu", node->id, node->store.count - 1);

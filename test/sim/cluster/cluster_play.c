@@ -11,6 +11,7 @@
 #define CONVERGE_US 10000000
 #define IDLE_US 10000000
 #define SET_BACK_US INT64_C(10800000000)
+#define HOST_PHASES 3
 #define LONG_BLOCKS 90
 #define DEEP_BLOCKS 100
 
@@ -426,7 +427,8 @@ static void converge(struct cluster_world *w)
         cluster_crash(w, &w->nodes[w->o.nodes - 1], -1);
     if (w->o.earlier && !upgrade_end(w))
         return;
-    if (cluster_draw(w, 2) && !(w->o.bare ? join_by_snapshot(w) : replace_one(w)))
+    bool has_all_blocks = !w->o.hosts; /* some node: a store that was replaced lacks the old ones */
+    if (has_all_blocks && cluster_draw(w, 2) && !(w->o.bare ? join_by_snapshot(w) : replace_one(w)))
         return;
     if (!w->failed && w->o.liars == 0 && w->o.skew_max_us == 0 && w->o.mutation != MUTATE_FORGED_VOTES)
         prompt_check(w);
@@ -523,6 +525,8 @@ bool cluster_play(struct cluster_world *w)
         lost_phase(w);
         all_up(w);
     }
+    for (int i = 0; w->o.hosts && i < HOST_PHASES && converge_wait(w); i++)
+        cluster_host_phase(w);
     if (w->o.witness && converge_wait(w))
         cluster_witness_phase(w);
     if (w->o.committee && !w->o.churn && !w->o.liars && converge_wait(w)) {

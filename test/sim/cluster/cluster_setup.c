@@ -143,9 +143,14 @@ static void state_copy(struct state_mem *to, struct state_mem *from, const struc
 void cluster_setup_snapshot(struct cluster_world *w, struct cluster_node *node,
                             const struct cluster_node *from)
 {
-    const struct chain_store *source = &from->store;
     node->replaced = true;
     cluster_key_make(w, node);
+    cluster_setup_copy(w, node, from);
+}
+
+void cluster_setup_copy(struct cluster_world *w, struct cluster_node *node, const struct cluster_node *from)
+{
+    const struct chain_store *source = &from->store;
     chain_store_end(&node->store);
     chain_store_begin(&node->store, w->genesis);
     for (size_t i = 1; i < source->count; i++)
