@@ -75,7 +75,7 @@ bool agent_takes_option(const char *name)
     for (const struct help_entry *option = options; option->term; option++)
         if (strcspn(option->term + 2, " ") == strlen(name) && !strncmp(option->term + 2, name, strlen(name)))
             return true;
-    return !strcmp(name, "join") || !strcmp(name, "agent");
+    return !strcmp(name, "join") || !strcmp(name, "agent") || !strcmp(name, "flannel-backend");
 }
 
 static int show_status(int argc, char **argv)

@@ -22,6 +22,8 @@ static const struct help_entry options[] = {
     {"--load-balancer-pool [NAME=]RANGE",
      "Unused addresses of the nodes' subnet, as FIRST-LAST or a CIDR, from which each Service of type "
      "LoadBalancer gets one. Can be repeated."},
+    {"--flannel-backend NAME",
+     "With wireguard-native, pod traffic between nodes is encrypted. Set it on all servers."},
     {"--flannel-iface NAME", "Network interface whose address is the default for --node-ip."},
     {"--node-name NAME", "Name of the node (default: the host name)."},
     {"--tls-san NAME[,NAME...]",

@@ -197,6 +197,18 @@ static int parse_disable(const struct option_value *value, struct err *err)
                    buf_str(&names));
 }
 
+static int parse_flannel_backend(const struct option_value *value, struct err *err)
+{
+    value->node->wireguard = !strcmp(value->text, "wireguard-native");
+    if (!strcmp(value->text, "none"))
+        value->node->disabled |= node_part_named("network");
+    else if (!value->node->wireguard && strcmp(value->text, "vxlan") != 0 &&
+             strcmp(value->text, "host-gw") != 0)
+        return err_set(err, ERR_INVALID, "takes wireguard-native, vxlan, host-gw or none, not \"%s\"",
+                       value->text);
+    return 0;
+}
+
 static int parse_cluster_domain(const struct option_value *value, struct err *err)
 {
     struct name_faults faults = {.count = 0};
@@ -329,6 +341,7 @@ const struct server_option server_options[] = {
     {"vip", parse_vip, .shape = SHAPE_PAIR, .syntax = &syntax_address_pair, PUBLIC},
     {ADDRESS_POOL_OPTION, parse_pool, .shape = SHAPE_REPEATED, PUBLIC},
     {"flannel-iface", TEXT(interface), .syntax = &syntax_name, PUBLIC},
+    {"flannel-backend", parse_flannel_backend, PUBLIC},
     {"cluster-cidr", TEXT(node.cluster_cidr), .shape = SHAPE_PAIR, .syntax = &syntax_pod_networks, LASTING},
     {"service-cidr", TEXT(node.service_cidr), .shape = SHAPE_PAIR, .syntax = &syntax_service_networks, LASTING},
     {"cluster-domain", parse_cluster_domain, LASTING},

@@ -60,7 +60,7 @@ start() {
 }
 
 echo "the check lists all that has to change"
-configure 1 "cluster-init: true" "vip: $VIP" "flannel-backend: wireguard-native" "etcd-snapshot-retention: 10"
+configure 1 "cluster-init: true" "vip: $VIP" "flannel-backend: ipsec" "etcd-snapshot-retention: 10"
 said=$(on 1 check 2>&1) && fail "the file was accepted"
 check_contains "$said" flannel-backend
 check_contains "$said" etcd-snapshot-retention

@@ -70,11 +70,12 @@ struct node_options {
     const char *container_runtime_endpoint;       /* NULL: a containerd of our own */
     const json_t *registries;                     /* cri/registries.h; outlives the node; NULL: none */
     const char *unsafe_sysctls;                   /* that pods may set, with commas; NULL: none */
-    bool ingress_exclusive_hosts;                 /* a host belongs to one namespace */
-    bool selinux;                                 /* containers get labels */
-    bool hardware_labels;                         /* hardware/labeler.h */
-    const char *plugin_dir, *eviction;            /* see kubelet.h */
-    int64_t checkpoint_limit;                     /* see component.h */
+    bool wireguard;                           /* encrypts the traffic of pods; an agent follows its server */
+    bool ingress_exclusive_hosts;             /* a host belongs to one namespace */
+    bool selinux;                             /* containers get labels */
+    bool hardware_labels;                     /* hardware/labeler.h */
+    const char *plugin_dir, *eviction;        /* see kubelet.h */
+    int64_t checkpoint_limit;                 /* see component.h */
     const char *const *tls_san;               /* further names for the serving certificate, NULL-terminated */
     const char *tls_cert_file, *tls_key_file; /* see pki/own_cert.h; NULL: none */
     int64_t shutdown_grace_us;                /* for pods, when the host goes down; 0: 75 s */

@@ -257,6 +257,8 @@ static int learn_cluster(struct node *node, struct err *err)
     snprintf(r->cluster_domain, sizeof(r->cluster_domain), "%s", json_str_or_empty(state, "clusterDomain"));
     snprintf(node->pod_cidr, sizeof(node->pod_cidr), "%s%s%s", json_str_or_empty(own, "spec", "podCIDR"),
              second ? "," : "", second ?: "");
+    a->server_encrypts = json_bool_at(state, "wireguard");
+    node->options.wireguard |= a->server_encrypts;
     node->pod_ranges = mem_strdup(json_str_or_empty(state, "podRanges"));
     node_follow_start(node);
     a->has_features = node_agent_has_level(node);

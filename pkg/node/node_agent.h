@@ -28,6 +28,7 @@ struct node_agent {
     struct client *client;
     struct client_watch *watch;                  /* of its Node */
     bool allows_ingress, allows_hardware_labels; /* when it started */
+    bool server_encrypts;                        /* the traffic of pods, then */
     bool has_features;                           /* its cluster had AGENT_FEATURES_LEVEL then */
     atomic_bool stopping;
 

@@ -41,7 +41,8 @@ void node_stop_controllers(struct node *node)
 void node_start_agents(struct node *node)
 {
     agents_start(api_server_agents(node->api),
-                 &(struct agents_options){node->controller_client, node_server_urls, node_agent_pins, node});
+                 &(struct agents_options){node->controller_client, node_server_urls, node_agent_pins, node,
+                                          node->options.wireguard});
 }
 
 void node_stop_agents(struct node *node)

@@ -143,5 +143,10 @@ bool node_follow_is_outdated(struct node *node)
         log_info("node", "restarting with the features of the cluster's new level");
         return true;
     }
+    json_auto_t *state = node->agent ? uplink_state(node->agent->uplink) : NULL;
+    if (state && json_bool_at(state, "wireguard") != node->agent->server_encrypts) {
+        log_info("node", "restarting with the flannel-backend of the server");
+        return true;
+    }
     return has_other_pod_ranges(node) || (!node->agent && replace_revoked_kubeconfig(node));
 }

@@ -17,6 +17,7 @@
 #include "kubelet/metrics/metrics.h"
 #include "migration/migration.h"
 #include "node/node_processes.h"
+#include "proxy/wireguard.h"
 #include "replication/replication.h"
 #include "usage/sampler.h"
 
@@ -34,10 +35,12 @@ static json_t *network_annotations(const struct node *node)
 {
     const struct node_options *o = &node->options;
     mem_auto char *link = node_link_of(node->ips);
-    json_t *ways = node_own_network(node)
-                       ? json_sprintf("%s" NETWORK_LINK_NODE_PORTS NETWORK_LINK_ALL_WAYS NETWORK_LINK_HOSTS,
-                                      link ?: NETWORK_LINK_NONE)
-                       : json_null();
+    mem_auto char *key = o->wireguard && node_own_network(node) ? wireguard_key_public(node->data_dir) : NULL;
+    json_t *ways =
+        node_own_network(node)
+            ? json_sprintf("%s" NETWORK_LINK_NODE_PORTS NETWORK_LINK_ALL_WAYS NETWORK_LINK_HOSTS "%s%s",
+                           link ?: NETWORK_LINK_NONE, key ? NETWORK_LINK_WIREGUARD : "", key ?: "")
+            : json_null();
     json_t *ports = o->disabled & NODE_LOAD_BALANCER ? json_null()
                     : node->agent                    ? json_string("")
                                                      : json_sprintf("api=%d,peers=%d", o->port, o->peer_port);

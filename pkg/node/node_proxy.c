@@ -98,6 +98,7 @@ int node_start_proxy(struct node *node, struct err *err)
                                     .far_nodes = node_far_nodes,
                                     .send_packet = node_send_packet,
                                     .probes_routes = !(node->options.disabled & NODE_TUNNEL),
+                                    .wireguard = node->options.wireguard && node_own_network(node),
                                     .arg = node};
     if (node->agent)
         node_agent_adapt_proxy(&options);

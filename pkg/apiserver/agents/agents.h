@@ -26,6 +26,7 @@ struct agents_options {
     json_t *(*server_urls)(void *arg); /* a new object with the URL of each server by its name */
     json_t *(*pins)(void *arg);        /* a new string that changes with the servers' keys */
     void *arg;
+    bool wireguard; /* agents encrypt the traffic of pods */
 };
 /* Connections are accepted between these two. */
 void agents_start(struct agents *agents, const struct agents_options *options);

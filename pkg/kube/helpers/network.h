@@ -28,6 +28,8 @@
 #define NETWORK_LINK_ALL_WAYS " all-ways"
 /* And for endpoints at its own address, or at one that it was lent. */
 #define NETWORK_LINK_HOSTS " hosts"
+/* And before its public key, in hexadecimal: its pods' traffic is encrypted. */
+#define NETWORK_LINK_WIREGUARD " wireguard="
 /* Of a Node: addresses of its network that pods may have on other nodes, "ADDRESS=UID" with commas. */
 #define NETWORK_LENT "katena.io/lent-addresses"
 /* Of a Service, "true": its pods see the address of a node in place of the client's. "false": not even those

@@ -5,7 +5,6 @@
 #include "base/listener.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/neighbour.h"
 #include "base/thread.h"
 #include "client/event.h"
 #include "codec/json.h"
@@ -23,7 +22,9 @@
 #include "proxy/service_conflicts.h"
 #include "proxy/service_events.h"
 #include "proxy/service_quota.h"
+#include "proxy/transport.h"
 #include "proxy/tun.h"
+#include "proxy/wireguard.h"
 
 #include <inttypes.h>
 #include <net/if.h>
@@ -34,7 +35,20 @@
 #define TOLD_MAX 1000
 #define OLD_TABLE "katena" /* that all nodes used before each had its own */
 
-enum problem { RULES, ROUTES, HEALTH, FIREWALL, CLASH, BRIDGE, HIDDEN, POLICIES, FLOWS, PATHS, PROBLEMS };
+enum problem {
+    RULES,
+    ROUTES,
+    HEALTH,
+    FIREWALL,
+    CLASH,
+    BRIDGE,
+    HIDDEN,
+    POLICIES,
+    FLOWS,
+    PATHS,
+    WIREGUARD,
+    PROBLEMS
+};
 
 struct kernel {
     struct thread_owner owner; /* between kernel_open and kernel_close */
@@ -49,8 +63,10 @@ struct kernel {
     struct routes routes;
     struct far_networks far;
     struct tun *tun;
-    struct paths *paths;
     char interface[IFNAMSIZ]; /* of that */
+    char wireguard[IFNAMSIZ];
+    struct paths *paths;
+    struct transport *transport;
     json_t *ways, *health_plan;
     json_t *ports, *ports_seen; /* of load balancers here, and those at the last look for other listeners */
     json_t *addresses, *peers;  /* for service_conflicts_host */
@@ -82,9 +98,10 @@ uint16_t kernel_queue_number(const char *data_dir)
     return (uint16_t)(digest_of(data_dir) | 0x8000);
 }
 
-static void name_interface(char out[IFNAMSIZ], const char *data_dir)
+static void name_interfaces(char tunnel[IFNAMSIZ], char wireguard[IFNAMSIZ], const char *data_dir)
 {
-    snprintf(out, IFNAMSIZ, "katenat%08" PRIx32, digest_of(data_dir));
+    snprintf(tunnel, IFNAMSIZ, "katenat%08" PRIx32, digest_of(data_dir));
+    snprintf(wireguard, IFNAMSIZ, "katenaw%08" PRIx32, digest_of(data_dir));
 }
 
 /* Of the node's routes: small ones are left to people. */
@@ -118,28 +135,6 @@ static void tell(struct kernel *k, enum problem problem, const char *text)
     }
     free(k->told[problem]);
     k->told[problem] = mem_strdup(text);
-}
-
-/* Of a node that was not connected since the start, its address has to tell. */
-static void find_far(struct kernel *k, struct proxy_model *m)
-{
-    json_auto_t *told = k->options->far_nodes(k->options->arg);
-    json_t *far = json_object(), *certain;
-    const char *name;
-    json_object_foreach(told, name, certain)
-    {
-        const char *address = proxy_model_ip(json_at(m->nodes, name), "inner", k->node_ips.items[0].family);
-        if (json_is_true(certain) || (address && !neighbour_at(address)))
-            json_object_set_new(far, name, json_true());
-    }
-    buf_auto struct buf names = BUF_INIT;
-    paths_follow(k->paths, m, far, &names);
-    mem_auto char *text =
-        mem_printf("the network drops packets between pods, or those of full size, so they go through the "
-                   "slower tunnel to these nodes:%s",
-                   buf_str(&names));
-    tell(k, PATHS, names.len ? text : NULL);
-    proxy_model_far(m, far);
 }
 
 static void tell_too_large(struct kernel *k)
@@ -219,8 +214,10 @@ void kernel_plan(struct kernel *k, struct proxy_model *m)
     admit_services(k, m);
     migrated_ips_follow(m);
     host_endpoints_follow(m, k->options->node_name);
-    if (m->stale_nodes && k->options->far_nodes)
-        find_far(k, m);
+    if (m->stale_nodes && k->options->far_nodes) {
+        mem_auto char *fallbacks = transport_choose(k->transport, m);
+        tell(k, PATHS, k->told[WIREGUARD] ? NULL : fallbacks);
+    }
     json_t *ways = routes_ways_back(m, &k->ruleset, k->options->sends_back, k->options->arg);
     m->stale_nodes |= !json_equal(ways, k->ways);
     json_decref(k->ways);
@@ -235,6 +232,7 @@ void kernel_plan(struct kernel *k, struct proxy_model *m)
         host_endpoints_add_routes(&k->routes, m, k->options->node_name, ways);
         migrated_ips_add_routes(&k->routes, m, &k->ruleset, json_array_get(ways, IP_V4));
         migrated_ips_add_far(&k->far, m, k->options->node_name);
+        transport_plan(k->transport, m, &k->far);
         k->routes_due = true;
     }
     if (k->ruleset.bridge_bypasses && json_object_size(m->policies))
@@ -266,7 +264,10 @@ static void apply_routes(struct kernel *k)
     if (has_host_datagrams_v6(&k->routes))
         host_reflect_marks();
     bool no_tunnel = tun_follow(k->tun, &k->far, &of_tunnel) != 0;
-    int rc = routes_apply(&k->routes, metric_of(k->options->data_dir), k->interface, &err);
+    tell(k, WIREGUARD, transport_apply(k->transport, &k->routes, &k->far, &err) ? err.message : NULL);
+    int rc = routes_apply(&k->routes, metric_of(k->options->data_dir), k->interface, k->wireguard, &err);
+    if (!rc && !k->options->wireguard)
+        wireguard_remove(k->wireguard);
     k->routes_due = no_tunnel || rc;
     tell(k, ROUTES, no_tunnel ? of_tunnel.message : rc ? err.message : NULL);
 }
@@ -447,7 +448,7 @@ int kernel_open(struct kernel **out, const struct proxy_options *options, struct
     struct kernel *k = mem_zalloc(sizeof(*k));
     k->options = options;
     proxy_table_name(k->table, options->data_dir);
-    name_interface(k->interface, options->data_dir);
+    name_interfaces(k->interface, k->wireguard, options->data_dir);
     ip_pair_parse(&k->node_ips, options->node_ips);
     k->ruleset = (struct ruleset_options){.table = k->table,
                                           .node_name = options->node_name,
@@ -460,7 +461,8 @@ int kernel_open(struct kernel **out, const struct proxy_options *options, struct
                                           .api_address = options->api_address,
                                           .api_port = options->api_port,
                                           .queue = kernel_queue_number(options->data_dir),
-                                          .tunnel = options->far_nodes ? k->interface : NULL};
+                                          .tunnel = options->far_nodes ? k->interface : NULL,
+                                          .wireguard = options->wireguard ? k->wireguard : NULL};
     k->firewall = (struct firewall_options){.table = k->table,
                                             .cluster_cidr = options->cluster_cidr,
                                             .api_port = options->api_port,
@@ -478,6 +480,7 @@ int kernel_open(struct kernel **out, const struct proxy_options *options, struct
     k->dead_flows = dead_flows_new(&k->ruleset, options->client);
     k->rules = rules_new(&k->ruleset);
     k->paths = paths;
+    k->transport = transport_new(options, paths, k->wireguard);
     k->tun = tun_new(k->interface, options);
     *out = k;
     return 0;
@@ -491,6 +494,7 @@ void kernel_close(struct kernel *k)
     event_recorder_free(k->events);
     rules_free(k->rules);
     tun_free(k->tun);
+    transport_free(k->transport);
     free(k->far.items);
     dead_flows_free(k->dead_flows);
     json_t *all[] = {k->ways,  k->health_plan, k->ports,     k->ports_seen,     k->addresses,
@@ -505,9 +509,10 @@ void kernel_close(struct kernel *k)
 
 int proxy_cleanup(const char *data_dir, struct err *err)
 {
-    char table[PROXY_TABLE_MAX], interface[IFNAMSIZ];
+    char table[PROXY_TABLE_MAX], interface[IFNAMSIZ], wireguard[IFNAMSIZ];
     proxy_table_name(table, data_dir);
-    name_interface(interface, data_dir);
+    name_interfaces(interface, wireguard, data_dir);
+    wireguard_remove(wireguard);
     tun_remove(interface);
     host_close_loopback(data_dir); /* before the rules go that guard it */
     int rc = rules_remove(table, err);
@@ -515,5 +520,6 @@ int proxy_cleanup(const char *data_dir, struct err *err)
         rc = rules_remove(OLD_TABLE, err);
     if (!rc)
         rc = firewall_close(table, err);
-    return rc ? rc : routes_apply(&(struct routes){.count = 0}, metric_of(data_dir), interface, err);
+    return rc ? rc
+              : routes_apply(&(struct routes){.count = 0}, metric_of(data_dir), interface, wireguard, err);
 }

@@ -107,10 +107,10 @@ static void add_chains(json_t *t, const struct ruleset_scope *s)
 {
     /* The chain keep would go by the lender's network. */
     table_rule(t, "guests_out", "ip daddr @guests meta mark set meta mark and %#x", ~RULESET_KEEP);
-    if (s->options->tunnel) {
-        table_rule(t, "guests_out", "oifname \"%s\" ip saddr @guests_here snat to ip saddr",
-                   s->options->tunnel);
-        table_rule(t, "guests_out", "oifname \"%s\" return", s->options->tunnel);
+    const char *const tunnels[] = {s->options->tunnel, s->options->wireguard};
+    for (size_t i = 0; i < 2 && tunnels[i]; i++) {
+        table_rule(t, "guests_out", "oifname \"%s\" ip saddr @guests_here snat to ip saddr", tunnels[i]);
+        table_rule(t, "guests_out", "oifname \"%s\" return", tunnels[i]);
     }
     table_rule(t, "guests_out", "ip saddr @guests_here ip daddr != { %s, 224.0.0.0/4 } masquerade",
                s->cluster);

@@ -9,6 +9,7 @@
 #include "helpers/address_pool.h"
 #include "helpers/network.h"
 #include "helpers/sleep.h"
+#include "proxy/wireguard.h"
 
 #include <netinet/ether.h>
 #include <stdio.h>
@@ -415,14 +416,23 @@ static bool is_metered(const json_t *node)
            kube_annotation(node, METERED_PEERS);
 }
 
+/* In lower case. */
+static json_t *wireguard_key_of(const char *link)
+{
+    const char *mark = link ? strstr(link, NETWORK_LINK_WIREGUARD) : NULL;
+    const char *key = mark ? mark + strlen(NETWORK_LINK_WIREGUARD) : "";
+    size_t len = strspn(key, "0123456789abcdef");
+    return len == 2 * (size_t)WIREGUARD_KEY_SIZE ? json_stringn(key, len) : NULL;
+}
+
 static json_t *node_of(const json_t *node)
 {
     json_t *pods = pair_of(network_of(json_str_or_empty(node, "spec", "podCIDR")),
                            network_of(json_or_empty_(json_array_get(json_at(node, "spec", "podCIDRs"), 1))));
     const char *link = kube_annotation(node, NETWORK_LINK);
     return json_pack(
-        "{so* ss* ss* so so so ss* so* sb sb sb sI so so so}", "metered",
-        is_metered(node) ? json_true() : NULL, "site", kube_annotation(node, AGENT_SITE), "lent",
+        "{so* so* ss* ss* so so so ss* so* sb sb sb sI so so so}", "wireguard", wireguard_key_of(link),
+        "metered", is_metered(node) ? json_true() : NULL, "site", kube_annotation(node, AGENT_SITE), "lent",
         kube_annotation(node, NETWORK_LENT), "pods", pods, "inner", node_ips(node, "InternalIP"), "outer",
         node_ips(node, "ExternalIP"), "zone", kube_label(node, "topology.kubernetes.io/zone"), "link",
         link_of(link), "nodePorts", link && strstr(link, NETWORK_LINK_NODE_PORTS), "allWays",

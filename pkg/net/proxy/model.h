@@ -35,10 +35,12 @@ struct proxy_model {
      * serving}]}} */
     json_t *slices;
     json_t *slice_services; /* "ns/slice" to "ns/service" */
-    /* name to {pods, inner, outer: PAIR, zone, link, nodePorts, allWays, hosts, created, metered,
+    /* name to {pods, inner, outer: PAIR, zone, link, nodePorts, allWays, hosts, created, metered, wireguard,
      *   addresses: [all], ownPorts and ingressPorts: [{use, port}]} */
     json_t *nodes;
-    json_t *far;        /* the names of the nodes that are behind the tunnel, as members */
+    /* By their names, the nodes whose pods are behind the tunnel or WireGuard: true, or false if that is only
+     * for encryption. */
+    json_t *far;
     json_t *policies;   /* "ns/name" to {namespace, spec} */
     json_t *namespaces; /* name to labels */
     /* "ns/name" to {uid, namespace, node, labels, ips: PAIR, ports, told}; without those of

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #define PORT 6444
+#define AT_IPV4_CHECKSUM 10
 
 /* After the IP header. */
 enum {
@@ -67,7 +68,7 @@ int path_sockets_open(struct path_sockets *out, const struct ip *own, struct err
 {
     const int flags = SOCK_CLOEXEC | SOCK_NONBLOCK;
     *out = (struct path_sockets){*own, socket(ip_family_domain(own->family), SOCK_RAW | flags, IPPROTO_RAW),
-                                 socket(AF_PACKET, SOCK_DGRAM | flags, 0)};
+                                 socket(AF_PACKET, SOCK_DGRAM | flags, 0), 0};
     if (out->out >= 0 && out->in >= 0 && listen_for_probes(out->in, own))
         return 0;
     int rc = err_set_errno(err, "cannot probe the routes to the pods of other nodes");
@@ -92,15 +93,32 @@ static void put_u16(uint8_t *at, size_t value)
     at[1] = (uint8_t)value;
 }
 
-/* The addresses are right before the UDP header, and the padding is zeros. */
-static uint16_t checksum_of(const uint8_t *packet, const struct layout *ip, size_t size)
+static uint16_t checksum_of(const uint8_t *packet, size_t begin, size_t end, size_t sum)
 {
-    size_t sum = IPPROTO_UDP + size - ip->size;
-    for (size_t at = ip->source; at < (size_t)ip->size + PAYLOAD_END; at++)
+    for (size_t at = begin; at < end; at++)
         sum += at % 2 ? packet[at] : (size_t)packet[at] << 8;
     while (sum >> 16)
         sum = (sum & 0xffff) + (sum >> 16);
     return (uint16_t)~sum ?: UINT16_MAX;
+}
+
+static void send_packet(const struct path_sockets *sockets, const uint8_t *packet, size_t size,
+                        const struct ip *next_hop)
+{
+    struct sockaddr_in four = {.sin_family = AF_INET};
+    struct sockaddr_in6 six = {.sin6_family = AF_INET6};
+    struct sockaddr_ll device = {.sll_family = AF_PACKET,
+                                 .sll_protocol = htons(layouts[sockets->own.family].ethertype),
+                                 .sll_ifindex = (int)sockets->device};
+    if (!next_hop) {
+        sendto(sockets->in, packet, size, 0, (struct sockaddr *)&device, sizeof(device));
+    } else if (sockets->own.family == IP_V4) {
+        memcpy(&four.sin_addr, next_hop->bytes, sizeof(four.sin_addr));
+        sendto(sockets->out, packet, size, 0, (struct sockaddr *)&four, sizeof(four));
+    } else {
+        memcpy(&six.sin6_addr, next_hop->bytes, sizeof(six.sin6_addr));
+        sendto(sockets->out, packet, size, 0, (struct sockaddr *)&six, sizeof(six));
+    }
 }
 
 /* With a hop limit of 1, the other node does not forward it. */
@@ -124,15 +142,12 @@ void path_probe_send(const struct path_sockets *sockets, const struct path_probe
     put_u16(udp + AT_LENGTH, size - ip->size);
     udp[AT_MESSAGE] = probe->message;
     memcpy(udp + AT_NONCE, &probe->nonce, sizeof(probe->nonce));
-    put_u16(udp + AT_CHECKSUM, checksum_of(packet, ip, size));
-    struct sockaddr_in four = {.sin_family = AF_INET};
-    struct sockaddr_in6 six = {.sin6_family = AF_INET6};
-    memcpy(&four.sin_addr, next_hop->bytes, sizeof(four.sin_addr));
-    memcpy(&six.sin6_addr, next_hop->bytes, sizeof(six.sin6_addr));
+    /* The addresses are right before the UDP header, and the padding is zeros. */
+    put_u16(udp + AT_CHECKSUM,
+            checksum_of(packet, ip->source, ip->size + PAYLOAD_END, IPPROTO_UDP + size - ip->size));
     if (sockets->own.family == IP_V4)
-        sendto(sockets->out, packet, size, 0, (struct sockaddr *)&four, sizeof(four));
-    else
-        sendto(sockets->out, packet, size, 0, (struct sockaddr *)&six, sizeof(six));
+        put_u16(packet + AT_IPV4_CHECKSUM, checksum_of(packet, 0, ip->size, 0));
+    send_packet(sockets, packet, size, next_hop);
 }
 
 bool path_probe_receive(const struct path_sockets *sockets, struct path_probe *out)

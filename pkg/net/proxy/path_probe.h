@@ -19,11 +19,13 @@ struct path_probe {
 struct path_sockets {
     struct ip own; /* pod network */
     int out, in;
+    unsigned device; /* the index of an interface without a link layer */
 };
 
 int path_sockets_open(struct path_sockets *out, const struct ip *own, struct err *err);
 void path_sockets_close(struct path_sockets *sockets);
 
+/* next_hop NULL: through the device. */
 void path_probe_send(const struct path_sockets *sockets, const struct path_probe *probe,
                      const struct ip *next_hop);
 /* False: no more has arrived. Of `other`, only the address is set. */

@@ -8,11 +8,10 @@
 #include "base/rand.h"
 #include "base/worker.h"
 #include "codec/json.h"
-#include "proxy/host_settings.h"
 #include "proxy/path_plan.h"
 #include "proxy/path_probe.h"
 
-#include <net/ethernet.h>
+#include <net/if.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
@@ -29,6 +28,7 @@ struct neighbour {
     char name[254];
     struct ip network, next_hop;
     bool metered;
+    bool unproven;           /* it uses the tunnel until a round has succeeded */
     uint64_t nonce;          /* of the pings that wait for an answer; 0: none does */
     enum path_message heard; /* through the tunnel, and not handled yet */
     struct path path;
@@ -39,6 +39,7 @@ struct paths {
     void (*changed)(void *arg);
     void *arg;
     struct path_sockets sockets;
+    const char *device; /* these two are set before the thread starts */
     size_t mtu;
     struct worker worker;
     bool runs, ended;
@@ -64,7 +65,7 @@ static void send_message(struct paths *p, struct neighbour *n, struct path_actio
     if (action.send >= PATH_ASK)
         json_set_int(for_tunnel, n->name, action.send);
     else if (action.send)
-        path_probe_send(&p->sockets, &probe, &n->next_hop);
+        path_probe_send(&p->sockets, &probe, p->device ? NULL : &n->next_hop);
 }
 
 static void on_probe(struct paths *p, struct path_probe *probe, int64_t now_us)
@@ -78,9 +79,10 @@ static void on_probe(struct paths *p, struct path_probe *probe, int64_t now_us)
     const struct path_action action = path_receive(&n->path, probe->message, now_us, interval_us(p, n));
     if (action.send == PATH_PONG) {
         *probe = (struct path_probe){n->network, PATH_PONG, probe->nonce, MIN(probe->size, p->mtu)};
-        path_probe_send(&p->sockets, probe, &n->next_hop);
+        path_probe_send(&p->sockets, probe, p->device ? NULL : &n->next_hop);
     } else if (probe->message == PATH_PONG) {
         n->nonce = 0;
+        n->unproven = false;
         send_message(p, n, action, NULL);
     }
 }
@@ -95,35 +97,37 @@ static void advance(struct paths *p, struct neighbour *n, int64_t now_us, json_t
     send_message(p, n, action, for_tunnel);
 }
 
-static void list_tunnelled(const struct paths *p, struct buf *out)
+static json_t *list_tunnelled(const struct paths *p)
 {
+    json_t *names = json_object();
     for (const struct neighbour *n = p->all; n < p->all + p->count; n++)
-        if (n->path.tunnel)
-            buf_printf(out, " %s", n->name);
+        if (n->path.tunnel || n->unproven)
+            json_object_set_new(names, n->name, json_boolean(n->path.tunnel));
+    return names;
 }
 
 static int64_t pass(void *arg)
 {
     struct paths *p = arg;
     json_auto_t *for_tunnel = json_object();
-    buf_auto struct buf before = BUF_INIT, after = BUF_INIT;
     struct path_probe probe;
     int64_t now_us = clock_mono_us(), wait_us = WORKER_NEVER;
+    p->sockets.device = p->device ? if_nametoindex(p->device) : 0;
     pthread_mutex_lock(&p->lock);
-    list_tunnelled(p, &before);
+    json_auto_t *before = list_tunnelled(p);
     for (int i = 0; i < PROBES_PER_PASS && path_probe_receive(&p->sockets, &probe); i++)
         on_probe(p, &probe, now_us);
     for (struct neighbour *n = p->all; n < p->all + p->count; n++) {
         advance(p, n, now_us, for_tunnel);
         wait_us = MIN(wait_us, n->path.due_us - now_us);
     }
-    list_tunnelled(p, &after);
+    json_auto_t *after = list_tunnelled(p);
     pthread_mutex_unlock(&p->lock);
     const char *name;
     const json_t *message;
     json_object_foreach(for_tunnel, name, message) p->options->send_packet(
         p->options->arg, name, (uint8_t[]){MARK, (uint8_t)json_integer_value(message)}, 2);
-    if (strcmp(buf_str(&before), buf_str(&after)) != 0)
+    if (!json_equal(before, after))
         p->changed(p->arg);
     return wait_us;
 }
@@ -171,7 +175,7 @@ static bool describe(const struct paths *p, struct neighbour *out, const char *n
     return !neighbour_route(&route, &out->next_hop) || route.interface != LOOPBACK_INDEX;
 }
 
-static void start(struct paths *p)
+static void start(struct paths *p, const char *device, size_t mtu)
 {
     struct err err;
     const struct ip own = p->sockets.own;
@@ -180,38 +184,39 @@ static void start(struct paths *p)
         p->ended = true;
         return;
     }
-    p->mtu = (size_t)(host_pod_mtu(p->options->node_ips, p->options->cluster_cidr) ?: ETH_DATA_LEN);
+    p->device = device;
+    p->mtu = mtu;
     p->worker.fd = p->sockets.in;
     worker_start(&p->worker, "paths");
     p->runs = true;
 }
 
-void paths_follow(struct paths *p, const struct proxy_model *m, json_t *far, struct buf *names)
+json_t *paths_follow(struct paths *p, const struct proxy_model *m, json_t *probed, const char *device,
+                     size_t mtu)
 {
     if (!p)
-        return;
-    struct neighbour *all = mem_calloc(json_object_size(m->nodes) + 1, sizeof(*all)), *n = all;
+        return json_object();
+    struct neighbour *all = mem_calloc(json_object_size(probed) + 1, sizeof(*all)), *n = all;
     const char *name;
-    const json_t *node;
+    const json_t *is_trusted;
     pthread_mutex_lock(&p->lock);
-    json_object_foreach(m->nodes, name, node)
+    json_object_foreach(probed, name, is_trusted)
     {
-        if (json_object_get(far, name) || !describe(p, n, name, node))
-            continue;
-        n->metered =
-            json_bool_at(node, "metered") || json_bool_at(m->nodes, p->options->node_name, "metered");
-        if (n++->path.tunnel)
-            json_object_set_new(far, name, json_true());
+        n->unproven = json_is_false(is_trusted);
+        if (describe(p, n, name, json_at(m->nodes, name)))
+            n++->metered = json_bool_at(m->nodes, name, "metered") ||
+                           json_bool_at(m->nodes, p->options->node_name, "metered");
     }
     free(p->all);
     p->all = all;
     p->count = (size_t)(n - all);
-    list_tunnelled(p, names);
+    json_t *tunnelled = list_tunnelled(p);
     pthread_mutex_unlock(&p->lock);
     if (p->runs)
         worker_wake(&p->worker);
     else if (n > all && !p->ended)
-        start(p);
+        start(p, device, mtu);
+    return tunnelled;
 }
 
 struct paths *paths_new(const struct proxy_options *options, void (*changed)(void *arg), void *arg)
@@ -220,7 +225,7 @@ struct paths *paths_new(const struct proxy_options *options, void (*changed)(voi
     if (!options->probes_routes || !ip_pair_parse_networks(&pods, options->pod_cidr))
         return NULL;
     struct paths *p = mem_alloc(sizeof(*p));
-    *p = (struct paths){options, changed, arg, .sockets = {pods.items[0], -1, -1}};
+    *p = (struct paths){options, changed, arg, .sockets = {pods.items[0], -1, -1, 0}};
     pthread_mutex_init(&p->lock, NULL);
     worker_init(&p->worker, pass, p);
     return p;

@@ -48,6 +48,7 @@ struct proxy_options {
     json_t *(*far_nodes)(void *arg);
     void (*send_packet)(void *arg, const char *node, const void *bytes, size_t len);
     bool probes_routes; /* and uses the tunnel for those that do not work (paths.h) */
+    bool wireguard;     /* all other nodes are reached by that, or else through the tunnel */
     void *arg;
 };
 

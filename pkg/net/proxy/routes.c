@@ -24,7 +24,7 @@ struct netlink {
     int fd;
     uint32_t metric;
     const char *tunnel;
-    unsigned tunnel_index;
+    unsigned tunnel_index, wireguard_index;
     uint32_t tables; /* those of ways back, without their numbers */
 };
 
@@ -75,6 +75,8 @@ static unsigned interface_of(const struct netlink *nl, const struct route *route
     char name[IFNAMSIZ];
     if (route->kind == ROUTE_FAR_BACK)
         return if_nametoindex(routes_interface(name, nl->tunnel, route->number));
+    if (route->kind == ROUTE_WIREGUARD)
+        return nl->wireguard_index;
     return route->kind == ROUTE_FAR ? nl->tunnel_index : LOOPBACK;
 }
 
@@ -149,7 +151,7 @@ static int change(const struct netlink *nl, const struct route *route, bool add,
     errno = -reply.answer.error;
     if (!errno || (!add && (errno == ESRCH || errno == ENOENT)))
         return 0;
-    if (route->kind == ROUTE_FAR || route->kind == ROUTE_FAR_BACK)
+    if (route->kind == ROUTE_FAR || route->kind == ROUTE_FAR_BACK || route->kind == ROUTE_WIREGUARD)
         return err_set_errno(err, "change a route into the tunnel");
     if (route->kind == ROUTE_LAST || route->kind == ROUTE_LAST_RULE)
         return err_set_errno(err, "change the route to Services, on the loopback interface");
@@ -215,6 +217,8 @@ static bool read_route(struct route *out, const struct netlink *nl, const struct
     get(&interface, sizeof(interface), head, RTA_OIF);
     if (nl->tunnel_index && interface == nl->tunnel_index)
         *out = (struct route){.kind = ROUTE_FAR, .network = out->network};
+    if (nl->wireguard_index && interface == nl->wireguard_index)
+        *out = (struct route){.kind = ROUTE_WIREGUARD, .network = out->network};
     if (back &&
         !memcmp(out->gateway.bytes, (uint8_t[sizeof(out->gateway.bytes)]){0}, sizeof(out->gateway.bytes)))
         *out = (struct route){.kind = ROUTE_FAR_BACK, .number = out->number, .network = out->network};
@@ -286,12 +290,14 @@ static int follow(const struct netlink *nl, const struct routes *have, const str
     return rc;
 }
 
-int routes_apply(const struct routes *wanted, uint32_t metric, const char *tunnel, struct err *err)
+int routes_apply(const struct routes *wanted, uint32_t metric, const char *tunnel, const char *wireguard,
+                 struct err *err)
 {
     const struct netlink nl = {.fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE),
                                .metric = metric,
                                .tunnel = tunnel,
                                .tunnel_index = if_nametoindex(tunnel),
+                               .wireguard_index = if_nametoindex(wireguard),
                                .tables = metric * (RULESET_VIA + 1)};
     struct routes have = {.count = 0};
     if (nl.fd < 0)

@@ -28,6 +28,7 @@
 enum route_kind {
     ROUTE_PODS,      /* to network by way of gateway */
     ROUTE_FAR,       /* to network through the tunnel */
+    ROUTE_WIREGUARD, /* to network through the device of wireguard.h */
     ROUTE_BACK,      /* by way of gateway, in the table for number; the network is all */
     ROUTE_FAR_BACK,  /* the same by the tunnel's interface with that number */
     ROUTE_RULE,      /* what comes from network with the mark number takes that table */
@@ -104,8 +105,9 @@ char *routes_clash(const struct proxy_model *m, const char *node_name);
 
 /* ---- routes.c: the kernel. metric differs between the nodes of a host ---- */
 
-/* Brings the kernel to what is wanted, as far as it takes that. tunnel: its name. Needs
- * CAP_NET_ADMIN. */
-int routes_apply(const struct routes *wanted, uint32_t metric, const char *tunnel, struct err *err);
+/* Brings the kernel to what is wanted, as far as it takes that. tunnel and wireguard are the names
+ * of interfaces. Needs CAP_NET_ADMIN. */
+int routes_apply(const struct routes *wanted, uint32_t metric, const char *tunnel, const char *wireguard,
+                 struct err *err);
 
 #endif

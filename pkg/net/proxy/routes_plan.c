@@ -78,7 +78,8 @@ static json_t *way_through_tunnel(const struct way_terms *t, const json_t *node)
 {
     char interface[IFNAMSIZ];
     uint32_t number = number_of(node, t->ranges, t->family);
-    if (!json_bool_at(node, "allWays"))
+    /* WireGuard lets in only the addresses of a peer's pods. */
+    if (!json_bool_at(node, "allWays") || json_at(node, "wireguard") || json_at(t->own, "wireguard"))
         return NULL;
     return json_pack("{si ss ss}", "number", (int)number, "pods", proxy_model_ip(node, "pods", t->family),
                      "interface", routes_interface(interface, t->tunnel, number));

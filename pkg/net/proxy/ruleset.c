@@ -129,9 +129,10 @@ static void add_masquerading(json_t *t, const struct ruleset_scope *s)
     table_rule(t, chain, "ct status dnat meta mark and %#x != 0 meta mark set meta mark xor %#x jump keep",
                RULESET_KEEP, RULESET_KEEP);
     /* Beyond the tunnel this host is known by the one address of its pods' network that no pod gets. */
-    if (*s->pods && s->options->tunnel)
-        table_rule(t, chain, "oifname \"%s\" %s saddr != %s snat to %.*s fully-random", s->options->tunnel,
-                   ip, s->pods, (int)strcspn(s->pods, "/"), s->pods);
+    const char *const tunnels[] = {s->options->tunnel, s->options->wireguard};
+    for (size_t i = 0; *s->pods && i < 2 && tunnels[i]; i++)
+        table_rule(t, chain, "oifname \"%s\" %s saddr != %s snat to %.*s fully-random", tunnels[i], ip,
+                   s->pods, (int)strcspn(s->pods, "/"), s->pods);
     table_rule(t, chain, "ct status dnat %s saddr . %s daddr @hairpin masquerade", ip, ip);
     if (*s->pods && s->options->bridge_bypasses)
         table_rule(t, chain, "ct status dnat %s saddr %s %s daddr %s masquerade", ip, s->pods, ip, s->pods);

@@ -52,8 +52,9 @@ struct ruleset_options {
     /* This node's endpoint of the Service `kubernetes`. NULL: the Node's InternalIP; 0: any port. */
     const char *api_address;
     int api_port;
-    const char *tunnel; /* the name that the interface of tun.h has when it is there; may be NULL */
-    uint16_t queue;     /* the number of the queue of RULESET_HOLD */
+    const char *tunnel;    /* the name that the interface of tun.h has when it is there; may be NULL */
+    const char *wireguard; /* the same for the device of wireguard.h */
+    uint16_t queue;        /* the number of the queue of RULESET_HOLD */
 };
 
 /* The options for one family. */

@@ -129,11 +129,11 @@ static json_t *other_apis(const struct port *p)
     json_object_foreach(p->model->far, key, item)
     {
         const char *ip = proxy_model_ip(json_at(p->model->nodes, key), "inner", p->scope->family);
-        json_object_set_new(far, ip ?: "", json_true());
+        json_object_set(far, ip ?: "", item);
     }
     json_object_foreach_safe(others, next, key, item)
     {
-        if (json_at(own, key) || json_at(far, json_str_or_empty(item, "ip")))
+        if (json_at(own, key) || json_bool_at(far, json_str_or_empty(item, "ip")))
             json_object_del(others, key);
     }
     return others;
