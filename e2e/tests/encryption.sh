@@ -19,6 +19,7 @@ address=$(nk 1 get pod pod2 -o 'jsonpath={.status.podIP}')
 reaches() { nk 1 exec pod1 -- ping -c 1 -W 1 -s 1472 "$address"; }
 wait_for 60 reaches
 check_equal "$(plain_packets)" 0
+check_contains "$(in_net 1 ip route get 10.42.200.2)" "dev katenat" # of a node that is not known yet
 warned() { [[ $(nk 1 get events -A --field-selector reason=PodNetwork) == *WireGuard* ]]; }
 wait_for 20 warned
 

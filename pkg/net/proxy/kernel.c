@@ -232,7 +232,7 @@ void kernel_plan(struct kernel *k, struct proxy_model *m)
         host_endpoints_add_routes(&k->routes, m, k->options->node_name, ways);
         migrated_ips_add_routes(&k->routes, m, &k->ruleset, json_array_get(ways, IP_V4));
         migrated_ips_add_far(&k->far, m, k->options->node_name);
-        transport_plan(k->transport, m, &k->far);
+        transport_plan(k->transport, m, &k->routes, &k->far);
         k->routes_due = true;
     }
     if (k->ruleset.bridge_bypasses && json_object_size(m->policies))

@@ -105,10 +105,26 @@ char *transport_choose(struct transport *t, struct proxy_model *m)
     return describe_fallbacks(t, m, tunnelled);
 }
 
-void transport_plan(struct transport *t, const struct proxy_model *m, const struct far_networks *far)
+/* What has no route of its own would leave by the default route, in plain text. The tunnel drops it instead.
+ */
+static void add_catch_all(struct routes *routes, const char *cluster_cidr)
 {
-    if (t->device)
-        replace(&t->peers, wireguard_peers(m, t->keys, far, t->family));
+    struct pod_ranges ranges;
+    if (!pod_ranges_parse(&ranges, cluster_cidr))
+        return;
+    for (const struct ip_pair *range = ranges.items; range < ranges.items + ranges.count; range++)
+        for (size_t i = 0; i < range->count; i++)
+            routes_add(routes, &(struct route){.kind = ROUTE_FAR, .network = range->items[i]});
+}
+
+void transport_plan(struct transport *t, const struct proxy_model *m, struct routes *routes,
+                    const struct far_networks *far)
+{
+    if (!t->device)
+        return;
+    replace(&t->peers, wireguard_peers(m, t->keys, far, t->family));
+    if (far->count)
+        add_catch_all(routes, t->options->cluster_cidr);
 }
 
 int transport_apply(struct transport *t, struct routes *routes, const struct far_networks *far,

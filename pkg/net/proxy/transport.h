@@ -17,8 +17,9 @@ void transport_free(struct transport *t);
 /* Sets the model's `far`. Returns a text about the nodes that have had to fall back to the tunnel, or NULL.
  * The caller frees it. */
 char *transport_choose(struct transport *t, struct proxy_model *m);
-/* Afterwards, with what routes_far has made of that. */
-void transport_plan(struct transport *t, const struct proxy_model *m, const struct far_networks *far);
+/* Afterwards, with what routes_plan and routes_far have made of that. */
+void transport_plan(struct transport *t, const struct proxy_model *m, struct routes *routes,
+                    const struct far_networks *far);
 
 /* Sets up WireGuard, if it is used, and changes the routes that it takes. After a failure all use the tunnel.
  */
