@@ -14,7 +14,7 @@ printf '#!/bin/sh\n/bin/sed -i "s/.*X-Poison.*/  poison/" haproxy.cfg\nexec %s/r
 chmod +x wrapper
 mount --bind wrapper "$haproxy"
 finish() {
-    umount "$haproxy"
+    umount --lazy "$haproxy" # the node may be running it
     kill "${started[@]}" 2>/dev/null || true
     "$KUBECTL" delete --ignore-not-found validatingwebhookconfiguration "$NS"
     k delete ingress --all
