@@ -15,6 +15,7 @@ SEED=${SEED:-$RANDOM}
 FAULTS=${FAULTS-dead-switch power-cut slow-link wrong-clock disk-stall damage}
 PATIENCE=180 # seconds for what is due at once
 ELECTORS=()
+CRASHES_EXPECTED=$TEST_DIR/crashes-expected
 
 record() {
     local now
@@ -158,7 +159,16 @@ fail_host() {
         sleep 2.5
         disk_resume "$sick"
     fi
-    if one_in 2 damage; then disk_damage "$sick" $RANDOM; fi
+    wait_equal $PATIENCE "$NET_COUNT" net_acting "$sick"
+}
+
+# Between rounds: a node that is damaged and cut off cannot repair itself, and is down. A start verifies the state.
+damage_host() {
+    one_in 2 damage || return 0
+    touch "$CRASHES_EXPECTED"
+    for _ in 1 2 3 4 5; do disk_damage "$sick" $RANDOM; done
+    net_end "$sick" KILL
+    net_node_start "$sick"
     wait_equal $PATIENCE "$NET_COUNT" net_acting "$sick"
 }
 
@@ -257,6 +267,7 @@ more_merges_than() {
 
 play_round() {
     local i side merges
+    damage_host
     prepare_round
     fail_host
     merges=$(merge_count)

@@ -24,6 +24,12 @@
 #define CHECK_WAIT_US 300000 /* at the start, for the state to be checked */
 /* Says what a read has found damaged. After a crash, which damage may have caused, it is empty. */
 #define SUSPECT "chain.suspect"
+/* Of the stores that were set aside, a newer one replaces the last. */
+#define DAMAGED_MAX 3
+#define DAMAGED_LAST "chain.damaged-3"
+
+/* How the last process has ended. */
+enum last_end { LAST_END_OTHER, LAST_END_DAMAGED_READ, LAST_END_CRASH };
 
 static const struct ledger_sync_range any_snapshot;
 
@@ -55,15 +61,13 @@ static int open_ledger(struct node *node, struct err *err)
 }
 
 /* Of the chains that were only too old the last one is kept, under a name that does not blame the disk. */
-static void keep_as_outdated(const struct node *node, char aside[PATH_MAX])
+static void keep_as(const struct node *node, const char *name, char aside[PATH_MAX])
 {
-    mem_auto char *outdated = mem_printf("%s/chain.outdated", node->data_dir);
-    if (!dir_remove(AT_FDCWD, outdated, NULL) && !rename(aside, outdated))
-        snprintf(aside, PATH_MAX, "%s", outdated);
+    mem_auto char *path = mem_printf("%s/%s", node->data_dir, name);
+    if (!dir_remove(AT_FDCWD, path, NULL) && !rename(aside, path))
+        snprintf(aside, PATH_MAX, "%s", path);
 }
 
-/* Moves the chain out of the way, all but the node's key. Changes that only this node has are kept with it as
- * orphans, which the chain that comes in its place has, and replays. */
 static int set_chain_aside(struct node *node, bool outdated, struct err *err)
 {
     char aside[PATH_MAX];
@@ -72,7 +76,9 @@ static int set_chain_aside(struct node *node, bool outdated, struct err *err)
     int rc = outdated ? 0 : file_replace_durably(recovering, "", 0, err);
     rc = rc ?: blockstore_set_aside(dir, aside, sizeof(aside), err);
     if (!rc && outdated && !node->record.damaged)
-        keep_as_outdated(node, aside);
+        keep_as(node, "chain.outdated", aside);
+    else if (!rc && strtoul(strrchr(aside, '-') + 1, NULL, 10) > DAMAGED_MAX)
+        keep_as(node, DAMAGED_LAST, aside);
     if (!rc)
         log_warn("node", "the old chain is kept in %s; remove it when it is not needed any more", aside);
     return rc;
@@ -158,20 +164,21 @@ static void log_lost(const char *what)
 }
 
 /* What a reader crashes on must not be read to save its orphans. Without a checkpoint it is not. */
-static int fetch_instead(struct node *node, struct err *err)
+static int fetch_instead(struct node *node, enum last_end last, struct err *err)
 {
     mem_auto char *checkpoint = mem_printf("%s/chain/" CHECKPOINT_NAME, node->data_dir);
     struct err why;
     int rc = fetch_beside(node, &any_snapshot, PATIENCE_US, err);
-    if (!rc && node->options.restart && state_check_finds_damage(node->data_dir, STATE_CHECK_OBJECTS, &why) &&
-        strstr(why.message, STATE_CHECK_CRASHES))
+    if (!rc && node->options.restart &&
+        (last == LAST_END_CRASH || (state_check_finds_damage(node->data_dir, STATE_CHECK_OBJECTS, &why) &&
+                                    strstr(why.message, STATE_CHECK_CRASHES))))
         unlink(checkpoint);
     return rc ?: adopt_fetched(node, false, err);
 }
 
-/* Where nobody has a whole state, this node goes on with what is intact. was_read: the damage was found by
- * the last process, so it is there even if a check misses it. */
-static void heal(struct node *node, bool was_read)
+/* Where nobody has a whole state, this node goes on with what is intact. Damage that the last process has
+ * read is there even if a check misses it. */
+static void heal(struct node *node, enum last_end last)
 {
     struct err err, why;
     mem_auto char *dir = mem_printf("%s/chain", node->data_dir);
@@ -179,28 +186,27 @@ static void heal(struct node *node, bool was_read)
     if (!rc)
         log_info("node", "rebuilding the state from the block log");
     else if (node->has_others)
-        rc = fetch_instead(node, &err);
+        rc = fetch_instead(node, last, &err);
     node->record.damaged = rc != 0;
     if (!rc)
         return;
     log_error("node", "the damaged state could not be replaced: %s", err.message);
     if (node->options.restart && state_check_finds_damage(node->data_dir, STATE_CHECK_SCRUB, &why))
         log_lost(why.message);
-    else if (node->options.restart && !was_read) /* it was in the page cache only */
+    else if (node->options.restart && last != LAST_END_DAMAGED_READ) /* it was in the page cache only */
         node->record.damaged = false;
 }
 
-/* Returns whether a read of the last process has found damage. */
-static bool examine_suspect(struct node *node)
+static enum last_end examine_suspect(struct node *node)
 {
     mem_auto char *path = mem_printf("%s/" SUSPECT, node->data_dir);
     buf_auto struct buf what = BUF_INIT;
     struct err why;
     if (!node->options.restart)
-        return false;
+        return LAST_END_OTHER;
     fatal_signal_create(path);
     if (file_read(&what, path, NULL))
-        return false;
+        return LAST_END_OTHER;
     bool was_read = what.len > 0;
     if (!was_read && node->found_chain && state_check_finds_damage(node->data_dir, STATE_CHECK_OBJECTS, &why))
         buf_puts(&what, why.message);
@@ -209,7 +215,7 @@ static bool examine_suspect(struct node *node)
         node->record.damaged = true;
     }
     unlink(path);
-    return was_read;
+    return was_read ? LAST_END_DAMAGED_READ : LAST_END_CRASH;
 }
 
 /* On the thread of a check. Returns whether the node has to end. */
@@ -255,7 +261,7 @@ int node_open_chain(struct node *node, struct err *err)
     const bool others = record->peer_count > 0;
     node->has_others = others;
     node->found_chain = has_store(node);
-    bool was_read = examine_suspect(node);
+    enum last_end last = examine_suspect(node);
     if (record->has_chain && others && !node->found_chain)
         return fetch_chain(node, err);
     if (record->outdated && others) {
@@ -267,7 +273,7 @@ int node_open_chain(struct node *node, struct err *err)
     if (shortcut && take_shortcut(node, err))
         return err->code;
     if (record->damaged)
-        heal(node, was_read);
+        heal(node, last);
     int rc = open_ledger(node, err);
     if (!rc && shortcut)
         shortcut_pause(node->ledger);

@@ -1,6 +1,7 @@
 # Random damage to the state and the log of one of three running servers gives no wrong answer, and needs no command.
 # CORRUPTIONS says how often, and SEED where the draws begin.
 . "$ROOT/e2e/faults.sh"
+touch crashes-expected # damage can crash LMDB
 net_begin 3
 for i in 1 2 3; do net_node_start "$i"; done
 wait_equal 60 3 net_acting 1
@@ -32,6 +33,7 @@ for seed in $(seq "$first" $((first + ${CORRUPTIONS:-200} - 1))); do
     answers
     ((seed % 5)) || nk 1 create configmap "written-$seed" --request-timeout 20s >/dev/null
 done
+[ ! -e "$(net_dir 3)/chain.damaged-4" ] || fail "the stores that were set aside have no bound"
 client 1 read
 client 2 read
 echo "$(grep -c 'The node restarts and repairs it' node3.log) repairs after a read, $(grep -c 'fatal signal' node3.log) crashes"

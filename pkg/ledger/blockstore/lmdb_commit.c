@@ -9,6 +9,17 @@
 #include <assert.h>
 #include <string.h>
 
+/* Some errors of LMDB come only from pages that it has not written that way. */
+static int write_error(struct blockstore *store, struct err *err, int rc)
+{
+    if (rc == MDB_CORRUPTED || rc == MDB_PAGE_NOTFOUND || rc == MDB_PAGE_FULL || rc == MDB_CURSOR_FULL ||
+        rc == MDB_INCOMPATIBLE) {
+        lmdb_damaged(store, err, mdb_strerror(rc));
+        rc = MDB_CORRUPTED;
+    }
+    return lmdb_error(err, rc, "write to the state store");
+}
+
 static void put_pos(uint8_t *at, struct blocklog_pos pos)
 {
     bytes_put32(at, pos.segment);
@@ -298,14 +309,14 @@ static int commit_concealed(struct blockstore *store, MDB_txn *txn, int rc, cons
         rc = lmdb_put_head(store, txn, head);
     if (rc) {
         mdb_txn_abort(txn);
-        return lmdb_error(err, rc, "write to the state store");
+        return write_error(store, err, rc);
     }
     lmdb_pool_conceal(store);
     rc = mdb_txn_commit(txn);
     if (!rc)
         return 0;
     lmdb_pool_reveal(store);
-    return lmdb_error(err, rc, "write to the state store");
+    return write_error(store, err, rc);
 }
 
 static void reveal(struct blockstore *store, const struct lmdb_end *end)
@@ -358,7 +369,7 @@ int lmdb_commit(struct blockstore *store, const struct block *block, const struc
                                        .update = *update};
     int rc = mdb_txn_begin(store->env, NULL, 0, &txn);
     if (rc)
-        return lmdb_error(err, rc, "write to the state store");
+        return write_error(store, err, rc);
     head_take(&head, &at_once);
     rc = lmdb_put_segment(store, txn, place);
     if (!rc)
@@ -389,7 +400,7 @@ int lmdb_commit_late(struct blockstore *store, struct late_block *const *blocks,
     struct lmdb_head head = store->head;
     int rc = mdb_txn_begin(store->env, NULL, 0, &txn);
     if (rc)
-        return lmdb_error(err, rc, "write to the state store");
+        return write_error(store, err, rc);
     for (size_t i = 0; i < count; i++) {
         assert(blocks[i]->place.next_seq > head.next_seq);
         head_take(&head, blocks[i]);
@@ -409,7 +420,7 @@ int lmdb_commit_late(struct blockstore *store, struct late_block *const *blocks,
     else
         rc = mdb_txn_commit(txn);
     if (rc)
-        return lmdb_error(err, rc, "write to the state store");
+        return write_error(store, err, rc);
     store->head = head;
     store->trimmed = head.final;
     lmdb_ids_committed(store, &sweep);
@@ -446,7 +457,7 @@ static int commit_head(struct blockstore *store, const struct lmdb_head *head, c
         return rc;
     rc = mdb_txn_begin(store->env, NULL, 0, &txn);
     if (rc)
-        return lmdb_error(err, rc, "write to the state store");
+        return write_error(store, err, rc);
     if (place)
         rc = lmdb_put_segment(store, txn, place);
     if (!rc && orphan)
