@@ -62,10 +62,10 @@ clock_set() {
     python3 -c 'import struct, sys; open(sys.argv[1], "r+b").write(struct.pack("q", int(sys.argv[2]) * 10**6))' "offset$1" "$2"
 }
 
-# troubles I REASON: the titles and details of the problems of that reason, as node I sees them.
-troubles() {
+# problems I REASON: the titles and details of the problems of that reason, as node I sees them.
+problems() {
     nk "$1" get --raw /katena/v1/ui/troubles | jq -r --arg reason "$2" '.. | objects | select(.reason == $reason) | .title, .detail'
 }
 
-# has_trouble I REASON TEXT
-has_trouble() { troubles "$1" "$2" | grep -F -- "$3"; }
+# has_problem I REASON TEXT
+has_problem() { problems "$1" "$2" | grep -F -- "$3"; }

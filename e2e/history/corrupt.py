@@ -40,10 +40,10 @@ def connect(url, data_dir):
 def damage(data_dir, seed):
     draw = random.Random(seed)
     chain = data_dir / "chain"
-    segments = [path for path in sorted(chain.glob("log-0*.seg")) if any(path.read_bytes())]
+    segments = [path for path in sorted(chain.glob("log-0*.seg")) if path.read_bytes().strip(b"\0")]
     path = chain / "data.mdb" if draw.random() < 0.8 or not segments else draw.choice(segments)
     data = path.read_bytes()
-    used = [at for at in range(0, len(data), SECTOR) if any(data[at : at + SECTOR])]
+    used = [at for at in range(0, len(data), SECTOR) if data[at : at + SECTOR] != bytes(SECTOR)]
     at = draw.choice(used)
     kind = draw.choice(["flip", "flip", "zeros", "garbage", "misdirected"])
     if kind == "flip":

@@ -24,8 +24,8 @@ echo "one clock jumps ten years ahead, and no date shows it"
 clock_set 3 $((10 * YEAR))
 is_on_time 3
 curl -sSf --noproxy '*' --cacert "$(net_dir 1)/pki/ca.crt" -H "Authorization: Bearer $token" https://10.99.0.3:6443/api
-wait_for 20 has_trouble 1 ClockWrong node3
-check_equal "$(troubles 3 ClockWrong | grep -c 'The clock of')" 1
+wait_for 20 has_problem 1 ClockWrong node3
+check_equal "$(problems 3 ClockWrong | grep -c 'The clock of')" 1
 
 echo "it starts with that clock"
 net_end 3 TERM
@@ -39,12 +39,12 @@ clock_set 2 -86400
 clock_set 3 0
 for i in 1 2 3; do net_spawn "$i"; done
 for i in 1 2 3; do wait_for 60 is_on_time "$i"; done
-wait_for 20 has_trouble 3 ClockWrong node1
-wait_for 20 has_trouble 3 ClockWrong node2
+wait_for 20 has_problem 3 ClockWrong node1
+wait_for 20 has_problem 3 ClockWrong node2
 
 echo "the clocks are set"
 for i in 1 2; do clock_set "$i" 0; done
-wait_equal 30 "" troubles 1 ClockWrong
+wait_equal 30 "" problems 1 ClockWrong
 is_on_time 1
 
 echo "one starts alone in 1970, and keeps its certificates"
@@ -54,4 +54,4 @@ clock_set 1 $((-$(date +%s) + 60))
 net_node_start 1
 nk 1 create configmap alone
 check_equal "$(cat "$(net_dir 1)/pki/serving.crt")" "$before"
-has_trouble 1 ClockWrong node1
+has_problem 1 ClockWrong node1

@@ -26,7 +26,7 @@ damage 1 1000-cents 9000-cents
 repaired 1
 grep 'configmaps default/prices does not match the chain' node1.log
 grep 'rebuilding the state from the block log' node1.log
-has_trouble 1 DiskForgets node1
+has_problem 1 DiskForgets node1
 
 echo "a key changes on a server that began with a snapshot"
 net_node_start 2
@@ -53,4 +53,4 @@ wait_for 90 is_lost
 check_fails "configmaps default/prices does not match" nk 1 get configmaps
 nk 1 get configmap history
 nk 1 get configmaps -n kube-system
-has_trouble 1 DiskForgets "katena restore"
+has_problem 1 DiskForgets "katena restore"

@@ -5,10 +5,10 @@
 trap net_finish EXIT
 NET_OPTIONS=(--flannel-backend wireguard-native)
 net_begin 2
-nft add rule bridge $NET_SWITCH cut udp dport 51820 drop
-nft add counter bridge $NET_SWITCH plain
-nft add rule bridge $NET_SWITCH cut ip daddr 10.42.0.0/16 counter name plain
-plain_packets() { nft -j list counter bridge $NET_SWITCH plain | jq '.nftables[1].counter.packets'; }
+nft add rule bridge "$NET_SWITCH" cut udp dport 51820 drop
+nft add counter bridge "$NET_SWITCH" plain
+nft add rule bridge "$NET_SWITCH" cut ip daddr 10.42.0.0/16 counter name plain
+plain_packets() { nft -j list counter bridge "$NET_SWITCH" plain | jq '.nftables[1].counter.packets'; }
 for i in 1 2; do
     net_give_busybox "$i"
     net_node_start "$i"

@@ -15,7 +15,7 @@ condition() { nk 1 get node node1 -o 'jsonpath={.status.conditions[?(@.type=="Ho
 NET_PROGRAMS[1]=$PWD/without-pids
 net_node_start 1
 wait_equal 60 True condition
-wait_for 30 has_trouble 1 HostDefect cgroup_enable=pids
+wait_for 30 has_problem 1 HostDefect cgroup_enable=pids
 has_event() { [[ $(nk 1 get events -A --field-selector involvedObject.name=node1) == *cgroup_enable=pids* ]]; }
 wait_for 30 has_event
 

@@ -7,8 +7,8 @@ NET_OPTIONS=()
 net_begin 2
 # drop MATCH...: the switch drops these packets of pods, and no others.
 drop() {
-    nft flush chain bridge $NET_SWITCH cut
-    nft add rule bridge $NET_SWITCH cut ip daddr 10.42.0.0/16 "$@" drop
+    nft flush chain bridge "$NET_SWITCH" cut
+    nft add rule bridge "$NET_SWITCH" cut ip daddr 10.42.0.0/16 "$@" drop
 }
 drop ip length gt 1400
 for i in 1 2; do

@@ -14,7 +14,7 @@ before=$(connections)
 echo "a server's disk stalls until the other has written without it"
 disk_stall 2
 for n in 1 2 3 4 5; do nk 1 create configmap "during-$n" --request-timeout 15s; done
-wait_for 20 has_trouble 1 DiskFailing node2
+wait_for 20 has_problem 1 DiskFailing node2
 check_fails "readyz check failed" nk 2 get --raw /readyz --request-timeout 10s
 disk_resume 2
 wait_for 30 nk 2 get --raw /readyz
@@ -23,7 +23,7 @@ nk 2 get configmap during-5
 NET_COUNT=2 wait_for 30 net_agree
 check_equal "$(connections)" "$before"
 check_no_output eval "grep -h 'rolled back\|reorg' node1.log node2.log || true"
-wait_equal 30 "" troubles 1 DiskFailing
+wait_equal 30 "" problems 1 DiskFailing
 
 echo "an agent's disk stalls"
 taints() { nk 1 get node node3 -o 'jsonpath={.spec.taints[*].key}'; }
@@ -31,7 +31,7 @@ wait_equal 60 "" taints
 disk_stall 3
 nk 1 create configmap meanwhile
 wait_equal 60 node.kubernetes.io/disk-pressure taints
-has_trouble 1 DiskFailing node3
+has_problem 1 DiskFailing node3
 nk 1 run waits --image katena.local/busybox:1 --command -- sleep 600
 nk 1 wait --for=condition=PodScheduled=False pod/waits --timeout 20s
 disk_resume 3
