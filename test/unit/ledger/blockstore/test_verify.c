@@ -93,7 +93,7 @@ static void flip_each_byte(void (*read)(struct buf *out, struct state_snapshot *
             read(&got, snapshot);
             file[at] ^= 4;
             noticed += reports > 0;
-            if (!reports && (got.len != right.len || memcmp(got.data, right.data, got.len) != 0))
+            if (!reports && (got.len != right.len || memcmp(buf_str(&got), buf_str(&right), got.len) != 0))
                 fail_msg("a change of byte %zu of %zu gives a wrong result", len - (end - at), len);
         }
     }
