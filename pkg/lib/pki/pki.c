@@ -314,23 +314,6 @@ int pki_serving_make(const struct pki *pki, gnutls_x509_crt_t *out, gnutls_x509_
     return code;
 }
 
-static int seal_key_open(struct pki *pki, struct err *err)
-{
-    buf_auto struct buf bytes = BUF_INIT;
-    int code = pki_file_read(pki->dir, "seal.key", &bytes, err);
-    if (code == ERR_NOT_FOUND) {
-        rand_bytes(pki->seal_key, sizeof(pki->seal_key));
-        return pki_file_write(pki->dir, "seal.key", pki->seal_key, sizeof(pki->seal_key), err);
-    }
-    if (code)
-        return code;
-    if (bytes.len != sizeof(pki->seal_key))
-        return pki_file_damaged(pki, "seal.key", err);
-    memcpy(pki->seal_key, bytes.data, bytes.len);
-    explicit_bzero(bytes.data, bytes.len);
-    return 0;
-}
-
 /* The directory, and a lock on it: `katena token` may run beside the server. Returns a descriptor. */
 static int directory_lock(const char *data_dir, const char *dir, int *fd, struct err *err)
 {
@@ -373,7 +356,7 @@ int pki_open(struct pki **out, const struct pki_options *options, struct err *er
         if (!code)
             code = pki_token_open(pki, err);
         if (!code)
-            code = seal_key_open(pki, err);
+            code = pki_seal_key_open(pki, err);
         close(lock);
     }
     if (code) {

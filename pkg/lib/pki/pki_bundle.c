@@ -17,8 +17,7 @@
 #include <unistd.h>
 
 #define STAGED_FILE ".staged-keys.json" /* backups skip names that begin with a dot */
-#define FORMER_SEAL_KEYS_FILE "seal.key.former"
-#define FORMER_MAX 256 /* generations in the history, so that a bundle fits pki_file_read */
+#define FORMER_MAX 256                  /* generations in the history, so that a bundle fits pki_file_read */
 
 /* ---- creating ---- */
 
@@ -164,21 +163,6 @@ int pki_bundle_stage(const char *data_dir, const json_t *bundle, struct err *err
     return rc;
 }
 
-/* `katena oci-runtime` needs the old key for the environment of the containers that are running. */
-static int replace_seal_key(const char *dir, const uint8_t key[PKI_SEAL_KEY_SIZE], struct err *err)
-{
-    buf_auto struct buf old = BUF_INIT, former = BUF_INIT;
-    int rc = pki_file_read(dir, "seal.key", &old, err);
-    if (rc || (old.len == PKI_SEAL_KEY_SIZE && !memcmp(old.data, key, old.len)))
-        return rc;
-    rc = pki_file_read(dir, FORMER_SEAL_KEYS_FILE, &former, err);
-    if (rc && rc != ERR_NOT_FOUND)
-        return rc;
-    buf_append(&former, old.data, old.len);
-    return pki_file_write(dir, FORMER_SEAL_KEYS_FILE, former.data, former.len, err)
-               ?: pki_file_write(dir, "seal.key", key, PKI_SEAL_KEY_SIZE, err);
-}
-
 /* This node's TLS keys go too, because its backups contain them. pki_open creates new ones. */
 static int install(const char *dir, const json_t *bundle, struct err *err)
 {
@@ -188,7 +172,7 @@ static int install(const char *dir, const json_t *bundle, struct err *err)
     rc = rc ?: remove_file(dir, "peer.key", err);
     rc = rc ?: write_json(dir, PKI_HISTORY_FILE, json_at(bundle, "keyHistory"), err);
     rc = rc ?: write_json(dir, "seal-later.json", json_at(bundle, "laterSealKeys"), err);
-    rc = rc ?: replace_seal_key(dir, shared.seal_key, err);
+    rc = rc ?: pki_seal_key_replace(dir, shared.seal_key, err);
     rc = rc ?: write_text(dir, "service-account.key", shared.service_account_key, err);
     rc = rc ?: write_text(dir, "ca.key", shared.ca_key, err);
     rc = rc ?: write_text(dir, "ca.crt", shared.ca_cert, err);

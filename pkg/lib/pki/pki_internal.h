@@ -109,6 +109,10 @@ int pki_key_export(gnutls_x509_privkey_t key, char **pem, struct err *err);
 int pki_key_export_for_client(gnutls_x509_privkey_t key, char **pem, struct err *err);
 /* For a file that all servers share: ERR_CORRUPT, with the remedy. */
 int pki_file_damaged(const struct pki *pki, const char *name, struct err *err);
+
+/* pki_seal_key.c: reads seal.key into pki, or creates it. ERR_CORRUPT: it is damaged, or was lost. */
+int pki_seal_key_open(struct pki *pki, struct err *err);
+int pki_seal_key_replace(const char *dir, const uint8_t key[PKI_SEAL_KEY_SIZE], struct err *err);
 /* As pki_key_import for the text of that file, and checks that the key's parts fit together. */
 int pki_key_load(gnutls_x509_privkey_t *out, const struct pki *pki, const char *name, const struct buf *pem,
                  struct err *err);

@@ -21,8 +21,9 @@ static char *directory_make(void)
 static void directory_remove(char *dir)
 {
     const char *const names[] = {
-        "pki/ca.key",   "pki/ca.crt",   "pki/serving.key", "pki/serving.crt", "pki/service-account.key",
-        "pki/seal.key", "pki/peer.key", "pki/peer.crt",    "kubeconfig"};
+        "pki/ca.key",         "pki/ca.crt",   "pki/serving.key", "pki/serving.crt", "pki/service-account.key",
+        "pki/seal.key",       "pki/peer.key", "pki/peer.crt",    "kubeconfig",      "pki/.seal.key.sum",
+        "pki/seal.key.former"};
     for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
         mem_auto char *path = mem_printf("%s/%s", dir, names[i]);
         unlink(path);
@@ -284,6 +285,45 @@ static void test_damaged_keys_are_refused(void **state)
         pki_close(pki);
         directory_remove(dir);
     }
+}
+
+static int try_to_open(const char *dir, struct err *err)
+{
+    struct pki *pki = NULL;
+    int rc = pki_open(&pki, &(struct pki_options){.data_dir = dir, .node_name = "node-a"}, err);
+    pki_close(pki);
+    return rc;
+}
+
+static void test_another_seal_key_is_damage(void **state)
+{
+    (void)state;
+    struct err err;
+    uint8_t other[PKI_SEAL_KEY_SIZE];
+    char *dir = directory_make();
+    struct pki *pki = open_at(dir, NULL);
+    mem_auto char *path = mem_printf("%s/seal.key", pki->dir);
+    memcpy(other, pki_seal_key(pki), sizeof(other));
+    other[7] ^= 4;
+    assert_int_equal(pki_file_write(pki->dir, "seal.key", other, sizeof(other), NULL), 0);
+    assert_int_equal(try_to_open(dir, &err), ERR_CORRUPT);
+    assert_non_null(strstr(err.message, "seal.key is damaged: copy the file from another server"));
+    assert_int_equal(unlink(path), 0);
+    assert_int_equal(try_to_open(dir, &err), ERR_CORRUPT);
+
+    /* The remedy, and then a damaged checksum. */
+    assert_int_equal(pki_file_write(pki->dir, "seal.key", pki_seal_key(pki), sizeof(other), NULL), 0);
+    assert_int_equal(try_to_open(dir, &err), 0);
+    assert_int_equal(pki_file_write(pki->dir, ".seal.key.sum", other, sizeof(other), NULL), 0);
+    assert_int_equal(try_to_open(dir, &err), 0);
+
+    /* After a rotation, it is the old key that is wrong. */
+    assert_int_equal(pki_seal_key_replace(pki->dir, other, &err), 0);
+    assert_int_equal(try_to_open(dir, &err), 0);
+    assert_int_equal(pki_file_write(pki->dir, "seal.key", pki_seal_key(pki), sizeof(other), NULL), 0);
+    assert_int_equal(try_to_open(dir, &err), ERR_CORRUPT);
+    pki_close(pki);
+    directory_remove(dir);
 }
 
 static void test_damaged_files_of_the_node_are_made_again(void **state)
@@ -548,6 +588,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_what_is_not_valid_yet_is_renewed),
     cmocka_unit_test(test_a_foreign_or_lost_certificate_is_replaced),
     cmocka_unit_test(test_damaged_keys_are_refused),
+    cmocka_unit_test(test_another_seal_key_is_damage),
     cmocka_unit_test(test_damaged_files_of_the_node_are_made_again),
     cmocka_unit_test(test_client_certificate),
     cmocka_unit_test(test_kubeconfig_of_another_user),
