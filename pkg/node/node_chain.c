@@ -21,7 +21,7 @@
 #define HEALING "healing"    /* where a chain comes to be that replaces a usable one */
 #define PATIENCE_US 10000000 /* for others who have it, while this node has one to go on with */
 #define METERED_PATIENCE_US 90000000
-#define CHECK_WAIT_US 300000 /* at the start, for the state to be checked */
+#define CHECK_WAIT_US 10000000 /* at the start, for the only check that finds an outdated page */
 /* Says what a read has found damaged. After a crash, which damage may have caused, it is empty. */
 #define SUSPECT "chain.suspect"
 /* Of the stores that were set aside, a newer one replaces the last. */
@@ -74,7 +74,7 @@ static int set_chain_aside(struct node *node, bool outdated, struct err *err)
     mem_auto char *dir = mem_printf("%s/chain", node->data_dir);
     mem_auto char *recovering = mem_printf("%s/" BLOCKSTORE_RECOVERING, dir);
     int rc = outdated ? 0 : file_replace_durably(recovering, "", 0, err);
-    rc = rc ?: blockstore_set_aside(dir, aside, sizeof(aside), err);
+    rc = rc ?: blockstore_set_aside(dir, !outdated, aside, sizeof(aside), err);
     if (!rc && outdated && !node->record.damaged)
         keep_as(node, "chain.outdated", aside);
     else if (!rc && strtoul(strrchr(aside, '-') + 1, NULL, 10) > DAMAGED_MAX)

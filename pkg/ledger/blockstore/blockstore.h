@@ -63,8 +63,9 @@ struct blockstore_head {
 /* Moves the files of a store that blockstore_open calls damaged (ERR_CORRUPT) to DIR.damaged-N, whose name
  * goes to path, so that a snapshot can be imported in its place. What is not the store's (node.key) stays.
  * Its orphans and the consensus manager's record are saved, where they can be read: whatever store is opened
- * in DIR next has them. */
-int blockstore_set_aside(const char *dir, char *path, size_t path_size, struct err *err);
+ * in DIR next has them. If `damaged`, the transactions of blocks that are not final become orphans too;
+ * otherwise the caller has rewound those that only this store has. */
+int blockstore_set_aside(const char *dir, bool damaged, char *path, size_t path_size, struct err *err);
 
 /* Reads the current state again, object by object, as it is in data.mdb: whether each is what the chain says
  * it is, all together have the hash that the newest block names, and the indexes fit them. ERR_CORRUPT: not

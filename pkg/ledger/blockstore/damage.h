@@ -30,7 +30,7 @@ struct blockstore_damage {
  * until the store is known to be damaged. Any thread. */
 int blockstore_verify_range(struct state_snapshot *snapshot, const void *prefix, size_t len, struct err *err);
 
-/* blockstore_check_state, then the headers and the bodies of all final blocks. For a read-only store.
+/* blockstore_check_state, then the headers and the bodies of all blocks. For a read-only store.
  * ERR_CORRUPT: data.mdb is damaged. ERR_GONE: only the block log is. */
 int blockstore_scrub(struct blockstore *store, struct err *err);
 

@@ -1,14 +1,15 @@
 /*
  * Salvage of a corrupted store, so that a new store can take its place.
  *
- *   DIR/orphans.saved   the consensus manager's record and the rolled-back transactions (orphans) of the
- *                       corrupted store, each as u8 type (as in log_record.h) | u32 length | bytes; the
- *                       last 32 bytes are a BLAKE2b-256 of all preceding bytes
+ *   DIR/orphans.saved   the consensus manager's record and the transactions of the corrupted store
+ *                       that were rolled back (orphans) or not final, each as u8 type (as in log_record.h) |
+ * u32 length | bytes; the last 32 bytes are a BLAKE2b-256 of all preceding bytes
  */
 #include "blockstore/blocklog_segment.h"
 #include "blockstore/blockstore_internal.h"
 #include "blockstore/bytes.h"
 #include "blockstore/dir.h"
+#include "blockstore/salvage_log.h"
 
 #include "base/log.h"
 #include "base/mem.h"
@@ -92,6 +93,11 @@ static bool open_state(struct blockstore *store)
     return is_whole && lmdb_open(store, &err) == 0;
 }
 
+static void save_orphan(void *out, const void *encoded, size_t len)
+{
+    save(out, LOG_RECORD_ORPHAN, encoded, len);
+}
+
 /* Whatever fails is left out. */
 static void read_orphans(struct blockstore *store, struct buf *out)
 {
@@ -103,7 +109,7 @@ static void read_orphans(struct blockstore *store, struct buf *out)
         number = next;
         if (rc < 0)
             continue;
-        save(out, LOG_RECORD_ORPHAN, tx->encoded, tx->encoded_len);
+        save_orphan(out, tx->encoded, tx->encoded_len);
         tx_free(tx);
     }
 }
@@ -135,7 +141,7 @@ static void read_note(struct blockstore *store, bool has_state, struct buf *out)
     buf_append(out, buf_str(&note), note.len);
 }
 
-static int save_orphans(const char *dir, int dir_fd, struct err *err)
+static int save_orphans(const char *dir, int dir_fd, bool damaged, struct err *err)
 {
     buf_auto struct buf saved = BUF_INIT;
     struct blockstore_options options = {.dir = dir, .read_only = true};
@@ -150,6 +156,8 @@ static int save_orphans(const char *dir, int dir_fd, struct err *err)
         read_note(store, has_state, &saved);
         if (has_state)
             read_orphans(store, &saved);
+        if (damaged)
+            salvage_log_transactions(store->log, !has_state, save_orphan, &saved);
     }
     blockstore_free(store);
     return saved.len > before ? saved_store(dir_fd, &saved, err) : 0;
@@ -246,7 +254,7 @@ static int move_all(int from, int to, struct err *err)
     return rc;
 }
 
-int blockstore_set_aside(const char *dir, char *path, size_t path_size, struct err *err)
+int blockstore_set_aside(const char *dir, bool damaged, char *path, size_t path_size, struct err *err)
 {
     int lock_fd = -1, to = -1;
     int from = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -254,7 +262,7 @@ int blockstore_set_aside(const char *dir, char *path, size_t path_size, struct e
         return err_set_errno(err, "cannot open %s", dir);
     int rc = dir_lock(from, dir, &lock_fd, err);
     if (!rc)
-        rc = save_orphans(dir, from, err);
+        rc = save_orphans(dir, from, damaged, err);
     if (!rc)
         rc = dir_make_beside(dir, "damaged", path, path_size, err);
     if (!rc && (to = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)

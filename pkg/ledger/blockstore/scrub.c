@@ -54,12 +54,13 @@ static int scrub_body(struct blockstore *store, uint64_t height, const struct lm
     return 0;
 }
 
-/* ERR_NOT_FOUND: it is pruned. */
-static int scrub_header(struct blockstore *store, uint64_t height, struct lmdb_block *place, struct err *err)
+/* ERR_NOT_FOUND: it is pruned, or was rolled back. */
+static int scrub_header(struct blockstore *store, uint64_t height, bool is_final, struct lmdb_block *place,
+                        struct err *err)
 {
     struct state_snapshot *snapshot = lmdb_snapshot_begin(store);
     int rc = lmdb_block_get(store, snapshot->txn, height, place, err);
-    if (rc == ERR_NOT_FOUND && height >= lmdb_first_header(store, snapshot->txn))
+    if (rc == ERR_NOT_FOUND && is_final && height >= lmdb_first_header(store, snapshot->txn))
         rc = err_set(err, ERR_CORRUPT, "data.mdb is damaged: the header of block %llu is missing",
                      (unsigned long long)height);
     lmdb_snapshot_end(snapshot);
@@ -77,8 +78,8 @@ static int scrub_blocks(struct blockstore *store, struct err *err)
     uint64_t oldest_body = lmdb_oldest_body(store, snapshot->txn, head.height);
     lmdb_snapshot_end(snapshot);
     struct err log_err;
-    for (uint32_t segment = 0; !rc && height <= head.final; height++) {
-        rc = scrub_header(store, height, &place, err);
+    for (uint32_t segment = 0; !rc && height <= head.height; height++) {
+        rc = scrub_header(store, height, height <= head.final, &place, err);
         if (!rc && !of_log && height >= oldest_body) {
             if (place.pos.segment != segment)
                 drop_cached(store, segment = place.pos.segment);

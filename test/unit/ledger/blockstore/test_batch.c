@@ -269,7 +269,7 @@ static void test_salvage_keeps_the_newest_record(void **state)
     struct scratch aside;
     crash_after(write_chain);
     damage_block(3);
-    assert_int_equal(blockstore_set_aside(dir.path, aside.path, sizeof(aside.path), &err), 0);
+    assert_int_equal(blockstore_set_aside(dir.path, true, aside.path, sizeof(aside.path), &err), 0);
     scratch_remove(&aside);
     open_store(false);
     assert_int_equal(store_fixture_genesis(&f, store, &err), 0);

@@ -554,7 +554,7 @@ static void test_set_aside(void **state)
     touch(scratch_file(&other, "node.key"));
     for (int n = 1; n <= 2; n++) {
         store = open_at(other.path);
-        assert_int_equal(blockstore_set_aside(other.path, path, sizeof(path), &err), ERR_CONFLICT);
+        assert_int_equal(blockstore_set_aside(other.path, true, path, sizeof(path), &err), ERR_CONFLICT);
         if (n == 1) {
             put("b", "1", true, ids[0]);
             put("c", "1", true, ids[1]);
@@ -569,7 +569,7 @@ static void test_set_aside(void **state)
         damage();
         struct blockstore_options options = {.dir = other.path};
         assert_int_equal(blockstore_open(&store, &options, &err), ERR_CORRUPT);
-        assert_int_equal(blockstore_set_aside(other.path, path, sizeof(path), &err), 0);
+        assert_int_equal(blockstore_set_aside(other.path, true, path, sizeof(path), &err), 0);
         char expected[128];
         snprintf(expected, sizeof(expected), "%s.damaged-%d", other.path, n);
         assert_string_equal(path, expected);
@@ -603,7 +603,7 @@ static void test_set_aside(void **state)
     remove_damaged(path);
     /* Without a state, the record is found in the log. */
     unlink(scratch_file(&other, "data.mdb"));
-    assert_int_equal(blockstore_set_aside(other.path, path, sizeof(path), &err), 0);
+    assert_int_equal(blockstore_set_aside(other.path, true, path, sizeof(path), &err), 0);
     remove_damaged(path);
     import_all(&c);
     store = open_at(other.path);
@@ -611,6 +611,54 @@ static void test_set_aside(void **state)
     assert_int_equal(blockstore_get_record(store, &record, &err), 0);
     assert_string_equal(buf_str(&record), "lock");
     blockstore_close(store);
+    store = kept;
+    carried_free(&c);
+}
+
+static void assert_orphans(uint8_t ids[][TX_ID_SIZE], size_t count)
+{
+    struct err err;
+    struct tx *tx;
+    uint64_t number = 0;
+    for (size_t i = 0; i < count; i++) {
+        assert_int_equal(blockstore_orphan_next(store, number, &number, &tx, &err), 0);
+        assert_memory_equal(tx->id, ids[i], TX_ID_SIZE);
+        tx_free(tx);
+    }
+    assert_int_equal(blockstore_orphan_next(store, number, &number, &tx, &err), ERR_NOT_FOUND);
+}
+
+/* Writes that only this node has acknowledged, also where the state cannot be read. */
+static void test_what_is_not_final_is_saved(void **state)
+{
+    (void)state;
+    struct carried c;
+    struct err err;
+    uint8_t ids[3][TX_ID_SIZE];
+    char path[256];
+    put("a", "1", false, NULL);
+    carry(&c);
+    struct blockstore *kept = store;
+    for (int has_state = 0; has_state < 2; has_state++) {
+        import_all(&c);
+        store = open_at(other.path);
+        put("final", "1", false, NULL);
+        put("rolled-back", "1", true, ids[0]);
+        assert_int_equal(blockstore_rewind(store, 2, &err), 0);
+        put("b", "1", true, ids[1]);
+        put("c", "1", true, ids[2]);
+        blockstore_close(store);
+        if (!has_state)
+            unlink(scratch_file(&other, "checkpoint"));
+        assert_int_equal(blockstore_set_aside(other.path, true, path, sizeof(path), &err), 0);
+        remove_damaged(path);
+        import_all(&c);
+        store = open_at(other.path);
+        assert_orphans(ids, 3);
+        blockstore_close(store);
+        scratch_remove(&other);
+        assert_int_equal(mkdir(other.path, 0700), 0);
+    }
     store = kept;
     carried_free(&c);
 }
@@ -627,6 +675,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_wrong_state, setup, teardown),
     cmocka_unit_test_setup_teardown(test_wrong_manifest, setup, teardown),
     cmocka_unit_test_setup_teardown(test_set_aside, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_what_is_not_final_is_saved, setup, teardown),
 };
 
 UNIT_MAIN(tests)

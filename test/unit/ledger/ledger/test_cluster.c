@@ -498,7 +498,7 @@ static void begin_anew(struct cluster *cluster)
     mem_auto char *dir = mem_printf("%s/chain", node->dir.path);
     char aside[256];
     assert_int_equal(orphans_in(dir), 1);
-    if (blockstore_set_aside(dir, aside, sizeof(aside), &err))
+    if (blockstore_set_aside(dir, false, aside, sizeof(aside), &err))
         fail_msg("%s", err.message);
     struct joining joining = {.node = node};
     fetch_chain(cluster, &joining, 1);
