@@ -33,6 +33,10 @@ disk_resume() { fsfreeze --unfreeze "${FAULT_DISKS[$1]:?}"; }
 # disk_abort I: its file system turns read-only, as after an I/O error.
 disk_abort() { mount -o remount,abort "${FAULT_DISKS[$1]:?}"; }
 
+# Between the two, every write of node I fails, also to a file that is open. A file system cannot recover from an abort.
+disk_refuse() { find "${FAULT_DISKS[$1]:?}" -xdev \( -type f -o -type d \) -exec chattr -f +i {} + || true; }
+disk_accept() { find "${FAULT_DISKS[$1]:?}" -xdev \( -type f -o -type d \) -exec chattr -f -i {} + || true; }
+
 # disk_replace_text I FILE OLD NEW: in place, in a file of its chain. Both texts have the same length.
 disk_replace_text() {
     python3 - "$(net_dir "$1")/chain/$2" "$3" "$4" <<'PYTHON'

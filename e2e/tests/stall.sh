@@ -1,4 +1,4 @@
-# The disk of one of two servers stalls, and then that of an agent. The rest goes on, and they return with their disks.
+# The disk of one of two servers stalls and refuses writes, and then an agent's stalls. The rest goes on, and they return with their disks.
 . "$ROOT/e2e/faults.sh"
 net_begin 3
 disk_attach 2
@@ -24,6 +24,16 @@ NET_COUNT=2 wait_for 30 net_agree
 check_equal "$(connections)" "$before"
 check_no_output eval "grep -h 'rolled back\|reorg' node1.log node2.log || true"
 wait_equal 30 "" problems 1 DiskFailing
+
+echo "it refuses writes for a while"
+disk_refuse 2
+nk 1 create configmap refused --request-timeout 15s
+wait_for 30 has_problem 1 DiskFailing node2
+nk 1 create configmap still-refused --request-timeout 15s
+disk_accept 2
+wait_for 90 nk 2 get configmap still-refused --request-timeout 5s
+wait_for 30 nk 2 create configmap accepted --request-timeout 10s
+wait_equal 60 "" problems 1 DiskFailing
 
 echo "an agent's disk stalls"
 taints() { nk 1 get node node3 -o 'jsonpath={.spec.taints[*].key}'; }
