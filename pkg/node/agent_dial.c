@@ -83,6 +83,7 @@ int agent_dial(const struct agent_credentials *credentials, const char *url, boo
                                .tls = true,
                                .ca_pem = credentials->ca,
                                .server_name = SERVER_NAME,
+                               .any_time = true, /* an agent learns the time from its server */
                                .cert_pem = credentials->cert,
                                .key_pem = credentials->key,
                                .answer_ms = RESPONSE_MS};

@@ -18,6 +18,7 @@
 #include "http/proxy/kubelet_gate.h"
 #include "node/agent_dial.h"
 #include "node/node_follow.h"
+#include "pki/pki_clock.h"
 #include "volume/volume.h"
 
 #include <fcntl.h>
@@ -280,6 +281,7 @@ int node_agent_connect(struct node *node, struct err *err)
         (struct node_agent){.lock_fd = -1, .gate = kubelet_gate_new(true), .lock = PTHREAD_MUTEX_INITIALIZER};
     node->options.disabled |= NODE_MULTICAST;
     node->options.port = 0;
+    pki_clock_install();
     int rc = node_open_directory(node, err) ?: open_files(node, err) ?: find_identity(node, err);
     if (rc)
         return rc;

@@ -18,6 +18,8 @@
 #include "node/node_vip.h"
 #include "pki/pki.h"
 #include "proxy/proxy.h"
+#include "node/node_agent.h"
+#include "agents/agents.h"
 
 #include <errno.h>
 #include <linux/rtnetlink.h>
@@ -166,6 +168,17 @@ static bool check_certificates(struct node *node)
     return false;
 }
 
+static void check_clock(struct node *node, bool was_set)
+{
+    node_clock_check(node->clock);
+    if (node->agent)
+        uplink_check_clock(node->agent->uplink);
+    if (was_set && node->ledger)
+        ledger_check_clock(node->ledger);
+    if (was_set && node->api)
+        agents_check_clocks(api_server_agents(node->api));
+}
+
 static bool is_outdated(struct node *node)
 {
     eventfd_t lost;
@@ -197,9 +210,7 @@ int node_await(struct node *node, const sigset_t *ending)
         if (host.changed && node->proxy) /* routes go with an address, and do not come back with it */
             proxy_check_routes(node->proxy);
         caught = wait_for_host(&host);
-        node_clock_check(node->clock);
-        if (host.clock_set && node->ledger)
-            ledger_check_clock(node->ledger);
+        check_clock(node, host.clock_set);
     }
     for (int i = 0; i < QUESTIONS; i++)
         if (host.sources[i].fd >= 0)

@@ -33,7 +33,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     if (!count || gnutls_pem_base64_encode2("CERTIFICATE", &chain[count - 1], &pem))
         return 0;
-    struct x509_terms terms = {(const char *)pem.data, HOST, 1800000000};
+    struct x509_terms terms = {(const char *)pem.data, HOST, 1800000000, false};
     int rc = x509_check_server(chain, count, &terms, NULL);
     assert(!rc || rc == ERR_UNAVAILABLE);
     assert(rc || !x509_check_name_constraints(chain, count, &terms, NULL));

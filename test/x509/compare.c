@@ -26,7 +26,7 @@ static bool is_accepted(char *const *fields, struct err *err)
     gnutls_datum_t shown[] = {from_hex(fields[LEAF]), from_hex(fields[INTERMEDIATE])};
     int rc = gnutls_pem_base64_encode2("CERTIFICATE", &root, &pem);
     assert(!rc);
-    rc = x509_check_server(shown, 2, &(struct x509_terms){(char *)pem.data, fields[HOST], NOW_S}, err);
+    rc = x509_check_server(shown, 2, &(struct x509_terms){(char *)pem.data, fields[HOST], NOW_S, false}, err);
     gnutls_free(root.data);
     gnutls_free(pem.data);
     gnutls_free(shown[0].data);

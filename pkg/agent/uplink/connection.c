@@ -76,7 +76,8 @@ void uplink__hang_up(struct uplink *u)
 static void ping(const struct connection *c)
 {
     bool metered = json_bool_at(c->uplink->state, "metered");
-    json_auto_t *message = json_pack("{sb sb}", "ping", true, "metered", metered);
+    json_auto_t *message =
+        json_pack("{sb sb so}", "ping", true, "metered", metered, "clock", uplink__describe_time());
     mux_tune(c->mux, &(struct mux_tuning){agent_heartbeat_us(metered),
                                           agent_timeout_us(metered, c->round_trip_us), metered});
     mux_send(c->mux, message);
@@ -111,6 +112,9 @@ static void take_message(struct connection *c, const json_t *message)
         on_state(c, json_at(message, "state"));
     } else if (json_at(message, "poll")) {
         ping(c);
+    } else if (json_at(message, "time")) {
+        if (uplink__take_time(message) && c->uplink->mux)
+            ping(c);
     } else if (json_str(message, "refused")) {
         c->refused = true;
         report_failure(c->uplink, c->url, json_str(message, "refused"));
@@ -127,9 +131,9 @@ static json_t *make_hello(const struct uplink *u, const struct uplink_socket *so
         if (kube_pod_active(pod))
             json_set_str(versions, kube_uid(pod), json_str_or_empty(pod, "metadata", "resourceVersion"));
     }
-    return json_pack("{s{ss ss sI ss* so}}", "hello", "address", socket->address, "gateway", socket->gateway,
-                     "roundTrip", (json_int_t)socket->round_trip_us, "previous", json_str(u->state, "server"),
-                     "pods", versions);
+    return json_pack("{s{ss ss sI ss* so so}}", "hello", "address", socket->address, "gateway",
+                     socket->gateway, "roundTrip", (json_int_t)socket->round_trip_us, "previous",
+                     json_str(u->state, "server"), "pods", versions, "clock", uplink__describe_time());
 }
 
 /* ---- the connection's thread ---- */
@@ -264,6 +268,14 @@ int64_t uplink__dial(void *uplink)
 }
 
 /* ---- other threads ---- */
+
+void uplink_check_clock(struct uplink *u)
+{
+    pthread_mutex_lock(&u->lock);
+    if (uplink__note_clock_set() && u->mux)
+        ping(u->connection);
+    pthread_mutex_unlock(&u->lock);
+}
 
 static int call(struct uplink *u, const json_t *request, bool duplex, int timeout_s, json_t **result, int *fd,
                 struct err *err)

@@ -54,6 +54,8 @@ json_t *uplink_state(struct uplink *uplink);
 json_t *uplink_node(struct uplink *uplink);
 /* Since when it has its present connection, by clock_mono_us; 0: it has none. */
 int64_t uplink_online_us(struct uplink *uplink);
+/* When the host's clock may have been set. */
+void uplink_check_clock(struct uplink *uplink);
 /* An array of some servers' URLs, the most promising first. */
 json_t *uplink_urls(struct uplink *uplink);
 

@@ -134,4 +134,11 @@ json_t *uplink__far_nodes(const struct uplink *u);
 /* Without the lock: writes these statuses. Returns in how long to try again. */
 int64_t offline_report_ends(struct uplink *u);
 
+/* ---- time.c ---- */
+
+json_t *uplink__describe_time(void);
+/* Both return whether the description has changed. */
+bool uplink__take_time(const json_t *reply);
+bool uplink__note_clock_set(void);
+
 #endif

@@ -37,6 +37,9 @@ void agents_stop(struct agents *agents);
 int agents_accept(struct agents *agents, const struct api_identity *who, const char *name,
                   const char *address, int *fd, struct err *err);
 
+/* This server's time has jumped: the agents compare theirs with it. */
+void agents_check_clocks(struct agents *agents);
+
 /* Charges an API request of that size to an agent's rate limit, and delays it if may_block; else
  * ERR_TOO_MANY. */
 int agents_charge(struct agents *agents, const char *name, size_t bytes, bool may_block, struct err *err);

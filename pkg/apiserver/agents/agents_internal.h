@@ -31,6 +31,7 @@ struct agent_session {
     /* Under agents->lock. */
     bool greeted;
     char site[96];      /* "": it is not behind NAT */
+    char clock[24];     /* the value of AGENT_CLOCK; "": none */
     bool claims;        /* its Node is to name this server */
     int64_t claimed_us; /* when that was last written */
 

@@ -23,7 +23,8 @@ static bool is_recorded(const struct agent_session *s)
 {
     const struct agents *a = s->agents;
     return !strcmp(agents__annotation(a, s->name, AGENT_SERVER), a->server->node_name) &&
-           !strcmp(agents__annotation(a, s->name, AGENT_SITE), s->site);
+           !strcmp(agents__annotation(a, s->name, AGENT_SITE), s->site) &&
+           !strcmp(agents__annotation(a, s->name, AGENT_CLOCK), s->clock);
 }
 
 void agents__confirm(struct agent_session *s)
@@ -32,6 +33,16 @@ void agents__confirm(struct agent_session *s)
         return;
     s->claims = true;
     worker_wake(&s->agents->worker);
+}
+
+void agents_check_clocks(struct agents *a)
+{
+    json_auto_t *poll = json_pack("{sb}", "poll", true);
+    pthread_mutex_lock(&a->lock);
+    for (struct agent_session *s = a->sessions; s; s = s->next)
+        if (s->greeted)
+            mux_send(s->mux, poll);
+    pthread_mutex_unlock(&a->lock);
 }
 
 /* Returns whether some session is not recorded yet. */
@@ -51,8 +62,9 @@ static bool plan_claims(struct agents *a, json_t *patches)
         }
         s->claimed_us = clock_mono_us();
         json_object_set_new(patches, s->name,
-                            json_pack("{s{s{ss ss?}}}", "metadata", "annotations", AGENT_SERVER,
-                                      a->server->node_name, AGENT_SITE, *s->site ? s->site : NULL));
+                            json_pack("{s{s{ss ss? ss?}}}", "metadata", "annotations", AGENT_SERVER,
+                                      a->server->node_name, AGENT_SITE, *s->site ? s->site : NULL,
+                                      AGENT_CLOCK, *s->clock ? s->clock : NULL));
     }
     return pending;
 }

@@ -2,6 +2,7 @@
 #include "agents/agents_internal.h"
 
 #include "base/clock.h"
+#include "base/clock_agreed.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
@@ -12,6 +13,7 @@
 #include "context/partition.h"
 #include "request/local.h"
 
+#include <math.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -124,6 +126,27 @@ static void find_site(struct agent_session *s, const json_t *hello)
         snprintf(s->site, sizeof(s->site), "%s %s", s->address, router);
 }
 
+static void send_time(const struct agent_session *s, const json_t *clock)
+{
+    json_auto_t *reply = json_pack("{sI sI}", "time", (json_int_t)clock_wall_us(), "uptime",
+                                   (json_int_t)json_int_or(-1, clock, "uptime"));
+    mux_send(s->mux, reply);
+}
+
+/* With agents->lock. Small changes cause no write. */
+static void note_host_clock(struct agent_session *s, const json_t *clock)
+{
+    long long ahead_s = json_int_or(0, clock, "hostAhead");
+    long long recorded_s = strtoll(agents__annotation(s->agents, s->name, AGENT_CLOCK), NULL, 10);
+    char text[sizeof(s->clock)] = "";
+    if (fabs((double)ahead_s) > AGENT_CLOCK_WRONG_S)
+        snprintf(text, sizeof(text), "%+lld",
+                 fabs((double)ahead_s - (double)recorded_s) < AGENT_CLOCK_WRONG_S ? recorded_s : ahead_s);
+    if (strcmp(text, s->clock) != 0)
+        worker_wake(&s->agents->worker); /* which polls until the value is recorded */
+    memcpy(s->clock, text, sizeof(text));
+}
+
 static void on_hello(struct agent_session *s, const json_t *hello)
 {
     struct agents *a = s->agents;
@@ -136,6 +159,8 @@ static void on_hello(struct agent_session *s, const json_t *hello)
     }
     s->began = true;
     s->round_trip_us = json_int_or(0, hello, "roundTrip");
+    if (json_at(hello, "clock"))
+        send_time(s, json_at(hello, "clock"));
     pthread_mutex_lock(&a->lock);
     struct agent_session *earlier = agents__find(a, s->name);
     if (earlier) {
@@ -144,6 +169,7 @@ static void on_hello(struct agent_session *s, const json_t *hello)
     }
     s->greeted = true;
     find_site(s, hello);
+    snprintf(s->clock, sizeof(s->clock), "%s", agents__annotation(a, s->name, AGENT_CLOCK));
     agents__confirm(s);
     agents__update_session(s);
     pthread_mutex_unlock(&a->lock);
@@ -156,7 +182,11 @@ static void on_ping(struct agent_session *s, const json_t *ping)
     bool metered = json_bool_at(ping, "metered");
     mux_tune(s->mux, &(struct mux_tuning){agent_heartbeat_us(metered),
                                           agent_timeout_us(metered, s->round_trip_us), metered});
+    const json_t *clock = json_at(ping, "clock");
+    if (clock && fabs((double)json_int_or(0, clock, "time") - (double)clock_wall_us()) > CLOCK_AGREE_US)
+        send_time(s, clock);
     pthread_mutex_lock(&s->agents->lock);
+    note_host_clock(s, clock);
     agents__confirm(s);
     pthread_mutex_unlock(&s->agents->lock);
 }

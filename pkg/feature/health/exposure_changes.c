@@ -116,6 +116,7 @@ static void strip(json_t *object)
     json_object_del(annotations, "katena.io/sealed-at");
     json_object_del(annotations, AGENT_SERVER);
     json_object_del(annotations, AGENT_SITE);
+    json_object_del(annotations, AGENT_CLOCK);
     history_strip(object, false);
     if (!json_object_size(json_at(object, "metadata", "annotations")))
         json_object_del(json_at(object, "metadata"), "annotations");

@@ -16,10 +16,12 @@
 #include "helpers/objective.h"
 #include "helpers/sleep.h"
 #include "object/storage.h"
+#include "client/agent_node.h"
 
 #include <gnutls/x509.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <math.h>
 
 #define TEXT_MAX 400
 #define MINUTE_US INT64_C(60000000)
@@ -172,6 +174,14 @@ json_t *problem_of_disk(json_t *problems, const char *node, const char *detail)
     return problem;
 }
 
+json_t *problem_of_clock(json_t *problems, const char *node, long long ahead_s)
+{
+    mem_auto char *detail = mem_printf("It is %.0f s %s. katena goes by the cluster's time, but the pods "
+                                       "there do not. Set the clock, and run NTP.",
+                                       fabs((double)ahead_s), ahead_s > 0 ? "ahead" : "behind");
+    return problem_add(problems, PROBLEM_CLOCK_WRONG, node, detail, "The clock of node %s is wrong", node);
+}
+
 static bool judge_node(json_t *problems, const json_t *node, int64_t now_us)
 {
     static const struct {
@@ -198,6 +208,9 @@ static bool judge_node(json_t *problems, const json_t *node, int64_t now_us)
                               signs[i].what),
                   node);
     }
+    const char *clock = kube_annotation(node, AGENT_CLOCK);
+    if (clock && kube_annotation(node, AGENT_SERVER))
+        refer(problem_of_clock(problems, kube_name(node), strtoll(clock, NULL, 10)), node);
     late_judge_node(problems, node);
     return condition_says(node, "Ready", "True");
 }

@@ -78,6 +78,8 @@ void problem_of_object(json_t *problems, enum problem_reason reason, const json_
 
 /* Adds PROBLEM_DISK_FAILING, once however many signs there are. Returns it, borrowed. */
 json_t *problem_of_disk(json_t *problems, const char *node, const char *detail);
+/* Likewise PROBLEM_CLOCK_WRONG. */
+json_t *problem_of_clock(json_t *problems, const char *node, long long ahead_s);
 
 /* The resources that are looked at, up to one whose name is NULL. */
 struct problem_judge {

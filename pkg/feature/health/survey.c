@@ -192,12 +192,8 @@ static void look_at_clock(const json_t *node, json_t *problems)
 {
     const char *name = json_str_or_empty(node, "name");
     int64_t off_us = json_int_or(0, node, "clockOffsetUs") + clock_host_us() - clock_wall_us();
-    if (llabs(off_us) <= CLOCK_WRONG_US || !(json_bool_at(node, "self") || json_bool_at(node, "connected")))
-        return;
-    mem_auto char *detail = mem_printf("It is %lld s %s. katena goes by the cluster's time, but the pods "
-                                       "there do not. Set the clock, and run NTP.",
-                                       llabs(off_us) / 1000000, off_us > 0 ? "ahead" : "behind");
-    problem_add(problems, PROBLEM_CLOCK_WRONG, name, detail, "The clock of node %s is wrong", name);
+    if (llabs(off_us) > CLOCK_WRONG_US && (json_bool_at(node, "self") || json_bool_at(node, "connected")))
+        problem_of_clock(problems, name, off_us / 1000000);
 }
 
 static bool is_out_of_service(struct api_server *server, const char *name)

@@ -14,6 +14,8 @@
 #define AGENT_TOKEN AGENT_ANNOTATION_PREFIX "token"   /* the ID of the token with which it joined */
 #define AGENT_SERVER AGENT_ANNOTATION_PREFIX "server" /* the server that has its connection, if any */
 #define AGENT_SITE AGENT_ANNOTATION_PREFIX "site"     /* behind NAT: its public IP, a space, and a hash */
+#define AGENT_CLOCK AGENT_ANNOTATION_PREFIX "clock"   /* seconds that its host's clock is ahead, if wrong */
+#define AGENT_CLOCK_WRONG_S 10
 
 /* Labels with which an administrator allows an agent more, with the value "true". */
 #define AGENT_ALLOW_INGRESS "katena.io/allow-ingress"

@@ -57,7 +57,7 @@ static int on_remark(CURL *curl, curl_infotype type, char *text, size_t len, voi
 static int check_server(struct transfer *transfer, const gnutls_datum_t *shown, unsigned count)
 {
     const struct https_judge *judge = transfer->judge;
-    struct x509_terms terms = {judge->bundle, transfer->host, clock_wall_us() / 1000000};
+    struct x509_terms terms = {judge->bundle, transfer->host, clock_wall_us() / 1000000, false};
     buf_auto struct buf bundle = BUF_INIT;
     if (!judge->after_library)
         return x509_check_server(shown, count, &terms, &transfer->disbelief);

@@ -63,14 +63,14 @@ static void read_host_cas(struct certificates *roots)
 }
 
 /* What speaks against a certificate in any place of a path; NULL: nothing. */
-static const char *own_fault(const struct certificate *cert, int64_t now_s)
+static const char *own_fault(const struct certificate *cert, const struct x509_terms *terms)
 {
     if (!certificate_is_well_formed(cert))
         return MALFORMED;
     if (certificate_demands_more(cert))
         return "unhandled critical extension";
-    if (now_s < gnutls_x509_crt_get_activation_time(cert->x509) ||
-        now_s > gnutls_x509_crt_get_expiration_time(cert->x509))
+    if (!terms->any_time && (terms->now_s < gnutls_x509_crt_get_activation_time(cert->x509) ||
+                             terms->now_s > gnutls_x509_crt_get_expiration_time(cert->x509)))
         return "certificate has expired or is not yet valid";
     return certificate_is_for_servers(cert) ? NULL : "certificate specifies an incompatible key usage";
 }
@@ -89,7 +89,7 @@ static const char *issuer_fault(const struct search *s, unsigned len, const stru
         return UNKNOWN " (parent certificate cannot sign this kind of certificate)";
     if (below_max >= 0 && len - 1 > (unsigned)below_max)
         return "too many intermediates for path length constraint";
-    return own_fault(issuer, s->terms->now_s);
+    return own_fault(issuer, s->terms);
 }
 
 static bool permits_path(struct search *s, unsigned len, const struct certificate *issuer)
@@ -160,7 +160,7 @@ static int judge(struct search *s, struct err *err)
     if (!s->shown.count || s->shown.count > SHOWN_MAX)
         return err_set(err, ERR_UNAVAILABLE, "the server presents %zu certificates", s->shown.count);
     const struct certificate *own = &s->shown.items[0];
-    const char *fault = own_fault(own, s->terms->now_s);
+    const char *fault = own_fault(own, s->terms);
     if (!certificate_has_usual_key(own))
         return err_set(err, ERR_UNAVAILABLE, "its key is of an unsupported type or size");
     if (fault)

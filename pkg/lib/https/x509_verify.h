@@ -10,6 +10,7 @@
 
 #include <gnutls/gnutls.h>
 #include <stdint.h>
+#include <stdbool.h>
 
 /* What Go's client agrees to. */
 #define X509_PRIORITY "NORMAL:-VERS-TLS1.0:-VERS-TLS1.1:-RSA:-DHE-RSA"
@@ -22,6 +23,7 @@ struct x509_terms {
     const char *bundle; /* PEM, in which all but certificates is skipped; NULL: the CAs of the host */
     const char *host;   /* a name or an address, which may be in brackets */
     int64_t now_s;
+    bool any_time; /* validity periods are not checked */
 };
 
 /* shown is DER, the server's own certificate first. ERR_UNAVAILABLE in the words of Go's client. */

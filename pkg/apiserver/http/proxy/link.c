@@ -129,7 +129,7 @@ static int judge_server(struct link *link, const struct link_to *to, struct err 
 {
     unsigned count = 0;
     const gnutls_datum_t *shown = gnutls_certificate_get_peers(link->session, &count);
-    struct x509_terms terms = {to->ca_pem, to->server_name, clock_wall_us() / 1000000};
+    struct x509_terms terms = {to->ca_pem, to->server_name, clock_wall_us() / 1000000, to->any_time};
     if (!x509_check_server(shown, shown ? count : 0, &terms, err))
         return 0;
     return err_wrap(err, "the server at %s does not have a certificate of %s", to->address, to->server_name);

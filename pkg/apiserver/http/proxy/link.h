@@ -19,6 +19,7 @@ struct link_to {
     bool tls;
     const char *ca_pem;             /* NULL: anybody is believed */
     const char *server_name;        /* that its certificate must have */
+    bool any_time;                  /* that certificate may have expired, or not be valid yet */
     const char *cert_pem, *key_pem; /* of this side; NULL: none */
     int answer_ms;                  /* how long an answer is waited for; 0: see link_open */
 };

@@ -141,7 +141,7 @@ static void judged(const char *words, const char *host, const char *bundle, cons
     struct err err = {0};
     for (; certs[count]; count++)
         shown[count] = certs[count]->der;
-    int rc = x509_check_server(shown, count, &(struct x509_terms){bundle, host, NOW_S}, &err);
+    int rc = x509_check_server(shown, count, &(struct x509_terms){bundle, host, NOW_S, false}, &err);
     if (words ? rc != ERR_UNAVAILABLE || !strstr(err.message, words) : rc != 0)
         fail_msg("expected %s, got \"%s\"", words ?: "belief", err.message);
 }
@@ -262,7 +262,7 @@ static void test_name_constraints_have_the_rules_of_go(void **state)
         const struct cert *leaf = LEAF(issuer, .further = cases[i].further);
         judged(cases[i].allowed ? NULL : "not authorized", HOST, PEM(root), SHOWN(leaf, issuer));
         gnutls_datum_t shown[] = {leaf->der, issuer->der};
-        struct x509_terms terms = {PEM(root), HOST, NOW_S};
+        struct x509_terms terms = {PEM(root), HOST, NOW_S, false};
         assert_int_equal(x509_check_name_constraints(shown, 2, &terms, NULL),
                          cases[i].allowed ? 0 : ERR_UNAVAILABLE);
     }
