@@ -47,7 +47,7 @@ for i in 1 2 3 4; do
     wait_equal 60 401 code $i http://shop.test/admin
     check_equal "$(get $i -u ann:secret http://shop.test/admin) $(code $i http://thief.test/)" "a 503"
 done
-check_equal "$(net_agent_cached 4 secrets)" 2
+wait_equal 60 2 net_agent_cached 4 secrets
 [[ $(for i in 1 2 3 4 1 2 3 4; do get $i -b jar -c jar http://sticky.test/; done) = @(aaaaaaaa|bbbbbbbb) ]] ||
     fail "a session has reached both pods"
 

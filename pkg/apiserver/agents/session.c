@@ -66,13 +66,13 @@ void agents__update_session(struct agent_session *s)
 
 /* ---- messages ---- */
 
-/* Idle metered links may have failed unnoticed, so this waits for their probe. */
+/* Idle metered links may have failed unnoticed, even a moment ago, so this waits for a new probe of them. */
 static bool is_in_majority(struct api_server *server)
 {
     struct partition_view view;
-    int64_t until_us = clock_mono_us() + PROBE_US;
-    while (!api_majority_is_current(server, PARTITION_CURRENT_US)) {
-        if (clock_mono_us() > until_us)
+    int64_t began_us = clock_mono_us();
+    while (!api_majority_is_current(server, clock_mono_us() - began_us)) {
+        if (clock_mono_us() > began_us + PROBE_US)
             return false;
         usleep(GATE_POLL_US);
     }
