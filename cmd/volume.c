@@ -25,6 +25,9 @@ const struct help volume_help = {
         {"swap NAME", "Exchange the retained and the current data, and restart their pods. If the claim was "
                       "deleted, create it again with the retained data."},
         {"discard NAME", "Delete a retained volume and its data."},
+        {"convert CLAIM",
+         "Make a volume copy-on-write, so that copies hardly pause its pods. They are stopped "
+         "while the data is copied."},
         {"trash list", "List the deleted volumes whose data `katena undo` can still restore."},
         {"trash purge NAME", "Delete the data of a claim or PersistentVolume from the trash, for good."}),
     .options =
@@ -32,7 +35,7 @@ const struct help volume_help = {
                                                 "current context; for list and --all, all namespaces)."},
                   {"--all", "For trash purge: all volumes, in place of NAME."},
                   {"--timeout DURATION",
-                   "For swap: how long to wait (default 10m). The swap continues after a timeout."},
+                   "For swap and convert: how long to wait (default 10m). They continue after a timeout."},
                   HELP_JSON, HELP_CONNECTION),
     .notes = "For diff, swap and discard, NAME is a retained claim (CLAIM-left-...) or its PersistentVolume, "
              "and may start with "
@@ -150,6 +153,7 @@ int cmd_volume(int argc, char **argv)
                  {"diff", volume_diff},
                  {"swap", volume_swap},
                  {"discard", volume_discard},
+                 {"convert", volume_convert},
                  {"trash list", volume_trash_list_run},
                  {"trash purge", volume_trash_purge_run}},
     };

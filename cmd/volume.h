@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #define VOLUME_ASK_TIMEOUT_S 60L
+#define VOLUME_UPDATE_TRIES 10
 
 struct volume_arguments {
     struct remote_options remote;
@@ -24,6 +25,9 @@ int volume_get(struct remote *remote, const char *path, json_t **out, struct err
 /* The answer of /katena/v1/volumes (http/paths/http_volumes.h). out may be NULL. */
 int volume_compare(struct remote *remote, const json_t *retained, bool probe, json_t **out, struct err *err);
 
+/* Whether a pod runs on a node, and nothing would create it again. */
+bool volume_pod_is_unowned(const json_t *pod);
+
 /* rows: arrays of strings. The last column is not padded. */
 void volume_print_table(const json_t *rows);
 /* A new string that is safe for a terminal; "-" for NULL or "". */
@@ -37,6 +41,7 @@ int volume_list(struct remote *remote, const void *arguments, const char *word, 
 int volume_diff(struct remote *remote, const void *arguments, const char *word, struct err *err);
 int volume_swap(struct remote *remote, const void *arguments, const char *word, struct err *err);
 int volume_discard(struct remote *remote, const void *arguments, const char *word, struct err *err);
+int volume_convert(struct remote *remote, const void *arguments, const char *word, struct err *err);
 int volume_trash_list_run(struct remote *remote, const void *arguments, const char *word, struct err *err);
 int volume_trash_purge_run(struct remote *remote, const void *arguments, const char *word, struct err *err);
 

@@ -17,7 +17,6 @@
 
 #define VOLUMES "/api/v1/persistentvolumes/"
 #define LOOK_US 200000
-#define UPDATE_TRIES 10
 #define REQUEST_LEN 16
 
 /* ---- requests ---- */
@@ -67,7 +66,7 @@ static int update_volume(struct remote *remote, const json_t *known,
 {
     mem_auto char *path = mem_printf(VOLUMES "%s", kube_name(known));
     int rc = ERR_CONFLICT;
-    for (int tries = 0; rc == ERR_CONFLICT && tries < UPDATE_TRIES; tries++) {
+    for (int tries = 0; rc == ERR_CONFLICT && tries < VOLUME_UPDATE_TRIES; tries++) {
         json_auto_t *volume = NULL;
         if (remote_ask(remote, "GET", path, NULL, VOLUME_ASK_TIMEOUT_S, &volume, err))
             return err->code;
@@ -81,6 +80,12 @@ static int update_volume(struct remote *remote, const json_t *known,
 }
 
 /* ---- pods ---- */
+
+bool volume_pod_is_unowned(const json_t *pod)
+{
+    return !kube_controller(pod) && !kube_deleting(pod) && !kube_pod_terminal(pod) &&
+           json_str(pod, "spec", "nodeName");
+}
 
 /* A pod that ran before its claim was lost still has the volume. */
 static bool has_retained(const json_t *pod, const json_t *volume, const json_t *record)
@@ -115,7 +120,7 @@ static int check_pods(struct remote *remote, const json_t *volume, bool for_swap
             return err_set(err, ERR_CONFLICT,
                            "the retained volume is in use by the pod %s/%s: stop that pod first",
                            kube_namespace(pod), kube_name(pod));
-        if (!kube_controller(pod) && !kube_deleting(pod) && json_str(pod, "spec", "nodeName"))
+        if (volume_pod_is_unowned(pod))
             return err_set(err, ERR_CONFLICT,
                            "the pod %s/%s has to stop for the swap, and has no controller that would "
                            "start it again: delete it first",

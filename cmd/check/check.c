@@ -96,6 +96,7 @@ static void check_programs(struct check *c)
         mem_auto char *bridge = mem_printf("%s/bridge", portable_cni_dir());
         tell(c, access(bridge, X_OK) == 0, NEEDED, "apt install containernetworking-plugins", "CNI plugins");
     }
+    check_program(c, "mkfs.btrfs", WANTED, "for copy-on-write volumes: install btrfs-progs");
     check_program(c, "mkfs.ext4", WANTED, "for volumes of a fixed size: install e2fsprogs");
     if (!(c->node->disabled & NODE_INGRESS))
         check_program(c, "haproxy", WANTED, "for Ingresses: apt install haproxy");

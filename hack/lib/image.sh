@@ -111,13 +111,13 @@ image_build_redis() {
 image_build_postgres() {
     install_packages postgresql-15 tzdata
     [ ! -e "$1" ] || return 0
-    local rootfs programs=(/usr/lib/postgresql/15/{bin/{postgres,initdb,psql,pgbench},lib/{plpgsql,dict_snowball,amcheck}.so})
+    local rootfs programs=(/usr/lib/postgresql/15/{bin/{postgres,initdb,psql,pgbench,pg_amcheck},lib/{plpgsql,dict_snowball,amcheck}.so})
     rootfs=$(mktemp -d)
     image_rootfs_busybox "$rootfs"
     ldd "${programs[@]}" | grep -o '/[^ ]*\.so[^ :]*' | sort -u | xargs cp -L --parents -t "$rootfs"
     cp -rL --parents -t "$rootfs" "${programs[@]}" /usr/share/zoneinfo/UTC \
         /usr/share/postgresql/15/{*.*,extension/{plpgsql,amcheck}*,timezonesets,tsearch_data/*.stop}
-    ln -s "${programs[@]::4}" "$rootfs/bin/"
+    ln -s "${programs[@]::5}" "$rootfs/bin/"
     chmod 755 "$rootfs"
     mkdir -p "${1%/*}"
     image_pack "$1.new" katena.local/postgres:1 "$rootfs" postgres

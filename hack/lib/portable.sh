@@ -11,6 +11,7 @@ PORTABLE_COMMANDS=(
     "libexec/katena nftables nft"
     "libexec/katena iproute2 ip"
     "libexec/katena e2fsprogs mke2fs mkfs.ext2=mke2fs mkfs.ext3=mke2fs mkfs.ext4=mke2fs resize2fs"
+    "libexec/katena btrfs-progs mkfs.btrfs"
     "libexec/katena mount mount"
     "libexec/katena util-linux flock unshare wipefs"
     "libexec/katena coreutils rm"

@@ -63,7 +63,7 @@ static int guard_pod(void *proxy, const json_t *pod, const char *addresses, stru
 void node_start_kubelet_client(struct node *node)
 {
     pod_thaw_left(node->data_dir);
-    replication_find_reverted(node->data_dir);
+    replication_open_directories(node->data_dir);
     replication_find_outages(node->data_dir);
     node_link_sample_image(node->data_dir);
     node->kubelet_client = node_client(node, NULL, RIGHTS_OF_NODE);

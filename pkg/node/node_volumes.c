@@ -7,6 +7,7 @@
 #include "client/agent_node.h"
 #include "codec/json.h"
 #include "node/node_merges.h"
+#include "object/storage.h"
 #include "replication/agent_store.h"
 #include "volume/local/local_volumes.h"
 #include "volume/trash/trash.h"
@@ -87,6 +88,8 @@ void node_start_local_volumes(struct node *node)
 {
     const struct local_volumes_options options = {.copies = node->keep ? replication_hooks(node->keep)
                                                                        : (struct local_volumes_copies){0},
+                                                  .has_level = has_level,
+                                                  .level_arg = node,
                                                   .trash = node->trash,
                                                   .client = node->storage_client,
                                                   .path = node->options.storage_path,

@@ -6,9 +6,12 @@
 #include "admission/admission.h"
 
 #include "base/mem.h"
+#include "client/kube.h"
+#include "context/feature_level.h"
 #include "context/profile.h"
 #include "object/registry.h"
 #include "object/storage.h"
+#include "volume/local/local_volume_plan.h"
 
 static const struct schema_kind *class_kind(void)
 {
@@ -30,6 +33,28 @@ int admission_volume(struct api_call *call, json_t *volume)
 {
     (void)call;
     hold(volume, STORAGE_VOLUME_FINALIZER);
+    return 0;
+}
+
+int admission_volume_cow(struct api_call *call, json_t *volume)
+{
+    bool begins = local_volume_wants_cow(volume) && !local_volume_wants_cow(call->live);
+    if ((!begins && !kube_annotation(volume, STORAGE_CONVERT)) || call_require_level(call, STORAGE_COW_LEVEL))
+        return 0;
+    return call_forbidden(call, admission_name(volume),
+                          "copy-on-write volumes require feature level %d, and " FEATURE_LEVEL_ADVICE,
+                          STORAGE_COW_LEVEL);
+}
+
+/* So a class from before the upgrade keeps making plain directories. */
+int admission_storage_class(struct api_call *call, json_t *class)
+{
+    const char *before = kube_annotation(call->live, STORAGE_COW_DEFAULT);
+    bool is_new = !call->live && ledger_available_level(call->server->ledger) >= STORAGE_COW_LEVEL;
+    if ((is_new || before) && !kube_annotation(class, STORAGE_COW_DEFAULT) &&
+        !strcmp(json_str_or_empty(class, "provisioner"), STORAGE_KEPT))
+        json_set_str(json_object_ensure(json_object_ensure(class, "metadata"), "annotations"),
+                     STORAGE_COW_DEFAULT, before ?: "true");
     return 0;
 }
 

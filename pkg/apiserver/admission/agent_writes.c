@@ -142,12 +142,15 @@ int admission_agent_pod(struct api_call *call, json_t *pod)
 
 static int check_update(struct api_call *call, const json_t *volume, struct err *why)
 {
-    if (!kept_is_managed(call->live))
-        return agent_check_volume(volume, call->live, why);
+    json_auto_t *old = json_deep_copy(call->live);
+    if (agent_owns_volume(old, writer(call)))
+        kept_end_conversion(old, volume);
+    if (!kept_is_managed(old))
+        return agent_check_volume(volume, old, why);
     json_auto_t *node = find(call, "nodes", "", writer(call));
     const struct agent_view view = {call->server, call_snapshot(call), node};
-    return kept_check_update(volume, call->live, writer(call),
-                             node && agent_may_take_volume(&view, call->live), why);
+    return kept_check_update(volume, old, writer(call), node && agent_may_take_volume(&view, call->live),
+                             why);
 }
 
 /* Unless the replicated volume bears out that the agent may have had it, the tenant gets no claim for it. */

@@ -146,9 +146,10 @@ static void create_kept_class(struct batch *batch)
     if (is_there(batch, registry_by_resource(RBAC_GROUP, "v1", "clusterroles"), role))
         return;
     create_missing(batch, "storage.k8s.io", "storageclasses",
-                   json_pack("{s{ss} ss ss ss sb}", "metadata", "name", STORAGE_KEPT_CLASS, "provisioner",
-                             STORAGE_KEPT, "reclaimPolicy", "Delete", "volumeBindingMode",
-                             "WaitForFirstConsumer", "allowVolumeExpansion", true));
+                   json_pack("{s{ss s{ss}} ss ss ss sb}", "metadata", "name", STORAGE_KEPT_CLASS,
+                             "annotations", STORAGE_COW_DEFAULT, "true", "provisioner", STORAGE_KEPT,
+                             "reclaimPolicy", "Delete", "volumeBindingMode", "WaitForFirstConsumer",
+                             "allowVolumeExpansion", true));
 }
 
 /* api/bootstrap/flowcontrol.json has their specs, by resource and name. */

@@ -24,6 +24,12 @@
 #define STORAGE_GIVEN_UP "katena.io/claim-deleted"
 /* On a local volume: what keeps it to its size. Without it, nothing does. */
 #define STORAGE_LIMITED_BY "katena.io/size-limit"
+/* On a class of kept volumes: the default of its parameter copyOnWrite. Earlier classes lack it. */
+#define STORAGE_COW_DEFAULT "katena.io/copy-on-write"
+#define STORAGE_COW_LEVEL 8
+/* On a local volume: its node is to make it copy-on-write; and why it could not. */
+#define STORAGE_CONVERT "katena.io/convert"
+#define STORAGE_CONVERT_ERROR "katena.io/convert-error"
 
 /* A label of a volume that waits for a decision (replication/retained_plan.h): the volume whose data it was.
  * The name of its Conflict, which does not expire, begins with the prefix. */

@@ -183,7 +183,7 @@ int pack_range(int fd, uint64_t from, uint64_t to, struct sink sink, struct err 
     struct packing p = packing_begin(sink, &(struct pack_options){.compress = true});
     flow_put_number(&p.out, from);
     flow_put_number(&p.out, to);
-    int rc = pack__read_pieces(fd, from, to, put_piece, &p, err);
+    int rc = pack_read_range(fd, from, to, put_piece, &p, err);
     flow_put_number(&p.out, 0);
     rc = rc ?: flush(&p, 1, err);
     packing_end(&p);

@@ -78,6 +78,8 @@ int pack_unpack_range(int fd, struct source from, const struct pack_options *opt
 #define PACK_PIECE ((size_t)256 * 1024)
 typedef int (*pack_piece_fn)(void *arg, uint64_t offset, const char *data, size_t len, struct err *err);
 int pack_read_pieces(int fd, uint64_t size, pack_piece_fn fn, void *arg, struct err *err);
+/* The same from a multiple of PACK_PIECE on. */
+int pack_read_range(int fd, uint64_t from, uint64_t size, pack_piece_fn fn, void *arg, struct err *err);
 /* Writes one into a new file that has its size, leaving holes for blocks of zeros. */
 int pack_write_piece(int fd, uint64_t offset, const char *data, size_t len, struct err *err);
 /* Appends to a file whose offset is at its end, leaving such holes. fd is borrowed. */

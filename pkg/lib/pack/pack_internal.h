@@ -57,7 +57,6 @@ int pack__step(int dir, const char *name, struct stat *st);
 bool pack__is_step(const char *name);
 
 /* As pack_read_pieces, from a multiple of PACK_PIECE on. */
-int pack__read_pieces(int fd, uint64_t from, uint64_t size, pack_piece_fn fn, void *arg, struct err *err);
 
 /* A path that leads to what a descriptor has, whatever has become of its name. */
 struct fd_path {

@@ -31,7 +31,7 @@ static int read_at(int fd, uint64_t offset, char *out, size_t len, struct err *e
     return 0;
 }
 
-int pack__read_pieces(int fd, uint64_t from, uint64_t size, pack_piece_fn fn, void *arg, struct err *err)
+int pack_read_range(int fd, uint64_t from, uint64_t size, pack_piece_fn fn, void *arg, struct err *err)
 {
     mem_auto char *piece = mem_alloc(at_most(PACK_PIECE, size + 1));
     int rc = 0;
@@ -51,7 +51,7 @@ int pack__read_pieces(int fd, uint64_t from, uint64_t size, pack_piece_fn fn, vo
 
 int pack_read_pieces(int fd, uint64_t size, pack_piece_fn fn, void *arg, struct err *err)
 {
-    return pack__read_pieces(fd, 0, size, fn, arg, err);
+    return pack_read_range(fd, 0, size, fn, arg, err);
 }
 
 int pack_write_piece(int fd, uint64_t offset, const char *data, size_t len, struct err *err)

@@ -171,18 +171,30 @@ static size_t find_cut(struct chunk_writer *w, const uint8_t *bytes, size_t len)
     return 0;
 }
 
+int chunks_write_to_cut(struct chunk_writer *w, const void *bytes, size_t len, size_t *taken, struct err *err)
+{
+    size_t cut = find_cut(w, bytes, len);
+    *taken = cut ?: len;
+    buf_append(&w->chunk, bytes, *taken);
+    return cut ? end_chunk(w, err) : 0;
+}
+
 int chunks_write(void *writer, const void *bytes, size_t len, struct err *err)
 {
-    struct chunk_writer *w = writer;
-    const uint8_t *next = bytes;
-    for (size_t cut; (cut = find_cut(w, next, len)); next += cut, len -= cut) {
-        buf_append(&w->chunk, next, cut);
-        int rc = end_chunk(w, err);
-        if (rc)
-            return rc;
-    }
-    buf_append(&w->chunk, next, len);
-    return 0;
+    int rc = 0;
+    for (size_t done = 0, taken; !rc && done < len; done += taken)
+        rc = chunks_write_to_cut(writer, (const char *)bytes + done, len - done, &taken, err);
+    return rc;
+}
+
+bool chunks_reuse(struct chunk_writer *w, const uint8_t id[CHUNK_ID_SIZE])
+{
+    char name[CHUNK_NAME_MAX];
+    hex_encode(name, id, CHUNK_ID_SIZE);
+    if (!json_object_get(w->to->stored, name))
+        return false;
+    buf_append(&w->ids, id, CHUNK_ID_SIZE);
+    return true;
 }
 
 int chunks_put(void *chunks, const void *bytes, size_t len, struct err *err)

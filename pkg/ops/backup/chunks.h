@@ -50,6 +50,11 @@ struct chunk_writer {
 };
 void chunks_begin(struct chunk_writer *writer, struct chunks *to);
 int chunks_write(void *writer, const void *bytes, size_t len, struct err *err); /* as a struct sink */
+/* The same for the bytes up to the end of the chunk at hand, if that is among them. */
+int chunks_write_to_cut(struct chunk_writer *writer, const void *bytes, size_t len, size_t *taken,
+                        struct err *err);
+/* Between two chunks: the next is this one. False: the target does not have it. */
+bool chunks_reuse(struct chunk_writer *writer, const uint8_t id[CHUNK_ID_SIZE]);
 int chunks_finish(struct chunk_writer *writer, char stream[CHUNK_NAME_MAX], struct err *err);
 void chunk_writer_free(struct chunk_writer *writer);
 #define chunk_writer_auto __attribute__((cleanup(chunk_writer_free)))

@@ -1,6 +1,7 @@
 /* See copy.h. */
 #include "backup/copy.h"
 
+#include "backup/copy_changes.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "codec/json.h"
@@ -82,7 +83,20 @@ int copy_file_mark(struct repository *vault, const char *text, json_t *used, str
 struct packing {
     struct chunks *to;
     json_t *before, *index;
+    json_t *files_before, *files; /* of a snapshot, by inode: see copy_changes.h */
 };
+
+static int read_large(struct packing *p, const char *inode, int fd, const struct stat *st, struct buf *note,
+                      struct err *err)
+{
+    json_t *after = NULL;
+    int rc = p->files ? copy_changes(p->to, fd, (uint64_t)st->st_size,
+                                     json_object_get(p->files_before, inode), &after, note, err)
+                      : ERR_METHOD;
+    if (after)
+        json_object_set_new(p->files, inode, after);
+    return rc == ERR_METHOD ? copy_file(p->to, fd, (uint64_t)st->st_size, note, err) : rc;
+}
 
 static int put_large(void *arg, int fd, const struct stat *st, struct buf *note, struct err *err)
 {
@@ -90,10 +104,11 @@ static int put_large(void *arg, int fd, const struct stat *st, struct buf *note,
     mem_auto char *stamp = mem_printf("%ju %jd %jd.%ld", (uintmax_t)st->st_ino, (intmax_t)st->st_size,
                                       (intmax_t)st->st_ctime, st->st_ctim.tv_nsec);
     bool settled = clock_wall_us() / 1000000 - st->st_ctime > SETTLED_S;
-    const char *known = json_str(p->before, stamp);
+    mem_auto char *inode = mem_printf("%ju", (uintmax_t)st->st_ino);
+    const char *known = json_at(p->files_before, inode) ? NULL : json_str(p->before, stamp);
     if (known)
         buf_puts(note, known);
-    int rc = known ? 0 : copy_file(p->to, fd, (uint64_t)st->st_size, note, err);
+    int rc = known ? 0 : read_large(p, inode, fd, st, note, err);
     /* In any case: the index also tells which streams the pack needs. */
     json_set_str(p->index, settled && !json_object_get(p->index, stamp) ? stamp : buf_str(note),
                  buf_str(note));
@@ -109,10 +124,12 @@ static int put_index(struct chunks *to, const json_t *index, char stream[CHUNK_N
     return chunks_write(&writer, text.data, text.len, err) ?: chunks_finish(&writer, stream, err);
 }
 
-int copy_folder(struct chunks *to, const char *path, json_t **index, json_t **copy, struct err *err)
+static int put_folder(struct packing packing, const char *path, json_t **index, json_t **copy,
+                      struct err *err)
 {
-    json_auto_t *before = *index;
-    struct packing packing = {to, before, *index = json_object()};
+    struct chunks *to = packing.to;
+    json_auto_t *before = packing.before = *index;
+    packing.index = *index = json_object();
     const struct pack_elsewhere large = {.from_size = LARGE, .put = put_large, .arg = &packing};
     chunk_writer_auto struct chunk_writer writer;
     char pack[CHUNK_NAME_MAX], listed[CHUNK_NAME_MAX];
@@ -122,6 +139,24 @@ int copy_folder(struct chunks *to, const char *path, json_t **index, json_t **co
     if (!rc)
         rc = chunks_finish(&writer, pack, err) ?: put_index(to, *index, listed, err);
     *copy = rc ? NULL : json_pack("{ss ss}", "pack", pack, "index", listed);
+    return rc;
+}
+
+int copy_folder(struct chunks *to, const char *path, json_t **index, json_t **copy, struct err *err)
+{
+    return put_folder((struct packing){.to = to}, path, index, copy, err);
+}
+
+/* A file that was not reached keeps its entry, for the next attempt. */
+int copy_snapshot(struct chunks *to, const char *path, json_t **files, json_t **index, json_t **copy,
+                  struct err *err)
+{
+    json_auto_t *before = *files;
+    *files = json_object();
+    int rc = put_folder((struct packing){.to = to, .files_before = before, .files = *files}, path, index,
+                        copy, err);
+    if (rc && before)
+        json_object_update_missing(*files, before);
     return rc;
 }
 

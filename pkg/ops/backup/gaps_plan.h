@@ -8,14 +8,11 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "volume/backup_scope.h"
 
 #include <jansson.h>
 #include <stdbool.h>
 
-/* A Node has this condition, True or False, while it has a backup. */
-#define BACKUP_NODE_CONDITION "BackupLate"
-/* A claim has this condition, False, while its volume is a gap. */
-#define BACKUP_CLAIM_CONDITION "BackedUp"
 /* The reason that only the volume's own node can find. All others follow from the cluster's objects. */
 #define BACKUP_GAP_NO_COPY "NoCopy"
 

@@ -28,6 +28,7 @@
 void round_memory_free(struct round_memory *memory)
 {
     json_decref(memory->unrepaired);
+    json_decref(memory->subvolumes);
     free(memory->report);
 }
 
@@ -241,7 +242,8 @@ int round_settle_damage(struct round *r, struct err *err)
             return err->code;
         if (report && !memory->report)
             log_warn("backup", "%s", report);
-        round_memory_free(memory);
+        json_decref(memory->unrepaired);
+        free(memory->report);
         memory->unrepaired = json_incref(damaged);
         memory->report = report;
     }

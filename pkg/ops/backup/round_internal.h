@@ -21,6 +21,7 @@ struct round_memory {
     uint64_t fingerprint;        /* of the chunks that the last round left intact; 0: unknown */
     json_t *unrepaired;          /* the damaged chunks that report is about, as members */
     char *report;                /* which restore points they spoil; NULL: none */
+    json_t *subvolumes; /* by volume, of its last snapshot: {"version", "pack", "files" of copy_snapshot} */
 };
 void round_memory_free(struct round_memory *memory);
 

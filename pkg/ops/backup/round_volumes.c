@@ -1,7 +1,10 @@
 /*
- * Backs up volumes in two passes. The first, while their pods run, sends nearly everything to the target, and
- * shows whether anything has changed. In the second the pods are frozen: files that are being written are
- * read again, and their new data goes to a spool. So no pod ever waits for the target.
+ * Backs up the volumes of a group of pods as they are at one moment. The pods are frozen for it only if
+ * something has changed, and never wait for the target.
+ *
+ * Of a subvolume, a snapshot is taken in the freeze, and read afterwards. A plain directory takes two passes.
+ * The first, while the pods run, sends nearly everything to the target. The second reads the files that are
+ * being written again, in the freeze, and their new data goes to a spool.
  */
 #include "backup/round_internal.h"
 
@@ -13,6 +16,7 @@
 #include "cgroup/pod_freeze.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "volume/cow/subvolume.h"
 #include "volume/local/kept_lineage.h"
 #include "volume/local/local_volume_plan.h"
 #include "volume/local/size_limit.h"
@@ -23,6 +27,13 @@
 #define COMMAND_MAX_S 600
 
 static const struct client_resource persistent_volumes = {"", "v1", "persistentvolumes"};
+
+/* The volumes of a group. */
+struct group {
+    json_t *directories, *subvolumes;     /* arrays */
+    struct subvolume_snapshot *snapshots; /* one for each of the second */
+    json_t *indexes, *copies;             /* by volume */
+};
 
 static int run_command(struct round *r, const char *container, const char *command, struct err *err)
 {
@@ -53,51 +64,133 @@ static bool prepares_itself(struct round *r, const json_t *pod)
     return json_object_size(commands);
 }
 
-/* Sets the volume's members of indexes and copies. A folder that is not there yet has none. */
-static int copy_volume(struct chunks *to, const json_t *volume, json_t *indexes, json_t *copies,
-                       struct err *err)
+static void add_copy(struct group *g, const json_t *volume, json_t *copy, int64_t time_us)
 {
     const json_t *claim = json_at(volume, "spec", "claimRef");
+    json_set_int(copy, "time", time_us);
+    json_object_set_new(
+        copy, "claim",
+        json_sprintf("%s/%s", json_str_or_empty(claim, "namespace"), json_str_or_empty(claim, "name")));
+    json_object_set_new(g->copies, kube_name(volume), copy);
+}
+
+/* ---- directories ---- */
+
+/* One that is not there yet gets no copy. A conversion removes it once another has taken its place. */
+static int copy_directory(struct chunks *to, struct group *g, const json_t *volume, struct err *err)
+{
     const char *name = kube_name(volume);
     mem_auto char *path = realpath(local_volume_path(volume), NULL);
     if (!path)
         return errno == ENOENT ? 0 : err_set_errno(err, "volume %s", name);
-    json_t *index = json_incref(json_object_get(indexes, name)), *copy;
+    json_t *index = json_incref(json_object_get(g->indexes, name));
+    json_auto_t *copy = NULL;
     int rc = copy_folder(to, path, &index, &copy, err);
-    json_object_set_new(indexes, name, index);
+    json_object_set_new(g->indexes, name, index);
+    if (!rc && subvolume_is(local_volume_path(volume)))
+        rc = err_set(err, ERR_CONFLICT, "it was converted meanwhile");
     if (rc)
         return err_wrap(err, "volume %s", name);
-    json_set_int(copy, "time", clock_wall_us());
-    json_object_set_new(
-        copy, "claim",
-        json_sprintf("%s/%s", json_str_or_empty(claim, "namespace"), json_str_or_empty(claim, "name")));
-    json_object_set_new(copies, name, copy);
+    add_copy(g, volume, json_incref(copy), clock_wall_us());
     return 0;
 }
 
-static int copy_all(struct chunks *to, const json_t *volumes, json_t *indexes, json_t *copies,
-                    struct err *err)
+static int copy_directories(struct chunks *to, struct group *g, struct err *err)
 {
     int rc = 0;
-    for (size_t i = 0; !rc && i < json_array_size(volumes); i++)
-        rc = copy_volume(to, json_array_get(volumes, i), indexes, copies, err);
+    for (size_t i = 0; !rc && i < json_array_size(g->directories); i++)
+        rc = copy_directory(to, g, json_array_get(g->directories, i), err);
     return rc;
 }
 
-static int copy_frozen(struct round *r, const json_t *volumes, const json_t *pods, json_t *indexes,
-                       json_t *copies, struct err *err)
+/* ---- subvolumes ---- */
+
+/* Syncs them. Those that are as in the last point get its copy. *changed is set if there are others. */
+static int flush_subvolumes(struct round *r, struct group *g, bool *changed, struct err *err)
+{
+    const json_t *volume;
+    size_t i;
+    json_array_foreach(g->subvolumes, i, volume)
+    {
+        const json_t *last = json_at(r->memory->subvolumes, kube_name(volume));
+        json_t *before = json_at(r->point, "volumes", kube_name(volume));
+        struct subvolume_version version;
+        if (subvolume_flush(local_volume_path(volume), r->chunks.vault->give_up, &version, err))
+            return err_wrap(err, "volume %s", kube_name(volume));
+        if (!r->suspects && !strcmp(version.text, json_str_or_empty(last, "version")) &&
+            json_equal(json_at(last, "pack"), json_at(before, "pack")))
+            json_object_set_new(g->copies, kube_name(volume), json_deep_copy(before));
+        else
+            *changed = true;
+    }
+    return 0;
+}
+
+static int take_snapshots(struct group *g, struct err *err)
+{
+    int rc = 0;
+    for (size_t i = 0; !rc && i < json_array_size(g->subvolumes); i++)
+        rc = subvolume_snapshot_take(&g->snapshots[i], local_volume_path(json_array_get(g->subvolumes, i)),
+                                     "backup", err);
+    return rc;
+}
+
+static int copy_subvolume(struct round *r, struct group *g, size_t i, int64_t time_us, struct err *err)
+{
+    const json_t *volume = json_array_get(g->subvolumes, i);
+    const char *name = kube_name(volume);
+    const json_t *before = json_at(r->point, "volumes", name);
+    json_t *files = json_incref(json_at(r->memory->subvolumes, name, "files")), *copy;
+    json_auto_t *index = json_incref(json_object_get(g->indexes, name));
+    int rc = copy_snapshot(&r->chunks, g->snapshots[i].path, &files, &index, &copy, err);
+    json_object_set_new(r->memory->subvolumes, name,
+                        json_pack("{ss sO* so}", "version", rc ? "" : g->snapshots[i].version.text, "pack",
+                                  json_at(copy, "pack"), "files", files));
+    if (rc)
+        return err_wrap(err, "volume %s", name);
+    bool same = json_equal(json_at(copy, "pack"), json_at(before, "pack"));
+    add_copy(g, volume, copy, same ? json_int_or(0, before, "time") : time_us);
+    return 0;
+}
+
+/* ---- the freeze ---- */
+
+static int too_slow(const struct group *g, struct err *err)
+{
+    const json_t *claim = json_at(json_array_get(g->directories, 0), "spec", "claimRef");
+    return err_wrap(
+        err,
+        "a pod is frozen for %d s at most: run `katena volume convert %s/%s`, or give it a " BACKUP_COMMAND,
+        FROZEN_MAX_S, json_str_or_empty(claim, "namespace"), json_str_or_empty(claim, "name"));
+}
+
+/* pods NULL: it only tries whether the directories can be read in time. */
+static int copy_frozen(struct round *r, struct group *g, const json_t *pods, struct err *err)
 {
     spool_auto struct spool spool = {.dir = r->setup->data_dir};
     struct repository vault = *r->chunks.vault;
     vault.on_access = NULL; /* it may wait for another node */
+    json_t *held = NULL;
+    int rc = pods ? pod_freeze(r->setup->data_dir, pods, &held, err) ?: take_snapshots(g, err) : 0;
+    int64_t time_us = clock_wall_us();
     struct chunks to = {&vault, r->chunks.stored, &spool, clock_mono_us() + FROZEN_MAX_S * INT64_C(1000000)};
-    json_t *held;
-    int rc = pod_freeze(r->setup->data_dir, pods, &held, err) ?: copy_all(&to, volumes, indexes, copies, err);
+    rc = rc ?: copy_directories(&to, g, err);
     pod_thaw(r->setup->data_dir, held);
     if (rc == ERR_TIMEOUT && !r->final)
-        return err_wrap(err, "a pod is frozen for %d s at most, so this one needs a " BACKUP_COMMAND,
-                        FROZEN_MAX_S);
-    return rc ? rc : chunks_unspool(&r->chunks, &spool, err);
+        return too_slow(g, err);
+    rc = rc ?: chunks_unspool(&r->chunks, &spool, err);
+    for (size_t i = 0; pods && !rc && i < json_array_size(g->subvolumes); i++)
+        rc = copy_subvolume(r, g, i, time_us, err);
+    return rc;
+}
+
+/* For pods that have exited, or have prepared their files: the directories are complete after the first pass.
+ */
+static int copy_unfrozen(struct round *r, struct group *g, struct err *err)
+{
+    json_auto_t *no_pods = json_array();
+    json_array_clear(g->directories);
+    return copy_frozen(r, g, no_pods, err);
 }
 
 /* Those that are as they were keep their time. Returns whether there are others. */
@@ -181,31 +274,67 @@ static bool is_unmounted(const json_t *volumes)
     return true;
 }
 
+static int copy_moment(struct round *r, const json_t *group, struct group *g, struct err *err)
+{
+    const json_t *volumes = json_at(group, "volumes");
+    json_auto_t *prepared = json_object(), *writers = json_array();
+    json_t *pod;
+    size_t i;
+    json_array_foreach(json_at(group, "pods"), i, pod)
+    {
+        if (!r->final && prepares_itself(r, pod))
+            json_object_set_new(prepared, kube_uid(pod), json_true());
+    }
+    int64_t began_us = clock_mono_us();
+    if (copy_directories(&r->chunks, g, err))
+        return err->code;
+    bool was_slow = clock_mono_us() - began_us > FROZEN_MAX_S * INT64_C(1000000);
+    bool changed = find_changes(json_at(r->point, "volumes"), g->copies);
+    int rc = flush_subvolumes(r, g, &changed, err);
+    if (rc || !changed)
+        return rc;
+    if (r->final && is_unmounted(volumes))
+        return copy_unfrozen(r, g, err);
+    if (find_writers(r, volumes, prepared, writers, err))
+        return err->code;
+    if (json_object_size(prepared) == json_array_size(json_at(group, "pods")) && !json_array_size(writers))
+        return copy_unfrozen(r, g, err);
+    if (was_slow && !r->final && (copy_frozen(r, g, NULL, err) || flush_subvolumes(r, g, &changed, err)))
+        return err->code;
+    return copy_frozen(r, g, writers, err);
+}
+
 static int copy_group(struct round *r, const json_t *group, json_t *copies, struct err *err)
 {
-    const json_t *volumes = json_at(group, "volumes"), *before = json_at(r->point, "volumes");
-    json_auto_t *indexes = json_object(), *prepared = json_object(), *writers = json_array();
+    const json_t *volumes = json_at(group, "volumes");
+    json_auto_t *directories = json_array(), *subvolumes = json_array(), *indexes = json_object();
+    mem_auto struct subvolume_snapshot *snapshots =
+        mem_calloc(json_array_size(volumes) + 1, sizeof(*snapshots));
     json_t *each;
     size_t i;
-    json_array_foreach(json_at(group, "pods"), i, each)
-    {
-        if (!r->final && prepares_itself(r, each))
-            json_object_set_new(prepared, kube_uid(each), json_true());
-    }
     json_array_foreach(volumes, i, each)
     {
         if (size_limit_open(each, err))
             return err_wrap(err, "volume %s", kube_name(each));
-        json_object_set_new(indexes, kube_name(each), load_index(r, json_at(before, kube_name(each))));
+        json_object_set_new(indexes, kube_name(each),
+                            load_index(r, json_at(r->point, "volumes", kube_name(each))));
+        json_array_append(subvolume_is(local_volume_path(each)) ? subvolumes : directories, each);
     }
-    int rc = copy_all(&r->chunks, volumes, indexes, copies, err);
-    if (rc || !find_changes(before, copies) || (r->final && is_unmounted(volumes)))
-        return rc;
-    rc = find_writers(r, volumes, prepared, writers, err);
-    bool all_prepared = json_object_size(prepared) == json_array_size(json_at(group, "pods"));
-    if (rc || (all_prepared && !json_array_size(writers)))
-        return rc;
-    return copy_frozen(r, volumes, writers, indexes, copies, err);
+    int rc = copy_moment(r, group, &(struct group){directories, subvolumes, snapshots, indexes, copies}, err);
+    for (i = 0; i < json_array_size(subvolumes); i++)
+        subvolume_snapshot_delete(&snapshots[i]);
+    return rc;
+}
+
+/* Drops those of volumes that are gone. */
+static void renew_memory(struct round_memory *memory, const json_t *volumes)
+{
+    json_auto_t *before = memory->subvolumes;
+    const json_t *volume;
+    size_t i;
+    memory->subvolumes = json_object();
+    json_array_foreach(volumes, i, volume)
+        json_object_set(memory->subvolumes, kube_name(volume), json_at(before, kube_name(volume)));
 }
 
 void round_copy_volumes(struct round *r, const json_t *volumes, const json_t *node)
@@ -219,6 +348,7 @@ void round_copy_volumes(struct round *r, const json_t *volumes, const json_t *no
     json_auto_t *groups = backup_groups(volumes, pods, node), *all = json_object();
     const json_t *group, *volume;
     size_t i, k;
+    renew_memory(r->memory, volumes);
     json_array_foreach(groups, i, group)
     {
         json_auto_t *copies = json_object();

@@ -25,6 +25,7 @@ struct backup_agent {
     struct backup_triggers *triggers;
     atomic_bool final; /* the pods have exited */
     pthread_mutex_t node_lock;
+    struct round_memory memory; /* under the lock of the claim "" */
 };
 
 /* ---- the server's repository ---- */
@@ -62,6 +63,7 @@ static int copy(struct service_request *r, json_t **answer, struct err *err)
                           .point = point,
                           .problems = problems,
                           .final = a->final,
+                          .memory = &a->memory,
                           .damaged = damaged,
                           .suspects = json_bool_at(r->question, "suspects")};
     buf_auto struct buf last = BUF_INIT;
@@ -200,5 +202,6 @@ void service_agent_free(struct backup_agent *a)
     backup_triggers_stop(a->triggers);
     reconciler_free(a->requests);
     cri_disconnect(a->runtime);
+    round_memory_free(&a->memory);
     free(a);
 }

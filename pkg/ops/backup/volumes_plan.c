@@ -6,55 +6,11 @@
 #include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
-#include "helpers/placement.h"
 #include "object/storage.h"
 #include "volume/local/local_volume_plan.h"
 #include "volume/local/path_link.h"
 
 #include <string.h>
-
-static bool is_directory(const json_t *volume)
-{
-    return *local_volume_path(volume) == '/' &&
-           strcmp(json_str_or_empty(volume, "spec", "volumeMode"), "Block") != 0;
-}
-
-bool backup_volume_is_on(const json_t *volume, const json_t *node)
-{
-    const json_t *terms = json_at(volume, "spec", "nodeAffinity", "required", "nodeSelectorTerms"), *term;
-    bool reached = !terms;
-    size_t i;
-    json_array_foreach(terms, i, term) reached |=
-        placement_term_matches(term, kube_name(node), json_at(node, "metadata", "labels"));
-    return reached && is_directory(volume);
-}
-
-bool backup_includes_volume(const json_t *volume)
-{
-    const char *wish = kube_annotation(volume, BACKUP_ANNOTATION);
-    bool usual = json_at(volume, "spec", "local") || local_volume_has_own_directory(volume);
-    return (wish ? strcmp(wish, "false") != 0 : usual) && is_directory(volume);
-}
-
-bool backup_takes_volume(const json_t *volume, const json_t *node)
-{
-    return backup_includes_volume(volume) && backup_volume_is_on(volume, node);
-}
-
-const json_t *backup_agent_of(const json_t *volume, const json_t *nodes)
-{
-    const json_t *found = NULL, *node;
-    size_t i;
-    json_array_foreach(nodes, i, node)
-    {
-        if (!backup_volume_is_on(volume, node))
-            continue;
-        if (found || !node_is_agent(node))
-            return NULL;
-        found = node;
-    }
-    return found;
-}
 
 json_t *backup_agent_volumes(const json_t *volumes, const json_t *nodes)
 {
@@ -197,6 +153,8 @@ json_t *backup_restored_volume(const json_t *original, const json_t *claim, cons
     json_auto_t *plain = json_pack("{sO s{sO}}", "metadata", json_at(claim, "metadata"), "spec", "resources",
                                    json_at(claim, "spec", "resources"));
     json_t *volume = local_volume_new(plain, class, root, node, err);
+    if (volume && local_volume_wants_cow(original))
+        json_set_str(json_at(volume, "metadata", "annotations"), LOCAL_COPY_ON_WRITE, "true");
     if (!volume)
         return NULL;
     json_t *spec = json_at(volume, "spec");

@@ -1,26 +1,17 @@
-/* Decides which volumes a node backs up, which pods have to be frozen for that, and what a restored volume
+/* Decides which pods have to be frozen for a backup, and what a restored volume
  * looks like. Pure. */
 #ifndef KATENA_BACKUP_VOLUMES_PLAN_H
 #define KATENA_BACKUP_VOLUMES_PLAN_H
 
 #include "base/err.h"
+#include "volume/backup_scope.h"
 
 #include <jansson.h>
 #include <stdbool.h>
 
-/* On a PersistentVolume: "false" leaves it out, "true" takes in a hostPath that a user has named. */
-#define BACKUP_ANNOTATION "katena.io/backup"
 /* A variable of a container, and no annotation: who may patch a pod may not run commands in it. */
 #define BACKUP_COMMAND "KATENA_BACKUP_COMMAND"
 
-/* Whether the volume is a folder that this Node has. */
-bool backup_volume_is_on(const json_t *volume, const json_t *node);
-/* Whether it is of a kind that belongs in a backup, and not excluded; and that on this Node. */
-bool backup_includes_volume(const json_t *volume);
-bool backup_takes_volume(const json_t *volume, const json_t *node);
-
-/* Of an array of Nodes, the agent that alone has the volume, borrowed; NULL: none. */
-const json_t *backup_agent_of(const json_t *volume, const json_t *nodes);
 /* {AGENT: {"node", "volumes": those that belong in a backup}}, the caller's. */
 json_t *backup_agent_volumes(const json_t *volumes, const json_t *nodes);
 /* Whether this server copies the volumes of agents: no server with an earlier name is ready and has a backup

@@ -10,6 +10,7 @@
 #define KATENA_REPLICATION_COPY_H
 
 #include "blob/blob.h"
+#include "volume/cow/subvolume.h"
 
 #include <stdatomic.h>
 
@@ -18,6 +19,8 @@ struct copy_place {
     const char *shelf;           /* NULL for copy_make: the copy is only named */
     const atomic_bool *stopping; /* ends the work */
     int64_t deadline_us;         /* monotonic: copy_make ends then, with ERR_TIMEOUT; 0: never */
+    void (*yield)(void *arg);    /* called by copy_make between chunks, and may wait; may be NULL */
+    void *yield_arg;
 };
 
 /* What one making leaves to the next, so that files that have not changed are not read. Begins as zeros, and
@@ -26,12 +29,20 @@ struct copy_memory {
     json_t *files;
     struct buf blobs;             /* an array of struct blob: those of the last copy */
     uint64_t bytes, stored_bytes; /* about the disk space that it takes when it is restored, and as blobs */
+    struct subvolume_version version; /* if it was made of a snapshot */
 };
 void copy_forget(struct copy_memory *memory);
 
-/* still_since_us as in pack_options. The copy is there once it is committed. */
+/* still_since_us as in pack_options. The copy is there once it is committed. After ERR_TIMEOUT the memory is
+ * unchanged, and after other errors it is forgotten. */
 int copy_make(const struct copy_place *at, const char *folder, struct copy_memory *memory,
               int64_t still_since_us, struct blob *index, struct err *err);
+/* Reads only the chunks of large files that have changed since the last snapshot in the memory. */
+int copy_make_of_snapshot(const struct copy_place *at, const struct subvolume_snapshot *snapshot,
+                          struct copy_memory *memory, struct blob *index, struct err *err);
+/* Whether the last copy was made of that version; *index is then set. */
+bool copy_is_current(const struct copy_memory *memory, const struct subvolume_version *version,
+                     struct blob *index);
 int copy_commit(const struct copy_place *at, const struct copy_memory *memory, struct err *err);
 
 /* Gets what is missing of it from a node. waiting (may be NULL) is written no bytes now and then. */

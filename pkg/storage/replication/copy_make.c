@@ -21,8 +21,8 @@
 struct making {
     const struct copy_place *at;
     const json_t *before;
-    json_t *files; /* by inode: {"stamp", "note"} */
-    bool still;
+    json_t *files; /* by inode: {"stamp", "note"}; in a snapshot {"pieces": their fingerprints, "note"} */
+    bool still, of_snapshot;
     ZSTD_CCtx *zstd;
     char *squeezed;
     struct buf uncut; /* of the pack */
@@ -35,6 +35,8 @@ struct making {
 
 static int check_time(const struct copy_place *at, struct err *err)
 {
+    if (at->yield)
+        at->yield(at->yield_arg);
     if (*at->stopping)
         return err_set(err, ERR_UNAVAILABLE, "the node is stopping");
     return at->deadline_us && clock_mono_us() > at->deadline_us
@@ -71,11 +73,16 @@ static int add_piece(struct making *m, struct buf *to, uint64_t offset, const ch
 
 /* ---- large files ---- */
 
+static void skip_old_pieces(struct making *m, uint64_t offset)
+{
+    for (; m->old_count && le64toh(m->old->offset) < offset; m->old_count--)
+        m->old++;
+}
+
 static int add_file_piece(void *arg, uint64_t offset, const char *data, size_t len, struct err *err)
 {
     struct making *m = arg;
-    for (; m->old_count && le64toh(m->old->offset) < offset; m->old_count--)
-        m->old++;
+    skip_old_pieces(m, offset);
     return add_piece(m, &m->file_pieces, offset, data, len, m->old_count ? m->old : NULL, err);
 }
 
@@ -88,26 +95,88 @@ static bool will_show_changes(const struct making *m, int fd, const struct stat 
            fs.f_type != TMPFS_MAGIC && sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WRITE_AND_WAIT) == 0;
 }
 
-static int put_file(void *arg, int fd, const struct stat *st, struct buf *note, struct err *err)
+static json_t *new_note(const struct making *m, size_t first)
 {
-    struct making *m = arg;
+    return json_stringn_nocheck(buf_str(&m->file_pieces) + first, m->file_pieces.len - first);
+}
+
+static void set_old_pieces(struct making *m, const json_t *known)
+{
+    m->old = (const void *)json_str_or_empty(known, "note");
+    m->old_count = json_string_length(json_object_get(known, "note")) / sizeof(*m->old);
+}
+
+static int put_live_file(struct making *m, int fd, const struct stat *st, struct err *err)
+{
     mem_auto char *inode = mem_printf("%jx.%jx", (uintmax_t)st->st_dev, (uintmax_t)st->st_ino);
     mem_auto char *stamp =
         mem_printf("%jd %jd.%ld", (intmax_t)st->st_size, (intmax_t)st->st_ctime, st->st_ctim.tv_nsec);
-    json_t *known = json_object_get(m->before, inode), *old = json_object_get(known, "note");
+    json_t *known = json_object_get(m->before, inode);
     size_t first = m->file_pieces.len;
-    int rc = 0;
+    set_old_pieces(m, known);
     if (!strcmp(json_str_or_empty(known, "stamp"), stamp)) {
-        buf_append(&m->file_pieces, json_or_empty_(old), json_string_length(old));
+        buf_append(&m->file_pieces, m->old, m->old_count * sizeof(*m->old));
         json_object_set(m->files, inode, known);
-    } else {
-        bool sure = will_show_changes(m, fd, st);
-        m->old = (const void *)json_or_empty_(old);
-        m->old_count = json_string_length(old) / sizeof(*m->old);
-        rc = pack_read_pieces(fd, (uint64_t)st->st_size, add_file_piece, m, err);
-        json_t *made = json_stringn_nocheck(buf_str(&m->file_pieces) + first, m->file_pieces.len - first);
-        json_object_set_new(m->files, inode, json_pack("{ss so}", "stamp", sure ? stamp : "", "note", made));
+        return 0;
     }
+    bool sure = will_show_changes(m, fd, st);
+    int rc = pack_read_pieces(fd, (uint64_t)st->st_size, add_file_piece, m, err);
+    json_object_set_new(m->files, inode,
+                        json_pack("{ss so}", "stamp", sure ? stamp : "", "note", new_note(m, first)));
+    return rc;
+}
+
+/* There is none if the piece is all zeros. */
+static void reuse_piece(struct making *m, uint64_t offset)
+{
+    skip_old_pieces(m, offset);
+    if (m->old_count && le64toh(m->old->offset) == offset)
+        buf_append(&m->file_pieces, m->old, sizeof(*m->old));
+}
+
+static int put_changed_pieces(struct making *m, int fd, uint64_t size, const struct buf *pieces,
+                              const json_t *before, struct err *err)
+{
+    const struct subvolume_piece *now = (const void *)pieces->data,
+                                 *old = (const void *)json_or_empty_(before);
+    const struct subvolume_piece *old_end = old + json_string_length(before) / sizeof(*old);
+    int rc = 0;
+    if (before)
+        posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM);
+    for (size_t i = 0; !rc && i < pieces->len / sizeof(*now); i++) {
+        while (old < old_end && old->offset < now[i].offset)
+            old++;
+        if (old < old_end && !memcmp(old, &now[i], sizeof(*old)))
+            reuse_piece(m, now[i].offset);
+        else
+            rc = pack_read_range(fd, now[i].offset, MIN(now[i].offset + PACK_PIECE, size), add_file_piece, m,
+                                 err);
+    }
+    return rc;
+}
+
+static int put_snapshot_file(struct making *m, int fd, const struct stat *st, struct err *err)
+{
+    mem_auto char *inode = mem_printf("%jx", (uintmax_t)st->st_ino);
+    const json_t *known = json_object_get(m->before, inode);
+    buf_auto struct buf pieces = BUF_INIT;
+    size_t first = m->file_pieces.len;
+    set_old_pieces(m, known);
+    int rc = subvolume_list_pieces(fd, &pieces, err)
+                 ? pack_read_pieces(fd, (uint64_t)st->st_size, add_file_piece, m, err)
+                 : put_changed_pieces(m, fd, (uint64_t)st->st_size, &pieces, json_object_get(known, "pieces"),
+                                      err);
+    json_object_set_new(m->files, inode,
+                        json_pack("{so so}", "pieces", json_stringn_nocheck(buf_str(&pieces), pieces.len),
+                                  "note", new_note(m, first)));
+    return rc;
+}
+
+static int put_file(void *arg, int fd, const struct stat *st, struct buf *note, struct err *err)
+{
+    struct making *m = arg;
+    size_t first = m->file_pieces.len;
+    int rc = (m->of_snapshot ? put_snapshot_file : put_live_file)(m, fd, st, err);
     buf_append(note, buf_str(&m->file_pieces) + first, m->file_pieces.len - first);
     m->bytes +=
         MIN((uint64_t)st->st_size, (m->file_pieces.len - first) / sizeof(struct copy_piece) * PACK_PIECE);
@@ -166,38 +235,60 @@ static int write_index(const struct making *m, struct buf *blobs, struct blob *i
     return m->at->shelf ? blob_stage(m->at->blobs, m->at->shelf, text.data, text.len, index, err) : 0;
 }
 
-int copy_make(const struct copy_place *at, const char *folder, struct copy_memory *memory,
-              int64_t still_since_us, struct blob *index, struct err *err)
+static int make(struct making *m, const char *folder, struct copy_memory *memory, int64_t still_since_us,
+                struct blob *index, struct err *err)
 {
-    mem_auto char *squeezed = mem_alloc(ZSTD_compressBound(PACK_PIECE));
-    struct making m = {.at = at,
-                       .before = memory->files,
-                       .files = json_object(),
-                       .still = still_since_us,
-                       .zstd = ZSTD_createCCtx(),
-                       .squeezed = squeezed};
-    const struct pack_elsewhere elsewhere = {.from_size = LARGE, .put = put_file, .arg = &m};
+    mem_auto char *squeezed = m->squeezed = mem_alloc(ZSTD_compressBound(PACK_PIECE));
+    struct copy_memory made = {.files = m->files = json_object()};
+    const struct pack_elsewhere elsewhere = {.from_size = LARGE, .put = put_file, .arg = m};
     const struct pack_options options = {.elsewhere = &elsewhere,
                                          .still_since_us = still_since_us,
                                          .leaves_out = count_slack,
-                                         .leaves_out_arg = &m};
-    int rc = m.zstd ? pack_folder(folder, (struct sink){write_pack, &m}, &options, err)
-                    : err_set(err, ERR_INTERNAL, "no memory to compress");
-    copy_forget(memory);
-    memory->files = m.files;
-    rc = rc ?: cut(&m, err);
-    rc = rc ?: write_index(&m, &memory->blobs, index, err);
-    memory->bytes = m.bytes;
-    memory->stored_bytes = 0;
-    for (size_t i = 0; i < copy_blob_count(&memory->blobs); i++)
-        memory->stored_bytes += copy_blobs(&memory->blobs)[i].size;
-    if (rc)
+                                         .leaves_out_arg = m};
+    m->before = memory->files;
+    m->zstd = ZSTD_createCCtx();
+    int rc = m->zstd ? pack_folder(folder, (struct sink){write_pack, m}, &options, err)
+                     : err_set(err, ERR_INTERNAL, "no memory to compress");
+    rc = rc ?: cut(m, err) ?: write_index(m, &made.blobs, index, err);
+    made.bytes = m->bytes;
+    for (size_t i = 0; i < copy_blob_count(&made.blobs); i++)
+        made.stored_bytes += copy_blobs(&made.blobs)[i].size;
+    if (rc != ERR_TIMEOUT)
         copy_forget(memory);
-    ZSTD_freeCCtx(m.zstd);
-    buf_free(&m.uncut);
-    buf_free(&m.pack_pieces);
-    buf_free(&m.file_pieces);
+    if (rc)
+        copy_forget(&made);
+    else
+        *memory = made;
+    ZSTD_freeCCtx(m->zstd);
+    buf_free(&m->uncut);
+    buf_free(&m->pack_pieces);
+    buf_free(&m->file_pieces);
     return rc;
+}
+
+int copy_make(const struct copy_place *at, const char *folder, struct copy_memory *memory,
+              int64_t still_since_us, struct blob *index, struct err *err)
+{
+    return make(&(struct making){.at = at, .still = still_since_us}, folder, memory, still_since_us, index,
+                err);
+}
+
+int copy_make_of_snapshot(const struct copy_place *at, const struct subvolume_snapshot *snapshot,
+                          struct copy_memory *memory, struct blob *index, struct err *err)
+{
+    int rc = make(&(struct making){.at = at, .of_snapshot = true}, snapshot->path, memory, 0, index, err);
+    if (!rc)
+        memory->version = snapshot->version;
+    return rc;
+}
+
+bool copy_is_current(const struct copy_memory *memory, const struct subvolume_version *version,
+                     struct blob *index)
+{
+    if (!memory->files || strcmp(memory->version.text, version->text) != 0)
+        return false;
+    *index = copy_blobs(&memory->blobs)[copy_blob_count(&memory->blobs) - 1];
+    return true;
 }
 
 int copy_commit(const struct copy_place *at, const struct copy_memory *memory, struct err *err)

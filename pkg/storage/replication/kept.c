@@ -11,6 +11,7 @@
 #include "replication/kept_placement_plan.h"
 
 #include <errno.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #define RETRY_MIN_US REPLICATION_SECOND
@@ -125,6 +126,14 @@ bool kept_is_over(const json_t *volume)
     return local_volume_end(volume, NULL, local_volume_node(volume)) != LOCAL_VOLUME_STAYS;
 }
 
+/* An image that cannot be mounted counts as lost, and is retained when the volume has been restored. */
+static bool has_directory(const json_t *volume)
+{
+    const char *path = local_volume_path(volume);
+    return access(path, F_OK) == 0 || errno != ENOENT ||
+           (!cow_open(path, &(struct err){0}) && access(path, F_OK) == 0);
+}
+
 static int play_part(struct kept_pass *p, struct err *err)
 {
     struct kept *kept = p->kept;
@@ -133,8 +142,7 @@ static int play_part(struct kept_pass *p, struct err *err)
     bool goes_on = storage_is_kept(volume) && local_volume_has_own_directory(volume) && !over;
     if (atomic_exchange(&kept->replaced, false))
         kept->copied_us = kept->copy_retry_us = 0;
-    if (goes_on && local_volume_is_here(volume, p->keep->node) &&
-        (access(local_volume_path(volume), F_OK) == 0 || errno != ENOENT)) {
+    if (goes_on && local_volume_is_here(volume, p->keep->node) && has_directory(volume)) {
         kept->lost_since_us = kept->spare_since_us = 0;
         kept_release_space(kept);
         return kept_hold(p, err);
@@ -227,7 +235,7 @@ int64_t kept_pass(struct kept *kept)
     replication_leave_shelf(k, kept->shelf);
     rc = rc ?: act_for_agent(&p, &err);
     if (!rc && stores)
-        rc = retained_mind(&p, &err) ?: kept_mind_strays(&p, &err);
+        rc = kept_convert(&p, &err) ?: retained_mind(&p, &err) ?: kept_mind_strays(&p, &err);
     note_outcome(&p, rc, &err);
     bool gone = !offline && !p.view.volume && p.due_us == RECONCILE_NEVER;
     json_decref(p.view.volume);

@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "object/condition.h"
+#include "volume/cow/subvolume.h"
 
 #include <sys/param.h>
 
@@ -66,6 +67,11 @@ int kept_show(struct kept_pass *p, struct err *err)
     json_auto_t *wanted = kept_condition(&p->view, *kept->problem ? kept->problem : NULL);
     if (deadline_missed(kept->deadline) && !is_false(wanted))
         return 0;
+    if (local_volume_wants_cow(p->view.volume) && !subvolume_is(local_volume_path(p->view.volume)))
+        json_object_set_new(
+            wanted, "message",
+            json_sprintf("%s. It is a plain directory: the node could not make it copy-on-write",
+                         json_str(wanted, "message")));
     return write_condition(p->keep, p->view.volume, wanted, kept->copied_us && !kept->copy_retry_us, err);
 }
 

@@ -9,8 +9,7 @@
 #include "base/mem.h"
 #include "base/rand.h"
 #include "base/timefmt.h"
-#include "base/tree_remove.h"
-#include "volume/volume.h"
+#include "volume/cow/cow.h"
 
 #include <unistd.h>
 
@@ -43,11 +42,12 @@ static int restore_from(struct kept_pass *p, const char *node, const char *path,
         return err_set(err, ERR_CORRUPT, "the annotation " STORAGE_COPIES " is damaged");
     json_object_set_new(note, "origin", json_deep_copy(json_at(p->view.state, "on", node)));
     json_set_int(json_object_get(note, "origin"), "restored", clock_wall_us());
-    tree_remove(unfinished);
-    int rc = copy_fetch(&p->place, node, &index, NULL, err) ?: volume_make_dirs(unfinished, 0755, err);
+    uint64_t bytes = (uint64_t)json_int_or(0, p->view.state, "on", node, "bytes") & (INT64_MAX >> 8);
+    int rc = cow_remove(unfinished, err) ?: copy_fetch(&p->place, node, &index, NULL, err);
+    rc = rc ?: cow_make_directory(p->view.volume, unfinished, bytes, err);
     rc = rc ?: copy_restore(&p->place, &index, unfinished, err);
     rc = rc ?: kept_put_in_place(p, unfinished, path, note, err);
-    tree_remove(unfinished);
+    cow_remove(unfinished, &(struct err){0});
     return rc;
 }
 

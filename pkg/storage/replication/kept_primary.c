@@ -98,8 +98,29 @@ static void clear_shelf(struct kept_pass *p, const json_t *but)
     copy_keep_only(&p->place, but);
 }
 
+/* A round may take long, and must not fail because somebody has set an annotation or reported its disk space.
+ */
+static void follow_harmless_changes(struct kept_pass *p)
+{
+    struct kept_view *v = &p->view;
+    json_auto_t *now = NULL;
+    client_get(p->keep->client, &keep_volumes, NULL, p->kept->name, &now, &(struct err){0});
+    json_auto_t *state = kept_state(now), *ours = json_copy(v->state), *theirs = json_copy(state);
+    json_object_del(ours, "lacking");
+    json_object_del(theirs, "lacking");
+    if (!storage_is_kept(now) || strcmp(kube_uid(now), kube_uid(v->volume)) != 0 ||
+        !json_equal(ours, theirs) || !local_volume_is_here(now, p->keep->node) ||
+        strcmp(local_volume_path(now), local_volume_path(v->volume)) != 0)
+        return;
+    json_decref(v->volume);
+    json_decref(v->state);
+    v->volume = json_incref(now);
+    v->state = json_incref(state);
+}
+
 static int publish(struct kept_pass *p, const json_t *have, const json_t *copy, bool last, struct err *err)
 {
+    follow_harmless_changes(p);
     json_auto_t *before = json_deep_copy(p->view.state);
     kept_note_copies(&p->view, have, copy, p->keeping.copies);
     if (last && json_array_size(have))
@@ -166,10 +187,15 @@ static int copy_round(struct kept_pass *p, const json_t *keepers, bool last, str
     struct blob index;
     char now[TIMEFMT_MAX];
     int rc = replication_copy(p->keep, &p->place, v->volume, &p->kept->memory, known, &index, err);
-    if (rc) {
+    if (rc && replication_was_too_slow(err->message)) {
+        mem_auto char *start = copy_id(&index);
+        json_array_append_new(known, json_string(start));
+        copy_keep_only(&p->place, known);
+    } else if (rc) {
         clear_shelf(p, known);
-        return rc;
     }
+    if (rc)
+        return rc;
     timefmt_seconds(now, clock_wall_us() / REPLICATION_SECOND);
     mem_auto char *id = copy_id(&index);
     json_auto_t *copy =
@@ -205,7 +231,7 @@ static bool needs_checks(const struct kept_pass *p, const json_t *keepers)
 static bool is_due(struct kept_pass *p, const json_t *keepers, bool unused, bool last)
 {
     struct kept *kept = p->kept;
-    if ((last || unused) && !strcmp(kept->problem, REPLICATION_TOO_SLOW)) /* no pod is left to stand still */
+    if ((last || unused) && replication_was_too_slow(kept->problem)) /* no pod is left to stand still */
         return true;
     if (kept->copy_retry_us)
         return kept_waited(p, &kept->copied_us, kept->copy_retry_us);
@@ -235,7 +261,7 @@ static void copy_when_due(struct kept_pass *p, const json_t *keepers, bool used,
     kept->at_rest = !rc && !used;
     kept->copied_us = clock_mono_us();
     kept->copy_retry_us = rc ? worker_backoff(kept->copy_retry_us, RETRY_MIN_US, p->keeping.every_us) : 0;
-    if (rc && !strcmp(err.message, REPLICATION_TOO_SLOW))
+    if (rc && replication_was_too_slow(err.message))
         kept->copy_retry_us = p->keeping.every_us;
     bool lasts = kept->copy_retry_us > 2 * RETRY_MIN_US || kept->copy_retry_us == p->keeping.every_us;
     snprintf(kept->problem, sizeof(kept->problem), "%.500s", lasts && !p->keep->stopping ? err.message : "");

@@ -132,6 +132,15 @@ static void adopt_swap(json_t *allowed, const json_t *volume)
     adopt(annotations, wanted, RETAINED_SWAP_ERROR);
 }
 
+void kept_end_conversion(json_t *old, const json_t *volume)
+{
+    static const char *const names[] = {STORAGE_CONVERT, STORAGE_CONVERT_ERROR, LOCAL_COPY_ON_WRITE};
+    if (!kube_annotation(old, STORAGE_CONVERT) || kube_annotation(volume, STORAGE_CONVERT))
+        return;
+    for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
+        adopt(json_at(old, "metadata", "annotations"), json_at(volume, "metadata", "annotations"), names[i]);
+}
+
 /* A path on another node could lead through a link in the volume to that host's files. So an agent points the
  * volume only to itself. */
 int kept_check_update(const json_t *volume, const json_t *old, const char *agent, bool may_take,

@@ -17,6 +17,10 @@ bool kept_involves(const json_t *volume, const char *node);
 /* Whether the agent was lost as the primary, and its directory has not been compared since. */
 bool kept_awaits_comparison(const json_t *state, const char *agent);
 
+/* If the update of a local volume reports the end of a conversion, which its node may do, applies that to
+ * old. */
+void kept_end_conversion(json_t *old, const json_t *volume);
+
 /* Checks an update of such a volume, except for which finalizers it adds. may_take: the volume may fail
  * over or move to it now. ERR_FORBIDDEN, with a text that continues "the agent is not allowed to". */
 int kept_check_update(const json_t *volume, const json_t *old, const char *agent, bool may_take,

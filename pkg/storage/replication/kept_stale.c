@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/rand.h"
 #include "base/timefmt.h"
+#include "volume/cow/cow.h"
 
 #include <unistd.h>
 
@@ -19,13 +20,14 @@
  * have lost, too, and withdraw when they see it. */
 #define WITHDRAWAL_US (10 * REPLICATION_SECOND)
 
-void replication_find_reverted(const char *data_dir)
+void replication_open_directories(const char *data_dir)
 {
     mem_auto char *root = mem_printf("%s/storage", data_dir);
     json_auto_t *notes = kept_notes(root, NULL);
     const char *path;
     json_t *note;
     struct err err;
+    cow_open_all(root);
     json_object_foreach(notes, path, note)
     {
         if (json_bool_at(note, "lineage", "reverted") || !kept_lineage_is_reverted(note, path))
@@ -121,7 +123,7 @@ static int make_stray(const struct kept_pass *p, const char *path, struct err *e
 {
     mem_auto char *aside = kept_new_path(p);
     json_auto_t *note = kept_note(p->view.volume, NULL, true);
-    if (rmdir(path) == 0)
+    if (cow_remove_if_empty(path))
         return 0;
     json_object_set_new(note, "stale", json_true());
     if (kept_note_write(aside, note, err))

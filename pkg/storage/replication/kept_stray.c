@@ -9,14 +9,15 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/mem.h"
-#include "base/tree_remove.h"
 #include "client/merge_gate.h"
 #include "replication/kept_rights_plan.h"
 #include "replication/retained_plan.h"
 #include "replication/split_brain_plan.h"
+#include "volume/cow/cow.h"
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <unistd.h>
 
 #define DOUBT_US (3 * REPLICATION_SECOND) /* the chain may switch once more */
@@ -98,8 +99,9 @@ static int settle(struct kept_pass *p, const char *path, const json_t *note, str
         return err_set(err, ERR_CONFLICT, "the volume has changed");
     if (!spare)
         return set_aside(p, path, note, err);
-    bool gone = tree_remove(doomed) == 0 && rename(path, doomed) == 0 && tree_remove(doomed) == 0;
-    return gone ? 0 : err_set_errno(err, "remove %s", path);
+    if (cow_remove(doomed, err))
+        return err->code;
+    return rename(path, doomed) == 0 ? cow_remove(doomed, err) : err_set_errno(err, "remove %s", path);
 }
 
 static int end_pods_among(struct kept_pass *p, const json_t *pods, struct err *err)
@@ -160,7 +162,7 @@ static int mind_stray(struct kept_pass *p, const char *path, const json_t *note,
     }
     if (json_at(p->view.state, "displaced", path) && json_at(note, "origin"))
         withdraw_events(p);
-    if (access(path, F_OK) == 0 || errno != ENOENT)
+    if (faccessat(AT_FDCWD, path, F_OK, AT_SYMLINK_NOFOLLOW) == 0 || errno != ENOENT)
         rc = settle(p, path, note, err);
     if (!rc)
         kept_note_remove(path);

@@ -3,11 +3,9 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "cgroup/pod_freeze.h"
 #include "client/task_pool.h"
 #include "replication/kept_rights_plan.h"
 #include "replication/retained_plan.h"
-#include "volume/local/size_limit.h"
 
 #define VOLUMES_AT_ONCE_MAX 250
 #define AGENT_VOLUMES_AT_ONCE_MAX 16 /* each takes one of the streams of its connection */
@@ -32,8 +30,6 @@ void replication_leave_shelf(struct replication *k, const char *shelf)
     pthread_mutex_unlock(&k->lock);
 }
 
-/* ---- a volume at one moment ---- */
-
 int replication_pods_of(struct replication *k, const json_t *volume, const char *node, json_t **pods,
                         struct err *err)
 {
@@ -52,40 +48,6 @@ int replication_pods_of(struct replication *k, const json_t *volume, const char 
             json_array_append(*pods, pod);
     }
     return rc;
-}
-
-/* A container that has just started is not frozen; but what it writes is noticed. */
-static int copy_frozen(struct replication *k, const struct copy_place *at, const json_t *volume,
-                       struct copy_memory *memory, struct blob *index, struct err *err)
-{
-    json_auto_t *pods = NULL;
-    json_t *held = NULL;
-    struct local_keeping keeping;
-    struct copy_place hurried = *at;
-    if (local_volume_keeping(volume, &keeping, err) || replication_pods_of(k, volume, k->node, &pods, err))
-        return err->code;
-    if (k->halting && !kept_directory_is_mounted(local_volume_path(volume)))
-        json_array_clear(pods); /* their status may still name the containers */
-    int64_t began_us = clock_mono_us();
-    if (pod_freeze(k->data_dir, pods, &held, err))
-        return err->code;
-    hurried.deadline_us = json_array_size(held) ? began_us + keeping.freeze_us : 0;
-    int rc = copy_make(&hurried, local_volume_path(volume), memory, clock_wall_us(), index, err);
-    pod_thaw(k->data_dir, held);
-    return rc == ERR_TIMEOUT ? err_set(err, rc, REPLICATION_TOO_SLOW) : rc;
-}
-
-/* Most is read while the pods run; they stand still for what has changed meanwhile. */
-int replication_copy(struct replication *k, const struct copy_place *at, const json_t *volume,
-                     struct copy_memory *memory, const json_t *known, struct blob *index, struct err *err)
-{
-    pthread_mutex_lock(&k->copying);
-    int rc = size_limit_open(volume, err) ?: copy_make(at, local_volume_path(volume), memory, 0, index, err);
-    mem_auto char *id = rc ? NULL : copy_id(index);
-    if (!rc && !kept_lists(known, id))
-        rc = copy_frozen(k, at, volume, memory, index, err);
-    pthread_mutex_unlock(&k->copying);
-    return rc ?: copy_commit(at, memory, err);
 }
 
 /* ---- the syncs of replicated volumes ---- */
@@ -180,6 +142,7 @@ static void release(struct kept *kept)
 {
     deadline_free(kept->deadline);
     retained_unlock(kept);
+    claim_volume_unlock(&kept->conversion_lock);
     copy_forget(&kept->memory);
     json_decref(kept->agents);
     json_decref(kept->flushed);
@@ -285,7 +248,8 @@ static void on_volume(void *arg, enum client_event event, const json_t *volume)
         wake_for_disk(k);
     else
         mount_guard_wake(k->guard);
-    if (storage_is_kept(volume) || retained_is(volume) || is_known(k, kube_name(volume)))
+    if (storage_is_kept(volume) || retained_is(volume) || kube_annotation(volume, STORAGE_CONVERT) ||
+        is_known(k, kube_name(volume)))
         wake(k, kube_name(volume), volume);
     if (local_volume_is_here(volume, k->node))
         reconciler_wake(k->snapshots);
@@ -363,7 +327,7 @@ struct replication *replication_start(const struct replication_options *options)
                               .snapshots_suspect = true};
     k->events = event_recorder_new(k->client, REPLICATION_ACCOUNT, k->node);
     pthread_mutex_init(&k->lock, NULL);
-    pthread_mutex_init(&k->copying, NULL);
+    pthread_cond_init(&k->turn_ended, NULL);
     k->reconciler = reconciler_new(
         &(struct reconciler_options){"replication", k->client, k->watcher, .arg = k, .sync = sync_volume,
                                      .gate = GATE_LOCAL, .keys_max = at_once, .resident = true});
@@ -408,7 +372,7 @@ void replication_stop(struct replication *k)
     blob_scrubber_free(k->scrubber);
     event_recorder_free(k->events);
     pthread_mutex_destroy(&k->lock);
-    pthread_mutex_destroy(&k->copying);
+    pthread_cond_destroy(&k->turn_ended);
     json_decref(k->busy);
     json_decref(k->snapshots_wanted);
     free(k->data_dir);

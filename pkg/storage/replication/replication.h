@@ -48,9 +48,9 @@ struct replication_options {
     enum replication_role role;
 };
 
-/* Marks the directories of replicated volumes that were emptied or restored while the node was not running.
- * Call it before the kubelet starts. */
-void replication_find_reverted(const char *data_dir);
+/* Mounts the images of replicated volumes, and marks the directories that were emptied or restored while the
+ * node was not running. Call it before the kubelet starts. */
+void replication_open_directories(const char *data_dir);
 /* Records which of them have lost their pods meanwhile, as by a reboot. Call it before the kubelet starts,
  * too. */
 void replication_find_outages(const char *data_dir);

@@ -3,6 +3,8 @@
  *
  *     replication.c         watches, and a key for each replicated volume
  *     copy*.c               directories stored as blobs
+ *     volume_copy.c         a copy of one moment
+ *     convert.c             a directory becomes copy-on-write
  *     kept_plan.c           which node acts, and what happens to a directory
  *     kept.c                one reconcile pass over a replicated volume
  *     kept_primary.c        the primary makes copies
@@ -50,10 +52,6 @@
 #define REPLICATION_MERGE_MAX_US (120 * REPLICATION_SECOND)
 #define KEPT_LOCKS 2
 #define KEPT_GONE (-1)
-/* A failure of replication_copy that has cost the pods their time, and would again. */
-#define REPLICATION_TOO_SLOW                                                                        \
-    "the copy takes longer than the pods may stand still: raise the PersistentVolume's annotation " \
-    "kept.katena.io/freezeAtMost"
 
 extern const struct client_resource keep_volumes, keep_claims, replication_snapshots;
 
@@ -70,11 +68,12 @@ struct replication {
     struct pool *pool;             /* of the scrubber */
     struct blob_scrubber *scrubber;
     atomic_bool stopping;
-    atomic_bool halting;     /* the host shuts down, and the pods have had their time */
-    pthread_mutex_t copying; /* one volume is read at a time */
+    atomic_bool halting; /* the host shuts down, and the pods have had their time */
     pthread_mutex_t lock;
-    struct kept *volumes; /* under lock */
-    json_t *busy;         /* under lock: shelves that somebody writes to */
+    struct kept *volumes;       /* under lock */
+    uint64_t turn, next_ticket; /* under lock: whose turn it is to read a volume */
+    pthread_cond_t turn_ended;
+    json_t *busy; /* under lock: shelves that somebody writes to */
 
     atomic_bool snapshots_littered; /* their shelves may have what no snapshot needs */
     atomic_bool snapshots_suspect;  /* their shelves may have lost blobs */
@@ -98,6 +97,8 @@ struct kept {
     atomic_bool over; /* kept_is_over, as the watch has told last: a pass may come when the volume is gone */
     atomic_bool replaced; /* its directory has other contents, which are to be copied now */
     struct claim_volume_lock locks[KEPT_LOCKS]; /* during a swap */
+    struct claim_volume_lock conversion_lock;
+    bool converts;
     struct copy_memory memory;
     int64_t copied_us, copy_retry_us;
     char problem[512];    /* of the last copy */
@@ -144,14 +145,29 @@ void replication_leave_shelf(struct replication *k, const char *shelf);
 /* The pods of a volume's claim that have not ended, on a node or (NULL) anywhere; the caller's. */
 int replication_pods_of(struct replication *k, const json_t *volume, const char *node, json_t **pods,
                         struct err *err);
-/* Copies a volume of this node as it is at one moment. known (may be NULL): ids of copies; if it is like one
- * of them, no pod is stopped. */
-int replication_copy(struct replication *k, const struct copy_place *at, const json_t *volume,
-                     struct copy_memory *memory, const json_t *known, struct blob *index, struct err *err);
 
 void replication_wake_all(struct replication *k);
 void replication_copy_soon(struct replication *k, const char *volume);
 void replication_follow_members(struct replication *k);
+
+/* ---- volume_copy.c and convert.c ---- */
+
+/* Copies a volume of this node as it is at one moment. known (may be NULL): ids of copies; if it is like one
+ * of them, no pod is stopped. */
+int replication_copy(struct replication *k, const struct copy_place *at, const json_t *volume,
+                     struct copy_memory *memory, const json_t *known, struct blob *index, struct err *err);
+/* Whether its failure says that the pods would be frozen for too long. *index and the memory are then those
+ * of a copy that is not of one moment, from which the next attempt can start. */
+bool replication_was_too_slow(const char *problem);
+/* For its chunks alone: it is not of one moment. */
+int replication_copy_unfrozen(struct replication *k, const struct copy_place *at, const json_t *volume,
+                              struct copy_memory *memory, struct blob *index, struct err *err);
+
+/* Between the two, no other volume is read. Turns are given in the order of the calls. */
+void replication_begin_turn(struct replication *k);
+void replication_end_turn(struct replication *k);
+
+int kept_convert(struct kept_pass *p, struct err *err);
 
 /* ---- replication_lookup.c ---- */
 
@@ -312,6 +328,10 @@ int retained_follow_pods(struct kept_pass *p, struct err *err);
 int retained_fetch(struct kept_pass *p, struct err *err);
 int retained_swap(struct kept_pass *p, struct err *err);
 void retained_unlock(struct kept *kept);
+/* The owners of the pods make new ones, which wait for the lock. *stopped: nobody has the directory. */
+int retained_stop_pods(struct kept_pass *p, const json_t *volume, struct claim_volume_lock *lock,
+                       bool *stopped, struct err *err);
+bool retained_failure_lasts(int rc); /* other failures are tried again */
 int retained_serve_pack(void *keep, const json_t *question, struct sink answer, struct err *err);
 int retained_serve_listing(void *keep, const json_t *question, struct sink answer, struct err *err);
 int retained_serve_diff(void *keep, const json_t *question, struct sink answer, struct err *err);

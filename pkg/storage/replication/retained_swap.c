@@ -12,10 +12,11 @@
 #include "base/mem.h"
 #include "replication/retained_plan.h"
 #include "volume/claim_volume.h"
+#include "volume/cow/cow.h"
+#include "volume/cow/subvolume.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #define LOOK_US (REPLICATION_SECOND / 4)
@@ -26,9 +27,8 @@ void retained_unlock(struct kept *kept)
         claim_volume_unlock(&kept->locks[i]);
 }
 
-/* The owners of the pods make new ones, which wait for the lock. *stopped: nobody has the directory. */
-static int stop_pods(struct kept_pass *p, const json_t *volume, struct claim_volume_lock *lock, bool *stopped,
-                     struct err *err)
+int retained_stop_pods(struct kept_pass *p, const json_t *volume, struct claim_volume_lock *lock,
+                       bool *stopped, struct err *err)
 {
     const char *path = local_volume_path(volume);
     json_auto_t *pods = NULL;
@@ -50,10 +50,10 @@ static int stop_pods(struct kept_pass *p, const json_t *volume, struct claim_vol
 
 static json_t *journal_entry(const json_t *retained, const char *path)
 {
-    struct stat st;
-    return stat(path, &st) != 0 ? NULL
-                                : json_pack("{ss ss so}", "request", kube_annotation(retained, RETAINED_SWAP),
-                                            "path", path, "inode", json_sprintf("%ju", (uintmax_t)st.st_ino));
+    mem_auto char *identity = subvolume_identity(path);
+    return identity ? json_pack("{ss ss ss}", "request", kube_annotation(retained, RETAINED_SWAP), "path",
+                                path, "inode", identity)
+                    : NULL;
 }
 
 static bool is_exchanged(const json_t *retained)
@@ -79,7 +79,7 @@ static int exchange(const json_t *retained, const json_t *volume, struct err *er
 {
     const char *ours = local_volume_path(retained), *theirs = local_volume_path(volume);
     mem_auto char *file = mem_printf("%s" LOCAL_SWAP_JOURNAL, ours);
-    json_auto_t *entry = journal_entry(retained, theirs);
+    json_auto_t *entry = cow_open(theirs, err) ? NULL : journal_entry(retained, theirs);
     buf_auto struct buf text = BUF_INIT;
     if (!entry || kept_volume_is_stale(volume))
         return err_set(err, ERR_UNAVAILABLE, "the directory of %s is being restored", kube_name(volume));
@@ -89,7 +89,8 @@ static int exchange(const json_t *retained, const json_t *volume, struct err *er
         return err->code;
     if (renameat2(AT_FDCWD, ours, AT_FDCWD, theirs, RENAME_EXCHANGE) != 0)
         return err_set(err, ERR_INVALID, "cannot exchange %s and %s: %s", ours, theirs, strerror(errno));
-    flow_auto_fd int fd = open(ours, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    mem_auto char *parent = local_volume_parent(retained);
+    flow_auto_fd int fd = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     return fd >= 0 && syncfs(fd) == 0 ? 0 : err_set_errno(err, "sync %s", ours);
 }
 
@@ -145,21 +146,20 @@ static int carry_out(struct kept_pass *p, const json_t *volume, struct err *err)
     if (retained_check_movable(retained, err) || retained_check_movable(volume, err))
         return err->code;
     bool here = local_volume_is_here(retained, p->keep->node);
-    if (here && stop_pods(p, retained, &p->kept->locks[0], &ours_stopped, err))
+    if (here && retained_stop_pods(p, retained, &p->kept->locks[0], &ours_stopped, err))
         return err->code;
     if (!local_volume_is_here(volume, p->keep->node))
         return 0;
     if (!here)
         return retained_fetch(p, err);
-    if (stop_pods(p, volume, &p->kept->locks[1], &theirs_stopped, err))
+    if (retained_stop_pods(p, volume, &p->kept->locks[1], &theirs_stopped, err))
         return err->code;
     if (!ours_stopped || !theirs_stopped)
         return 0;
     return exchange_between_copies(p, volume, err) ?: finish(p, NULL, err);
 }
 
-/* Other failures pass, and are tried again. */
-static bool is_lasting(int rc)
+bool retained_failure_lasts(int rc)
 {
     return rc == ERR_INVALID || rc == ERR_TOO_LARGE || rc == ERR_METHOD || rc == ERR_IO;
 }
@@ -178,7 +178,7 @@ int retained_swap(struct kept_pass *p, struct err *err)
         return 0;
     }
     int rc = carry_out(p, volume, err);
-    if (!is_lasting(rc) || (here && is_exchanged(p->view.volume)))
+    if (!retained_failure_lasts(rc) || (here && is_exchanged(p->view.volume)))
         return rc;
     mem_auto char *failure = mem_strdup(err->message);
     return finish(p, failure, err);

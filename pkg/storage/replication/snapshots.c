@@ -85,7 +85,7 @@ static bool is_open(const json_t *snapshot)
 {
     return !json_bool_at(snapshot, "status", "readyToUse") && !kube_deleting(snapshot) &&
            !json_at(snapshot, "status", "copy") &&
-           strcmp(json_str_or_empty(snapshot, "status", "message"), REPLICATION_TOO_SLOW) != 0;
+           !replication_was_too_slow(json_str_or_empty(snapshot, "status", "message"));
 }
 
 /* After a failure not at once, though writing it down wakes the task. Returns when to come again. */

@@ -19,10 +19,7 @@ static int copy_again(struct replication *k, const struct copy_place *at, const 
         return err->code;
     if (!local_volume_is_here(volume, k->node) || !local_volume_has_own_directory(volume))
         return 0;
-    pthread_mutex_lock(&k->copying);
-    int rc =
-        copy_make(at, local_volume_path(volume), &memory, 0, &index, err) ?: copy_commit(at, &memory, err);
-    pthread_mutex_unlock(&k->copying);
+    int rc = replication_copy_unfrozen(k, at, volume, &memory, &index, err);
     copy_forget(&memory);
     snapshots_tidy(k);
     return rc;

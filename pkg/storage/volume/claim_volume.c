@@ -7,6 +7,7 @@
 #include "codec/json.h"
 #include "helpers/placement.h"
 #include "object/storage.h"
+#include "volume/cow/cow.h"
 #include "volume/csi/csi.h"
 #include "volume/drivers/device_volume.h"
 #include "volume/drivers/flex_volume.h"
@@ -175,7 +176,7 @@ static int setup_source(const struct volume_context *context, const struct volum
     if (local)
         return setup_local(context, source, local, err);
     if (host)
-        return volume_setup_host_path(holder, host, err);
+        return cow_open(host, err) ?: volume_setup_host_path(holder, host, err);
     return err_set(err, ERR_INVALID, "PV \"%s\": this kind of volume is not supported",
                    kube_name(source->volume));
 }

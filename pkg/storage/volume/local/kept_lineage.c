@@ -6,6 +6,8 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "object/storage.h"
+#include "volume/claim_volume.h"
+#include "volume/cow/cow.h"
 #include "volume/local/local_volume_plan.h"
 
 #include <fts.h>
@@ -106,6 +108,8 @@ json_t *kept_note_read(const char *path)
 /* The note comes last, since it leads to the others. */
 void kept_note_remove(const char *path)
 {
+    mem_auto char *converting = mem_printf("%s" LOCAL_CONVERTING, path);
+    cow_remove(converting, &(struct err){0});
     static const char *const endings[] = {LOCAL_BASELINE, LOCAL_SWAP_JOURNAL, LOCAL_LOCK, LOCAL_KEPT_NOTE};
     for (size_t i = 0; i < sizeof(endings) / sizeof(*endings); i++) {
         mem_auto char *file = mem_printf("%s%s", path, endings[i]);
@@ -186,6 +190,8 @@ bool kept_directory_is_mounted(const char *path)
 {
     glob_t files = {0};
     bool mounted = false;
+    mem_auto char *image = cow_image_of(path), *subvolume = image ? claim_volume_path(path) : NULL;
+    path = subvolume ?: path;
     glob("/proc/[0-9]*/mountinfo", GLOB_NOSORT, NULL, &files);
     for (size_t i = 0; !mounted && i < files.gl_pathc; i++) {
         buf_auto struct buf mounts = BUF_INIT;

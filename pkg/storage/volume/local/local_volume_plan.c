@@ -77,7 +77,28 @@ static int make_kept(json_t *volume, const json_t *class, const char *root, cons
 const char *local_volume_limit(const json_t *class)
 {
     const char *wish = json_str(class, "parameters", "sizeLimit");
-    return wish ? wish : keeps(class) ? LOCAL_LIMIT_NEVER : LOCAL_LIMIT_IF_POSSIBLE;
+    bool is_cow = !strcmp(json_str_or_empty(class, "parameters", "copyOnWrite"), "true");
+    return wish ? wish : keeps(class) || is_cow ? LOCAL_LIMIT_NEVER : LOCAL_LIMIT_IF_POSSIBLE;
+}
+
+bool local_volume_wants_cow(const json_t *volume)
+{
+    return !strcmp(kube_annotation(volume, LOCAL_COPY_ON_WRITE) ?: "", "true");
+}
+
+static const char *cow_of(const json_t *class)
+{
+    return json_str(class, "parameters", "copyOnWrite") ?: kube_annotation(class, STORAGE_COW_DEFAULT) ?: "false";
+}
+
+static int check_cow(const json_t *class, struct err *err)
+{
+    const char *wish = cow_of(class);
+    if (strcmp(wish, "true") != 0 && strcmp(wish, "false") != 0)
+        return err_set(err, ERR_INVALID, "copyOnWrite \"%s\" is neither true nor false", wish);
+    return !strcmp(wish, "true") && strcmp(local_volume_limit(class), LOCAL_LIMIT_NEVER) != 0
+               ? err_set(err, ERR_INVALID, "copyOnWrite does not go with a sizeLimit other than Never")
+               : 0;
 }
 
 static int check_limit(const char *wish, struct err *err)
@@ -95,8 +116,8 @@ static int check_limit(const char *wish, struct err *err)
  */
 int local_volume_check_class(const json_t *class, struct err *err)
 {
-    const char *known = keeps(class) ? "@(copies|every|failoverAfter|freezeAtMost)"
-                                     : "@(sizeLimit|nodePath|pathPattern|allowUnsafePathPattern)";
+    const char *known = keeps(class) ? "@(copies|every|failoverAfter|freezeAtMost|copyOnWrite)"
+                                     : "@(sizeLimit|nodePath|pathPattern|allowUnsafePathPattern|copyOnWrite)";
     const char *root = json_str(class, "parameters", "nodePath"), *name;
     json_t *value;
     json_object_foreach(json_object_get(class, "parameters"), name, value)
@@ -108,7 +129,7 @@ int local_volume_check_class(const json_t *class, struct err *err)
     if (root && *root != '/')
         return err_set(err, ERR_INVALID, "nodePath \"%s\" is not absolute", root);
     return path_link_check(json_str_or_empty(class, "parameters", "pathPattern"), err)
-               ?: check_limit(local_volume_limit(class), err);
+               ?: check_limit(local_volume_limit(class), err) ?: check_cow(class, err);
 }
 
 static int check_claim(const json_t *claim, const json_t *class, struct err *err)
@@ -191,6 +212,8 @@ json_t *local_volume_new(const json_t *claim, const json_t *class, const char *r
         kube_annotation(class, TRASH_ANNOTATION); /* the class may be deleted before the volume */
     if (trash && !strcmp(trash, "false"))
         json_set_str(json_at(volume, "metadata", "annotations"), TRASH_ANNOTATION, trash);
+    if (!strcmp(cow_of(class), "true"))
+        json_set_str(json_at(volume, "metadata", "annotations"), LOCAL_COPY_ON_WRITE, "true");
     return keeps(class) && make_kept(volume, class, root, node, err) ? NULL : json_incref(volume);
 }
 

@@ -18,6 +18,10 @@
 #define LOCAL_LIMIT_NEVER "Never"
 const char *local_volume_limit(const json_t *class);
 
+/* An annotation of a volume, from the parameter copyOnWrite: its directories are to be those of cow/cow.h. */
+#define LOCAL_COPY_ON_WRITE "kept.katena.io/copyOnWrite"
+bool local_volume_wants_cow(const json_t *volume);
+
 /* Whether volumes can be created with the parameters of a class. */
 int local_volume_check_class(const json_t *class, struct err *err);
 
@@ -34,6 +38,7 @@ void local_volume_set_keeping(json_t *volume, const json_t *class);
 #define LOCAL_BASELINE ".baseline"
 #define LOCAL_SWAP_JOURNAL ".swap"
 #define LOCAL_LOCK ".lock"
+#define LOCAL_CONVERTING ".converting" /* replication/convert.c */
 
 /* Leaves space for those endings, and for those of temporary files. */
 #define LOCAL_DIRECTORY_NAME_MAX (NAME_MAX - 32)

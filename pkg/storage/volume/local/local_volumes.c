@@ -14,6 +14,9 @@
 #include "pack/flow.h"
 #include "reconcile/reconciler.h"
 #include "volume/claim_volume.h"
+#include "volume/cow/cow.h"
+#include "volume/cow/cow_monitor.h"
+#include "volume/cow/subvolume.h"
 #include "volume/local/image_mounts.h"
 #include "volume/local/kept_lineage.h"
 #include "volume/local/local_volume_plan.h"
@@ -42,6 +45,9 @@ struct local_volumes {
     char *data_dir, *root, *path, *node;
     struct local_volumes_copies copies;
     struct trash *trash;
+    bool (*has_level)(void *arg);
+    void *level_arg;
+    struct cow_monitor *monitor;
     struct reconciler *reconciler;
 };
 
@@ -57,9 +63,11 @@ static void on_claim(void *arg, enum client_event event, const json_t *claim)
 static void on_volume(void *arg, enum client_event event, const json_t *volume)
 {
     struct local_volumes *l = arg;
-    bool needs_setup =
-        (kube_annotation(volume, STORAGE_LIMITED_BY) || kube_annotation(volume, TRASH_RESTORED_FROM)) &&
-        local_volume_is_here(volume, l->node);
+    mem_auto char *image =
+        local_volume_is_here(volume, l->node) ? cow_image_of(local_volume_path(volume)) : NULL;
+    bool needs_setup = (kube_annotation(volume, STORAGE_LIMITED_BY) ||
+                        kube_annotation(volume, TRASH_RESTORED_FROM) || image) &&
+                       local_volume_is_here(volume, l->node);
     if (event != CLIENT_SYNCED && event != CLIENT_DELETED &&
         (needs_setup || local_volume_end(volume, NULL, l->node) != LOCAL_VOLUME_STAYS))
         reconciler_add_object(l->reconciler, volume);
@@ -88,7 +96,8 @@ static int check_claim(struct local_volumes *l, const json_t *claim, const json_
     if (!strcmp(kube_uid(now), kube_uid(claim)) && (has_one || !kube_deleting(now)))
         return 0;
     mem_auto char *dir = realpath(local_volume_path(volume), NULL);
-    if (!dir || rmdir(dir) != 0)
+    if (!dir ||
+        !cow_remove_if_empty(kube_annotation(volume, STORAGE_LIMITED_BY) ? dir : local_volume_path(volume)))
         return 0; /* what has contents is not new */
     path_link_remove(volume);
     rc = client_delete(l->client, &volumes, NULL, kube_name(volume), NULL, err);
@@ -146,7 +155,24 @@ static int make(struct local_volumes *l, const json_t *claim, const json_t *clas
             "The size of the claim is not enforced: the file system on node %s has no quotas. A StorageClass "
             "with the parameter sizeLimit: Always enforces sizes on any file system",
             l->node);
+    if (local_volume_wants_cow(volume) && !subvolume_is(local_volume_path(volume)))
+        event_record_kind(
+            l->events, "v1", "PersistentVolumeClaim", claim, EVENT_WARNING, "NotCopyOnWrite",
+            "The volume is a plain directory, so its pods are frozen while it is copied. Node %s "
+            "lacks btrfs, btrfs-progs, loop devices or disk space: see its log",
+            l->node);
     return check_claim(l, claim, volume, err);
+}
+
+/* An earlier release would find no directory after a reboot. Only a parameter makes that an error. */
+static int check_level(struct local_volumes *l, const json_t *class, json_t *volume, struct err *err)
+{
+    if (!local_volume_wants_cow(volume) || !l->has_level || l->has_level(l->level_arg))
+        return 0;
+    json_object_del(json_at(volume, "metadata", "annotations"), LOCAL_COPY_ON_WRITE);
+    return json_at(class, "parameters", "copyOnWrite")
+               ? err_set(err, ERR_UNAVAILABLE, "copyOnWrite requires `katena upgrade finish`")
+               : 0;
 }
 
 /* The binder tells the claim once the volume says so. */
@@ -186,10 +212,10 @@ static int provision(struct local_volumes *l, const char *namespace, const char 
         return err->code;
     }
     json_auto_t *volume = local_volume_new(claim, class, at_path ? l->path : l->root, l->node, err);
-    if (volume)
+    if (volume && !check_level(l, class, volume, err))
         return make(l, claim, class, volume, err);
-    tell_failure(l, claim, err); /* until its user changes something */
-    return 0;
+    tell_failure(l, claim, err);
+    return volume ? err->code : 0; /* else until its user changes something */
 }
 
 /* ---- removing ---- */
@@ -249,7 +275,11 @@ static int remove_data(struct local_volumes *l, const json_t *volume, struct err
 static int keep_data(struct local_volumes *l, const json_t *volume, struct err *err)
 {
     int rc = l->trash ? trash_finish_late_restore(l->trash, volume, err) : 0;
-    return image_mounts_add(l->data_dir, volume, err) ?: rc;
+    rc = image_mounts_add(l->data_dir, volume, err) ?: rc;
+    mem_auto char *image = cow_image_of(local_volume_path(volume));
+    if (image)
+        cow_monitor_wake(l->monitor);
+    return rc;
 }
 
 static int let_go(struct local_volumes *l, json_t *volume, struct err *err)
@@ -315,6 +345,9 @@ struct local_volumes *local_volumes_start(const struct local_volumes_options *op
     l->node = mem_strdup(options->node_name);
     l->copies = options->copies;
     l->trash = options->trash;
+    l->has_level = options->has_level;
+    l->level_arg = options->level_arg;
+    l->monitor = cow_monitor_new(l->data_dir);
     l->reconciler = reconciler_new(&(struct reconciler_options){
         "local-volumes", l->client, .arg = l, .sync = sync_key, .gate = GATE_LOCAL,
         .backoff_min_us = RETRY_MIN_US, .backoff_max_us = RETRY_MAX_US, .resident = true});
@@ -327,6 +360,7 @@ void local_volumes_stop(struct local_volumes *l)
     if (!l)
         return;
     reconciler_free(l->reconciler);
+    cow_monitor_free(l->monitor);
     event_recorder_free(l->events);
     free(l->data_dir);
     free(l->root);

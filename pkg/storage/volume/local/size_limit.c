@@ -5,6 +5,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "object/storage.h"
+#include "volume/cow/cow.h"
 #include "volume/local/local_volume_plan.h"
 #include "volume/volume.h"
 
@@ -55,7 +56,7 @@ int size_limit_make(json_t *volume, const char *wish, struct err *err)
         json_set_str(json_at(volume, "metadata", "annotations"), STORAGE_LIMITED_BY, ways[i]->name);
         return rc;
     }
-    return volume_make_dirs(place.path, 0777, err);
+    return cow_make_directory(volume, place.path, 0, err);
 }
 
 int size_limit_open(const json_t *volume, struct err *err)
@@ -63,7 +64,7 @@ int size_limit_open(const json_t *volume, struct err *err)
     mem_auto char *held = NULL;
     struct size_limit_place place = place_of(volume, &held);
     const struct size_limit_way *way = way_of(volume);
-    return way && way->open ? way->open(&place, err) : 0;
+    return way && way->open ? way->open(&place, err) : cow_open(place.path, err);
 }
 
 int size_limit_grow(const json_t *volume, int64_t bytes, struct err *err)
@@ -79,7 +80,7 @@ int size_limit_end(const json_t *volume, struct err *err)
     mem_auto char *held = NULL;
     struct size_limit_place place = place_of(volume, &held);
     const struct size_limit_way *way = way_of(volume);
-    return way ? way->end(&place, err) : 0;
+    return way ? way->end(&place, err) : cow_delete_image(place.path, err);
 }
 
 char *size_limit_image_file(const json_t *volume)
@@ -94,6 +95,7 @@ int size_limit_shrink(const json_t *volume, struct err *err)
     mem_auto char *held = NULL;
     struct size_limit_place place = place_of(volume, &held);
     const struct size_limit_way *way = way_of(volume);
+    cow_close(place.path);
     return way && way->shrink ? way->shrink(&place, err) : 0;
 }
 
@@ -102,5 +104,5 @@ int size_limit_reallocate(const json_t *volume, struct err *err)
     mem_auto char *held = NULL;
     struct size_limit_place place = place_of(volume, &held);
     const struct size_limit_way *way = way_of(volume);
-    return way && way->reallocate ? way->reallocate(&place, err) : 0;
+    return way && way->reallocate ? way->reallocate(&place, err) : cow_open(place.path, err);
 }

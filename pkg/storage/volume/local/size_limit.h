@@ -1,7 +1,8 @@
 /*
  * Enforces the size limit of a local volume: by a quota of the file system that contains it, or by a file
  * system of its own in an image file. The method is chosen when the volume is created, and named in its
- * annotation STORAGE_LIMITED_BY.
+ * annotation STORAGE_LIMITED_BY. For a volume without a limit, the calls do what its image needs if it is
+ * copy-on-write (cow/cow.h).
  *
  * volume is a PersistentVolume of local_volume_plan.h. Any thread; the calls block, and are idempotent.
  */
@@ -16,12 +17,11 @@
 /* Makes the directory of a new volume, and annotates that. wish: the parameter sizeLimit of its class. */
 int size_limit_make(json_t *volume, const char *wish, struct err *err);
 
-/* These do nothing for a volume without a limit. */
 int size_limit_open(const json_t *volume, struct err *err); /* before a pod gets it */
 int size_limit_grow(const json_t *volume, int64_t bytes, struct err *err);
 int size_limit_end(const json_t *volume, struct err *err); /* before its directory is removed */
 
-/* The file that has the data of a volume in an image, which the caller frees; NULL for other volumes. */
+/* The file that has the data of a volume in an ext4 image, which the caller frees; NULL for other volumes. */
 char *size_limit_image_file(const json_t *volume);
 /* Unmounts an image and returns its unused blocks to the disk; and allocates them again. Other volumes need
  * neither. */

@@ -8,23 +8,16 @@
 
 #include "base/disk_space.h"
 #include "base/mem.h"
-#include "base/mounts.h"
 #include "pack/disk_reserve.h"
-#include "pack/flow.h"
 #include "volume/drivers/host_program.h"
+#include "volume/local/loop_image.h"
 #include "volume/volume.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/fs.h>
-#include <linux/loop.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/ioctl.h>
-#include <sys/mount.h>
 #include <sys/stat.h>
-#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #define IMAGE_MIN (16 << 20) /* with room for a journal */
@@ -67,44 +60,10 @@ static int allocate(const struct size_limit_place *place, const char *image, int
     return rc;
 }
 
-/* Asks something of the loop device that is mounted at point; *device, its path, is the caller's. */
-static int loop_control(const char *point, unsigned long request, char **device, struct err *err)
-{
-    struct stat st = {0};
-    stat(point, &st);
-    mem_auto char *number = mem_printf("/sys/dev/block/%u:%u", major(st.st_dev), minor(st.st_dev)),
-                  *real = realpath(number, NULL);
-    if (!real)
-        return err_set_errno(err, "find the device of %s", point);
-    *device = mem_printf("/dev%s", strrchr(real, '/'));
-    int fd = open(*device, O_RDONLY | O_CLOEXEC);
-    int rc = fd < 0 || ioctl(fd, request, 1UL) != 0 ? err_set_errno(err, "%s", *device) : 0;
-    if (fd >= 0)
-        close(fd);
-    return rc;
-}
-
-/* mount takes the loop device that the image has already, if any, so that it is never in use twice. */
-static int mount_image(const char *image, const char *point, struct err *err)
-{
-    const char *argv[] = {"mount", "-t", "ext4", "-o", "loop,noinit_itable", image, point, NULL};
-    mem_auto char *device = NULL;
-    int rc = volume_make_dirs(point, 0755, err);
-    if (!rc)
-        rc = host_program_run(argv, 0, err);
-    if (!rc) /* where it cannot, pages are cached twice */
-        loop_control(point, LOOP_SET_DIRECT_IO, &device, NULL);
-    return rc;
-}
-
 static int image_open(const struct size_limit_place *place, struct err *err)
 {
-    static pthread_mutex_t one = PTHREAD_MUTEX_INITIALIZER;
     mem_auto char *image = beside(place, ".img"), *point = beside(place, "");
-    pthread_mutex_lock(&one);
-    int rc = mounts_has(point) ? 0 : mount_image(image, point, err);
-    pthread_mutex_unlock(&one);
-    return rc;
+    return loop_image_mount(image, point, "ext4", "loop,noinit_itable", err);
 }
 
 /* An image that has its name is whole, and is never formatted again. */
@@ -156,35 +115,17 @@ static int image_grow(const struct size_limit_place *place, int64_t bytes, struc
     if (!rc)
         rc = allocate(place, image, bytes, MAY_PURGE_TRASH, err);
     if (!rc)
-        rc = loop_control(point, LOOP_SET_CAPACITY, &device, err);
+        rc = loop_image_refresh_size(point, &device, err);
     const char *argv[] = {"resize2fs", device, NULL};
     return rc ? rc : host_program_run(argv, 0, err);
-}
-
-static int unmount(const char *point, struct err *err)
-{
-    if (mounts_has(point) && umount2(point, UMOUNT_NOFOLLOW) != 0)
-        return err_set_errno(err, "unmount %s", point);
-    rmdir(point);
-    return 0;
-}
-
-/* The loop device turns discarded blocks into holes. Where that fails, the image just stays as large as it
- * is. */
-static void trim(const char *point)
-{
-    struct fstrim_range all = {.len = UINT64_MAX};
-    flow_auto_fd int fd = open(point, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd >= 0 && syncfs(fd) == 0)
-        ioctl(fd, FITRIM, &all);
 }
 
 static int image_shrink(const struct size_limit_place *place, struct err *err)
 {
     mem_auto char *point = beside(place, "");
     if (!image_open(place, err))
-        trim(point);
-    return unmount(point, err);
+        loop_image_trim(point);
+    return loop_image_unmount(point, 0, err);
 }
 
 /* The trash may hold other volumes that the same undo is about to restore. */
@@ -199,7 +140,7 @@ static int image_reallocate(const struct size_limit_place *place, struct err *er
 static int image_end(const struct size_limit_place *place, struct err *err)
 {
     mem_auto char *image = beside(place, ".img"), *point = beside(place, "");
-    if (unmount(point, err))
+    if (loop_image_unmount(point, 0, err))
         return ERR_IO;
     return unlink(image) == 0 || errno == ENOENT ? 0 : err_set_errno(err, "remove %s", image);
 }

@@ -8,6 +8,7 @@
 #include "base/tree_remove.h"
 #include "codec/json.h"
 #include "pack/flow.h"
+#include "volume/cow/cow.h"
 #include "volume/local/local_volume_plan.h"
 #include "volume/local/path_link.h"
 #include "volume/local/size_limit.h"
@@ -147,7 +148,7 @@ void trash_entry_free(struct trash_entry *entry)
 
 bool trash_store_has_data(const json_t *volume)
 {
-    mem_auto char *image = size_limit_image_file(volume);
+    mem_auto char *image = size_limit_image_file(volume) ?: cow_image_of(local_volume_path(volume));
     return !is_absent(local_volume_path(volume)) && !(image && is_absent(image));
 }
 
@@ -166,7 +167,7 @@ bool trash_store_is_taken_out(const struct trash_entry *entry)
 
 int64_t trash_store_measure(const json_t *volume, const atomic_bool *stop)
 {
-    mem_auto char *image = size_limit_image_file(volume);
+    mem_auto char *image = size_limit_image_file(volume) ?: cow_image_of(local_volume_path(volume));
     return disk_size_below(image ?: local_volume_path(volume), stop);
 }
 

@@ -390,11 +390,11 @@ static void a_shutdown_keeps_its_deadline_and_names_what_is_not_copied(void **st
     (void)state;
     struct node *a = node_named("a");
     write_between_copies();
-    pthread_mutex_lock(&a->keep->copying);
+    replication_begin_turn(a->keep);
     replication_flush_begin(a->keep);
     replication_flush_await(a->keep, clock_mono_us() + REPLICATION_SECOND / 10);
     size_t unsaved = replication_flush_report(a->keep);
-    pthread_mutex_unlock(&a->keep->copying);
+    replication_end_turn(a->keep);
     assert_int_equal(unsaved, 1);
 }
 

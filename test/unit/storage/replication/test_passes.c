@@ -176,7 +176,7 @@ static void a_check_that_hangs_is_shown_by_another_thread(void **state)
     struct deadline_monitor *monitor = deadline_monitor_start(NULL, NULL);
     make_volume();
     await(rests);
-    pthread_mutex_lock(&t.keep->copying);
+    replication_begin_turn(t.keep);
     t.reached = true;
     members_changed();
     await(is_kept);
@@ -185,7 +185,7 @@ static void a_check_that_hangs_is_shown_by_another_thread(void **state)
     pthread_mutex_unlock(&t.keep->lock);
     members_changed();
     await(is_overdue);
-    pthread_mutex_unlock(&t.keep->copying);
+    replication_end_turn(t.keep);
     await(has_failed); /* since node b refuses it */
     assert_false(is_on_time());
     t.reached = false; /* without another node no check is owed */

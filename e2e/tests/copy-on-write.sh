@@ -1,0 +1,89 @@
+# Copy-on-write volumes: their disk space, a reboot, the trash, and the conversion of a directory.
+# Roles: server, agent
+wait_for 60 node_started
+# use NAME CLASS: a claim, and a Deployment that has it.
+use() {
+    k create -f - <<Y
+---
+{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: $1},
+ spec: {storageClassName: $2, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}}
+---
+{apiVersion: apps/v1, kind: Deployment, metadata: {name: $1}, spec: {selector: {matchLabels: {app: $1}}, template: {
+ metadata: {labels: {app: $1}}, spec: {terminationGracePeriodSeconds: 1, hostNetwork: true,
+  containers: [{name: c, image: "katena.local/busybox:1", command: [sh, -c, "trap exit TERM; sleep 3000 & wait"], volumeMounts: [{name: d, mountPath: /data}]}],
+  volumes: [{name: d, persistentVolumeClaim: {claimName: $1}}]}}}}
+Y
+}
+class() { # NAME PROVISIONER PARAMETERS
+    k create -f - <<<"---
+{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: $1}, provisioner: $2, volumeBindingMode: WaitForFirstConsumer, parameters: {$3}}"
+}
+inside() { k exec "deploy/$1" -- sh -c "$2"; }
+file_system() { inside "$1" "grep ' /data ' /proc/mounts" | cut -d' ' -f3; }
+path() { k get pv "$(k get pvc "$1" -o 'jsonpath={.spec.volumeName}')" -o 'jsonpath={..path}'; }
+image() { echo "$(dirname "$(readlink "$(path "$1")")").img"; }
+host=$(findmnt -no FSTYPE -T "$DATA_DIR")
+[ "$host" != btrfs ] || skip "the test's directory is on btrfs, which needs no images"
+
+mkdir small
+truncate -s 900M small.img
+mkfs.ext4 -q -m0 small.img
+mount -o loop small.img small
+trap 'umount -l small' EXIT
+class declines katena.io/kept 'copyOnWrite: "false"'
+class small rancher.io/local-path "copyOnWrite: \"true\", nodePath: $TEST_DIR/small"
+use db kept
+use old declines
+use tight small
+wait_equal 90 btrfs file_system db
+wait_equal 60 "$host" file_system old
+wait_equal 60 btrfs file_system tight
+
+echo "the size is not enforced, and a full disk gives ENOSPC, and no I/O error"
+inside db "fallocate -l 600M /data/large && rm /data/large && seq 100000 >/data/orders"
+inside tight "dd if=/dev/zero of=/data/table bs=1M count=20 conv=fsync"
+is_preallocated() { (($(du -m "$(image tight)" | cut -f1) > 80)); }
+wait_for 30 is_preallocated
+fallocate -l "$(($(df -B1 --output=avail small | tail -1) - 1000000))" small/filler
+free_mib() { inside tight "df -m /data" | awk 'END { print $4 }'; }
+has_shrunk() { (($(free_mib) < 300)); }
+wait_for 30 has_shrunk
+inside tight "dd if=/dev/urandom of=/data/table bs=1M count=20 conv=notrunc,fsync"
+
+echo "a volume that has no room for an image is a directory, and its claim says so"
+use crowded small
+wait_contains 60 NotCopyOnWrite k events --for pvc/crowded
+wait_equal 60 ext4 file_system crowded
+check_fails "the volume is unchanged: its image would need" "$KATENA" volume convert "$NS/crowded"
+rm small/filler
+
+echo "a conversion keeps the data and the path"
+inside old "seq 100000 >/data/orders; ln /data/orders /data/link; chown 7:8 /data/orders; chmod 2750 /data"
+listing="cd /data; stat -c '%n %a %u %g %Y' . *; stat -c %h link; md5sum orders"
+before=$(inside old "$listing") at=$(path old)
+"$KATENA" volume convert "$NS/old"
+wait_equal 60 btrfs file_system old
+check_equal "$(inside old "$listing") $(path old)" "$before $at"
+[ ! -e "$at.converting" ] || fail "the old directory is still there"
+"$KATENA" volume convert "$NS/crowded"
+wait_equal 60 btrfs file_system crowded
+
+echo "a reboot"
+sum=$(inside db "md5sum /data/orders; sync")
+node_end KILL
+"$KATENA" "$E2E_ROLE" --cleanup --data-dir "$DATA_DIR"
+check_no_match /.images/ /proc/mounts
+node_start
+wait_equal 90 "$sum" inside db "md5sum /data/orders"
+wait_equal 60 20971520 inside tight "stat -c %s /data/table"
+check_contains "$("$KATENA" volume list -n "$NS" | grep ' db ')" "everything: it has no replica and no backup"
+
+echo "the trash returns the free space at once, and the rest when it is purged"
+file=$(image tight)
+k delete deployment,pvc --all
+trashed() { "$KATENA" volume trash list -n "$NS" -o json | jq '.items | length'; }
+wait_equal 90 4 trashed
+(($(du -m "$file" | cut -f1) < 40)) || fail "the image still takes $(du -m "$file")"
+"$KATENA" volume trash purge --all -n "$NS"
+check_no_output find "$DATA_DIR/storage" small -name '*.img'
+k delete storageclass declines small

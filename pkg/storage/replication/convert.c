@@ -1,0 +1,153 @@
+/*
+ * `katena volume convert`: the volume's node copies its directory into a copy-on-write one beside it, while
+ * its pods are stopped, and exchanges the two with one rename. Until then the old one is untouched, and
+ * afterwards the new one is complete. So after a crash, the path alone tells whether to start over or to
+ * clean up.
+ */
+#include "replication/replication_internal.h"
+
+#include "base/mem.h"
+#include "base/thread.h"
+#include "pack/pack.h"
+#include "replication/retained_plan.h"
+#include "volume/cow/cow.h"
+#include "volume/cow/subvolume.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+/* ---- copying a directory ---- */
+
+struct packing {
+    const char *path;
+    const atomic_bool *stopping;
+    int fd;
+    int rc;
+    struct err err;
+};
+
+static int send_bytes(void *arg, const void *data, size_t len, struct err *err)
+{
+    struct packing *p = arg;
+    if (*p->stopping)
+        return err_set(err, ERR_UNAVAILABLE, "the node is stopping");
+    for (ssize_t n; len; data = (const char *)data + n, len -= (size_t)n)
+        if ((n = TEMP_FAILURE_RETRY(send(p->fd, data, len, MSG_NOSIGNAL))) < 0)
+            return err_set(err, ERR_GONE, "the copy has ended");
+    return 0;
+}
+
+static void *pack_main(void *arg)
+{
+    struct packing *p = arg;
+    p->rc = pack_folder(p->path, (struct sink){send_bytes, p}, NULL, &p->err);
+    shutdown(p->fd, SHUT_WR);
+    return NULL;
+}
+
+static int copy_directory(const char *from, const char *to, const atomic_bool *stopping, struct err *err)
+{
+    int pair[2];
+    pthread_t thread;
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0)
+        return err_set_errno(err, "copy %s", from);
+    flow_auto_fd int reading = pair[0], writing = pair[1];
+    struct packing packing = {from, stopping, writing, .rc = 0};
+    if (thread_start(&thread, THREAD("convert"), pack_main, &packing, err))
+        return err->code;
+    int rc = pack_unpack(to, source_of_fd(&reading), &(struct pack_options){.durable = true}, err);
+    shutdown(reading, SHUT_RDWR);
+    pthread_join(thread, NULL);
+    return packing.rc && packing.rc != ERR_GONE ? (*err = packing.err).code : rc;
+}
+
+/* ---- the steps ---- */
+
+static char *other_path(const json_t *volume)
+{
+    return mem_printf("%s" LOCAL_CONVERTING, local_volume_path(volume));
+}
+
+/* Before any pod is stopped, so that a node that cannot convert costs no downtime. */
+static int prepare(struct kept_pass *p, const char *fresh, struct err *err)
+{
+    int64_t bytes;
+    if (p->kept->conversion_lock.file)
+        return 0;
+    if (kube_annotation(p->view.volume, STORAGE_LIMITED_BY))
+        return err_set(err, ERR_INVALID, "it has a size limit, which is tied to its directory");
+    int rc = baseline_size(local_volume_path(p->view.volume),
+                           &(struct progress){.stopping = &p->keep->stopping}, &bytes, err);
+    return rc ?: cow_remove(fresh, err) ?: cow_make(fresh, (uint64_t)bytes, err);
+}
+
+/* No copy for replication is made meanwhile: those are part of the same passes. */
+static int exchange(struct kept_pass *p, const char *fresh, struct err *err)
+{
+    const char *path = local_volume_path(p->view.volume);
+    mem_auto char *parent = local_volume_parent(p->view.volume);
+    if (copy_directory(path, fresh, &p->keep->stopping, err))
+        return err->code;
+    if (replication_in_use(p->keep, p->view.volume, path))
+        return err_set(err, ERR_CONFLICT, "a pod has started on the volume");
+    return renameat2(AT_FDCWD, fresh, AT_FDCWD, path, RENAME_EXCHANGE) == 0 && flow_sync(parent)
+               ? 0
+               : err_set_errno(err, "exchange %s and %s", fresh, path);
+}
+
+/* failure NULL: it is done. */
+static int finish(struct kept_pass *p, char *failure, struct err *err)
+{
+    json_t *annotations = json_at(p->view.volume, "metadata", "annotations");
+    json_object_del(annotations, STORAGE_CONVERT);
+    if (failure) {
+        replication_plain(failure);
+        json_set_str(annotations, STORAGE_CONVERT_ERROR, failure);
+    } else {
+        json_set_str(annotations, LOCAL_COPY_ON_WRITE, "true");
+    }
+    int rc = replication_write(p, err);
+    if (!rc)
+        kept_tell(p, failure ? EVENT_WARNING : EVENT_NORMAL, failure ? "ConversionFailed" : "VolumeConverted",
+                  failure ?: "The volume is copy-on-write now");
+    return rc;
+}
+
+/* *waits: pods still have the directory. */
+static int convert(struct kept_pass *p, const char *fresh, bool *waits, struct err *err)
+{
+    bool stopped = false;
+    if (kept_volume_is_stale(p->view.volume))
+        return err_set(err, ERR_UNAVAILABLE, "the directory is being restored");
+    int rc = prepare(p, fresh, err)
+                 ?: retained_stop_pods(p, p->view.volume, &p->kept->conversion_lock, &stopped, err);
+    *waits = !rc && !stopped;
+    return rc || *waits ? rc : exchange(p, fresh, err);
+}
+
+int kept_convert(struct kept_pass *p, struct err *err)
+{
+    const json_t *volume = p->view.volume;
+    mem_auto char *other = other_path(volume);
+    bool is_here = local_volume_is_here(volume, p->keep->node) && local_volume_has_own_directory(volume);
+    bool wanted = is_here && kube_annotation(volume, STORAGE_CONVERT) && !retained_is(volume), waits = false;
+    if (!wanted && !p->kept->converts)
+        return 0;
+    p->kept->converts = wanted;
+    int rc = wanted ? cow_open(local_volume_path(volume), err) : 0;
+    if (wanted && !rc && !subvolume_is(local_volume_path(volume)))
+        rc = convert(p, other, &waits, err);
+    if (waits)
+        return 0;
+    claim_volume_unlock(&p->kept->conversion_lock);
+    mem_auto char *failure = retained_failure_lasts(rc) ? mem_strdup(err->message) : NULL;
+    if ((is_here && cow_remove(other, err)) || (rc && !failure))
+        return err->code;
+    if (!wanted)
+        return 0;
+    replication_copy_soon(p->keep, p->kept->name);
+    *p->kept->problem = '\0';
+    return finish(p, failure, err);
+}

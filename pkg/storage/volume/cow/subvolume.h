@@ -1,0 +1,58 @@
+/*
+ * Subvolumes of btrfs: their snapshots, and which parts of a file differ between two of these
+ * (docs/internals/copy-on-write.md).
+ *
+ * A path may be a link to a subvolume. Any thread; the calls block.
+ */
+#ifndef KATENA_VOLUME_SUBVOLUME_H
+#define KATENA_VOLUME_SUBVOLUME_H
+
+#include "base/buf.h"
+#include "base/err.h"
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+bool subvolume_is(const char *path);
+/* Writable by all, and on the disk. ERR_METHOD: its parent is not on btrfs, or this process may not. */
+int subvolume_create(const char *path, struct err *err);
+
+/* A text that tells a directory or a subvolume from all others beside it, and stays when it is renamed. The
+ * caller's; NULL: there is none at that path. */
+char *subvolume_identity(const char *path);
+
+/* Differs between two subvolumes, and after any change that has been synced. A snapshot has that of its
+ * source.
+ */
+struct subvolume_version {
+    char text[56];
+};
+
+/* Syncs until little is left to write, so that a snapshot right afterwards is quick. */
+int subvolume_flush(const char *path, const atomic_bool *stop, struct subvolume_version *out,
+                    struct err *err);
+
+/* A read-only snapshot beside its subvolume. Begins as zeros. */
+struct subvolume_snapshot {
+    char *path;
+    struct subvolume_version version;
+};
+/* A subvolume has one for each purpose, which is any text; an earlier one is deleted. */
+int subvolume_snapshot_take(struct subvolume_snapshot *out, const char *path, const char *purpose,
+                            struct err *err);
+void subvolume_snapshot_delete(struct subvolume_snapshot *snapshot);
+/* Those in a directory, which a process that was killed has left. */
+void subvolume_snapshots_delete_left(const char *dir);
+
+/* PACK_PIECE bytes of a file that are not all in holes. Two with the same offset and fingerprint have the
+ * same contents. That holds within one process only: a disk image that is restored uses fingerprints again.
+ */
+struct subvolume_piece {
+    uint64_t offset, fingerprint;
+};
+/* Appends those of a file in a snapshot to an array, in order, and reads none of its data. ERR_METHOD: the
+ * file is overwritten in place (chattr +C), or this process may not ask. */
+int subvolume_list_pieces(int fd, struct buf *pieces, struct err *err);
+
+#endif

@@ -1,0 +1,84 @@
+/* See loop_image.h. */
+#include "volume/local/loop_image.h"
+
+#include "base/mem.h"
+#include "base/mounts.h"
+#include "pack/flow.h"
+#include "volume/drivers/host_program.h"
+#include "volume/volume.h"
+
+#include <fcntl.h>
+#include <linux/btrfs.h>
+#include <linux/fs.h>
+#include <linux/loop.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/ioctl.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+/* The device number of a btrfs is not that of its device. */
+static char *device_of(const char *point)
+{
+    struct btrfs_ioctl_dev_info_args btrfs = {.devid = 1};
+    struct stat st;
+    flow_auto_fd int fd = open(point, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0 || fstat(fd, &st) != 0)
+        return NULL;
+    if (ioctl(fd, BTRFS_IOC_DEV_INFO, &btrfs) == 0)
+        return mem_strndup((const char *)btrfs.path, strnlen((const char *)btrfs.path, sizeof(btrfs.path)));
+    mem_auto char *number = mem_printf("/sys/dev/block/%u:%u", major(st.st_dev), minor(st.st_dev)),
+                  *real = realpath(number, NULL);
+    return real ? mem_printf("/dev%s", strrchr(real, '/')) : NULL;
+}
+
+static int control(const char *point, unsigned long request, char **device, struct err *err)
+{
+    *device = device_of(point);
+    if (!*device)
+        return err_set_errno(err, "find the device of %s", point);
+    flow_auto_fd int fd = open(*device, O_RDONLY | O_CLOEXEC);
+    return fd < 0 || ioctl(fd, request, 1UL) != 0 ? err_set_errno(err, "%s", *device) : 0;
+}
+
+/* mount takes the loop device that the image has already, if any, so that it is never in use twice. */
+int loop_image_mount(const char *image, const char *point, const char *type, const char *options,
+                     struct err *err)
+{
+    const char *argv[] = {"mount", "-t", type, "-o", options, image, point, NULL};
+    mem_auto char *device = NULL;
+    if (mounts_has(point))
+        return 0;
+    flow_auto_fd int lock = open(image, O_RDONLY | O_CLOEXEC);
+    if (lock < 0 || flock(lock, LOCK_EX) != 0)
+        return err_set_errno(err, "open %s", image);
+    if (mounts_has(point))
+        return 0;
+    int rc = volume_make_dirs(point, 0755, err) ?: host_program_run(argv, 0, err);
+    if (!rc) /* where it cannot, pages are cached twice */
+        control(point, LOOP_SET_DIRECT_IO, &device, NULL);
+    return rc;
+}
+
+int loop_image_unmount(const char *point, int flags, struct err *err)
+{
+    if (mounts_has(point) && umount2(point, UMOUNT_NOFOLLOW | flags) != 0)
+        return err_set_errno(err, "unmount %s", point);
+    rmdir(point);
+    return 0;
+}
+
+int loop_image_refresh_size(const char *point, char **device, struct err *err)
+{
+    return control(point, LOOP_SET_CAPACITY, device, err);
+}
+
+void loop_image_trim(const char *point)
+{
+    struct fstrim_range all = {.len = UINT64_MAX};
+    flow_auto_fd int fd = open(point, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd >= 0 && syncfs(fd) == 0)
+        ioctl(fd, FITRIM, &all);
+}

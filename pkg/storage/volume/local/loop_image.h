@@ -1,0 +1,20 @@
+/* File systems in image files, mounted through loop devices. Any thread or process; the calls block. */
+#ifndef KATENA_VOLUME_LOOP_IMAGE_H
+#define KATENA_VOLUME_LOOP_IMAGE_H
+
+#include "base/err.h"
+
+/* Creates the mount point, and mounts the image there unless something is mounted. options begin with "loop".
+ */
+int loop_image_mount(const char *image, const char *point, const char *type, const char *options,
+                     struct err *err);
+/* Also removes the mount point. flags: of umount2. */
+int loop_image_unmount(const char *point, int flags, struct err *err);
+
+/* After the image has grown. *device, the path of its loop device, is the caller's. */
+int loop_image_refresh_size(const char *point, char **device, struct err *err);
+
+/* Turns the free space of the file system into holes of the image, as far as it can. */
+void loop_image_trim(const char *point);
+
+#endif
