@@ -9,6 +9,8 @@
 #include "client/merge_gate.h"
 #include "helpers/partition/eviction.h"
 #include "replication/kept_placement_plan.h"
+#include "replication/kept_toleration_plan.h"
+#include "volume/cow/cow.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -174,6 +176,44 @@ static int act_for_agent(struct kept_pass *p, struct err *err)
     return storage_is_kept(volume) ? kept_end_lost_pods(p, err) : retained_mind_objects(p, err);
 }
 
+static int64_t longest_failover_us(struct kept_pass *p, const json_t *pod)
+{
+    json_auto_t *volumes = json_array();
+    struct local_keeping keeping;
+    struct err err;
+    int64_t longest_us = p->keeping.failover_us;
+    if (pod_kept_volumes(p->keep->client, pod, volumes, &err))
+        return -1;
+    for (size_t i = 0; i < json_array_size(volumes); i++)
+        if (!local_volume_keeping(json_array_get(volumes, i), &keeping, &err))
+            longest_us = MAX(longest_us, keeping.failover_us);
+    return longest_us;
+}
+
+/* One server does it, also when the primary is lost already. A pod that refuses keeps its toleration. */
+static void adjust_tolerations(struct kept_pass *p)
+{
+    struct replication *k = p->keep;
+    struct err err;
+    json_t *pod;
+    size_t i;
+    if (k->role == REPLICATION_AGENT || !storage_is_kept(p->view.volume) ||
+        !client_owns(k->watcher, &keep_volumes, p->kept->name, strlen(p->kept->name)))
+        return;
+    json_array_foreach(p->view.pods, i, pod)
+    {
+        json_auto_t *alone = kept_toleration_patch(pod, p->keeping.failover_us);
+        int64_t failover_us = alone ? longest_failover_us(p, pod) : -1;
+        json_auto_t *patch = failover_us < 0 ? NULL : kept_toleration_patch(pod, failover_us);
+        int rc = patch ? client_patch(k->client, &kube_pods, NULL, kube_namespace(pod), kube_name(pod),
+                                      CLIENT_PATCH_MERGE, patch, NULL, &err)
+                       : 0;
+        if (rc && rc != ERR_CONFLICT && rc != ERR_NOT_FOUND)
+            log_warn("storage", "pod %s/%s keeps its toleration, which delays a failover: %s",
+                     kube_namespace(pod), kube_name(pod), err.message);
+    }
+}
+
 /* The volume may fail over meanwhile, and the later comparison has to know whether its pods have run here. */
 static int observe_offline(struct kept_pass *p, struct err *err)
 {
@@ -230,6 +270,8 @@ int64_t kept_pass(struct kept *kept)
     bool offline = replication_members(k).offline;
     bool stores = !offline && k->role != REPLICATION_DISKLESS_SERVER;
     int rc = offline ? observe_offline(&p, &err) : look(&p, &err);
+    if (!rc && !offline)
+        adjust_tolerations(&p);
     if (!rc && stores)
         rc = play_part(&p, &err);
     replication_leave_shelf(k, kept->shelf);

@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #define PROBE_MAX_US 20000000
-#define RANK_US (300 * REPLICATION_SECOND) /* for each node that comes first, and may be unable to */
+#define RANK_US (300 * REPLICATION_SECOND) /* for each node that comes first, and has not failed */
 
 char *kept_unfinished_path(const struct kept_pass *p)
 {
@@ -183,6 +183,25 @@ static bool holder_may_follow(struct kept_pass *p)
     return !kept_waited(p, &p->kept->return_us, REPLICATION_RECONNECT_US);
 }
 
+/* The view may have been changed for a write that has failed. If this one fails too, the next attempt repeats
+ * it. */
+static void hand_over(struct kept_pass *p)
+{
+    struct kept_view *v = &p->view;
+    json_t *now = NULL;
+    struct err err;
+    if (client_get(p->keep->client, &keep_volumes, NULL, p->kept->name, &now, &err))
+        return;
+    json_decref(v->volume);
+    json_decref(v->state);
+    v->volume = now;
+    v->state = kept_state(now);
+    if (json_at(v->state, "failed", p->keep->node) || strcmp(local_volume_node(now), p->kept->lost_node) != 0)
+        return;
+    json_object_set_new(json_object_ensure(v->state, "failed"), p->keep->node, json_true());
+    kept_write(p, &err);
+}
+
 /* The time counts from when this process saw it so: after a night without power, the holder may be just a
  * little slower to start. */
 int kept_take_over(struct kept_pass *p, struct err *err)
@@ -207,7 +226,10 @@ int kept_take_over(struct kept_pass *p, struct err *err)
     if (!kept_waited(p, &kept->wanted_since_us, rank * RANK_US) || holder_may_follow(p))
         return 0;
     int rc = go_on(p, err);
-    if (rc && rc != ERR_CONFLICT && !p->keep->stopping)
-        kept_show_failed_failover(p, err->message);
+    if (!rc || rc == ERR_CONFLICT || p->keep->stopping)
+        return rc;
+    kept_show_failed_failover(p, err->message);
+    if (!own)
+        hand_over(p);
     return rc;
 }

@@ -237,6 +237,13 @@ bool kept_drained(const struct kept_view *v)
     return (cordoned || kept_follows_to(v)) && !is_needed_on_holder(v);
 }
 
+/* Such a node is still tried, after the others: space may have been freed since. */
+#define DOUBTS_MAX 2
+static int doubts_about(const struct kept_view *v, const char *node)
+{
+    return json_at(v->state, "failed", node) ? DOUBTS_MAX : json_at(v->state, "lacking", node) != NULL;
+}
+
 int kept_rank(const struct kept_view *v, const char *node)
 {
     const char *target = kept_follows_to(v);
@@ -244,11 +251,10 @@ int kept_rank(const struct kept_view *v, const char *node)
         return strcmp(target, node) != 0 ? -1 : 0;
     json_auto_t *all = candidates(v, NULL);
     int rank = 0;
-    for (int lacking = 0; lacking <= 1; lacking++) { /* space may have been freed since it was reported */
+    for (int doubts = 0; doubts <= DOUBTS_MAX; doubts++) {
         for (size_t i = 0; i < json_array_size(all); i++) {
             const char *name = json_or_empty_(json_array_get(all, i));
-            bool fits =
-                suits(v, json_object_get(v->nodes, name)) && !!json_at(v->state, "lacking", name) == lacking;
+            bool fits = suits(v, json_object_get(v->nodes, name)) && doubts_about(v, name) == doubts;
             if (fits && !strcmp(name, node))
                 return rank;
             rank += fits;
@@ -295,6 +301,7 @@ void kept_note_leaving(struct kept_view *v, const char *id)
                         json_pack("{ss ss ss sb}", "node", holder, "path", local_volume_path(v->volume), "id",
                                   id, "lost", kept_node_lost(v, holder)));
     json_object_del(v->state, "last");
+    json_object_del(v->state, "failed");
     note_former(v, holder);
 }
 

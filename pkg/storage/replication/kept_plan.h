@@ -18,6 +18,7 @@
  *     "placement"  the constraints of the pods that used it last (kept_placement_plan.h)
  *     "lacking"    {NODE: bytes}: the free disk space that a node lacks to restore the newest copy; 0: it
  *                  lacks space only for another volume of the same primary
+ *     "failed"     {NODE: true}: nodes that have tried in vain to take the volume over from this primary
  *     "number"     that of the newest copy that was dropped from "on"
  *
  * Beside each directory is a metadata file, its note: {"volume", "spec", "base": the id that it was restored

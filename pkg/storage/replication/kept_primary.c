@@ -313,7 +313,8 @@ int kept_hold(struct kept_pass *p, struct err *err)
     bool drained = kept_drained(&p->view), last = drained && !used;
     if (used && (drained || !json_array_size(p->view.pods)))
         kept_waited(p, &(int64_t){0}, LOOK_US);
-    if (!last && json_object_del(p->view.state, "last") == 0)
+    if (!last &&
+        (json_object_del(p->view.state, "last") == 0 || json_object_del(p->view.state, "failed") == 0))
         return kept_write(p, err);
     if (kept_reconcile_agents(p, err))
         return err->code;

@@ -43,7 +43,7 @@ bool kept_awaits_comparison(const json_t *state, const char *agent)
 /* Removes the agent's entries from a state, and returns them in a new object. */
 static json_t *take_entries(json_t *state, const char *agent)
 {
-    static const char *const maps[] = {"on", "former", "lacking", "displaced"};
+    static const char *const maps[] = {"on", "former", "lacking", "failed", "displaced"};
     json_t *own = json_object(), *entry;
     const char *key;
     void *next;
@@ -74,7 +74,7 @@ static bool is_subset(json_t *part, const json_t *whole)
     return true;
 }
 
-/* It may report its disk space, and withdraw its entries. Both states are changed. */
+/* It may report its disk space and its failures, and withdraw its entries. Both states are changed. */
 static bool changes_only_own_entries(json_t *state, json_t *before, const char *agent)
 {
     int64_t number = json_int_or(0, state, "number");
