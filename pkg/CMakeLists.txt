@@ -59,6 +59,7 @@ katena_component(control/leader_election DEPS blob controller https)
 katena_component(control/witness DEPS blob controller https ledger)
 katena_component(control/rebalance DEPS blob controller ledger)
 katena_component(control/reputation DEPS controller)
+katena_component(control/volume_snapshot DEPS reconcile)
 katena_component(control/sleep DEPS blob controller proxy sandbox)
 katena_component(control/helm DEPS cel pki helpers reconcile LIBS PkgConfig::ZLIB)
 katena_component(control/manifest DEPS blob quarantine)
@@ -119,4 +120,4 @@ katena_component(ops/autoupgrade DEPS blob reconcile)
 katena_component(ops/envtest DEPS server features controller scheduler LIBS PkgConfig::MICROHTTPD)
 
 # The node, which starts and connects all other components
-katena_component(node DEPS server features alert replication autoupgrade import leader_election witness rebalance sleep reputation backup peer scheduler controller dns extdns hardware kubelet migration uplink ipc_client proxy vip ingress manifest helm https)
+katena_component(node DEPS server features alert replication autoupgrade import leader_election witness rebalance sleep reputation volume_snapshot backup peer scheduler controller dns extdns hardware kubelet migration uplink ipc_client proxy vip ingress manifest helm https)

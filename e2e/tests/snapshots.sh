@@ -36,11 +36,11 @@ k delete pod,pvc first
 
 use second kept 2Gi "$monday"
 use small local-path 1Gi "$monday"
-use clone local-path 2Gi '{kind: PersistentVolumeClaim, name: second}'
+use filled local-path 2Gi '{apiGroup: example.com, kind: Populator, name: any}'
 k wait --for=condition=Ready pod/second --timeout=60s
 check_equal "$(k exec second -- sh -c "md5sum </data/numbers")" "$sum"
 wait_for 30 told small "requests less than the 2Gi of the snapshot monday"
-wait_for 30 told clone "the only data source is a ClaimSnapshot"
+wait_for 30 told filled "a data source has to be a claim"
 k wait --for=condition=Kept=false pvc/second --timeout=60s # there is no other node
 
 volume=$(k get pvc second -o 'jsonpath={.spec.volumeName}')

@@ -165,6 +165,15 @@ others_servers_install() {
     fi
 }
 
+# Kubernetes' definitions of VolumeSnapshots, in build/tools/volume-snapshots.
+volume_snapshots_install() {
+    local module=github.com/kubernetes-csi/external-snapshotter/client/v8@v8.4.0 source
+    [ ! -d "$TOOLS/volume-snapshots" ] || return 0
+    go_find
+    source=$(cd / && go mod download -json $module | sed -n 's/.*"Dir": "\(.*\)",/\1/p' | grep .) || die "$module could not be had"
+    install -Dm644 -t "$TOOLS/volume-snapshots" "$source"/config/crd/snapshot.storage.k8s.io_*.yaml
+}
+
 # What takes the place of built-in parts in long/others: those, a provisioner, and links to the modules that have a chart
 # and definitions.
 others_install() {

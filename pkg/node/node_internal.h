@@ -75,6 +75,7 @@ struct node {
     uint8_t seal_key[PKI_SEAL_KEY_SIZE]; /* for the variables of containers */
     struct local_volumes *local_volumes;
     struct trash *trash;
+    struct snapshotter *snapshotter;
     struct replication *keep;
     struct agent_store *replicas;
     _Atomic int64_t merged_epoch; /* node_merges.c: in which the members have last confirmed a merge, … */
@@ -263,6 +264,8 @@ void node_settle_storage_class(struct node *node);
 void node_interrupt_replication(struct node *node);
 void node_start_replication(struct node *node);
 void node_stop_replication(struct node *node);
+void node_start_snapshotter(struct node *node);
+void node_stop_snapshotter(struct node *node);
 void node_start_local_volumes(struct node *node);
 void node_stop_local_volumes(struct node *node);
 void node_start_ingress(struct node *node);

@@ -74,6 +74,7 @@ static const struct node_component rows[] = {
 
     /* Volumes. */
     {"storage-class", SERVER | PODS, .start = node_settle_storage_class},
+    {"volume-snapshots", SERVER, .start = node_start_snapshotter, .stop = node_stop_snapshotter},
     {"replication",
      .start = node_start_replication, .interrupt = node_interrupt_replication, .stop = node_stop_replication},
     {"storage", PODS, NODE_STORAGE, .part = NODE_STORAGE, .k3s_name = "local-storage",

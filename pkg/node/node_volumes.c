@@ -11,6 +11,7 @@
 #include "replication/agent_store.h"
 #include "volume/local/local_volumes.h"
 #include "volume/trash/trash.h"
+#include "volume_snapshot/snapshotter.h"
 
 /* Also without the provisioner, so that old entries expire. */
 void node_start_trash(struct node *node)
@@ -82,6 +83,23 @@ void node_stop_replication(struct node *node)
 {
     replication_stop(node->keep);
     agent_store_stop(node->replicas);
+}
+
+void node_start_snapshotter(struct node *node)
+{
+    node->snapshotter = snapshotter_start(node->controller_client);
+}
+
+void node_stop_snapshotter(struct node *node)
+{
+    snapshotter_stop(node->snapshotter);
+}
+
+static bool has_level(void *arg)
+{
+    const struct node *node = arg;
+    return node->agent ? node_agent_has_level(node)
+                       : ledger_available_level(node->ledger) >= STORAGE_COW_LEVEL;
 }
 
 void node_start_local_volumes(struct node *node)

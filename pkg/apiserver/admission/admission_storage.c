@@ -68,6 +68,8 @@ int admission_attributes_class(struct api_call *call, json_t *class)
 int admission_claim(struct api_call *call, json_t *claim)
 {
     hold(claim, STORAGE_CLAIM_FINALIZER);
+    json_object_del(json_at(claim, "metadata", "annotations"),
+                    STORAGE_SOURCE_SNAPSHOT); /* of a copied manifest */
     if (storage_names_class(claim) || !api_plugin_is_on(PLUGIN_STORAGE_CLASS))
         return 0;
     json_auto_t *classes = NULL;

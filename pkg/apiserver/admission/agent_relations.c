@@ -112,7 +112,7 @@ bool agent_restores_snapshot(const struct agent_view *v, const json_t *snapshot)
     if (!node_is_allowed(v->node, AGENT_ALLOW_REPLICAS))
         return false;
     json_auto_t *claims =
-        mentioning(v, (struct resource_key){"", CLAIMS, kube_namespace(snapshot), ""}, "ClaimSnapshot");
+        mentioning(v, (struct resource_key){"", CLAIMS, kube_namespace(snapshot), ""}, kube_name(snapshot));
     const json_t *claim;
     size_t i;
     json_array_foreach(claims, i, claim)

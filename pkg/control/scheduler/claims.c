@@ -193,9 +193,16 @@ static bool has_topology(const struct sched_node *node, const json_t *term)
     return true;
 }
 
+/* A driver fills its volumes itself. */
+static bool is_filled(const json_t *claim, const json_t *class)
+{
+    return storage_snapshot_of(claim) ||
+           (storage_source_of(claim) && storage_is_built_in(json_str(class, "provisioner")));
+}
+
 static bool needs_copies(const json_t *claim, const json_t *class)
 {
-    return !strcmp(json_str_or_empty(class, "provisioner"), STORAGE_KEPT) || storage_snapshot_of(claim);
+    return !strcmp(json_str_or_empty(class, "provisioner"), STORAGE_KEPT) || is_filled(claim, class);
 }
 
 /* Whether a volume of the class can be made for the node. */
@@ -242,7 +249,7 @@ static bool brings_data(const struct sched_claim *item, const struct sched_node 
 {
     if (!item->class)
         return item->follows;
-    return storage_snapshot_of(item->claim) && strcmp(item->snapshot_node ?: "", node->name) != 0;
+    return is_filled(item->claim, item->class) && strcmp(item->snapshot_node ?: "", node->name) != 0;
 }
 
 static const char *refuse_agent(const struct sched_claim *item, const struct sched_node *node)

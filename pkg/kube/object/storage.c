@@ -6,6 +6,7 @@
 #include "codec/json.h"
 #include "object/quantity.h"
 #include "object/selector/selector.h"
+#include "object/volume_snapshot.h"
 
 #include <string.h>
 
@@ -65,12 +66,29 @@ bool storage_is_kept(const json_t *volume)
     return !strcmp(json_str_or_empty(volume, "metadata", "annotations", STORAGE_MADE_BY), STORAGE_KEPT);
 }
 
+enum storage_source storage_source_of(const json_t *claim)
+{
+    static const struct {
+        const char *group, *kind;
+    } known[] = {[STORAGE_FROM_CLAIM_SNAPSHOT] = {STORAGE_SNAPSHOT_GROUP, "ClaimSnapshot"},
+                 [STORAGE_FROM_CLAIM] = {"", "PersistentVolumeClaim"},
+                 [STORAGE_FROM_VOLUME_SNAPSHOT] = {VOLUME_SNAPSHOT_GROUP, "VolumeSnapshot"}};
+    const json_t *source = json_at(claim, "spec", "dataSourceRef");
+    if (json_str(source, "namespace") || !*json_str_or_empty(source, "name"))
+        return STORAGE_FROM_NONE;
+    for (size_t i = STORAGE_FROM_CLAIM_SNAPSHOT; i < sizeof(known) / sizeof(*known); i++)
+        if (!strcmp(json_str_or_empty(source, "apiGroup"), known[i].group) &&
+            !strcmp(json_str_or_empty(source, "kind"), known[i].kind))
+            return (enum storage_source)i;
+    return STORAGE_FROM_NONE;
+}
+
 const char *storage_snapshot_of(const json_t *claim)
 {
-    const json_t *source = json_at(claim, "spec", "dataSourceRef");
-    bool ours = !strcmp(json_str_or_empty(source, "apiGroup"), STORAGE_SNAPSHOT_GROUP) &&
-                !strcmp(json_str_or_empty(source, "kind"), "ClaimSnapshot") && !json_str(source, "namespace");
-    return ours && *json_str_or_empty(source, "name") ? json_str(source, "name") : NULL;
+    enum storage_source source = storage_source_of(claim);
+    if (source == STORAGE_FROM_CLAIM_SNAPSHOT)
+        return json_str(claim, "spec", "dataSourceRef", "name");
+    return source ? json_str(claim, "metadata", "annotations", STORAGE_SOURCE_SNAPSHOT) : NULL;
 }
 
 bool storage_is_default(const json_t *class)
@@ -258,7 +276,7 @@ const json_t *storage_best(const json_t *claim, const json_t *volumes, bool kept
     struct selector *selector = NULL;
     if (terms && selector_from_object(&selector, terms, NULL))
         return NULL;
-    kept_only |= storage_snapshot_of(claim) != NULL; /* a free one has not its data */
+    kept_only |= storage_source_of(claim) != STORAGE_FROM_NONE; /* a free one has not its data */
     size_t i;
     json_t *volume;
     json_array_foreach(volumes, i, volume)

@@ -22,6 +22,8 @@
 #define STORAGE_MADE_BY "pv.kubernetes.io/provisioned-by"
 /* On a volume: the uid of the claim that was deleted, whose data nobody wants any more. */
 #define STORAGE_GIVEN_UP "katena.io/claim-deleted"
+/* On a claim whose data source is a claim or a VolumeSnapshot: the ClaimSnapshot that has the data. */
+#define STORAGE_SOURCE_SNAPSHOT "katena.io/source-snapshot"
 /* On a local volume: what keeps it to its size. Without it, nothing does. */
 #define STORAGE_LIMITED_BY "katena.io/size-limit"
 /* On a class of kept volumes: the default of its parameter copyOnWrite. Earlier classes lack it. */
@@ -67,7 +69,15 @@ bool storage_is_built_in(const char *provisioner);
 bool storage_is_kept(const json_t *volume);
 /* Whether a volume is retained, and not being discarded. */
 bool storage_awaits_decision(const json_t *volume);
-/* The ClaimSnapshot of its namespace that a claim is to begin with; NULL: none. */
+/* The data source of a claim, if it is one in its namespace that the built-in classes know. */
+enum storage_source {
+    STORAGE_FROM_NONE,
+    STORAGE_FROM_CLAIM_SNAPSHOT,
+    STORAGE_FROM_CLAIM,
+    STORAGE_FROM_VOLUME_SNAPSHOT
+};
+enum storage_source storage_source_of(const json_t *claim);
+/* The ClaimSnapshot that it is to begin with; NULL: none, or not yet known. */
 const char *storage_snapshot_of(const json_t *claim);
 
 bool storage_is_default(const json_t *class);

@@ -23,7 +23,8 @@ bool local_volume_wanted(const json_t *claim, const char *node)
     const char *selected = kube_annotation(claim, STORAGE_SELECTED_NODE);
     const char *provisioner = kube_annotation(claim, STORAGE_PROVISIONER);
     return selected && !strcmp(selected, node) && storage_is_built_in(provisioner) &&
-           !*json_str_or_empty(claim, "spec", "volumeName") && !kube_deleting(claim);
+           !*json_str_or_empty(claim, "spec", "volumeName") && !kube_deleting(claim) &&
+           (!storage_source_of(claim) || storage_snapshot_of(claim));
 }
 
 /* ---- kept ones ---- */
@@ -140,10 +141,10 @@ static int check_claim(const json_t *claim, const json_t *class, struct err *err
         return err_set(err, ERR_INVALID, STORAGE_LOCAL " does not support block volume provisioning");
     if (json_at(claim, "spec", "selector"))
         return err_set(err, ERR_INVALID, "claim.Spec.Selector is not supported");
-    if (json_at(claim, "spec", "dataSourceRef") && !storage_snapshot_of(claim))
-        return err_set(err, ERR_INVALID,
-                       "the only data source is a ClaimSnapshot of " STORAGE_SNAPSHOT_GROUP
-                       " in the claim's namespace");
+    if (json_at(claim, "spec", "dataSourceRef") && !storage_source_of(claim))
+        return err_set(
+            err, ERR_INVALID,
+            "a data source has to be a claim, a VolumeSnapshot or a ClaimSnapshot in the claim's namespace");
     json_array_foreach(json_at(claim, "spec", "accessModes"), i, value)
     {
         if (strncmp(json_or_empty_(value), "ReadWriteOnce", strlen("ReadWriteOnce")) != 0)
