@@ -19,7 +19,8 @@ const struct help volume_help = {
     .description = "List local volumes and the trash of deleted ones, and decide what happens to data that "
                    "was retained after a network partition.",
     .usage = HELP_LIST(
-        {"list", "List the volumes, each with its retained volumes."},
+        {"list",
+         "List the claims: their volumes, what they would lose with their node, and their retained volumes."},
         {"diff NAME",
          "List the files that differ between a retained volume and the current volume of its claim."},
         {"swap NAME", "Exchange the retained and the current data, and restart their pods. If the claim was "

@@ -16,7 +16,7 @@
 
 #include <sys/param.h>
 
-#define COLUMNS_MAX 10
+#define COLUMNS_MAX 11
 
 void volume_print_table(const json_t *rows)
 {
@@ -101,7 +101,24 @@ static void add_volume(json_t *by_key, const json_t *volume)
         json_object_update_new(item, describe_current(volume));
 }
 
-static json_t *gather(const json_t *volumes, const char *namespace)
+/* The claim of a retained volume is listed with that. */
+static void add_claim(json_t *by_key, const json_t *volumes, json_t *claim)
+{
+    const json_t *volume;
+    size_t i;
+    json_array_foreach(volumes, i, volume)
+    {
+        if (retained_is(volume) && !strcmp(kube_name(volume), json_str_or_empty(claim, "volume")))
+            return;
+    }
+    mem_auto char *key =
+        mem_printf("%s %s ", json_str_or_empty(claim, "namespace"), json_str_or_empty(claim, "claim"));
+    json_t *item = json_object_ensure(by_key, key);
+    json_array_ensure(item, "retained");
+    json_object_update_missing(item, claim);
+}
+
+static json_t *gather(const json_t *volumes, const json_t *claims, const char *namespace)
 {
     json_auto_t *by_key = json_object();
     json_t *items = json_array(), *volume;
@@ -112,34 +129,50 @@ static json_t *gather(const json_t *volumes, const char *namespace)
             (!namespace || !strcmp(namespace, json_str_or_empty(volume, "spec", "claimRef", "namespace"))))
             add_volume(by_key, volume);
     }
+    for (i = 0; i < json_array_size(claims); i++)
+        add_claim(by_key, volumes, json_array_get(claims, i));
     mem_auto const char **keys = json_sorted_keys(by_key, &count);
     for (i = 0; i < count; i++)
         json_array_append(items, json_object_get(by_key, keys[i]));
     return items;
 }
 
+/* An agent writes the time in it. */
+static json_t *loss_cell(const char *message)
+{
+    mem_auto char *text = mem_strdup(message ?: "-");
+    for (char *c = text; *c; c++)
+        *c = *c < ' ' || *c > '~' ? '?' : *c;
+    return json_string(text);
+}
+
 static json_t *list_row(const json_t *item, const json_t *one, json_t *name, const json_t *changed)
 {
-    return json_pack("[o o o o o o o o o o]", volume_text_cell(json_str(item, "namespace")), name,
+    return json_pack("[o o o o o o o o o o o]", volume_text_cell(json_str(item, "namespace")), name,
                      volume_text_cell(json_str(one, "node")), volume_text_cell(json_str(one, "state") ?: "Gone"),
                      volume_text_cell(json_str(one, "capacity")), size_cell(json_at(one, "bytes")), size_cell(changed),
                      json_string(json_str(one, "time") ?: json_str(one, "lastCopy") ?: "-"),
-                     volume_text_cell(json_str(one, "reason")), volume_text_cell(json_str(one, "volume")));
+                     volume_text_cell(json_str(one, "reason")), volume_text_cell(json_str(one, "volume")), loss_cell(json_str(one, "ifNodeDies", "message")));
 }
 
 int volume_list(struct remote *remote, const void *arguments, const char *word, struct err *err)
 {
     const struct volume_arguments *a = arguments;
-    json_auto_t *all = NULL;
+    json_auto_t *all = NULL, *claims = NULL;
+    mem_auto char *namespace = remote_segment(a->namespace ?: "");
+    mem_auto char *path = mem_printf("/katena/v1/ui/claims?namespace=%s", namespace);
     json_t *item, *retained;
     size_t i, k;
     if (word)
         return err_set(err, ERR_INVALID, "unexpected argument \"%s\"", word);
     if (remote_ask(remote, "GET", "/api/v1/persistentvolumes", NULL, VOLUME_ASK_TIMEOUT_S, &all, err))
         return err->code;
-    json_auto_t *result = json_pack("{so}", "items", gather(json_at(all, "items"), a->namespace));
-    json_auto_t *rows = json_pack("[[ssssssssss]]", "NAMESPACE", "CLAIM", "NODE", "STATE", "CAPACITY", "SIZE",
-                                  "CHANGED", "COPIED/RETAINED", "REASON", "VOLUME");
+    remote_ask(remote, "GET", path, NULL, VOLUME_ASK_TIMEOUT_S, &claims, &(struct err){0}); /* since 0.11.0 */
+    json_auto_t *result =
+        json_pack("{so}", "items", gather(json_at(all, "items"), json_at(claims, "items"), a->namespace));
+    json_auto_t *rows =
+        json_pack("[[sssssssssss]]", "NAMESPACE", "CLAIM", "NODE", "STATE", "CAPACITY", "SIZE", "CHANGED",
+                  "COPIED/RETAINED", "REASON", "VOLUME", "LOST IF ITS NODE DIES");
     json_array_foreach(json_at(result, "items"), i, item)
     {
         const json_t *first = json_array_get(json_at(item, "retained"), 0);

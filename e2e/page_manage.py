@@ -223,6 +223,8 @@ def summaries(page: Browser) -> None:
         page.device(1200, 1200)
         page.look(f"summary-{kind}")
         assert not any(word in page.text() for word in ("undefined", "NaN", "praliné")), page.text()
+    page.go("/persistentvolumeclaims")
+    page.sees("Lost if its node dies", "everything: it has no replica and no backup")
     page.device(1200, 760)
     page.go("/secrets/depot/till")
     page.click("Show")

@@ -1,12 +1,12 @@
 // Lists of objects of any kind, with the columns that kubectl shows.
 import {bulkActions, hasBulkActions} from './actions.js';
 import {kinds, may} from './api.js';
-import {Component, age, ago, button, byText, empty, h, heading, hrefOf, linkTo, live, number, section, state} from './parts.js';
+import {Component, age, ago, asked, button, byText, empty, h, heading, hrefOf, linkTo, live, number, section, state} from './parts.js';
 
 const ROWS = 100;
 
 // Each column has a value to sort by, and perhaps another way to show it.
-function columnsOf(kind, definitions, withNamespace) {
+function columnsOf(kind, definitions, withNamespace, extra) {
   const link = ({metadata: {namespace, name}}) => h('a', {href: hrefOf(kind.id, namespace, name)}, name);
   const created = row => row.metadata.creationTimestamp;
   const own = definitions.map(({name, priority}, index) => {
@@ -18,6 +18,7 @@ function columnsOf(kind, definitions, withNamespace) {
     {name: 'Name', value: row => row.metadata.name, show: link},
     withNamespace && {name: 'Namespace', value: row => row.metadata.namespace},
     ...own,
+    extra,
     {name: 'Age', value: created, show: row => age(created(row))},
   ].filter(Boolean);
 }
@@ -61,9 +62,9 @@ export class Rows extends Component {
       checkbox, button(name, () => this.setState({by: name, down: by === name && !down})));
   }
 
-  render({kind, namespace, labels, fields, only = () => true, filter = ''}, {by, down, most}) {
+  render({kind, namespace, labels, fields, only = () => true, filter = '', extra}, {by, down, most}) {
     return live({kind, namespace, labels, fields, table: true}, (all, list) => {
-      const columns = columnsOf(kind, list.columns ?? [], kind.namespaced && !namespace);
+      const columns = columnsOf(kind, list.columns ?? [], kind.namespaced && !namespace, extra);
       const {value} = columns.find(column => column.name === by) ?? columns[0];
       const rows = matching(all.filter(only), filter, textOfRow).sort((a, b) => (down ? -1 : 1) * byText(value(a), value(b)));
       if (!rows.length) return empty(!list.whole ? 'Loading…' : filter ? 'Nothing matches.' : `No ${kind.title} here.`);
@@ -99,12 +100,24 @@ export function events(namespace, fields, most, filter = '') {
   });
 }
 
+function lossColumn(claims) {
+  const losses = new Map(claims.map(({namespace, claim, ifNodeDies}) => [`${namespace}/${claim}`, ifNodeDies.message]));
+  return {name: 'Lost if its node dies', value: ({metadata: {namespace, name}}) => losses.get(`${namespace}/${name}`) ?? '–'};
+}
+
+function rowsOf(kind, namespace, filter) {
+  if (kind.id === 'events') return events(namespace, '', 3 * ROWS, filter);
+  if (kind.id !== 'persistentvolumeclaims') return h(Rows, {kind, namespace, filter});
+  return asked({path: '/katena/v1/ui/claims', params: {namespace}, every: 5000},
+    ({items}) => h(Rows, {kind, namespace, filter, extra: lossColumn(items)}));
+}
+
 export class List extends Component {
   render({kind, namespace}, {filter = ''}) {
     const onInput = event => this.setState({filter: event.target.value});
     return h('div', null,
       heading(kind.title, null, h('input', {type: 'search', 'aria-label': 'Filter', placeholder: 'Filter', value: filter, onInput})),
-      h('div.card', null, kind.id === 'events' ? events(namespace, '', 3 * ROWS, filter) : h(Rows, {kind, namespace, filter})));
+      h('div.card', null, rowsOf(kind, namespace, filter)));
   }
 }
 

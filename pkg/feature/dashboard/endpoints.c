@@ -92,6 +92,11 @@ static int problems(struct api_exchange *x)
     return exchange_reply(x, view_problems(VISIBLE(x), text(x, "namespace")));
 }
 
+static int claims(struct api_exchange *x)
+{
+    return exchange_reply(x, view_claims(VISIBLE(x), text(x, "namespace")));
+}
+
 static int diagnose(struct api_exchange *x)
 {
     return exchange_reply(
@@ -127,6 +132,7 @@ static int chain(struct api_exchange *x)
 static const struct api_endpoint endpoints[] = {
     {"GET", "ui", "self", self, .flags = ENDPOINT_ANY_USER | ENDPOINT_IN_POOL},
     {"GET", "ui", "troubles", problems, .flags = ENDPOINT_ANY_USER | ENDPOINT_IN_POOL},
+    {"GET", "ui", "claims", claims, .flags = ENDPOINT_ANY_USER | ENDPOINT_IN_POOL},
     {"GET", "ui", "search", search, .flags = ENDPOINT_ANY_USER | ENDPOINT_IN_POOL},
     {"GET", "ui", "history", history, .flags = ENDPOINT_ANY_USER | ENDPOINT_IN_POOL},
     {"GET", "ui", "chain", chain, .flags = ENDPOINT_ANY_USER | ENDPOINT_IN_POOL},

@@ -30,4 +30,9 @@ json_t *view_history(const struct visible_objects *sight, const struct resource_
 /* {head, final, nodes, blocks}: the newest blocks, with some transactions of each. */
 json_t *view_chain(const struct visible_objects *sight, struct err *err);
 
+/* {"items": [{"namespace", "claim", "volume", "state", "capacity", "ifNodeDies": see
+ * dashboard/loss_plan.h}]}. The last also follows from volumes and Nodes that the user may not see. namespace
+ * "": all. */
+json_t *view_claims(const struct visible_objects *sight, const char *namespace);
+
 #endif
