@@ -57,6 +57,7 @@ done
 committed=$(sql "select count(*) from pgbench_history")
 echo "with ${RATE:=100} more transactions a second"
 load "$RATE"
+wait_equal 300 t sql "select count(*) > $committed + 60 * $RATE from pgbench_history"
 for kind in replicate replicate back_up; do measure $kind; done
 pause=$(in_db 1 "tr -d '\\0' </tmp/ticks" | awk 'NR > 2 && $1 - last > most { most = $1 - last } { last = $1 } END { print most - 0.05 }')
 echo "the longest pause: $pause s" | tee -a "${FIGURES:-figures}"

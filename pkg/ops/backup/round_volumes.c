@@ -85,10 +85,11 @@ static int copy_directory(struct chunks *to, struct group *g, const json_t *volu
         return errno == ENOENT ? 0 : err_set_errno(err, "volume %s", name);
     json_t *index = json_incref(json_object_get(g->indexes, name));
     json_auto_t *copy = NULL;
+    mem_auto char *identity = subvolume_identity(path);
     int rc = copy_folder(to, path, &index, &copy, err);
     json_object_set_new(g->indexes, name, index);
-    if (!rc && subvolume_is(local_volume_path(volume)))
-        rc = err_set(err, ERR_CONFLICT, "it was converted meanwhile");
+    if (!rc && !subvolume_has_identity(local_volume_path(volume), identity))
+        rc = err_set(err, ERR_CONFLICT, "it was replaced meanwhile");
     if (rc)
         return err_wrap(err, "volume %s", name);
     add_copy(g, volume, json_incref(copy), clock_wall_us());
@@ -318,7 +319,9 @@ static int copy_group(struct round *r, const json_t *group, json_t *copies, stru
             return err_wrap(err, "volume %s", kube_name(each));
         json_object_set_new(indexes, kube_name(each),
                             load_index(r, json_at(r->point, "volumes", kube_name(each))));
-        json_array_append(subvolume_is(local_volume_path(each)) ? subvolumes : directories, each);
+        bool snapshots_it =
+            local_volume_has_own_directory(each) && subvolume_can_snapshot(local_volume_path(each));
+        json_array_append(snapshots_it ? subvolumes : directories, each);
     }
     int rc = copy_moment(r, group, &(struct group){directories, subvolumes, snapshots, indexes, copies}, err);
     for (i = 0; i < json_array_size(subvolumes); i++)

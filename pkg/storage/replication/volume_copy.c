@@ -140,14 +140,16 @@ static int copy_frozen(struct copying *c, struct err *err)
 /* A conversion removes the directory once another has taken its place. */
 static int copy_directory(struct copying *c, const json_t *known, struct err *err)
 {
+    mem_auto char *identity = subvolume_identity(c->path);
     begin_turn(c);
     int rc = copy_make(&c->place, c->path, c->memory, 0, c->index, err);
     mem_auto char *id = rc ? NULL : copy_id(c->index);
     if (!rc && !kept_lists(known, id))
         rc = copy_frozen(c, err);
     end_turn(c);
-    return rc || !subvolume_is(c->path) ? rc
-                                        : err_set(err, ERR_CONFLICT, "the volume was converted meanwhile");
+    return rc || subvolume_has_identity(c->path, identity)
+               ? rc
+               : err_set(err, ERR_CONFLICT, "the volume was replaced meanwhile");
 }
 
 int replication_copy_unfrozen(struct replication *k, const struct copy_place *at, const json_t *volume,
@@ -169,8 +171,9 @@ int replication_copy(struct replication *k, const struct copy_place *at, const j
     struct copying c = {k, *at, volume, local_volume_path(volume), memory, index, .read_us = 0};
     c.place.yield = yield_turn;
     c.place.yield_arg = &c;
-    int rc = size_limit_open(volume, err)
-                 ?: (subvolume_is(c.path) ? copy_subvolume(&c, err) : copy_directory(&c, known, err));
+    int rc =
+        size_limit_open(volume, err)
+            ?: (subvolume_can_snapshot(c.path) ? copy_subvolume(&c, err) : copy_directory(&c, known, err));
     if (rc && !replication_was_too_slow(err->message))
         return rc;
     struct err why;

@@ -5,6 +5,7 @@
 #include "base/fnv.h"
 #include "base/hex.h"
 #include "base/mem.h"
+#include "base/mounts.h"
 #include "pack/flow.h"
 
 #include <dirent.h>
@@ -49,6 +50,17 @@ bool subvolume_is(const char *path)
     return stat(path, &st) == 0 && st.st_ino == BTRFS_FIRST_FREE_OBJECTID && is_btrfs(path);
 }
 
+bool subvolume_can_snapshot(const char *path)
+{
+    struct btrfs_ioctl_get_subvol_rootref_args children = {0};
+    if (!subvolume_is(path))
+        return false;
+    mem_auto char *real = realpath(path, NULL);
+    flow_auto_fd int fd = open_dir(path);
+    return real && !mounts_has(real) && fd >= 0 && ioctl(fd, BTRFS_IOC_GET_SUBVOL_ROOTREF, &children) == 0 &&
+           !children.num_items;
+}
+
 int subvolume_create(const char *path, struct err *err)
 {
     struct btrfs_ioctl_vol_args args = {0};
@@ -84,6 +96,12 @@ char *subvolume_identity(const char *path)
         return NULL;
     hex_encode(uuid, info.uuid, BTRFS_UUID_SIZE);
     return mem_strdup(uuid);
+}
+
+bool subvolume_has_identity(const char *path, const char *identity)
+{
+    mem_auto char *now = subvolume_identity(path);
+    return now && identity && !strcmp(now, identity);
 }
 
 static int read_version(const char *path, bool of_source, struct subvolume_version *out, struct err *err)
@@ -140,6 +158,8 @@ int subvolume_snapshot_take(struct subvolume_snapshot *out, const char *path, co
     if (source < 0 || parent < 0 || ioctl(parent, BTRFS_IOC_SNAP_CREATE_V2, &args) != 0)
         return err_set_errno(err, "create a snapshot of %s", path);
     out->path = mem_printf("%s/%s", dirname(real), args.name);
+    if (!subvolume_can_snapshot(path))
+        return err_set(err, ERR_CONFLICT, "a subvolume was created in %s", path);
     return read_version(out->path, true, &out->version, err);
 }
 

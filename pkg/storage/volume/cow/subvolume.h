@@ -15,12 +15,16 @@
 #include <stdint.h>
 
 bool subvolume_is(const char *path);
+/* Whether it is one, and a snapshot would have all of it: it has no subvolumes of its own, and is no mount.
+ */
+bool subvolume_can_snapshot(const char *path);
 /* Writable by all, and on the disk. ERR_METHOD: its parent is not on btrfs, or this process may not. */
 int subvolume_create(const char *path, struct err *err);
 
 /* A text that tells a directory or a subvolume from all others beside it, and stays when it is renamed. The
  * caller's; NULL: there is none at that path. */
 char *subvolume_identity(const char *path);
+bool subvolume_has_identity(const char *path, const char *identity);
 
 /* Differs between two subvolumes, and after any change that has been synced. A snapshot has that of its
  * source.
