@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "dns/resolver.h"
+#include "volume/volume.h"
 
 #include <stdio.h>
 
@@ -27,6 +28,7 @@ json_t *node_facts(const struct node *node)
     json_t *facts =
         json_pack("{so ss ss si si}", "dataDir", json_string_nocheck(node->data_dir), "sealKey", key,
                   "bindAddress", o->bind_address, "peerPort", o->peer_port, "kubeletPort", o->kubelet_port);
+    json_set_int(facts, "keyGeneration", node->key_generation);
     for (size_t i = 0; i < sizeof(texts) / sizeof(*texts); i++)
         json_set_str(facts, texts[i].name, (const char *)node + texts[i].offset);
     return facts;
@@ -45,5 +47,6 @@ void node_take_facts(struct node *node, const json_t *facts)
     o->bind_address = json_str_or_empty(facts, "bindAddress");
     o->peer_port = (int)json_int_or(0, facts, "peerPort");
     o->kubelet_port = (int)json_int_or(0, facts, "kubeletPort");
+    volume_tokens_set_generation((uint32_t)json_int_or(0, facts, "keyGeneration"));
     resolver_configure(node->record.cluster_domain, o->resolv_conf);
 }

@@ -73,6 +73,7 @@ struct node {
     struct api_kubelet_ops kubelet_ops;  /* those that the API may use, … */
     void *kubelet_context;               /* … and their first argument; NULL: no kubelet runs */
     uint8_t seal_key[PKI_SEAL_KEY_SIZE]; /* for the variables of containers */
+    uint32_t key_generation;             /* of the cluster's keys, for the kubelet's process */
     struct local_volumes *local_volumes;
     struct trash *trash;
     struct snapshotter *snapshotter;

@@ -6,6 +6,7 @@
 #include "cri/external.h"
 #include "kubelet/node/pod_network.h"
 #include "proxy/host_settings.h"
+#include "pki/rotation.h"
 
 #include <string.h>
 
@@ -13,6 +14,7 @@
 int node_claim_pod_network(struct node *node, struct err *err)
 {
     memcpy(node->seal_key, pki_seal_key(node->pki), sizeof(node->seal_key));
+    node->key_generation = pki_generation(node->pki);
     return node_await_acceptance(node, err)
                ?: pod_network_claim(node->pod_cidr, node_client(node, "system:katena", RIGHTS_OF_ADMIN),
                                     node->name, node->pod_ranges, &node->options.registration, err);
