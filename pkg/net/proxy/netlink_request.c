@@ -53,7 +53,7 @@ static int receive(int fd, netlink_answer_fn *each, void *arg)
             if (m->nlmsg_type == NLMSG_ERROR || m->nlmsg_type == NLMSG_DONE)
                 return -*(const int *)NLMSG_DATA(m);
             if (each)
-                each(arg, NLMSG_DATA(m), NLMSG_PAYLOAD(m, 0));
+                each(arg, m);
         }
     }
     return errno;

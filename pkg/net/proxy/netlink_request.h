@@ -14,8 +14,8 @@ void netlink_put(struct buf *request, uint16_t type, const void *value, size_t s
 size_t netlink_nest(struct buf *request, uint16_t type);
 void netlink_nest_end(struct buf *request, size_t nest);
 
-/* each gets the payload of each message of the answer, and may be NULL. Returns 0 or an errno. */
-typedef void netlink_answer_fn(void *arg, const void *payload, size_t len);
+/* each gets each message of the answer, and may be NULL. Returns 0 or an errno. */
+typedef void netlink_answer_fn(void *arg, const struct nlmsghdr *message);
 int netlink_call(int protocol, struct buf *request, netlink_answer_fn *each, void *arg);
 
 #endif

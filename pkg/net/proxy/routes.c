@@ -4,8 +4,8 @@
  */
 #include "proxy/routes.h"
 
-#include "base/mem.h"
 #include "proxy/host_settings.h"
+#include "proxy/netlink_request.h"
 
 #include <errno.h>
 #include <ifaddrs.h>
@@ -13,52 +13,28 @@
 #include <linux/rtnetlink.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
-#define ANSWER_SIZE 32768
 #define RULE_PRIORITY 107   /* before those of VPNs, which take all that is left */
 #define LAST_PRIORITY 32767 /* behind that of the main table */
 #define LOOPBACK 1          /* its index in each network namespace */
 
 struct netlink {
-    int fd;
     uint32_t metric;
     const char *tunnel;
     unsigned tunnel_index, wireguard_index;
     uint32_t tables; /* those of ways back, without their numbers */
 };
 
-struct request {
-    struct nlmsghdr head;
-    struct rtmsg route;
-    char attributes[128];
-};
-
-static int send_request(const struct netlink *nl, const struct request *request, struct err *err)
-{
-    ssize_t n = send(nl->fd, request, request->head.nlmsg_len, 0);
-    return n == (ssize_t)request->head.nlmsg_len ? 0 : err_set_errno(err, "query the kernel's routes");
-}
-
 /* ---- changes ---- */
 
-static void put(struct request *request, unsigned short type, const void *value, size_t size)
+static void put_u32(struct buf *request, unsigned short type, uint32_t value)
 {
-    const struct rtattr head = {.rta_len = (unsigned short)RTA_LENGTH(size), .rta_type = type};
-    char *at = request->attributes + (request->head.nlmsg_len - offsetof(struct request, attributes));
-    memcpy(at, &head, sizeof(head));
-    memcpy(at + sizeof(head), value, size);
-    request->head.nlmsg_len += RTA_SPACE(size);
+    netlink_put(request, type, &value, sizeof(value));
 }
 
-static void put_u32(struct request *request, unsigned short type, uint32_t value)
+static void put_ip(struct buf *request, unsigned short type, const struct ip *ip)
 {
-    put(request, type, &value, sizeof(value));
-}
-
-static void put_ip(struct request *request, unsigned short type, const struct ip *ip)
-{
-    put(request, type, ip->bytes, ip->family == IP_V6 ? 16 : 4);
+    netlink_put(request, type, ip->bytes, ip->family == IP_V6 ? 16 : 4);
 }
 
 static uint32_t table_of(const struct netlink *nl, const struct route *route)
@@ -80,15 +56,16 @@ static unsigned interface_of(const struct netlink *nl, const struct route *route
     return route->kind == ROUTE_FAR ? nl->tunnel_index : LOOPBACK;
 }
 
-static void put_route(struct request *request, const struct netlink *nl, const struct route *route, bool add)
+static void put_route(struct buf *request, const struct netlink *nl, const struct route *route, bool add)
 {
-    request->head.nlmsg_type = add ? RTM_NEWROUTE : RTM_DELROUTE;
-    request->head.nlmsg_flags |= add ? NLM_F_CREATE | NLM_F_REPLACE : 0;
-    request->route.rtm_dst_len = (unsigned char)route->network.bits;
-    request->route.rtm_protocol = ROUTES_PROTOCOL;
     /* IPv6 takes any other route on the loopback interface for a refusal. */
-    request->route.rtm_type =
-        route->kind == ROUTE_LAST && route->network.family == IP_V6 ? RTN_LOCAL : RTN_UNICAST;
+    const struct rtmsg head = {
+        .rtm_family = (unsigned char)ip_family_domain(route->network.family),
+        .rtm_dst_len = (unsigned char)route->network.bits,
+        .rtm_protocol = ROUTES_PROTOCOL,
+        .rtm_type = route->kind == ROUTE_LAST && route->network.family == IP_V6 ? RTN_LOCAL : RTN_UNICAST};
+    netlink_begin(request, add ? RTM_NEWROUTE : RTM_DELROUTE, add ? NLM_F_CREATE | NLM_F_REPLACE : 0, &head,
+                  sizeof(head));
     put_ip(request, RTA_DST, &route->network);
     if (route->kind == ROUTE_PODS || route->kind == ROUTE_BACK)
         put_ip(request, RTA_GATEWAY, &route->gateway);
@@ -98,20 +75,20 @@ static void put_route(struct request *request, const struct netlink *nl, const s
     put_u32(request, RTA_TABLE, table_of(nl, route));
 }
 
-static void put_rule(struct request *request, const struct netlink *nl, const struct route *rule, bool add)
+static void put_rule(struct buf *request, const struct netlink *nl, const struct route *rule, bool add)
 {
     const uint8_t protocol = ROUTES_PROTOCOL;
-    request->head.nlmsg_type = add ? RTM_NEWRULE : RTM_DELRULE;
-    request->head.nlmsg_flags |= add ? NLM_F_CREATE : 0;
-    request->route.rtm_src_len = (unsigned char)rule->network.bits;
-    request->route.rtm_type = FR_ACT_TO_TBL;
+    const struct rtmsg head = {.rtm_family = (unsigned char)ip_family_domain(rule->network.family),
+                               .rtm_src_len = (unsigned char)rule->network.bits,
+                               .rtm_type = FR_ACT_TO_TBL};
+    netlink_begin(request, add ? RTM_NEWRULE : RTM_DELRULE, add ? NLM_F_CREATE : 0, &head, sizeof(head));
     if (rule->kind == ROUTE_PORT_RULE) {
         const struct fib_rule_port_range ports = {rule->port, rule->port};
-        put(request, FRA_IP_PROTO, &(uint8_t){(uint8_t)rule->protocol}, sizeof(uint8_t));
-        put(request, FRA_SPORT_RANGE, &ports, sizeof(ports));
+        netlink_put(request, FRA_IP_PROTO, &(uint8_t){(uint8_t)rule->protocol}, sizeof(uint8_t));
+        netlink_put(request, FRA_SPORT_RANGE, &ports, sizeof(ports));
     }
     if (rule->kind == ROUTE_LAST_RULE || rule->kind == ROUTE_PORT_RULE) {
-        put(request, FRA_IIFNAME, "lo", sizeof("lo"));
+        netlink_put(request, FRA_IIFNAME, "lo", sizeof("lo"));
         put_u32(request, FRA_PRIORITY, LAST_PRIORITY);
     } else {
         uint32_t own = rule->kind == ROUTE_OWN_RULE ? RULESET_OWN : 0;
@@ -121,7 +98,7 @@ static void put_rule(struct request *request, const struct netlink *nl, const st
         put_u32(request, FRA_FWMASK, RULESET_VIA | own);
     }
     put_u32(request, FRA_TABLE, nl->tables | rule->number);
-    put(request, FRA_PROTOCOL, &protocol, sizeof(protocol));
+    netlink_put(request, FRA_PROTOCOL, &protocol, sizeof(protocol));
 }
 
 static bool is_rule(const struct route *route)
@@ -133,22 +110,11 @@ static bool is_rule(const struct route *route)
 /* What is to go may be gone already. */
 static int change(const struct netlink *nl, const struct route *route, bool add, struct err *err)
 {
-    struct request request = {
-        .head = {.nlmsg_len = NLMSG_LENGTH(sizeof(struct rtmsg)), .nlmsg_flags = NLM_F_REQUEST | NLM_F_ACK},
-        .route.rtm_family = (unsigned char)ip_family_domain(route->network.family)};
-    struct {
-        struct nlmsghdr head;
-        struct nlmsgerr answer;
-    } reply = {0};
+    buf_auto struct buf request = BUF_INIT;
     char gateway[IP_TEXT_MAX];
     (is_rule(route) ? put_rule : put_route)(&request, nl, route, add);
-    int rc = send_request(nl, &request, err);
-    if (rc)
-        return rc;
-    if (recv(nl->fd, &reply, sizeof(reply), 0) < (ssize_t)sizeof(reply))
-        return err_set(err, ERR_IO, "the kernel does not respond to a route query");
     ip_print(gateway, &route->gateway);
-    errno = -reply.answer.error;
+    errno = netlink_call(NETLINK_ROUTE, &request, NULL, NULL);
     if (!errno || (!add && (errno == ESRCH || errno == ENOENT)))
         return 0;
     if (route->kind == ROUTE_FAR || route->kind == ROUTE_FAR_BACK || route->kind == ROUTE_WIREGUARD)
@@ -228,34 +194,26 @@ static bool read_route(struct route *out, const struct netlink *nl, const struct
            !(message->rtm_flags & RTM_F_CLONED);
 }
 
-/* One packet of a dump; false at its end. */
-static bool read_packet(struct routes *out, const struct netlink *nl, const void *bytes, size_t len)
+struct listing {
+    const struct netlink *nl;
+    struct routes *routes;
+};
+
+static void take_route(void *arg, const struct nlmsghdr *message)
 {
-    for (const struct nlmsghdr *head = bytes; NLMSG_OK(head, len); head = NLMSG_NEXT(head, len)) {
-        struct route route;
-        if (head->nlmsg_type == NLMSG_DONE || head->nlmsg_type == NLMSG_ERROR)
-            return false;
-        if (read_route(&route, nl, head))
-            routes_add(out, &route);
-    }
-    return true;
+    const struct listing *listing = arg;
+    struct route route;
+    if (read_route(&route, listing->nl, message))
+        routes_add(listing->routes, &route);
 }
 
+/* A kernel without policy routing has no rules to list. */
 static int list(struct routes *out, const struct netlink *nl, unsigned short type, struct err *err)
 {
-    const struct request request = {.head = {.nlmsg_len = NLMSG_LENGTH(sizeof(struct rtmsg)),
-                                             .nlmsg_type = type,
-                                             .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP}};
-    mem_auto char *bytes = mem_alloc(ANSWER_SIZE);
-    int rc = send_request(nl, &request, err);
-    while (!rc) {
-        ssize_t n = TEMP_FAILURE_RETRY(recv(nl->fd, bytes, ANSWER_SIZE, 0));
-        if (n <= 0)
-            rc = err_set_errno(err, "read the routes");
-        else if (!read_packet(out, nl, bytes, (size_t)n))
-            break;
-    }
-    return rc;
+    buf_auto struct buf request = BUF_INIT;
+    netlink_begin(&request, type, NLM_F_DUMP, &(struct rtmsg){0}, sizeof(struct rtmsg));
+    errno = netlink_call(NETLINK_ROUTE, &request, take_route, &(struct listing){nl, out});
+    return errno && errno != EOPNOTSUPP ? err_set_errno(err, "read the routes") : 0;
 }
 
 /* ---- from the one to the other ---- */
@@ -293,21 +251,17 @@ static int follow(const struct netlink *nl, const struct routes *have, const str
 int routes_apply(const struct routes *wanted, uint32_t metric, const char *tunnel, const char *wireguard,
                  struct err *err)
 {
-    const struct netlink nl = {.fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE),
-                               .metric = metric,
+    const struct netlink nl = {.metric = metric,
                                .tunnel = tunnel,
                                .tunnel_index = if_nametoindex(tunnel),
                                .wireguard_index = if_nametoindex(wireguard),
                                .tables = metric * (RULESET_VIA + 1)};
     struct routes have = {.count = 0};
-    if (nl.fd < 0)
-        return err_set_errno(err, "open a netlink socket");
     int rc = list(&have, &nl, RTM_GETROUTE, err);
     if (!rc)
         rc = list(&have, &nl, RTM_GETRULE, err);
     if (!rc)
         rc = follow(&nl, &have, wanted, err);
     free(have.items);
-    close(nl.fd);
     return rc;
 }

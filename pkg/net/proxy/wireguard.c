@@ -60,14 +60,15 @@ void wireguard_remove(const char *name)
 
 /* ---- reading the device ---- */
 
-static const struct nlattr *find(const void *payload, size_t len, unsigned type)
+static const struct nlattr *find(const struct nlmsghdr *message, unsigned type)
 {
-    return attribute_find((const char *)payload + GENL_HDRLEN, len - GENL_HDRLEN, type);
+    return attribute_find((const char *)NLMSG_DATA(message) + GENL_HDRLEN,
+                          NLMSG_PAYLOAD(message, GENL_HDRLEN), type);
 }
 
-static void on_family(void *family, const void *payload, size_t len)
+static void on_family(void *family, const struct nlmsghdr *message)
 {
-    attribute_read(family, sizeof(uint16_t), find(payload, len, CTRL_ATTR_FAMILY_ID));
+    attribute_read(family, sizeof(uint16_t), find(message, CTRL_ATTR_FAMILY_ID));
 }
 
 static int find_family(struct wireguard *wg)
@@ -86,9 +87,9 @@ static void begin(struct buf *request, const struct wireguard *wg, uint8_t comma
 }
 
 /* A peer with many networks goes on in the next message, with only its key. */
-static void on_device(void *peers, const void *payload, size_t len)
+static void on_device(void *peers, const struct nlmsghdr *message)
 {
-    const struct nlattr *all = find(payload, len, WGDEVICE_A_PEERS);
+    const struct nlattr *all = find(message, WGDEVICE_A_PEERS);
     for (const struct nlattr *peer = attribute_find_in(all, 0); peer; peer = attribute_next_in(all, peer)) {
         uint8_t key[WIREGUARD_KEY_SIZE];
         char text[2 * WIREGUARD_KEY_SIZE + 1];
