@@ -24,7 +24,7 @@ move() {
     nk 1 drain "node$1" --pod-selector app=db
     wait_equal 120 "$2" runs_on 1
     check_equal "$(in_db 1 "cd /data; find . -type f | sort | xargs md5sum")" "$before"
-    wait_equal 60 "" find "$(net_dir "$1")/storage" -mindepth 1 ! -name .images
+    wait_equal 60 "" find "$(net_dir "$1")/storage" -mindepth 1
 }
 
 btrfs subvolume show "$(path)" >/dev/null

@@ -8,7 +8,7 @@ a=$(runs_on 1)
 b=$((a % 3 + 1))
 c=$((b % 3 + 1))
 lost() { [ "$(nk "$1" get node "node$2" -o 'jsonpath={.status.conditions[?(@.type=="Ready")].status}')" = Unknown ]; }
-replicas() { find "$TEST_DIR"/node[123]/storage -maxdepth 1 -name 'pvc-*' -type d 2>/dev/null | wc -l; }
+replicas() { find "$TEST_DIR"/node[123]/storage -maxdepth 1 -name 'pvc-*' -type d,l 2>/dev/null | wc -l; }
 # stays CONTAINER ROWS RETAINED: after the heal.
 stays() {
     net_heal

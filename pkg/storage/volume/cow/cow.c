@@ -28,9 +28,11 @@
 #include <fcntl.h>
 #include <libgen.h>
 #include <limits.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -40,6 +42,9 @@
 #define METADATA_SHARE 32 /* checksums and extents, generously */
 /* Reading would count as a change without noatime, and discards would undo the preallocation. */
 #define MOUNT_OPTIONS "loop,noatime,nodiscard"
+
+/* COW_IMAGES goes with its last image, and must not while another is created. */
+static pthread_mutex_t images_lock = PTHREAD_MUTEX_INITIALIZER;
 
 static char *subvolume_in(const char *point)
 {
@@ -139,9 +144,10 @@ static int format(const char *point, struct err *err)
     const char *argv[] = {"mkfs.btrfs", "--quiet", "--mixed", "--nodiscard", fresh, NULL};
     if (access(image, F_OK) == 0)
         return 0;
-    if (volume_make_dirs(dirname(images), 0700, err))
-        return err->code;
+    pthread_mutex_lock(&images_lock);
+    mkdir(dirname(images), 0700);
     flow_auto_fd int fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    pthread_mutex_unlock(&images_lock);
     if (fd < 0 || ftruncate(fd, FORMAT_BYTES) != 0)
         return err_set_errno(err, "create %s", fresh);
     if (host_program_run(argv, 0, err))
@@ -213,9 +219,16 @@ int cow_delete_image(const char *path, struct err *err)
     if (loop_image_unmount(point, MNT_DETACH, err))
         return err->code;
     unlink(fresh);
-    if (unlink(image) != 0)
-        return errno == ENOENT ? 0 : err_set_errno(err, "remove %s", image);
-    return flow_sync(dirname(point)) ? 0 : err_set_errno(err, "remove %s", image);
+    tree_remove(point); /* in a copy of the data directory that was made while it was mounted */
+    if (unlink(image) != 0 && errno != ENOENT)
+        return err_set_errno(err, "remove %s", image);
+    const char *images = dirname(point);
+    if (!flow_sync(images) && errno != ENOENT)
+        return err_set_errno(err, "remove %s", image);
+    pthread_mutex_lock(&images_lock);
+    rmdir(images);
+    pthread_mutex_unlock(&images_lock);
+    return 0;
 }
 
 int cow_remove(const char *path, struct err *err)
