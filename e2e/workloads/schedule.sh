@@ -296,6 +296,7 @@ keep_state() {
         nk "$i" --request-timeout 10s get -A -o json \
             pods,jobs,statefulsets,pvc,pv,namespaces,nodes,leases,conflicts,mergereports,events >"$1/objects$i.json" || true
     done
+    "$KATENA" chain log --data-dir "$(net_dir 1)" --all --limit 5000 >"$1/chain" 2>&1 || true
     grep -rs --include=rows '' node*/storage >"$1/rows" || true
 }
 

@@ -26,6 +26,14 @@ use_image() {
     rm -rf --one-file-system "$(net_dir "$holder")"
     cp -a image "$(net_dir "$holder")"
 }
+# offline COMMAND...: runs it on the volume of a node that is off, whose image is then not mounted.
+offline() {
+    local point
+    point=$(dirname "$(readlink "$path")")
+    mount -o loop "$point.img" "$point"
+    "$@"
+    umount "$point"
+}
 found() { nk "$holder" logs db-0 --tail 1; }
 restored_with() { wait_equal 120 "found $1" found; }
 set_aside() { cat "$(net_dir "$holder")"/storage/left-*/orders; }
@@ -67,15 +75,15 @@ wait_for 120 nk "$other" get configmap apart
 echo "the directory is emptied"
 order april
 power_off
-rm "$path/orders"
+offline rm "$path/orders"
 net_node_start "$holder"
 restored_with "january february march april"
 
 echo "the directory is restored"
-cp -a "$path" backup
+cp -a "$path/." backup
 order may
 power_off
-cp -a backup/. "$path"
+offline cp -a backup/. "$path"
 net_node_start "$holder"
 restored_with "january february march april may"
 
