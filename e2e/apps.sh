@@ -324,14 +324,9 @@ set_clock() {
 }
 jump_and_return() {
     set_clock "$1" $((hours + $2))
-    if [ "$2" -gt 0 ]; then
-        apart "$1"
-    else # for its API, no certificate holds yet
-        # shellcheck disable=SC2046
-        side_works $(others "$1")
-        wait_for 120 answers "$1"
-        database_works "$1"
-    fi
+    wait_for 120 grep -q "the host's clock is off" "node$1.log"
+    all_work
+    controllers_work "$1"
     set_clock "$1" $hours
 }
 fault_clock() {
