@@ -205,7 +205,7 @@ static void adjust_tolerations(struct kept_pass *p)
         json_auto_t *alone = kept_toleration_patch(pod, p->keeping.failover_us);
         int64_t failover_us = alone ? longest_failover_us(p, pod) : -1;
         json_auto_t *patch = failover_us < 0 ? NULL : kept_toleration_patch(pod, failover_us);
-        int rc = patch ? client_patch(k->client, &kube_pods, NULL, kube_namespace(pod), kube_name(pod),
+        int rc = patch ? client_patch(k->failover, &kube_pods, NULL, kube_namespace(pod), kube_name(pod),
                                       CLIENT_PATCH_MERGE, patch, NULL, &err)
                        : 0;
         if (rc && rc != ERR_CONFLICT && rc != ERR_NOT_FOUND)

@@ -315,6 +315,7 @@ struct replication *replication_start(const struct replication_options *options)
     *k = (struct replication){.watcher = options->client,
                               .client = client_as(options->client, REPLICATION_ACCOUNT),
                               .retention = client_as(options->client, REPLICATION_RETENTION_ACCOUNT),
+                              .failover = client_as(options->client, REPLICATION_FAILOVER_ACCOUNT),
                               .cluster = options->cluster,
                               .role = options->role,
                               .neighbours = options->neighbours,

@@ -15,6 +15,7 @@
 
 #define REPLICATION_ACCOUNT "volume-copies"
 #define REPLICATION_RETENTION_ACCOUNT "volume-retention"
+#define REPLICATION_FAILOVER_ACCOUNT "volume-failover"
 
 struct replication;
 

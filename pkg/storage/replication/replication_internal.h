@@ -56,7 +56,7 @@
 extern const struct client_resource keep_volumes, keep_claims, replication_snapshots;
 
 struct replication {
-    struct client *watcher, *client, *retention;
+    struct client *watcher, *client, *retention, *failover;
     struct replication_cluster cluster;
     enum replication_role role;
     struct mount_guard *guard;
