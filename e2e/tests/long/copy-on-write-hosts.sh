@@ -7,6 +7,7 @@ mkfs.btrfs -q btrfs.img >/dev/null
 mount -o loop btrfs.img "$(net_dir 1)/storage"
 trap 'net_finish; umount -l "$(net_dir 1)/storage"' EXIT
 printf '#!/bin/sh\necho "not on this host" >&2; exit 1\n' >tools/mkfs.btrfs
+# shellcheck disable=SC2016
 printf '#!/bin/sh\nPATH=%q:$PATH exec %q "$@"\n' "$PWD/tools" "$KATENA" >katena2
 chmod +x tools/mkfs.btrfs katena2
 NET_PROGRAMS[2]=$PWD/katena2
@@ -38,4 +39,4 @@ btrfs subvolume create "$(path)/nested"
 in_db 1 "echo layer >/data/nested/file"
 move 3 1
 btrfs subvolume show "$(path)" >/dev/null
-check_lacks "$(message)" "plain directory"
+check_output_lacks "plain directory" message

@@ -2,8 +2,9 @@
  * Salvage of a corrupted store, so that a new store can take its place.
  *
  *   DIR/orphans.saved   the consensus manager's record and the transactions of the corrupted store
- *                       that were rolled back (orphans) or not final, each as u8 type (as in log_record.h) |
- * u32 length | bytes; the last 32 bytes are a BLAKE2b-256 of all preceding bytes
+ *                       that were rolled back (orphans) or not final, each as
+ *                       u8 type (as in log_record.h) | u32 length | bytes;
+ *                       the last 32 bytes are a BLAKE2b-256 of all preceding bytes
  */
 #include "blockstore/blocklog_segment.h"
 #include "blockstore/blockstore_internal.h"

@@ -77,8 +77,7 @@ static size_t count_objects(const struct state_snapshot *snapshot)
     return stat.ms_entries < VERIFIED_OBJECTS_MAX ? stat.ms_entries : VERIFIED_OBJECTS_MAX;
 }
 
-/* With a set for each record, few sets overflow. It grows with what is read, but not with replaced versions.
- */
+/* With a set for each record, few sets overflow. It grows with reads, but not with replaced versions. */
 static void remember(struct state_snapshot *snapshot, uint64_t checksum)
 {
     struct verified *cache = atomic_load(&snapshot->store->verified);

@@ -56,8 +56,6 @@ int entry_apply(const struct entry *e, int fd, struct err *err);
 int pack__step(int dir, const char *name, struct stat *st);
 bool pack__is_step(const char *name);
 
-/* As pack_read_pieces, from a multiple of PACK_PIECE on. */
-
 /* A path that leads to what a descriptor has, whatever has become of its name. */
 struct fd_path {
     char text[32];

@@ -177,7 +177,7 @@ static int copy_frozen(struct round *r, struct group *g, const json_t *pods, str
     struct chunks to = {&vault, r->chunks.stored, &spool, clock_mono_us() + FROZEN_MAX_S * INT64_C(1000000)};
     rc = rc ?: copy_directories(&to, g, err);
     pod_thaw(r->setup->data_dir, held);
-    if (rc == ERR_TIMEOUT && !r->final)
+    if (rc == ERR_TIMEOUT && !r->final && json_array_size(g->directories))
         return too_slow(g, err);
     rc = rc ?: chunks_unspool(&r->chunks, &spool, err);
     for (size_t i = 0; pods && !rc && i < json_array_size(g->subvolumes); i++)
@@ -185,8 +185,7 @@ static int copy_frozen(struct round *r, struct group *g, const json_t *pods, str
     return rc;
 }
 
-/* For pods that have exited, or have prepared their files: the directories are complete after the first pass.
- */
+/* For pods that have exited, or have prepared their files: the first pass was enough for directories. */
 static int copy_unfrozen(struct round *r, struct group *g, struct err *err)
 {
     json_auto_t *no_pods = json_array();

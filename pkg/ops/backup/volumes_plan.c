@@ -153,10 +153,10 @@ json_t *backup_restored_volume(const json_t *original, const json_t *claim, cons
     json_auto_t *plain = json_pack("{sO s{sO}}", "metadata", json_at(claim, "metadata"), "spec", "resources",
                                    json_at(claim, "spec", "resources"));
     json_t *volume = local_volume_new(plain, class, root, node, err);
-    if (volume && local_volume_wants_cow(original))
-        json_set_str(json_at(volume, "metadata", "annotations"), LOCAL_COPY_ON_WRITE, "true");
     if (!volume)
         return NULL;
+    if (local_volume_wants_cow(original))
+        json_set_str(json_at(volume, "metadata", "annotations"), LOCAL_COPY_ON_WRITE, "true");
     json_t *spec = json_at(volume, "spec");
     mem_auto char *path =
         mem_printf("%s/%s_%s", json_str(class, "parameters", "nodePath") ?: root, name, kube_uid(claim));

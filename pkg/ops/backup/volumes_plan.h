@@ -1,5 +1,4 @@
-/* Decides which pods have to be frozen for a backup, and what a restored volume
- * looks like. Pure. */
+/* Decides which pods have to be frozen for a backup, and what a restored volume looks like. Pure. */
 #ifndef KATENA_BACKUP_VOLUMES_PLAN_H
 #define KATENA_BACKUP_VOLUMES_PLAN_H
 

@@ -238,13 +238,14 @@ static int write_index(const struct making *m, struct buf *blobs, struct blob *i
 static int make(struct making *m, const char *folder, struct copy_memory *memory, int64_t still_since_us,
                 struct blob *index, struct err *err)
 {
-    mem_auto char *squeezed = m->squeezed = mem_alloc(ZSTD_compressBound(PACK_PIECE));
+    mem_auto char *squeezed = mem_alloc(ZSTD_compressBound(PACK_PIECE));
     struct copy_memory made = {.files = m->files = json_object()};
     const struct pack_elsewhere elsewhere = {.from_size = LARGE, .put = put_file, .arg = m};
     const struct pack_options options = {.elsewhere = &elsewhere,
                                          .still_since_us = still_since_us,
                                          .leaves_out = count_slack,
                                          .leaves_out_arg = m};
+    m->squeezed = squeezed;
     m->before = memory->files;
     m->zstd = ZSTD_createCCtx();
     int rc = m->zstd ? pack_folder(folder, (struct sink){write_pack, m}, &options, err)

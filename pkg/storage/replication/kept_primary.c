@@ -98,8 +98,7 @@ static void clear_shelf(struct kept_pass *p, const json_t *but)
     copy_keep_only(&p->place, but);
 }
 
-/* A round may take long, and must not fail because somebody has set an annotation or reported its disk space.
- */
+/* A round may take long, and must not fail because of a new annotation or a report of disk space. */
 static void follow_harmless_changes(struct kept_pass *p)
 {
     struct kept_view *v = &p->view;

@@ -21,9 +21,8 @@
  * reason: this node cannot, and nothing is left at the path. */
 int cow_make(const char *path, uint64_t bytes, struct err *err);
 
-/* That, if the PersistentVolume asks for it and the node can. Otherwise a plain directory; the reason is
- * logged.
- */
+/* That, if the PersistentVolume asks for it and the node can. Otherwise it logs why, and creates a plain
+ * directory. */
 int cow_make_directory(const json_t *volume, const char *path, uint64_t bytes, struct err *err);
 
 /* The image that a path leads into, the caller's; NULL: it is not such a link. */
@@ -39,8 +38,8 @@ int cow_remove(const char *path, struct err *err);
 /* Returns whether it was empty, and is gone. */
 bool cow_remove_if_empty(const char *path);
 
-/* At the start of a node: mounts those in a directory, and deletes their leftover snapshots. Logs failures.
- */
+/* At the start of a node: mounts those in a directory, and deletes their leftover snapshots. Logs
+ * failures. */
 void cow_open_all(const char *dir);
 
 /* For a mounted image, every few seconds: cow_space_adjust. If I/O errors have made it read-only, it is

@@ -116,8 +116,7 @@ static int read_version(const char *path, bool of_source, struct subvolume_versi
 }
 
 /* Each sync writes what came during the one before. That gets less, unless the pods write as fast as the
- * disk.
- */
+ * disk. */
 int subvolume_flush(const char *path, const atomic_bool *stop, struct subvolume_version *out, struct err *err)
 {
     flow_auto_fd int fd = open_dir(path);

@@ -15,8 +15,7 @@
 #include <stdint.h>
 
 bool subvolume_is(const char *path);
-/* Whether it is one, and a snapshot would have all of it: it has no subvolumes of its own, and is no mount.
- */
+/* Whether it is one, and a snapshot would have all of it: it has no subvolumes, and is no mount. */
 bool subvolume_can_snapshot(const char *path);
 /* Writable by all, and on the disk. ERR_METHOD: its parent is not on btrfs, or this process may not. */
 int subvolume_create(const char *path, struct err *err);
@@ -27,8 +26,7 @@ char *subvolume_identity(const char *path);
 bool subvolume_has_identity(const char *path, const char *identity);
 
 /* Differs between two subvolumes, and after any change that has been synced. A snapshot has that of its
- * source.
- */
+ * source. */
 struct subvolume_version {
     char text[56];
 };
@@ -50,8 +48,7 @@ void subvolume_snapshot_delete(struct subvolume_snapshot *snapshot);
 void subvolume_snapshots_delete_left(const char *dir);
 
 /* PACK_PIECE bytes of a file that are not all in holes. Two with the same offset and fingerprint have the
- * same contents. That holds within one process only: a disk image that is restored uses fingerprints again.
- */
+ * same contents. That holds within one process only: a restored disk image uses fingerprints again. */
 struct subvolume_piece {
     uint64_t offset, fingerprint;
 };

@@ -4,8 +4,7 @@
 
 #include "base/err.h"
 
-/* Creates the mount point, and mounts the image there unless something is mounted. options begin with "loop".
- */
+/* Creates the mount point, and mounts the image there unless one is mounted. options begin with "loop". */
 int loop_image_mount(const char *image, const char *point, const char *type, const char *options,
                      struct err *err);
 /* Also removes the mount point. flags: of umount2. */
