@@ -27,7 +27,7 @@ struct local_volumes_options {
     const char *path;      /* instead, for new volumes that are not replicated; may be NULL */
     const char *node_name;
     struct local_volumes_copies copies;
-    bool (*has_level)(void *arg); /* whether no node can go back to a release before 0.11.0; NULL: so */
+    bool (*has_level)(void *arg); /* whether no node can go back to a release before 0.11.0; NULL: no */
     void *level_arg;
     struct trash *trash; /* volume/trash/trash.h; outlives it. NULL: data is deleted at once */
 };
