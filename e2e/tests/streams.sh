@@ -13,6 +13,13 @@ for websockets in true false; do
         done
     done
 done
+# So does a client whose pings are late.
+{
+    "$KUBECTL" -n "$NS" exec box -- head -c 1000000 /dev/zero &
+    echo $! >late.pid
+} | { head -c 1 >/dev/null && wait_for 10 test -s late.pid && kill -STOP "$(<late.pid)" && sleep 10 && kill -CONT "$(<late.pid)" &&
+    sleep 1 && echo $(($(wc -c) + 1)); } >slow.late.1000000 &
+readers+=($!)
 check_contains "$(script -qec "$KUBECTL -n $NS exec -it box -- sh -c 'tty; stty size'" /dev/null </dev/null)" "/dev/pts/"
 timeout 60 "$KUBECTL" -n "$NS" logs -f box | head -n 30 >follow.txt || true
 [ "$(grep -c '^line' follow.txt)" = 30 ] || fail "logs -f gave $(wc -l <follow.txt) lines"

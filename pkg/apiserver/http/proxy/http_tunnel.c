@@ -2,13 +2,16 @@
 #include "http/http_internal.h"
 
 #include <errno.h>
+#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #define TUNNEL_BLOCK 16384 /* one TLS record */
 #define KEEPALIVE_S 180
+#define LOOK_MS 50
 
 /* One direction: what was read and is not written yet. */
 struct flow {
@@ -159,9 +162,24 @@ void http_keep_alive(int fd)
     setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &(int){KEEPALIVE_S}, sizeof(int));
 }
 
+/* A ping that comes to a closed socket resets the connection, and what the kernel has not sent is lost. So
+ * input is discarded until the client has all output, or nothing has moved for linger_ms. */
+static void linger(int fd, int linger_ms)
+{
+    char bytes[TUNNEL_BLOCK];
+    int before = 0, left;
+    for (int idle_ms = 0; idle_ms < linger_ms && ioctl(fd, SIOCOUTQ, &left) == 0 && left; before = left) {
+        bool has_input = poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, LOOK_MS) > 0;
+        if (has_input && recv(fd, bytes, sizeof(bytes), MSG_DONTWAIT) <= 0)
+            return;
+        idle_ms = has_input || left != before ? 0 : idle_ms + LOOK_MS;
+    }
+}
+
 void http_tunnel_serve(gnutls_session_t session, int tls_fd, int fd, int linger_ms)
 {
     http_keep_alive(tls_fd);
     carry(&(struct tunnel){
         .session = session, .tls_fd = tls_fd, .fd = fd, .asked_by_tls = true, .linger_ms = linger_ms});
+    linger(tls_fd, linger_ms);
 }
