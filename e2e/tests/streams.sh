@@ -7,7 +7,8 @@ readers=()
 for websockets in true false; do
     for size in 1000000 4000000 7000000 10000000; do
         for input in true false; do
-            { KUBECTL_REMOTE_COMMAND_WEBSOCKETS=$websockets k exec --stdin=$input box -- head -c $size /dev/zero || true; } |
+            sleep 4 | # the input ends after the command
+                { KUBECTL_REMOTE_COMMAND_WEBSOCKETS=$websockets k exec --stdin=$input box -- head -c $size /dev/zero || true; } |
                 { sleep 12 && wc -c; } >"slow.$websockets.$input.$size" &
             readers+=($!)
         done

@@ -23,6 +23,8 @@
 /* What a client sent before it hung up is still passed on, as long as the runtime takes some of it within
  * this time. A client that is there has no such limit: it may be a pager that waits for a key. */
 #define STALL_MS 30000
+#define DRAIN_MAX (12 << 20) /* more than the buffers of a TCP connection hold */
+#define DRAIN_PAUSES_US 2000000
 #define LOOK_MS 250 /* meanwhile, whether the node stops */
 
 /* In the order of preference; each table ends with NULL. */
@@ -227,6 +229,17 @@ bool stream__step(struct stream__end *ends, size_t count)
             take(&ends[i]);
     }
     return true;
+}
+
+/* Reading may let a blocked command go on and end, so at first a short pause in the output does not count. */
+bool stream__must_drain(const struct stream__end *client, struct stream__end *runtime)
+{
+    int64_t now_us = clock_mono_us();
+    int wait_ms = runtime->drain_us && now_us - runtime->drain_us < DRAIN_PAUSES_US ? LOOK_MS : 0;
+    bool has_more = client->out.len < DRAIN_MAX && !runtime->eof &&
+                    poll(&(struct pollfd){.fd = runtime->fd, .events = POLLIN}, 1, wait_ms) > 0;
+    runtime->drain_us = has_more ? runtime->drain_us ?: now_us : 0;
+    return has_more;
 }
 
 /* In our buffer and in the kernel's. */

@@ -31,9 +31,10 @@ struct stream__end {
     bool wanted; /* there is room for what it sends */
     char *in;    /* STREAM_CHUNK bytes, of which the last step has filled got */
     size_t got;
-    bool eof;  /* it sends no more, and all of it was read */
-    bool gone; /* it has hung up; there may be more to read */
-    bool deaf; /* it takes no more; what it sent last, such as how a command ended, may still wait */
+    bool eof;         /* it sends no more, and all of it was read */
+    bool gone;        /* it has hung up; there may be more to read */
+    bool deaf;        /* it takes no more; what it sent last, such as how a command ended, may still wait */
+    int64_t drain_us; /* of the runtime: since when stream__must_drain is true; 0: it is not */
     const atomic_bool *stop; /* of a client: as in its request */
 };
 
@@ -50,6 +51,11 @@ bool stream__step(struct stream__end *ends, size_t count);
 /* Sends the client what is left for it, however long it takes to read that. reader: NULL without WebSocket.
  */
 void stream__linger(struct stream__end *client, struct websocket_reader *reader);
+
+/* The runtime closes its socket when a command has ended, with output still in it. The end of the input would
+ * then reset the connection, and that output would be lost. So it waits while this is true, and meanwhile the
+ * output is read whether the client takes it or not. */
+bool stream__must_drain(const struct stream__end *client, struct stream__end *runtime);
 
 /* Sends the runtime what a client that has left had sent, as long as it takes some and *stop is false. */
 void stream__deliver(struct stream__end *runtime, const atomic_bool *stop);
