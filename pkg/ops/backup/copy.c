@@ -128,7 +128,8 @@ static int put_folder(struct packing packing, const char *path, json_t **index, 
                       struct err *err)
 {
     struct chunks *to = packing.to;
-    json_auto_t *before = packing.before = *index;
+    json_auto_t *before = *index;
+    packing.before = before;
     packing.index = *index = json_object();
     const struct pack_elsewhere large = {.from_size = LARGE, .put = put_large, .arg = &packing};
     chunk_writer_auto struct chunk_writer writer;
