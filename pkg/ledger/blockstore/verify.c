@@ -23,7 +23,7 @@
 struct verified {
     struct verified *smaller; /* which other threads may still be reading */
     size_t sets;              /* a power of two */
-    atomic_size_t added;      /* checksums ever */
+    atomic_uint turn;
     _Atomic uint64_t checksums[];
 };
 
@@ -43,47 +43,36 @@ static bool is_remembered(struct blockstore *store, uint64_t checksum)
     return false;
 }
 
-static void insert(struct verified *cache, uint64_t checksum)
+/* With a set for each object, few sets overflow. */
+static struct verified *cache_for(struct blockstore *store, size_t objects)
 {
-    _Atomic uint64_t *set = set_of(cache, checksum);
-    size_t way = 0, turn = atomic_fetch_add_explicit(&cache->added, 1, memory_order_relaxed);
-    while (way < WAYS && atomic_load_explicit(&set[way], memory_order_relaxed))
-        way++;
-    atomic_store_explicit(&set[way < WAYS ? way : turn % WAYS], checksum, memory_order_relaxed);
-}
-
-static struct verified *grow(struct blockstore *store, struct verified *cache)
-{
-    size_t sets = cache ? 2 * cache->sets : SETS_MIN;
+    struct verified *cache = atomic_load(&store->verified);
+    if (cache && cache->sets >= objects)
+        return cache;
+    size_t sets = SETS_MIN;
+    while (sets < objects)
+        sets *= 2;
     struct verified *larger = mem_zalloc(sizeof(*larger) + sets * WAYS * sizeof(*larger->checksums));
     larger->smaller = cache;
     larger->sets = sets;
-    for (size_t i = 0; cache && i < cache->sets * WAYS; i++) {
-        uint64_t checksum = atomic_load_explicit(&cache->checksums[i], memory_order_relaxed);
-        if (checksum)
-            insert(larger, checksum);
-    }
     if (atomic_compare_exchange_strong(&store->verified, &cache, larger))
         return larger;
     free(larger);
     return cache;
 }
 
-/* The count is read from the disk, too. */
-static size_t count_objects(const struct state_snapshot *snapshot)
+static void remember(struct state_snapshot *snapshot, uint64_t checksum)
 {
     MDB_stat stat = {0};
     mdb_stat(snapshot->txn, snapshot->store->dbs.objects, &stat);
-    return stat.ms_entries < VERIFIED_OBJECTS_MAX ? stat.ms_entries : VERIFIED_OBJECTS_MAX;
-}
-
-/* With a set for each record, few sets overflow. It grows with reads, but not with replaced versions. */
-static void remember(struct state_snapshot *snapshot, uint64_t checksum)
-{
-    struct verified *cache = atomic_load(&snapshot->store->verified);
-    if (!cache || (cache->added >= cache->sets && cache->sets < count_objects(snapshot)))
-        cache = grow(snapshot->store, cache);
-    insert(cache, checksum);
+    /* The count is read from the disk, too. */
+    size_t objects = stat.ms_entries < VERIFIED_OBJECTS_MAX ? stat.ms_entries : VERIFIED_OBJECTS_MAX;
+    struct verified *cache = cache_for(snapshot->store, objects);
+    _Atomic uint64_t *set = set_of(cache, checksum);
+    size_t way = 0;
+    while (way < WAYS && atomic_load_explicit(&set[way], memory_order_relaxed))
+        way++;
+    atomic_store_explicit(&set[way < WAYS ? way : cache->turn++ % WAYS], checksum, memory_order_relaxed);
 }
 
 void verified_free(struct verified *cache)
