@@ -38,15 +38,16 @@ static struct watched *take(struct watched **list, size_t count, const struct sc
     return NULL;
 }
 
-/* Ends those that are left of a list; returns how many were not synced. */
+/* Ends those that are left of a list; returns how many were not synced. None is freed before all are stopped,
+ * because the callback of one watch reads the others. */
 static long end_all(struct watched **list, size_t count)
 {
     long unsynced = 0;
+    for (size_t i = 0; i < count; i++)
+        if (list[i])
+            client_watch_stop(list[i]->watch);
     for (size_t i = 0; i < count; i++) {
-        if (!list[i])
-            continue;
-        client_watch_stop(list[i]->watch);
-        unsynced += !list[i]->synced;
+        unsynced += list[i] && !list[i]->synced;
         free(list[i]);
     }
     free(list);
