@@ -167,7 +167,9 @@ int volume_list(struct remote *remote, const void *arguments, const char *word, 
         return err_set(err, ERR_INVALID, "unexpected argument \"%s\"", word);
     if (remote_ask(remote, "GET", "/api/v1/persistentvolumes", NULL, VOLUME_ASK_TIMEOUT_S, &all, err))
         return err->code;
-    remote_ask(remote, "GET", path, NULL, VOLUME_ASK_TIMEOUT_S, &claims, &(struct err){0}); /* since 0.11.0 */
+    int rc = remote_ask(remote, "GET", path, NULL, VOLUME_ASK_TIMEOUT_S, &claims, err);
+    if (rc && rc != ERR_NOT_FOUND) /* a server before 0.11.0 lacks that path */
+        return rc;
     json_auto_t *result =
         json_pack("{so}", "items", gather(json_at(all, "items"), json_at(claims, "items"), a->namespace));
     json_auto_t *rows =

@@ -24,6 +24,7 @@
  * this time. A client that is there has no such limit: it may be a pager that waits for a key. */
 #define STALL_MS 30000
 #define DRAIN_MAX (12 << 20) /* more than the buffers of a TCP connection hold */
+#define DRAIN_SLOTS 8        /* streams of the process that may buffer so much at once */
 #define DRAIN_PAUSES_US 2000000
 #define LOOK_MS 250 /* meanwhile, whether the node stops */
 
@@ -186,8 +187,19 @@ void stream__end_init(struct stream__end *end, int fd)
     *end = (struct stream__end){.fd = fd, .in = mem_alloc(STREAM_CHUNK)};
 }
 
+static atomic_int drain_slots_taken;
+
+static bool take_drain_slot(struct stream__end *runtime)
+{
+    int taken = atomic_load(&drain_slots_taken);
+    while (!runtime->has_drain_slot && taken < DRAIN_SLOTS)
+        runtime->has_drain_slot = atomic_compare_exchange_weak(&drain_slots_taken, &taken, taken + 1);
+    return runtime->has_drain_slot;
+}
+
 void stream__end_free(struct stream__end *end)
 {
+    drain_slots_taken -= end->has_drain_slot;
     buf_free(&end->out);
     free(end->in);
 }
@@ -236,7 +248,9 @@ bool stream__must_drain(const struct stream__end *client, struct stream__end *ru
 {
     int64_t now_us = clock_mono_us();
     int wait_ms = runtime->drain_us && now_us - runtime->drain_us < DRAIN_PAUSES_US ? LOOK_MS : 0;
-    bool has_more = client->out.len < DRAIN_MAX && !runtime->eof &&
+    bool has_room =
+        client->out.len < STREAM_BACKLOG || (client->out.len < DRAIN_MAX && take_drain_slot(runtime));
+    bool has_more = has_room && !runtime->eof &&
                     poll(&(struct pollfd){.fd = runtime->fd, .events = POLLIN}, 1, wait_ms) > 0;
     runtime->drain_us = has_more ? runtime->drain_us ?: now_us : 0;
     return has_more;

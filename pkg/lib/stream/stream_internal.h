@@ -35,6 +35,7 @@ struct stream__end {
     bool gone;        /* it has hung up; there may be more to read */
     bool deaf;        /* it takes no more; what it sent last, such as how a command ended, may still wait */
     int64_t drain_us; /* of the runtime: since when stream__must_drain is true; 0: it is not */
+    bool has_drain_slot;     /* of the runtime: it is one of the few that may exceed STREAM_BACKLOG */
     const atomic_bool *stop; /* of a client: as in its request */
 };
 

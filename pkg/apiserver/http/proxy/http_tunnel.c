@@ -1,5 +1,6 @@
 /* Copies bytes between a plain socket and a TLS session, until either ends. */
 #include "http/http_internal.h"
+#include "base/clock.h"
 
 #include <errno.h>
 #include <linux/sockios.h>
@@ -11,6 +12,7 @@
 
 #define TUNNEL_BLOCK 16384 /* one TLS record */
 #define KEEPALIVE_S 180
+#define STALL_MAX_US INT64_C(600000000)
 #define LOOK_MS 50
 
 /* One direction: what was read and is not written yet. */
@@ -163,14 +165,18 @@ void http_keep_alive(int fd)
 }
 
 /* A ping that comes to a closed socket resets the connection, and what the kernel has not sent is lost. So
- * input is discarded until the client has all output, or nothing has moved for linger_ms. */
+ * input is discarded until the client has all output, or nothing has moved for linger_ms. Input alone keeps
+ * it open for STALL_MAX_US. */
 static void linger(int fd, int linger_ms)
 {
     char bytes[TUNNEL_BLOCK];
     int before = 0, left;
+    int64_t sent_us = 0;
     for (int idle_ms = 0; idle_ms < linger_ms && ioctl(fd, SIOCOUTQ, &left) == 0 && left; before = left) {
+        sent_us = left != before ? clock_mono_us() : sent_us;
         bool has_input = poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, LOOK_MS) > 0;
-        if (has_input && recv(fd, bytes, sizeof(bytes), MSG_DONTWAIT) <= 0)
+        if (clock_mono_us() - sent_us > STALL_MAX_US ||
+            (has_input && recv(fd, bytes, sizeof(bytes), MSG_DONTWAIT) <= 0))
             return;
         idle_ms = has_input || left != before ? 0 : idle_ms + LOOK_MS;
     }
