@@ -9,8 +9,10 @@
 #include "kubelet/partition/pod_suspicion.h"
 #include "kubelet/host_logs.h"
 
+#include <dirent.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 static struct kubelet_pod *pod_for(struct kubelet *k, Cri__Pair *const *labels, size_t count)
 {
@@ -65,6 +67,25 @@ static void adopt_container(struct kubelet *k, const Cri__Container *container)
     cri_free(response);
 }
 
+/* The runtime forgets pods in `--cleanup`, or with its data. If such a pod has been deleted meanwhile,
+ * nothing else would remove its directory, which keeps its volumes in use. Its logs are in
+ * NAMESPACE_NAME_UID. */
+static void adopt_directories(struct kubelet *k)
+{
+    mem_auto char *path = mem_printf("%s/pods-logs", k->data_dir);
+    DIR *logs = opendir(path);
+    for (const struct dirent *entry; logs && (entry = readdir(logs));) {
+        mem_auto char *parts = mem_strdup(entry->d_name);
+        char *uid = parts;
+        const char *namespace = strsep(&uid, "_"), *name = strsep(&uid, "_");
+        mem_auto char *dir = uid && *uid ? mem_printf("%s/pods/%s", k->data_dir, uid) : NULL;
+        if (dir && access(dir, F_OK) == 0 && !kubelet_pod_find(k, uid))
+            kubelet_pod_add(k, uid, namespace, name);
+    }
+    if (logs)
+        closedir(logs);
+}
+
 int kubelet_adopt(struct kubelet *k, struct err *err)
 {
     Cri__ListContainersResponse *list = NULL;
@@ -79,6 +100,7 @@ int kubelet_adopt(struct kubelet *k, struct err *err)
         suspicion_recall(pod);
     if (k->pod_count > 0)
         log_info("kubelet", "found %zu pods in the container runtime", k->pod_count);
+    adopt_directories(k);
     cri_free(list);
     return 0;
 }
