@@ -12,6 +12,7 @@
 #include "object/storage.h"
 #include "replication/kept_plan.h"
 #include "volume/local/local_volume_plan.h"
+#include "mirror/mirror_record.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -81,11 +82,32 @@ static bool owes_final_copy(const struct cluster *c, const json_t *volume)
     return c->planned && c->leaving_runs && local_volume_has_own_directory(volume);
 }
 
+static const char *need_of_mirrored(const struct cluster *c, const json_t *volume)
+{
+    json_auto_t *record = mirror_record_of(volume);
+    const char *peer = mirror_peer_of(record, c->leaving);
+    bool in_sync = json_bool_at(record, "inSync"), peer_runs = json_at(c->running, peer);
+    if (is_only_here(c, volume))
+        return in_sync && peer_runs ? "mirrored volume that has not moved to its other node"
+                                    : "mirrored volume whose latest writes are on no other running node";
+    return mirror_is_member(record, c->leaving) && !peer_runs ? "last reachable replica of a mirrored volume"
+                                                              : NULL;
+}
+
+static bool can_move(const struct cluster *c, const json_t *volume)
+{
+    json_auto_t *record = mirror_record_of(volume);
+    return is_only_here(c, volume) &&
+           (storage_is_kept(volume) || json_at(c->running, mirror_peer_of(record, c->leaving)));
+}
+
 /* Why the volume needs the node; NULL: it does not. A holder that is down makes no newer copy. */
 static const char *need_of(const struct cluster *c, const json_t *volume)
 {
     if (!has_wanted_data(volume))
         return NULL;
+    if (storage_is_mirrored(volume))
+        return need_of_mirrored(c, volume);
     bool here = is_only_here(c, volume);
     if (!storage_is_kept(volume))
         return here ? "local volume" : NULL;
@@ -156,7 +178,7 @@ static int find_needs(struct remote *remote, struct cluster *c, json_t *lines, b
         const json_t *claim = json_at(volume, "spec", "claimRef");
         if (!need)
             continue;
-        *moving &= storage_is_kept(volume) && is_only_here(c, volume);
+        *moving &= can_move(c, volume);
         json_array_append_new(lines, json_sprintf("%s/%s (%s): %s", json_str_or_empty(claim, "namespace"),
                                                   json_str_or_empty(claim, "name"), kube_name(volume), need));
     }

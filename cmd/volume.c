@@ -29,15 +29,17 @@ const struct help volume_help = {
         {"convert CLAIM",
          "Make a volume copy-on-write, so that copies hardly pause its pods. They are stopped "
          "while the data is copied."},
+        {"promote CLAIM", "Continue a mirrored volume with its outdated replica, after its node is lost for "
+                          "good. The writes that this replica lacks are lost."},
         {"trash list", "List the deleted volumes whose data `katena undo` can still restore."},
         {"trash purge NAME", "Delete the data of a claim or PersistentVolume from the trash, for good."}),
-    .options =
-        HELP_LIST({"-n, --namespace NAMESPACE", "Namespace of the claim (default: the namespace of the "
-                                                "current context; for list and --all, all namespaces)."},
-                  {"--all", "For trash purge: all volumes, in place of NAME."},
-                  {"--timeout DURATION",
-                   "For swap and convert: how long to wait (default 10m). They continue after a timeout."},
-                  HELP_JSON, HELP_CONNECTION),
+    .options = HELP_LIST(
+        {"-n, --namespace NAMESPACE", "Namespace of the claim (default: the namespace of the "
+                                      "current context; for list and --all, all namespaces)."},
+        {"--all", "For trash purge: all volumes, in place of NAME."},
+        {"--timeout DURATION",
+         "For swap, convert and promote: how long to wait (default 10m). They continue after a timeout."},
+        HELP_JSON, HELP_CONNECTION),
     .notes = "For diff, swap and discard, NAME is a retained claim (CLAIM-left-...) or its PersistentVolume, "
              "and may start with "
              "NAMESPACE/. diff and swap also accept the original claim if it has only one retained volume.",
@@ -155,6 +157,7 @@ int cmd_volume(int argc, char **argv)
                  {"swap", volume_swap},
                  {"discard", volume_discard},
                  {"convert", volume_convert},
+                 {"promote", volume_promote},
                  {"trash list", volume_trash_list_run},
                  {"trash purge", volume_trash_purge_run}},
     };

@@ -20,6 +20,9 @@ struct volume_arguments {
  * by_origin, of the claim whose data it was. */
 int volume_find(struct remote *remote, const struct volume_arguments *a, const char *word, bool by_origin,
                 json_t **volume, struct err *err);
+/* The bound claim that a word names, the caller's. */
+int volume_find_claim(struct remote *remote, const struct volume_arguments *a, const char *word,
+                      json_t **claim, struct err *err);
 /* GET; where there is no such object, *out stays NULL. */
 int volume_get(struct remote *remote, const char *path, json_t **out, struct err *err);
 /* The answer of /katena/v1/volumes (http/paths/http_volumes.h). out may be NULL. */
@@ -42,6 +45,7 @@ int volume_diff(struct remote *remote, const void *arguments, const char *word, 
 int volume_swap(struct remote *remote, const void *arguments, const char *word, struct err *err);
 int volume_discard(struct remote *remote, const void *arguments, const char *word, struct err *err);
 int volume_convert(struct remote *remote, const void *arguments, const char *word, struct err *err);
+int volume_promote(struct remote *remote, const void *arguments, const char *word, struct err *err);
 int volume_trash_list_run(struct remote *remote, const void *arguments, const char *word, struct err *err);
 int volume_trash_purge_run(struct remote *remote, const void *arguments, const char *word, struct err *err);
 

@@ -15,7 +15,7 @@
 
 #define LOOK_US 200000
 
-static int find_claim(struct remote *remote, const struct volume_arguments *a, const char *word,
+int volume_find_claim(struct remote *remote, const struct volume_arguments *a, const char *word,
                       json_t **claim, struct err *err)
 {
     if (!word || a->all)
@@ -63,6 +63,9 @@ static int request(struct remote *remote, const char *path, const json_t *claim,
             return err->code;
         if (kube_annotation(volume, STORAGE_CONVERT))
             return 0;
+        if (storage_is_mirrored(volume))
+            return err_set(err, ERR_INVALID, "%s is mirrored, and so is copy-on-write already",
+                           kube_name(claim));
         if (retained_is(volume))
             return err_set(err, ERR_INVALID, "%s is retained: swap or discard it", kube_name(claim));
         if (retained_check_movable(volume, err) || check_pods(remote, claim, err))
@@ -100,7 +103,7 @@ int volume_convert(struct remote *remote, const void *arguments, const char *wor
 {
     const struct volume_arguments *a = arguments;
     json_auto_t *claim = NULL;
-    if (find_claim(remote, a, word, &claim, err))
+    if (volume_find_claim(remote, a, word, &claim, err))
         return err->code;
     mem_auto char *name = remote_segment(json_str(claim, "spec", "volumeName"));
     mem_auto char *path = mem_printf("/api/v1/persistentvolumes/%s", name);

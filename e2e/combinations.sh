@@ -4,18 +4,20 @@
 # Nodes 1 and 2 are servers, 3 is an agent, and 4 is another cluster. A workload has the namespace of its name, and begins on
 # node 2 or 3, which the operations act on.
 . "$ROOT/e2e/agents.sh"
+. "$ROOT/e2e/mirrored.sh"
 . "$ROOT/hack/lib/release.sh"
 trap net_finish EXIT
 export XDG_CONFIG_HOME=$TEST_DIR/config
 exec </dev/null
 
 ROWS=0
-ALL_WORKLOADS=(local kept agent-local agent-kept asleep locked migrating subscribed)
+ALL_WORKLOADS=(local kept agent-local agent-kept asleep locked migrating subscribed mirrored agent-mirrored)
 # shellcheck disable=SC2034 # the seeded test draws from them
 ALL_OPERATIONS=(drain shutdown removal upgrade rotation restore undo partition)
 
 on() { in_net "$1" "$KATENA" "${@:2}" --data-dir "$(net_dir "$1")"; }
 has() { [[ " ${WORKLOADS[*]} " = *" $1 "* ]]; }
+has_mirrors() { has mirrored || has agent-mirrored; } # with drbd_stand_in.py
 is_pinned() { [[ $1 = *local ]]; }
 first_node() { if [[ $1 = agent-* ]]; then echo 3; else echo 2; fi; }
 
@@ -29,8 +31,8 @@ manifests() {
         [ -z \"\$QUERY_STRING\" ] || echo \$QUERY_STRING >>/data/rows; echo; cat /data/rows" >cgi-bin/rows
         chmod +x cgi-bin/rows; trap exit TERM; httpd -f -p 8080 & wait'
     jq -n --arg name "$1" --arg node "node$(first_node "$1")" --arg script "$script" '{apiVersion: "v1", kind: "List", items: [
-        {apiVersion: "v1", kind: "PersistentVolumeClaim", spec: {accessModes: ["ReadWriteOnce"], resources: {requests: {storage: "1Gi"}},
-            storageClassName: (if $name | endswith("local") then "local-path" else "kept" end)}},
+        {apiVersion: "v1", kind: "PersistentVolumeClaim", spec: {accessModes: ["ReadWriteOnce"], resources: {requests: {storage: "100Mi"}},
+            storageClassName: (if $name | endswith("local") then "local-path" elif $name | endswith("mirrored") then "mirrored" else "kept" end)}},
         {apiVersion: "v1", kind: "Service", spec: {selector: {app: "app"}, ports: [{port: 80, targetPort: 8080}]}},
         {apiVersion: "apps/v1", kind: "Deployment", spec: {selector: {matchLabels: {app: "app"}}, strategy: {type: "Recreate"}, template: {
             metadata: {labels: {app: "app"}, annotations: ({migrating: {"katena.io/move": "Files"}}[$name] // {})},
@@ -148,6 +150,7 @@ operation_shutdown() {
     for i in 3 2; do
         kill -PWR "$(net_pid $i)"
         wait_for 120 eval "! net_alive $i"
+        ! has_mirrors || in_net $i bin/drbd-test off
     done
     net_node_start 2
     net_agent_spawn 3
@@ -231,16 +234,24 @@ operation_restore() {
 
 operation_undo() { delete_and undo_deletion; }
 
+mirror_links() {
+    local i
+    for i in 1 2 3; do ! has_mirrors || in_net $i bin/drbd-test "$1"; done
+}
+
+# A mirrored volume is suspended meanwhile.
 operation_partition() {
     local name
     net_cut "1 4" 2 3
+    mirror_links cut
     wait_equal 120 1 net_acting 1
     wait_equal 120 1 net_acting 2
     wait_equal 120 none net_agent_server 3
     for name in "${WORKLOADS[@]}"; do
-        [[ $name = asleep || $name = migrating ]] || add_row "$(first_node "$name")" "$name"
+        [[ $name = asleep || $name = migrating || $name = *mirrored ]] || add_row "$(first_node "$name")" "$name"
     done
     net_heal
+    mirror_links heal
     wait_equal 180 2 net_acting 1
 }
 
@@ -248,6 +259,10 @@ operation_partition() {
 combine() {
     local name i
     WORKLOADS=("${@:2}")
+    if [ "$1" = upgrade ]; then # the earlier release has no such class
+        mapfile -t WORKLOADS < <(printf '%s\n' "${WORKLOADS[@]}" | sed 's/mirrored$/kept/' | sort -u)
+    fi
+    ! has_mirrors || stand_in_install 3
     mkdir backup
     NET_OPTIONS=(--disable ingress --backup "$TEST_DIR/backup" --backup-key none)
     [ "$1" != upgrade ] || for i in 1 2 3; do NET_PROGRAMS[i]=$(release_build "$RELEASE_NEWEST"); done

@@ -1,4 +1,4 @@
-# A virtual machine without a network device, with its files in the current directory. Sourced, not run.
+# A virtual machine, by default without a network device, with its files in the current directory. Sourced, not run.
 #
 #   vm_begin DIR            its disk, out of a root of Debian
 #   vm_boot                 switches it on, and waits until systemd has started everything
@@ -18,6 +18,8 @@ VM_LOG='journalctl --unit=katena --lines=25 --output=cat'
 # above all, it translates a library anew for each address at which that is loaded.
 VM_KERNEL_OPTIONS=(root=/dev/nvme0n1 rw nvme_core.io_timeout=1800 console=ttyS0 quiet panic=-1 systemd.debug_shell=ttyS1
     systemd.getty_auto=no norandmaps mitigations=off init_on_alloc=0 cryptomgr.notests audit=0)
+# A machine with a network device needs the host's clock instead.
+VM_OPTIONS=(-icount shift=0)
 
 vm_begin() {
     cp "$1"/boot/vmlinuz-* kernel
@@ -26,7 +28,7 @@ vm_begin() {
 }
 
 vm_boot() {
-    qemu-system-x86_64 -nodefaults -display none -no-reboot -machine q35 -cpu qemu64 -m 2G -accel tcg -icount shift=0 \
+    qemu-system-x86_64 -nodefaults -display none -no-reboot -machine q35 -cpu qemu64 -m 2G -accel tcg "${VM_OPTIONS[@]}" \
         -kernel kernel -append "${VM_KERNEL_OPTIONS[*]}" \
         -drive file=disk,format=raw,if=none,id=disk,cache=unsafe -device nvme,serial=root,drive=disk \
         -chardev file,id=console,path=console.log,append=on -serial chardev:console -serial pipe:shell -monitor pipe:monitor \

@@ -73,6 +73,7 @@ katena_component(runtime/image DEPS blob client cri)
 # Volumes
 katena_component(storage/volume DEPS blob cgroup cri pack pki helpers reconcile)
 katena_component(storage/replication DEPS blob volume)
+katena_component(storage/mirror DEPS proxy replication)
 
 # What runs the pods of a node
 katena_component(agent/hardware DEPS client LIBS PkgConfig::ZLIB)
@@ -87,7 +88,7 @@ katena_component(apiserver/fairness DEPS validator)
 katena_component(apiserver/audit DEPS validator)
 katena_component(apiserver/context DEPS https kind ledger pki renewal helpers)
 katena_component(apiserver/watch DEPS context)
-katena_component(apiserver/admission DEPS context helm ingress replication)
+katena_component(apiserver/admission DEPS context helm ingress mirror)
 katena_component(apiserver/request DEPS admission https peer watch)
 katena_component(apiserver/merge DEPS helm request replay)
 katena_component(apiserver/cluster DEPS request blob peer kubelet)

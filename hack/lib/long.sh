@@ -67,7 +67,7 @@ long_tests() {
     seeds) ctest --test-dir "$BUILD" -N -L long | awk '$1 == "Test" && $2 ~ /^#/ { print $3 }' | grep . ;;
     fuzz) basename -s .c "$ROOT"/test/fuzz/fuzz_*.c ;;
     races) printf '%s\n' "${SLOW_THREADS[@]}" "${RACE_TESTS[@]}" ;;
-    vm) printf '%s\n' bookworm trixie ;;
+    vm) printf '%s\n' bookworm storage trixie ;;
     matrix) e2e_folder long && e2e_with_agents ;;
     soak) e2e_folder soak ;;
     conformance) printf '%s\n' conformance agent/conformance ;;

@@ -15,6 +15,7 @@
 #include "node/node_processes.h"
 #include "proxy/proxy.h"
 #include "volume/local/image_mounts.h"
+#include "mirror/mirror.h"
 
 #include <stdlib.h>
 #include <sys/eventfd.h>
@@ -129,6 +130,7 @@ int node_cleanup(const char *data_dir, struct err *err)
     host_logs_withdraw(path);
     pod_thaw_left(path);
     int rc = containerd_stop_all(path, err);
+    rc = rc ?: mirror_cleanup(path, err);
     image_mounts_detach(path);
     if (!rc)
         fence_file_remove(path);

@@ -75,6 +75,8 @@ struct node {
     uint8_t seal_key[PKI_SEAL_KEY_SIZE]; /* for the variables of containers */
     uint32_t key_generation;             /* of the cluster's keys, for the kubelet's process */
     struct local_volumes *local_volumes;
+    struct mirror_node *mirrors;
+    struct mirror_controller *mirror_controller;
     struct trash *trash;
     struct snapshotter *snapshotter;
     struct replication *keep;
@@ -267,6 +269,8 @@ void node_start_replication(struct node *node);
 void node_stop_replication(struct node *node);
 void node_start_snapshotter(struct node *node);
 void node_stop_snapshotter(struct node *node);
+void node_start_mirrors(struct node *node);
+void node_stop_mirrors(struct node *node);
 void node_start_local_volumes(struct node *node);
 void node_stop_local_volumes(struct node *node);
 void node_start_ingress(struct node *node);

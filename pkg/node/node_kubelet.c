@@ -20,6 +20,7 @@
 #include "proxy/wireguard.h"
 #include "replication/replication.h"
 #include "usage/sampler.h"
+#include "mirror/drbd.h"
 
 #define OPEN_FILES 16384 /* each log that is followed takes three */
 
@@ -50,7 +51,8 @@ static json_t *network_annotations(const struct node *node)
 static json_t *declared_features(const struct node *node)
 {
     bool copies = !(node->options.disabled & NODE_STORAGE);
-    return json_pack("[s* s*]", copies ? NEEDS_COPIES : NULL,
+    return json_pack("[s* s* s*]", copies ? NEEDS_COPIES : NULL,
+                     copies && drbd_is_installed() ? NEEDS_MIRRORS : NULL,
                      copies && node->agent && node->agent->has_features ? NEEDS_OWN_COPIES : NULL);
 }
 

@@ -17,11 +17,14 @@
 #include "node/node_vip.h"
 #include "replication/replication.h"
 #include "volume/local/image_mounts.h"
+#include "mirror/mirror.h"
 
 #include <string.h>
 #include <unistd.h>
+#include <sys/param.h>
 
-#define GRACE_US 75000000 /* systemd waits for 90 s */
+#define HANDOVER_US INT64_C(15000000) /* for mirrored volumes */
+#define GRACE_US 75000000             /* systemd waits for 90 s */
 #define ASK_US 5000000
 
 static bool openrc_goes_down(void)
@@ -82,6 +85,7 @@ static void save_volumes(struct node *node, int64_t end_us)
     backup_service_finish(node->backup_service, end_us);
     replication_flush_await(node->keep, end_us);
     replication_flush_report(node->keep);
+    mirror_node_release(node->mirrors, MIN(clock_mono_us() + HANDOVER_US, end_us));
 }
 
 void node_shut_down(struct node *node)

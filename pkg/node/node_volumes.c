@@ -12,6 +12,9 @@
 #include "volume/local/local_volumes.h"
 #include "volume/trash/trash.h"
 #include "volume_snapshot/snapshotter.h"
+#include "mirror/mirror.h"
+#include "mirror/drbd.h"
+#include "base/mem.h"
 
 /* Also without the provisioner, so that old entries expire. */
 void node_start_trash(struct node *node)
@@ -85,6 +88,22 @@ void node_stop_replication(struct node *node)
     agent_store_stop(node->replicas);
 }
 
+void node_start_mirrors(struct node *node)
+{
+    mem_auto char *address = mem_strndup(node->ips, strcspn(node->ips, ","));
+    if (!node->agent)
+        node->mirror_controller = mirror_controller_start(node->controller_client);
+    if (!node->options.control_plane_only && !(node->options.disabled & NODE_STORAGE) &&
+        node_has_all_features(node))
+        node->mirrors = mirror_node_start(node->controller_client, node->data_dir, node->name, address);
+}
+
+void node_stop_mirrors(struct node *node)
+{
+    mirror_node_stop(node->mirrors);
+    mirror_controller_stop(node->mirror_controller);
+}
+
 void node_start_snapshotter(struct node *node)
 {
     node->snapshotter = snapshotter_start(node->controller_client);
@@ -108,6 +127,7 @@ void node_start_local_volumes(struct node *node)
                                                                        : (struct local_volumes_copies){0},
                                                   .has_level = has_level,
                                                   .level_arg = node,
+                                                  .check_mirrors = drbd_load,
                                                   .trash = node->trash,
                                                   .client = node->storage_client,
                                                   .path = node->options.storage_path,

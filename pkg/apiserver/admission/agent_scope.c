@@ -322,7 +322,8 @@ static bool is_needed_volume(const struct access *a)
     if (!volume)
         return creates(a) || *a->what->name;
     return agent_owns_volume(volume, kube_name(a->node)) || reads_as_kubelet(a) ||
-           (kept_is_managed(volume) && (verb_is(a, "get") || verb_is(a, "update")));
+           ((kept_is_managed(volume) || storage_is_mirrored(volume)) &&
+            (verb_is(a, "get") || verb_is(a, "update")));
 }
 
 static bool is_needed_snapshot(const struct access *a)

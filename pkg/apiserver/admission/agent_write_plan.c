@@ -337,7 +337,7 @@ int agent_check_retained_volume(const json_t *volume, const json_t *claim, const
     const char *uid = json_str_or_empty(volume, "spec", "claimRef", "uid");
     const char *bound = json_str_or_empty(claim, "spec", "volumeName");
     json_auto_t *record = retained_record(volume);
-    if (!agent_owns_volume(volume, node) || storage_is_kept(volume) ||
+    if (!agent_owns_volume(volume, node) || storage_is_replicated(volume) ||
         !has_prefix(kube_name(volume), "left-") || !*uid || retained_has_claim(volume) ||
         strcmp(json_str_or_empty(record, "node"), node) != 0 ||
         strcmp(json_str_or_empty(record, "claim"), json_str_or_empty(volume, "spec", "claimRef", "name")) !=

@@ -18,6 +18,7 @@
 #include "validator/program.h"
 #include "validator/registry.h"
 #include "volume/local/local_volume_plan.h"
+#include "mirror/mirror_record.h"
 
 /* NULL: the writer is not an agent. */
 static const char *writer(const struct api_call *call)
@@ -142,6 +143,8 @@ int admission_agent_pod(struct api_call *call, json_t *pod)
 
 static int check_update(struct api_call *call, const json_t *volume, struct err *why)
 {
+    if (storage_is_mirrored(call->live))
+        return mirror_check_update(volume, call->live, writer(call), why);
     json_auto_t *old = json_deep_copy(call->live);
     if (agent_owns_volume(old, writer(call)))
         kept_end_conversion(old, volume);
@@ -189,7 +192,7 @@ int admission_agent_volume(struct api_call *call, json_t *volume)
     if (!writer(call))
         return 0;
     if (call->live && !agent_owns_volume(call->live, writer(call)) &&
-        !(volume && kept_is_managed(call->live)))
+        !(volume && (kept_is_managed(call->live) || mirror_involves(call->live, writer(call)))))
         return refuse(call, call->live, "write volumes of other nodes");
     if (!volume)
         return 0;

@@ -18,6 +18,8 @@
 #include "context/agent_identity.h"
 #include "ingress/mirror.h"
 #include "replication/kept_rights_plan.h"
+#include "mirror/mirror_record.h"
+#include "object/storage.h"
 
 #include <sys/param.h>
 
@@ -118,9 +120,10 @@ static void put(struct served_feed *f, const char *key, const json_t *object)
     json_auto_t *content = feed_content(&f->what, object);
     buf_auto struct buf text = BUF_INIT;
     char digest[AGENT_DIGEST_MAX];
-    const char *namespace = f->what.own_pods          ? kube_namespace(object)
-                            : kept_is_managed(object) ? json_str(object, "spec", "claimRef", "namespace")
-                                                      : NULL;
+    const char *namespace = f->what.own_pods ? kube_namespace(object)
+                            : kept_is_managed(object) || storage_is_mirrored(object)
+                                ? json_str(object, "spec", "claimRef", "namespace")
+                                : NULL;
     if (namespace && !json_object_get(s->namespaces, namespace)) {
         json_object_set_new(s->namespaces, namespace, json_true());
         agents__send_state(s); /* the partition policy comes before the object */
@@ -153,8 +156,11 @@ static void finish_sync(struct served_feed *f)
 /* An agent may read every replicated volume, but each copy changes one. */
 static bool is_irrelevant(const struct served_feed *f, const json_t *object)
 {
-    if (*f->what.name || strcmp(f->what.resource->resource, "persistentvolumes") != 0 ||
-        !kept_is_managed(object) || kept_involves(object, f->session->name))
+    if (*f->what.name || strcmp(f->what.resource->resource, "persistentvolumes") != 0)
+        return false;
+    if (storage_is_mirrored(object))
+        return !mirror_involves(object, f->session->name);
+    if (!kept_is_managed(object) || kept_involves(object, f->session->name))
         return false;
     json_auto_t *node = agent_find(f->session->agents->server, f->session->name);
     return !node_is_allowed(node, AGENT_ALLOW_REPLICAS);

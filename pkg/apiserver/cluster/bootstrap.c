@@ -152,6 +152,17 @@ static void create_kept_class(struct batch *batch)
                              "allowVolumeExpansion", true));
 }
 
+static void create_mirrored_class(struct batch *batch)
+{
+    json_auto_t *role = json_pack("{s{ss}}", "metadata", "name", "system:controller:volume-mirrors");
+    if (is_there(batch, registry_by_resource(RBAC_GROUP, "v1", "clusterroles"), role))
+        return;
+    create_missing(batch, "storage.k8s.io", "storageclasses",
+                   json_pack("{s{ss} ss ss ss sb}", "metadata", "name", STORAGE_MIRRORED_CLASS, "provisioner",
+                             STORAGE_MIRRORED, "reclaimPolicy", "Delete", "volumeBindingMode",
+                             "WaitForFirstConsumer", "allowVolumeExpansion", true));
+}
+
 /* api/bootstrap/flowcontrol.json has their specs, by resource and name. */
 static void create_flow_control(struct batch *batch)
 {
@@ -341,6 +352,7 @@ int bootstrap_run(struct api_server *server, struct err *err)
     if (!api_profile()->standalone) {
         create_storage_class(&batch);
         create_kept_class(&batch);
+        create_mirrored_class(&batch);
     }
     int rc = write_missing(&batch, client, err);
     if (!rc)

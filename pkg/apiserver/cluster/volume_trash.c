@@ -99,9 +99,9 @@ static int assign_to_agent(struct api_server *server, const json_t *claim, const
     json_auto_t *agent = agent_find(server, node);
     if (!agent)
         return 0;
-    json_auto_t *patch = json_pack("{s{ss s{ss ss}}}", "metadata", "uid", kube_uid(claim), "annotations",
-                                   STORAGE_SELECTED_NODE, node, STORAGE_PROVISIONER,
-                                   storage_is_kept(volume) ? STORAGE_KEPT : STORAGE_LOCAL);
+    json_auto_t *patch =
+        json_pack("{s{ss s{ss ss}}}", "metadata", "uid", kube_uid(claim), "annotations",
+                  STORAGE_SELECTED_NODE, node, STORAGE_PROVISIONER, storage_provisioner_for(volume));
     struct client *client = api_local_client(server, AGENT_REGISTRAR, administrators, 1);
     int rc = client_patch(client, &claims, NULL, kube_namespace(claim), kube_name(claim), CLIENT_PATCH_MERGE,
                           patch, NULL, err);

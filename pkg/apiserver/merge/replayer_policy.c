@@ -76,7 +76,7 @@ static bool autoscales_to_zero(const struct orphan_part *part)
 static bool is_replication_by_agent(const struct orphan_part *part)
 {
     return !strncmp(part->tx->user, NODE_PREFIX, strlen(NODE_PREFIX)) && changes(part) &&
-           kind_rules(part->kind)->one_sided && storage_is_kept(part->orphan) &&
+           kind_rules(part->kind)->one_sided && storage_is_replicated(part->orphan) &&
            json_at(part->orphan, "spec", "local");
 }
 

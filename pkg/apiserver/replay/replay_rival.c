@@ -21,6 +21,7 @@ static const char *const controller_annotations[] = {"deployment.kubernetes.io/"
                                                      "volume.kubernetes.io/",
                                                      "volume.beta.kubernetes.io/storage-provisioner",
                                                      STORAGE_COPIES,
+                                                     STORAGE_MIRROR,
                                                      NULL};
 static const char *const controller_finalizers[] = {STORAGE_CLAIM_FINALIZER, STORAGE_VOLUME_FINALIZER,
                                                     STORAGE_ATTRIBUTES_FINALIZER,

@@ -202,7 +202,7 @@ static bool is_filled(const json_t *claim, const json_t *class)
 
 static bool needs_copies(const json_t *claim, const json_t *class)
 {
-    return !strcmp(json_str_or_empty(class, "provisioner"), STORAGE_KEPT) || is_filled(claim, class);
+    return storage_replicates(json_str_or_empty(class, "provisioner")) || is_filled(claim, class);
 }
 
 /* Whether a volume of the class can be made for the node. */
@@ -262,6 +262,18 @@ static const char *refuse_agent(const struct sched_claim *item, const struct sch
     return NULL;
 }
 
+/* If no node can, one is chosen all the same, and says on the claim what it lacks. */
+static bool cannot_mirror(const json_t *class, const struct sched_model *model, const struct sched_node *node)
+{
+    if (strcmp(json_str_or_empty(class, "provisioner"), STORAGE_MIRRORED) != 0 ||
+        needs_mirrors_met(node->told))
+        return false;
+    for (size_t i = 0; i < model->node_count; i++)
+        if (needs_mirrors_met(model->nodes[i]->told))
+            return true;
+    return false;
+}
+
 const char *sched_claims_refuse(const struct sched_claims *claims, const struct sched_model *model,
                                 const json_t *pod, const struct sched_node *node)
 {
@@ -280,6 +292,8 @@ const char *sched_claims_refuse(const struct sched_claims *claims, const struct 
                 return OUT_OF_REACH;
             if (!needs_source_met(json_object_get(item->volume, "spec"), node->told))
                 return CANNOT_MOUNT;
+        } else if (cannot_mirror(item->class, model, node)) {
+            return "node(s) lacked drbd-utils, or the modules drbd and wireguard";
         } else if (is_promised_elsewhere(item->claim, model, pod, node) ||
                    (!sched_claims_choice(claims, i, node) && !can_make(item->claim, item->class, node))) {
             return CANNOT_BIND;

@@ -8,6 +8,7 @@
 #include "volume/backup_scope.h"
 #include "volume/local/kept_lineage.h"
 #include "volume/local/local_volume_plan.h"
+#include "mirror/mirror_record.h"
 
 #include <string.h>
 
@@ -74,7 +75,9 @@ json_t *claim_loss(const json_t *claim, const json_t *volume, const json_t *node
         return loss("Nothing", "nothing: its data is on a storage server");
     if (!*local_volume_path(volume))
         return loss("Unknown", "that depends on its driver");
-    json_auto_t *state = kept_state(volume);
+    json_auto_t *state = kept_state(volume), *mirror = mirror_record_of(volume);
+    if (storage_is_mirrored(volume) && json_bool_at(mirror, "inSync"))
+        return loss("Nothing", "nothing: it is mirrored");
     const json_t *copy = storage_is_kept(volume) ? surviving_copy(volume, state, nodes) : NULL;
     if (copy)
         return loss_with_copy(claim, state, copy);

@@ -357,7 +357,8 @@ static bool judge_reputation(json_t *problems, const json_t *reputation, int64_t
 
 static bool judge_claim(json_t *problems, const json_t *claim, int64_t now_us)
 {
-    const char *not_kept = condition_says(claim, "Kept", "False");
+    const char *not_kept =
+        condition_says(claim, "Kept", "False") ?: condition_says(claim, STORAGE_MIRRORED_CONDITION, "False");
     const char *not_saved = condition_says(claim, "BackedUp", "False");
     (void)now_us;
     if (!strcmp(json_str_or_empty(claim, "status", "phase"), "Lost"))

@@ -262,6 +262,11 @@ bool needs_copies_met(const json_t *node)
     return declares(node, NEEDS_COPIES) && (!node_is_agent(node) || declares(node, NEEDS_OWN_COPIES));
 }
 
+bool needs_mirrors_met(const json_t *node)
+{
+    return declares(node, NEEDS_MIRRORS) && needs_copies_met(node);
+}
+
 bool needs_replicas_met(const json_t *node)
 {
     return declares(node, NEEDS_COPIES) && node_is_allowed(node, AGENT_ALLOW_REPLICAS);

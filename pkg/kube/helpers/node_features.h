@@ -27,6 +27,7 @@
 #define NEEDS_DISKS "SCSIVolumes"     /* iscsi and fc */
 #define NEEDS_FLEX "FlexVolumes"
 #define NEEDS_COPIES "VolumeCopies"          /* replicated volumes, and snapshots */
+#define NEEDS_MIRRORS "MirroredVolumes"      /* it has DRBD and WireGuard */
 #define NEEDS_OWN_COPIES "AgentVolumeCopies" /* without it, an agent has only the replicas of others */
 /* On a Node that katena runs, of whatever release. */
 #define NEEDS_OWN_NODE "katena.io/api-endpoint"
@@ -47,6 +48,7 @@ bool needs_volumes(const json_t *pod);
 bool needs_source_met(const json_t *source, const json_t *node);
 
 bool needs_copies_met(const json_t *node);
+bool needs_mirrors_met(const json_t *node);
 /* Whether it can and may hold replicas of other nodes' volumes. */
 bool needs_replicas_met(const json_t *node);
 

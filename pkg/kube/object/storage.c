@@ -51,7 +51,7 @@ json_t *storage_mount_options(const json_t *volume)
 
 bool storage_is_built_in(const char *provisioner)
 {
-    return provisioner && (!strcmp(provisioner, STORAGE_LOCAL) || !strcmp(provisioner, STORAGE_KEPT));
+    return provisioner && (!strcmp(provisioner, STORAGE_LOCAL) || storage_replicates(provisioner));
 }
 
 bool storage_awaits_decision(const json_t *volume)
@@ -59,6 +59,28 @@ bool storage_awaits_decision(const json_t *volume)
     bool discarded = json_at(volume, "metadata", "deletionTimestamp") &&
                      !strcmp(json_str_or_empty(volume, "spec", "persistentVolumeReclaimPolicy"), "Delete");
     return json_at(volume, "metadata", "labels", STORAGE_RETAINED) && !discarded;
+}
+
+bool storage_replicates(const char *provisioner)
+{
+    return !strcmp(provisioner, STORAGE_KEPT) || !strcmp(provisioner, STORAGE_MIRRORED);
+}
+
+bool storage_is_mirrored(const json_t *volume)
+{
+    return !strcmp(json_str_or_empty(volume, "metadata", "annotations", STORAGE_MADE_BY), STORAGE_MIRRORED);
+}
+
+bool storage_is_replicated(const json_t *volume)
+{
+    return storage_replicates(json_str_or_empty(volume, "metadata", "annotations", STORAGE_MADE_BY));
+}
+
+const char *storage_provisioner_for(const json_t *volume)
+{
+    return storage_is_kept(volume)       ? STORAGE_KEPT
+           : storage_is_mirrored(volume) ? STORAGE_MIRRORED
+                                         : STORAGE_LOCAL;
 }
 
 bool storage_is_kept(const json_t *volume)

@@ -49,6 +49,12 @@
 #define STORAGE_KEPT "katena.io/kept"
 #define STORAGE_KEPT_CLASS "kept"
 #define STORAGE_COPIES "katena.io/copies"
+/* And for those that are mirrored synchronously (mirror/mirror_record.h), with the condition of their claims.
+ */
+#define STORAGE_MIRRORED "katena.io/mirrored"
+#define STORAGE_MIRRORED_CLASS "mirrored"
+#define STORAGE_MIRROR "katena.io/mirror"
+#define STORAGE_MIRRORED_CONDITION "Mirrored"
 #define STORAGE_SNAPSHOT_GROUP "katena.io"
 /* The provisioner of classes whose volumes only users make. */
 #define STORAGE_NONE "kubernetes.io/no-provisioner"
@@ -64,9 +70,15 @@
 const char *storage_class(const json_t *object);
 bool storage_names_class(const json_t *claim);
 
-/* Whether a provisioner, which may be NULL, is one of the two that nodes have. */
+/* Whether a provisioner, which may be NULL, is one of the three that nodes have. */
 bool storage_is_built_in(const char *provisioner);
 bool storage_is_kept(const json_t *volume);
+bool storage_is_mirrored(const json_t *volume);
+/* Whether it is either: the volumes of that provisioner change their node, and are in the data directory. */
+bool storage_replicates(const char *provisioner);
+bool storage_is_replicated(const json_t *volume);
+/* The built-in provisioner that makes a volume like this one. */
+const char *storage_provisioner_for(const json_t *volume);
 /* Whether a volume is retained, and not being discarded. */
 bool storage_awaits_decision(const json_t *volume);
 /* The data source of a claim, if it is one in its namespace that the built-in classes know. */

@@ -125,3 +125,11 @@ int subprocess_run(const struct subprocess_call *call, struct buf *out, struct e
         close(errors);
     return rc;
 }
+
+pid_t subprocess_start(const struct subprocess_call *call, int output)
+{
+    pid_t pid = fork();
+    if (pid == 0)
+        become(call, output, output);
+    return pid;
+}

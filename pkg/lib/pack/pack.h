@@ -16,6 +16,7 @@
 
 #include "pack/flow.h"
 
+#include <stdatomic.h>
 #include <sys/stat.h>
 
 #define PACK_DEPTH_MAX 256
@@ -54,6 +55,9 @@ int pack_folder(const char *folder, struct sink to, const struct pack_options *o
 /* Into a folder that exists. What is there stays, unless the pack has its name; a mount point of such a name
  * is ERR_CONFLICT. After a failure a part is there. ERR_CORRUPT: it is no pack. ERR_TOO_LARGE: max_bytes. */
 int pack_unpack(const char *folder, struct source from, const struct pack_options *options, struct err *err);
+
+/* Both at once, durably. It fails once *stopping is set. */
+int pack_copy_folder(const char *from, const char *to, const atomic_bool *stopping, struct err *err);
 
 /* An entry of a pack, borrowed for one call. Paths have no leading "/", and may have any bytes. */
 struct pack_listed {

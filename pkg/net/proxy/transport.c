@@ -148,7 +148,7 @@ struct transport *transport_new(const struct proxy_options *options, struct path
     if (options->wireguard) {
         t->mtu = wireguard_mtu(t->mtu);
         t->device = device;
-        t->wireguard = wireguard_new(device, options->data_dir, t->mtu);
+        t->wireguard = wireguard_new(device, options->data_dir, t->mtu, WIREGUARD_PORT);
     }
     return t;
 }

@@ -23,6 +23,7 @@
 struct wireguard {
     const char *name, *data_dir;
     uint32_t mtu;
+    uint16_t port;
     uint16_t family;  /* of generic netlink; 0: not known yet */
     json_t *applied;  /* the peers of the last success; NULL: there was none */
     json_t *at_start; /* as read_peers */
@@ -119,19 +120,19 @@ static int set_key_and_port(const struct wireguard *wg, struct err *err)
     if (wireguard_key_load(key, wg->data_dir, err))
         return err->code;
     begin(&request, wg, WG_CMD_SET_DEVICE);
-    PUT(&request, WGDEVICE_A_LISTEN_PORT, (uint16_t)WIREGUARD_PORT);
+    PUT(&request, WGDEVICE_A_LISTEN_PORT, wg->port);
     netlink_put(&request, WGDEVICE_A_PRIVATE_KEY, key, sizeof(key));
     int error = netlink_call(NETLINK_GENERIC, &request, NULL, NULL);
     sodium_memzero(key, sizeof(key));
     sodium_memzero(request.data, request.len);
     errno = error;
-    return error ? err_set_errno(err, "listen on UDP port %d", WIREGUARD_PORT) : 0;
+    return error ? err_set_errno(err, "listen on UDP port %d", wg->port) : 0;
 }
 
-static void put_endpoint(struct buf *request, const char *address)
+static void put_endpoint(struct buf *request, const char *address, uint16_t port)
 {
-    struct sockaddr_in four = {.sin_family = AF_INET, .sin_port = htons(WIREGUARD_PORT)};
-    struct sockaddr_in6 six = {.sin6_family = AF_INET6, .sin6_port = htons(WIREGUARD_PORT)};
+    struct sockaddr_in four = {.sin_family = AF_INET, .sin_port = htons(port)};
+    struct sockaddr_in6 six = {.sin6_family = AF_INET6, .sin6_port = htons(port)};
     struct ip ip;
     if (!ip_parse(&ip, address))
         return;
@@ -171,7 +172,7 @@ static int set_peer(const struct wireguard *wg, const char *key, const json_t *p
     size_t all = netlink_nest(&request, WGDEVICE_A_PEERS), one = netlink_nest(&request, 0);
     netlink_put(&request, WGPEER_A_PUBLIC_KEY, bytes, sizeof(bytes));
     PUT(&request, WGPEER_A_FLAGS, (uint32_t)(peer ? WGPEER_F_REPLACE_ALLOWEDIPS : WGPEER_F_REMOVE_ME));
-    put_endpoint(&request, endpoint);
+    put_endpoint(&request, endpoint, wg->port);
     PUT(&request, WGPEER_A_PERSISTENT_KEEPALIVE_INTERVAL, (uint16_t)json_int_or(0, peer, "keepalive"));
     put_networks(&request, json_at(peer, "networks"));
     netlink_nest_end(&request, one);
@@ -228,10 +229,10 @@ bool wireguard_had_session(const struct wireguard *wg, const char *key)
     return json_bool_at(wg->at_start, key);
 }
 
-struct wireguard *wireguard_new(const char *name, const char *data_dir, int mtu)
+struct wireguard *wireguard_new(const char *name, const char *data_dir, int mtu, uint16_t port)
 {
     struct wireguard *wg = mem_alloc(sizeof(*wg));
-    *wg = (struct wireguard){name, data_dir, (uint32_t)mtu, .at_start = json_object()};
+    *wg = (struct wireguard){name, data_dir, (uint32_t)mtu, port, .at_start = json_object()};
     if (if_nametoindex(name))
         read_peers(wg, wg->at_start);
     return wg;

@@ -38,7 +38,8 @@ struct wireguard;
 /* The device's MTU, for that of the host. */
 int wireguard_mtu(int host_mtu);
 
-struct wireguard *wireguard_new(const char *name, const char *data_dir, int mtu); /* both texts outlive it */
+/* Both texts outlive it. All nodes use the same UDP port. */
+struct wireguard *wireguard_new(const char *name, const char *data_dir, int mtu, uint16_t port);
 void wireguard_free(struct wireguard *wg);
 
 /* Creates the device if it is missing, and gives it these peers and no others. */

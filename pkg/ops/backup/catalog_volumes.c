@@ -162,7 +162,8 @@ static const char *find_copy(const struct selection *s, json_t *item)
     }
     json_object_foreach(servers, name, has_it)
     {
-        if (json_is_true(has_it) || storage_is_kept(volume) || (!on_server && backup_includes_volume(volume)))
+        if (json_is_true(has_it) || storage_is_replicated(volume) ||
+            (!on_server && backup_includes_volume(volume)))
             consider(s, name, item);
     }
     if (json_at(item, "copy"))

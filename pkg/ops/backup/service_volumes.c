@@ -151,8 +151,8 @@ int service_fill_volume(struct service_request *r, json_t *volume, const char *l
 
 char *service_storage_root(const struct backup_service *s, const json_t *original)
 {
-    return s->storage_path && !storage_is_kept(original) ? mem_strdup(s->storage_path)
-                                                         : mem_printf("%s/storage", s->setup.data_dir);
+    return s->storage_path && !storage_is_replicated(original) ? mem_strdup(s->storage_path)
+                                                               : mem_printf("%s/storage", s->setup.data_dir);
 }
 
 static int find_root(struct service_request *r, char **root, struct err *err)
@@ -160,10 +160,14 @@ static int find_root(struct service_request *r, char **root, struct err *err)
     const json_t *original = json_at(r->question, "volume");
     bool on_agent = json_at(r->question, "agent");
     json_auto_t *answer = NULL, *node = NULL;
-    if (on_agent && client_get(r->service->setup.client, &kube_nodes, NULL, destination(r), &node, err))
+    if ((on_agent || storage_is_mirrored(original)) &&
+        client_get(r->service->setup.client, &kube_nodes, NULL, destination(r), &node, err))
         return err->code;
     if (on_agent && storage_is_kept(original) && !needs_copies_met(node))
         return err_set(err, ERR_INVALID, "the agent %s cannot have replicated volumes", destination(r));
+    if (storage_is_mirrored(original) && !needs_mirrors_met(node))
+        return err_set(err, ERR_INVALID, "node %s lacks DRBD or WireGuard for mirrored volumes",
+                       destination(r));
     if (on_agent && ask_agent(r, json_pack("{ss}", "action", "root"), false, &answer, err))
         return err->code;
     if (on_agent ? !json_bool_at(answer, "hasVolumes") : !r->service->has_volumes)

@@ -75,7 +75,7 @@ static void on_pod(void *arg, enum client_event event, const json_t *pod)
 static void on_volume(void *arg, enum client_event event, const json_t *volume)
 {
     struct backup_triggers *t = arg;
-    if (event == CLIENT_SYNCED || !storage_is_kept(volume))
+    if (event == CLIENT_SYNCED || !storage_is_replicated(volume))
         return;
     bool exists = event != CLIENT_DELETED;
     pthread_mutex_lock(&t->lock);

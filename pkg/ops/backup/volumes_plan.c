@@ -130,7 +130,7 @@ const char *backup_claim_template(const json_t *set, const char *claim)
 
 json_t *backup_restored_class(const json_t *original, const json_t *present)
 {
-    const char *provisioner = storage_is_kept(original) ? STORAGE_KEPT : STORAGE_LOCAL;
+    const char *provisioner = storage_provisioner_for(original);
     bool fits = !strcmp(json_str_or_empty(present, "provisioner"), provisioner);
     return json_pack("{s{ss s{ss}} ss ss sO*}", "metadata", "name", storage_class(original), "annotations",
                      "defaultVolumeType", json_at(original, "spec", "local") ? "local" : "hostPath",

@@ -114,6 +114,8 @@ static int setup_local(const struct volume_context *context, const struct volume
 {
     bool block = !strcmp(json_str_or_empty(source->volume, "spec", "volumeMode"), "Block");
     struct stat st;
+    if (storage_is_mirrored(source->volume) && !cow_is_replica(path))
+        return err_set(err, ERR_UNAVAILABLE, "PV \"%s\" is not mirrored yet", kube_name(source->volume));
     if (size_limit_open(source->volume, err))
         return err->code;
     if (stat(path, &st) != 0)

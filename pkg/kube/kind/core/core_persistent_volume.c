@@ -60,7 +60,7 @@ static void check_update(struct field_errors *errors, const json_t *spec, const 
                         "field is immutable, except for updating from beta label to GA");
 }
 
-/* A kept volume goes on in another directory of another node, and so may a retained one. */
+/* A replicated volume goes on in another directory of another node, and so may a retained one. */
 static json_t *spec_before(const json_t *old, const json_t *spec)
 {
     json_t *before = json_copy(json_object_get(old, "spec"));
@@ -68,7 +68,7 @@ static json_t *spec_before(const json_t *old, const json_t *spec)
                     storage_is_built_in(json_str(old, "metadata", "annotations", STORAGE_MADE_BY));
     if (retained)
         json_object_del(before, "hostPath");
-    if (retained || storage_is_kept(old)) {
+    if (retained || storage_is_replicated(old)) {
         json_object_set(before, "local", json_object_get(spec, "local"));
         json_object_set(before, "nodeAffinity", json_object_get(spec, "nodeAffinity"));
     }
@@ -92,6 +92,24 @@ static void check_attributes_class(struct field_errors *errors, const struct whe
         error_required(errors, AT(at, "csi"), "has to be specified when using volumeAttributesClassName");
 }
 
+static json_t *mirror_of(const json_t *volume)
+{
+    const char *text = json_str_or_empty(volume, "metadata", "annotations", STORAGE_MIRROR);
+    return json_parse(text, strlen(text), NULL);
+}
+
+/* With an earlier record, a replica that lacks writes could take over. */
+static void check_mirror(struct field_errors *errors, const json_t *object, const json_t *old)
+{
+    json_auto_t *record = mirror_of(object), *before = storage_is_mirrored(old) ? mirror_of(old) : NULL;
+    bool is_earlier = json_equal(json_at(record, "id"), json_at(before, "id")) &&
+                      json_int_or(0, record, "epoch") < json_int_or(0, before, "epoch");
+    if (json_at(before, "id") && (!storage_is_mirrored(object) || !json_at(record, "id") || is_earlier))
+        error_forbidden(errors, AT(AT(NULL, "metadata"), "annotations"),
+                        STORAGE_MIRROR
+                        " and the provisioner of a mirrored volume cannot be removed or set back");
+}
+
 static void validate(struct field_errors *errors, const json_t *object, const json_t *old)
 {
     static const char *const policies[] = {"Delete", "Recycle", "Retain", NULL};
@@ -112,6 +130,7 @@ static void validate(struct field_errors *errors, const json_t *object, const js
     check_enum(errors, AT(at, "volumeMode"), text_at(spec, "volumeMode"), modes);
     check_attributes_class(errors, at, spec, json_at(old, "spec", "volumeAttributesClassName"));
     check_trash_annotation(errors, object, old);
+    check_mirror(errors, object, old);
     json_auto_t *before = spec_before(old, spec);
     if (old)
         check_update(errors, spec, before);

@@ -28,25 +28,23 @@
 #include <fcntl.h>
 #include <libgen.h>
 #include <limits.h>
+#include <linux/fs.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#define ID_LEN 12
-#define EXTENSION ".img"
 #define FORMAT_BYTES (64 << 20)
 #define METADATA_SHARE 32 /* checksums and extents, generously */
-/* Reading would count as a change without noatime, and discards would undo the preallocation. */
-#define MOUNT_OPTIONS "loop,noatime,nodiscard"
 
 /* COW_IMAGES goes with its last image, and must not while another is created. */
 static pthread_mutex_t images_lock = PTHREAD_MUTEX_INITIALIZER;
 
-static char *subvolume_in(const char *point)
+char *cow_subvolume_in(const char *point)
 {
     return mem_printf("%s/data-%s", point, strrchr(point, '/') + 1);
 }
@@ -58,29 +56,43 @@ static char *mount_point_of(const char *path)
     if (readlink(path, target, sizeof(target) - 1) <= 0 || *target != '/')
         return NULL;
     mem_auto char *point = mem_strndup(target, (size_t)(strrchr(target, '/') - target));
-    const char *images = strlen(point) > ID_LEN + strlen("/" COW_IMAGES "/")
-                             ? point + strlen(point) - ID_LEN - strlen("/" COW_IMAGES "/")
+    const char *images = strlen(point) > COW_ID_LEN + strlen("/" COW_IMAGES "/")
+                             ? point + strlen(point) - COW_ID_LEN - strlen("/" COW_IMAGES "/")
                              : "";
     if (strncmp(images, "/" COW_IMAGES "/", strlen("/" COW_IMAGES "/")) != 0)
         return NULL;
-    mem_auto char *expected = subvolume_in(point);
+    mem_auto char *expected = cow_subvolume_in(point);
     return strcmp(expected, target) != 0 ? NULL : mem_strdup(point);
 }
 
 char *cow_image_of(const char *path)
 {
     mem_auto char *point = mount_point_of(path);
-    return point ? mem_printf("%s" EXTENSION, point) : NULL;
+    return point ? mem_printf("%s" COW_IMAGE, point) : NULL;
+}
+
+static bool has_replica(const char *point)
+{
+    mem_auto char *replica = mem_printf("%s" COW_REPLICA, point);
+    return access(replica, F_OK) == 0;
+}
+
+bool cow_is_replica(const char *path)
+{
+    mem_auto char *point = mount_point_of(path);
+    return point && has_replica(point);
 }
 
 /* ---- mounting ---- */
 
 static int mount_at(const char *point, struct err *err)
 {
-    mem_auto char *image = mem_printf("%s" EXTENSION, point);
+    mem_auto char *image = mem_printf("%s" COW_IMAGE, point);
     if (mounts_has(point))
         return 0;
-    int rc = loop_image_mount(image, point, "btrfs", MOUNT_OPTIONS, err);
+    if (has_replica(point))
+        return err_set(err, ERR_UNAVAILABLE, "the mirrored volume is not active on this node yet");
+    int rc = loop_image_mount(image, point, "btrfs", "loop," COW_MOUNT_OPTIONS, err);
     if (!rc)
         cow_space_set_step(point);
     return rc;
@@ -110,9 +122,11 @@ void cow_open_all(const char *dir)
     for (const struct dirent *entry; (entry = readdir(entries));) {
         mem_auto char *path = mem_printf("%s/%s", dir, entry->d_name), *point = mount_point_of(path);
         struct err err;
-        if (point && mount_at(point, &err))
+        if (!point || has_replica(point))
+            continue;
+        if (mount_at(point, &err))
             log_error("storage", "cannot mount the image of %s: %s", path, err.message);
-        else if (point)
+        else
             subvolume_snapshots_delete_left(point);
     }
     closedir(entries);
@@ -120,7 +134,8 @@ void cow_open_all(const char *dir)
 
 int cow_maintain(const char *image, uint64_t *allocation, struct err *err)
 {
-    mem_auto char *point = mem_strndup(image, strlen(image) - strlen(EXTENSION)), *data = subvolume_in(point);
+    mem_auto char *point = mem_strndup(image, strlen(image) - strlen(COW_IMAGE)),
+                  *data = cow_subvolume_in(point);
     struct statvfs fs;
     if (!subvolume_is(data) || statvfs(point, &fs) != 0) {
         *allocation = 0;
@@ -135,22 +150,42 @@ int cow_maintain(const char *image, uint64_t *allocation, struct err *err)
 
 /* ---- creating ---- */
 
-/* With mixed block groups, a node of metadata is one page instead of 16 KiB, and is not stored twice. That
- * divides the cost of an fsync by more than three. An image that has its name is whole. */
-static int format(const char *point, struct err *err)
+int cow_create_file(const char *path, struct err *err)
 {
-    mem_auto char *image = mem_printf("%s" EXTENSION, point), *fresh = mem_printf("%s.new", point);
-    mem_auto char *images = mem_strdup(point);
-    const char *argv[] = {"mkfs.btrfs", "--quiet", "--mixed", "--nodiscard", fresh, NULL};
-    if (access(image, F_OK) == 0)
-        return 0;
+    mem_auto char *images = mem_strdup(path);
     pthread_mutex_lock(&images_lock);
     mkdir(dirname(images), 0700);
-    flow_auto_fd int fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    flow_auto_fd int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    int rc = fd < 0 ? err_set_errno(err, "create %s", path) : 0;
     pthread_mutex_unlock(&images_lock);
+    int flags = 0; /* on a btrfs host, overwriting would otherwise take new space */
+    if (!rc && ioctl(fd, FS_IOC_GETFLAGS, &flags) == 0)
+        ioctl(fd, FS_IOC_SETFLAGS, &(int){flags | FS_NOCOW_FL});
+    return rc ?: flow_sync(images) ? 0 : err_set_errno(err, "create %s", path);
+}
+
+/* With mixed block groups, a node of metadata is one page instead of 16 KiB, and is not stored twice. That
+ * divides the cost of an fsync by more than three. */
+int cow_format(const char *path, struct err *err)
+{
+    return host_program_run((const char *[]){"mkfs.btrfs", "--quiet", "--mixed", "--nodiscard", path, NULL},
+                            0, err);
+}
+
+/* An image that has its name is whole. */
+static int format(const char *point, struct err *err)
+{
+    mem_auto char *image = mem_printf("%s" COW_IMAGE, point), *fresh = mem_printf("%s.new", point);
+    mem_auto char *held = mem_strdup(point);
+    char *images = dirname(held);
+    if (access(image, F_OK) == 0)
+        return 0;
+    if (cow_create_file(fresh, err))
+        return err->code;
+    flow_auto_fd int fd = open(fresh, O_WRONLY | O_CLOEXEC);
     if (fd < 0 || ftruncate(fd, FORMAT_BYTES) != 0)
         return err_set_errno(err, "create %s", fresh);
-    if (host_program_run(argv, 0, err))
+    if (cow_format(fresh, err))
         return err->code;
     return fsync(fd) == 0 && rename(fresh, image) == 0 && flow_sync(images) && flow_sync(dirname(images))
                ? 0
@@ -159,13 +194,13 @@ static int format(const char *point, struct err *err)
 
 static int make_link(const char *path, const char *parent, uint64_t bytes, struct err *err)
 {
-    char id[ID_LEN + 1];
+    char id[COW_ID_LEN + 1];
     uint64_t needed = bytes + bytes / METADATA_SHARE + COW_SPACE_STEP;
     if (disk_reserve_available(parent) < needed)
         return err_set(err, ERR_TOO_LARGE, "its image would need %ju MiB of free disk space",
                        (uintmax_t)(needed >> 20));
-    rand_suffix(id, ID_LEN);
-    mem_auto char *point = mem_printf("%s/" COW_IMAGES "/%s", parent, id), *data = subvolume_in(point);
+    rand_suffix(id, COW_ID_LEN);
+    mem_auto char *point = mem_printf("%s/" COW_IMAGES "/%s", parent, id), *data = cow_subvolume_in(point);
     return symlink(data, path) == 0 && flow_sync(parent) ? 0 : err_set_errno(err, "link %s", path);
 }
 
@@ -174,7 +209,7 @@ static int complete_image(const char *path, struct err *err)
     mem_auto char *point = mount_point_of(path), *image = cow_image_of(path);
     if (!point)
         return err_set(err, ERR_INVALID, "%s is not an absolute path", path);
-    mem_auto char *data = subvolume_in(point);
+    mem_auto char *data = cow_subvolume_in(point);
     int rc = format(point, err) ?: mount_at(point, err);
     if (!rc && access(data, F_OK) != 0)
         rc = subvolume_create(data, err);
@@ -238,6 +273,6 @@ int cow_remove(const char *path, struct err *err)
 
 bool cow_remove_if_empty(const char *path)
 {
-    mem_auto char *point = mount_point_of(path), *data = point ? subvolume_in(point) : NULL;
+    mem_auto char *point = mount_point_of(path), *data = point ? cow_subvolume_in(point) : NULL;
     return point ? rmdir(data) == 0 && !cow_remove(path, &(struct err){0}) : rmdir(path) == 0;
 }

@@ -16,6 +16,12 @@
 #include <stdint.h>
 
 #define COW_IMAGES ".images"
+#define COW_ID_LEN 12
+/* Appended to the mount point: the image; or that of a mirrored volume, which only storage/mirror mounts. */
+#define COW_IMAGE ".img"
+#define COW_REPLICA ".replica"
+/* Reading would count as a change without noatime, and discards would undo the preallocation. */
+#define COW_MOUNT_OPTIONS "noatime,nodiscard"
 
 /* Creates an empty one for about so many bytes. A plain directory at that path stays. ERR_METHOD, with the
  * reason: this node cannot, and nothing is left at the path. */
@@ -27,6 +33,15 @@ int cow_make_directory(const json_t *volume, const char *path, uint64_t bytes, s
 
 /* The image that a path leads into, the caller's; NULL: it is not such a link. */
 char *cow_image_of(const char *path);
+
+/* Whether it leads into a replica of a mirrored volume. */
+bool cow_is_replica(const char *path);
+
+/* The parts of cow_make: the subvolume in a mount point, the caller's; an empty file in COW_IMAGES; and a
+ * file system of that file's size. */
+char *cow_subvolume_in(const char *point);
+int cow_create_file(const char *path, struct err *err);
+int cow_format(const char *path, struct err *err);
 
 /* These do nothing for other paths. */
 int cow_open(const char *path, struct err *err);

@@ -27,7 +27,7 @@ bool local_volume_wanted(const json_t *claim, const char *node)
            (!storage_source_of(claim) || storage_snapshot_of(claim));
 }
 
-/* ---- kept ones ---- */
+/* ---- replicated ones ---- */
 
 static bool keeps(const json_t *class)
 {
@@ -63,12 +63,18 @@ void local_volume_set_keeping(json_t *volume, const json_t *class)
     }
 }
 
+static bool mirrors(const json_t *class)
+{
+    return !strcmp(json_str_or_empty(class, "provisioner"), STORAGE_MIRRORED);
+}
+
 /* Its directory has a short name, which leaves room for the ending of the note. */
-static int make_kept(json_t *volume, const json_t *class, const char *root, const char *node, struct err *err)
+static int make_replicated(json_t *volume, const json_t *class, const char *root, const char *node,
+                           struct err *err)
 {
     mem_auto char *path = mem_printf("%s/%s_0", root, kube_name(volume));
     local_volume_set_keeping(volume, class);
-    json_set_str(json_at(volume, "metadata", "annotations"), STORAGE_MADE_BY, STORAGE_KEPT);
+    json_set_str(json_at(volume, "metadata", "annotations"), STORAGE_MADE_BY, json_str(class, "provisioner"));
     local_volume_place(volume, node, path);
     return local_volume_keeping(volume, &(struct local_keeping){0}, err);
 }
@@ -79,7 +85,9 @@ const char *local_volume_limit(const json_t *class)
 {
     const char *wish = json_str(class, "parameters", "sizeLimit");
     bool is_cow = !strcmp(json_str_or_empty(class, "parameters", "copyOnWrite"), "true");
-    return wish ? wish : keeps(class) || is_cow ? LOCAL_LIMIT_NEVER : LOCAL_LIMIT_IF_POSSIBLE;
+    return wish                                       ? wish
+           : keeps(class) || mirrors(class) || is_cow ? LOCAL_LIMIT_NEVER
+                                                      : LOCAL_LIMIT_IF_POSSIBLE;
 }
 
 bool local_volume_wants_cow(const json_t *volume)
@@ -118,7 +126,9 @@ static int check_limit(const char *wish, struct err *err)
 int local_volume_check_class(const json_t *class, struct err *err)
 {
     const char *known = keeps(class) ? "@(copies|every|failoverAfter|freezeAtMost|copyOnWrite)"
-                                     : "@(sizeLimit|nodePath|pathPattern|allowUnsafePathPattern|copyOnWrite)";
+                        : mirrors(class)
+                            ? ""
+                            : "@(sizeLimit|nodePath|pathPattern|allowUnsafePathPattern|copyOnWrite)";
     const char *root = json_str(class, "parameters", "nodePath"), *name;
     json_t *value;
     json_object_foreach(json_object_get(class, "parameters"), name, value)
@@ -215,7 +225,9 @@ json_t *local_volume_new(const json_t *claim, const json_t *class, const char *r
         json_set_str(json_at(volume, "metadata", "annotations"), TRASH_ANNOTATION, trash);
     if (!strcmp(cow_of(class), "true"))
         json_set_str(json_at(volume, "metadata", "annotations"), LOCAL_COPY_ON_WRITE, "true");
-    return keeps(class) && make_kept(volume, class, root, node, err) ? NULL : json_incref(volume);
+    return (keeps(class) || mirrors(class)) && make_replicated(volume, class, root, node, err)
+               ? NULL
+               : json_incref(volume);
 }
 
 void local_volume_place(json_t *volume, const char *node, const char *path)

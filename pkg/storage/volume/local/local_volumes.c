@@ -47,6 +47,7 @@ struct local_volumes {
     struct trash *trash;
     bool (*has_level)(void *arg);
     void *level_arg;
+    int (*check_mirrors)(struct err *err);
     struct cow_monitor *monitor;
     struct reconciler *reconciler;
 };
@@ -175,6 +176,15 @@ static int check_level(struct local_volumes *l, const json_t *class, json_t *vol
                : 0;
 }
 
+static int check_mirrors(struct local_volumes *l, const json_t *volume, struct err *err)
+{
+    if (!storage_is_mirrored(volume))
+        return 0;
+    if (!l->has_level || !l->has_level(l->level_arg))
+        return err_set(err, ERR_UNAVAILABLE, "mirrored volumes require `katena upgrade finish`");
+    return l->check_mirrors && l->check_mirrors(err) ? err_wrap(err, "node %s", l->node) : 0;
+}
+
 /* The binder tells the claim once the volume says so. */
 static int grow(struct local_volumes *l, const json_t *claim, struct err *err)
 {
@@ -206,13 +216,13 @@ static int provision(struct local_volumes *l, const char *namespace, const char 
     rc = client_get(l->client, &classes, NULL, storage_class(claim), &class, err);
     if (rc)
         return rc;
-    bool at_path = l->path && strcmp(json_str_or_empty(class, "provisioner"), STORAGE_KEPT) != 0;
+    bool at_path = l->path && !storage_replicates(json_str_or_empty(class, "provisioner"));
     if (at_path && access(l->path, F_OK) != 0 && volume_make_dirs(l->path, 0700, err)) {
         tell_failure(l, claim, err);
         return err->code;
     }
     json_auto_t *volume = local_volume_new(claim, class, at_path ? l->path : l->root, l->node, err);
-    if (volume && !check_level(l, class, volume, err))
+    if (volume && !check_level(l, class, volume, err) && !check_mirrors(l, volume, err))
         return make(l, claim, class, volume, err);
     tell_failure(l, claim, err);
     return volume ? err->code : 0; /* else until its user changes something */
@@ -312,6 +322,8 @@ static int reconcile_volume(struct local_volumes *l, const char *name, struct er
     enum local_volume_end due = rc ? LOCAL_VOLUME_STAYS : local_volume_end(volume, claim, l->node);
     if (!rc && due == LOCAL_VOLUME_STAYS && local_volume_is_here(volume, l->node))
         return keep_data(l, volume, err);
+    if (due != LOCAL_VOLUME_STAYS && cow_is_replica(local_volume_path(volume)))
+        return err_set(err, ERR_CONFLICT, "it is still mirrored"); /* see mirror/mirror_lifecycle.c */
     if (!rc && due == LOCAL_VOLUME_REMOVE)
         rc = check_removable(l, volume, err) ?: remove_data(l, volume, err);
     if (rc && due == LOCAL_VOLUME_REMOVE && rc != ERR_CONFLICT)
@@ -347,6 +359,7 @@ struct local_volumes *local_volumes_start(const struct local_volumes_options *op
     l->trash = options->trash;
     l->has_level = options->has_level;
     l->level_arg = options->level_arg;
+    l->check_mirrors = options->check_mirrors;
     l->monitor = cow_monitor_new(l->data_dir);
     l->reconciler = reconciler_new(&(struct reconciler_options){
         "local-volumes", l->client, .arg = l, .sync = sync_key, .gate = GATE_LOCAL,

@@ -1,5 +1,5 @@
 /*
- * The provisioner of local volumes (rancher.io/local-path and katena.io/kept). For each claim that the
+ * The provisioner of local volumes of all built-in classes. For each claim that the
  * scheduler has assigned to this node, it creates a directory and a PersistentVolume that points to it,
  * raises its size limit (size_limit.h), and removes it with the volume. Each node does this for itself, and
  * catches up after it was down or unreachable.
@@ -29,6 +29,7 @@ struct local_volumes_options {
     struct local_volumes_copies copies;
     bool (*has_level)(void *arg); /* whether no node can go back to a release before 0.11.0; NULL: no */
     void *level_arg;
+    int (*check_mirrors)(struct err *err); /* fails if this node cannot have mirrored volumes; may be NULL */
     struct trash *trash; /* volume/trash/trash.h; outlives it. NULL: data is deleted at once */
 };
 

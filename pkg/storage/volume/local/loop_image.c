@@ -8,6 +8,7 @@
 #include "volume/volume.h"
 
 #include <fcntl.h>
+#include <glob.h>
 #include <linux/btrfs.h>
 #include <linux/fs.h>
 #include <linux/loop.h>
@@ -18,6 +19,9 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
+
+#define ATTACH_TRIES 16
+#define SECTOR 512
 
 /* The device number of a btrfs is not that of its device. */
 static char *device_of(const char *point)
@@ -73,6 +77,46 @@ int loop_image_unmount(const char *point, int flags, struct err *err)
 int loop_image_refresh_size(const char *point, char **device, struct err *err)
 {
     return control(point, LOOP_SET_CAPACITY, device, err);
+}
+
+void loop_image_refresh_all(const char *image)
+{
+    glob_t found = {0};
+    struct stat st;
+    if (stat(image, &st) == 0)
+        glob("/dev/loop[0-9]*", GLOB_NOSORT, NULL, &found);
+    for (size_t i = 0; i < found.gl_pathc; i++) {
+        struct loop_info64 info;
+        flow_auto_fd int fd = open(found.gl_pathv[i], O_RDONLY | O_CLOEXEC);
+        if (ioctl(fd, LOOP_GET_STATUS64, &info) == 0 && info.lo_device == st.st_dev &&
+            info.lo_inode == st.st_ino)
+            ioctl(fd, LOOP_SET_CAPACITY, 0UL);
+    }
+    globfree(&found);
+}
+
+/* Another process may take the free device first. */
+int loop_image_attach(const char *image, char **device, struct err *err)
+{
+    flow_auto_fd int file = open(image, O_RDWR | O_CLOEXEC);
+    flow_auto_fd int loops = file < 0 ? -1 : open("/dev/loop-control", O_RDWR | O_CLOEXEC);
+    for (int tries = 0, number;
+         loops >= 0 && tries < ATTACH_TRIES && (number = ioctl(loops, LOOP_CTL_GET_FREE)) >= 0; tries++) {
+        mem_auto char *path = mem_printf("/dev/loop%d", number);
+        flow_auto_fd int fd = open(path, O_RDWR | O_CLOEXEC);
+        const struct loop_config config = {
+            .fd = (uint32_t)file, .block_size = SECTOR, .info.lo_flags = LO_FLAGS_AUTOCLEAR};
+        if (ioctl(fd, LOOP_CONFIGURE, &config) != 0)
+            continue;
+        ioctl(fd, LOOP_SET_DIRECT_IO, 1UL); /* where it cannot, pages are cached twice */
+        int held = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+        if (held < 0)
+            break;
+        *device = mem_strdup(path);
+        return held;
+    }
+    err_set_errno(err, "attach %s to a loop device", image);
+    return -1;
 }
 
 void loop_image_trim(const char *point)

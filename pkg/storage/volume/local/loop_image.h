@@ -13,6 +13,13 @@ int loop_image_unmount(const char *point, int flags, struct err *err);
 /* After the image has grown. *device, the path of its loop device, is the caller's. */
 int loop_image_refresh_size(const char *point, char **device, struct err *err);
 
+/* The same for all loop devices of an image, mounted or not. */
+void loop_image_refresh_all(const char *image);
+
+/* Returns a descriptor of a new loop device, or -1. The device lasts until nothing has it open. *device, its
+ * path, is the caller's. */
+int loop_image_attach(const char *image, char **device, struct err *err);
+
 /* Turns the free space of the file system into holes of the image, as far as it can. */
 void loop_image_trim(const char *point);
 

@@ -77,6 +77,7 @@ json_t *trash_volume_record(const json_t *volume)
     json_t *record = json_deep_copy(parts);
     json_t *annotations = json_object_ensure(json_object_get(record, "metadata"), "annotations");
     json_object_del(annotations, STORAGE_COPIES);
+    json_object_del(annotations, STORAGE_MIRROR);
     json_object_del(annotations, STORAGE_GIVEN_UP);
     json_set_str(annotations, TRASH_RESTORED_FROM, first_uid(volume));
     return record;

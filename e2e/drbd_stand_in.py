@@ -1,0 +1,163 @@
+#!/usr/bin/python3
+"""Stands in for drbdsetup, drbdmeta and modprobe on a kernel without DRBD, by the name under which it is run.
+
+It has DRBD's states and its time to notice a loss, so it tests who decides what, and when. It replicates nothing: a
+promoted replica gets a copy of the last primary's image. So it proves nothing about data; tests/vm/mirrored.sh does.
+
+A node is a network namespace. All share one file, $DRBD_STATE. Run as "drbd-test", it takes the test's commands:
+"off" (the power of this node is cut), "cut" and "heal" (its link), and "finish".
+"""
+
+import contextlib
+import fcntl
+import json
+import os
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+STATE = Path(os.environ["DRBD_STATE"])
+NODE = os.readlink("/proc/self/ns/net")
+NOTICE_S = 5
+
+
+def run(*command):
+    return subprocess.run(command, check=True, capture_output=True, text=True).stdout.strip()
+
+
+@contextlib.contextmanager
+def locked_state():
+    with STATE.open("a+") as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        file.seek(0)
+        text = file.read()
+        state = json.loads(text or '{"resources": [], "away": {}, "fresh": [], "last": {}}')
+        settle(state)
+        yield state
+        settle(state)
+        if json.dumps(state) != text:
+            file.truncate(0)
+            file.write(json.dumps(state))
+
+
+def peer_of(state, r):
+    return next((p for p in state["resources"] if r["ends"] and p["ends"] == r["ends"][::-1]), None)
+
+
+def settle(state):
+    for r in state["resources"]:
+        peer = peer_of(state, r)
+        away = [state["away"][n] for n in (r["node"], r["peer_node"]) if n in state["away"]]
+        if r["peer"] and (time.monotonic() - min(away) > NOTICE_S if away else not peer):
+            r["peer"], r["suspended"] = None, r["role"] == "Primary"
+        if not peer or {r["node"], peer["node"]} & set(state["away"]) or r["role"] == peer["role"] == "Primary":
+            continue
+        if "Primary" in (r["role"], peer["role"]):
+            r["disk"] = peer["disk"] = "UpToDate"
+            state["fresh"] = [m for m in state["fresh"] if m not in (r["minor"], peer["minor"])]
+        r.update(peer=peer["role"], peer_node=peer["node"], suspended=False)
+
+
+def describe(state):
+    lines = []
+    for r in (r for r in state["resources"] if r["node"] == NODE):
+        link = "Connected" if r["peer"] else "Connecting" if r["ends"] else "StandAlone"
+        name = f"name:{r['name']}"
+        lines += [
+            f"exists resource {name} role:{r['role']} suspended:{'fencing' if r['suspended'] else 'no'}",
+            f"exists connection {name} connection:{link} role:{r['peer'] or 'Unknown'}",
+            f"exists device {name} minor:{r['minor']} disk:{r['disk']}",
+            f"exists peer-device {name} replication:Established peer-disk:UpToDate",
+        ]
+    return "\n".join([*lines, "exists -"])
+
+
+def follow(once):
+    shown = None
+    while True:
+        with locked_state() as state:
+            text = describe(state)
+        if text != shown:
+            print(shown := text, flush=True)
+        if once:
+            return
+        time.sleep(0.2)
+
+
+def close_device(r):
+    device = Path(f"/dev/drbd{r['minor']}")
+    if device.is_symlink():
+        subprocess.run(["umount", "--quiet", "--lazy", "--all-targets", device.resolve()], check=False)
+        subprocess.run(["losetup", "--detach", device.resolve()], check=False)
+        device.unlink()
+
+
+def promote(state, r):
+    last = state["last"].get(r["name"], r["image"])
+    if last != r["image"] and Path(last).exists():
+        run("dd", f"if={last}", f"of={r['image']}", "bs=4M", "conv=notrunc,nocreat")
+    state["last"][r["name"]] = r["image"]
+    state["fresh"] = [m for m in state["fresh"] if m != r["minor"]]
+    Path(f"/dev/drbd{r['minor']}").symlink_to(run("losetup", "--find", "--show", r["image"]))
+    r.update(role="Primary", disk="UpToDate")
+
+
+def drbdsetup(state, command, key, *rest):
+    if command == "new-resource":
+        state["away"].pop(NODE, None)
+        empty = dict.fromkeys(("minor", "ends", "peer", "peer_node", "suspended"))
+        state["resources"].append({**empty, "node": NODE, "name": key, "role": "Secondary", "disk": "Diskless"})
+        return
+    (r,) = (r for r in state["resources"] if r["node"] == NODE and key in (r["name"], r["minor"], *(r["ends"] or ())))
+    if command == "new-minor":
+        r["minor"] = rest[0]
+    elif command == "attach":
+        r["image"] = Path(f"/sys/block/{Path(rest[0]).name}/loop/backing_file").read_text().strip()
+        r["disk"] = "Inconsistent" if r["minor"] in state["fresh"] else "Consistent"
+    elif command == "connect":
+        r["ends"] = list(rest[:2])
+    elif command == "disconnect":
+        r.update(ends=None, suspended=r["suspended"] or (r["peer"] and r["role"] == "Primary"), peer=None)
+    elif command == "primary":
+        promote(state, r)
+    elif command == "secondary":
+        close_device(r)
+        r["role"] = "Secondary"
+    elif command == "resume-io":
+        r["suspended"] = False
+    elif command == "detach":
+        r["disk"] = "Diskless"
+    elif command == "down":
+        state["resources"].remove(r)
+    elif command != "resize":
+        sys.exit(f"unknown command {command}")
+
+
+def test_command(state, command):
+    if command == "heal":
+        state["away"].pop(NODE, None)
+    else:
+        state["away"][NODE] = time.monotonic()
+    for r in list(state["resources"]):
+        if command == "finish" or (command == "off" and r["node"] == NODE):
+            close_device(r)
+            state["resources"].remove(r)
+
+
+def main(name, *arguments):
+    if name == "modprobe":
+        sys.exit(0 if "drbd" in arguments else 1)
+    if arguments[0] == "events2":
+        follow("--now" in arguments)
+        return
+    with locked_state() as state:
+        if name == "drbdsetup":
+            drbdsetup(state, *arguments)
+        elif name == "drbd-test":
+            test_command(state, *arguments)
+        elif "create-md" in arguments:
+            state["fresh"].append(arguments[1])
+
+
+main(Path(sys.argv[0]).name, *sys.argv[1:])

@@ -1,0 +1,60 @@
+# Who decides about a mirrored volume where two servers have no quorum: the witness, or a taint. DRBD is a stand-in here:
+# see drbd_stand_in.py.
+. "$ROOT/e2e/kept.sh"
+. "$ROOT/e2e/mirrored.sh"
+stand_in_begin 2
+check_contains "$(mirrored message)" "With two servers"
+drbd_of() { in_net "$1" bin/drbdsetup events2 all --now; }
+writes() { drbd_of "$1" | grep "role:Primary suspended:no"; }
+links() { in_net "$active" bin/drbd-test "$1"; }
+has_no_majority() { "$KATENA" partition status --data-dir "$(net_dir "$1")" -o json | jq -e '.majority | not'; }
+# Longer than every timer that could lead to a decision.
+stays_suspended() {
+    wait_for 60 has_no_majority "$active"
+    sleep 25
+    check_contains "$(drbd_of "$active")" suspended:fencing
+    check_lacks "$(drbd_of "$passive")" role:Primary
+}
+
+echo "the secondary dies"
+ASKED=$active
+host_dies "$passive"
+wait_equal 60 Degraded mirrored reason
+wait_for 30 writes "$active"
+net_node_start "$passive"
+stand_in_settle
+
+echo "the primary dies"
+in_db $ASKED "echo one >/data/rows; sync /data/rows"
+ASKED=$passive began=$SECONDS
+host_dies "$active"
+wait_equal 120 "$passive" runs_on $ASKED
+echo "the pod runs again after $((SECONDS - began)) s"
+net_node_start "$active"
+stand_in_settle
+check_equal "$(in_db $ASKED "cat /data/rows")" one
+check_no_output find "$TEST_DIR"/node?/storage -name '*.retained'
+
+echo "the switch fails"
+before=$active
+net_switch_off
+links cut
+stays_suspended
+net_heal
+links heal
+wait_for 60 writes "$active"
+stand_in_settle
+check_equal "$active" "$before"
+
+echo "without a witness, a taint decides"
+wait_for 60 "$KATENA" partition witness none --data-dir "$(net_dir $ASKED)"
+ASKED=$passive
+host_dies "$active"
+wait_for 60 has_no_majority "$passive"
+sleep 25
+check_lacks "$(drbd_of "$passive")" role:Primary
+nk $ASKED taint node "node$active" node.kubernetes.io/out-of-service=nodeshutdown:NoExecute
+wait_equal 120 "$passive" runs_on $ASKED
+check_equal "$(in_db $ASKED "cat /data/rows")" one
+net_node_start "$active"
+stand_in_settle

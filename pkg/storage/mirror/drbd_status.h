@@ -1,0 +1,27 @@
+/* The state of one DRBD resource with one volume, as `drbdsetup events2 --now` prints it. Pure. */
+#ifndef KATENA_MIRROR_DRBD_STATUS_H
+#define KATENA_MIRROR_DRBD_STATUS_H
+
+#include <stdbool.h>
+
+enum drbd_disk {
+    DRBD_NO_DISK,  /* there is no such resource; of a peer: it is not known */
+    DRBD_DISKLESS, /* detached, as after an I/O error */
+    DRBD_INCONSISTENT,
+    DRBD_OUTDATED,
+    DRBD_CONSISTENT, /* also UpToDate */
+};
+
+enum drbd_link { DRBD_STANDALONE, DRBD_CONNECTING, DRBD_CONNECTED };
+
+struct drbd_status {
+    enum drbd_disk disk, peer_disk;
+    enum drbd_link link;
+    bool primary, peer_primary;
+    bool suspended;  /* I/O waits */
+    bool replicated; /* the peer is connected and up to date, so it has each write before that completes */
+};
+
+struct drbd_status drbd_status_parse(const char *text, const char *resource);
+
+#endif

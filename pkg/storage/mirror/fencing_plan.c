@@ -1,0 +1,92 @@
+/* See fencing_plan.h. */
+#include "mirror/fencing_plan.h"
+
+static enum fencing_step propose(const struct fencing_view *v, enum fencing_step change)
+{
+    return v->may_propose ? change : FENCING_AWAIT;
+}
+
+static bool has_data(const struct fencing_view *v)
+{
+    return v->drbd.disk == DRBD_CONSISTENT ||
+           (v->drbd.disk != DRBD_DISKLESS && v->has_last_data && !v->in_sync);
+}
+
+/* It stays disconnected until it is promoted: so a connected peer that is no primary has given the volume up,
+ * and a deposed primary finds nobody to resume with. */
+static enum fencing_step become_primary(const struct fencing_view *v)
+{
+    if (v->drbd.disk == DRBD_DISKLESS)
+        return FENCING_RESET;
+    if (v->leaving || !has_data(v))
+        return FENCING_IDLE;
+    if (!v->granted)
+        return propose(v, FENCING_PROPOSE_ALONE);
+    return v->drbd.link == DRBD_STANDALONE ? FENCING_PROMOTE : FENCING_DISCONNECT;
+}
+
+/* Connecting comes before the changes of the record: without a quorum, only the peer's return resumes I/O. */
+static enum fencing_step stay_primary(const struct fencing_view *v)
+{
+    const struct drbd_status *d = &v->drbd;
+    if (!has_data(v) && !d->replicated)
+        return FENCING_DEPOSE;
+    if (d->link != DRBD_STANDALONE && !v->same_peer)
+        return FENCING_DISCONNECT;
+    bool needs_grant = !d->replicated && (v->in_sync || d->suspended) && !v->granted;
+    if (needs_grant && v->may_propose)
+        return FENCING_PROPOSE_ALONE;
+    if (d->suspended && v->granted)
+        return FENCING_RESUME;
+    if (d->link == DRBD_STANDALONE && v->has_peer && !v->halting)
+        return FENCING_CONNECT;
+    if (d->suspended)
+        return FENCING_AWAIT;
+    if (d->replicated && !v->in_sync && v->may_propose)
+        return FENCING_PROPOSE_IN_SYNC;
+    if (v->leaving && (v->halting || d->replicated))
+        return FENCING_RELEASE;
+    if (!v->mounted && v->started)
+        return FENCING_MOUNT;
+    return needs_grant || d->replicated != v->in_sync ? FENCING_AWAIT : FENCING_IDLE;
+}
+
+static bool needs_takeover(const struct fencing_view *v)
+{
+    if (v->drbd.link != DRBD_CONNECTED)
+        return v->peer_is_late;
+    return !v->drbd.peer_primary || v->drbd.peer_disk == DRBD_DISKLESS || v->forced;
+}
+
+static enum fencing_step stay_secondary(const struct fencing_view *v)
+{
+    const struct drbd_status *d = &v->drbd;
+    if (v->halting)
+        return d->link == DRBD_STANDALONE ? FENCING_IDLE : FENCING_DISCONNECT;
+    bool is_unfit = v->in_sync && d->disk != DRBD_CONSISTENT, takes_over = v->in_sync && needs_takeover(v);
+    if (is_unfit)
+        return propose(v, FENCING_PROPOSE_WITHDRAW);
+    if (takes_over && v->may_propose)
+        return FENCING_PROPOSE_TAKEOVER;
+    if (d->disk == DRBD_DISKLESS)
+        return v->committed ? FENCING_RESET : FENCING_AWAIT;
+    if (d->link != DRBD_STANDALONE && !v->same_peer)
+        return FENCING_DISCONNECT;
+    if (d->link == DRBD_STANDALONE && v->has_peer && v->in_sync)
+        return FENCING_CONNECT;
+    /* Before the promotion, DRBD could take a former primary for the newer replica. */
+    if (d->link == DRBD_STANDALONE && v->has_peer && v->promoted)
+        return v->committed ? FENCING_CONNECT_DISCARDING : FENCING_AWAIT;
+    return takes_over ? FENCING_AWAIT : FENCING_IDLE;
+}
+
+enum fencing_step fencing_next(const struct fencing_view *v)
+{
+    if (v->drbd.disk == DRBD_NO_DISK)
+        return FENCING_ATTACH;
+    if (v->is_primary)
+        return v->drbd.primary ? stay_primary(v) : become_primary(v);
+    if (v->drbd.primary)
+        return v->committed ? FENCING_DEPOSE : FENCING_AWAIT;
+    return stay_secondary(v);
+}

@@ -1,0 +1,106 @@
+/*
+ * Shared by the files that run a node's replicas:
+ *
+ *     mirror_node.c       the watch, and a key for each volume
+ *     mirror_lifecycle.c  when a replica is created and ended
+ *     mirror_steps.c      the steps of the state machine
+ *     mirror_report.c     what the node writes to the record
+ */
+#ifndef KATENA_MIRROR_MIRROR_INTERNAL_H
+#define KATENA_MIRROR_MIRROR_INTERNAL_H
+
+#include "client/event.h"
+#include "client/kube.h"
+#include "client/partition.h"
+#include "codec/json.h"
+#include "mirror/mirror.h"
+#include "mirror/mirror_network.h"
+#include "mirror/mirror_record.h"
+#include "mirror/replica.h"
+#include "reconcile/reconciler.h"
+
+#include <sys/queue.h>
+
+#define MIRROR_SECOND INT64_C(1000000)
+#define MIRROR_TOKEN_LEN 12
+
+extern const struct client_resource mirror_volumes;
+
+/* What the process remembers of a volume. Its passes own it. Times are monotonic; 0: not so. */
+struct mirror_volume {
+    char *name;
+    LIST_ENTRY(mirror_volume) entry; /* under the node's lock, as is the next */
+    bool released;                   /* a shutdown need not wait for it */
+
+    char token[MIRROR_TOKEN_LEN + 1]; /* of its last proposal, if that asked for a grant */
+    bool granted;
+    bool has_witness; /* since it was last connected, it has not been without the majority for long */
+    int64_t disconnected_us, awaiting_us, outdated_us;
+    int64_t connect_due_us, reset_due_us;
+    int failures; /* in a row */
+};
+
+struct mirror_node {
+    struct client *watcher, *client;
+    struct event_recorder *events;
+    char *root, *name, *address;
+    struct reconciler *reconciler; /* its keys are the names of volumes */
+    atomic_bool halting;
+
+    pthread_mutex_t lock;
+    pthread_cond_t released;
+    LIST_HEAD(, mirror_volume) volumes;
+
+    pthread_mutex_t host_lock; /* for the next two; taken before the other */
+    struct mirror_network *network;
+    struct drbd_events *drbd_events;
+};
+
+struct mirror_pass {
+    struct mirror_node *node;
+    struct mirror_volume *memory;
+    json_t *volume; /* NULL: there is none */
+    json_t *record;
+    struct partition_view partition;
+    bool final, committed; /* the second: final, or decided by a majority that cannot make it so */
+    struct replica replica;
+    struct drbd_status drbd;
+    const char *state; /* for the report; NULL: unchanged */
+    bool unable;       /* its error says why this node cannot have a replica */
+    bool repeats;      /* something has changed, so the next pass is due at once */
+    bool released;
+    int64_t again_us;
+};
+
+/* ---- mirror_node.c ---- */
+
+/* Loads the module, and follows DRBD's events. */
+int mirror_prepare_host(struct mirror_node *n, struct err *err);
+/* Makes the network that of the replicas' notes. */
+int mirror_update_network(struct mirror_node *n, struct err *err);
+/* The next pass is due after so long at the latest; or, as an event cannot tell, after a time that grows. */
+void mirror_again(struct mirror_pass *p, int64_t us);
+void mirror_poll(struct mirror_pass *p);
+
+/* ---- mirror_lifecycle.c ---- */
+
+int mirror_reconcile(struct mirror_pass *p, struct err *err);
+/* Removes the directory from which the replica was filled. */
+int mirror_remove_source(struct mirror_pass *p, struct err *err);
+
+/* ---- mirror_steps.c ---- */
+
+/* For a member with a whole replica, whose status has been read: takes one step. */
+int mirror_step(struct mirror_pass *p, struct err *err);
+
+/* ---- mirror_report.c ---- */
+
+/* Writes the record with this node's entry, unless the volume has changed. token NULL: the old one stays. The
+ * primary also points the volume to itself. */
+int mirror_write(struct mirror_pass *p, const char *token, struct err *err);
+/* That, if the entry or the volume's node is outdated. failure: of the pass, or NULL. */
+int mirror_report(struct mirror_pass *p, const struct err *failure, struct err *err);
+/* Logs a message, and records it as an Event of the claim. */
+void mirror_event(struct mirror_pass *p, const char *type, const char *reason, const char *message);
+
+#endif

@@ -1,0 +1,200 @@
+/* Creates and ends this node's replica of a volume, as its record says. */
+#include "mirror/mirror_internal.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "base/rand.h"
+#include "object/storage.h"
+#include "volume/cow/cow.h"
+#include "volume/local/kept_lineage.h"
+#include "volume/local/local_volume_plan.h"
+
+#include <string.h>
+#include <unistd.h>
+
+/* A server that lags can show an older record. One that stays older comes from a restore. */
+#define OUTDATED_RECORD_US (60 * MIRROR_SECOND)
+
+typedef int replica_end_fn(struct replica *r, struct err *err);
+
+static bool is_ending(const json_t *volume)
+{
+    return local_volume_end(volume, NULL, local_volume_node(volume)) != LOCAL_VOLUME_STAYS;
+}
+
+/* ---- creating ---- */
+
+static int create(struct mirror_pass *p, const char *id, const json_t *size, const char *source,
+                  struct err *err)
+{
+    struct mirror_node *n = p->node;
+    int rc = mirror_prepare_host(n, err)
+                 ?: replica_create(&p->replica, id, replica_size(storage_size(size)), source,
+                                   reconciler_stopping(n->reconciler), err);
+    if (!rc && (rc = mirror_update_network(n, err)))
+        replica_delete(&p->replica, &(struct err){0});
+    p->unable = rc;
+    p->repeats = !rc;
+    return rc;
+}
+
+/* The provisioner, the trash and a restore all leave a directory. While the secondary is in sync it has the
+ * newer data, and takes over. */
+static int create_missing(struct mirror_pass *p, struct err *err)
+{
+    const char *path = local_volume_path(p->volume), *node = p->node->name;
+    char id[COW_ID_LEN + 1];
+    if (mirror_is_member(p->record, node) && !mirror_is_primary(p->record, node))
+        return create(p, json_str_or_empty(p->record, "id"), p->record, NULL, err);
+    if (!local_volume_is_here(p->volume, node) || json_bool_at(p->record, "inSync") ||
+        (json_at(p->record, "id") && !mirror_is_primary(p->record, node)))
+        return 0;
+    p->state = MIRROR_WAITING;
+    if (!local_volume_has_own_directory(p->volume) || cow_open(path, err) || access(path, F_OK) != 0) {
+        p->unable = true;
+        return err_set(err, ERR_NOT_FOUND, "its data is missing at %s", path);
+    }
+    rand_suffix(id, COW_ID_LEN);
+    return create(p, id, json_at(p->volume, "spec", "capacity"), path, err);
+}
+
+/* Whether the replica was filled from the volume's directory, and the record does not name it yet. */
+static bool is_unpublished(const struct mirror_pass *p)
+{
+    return !strcmp(json_str_or_empty(p->replica.note, "source"), local_volume_path(p->volume)) &&
+           local_volume_is_here(p->volume, p->node->name) && !json_bool_at(p->record, "inSync");
+}
+
+static int publish(struct mirror_pass *p, struct err *err)
+{
+    if (!p->partition.majority) {
+        mirror_poll(p);
+        return 0;
+    }
+    json_decref(p->record);
+    p->record = mirror_record_first(p->volume, p->node->name, json_str(p->replica.note, "id"));
+    return mirror_write(p, NULL, err);
+}
+
+int mirror_remove_source(struct mirror_pass *p, struct err *err)
+{
+    const char *source = json_str(p->replica.note, "source");
+    if (!source || cow_remove(source, err))
+        return source ? err->code : 0;
+    json_object_del(p->replica.note, "source");
+    return replica_save(&p->replica, err);
+}
+
+/* ---- ending ---- */
+
+static int end(struct mirror_pass *p, replica_end_fn *how, struct err *err)
+{
+    struct mirror_node *n = p->node;
+    bool is_decided = p->partition.majority && (!p->volume || p->committed);
+    if (is_decided && replica_down(&p->replica, err))
+        return err->code;
+    if (!is_decided || !merge_gate_is_open(n->watcher, GATE_DESTROY, GATE_ALL)) {
+        mirror_poll(p);
+        return 0;
+    }
+    if (how(&p->replica, err))
+        return err->code;
+    p->memory->granted = false;
+    *p->memory->token = '\0';
+    p->repeats = true;
+    mem_auto char *path = how == replica_retain ? replica_retained(&p->replica) : NULL;
+    mem_auto char *message = mem_printf("Node %s may have had writes that the volume lacks. Its replica is "
+                                        "retained as the btrfs image %s",
+                                        n->name, path ?: "");
+    if (path)
+        mirror_event(p, EVENT_WARNING, "ImageRetained", message);
+    return mirror_update_network(n, err);
+}
+
+/* The provisioner then finds a copy-on-write volume, which it moves to the trash or leaves. */
+static int dissolve(struct mirror_pass *p, struct err *err)
+{
+    if (kept_directory_is_mounted(p->replica.link)) {
+        mirror_poll(p);
+        return 0;
+    }
+    if (p->drbd.primary && !p->drbd.suspended && replica_release(&p->replica, err))
+        return err->code;
+    return mirror_remove_source(p, err) ?: end(p, replica_dissolve, err);
+}
+
+/* Another node is the primary now, and this one was the last time that it knew. */
+static int yield(struct mirror_pass *p, struct err *err)
+{
+    json_t *note = p->replica.note;
+    if (json_bool_at(note, "unconfirmed") || json_bool_at(p->record, "stale") ||
+        json_int_or(0, p->record, "epoch") <= json_int_or(0, note, "epoch"))
+        return end(p, replica_retain, err);
+    if (!p->committed) {
+        mirror_poll(p);
+        return 0;
+    }
+    json_object_del(note, "epoch");
+    p->repeats = true;
+    return replica_save(&p->replica, err);
+}
+
+static bool awaits_newer_record(struct mirror_pass *p)
+{
+    const json_t *note = p->replica.note;
+    bool is_older = json_int_or(0, p->record, "epoch") < json_int_or(0, note, "epoch") &&
+                    !json_bool_at(note, "unconfirmed") && !mirror_is_primary(p->record, p->node->name);
+    p->memory->outdated_us = is_older ? p->memory->outdated_us ?: clock_mono_us() : 0;
+    return is_older && clock_mono_us() - p->memory->outdated_us < OUTDATED_RECORD_US;
+}
+
+/* ---- which of these ---- */
+
+/* After another node has had its place, DRBD could not tell how the two replicas are related. */
+static bool was_replaced(const struct mirror_pass *p)
+{
+    int64_t pair = json_int_or(0, p->replica.note, "pair");
+    if (mirror_is_primary(p->record, p->node->name) || json_int_or(0, p->record, "pair") <= pair)
+        return false;
+    return !mirror_is_member(p->record, p->node->name) || (pair && !json_bool_at(p->record, "inSync"));
+}
+
+/* For a replica that the record does not name. */
+static int reconcile_other(struct mirror_pass *p, struct err *err)
+{
+    const json_t *note = p->replica.note;
+    bool was_primary = json_at(note, "epoch");
+    if (!storage_is_mirrored(p->volume))
+        return was_primary ? dissolve(p, err) : end(p, replica_delete, err);
+    if (is_unpublished(p) && !is_ending(p->volume))
+        return publish(p, err);
+    return end(p, was_primary || json_at(note, "pair") ? replica_retain : replica_delete, err);
+}
+
+int mirror_reconcile(struct mirror_pass *p, struct err *err)
+{
+    const json_t *note = p->replica.note;
+    const char *node = p->node->name;
+    if (!note)
+        return storage_is_mirrored(p->volume) && !is_ending(p->volume) ? create_missing(p, err) : 0;
+    if (mirror_prepare_host(p->node, err) || drbd_read(&p->replica.resource, &p->drbd, err)) {
+        p->unable = true;
+        return err->code;
+    }
+    if (!replica_is_whole(&p->replica))
+        return end(p, json_bool_at(note, "whole") ? replica_retain : replica_delete, err);
+    if (!json_equal(json_at(note, "id"), json_at(p->record, "id")))
+        return reconcile_other(p, err);
+    if (awaits_newer_record(p)) {
+        mirror_poll(p);
+        return 0;
+    }
+    bool is_primary = mirror_is_primary(p->record, node), is_member = mirror_is_member(p->record, node);
+    if (is_ending(p->volume) && !p->drbd.suspended)
+        return is_primary ? dissolve(p, err) : 0;
+    if (!is_primary && json_at(note, "epoch") && !(p->drbd.primary && is_member))
+        return yield(p, err);
+    if (was_replaced(p))
+        return end(p, replica_delete, err);
+    return is_member ? mirror_step(p, err) : 0;
+}

@@ -1,0 +1,170 @@
+/* See mirror_record.h. */
+#include "mirror/mirror_record.h"
+
+#include "client/kube.h"
+#include "codec/json.h"
+#include "object/storage.h"
+#include "volume/cow/cow.h"
+#include "volume/local/local_volume_plan.h"
+
+#include <string.h>
+
+#define REPORT_MAX 2048 /* bytes of an agent's entry */
+
+/* The id becomes a part of paths. */
+static bool is_valid(const json_t *record)
+{
+    const char *id = json_str_or_empty(record, "id");
+    return json_is_object(record) &&
+           (!json_at(record, "id") ||
+            (strlen(id) == COW_ID_LEN && !id[strspn(id, "abcdefghijklmnopqrstuvwxyz0123456789")]));
+}
+
+json_t *mirror_record_of(const json_t *volume)
+{
+    const char *text = kube_annotation(volume, STORAGE_MIRROR) ?: "";
+    json_auto_t *record = json_parse(text, strlen(text), NULL);
+    return is_valid(record) ? json_incref(record) : json_object();
+}
+
+void mirror_record_set(json_t *volume, const json_t *record)
+{
+    buf_auto struct buf text = BUF_INIT;
+    json_dump_buf(&text, record);
+    json_set_str(json_at(volume, "metadata", "annotations"), STORAGE_MIRROR, buf_str(&text));
+}
+
+bool mirror_is_primary(const json_t *record, const char *node)
+{
+    return !strcmp(json_str_or_empty(record, "primary"), node);
+}
+
+bool mirror_is_member(const json_t *record, const char *node)
+{
+    return mirror_is_primary(record, node) || !strcmp(json_str_or_empty(record, "secondary"), node);
+}
+
+const char *mirror_peer_of(const json_t *record, const char *node)
+{
+    return mirror_is_primary(record, node) ? json_str_or_empty(record, "secondary")
+                                           : json_str_or_empty(record, "primary");
+}
+
+bool mirror_primary_writes(const json_t *record)
+{
+    const char *state = json_str_or_empty(record, "replicas", json_str_or_empty(record, "primary"), "state");
+    return !strcmp(state, MIRROR_ALONE) || !strcmp(state, MIRROR_RESYNCING) ||
+           !strcmp(state, MIRROR_REPLICATING);
+}
+
+bool mirror_involves(const json_t *volume, const char *node)
+{
+    json_auto_t *record = storage_is_mirrored(volume) ? mirror_record_of(volume) : NULL;
+    return record && (mirror_is_member(record, node) || local_volume_is_here(volume, node));
+}
+
+/* ---- changes ---- */
+
+json_t *mirror_record_first(const json_t *volume, const char *node, const char *id)
+{
+    return json_pack("{ss si ss sO*}", "id", id, "epoch", 1, "primary", node, "storage",
+                     json_at(volume, "spec", "capacity", "storage"));
+}
+
+static void set_in_sync(json_t *record, bool in_sync)
+{
+    json_set_int(record, "epoch", json_int_or(0, record, "epoch") + 1);
+    json_object_set_new(record, "inSync", json_boolean(in_sync));
+    json_object_del(record, "target");
+    json_object_del(record, "forced");
+}
+
+void mirror_record_switch(json_t *record, const char *time)
+{
+    json_auto_t *former = json_incref(json_at(record, "primary"));
+    json_object_set(record, "primary", json_at(record, "secondary"));
+    json_object_set(record, "secondary", former);
+    json_object_set(record, "former", former);
+    json_set_str(record, "time", time);
+    set_in_sync(record, false);
+}
+
+bool mirror_record_apply(json_t *record, enum fencing_step change, const char *node, const char *time)
+{
+    bool by_primary = change == FENCING_PROPOSE_ALONE || change == FENCING_PROPOSE_IN_SYNC;
+    if (!mirror_is_member(record, node) || mirror_is_primary(record, node) != by_primary ||
+        (!by_primary && !json_bool_at(record, "inSync")) ||
+        (change == FENCING_PROPOSE_IN_SYNC && !json_at(record, "secondary")))
+        return false;
+    if (change == FENCING_PROPOSE_TAKEOVER)
+        mirror_record_switch(record, time);
+    else
+        set_in_sync(record, change == FENCING_PROPOSE_IN_SYNC);
+    if (change == FENCING_PROPOSE_IN_SYNC) {
+        json_object_set_new(record, "started", json_true());
+        json_object_del(record, "stale");
+        json_object_del(record, "refused");
+    }
+    return true;
+}
+
+/* ---- the rights of agents ---- */
+
+/* Gives `to` what `from` has as a member, or lacks. */
+static void adopt(json_t *to, const json_t *from, const char *member)
+{
+    if (json_object_get(from, member))
+        json_object_set(to, member, json_object_get(from, member));
+    else
+        json_object_del(to, member);
+}
+
+/* Takes the record that the change would give. */
+static bool is_result(const json_t *record, json_t *expected, const char *agent)
+{
+    json_auto_t *owned = expected;
+    if (json_at(record, "replicas", agent))
+        adopt(json_object_ensure(owned, "replicas"), json_at(record, "replicas"), agent);
+    return json_equal(record, owned);
+}
+
+static bool is_allowed(const json_t *record, const json_t *old, const char *agent)
+{
+    json_auto_t *before = mirror_record_of(old);
+    buf_auto struct buf report = BUF_INIT;
+    json_dump_buf(&report, json_at(record, "replicas", agent) ?: json_null());
+    if (report.len > REPORT_MAX)
+        return false;
+    if (is_result(record, json_deep_copy(before), agent))
+        return true;
+    for (enum fencing_step change = FENCING_PROPOSE_ALONE; change <= FENCING_PROPOSE_WITHDRAW; change++) {
+        json_auto_t *after = json_deep_copy(before);
+        if (mirror_record_apply(after, change, agent, json_str_or_empty(record, "time")) &&
+            is_result(record, json_incref(after), agent))
+            return true;
+    }
+    return local_volume_is_here(old, agent) && !json_bool_at(before, "inSync") &&
+           is_result(record, mirror_record_first(old, agent, json_str_or_empty(record, "id")), agent);
+}
+
+int mirror_check_update(const json_t *volume, const json_t *old, const char *agent, struct err *err)
+{
+    json_auto_t *record = mirror_record_of(volume), *allowed = json_deep_copy(old);
+    if (!mirror_involves(old, agent) || !is_allowed(record, old, agent))
+        return err_set(err, ERR_FORBIDDEN, "make this change of " STORAGE_MIRROR);
+    json_t *metadata = json_at(allowed, "metadata");
+    adopt(json_at(metadata, "annotations"), json_at(volume, "metadata", "annotations"), STORAGE_MIRROR);
+    adopt(metadata, json_at(volume, "metadata"), "managedFields");
+    adopt(metadata, json_at(volume, "metadata"), "resourceVersion");
+    if (local_volume_is_here(old, agent))
+        adopt(metadata, json_at(volume, "metadata"), "finalizers");
+    if (mirror_is_primary(record, agent) && local_volume_has_own_directory(volume)) {
+        local_volume_place(allowed, agent, local_volume_path(volume));
+        adopt(json_at(allowed, "spec"), json_at(volume, "spec"), "capacity");
+    }
+    if (!json_equal(json_at(allowed, "spec"), json_at(volume, "spec")))
+        return err_set(err, ERR_FORBIDDEN, "modify spec, except as the primary of a mirrored volume");
+    return json_equal(metadata, json_at(volume, "metadata"))
+               ? 0
+               : err_set(err, ERR_FORBIDDEN, "modify metadata, except for " STORAGE_MIRROR);
+}

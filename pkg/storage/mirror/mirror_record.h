@@ -1,0 +1,65 @@
+/*
+ * The record of a mirrored volume, in the annotation STORAGE_MIRROR of its PersistentVolume. Pure; what is
+ * returned is the caller's unless it is const.
+ *
+ * The replicas change these members (fencing_plan.h):
+ *
+ *     "id"         names the files of the replicas; absent until the first one exists
+ *     "epoch"      rises with each change of the next two
+ *     "primary"    a node
+ *     "inSync"     the secondary has every acknowledged write
+ *     "former"     the previous primary, and "time": when it was replaced
+ *     "stale"      it was replaced by a replica that was not in sync (`katena volume promote`)
+ *     "replicas"   {NODE: {"key", "address", "port": how to reach it, "token": of its last proposal, "state",
+ *                  "problem", "unable": it cannot have a replica, "retained": the path of a diverged image}}
+ *
+ * and the servers these (pairing_plan.h):
+ *
+ *     "secondary"  a node, and "pair": rises whenever that is assigned or removed
+ *     "started"    pods may have the volume: it has been in sync, or no secondary was found
+ *     "storage"    the size that the claim requests
+ *     "target"     the secondary, if the volume is to move there; "forced": without the primary's consent
+ *     "refused"    {NODE: why it could not be the secondary}
+ */
+#ifndef KATENA_MIRROR_MIRROR_RECORD_H
+#define KATENA_MIRROR_MIRROR_RECORD_H
+
+#include "base/err.h"
+#include "mirror/fencing_plan.h"
+
+#include <jansson.h>
+
+/* The "state" of a primary. */
+#define MIRROR_WAITING "Waiting" /* it cannot write */
+#define MIRROR_ALONE "Alone"
+#define MIRROR_RESYNCING "Resyncing"
+#define MIRROR_REPLICATING "Replicating"
+/* Of a secondary. */
+#define MIRROR_CONSISTENT "Consistent"
+#define MIRROR_INCONSISTENT "Inconsistent"
+
+/* An empty one if the annotation is absent or damaged. */
+json_t *mirror_record_of(const json_t *volume);
+void mirror_record_set(json_t *volume, const json_t *record);
+
+bool mirror_is_primary(const json_t *record, const char *node);
+bool mirror_is_member(const json_t *record, const char *node);
+/* The other member; "": there is none. */
+const char *mirror_peer_of(const json_t *record, const char *node);
+/* Whether the primary has reported that it writes. */
+bool mirror_primary_writes(const json_t *record);
+/* Whether the volume is mirrored, and on that node or its record names it. */
+bool mirror_involves(const json_t *volume, const char *node);
+
+/* For a volume whose only replica the node has just made. */
+json_t *mirror_record_first(const json_t *volume, const char *node, const char *id);
+/* Applies one of the FENCING_PROPOSE steps. False: the node may not propose that. time: as in RFC 3339. */
+bool mirror_record_apply(json_t *record, enum fencing_step change, const char *node, const char *time);
+/* Exchanges primary and secondary. */
+void mirror_record_switch(json_t *record, const char *time);
+
+/* Checks an agent's update of a mirrored volume, except for which finalizers it adds. ERR_FORBIDDEN, with a
+ * text that continues "the agent is not allowed to". */
+int mirror_check_update(const json_t *volume, const json_t *old, const char *agent, struct err *err);
+
+#endif

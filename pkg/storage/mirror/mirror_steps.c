@@ -1,0 +1,253 @@
+/* Gives the state machine of fencing_plan.h its view, and carries its steps out. */
+#include "mirror/mirror_internal.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "base/mounts.h"
+#include "base/rand.h"
+#include "base/timefmt.h"
+#include "object/storage.h"
+#include "volume/local/kept_lineage.h"
+
+#include <string.h>
+
+/* After DRBD has noticed a loss. A primary that runs and has a quorum commits first. */
+#define FAILOVER_US (5 * MIRROR_SECOND)
+/* A node that has had no majority after the first of these times does not rely on the witness any more,
+ * because its peer may have done so after the second. */
+#define WITNESS_US (8 * MIRROR_SECOND)
+#define WITNESS_FAILOVER_US (12 * MIRROR_SECOND)
+#define CONNECT_PAUSE_US (2 * MIRROR_SECOND)
+#define RESET_PAUSE_US (10 * MIRROR_SECOND)
+
+/* ---- the view ---- */
+
+/* What DRBD is to be given, the caller's; NULL: the peer has not reported yet. */
+static json_t *wanted_connection(const struct mirror_pass *p)
+{
+    const json_t *peer = json_at(p->record, "replicas", mirror_peer_of(p->record, p->node->name));
+    pthread_mutex_lock(&p->node->host_lock);
+    mem_auto char *own = mirror_network_address(mirror_network_key(p->node->network));
+    pthread_mutex_unlock(&p->node->host_lock);
+    mem_auto char *other = mirror_network_address(json_str(peer, "key"));
+    int64_t port = json_int_or(0, peer, "port");
+    if (!own || !other || !strcmp(own, other) || port <= 0 || port > UINT16_MAX)
+        return NULL;
+    return json_pack(
+        "{sO ss so so so}", "key", json_at(peer, "key"), "address", json_str_or_empty(peer, "address"),
+        "local", json_sprintf("%s:%d", own, (int)json_int_or(0, p->replica.note, "port")), "remote",
+        json_sprintf("%s:%d", other, (int)port), "secret",
+        json_sprintf("%s-%jd", json_str(p->record, "id"), (intmax_t)json_int_or(0, p->record, "pair")));
+}
+
+static bool has_own_token(const struct mirror_pass *p)
+{
+    return *p->memory->token &&
+           !strcmp(json_str_or_empty(p->record, "replicas", p->node->name, "token"), p->memory->token);
+}
+
+/* Returns for how long there has been no connection. */
+static int64_t update_memory(struct mirror_pass *p)
+{
+    struct mirror_volume *m = p->memory;
+    bool connected = p->drbd.link == DRBD_CONNECTED;
+    m->disconnected_us = connected ? 0 : m->disconnected_us ?: clock_mono_us();
+    int64_t alone_us = connected ? 0 : clock_mono_us() - m->disconnected_us;
+    m->has_witness = connected || (m->has_witness && (p->partition.majority || alone_us < WITNESS_US));
+    m->granted = mirror_is_primary(p->record, p->node->name) && !json_bool_at(p->record, "inSync") &&
+                 (m->granted || (has_own_token(p) && p->committed));
+    return alone_us;
+}
+
+static struct fencing_view view_of(struct mirror_pass *p, const json_t *connection)
+{
+    const json_t *record = p->record, *note = p->replica.note;
+    const struct partition_view *side = &p->partition;
+    int64_t alone_us = update_memory(p);
+    bool in_sync = json_bool_at(record, "inSync"), halting = p->node->halting;
+    bool is_target = !strcmp(json_str_or_empty(record, "target"), p->node->name);
+    bool is_to_leave = halting || (in_sync && json_at(record, "target") && !is_target);
+    return (struct fencing_view){
+        .is_primary = mirror_is_primary(record, p->node->name),
+        .in_sync = in_sync,
+        .committed = p->committed,
+        .promoted = mirror_primary_writes(record),
+        .started = json_bool_at(record, "started"),
+        .forced = is_target && json_bool_at(record, "forced"),
+        .may_propose = side->majority && !(has_own_token(p) && !p->committed) &&
+                       (side->quorum || !side->by_witness || !in_sync || p->memory->has_witness),
+        .granted = p->memory->granted,
+        .drbd = p->drbd,
+        .has_peer = connection,
+        .same_peer = json_equal(connection, json_at(note, "connection")),
+        .peer_is_late = alone_us >= (side->quorum ? FAILOVER_US : WITNESS_FAILOVER_US),
+        .has_last_data = json_at(note, "epoch") || json_at(note, "source") ||
+                         (json_bool_at(record, "stale") && p->drbd.disk == DRBD_OUTDATED),
+        .mounted = mounts_has(p->replica.point),
+        .leaving = is_to_leave && !kept_directory_is_mounted(p->replica.link),
+        .halting = halting,
+    };
+}
+
+static const char *state_of(const struct fencing_view *v)
+{
+    const struct drbd_status *d = &v->drbd;
+    if (!v->is_primary)
+        return d->disk >= DRBD_OUTDATED ? MIRROR_CONSISTENT : MIRROR_INCONSISTENT;
+    if (!d->primary || d->suspended)
+        return MIRROR_WAITING;
+    return d->replicated ? MIRROR_REPLICATING : d->link == DRBD_CONNECTED ? MIRROR_RESYNCING : MIRROR_ALONE;
+}
+
+/* The other node needs this one's vote until it can write alone. */
+static bool is_released(const struct mirror_pass *p, const struct fencing_view *v)
+{
+    if (!v->halting || !p->partition.majority)
+        return v->halting;
+    if (v->is_primary)
+        return !v->drbd.primary && (!v->in_sync || v->drbd.link != DRBD_CONNECTED);
+    return !v->in_sync && p->committed && v->promoted;
+}
+
+/* ---- the steps ---- */
+
+static int propose(struct mirror_pass *p, enum fencing_step change, struct err *err)
+{
+    struct mirror_volume *m = p->memory;
+    char token[MIRROR_TOKEN_LEN + 1], now[TIMEFMT_MAX];
+    bool asks_for_grant = change == FENCING_PROPOSE_ALONE || change == FENCING_PROPOSE_TAKEOVER;
+    if (!asks_for_grant) { /* beforehand, since a write that fails may still take effect */
+        m->granted = false;
+        *m->token = '\0';
+    }
+    rand_suffix(token, MIRROR_TOKEN_LEN);
+    timefmt_seconds(now, clock_wall_us() / MIRROR_SECOND);
+    if (!mirror_record_apply(p->record, change, p->node->name, now))
+        return err_set(err, ERR_INVALID, "the record does not allow the change");
+    p->state = asks_for_grant ? MIRROR_WAITING : p->state;
+    if (mirror_write(p, token, err))
+        return err->code;
+    if (asks_for_grant)
+        memcpy(m->token, token, sizeof(token));
+    return 0;
+}
+
+/* For the steps that could otherwise repeat without a pause. */
+static bool is_due(struct mirror_pass *p, int64_t *due_us, int64_t pause_us)
+{
+    int64_t now_us = clock_mono_us();
+    if (now_us < *due_us) {
+        mirror_again(p, *due_us - now_us);
+        return false;
+    }
+    *due_us = now_us + pause_us;
+    return p->repeats = true;
+}
+
+static int connect_to(struct mirror_pass *p, json_t *connection, bool discards, struct err *err)
+{
+    if (!is_due(p, &p->memory->connect_due_us, CONNECT_PAUSE_US))
+        return 0;
+    if (!json_equal(connection, json_at(p->replica.note, "connection"))) {
+        json_object_set(p->replica.note, "connection", connection);
+        if (replica_save(&p->replica, err))
+            return err->code;
+    }
+    return mirror_update_network(p->node, err)
+               ?: drbd_connect(&p->replica.resource, json_str(connection, "local"),
+                               json_str(connection, "remote"), json_str(connection, "secret"), discards, err);
+}
+
+/* Before it writes alone. */
+static int note_grant(struct mirror_pass *p, struct err *err)
+{
+    json_set_int(p->replica.note, "epoch", json_int_or(0, p->record, "epoch"));
+    json_object_set_new(p->replica.note, "unconfirmed", json_boolean(!p->final));
+    return replica_save(&p->replica, err);
+}
+
+static int take(struct mirror_pass *p, enum fencing_step step, json_t *connection, struct err *err)
+{
+    const struct replica *r = &p->replica;
+    switch (step) {
+    case FENCING_ATTACH:
+        return drbd_attach(&r->resource, r->image, r->metadata, err);
+    case FENCING_RESET:
+        return is_due(p, &p->memory->reset_due_us, RESET_PAUSE_US) ? replica_down(r, err) : 0;
+    case FENCING_CONNECT:
+    case FENCING_CONNECT_DISCARDING:
+        return connect_to(p, connection, step == FENCING_CONNECT_DISCARDING, err);
+    case FENCING_DISCONNECT:
+        return replica_disconnect(r, err);
+    case FENCING_PROMOTE:
+        return note_grant(p, err) ?: drbd_promote(&r->resource, err);
+    case FENCING_RESUME:
+        return note_grant(p, err) ?: drbd_resume(&r->resource, err);
+    case FENCING_MOUNT:
+        return replica_mount(r, err);
+    case FENCING_RELEASE:
+        return replica_release(r, err);
+    case FENCING_DEPOSE:
+        return replica_depose(r, &p->drbd, err);
+    default:
+        return propose(p, step, err);
+    }
+}
+
+/* ---- between them ---- */
+
+static int update_note(struct mirror_pass *p, const struct fencing_view *v, struct err *err)
+{
+    json_t *note = p->replica.note;
+    json_auto_t *before = json_copy(note);
+    if (json_int_or(0, p->record, "pair") > json_int_or(0, note, "pair"))
+        json_object_set(note, "pair", json_at(p->record, "pair"));
+    if (v->is_primary && p->final && (v->granted || (v->in_sync && v->drbd.replicated)))
+        json_object_del(note, "unconfirmed");
+    return json_equal(before, note) ? 0 : replica_save(&p->replica, err);
+}
+
+/* The volume's capacity says that it has grown. */
+static int grow(struct mirror_pass *p, const struct fencing_view *v, struct err *err)
+{
+    json_t *capacity = json_at(p->volume, "spec", "capacity");
+    uint64_t bytes = replica_size(storage_size(p->record));
+    bool done = false;
+    if (replica_grow(&p->replica, bytes, err))
+        return err->code;
+    if (!v->is_primary || storage_size(p->record) <= storage_size(capacity))
+        return 0;
+    mirror_poll(p);
+    bool is_alone = v->drbd.link != DRBD_CONNECTED;
+    if (!v->mounted || !p->partition.majority || (!is_alone && !v->drbd.replicated))
+        return 0;
+    int rc = replica_expand(&p->replica, bytes, is_alone, &done, err);
+    if (rc || !done)
+        return rc;
+    json_object_set(capacity, "storage", json_at(p->record, "storage"));
+    return mirror_write(p, NULL, err);
+}
+
+int mirror_step(struct mirror_pass *p, struct err *err)
+{
+    json_auto_t *connection = wanted_connection(p);
+    const struct fencing_view v = view_of(p, connection);
+    enum fencing_step step = fencing_next(&v);
+    p->state = state_of(&v);
+    p->released = is_released(p, &v);
+    if (update_note(p, &v, err))
+        return err->code;
+    bool awaits_time = v.is_primary
+                           ? json_at(p->record, "target") || json_bool_at(p->replica.note, "unconfirmed")
+                           : v.in_sync && v.drbd.link != DRBD_CONNECTED;
+    if (step == FENCING_AWAIT || awaits_time || v.halting)
+        mirror_poll(p);
+    if (step == FENCING_IDLE)
+        return (v.drbd.primary && p->final ? mirror_remove_source(p, err) : 0) ?: grow(p, &v, err);
+    if (step == FENCING_AWAIT)
+        return 0;
+    bool has_pause = step == FENCING_RESET || step == FENCING_CONNECT || step == FENCING_CONNECT_DISCARDING;
+    int rc = take(p, step, connection, err);
+    p->repeats = !rc && (p->repeats || !has_pause);
+    return rc;
+}

@@ -1,0 +1,282 @@
+/* See pairing_plan.h. */
+#include "mirror/pairing_plan.h"
+
+#include "base/fnv.h"
+#include "base/mem.h"
+#include "client/agent_node.h"
+#include "client/kube.h"
+#include "client/partition.h"
+#include "codec/json.h"
+#include "helpers/node_features.h"
+#include "mirror/mirror_record.h"
+#include "object/storage.h"
+#include "replication/kept_placement_plan.h"
+
+#include <string.h>
+
+#define REFUSED_MAX 8
+/* The scheduler may bind a pod to the former primary just after a failover. A later one has asked for it. */
+#define STRANDED_US (5 * INT64_C(1000000))
+
+static const char *primary_of(const struct pairing_view *v)
+{
+    return json_str_or_empty(v->record, "primary");
+}
+
+static const char *secondary_of(const struct pairing_view *v)
+{
+    return json_str_or_empty(v->record, "secondary");
+}
+
+static bool is_ready(const struct pairing_view *v, const char *name)
+{
+    const json_t *node = json_at(v->nodes, name);
+    return !strcmp(kube_condition_status(node, "Ready"), "True") && !node_is_out_of_service(node);
+}
+
+static bool is_cordoned(const struct pairing_view *v, const char *name)
+{
+    return json_bool_at(v->nodes, name, "spec", "unschedulable");
+}
+
+static bool runs_pods(const struct pairing_view *v, const char *name)
+{
+    return is_ready(v, name) && !is_cordoned(v, name) &&
+           kept_placement_allows(v->placement, json_at(v->nodes, name));
+}
+
+static bool has_state(const struct pairing_view *v, const char *node, const char *state)
+{
+    return !strcmp(json_str_or_empty(v->record, "replicas", node, "state"), state);
+}
+
+/* ---- the secondary ---- */
+
+static uint64_t score_of(const struct pairing_view *v, const char *name, const json_t *node)
+{
+    uint64_t rank = (uint64_t)runs_pods(v, name) << 2 | (uint64_t)mirror_is_member(v->leader, name) << 1 |
+                    !node_is_agent(node);
+    uint64_t order = fnv64_text(fnv64_text(FNV64_START, name), json_str_or_empty(v->leader, "id"));
+    return (rank + 1) << 32 | order >> 32;
+}
+
+/* NULL: there is none. One on which the pods may not run still saves the data. */
+static const char *best_candidate(const struct pairing_view *v)
+{
+    const char *name, *best = NULL;
+    uint64_t best_score = 0;
+    json_t *node;
+    json_object_foreach(v->nodes, name, node)
+    {
+        if (mirror_is_member(v->record, name) || json_at(v->record, "refused", name) || !is_ready(v, name) ||
+            !needs_mirrors_met(node) || !needs_replicas_met(node) || score_of(v, name, node) <= best_score)
+            continue;
+        best = name;
+        best_score = score_of(v, name, node);
+    }
+    return best;
+}
+
+/* name NULL: there is none. */
+static void set_secondary(json_t *record, const char *name)
+{
+    json_object_del(json_at(record, "replicas"), json_str_or_empty(record, "secondary"));
+    json_object_del(record, "secondary");
+    if (name)
+        json_set_str(record, "secondary", name);
+    json_set_int(record, "pair", json_int_or(0, record, "pair") + 1);
+    json_set_int(record, "epoch", json_int_or(0, record, "epoch") + 1);
+    json_object_set_new(record, "inSync", json_false());
+}
+
+/* Why the secondary cannot be one; NULL: that is not known. */
+static const char *refusal_of(const struct pairing_view *v)
+{
+    const char *secondary = secondary_of(v);
+    const json_t *report = json_at(v->record, "replicas", secondary);
+    if (json_bool_at(report, "unable"))
+        return json_str_or_empty(report, "problem");
+    bool is_new = !report || has_state(v, secondary, MIRROR_INCONSISTENT);
+    return is_new && is_ready(v, secondary) && has_state(v, primary_of(v), MIRROR_ALONE) &&
+                   v->unpaired_us >= PAIRING_CONNECT_US
+               ? json_str(report, "problem") ?: "there is no connection to it over UDP port 51822"
+               : NULL;
+}
+
+/* While the primary cannot write, even an old replica may be all that is left. */
+static void review_secondary(const struct pairing_view *v)
+{
+    const char *secondary = secondary_of(v), *primary = primary_of(v);
+    const json_t *node = json_at(v->nodes, secondary);
+    bool primary_writes = is_ready(v, primary) && mirror_primary_writes(v->record);
+    bool in_sync = json_bool_at(v->record, "inSync");
+    const char *refusal = primary_writes && !in_sync ? refusal_of(v) : NULL;
+    if (refusal && json_object_size(json_at(v->record, "refused")) >= REFUSED_MAX)
+        json_object_del(v->record, "refused");
+    if (refusal)
+        json_set_str(json_object_ensure(v->record, "refused"), secondary, refusal);
+    bool delays_start = !json_bool_at(v->record, "started") && !is_ready(v, secondary);
+    bool is_lost = !in_sync && (delays_start || (v->unpaired_us >= PAIRING_REPLACE_US && best_candidate(v)));
+    if (!node || refusal || (primary_writes && (is_lost || !node_is_allowed(node, AGENT_ALLOW_REPLICAS))))
+        set_secondary(v->record, best_candidate(v));
+}
+
+static void find_secondary(const struct pairing_view *v)
+{
+    if (v->unpaired_us >= PAIRING_REPLACE_US)
+        json_object_del(v->record, "refused");
+    if (best_candidate(v))
+        set_secondary(v->record, best_candidate(v));
+}
+
+/* ---- moving ---- */
+
+/* Counts the pods on the primary, and those among them that are not being deleted. */
+static size_t pods_on_primary(const struct pairing_view *v, size_t *staying)
+{
+    size_t count = 0, i;
+    const json_t *pod;
+    *staying = 0;
+    json_array_foreach(v->pods, i, pod)
+    {
+        bool is_there = !strcmp(json_str_or_empty(pod, "spec", "nodeName"), primary_of(v));
+        count += is_there;
+        *staying += is_there && !kube_deleting(pod);
+    }
+    return count;
+}
+
+static bool is_wanted_on_secondary(const struct pairing_view *v)
+{
+    const char *secondary = secondary_of(v);
+    const json_t *pod;
+    size_t i;
+    json_array_foreach(v->pods, i, pod)
+    {
+        if (!strcmp(json_str_or_empty(pod, "spec", "nodeName"), secondary) && !kube_deleting(pod) &&
+            !pairing_pod_is_stranded(v->record, pod))
+            return true;
+    }
+    return runs_pods(v, secondary) &&
+           (!runs_pods(v, primary_of(v)) || mirror_is_primary(v->leader, secondary));
+}
+
+/* A primary that is not ready, but still connected, keeps the volume until its pods are evicted. */
+static void update_target(const struct pairing_view *v)
+{
+    size_t staying, count = pods_on_primary(v, &staying);
+    bool is_down = !is_ready(v, primary_of(v));
+    bool is_free = is_down ? !staying && json_array_size(v->pods) : !count;
+    json_object_del(v->record, "target");
+    json_object_del(v->record, "forced");
+    if (!json_bool_at(v->record, "inSync") || !is_ready(v, secondary_of(v)) || !is_free ||
+        !is_wanted_on_secondary(v))
+        return;
+    json_set_str(v->record, "target", secondary_of(v));
+    if (is_down)
+        json_object_set_new(v->record, "forced", json_true());
+}
+
+int64_t pairing_update(const struct pairing_view *v)
+{
+    const json_t *requests = json_at(v->claim, "spec", "resources", "requests");
+    if (!json_at(v->record, "id"))
+        return 0;
+    if (storage_size(requests) > storage_size(v->record))
+        json_object_set(v->record, "storage", json_at(requests, "storage"));
+    (*secondary_of(v) ? review_secondary : find_secondary)(v);
+    if (!*secondary_of(v))
+        json_object_set_new(v->record, "started", json_true());
+    update_target(v);
+    int64_t due_us = v->unpaired_us < PAIRING_CONNECT_US ? PAIRING_CONNECT_US : PAIRING_REPLACE_US;
+    return json_bool_at(v->record, "inSync") || v->unpaired_us >= due_us ? 0 : due_us - v->unpaired_us;
+}
+
+bool pairing_pod_is_stranded(const json_t *record, const json_t *pod)
+{
+    const char *former = json_str(record, "former");
+    return former && !strcmp(json_str_or_empty(pod, "spec", "nodeName"), former) &&
+           !mirror_is_primary(record, former) &&
+           kube_created(pod) <= kube_time(json_str_or_empty(record, "time")) + STRANDED_US;
+}
+
+/* ---- the condition ---- */
+
+static const char *guarantee_of(uint32_t servers)
+{
+    if (servers >= 3)
+        return "Any one node, disk or link may fail";
+    return servers == 2
+               ? "With two servers, the witness or a taint decides a failover. If only the path between "
+                 "the servers fails, both replicas may accept writes: add a third server"
+               : "With one server, the loss of an agent fails over. While the server is down, "
+                 "nothing fails over, and the volume is suspended if a replica is there";
+}
+
+/* The first node whose entry has that member; NULL: none. */
+static const char *reporter_of(const struct pairing_view *v, const char *member)
+{
+    const char *name;
+    json_t *report;
+    json_object_foreach(json_at(v->record, "replicas"), name, report)
+    {
+        if (json_str(report, member))
+            return name;
+    }
+    return NULL;
+}
+
+static struct pairing_condition without_secondary(const struct pairing_view *v)
+{
+    void *refused = json_object_iter(json_at(v->record, "refused"));
+    mem_auto char *why =
+        refused ? mem_printf("Node %s cannot have one: %s", json_object_iter_key(refused),
+                             json_or_empty_(json_object_iter_value(refused)))
+                : mem_strdup("No other node is ready and has drbd-utils, the modules drbd and "
+                             "wireguard, and, if it is an agent, the label " AGENT_ALLOW_REPLICAS "=true");
+    return (struct pairing_condition){false, "NoReplica",
+                                      mem_printf("Only on node %s. %s", primary_of(v), why)};
+}
+
+static struct pairing_condition out_of_sync(const struct pairing_view *v)
+{
+    const char *primary = primary_of(v), *secondary = secondary_of(v);
+    if (!is_ready(v, primary))
+        return (struct pairing_condition){
+            false, "PrimaryLost",
+            mem_printf("Only node %s has the latest writes, and it is not ready. If it is lost for good, "
+                       "see `katena volume promote`",
+                       primary)};
+    if (!*secondary)
+        return without_secondary(v);
+    bool resyncs = has_state(v, primary, MIRROR_RESYNCING) || has_state(v, primary, MIRROR_REPLICATING);
+    return (struct pairing_condition){false, resyncs ? "Resyncing" : "Degraded",
+                                      mem_printf("Only on node %s. The replica on node %s is %s", primary,
+                                                 secondary, resyncs ? "catching up" : "not connected")};
+}
+
+struct pairing_condition pairing_condition(const struct pairing_view *v)
+{
+    const char *failing = reporter_of(v, "problem"), *retaining = reporter_of(v, "retained");
+    if (failing)
+        return (struct pairing_condition){
+            false, "ReplicaFailed",
+            mem_printf("On node %s: %s", failing, json_str(v->record, "replicas", failing, "problem"))};
+    if (!json_at(v->record, "id"))
+        return (struct pairing_condition){false, "Creating",
+                                          mem_strdup("The first replica is being created")};
+    if (!json_bool_at(v->record, "inSync"))
+        return out_of_sync(v);
+    if (retaining)
+        return (struct pairing_condition){
+            false, "ImageRetained",
+            mem_printf("Node %s may have had writes that the volume lacks. Inspect the btrfs image %s there, "
+                       "and delete it",
+                       retaining, json_str(v->record, "replicas", retaining, "retained"))};
+    const json_t *secondary = json_at(v->nodes, secondary_of(v));
+    bool is_stuck = is_ready(v, secondary_of(v)) && !kept_placement_allows(v->placement, secondary);
+    return (struct pairing_condition){
+        true, "InSync",
+        mem_printf("On node %s, mirrored to %s%s. %s", primary_of(v), secondary_of(v),
+                   is_stuck ? ", where its pods may not run" : "", guarantee_of(v->servers))};
+}

@@ -1,0 +1,40 @@
+/*
+ * What the servers decide for a mirrored volume: its secondary, when it moves there, and what its claim says.
+ * None of this is needed for safety (fencing_plan.h). Pure; objects are borrowed.
+ */
+#ifndef KATENA_MIRROR_PAIRING_PLAN_H
+#define KATENA_MIRROR_PAIRING_PLAN_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#define PAIRING_REPLACE_US (600 * INT64_C(1000000)) /* a secondary that has been away is replaced */
+#define PAIRING_CONNECT_US (90 * INT64_C(1000000))  /* likewise one that has never connected */
+
+struct pairing_view {
+    json_t *record;
+    const json_t *claim;
+    json_t *nodes;           /* by their names */
+    const json_t *pods;      /* of the claim, that have not ended */
+    const json_t *placement; /* of those (replication/kept_placement_plan.h); may be NULL */
+    /* The volumes of one pod go where the one with the first name is. This is that one's record. */
+    const json_t *leader;
+    int64_t unpaired_us; /* since this pair was made, or was last connected */
+    uint32_t servers;
+};
+
+/* Changes the record. Returns in how many microseconds time alone may change it; 0: never. */
+int64_t pairing_update(const struct pairing_view *v);
+
+/* Whether a pod is on the former primary, and has to be removed by force so that it can be replaced. */
+bool pairing_pod_is_stranded(const json_t *record, const json_t *pod);
+
+struct pairing_condition {
+    bool holds;
+    const char *reason;
+    char *message; /* the caller's */
+};
+struct pairing_condition pairing_condition(const struct pairing_view *v);
+
+#endif

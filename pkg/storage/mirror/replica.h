@@ -1,0 +1,81 @@
+/*
+ * This node's replica of a mirrored volume. It is the image of a copy-on-write volume (volume/cow/cow.h) that
+ * is mounted through DRBD. Below ROOT, the node's storage directory:
+ *
+ *     .images/ID.replica   the image, preallocated
+ *     .images/ID.drbd      DRBD's metadata
+ *     VOLUME_ID            the link into the image, which dangles unless this is the primary
+ *     .mirrors/VOLUME      the note, which is written first and removed last
+ *
+ * The note has "volume", "id", "minor", "port", and
+ *
+ *     "whole"        the files are complete
+ *     "pair"         of the record, when this node last was in it
+ *     "epoch"        of the record, while no other node is known to have been the primary since this one
+ *     "unconfirmed"  it has written alone by a grant that is not final
+ *     "source"       the directory from which it was filled, until that is removed
+ *     "connection"   {"key", "address", "local", "remote", "secret"}: what DRBD was last given
+ *
+ * One thread for each replica; the calls block.
+ */
+#ifndef KATENA_MIRROR_REPLICA_H
+#define KATENA_MIRROR_REPLICA_H
+
+#include "mirror/drbd.h"
+
+#include <jansson.h>
+#include <stdatomic.h>
+#include <stdint.h>
+
+#define REPLICA_NOTES ".mirrors"
+
+struct replica {
+    const char *root, *volume; /* borrowed */
+    json_t *note;              /* NULL: there is no replica */
+    struct drbd_resource resource;
+    char *point, *link, *image, *metadata;
+};
+
+/* The notes of all, by their volumes' names; the caller's. */
+json_t *replica_notes(const char *root);
+
+int replica_open(struct replica *r, const char *root, const char *volume, struct err *err);
+void replica_close(struct replica *r);
+int replica_save(const struct replica *r, struct err *err);
+
+/* ---- its files; the resource is down, except for replica_grow ---- */
+
+/* The size of the image of a volume with that capacity. */
+uint64_t replica_size(int64_t capacity);
+
+/* With a source directory it gets a file system with its contents. Otherwise it is empty. */
+int replica_create(struct replica *r, const char *id, uint64_t bytes, const char *source,
+                   const atomic_bool *stop, struct err *err);
+/* Whether its files exist. */
+bool replica_is_whole(const struct replica *r);
+/* Does nothing if it is that large. */
+int replica_grow(const struct replica *r, uint64_t bytes, struct err *err);
+
+/* Three ways to end it. The second leaves a copy-on-write volume at the link. The third leaves the image
+ * under a name that replica_retained finds. */
+int replica_delete(struct replica *r, struct err *err);
+int replica_dissolve(struct replica *r, struct err *err);
+int replica_retain(struct replica *r, struct err *err);
+/* The path of a retained image of the volume, the caller's; NULL: there is none. */
+char *replica_retained(const struct replica *r);
+
+/* ---- replica_mount.c: its file system ---- */
+
+int replica_mount(const struct replica *r, struct err *err);
+/* Unmounts and demotes it. Fails while a container has it. */
+int replica_release(const struct replica *r, struct err *err);
+/* Disconnects it from the peer in its note. */
+int replica_disconnect(const struct replica *r, struct err *err);
+/* FENCING_DEPOSE. It can be repeated until it succeeds. */
+int replica_depose(const struct replica *r, const struct drbd_status *status, struct err *err);
+/* Deposes it if need be, and takes the resource down. */
+int replica_down(const struct replica *r, struct err *err);
+/* On a mounted primary whose image has that size: enlarges device and file system. *done: both have it. */
+int replica_expand(const struct replica *r, uint64_t bytes, bool is_alone, bool *done, struct err *err);
+
+#endif

@@ -1,0 +1,152 @@
+/* The file system of a replica; see replica.h. */
+#include "mirror/replica.h"
+
+#include "base/file.h"
+#include "base/mem.h"
+#include "base/mounts.h"
+#include "codec/json.h"
+#include "pack/flow.h"
+#include "volume/cow/cow.h"
+#include "volume/cow/subvolume.h"
+#include "volume/volume.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <linux/btrfs.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/mount.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#define POD_DIRECTORY "*/pods/*-*-*-*-*/*"
+
+int replica_mount(const struct replica *r, struct err *err)
+{
+    if (volume_make_dirs(r->point, 0755, err))
+        return err->code;
+    if (mount(r->resource.device, r->point, "btrfs", MS_NOATIME, "nodiscard") != 0)
+        return err_set_errno(err, "mount %s", r->resource.device);
+    subvolume_snapshots_delete_left(r->point);
+    return 0;
+}
+
+static int unmount_and_demote(const struct replica *r, int flags, struct err *err)
+{
+    if (mounts_has(r->point) && umount2(r->point, UMOUNT_NOFOLLOW | flags) != 0)
+        return err_set_errno(err, "unmount %s", r->point);
+    return drbd_demote(&r->resource, err);
+}
+
+int replica_release(const struct replica *r, struct err *err)
+{
+    return unmount_and_demote(r, 0, err);
+}
+
+int replica_disconnect(const struct replica *r, struct err *err)
+{
+    return drbd_disconnect(json_str_or_empty(r->note, "connection", "local"),
+                           json_str_or_empty(r->note, "connection", "remote"), err);
+}
+
+/* ---- deposing ---- */
+
+/* A container has the subvolume, or a part of it, as the root of a mount. The host has such mounts too, for
+ * subPaths, but only in the directories of pods. */
+static bool is_user(const char *pid, const char *subvolume)
+{
+    mem_auto char *path = mem_printf("/proc/%s/mountinfo", pid);
+    buf_auto struct buf text = BUF_INIT;
+    if (file_read(&text, path, NULL) || !strstr(buf_str(&text), subvolume))
+        return false;
+    for (char *rest = (char *)text.data, *line; (line = strsep(&rest, "\n"));) {
+        const char *root = NULL;
+        for (int field = 0; field < 4; field++)
+            root = strsep(&line, " ");
+        const char *point = strsep(&line, " ");
+        if (point && !strncmp(root, subvolume, strlen(subvolume)) && fnmatch(POD_DIRECTORY, point, 0) != 0)
+            return true;
+    }
+    return false;
+}
+
+/* Adds those that it kills to an object, by their ids. */
+static int kill_new_users(const char *subvolume, json_t *killed, struct err *err)
+{
+    DIR *processes = opendir("/proc");
+    if (!processes)
+        return err_set_errno(err, "list /proc");
+    for (const struct dirent *entry; (entry = readdir(processes));) {
+        pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
+        if (pid <= 1 || pid == getpid() || json_at(killed, entry->d_name))
+            continue;
+        flow_auto_fd int process = (int)syscall(SYS_pidfd_open, pid, 0);
+        if (!is_user(entry->d_name, subvolume))
+            continue;
+        if (process < 0 || syscall(SYS_pidfd_send_signal, process, SIGKILL, NULL, 0) != 0)
+            kill(pid, SIGKILL);
+        json_object_set_new(killed, entry->d_name, json_true());
+    }
+    closedir(processes);
+    return 0;
+}
+
+/* Resuming completes the held writes with success, since they are on the local disk. A process with a pending
+ * SIGKILL never sees that. One may have forked meanwhile, so the search is repeated. */
+static int kill_users(const struct replica *r, struct err *err)
+{
+    mem_auto char *data = cow_subvolume_in(r->point);
+    json_auto_t *killed = json_object();
+    for (size_t before = SIZE_MAX; before != json_object_size(killed);) {
+        before = json_object_size(killed);
+        if (kill_new_users(strrchr(data, '/'), killed, err))
+            return err->code;
+    }
+    return 0;
+}
+
+int replica_depose(const struct replica *r, const struct drbd_status *status, struct err *err)
+{
+    if (kill_users(r, err) || (status->link != DRBD_STANDALONE && replica_disconnect(r, err)) ||
+        (status->disk != DRBD_DISKLESS && drbd_detach(&r->resource, err)) || drbd_resume(&r->resource, err))
+        return err->code;
+    return unmount_and_demote(r, MNT_DETACH, err);
+}
+
+int replica_down(const struct replica *r, struct err *err)
+{
+    struct drbd_status status;
+    if (drbd_read(&r->resource, &status, err))
+        return err->code;
+    if (status.disk == DRBD_NO_DISK)
+        return 0;
+    int rc = status.primary                   ? replica_depose(r, &status, err)
+             : status.link != DRBD_STANDALONE ? replica_disconnect(r, err)
+                                              : 0;
+    return rc ?: drbd_down(&r->resource, err);
+}
+
+/* ---- expanding ---- */
+
+static uint64_t device_size(const struct replica *r)
+{
+    flow_auto_fd int fd = open(r->resource.device, O_RDONLY | O_CLOEXEC);
+    return fd < 0 ? 0 : (uint64_t)lseek(fd, 0, SEEK_END);
+}
+
+int replica_expand(const struct replica *r, uint64_t bytes, bool is_alone, bool *done, struct err *err)
+{
+    *done = false;
+    if (device_size(r) < bytes && drbd_resize(&r->resource, is_alone, err))
+        return err->code;
+    if (device_size(r) < bytes) /* the peer's image has not grown yet */
+        return 0;
+    flow_auto_fd int fd = open(r->point, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0 || ioctl(fd, BTRFS_IOC_RESIZE, &(struct btrfs_ioctl_vol_args){.name = "max"}) != 0 ||
+        syncfs(fd) != 0)
+        return err_set_errno(err, "resize %s", r->point);
+    *done = true;
+    return 0;
+}

@@ -1,0 +1,274 @@
+/* What the servers decide for a mirrored volume, and what agents may do to its record. */
+#include "json_text.h"
+#include "unit.h"
+
+#include "base/mem.h"
+#include "codec/json.h"
+#include "mirror/mirror_record.h"
+#include "mirror/pairing_plan.h"
+#include "replication/kept_placement_plan.h"
+#include "volume/local/local_volume_plan.h"
+
+static struct pairing_view v;
+static json_t *pods, *placement;
+
+static void add_node(const char *name, const char *ready)
+{
+    json_object_set_new(
+        v.nodes, name,
+        jq("{'metadata':{'name':'%s'},'spec':{},'status':{'declaredFeatures':['VolumeCopies',"
+           "'AgentVolumeCopies','MirroredVolumes'],'conditions':[{'type':'Ready','status':'%s'}]}}",
+           name, ready));
+}
+
+static void make_agent(const char *name, const char *allowed)
+{
+    json_object_update_new(
+        json_at(v.nodes, name, "metadata"),
+        jq("{'annotations':{'katena.io/agent-key':'00'},'labels':{'katena.io/allow-replicas':'%s'}}",
+           allowed));
+}
+
+static void change(json_t *members)
+{
+    json_object_update_recursive(v.record, members);
+    json_decref(members);
+}
+
+static int begin(void **state)
+{
+    (void)state;
+    pods = json_array();
+    placement = kept_placement_default();
+    v = (struct pairing_view){.nodes = json_object(), .pods = pods, .placement = placement, .servers = 3};
+    v.leader = v.record = jq(
+        "{'id':'abcdefghijkl','epoch':3,'pair':1,'primary':'a','secondary':'b','inSync':true,'started':true,"
+        "'replicas':{'a':{'state':'Replicating'},'b':{'state':'Consistent'}}}");
+    add_node("a", "True");
+    add_node("b", "True");
+    add_node("c", "True");
+    return 0;
+}
+
+static int end(void **state)
+{
+    (void)state;
+    json_decref(v.record);
+    json_decref(v.nodes);
+    json_decref(pods);
+    json_decref(placement);
+    return 0;
+}
+
+static const char *after_update(const char *member)
+{
+    pairing_update(&v);
+    return json_str_or_empty(v.record, member);
+}
+
+static void assert_condition(const char *reason, const char *text)
+{
+    struct pairing_condition condition = pairing_condition(&v);
+    mem_auto char *message = condition.message;
+    assert_string_equal(condition.reason, reason);
+    assert_int_equal(condition.holds, !strcmp(reason, "InSync"));
+    assert_non_null(strstr(message, text));
+}
+
+static void degrade(void)
+{
+    change(jq("{'inSync':false,'replicas':{'a':{'state':'Alone'}}}"));
+}
+
+static void test_a_healthy_volume_is_left_alone(void **state)
+{
+    (void)state;
+    json_auto_t *before = json_deep_copy(v.record);
+    assert_int_equal(pairing_update(&v), 0);
+    assert_true(json_equal(before, v.record));
+    assert_condition("InSync", "Any one node");
+    v.servers = 2;
+    assert_condition("InSync", "add a third server");
+}
+
+static void test_a_lost_secondary_is_replaced_after_ten_minutes(void **state)
+{
+    (void)state;
+    degrade();
+    add_node("b", "Unknown");
+    v.unpaired_us = PAIRING_REPLACE_US - 5;
+    assert_int_equal(pairing_update(&v), 5);
+    assert_condition("Degraded", "node b is not connected");
+    v.unpaired_us = PAIRING_REPLACE_US;
+    add_node("c", "False");
+    assert_string_equal(after_update("secondary"), "b");
+    add_node("c", "True");
+    assert_string_equal(after_update("secondary"), "c");
+    assert_int_equal(json_int_or(0, v.record, "pair"), 2);
+    assert_null(json_at(v.record, "replicas", "b"));
+}
+
+static void test_an_old_replica_stays_while_the_primary_is_lost(void **state)
+{
+    (void)state;
+    degrade();
+    add_node("a", "Unknown");
+    make_agent("b", "false");
+    v.unpaired_us = PAIRING_REPLACE_US;
+    assert_string_equal(after_update("secondary"), "b");
+    assert_condition("PrimaryLost", "katena volume promote");
+}
+
+static void test_nodes_that_cannot_are_not_paired(void **state)
+{
+    (void)state;
+    degrade();
+    json_object_del(v.record, "started");
+    change(jq("{'replicas':{'b':{'unable':true,'problem':'no space'}}}"));
+    assert_string_equal(after_update("secondary"), "c");
+    assert_null(json_at(v.record, "started"));
+    v.unpaired_us = PAIRING_CONNECT_US;
+    assert_string_equal(after_update("secondary"), "");
+    assert_true(json_bool_at(v.record, "started"));
+    assert_non_null(strstr(json_str(v.record, "refused", "c"), "51822"));
+    assert_condition("NoReplica", "Node b cannot have one: no space");
+    v.unpaired_us = PAIRING_REPLACE_US;
+    assert_string_not_equal(after_update("secondary"), "");
+}
+
+static void test_an_agent_needs_the_permission(void **state)
+{
+    (void)state;
+    make_agent("b", "false");
+    make_agent("c", "false");
+    assert_string_equal(after_update("secondary"), "");
+    assert_false(json_bool_at(v.record, "inSync"));
+    make_agent("c", "true");
+    assert_string_equal(after_update("secondary"), "c");
+}
+
+static void test_a_volume_leaves_a_cordoned_node_after_its_pod(void **state)
+{
+    (void)state;
+    json_object_set_new(json_at(v.nodes, "a", "spec"), "unschedulable", json_true());
+    json_array_append_new(
+        pods, jq("{'metadata':{'deletionTimestamp':'2026-01-01T00:00:00Z'},'spec':{'nodeName':'a'}}"));
+    assert_string_equal(after_update("target"), "");
+    json_array_clear(pods);
+    assert_string_equal(after_update("target"), "b");
+    assert_null(json_at(v.record, "forced"));
+    add_node("b", "False");
+    assert_string_equal(after_update("target"), "");
+}
+
+static void test_a_node_that_is_not_ready_loses_it_with_the_eviction(void **state)
+{
+    (void)state;
+    add_node("a", "Unknown");
+    json_array_append_new(pods, jq("{'metadata':{},'spec':{'nodeName':'a'}}"));
+    assert_string_equal(after_update("target"), "");
+    json_set_str(json_at(json_array_get(pods, 0), "metadata"), "deletionTimestamp", "2026-01-01T00:00:00Z");
+    assert_string_equal(after_update("target"), "b");
+    assert_true(json_bool_at(v.record, "forced"));
+}
+
+static void test_the_volumes_of_a_pod_stay_together(void **state)
+{
+    (void)state;
+    json_auto_t *leader = jq("{'id':'x','primary':'b','secondary':'c'}");
+    v.leader = leader;
+    json_array_append_new(pods, jq("{'spec':{}}"));
+    assert_string_equal(after_update("target"), "b");
+}
+
+static void test_only_pods_from_before_the_failover_are_removed(void **state)
+{
+    (void)state;
+    json_auto_t *old =
+        jq("{'metadata':{'creationTimestamp':'2026-01-01T00:00:00Z'},'spec':{'nodeName':'a'}}");
+    json_auto_t *late =
+        jq("{'metadata':{'creationTimestamp':'2026-01-01T00:02:00Z'},'spec':{'nodeName':'a'}}");
+    assert_false(pairing_pod_is_stranded(v.record, old));
+    assert_true(mirror_record_apply(v.record, FENCING_PROPOSE_TAKEOVER, "b", "2026-01-01T00:01:00Z"));
+    assert_true(pairing_pod_is_stranded(v.record, old));
+    assert_false(pairing_pod_is_stranded(v.record, late));
+}
+
+/* ---- agents ---- */
+
+static json_t *volume_on(const char *node, const char *path)
+{
+    json_t *volume = jq("{'metadata':{'name':'pv','annotations':{'pv.kubernetes.io/"
+                        "provisioned-by':'katena.io/mirrored'}},'spec':{}}");
+    local_volume_place(volume, node, path);
+    mirror_record_set(volume, v.record);
+    return volume;
+}
+
+/* Takes the members that the agent changes in the record. */
+static bool may(const char *agent, json_t *members, const char *node, const char *path)
+{
+    json_auto_t *old = volume_on("a", "/s/pv_1"), *before = json_deep_copy(v.record);
+    change(members);
+    json_auto_t *volume = volume_on(node, path);
+    json_object_clear(v.record);
+    json_object_update(v.record, before);
+    return !mirror_check_update(volume, old, agent, &(struct err){0});
+}
+
+static void test_an_agent_makes_only_the_changes_of_a_replica(void **state)
+{
+    (void)state;
+    const char *takeover = "{'epoch':4,'primary':'b','secondary':'a','former':'a','time':'t','inSync':false}";
+    assert_true(may("b", jq("%s", takeover), "b", "/t/pv_1"));
+    assert_false(may("b", jq("%s", takeover), "b", "/etc"));
+    assert_false(may("a", jq("%s", takeover), "b", "/t/pv_1"));
+    assert_true(may("b", jq("{'replicas':{'b':{'state':'x'}}}"), "a", "/s/pv_1"));
+    assert_false(may("b", jq("{'replicas':{'a':{'key':'x'}}}"), "a", "/s/pv_1"));
+    assert_false(may("b", jq("{}"), "b", "/t/pv_1"));
+    assert_false(may("c", jq("{'replicas':{'c':{}}}"), "a", "/s/pv_1"));
+    assert_false(may("a", jq("{'secondary':'c'}"), "a", "/s/pv_1"));
+    assert_false(may("a", jq("{'id':'../../../etc'}"), "a", "/s/pv_1"));
+    assert_true(may("a", jq("{'epoch':4,'inSync':false}"), "a", "/s/pv_1"));
+    degrade();
+    assert_false(may("b", jq("%s", takeover), "b", "/t/pv_1"));
+    assert_false(may("b", jq("{'epoch':4,'inSync':true}"), "a", "/s/pv_1"));
+}
+
+static void test_the_status_of_drbd_is_parsed(void **state)
+{
+    (void)state;
+    const char *text =
+        "exists resource name:r1 role:Primary suspended:no\n"
+        "exists connection name:r1 peer-node-id:0 conn-name:peer connection:Connected role:Secondary\n"
+        "exists device name:r1 volume:0 minor:1 disk:UpToDate\n"
+        "exists peer-device name:r1 volume:0 replication:SyncSource peer-disk:Inconsistent "
+        "resync-suspended:no\n"
+        "exists resource name:r11 role:Primary suspended:fencing\n"
+        "exists connection name:r11 conn-name:peer connection:Connecting role:Unknown\n"
+        "exists device name:r11 volume:0 minor:2 disk:Diskless\nexists -\n";
+    struct drbd_status one = drbd_status_parse(text, "r1"), other = drbd_status_parse(text, "r11");
+    assert_true(one.primary && !one.peer_primary && !one.suspended && !one.replicated);
+    assert_true(one.link == DRBD_CONNECTED && one.disk == DRBD_CONSISTENT &&
+                one.peer_disk == DRBD_INCONSISTENT);
+    assert_true(other.suspended && other.link == DRBD_CONNECTING && other.disk == DRBD_DISKLESS);
+    assert_int_equal(drbd_status_parse(text, "r").disk, DRBD_NO_DISK);
+}
+
+#define TEST(fn) cmocka_unit_test_setup_teardown(fn, begin, end)
+
+static const struct CMUnitTest tests[] = {
+    TEST(test_a_healthy_volume_is_left_alone),
+    TEST(test_a_lost_secondary_is_replaced_after_ten_minutes),
+    TEST(test_an_old_replica_stays_while_the_primary_is_lost),
+    TEST(test_nodes_that_cannot_are_not_paired),
+    TEST(test_an_agent_needs_the_permission),
+    TEST(test_a_volume_leaves_a_cordoned_node_after_its_pod),
+    TEST(test_a_node_that_is_not_ready_loses_it_with_the_eviction),
+    TEST(test_the_volumes_of_a_pod_stay_together),
+    TEST(test_only_pods_from_before_the_failover_are_removed),
+    TEST(test_an_agent_makes_only_the_changes_of_a_replica),
+    TEST(test_the_status_of_drbd_is_parsed),
+};
+
+UNIT_MAIN(tests)
