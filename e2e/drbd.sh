@@ -53,6 +53,7 @@ power_cut() {
     wait_for 30 eval "! on $1 vm_running"
 }
 
+# drbd_begin IMAGE
 drbd_begin() {
     local i token
     trap drbd_finish EXIT
@@ -60,9 +61,9 @@ drbd_begin() {
     net_node_start 1
     NET_COUNT=3
     token=$(agent_token_allowing_all "$(net_dir 1)")
-    box_root bookworm-storage
+    box_root bookworm-storage "systemctl disable nfs-ganesha"
     install -D "$KATENA" root/usr/bin/katena
-    install -D "$ROOT/build/images/apps/postgres.tar" -t root/var/lib/katena/images
+    install -D "$1" -t root/var/lib/katena/images
     mkdir -p root/var/lib/katena/storage root/etc/systemd/system/katena.service.d
     echo "LABEL=data /var/lib/katena/storage ext4 defaults 0 0" >>root/etc/fstab
     for i in 2 3; do machine_make $i "$token"; done

@@ -74,6 +74,7 @@ katena_component(runtime/image DEPS blob client cri)
 katena_component(storage/volume DEPS blob cgroup cri pack pki helpers reconcile)
 katena_component(storage/replication DEPS blob volume)
 katena_component(storage/mirror DEPS proxy replication)
+katena_component(storage/share DEPS proxy volume)
 
 # What runs the pods of a node
 katena_component(agent/hardware DEPS client LIBS PkgConfig::ZLIB)
@@ -121,4 +122,4 @@ katena_component(ops/autoupgrade DEPS blob reconcile)
 katena_component(ops/envtest DEPS server features controller scheduler LIBS PkgConfig::MICROHTTPD)
 
 # The node, which starts and connects all other components
-katena_component(node DEPS server features alert replication autoupgrade import leader_election witness rebalance sleep reputation volume_snapshot backup peer scheduler controller dns extdns hardware kubelet migration uplink ipc_client proxy vip ingress manifest helm https)
+katena_component(node DEPS server features alert replication share autoupgrade import leader_election witness rebalance sleep reputation volume_snapshot backup peer scheduler controller dns extdns hardware kubelet migration uplink ipc_client proxy vip ingress manifest helm https)

@@ -16,6 +16,7 @@
 #include "proxy/proxy.h"
 #include "volume/local/image_mounts.h"
 #include "mirror/mirror.h"
+#include "share/share.h"
 
 #include <stdlib.h>
 #include <sys/eventfd.h>
@@ -130,6 +131,7 @@ int node_cleanup(const char *data_dir, struct err *err)
     host_logs_withdraw(path);
     pod_thaw_left(path);
     int rc = containerd_stop_all(path, err);
+    share_cleanup(path);
     rc = rc ?: mirror_cleanup(path, err);
     image_mounts_detach(path);
     if (!rc)

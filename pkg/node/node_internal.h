@@ -75,6 +75,8 @@ struct node {
     uint8_t seal_key[PKI_SEAL_KEY_SIZE]; /* for the variables of containers */
     uint32_t key_generation;             /* of the cluster's keys, for the kubelet's process */
     struct local_volumes *local_volumes;
+    struct share_node *shares;
+    struct share_controller *share_controller;
     struct mirror_node *mirrors;
     struct mirror_controller *mirror_controller;
     struct trash *trash;
@@ -269,6 +271,8 @@ void node_start_replication(struct node *node);
 void node_stop_replication(struct node *node);
 void node_start_snapshotter(struct node *node);
 void node_stop_snapshotter(struct node *node);
+void node_start_shares(struct node *node);
+void node_stop_shares(struct node *node);
 void node_start_mirrors(struct node *node);
 void node_stop_mirrors(struct node *node);
 void node_start_local_volumes(struct node *node);

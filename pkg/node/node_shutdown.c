@@ -18,6 +18,7 @@
 #include "replication/replication.h"
 #include "volume/local/image_mounts.h"
 #include "mirror/mirror.h"
+#include "share/share.h"
 
 #include <string.h>
 #include <unistd.h>
@@ -62,6 +63,7 @@ static bool is_volume(const char *point, const char *relative)
 void node_release_volumes(void *arg)
 {
     struct node *node = arg;
+    share_node_release(node->shares);
     if (node_outcome(node) != NODE_REMOVED)
         replication_flush_begin(node->keep);
 }

@@ -78,6 +78,7 @@ static const struct node_component rows[] = {
     {"replication",
      .start = node_start_replication, .interrupt = node_interrupt_replication, .stop = node_stop_replication},
     {"mirrors", .start = node_start_mirrors, .stop = node_stop_mirrors},
+    {"shares", .start = node_start_shares, .stop = node_stop_shares},
     {"storage", PODS, NODE_STORAGE, .part = NODE_STORAGE, .k3s_name = "local-storage",
      .start = node_start_local_volumes, .stop = node_stop_local_volumes},
 

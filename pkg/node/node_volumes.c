@@ -15,6 +15,8 @@
 #include "mirror/mirror.h"
 #include "mirror/drbd.h"
 #include "base/mem.h"
+#include "share/share.h"
+#include "share/ganesha.h"
 
 /* Also without the provisioner, so that old entries expire. */
 void node_start_trash(struct node *node)
@@ -104,6 +106,21 @@ void node_stop_mirrors(struct node *node)
     mirror_controller_stop(node->mirror_controller);
 }
 
+/* A node without volumes of its own still keeps its pods from the exports of others. */
+void node_start_shares(struct node *node)
+{
+    if (!node->agent)
+        node->share_controller = share_controller_start(node->controller_client);
+    if (!node->options.control_plane_only && node_has_all_features(node))
+        node->shares = share_node_start(node->controller_client, node->data_dir, node->name);
+}
+
+void node_stop_shares(struct node *node)
+{
+    share_node_stop(node->shares);
+    share_controller_stop(node->share_controller);
+}
+
 void node_start_snapshotter(struct node *node)
 {
     node->snapshotter = snapshotter_start(node->controller_client);
@@ -121,13 +138,20 @@ static bool has_level(void *arg)
                        : ledger_available_level(node->ledger) >= STORAGE_COW_LEVEL;
 }
 
+static int check_host(const json_t *volume, struct err *err)
+{
+    return (storage_is_mirrored(volume) ? drbd_load(err) : 0)
+               ?: storage_is_shared(volume) ? ganesha_check(err)
+                                            : 0;
+}
+
 void node_start_local_volumes(struct node *node)
 {
     const struct local_volumes_options options = {.copies = node->keep ? replication_hooks(node->keep)
                                                                        : (struct local_volumes_copies){0},
                                                   .has_level = has_level,
                                                   .level_arg = node,
-                                                  .check_mirrors = drbd_load,
+                                                  .check_host = check_host,
                                                   .trash = node->trash,
                                                   .client = node->storage_client,
                                                   .path = node->options.storage_path,

@@ -46,6 +46,17 @@ wait_for 60 writes "$active"
 stand_in_settle
 check_equal "$active" "$before"
 
+echo "only the path between them fails"
+net_cut 1 2
+links cut
+wait_for 60 writes "$passive"
+wait_for 60 writes "$active"
+net_heal
+links heal
+wait_equal 120 ImageRetained mirrored reason
+check_equal "$(find "$TEST_DIR"/node?/storage -name '*.retained' -print -delete | wc -l)" 1
+stand_in_settle
+
 echo "without a witness, a taint decides"
 wait_for 60 "$KATENA" partition witness none --data-dir "$(net_dir $ASKED)"
 ASKED=$passive

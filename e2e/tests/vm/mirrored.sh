@@ -1,7 +1,7 @@
 # PostgreSQL on a mirrored volume keeps every acknowledged row through each fault of drbd.sh. With CUTS=N, it gets so
 # many random power cuts and partitions instead.
 . "$ROOT/e2e/drbd.sh"
-drbd_begin
+drbd_begin "$ROOT/build/images/apps/postgres.tar"
 database_begin
 faults=(replicas_lose_their_link primary_is_cut_off link_returns_without_katena primary_has_no_katena server_is_down
     primary_is_drained primary_shuts_down primary_loses_power secondary_loses_power both_lose_power primary_loses_its_disk

@@ -156,7 +156,8 @@ static void finish_sync(struct served_feed *f)
 /* An agent may read every replicated volume, but each copy changes one. */
 static bool is_irrelevant(const struct served_feed *f, const json_t *object)
 {
-    if (*f->what.name || strcmp(f->what.resource->resource, "persistentvolumes") != 0)
+    if (*f->what.name || strcmp(f->what.resource->resource, "persistentvolumes") != 0 ||
+        storage_is_shared(object))
         return false;
     if (storage_is_mirrored(object))
         return !mirror_involves(object, f->session->name);

@@ -22,6 +22,7 @@ static const char *const controller_annotations[] = {"deployment.kubernetes.io/"
                                                      "volume.beta.kubernetes.io/storage-provisioner",
                                                      STORAGE_COPIES,
                                                      STORAGE_MIRROR,
+                                                     STORAGE_SHARE,
                                                      NULL};
 static const char *const controller_finalizers[] = {STORAGE_CLAIM_FINALIZER, STORAGE_VOLUME_FINALIZER,
                                                     STORAGE_ATTRIBUTES_FINALIZER,

@@ -174,7 +174,7 @@ static bool reaches(const json_t *volume, const void *arg)
     size_t i;
     json_t *term;
     json_array_foreach(terms, i, term) if (sched_term_matches(node, term)) return true;
-    return !terms;
+    return !terms || storage_is_shared(volume);
 }
 
 static bool has_topology(const struct sched_node *node, const json_t *term)

@@ -68,6 +68,8 @@ int move_check_volume(const char *claim, const json_t *volume, struct err *err)
     const json_t *spec = json_at(volume, "spec"), *access = json_at(spec, "accessModes");
     bool held = json_at(spec, "iscsi") || json_at(spec, "fc"); /* by a node that writes */
     bool shared = json_has_text(access, "ReadWriteMany") || (json_has_text(access, "ReadOnlyMany") && !held);
+    if (storage_is_shared(volume)) /* it is exported only to the node that a pod is bound to */
+        return tied(err, "the claim ", claim);
     if (storage_is_kept(volume) || json_at(spec, "nfs") || (shared && !json_at(spec, "hostPath")))
         return 0;
     return tied(err, "the claim ", claim);

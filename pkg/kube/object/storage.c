@@ -76,6 +76,28 @@ bool storage_is_replicated(const json_t *volume)
     return storage_replicates(json_str_or_empty(volume, "metadata", "annotations", STORAGE_MADE_BY));
 }
 
+bool storage_is_for_many(const json_t *object)
+{
+    const json_t *modes = json_at(object, "spec", "accessModes");
+    for (size_t i = 0; i < json_array_size(modes); i++)
+        if (strstr(json_or_empty_(json_array_get(modes, i)), "Many"))
+            return true;
+    return false;
+}
+
+/* A static volume that was restored from a backup may have such a mode, and stays on its node. */
+bool storage_is_shared(const json_t *volume)
+{
+    return json_at(volume, "metadata", "annotations", STORAGE_SHARED) && storage_is_for_many(volume) &&
+           storage_is_built_in(json_str(volume, "metadata", "annotations", STORAGE_MADE_BY));
+}
+
+json_t *storage_share_of(const json_t *volume)
+{
+    const char *text = json_str(volume, "metadata", "annotations", STORAGE_SHARE);
+    return text ? json_parse(text, strlen(text), NULL) : NULL;
+}
+
 const char *storage_provisioner_for(const json_t *volume)
 {
     return storage_is_kept(volume)       ? STORAGE_KEPT

@@ -55,6 +55,9 @@
 #define STORAGE_MIRRORED_CLASS "mirrored"
 #define STORAGE_MIRROR "katena.io/mirror"
 #define STORAGE_MIRRORED_CONDITION "Mirrored"
+/* On a volume that was made for pods on several nodes; and its export (share/share_plan.h). */
+#define STORAGE_SHARED "katena.io/shared"
+#define STORAGE_SHARE "katena.io/share"
 #define STORAGE_SNAPSHOT_GROUP "katena.io"
 /* The provisioner of classes whose volumes only users make. */
 #define STORAGE_NONE "kubernetes.io/no-provisioner"
@@ -77,6 +80,12 @@ bool storage_is_mirrored(const json_t *volume);
 /* Whether it is either: the volumes of that provisioner change their node, and are in the data directory. */
 bool storage_replicates(const char *provisioner);
 bool storage_is_replicated(const json_t *volume);
+/* Whether a volume or a claim has an access mode for several nodes; and whether it is such a volume of a
+ * built-in class. */
+bool storage_is_for_many(const json_t *object);
+bool storage_is_shared(const json_t *volume);
+/* Its export, the caller's; NULL: it has none. */
+json_t *storage_share_of(const json_t *volume);
 /* The built-in provisioner that makes a volume like this one. */
 const char *storage_provisioner_for(const json_t *volume);
 /* Whether a volume is retained, and not being discarded. */

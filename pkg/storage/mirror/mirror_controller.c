@@ -97,7 +97,8 @@ static int read_siblings(struct pass *p, const json_t *pod, json_t **leader, str
             get(p, &mirror_volumes, NULL, json_str_or_empty(claim, "spec", "volumeName"), &volume, err))
             return err->code;
         kept_placement_add_volume(p->placement, volume);
-        if (storage_is_mirrored(volume) && strcmp(kube_name(volume), kube_name(*leader)) < 0) {
+        if (storage_is_mirrored(volume) && !storage_is_shared(volume) &&
+            strcmp(kube_name(volume), kube_name(*leader)) < 0) {
             json_decref(*leader);
             *leader = json_incref(volume);
         }
@@ -116,10 +117,12 @@ static int read_pods(struct pass *p, struct err *err)
         if (kube_pod_terminal(pod) || !storage_pod_uses(pod, kube_name(p->claim)))
             continue;
         json_array_append(p->pods, pod);
+        if (storage_is_shared(p->volume)) /* its pods need not be on its node */
+            continue;
         kept_placement_add_pod(p->placement, pod);
         rc = read_siblings(p, pod, &leader, err);
     }
-    if (!json_array_size(p->pods)) {
+    if (!json_array_size(p->placement)) {
         json_decref(p->placement);
         p->placement = kept_placement_default();
     }

@@ -46,14 +46,18 @@ static int create_missing(struct mirror_pass *p, struct err *err)
     char id[COW_ID_LEN + 1];
     if (mirror_is_member(p->record, node) && !mirror_is_primary(p->record, node))
         return create(p, json_str_or_empty(p->record, "id"), p->record, NULL, err);
-    if (!local_volume_is_here(p->volume, node) || json_bool_at(p->record, "inSync") ||
+    if (!local_volume_is_here(p->volume, node) ||
         (json_at(p->record, "id") && !mirror_is_primary(p->record, node)))
         return 0;
     p->state = MIRROR_WAITING;
-    if (!local_volume_has_own_directory(p->volume) || cow_open(path, err) || access(path, F_OK) != 0) {
-        p->unable = true;
+    p->unable = true;
+    if (json_bool_at(p->record, "inSync"))
+        return err_set(
+            err, ERR_NOT_FOUND,
+            "its replica is missing, so node %s has to take over. If that node is lost for good, remove it",
+            mirror_peer_of(p->record, node));
+    if (!local_volume_has_own_directory(p->volume) || cow_open(path, err) || access(path, F_OK) != 0)
         return err_set(err, ERR_NOT_FOUND, "its data is missing at %s", path);
-    }
     rand_suffix(id, COW_ID_LEN);
     return create(p, id, json_at(p->volume, "spec", "capacity"), path, err);
 }
@@ -168,7 +172,8 @@ static int reconcile_other(struct mirror_pass *p, struct err *err)
         return was_primary ? dissolve(p, err) : end(p, replica_delete, err);
     if (is_unpublished(p) && !is_ending(p->volume))
         return publish(p, err);
-    return end(p, was_primary || json_at(note, "pair") ? replica_retain : replica_delete, err);
+    bool has_data = was_primary || (json_at(note, "pair") && p->drbd.disk != DRBD_INCONSISTENT);
+    return end(p, has_data ? replica_retain : replica_delete, err);
 }
 
 int mirror_reconcile(struct mirror_pass *p, struct err *err)

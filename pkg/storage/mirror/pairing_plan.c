@@ -151,6 +151,8 @@ static bool is_wanted_on_secondary(const struct pairing_view *v)
     const char *secondary = secondary_of(v);
     const json_t *pod;
     size_t i;
+    if (storage_is_for_many(v->claim)) /* its pods may be anywhere */
+        return !is_cordoned(v, secondary) && (is_cordoned(v, primary_of(v)) || !is_ready(v, primary_of(v)));
     json_array_foreach(v->pods, i, pod)
     {
         if (!strcmp(json_str_or_empty(pod, "spec", "nodeName"), secondary) && !kube_deleting(pod) &&

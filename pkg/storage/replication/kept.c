@@ -88,7 +88,7 @@ static int find_placement(struct kept_pass *p, struct err *err)
     json_t *each;
     size_t i;
     int rc = replication_siblings(p->keep, v->volume, v->pods, siblings, err);
-    if (!json_array_size(v->pods) || rc == ERR_FORBIDDEN) {
+    if (!json_array_size(v->pods) || rc == ERR_FORBIDDEN || storage_is_shared(v->volume)) {
         v->placement = json_incref(json_object_get(v->state, "placement")) ?: kept_placement_default();
         return 0;
     }

@@ -49,7 +49,7 @@ void kept_placement_add_pod(json_t *placement, const json_t *pod)
 void kept_placement_add_volume(json_t *placement, const json_t *volume)
 {
     json_t *required = json_at(volume, "spec", "nodeAffinity", "required");
-    if (required && !storage_is_replicated(volume) && !retained_is(volume))
+    if (required && !storage_is_replicated(volume) && !storage_is_shared(volume) && !retained_is(volume))
         add(placement, NULL, required, json_pack("[{ss}]", "operator", "Exists"));
 }
 

@@ -211,10 +211,12 @@ bool kept_wanted_elsewhere(const struct kept_view *v)
     return json_array_size(v->pods) && !is_needed_on_holder(v);
 }
 
+/* The pods of a shared volume need not be on its node. */
 static bool suits(const struct kept_view *v, const json_t *node)
 {
-    return kept_placement_allows(v->pods, node) && kept_placement_allows(v->placement, node) &&
-           (!node_is_agent(node) || needs_copies_met(node)) && !json_bool_at(node, "spec", "unschedulable");
+    return (storage_is_shared(v->volume) || kept_placement_allows(v->pods, node)) &&
+           kept_placement_allows(v->placement, node) && (!node_is_agent(node) || needs_copies_met(node)) &&
+           !json_bool_at(node, "spec", "unschedulable");
 }
 
 const char *kept_follows_to(const struct kept_view *v)

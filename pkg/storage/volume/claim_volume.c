@@ -68,6 +68,11 @@ static int read_volume(const struct volume_context *context, const json_t *claim
     return rc;
 }
 
+static bool is_remote(const struct volume_context *context, const json_t *volume)
+{
+    return storage_is_shared(volume) && !local_volume_is_here(volume, context->node);
+}
+
 /* A pod that names its node itself may be on the wrong one. */
 static int check_node(const struct volume_context *context, const json_t *volume, struct err *err)
 {
@@ -109,21 +114,28 @@ bool claim_volume_is_read_only(const char *path)
     return statvfs(path, &fs) == 0 && fs.f_flag & ST_RDONLY && mounts_has(path);
 }
 
+static int open_local(const json_t *volume, const char *path, struct stat *st, struct err *err)
+{
+    if (storage_is_mirrored(volume) && !cow_is_replica(path))
+        return err_set(err, ERR_UNAVAILABLE, "PV \"%s\" is not mirrored yet", kube_name(volume));
+    if (size_limit_open(volume, err))
+        return err->code;
+    if (stat(path, st) != 0)
+        return err_set(err, ERR_INVALID, "path \"%s\" does not exist", path);
+    if (kept_volume_is_stale(volume))
+        return err_set(err, ERR_UNAVAILABLE,
+                       "PV \"%s\": %s is older than the volume's copies, and is being restored",
+                       kube_name(volume), path);
+    return 0;
+}
+
 static int setup_local(const struct volume_context *context, const struct volume_origin *source,
                        const char *path, struct err *err)
 {
     bool block = !strcmp(json_str_or_empty(source->volume, "spec", "volumeMode"), "Block");
     struct stat st;
-    if (storage_is_mirrored(source->volume) && !cow_is_replica(path))
-        return err_set(err, ERR_UNAVAILABLE, "PV \"%s\" is not mirrored yet", kube_name(source->volume));
-    if (size_limit_open(source->volume, err))
+    if (open_local(source->volume, path, &st, err))
         return err->code;
-    if (stat(path, &st) != 0)
-        return err_set(err, ERR_INVALID, "path \"%s\" does not exist", path);
-    if (kept_volume_is_stale(source->volume))
-        return err_set(err, ERR_UNAVAILABLE,
-                       "PV \"%s\": %s is older than the volume's copies, and is being restored",
-                       kube_name(source->volume), path);
     if (block ? !S_ISBLK(st.st_mode) : !S_ISDIR(st.st_mode))
         return err_set(err, ERR_INVALID, "PV \"%s\": %s is not a %s", kube_name(source->volume), path,
                        block ? "block device" : "directory");
@@ -208,8 +220,8 @@ static int note_label(const struct volume_context *context, const struct volume_
     bool hosts =
         json_object_get(holder, "hostPath") && !(local_volume_is_here(source->volume, context->node) &&
                                                  local_volume_has_own_directory(source->volume));
-    bool relabel = !hosts && !json_object_get(holder, "nfs") && !claim_volume_is_device(path) &&
-                   !flex_volume_keeps_labels(context->records, path) &&
+    bool relabel = !hosts && !json_object_get(holder, "nfs") && !is_remote(context, source->volume) &&
+                   !claim_volume_is_device(path) && !flex_volume_keeps_labels(context->records, path) &&
                    !json_bool_at(source->entry, "persistentVolumeClaim", "readOnly") &&
                    selinux_can_relabel(path);
     mem_auto char *note = label_note(context->pod_dir, json_str_or_empty(source->entry, "name"));
@@ -268,6 +280,12 @@ static int check_unlocked(const json_t *volume, struct err *err)
     return locked ? err_set(err, ERR_UNAVAILABLE, "PV \"%s\" is being swapped", kube_name(volume)) : 0;
 }
 
+int claim_volume_check_ready(const json_t *volume, struct err *err)
+{
+    return check_unlocked(volume, err)
+               ?: open_local(volume, local_volume_path(volume), &(struct stat){0}, err);
+}
+
 /* ---- the link ---- */
 
 /* What is mounted for one pod has its uid in the path. That such a path is there says nothing. */
@@ -284,7 +302,7 @@ static void drop_outdated_link(const struct volume_context *context, const json_
     mem_auto char *made = claim_volume_path(link);
     struct err err;
     if (!made || read_claim(context, volume, true, &claim, &err) ||
-        read_volume(context, claim, &found, &err) || !storage_is_kept(found))
+        read_volume(context, claim, &found, &err) || !storage_is_kept(found) || is_remote(context, found))
         return;
     if ((strcmp(made, local_volume_path(found)) != 0 || kept_volume_is_stale(found)) &&
         !kept_directory_is_mounted(made))
@@ -309,11 +327,11 @@ int claim_volume_setup(const struct volume_context *context, const json_t *volum
         json_array_append_new(context->follow, json_string(local_volume_path(found)));
         return 0;
     }
-    if (!rc)
-        rc = check_node(context, found, err) ?: check_unlocked(found, err);
     const struct volume_origin source = {volume, claim, found};
-    if (!rc)
-        rc = setup_source(context, &source, &path, err);
+    if (!rc && is_remote(context, found))
+        rc = nfs_volume_setup_shared(context, json_str_or_empty(volume, "name"), found, &path, err);
+    else if (!rc)
+        rc = check_node(context, found, err) ?: check_unlocked(found, err) ?: setup_source(context, &source, &path, err);
     if (!rc && unlabelled)
         rc = note_label(context, &source, path, err);
     return rc || (made && !strcmp(made, path)) ? rc : make_link(link, path, err);
@@ -348,14 +366,23 @@ bool claim_volume_used_by(const char *data_dir, const char *pod_uid, const char 
     return links_to(dir, path);
 }
 
-bool claim_volume_used(const char *data_dir, const char *path)
+/* In PARENT/ANY/BELOW. */
+static bool any_links_to(const char *data_dir, const char *parent, const char *below, const char *path)
 {
-    mem_auto char *pods = mem_printf("%s/pods", data_dir);
-    DIR *d = opendir(pods);
+    mem_auto char *all = mem_printf("%s/%s", data_dir, parent);
+    DIR *d = opendir(all);
     bool used = false;
-    for (struct dirent *entry; d && !used && (entry = readdir(d));)
-        used = claim_volume_used_by(data_dir, entry->d_name, path);
+    for (struct dirent *entry; d && !used && (entry = readdir(d));) {
+        mem_auto char *dir = mem_printf("%s/%s/%s", all, entry->d_name, below);
+        used = *entry->d_name != '.' && links_to(dir, path);
+    }
     if (d)
         closedir(d);
     return used;
+}
+
+bool claim_volume_used(const char *data_dir, const char *path)
+{
+    return any_links_to(data_dir, "pods", "volumes/" CLAIM_VOLUME_DIR, path) ||
+           any_links_to(data_dir, CLAIM_VOLUME_SHARES, "", path);
 }

@@ -10,6 +10,8 @@
 
 /* Where the links lie, below <data-dir>/pods/<uid>/volumes. */
 #define CLAIM_VOLUME_DIR "katena.io~claim"
+/* Below <data-dir>: VOLUME/volume is such a link while NFS-Ganesha exports it. */
+#define CLAIM_VOLUME_SHARES "shares"
 
 extern const struct client_resource claim_volume_claims;
 
@@ -17,6 +19,9 @@ extern const struct client_resource claim_volume_claims;
  * directory is not there: the runtime would make an empty one, which a disk that comes later hides. */
 int claim_volume_setup(const struct volume_context *context, const json_t *volume, const char *link,
                        struct err *err);
+
+/* Whether a volume of this node can be used now. Mounts its image. */
+int claim_volume_check_ready(const json_t *volume, struct err *err);
 
 /* Where the link leads, the caller's; NULL: nowhere. */
 char *claim_volume_path(const char *link);
@@ -31,7 +36,7 @@ bool claim_volume_relabels(const char *pod_dir, const char *name);
 /* Gives the files at path to the pod's fsGroup, if it has one. */
 int claim_volume_set_group(const json_t *pod, const char *path, struct err *err);
 
-/* Whether a pod that has a directory on the node has a link to path. */
+/* Whether a pod that has a directory on the node, or an export, has a link to path. */
 bool claim_volume_used(const char *data_dir, const char *path);
 bool claim_volume_used_by(const char *data_dir, const char *pod_uid, const char *path);
 

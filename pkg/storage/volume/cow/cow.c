@@ -22,6 +22,7 @@
 #include "volume/local/local_volume_plan.h"
 #include "volume/local/loop_image.h"
 #include "volume/volume.h"
+#include "object/storage.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -216,7 +217,7 @@ static int complete_image(const char *path, struct err *err)
     return rc ?: cow_space_adjust(image, point, &(uint64_t){0}, err);
 }
 
-int cow_make(const char *path, uint64_t bytes, struct err *err)
+static int make(const char *path, uint64_t bytes, bool needs_image, struct err *err)
 {
     mem_auto char *held = mem_strdup(path), *image = cow_image_of(path);
     const char *parent = dirname(held);
@@ -224,7 +225,7 @@ int cow_make(const char *path, uint64_t bytes, struct err *err)
         return complete_image(path, err);
     if (access(path, F_OK) == 0)
         return 0;
-    int rc = volume_make_dirs(parent, 0755, err) ?: subvolume_create(path, err);
+    int rc = volume_make_dirs(parent, 0755, err) ?: needs_image ? ERR_METHOD : subvolume_create(path, err);
     if (rc != ERR_METHOD)
         return rc;
     if (!make_link(path, parent, bytes, err) && !complete_image(path, err))
@@ -233,8 +234,15 @@ int cow_make(const char *path, uint64_t bytes, struct err *err)
     return cow_remove(path, err) ?: err_set(err, ERR_METHOD, "%s", why.message);
 }
 
+int cow_make(const char *path, uint64_t bytes, struct err *err)
+{
+    return make(path, bytes, false, err);
+}
+
 int cow_make_directory(const json_t *volume, const char *path, uint64_t bytes, struct err *err)
 {
+    if (storage_is_shared(volume) && !storage_is_mirrored(volume))
+        return make(path, bytes, true, err) ? err_wrap(err, "a shared volume needs a btrfs image") : 0;
     bool wanted = local_volume_wants_cow(volume);
     int rc = wanted ? cow_make(path, bytes, err) : ERR_METHOD;
     if (wanted && rc == ERR_METHOD)

@@ -5,14 +5,22 @@
 #include "base/mounts.h"
 #include "codec/json.h"
 #include "volume/drivers/host_program.h"
+#include "base/ip.h"
+#include "client/kube.h"
+#include "object/storage.h"
 
 #include <string.h>
+
+/* Not among the other volumes: who measures those would wait for a server that is down. */
+static char *mount_point(const struct volume_context *context, const char *name)
+{
+    return mem_printf("%s/nfs/%s", context->pod_dir, name);
+}
 
 int nfs_volume_setup(const struct volume_context *context, const char *name, const json_t *holder,
                      const json_t *mount_options, char **path, struct err *err)
 {
-    /* Not among the other volumes: who measures those would wait for a server that is down. */
-    *path = mem_printf("%s/nfs/%s", context->pod_dir, name);
+    *path = mount_point(context, name);
     if (mounts_has(*path))
         return 0;
     const char *server = json_str_or_empty(holder, "nfs", "server");
@@ -34,4 +42,24 @@ int nfs_volume_setup(const struct volume_context *context, const char *name, con
         rc = host_program_run(argv, context->cancel_fd, err);
     /* With the option bg, mount is content with having begun. */
     return rc || mounts_has(*path) ? rc : err_set(err, ERR_UNAVAILABLE, "%s is not mounted yet", source);
+}
+
+int nfs_volume_setup_shared(const struct volume_context *context, const char *name, const json_t *volume,
+                            char **path, struct err *err)
+{
+    json_auto_t *export = storage_share_of(volume);
+    const char *address = json_str_or_empty(export, "address");
+    struct ip ip;
+    *path = mount_point(context, name);
+    if (mounts_has(*path))
+        return 0;
+    if (!json_at(export, "pods", kube_uid(context->fields->pod)) || json_bool_at(export, "stopped") ||
+        !ip_parse(&ip, address))
+        return err_set(err, ERR_UNAVAILABLE, "PV \"%s\" is not exported to this node yet", kube_name(volume));
+    mem_auto char *source = mem_printf(ip.family == IP_V6 ? "[%s]:/" : "%s:/", address);
+    mem_auto char *options =
+        mem_printf("vers=4.1,hard,proto=%s,addr=%s,port=%d", ip.family == IP_V6 ? "tcp6" : "tcp", address,
+                   (int)json_int_or(0, export, "port"));
+    const char *argv[] = {"mount", "--internal-only", "-t", "nfs4", "-o", options, source, *path, NULL};
+    return volume_make_dirs(*path, 0750, err) ?: host_program_run(argv, context->cancel_fd, err);
 }

@@ -9,4 +9,9 @@
 int nfs_volume_setup(const struct volume_context *context, const char *name, const json_t *holder,
                      const json_t *mount_options, char **path, struct err *err);
 
+/* The same for a shared volume of another node, once its export lists the pod. The kernel needs no helper for
+ * that. */
+int nfs_volume_setup_shared(const struct volume_context *context, const char *name, const json_t *volume,
+                            char **path, struct err *err);
+
 #endif

@@ -145,8 +145,6 @@ int local_volume_check_class(const json_t *class, struct err *err)
 
 static int check_claim(const json_t *claim, const json_t *class, struct err *err)
 {
-    size_t i;
-    json_t *value;
     if (!strcmp(json_str_or_empty(claim, "spec", "volumeMode"), "Block"))
         return err_set(err, ERR_INVALID, STORAGE_LOCAL " does not support block volume provisioning");
     if (json_at(claim, "spec", "selector"))
@@ -155,12 +153,10 @@ static int check_claim(const json_t *claim, const json_t *class, struct err *err
         return err_set(
             err, ERR_INVALID,
             "a data source has to be a claim, a VolumeSnapshot or a ClaimSnapshot in the claim's namespace");
-    json_array_foreach(json_at(claim, "spec", "accessModes"), i, value)
-    {
-        if (strncmp(json_or_empty_(value), "ReadWriteOnce", strlen("ReadWriteOnce")) != 0)
-            return err_set(err, ERR_INVALID,
-                           "NodePath only supports ReadWriteOnce and ReadWriteOncePod (1.22+) access modes");
-    }
+    if (storage_is_for_many(claim) && json_at(class, "parameters", "sizeLimit") &&
+        strcmp(local_volume_limit(class), LOCAL_LIMIT_NEVER) != 0)
+        return err_set(err, ERR_INVALID,
+                       "a volume for several nodes does not go with a sizeLimit other than Never");
     return local_volume_check_class(class, err);
 }
 
@@ -223,11 +219,22 @@ json_t *local_volume_new(const json_t *claim, const json_t *class, const char *r
         kube_annotation(class, TRASH_ANNOTATION); /* the class may be deleted before the volume */
     if (trash && !strcmp(trash, "false"))
         json_set_str(json_at(volume, "metadata", "annotations"), TRASH_ANNOTATION, trash);
+    if (storage_is_for_many(claim))
+        local_volume_set_shared(volume);
     if (!strcmp(cow_of(class), "true"))
         json_set_str(json_at(volume, "metadata", "annotations"), LOCAL_COPY_ON_WRITE, "true");
     return (keeps(class) || mirrors(class)) && make_replicated(volume, class, root, node, err)
                ? NULL
                : json_incref(volume);
+}
+
+/* A hostPath that is not there would be made, outside the image. */
+void local_volume_set_shared(json_t *volume)
+{
+    mem_auto char *node = mem_strdup(local_volume_node(volume)),
+                  *path = mem_strdup(local_volume_path(volume));
+    json_set_str(json_at(volume, "metadata", "annotations"), STORAGE_SHARED, "true");
+    local_volume_place(volume, node, path);
 }
 
 void local_volume_place(json_t *volume, const char *node, const char *path)

@@ -50,6 +50,8 @@ bool local_volume_wanted(const json_t *claim, const char *node);
  * where. The caller owns it. NULL: such a volume cannot be made; err says why. */
 json_t *local_volume_new(const json_t *claim, const json_t *class, const char *root, const char *node,
                          struct err *err);
+/* Makes a new volume one for pods on several nodes. */
+void local_volume_set_shared(json_t *volume);
 /* Where the data of a volume lies; "": elsewhere than in a directory. Borrowed. */
 const char *local_volume_path(const json_t *volume);
 /* The directory that contains that path, and a claimRef for a claim. The caller owns them. */

@@ -47,7 +47,7 @@ struct local_volumes {
     struct trash *trash;
     bool (*has_level)(void *arg);
     void *level_arg;
-    int (*check_mirrors)(struct err *err);
+    int (*check_host)(const json_t *volume, struct err *err);
     struct cow_monitor *monitor;
     struct reconciler *reconciler;
 };
@@ -149,7 +149,7 @@ static int make(struct local_volumes *l, const json_t *claim, const json_t *clas
     }
     event_record_kind(l->events, "v1", "PersistentVolumeClaim", claim, EVENT_NORMAL, "ProvisioningSucceeded",
                       "Successfully provisioned volume %s", kube_name(volume));
-    if (!kube_annotation(volume, STORAGE_LIMITED_BY) &&
+    if (!kube_annotation(volume, STORAGE_LIMITED_BY) && !storage_is_shared(volume) &&
         strcmp(local_volume_limit(class), LOCAL_LIMIT_IF_POSSIBLE) == 0)
         event_record_kind(
             l->events, "v1", "PersistentVolumeClaim", claim, EVENT_NORMAL, "SizeNotEnforced",
@@ -176,13 +176,13 @@ static int check_level(struct local_volumes *l, const json_t *class, json_t *vol
                : 0;
 }
 
-static int check_mirrors(struct local_volumes *l, const json_t *volume, struct err *err)
+static int check_host(struct local_volumes *l, const json_t *volume, struct err *err)
 {
-    if (!storage_is_mirrored(volume))
+    if (!storage_is_mirrored(volume) && !storage_is_shared(volume))
         return 0;
     if (!l->has_level || !l->has_level(l->level_arg))
-        return err_set(err, ERR_UNAVAILABLE, "mirrored volumes require `katena upgrade finish`");
-    return l->check_mirrors && l->check_mirrors(err) ? err_wrap(err, "node %s", l->node) : 0;
+        return err_set(err, ERR_UNAVAILABLE, "mirrored and shared volumes require `katena upgrade finish`");
+    return l->check_host && l->check_host(volume, err) ? err_wrap(err, "node %s", l->node) : 0;
 }
 
 /* The binder tells the claim once the volume says so. */
@@ -222,7 +222,7 @@ static int provision(struct local_volumes *l, const char *namespace, const char 
         return err->code;
     }
     json_auto_t *volume = local_volume_new(claim, class, at_path ? l->path : l->root, l->node, err);
-    if (volume && !check_level(l, class, volume, err) && !check_mirrors(l, volume, err))
+    if (volume && !check_level(l, class, volume, err) && !check_host(l, volume, err))
         return make(l, claim, class, volume, err);
     tell_failure(l, claim, err);
     return volume ? err->code : 0; /* else until its user changes something */
@@ -359,7 +359,7 @@ struct local_volumes *local_volumes_start(const struct local_volumes_options *op
     l->trash = options->trash;
     l->has_level = options->has_level;
     l->level_arg = options->level_arg;
-    l->check_mirrors = options->check_mirrors;
+    l->check_host = options->check_host;
     l->monitor = cow_monitor_new(l->data_dir);
     l->reconciler = reconciler_new(&(struct reconciler_options){
         "local-volumes", l->client, .arg = l, .sync = sync_key, .gate = GATE_LOCAL,

@@ -29,7 +29,7 @@ struct local_volumes_options {
     struct local_volumes_copies copies;
     bool (*has_level)(void *arg); /* whether no node can go back to a release before 0.11.0; NULL: no */
     void *level_arg;
-    int (*check_mirrors)(struct err *err); /* fails if this node cannot have mirrored volumes; may be NULL */
+    int (*check_host)(const json_t *volume, struct err *err); /* for a mirrored or shared one; may be NULL */
     struct trash *trash; /* volume/trash/trash.h; outlives it. NULL: data is deleted at once */
 };
 

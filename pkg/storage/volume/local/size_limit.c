@@ -47,7 +47,7 @@ int size_limit_make(json_t *volume, const char *wish, struct err *err)
     int rc = volume_make_dirs(place.parent, 0755, err);
     if (rc)
         return rc;
-    for (size_t i = 0; i < WAYS; i++) {
+    for (size_t i = 0; i < WAYS && !storage_is_shared(volume); i++) {
         rc = is_wished(ways[i], wish)
                  ? ways[i]->make(&place, storage_size(json_at(volume, "spec", "capacity")), err)
                  : ERR_METHOD;

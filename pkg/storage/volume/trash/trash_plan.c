@@ -78,6 +78,7 @@ json_t *trash_volume_record(const json_t *volume)
     json_t *annotations = json_object_ensure(json_object_get(record, "metadata"), "annotations");
     json_object_del(annotations, STORAGE_COPIES);
     json_object_del(annotations, STORAGE_MIRROR);
+    json_object_del(annotations, STORAGE_SHARE);
     json_object_del(annotations, STORAGE_GIVEN_UP);
     json_set_str(annotations, TRASH_RESTORED_FROM, first_uid(volume));
     return record;

@@ -66,7 +66,9 @@ static void test_what_cannot_be_made(void **state)
     struct err err = {0};
     assert_null(make(CLAIM(",'volumeMode':'Block'"), "{}", &err));
     assert_string_equal(err.message, "rancher.io/local-path does not support block volume provisioning");
-    assert_null(make("{'spec':{'accessModes':['ReadWriteMany']}}", "{}", &err));
+    assert_null(
+        make("{'spec':{'accessModes':['ReadWriteMany']}}", "{'parameters':{'sizeLimit':'Always'}}", &err));
+    assert_non_null(strstr(err.message, "several nodes"));
     assert_null(make(CLAIM(""), "{'parameters':{'nodePath':'here'}}", &err));
     assert_null(make(CLAIM(""), "{'parameters':{'nodeAffinityKey':'x'}}", &err));
     assert_string_equal(err.message,
