@@ -108,7 +108,7 @@ rows_exceed() { [ "$(grep -c "^$1" acknowledged)" -gt "$2" ]; }
 
 # rows_check NODE: the database accepts rows there, and has all that were ever acknowledged.
 rows_check() {
-    wait_for $PATIENCE rows_exceed "$1" $(($(grep -c "^$1" acknowledged || true) + 3))
+    wait_for "$PATIENCE" rows_exceed "$1" $(($(grep -c "^$1" acknowledged || true) + 3))
     sort acknowledged >expected
     sql_at "$1" "select id from rows" | sort >found
     check_no_output comm -23 expected found
@@ -118,22 +118,22 @@ rows_check() {
 
 # Sets $active and $passive to the primary and the secondary.
 settle() {
-    wait_for $PATIENCE is_in_sync
+    wait_for "$PATIENCE" is_in_sync
     active=$(primary) passive=$(secondary)
     rows_check "$active"
 }
 
 # fails_over_to NODE: prints how long that took since $SECONDS was $began.
 fails_over_to() {
-    wait_equal $PATIENCE "$1" primary
+    wait_equal "$PATIENCE" "$1" primary
     echo "  taken over after $((SECONDS - began)) s"
-    wait_equal $PATIENCE "$1" runs_on 1
+    wait_equal "$PATIENCE" "$1" runs_on 1
     echo "  the pod runs after $((SECONDS - began)) s"
     rows_check "$1"
 }
 
 continues_alone() {
-    wait_equal $PATIENCE Degraded mirrored reason
+    wait_equal "$PATIENCE" Degraded mirrored reason
     rows_check "$active"
     check_equal "$(primary)" "$active"
 }
@@ -209,7 +209,7 @@ server_is_down() {
     net_cut "1 2" "1 3"
     is_suspended "$active"
     net_node_start 1
-    wait_equal $PATIENCE Degraded mirrored reason
+    wait_equal "$PATIENCE" Degraded mirrored reason
     rows_check "$(primary)"
     net_heal
 }
@@ -218,7 +218,7 @@ server_is_down() {
 disk_fails() {
     echo drive_del data >"machine$1/monitor.in"
     began=$SECONDS
-    wait_equal $PATIENCE false record '.inSync | tostring'
+    wait_equal "$PATIENCE" false record '.inSync | tostring'
     if [ "$1" = "$active" ]; then fails_over_to "$passive"; else rows_check "$active"; fi
     power_cut "$1"
     power_on "$1"
@@ -248,7 +248,7 @@ primary_shuts_down() {
 
 volume_grows() {
     nk 1 patch pvc data-db-0 -p '{"spec": {"resources": {"requests": {"storage": "500Mi"}}}}'
-    wait_equal $PATIENCE 500Mi nk 1 get pvc data-db-0 -o 'jsonpath={.status.capacity.storage}'
+    wait_equal "$PATIENCE" 500Mi nk 1 get pvc data-db-0 -o 'jsonpath={.status.capacity.storage}'
     in_db 1 "fallocate -l 320M /data/large && rm /data/large"
 }
 

@@ -1,17 +1,17 @@
 # What the tests of mirrored volumes share. They ask node $ASKED, by default about the claim data-db-0 of kept.sh.
 ASKED=1
 
-volume_name() { nk $ASKED get pvc data-db-0 -o 'jsonpath={.spec.volumeName}'; }
-record() { nk $ASKED get pv -o json | jq -er ".items[] | select(.spec.claimRef.name == \"data-db-0\") | .metadata.annotations[\"katena.io/mirror\"] | fromjson | $1"; }
+volume_name() { nk "$ASKED" get pvc data-db-0 -o 'jsonpath={.spec.volumeName}'; }
+record() { nk "$ASKED" get pv -o json | jq -er ".items[] | select(.spec.claimRef.name == \"data-db-0\") | .metadata.annotations[\"katena.io/mirror\"] | fromjson | $1"; }
 primary() { record '.primary[4:]'; }
 secondary() { record '.secondary[4:]'; }
-mirrored() { nk $ASKED get pvc "${2:-data-db-0}" -o "jsonpath={.status.conditions[?(@.type=='Mirrored')].$1}"; }
+mirrored() { nk "$ASKED" get pvc "${2:-data-db-0}" -o "jsonpath={.status.conditions[?(@.type=='Mirrored')].$1}"; }
 is_in_sync() { record '.inSync and .replicas[.primary].state == "Replicating"' && [ "$(mirrored reason)" = InSync ]; }
 
 # ---- on the host's kernel, with drbd_stand_in.py ----
 
 stand_in_finish() {
-    [ $? = 0 ] || nk $ASKED get pv -o 'jsonpath={.items[*].metadata.annotations}' --request-timeout 5s || true
+    [ $? = 0 ] || nk "$ASKED" get pv -o 'jsonpath={.items[*].metadata.annotations}' --request-timeout 5s || true
     PATH=$TEST_DIR/bin:$PATH net_finish
     bin/drbd-test finish
 }
@@ -44,7 +44,7 @@ stand_in_begin() {
 stand_in_settle() {
     wait_for 120 is_in_sync
     active=$(primary) passive=$(secondary)
-    wait_equal 120 "$active" runs_on $ASKED
+    wait_equal 120 "$active" runs_on "$ASKED"
 }
 
 host_dies() {

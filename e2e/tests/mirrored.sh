@@ -19,34 +19,34 @@ in_db 1 "echo one >/data/rows; sync /data/rows"
 echo "the primary dies"
 ASKED=$passive began=$SECONDS
 host_dies "$active"
-wait_equal 120 "$passive" runs_on $ASKED
+wait_equal 120 "$passive" runs_on "$ASKED"
 echo "the pod runs again after $((SECONDS - began)) s"
-check_equal "$(in_db $ASKED "cat /data/rows")" one
+check_equal "$(in_db "$ASKED" "cat /data/rows")" one
 wait_equal 30 Degraded mirrored reason
-told $ASKED VolumeFailedOver
+told "$ASKED" VolumeFailedOver
 net_node_start "$active"
 stand_in_settle
 
 echo "it grows"
-nk $ASKED patch pvc data-db-0 -p '{"spec": {"resources": {"requests": {"storage": "400Mi"}}}}'
-wait_equal 60 400Mi nk $ASKED get pvc data-db-0 -o 'jsonpath={.status.capacity.storage}'
-in_db $ASKED "fallocate -l 300M /data/large && rm /data/large && echo two >>/data/rows"
+nk "$ASKED" patch pvc data-db-0 -p '{"spec": {"resources": {"requests": {"storage": "400Mi"}}}}'
+wait_equal 60 400Mi nk "$ASKED" get pvc data-db-0 -o 'jsonpath={.status.capacity.storage}'
+in_db "$ASKED" "fallocate -l 300M /data/large && rm /data/large && echo two >>/data/rows"
 
 echo "a drain"
-nk $ASKED drain "node$active" --ignore-daemonsets
-wait_equal 120 "$passive" runs_on $ASKED
-check_equal "$(in_db $ASKED "xargs </data/rows")" "one two"
-nk $ASKED uncordon "node$active"
+nk "$ASKED" drain "node$active" --ignore-daemonsets
+wait_equal 120 "$passive" runs_on "$ASKED"
+check_equal "$(in_db "$ASKED" "xargs </data/rows")" "one two"
+nk "$ASKED" uncordon "node$active"
 stand_in_settle
 
 echo "its claim is deleted, and that is undone"
 replicas() { find "$TEST_DIR"/node?/storage -name '*.replica' -o -name '*.drbd' | wc -l; }
-nk $ASKED scale statefulset db --replicas 0
-nk $ASKED wait --for=delete pod/db-0 --timeout=60s
-nk $ASKED delete pvc data-db-0
-wait_contains 60 data-db-0 volume $ASKED trash list
+nk "$ASKED" scale statefulset db --replicas 0
+nk "$ASKED" wait --for=delete pod/db-0 --timeout=60s
+nk "$ASKED" delete pvc data-db-0
+wait_contains 60 data-db-0 volume "$ASKED" trash list
 wait_equal 60 0 replicas
-"$KATENA" undo pvc/data-db-0 --yes --kubeconfig "$(net_config $ASKED)"
-nk $ASKED scale statefulset db --replicas 1
+"$KATENA" undo pvc/data-db-0 --yes --kubeconfig "$(net_config "$ASKED")"
+nk "$ASKED" scale statefulset db --replicas 1
 stand_in_settle
-check_equal "$(in_db $ASKED "xargs </data/rows")" "one two"
+check_equal "$(in_db "$ASKED" "xargs </data/rows")" "one two"

@@ -17,7 +17,7 @@ echo "the secondary is removed, and replaced"
 ASKED=$active
 host_dies "$passive"
 wait_equal 60 Degraded mirrored reason
-wait_for 120 "$KATENA" node remove "node$passive" --data-dir "$(net_dir $ASKED)"
+wait_for 120 "$KATENA" node remove "node$passive" --data-dir "$(net_dir "$ASKED")"
 removed=$passive
 stand_in_settle
 check_output_differs "$removed" secondary
@@ -30,7 +30,7 @@ host_dies "$active"
 in_net "$passive" bin/drbd-test heal
 wait_equal 120 PrimaryLost mirrored reason
 check_equal "$(primary)" "$active"
-check_lacks "$(volume "$ASKED" list)" "nothing: it is mirrored"
+check_output_lacks "nothing: it is mirrored" volume "$ASKED" list
 check_contains "$(volume "$ASKED" promote data-db-0)" "continues with the replica on node node$passive"
 wait_equal 120 "$passive" runs_on "$ASKED"
 

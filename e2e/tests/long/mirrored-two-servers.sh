@@ -13,7 +13,7 @@ stays_suspended() {
     wait_for 60 has_no_majority "$active"
     sleep 25
     check_contains "$(drbd_of "$active")" suspended:fencing
-    check_lacks "$(drbd_of "$passive")" role:Primary
+    check_output_lacks role:Primary drbd_of "$passive"
 }
 
 echo "the secondary dies"
@@ -25,14 +25,14 @@ net_node_start "$passive"
 stand_in_settle
 
 echo "the primary dies"
-in_db $ASKED "echo one >/data/rows; sync /data/rows"
+in_db "$ASKED" "echo one >/data/rows; sync /data/rows"
 ASKED=$passive began=$SECONDS
 host_dies "$active"
-wait_equal 120 "$passive" runs_on $ASKED
+wait_equal 120 "$passive" runs_on "$ASKED"
 echo "the pod runs again after $((SECONDS - began)) s"
 net_node_start "$active"
 stand_in_settle
-check_equal "$(in_db $ASKED "cat /data/rows")" one
+check_equal "$(in_db "$ASKED" "cat /data/rows")" one
 check_no_output find "$TEST_DIR"/node?/storage -name '*.retained'
 
 echo "the switch fails"
@@ -58,14 +58,14 @@ check_equal "$(find "$TEST_DIR"/node?/storage -name '*.retained' -print -delete 
 stand_in_settle
 
 echo "without a witness, a taint decides"
-wait_for 60 "$KATENA" partition witness none --data-dir "$(net_dir $ASKED)"
+wait_for 60 "$KATENA" partition witness none --data-dir "$(net_dir "$ASKED")"
 ASKED=$passive
 host_dies "$active"
 wait_for 60 has_no_majority "$passive"
 sleep 25
-check_lacks "$(drbd_of "$passive")" role:Primary
-nk $ASKED taint node "node$active" node.kubernetes.io/out-of-service=nodeshutdown:NoExecute
-wait_equal 120 "$passive" runs_on $ASKED
-check_equal "$(in_db $ASKED "cat /data/rows")" one
+check_output_lacks role:Primary drbd_of "$passive"
+nk "$ASKED" taint node "node$active" node.kubernetes.io/out-of-service=nodeshutdown:NoExecute
+wait_equal 120 "$passive" runs_on "$ASKED"
+check_equal "$(in_db "$ASKED" "cat /data/rows")" one
 net_node_start "$active"
 stand_in_settle

@@ -14,7 +14,7 @@ app() {
             volumes: [{name: m, persistentVolumeClaim: {claimName: data-db-0}}, {name: l, persistentVolumeClaim: {claimName: local-path}}],
             containers: [{name: c, image: 'katena.local/busybox:1', command: [sleep, '3000'],
                 volumeMounts: [{name: m, mountPath: /m}, {name: l, mountPath: /l}]}]}}}}"
-    wait_for $PATIENCE in_app "$1" true
+    wait_for "$PATIENCE" in_app "$1" true
 }
 in_app() { timeout 60 "$KUBECTL" --kubeconfig "$(net_config 1)" exec "deployment/app$1" -- sh -c "$2"; }
 
@@ -39,21 +39,21 @@ on 3 vm_wait "$lock /var/lib/katena/pods/*/nfs/m/lock 0"
 echo "a mount outlives a power cut of a volume that cannot move"
 nk 1 patch deployment app3 --type json -p '[{"op": "remove", "path": "/spec/template/spec/volumes/0"},
     {"op": "remove", "path": "/spec/template/spec/containers/0/volumeMounts/0"}]'
-nk 1 rollout status deployment/app3 --timeout=${PATIENCE}s
+nk 1 rollout status deployment/app3 --timeout="${PATIENCE}s"
 nk 1 create -f - <<<"{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: db}, spec: {selector: {matchLabels: {app: db}},
     template: {metadata: {labels: {app: db}}, spec: {terminationGracePeriodSeconds: 1, nodeSelector: {kubernetes.io/hostname: node3},
         volumes: [{name: m, persistentVolumeClaim: {claimName: data-db-0}}], containers: [{name: c, image: 'katena.local/busybox:1',
             command: [sh, -c, 'while echo x >>/m/busy; do sleep 0.2; done'], volumeMounts: [{name: m, mountPath: /m}]}]}}}}"
-wait_for $PATIENCE in_db 1 'echo three >>/m/a; sync /m/a'
+wait_for "$PATIENCE" in_db 1 'echo three >>/m/a; sync /m/a'
 in_app 3 'echo more >>/l/a; sync /l/a'
-wait_for $PATIENCE is_in_sync
+wait_for "$PATIENCE" is_in_sync
 power_cut 2
 began=$SECONDS
 
 echo "and a pod whose volume fails over is started again"
-wait_equal $PATIENCE "one two three" timeout 10 "$KUBECTL" --kubeconfig "$(net_config 1)" exec db-0 -- sh -c 'xargs </m/a'
+wait_equal "$PATIENCE" "one two three" timeout 10 "$KUBECTL" --kubeconfig "$(net_config 1)" exec db-0 -- sh -c 'xargs </m/a'
 echo "  after $((SECONDS - began)) s"
 power_on 2
-wait_equal $PATIENCE "other more" in_app 3 'xargs </l/a'
+wait_equal "$PATIENCE" "other more" in_app 3 'xargs </l/a'
 check_equal "$(nk 1 get pods -l app=app3 -o 'jsonpath={..restartCount}')" 0
-wait_equal $PATIENCE "one two three" in_app 2 'xargs </m/a'
+wait_equal "$PATIENCE" "one two three" in_app 2 'xargs </m/a'

@@ -133,7 +133,7 @@ static int setup_local(const struct volume_context *context, const struct volume
                        const char *path, struct err *err)
 {
     bool block = !strcmp(json_str_or_empty(source->volume, "spec", "volumeMode"), "Block");
-    struct stat st;
+    struct stat st = {0};
     if (open_local(source->volume, path, &st, err))
         return err->code;
     if (block ? !S_ISBLK(st.st_mode) : !S_ISDIR(st.st_mode))
@@ -302,10 +302,12 @@ static void drop_outdated_link(const struct volume_context *context, const json_
     mem_auto char *made = claim_volume_path(link);
     struct err err;
     if (!made || read_claim(context, volume, true, &claim, &err) ||
-        read_volume(context, claim, &found, &err) || !storage_is_kept(found) || is_remote(context, found))
+        read_volume(context, claim, &found, &err) || !storage_is_replicated(found) ||
+        is_remote(context, found))
         return;
-    if ((strcmp(made, local_volume_path(found)) != 0 || kept_volume_is_stale(found)) &&
-        !kept_directory_is_mounted(made))
+    bool is_outdated = strcmp(made, local_volume_path(found)) != 0 || kept_volume_is_stale(found) ||
+                       (storage_is_mirrored(found) && !cow_is_replica(made));
+    if (is_outdated && !kept_directory_is_mounted(made))
         unlink(link);
 }
 

@@ -33,19 +33,19 @@ enum mutation {
     CONNECT_BEFORE_PROMOTION,
 };
 
+/* States are compared as bytes, so these three have no padding. */
 struct record {
     uint8_t primary : 1, in_sync : 1, promoted : 1;
-    uint8_t tokens : 2; /* a bit for each node whose process remembers that token */
+    uint8_t tokens : 5; /* a bit for each node whose process remembers that token */
 };
 
 struct host {
     struct record view;     /* committed, perhaps outdated */
     struct record proposal; /* while pending */
-    uint8_t is_current : 1; /* the view is the latest record */
-    uint8_t pending : 1, granted : 1, was_primary : 1;
-    uint8_t step; /* decided, and not yet taken */
+    uint8_t step;           /* decided, and not yet taken */
     uint8_t disk : 3, link : 2, primary : 1, suspended : 1, discards : 1;
-    uint8_t mounted : 1;
+    uint8_t pending : 1, granted : 1, was_primary : 1, mounted : 1;
+    uint8_t is_current : 1;      /* the view is the latest record */
     uint8_t is_inconsistent : 1; /* by its metadata */
     uint8_t has_diverged : 1;    /* it has begun a new generation of the data */
     uint8_t has_all : 1;         /* acknowledged writes */
@@ -54,7 +54,7 @@ struct host {
 struct world {
     struct host hosts[2];
     struct record record;
-    uint8_t faults : 3, is_cut : 1, disk_has_failed : 1, has_lost_write : 1;
+    uint8_t faults : 5, is_cut : 1, disk_has_failed : 1, has_lost_write : 1;
 };
 
 static enum mutation mutation;
