@@ -103,6 +103,19 @@ static void test_work_goes_on_meanwhile(void **state)
     }
 }
 
+/* Their watches are still being listed then, and AddressSanitizer sees what a late callback reads. */
+static void test_the_controllers_stop_right_after_their_start(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 40; i++) {
+        manager_stop(c.manager);
+        start_manager();
+        usleep((useconds_t)i * 200);
+    }
+    create(&kube_namespaces, NULL, jq("{'metadata':{'name':'late'}}"));
+    eventually(exists(&kube_serviceaccounts, "late", "default"));
+}
+
 /* ---- by their definitions ---- */
 
 static const struct client_resource definitions = {CRD_GROUP, "v1", CRD_RESOURCE};
@@ -226,6 +239,7 @@ static const struct CMUnitTest tests[] = {
     CLUSTER_TEST(test_kinds_that_go_take_nothing_along),
     CLUSTER_TEST(test_owners_are_looked_for_once_their_kind_is_served),
     CLUSTER_TEST(test_work_goes_on_meanwhile),
+    CLUSTER_TEST(test_the_controllers_stop_right_after_their_start),
     CLUSTER_TEST(test_a_definition_takes_its_objects_and_theirs_along),
     CLUSTER_TEST(test_objects_without_a_definition_go_with_their_namespace),
     CLUSTER_TEST(test_a_name_is_given_when_it_is_free),

@@ -37,7 +37,9 @@ struct mirror_volume {
     bool has_witness; /* since it was last connected, it has not been without the majority for long */
     int64_t disconnected_us, awaiting_us, outdated_us;
     int64_t connect_due_us, reset_due_us;
-    int failures; /* in a row */
+    int64_t create_due_us;
+    struct err create_error; /* until then */
+    int failures;            /* in a row */
 };
 
 struct mirror_node {
@@ -76,8 +78,8 @@ struct mirror_pass {
 
 /* Loads the module, and follows DRBD's events. */
 int mirror_prepare_host(struct mirror_node *n, struct err *err);
-/* Makes the network that of the replicas' notes. */
-int mirror_update_network(struct mirror_node *n, struct err *err);
+/* Makes the network that of the replicas' notes. Without any it is removed, unless is_needed. */
+int mirror_update_network(struct mirror_node *n, bool is_needed, struct err *err);
 /* The next pass is due after so long at the latest; or, as an event cannot tell, after a time that grows. */
 void mirror_again(struct mirror_pass *p, int64_t us);
 void mirror_poll(struct mirror_pass *p);

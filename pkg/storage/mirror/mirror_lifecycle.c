@@ -14,6 +14,7 @@
 
 /* A server that lags can show an older record. One that stays older comes from a restore. */
 #define OUTDATED_RECORD_US (60 * MIRROR_SECOND)
+#define CREATE_PAUSE_FACTOR 50 /* an attempt that has failed may have written much */
 
 typedef int replica_end_fn(struct replica *r, struct err *err);
 
@@ -28,11 +29,18 @@ static int create(struct mirror_pass *p, const char *id, const json_t *size, con
                   struct err *err)
 {
     struct mirror_node *n = p->node;
-    int rc = mirror_prepare_host(n, err)
+    struct mirror_volume *m = p->memory;
+    int64_t began_us = clock_mono_us();
+    p->unable = began_us < m->create_due_us;
+    if (p->unable)
+        return (*err = m->create_error).code;
+    int rc = mirror_prepare_host(n, err) ?: mirror_update_network(n, true, err)
                  ?: replica_create(&p->replica, id, replica_size(storage_size(size)), source,
                                    reconciler_stopping(n->reconciler), err);
-    if (!rc && (rc = mirror_update_network(n, err)))
-        replica_delete(&p->replica, &(struct err){0});
+    if (rc) {
+        m->create_error = *err;
+        m->create_due_us = began_us + CREATE_PAUSE_FACTOR * (clock_mono_us() - began_us);
+    }
     p->unable = rc;
     p->repeats = !rc;
     return rc;
@@ -112,7 +120,7 @@ static int end(struct mirror_pass *p, replica_end_fn *how, struct err *err)
                                         n->name, path ?: "");
     if (path)
         mirror_event(p, EVENT_WARNING, "ImageRetained", message);
-    return mirror_update_network(n, err);
+    return mirror_update_network(n, false, err);
 }
 
 /* The provisioner then finds a copy-on-write volume, which it moves to the trash or leaves. */

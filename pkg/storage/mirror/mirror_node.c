@@ -8,6 +8,7 @@
 
 #include <string.h>
 #include <sys/param.h>
+#include <unistd.h>
 
 #define KEYS_AT_ONCE 8 /* a step may wait for a disk, and must not delay the failover of other volumes */
 #define POLL_MIN_US (MIRROR_SECOND / 20)
@@ -86,7 +87,7 @@ int mirror_prepare_host(struct mirror_node *n, struct err *err)
     return rc;
 }
 
-int mirror_update_network(struct mirror_node *n, struct err *err)
+int mirror_update_network(struct mirror_node *n, bool is_needed, struct err *err)
 {
     pthread_mutex_lock(&n->host_lock);
     json_auto_t *notes = replica_notes(n->root), *links = json_array();
@@ -99,8 +100,9 @@ int mirror_update_network(struct mirror_node *n, struct err *err)
             json_array_append_new(links, json_pack("{sO sO sO}", "key", json_at(peer, "key"), "address",
                                                    json_at(peer, "address"), "port", json_at(note, "port")));
     }
-    int rc = json_object_size(notes) ? mirror_network_apply(n->network, links, err) : 0;
-    if (!json_object_size(notes)) {
+    is_needed |= json_object_size(notes) > 0;
+    int rc = is_needed ? mirror_network_apply(n->network, links, err) : 0;
+    if (!is_needed) {
         mirror_network_remove(n->network);
         drbd_events_stop(n->drbd_events);
         n->drbd_events = NULL;
@@ -270,7 +272,8 @@ int mirror_cleanup(const char *data_dir, struct err *err)
         if (take_down(root, volume, err))
             return err_wrap(err, "mirrored volume %s", volume);
     }
-    if (json_object_size(notes))
+    mem_auto char *notes_dir = mem_printf("%s/" REPLICA_NOTES, root);
+    if (access(notes_dir, F_OK) == 0)
         mirror_network_remove(NULL);
     return 0;
 }

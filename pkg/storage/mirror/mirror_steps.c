@@ -153,7 +153,7 @@ static int connect_to(struct mirror_pass *p, json_t *connection, bool discards, 
         if (replica_save(&p->replica, err))
             return err->code;
     }
-    return mirror_update_network(p->node, err)
+    return mirror_update_network(p->node, true, err)
                ?: drbd_connect(&p->replica.resource, json_str(connection, "local"),
                                json_str(connection, "remote"), json_str(connection, "secret"), discards, err);
 }
