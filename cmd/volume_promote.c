@@ -53,7 +53,7 @@ static int request(struct remote *remote, const char *path, struct err *err)
         json_auto_t *record = mirror_record_of(volume);
         if (!storage_is_mirrored(volume))
             return err_set(err, ERR_INVALID, "the volume is not mirrored");
-        if (json_bool_at(record, "stale")) /* the command is repeated */
+        if (json_bool_at(record, "stale") && !mirror_primary_writes(record)) /* the command is repeated */
             return 0;
         if (check_primary(remote, record, err) || check_secondary(record, err))
             return err->code;

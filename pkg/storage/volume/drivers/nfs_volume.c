@@ -58,8 +58,8 @@ int nfs_volume_setup_shared(const struct volume_context *context, const char *na
         return err_set(err, ERR_UNAVAILABLE, "PV \"%s\" is not exported to this node yet", kube_name(volume));
     mem_auto char *source = mem_printf(ip.family == IP_V6 ? "[%s]:/" : "%s:/", address);
     mem_auto char *options =
-        mem_printf("vers=4.1,hard,proto=%s,addr=%s,port=%d", ip.family == IP_V6 ? "tcp6" : "tcp", address,
-                   (int)json_int_or(0, export, "port"));
+        mem_printf("nodev,nosuid,vers=4.1,hard,proto=%s,addr=%s,port=%d", ip.family == IP_V6 ? "tcp6" : "tcp",
+                   address, (int)json_int_or(0, export, "port"));
     const char *argv[] = {"mount", "--internal-only", "-t", "nfs4", "-o", options, source, *path, NULL};
     return volume_make_dirs(*path, 0750, err) ?: host_program_run(argv, context->cancel_fd, err);
 }
