@@ -56,6 +56,8 @@ def settle(state):
         if "Primary" in (r["role"], peer["role"]):
             r["disk"] = peer["disk"] = "UpToDate"
             state["fresh"] = [m for m in state["fresh"] if m not in (r["minor"], peer["minor"])]
+        if r["disk"] == "Consistent":
+            r["disk"] = "UpToDate"
         r.update(peer=peer["role"], peer_node=peer["node"], suspended=False)
 
 

@@ -23,7 +23,9 @@ static bool has_value(const char *line, const char *key, const char *value)
 /* A state that is not listed is transient, and its data must not be relied on. */
 static enum drbd_disk disk_of(const char *line, const char *key)
 {
-    if (has_value(line, key, "UpToDate") || has_value(line, key, "Consistent"))
+    if (has_value(line, key, "UpToDate"))
+        return DRBD_UP_TO_DATE;
+    if (has_value(line, key, "Consistent"))
         return DRBD_CONSISTENT;
     if (has_value(line, key, "Diskless") || has_value(line, key, "Failed"))
         return DRBD_DISKLESS;

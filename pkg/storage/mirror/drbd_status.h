@@ -9,7 +9,8 @@ enum drbd_disk {
     DRBD_DISKLESS, /* detached, as after an I/O error */
     DRBD_INCONSISTENT,
     DRBD_OUTDATED,
-    DRBD_CONSISTENT, /* also UpToDate */
+    DRBD_CONSISTENT, /* it has not been compared with the peer since it was attached */
+    DRBD_UP_TO_DATE,
 };
 
 enum drbd_link { DRBD_STANDALONE, DRBD_CONNECTING, DRBD_CONNECTED };

@@ -8,17 +8,30 @@ static enum fencing_step propose(const struct fencing_view *v, enum fencing_step
 
 static bool has_data(const struct fencing_view *v)
 {
-    return v->drbd.disk == DRBD_CONSISTENT ||
+    return v->drbd.disk >= DRBD_CONSISTENT ||
            (v->drbd.disk != DRBD_DISKLESS && v->has_last_data && !v->in_sync);
 }
 
-/* It stays disconnected until it is promoted: so a connected peer that is no primary has given the volume up,
- * and a deposed primary finds nobody to resume with. */
+static bool may_be_outdated(const struct fencing_view *v)
+{
+    return v->in_sync && v->drbd.disk == DRBD_CONSISTENT && !v->peer_is_gone;
+}
+
+static enum fencing_step await_peer(const struct fencing_view *v)
+{
+    if (v->drbd.link == DRBD_STANDALONE)
+        return v->has_peer && !v->halting ? FENCING_CONNECT : FENCING_AWAIT;
+    return v->same_peer ? FENCING_AWAIT : FENCING_DISCONNECT;
+}
+
+/* It is disconnected when it is promoted, so that a deposed primary finds nobody to resume with. */
 static enum fencing_step become_primary(const struct fencing_view *v)
 {
     if (v->drbd.disk == DRBD_DISKLESS)
         return FENCING_RESET;
-    if (v->leaving || !has_data(v))
+    if (!has_data(v) || may_be_outdated(v))
+        return await_peer(v);
+    if (v->leaving)
         return FENCING_IDLE;
     if (!v->granted)
         return propose(v, FENCING_PROPOSE_ALONE);
@@ -54,7 +67,7 @@ static enum fencing_step stay_primary(const struct fencing_view *v)
 static bool needs_takeover(const struct fencing_view *v)
 {
     if (v->drbd.link != DRBD_CONNECTED)
-        return v->peer_is_late;
+        return v->peer_is_late && !may_be_outdated(v);
     return !v->drbd.peer_primary || v->drbd.peer_disk == DRBD_DISKLESS || v->forced;
 }
 
@@ -63,7 +76,7 @@ static enum fencing_step stay_secondary(const struct fencing_view *v)
     const struct drbd_status *d = &v->drbd;
     if (v->halting)
         return d->link == DRBD_STANDALONE ? FENCING_IDLE : FENCING_DISCONNECT;
-    bool is_unfit = v->in_sync && d->disk != DRBD_CONSISTENT, takes_over = v->in_sync && needs_takeover(v);
+    bool is_unfit = v->in_sync && d->disk < DRBD_CONSISTENT, takes_over = v->in_sync && needs_takeover(v);
     if (is_unfit)
         return propose(v, FENCING_PROPOSE_WITHDRAW);
     if (takes_over && v->may_propose)
@@ -72,7 +85,7 @@ static enum fencing_step stay_secondary(const struct fencing_view *v)
         return v->committed ? FENCING_RESET : FENCING_AWAIT;
     if (d->link != DRBD_STANDALONE && !v->same_peer)
         return FENCING_DISCONNECT;
-    if (d->link == DRBD_STANDALONE && v->has_peer && v->in_sync)
+    if (d->link == DRBD_STANDALONE && v->has_peer && (v->in_sync || v->needs_resync))
         return FENCING_CONNECT;
     /* Before the promotion, DRBD could take a former primary for the newer replica. */
     if (d->link == DRBD_STANDALONE && v->has_peer && v->promoted)

@@ -8,6 +8,10 @@
  *   - A secondary takes over only by a change of a record that says "in sync".
  *
  * Both are compare-and-swaps of one record, so at most one succeeds. Time only decides who tries first.
+ *
+ * DRBD does not suspend for a failed disk, and that disk may return after a boot with no trace of its
+ * failure. So a replica that was attached anew does not trust "in sync" until DRBD has compared it with the
+ * other one, or that is gone, which is a second failure.
  */
 #ifndef KATENA_MIRROR_FENCING_PLAN_H
 #define KATENA_MIRROR_FENCING_PLAN_H
@@ -17,10 +21,11 @@
 struct fencing_view {
     /* The record, as this node sees it. */
     bool is_primary, in_sync;
-    bool committed; /* that version is final */
-    bool promoted;  /* the primary has reported that it writes */
-    bool started;   /* pods may have the volume */
-    bool forced;    /* the secondary is to take over although it is connected */
+    bool committed;    /* that version is final */
+    bool promoted;     /* the primary has reported that it writes */
+    bool needs_resync; /* or that its disk is inconsistent */
+    bool started;      /* pods may have the volume */
+    bool forced;       /* the secondary is to take over although it is connected */
 
     bool may_propose; /* a change could be committed now, and none of this node is pending */
     bool granted;
@@ -29,6 +34,7 @@ struct fencing_view {
     bool has_peer;      /* the record says how to reach it */
     bool same_peer;     /* DRBD is set up for that one */
     bool peer_is_late;  /* there has been no connection for the failover time */
+    bool peer_is_gone;  /* nor for the time that a boot may take */
     bool has_last_data; /* nothing better than this replica is to be had, whatever its state */
     bool mounted;
     bool leaving; /* no container has the volume, and it is to move or the host shuts down */

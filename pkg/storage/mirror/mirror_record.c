@@ -50,11 +50,17 @@ const char *mirror_peer_of(const json_t *record, const char *node)
                                            : json_str_or_empty(record, "primary");
 }
 
+bool mirror_has_state(const json_t *record, const char *node, const char *state)
+{
+    return !strcmp(json_str_or_empty(record, "replicas", node, "state"), state);
+}
+
 bool mirror_primary_writes(const json_t *record)
 {
-    const char *state = json_str_or_empty(record, "replicas", json_str_or_empty(record, "primary"), "state");
-    return !strcmp(state, MIRROR_ALONE) || !strcmp(state, MIRROR_RESYNCING) ||
-           !strcmp(state, MIRROR_REPLICATING);
+    const char *primary = json_str_or_empty(record, "primary");
+    return mirror_has_state(record, primary, MIRROR_ALONE) ||
+           mirror_has_state(record, primary, MIRROR_RESYNCING) ||
+           mirror_has_state(record, primary, MIRROR_REPLICATING);
 }
 
 bool mirror_involves(const json_t *volume, const char *node)

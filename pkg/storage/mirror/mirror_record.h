@@ -36,7 +36,7 @@
 #define MIRROR_REPLICATING "Replicating"
 /* Of a secondary. */
 #define MIRROR_CONSISTENT "Consistent"
-#define MIRROR_INCONSISTENT "Inconsistent"
+#define MIRROR_INCONSISTENT "Inconsistent" /* also of a primary that waits for a resync */
 
 /* An empty one if the annotation is absent or damaged. */
 json_t *mirror_record_of(const json_t *volume);
@@ -46,6 +46,7 @@ bool mirror_is_primary(const json_t *record, const char *node);
 bool mirror_is_member(const json_t *record, const char *node);
 /* The other member; "": there is none. */
 const char *mirror_peer_of(const json_t *record, const char *node);
+bool mirror_has_state(const json_t *record, const char *node, const char *state);
 /* Whether the primary has reported that it writes. */
 bool mirror_primary_writes(const json_t *record);
 /* Whether the volume is mirrored, and on that node or its record names it. */

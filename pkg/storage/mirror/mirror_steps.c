@@ -17,6 +17,7 @@
  * because its peer may have done so after the second. */
 #define WITNESS_US (8 * MIRROR_SECOND)
 #define WITNESS_FAILOVER_US (12 * MIRROR_SECOND)
+#define BOOT_US (60 * MIRROR_SECOND) /* by so much the other node may boot later */
 #define CONNECT_PAUSE_US (2 * MIRROR_SECOND)
 #define RESET_PAUSE_US (10 * MIRROR_SECOND)
 
@@ -72,6 +73,7 @@ static struct fencing_view view_of(struct mirror_pass *p, const json_t *connecti
         .in_sync = in_sync,
         .committed = p->committed,
         .promoted = mirror_primary_writes(record),
+        .needs_resync = mirror_has_state(record, json_str_or_empty(record, "primary"), MIRROR_INCONSISTENT),
         .started = json_bool_at(record, "started"),
         .forced = is_target && json_bool_at(record, "forced"),
         .may_propose = side->majority && !(has_own_token(p) && !p->committed) &&
@@ -81,6 +83,7 @@ static struct fencing_view view_of(struct mirror_pass *p, const json_t *connecti
         .has_peer = connection,
         .same_peer = json_equal(connection, json_at(note, "connection")),
         .peer_is_late = alone_us >= (side->quorum ? FAILOVER_US : WITNESS_FAILOVER_US),
+        .peer_is_gone = alone_us >= BOOT_US,
         .has_last_data = json_at(note, "epoch") || json_at(note, "source") ||
                          (json_bool_at(record, "stale") && p->drbd.disk == DRBD_OUTDATED),
         .mounted = mounts_has(p->replica.point),
@@ -94,6 +97,8 @@ static const char *state_of(const struct fencing_view *v)
     const struct drbd_status *d = &v->drbd;
     if (!v->is_primary)
         return d->disk >= DRBD_OUTDATED ? MIRROR_CONSISTENT : MIRROR_INCONSISTENT;
+    if (!d->primary && d->disk == DRBD_INCONSISTENT && !v->has_last_data)
+        return MIRROR_INCONSISTENT;
     if (!d->primary || d->suspended)
         return MIRROR_WAITING;
     return d->replicated ? MIRROR_REPLICATING : d->link == DRBD_CONNECTED ? MIRROR_RESYNCING : MIRROR_ALONE;

@@ -45,11 +45,6 @@ static bool runs_pods(const struct pairing_view *v, const char *name)
            kept_placement_allows(v->placement, json_at(v->nodes, name));
 }
 
-static bool has_state(const struct pairing_view *v, const char *node, const char *state)
-{
-    return !strcmp(json_str_or_empty(v->record, "replicas", node, "state"), state);
-}
-
 /* ---- the secondary ---- */
 
 static uint64_t score_of(const struct pairing_view *v, const char *name, const json_t *node)
@@ -96,8 +91,8 @@ static const char *refusal_of(const struct pairing_view *v)
     const json_t *report = json_at(v->record, "replicas", secondary);
     if (json_bool_at(report, "unable"))
         return json_str_or_empty(report, "problem");
-    bool is_new = !report || has_state(v, secondary, MIRROR_INCONSISTENT);
-    return is_new && is_ready(v, secondary) && has_state(v, primary_of(v), MIRROR_ALONE) &&
+    bool is_new = !report || mirror_has_state(v->record, secondary, MIRROR_INCONSISTENT);
+    return is_new && is_ready(v, secondary) && mirror_has_state(v->record, primary_of(v), MIRROR_ALONE) &&
                    v->unpaired_us >= PAIRING_CONNECT_US
                ? json_str(report, "problem") ?: "there is no connection to it over UDP port 51822"
                : NULL;
@@ -251,7 +246,8 @@ static struct pairing_condition out_of_sync(const struct pairing_view *v)
                        primary)};
     if (!*secondary)
         return without_secondary(v);
-    bool resyncs = has_state(v, primary, MIRROR_RESYNCING) || has_state(v, primary, MIRROR_REPLICATING);
+    bool resyncs = mirror_has_state(v->record, primary, MIRROR_RESYNCING) ||
+                   mirror_has_state(v->record, primary, MIRROR_REPLICATING);
     return (struct pairing_condition){false, resyncs ? "Resyncing" : "Degraded",
                                       mem_printf("Only on node %s. The replica on node %s is %s", primary,
                                                  secondary, resyncs ? "catching up" : "not connected")};

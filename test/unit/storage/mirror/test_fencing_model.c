@@ -18,7 +18,7 @@
 #else
 #define FAULTS_MAX 3
 #endif
-#define TABLE_SIZE (1 << 23)
+#define TABLE_SIZE (1 << 24)
 #define ROUNDS_MAX 40
 
 enum mutation {
@@ -27,22 +27,24 @@ enum mutation {
     GRANT_WITHOUT_TOKEN,
     GRANT_OUTLIVES_PROPOSAL,
     TAKEOVER_OUT_OF_SYNC,
+    NO_COMPARISON_AFTER_BOOT,
     DEPOSE_WITHOUT_KILL,
     NO_COMPARE_AND_SWAP,
     NO_DISCARD,
-    CONNECT_BEFORE_PROMOTION,
+    NO_RESYNC_BEFORE_PROMOTION,
 };
 
 /* States are compared as bytes, so these three have no padding. */
 struct record {
-    uint8_t primary : 1, in_sync : 1, promoted : 1;
-    uint8_t tokens : 5; /* a bit for each node whose process remembers that token */
+    uint8_t primary : 1, in_sync : 1, promoted : 1, lacks_data : 1;
+    uint8_t tokens : 4; /* a bit for each node whose process remembers that token */
 };
 
 struct host {
-    struct record view;     /* committed, perhaps outdated */
-    struct record proposal; /* while pending */
-    uint8_t step;           /* decided, and not yet taken */
+    struct record view;      /* committed, perhaps outdated */
+    struct record proposal;  /* while pending */
+    uint8_t step : 7;        /* decided, and not yet taken */
+    uint8_t has_crashed : 1; /* as the primary, by its metadata */
     uint8_t disk : 3, link : 2, primary : 1, suspended : 1, discards : 1;
     uint8_t pending : 1, granted : 1, was_primary : 1, mounted : 1;
     uint8_t is_current : 1;      /* the view is the latest record */
@@ -68,7 +70,7 @@ static bool is_connected(const struct world *w)
 
 static bool is_replicated_to(const struct world *w, int peer)
 {
-    return is_connected(w) && w->hosts[peer].disk == DRBD_CONSISTENT && !w->hosts[!peer].is_inconsistent;
+    return is_connected(w) && w->hosts[peer].disk == DRBD_UP_TO_DATE && !w->hosts[!peer].is_inconsistent;
 }
 
 /* A primary whose peer was inconsistent is not suspended. */
@@ -98,6 +100,8 @@ static int resync_target(const struct host h[2])
         target = h[0].discards == h[1].discards ? -2 : h[1].discards;
     else if (h[0].has_diverged || h[1].has_diverged)
         target = h[0].has_diverged;
+    else if (h[0].has_crashed || h[1].has_crashed)
+        target = h[0].has_crashed;
     return target >= 0 && h[target].primary ? -2 : target;
 }
 
@@ -111,11 +115,14 @@ static void handshake(struct world *w)
     h[0].discards = h[1].discards = false;
     if (target == -2)
         return;
-    h[0].suspended = h[1].suspended = false;
+    for (int i = 0; i < 2; i++) {
+        h[i].suspended = false;
+        h[i].disk = h[i].disk == DRBD_CONSISTENT ? DRBD_UP_TO_DATE : h[i].disk;
+    }
     if (target >= 0) {
         h[target].disk = DRBD_INCONSISTENT;
         h[target].is_inconsistent = true;
-        h[target].has_all = h[target].has_diverged = false;
+        h[target].has_all = h[target].has_diverged = h[target].has_crashed = false;
     }
 }
 
@@ -123,11 +130,11 @@ static void finish_resync(struct world *w)
 {
     for (int i = 0; i < 2 && is_connected(w); i++) {
         struct host *target = &w->hosts[i], *source = &w->hosts[!i];
-        if (target->disk != DRBD_INCONSISTENT || source->disk != DRBD_CONSISTENT)
+        if (target->disk != DRBD_INCONSISTENT || source->disk != DRBD_UP_TO_DATE)
             continue;
-        target->disk = DRBD_CONSISTENT;
+        target->disk = DRBD_UP_TO_DATE;
         target->has_all = source->has_all;
-        target->is_inconsistent = source->has_diverged = false;
+        target->is_inconsistent = source->has_diverged = source->has_crashed = false;
     }
 }
 
@@ -143,7 +150,7 @@ static void acknowledge(struct world *w, int i)
 static bool can_write(const struct world *w, int i)
 {
     const struct host *h = &w->hosts[i];
-    return h->mounted && !h->suspended && (h->disk == DRBD_CONSISTENT || is_replicated_to(w, !i));
+    return h->mounted && !h->suspended && (h->disk == DRBD_UP_TO_DATE || is_replicated_to(w, !i));
 }
 
 static void write_row(struct world *w, int i)
@@ -177,6 +184,7 @@ static void propose(struct world *w, int i, enum fencing_step change)
     h->proposal.primary = change == FENCING_PROPOSE_WITHDRAW ? !i : i;
     h->proposal.in_sync = change == FENCING_PROPOSE_IN_SYNC;
     h->proposal.promoted &= !asks_for_grant;
+    h->proposal.lacks_data &= !asks_for_grant;
     h->proposal.tokens |= (unsigned)asks_for_grant << i;
 }
 
@@ -195,10 +203,13 @@ static void commit(struct world *w, int i)
 static void report(struct world *w, int i)
 {
     struct host *h = &w->hosts[i];
-    if (h->is_current && !h->pending && !h->step && h->view.primary == i && !h->view.promoted && h->primary) {
+    struct record wanted = h->view;
+    wanted.promoted |= h->primary;
+    wanted.lacks_data = h->disk == DRBD_INCONSISTENT;
+    if (h->is_current && !h->pending && !h->step && h->view.primary == i &&
+        memcmp(&wanted, &h->view, sizeof(wanted)) != 0) {
         h->pending = true;
-        h->proposal = h->view;
-        h->proposal.promoted = true;
+        h->proposal = wanted;
     }
 }
 
@@ -219,10 +230,11 @@ static struct drbd_status status_of(const struct world *w, int i)
                                 .primary = h->primary,
                                 .peer_primary = is_connected(w) && peer->primary,
                                 .suspended = h->suspended,
-                                .replicated = is_connected(w) && peer->disk == DRBD_CONSISTENT};
+                                .replicated = is_connected(w) && peer->disk == DRBD_UP_TO_DATE};
 }
 
-/* sees_own: its own server shows its pending proposal. No timer is trusted: the peer may be late at once. */
+/* sees_own: its own server shows its pending proposal. The peer may be late at once, and also gone, unless a
+ * disk has failed: then its absence would be a second failure. */
 static void decide(struct world *w, int i, bool sees_own, bool is_late, bool moves)
 {
     struct host *h = &w->hosts[i];
@@ -233,22 +245,24 @@ static void decide(struct world *w, int i, bool sees_own, bool is_late, bool mov
     h->granted = r->primary == i && !r->in_sync &&
                  (h->granted || (has_token && (!sees_own || mutation == GRANT_BEFORE_COMMIT)));
     h->was_primary &= r->primary == i || sees_own || h->primary;
-    const struct fencing_view view = {.is_primary = r->primary == i,
-                                      .in_sync =
-                                          r->in_sync || (mutation == TAKEOVER_OUT_OF_SYNC && r->primary != i),
-                                      .committed = !sees_own,
-                                      .promoted = r->promoted || mutation == CONNECT_BEFORE_PROMOTION,
-                                      .started = true,
-                                      .forced = moves && is_late,
-                                      .may_propose = !sees_own,
-                                      .granted = h->granted,
-                                      .drbd = status_of(w, i),
-                                      .has_peer = true,
-                                      .same_peer = true,
-                                      .peer_is_late = is_late,
-                                      .has_last_data = h->was_primary,
-                                      .mounted = h->mounted,
-                                      .leaving = moves && r->in_sync};
+    const struct fencing_view view = {
+        .is_primary = r->primary == i,
+        .in_sync = r->in_sync || (mutation == TAKEOVER_OUT_OF_SYNC && r->primary != i),
+        .committed = !sees_own,
+        .promoted = r->promoted,
+        .needs_resync = r->lacks_data && mutation != NO_RESYNC_BEFORE_PROMOTION,
+        .started = true,
+        .forced = moves && is_late,
+        .may_propose = !sees_own,
+        .granted = h->granted,
+        .drbd = status_of(w, i),
+        .has_peer = true,
+        .same_peer = true,
+        .peer_is_late = is_late,
+        .peer_is_gone = is_late && (!w->disk_has_failed || mutation == NO_COMPARISON_AFTER_BOOT),
+        .has_last_data = h->was_primary,
+        .mounted = h->mounted,
+        .leaving = moves && r->in_sync};
     enum fencing_step step = fencing_next(&view);
     h->step = step == FENCING_AWAIT ? FENCING_IDLE : step;
 }
@@ -264,9 +278,9 @@ static void depose(struct world *w, int i)
 {
     struct host *h = &w->hosts[i];
     disconnect(w, i);
-    if (mutation == DEPOSE_WITHOUT_KILL && h->mounted && h->disk == DRBD_CONSISTENT)
+    if (mutation == DEPOSE_WITHOUT_KILL && h->mounted && h->disk == DRBD_UP_TO_DATE)
         acknowledge(w, i);
-    h->has_diverged = true;
+    h->has_diverged |= h->disk != DRBD_DISKLESS;
     h->disk = DRBD_DISKLESS;
     h->mounted = h->primary = h->suspended = false;
 }
@@ -285,7 +299,7 @@ static void change_drbd(struct world *w, int i, enum fencing_step step)
     } else if (step == FENCING_PROMOTE && h->disk != DRBD_DISKLESS) {
         h->primary = h->has_diverged = h->was_primary = true;
         h->is_inconsistent = false;
-        h->disk = DRBD_CONSISTENT;
+        h->disk = DRBD_UP_TO_DATE;
     } else if (step == FENCING_RESUME) {
         h->has_diverged |= h->suspended;
         h->suspended = false;
@@ -323,7 +337,7 @@ static void cut_power(struct world *w, int i)
     struct host *h = &w->hosts[i];
     crash_katena(w, i);
     disconnect(w, i);
-    h->has_diverged |= h->primary;
+    h->has_crashed |= h->primary;
     h->primary = h->suspended = h->mounted = false;
     h->disk = DRBD_NO_DISK;
 }
@@ -334,15 +348,17 @@ static void cut_link(struct world *w)
     break_link(w);
 }
 
-/* One, while the volume has two replicas. */
-static void fail_disk(struct world *w, int i)
+/* One, while the volume has two replicas. The metadata is on that disk, so the failure may go unrecorded. */
+static void fail_disk(struct world *w, int i, bool is_recorded)
 {
     struct host *h = &w->hosts[i], *peer = &w->hosts[!i];
     bool is_quiet = !h->pending && !peer->pending && !h->step && !peer->step;
     if (w->disk_has_failed || !is_quiet || !w->record.in_sync || !is_replicated_to(w, !i) ||
-        h->disk != DRBD_CONSISTENT)
+        h->disk != DRBD_UP_TO_DATE)
         return;
-    w->disk_has_failed = h->is_inconsistent = peer->has_diverged = true;
+    w->disk_has_failed = peer->has_diverged = true;
+    h->is_inconsistent = is_recorded;
+    h->has_crashed = h->primary;
     h->disk = DRBD_DISKLESS;
 }
 
@@ -362,12 +378,27 @@ struct search {
     bool is_unsafe, is_stuck;
 };
 
-static void visit(struct search *s, const struct world *w, struct origin origin)
+/* Of the table: the state's, or the free one for it. */
+static size_t slot_of(const struct search *s, const struct world *w)
 {
     size_t slot = (fnv64(FNV64_START, w, sizeof(*w)) >> 20) % TABLE_SIZE;
-    for (; s->table[slot]; slot = (slot + 1) % TABLE_SIZE)
-        if (!memcmp(&s->queue[s->table[slot] - 1], w, sizeof(*w)))
-            return;
+    while (s->table[slot] && memcmp(&s->queue[s->table[slot] - 1], w, sizeof(*w)) != 0)
+        slot = (slot + 1) % TABLE_SIZE;
+    return slot;
+}
+
+/* A state that has been reached with fewer faults has nothing new. */
+static void visit(struct search *s, struct world *w, struct origin origin)
+{
+    for (int i = 0; i < 2; i++)
+        w->hosts[i].has_crashed &= !w->hosts[i].has_diverged;
+    struct world fewer = *w;
+    size_t slot = slot_of(s, w);
+    bool is_known = s->table[slot];
+    while (!is_known && fewer.faults--)
+        is_known = s->table[slot_of(s, &fewer)];
+    if (is_known)
+        return;
     assert_true(s->count < TABLE_SIZE / 2);
     s->queue[s->count] = *w;
     s->origins[s->count] = origin;
@@ -402,7 +433,8 @@ static void expand(struct search *s, const struct world *from)
         TRY((w->faults++, crash_katena(w, i)));
         TRY((w->faults++, cut_power(w, i)));
         TRY((w->faults++, cut_link(w)));
-        TRY((w->faults++, fail_disk(w, i)));
+        TRY((w->faults++, fail_disk(w, i, true)));
+        TRY((w->faults++, fail_disk(w, i, false)));
     }
 }
 
@@ -436,7 +468,7 @@ static struct search search(enum mutation which)
 {
     const struct host host = {.view = {.in_sync = true, .promoted = true},
                               .is_current = true,
-                              .disk = DRBD_CONSISTENT,
+                              .disk = DRBD_UP_TO_DATE,
                               .link = DRBD_CONNECTED,
                               .has_all = true};
     struct world start;
@@ -478,7 +510,7 @@ static void test_each_rule_is_needed(void **state)
         if (!search(which).is_unsafe)
             fail_msg("mutation %d loses no write", which);
     assert_true(search(NO_DISCARD).is_stuck);
-    assert_true(search(CONNECT_BEFORE_PROMOTION).is_stuck);
+    assert_true(search(NO_RESYNC_BEFORE_PROMOTION).is_stuck);
 }
 
 static const struct CMUnitTest tests[] = {

@@ -249,7 +249,7 @@ static void test_the_status_of_drbd_is_parsed(void **state)
         "exists device name:r11 volume:0 minor:2 disk:Diskless\nexists -\n";
     struct drbd_status one = drbd_status_parse(text, "r1"), other = drbd_status_parse(text, "r11");
     assert_true(one.primary && !one.peer_primary && !one.suspended && !one.replicated);
-    assert_true(one.link == DRBD_CONNECTED && one.disk == DRBD_CONSISTENT &&
+    assert_true(one.link == DRBD_CONNECTED && one.disk == DRBD_UP_TO_DATE &&
                 one.peer_disk == DRBD_INCONSISTENT);
     assert_true(other.suspended && other.link == DRBD_CONNECTING && other.disk == DRBD_DISKLESS);
     assert_int_equal(drbd_status_parse(text, "r").disk, DRBD_NO_DISK);
