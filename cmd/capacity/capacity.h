@@ -26,7 +26,7 @@ void capacity_advise(struct remote *remote, struct snapshot *world, const struct
                      json_t *outcomes, json_t *advice);
 void capacity_print_advice(const json_t *advice);
 
-/* Before forecast_lose: puts the kept volumes of these nodes where they would go on. */
+/* Before forecast_lose: puts the replicated volumes of these nodes where they would go on. */
 void capacity_move_kept(struct snapshot *world, const json_t *lost);
 
 #endif

@@ -1,9 +1,11 @@
-/* Where kept volumes would go on, by the decisions of the nodes themselves. See capacity.h. */
+/* Where replicated volumes would go on, by the decisions of the nodes themselves. See capacity.h. */
 #include "capacity.h"
 
 #include "client/kube.h"
 #include "codec/json.h"
 #include "codec/json_texts.h"
+#include "mirror/mirror_record.h"
+#include "mirror/pairing_plan.h"
 #include "object/storage.h"
 #include "replication/kept_plan.h"
 #include "volume/local/local_volume_plan.h"
@@ -56,14 +58,27 @@ static const char *next_holder(const struct kept_view *v)
     return NULL;
 }
 
-static void go_on(struct snapshot *world, const struct kept_view *v, const char *holder)
+/* NULL: none is in sync. A volume of the manifest will have one. */
+static json_t *secondary_of(const struct kept_view *v)
+{
+    bool is_new = !*kube_uid(v->volume);
+    const char *node = is_new ? json_str_or_empty(json_array_get(v->pods, 0), "spec", "nodeName") : "";
+    json_auto_t *record = is_new ? mirror_record_first(v->volume, node, "") : mirror_record_of(v->volume);
+    if (is_new) {
+        local_volume_place(v->volume, node, "");
+        pairing_update(&(struct pairing_view){.record = record, .nodes = v->nodes, .leader = record});
+    }
+    return is_new || json_bool_at(record, "inSync") ? json_incref(json_at(record, "secondary")) : NULL;
+}
+
+static void go_on(struct snapshot *world, const struct kept_view *v, const char *holder, const char *how)
 {
     local_volume_place(v->volume, holder, "");
     snapshot_put(world, "persistentvolumes", v->volume);
     for (size_t i = 0; i < json_array_size(v->pods); i++) {
         json_auto_t *pod = json_deep_copy(json_array_get(v->pods, i));
         json_object_set_new(json_object_ensure(json_at(pod, "metadata"), "annotations"), FORECAST_FORCED,
-                            json_sprintf("its volume goes on at %s, from the last copy", holder));
+                            json_sprintf("its volume goes on at %s, %s", holder, how));
         snapshot_put(world, "pods", pod);
     }
 }
@@ -80,19 +95,22 @@ static void move_volume(struct snapshot *world, const json_t *stored, const json
         if (!strcmp(kube_condition_status(node, "Ready"), "True"))
             json_object_set(ready, kube_name(node), node);
     }
-    if (!*kube_uid(volume))
+    json_auto_t *secondary = storage_is_mirrored(volume) ? secondary_of(&v) : NULL;
+    if (storage_is_kept(volume) && !*kube_uid(volume))
         assume_copies(world, &v);
     for (size_t i = 0; i < json_array_size(lost); i++)
         json_object_del(ready, json_string_value(json_array_get(lost, i)));
-    const char *holder = json_has_text(lost, local_volume_node(volume)) ? next_holder(&v) : NULL;
-    if (holder)
-        go_on(world, &v, holder);
+    if (!json_has_text(lost, local_volume_node(volume)))
+        return;
+    const char *holder = storage_is_kept(volume) ? next_holder(&v) : json_string_value(secondary);
+    if (holder && json_at(ready, holder))
+        go_on(world, &v, holder, secondary ? "where it is mirrored" : "from the last copy");
 }
 
 void capacity_move_kept(struct snapshot *world, const json_t *lost)
 {
     json_auto_t *volumes = snapshot_list(world, "persistentvolumes", NULL);
     for (size_t i = 0; i < json_array_size(volumes); i++)
-        if (storage_is_kept(json_array_get(volumes, i)))
+        if (storage_is_replicated(json_array_get(volumes, i)))
             move_volume(world, json_array_get(volumes, i), lost);
 }

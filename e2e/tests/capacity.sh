@@ -54,6 +54,10 @@ check_fails "PersistentVolume's node affinity" capacity -f db.yaml --without gat
 sed -i s,rancher.io/local-path,katena.io/kept, db.yaml
 check_fails "db-0" capacity -f db.yaml --without gate,barn
 check_equal "$(capacity -f db.yaml --without gate -o json | jq -r '.cases[1].pods[] | select(.pod == "default/db-0") | .node')" barn
+sed -i s,katena.io/kept,katena.io/mirrored, db.yaml
+check_fails "db-0" capacity -f db.yaml --without gate
+mk 1 patch node gate barn --subresource status -p 'status: {declaredFeatures: [MirroredVolumes, VolumeCopies]}'
+check_equal "$(capacity -f db.yaml --without gate -o json | jq -r '.cases[1].pods[] | select(.pod == "default/db-0") | .node')" barn
 
 echo "no kubelet ends the pods of a node that is out of service"
 on_shed() { mk 1 run "$1" --image none --overrides '{"spec": {"nodeName": "shed", "tolerations": [{"operator": "Exists", "key": "'"$2"'"}]}}'; }
