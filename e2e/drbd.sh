@@ -168,6 +168,16 @@ both_lose_power() {
     wait_for 600 sql "select 1"
 }
 
+# The one that returns waits a minute for the other.
+only_one_returns() {
+    power_cut 2
+    power_cut 3
+    power_on "$passive"
+    began=$SECONDS
+    fails_over_to "$passive"
+    power_on "$active"
+}
+
 primary_is_cut_off() {
     net_cut "1 $passive"
     began=$SECONDS
@@ -225,6 +235,19 @@ disk_fails() {
 }
 primary_loses_its_disk() { disk_fails "$active"; }
 secondary_loses_its_disk() { disk_fails "$passive"; }
+
+# Nothing records the failure, so the disk returns as if it were in sync.
+disk_fails_without_katena() {
+    local i
+    for i in 2 3; do on $i vm systemctl stop katena; done
+    echo drive_del data >"machine$active/monitor.in"
+    on "$active" vm_wait 'drbdsetup events2 all --now | grep " disk:Diskless"'
+    rows_check "$active"
+    power_cut "$active"
+    power_on "$active"
+    rows_check "$active"
+    on "$passive" vm systemctl start katena
+}
 
 # A file that was never synced survives both.
 primary_is_drained() {
