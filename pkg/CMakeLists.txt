@@ -74,7 +74,7 @@ katena_component(runtime/image DEPS blob client cri)
 katena_component(storage/volume DEPS blob cgroup cri pack pki helpers reconcile)
 katena_component(storage/replication DEPS blob volume)
 katena_component(storage/mirror DEPS proxy replication)
-katena_component(storage/share DEPS proxy volume)
+katena_component(storage/share DEPS mirror)
 
 # What runs the pods of a node
 katena_component(agent/hardware DEPS client LIBS PkgConfig::ZLIB)

@@ -27,8 +27,15 @@ told "$ASKED" VolumeFailedOver
 net_node_start "$active"
 stand_in_settle
 
-echo "it grows"
-nk "$ASKED" patch pvc data-db-0 -p '{"spec": {"resources": {"requests": {"storage": "400Mi"}}}}'
+echo "the firewall is reloaded"
+in_net "$active" nft flush ruleset
+wait_for 30 in_net "$active" nft list table inet katena-mirror
+
+echo "it grows, after a request that does not fit"
+request() { nk "$ASKED" patch pvc data-db-0 -p "spec: {resources: {requests: {storage: $1}}}"; }
+request 10Ti
+wait_contains 60 "more free disk space" mirrored message
+request 400Mi
 wait_equal 60 400Mi nk "$ASKED" get pvc data-db-0 -o 'jsonpath={.status.capacity.storage}'
 in_db "$ASKED" "fallocate -l 300M /data/large && rm /data/large && echo two >>/data/rows"
 

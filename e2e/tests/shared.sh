@@ -9,7 +9,7 @@ net_cluster_start
 pod() {
     nk 1 create -f - <<<"{apiVersion: v1, kind: Pod, metadata: {name: $1}, spec: {terminationGracePeriodSeconds: 0,
         nodeSelector: {kubernetes.io/hostname: node$2}, volumes: [{name: v, ${3:-persistentVolumeClaim: {claimName: files\}}}],
-        containers: [{name: c, image: 'katena.local/busybox:1', command: [sleep, '3000'], volumeMounts: [{name: v, mountPath: /v}]}]}}"
+        containers: [{name: c, image: 'katena.local/busybox:1', command: [sh, -c, 'sleep 3000; :', $1-$$], volumeMounts: [{name: v, mountPath: /v}]}]}}"
 }
 export_has() { nk 1 get pv -o json | jq -er ".items[].metadata.annotations[\"katena.io/share\"] | fromjson | $1"; }
 url() { echo "nfs://10.99.0.$(export_has '.node[4:]')//$1?version=4&nfsport=$(export_has .port)"; }
@@ -35,14 +35,21 @@ check_equal "$(read_from 3 a)" three
 
 echo "nobody else gets a connection"
 port=$(export_has .port)
-connects() { in_net "$1" python3 -c "import socket; socket.create_connection(('10.99.0.2', $port), 5, ('', $2))"; }
+# connects NODE PORT [PID]: from that node, or from the network of a process.
+connects() {
+    in_net "$1" nsenter ${3:+"--net=/proc/$3/ns/net"} python3 -c "import socket; socket.create_connection(('10.99.0.2', $port), 3, ('', $2))"
+}
 connects 3 700
 check_fails refused connects 3 2000
 check_fails refused connects 1 700
 nk 1 wait --for=condition=Ready pod/stranger pod/neighbour --timeout=120s
-for name in stranger neighbour; do
-    check_fails "refused" nk 1 exec $name -- nc -w 5 -p 701 10.99.0.2 "$port" -e true
-done
+pid_of() { pgrep -f "^sh -c .* $1-$$\$"; }
+check_fails refused connects 2 701 "$(pid_of neighbour)"
+check_fails refused connects 3 2001 "$(pid_of stranger)"
+check_fails "timed out" connects 3 701 "$(pid_of stranger)"
+in_net 2 nft flush ruleset
+wait_for 30 in_net 2 nft list table inet katena-share
+check_fails refused connects 1 702
 
 echo "it outlives katena, and is started again when it dies"
 net_end 2 TERM
@@ -62,4 +69,4 @@ holder=$(nk 1 get pv -o 'jsonpath={..nodeAffinity..values[0]}')
 wait_equal 90 two read_from "$((4 - ${holder#node}))" b
 nk 1 delete pod first third
 wait_equal 30 0 servers
-wait_equal 30 "" eval "in_net 3 nft list tables | grep share || true"
+wait_equal 30 "" eval "in_net ${holder#node} nft list tables | grep share || true"

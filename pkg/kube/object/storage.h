@@ -55,9 +55,12 @@
 #define STORAGE_MIRRORED_CLASS "mirrored"
 #define STORAGE_MIRROR "katena.io/mirror"
 #define STORAGE_MIRRORED_CONDITION "Mirrored"
-/* On a volume that was made for pods on several nodes; and its export (share/share_plan.h). */
+/* On a volume that was made for pods on several nodes; its export (share/share_plan.h), and the TCP ports
+ * of exports. */
 #define STORAGE_SHARED "katena.io/shared"
 #define STORAGE_SHARE "katena.io/share"
+#define STORAGE_SHARE_PORT_FIRST 20490
+#define STORAGE_SHARE_PORT_LAST 20745
 #define STORAGE_SNAPSHOT_GROUP "katena.io"
 /* The provisioner of classes whose volumes only users make. */
 #define STORAGE_NONE "kubernetes.io/no-provisioner"

@@ -16,7 +16,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define THREAD_STACK (128 * 1024)
 #define PACKET_MAX 16384
 
 struct nft_watch {
@@ -86,8 +85,7 @@ int nft_watch_start(struct nft_watch **out, void (*changed)(void *arg), void *ar
     struct nft_watch *w = mem_zalloc(sizeof(*w));
     *w = (struct nft_watch){.fd = fd, .stop_fd = eventfd(0, EFD_CLOEXEC), .changed = changed, .arg = arg};
     int rc = w->stop_fd < 0 ? err_set_errno(err, "cannot watch the firewall")
-                            : thread_start(&w->thread, THREAD("nft-watch", .stack_size = THREAD_STACK),
-                                           watch_thread, w, err);
+                            : thread_start(&w->thread, THREAD("nft-watch"), watch_thread, w, err);
     if (!rc) {
         *out = w;
         return 0;

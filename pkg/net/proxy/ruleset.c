@@ -5,6 +5,7 @@
  *     services (nat)             redirects cluster DNS traffic that has no endpoint to this node's DNS server
  *     postrouting (nat)          masquerades what is marked, what a pod sends to itself, and what leaves the
  *                                cluster
+ *     postrouting (filter)       keeps what was masqueraded from the exports of shared volumes
  *     forward, output (filter)   rejects Services that have no endpoint, and addresses of no Service;
  *                                resets dead flows; clamps the TCP MSS to the route's MTU
  *     input (filter)             rejects this host's ports of Services that have no endpoint, and blocks
@@ -14,7 +15,9 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "object/storage.h"
 
+#include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -144,6 +147,17 @@ static void add_masquerading(json_t *t, const struct ruleset_scope *s)
     table_rule(t, chain, "masquerade fully-random");
 }
 
+/* An export trusts the privileged ports of its clients' nodes, which masquerading would lend to their pods.
+ * This holds for the masquerading of any network plugin, and does not depend on what the node knows of
+ * exports. */
+static void add_export_protection(json_t *t)
+{
+    table_chain(t, "filter_postrouting", "filter hook postrouting priority 101");
+    table_rule(t, "filter_postrouting",
+               "ct status snat ct direction original tcp sport < %d tcp dport %d-%d drop", IPPORT_RESERVED,
+               STORAGE_SHARE_PORT_FIRST, STORAGE_SHARE_PORT_LAST);
+}
+
 static void add_refusals(json_t *t, const struct ruleset_scope *s)
 {
     table_rule(t, "refuse", "%s daddr . meta l4proto . th dport @dead_services reject", s->ip);
@@ -200,5 +214,6 @@ json_t *ruleset_base(const struct ruleset_scope *scope)
     add_destinations(table, scope);
     add_pool_hooks(table, scope);
     add_masquerading(table, scope);
+    add_export_protection(table);
     return table;
 }

@@ -7,6 +7,7 @@
 #include "object/condition.h"
 #include "object/storage.h"
 #include "replication/kept_placement_plan.h"
+#include "volume/claim_volume.h"
 
 #include <string.h>
 
@@ -108,17 +109,11 @@ static int read_siblings(struct pass *p, const json_t *pod, json_t **leader, str
 
 static int read_pods(struct pass *p, struct err *err)
 {
-    json_auto_t *all = NULL, *leader = json_incref(p->volume);
-    int rc = p->claim ? client_list(p->controller->client, &kube_pods, kube_namespace(p->claim), NULL, NULL,
-                                    &all, err)
-                      : 0;
-    for (size_t i = 0; !rc && i < json_array_size(all); i++) {
-        json_t *pod = json_array_get(all, i);
-        if (kube_pod_terminal(pod) || !storage_pod_uses(pod, kube_name(p->claim)))
-            continue;
-        json_array_append(p->pods, pod);
-        if (storage_is_shared(p->volume)) /* its pods need not be on its node */
-            continue;
+    json_auto_t *leader = json_incref(p->volume);
+    int rc = claim_volume_pods(p->controller->client, p->claim ? p->volume : NULL, NULL, &p->pods, err);
+    /* The pods of a shared volume need not be on its node. */
+    for (size_t i = 0; !rc && !storage_is_shared(p->volume) && i < json_array_size(p->pods); i++) {
+        const json_t *pod = json_array_get(p->pods, i);
         kept_placement_add_pod(p->placement, pod);
         rc = read_siblings(p, pod, &leader, err);
     }
@@ -205,8 +200,15 @@ static int reconcile(struct pass *p, int64_t *again_us, struct err *err)
     if (read_all(p, err))
         return err->code;
     json_auto_t *before = json_deep_copy(p->record);
-    const struct pairing_view view = {p->record,    p->claim,  p->nodes,         p->pods,
-                                      p->placement, p->leader, time_unpaired(p), p->partition.members};
+    const struct pairing_view view = {.record = p->record,
+                                      .claim = p->claim,
+                                      .capacity = json_at(p->volume, "spec", "capacity"),
+                                      .nodes = p->nodes,
+                                      .pods = p->pods,
+                                      .placement = p->placement,
+                                      .leader = p->leader,
+                                      .unpaired_us = time_unpaired(p),
+                                      .servers = p->partition.members};
     *again_us = pairing_update(&view);
     if (remove_stranded_pods(p, again_us, err))
         return err->code;
@@ -221,7 +223,7 @@ static int sync_volume(void *arg, const char *name, int64_t *again_us, struct er
     static const struct reconcile_source others[] = {
         {&kube_nodes, .fn = on_other}, {&kube_pods, .fn = on_other}, {&claims, .fn = on_other}, {0}};
     struct mirror_controller *c = arg;
-    struct pass p = {c, .nodes = json_object(), .pods = json_array(), .placement = json_array()};
+    struct pass p = {c, .nodes = json_object(), .placement = json_array()};
     reconciler_watch(c->reconciler, others);
     reconciler_follow_members(c->reconciler, on_members);
     int rc = get(&p, &mirror_volumes, NULL, name, &p.volume, err);

@@ -10,11 +10,13 @@
 #include "volume/local/local_volume_plan.h"
 
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 /* A server that lags can show an older record. One that stays older comes from a restore. */
 #define OUTDATED_RECORD_US (60 * MIRROR_SECOND)
 #define CREATE_PAUSE_FACTOR 50 /* an attempt that has failed may have written much */
+#define CREATE_PAUSE_MAX_US (1800 * MIRROR_SECOND)
 
 typedef int replica_end_fn(struct replica *r, struct err *err);
 
@@ -39,7 +41,8 @@ static int create(struct mirror_pass *p, const char *id, const json_t *size, con
                                    reconciler_stopping(n->reconciler), err);
     if (rc) {
         m->create_error = *err;
-        m->create_due_us = began_us + CREATE_PAUSE_FACTOR * (clock_mono_us() - began_us);
+        m->create_due_us =
+            clock_mono_us() + MIN(CREATE_PAUSE_FACTOR * (clock_mono_us() - began_us), CREATE_PAUSE_MAX_US);
     }
     p->unable = rc;
     p->repeats = !rc;

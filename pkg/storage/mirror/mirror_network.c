@@ -4,7 +4,7 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "proxy/netlink_request.h"
-#include "proxy/nft.h"
+#include "proxy/nft_table.h"
 #include "proxy/wireguard.h"
 
 #include <arpa/inet.h>
@@ -22,6 +22,7 @@
 struct mirror_network {
     char *dir, *key;
     struct wireguard *wireguard;
+    struct nft_table *table;
     json_t *applied; /* the links of the last success */
 };
 
@@ -29,6 +30,7 @@ struct mirror_network *mirror_network_new(const char *dir)
 {
     struct mirror_network *n = mem_zalloc(sizeof(*n));
     n->dir = mem_strdup(dir);
+    n->table = nft_table_new(TABLE);
     return n;
 }
 
@@ -43,6 +45,7 @@ static void forget(struct mirror_network *n)
 void mirror_network_free(struct mirror_network *n)
 {
     forget(n);
+    nft_table_free(n->table);
     free(n->key);
     free(n->dir);
     free(n);
@@ -77,11 +80,13 @@ static int add_address(const char *local, const char *peer, struct err *err)
     return errno ? err_set_errno(err, "add the address %s to " DEVICE, local) : 0;
 }
 
-static int set_rules(const json_t *links, const char *own, struct err *err)
+int mirror_network_protect(struct mirror_network *n, const json_t *links, struct err *err)
 {
+    mem_auto char *own = mirror_network_address(mirror_network_key(n));
     buf_auto struct buf text = BUF_INIT;
+    if (!own)
+        return err_set(err, ERR_IO, "cannot write a WireGuard key to %s", n->dir);
     buf_printf(&text,
-               "add table " TABLE "\ndelete table " TABLE "\ntable " TABLE " {\n"
                "chain forward { type filter hook forward priority -10; iifname " DEVICE " drop; }\n"
                "chain input { type filter hook input priority -10\n"
                "ip daddr %s iifname != " DEVICE " drop\niifname != " DEVICE " return\n"
@@ -93,8 +98,8 @@ static int set_rules(const json_t *links, const char *own, struct err *err)
         buf_printf(&text, "ip saddr %s ip daddr %s tcp dport %d accept\n", peer, own,
                    (int)json_int_or(0, link, "port"));
     }
-    buf_printf(&text, "drop\n}\n}\n");
-    return nft_run(buf_str(&text), err);
+    buf_printf(&text, "drop\n}\n");
+    return nft_table_set(n->table, buf_str(&text), err);
 }
 
 int mirror_network_apply(struct mirror_network *n, const json_t *links, struct err *err)
@@ -103,8 +108,8 @@ int mirror_network_apply(struct mirror_network *n, const json_t *links, struct e
     json_auto_t *peers = json_object(), *addresses = json_object();
     if (json_equal(links, n->applied) && if_nametoindex(DEVICE))
         return 0;
-    if (!own)
-        return err_set(err, ERR_IO, "cannot write a WireGuard key to %s", n->dir);
+    if (mirror_network_protect(n, links, err))
+        return err->code;
     for (size_t i = 0; i < json_array_size(links); i++) {
         const json_t *link = json_array_get(links, i);
         mem_auto char *peer = mirror_network_address(json_str(link, "key"));
@@ -116,7 +121,7 @@ int mirror_network_apply(struct mirror_network *n, const json_t *links, struct e
                                       "keepalive", KEEPALIVE_S, "networks", json_sprintf("%s/32", peer)));
     }
     n->wireguard = n->wireguard ?: wireguard_new(DEVICE, n->dir, MTU, MIRROR_NETWORK_PORT);
-    if (set_rules(links, own, err) || wireguard_apply(n->wireguard, peers, err))
+    if (wireguard_apply(n->wireguard, peers, err))
         return err->code;
     const char *peer;
     json_t *value;
@@ -132,8 +137,11 @@ int mirror_network_apply(struct mirror_network *n, const json_t *links, struct e
 
 void mirror_network_remove(struct mirror_network *n)
 {
-    if (n)
-        forget(n);
     wireguard_remove(DEVICE);
-    nft_run("add table " TABLE "\ndelete table " TABLE "\n", &(struct err){0});
+    if (n) {
+        forget(n);
+        nft_table_set(n->table, "", &(struct err){0});
+    } else {
+        nft_table_remove(TABLE);
+    }
 }

@@ -27,6 +27,8 @@ char *mirror_network_address(const char *key);
 
 /* links: an array of {"key", "address": of the peer, "port": the local TCP port that it may reach}. */
 int mirror_network_apply(struct mirror_network *n, const json_t *links, struct err *err);
+/* Only the table, as after a restart, when the device is still set up. */
+int mirror_network_protect(struct mirror_network *n, const json_t *links, struct err *err);
 /* Removes the device and the table. n may be NULL. */
 void mirror_network_remove(struct mirror_network *n);
 

@@ -76,21 +76,10 @@ static void wake_all(void *arg)
 
 /* ---- the host ---- */
 
-int mirror_prepare_host(struct mirror_node *n, struct err *err)
+/* For mirror_network_apply; the caller's. */
+static json_t *links_of(json_t *notes)
 {
-    mem_auto char *notes = mem_printf("%s/" REPLICA_NOTES, n->root);
-    pthread_mutex_lock(&n->host_lock);
-    int rc = n->drbd_events ? 0 : drbd_load(err) ?: volume_make_dirs(notes, 0700, err);
-    if (!rc && !n->drbd_events && !(n->drbd_events = drbd_events_start(wake_all, n)))
-        rc = err_set(err, ERR_UNAVAILABLE, "cannot start a thread for DRBD's events");
-    pthread_mutex_unlock(&n->host_lock);
-    return rc;
-}
-
-int mirror_update_network(struct mirror_node *n, bool is_needed, struct err *err)
-{
-    pthread_mutex_lock(&n->host_lock);
-    json_auto_t *notes = replica_notes(n->root), *links = json_array();
+    json_t *links = json_array();
     const char *volume;
     json_t *note;
     json_object_foreach(notes, volume, note)
@@ -100,6 +89,32 @@ int mirror_update_network(struct mirror_node *n, bool is_needed, struct err *err
             json_array_append_new(links, json_pack("{sO sO sO}", "key", json_at(peer, "key"), "address",
                                                    json_at(peer, "address"), "port", json_at(note, "port")));
     }
+    return links;
+}
+
+static int start_following(struct mirror_node *n, struct err *err)
+{
+    mem_auto char *dir = mem_printf("%s/" REPLICA_NOTES, n->root);
+    json_auto_t *notes = replica_notes(n->root), *links = links_of(notes);
+    if (drbd_load(err) || volume_make_dirs(dir, 0700, err) ||
+        (json_array_size(links) && mirror_network_protect(n->network, links, err)))
+        return err->code;
+    n->drbd_events = drbd_events_start(wake_all, n);
+    return n->drbd_events ? 0 : err_set(err, ERR_UNAVAILABLE, "cannot start a thread for DRBD's events");
+}
+
+int mirror_prepare_host(struct mirror_node *n, struct err *err)
+{
+    pthread_mutex_lock(&n->host_lock);
+    int rc = n->drbd_events ? 0 : start_following(n, err);
+    pthread_mutex_unlock(&n->host_lock);
+    return rc;
+}
+
+int mirror_update_network(struct mirror_node *n, bool is_needed, struct err *err)
+{
+    pthread_mutex_lock(&n->host_lock);
+    json_auto_t *notes = replica_notes(n->root), *links = links_of(notes);
     is_needed |= json_object_size(notes) > 0;
     int rc = is_needed ? mirror_network_apply(n->network, links, err) : 0;
     if (!is_needed) {

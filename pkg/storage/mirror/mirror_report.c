@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/printable.h"
 #include "volume/local/local_volume_plan.h"
 
 #include <string.h>
@@ -14,10 +15,7 @@
 static json_t *printable(const char *text)
 {
     mem_auto char *copy = mem_printf("%.*s", PROBLEM_MAX, text);
-    for (char *at = copy; *at; at++)
-        if (*at < ' ' || *at > '~')
-            *at = '?';
-    return json_string(copy);
+    return json_string(make_printable(copy));
 }
 
 /* The caller's. */

@@ -8,12 +8,15 @@
 #include "client/partition.h"
 #include "codec/json.h"
 #include "helpers/node_features.h"
+#include "mirror/mirror_network.h"
 #include "mirror/mirror_record.h"
 #include "object/storage.h"
 #include "replication/kept_placement_plan.h"
 
 #include <string.h>
 
+#define QUOTED(x) #x
+#define TEXT_OF(macro) QUOTED(macro)
 #define REFUSED_MAX 8
 /* The scheduler may bind a pod to the former primary just after a failover. A later one has asked for it. */
 #define STRANDED_US (5 * INT64_C(1000000))
@@ -43,6 +46,19 @@ static bool runs_pods(const struct pairing_view *v, const char *name)
 {
     return is_ready(v, name) && !is_cordoned(v, name) &&
            kept_placement_allows(v->placement, json_at(v->nodes, name));
+}
+
+/* The first node whose entry has that member; NULL: none. */
+static const char *reporter_of(const struct pairing_view *v, const char *member)
+{
+    const char *name;
+    json_t *report;
+    json_object_foreach(json_at(v->record, "replicas"), name, report)
+    {
+        if (json_str(report, member))
+            return name;
+    }
+    return NULL;
 }
 
 /* ---- the secondary ---- */
@@ -94,7 +110,8 @@ static const char *refusal_of(const struct pairing_view *v)
     bool is_new = !report || mirror_has_state(v->record, secondary, MIRROR_INCONSISTENT);
     return is_new && is_ready(v, secondary) && mirror_has_state(v->record, primary_of(v), MIRROR_ALONE) &&
                    v->unpaired_us >= PAIRING_CONNECT_US
-               ? json_str(report, "problem") ?: "there is no connection to it over UDP port 51822"
+               ? json_str(report, "problem")
+                     ?: "there is no connection to it over UDP port " TEXT_OF(MIRROR_NETWORK_PORT)
                : NULL;
 }
 
@@ -174,13 +191,21 @@ static void update_target(const struct pairing_view *v)
         json_object_set_new(v->record, "forced", json_true());
 }
 
-int64_t pairing_update(const struct pairing_view *v)
+/* A request can be lowered again while a replica fails to grow. Otherwise DRBD may already have that size. */
+static void update_size(const struct pairing_view *v)
 {
     const json_t *requests = json_at(v->claim, "spec", "resources", "requests");
+    const json_t *wanted = storage_size(requests) > storage_size(v->capacity) ? requests : v->capacity;
+    if (storage_size(wanted) > storage_size(v->record) ||
+        (storage_size(wanted) < storage_size(v->record) && reporter_of(v, "problem")))
+        json_object_set(v->record, "storage", json_at(wanted, "storage"));
+}
+
+int64_t pairing_update(const struct pairing_view *v)
+{
     if (!json_at(v->record, "id"))
         return 0;
-    if (storage_size(requests) > storage_size(v->record))
-        json_object_set(v->record, "storage", json_at(requests, "storage"));
+    update_size(v);
     (*secondary_of(v) ? review_secondary : find_secondary)(v);
     if (!*secondary_of(v))
         json_object_set_new(v->record, "started", json_true());
@@ -208,19 +233,6 @@ static const char *guarantee_of(uint32_t servers)
                  "the servers fails, both replicas may accept writes: add a third server"
                : "With one server, the loss of an agent fails over. While the server is down, "
                  "nothing fails over, and the volume is suspended if a replica is there";
-}
-
-/* The first node whose entry has that member; NULL: none. */
-static const char *reporter_of(const struct pairing_view *v, const char *member)
-{
-    const char *name;
-    json_t *report;
-    json_object_foreach(json_at(v->record, "replicas"), name, report)
-    {
-        if (json_str(report, member))
-            return name;
-    }
-    return NULL;
 }
 
 static struct pairing_condition without_secondary(const struct pairing_view *v)

@@ -15,6 +15,7 @@
 struct pairing_view {
     json_t *record;
     const json_t *claim;
+    const json_t *capacity;  /* of the volume */
     json_t *nodes;           /* by their names */
     const json_t *pods;      /* of the claim, that have not ended */
     const json_t *placement; /* of those (replication/kept_placement_plan.h); may be NULL */

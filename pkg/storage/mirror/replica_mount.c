@@ -8,6 +8,7 @@
 #include "pack/flow.h"
 #include "volume/cow/cow.h"
 #include "volume/cow/subvolume.h"
+#include "volume/local/loop_image.h"
 #include "volume/volume.h"
 
 #include <dirent.h>
@@ -130,16 +131,30 @@ int replica_down(const struct replica *r, struct err *err)
 
 /* ---- expanding ---- */
 
+/* 0: it is not known. */
 static uint64_t device_size(const struct replica *r)
 {
     flow_auto_fd int fd = open(r->resource.device, O_RDONLY | O_CLOEXEC);
-    return fd < 0 ? 0 : (uint64_t)lseek(fd, 0, SEEK_END);
+    off_t size = fd < 0 ? 0 : lseek(fd, 0, SEEK_END);
+    return size < 0 ? 0 : (uint64_t)size;
+}
+
+/* An expansion that was taken back may have left it larger. DRBD would use all of it. */
+static int trim_image(const struct replica *r, uint64_t bytes, struct err *err)
+{
+    if (truncate(r->image, (off_t)bytes) != 0)
+        return err_set_errno(err, "truncate %s", r->image);
+    loop_image_refresh_all(r->image);
+    return 0;
 }
 
 int replica_expand(const struct replica *r, uint64_t bytes, bool is_alone, bool *done, struct err *err)
 {
     *done = false;
-    if (device_size(r) < bytes && drbd_resize(&r->resource, is_alone, err))
+    uint64_t before = device_size(r);
+    if (!before)
+        return err_set(err, ERR_IO, "cannot read the size of %s", r->resource.device);
+    if (before < bytes && (trim_image(r, bytes, err) || drbd_resize(&r->resource, is_alone, err)))
         return err->code;
     if (device_size(r) < bytes) /* the peer's image has not grown yet */
         return 0;

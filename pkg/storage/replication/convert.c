@@ -7,6 +7,7 @@
 #include "replication/replication_internal.h"
 
 #include "base/mem.h"
+#include "base/printable.h"
 #include "pack/pack.h"
 #include "replication/retained_plan.h"
 #include "volume/cow/cow.h"
@@ -54,7 +55,7 @@ static int finish(struct kept_pass *p, char *failure, struct err *err)
     json_t *annotations = json_at(p->view.volume, "metadata", "annotations");
     json_object_del(annotations, STORAGE_CONVERT);
     if (failure) {
-        replication_plain(failure);
+        make_printable(failure);
         json_set_str(annotations, STORAGE_CONVERT_ERROR, failure);
     } else {
         json_set_str(annotations, LOCAL_COPY_ON_WRITE, "true");

@@ -4,12 +4,14 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/printable.h"
 #include "base/worker.h"
 #include "client/agent_node.h"
 #include "client/merge_gate.h"
 #include "helpers/partition/eviction.h"
 #include "replication/kept_placement_plan.h"
 #include "replication/kept_toleration_plan.h"
+#include "volume/claim_volume.h"
 #include "volume/cow/cow.h"
 
 #include <errno.h>
@@ -111,7 +113,7 @@ static int look(struct kept_pass *p, struct err *err)
     v->state = kept_state(v->volume);
     client_partition(k->watcher, json_str(v->volume, "spec", "claimRef", "namespace"), &v->partition);
     rc = local_volume_keeping(v->volume, &p->keeping, err);
-    rc = rc ?: replication_pods_of(k, v->volume, NULL, &v->pods, err);
+    rc = rc ?: claim_volume_pods(k->client, v->volume, NULL, &v->pods, err);
     rc = rc ?: find_placement(p, err);
     rc = rc ?: client_list(k->client, &kube_nodes, NULL, NULL, NULL, &nodes, err);
     json_array_foreach(nodes, i, node)
@@ -231,13 +233,6 @@ static int observe_offline(struct kept_pass *p, struct err *err)
 }
 
 /* The names of a pod's files may be any bytes. */
-void replication_plain(char *message)
-{
-    for (; *message; message++)
-        if (*message < ' ' || *message > '~')
-            *message = '?';
-}
-
 static void note_outcome(struct kept_pass *p, int rc, struct err *err)
 {
     struct kept *kept = p->kept;
@@ -246,7 +241,7 @@ static void note_outcome(struct kept_pass *p, int rc, struct err *err)
     if (!rc)
         return;
     kept_waited(p, &kept->failed_us, kept->retry_us);
-    replication_plain(err->message);
+    make_printable(err->message);
     if (kept->retry_us > 2 * RETRY_MIN_US && !p->keep->stopping) /* it is more than a race that was lost */
         kept_tell(p, EVENT_WARNING, "VolumeNotKept", err->message);
 }

@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/printable.h"
 #include "object/condition.h"
 #include "volume/cow/subvolume.h"
 
@@ -80,7 +81,7 @@ void kept_show_failed_failover(struct kept_pass *p, const char *why)
 {
     mem_auto char *message = mem_printf("On node %s: the failover to node %s fails: %.500s",
                                         local_volume_node(p->view.volume), p->keep->node, why);
-    replication_plain(message);
+    make_printable(message);
     json_auto_t *wanted = json_pack("{ss ss ss ss}", "type", "Kept", "status", "False", "reason",
                                     "FailoverFailed", "message", message);
     write_condition(p->keep, p->view.volume, wanted, false, &(struct err){0});

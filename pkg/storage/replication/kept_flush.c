@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/printable.h"
 
 #include <sys/param.h>
 #include <unistd.h>
@@ -108,7 +109,7 @@ static void report_unsaved(struct replication *k, const char *name, const char *
                    "would lose its latest writes: %s",
                    k->node, claim, problem);
     json_auto_t *volume = NULL;
-    replication_plain(text);
+    make_printable(text);
     client_get(k->client, &keep_volumes, NULL, name, &volume, &(struct err){0});
     replication_event(k, name, volume, EVENT_WARNING, "VolumeNotKept", text);
 }
@@ -120,7 +121,7 @@ size_t replication_flush_report(struct replication *k)
         return 0;
     pthread_mutex_lock(&k->lock);
     for (struct kept *kept = k->volumes; kept; kept = kept->next) {
-        replication_plain(kept->flush_problem);
+        make_printable(kept->flush_problem);
         if (kept->flushed)
             log_info("storage", "%s: the final copy of the volume of %s is on another node", kept->name,
                      kept->claim);

@@ -265,6 +265,29 @@ int kept_rank(const struct kept_view *v, const char *node)
     return -1;
 }
 
+bool kept_has_successor(const json_t *volume, const json_t *nodes)
+{
+    json_auto_t *state = kept_state(volume), *ready = json_object();
+    const struct kept_view v = {.volume = (json_t *)volume,
+                                .state = state,
+                                .nodes = ready,
+                                .live = ready,
+                                .placement = json_at(state, "placement")};
+    const char *name;
+    json_t *node;
+    json_object_foreach((json_t *)nodes, name, node)
+    {
+        if (!strcmp(kube_condition_status(node, "Ready"), "True"))
+            json_object_set(ready, name, node);
+    }
+    json_object_foreach(ready, name, node)
+    {
+        if (kept_rank(&v, name) == 0)
+            return true;
+    }
+    return false;
+}
+
 json_t *kept_sources(const struct kept_view *v)
 {
     const char *last = kept_node_lost(v, local_volume_node(v->volume)) ? NULL : json_str(v->state, "last");

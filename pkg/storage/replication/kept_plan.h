@@ -74,6 +74,8 @@ const char *kept_follows_to(const struct kept_view *v);
 bool kept_drained(const struct kept_view *v);
 /* How many nodes come before this one in going on with it; -1: it is not to. */
 int kept_rank(const struct kept_view *v, const char *node);
+/* Whether another ready node could go on with a shared volume. nodes: by their names. */
+bool kept_has_successor(const json_t *volume, const json_t *nodes);
 /* The nodes in reach that have a copy to go on with, the newest first. */
 json_t *kept_sources(const struct kept_view *v);
 /* Notes that it goes on elsewhere with this copy, before the volume names the new directory. */

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/printable.h"
 #include "base/timefmt.h"
 #include "base/worker.h"
 #include "client/agent_node.h"
@@ -264,7 +265,7 @@ static void copy_when_due(struct kept_pass *p, const json_t *keepers, bool used,
         kept->copy_retry_us = p->keeping.every_us;
     bool lasts = kept->copy_retry_us > 2 * RETRY_MIN_US || kept->copy_retry_us == p->keeping.every_us;
     snprintf(kept->problem, sizeof(kept->problem), "%.500s", lasts && !p->keep->stopping ? err.message : "");
-    replication_plain(kept->problem);
+    make_printable(kept->problem);
     if (*kept->problem)
         kept_tell(p, EVENT_WARNING, "VolumeNotKept", kept->problem);
     p->due_us = kept->copied_us; /* with a new view: this may have taken long */
@@ -288,7 +289,7 @@ static int replace_stale(struct kept_pass *p, struct err *err)
     kept_flush_skip(p); /* the other nodes have newer data */
     int rc = kept_replace_stale(p, err);
     snprintf(p->kept->problem, sizeof(p->kept->problem), "%.500s", rc ? err->message : "");
-    replication_plain(p->kept->problem);
+    make_printable(p->kept->problem);
     kept_show(p, &(struct err){0}); /* the next pass tries again */
     return rc;
 }

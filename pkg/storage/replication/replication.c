@@ -30,26 +30,6 @@ void replication_leave_shelf(struct replication *k, const char *shelf)
     pthread_mutex_unlock(&k->lock);
 }
 
-int replication_pods_of(struct replication *k, const json_t *volume, const char *node, json_t **pods,
-                        struct err *err)
-{
-    const json_t *claim = json_at(volume, "spec", "claimRef");
-    mem_auto char *there = node ? mem_printf("spec.nodeName=%s", node) : NULL;
-    json_auto_t *all = NULL;
-    bool bound = claim && strcmp(json_str_or_empty(volume, "status", "phase"), "Released") != 0;
-    int rc =
-        bound ? client_list(k->client, &kube_pods, json_str(claim, "namespace"), NULL, there, &all, err) : 0;
-    size_t i;
-    json_t *pod;
-    *pods = json_array();
-    json_array_foreach(all, i, pod)
-    {
-        if (!kube_pod_terminal(pod) && storage_pod_uses(pod, json_str_or_empty(claim, "name")))
-            json_array_append(*pods, pod);
-    }
-    return rc;
-}
-
 /* ---- the syncs of replicated volumes ---- */
 
 /* The deadline runs from the request on, so it is missed if the sync never runs. The lock is held. */

@@ -142,9 +142,6 @@ struct kept_pass {
 
 bool replication_take_shelf(struct replication *k, const char *shelf); /* false: somebody has it */
 void replication_leave_shelf(struct replication *k, const char *shelf);
-/* The pods of a volume's claim that have not ended, on a node or (NULL) anywhere; the caller's. */
-int replication_pods_of(struct replication *k, const json_t *volume, const char *node, json_t **pods,
-                        struct err *err);
 
 void replication_wake_all(struct replication *k);
 void replication_copy_soon(struct replication *k, const char *volume);
@@ -206,7 +203,6 @@ void replication_event(struct replication *k, const char *name, const json_t *vo
                        const char *reason, const char *message);
 void kept_tell(struct kept_pass *p, const char *type, const char *reason, const char *message);
 int kept_delete_pod(struct replication *k, const json_t *pod, struct err *err);
-void replication_plain(char *message); /* makes it fit for an object */
 
 int kept_hold(struct kept_pass *p, struct err *err);
 int kept_end_lost_pods(struct kept_pass *p, struct err *err);

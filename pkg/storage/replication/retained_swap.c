@@ -10,6 +10,7 @@
 
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/printable.h"
 #include "replication/retained_plan.h"
 #include "volume/claim_volume.h"
 #include "volume/cow/cow.h"
@@ -125,7 +126,7 @@ static int finish(struct kept_pass *p, char *failure, struct err *err)
     json_auto_t *record = retained_record(p->view.volume);
     retained_unlock(p->kept);
     if (failure) {
-        replication_plain(failure);
+        make_printable(failure);
         json_set_str(annotations, RETAINED_SWAP_ERROR, failure);
     } else {
         swap_members(record, "changedBytes", "volumeChangedBytes");

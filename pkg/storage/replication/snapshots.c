@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/printable.h"
 #include "base/timefmt.h"
 #include "base/worker.h"
 #include "client/merge_gate.h"
@@ -70,7 +71,7 @@ static int make(struct replication *k, json_t *snapshot, struct err *err)
     k->snapshots_littered = true;
     rc = copy_volume(k, volume, &status, err);
     if (rc) {
-        replication_plain(err->message);
+        make_printable(err->message);
         status = json_pack("{sb ss}", "readyToUse", false, "message", err->message);
     }
     if (kube_equal(status, json_object_get(snapshot, "status")))

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "cgroup/pod_freeze.h"
+#include "volume/claim_volume.h"
 #include "volume/cow/subvolume.h"
 #include "volume/local/size_limit.h"
 
@@ -75,7 +76,7 @@ static void yield_turn(void *arg)
 
 static int find_pods(const struct copying *c, json_t **pods, struct err *err)
 {
-    int rc = replication_pods_of(c->keep, c->volume, c->keep->node, pods, err);
+    int rc = claim_volume_pods(c->keep->client, c->volume, c->keep->node, pods, err);
     if (c->keep->halting && !kept_directory_is_mounted(c->path))
         json_array_clear(*pods); /* their status may still name the containers */
     return rc;

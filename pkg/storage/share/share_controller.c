@@ -9,6 +9,7 @@
 #include "object/storage.h"
 #include "reconcile/reconciler.h"
 #include "share/share_plan.h"
+#include "volume/claim_volume.h"
 #include "volume/local/local_volume_plan.h"
 
 #include <string.h>
@@ -73,34 +74,26 @@ static int delete_stale_pods(struct share_controller *c, const struct share_view
     return 0;
 }
 
-static int read_pods(struct share_controller *c, const json_t *claim, json_t *pods, struct err *err)
-{
-    json_auto_t *all = NULL;
-    int rc = client_list(c->client, &kube_pods, kube_namespace(claim), NULL, NULL, &all, err);
-    for (size_t i = 0; i < json_array_size(all); i++)
-        if (!kube_pod_terminal(json_array_get(all, i)) &&
-            storage_pod_uses(json_array_get(all, i), kube_name(claim)))
-            json_array_append(pods, json_array_get(all, i));
-    return rc;
-}
-
 /* The volume gets the annotation also in memory, which reserves its port. */
 static int update(struct share_controller *c, json_t *volume, struct share_view view, struct err *err)
 {
     const json_t *ref = json_at(volume, "spec", "claimRef");
-    json_auto_t *claim = NULL, *pods = json_array(), *fresh = json_array(),
-                *before = storage_share_of(volume);
+    json_auto_t *claim = NULL, *pods = NULL, *fresh = json_array(), *before = storage_share_of(volume);
     int rc = ref ? client_get(c->client, &claims, json_str_or_empty(ref, "namespace"),
                               json_str_or_empty(ref, "name"), &claim, err)
                  : 0;
     if ((rc && rc != ERR_NOT_FOUND) ||
-        (claim && storage_is_for(volume, claim) && read_pods(c, claim, pods, err)))
+        (claim && storage_is_for(volume, claim) && claim_volume_pods(c->client, volume, NULL, &pods, err)))
         return err->code;
     view = (struct share_view){volume, claim, pods, view.nodes, view.volumes};
     if (delete_stale_pods(c, &view, fresh, err))
         return err->code;
     view.pods = fresh;
-    json_auto_t *wanted = share_wanted(&view);
+    bool lacks_port;
+    json_auto_t *wanted = share_wanted(&view, &lacks_port);
+    if (lacks_port)
+        event_record_kind(c->events, "v1", "PersistentVolumeClaim", claim, EVENT_WARNING, "ExportFailed",
+                          "Node %s has no port left for another export", local_volume_node(volume));
     if (wanted ? json_equal(wanted, before) : !before)
         return 0;
     buf_auto struct buf text = BUF_INIT;

@@ -7,7 +7,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "object/storage.h"
-#include "proxy/nft.h"
+#include "proxy/nft_table.h"
 #include "reconcile/reconciler.h"
 #include "share/ganesha.h"
 #include "share/share_plan.h"
@@ -17,10 +17,10 @@
 
 #include <string.h>
 
-/* No event tells that Ganesha has died, that the rules were flushed, or that a volume has become usable. */
+/* No event tells that Ganesha has died, or that a volume has become usable. */
 #define LOOK_US INT64_C(5000000)
 #define RETRY_US INT64_C(500000)
-#define CLEAR "add table " SHARE_TABLE "\ndelete table " SHARE_TABLE "\n"
+#define TABLE "inet katena-share"
 
 static const struct client_resource persistent_volumes = {"", "v1", "persistentvolumes"};
 
@@ -34,8 +34,8 @@ struct share_node {
     bool synced;
 
     pthread_mutex_t work_lock; /* for the rest, and for Ganesha */
-    char *rules;               /* the last that were set; NULL: none */
-    bool halting;
+    struct nft_table *table;
+    bool has_exported, halting;
 };
 
 static void on_volume(void *arg, enum client_event event, const json_t *volume)
@@ -65,22 +65,13 @@ static json_t *copy_volumes(struct share_node *n)
     return all;
 }
 
+/* A node that has exported nothing does not touch nftables. */
 static int set_rules(struct share_node *n, const json_t *volumes, bool had_exports, struct err *err)
 {
     buf_auto struct buf text = BUF_INIT;
-    json_auto_t *listed = NULL;
-    buf_puts(&text, CLEAR);
     share_put_rules(&text, volumes, n->name);
-    bool is_empty = !strcmp(buf_str(&text), CLEAR);
-    if (is_empty ? !n->rules && !had_exports
-                 : n->rules && !strcmp(n->rules, buf_str(&text)) &&
-                       !nft_list(&listed, "list chain " SHARE_TABLE " input", &(struct err){0}))
-        return 0;
-    if (nft_run(buf_str(&text), err))
-        return err->code;
-    free(n->rules);
-    n->rules = is_empty ? NULL : mem_strdup(buf_str(&text));
-    return 0;
+    n->has_exported |= had_exports || text.len;
+    return n->has_exported ? nft_table_set(n->table, buf_str(&text), err) : 0;
 }
 
 /* The export that this node is to serve for a volume, the caller's; NULL: none. */
@@ -127,7 +118,7 @@ static int64_t serve(struct share_node *n, const json_t *volume, const json_t *e
 static int64_t reconcile(struct share_node *n, const json_t *volumes)
 {
     json_auto_t *present = ganesha_volumes(n->data_dir);
-    int64_t due_us = json_array_size(volumes) ? LOOK_US : RECONCILE_NEVER;
+    int64_t due_us = RECONCILE_NEVER;
     struct err err;
     remove_unwanted(n, volumes, present);
     if (set_rules(n, volumes, json_object_size(present), &err)) {
@@ -160,6 +151,7 @@ struct share_node *share_node_start(struct client *client, const char *data_dir,
     n->data_dir = mem_strdup(data_dir);
     n->name = mem_strdup(node_name);
     n->volumes = json_object();
+    n->table = nft_table_new(TABLE);
     pthread_mutex_init(&n->lock, NULL);
     pthread_mutex_init(&n->work_lock, NULL);
     n->reconciler = reconciler_new(
@@ -195,7 +187,7 @@ void share_node_stop(struct share_node *n)
     json_decref(n->volumes);
     pthread_mutex_destroy(&n->work_lock);
     pthread_mutex_destroy(&n->lock);
-    free(n->rules);
+    nft_table_free(n->table);
     free(n->data_dir);
     free(n->name);
     free(n);
@@ -204,5 +196,5 @@ void share_node_stop(struct share_node *n)
 void share_cleanup(const char *data_dir)
 {
     stop_all(data_dir);
-    nft_run(CLEAR, &(struct err){0});
+    nft_table_remove(TABLE);
 }

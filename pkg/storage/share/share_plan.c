@@ -5,12 +5,13 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "helpers/network.h"
+#include "mirror/mirror_record.h"
 #include "object/storage.h"
+#include "replication/kept_plan.h"
 #include "volume/local/local_volume_plan.h"
 
+#include <netinet/in.h>
 #include <string.h>
-
-#define PORT_UNPRIVILEGED 1024
 
 bool share_is_current(const json_t *export, const json_t *volume)
 {
@@ -29,34 +30,32 @@ static bool is_on(const json_t *pod, const char *node)
 static bool is_leaving(const struct share_view *v)
 {
     const char *node = local_volume_node(v->volume);
-    const char *condition = storage_is_mirrored(v->volume) ? STORAGE_MIRRORED_CONDITION : "Kept";
+    json_auto_t *record = mirror_record_of(v->volume);
+    if (storage_is_mirrored(v->volume))
+        return json_at(record, "target");
     for (size_t i = 0; i < json_array_size(v->pods); i++)
         if (is_on(json_array_get(v->pods, i), node))
             return false;
-    const json_t *other;
-    const char *name;
-    bool has_other = false;
-    json_object_foreach((json_t *)v->nodes, name, other) has_other |=
-        !json_bool_at(other, "spec", "unschedulable");
-    return has_other && storage_is_replicated(v->volume) &&
-           json_bool_at(v->nodes, node, "spec", "unschedulable") &&
-           !strcmp(kube_condition_status(v->claim, condition), "True");
+    return storage_is_kept(v->volume) && json_bool_at(v->nodes, node, "spec", "unschedulable") &&
+           !strcmp(kube_condition_status(v->claim, "Kept"), "True") &&
+           kept_has_successor(v->volume, v->nodes);
 }
 
 /* 0: all are taken. */
 static int free_port(const struct share_view *v)
 {
-    bool taken[SHARE_PORT_LAST - SHARE_PORT_FIRST + 1] = {0};
+    bool taken[STORAGE_SHARE_PORT_LAST - STORAGE_SHARE_PORT_FIRST + 1] = {0};
     for (size_t i = 0; i < json_array_size(v->volumes); i++) {
         json_auto_t *other = storage_share_of(json_array_get(v->volumes, i));
         if (!strcmp(json_str_or_empty(other, "node"), local_volume_node(v->volume)))
-            taken[(uint64_t)(json_int_or(0, other, "port") - SHARE_PORT_FIRST) % sizeof(taken)] = true;
+            taken[(uint64_t)(json_int_or(0, other, "port") - STORAGE_SHARE_PORT_FIRST) % sizeof(taken)] =
+                true;
     }
     const bool *found = memchr(taken, false, sizeof(taken));
-    return found ? SHARE_PORT_FIRST + (int)(found - taken) : 0;
+    return found ? STORAGE_SHARE_PORT_FIRST + (int)(found - taken) : 0;
 }
 
-/* A pod counts once its kubelet has reported, so its node runs and keeps its other pods from the export. */
+/* A pod counts once its kubelet has reported, so its node runs a release that keeps its other pods out. */
 static json_t *remote_pods(const struct share_view *v, enum ip_family family)
 {
     json_t *pods = json_object();
@@ -70,13 +69,14 @@ static json_t *remote_pods(const struct share_view *v, enum ip_family family)
     return pods;
 }
 
-json_t *share_wanted(const struct share_view *v)
+json_t *share_wanted(const struct share_view *v, bool *lacks_port)
 {
     const json_t *node = json_at(v->nodes, local_volume_node(v->volume));
     const char *address =
         network_node_ip(node, "InternalIP", IP_V4) ?: network_node_ip(node, "InternalIP", IP_V6);
     json_auto_t *before = storage_share_of(v->volume);
     json_auto_t *pods = address ? remote_pods(v, ip_family_of(address)) : NULL;
+    *lacks_port = false;
     if (!share_is_current(before, v->volume))
         json_object_clear(before);
     if (!address || is_leaving(v)) { /* it remembers the pods that have it mounted */
@@ -84,6 +84,7 @@ json_t *share_wanted(const struct share_view *v)
         return json_at(before, "pods") ? json_incref(before) : NULL;
     }
     int port = (int)json_int_or(0, before, "port") ?: free_port(v);
+    *lacks_port = json_object_size(pods) && !port;
     if (!json_object_size(pods) || !port)
         return NULL;
     return json_pack("{ss ss ss si sO}", "node", local_volume_node(v->volume), "path",
@@ -93,13 +94,13 @@ json_t *share_wanted(const struct share_view *v)
 /* ---- the firewall ---- */
 
 /* "ip saddr 10.0.0.1 "; false: that is no address. */
-static bool put_match(struct buf *out, const char *field, const char *address)
+static bool put_source(struct buf *out, const char *address)
 {
     char text[IP_TEXT_MAX];
     struct ip ip;
     if (!ip_parse(&ip, address))
         return false;
-    buf_printf(out, "%s %s %s ", ip.family == IP_V4 ? "ip" : "ip6", field, ip_print(text, &ip));
+    buf_printf(out, "%s saddr %s ", ip.family == IP_V4 ? "ip" : "ip6", ip_print(text, &ip));
     return true;
 }
 
@@ -112,28 +113,21 @@ static void put_clients(struct buf *out, const json_t *export)
     json_t *address;
     json_object_foreach(json_at(export, "pods"), uid, address)
     {
-        if (!json_at(seen, json_or_empty_(address)) && put_match(out, "saddr", json_or_empty_(address)))
-            buf_printf(out, "tcp sport < %d tcp dport %d accept\n", PORT_UNPRIVILEGED, port);
+        if (!json_at(seen, json_or_empty_(address)) && put_source(out, json_or_empty_(address)))
+            buf_printf(out, "tcp sport < %d tcp dport %d accept\n", IPPORT_RESERVED, port);
         json_object_set_new(seen, json_or_empty_(address), json_true());
     }
     buf_printf(out, "tcp dport %d ct direction original reject with tcp reset\n", port);
 }
 
-/* What a node forwards for its pods would arrive with that node's address. */
 void share_put_rules(struct buf *out, const json_t *volumes, const char *node)
 {
-    buf_auto struct buf input = BUF_INIT, forward = BUF_INIT;
+    buf_auto struct buf input = BUF_INIT;
     for (size_t i = 0; i < json_array_size(volumes); i++) {
         json_auto_t *export = storage_share_of(json_array_get(volumes, i));
         if (!strcmp(json_str_or_empty(export, "node"), node))
             put_clients(&input, export);
-        else if (put_match(&forward, "daddr", json_str_or_empty(export, "address")))
-            buf_printf(&forward, "tcp dport %d-%d ct direction original reject with tcp reset\n",
-                       SHARE_PORT_FIRST, SHARE_PORT_LAST);
     }
-    if (input.len || forward.len)
-        buf_printf(out,
-                   "table " SHARE_TABLE " {\nchain input { type filter hook input priority -10\n%s}\n"
-                   "chain forward { type filter hook forward priority -10\n%s}\n}\n",
-                   buf_str(&input), buf_str(&forward));
+    if (input.len)
+        buf_printf(out, "chain input { type filter hook input priority -10\n%s}\n", buf_str(&input));
 }

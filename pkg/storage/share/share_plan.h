@@ -1,8 +1,7 @@
 /*
  * The export of a shared volume, in its annotation STORAGE_SHARE while pods on other nodes use it:
  *
- *     {"node", "path": where the volume was when it began, "address", "port", "pods": {UID: the IP of its
- * node}}
+ *     {"node", "path": where the volume was when it began, "address", "port", "pods": {UID: its node's IP}}
  *
  * With "stopped", it is not served, because the volume is to move.
  *
@@ -16,10 +15,6 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#define SHARE_PORT_FIRST 20490
-#define SHARE_PORT_LAST 20745
-#define SHARE_TABLE "inet katena-share"
-
 struct share_view {
     const json_t *volume, *claim;
     const json_t *pods;    /* of the claim, that have not ended */
@@ -30,10 +25,11 @@ struct share_view {
 /* Whether an export is that of the volume as it is now. If not, its pods' mounts are stale for good. */
 bool share_is_current(const json_t *export, const json_t *volume);
 
-/* What the export is to be; NULL: none. */
-json_t *share_wanted(const struct share_view *v);
+/* What the export is to be; NULL: none. *lacks_port: none, because its node's ports are all taken. */
+json_t *share_wanted(const struct share_view *v, bool *lacks_port);
 
-/* Appends a node's nftables table for an array of shared volumes, or nothing if it needs none. */
+/* Appends the contents of a node's nftables table for an array of shared volumes, or nothing if it exports
+ * none. The clients' nodes keep their pods out (proxy/ruleset.c). */
 void share_put_rules(struct buf *out, const json_t *volumes, const char *node);
 
 #endif

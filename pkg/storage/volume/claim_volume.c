@@ -388,3 +388,23 @@ bool claim_volume_used(const char *data_dir, const char *path)
     return any_links_to(data_dir, "pods", "volumes/" CLAIM_VOLUME_DIR, path) ||
            any_links_to(data_dir, CLAIM_VOLUME_SHARES, "", path);
 }
+
+int claim_volume_pods(struct client *client, const json_t *volume, const char *node, json_t **pods,
+                      struct err *err)
+{
+    const json_t *claim = json_at(volume, "spec", "claimRef");
+    mem_auto char *there = node ? mem_printf("spec.nodeName=%s", node) : NULL;
+    json_auto_t *all = NULL;
+    bool bound = claim && strcmp(json_str_or_empty(volume, "status", "phase"), "Released") != 0;
+    int rc =
+        bound ? client_list(client, &kube_pods, json_str(claim, "namespace"), NULL, there, &all, err) : 0;
+    size_t i;
+    json_t *pod;
+    *pods = json_array();
+    json_array_foreach(all, i, pod)
+    {
+        if (!kube_pod_terminal(pod) && storage_pod_uses(pod, json_str_or_empty(claim, "name")))
+            json_array_append(*pods, pod);
+    }
+    return rc;
+}

@@ -20,6 +20,10 @@ extern const struct client_resource claim_volume_claims;
 int claim_volume_setup(const struct volume_context *context, const json_t *volume, const char *link,
                        struct err *err);
 
+/* The pods of a volume's claim that have not ended, on a node or (NULL) anywhere; the caller's. */
+int claim_volume_pods(struct client *client, const json_t *volume, const char *node, json_t **pods,
+                      struct err *err);
+
 /* Whether a volume of this node can be used now. Mounts its image. */
 int claim_volume_check_ready(const json_t *volume, struct err *err);
 

@@ -98,11 +98,7 @@ json_t *statefulset_pod(const struct statefulset_view *view, int64_t number, jso
 
 static bool is_shared(const json_t *volume)
 {
-    const json_t *modes = json_at(volume, "spec", "accessModes");
-    for (size_t i = 0; i < json_array_size(modes); i++)
-        if (strstr(json_or_empty_(json_array_get(modes, i)), "Many"))
-            return !storage_is_kept(volume);
-    return false;
+    return storage_is_for_many(volume) && !storage_is_kept(volume);
 }
 
 bool statefulset_can_have_twin(const json_t *pod, const json_t *volumes)

@@ -1,13 +1,13 @@
 /* See nfs_volume.h. */
 #include "volume/drivers/nfs_volume.h"
 
+#include "base/ip.h"
 #include "base/mem.h"
 #include "base/mounts.h"
-#include "codec/json.h"
-#include "volume/drivers/host_program.h"
-#include "base/ip.h"
 #include "client/kube.h"
+#include "codec/json.h"
 #include "object/storage.h"
+#include "volume/drivers/host_program.h"
 
 #include <string.h>
 

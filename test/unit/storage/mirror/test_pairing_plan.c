@@ -257,7 +257,25 @@ static void test_the_status_of_drbd_is_parsed(void **state)
 
 #define TEST(fn) cmocka_unit_test_setup_teardown(fn, begin, end)
 
+static void test_an_expansion_that_fails_can_be_taken_back(void **state)
+{
+    (void)state;
+    json_auto_t *claim = jq("{'spec':{'resources':{'requests':{'storage':'9Ti'}}}}"),
+                *capacity = jq("{'storage':'2Gi'}");
+    json_t *requests = json_at(claim, "spec", "resources", "requests");
+    v.claim = claim;
+    v.capacity = capacity;
+    assert_string_equal(after_update("storage"), "9Ti");
+    json_set_str(requests, "storage", "3Gi");
+    assert_string_equal(after_update("storage"), "9Ti");
+    change(jq("{'replicas':{'b':{'problem':'no space'}}}"));
+    assert_string_equal(after_update("storage"), "3Gi");
+    json_set_str(requests, "storage", "1Gi");
+    assert_string_equal(after_update("storage"), "2Gi");
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test_setup_teardown(test_an_expansion_that_fails_can_be_taken_back, begin, end),
     TEST(test_a_healthy_volume_is_left_alone),
     TEST(test_a_lost_secondary_is_replaced_after_ten_minutes),
     TEST(test_an_old_replica_stays_while_the_primary_is_lost),

@@ -8,6 +8,7 @@
 #include "volume/local/local_volume_plan.h"
 
 static json_t *volume, *claim, *pods, *nodes, *volumes;
+static bool lacks_port;
 
 /* Takes the export. */
 static void set_export(json_t *of, json_t *export)
@@ -30,6 +31,9 @@ static int begin(void **state)
               "{'metadata':{'uid':'new'},'spec':{'nodeName':'b'}}]");
     nodes = jq("{'a':{'spec':{},'status':{'addresses':[{'type':'InternalIP','address':'10.0.0.1'}]}},"
                "'b':{'status':{'addresses':[{'type':'InternalIP','address':'10.0.0.2'}]}}}");
+    json_auto_t *ready = jq(
+        "{'status':{'declaredFeatures':['VolumeCopies'],'conditions':[{'type':'Ready','status':'True'}]}}");
+    json_object_update_recursive(json_at(nodes, "b"), ready);
     volumes = json_pack("[O]", volume);
     return 0;
 }
@@ -45,7 +49,7 @@ static int end(void **state)
 
 static json_t *wanted(void)
 {
-    return share_wanted(&(struct share_view){volume, claim, pods, nodes, volumes});
+    return share_wanted(&(struct share_view){volume, claim, pods, nodes, volumes}, &lacks_port);
 }
 
 static void test_it_lists_remote_pods_at_a_free_port(void **state)
@@ -78,6 +82,38 @@ static void test_it_stops_only_for_a_volume_that_can_move(void **state)
     assert_true(!json_at(resumed, "stopped") && json_at(resumed, "pods", "far"));
 }
 
+static void test_it_goes_on_if_no_node_can_take_the_volume(void **state)
+{
+    (void)state;
+    set_export(volume, wanted());
+    json_object_set_new(json_at(nodes, "a", "spec"), "unschedulable", json_true());
+    json_object_set_new(json_at(nodes, "b"), "metadata", jq("{'annotations':{'katena.io/agent-key':'00'}}"));
+    json_auto_t *kept = wanted();
+    assert_true(kept && !json_at(kept, "stopped"));
+
+    json_t *annotations = json_at(volume, "metadata", "annotations");
+    json_set_str(annotations, STORAGE_MADE_BY, STORAGE_MIRRORED);
+    json_set_str(annotations, STORAGE_MIRROR, "{\"inSync\": true}");
+    json_auto_t *staying = wanted();
+    assert_true(staying && !json_at(staying, "stopped"));
+    json_set_str(annotations, STORAGE_MIRROR, "{\"inSync\": true, \"target\": \"b\"}");
+    json_auto_t *leaving = wanted();
+    assert_true(json_bool_at(leaving, "stopped"));
+}
+
+static void test_it_says_when_the_ports_are_taken(void **state)
+{
+    (void)state;
+    for (int port = STORAGE_SHARE_PORT_FIRST; port <= STORAGE_SHARE_PORT_LAST; port++) {
+        json_decref(wanted());
+        assert_false(lacks_port);
+        json_array_insert_new(volumes, 0, json_object());
+        set_export(json_array_get(volumes, 0), jq("{'node':'a','port':%d}", port));
+    }
+    assert_null(wanted());
+    assert_true(lacks_port);
+}
+
 static void test_only_addresses_get_into_the_rules(void **state)
 {
     (void)state;
@@ -89,12 +125,14 @@ static void test_only_addresses_get_into_the_rules(void **state)
     assert_non_null(
         strstr(buf_str(&own), "ip6 saddr fd00::2 tcp sport < 1024 tcp dport 20490 accept\ntcp dport"));
     assert_null(strstr(buf_str(&own), "/0"));
-    assert_non_null(strstr(buf_str(&other), "ip6 daddr fd00::1 tcp dport 20490-20745"));
+    assert_int_equal(other.len, 0);
 }
 
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_it_lists_remote_pods_at_a_free_port, begin, end),
     cmocka_unit_test_setup_teardown(test_it_stops_only_for_a_volume_that_can_move, begin, end),
+    cmocka_unit_test_setup_teardown(test_it_goes_on_if_no_node_can_take_the_volume, begin, end),
+    cmocka_unit_test_setup_teardown(test_it_says_when_the_ports_are_taken, begin, end),
     cmocka_unit_test_setup_teardown(test_only_addresses_get_into_the_rules, begin, end),
 };
 
