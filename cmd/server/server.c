@@ -27,6 +27,7 @@ int server_with_options(int argc, char **argv, int (*use)(const struct node_opti
 {
     server_arguments_auto struct server_arguments arguments;
     int status = server_arguments_parse(&arguments, argc, argv);
+    server_arguments_warn(&arguments);
     return status >= 0 ? status : use(&arguments.node);
 }
 
@@ -211,6 +212,7 @@ int cmd_server(int argc, char **argv)
         return 1;
     }
     warn_of_k3s_file(arguments.settings);
+    server_arguments_warn(&arguments);
     if (deferred_check(deferred_functions, &err))
         return report(&err);
     if (!arguments.node.control_plane_only)

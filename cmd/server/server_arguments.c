@@ -1,17 +1,18 @@
 /* Parses the settings of katena server by the table of options, and checks how the options fit together. */
 #include "commands.h"
+#include "component_flags.h"
 #include "server.h"
 #include "server_k3s.h"
 #include "server_options.h"
 #include "settings.h"
 
+#include "base/log.h"
 #include "base/mem.h"
 #include "codec/json.h"
 #include "kubelet/eviction/pressure_plan.h"
 #include "pki/own_cert.h"
 #include "pki/server_token.h"
 
-#include <fnmatch.h>
 #include <string.h>
 
 #define USAGE_STATUS 2
@@ -60,35 +61,18 @@ static void refuse_unknown(const struct parsing *p, const char *name, const json
                     text ?: "is not a known option; `katena server --help` lists the options");
 }
 
-/* Each refused argument of a component is named, without its value. False: they are not such arguments. */
-static bool refuse_arguments(const struct parsing *p, const char *name, const json_t *values)
-{
-    const json_t *setting;
-    size_t i;
-    if (fnmatch("*-arg", name, 0) != 0 || !k3s_refusal(name, NULL))
-        return false;
-    json_array_foreach(values, i, setting)
-    {
-        const char *text = json_str_or_empty(setting, "value");
-        mem_auto char *why =
-            mem_printf("%.*s cannot be used: %s", (int)strcspn(text, "="), text, k3s_refusal(name, text));
-        settings_refuse(p->mistakes, setting, name, why);
-    }
-    return true;
-}
-
 static void parse_option(struct parsing *p, const char *name, const json_t *values)
 {
     const struct server_option *option = server_option_find(name);
     const json_t *first = json_array_get(values, 0);
     bool on_command_line = !json_str(first, "where");
-    if (!option && refuse_arguments(p, name, values))
-        return;
-    if (!option)
+    if (!option && !component_flags_are_in(name))
         refuse_unknown(p, name, first);
-    else if (settings_is_on(p->arguments->settings, "agent") && !agent_takes_option(name))
+    else if (option && p->arguments->is_agent && !agent_takes_option(name))
         settings_refuse(p->mistakes, first, name,
                         "is only for servers; `katena agent --help` lists the options of agents");
+    else if (component_flags_are_in(name))
+        p->unreadable += p->runs_node ? component_flags_parse(p->arguments, name, p->mistakes) : 0;
     else if (!on_command_line && option->traits & OPTION_COMMAND_LINE)
         settings_refuse(p->mistakes, first, name, "can be set only on the command line");
     else if (!on_command_line && json_array_size(values) > 1 &&
@@ -235,6 +219,12 @@ int server_arguments_parse(struct server_arguments *arguments, int argc, char **
     *arguments = (struct server_arguments){.argc = argc,
                                            .argv = argv,
                                            .settings = settings,
+                                           .texts = json_array(),
+                                           .warnings = json_array(),
+                                           .is_agent = settings_is_on(settings, "agent"),
+                                           .profile = *api_profile(),
+                                           .issuers = {*api_profile()->issuers},
+                                           .audiences = {*api_profile()->audiences},
                                            .node = {.data_dir = DEFAULT_DATA_DIR,
                                                     .bind_address = "0.0.0.0",
                                                     .port = 6443,
@@ -244,20 +234,33 @@ int server_arguments_parse(struct server_arguments *arguments, int argc, char **
     if (settings_last(settings, "help"))
         return settings_print_mistakes(mistakes)
                    ? USAGE_STATUS
-                   : help_exit(settings_is_on(settings, "agent") ? &agent_help : &server_help, true);
+                   : help_exit(arguments->is_agent ? &agent_help : &server_help, true);
     if (!json_array_size(mistakes))
         server_launch(settings, argc, argv);
     struct parsing p = {arguments, mistakes,
                         .runs_node = !settings_is_on(settings, "cleanup") &&
                                      !settings_is_on(settings, "cluster-reset")};
     parse_all(&p);
+    arguments->profile.issuers = arguments->issuers;
+    arguments->profile.audiences = arguments->audiences;
+    api_profile_set(&arguments->profile);
     if (!settings_print_mistakes(mistakes))
         return -1;
     return json_array_size(mistakes) == p.unreadable ? 1 : USAGE_STATUS;
 }
 
+void server_arguments_warn(const struct server_arguments *arguments)
+{
+    for (size_t i = 0; i < json_array_size(arguments->warnings); i++)
+        log_warn("server", "%s", json_string_value(json_array_get(arguments->warnings, i)));
+}
+
 void server_arguments_free(struct server_arguments *arguments)
 {
+    api_profile_set(NULL);
+    json_decref(arguments->profile.admission);
+    json_decref(arguments->texts);
+    json_decref(arguments->warnings);
     json_decref(arguments->settings);
     json_decref(arguments->registries);
 }

@@ -58,8 +58,7 @@ static const struct help_entry options[] = {
      "graphs."},
     {"--ingress-exclusive-hosts", "Reserve each host name for the namespace whose Ingress used it first."},
     {"--kube-apiserver-arg NAME=VALUE",
-     "Set an option of kube-apiserver: token-auth-file, service-node-port-range, oidc-*, audit-* or "
-     "default-*. Can be repeated."},
+     "Set a flag of kube-apiserver, such as oidc-issuer-url or audit-log-path. Can be repeated."},
     {"--join https://HOST:PORT",
      "Join the cluster that this node address belongs to. Separate several addresses by commas."},
     {"--token TOKEN",
@@ -113,11 +112,7 @@ static const struct help_entry options[] = {
     {"--node-taint KEY[=VALUE]:EFFECT", "Taint with which the node registers. Can be repeated."},
     {"--hardware-labels", "Label the Node with its hardware, as Node Feature Discovery does."},
     {"--kubelet-arg NAME=VALUE",
-     "Set a flag of the kubelet: max-pods, system-reserved, kube-reserved, container-log-max-size, "
-     "container-log-max-files, image-gc-high-threshold, image-gc-low-threshold, eviction-hard, "
-     "eviction-soft, eviction-soft-grace-period, eviction-max-pod-grace-period, "
-     "allowed-unsafe-sysctls, cluster-dns, node-ip, resolv-conf, root-dir or shutdown-grace-period. Can be "
-     "repeated."},
+     "Set a flag of the kubelet, such as max-pods, or config for a KubeletConfiguration. Can be repeated."},
     {"--allowed-unsafe-sysctls LIST",
      "Unsafe sysctls that pods may set, such as net.core.somaxconn,kernel.msg*."},
     {"--selinux", "Confine containers with SELinux. Requires an SELinux policy for containers."},

@@ -1,7 +1,7 @@
 /* See server_k3s.h. docs/reference/k3s-options.md is generated from these tables. */
 #include "server_k3s.h"
 
-#include "server_options.h"
+#include "component_flags.h"
 #include "settings.h"
 
 #include "base/mem.h"
@@ -18,8 +18,7 @@ struct rule {
     enum verdict verdict;
     bool is_flag;
     const char *note;
-    const char *value;    /* NULL: any; "NAME=*": any value of this argument */
-    const char *sets;     /* katena's option, which gets the argument's value unless it has one */
+    const char *value;    /* NULL: any */
     const char *becomes;  /* katena's option, which gets the value */
     const char *disables; /* a built-in component */
 };
@@ -34,18 +33,7 @@ struct rule {
 #define NO_FLANNEL "the pod network is built in; for another one, use `disable: network` and install a CNI plugin"
 #define USE_BACKUP "backups are continuous; use `backup: DIR` or `backup: s3://BUCKET/PREFIX`, and backup-key"
 #define USE_KEEP "backups are kept for a time; use backup-keep, such as 30d"
-#define OWN_METRICS "the metrics are at /metrics of the API server"
-#define NO_ELECTION "all nodes share the work, without leader election"
-#define NO_PROFILING "there is no profiling endpoint"
-#define CONTROLLER_ARGS(option) \
-    {option, WORKS, .note = "the same as node-monitor-grace-period", .value = "node-monitor-grace-period=*", \
-     .sets = "node-monitor-grace-period"}, \
-    {option, ACCEPTED, .note = "nodes are watched through their connections, and not polled", .value = "node-monitor-period=*"}, \
-    {option, ACCEPTED, .note = OWN_METRICS, .value = "bind-address=*"}, \
-    {option, ACCEPTED, .note = NO_ELECTION, .value = "leader-elect=*"}, \
-    {option, ACCEPTED, .note = NO_PROFILING, .value = "profiling=false"}, \
-    {option, ACCEPTED, .note = "each node takes its own pod CIDR", .value = "allocate-node-cidrs=true"}, \
-    {option, REFUSED, .note = "the controllers have no such setting; remove the argument"}
+#define COMPONENT(option) {option, WORKS, .note = "each flag is judged by itself"}
 
 static const struct rule rules[] = {
     SAME("config"), SAME("debug"), SAME("data-dir"), SAME("bind-address"), SAME("https-listen-port"),
@@ -53,8 +41,8 @@ static const struct rule rules[] = {
     SAME("write-kubeconfig"), SAME("write-kubeconfig-mode"), SAME("write-kubeconfig-group"),
     SAME("write-kubeconfig-name"), SAME("cluster-reset"), SAME("node-name"), SAME("node-ip"),
     SAME("node-external-ip"), SAME("flannel-iface"), SAME("container-runtime-endpoint"), SAME("selinux"),
-    SAME("protect-kernel-defaults"), SAME("kube-apiserver-arg"), SAME("disable"),
-    SAME("node-taint"), SAME("kubelet-arg"), SAME("default-local-storage-path"), SAME("cluster-domain"),
+    SAME("protect-kernel-defaults"), SAME("disable"),
+    SAME("node-taint"), SAME("default-local-storage-path"), SAME("cluster-domain"),
     SAME("service-node-port-range"), SAME("resolv-conf"), SAME("private-registry"),
     SAME("disable-default-registry-endpoint"),
 
@@ -78,16 +66,8 @@ static const struct rule rules[] = {
     {"disable-apiserver", REFUSED, .note = "every node needs its own API server; for a node without pods, use control-plane-only", FLAG},
     {"disable-controller-manager", REFUSED, .note = "every node needs the controllers to keep working in a partition; remove the option", FLAG},
     {"disable-etcd", REFUSED, .note = "every node keeps a replica of the datastore, from which it serves the API; remove the option", FLAG},
-    CONTROLLER_ARGS("kube-controller-manager-arg"),
-    CONTROLLER_ARGS("kube-controller-arg"),
-    {"kube-scheduler-arg", ACCEPTED, .note = OWN_METRICS, .value = "bind-address=*"},
-    {"kube-scheduler-arg", ACCEPTED, .note = NO_ELECTION, .value = "leader-elect=*"},
-    {"kube-scheduler-arg", ACCEPTED, .note = NO_PROFILING, .value = "profiling=false"},
-    {"kube-scheduler-arg", REFUSED, .note = "the scheduler has no such setting; run a second scheduler for it"},
-    {"kube-proxy-arg", ACCEPTED, .note = "the service proxy has no metrics port", .value = "metrics-bind-address=*"},
-    {"kube-proxy-arg", ACCEPTED, .note = "the service proxy uses the addresses of the node", .value = "bind-address=*"},
-    {"kube-proxy-arg", ACCEPTED, .note = "the service proxy uses nftables", .value = "proxy-mode=nftables"},
-    {"kube-proxy-arg", REFUSED, .note = "the service proxy uses nftables, and has no such setting; remove the argument"},
+    COMPONENT("kube-apiserver-arg"), COMPONENT("kubelet-arg"), COMPONENT("kube-controller-manager-arg"),
+    COMPONENT("kube-controller-arg"), COMPONENT("kube-scheduler-arg"), COMPONENT("kube-proxy-arg"),
     {"kube-cloud-controller-manager-arg", REFUSED, .note = NO_CLOUD},
     {"kube-cloud-controller-arg", REFUSED, .note = NO_CLOUD},
     {"helm-job-image", ACCEPTED, .note = "HelmCharts are installed without Jobs"},
@@ -205,9 +185,7 @@ static bool matches(const struct rule *rule, const char *text)
         return true;
     if (rule->is_flag)
         return settings_means(text, settings_means(rule->value, true));
-    size_t fixed = strcspn(rule->value, "*");
-    text += strchr(rule->value, '=') ? strspn(text, "- ") : 0;
-    return rule->value[fixed] ? !strncmp(rule->value, text, fixed) : !strcmp(rule->value, text);
+    return !strcmp(rule->value, text);
 }
 
 /* text NULL: the first rule of the option. */
@@ -264,10 +242,6 @@ static void translate_option(json_t *out, json_t *implied, const char *name, jso
             json_array_append(json_array_ensure(out, name), setting);
         else if (rule->disables && !is_off)
             settings_add(implied, "disable", rule->disables, json_str(setting, "where"));
-        else if (rule->sets) {
-            json_object_del(implied, rule->sets);
-            settings_add(implied, rule->sets, strchr(text, '=') + 1, json_str(setting, "where"));
-        }
     }
 }
 
@@ -278,17 +252,14 @@ json_t *k3s_translate(json_t *settings)
     const char *name;
     json_object_foreach(settings, name, values)
     {
-        const struct rule *rule = server_option_find(name) ? NULL : rule_for(name, NULL);
+        const struct rule *rule =
+            server_option_find(name) || component_flags_are_in(name) ? NULL : rule_for(name, NULL);
         if (!rule || rule->becomes) /* settings are in the order of their sources, so the last one counts */
             json_object_set_new(out, rule ? rule->becomes : name, json_copy(values));
         else
             translate_option(out, implied, name, values);
     }
-    json_object_foreach(implied, name, values)
-    {
-        if (!strcmp(name, "disable") || !json_object_get(out, name))
-            json_array_extend(json_array_ensure(out, name), values);
-    }
+    json_object_foreach(implied, name, values) json_array_extend(json_array_ensure(out, name), values);
     return out;
 }
 

@@ -2,7 +2,9 @@
 #include "server_options.h"
 
 #include "commands.h"
+#include "component_flags.h"
 #include "server_k3s.h"
+#include "settings.h"
 
 #include "admission/allocate.h"
 #include "autoupgrade/release.h"
@@ -12,6 +14,7 @@
 #include "base/hex.h"
 #include "base/ip.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "base/timefmt.h"
 #include "base/trim.h"
 #include "cluster/witness_probe.h"
@@ -279,6 +282,13 @@ static int parse_checkpoint_limit(const struct option_value *value, struct err *
     return err_set(err, ERR_INVALID, "takes a size above 0, such as 2Gi, not \"%s\"", value->text);
 }
 
+static int parse_toleration(const struct option_value *value, struct err *err)
+{
+    if (toleration_seconds(value->text) < 0)
+        return err_set(err, ERR_INVALID, "takes a number of seconds, such as 60, not \"%s\"", value->text);
+    return parse_text(value, err);
+}
+
 static int parse_alerts(const struct option_value *value, struct err *err)
 {
     return alert_options_take(&value->node->alerts, value->name, value->text, err);
@@ -329,7 +339,7 @@ const struct server_option server_options[] = {
     {"tls-san", parse_tls_san, .shape = SHAPE_REPEATED, .syntax = &syntax_certificate_name, PUBLIC},
     {"tls-cert-file", PATH(node.tls_cert_file)},
     {"tls-private-key-file", PATH(node.tls_key_file)},
-    {"kube-apiserver-arg", server_parse_api_arg, .shape = SHAPE_ARGUMENTS},
+    {"kube-apiserver-arg", .shape = SHAPE_ARGUMENTS},
     {"write-kubeconfig", PATH(kubeconfig.path), PUBLIC},
     {"write-kubeconfig-mode", server_parse_kubeconfig_mode, PUBLIC},
     {"write-kubeconfig-group", server_parse_kubeconfig_group, PUBLIC},
@@ -352,10 +362,10 @@ const struct server_option server_options[] = {
 
     /* The kubelet */
     {"default-local-storage-path", parse_storage_path, .shape = SHAPE_PATH, PUBLIC},
-    {"node-label", server_parse_node_labels, .shape = SHAPE_ADDING, PUBLIC},
-    {"node-taint", server_parse_node_taints, .shape = SHAPE_ADDING, PUBLIC},
+    {"node-label", server_parse_node_labels, FIELD(const char *, node.registration.labels), .shape = SHAPE_ADDING, PUBLIC},
+    {"node-taint", server_parse_node_taints, FIELD(const char *, node.registration.taints), .shape = SHAPE_ADDING, PUBLIC},
     {"hardware-labels", FLAG(node.hardware_labels), PUBLIC},
-    {"kubelet-arg", server_parse_kubelet_arg, .shape = SHAPE_ARGUMENTS},
+    {"kubelet-arg", .shape = SHAPE_ARGUMENTS},
     {"allowed-unsafe-sysctls", TEXT(node.unsafe_sysctls), .shape = SHAPE_LIST, .syntax = &syntax_sysctl, PUBLIC},
     {"protect-kernel-defaults", FLAG(protect_kernel_defaults)},
     {"eviction-hard", parse_eviction, .shape = SHAPE_LIST, PUBLIC},
@@ -390,8 +400,8 @@ const struct server_option server_options[] = {
     {"partition-policy", parse_partition_policy, PUBLIC},
     {"partition-witness", parse_partition_witness, PUBLIC},
     {"node-monitor-grace-period", DURATION(node.node_monitor_grace_us), PUBLIC},
-    {NOT_READY_TOLERATION, server_parse_toleration, FIELD(const char *, node.tolerations.not_ready), PUBLIC},
-    {UNREACHABLE_TOLERATION, server_parse_toleration, FIELD(const char *, node.tolerations.unreachable), PUBLIC},
+    {NOT_READY_TOLERATION, parse_toleration, FIELD(const char *, node.tolerations.not_ready), PUBLIC},
+    {UNREACHABLE_TOLERATION, parse_toleration, FIELD(const char *, node.tolerations.unreachable), PUBLIC},
 
     /* Backups: server_take_backup reads these */
     {"backup", .shape = SHAPE_PATH},
@@ -435,13 +445,27 @@ int server_parse_as(const char *name, const struct option_value *value, const ch
     const struct server_option *option = server_option_find(name);
     const struct option_value same = {value->arguments, value->node, option->name, text,
                                       (char *)value->arguments + option->offset};
+    if (option->shape == SHAPE_FLAG && !settings_means(text, true))
+        return settings_means(text, false) ? 0 : err_set(err, ERR_INVALID, "takes true or false");
     return server_form_check(option, text, err) ?: option->parse(&same, err);
+}
+
+const char *server_keep(struct server_arguments *arguments, char *text)
+{
+    json_t *kept = json_string_nocheck(text);
+    free(text);
+    json_array_append_new(arguments->texts, kept);
+    return json_string_value(kept);
 }
 
 int cmd_server_options(int argc, char **argv)
 {
     if (argc > 1 && !strcmp(argv[1], "k3s")) {
         k3s_print_rules();
+        return 0;
+    }
+    if (argc > 1 && !strcmp(argv[1], "components")) {
+        component_flags_print();
         return 0;
     }
     for (const struct server_option *option = server_options; option->name; option++)

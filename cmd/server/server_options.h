@@ -5,6 +5,7 @@
 #ifndef KATENA_CMD_SERVER_OPTIONS_H
 #define KATENA_CMD_SERVER_OPTIONS_H
 
+#include "context/profile.h"
 #include "node/node.h"
 #include "pki/server_token.h"
 
@@ -16,6 +17,7 @@
 #define TLS_SAN_MAX 32
 #define POOLS_MAX 16
 #define PEER_ADDRESSES_MAX 8
+#define TOKEN_NAMES_MAX 16
 
 #define SHARED_KUBECONFIG "/etc/katena/kubeconfig"
 
@@ -30,8 +32,12 @@ struct kubeconfig_copy {
 struct server_arguments {
     int argc;
     char **argv;
-    json_t *settings; /* owns the texts of all that follows */
+    json_t *settings, *texts; /* own the texts of all that follows */
+    json_t *warnings;         /* lines about what is ignored */
+    bool is_agent;
     struct node_options node;
+    struct api_profile profile; /* that of the process, once the options are parsed */
+    const char *issuers[TOKEN_NAMES_MAX + 1], *audiences[TOKEN_NAMES_MAX + 1];
     const char *tls_san[TLS_SAN_MAX + 1];
     const char *pools[POOLS_MAX + 1];
     const char *peer_addresses[PEER_ADDRESSES_MAX + 1];
@@ -101,6 +107,9 @@ const struct server_option *server_option_find(const char *name);
 /* Parses text as a value of another option, for which a component's flag stands. */
 int server_parse_as(const char *name, const struct option_value *value, const char *text, struct err *err);
 
+/* Takes a text, and returns it for as long as the arguments live. */
+const char *server_keep(struct server_arguments *arguments, char *text);
+
 /* server_forms.c */
 extern const struct option_syntax syntax_address, syntax_socket_address, syntax_address_pair,
     syntax_pod_networks, syntax_service_networks, syntax_host_and_port, syntax_servers,
@@ -110,14 +119,10 @@ extern const struct option_syntax syntax_address, syntax_socket_address, syntax_
 json_t *server_forms_apply(json_t *written);
 int server_form_check(const struct server_option *option, const char *text, struct err *err);
 
-/* server_api_args.c. The tolerations are options, and names for --kube-apiserver-arg. */
 #define NOT_READY_TOLERATION "default-not-ready-toleration-seconds"
 #define UNREACHABLE_TOLERATION "default-unreachable-toleration-seconds"
-int server_parse_toleration(const struct option_value *value, struct err *err);
-int server_parse_api_arg(const struct option_value *value, struct err *err);
 
-/* server_kubelet_args.c */
-int server_parse_kubelet_arg(const struct option_value *value, struct err *err);
+/* server_registration.c */
 int server_parse_node_labels(const struct option_value *value, struct err *err);
 int server_parse_node_taints(const struct option_value *value, struct err *err);
 
@@ -137,6 +142,7 @@ int server_await_interface(struct server_arguments *arguments, struct err *err);
 /* server_arguments.c. Reads and parses the options from all sources, and prints every mistake. Returns -1 to
  * go on, else the exit status. The arguments have to be freed in both cases. */
 int server_arguments_parse(struct server_arguments *arguments, int argc, char **argv);
+void server_arguments_warn(const struct server_arguments *arguments); /* logs what is ignored */
 void server_arguments_free(struct server_arguments *arguments);
 #define server_arguments_auto __attribute__((cleanup(server_arguments_free)))
 

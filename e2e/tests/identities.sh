@@ -38,7 +38,7 @@ EOF
 options=(--kube-apiserver-arg={token-auth-file=tokens,audit-policy-file=policy,audit-log-path=audit.log}
     --kube-apiserver-arg=oidc-{issuer-url=$issuer,client-id=katena,ca-file=cert,username-claim=email}
     --kube-apiserver-arg=oidc-{groups-claim=teams,groups-prefix=oidc:,signing-algs=RS256,signing-algs=ES256})
-check_fails "not \"etcd-servers=x\"" "$KATENA" server --data-dir never --control-plane-only --kube-apiserver-arg etcd-servers=x
+check_fails "etcd-servers cannot be used" "$KATENA" server --data-dir never --control-plane-only --kube-apiserver-arg etcd-servers=x
 wait_for 60 grep -q listening said
 member_start 1 "${options[@]}"
 

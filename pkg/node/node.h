@@ -88,6 +88,7 @@ struct node_options {
     bool agent;                               /* only pods: no chain and no API. `join` names its servers */
     bool control_plane_only;                  /* no kubelet, no service proxy, no root */
     int64_t node_monitor_grace_us; /* how long a node may be out of reach before it counts as lost; 0: 10 s */
+    size_t ended_pods_max;         /* see manager_options */
     int peer_port;                 /* 0: 6444 */
     const char *const *peer_addresses; /* HOST or HOST:PORT at which other nodes reach this one,
                                           NULL-terminated; none: the advertised address */

@@ -27,7 +27,8 @@ void node_start_controllers(struct node *node)
                                       .signer = node_signer(node),
                                       .other_servers = aggregator_other_servers(node->api),
                                       .node_name = node->options.control_plane_only ? NULL : node->name,
-                                      .node_grace_us = node->options.node_monitor_grace_us};
+                                      .node_grace_us = node->options.node_monitor_grace_us,
+                                      .ended_pods_max = node->options.ended_pods_max};
     node->findings = findings_reporter_start(node->controller_client);
     node->manager = manager_start(&manager);
 }

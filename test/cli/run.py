@@ -120,10 +120,10 @@ class Configuration(unittest.TestCase):
         own = katena("server-options").stdout.split()
         for line in katena("server-options", "k3s").stdout.splitlines():
             name, value, _, verdict, note = line.split("\t")
-            if name in own:
+            if name in own or (verdict == "works" and name.endswith("-arg")):
                 continue
-            Path("k3s.yaml").write_text(f"{name}: {value.replace('*', '40s') or 'true'}\n")
-            refusal = f"katena: k3s.yaml:1: {name}{' true' if name.endswith('-arg') else ''} cannot be used: {note}\n"
+            Path("k3s.yaml").write_text(f"{name}: {value or 'true'}\n")
+            refusal = f"katena: k3s.yaml:1: {name} cannot be used: {note}\n"
             self.assertEqual(katena("takes-port", "-c", "k3s.yaml").stderr, refusal if verdict == "refused" else "")
             self.assertTrue(note, name)
 
@@ -135,13 +135,70 @@ class Configuration(unittest.TestCase):
             "disable: [coredns, servicelb, traefik, local-storage, metrics-server, runtimes, gateway-api-crd, ccm]\n"
         )
         expected = (
-            "k3s.yaml:3: kube-controller-manager-arg a cannot be used",
-            "k3s.yaml:4: kube-controller-manager-arg b cannot be used",
-            "k3s.yaml:5: node-monitor-grace-period takes a duration",
+            "k3s.yaml:3: kube-controller-manager-arg a is not a flag of kube-controller-manager",
+            "k3s.yaml:4: kube-controller-manager-arg b is not a flag",
+            "k3s.yaml:5: kube-controller-manager-arg node-monitor-grace-period takes a duration",
             "--kubelet-arg eviction-soft: memory.available needs",
         )
         for line, start in zip(katena("takes-port", "-c", "k3s.yaml").stderr.splitlines(), expected, strict=True):
             self.assertTrue(line.startswith(f"katena: {start}"), line)
+
+    def test_verdicts_on_flags(self) -> None:
+        def run(*lines: str) -> tuple[bool, str]:
+            Path("k3s.yaml").write_text("".join(f"{line}\n" for line in lines))
+            result = katena("takes-port", "-c", "k3s.yaml")
+            return result.returncode == 0, result.stderr
+
+        for line in (
+            "kubelet-arg: [anonymous-auth=false, read-only-port=0, make-iptables-util-chains, seccomp-default, cloud-provider=]",
+            "kubelet-arg: [feature-gates=GracefulNodeShutdown=true, pod-max-pids=-1, protect-kernel-defaults=false]",
+            "kube-apiserver-arg: [enable-admission-plugins+=NodeRestriction, 'authorization-mode=Node,RBAC']",
+        ):
+            self.assertEqual(run(line), (True, ""))
+        for line, starts, text in (
+            ("kube-apiserver-arg: request-timeout=300s", True, "k3s.yaml:1: kube-apiserver-arg request-timeout is ignored"),
+            ("kube-proxy-arg: proxy-mode=ipvs", True, "proxy-mode is ignored"),
+            ("kubelet-arg: 'system-reserved=cpu=1,pid=100'", True, "system-reserved: pid is ignored"),
+            ("kube-scheduler-arg: feature-gates=New=true", True, "New=true is ignored"),
+            ("kube-apiserver-arg: runtime-config=api/all=true", True, "is ignored"),
+            ("kube-apiserver-arg: runtime-config=batch/v1=false", False, "cannot be used"),
+            ("kube-apiserver-arg: audit-webhook-config-file=/a", False, "cannot be used"),
+            ("kube-apiserver-arg: authorization-mode=Webhook", False, "cannot be used"),
+            ("kube-apiserver-arg: enable-admission-plugins=PodNodeSelector", False, "PodNodeSelector"),
+            ("kube-apiserver-arg: tls-cipher-suites=TLS_RSA_WITH_AES_128_CBC_SHA", False, "leaves no suite"),
+            ("kube-controller-manager-arg: 'controllers=*,-ttl'", False, "cannot be used"),
+            ("kube-proxy-arg: nodeport-addresses=10.0.0.0/8", False, "cannot be used"),
+            ("kubelet-arg: enable-debugging-handlers=false", False, "cannot be used"),
+            ("kubelet-arg: maxPods=1", False, "is not a flag of kubelet"),
+            ("kubelet-arg: config=absent.yaml", False, "absent.yaml"),
+        ):
+            started, said = run(line)
+            self.assertEqual(started, starts, line)
+            self.assertIn(text, said)
+        self.assertIn("set it on the servers", run("agent: true", "kubelet-arg: tls-min-version=VersionTLS13")[1])
+
+    def test_files_that_flags_name(self) -> None:
+        def said(option: str, text: str) -> str:
+            Path("file.yaml").write_text(text)
+            return katena("takes-port", option + "=file.yaml").stderr
+
+        kubelet = "--kubelet-arg=config", "{apiVersion: kubelet.config.k8s.io/v1beta1, kind: KubeletConfiguration, %s}"
+        admission = "--kube-apiserver-arg=admission-control-config-file", "{kind: AdmissionConfiguration, plugins: [{%s}]}"
+        for (option, frame), part, text in (
+            (kubelet, "maxPod: 5", "file.yaml: maxPod is not a field"),
+            (kubelet, "maxPods: many", "file.yaml: maxPods takes a number"),
+            (kubelet, "authentication: {anonymous: {enabled: true}}", "authentication.anonymous.enabled is ignored"),
+            (kubelet, "defaultPodSysctls: {a.b: '1'}", "defaultPodSysctls cannot be used"),
+            (kubelet, "evictionSoft: {memory.available: 1Gi}", "memory.available needs"),
+            (admission, "name: ImagePolicyWebhook", 'not "ImagePolicyWebhook"'),
+            (admission, "name: PodSecurity, configuration: {default: {enforce: baseline}}", 'unknown field "default"'),
+            (admission, "name: PodSecurity, configuration: {defaults: {enforce: basline}}", 'cannot be "basline"'),
+            (admission, "name: PodSecurity, configuration: {exemptions: {namespaces: a}}", "not a list of names"),
+            (admission, "name: EventRateLimit, configuration: {limits: [{type: User, qps: 1}]}", "a burst above 0"),
+            (admission, "name: EventRateLimit, path: absent.yaml", "absent.yaml"),
+        ):
+            self.assertIn(text, said(option, frame % part))
+        self.assertIn("is not a KubeletConfiguration", said(kubelet[0], "maxPods: 5"))
 
     def test_k3s_on_the_command_line(self) -> None:
         self.assertEqual(katena("takes-port", "--cluster-init", "--docker=false", "--flannel-iface", "lo").stderr, "")

@@ -49,6 +49,7 @@ static struct pod_config_context config_context(struct kubelet_pod *pod, const j
                                        .cgroup2 = pod->kubelet->cgroup2,
                                        .read_only_trees = pod->kubelet->read_only_trees,
                                        .selinux = pod->kubelet->selinux_label != NULL,
+                                       .seccomp_default = pod->kubelet->settings.seccomp_default,
                                        .user_range = pod->user_range};
 }
 
@@ -249,7 +250,7 @@ static int create_sandbox(struct kubelet_pod *pod, const json_t *object)
     if (rc == 0)
         rc = volume_make_dirs(dir, 0750, &err);
     if (rc == 0)
-        rc = pod_cgroup_set(object, &err);
+        rc = pod_cgroup_set(object, &err) ?: pod_cgroup_limit_pids(object, k->settings.pod_pids_max, &err);
     if (rc == 0 && json_is_false(json_at(object, "spec", "hostUsers")))
         rc = user_range_take(pod, &err);
     char *id = NULL;

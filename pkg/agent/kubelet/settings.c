@@ -53,11 +53,21 @@ static int keep_text(const char **out, const char *text)
     return 0;
 }
 
+static int parse_bool(bool *out, const char *text, struct err *err)
+{
+    *out = !strcasecmp(text, "true");
+    return *out || !strcasecmp(text, "false") ? 0 : err_set(err, ERR_INVALID, "takes true or false");
+}
+
 int kubelet_settings_set(struct kubelet_settings *settings, const char *name, const char *value,
                          struct err *err)
 {
     if (!strcmp(name, "max-pods"))
         return parse_count(&settings->max_pods, value, 1, err);
+    if (!strcmp(name, "pod-max-pids"))
+        return parse_count(&settings->pod_pids_max, value, -1, err);
+    if (!strcmp(name, "seccomp-default"))
+        return parse_bool(&settings->seccomp_default, value, err);
     if (!strcmp(name, "image-gc-high-threshold"))
         return parse_percent(&settings->image_gc_high, value, err);
     if (!strcmp(name, "image-gc-low-threshold"))
@@ -75,7 +85,7 @@ int kubelet_settings_set(struct kubelet_settings *settings, const char *name, co
     if (!strcmp(name, "eviction-soft-grace-period"))
         return keep_text(&settings->soft_periods, value);
     if (strcmp(name, "container-log-max-size") != 0)
-        return err_set(err, ERR_NOT_FOUND, "is not supported; `katena server --help` lists the names");
+        return err_set(err, ERR_NOT_FOUND, "is not a setting of the kubelet");
     if (quantity_value(value, &settings->log_bytes) && settings->log_bytes > 0)
         return 0;
     return err_set(err, ERR_INVALID, "takes a size above 0, such as 10Mi, not \"%s\"", value);

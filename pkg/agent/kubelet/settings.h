@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #define KUBELET_PODS_MAX 110
@@ -23,6 +24,8 @@ struct kubelet_settings {
     struct kubelet_reserved system, kube;
     const char *soft_thresholds, *soft_periods; /* borrowed, for pressure_soft_parse; NULL: none */
     int64_t soft_pod_grace_s;                   /* the most that a pod gets in a soft eviction */
+    int64_t pod_pids_max;                       /* negative: no limit either */
+    bool seccomp_default;                       /* a container that names no profile gets the runtime's */
 };
 
 /* ERR_NOT_FOUND: the name is not that of a setting. value must outlive the settings. */

@@ -71,6 +71,7 @@ static const struct step {
 
     {MUTATE, ALL, "", "*/*", admission_mutate},
     {MUTATE, CREATE, "", "pods", admission_pod_final},
+    {MUTATE, CREATE | UPDATE, "", "pods+", admission_always_pull},
     {MUTATE, CREATE, "batch", "jobs", admission_job_uid},
     {MUTATE, UPDATE, "", "persistentvolumeclaims", admission_claim_size},
     {MUTATE, CREATE | UPDATE, DRA_GROUP, "devicetaintrules", admission_device_taint_rule},
@@ -96,6 +97,8 @@ static const struct step {
     {MADE, CREATE, CRD_GROUP, CRD_RESOURCE, admission_definition},
 
     {VALIDATE, CREATE, CRD_GROUP, CRD_RESOURCE, admission_definition_scope},
+    {VALIDATE, CREATE | UPDATE, "", "events", admission_event_rate},
+    {VALIDATE, CREATE | UPDATE, "", "services", admission_external_ips},
     {VALIDATE, CREATE | UPDATE, "", "pods+", admission_limits_valid},
     {VALIDATE, CREATE | UPDATE, "", "persistentvolumeclaims", admission_limits_claim},
     {VALIDATE, CREATE | UPDATE, "", "persistentvolumes", admission_volume_cow},
@@ -226,7 +229,8 @@ bool admission_would_refuse(struct api_call *call, json_t *object)
     free(call->message);
     call->message = NULL;
     for (size_t i = 0; !rc && i < sizeof(policies) / sizeof(*policies); i++)
-        if ((policies[i].operations & call->admission.operation) && concerns(&policies[i], call))
+        if ((policies[i].operations & call->admission.operation) && concerns(&policies[i], call) &&
+            admission_step_is_on(policies[i].run))
             rc = policies[i].run(call, object);
     return rc == ERR_FORBIDDEN || rc == ERR_INVALID || rc == ERR_TOO_LARGE;
 }

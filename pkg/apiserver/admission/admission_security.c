@@ -1,17 +1,21 @@
 /*
  * PodSecurity admission: the labels of a namespace say which of the Pod Security Standards are enforced for
  * its pods, and which cause warnings (kubernetes.io: "Pod Security Admission"). A pod template only gets a
- * warning; its pods are rejected. The audit labels select what is recorded in the audit log.
+ * warning; its pods are rejected. The audit labels select what is recorded in the audit log. The
+ * profile may have defaults for these labels, and exemptions.
  */
 #include "admission/admission.h"
 
+#include "admission/admission_config.h"
 #include "admission/pod_security.h"
 #include "base/mem.h"
+#include "codec/json_texts.h"
+#include "context/profile.h"
 #include "object/registry.h"
 
 #include <stdio.h>
 
-#define LABEL "pod-security.kubernetes.io/"
+#define LABEL POD_SECURITY_LABEL
 #define PODS_MAX 3000 /* that a new label is compared with */
 
 struct standard {
@@ -42,18 +46,40 @@ static struct standard warned(const json_t *labels)
     return json_str(labels, LABEL "warn") ? found : enforced(labels);
 }
 
+/* With the defaults for those that a namespace lacks; the caller's. NULL: there are none. */
+static json_t *effective_labels(const json_t *own)
+{
+    json_t *defaults = json_at(api_profile()->admission, "PodSecurity", "defaults");
+    if (!json_object_size(defaults))
+        return json_incref((json_t *)own);
+    json_t *labels = json_deep_copy(defaults);
+    if (enforced(own).level > warned(defaults).level)
+        json_object_del(labels, LABEL "warn");
+    json_object_update(labels, (json_t *)own);
+    return labels;
+}
+
+static bool is_exempt(const char *list, const char *name)
+{
+    return json_has_text(json_at(api_profile()->admission, "PodSecurity", "exemptions", list), name);
+}
+
 /* ---- pods, and what makes them ---- */
 
-/* The labels of the request's namespace when they have something to say; the caller owns them. */
-static json_t *security_labels(struct api_call *call)
+/* The labels that hold for a pod's spec, when they have something to say; the caller owns them. */
+static json_t *security_labels(struct api_call *call, const json_t *spec)
 {
     struct state_object state;
     const struct schema_kind *namespaces = registry_by_resource("", "v1", "namespaces");
+    if (is_exempt("namespaces", call->request->namespace) ||
+        is_exempt("usernames", call->request->user.name) ||
+        is_exempt("runtimeClasses", json_str_or_empty(spec, "runtimeClassName")))
+        return NULL;
     if (call_find(call, namespaces, "", call->request->namespace, &state) ||
         !memmem(state.content, state.content_len, LABEL, sizeof(LABEL) - 1))
-        return NULL;
+        return effective_labels(NULL);
     json_auto_t *namespace = object_parse(call->server, &state, NULL);
-    return json_incref(json_at(namespace, "metadata", "labels"));
+    return effective_labels(json_at(namespace, "metadata", "labels"));
 }
 
 /* Labels and what else cannot weaken a pod may change even where the pod would no longer be let in. */
@@ -94,7 +120,7 @@ int admission_security_pod(struct api_call *call, json_t *pod)
     const json_t *spec = json_object_get(pod, "spec");
     if (call->live && same_containers(spec, json_object_get(call->live, "spec")))
         return 0;
-    json_auto_t *labels = security_labels(call);
+    json_auto_t *labels = security_labels(call, spec);
     if (!labels)
         return 0;
     buf_auto struct buf broken = BUF_INIT;
@@ -110,20 +136,13 @@ int admission_security_pod(struct api_call *call, json_t *pod)
 int admission_security_template(struct api_call *call, json_t *object)
 {
     const json_t *template = kind_pod_template(call->kind, object);
-    json_auto_t *labels = template ? security_labels(call) : NULL;
+    json_auto_t *labels = template ? security_labels(call, json_at(template, "spec")) : NULL;
     if (labels)
         warn_of_spec(call, labels, json_object_get(template, "spec"));
     return 0;
 }
 
 /* ---- namespaces ---- */
-
-static bool version_valid(const char *text)
-{
-    if (strncmp(text, "v1.", 3) != 0)
-        return !strcmp(text, "latest");
-    return text[3] && !text[3 + strspn(text + 3, "0123456789")];
-}
 
 static void check_label(struct field_errors *errors, const char *name, const json_t *labels,
                         const json_t *live_labels)
@@ -133,7 +152,7 @@ static void check_label(struct field_errors *errors, const char *name, const jso
     size_t len = strlen(name), suffix = sizeof("-version") - 1;
     bool version = len > suffix && !strcmp(name + len - suffix, "-version");
     if (!value || (live && !strcmp(value, live)) ||
-        (version ? version_valid(value) : pod_security_parse(value, &level)))
+        (version ? pod_security_version_is_valid(value) : pod_security_parse(value, &level)))
         return;
     mem_auto char *field = mem_printf("metadata.labels[%s]", name);
     field_errors_add(errors, "FieldValueInvalid", field, "Invalid value: \"%s\": must be %s", value,
@@ -215,9 +234,10 @@ int admission_security_namespace(struct api_call *call, json_t *namespace)
     const json_t *labels = json_at(namespace, "metadata", "labels");
     const json_t *live_labels = json_at(call->live, "metadata", "labels");
     int rc = check_labels(call, namespace, labels, live_labels);
-    if (rc || !call->live)
+    if (rc || !call->live || is_exempt("namespaces", json_str_or_empty(namespace, "metadata", "name")))
         return rc;
-    struct standard standard = enforced(labels), before = enforced(live_labels);
+    json_auto_t *effective = effective_labels(labels), *effective_before = effective_labels(live_labels);
+    struct standard standard = enforced(effective), before = enforced(effective_before);
     if (standard.level > before.level)
         warn_of_pods(call, json_str_or_empty(namespace, "metadata", "name"), standard);
     return 0;

@@ -14,10 +14,13 @@ static const struct plugin {
     unsigned bit;
     admission_step_fn steps[STEPS_MAX];
 } plugins[] = {
+    {"AlwaysPullImages", PLUGIN_ALWAYS_PULL, {0}},
     {"ClusterTrustBundleAttest", PLUGIN_TRUST_BUNDLE_ATTEST, {admission_trust_bundle_attest}},
     {"DefaultIngressClass", PLUGIN_INGRESS_CLASS, {admission_ingress}},
     {"DefaultStorageClass", PLUGIN_STORAGE_CLASS, {0}},
     {"DefaultTolerationSeconds", PLUGIN_TOLERATIONS, {0}},
+    {"DenyServiceExternalIPs", PLUGIN_DENY_EXTERNAL_IPS, {0}},
+    {"EventRateLimit", PLUGIN_EVENT_RATE, {0}},
     {"LimitRanger", PLUGIN_LIMIT_RANGER, {admission_limits, admission_limits_valid, admission_limits_claim}},
     {"MutatingAdmissionPolicy", PLUGIN_MUTATING_POLICIES, {0}},
     {"MutatingAdmissionWebhook", PLUGIN_MUTATING_WEBHOOKS, {0}},
@@ -42,9 +45,6 @@ static const char *const always_on[] = {"CertificateApproval", "CertificateSigni
                                         "NodeRestriction"};
 
 static const char *const absent[] = {"AlwaysDeny",
-                                     "AlwaysPullImages",
-                                     "DenyServiceExternalIPs",
-                                     "EventRateLimit",
                                      "ExtendedResourceToleration",
                                      "ImagePolicyWebhook",
                                      "LimitPodHardAntiAffinityTopology",

@@ -23,6 +23,11 @@ bool admission_step_is_on(admission_step_fn step);
 /* The step of OwnerReferencesPermissionEnforcement (admission_owner_references.c). */
 int admission_owner_references(struct api_call *call, json_t *object);
 
+/* The other plugins that are off by default (admission_event_rate.c, admission_hardening.c). */
+int admission_event_rate(struct api_call *call, json_t *event);
+int admission_always_pull(struct api_call *call, json_t *pod);
+int admission_external_ips(struct api_call *call, json_t *service);
+
 /* The partition policy label of a ServiceAccount (admission_partition.c). */
 int admission_account_policy(struct api_call *call, json_t *object);
 

@@ -561,6 +561,13 @@ bool pod_security_parse(const char *text, enum pod_security *out)
     return false;
 }
 
+bool pod_security_version_is_valid(const char *text)
+{
+    if (strncmp(text, "v1.", 3) != 0)
+        return !strcmp(text, "latest");
+    return text[3] && !text[3 + strspn(text + 3, "0123456789")];
+}
+
 const char *pod_security_name(enum pod_security level)
 {
     return level_names[level];

@@ -18,6 +18,7 @@ enum pod_security { POD_SECURITY_PRIVILEGED, POD_SECURITY_BASELINE, POD_SECURITY
 /* "privileged", "baseline" or "restricted"; false for anything else. */
 bool pod_security_parse(const char *text, enum pod_security *out);
 const char *pod_security_name(enum pod_security level);
+bool pod_security_version_is_valid(const char *text); /* "latest", or "v1.x" */
 
 /* Writes to out, which is empty, which rules of the level a pod's spec breaks, and with detail also by what:
  * `host namespaces (hostNetwork=true), privileged (container "a" must not set …)`. Nothing when it keeps all.

@@ -1,5 +1,5 @@
 /*
- * The settings of kube-apiserver that are fixed on a node, and that a stand-in for envtest may choose
+ * The settings that follow from the flags of kube-apiserver, on a node or in a stand-in for envtest
  * (envtest/control_plane.h). They belong to the process.
  *
  * Threads: any may read. Nothing here fails.
@@ -7,7 +7,9 @@
 #ifndef KATENA_CONTEXT_PROFILE_H
 #define KATENA_CONTEXT_PROFILE_H
 
+#include <jansson.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 /* The admission plugins that can be on or off; admission/plugins.h has their names. */
 enum api_plugin {
@@ -30,18 +32,24 @@ enum api_plugin {
     PLUGIN_VALIDATING_WEBHOOKS = 1 << 16,
     PLUGIN_MUTATING_POLICIES = 1 << 17,
     PLUGIN_TRUST_BUNDLE_ATTEST = 1 << 18,
+    PLUGIN_EVENT_RATE = 1 << 19,
+    PLUGIN_ALWAYS_PULL = 1 << 20,
+    PLUGIN_DENY_EXTERNAL_IPS = 1 << 21,
 };
-#define PLUGINS_DEFAULT (~(unsigned)PLUGIN_OWNER_REFERENCES)
+#define PLUGINS_DEFAULT \
+    (~(unsigned)(PLUGIN_OWNER_REFERENCES | PLUGIN_EVENT_RATE | PLUGIN_ALWAYS_PULL | PLUGIN_DENY_EXTERNAL_IPS))
 
 /* The ClusterRoleBinding by which allows_all works. */
 #define PROFILE_ALLOW_BINDING "katena:always-allow"
 
 struct api_profile {
-    unsigned plugins; /* of enum api_plugin: those that are on */
+    unsigned plugins;  /* of enum api_plugin: those that are on */
+    json_t *admission; /* of admission/admission_config.h; may be NULL */
     /* Of service account tokens, NULL-terminated and not empty. New tokens have the first issuer, and all
      * audiences unless they name their own. */
     const char *const *issuers, *const *audiences;
-    bool allows_all; /* the bootstrap makes every user an administrator */
+    int64_t token_max_s; /* their longest lifetime; 0: any */
+    bool allows_all;     /* the bootstrap makes every user an administrator */
     /* No kubelet will come, and Nodes are only objects. So there are no built-in StorageClasses, and no pod
      * is refused for what its Node lacks. */
     bool standalone;
@@ -50,11 +58,12 @@ struct api_profile {
      * before they hear of an object in it, which kube-apiserver achieves by being slower. */
     bool prompt_events;
     bool requires_tls_1_3;
+    unsigned tls_suites_off; /* http/tls_suites.h */
 };
 
-/* That of a node, unless another was set. */
+/* The default one, unless another was set. */
 const struct api_profile *api_profile(void);
-/* While no server runs. The profile is borrowed until the next call; NULL: that of a node. */
+/* While no server runs. The profile is borrowed until the next call; NULL: the default. */
 void api_profile_set(const struct api_profile *profile);
 
 static inline bool api_plugin_is_on(enum api_plugin plugin)

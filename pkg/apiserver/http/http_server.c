@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "context/profile.h"
+#include "http/tls_suites.h"
 #include "sessions/session_replicator.h"
 #include "http/http.h"
 #include "http/http_fairness.h"
@@ -38,9 +39,6 @@
 #define STOP_ANSWER_MS 500
 #define STOP_WRITES_MS 1500
 #define CROWD 128 /* connections whose memory is worth giving back */
-#define TLS_1_3 "NORMAL:-VERS-ALL:+VERS-TLS1.3:-CIPHER-ALL:+AES-128-GCM:+AES-256-GCM:+CHACHA20-POLY1305"
-#define TLS_1_2_AND_1_3 \
-    TLS_1_3 ":+VERS-TLS1.2:-KX-ALL:+ECDHE-ECDSA:+ECDHE-RSA:-SIGN-RSA-SHA1:-SIGN-ECDSA-SHA1"
 
 /* ---- connections ---- */
 
@@ -210,6 +208,8 @@ static int daemon_start(struct api_http *http, struct err *err)
     const unsigned flags = MHD_USE_INTERNAL_POLLING_THREAD | MHD_USE_POLL | MHD_USE_TLS |
                            MHD_ALLOW_SUSPEND_RESUME | MHD_USE_ERROR_LOG;
     struct pki *pki = http->server->pki;
+    mem_auto char *priority =
+        tls_suites_priority(api_profile()->tls_suites_off, api_profile()->requires_tls_1_3);
     http->daemon = MHD_start_daemon(
         flags, 0, NULL, NULL, http_access, http, MHD_OPTION_EXTERNAL_LOGGER, on_log, NULL,
         MHD_OPTION_LISTEN_SOCKET, http->listen_fd, MHD_OPTION_CONNECTION_LIMIT,
@@ -218,8 +218,8 @@ static int daemon_start(struct api_http *http, struct err *err)
         on_connection, http, MHD_OPTION_NOTIFY_COMPLETED, http_completed, http, MHD_OPTION_UNESCAPE_CALLBACK,
         on_unescape, NULL, MHD_OPTION_HTTPS_MEM_KEY, pki_serving_key(pki), MHD_OPTION_HTTPS_MEM_CERT,
         pki_serving_cert(pki), MHD_OPTION_HTTPS_MEM_TRUST, pki_trusted_cas(pki), MHD_OPTION_HTTPS_PRIORITIES,
-        api_profile()->requires_tls_1_3 ? TLS_1_3 : TLS_1_2_AND_1_3, MHD_OPTION_URI_LOG_CALLBACK, on_uri,
-        NULL, api_profile()->prompt_events ? MHD_OPTION_END : MHD_OPTION_THREAD_POOL_SIZE, thread_count(),
+        priority, MHD_OPTION_URI_LOG_CALLBACK, on_uri, NULL,
+        api_profile()->prompt_events ? MHD_OPTION_END : MHD_OPTION_THREAD_POOL_SIZE, thread_count(),
         MHD_OPTION_END);
     return http->daemon ? 0 : err_set(err, ERR_INTERNAL, "cannot start the HTTP server");
 }

@@ -128,6 +128,12 @@ static int choose_lifetime(struct api_call *call, const json_t *spec, int64_t *s
         return invalid_lifetime(call, *seconds, "may not specify a duration less than 10 minutes");
     if (*seconds > TOKEN_SECONDS_MAX)
         return invalid_lifetime(call, *seconds, "may not specify a duration larger than 2^32 seconds");
+    int64_t max_s = api_profile()->token_max_s;
+    if (max_s && *seconds > max_s) {
+        call_warn(call, "requested expiration of %jd seconds shortened to %jd seconds", (intmax_t)*seconds,
+                  (intmax_t)max_s);
+        *seconds = max_s;
+    }
     return 0;
 }
 

@@ -47,6 +47,7 @@ struct manager_options {
     const char *node_name; /* this node: alive as long as the process; NULL: none */
     int workers;           /* 0: four */
     int64_t node_grace_us; /* how long another node may be away before it counts as lost; 0: 10 s */
+    size_t ended_pods_max; /* beyond so many, the oldest are deleted; 0: 12,500 */
     struct metrics_source metrics; /* for autoscalers */
     struct certificate_signer signer;
     struct other_servers *other_servers; /* borrowed; NULL: there are none */

@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-/* Gates that change what the API accepts or returns, by how katena behaves. */
+/* Gates that users set, by how katena behaves. */
 static const char *const gates_on[] = {"AnyVolumeDataSource",
                                        "CRDValidationRatcheting",
                                        "ContainerRestartRules",
@@ -19,6 +19,7 @@ static const char *const gates_on[] = {"AnyVolumeDataSource",
                                        "DeploymentReplicaSetTerminatingReplicas",
                                        "DynamicResourceAllocation",
                                        "EnvFiles",
+                                       "GracefulNodeShutdown",
                                        "HPAConfigurableTolerance",
                                        "HostnameOverride",
                                        "ImageVolume",
@@ -39,6 +40,7 @@ static const char *const gates_on[] = {"AnyVolumeDataSource",
                                        "PodTopologyLabelsAdmission",
                                        "ProcMountType",
                                        "RecursiveReadOnlyMounts",
+                                       "RotateKubeletServerCertificate",
                                        "ServiceAccountTokenJTI",
                                        "ServiceAccountTokenPodNodeInfo",
                                        "ServiceTrafficDistribution",

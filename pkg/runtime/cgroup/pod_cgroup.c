@@ -17,6 +17,7 @@
 #include <linux/magic.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
 #include <unistd.h>
@@ -24,6 +25,7 @@
 #define MOUNT "/sys/fs/cgroup"
 #define CONTROLLERS "+cpu +memory +pids"
 
+#define PIDS_MAX (1 << 22) /* of the kernel */
 #define CPU_QUOTA_MIN_US 1000
 #define CPU_SHARES_MIN 2
 #define CPU_SHARES_MAX 262144
@@ -92,9 +94,20 @@ bool pod_cgroup_usable(void)
     return pod_cgroup_has("memory") && pod_cgroup_has("cpu");
 }
 
-bool pod_cgroup_own(const json_t *pod)
+static bool has_limits(const json_t *pod)
 {
     return json_object_size(json_at(pod, "spec", "resources", "limits")) > 0;
+}
+
+static const char *pids_hierarchy(void)
+{
+    return pod_cgroup_v2() ? "" : "/pids";
+}
+
+bool pod_cgroup_own(const json_t *pod)
+{
+    char *dir mem_auto = mem_printf(MOUNT "%s" POD_CGROUP_ROOT "/pod%s", pids_hierarchy(), kube_uid(pod));
+    return has_limits(pod) || access(dir, F_OK) == 0;
 }
 
 char *pod_cgroup_path(const json_t *pod)
@@ -106,7 +119,7 @@ char *pod_cgroup_path(const json_t *pod)
 char *pod_cgroup_pids_file(const json_t *pod, const char *container_id)
 {
     char *path mem_auto = pod_cgroup_path(pod);
-    return mem_printf(MOUNT "%s%s/%s/pids.current", pod_cgroup_v2() ? "" : "/pids", path, container_id);
+    return mem_printf(MOUNT "%s%s/%s/pids.current", pids_hierarchy(), path, container_id);
 }
 
 static int write_value(const char *dir, const char *file, const char *value, struct err *err)
@@ -135,9 +148,8 @@ static int make_dir(const char *dir, struct err *err)
 /* The pod's directory below a hierarchy. *dir is the caller's. */
 static int make_group(const char *hierarchy, const json_t *pod, char **dir, struct err *err)
 {
-    char *root mem_auto = mem_printf(MOUNT "%s" POD_CGROUP_ROOT, hierarchy),
-               *path mem_auto = pod_cgroup_path(pod);
-    *dir = mem_printf(MOUNT "%s%s", hierarchy, path);
+    char *root mem_auto = mem_printf(MOUNT "%s" POD_CGROUP_ROOT, hierarchy);
+    *dir = mem_printf("%s/pod%s", root, kube_uid(pod));
     int rc = make_dir(root, err);
     return rc ? rc : make_dir(*dir, err);
 }
@@ -213,7 +225,7 @@ static void add_overhead(struct pod_limits *limits, const json_t *spec)
 
 int pod_cgroup_set(const json_t *pod, struct err *err)
 {
-    if (!pod_cgroup_own(pod))
+    if (!has_limits(pod))
         return 0;
     struct pod_limits limits = pod_limits(json_at(pod, "spec", "resources"), NULL);
     add_overhead(&limits, json_object_get(pod, "spec"));
@@ -222,6 +234,19 @@ int pod_cgroup_set(const json_t *pod, struct err *err)
     rc = rc ? rc : set_huge_pages(pod, err);
     metric_observe(&durations, METRIC_LABELS("update"), clock_mono_us() - began_us);
     return rc;
+}
+
+int pod_cgroup_limit_pids(const json_t *pod, int64_t max, struct err *err)
+{
+    char *dir mem_auto = NULL;
+    if (max <= 0)
+        return 0;
+    int rc = make_group(pids_hierarchy(), pod, &dir, err);
+    if (pod_cgroup_v2()) {
+        rc = rc ? rc : write_value(MOUNT, "cgroup.subtree_control", "+pids", err);
+        rc = rc ? rc : write_value(MOUNT POD_CGROUP_ROOT, "cgroup.subtree_control", "+pids", err);
+    }
+    return rc ? rc : write_number(dir, "pids.max", MIN(max, PIDS_MAX), err);
 }
 
 void pod_cgroup_remove(const char *uid)

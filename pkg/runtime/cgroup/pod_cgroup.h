@@ -1,6 +1,6 @@
 /*
  * Converts requests and limits to cgroup values, and manages the cgroup of a pod with pod-level resources
- * (spec.resources). Other pods have no cgroup of their own.
+ * (spec.resources) or a limit of processes. Other pods have no cgroup of their own.
  */
 #ifndef KATENA_CGROUP_POD_CGROUP_H
 #define KATENA_CGROUP_POD_CGROUP_H
@@ -32,7 +32,7 @@ int64_t pod_limit_milli(const json_t *resources, const json_t *whole, const char
 /* An amount in thousandths; 0 where there is none. */
 int64_t pod_resource_milli(const json_t *resources, const char *group, const char *name);
 
-/* Whether the pod has limits as a whole. */
+/* Whether the pod has a cgroup. */
 bool pod_cgroup_own(const json_t *pod);
 
 /* Where the pod's containers go; the caller's. */
@@ -40,6 +40,11 @@ char *pod_cgroup_path(const json_t *pod);
 
 /* Makes the pod's cgroup, if it has one, and sets its limits. */
 int pod_cgroup_set(const json_t *pod, struct err *err);
+
+/* Before a sandbox is made: gives the pod a cgroup for at most so many processes and threads, if that is
+ * above 0. The pod keeps its cgroup until pod_cgroup_remove, so a change of the setting moves no running
+ * container. */
+int pod_cgroup_limit_pids(const json_t *pod, int64_t max, struct err *err);
 
 /* The file that counts the processes and threads of one of its containers; the caller's. */
 char *pod_cgroup_pids_file(const json_t *pod, const char *container_id);

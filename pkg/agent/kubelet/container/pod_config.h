@@ -23,6 +23,7 @@ struct pod_config_context {
     bool cgroup2;             /* it has version 2 of cgroups */
     bool read_only_trees;     /* the runtime can mount them */
     bool selinux;             /* it gives labels */
+    bool seccomp_default;     /* see kubelet_settings */
     int user_range; /* of the host's ids, that the pod's users are: the first one by USER_RANGE_SIZE; 0: the
                        host's */
 };

@@ -83,7 +83,7 @@ static Cri__SecurityProfile *new_profile(Cri__SecurityProfile__ProfileType type)
 static Cri__SecurityProfile *new_seccomp(const struct pod_config_context *context, const json_t *wanted)
 {
     const char *type = json_str_or_empty(wanted, "type");
-    if (strcmp(type, "RuntimeDefault") == 0)
+    if (strcmp(type, "RuntimeDefault") == 0 || (!*type && context->seccomp_default))
         return new_profile(CRI__SECURITY_PROFILE__PROFILE_TYPE__RuntimeDefault);
     if (strcmp(type, "Localhost") != 0)
         return new_profile(CRI__SECURITY_PROFILE__PROFILE_TYPE__Unconfined);

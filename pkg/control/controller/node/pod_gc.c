@@ -27,6 +27,11 @@ struct pod_gc_controller {
     json_t *ended; /* set of keys of pods that have ended */
 };
 
+static size_t ended_max(const struct controller *self)
+{
+    return self->options->ended_pods_max ?: ENDED_MAX;
+}
+
 static void pod_gc_start(struct controller *self)
 {
     struct pod_gc_controller *c = (struct pod_gc_controller *)self;
@@ -105,7 +110,7 @@ static void pod_event(struct pod_gc_controller *c, enum client_event event, cons
         json_object_set_new(c->ended, key, json_true());
     else
         json_object_del(c->ended, key);
-    bool too_many = json_object_size(c->ended) > ENDED_MAX;
+    bool too_many = json_object_size(c->ended) > ended_max(&c->base);
     bool off = json_bool_at(c->nodes, node);
     bool lost = !deleted && *node && !json_object_get(c->nodes, node);
     pthread_mutex_unlock(&c->lock);
@@ -150,7 +155,7 @@ static void pod_gc_again(struct controller *self, const struct watched *kind, co
         return;
     const char *node = json_str_or_empty(object, "spec", "nodeName");
     pthread_mutex_lock(&c->lock);
-    bool too_many = json_object_size(c->ended) > ENDED_MAX;
+    bool too_many = json_object_size(c->ended) > ended_max(&c->base);
     bool off = json_bool_at(c->nodes, node);
     bool lost = *node && !json_object_get(c->nodes, node);
     pthread_mutex_unlock(&c->lock);
@@ -292,7 +297,7 @@ static int sync_ended(struct controller *self, struct err *err)
     json_t *pod;
     json_array_foreach(pods, i, pod) ended[i] = pod;
     qsort(ended, n, sizeof(json_t *), compare_created);
-    for (i = 0; !rc && i + ENDED_MAX < n; i++)
+    for (i = 0; !rc && n - i > ended_max(self); i++)
         rc = delete_pod(self, ended[i], err);
     return rc;
 }

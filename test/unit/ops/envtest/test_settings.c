@@ -92,7 +92,7 @@ static void test_refusals(void **state)
         {"--allow-privileged=false", "only \"true\""},
         {"--authorization-mode=RBAC,Webhook", "but not Webhook"},
         {"--authorization-mode=Node", "without RBAC"},
-        {"--enable-admission-plugins=AlwaysPullImages", "does not have"},
+        {"--enable-admission-plugins=PodNodeSelector", "does not have"},
         {"--disable-admission-plugins=NamespaceLifecycle", "cannot disable"},
         {"--disable-admission-plugins=Nonsense", "unknown"},
         {"--feature-gates=WatchList=false", "always on"},
