@@ -20,7 +20,7 @@ struct mirror_controller {
     struct event_recorder *events;
     struct reconciler *reconciler;
     pthread_mutex_t lock;
-    json_t *volumes; /* under lock: {NAME: {"namespace", "claim", "pair", "since": of clock_mono_us}} */
+    json_t *volumes; /* under lock: {NAME: {"namespace", "claim", and those of time_of}} */
 };
 
 struct pass {
@@ -138,20 +138,19 @@ static int read_all(struct pass *p, struct err *err)
     return read_pods(p, err);
 }
 
-/* Counted from when this server first saw it so. */
-static int64_t time_unpaired(const struct pass *p)
+/* For how long a state has held for the volume's pair, counted from when this server first saw it. */
+static int64_t time_of(const struct pass *p, const char *state, bool holds)
 {
     struct mirror_controller *c = p->controller;
-    const char *state =
-        json_str_or_empty(p->record, "replicas", json_str_or_empty(p->record, "primary"), "state");
     int64_t now_us = clock_mono_us(), pair = json_int_or(0, p->record, "pair");
     pthread_mutex_lock(&c->lock);
     json_t *known = json_at(c->volumes, kube_name(p->volume));
-    if (strcmp(state, MIRROR_ALONE) != 0 || pair != json_int_or(-1, known, "pair")) {
-        json_set_int(known, "pair", strcmp(state, MIRROR_ALONE) ? -1 : pair);
-        json_set_int(known, "since", now_us);
-    }
-    int64_t since_us = json_int_or(now_us, known, "since");
+    if (!holds)
+        json_object_del(known, state);
+    else if (pair != json_int_or(-1, known, state, "pair"))
+        json_object_set_new(known, state,
+                            json_pack("{sI sI}", "pair", (json_int_t)pair, "since", (json_int_t)now_us));
+    int64_t since_us = json_int_or(now_us, known, state, "since");
     pthread_mutex_unlock(&c->lock);
     return now_us - since_us;
 }
@@ -200,15 +199,18 @@ static int reconcile(struct pass *p, int64_t *again_us, struct err *err)
     if (read_all(p, err))
         return err->code;
     json_auto_t *before = json_deep_copy(p->record);
-    const struct pairing_view view = {.record = p->record,
-                                      .claim = p->claim,
-                                      .capacity = json_at(p->volume, "spec", "capacity"),
-                                      .nodes = p->nodes,
-                                      .pods = p->pods,
-                                      .placement = p->placement,
-                                      .leader = p->leader,
-                                      .unpaired_us = time_unpaired(p),
-                                      .servers = p->partition.members};
+    struct pairing_view view = {.record = p->record,
+                                .claim = p->claim,
+                                .capacity = json_at(p->volume, "spec", "capacity"),
+                                .nodes = p->nodes,
+                                .pods = p->pods,
+                                .placement = p->placement,
+                                .leader = p->leader,
+
+                                .servers = p->partition.members};
+    view.unpaired_us = time_of(
+        p, "alone", mirror_has_state(p->record, json_str_or_empty(p->record, "primary"), MIRROR_ALONE));
+    view.awaited_us = time_of(p, "awaited", pairing_awaits_connection(&view));
     *again_us = pairing_update(&view);
     if (remove_stranded_pods(p, again_us, err))
         return err->code;

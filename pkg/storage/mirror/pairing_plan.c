@@ -14,6 +14,7 @@
 #include "replication/kept_placement_plan.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #define QUOTED(x) #x
 #define TEXT_OF(macro) QUOTED(macro)
@@ -100,6 +101,14 @@ static void set_secondary(json_t *record, const char *name)
     json_object_set_new(record, "inSync", json_false());
 }
 
+bool pairing_awaits_connection(const struct pairing_view *v)
+{
+    const char *secondary = secondary_of(v);
+    bool lacks_data = !json_at(v->record, "replicas", secondary) ||
+                      mirror_has_state(v->record, secondary, MIRROR_INCONSISTENT);
+    return lacks_data && is_ready(v, secondary) && mirror_has_state(v->record, primary_of(v), MIRROR_ALONE);
+}
+
 /* Why the secondary cannot be one; NULL: that is not known. */
 static const char *refusal_of(const struct pairing_view *v)
 {
@@ -107,9 +116,7 @@ static const char *refusal_of(const struct pairing_view *v)
     const json_t *report = json_at(v->record, "replicas", secondary);
     if (json_bool_at(report, "unable"))
         return json_str_or_empty(report, "problem");
-    bool is_new = !report || mirror_has_state(v->record, secondary, MIRROR_INCONSISTENT);
-    return is_new && is_ready(v, secondary) && mirror_has_state(v->record, primary_of(v), MIRROR_ALONE) &&
-                   v->unpaired_us >= PAIRING_CONNECT_US
+    return v->awaited_us >= PAIRING_CONNECT_US
                ? json_str(report, "problem")
                      ?: "there is no connection to it over UDP port " TEXT_OF(MIRROR_NETWORK_PORT)
                : NULL;
@@ -210,8 +217,12 @@ int64_t pairing_update(const struct pairing_view *v)
     if (!*secondary_of(v))
         json_object_set_new(v->record, "started", json_true());
     update_target(v);
-    int64_t due_us = v->unpaired_us < PAIRING_CONNECT_US ? PAIRING_CONNECT_US : PAIRING_REPLACE_US;
-    return json_bool_at(v->record, "inSync") || v->unpaired_us >= due_us ? 0 : due_us - v->unpaired_us;
+    if (json_bool_at(v->record, "inSync"))
+        return 0;
+    int64_t replace_us = MAX(PAIRING_REPLACE_US - v->unpaired_us, 0),
+            refuse_us = PAIRING_CONNECT_US - v->awaited_us;
+    return pairing_awaits_connection(v) && refuse_us > 0 ? MIN(refuse_us, replace_us ?: refuse_us)
+                                                         : replace_us;
 }
 
 bool pairing_pod_is_stranded(const json_t *record, const json_t *pod)

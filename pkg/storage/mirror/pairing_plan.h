@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 #define PAIRING_REPLACE_US (600 * INT64_C(1000000)) /* a secondary that has been away is replaced */
-#define PAIRING_CONNECT_US (90 * INT64_C(1000000))  /* likewise one that has never connected */
+#define PAIRING_CONNECT_US (90 * INT64_C(1000000))  /* and one that does not connect */
 
 struct pairing_view {
     json_t *record;
@@ -22,8 +22,13 @@ struct pairing_view {
     /* The volumes of one pod go where the one with the first name is. This is that one's record. */
     const json_t *leader;
     int64_t unpaired_us; /* since this pair was made, or was last connected */
+    int64_t awaited_us;  /* for so long pairing_awaits_connection has held for this pair */
     uint32_t servers;
 };
+
+/* Whether the secondary is ready and has no data, and the primary writes without it. That is also so for a
+ * moment when any resync begins. */
+bool pairing_awaits_connection(const struct pairing_view *v);
 
 /* Changes the record. Returns in how many microseconds time alone may change it; 0: never. */
 int64_t pairing_update(const struct pairing_view *v);

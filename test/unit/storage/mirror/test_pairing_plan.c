@@ -127,13 +127,25 @@ static void test_nodes_that_cannot_are_not_paired(void **state)
     change(jq("{'replicas':{'b':{'unable':true,'problem':'no space'}}}"));
     assert_string_equal(after_update("secondary"), "c");
     assert_null(json_at(v.record, "started"));
-    v.unpaired_us = PAIRING_CONNECT_US;
+    assert_true(pairing_awaits_connection(&v));
+    v.awaited_us = PAIRING_CONNECT_US;
     assert_string_equal(after_update("secondary"), "");
     assert_true(json_bool_at(v.record, "started"));
     assert_non_null(strstr(json_str(v.record, "refused", "c"), "51822"));
     assert_condition("NoReplica", "Node b cannot have one: no space");
     v.unpaired_us = PAIRING_REPLACE_US;
     assert_string_not_equal(after_update("secondary"), "");
+}
+
+static void test_a_returning_secondary_gets_time_to_connect(void **state)
+{
+    (void)state;
+    degrade();
+    assert_false(pairing_awaits_connection(&v));
+    v.unpaired_us = 2 * PAIRING_CONNECT_US;
+    change(jq("{'replicas':{'b':{'state':'Inconsistent'}}}"));
+    assert_string_equal(after_update("secondary"), "b");
+    assert_int_equal(pairing_update(&v), PAIRING_CONNECT_US);
 }
 
 static void test_an_agent_needs_the_permission(void **state)
@@ -275,6 +287,7 @@ static void test_an_expansion_that_fails_can_be_taken_back(void **state)
 }
 
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test_setup_teardown(test_a_returning_secondary_gets_time_to_connect, begin, end),
     cmocka_unit_test_setup_teardown(test_an_expansion_that_fails_can_be_taken_back, begin, end),
     TEST(test_a_healthy_volume_is_left_alone),
     TEST(test_a_lost_secondary_is_replaced_after_ten_minutes),
