@@ -28,6 +28,7 @@ struct reader {
     size_t aliased_values, aliased_text;
     size_t items, items_max; /* of the whole text: see JSON_ITEMS_MAX */
     unsigned depth;
+    bool keeps_texts;
     struct err *err;
 };
 
@@ -139,6 +140,10 @@ static json_t *read_scalar(struct reader *r, const yaml_event_t *event)
         value = yaml__resolve(text);
     else
         value = text_of(event);
+    if (r->keeps_texts && !tag && !json_is_null(value)) {
+        json_decref(value);
+        value = text_of(event);
+    }
     if (!value && !(r->err && r->err->code))
         failed(r, event, "json: unsupported value");
     return value;
@@ -347,11 +352,17 @@ static int read_document(struct reader *r, json_t **out)
     }
 }
 
-static json_t *parse(const void *text, size_t len, bool all, json_t *duplicates, struct err *err)
+enum reading { FIRST, FIRST_AS_TEXTS, ALL };
+
+static json_t *parse(const void *text, size_t len, enum reading how, json_t *duplicates, struct err *err)
 {
     struct err local = {0};
+    bool all = how == ALL;
     size_t items_max = len / BYTES_PER_ITEM > JSON_ITEMS_MAX ? len / BYTES_PER_ITEM : JSON_ITEMS_MAX;
-    struct reader r = {.err = &local, .duplicates = duplicates, .items_max = items_max};
+    struct reader r = {.err = &local,
+                       .duplicates = duplicates,
+                       .items_max = items_max,
+                       .keeps_texts = how == FIRST_AS_TEXTS};
     json_t *documents = json_array(), *document = NULL;
     if (!yaml_parser_initialize(&r.parser))
         abort();
@@ -394,18 +405,24 @@ static json_t *parse_as_json(const char *text, size_t len)
     return json_parse_reporting(text, len, NULL, NULL);
 }
 
+/* Takes the documents, which may be NULL. */
+static json_t *first_of(json_t *documents)
+{
+    json_auto_t *owned = documents;
+    return json_array_size(owned) ? json_incref(json_array_get(owned, 0)) : owned ? json_null() : NULL;
+}
+
 json_t *yaml_parse_reporting(const void *text, size_t len, json_t *duplicates, struct err *err)
 {
-    json_t *value = parse_as_json(text, len);
-    if (value)
-        return value;
-    json_auto_t *documents = parse(text, len, false, duplicates, err);
-    if (!documents)
-        return NULL;
-    return json_array_size(documents) ? json_incref(json_array_get(documents, 0)) : json_null();
+    return parse_as_json(text, len) ?: first_of(parse(text, len, FIRST, duplicates, err));
+}
+
+json_t *yaml_parse_texts(const void *text, size_t len, json_t *duplicates, struct err *err)
+{
+    return first_of(parse(text, len, FIRST_AS_TEXTS, duplicates, err));
 }
 
 json_t *yaml_parse_all(const void *text, size_t len, struct err *err)
 {
-    return parse(text, len, true, NULL, err);
+    return parse(text, len, ALL, NULL, err);
 }

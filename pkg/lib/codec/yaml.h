@@ -22,6 +22,9 @@ json_t *yaml_parse(const void *text, size_t len, struct err *err);
  * in map` (json_note). */
 json_t *yaml_parse_reporting(const void *text, size_t len, json_t *duplicates, struct err *err);
 
+/* The same, but numbers and booleans stay the texts that they were written as. */
+json_t *yaml_parse_texts(const void *text, size_t len, json_t *duplicates, struct err *err);
+
 /* All documents that are not empty, as an array. The caller owns the result; NULL on error. */
 json_t *yaml_parse_all(const void *text, size_t len, struct err *err);
 

@@ -3,6 +3,7 @@
 
 #include "base/file.h"
 #include "base/fingerprint.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "codec/base64.h"
 #include "codec/json.h"
@@ -159,8 +160,11 @@ static void check_rewrite(const struct place *at, const char *source, const json
     struct err err;
     const char *text = text_of(at, replacement);
     struct pattern *pattern = pattern_compile_capturing(source, strlen(source), &err);
-    if (!pattern || (text && pattern_check_replacement(pattern, text, &err)))
+    if (!pattern)
         mistake(at, "%s", err.message);
+    else if (text && pattern_check_replacement(pattern, text, &err))
+        log_warn("cri", REGISTRIES_FILE ": the rewrite of \"%.100s\" inserts nothing for a group: %s", source,
+                 err.message);
     pattern_free(pattern);
 }
 
@@ -264,6 +268,22 @@ static json_t *parse_section(const struct place *at, json_t *section,
     return entries;
 }
 
+/* A password may look like a number, and is the text that was written. */
+static void take_as_written(json_t *map, const json_t *texts, const char *name)
+{
+    const char *key;
+    json_t *value;
+    void *next;
+    json_object_foreach_safe(map, next, key, value)
+    {
+        json_t *text = json_object_get(texts, key);
+        if (json_is_object(value))
+            take_as_written(value, text, key);
+        else if (json_is_string(text) && (!strcmp(name, "auth") || !strcmp(name, "rewrite")))
+            json_object_set(map, key, text);
+    }
+}
+
 json_t *registries_parse(const char *text, size_t len, bool no_default, json_t *mistakes)
 {
     const struct place top = {.mistakes = mistakes};
@@ -272,7 +292,9 @@ json_t *registries_parse(const char *text, size_t len, bool no_default, json_t *
     if (!document)
         mistake(&top, "%s", strstr(err.message, "line ") ?: err.message);
     json_array_extend(mistakes, duplicates);
+    json_auto_t *texts = yaml_parse_texts(text, len, NULL, &err);
     json_t *file = map_of(&top, document, "mirrors, configs");
+    take_as_written(file, texts, "");
     json_t *mirrors = parse_section(BELOW(&top, "mirrors"), json_object_get(file, "mirrors"), parse_mirror);
     json_t *configs = parse_section(BELOW(&top, "configs"), json_object_get(file, "configs"), parse_config);
     return json_pack("{so so sb}", "mirrors", mirrors, "configs", configs, "noDefault", no_default);

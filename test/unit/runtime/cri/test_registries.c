@@ -33,8 +33,7 @@ static void test_mistakes(void **state)
                    "entry 1 must have the form");
     expect_mistake("mirrors: {'..': {}}", "the name must be");
     expect_mistake("mirrors: {a.test: {endpoint: [b], rewrite: {'(': x}}}", "missing closing )");
-    expect_mistake("mirrors: {a.test: {endpoint: [b], rewrite: {'(a)': $1x}}}", "no group \"1x\"");
-    expect_mistake("configs: {a.test: {auth: {username: u, password: 0123}}}", "put it in quotes");
+    expect_mistake("configs: {a.test: {auth: {username: u, password: [a]}}}", "must be a string");
     expect_mistake("configs: {a.test: {auth: {auth: hunter2}}}", "in base64");
     expect_mistake("configs: {'*': {auth: {username: u, password: hunter2}}}", "every registry");
     expect_mistake("configs: {a.test: {tls: {insecure_skip_verify: 'true'}}}", "true or false");
@@ -45,6 +44,20 @@ static void expect_path(const json_t *registries, const char *repository, const 
     mem_auto char *alias = registries_route(registries, repository).alias;
     assert_true(registries_is_alias(alias));
     assert_string_equal(strchr(alias, '/') + 1, path);
+}
+
+static void test_what_k3s_takes(void **state)
+{
+    (void)state;
+    static const char text[] =
+        "mirrors: {a.test: {endpoint: [b], rewrite: {team: own$1}}}\n"
+        "configs: {b: {auth: {username: no, password: 0123}, tls: {insecure_skip_verify: yes}}}";
+    json_auto_t *mistakes = json_array(), *registries = registries_parse(text, strlen(text), false, mistakes);
+    assert_int_equal(json_array_size(mistakes), 0);
+    assert_string_equal(json_str(registries, "configs", "b", "auth", "username"), "no");
+    assert_string_equal(json_str(registries, "configs", "b", "auth", "password"), "0123");
+    assert_true(json_bool_at(registries, "configs", "b", "tls", "insecure_skip_verify"));
+    expect_path(registries, "a.test/team/c", "own/c");
 }
 
 static void test_rewrites(void **state)
@@ -86,6 +99,7 @@ static void test_rendering(void **state)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_mistakes),
     cmocka_unit_test(test_rewrites),
+    cmocka_unit_test(test_what_k3s_takes),
     cmocka_unit_test(test_rendering),
 };
 
