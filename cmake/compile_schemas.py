@@ -23,6 +23,7 @@ TYPES = {
 SHAPES = {"single": "SCHEMA_SINGLE", "list": "SCHEMA_LIST", "map": "SCHEMA_MAP"}
 LIST_TYPES = {"atomic": "SCHEMA_LIST_ATOMIC", "set": "SCHEMA_LIST_SET", "map": "SCHEMA_LIST_MAP"}
 PATCHES = {
+    None: "SCHEMA_PATCH_DEFAULT",
     "replace": "SCHEMA_PATCH_REPLACE",
     "merge": "SCHEMA_PATCH_MERGE",
     "retainKeys": "SCHEMA_PATCH_RETAIN_KEYS",
@@ -162,7 +163,7 @@ class Tables:
     def field(self, message, field):
         target = field.get("message")
         default = field.get("default", self.defaults.get(message.short + "." + field["name"]))
-        patch = PATCHES[field.get("patch", "replace")]
+        patch = PATCHES[field.get("patch")]
         return (
             "    {.name = %s, .number = %d, .type = %s, .shape = %s, .list_type = %s, .patch = %s,\n"
             "     .required = %s, .omit_empty = %s, .pointer = %s, .atomic = %s, .message = %s, .merge_key = %s,\n"

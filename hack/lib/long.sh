@@ -15,7 +15,7 @@ RACE_TESTS=(deployment service helm streams volumes heal kept undo trash graphs 
 # What "SUITE TEST" has to match. A test may be in several areas; one that is in none is in the area "other".
 declare -A LONG_AREAS=(
     [agents]='agent|uplink'
-    [api]='fuzz_(admission|cel|codec|http|kind|object|server|stream)_|conformance$|definitions|deadhook|fill|lostwatch|envtest|manager|operator|python|k9s|kubernetes-upgrade|storage-migration|linearizable|patroni|cloudnativepg|flux'
+    [api]='fuzz_(admission|cel|codec|http|kind|object|server|stream)_|conformance$|definitions|differential|component-flags|deadhook|fill|lostwatch|envtest|manager|operator|python|k9s|kubernetes-upgrade|storage-migration|linearizable|patroni|cloudnativepg|flux'
     [backup]='backup|/lost$|partial-|recovery|restore'
     [consensus]='clustersim|gossip|ledger|blockstore|fuzz_(chain|consensus|peer|state|validator|renewal)_|byzantine|committee|overlay|metered|walk|/far$|alone|connections|absence|corruptions|forgotten|longago|irreversible|linearizable'
     [dashboard]='page|graphs|diagnose'

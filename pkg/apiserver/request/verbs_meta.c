@@ -209,6 +209,8 @@ void meta_update_generation(const struct schema_kind *kind, const char *subresou
         changed |= !same_member(object, live, "status");
     if (kind_rules(kind)->counts_annotations)
         changed |= !same_member(metadata, live_metadata, "annotations");
+    if (kind_rules(kind)->counts_labels)
+        changed |= !same_member(metadata, live_metadata, "labels");
     /* A request has counted its mark already; this is for one that was merged. */
     changed |= json_object_get(metadata, "deletionTimestamp") &&
                !json_object_get(live_metadata, "deletionTimestamp");

@@ -12,6 +12,7 @@
 
 #include <assert.h>
 #include <stdio.h>
+#include <ctype.h>
 #include <string.h>
 
 void default_text(json_t *object, const char *name, const char *value)
@@ -20,7 +21,28 @@ void default_text(json_t *object, const char *name, const char *value)
         json_set_str(object, name, value);
 }
 
-/* The tag of an image reference: "latest" when it names neither a tag nor a digest. */
+#define LOWER "abcdefghijklmnopqrstuvwxyz0123456789"
+#define REPOSITORY_MAX 255
+#define IMAGE_ID_LEN 64
+
+/* A coarse test of [HOST/]PATH, which spares the API server the runtime's regular expression. */
+static bool is_repository(const char *name, size_t len)
+{
+    const char *slash = memchr(name, '/', len), *end = name + len;
+    bool has_host = slash && isalnum((unsigned char)*name) && strcspn(name, ".:") < (size_t)(slash - name);
+    if (len + (slash ? 0 : strlen("library/")) > REPOSITORY_MAX ||
+        (len == IMAGE_ID_LEN && strspn(name, "0123456789abcdef") == len))
+        return false;
+    for (const char *part = has_host ? slash + 1 : name, *next; part <= end; part = next + 1) {
+        next = part + strspn(part, LOWER "._-");
+        if (next == part || (next < end && *next != '/') || !strchr(LOWER, *part) || !strchr(LOWER, next[-1]))
+            return false;
+    }
+    return true;
+}
+
+/* The tag of an image reference: "latest" when it names neither a tag nor a digest. One that cannot be parsed
+ * has none. */
 static bool image_is_latest(const char *image)
 {
     const char *digest = strchr(image, '@');
@@ -30,6 +52,8 @@ static bool image_is_latest(const char *image)
     const char *name = memrchr(image, '/', len);
     name = name ? name + 1 : image;
     const char *tag = memchr(name, ':', len - (size_t)(name - image));
+    if (!is_repository(image, tag ? (size_t)(tag - image) : len))
+        return false;
     if (!tag)
         return !digest;
     tag++;

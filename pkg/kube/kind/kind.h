@@ -84,7 +84,7 @@ struct kind_rules {
     /* Keeps what no update of the whole object changes, beside metadata and status. */
     void (*update)(json_t *object, const json_t *live);
     const struct kind_part *parts;
-    bool counts_annotations; /* in metadata.generation, too */
+    bool counts_annotations, counts_labels; /* in metadata.generation, too */
 
     /* ---- what is found in it ---- */
 

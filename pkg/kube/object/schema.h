@@ -35,10 +35,11 @@ enum schema_shape { SCHEMA_SINGLE, SCHEMA_LIST, SCHEMA_MAP /* string to type */ 
 enum schema_list_type { SCHEMA_LIST_ATOMIC, SCHEMA_LIST_SET, SCHEMA_LIST_MAP };
 
 enum schema_patch {
-    SCHEMA_PATCH_REPLACE,
+    SCHEMA_PATCH_DEFAULT, /* a list is replaced, and a map is merged */
     SCHEMA_PATCH_MERGE,
     SCHEMA_PATCH_RETAIN_KEYS,
-    SCHEMA_PATCH_MERGE_RETAIN_KEYS
+    SCHEMA_PATCH_MERGE_RETAIN_KEYS,
+    SCHEMA_PATCH_REPLACE,
 };
 
 struct crd_version;

@@ -44,6 +44,7 @@ static void validate(struct field_errors *errors, const json_t *object, const js
 KIND_RULES(core_event) = {
     .name = name_check_path_segment,
     .uncollected = true,
+    .any_finalizers = true,
     .validate = validate,
     .free_of_quota = true, /* they tell of refusals, too */
 };

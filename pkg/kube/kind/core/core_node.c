@@ -51,6 +51,9 @@ static void check_node_update(struct field_errors *errors, const json_t *node, c
     if (json_array_size(before) && (!cidrs || !same))
         error_forbidden(errors, AT(spec, "podCIDRs"),
                         "node updates may not change podCIDR except from \"\" to valid");
+    if (strcmp(json_str_or_empty(old, "spec", "externalID"), json_str_or_empty(node, "spec", "externalID")) !=
+        0)
+        error_forbidden(errors, AT(spec, "externalID"), "may not be updated");
     const char *provider = json_str_or_empty(old, "spec", "providerID");
     if (*provider && strcmp(provider, json_str_or_empty(node, "spec", "providerID")) != 0)
         error_forbidden(errors, AT(spec, "providerID"),
@@ -93,6 +96,11 @@ static void check_metered(struct field_errors *errors, const struct where *metad
     }
 }
 
+static bool is_ipv6(const json_t *cidr)
+{
+    return strchr(json_or_empty_(cidr), ':');
+}
+
 static void validate(struct field_errors *errors, const json_t *object, const json_t *old)
 {
     const struct where *metadata = AT(NULL, "metadata"); /* where Kubernetes reports taints */
@@ -107,11 +115,16 @@ static void validate(struct field_errors *errors, const json_t *object, const js
     json_t *cidr;
     json_array_foreach(json_at(object, "spec", "podCIDRs"), i, cidr)
         check_cidr(errors, AT_INDEX(cidrs, i), json_or_empty_(cidr));
+    const json_t *list = json_at(object, "spec", "podCIDRs");
+    if (json_array_size(list) > 1 && !json_equal(list, json_at(old, "spec", "podCIDRs")) &&
+        (json_array_size(list) > 2 || is_ipv6(json_array_get(list, 0)) == is_ipv6(json_array_get(list, 1))))
+        error_invalid(errors, cidrs, list, "may specify no more than one CIDR for each IP family");
 }
 
 /* podCIDR is the old name of the first of podCIDRs, and what is given there wins. */
 static void set_spec_defaults(json_t *spec)
 {
+    json_object_del(spec, "configSource"); /* Kubernetes has removed the feature */
     const char *first = json_str_or_empty(spec, "podCIDR");
     const json_t *cidrs = json_object_get(spec, "podCIDRs");
     const char *listed = json_or_empty_(json_array_get(cidrs, 0));

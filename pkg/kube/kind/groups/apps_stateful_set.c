@@ -165,6 +165,8 @@ static void check_template(struct field_errors *errors, const struct where *at, 
         check_claim_spec(errors, AT(here, "spec"), json_object_get(claim, "spec"));
     }
     json_auto_t *template = with_claims(spec);
+    json_object_del(json_at(template, "spec"), "hostname"); /* the controller sets these */
+    json_object_del(json_at(template, "spec"), "subdomain");
     check_kept_template(errors, AT(at, "template"), template, "StatefulSet");
 }
 

@@ -36,8 +36,11 @@ static void set_defaults(json_t *job)
     default_int(spec, "backoffLimit",
                 json_object_get(spec, "backoffLimitPerIndex") ? INT32_MAX : BACKOFF_LIMIT);
     default_text(spec, "completionMode", "NonIndexed");
-    default_text(spec, "podReplacementPolicy",
-                 json_object_get(spec, "podFailurePolicy") ? "Failed" : "TerminatingOrFailed");
+    /* "" is refused, except from a CronJob that was stored with it. */
+    if (!json_at(spec, "podReplacementPolicy") ||
+        json_array_size(json_at(job, "metadata", "ownerReferences")))
+        default_text(spec, "podReplacementPolicy",
+                     json_object_get(spec, "podFailurePolicy") ? "Failed" : "TerminatingOrFailed");
     default_false(spec, "suspend");
     default_false(spec, "manualSelector");
     json_t *labels = json_at(spec, "template", "metadata", "labels");

@@ -48,5 +48,6 @@ static const struct kind_renewal renewal = {renew_time_us, duration_us, renew};
 KIND_RULES(coordination_lease) = {
     .name = name_check_dns_subdomain,
     .validate = validate,
+    .any_finalizers = true,
     .renewal = &renewal,
 };

@@ -67,9 +67,19 @@ static void check_slice_ports(struct field_errors *errors, const struct where *a
     }
 }
 
+static void check_hints(struct field_errors *errors, const struct where *at, const json_t *hints)
+{
+    const json_t *zones = json_at(hints, "forZones"), *nodes = json_at(hints, "forNodes");
+    for (size_t i = 0; i < json_array_size(zones); i++)
+        check_name(errors, AT(AT_INDEX(AT(at, "forZones"), i), "name"),
+                   text_at(json_array_get(zones, i), "name"), name_check_label_value);
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        check_name(errors, AT(AT_INDEX(AT(at, "forNodes"), i), "name"),
+                   text_at(json_array_get(nodes, i), "name"), name_check_dns_subdomain);
+}
+
 static void validate(struct field_errors *errors, const json_t *object, const json_t *old)
 {
-    (void)old;
     static const char *const types[] = {"FQDN", "IPv4", "IPv6", NULL};
     const char *type = text_at(object, "addressType");
     check_enum(errors, AT(NULL, "addressType"), type, types);
@@ -81,7 +91,13 @@ static void validate(struct field_errors *errors, const json_t *object, const js
     } else {
         size_t i;
         json_t *endpoint;
-        json_array_foreach(endpoints, i, endpoint) check_endpoint(errors, AT_INDEX(at, i), type, endpoint);
+        json_array_foreach(endpoints, i, endpoint)
+        {
+            const json_t *hints = json_at(endpoint, "hints");
+            check_endpoint(errors, AT_INDEX(at, i), type, endpoint);
+            if (!json_equal(hints, json_at(json_array_get(json_at(old, "endpoints"), i), "hints")))
+                check_hints(errors, AT(AT_INDEX(at, i), "hints"), hints);
+        }
     }
 }
 
@@ -91,6 +107,8 @@ static void set_defaults(json_t *slice)
     json_t *port;
     json_array_foreach(json_object_get(slice, "ports"), i, port) if (!json_object_get(port, "name"))
         json_set_str(port, "name", "");
+    for (i = 0; i < json_array_size(json_at(slice, "endpoints")); i++) /* only v1beta1 could write it */
+        json_object_del(json_array_get(json_at(slice, "endpoints"), i), "deprecatedTopology");
 }
 
 static void warn(json_t *out, const json_t *object, const json_t *old)
@@ -103,6 +121,7 @@ static void warn(json_t *out, const json_t *object, const json_t *old)
 KIND_RULES(discovery_endpoint_slice) = {
     .name = name_check_dns_subdomain,
     .defaults = set_defaults,
+    .counts_labels = true,
     .validate = validate,
     .warn = warn,
     .cells = table__service_functions,

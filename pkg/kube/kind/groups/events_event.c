@@ -93,6 +93,7 @@ static void validate(struct field_errors *errors, const json_t *object, const js
 {
     const json_t *series = json_object_get(object, "series");
     const json_t *old_series = json_object_get(old, "series");
+    check_finalizers_qualified(errors, object);
     if (!old)
         check_new(errors, object);
     else if (series && !(old_series && json_equal(series, old_series)))

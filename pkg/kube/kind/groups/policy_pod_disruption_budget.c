@@ -36,9 +36,13 @@ static void refuse_both(struct field_errors *errors, const struct where *at, con
 
 static void validate(struct field_errors *errors, const json_t *object, const json_t *old)
 {
-    (void)old;
+    static const char key[] = "unhealthyPodEvictionPolicy";
+    static const char *const policies[] = {"AlwaysAllow", "IfHealthyBudget", NULL};
     const json_t *spec = json_object_get(object, "spec");
     const struct where *at = AT(NULL, "spec");
+    if (json_at(spec, key) && !*text_at(spec, key) &&
+        !json_equal(json_at(spec, key), json_at(old, "spec", key)))
+        error_not_supported(errors, AT(at, key), "", policies);
     const json_t *min = json_object_get(spec, "minAvailable"), *max = json_object_get(spec, "maxUnavailable");
     if (min && max)
         refuse_both(errors, at, spec);

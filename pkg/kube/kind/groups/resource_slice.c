@@ -98,6 +98,10 @@ static void check_device_places(struct field_errors *errors, const struct where 
 
 static void validate(struct field_errors *errors, const json_t *slice, const json_t *old)
 {
+    static const char per_device[] = "perDeviceNodeSelection";
+    if (json_is_false(json_at(slice, "spec", per_device)) && !json_is_false(json_at(old, "spec", per_device)))
+        error_invalid(errors, AT(AT(NULL, "spec"), per_device), json_false(),
+                      "must be either unset or set to true");
     static const struct device_list devices = {"devices", SLICE_DEVICES_MAX, "name", check_device};
     const json_t *spec = json_at(slice, "spec");
     const struct where *at = AT(NULL, "spec");

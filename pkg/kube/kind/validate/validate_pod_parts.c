@@ -1,7 +1,8 @@
 /*
  * Validates the parts of a Pod's spec that may be invalid in stored objects: the claim templates of ephemeral
- * volumes, the volumes that environment variables refer to, projected certificates, disks, the hostname, and
- * Windows options. An object with such an error can still be labelled, scaled and deleted.
+ * volumes, the volumes that environment variables refer to, projected certificates, disks, the hostname,
+ * some optional fields, and Windows options. An object with such an error can still be labelled, scaled and
+ * deleted.
  */
 #include "kind/validate/validate_pod_parts.h"
 
@@ -142,12 +143,47 @@ static void check_hostname(struct field_errors *errors, const struct where *spec
         error_too_long(errors, at, HOSTNAME_MAX);
 }
 
+static void check_spread_options(struct field_errors *errors, const struct where *at,
+                                 const json_t *constraint)
+{
+    const char *action = text_at(constraint, "whenUnsatisfiable");
+    mem_auto char *detail =
+        mem_printf("can only use minDomains if whenUnsatisfiable=DoNotSchedule, not %s", action);
+    if (json_at(constraint, "minDomains") && strcmp(action, "DoNotSchedule") != 0)
+        error_invalid(errors, AT(at, "minDomains"), json_at(constraint, "minDomains"), detail);
+    if (json_array_size(json_at(constraint, "matchLabelKeys")) && !json_at(constraint, "labelSelector"))
+        error_forbidden(errors, AT(at, "matchLabelKeys"),
+                        "must not be specified when labelSelector is not set");
+}
+
+static void check_optional_fields(struct field_errors *errors, const struct where *at, const json_t *spec)
+{
+    static const char *const names[] = {"runtimeClassName", "hostnameOverride", NULL};
+    static const char *const policies[] = {"MountOption", "Recursive", NULL};
+    const char *policy = json_str(spec, "securityContext", "seLinuxChangePolicy");
+    const json_t *constraints = json_at(spec, "topologySpreadConstraints");
+    for (const char *const *name = names; *name; name++)
+        if (json_at(spec, *name) && !*text_at(spec, *name))
+            check_name(errors, AT(at, *name), "", name_check_dns_subdomain);
+    if (policy && !is_one_of(policy, policies))
+        error_not_supported(errors, AT(AT(at, "securityContext"), "seLinuxChangePolicy"), policy, policies);
+    for (size_t i = 0; i < json_array_size(constraints); i++)
+        check_spread_options(errors, AT_INDEX(AT(at, "topologySpreadConstraints"), i),
+                             json_array_get(constraints, i));
+}
+
 /* Goes down from value to the spec of a Pod, by the members that lead there in any kind. Name and owners are
  * object's. */
 static void check_below(struct field_errors *errors, const struct where *at, const json_t *value,
                         const json_t *object)
 {
     static const char *const ways[] = {"spec", "template", "jobTemplate", NULL};
+    static const char *const replacements[] = {"Failed", "TerminatingOrFailed", NULL};
+    /* An owner that is stored with one of the faults that this skips goes on making objects, which may well
+     * run. */
+    bool is_owned = json_array_size(json_at(object, "metadata", "ownerReferences"));
+    if (!is_owned && json_at(value, "podReplacementPolicy") && !*text_at(value, "podReplacementPolicy"))
+        error_not_supported(errors, AT(at, "podReplacementPolicy"), "", replacements);
     if (!json_object_get(value, "containers")) {
         for (const char *const *way = ways; *way; way++)
             if (json_object_get(value, *way))
@@ -159,9 +195,9 @@ static void check_below(struct field_errors *errors, const struct where *at, con
     check_claim_templates(errors, AT(at, "volumes"), json_object_get(value, "volumes"), pod);
     check_certificate_volumes(errors, AT(at, "volumes"), json_object_get(value, "volumes"));
     check_each_container(errors, at, value);
-    /* An owner that is stored with one of these faults goes on making pods, which may well run. */
-    if (json_array_size(json_at(object, "metadata", "ownerReferences")))
+    if (is_owned)
         return;
+    check_optional_fields(errors, at, value);
     check_hostname(errors, at, value);
     const json_t *volumes = json_object_get(value, "volumes");
     for (size_t i = 0; i < json_array_size(volumes); i++)

@@ -153,10 +153,8 @@ static void check_projected(struct field_errors *errors, const struct where *at,
         const json_t *secret = json_object_get(source, "secret");
         const json_t *map = json_object_get(source, "configMap");
         const json_t *token = json_object_get(source, "serviceAccountToken");
-        if (json_object_size(source) != 1)
-            error_forbidden(errors, here,
-                            json_object_size(source) ? "may not specify more than 1 volume type per source"
-                                                     : "must specify a volume type");
+        if (json_object_size(source) > 1)
+            error_forbidden(errors, here, "may not specify more than 1 volume type per source");
         if (secret)
             check_named(errors, AT(here, "secret"), secret, "name");
         if (map)

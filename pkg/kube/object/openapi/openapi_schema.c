@@ -141,7 +141,7 @@ json_t *openapi__strings(const char *const *texts)
 static void put_extensions(json_t *out, const struct schema_field *field)
 {
     static const char *const list_types[] = {"atomic", "set", "map"};
-    static const char *const strategies[] = {NULL, "merge", "retainKeys", "merge,retainKeys"};
+    static const char *const strategies[] = {NULL, "merge", "retainKeys", "merge,retainKeys", "replace"};
     if (field->shape == SCHEMA_LIST)
         json_set_str(out, "x-kubernetes-list-type", list_types[field->list_type]);
     if (field->map_keys)

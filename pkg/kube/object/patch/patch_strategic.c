@@ -115,7 +115,8 @@ static bool strategy_find(struct merge *m, struct scope scope, const char *name,
     }
     out->scope = (struct scope){field->message, field->shape == SCHEMA_MAP};
     out->merges = field->patch == SCHEMA_PATCH_MERGE || field->patch == SCHEMA_PATCH_MERGE_RETAIN_KEYS;
-    out->replaces = field->shape == SCHEMA_SINGLE && field->type == SCHEMA_RAW;
+    out->replaces =
+        field->patch == SCHEMA_PATCH_REPLACE || (field->shape == SCHEMA_SINGLE && field->type == SCHEMA_RAW);
     out->merge_key = field->merge_key;
     return true;
 }

@@ -325,6 +325,20 @@ static int apply_deployment(const json_t *object, const json_t *patch, json_t **
     return patch_strategic(registry_by_kind("apps", "v1", "Deployment")->message, object, patch, out, err);
 }
 
+static int apply_budget(const json_t *object, const json_t *patch, json_t **out, struct err *err)
+{
+    return patch_strategic(registry_by_kind("policy", "v1", "PodDisruptionBudget")->message, object, patch,
+                           out, err);
+}
+
+static void test_patch_strategic_replaces_the_selector_of_a_budget(void **state)
+{
+    (void)state;
+    static const char selector[] = "{'spec':{'selector':{'matchLabels':{'b':'2'}}}}";
+    check(&(struct patch_case){"{'spec':{'selector':{'matchLabels':{'a':'1'}}}}", selector, selector, NULL},
+          apply_budget, 0);
+}
+
 static void test_patch_strategic_of_real_kinds(void **state)
 {
     (void)state;
@@ -361,6 +375,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_patch_strategic_directives),
     cmocka_unit_test(test_patch_strategic_errors),
     cmocka_unit_test(test_patch_strategic_of_real_kinds),
+    cmocka_unit_test(test_patch_strategic_replaces_the_selector_of_a_budget),
 };
 
 int main(int argc, char **argv)
