@@ -53,6 +53,7 @@ static int64_t update_memory(struct mirror_pass *p)
     struct mirror_volume *m = p->memory;
     bool connected = p->drbd.link == DRBD_CONNECTED;
     m->disconnected_us = connected ? 0 : m->disconnected_us ?: clock_mono_us();
+    m->unattached_us = p->drbd.disk == DRBD_NO_DISK ? clock_mono_us() : m->unattached_us;
     int64_t alone_us = connected ? 0 : clock_mono_us() - m->disconnected_us;
     m->has_witness = connected || (m->has_witness && (p->partition.majority || alone_us < WITNESS_US));
     m->granted = mirror_is_primary(p->record, p->node->name) && !json_bool_at(p->record, "inSync") &&
@@ -83,7 +84,7 @@ static struct fencing_view view_of(struct mirror_pass *p, const json_t *connecti
         .has_peer = connection,
         .same_peer = json_equal(connection, json_at(note, "connection")),
         .peer_is_late = alone_us >= (side->quorum ? FAILOVER_US : WITNESS_FAILOVER_US),
-        .peer_is_gone = alone_us >= BOOT_US,
+        .peer_is_gone = alone_us >= BOOT_US && clock_mono_us() - p->memory->unattached_us >= BOOT_US,
         .has_last_data = json_at(note, "epoch") || json_at(note, "source") ||
                          (json_bool_at(record, "stale") && p->drbd.disk == DRBD_OUTDATED),
         .mounted = mounts_has(p->replica.point),
