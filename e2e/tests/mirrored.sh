@@ -36,7 +36,7 @@ request() { nk "$ASKED" patch pvc data-db-0 -p "spec: {resources: {requests: {st
 request 10Ti
 wait_contains 60 "more free disk space" mirrored message
 request 400Mi
-wait_equal 60 400Mi nk "$ASKED" get pvc data-db-0 -o 'jsonpath={.status.capacity.storage}'
+wait_equal 60 "400Mi 400Mi" nk "$ASKED" get pvc data-db-0 -o 'jsonpath={.status.capacity.storage} {.status.allocatedResources.storage}'
 in_db "$ASKED" "fallocate -l 300M /data/large && rm /data/large && echo two >>/data/rows"
 
 echo "a drain"

@@ -155,8 +155,12 @@ static void show_volume(json_t *status, const json_t *volume, bool first)
 {
     json_t *attributes = json_at(volume, "spec", "volumeAttributesClassName");
     json_object_set(status, "accessModes", json_at(volume, "spec", "accessModes"));
+    json_t *capacity = json_at(volume, "spec", "capacity");
+    if (!first && !csi_driver_of(volume) &&
+        storage_size(capacity) > storage_size(json_at(status, "capacity")))
+        json_object_set(status, "allocatedResources", capacity);
     if (first || !csi_driver_of(volume))
-        json_object_set(status, "capacity", json_at(volume, "spec", "capacity"));
+        json_object_set(status, "capacity", capacity);
     if (first && attributes)
         json_object_set(status, "currentVolumeAttributesClassName", attributes);
 }
