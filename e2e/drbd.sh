@@ -1,12 +1,13 @@
-# Mirrored volumes on the real DRBD: nodes 2 and 3 are virtual machines with Debian's kernel, on the switch of netns.sh.
-# Node 1 is a server without pods on the host. PostgreSQL runs on a mirrored claim, and a client on the host records
-# each row that it has acknowledged. Sourced, not run.
+# Mirrored volumes on the real DRBD: two nodes are virtual machines with Debian's kernel, on the switch of netns.sh.
+# They are the agents 2 and 3 of a server without pods on the host, or the servers 1 and 2. PostgreSQL runs on a
+# mirrored claim, and a client on the host records each row that it has acknowledged. Sourced, not run.
 # shellcheck disable=SC2016 # commands of the machines' shell
 . "$ROOT/e2e/kept.sh"
 . "$ROOT/e2e/mirrored.sh"
 . "$ROOT/e2e/box.sh"
 NET_OPTIONS=(--control-plane-only)
 PATIENCE=${PATIENCE:-600} VM_PATIENCE=600
+MACHINES=(2 3) MACHINE_OPTIONS=() IS_SETTLED=is_in_sync
 VM_LOG='dmesg | tail -n 40; journalctl --unit=katena --lines=40 --output=cat; cat /proc/drbd'
 PSQL=$(echo /usr/lib/postgresql/*/bin/psql)
 
@@ -16,15 +17,15 @@ on() { (cd "$TEST_DIR/machine$1" && "${@:2}"); }
 drbd_finish() {
     local rc=$? i
     rows_stop
-    for i in 2 3; do
-        [ $rc = 0 ] || (VM_PATIENCE=30 on $i vm "$VM_LOG") || true
-        power_cut $i
+    for i in "${MACHINES[@]}"; do
+        [ $rc = 0 ] || (VM_PATIENCE=30 on "$i" vm "$VM_LOG") || true
+        power_cut "$i"
     done
     net_finish
-    rm -f "$TEST_DIR"/machine?/{disk,data}
+    rm -f "$TEST_DIR"/machine?/{disk,data,spare}
 }
 
-# The storage directory is on a disk of its own, which can fail alone.
+# machine_make I SETTING...: the storage directory is on a disk of its own, which can fail alone.
 machine_make() {
     mkdir "machine$1"
     cat >root/etc/systemd/system/katena.service.d/test.conf <<UNIT
@@ -33,16 +34,17 @@ RequiresMountsFor=/var/lib/katena/storage
 [Service]
 ExecStartPre=-/bin/sh -c 'ip addr add 10.99.0.$1/24 dev eth0; ip link set eth0 up; ip route add default via 10.99.0.254'
 UNIT
-    printf '%s\n' "agent: true" "node-name: node$1" "server: https://10.99.0.1:6443" "token: $2" >root/etc/katena/config.yaml
+    printf '%s\n' "node-name: node$1" "${@:2}" >root/etc/katena/config.yaml
     on "$1" vm_begin ../root
     mke2fs -q -F -t ext4 -L data "machine$1/data" 4G >/dev/null
+    truncate -s 400M "machine$1/spare"
     ip tuntap add "ke2e$1" mode tap
     ip link set "ke2e$1" master $NET_SWITCH up
 }
 
 power_on() {
     VM_OPTIONS=(-netdev "tap,id=net,ifname=ke2e$1,script=no,downscript=no" -device "virtio-net-pci,netdev=net,romfile=,mac=52:54:00:00:00:0$1"
-        -drive "file=data,format=raw,if=none,id=data,cache=unsafe,werror=report" -device "virtio-blk-pci,drive=data")
+        -drive "file=data,format=raw,if=none,id=data,cache=unsafe,werror=report" -device "virtio-blk-pci,drive=data" "${MACHINE_OPTIONS[@]}")
     VM_KERNEL_OPTIONS+=(net.ifnames=0)
     on "$1" vm_boot
 }
@@ -53,25 +55,55 @@ power_cut() {
     wait_for 30 eval "! on $1 vm_running"
 }
 
-# drbd_begin IMAGE
-drbd_begin() {
-    local i token
+power_on_both() {
+    power_on "${MACHINES[0]}" &
+    power_on "${MACHINES[1]}"
+    wait $!
+}
+
+# root_make IMAGE
+root_make() {
     trap drbd_finish EXIT
-    net_begin 1
-    net_node_start 1
-    NET_COUNT=3
-    token=$(agent_token_allowing_all "$(net_dir 1)")
     box_root bookworm-storage "systemctl disable nfs-ganesha"
     install -D "$KATENA" root/usr/bin/katena
     install -D "$1" -t root/var/lib/katena/images
     mkdir -p root/var/lib/katena/storage root/etc/systemd/system/katena.service.d
     echo "LABEL=data /var/lib/katena/storage ext4 defaults 0 0" >>root/etc/fstab
-    for i in 2 3; do machine_make $i "$token"; done
+}
+
+# drbd_begin IMAGE: with agents.
+drbd_begin() {
+    local i token
+    root_make "$1"
+    net_begin 1
+    net_node_start 1
+    NET_COUNT=3
+    token=$(agent_token_allowing_all "$(net_dir 1)")
+    for i in 2 3; do machine_make $i "agent: true" "server: https://10.99.0.1:6443" "token: $token"; done
     rm -rf --one-file-system root
-    power_on 2 &
-    power_on 3
-    wait $!
+    power_on_both
     wait_for 600 nk 1 wait --for=condition=Ready node/node2 node/node3
+}
+
+# drbd_begin_servers IMAGE
+drbd_begin_servers() {
+    local i token=$RANDOM-$RANDOM-$RANDOM-$RANDOM-$RANDOM
+    MACHINES=(1 2)
+    root_make "$1"
+    net_begin 0
+    NET_COUNT=2
+    # shellcheck disable=SC2317 # netns.sh calls it
+    net_ip() { on "$1" vm ip "${@:2}"; }
+    machine_make 1 "token: $token"
+    machine_make 2 "token: $token" "server: https://10.99.0.1:6443"
+    rm -rf --one-file-system root
+    power_on_both
+    for i in 1 2; do
+        mkdir "$(net_dir $i)"
+        on $i vm_wait 'test -e /var/lib/katena/kubeconfig'
+        on $i vm cat /var/lib/katena/kubeconfig | sed "s|//127.0.0.1:|//10.99.0.$i:|" >"$(net_config $i)"
+    done
+    wait_for 600 nk 1 wait --for=condition=Ready node/node1 node/node2
 }
 
 # ---- the database ----
@@ -99,8 +131,8 @@ rows_client() {
 
 rows_start() {
     touch writing acknowledged
-    rows_client 2 &
-    rows_client 3 &
+    rows_client "${MACHINES[0]}" &
+    rows_client "${MACHINES[1]}" &
 }
 
 rows_stop() { rm -f "$TEST_DIR/writing"; }
@@ -114,11 +146,23 @@ rows_check() {
     check_no_output comm -23 expected found
 }
 
+# rows_forget NODE FILE: of that node's rows only those in the file have to be there.
+rows_forget() {
+    { grep -v "^$1" acknowledged || true; grep "^$1" "$2" || true; } >remaining
+    cat remaining >acknowledged
+}
+
+# image_has NODE TEXT: that node has retained one image, with the text in it. Deletes it.
+image_has() {
+    wait_equal "$PATIENCE" ImageRetained mirrored reason
+    on "$1" vm "grep -qa $2 /var/lib/katena/storage/*.retained && rm /var/lib/katena/storage/*.retained"
+}
+
 # ---- faults. Each begins and ends with both replicas in sync, and checks the rows ----
 
 # Sets $active and $passive to the primary and the secondary.
 settle() {
-    wait_for "$PATIENCE" is_in_sync
+    wait_for "$PATIENCE" "$IS_SETTLED"
     active=$(primary) passive=$(secondary)
     rows_check "$active"
 }
@@ -127,7 +171,7 @@ settle() {
 fails_over_to() {
     wait_equal "$PATIENCE" "$1" primary
     echo "  taken over after $((SECONDS - began)) s"
-    wait_equal "$PATIENCE" "$1" runs_on 1
+    wait_equal "$PATIENCE" "$1" runs_on "$ASKED"
     echo "  the pod runs after $((SECONDS - began)) s"
     rows_check "$1"
 }
@@ -160,18 +204,16 @@ secondary_loses_power() {
 }
 
 both_lose_power() {
-    power_cut 2
-    power_cut 3
-    power_on 2 &
-    power_on 3
-    wait $!
+    power_cut "$active"
+    power_cut "$passive"
+    power_on_both
     wait_for 600 sql "select 1"
 }
 
 # The one that returns waits a minute for the other.
 only_one_returns() {
-    power_cut 2
-    power_cut 3
+    power_cut "$active"
+    power_cut "$passive"
     power_on "$passive"
     began=$SECONDS
     fails_over_to "$passive"
@@ -247,6 +289,24 @@ disk_fails_without_katena() {
     power_on "$active"
     rows_check "$active"
     on "$passive" vm systemctl start katena
+}
+
+# The volume waits for its only current replica, until the administrator gives that up.
+outdated_replica_is_promoted() {
+    cp acknowledged mirrored-rows
+    net_cut "1 2" "1 3"
+    continues_alone
+    sql "create table lost as select 'only-on-the' || '-primary'"
+    power_cut "$active"
+    net_heal
+    wait_equal "$PATIENCE" PrimaryLost mirrored reason
+    check_equal "$(primary)" "$active"
+    rows_forget "$active" mirrored-rows
+    began=$SECONDS
+    volume 1 promote data-db-0
+    fails_over_to "$passive"
+    power_on "$active"
+    image_has "$active" only-on-the-primary
 }
 
 # A file that was never synced survives both.

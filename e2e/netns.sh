@@ -239,11 +239,13 @@ net_cut_from() {
     nft add rule bridge $NET_SWITCH cut iifname "ke2e$1" oifname "ke2e$2" drop
 }
 
+net_ip() { ip -n "$NET_SWITCH-$1" "${@:2}"; }
+
 # net_lose_gateway I: its probes of the gateway get no answer. Its answers to the test's own requests pass.
 net_lose_gateway() {
     local rule="add rule bridge $NET_SWITCH gateway iifname ke2e$1" gateway
     gateway=$(ip -j link show $NET_SWITCH | jq -r '.[0].address')
-    ip -n "$NET_SWITCH-$1" neigh replace 10.99.0.254 dev eth0 lladdr "$gateway"
+    net_ip "$1" neigh replace 10.99.0.254 dev eth0 lladdr "$gateway"
     nft -f - <<<"$rule arp operation request drop; $rule icmp type echo-request drop; $rule tcp flags == syn drop"
 }
 

@@ -29,11 +29,11 @@ debian_bootstrap() {
 # debian_box SUITE KIND PACKAGE...: makes $DEBIAN_CACHE/SUITE-KIND, which has these and what it takes to boot.
 debian_box() {
     local root=$DEBIAN_CACHE/$1-$2
-    [ ! -e "$root.made" ] || return 0
+    [ ! -e "$root.made" ] || [ "$(<"$root.made")" != "${*:3}" ] || return 0
     debian_bootstrap "$1" "$root" "${DEBIAN_BARE_PACKAGES[@]}" "${@:3}"
     echo box >"$root/etc/hostname"
     : >"$root/etc/resolv.conf"
-    touch "$root.made"
+    echo "${*:3}" >"$root.made"
 }
 
 # debian_enter ROOT FROM TO COMMAND...: runs it in ROOT, where the host's directory FROM is TO, and the current one.
