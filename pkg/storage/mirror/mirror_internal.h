@@ -36,6 +36,7 @@ struct mirror_volume {
     bool granted;
     bool has_witness; /* since it was last connected, it has not been without the majority for long */
     int64_t disconnected_us, awaiting_us, outdated_us;
+    int64_t majority_us;   /* since when this node has been in it */
     int64_t unattached_us; /* when it last had no resource */
     int64_t connect_due_us, reset_due_us;
     int64_t create_due_us;

@@ -150,6 +150,7 @@ static int read_volume(struct mirror_pass *p, struct err *err)
     p->final = p->volume && client_is_final(n->watcher, p->volume);
     /* Such a majority rests on the witness or on a taint. */
     p->committed = p->final || (side->majority && !side->quorum && side->reachable * 2 <= side->members);
+    p->memory->majority_us = p->volume && side->majority ? p->memory->majority_us ?: clock_mono_us() : 0;
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 

@@ -11,7 +11,8 @@
 
 #include <string.h>
 
-/* After DRBD has noticed a loss. A primary that runs and has a quorum commits first. */
+/* After DRBD has noticed a loss, and after the majority has returned. A primary that runs and has a quorum
+ * commits first. */
 #define FAILOVER_US (5 * MIRROR_SECOND)
 /* A node that has had no majority after the first of these times does not rely on the witness any more,
  * because its peer may have done so after the second. */
@@ -83,7 +84,8 @@ static struct fencing_view view_of(struct mirror_pass *p, const json_t *connecti
         .drbd = p->drbd,
         .has_peer = connection,
         .same_peer = json_equal(connection, json_at(note, "connection")),
-        .peer_is_late = alone_us >= (side->quorum ? FAILOVER_US : WITNESS_FAILOVER_US),
+        .peer_is_late = alone_us >= (side->quorum ? FAILOVER_US : WITNESS_FAILOVER_US) &&
+                        clock_mono_us() - p->memory->majority_us >= FAILOVER_US,
         .peer_is_gone = alone_us >= BOOT_US && clock_mono_us() - p->memory->unattached_us >= BOOT_US,
         .has_last_data = json_at(note, "epoch") || json_at(note, "source") ||
                          (json_bool_at(record, "stale") && p->drbd.disk == DRBD_OUTDATED),
