@@ -129,7 +129,7 @@ const struct component_flag component_flags[] = {
     REFUSED(API, "audit-webhook-config-file", "events go only to audit-log-path; forward that file"),
     IGNORED(API, "audit-webhook-*", "there is no audit webhook"),
 
-    /* ---- The kubelet: what it can be told ---- */
+    /* ---- The kubelet: implemented settings ---- */
     PARSED(KUBELET, "config config-dir", NULL, .note = "a KubeletConfiguration, which flags and katena's options override"),
     PARSED(KUBELET, "max-pods/maxPods container-log-max-size/containerLogMaxSize container-log-max-files/containerLogMaxFiles "
            "image-gc-high-threshold/imageGCHighThresholdPercent image-gc-low-threshold/imageGCLowThresholdPercent "

@@ -157,7 +157,7 @@ static void apply_kubelet_config(struct parsing *p, const struct component_optio
     for (size_t i = 0, count = json_array_size(values); i < 2 * count; i++) {
         struct given given;
         struct err err;
-        mem_auto char *name = split(&given, option, json_array_get(values, i % count));
+        mem_auto char *name = split(&given, option, json_array_get(values, i < count ? i : i - count));
         mem_auto char *path = settings_path(given.text);
         if (strcmp(name, i < count ? "config" : "config-dir") != 0 || !*path ||
             !kubelet_config_read(fields, path, i >= count, &err))

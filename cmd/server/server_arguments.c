@@ -66,12 +66,13 @@ static void parse_option(struct parsing *p, const char *name, const json_t *valu
     const struct server_option *option = server_option_find(name);
     const json_t *first = json_array_get(values, 0);
     bool on_command_line = !json_str(first, "where");
-    if (!option && !component_flags_are_in(name))
+    bool has_flags = component_flags_are_in(name);
+    if (!option && !has_flags)
         refuse_unknown(p, name, first);
     else if (option && p->arguments->is_agent && !agent_takes_option(name))
         settings_refuse(p->mistakes, first, name,
                         "is only for servers; `katena agent --help` lists the options of agents");
-    else if (component_flags_are_in(name))
+    else if (has_flags)
         p->unreadable += p->runs_node ? component_flags_parse(p->arguments, name, p->mistakes) : 0;
     else if (!on_command_line && option->traits & OPTION_COMMAND_LINE)
         settings_refuse(p->mistakes, first, name, "can be set only on the command line");

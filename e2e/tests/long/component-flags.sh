@@ -7,5 +7,5 @@ for program in kube-apiserver kubelet kube-controller-manager kube-scheduler kub
     echo "$program-arg: [$(paste -sd, flags)]" >config.yaml
     "$KATENA" takes-port --config config.yaml 2>said || true
     check_contains "$(<said)" "is ignored"
-    check_lacks "$(<said)" "is not a flag"
+    check_output_lacks "is not a flag" cat said
 done
