@@ -124,7 +124,6 @@ static void validate(struct field_errors *errors, const json_t *object, const js
 /* podCIDR is the old name of the first of podCIDRs, and what is given there wins. */
 static void set_spec_defaults(json_t *spec)
 {
-    json_object_del(spec, "configSource"); /* Kubernetes has removed the feature */
     const char *first = json_str_or_empty(spec, "podCIDR");
     const json_t *cidrs = json_object_get(spec, "podCIDRs");
     const char *listed = json_or_empty_(json_array_get(cidrs, 0));

@@ -67,15 +67,25 @@ static void check_slice_ports(struct field_errors *errors, const struct where *a
     }
 }
 
+static void check_hint_names(struct field_errors *errors, const struct where *at, const json_t *list,
+                             name_check *check)
+{
+    json_auto_t *names = json_object();
+    size_t i;
+    json_t *hint;
+    json_array_foreach(list, i, hint)
+    {
+        const struct where *here = AT(AT_INDEX(at, i), "name");
+        check_name(errors, here, text_at(hint, "name"), check);
+        if (occurs_before(names, hint, "name", NULL))
+            error_duplicate_text(errors, here, text_at(hint, "name"));
+    }
+}
+
 static void check_hints(struct field_errors *errors, const struct where *at, const json_t *hints)
 {
-    const json_t *zones = json_at(hints, "forZones"), *nodes = json_at(hints, "forNodes");
-    for (size_t i = 0; i < json_array_size(zones); i++)
-        check_name(errors, AT(AT_INDEX(AT(at, "forZones"), i), "name"),
-                   text_at(json_array_get(zones, i), "name"), name_check_label_value);
-    for (size_t i = 0; i < json_array_size(nodes); i++)
-        check_name(errors, AT(AT_INDEX(AT(at, "forNodes"), i), "name"),
-                   text_at(json_array_get(nodes, i), "name"), name_check_dns_subdomain);
+    check_hint_names(errors, AT(at, "forZones"), json_at(hints, "forZones"), name_check_label_value);
+    check_hint_names(errors, AT(at, "forNodes"), json_at(hints, "forNodes"), name_check_dns_subdomain);
 }
 
 static void validate(struct field_errors *errors, const json_t *object, const json_t *old)

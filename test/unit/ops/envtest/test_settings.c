@@ -75,7 +75,7 @@ static void test_what_katena_does_anyway(void **state)
               "--runtime-config=api/ga=true,api/alpha=false,v1=true,resource.k8s.io/v1,batch/v1/jobs=true",
               "--runtime-config=resource.k8s.io/v1alpha3=false",
               "--enable-admission-plugins=NamespaceLifecycle,NodeRestriction",
-              "--disable-admission-plugins=AlwaysPullImages"),
+              "--disable-admission-plugins=LimitPodHardAntiAffinityTopology"),
           &unset);
     assert_int_equal(s.enabled_plugins | s.disabled_plugins, 0);
 }
