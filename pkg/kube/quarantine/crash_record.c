@@ -2,6 +2,7 @@
 #include "quarantine/crash_record.h"
 
 #include "base/clock.h"
+#include "base/fatal_signal.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -168,6 +169,8 @@ static void restore_handlers(void)
 static void on_fatal(int number, siginfo_t *info, void *context)
 {
     (void)context;
+    if (fatal_signal_retries(info))
+        return;
     bool fault = info->si_code > 0;
     if (own_slot && (fault || info->si_pid == getpid()))
         own_slot->crashed = true;
