@@ -2,7 +2,13 @@
 # differential.py. COUNT and SEED choose others.
 reference=${KUBERNETES:-$TOOLS/kubernetes/bin}
 [ -x "$reference/kube-apiserver" ] || skip "it needs kube-apiserver and etcd"
-trap 'kill -KILL $(jobs -p) || true; [ -z "${KEEP_LOGS:-}" ] || cp differences.jsonl "$KEEP_LOGS"' EXIT
+finish() {
+    # shellcheck disable=SC2046 # a word for each process
+    kill -KILL $(jobs -p) || true
+    [ -e differences.jsonl ] || tail -n 5 ./*.log
+    [ -z "${KEEP_LOGS:-}" ] || cp differences.jsonl "$KEEP_LOGS"
+}
+trap finish EXIT
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key -out crt -subj /O=system:masters/CN=admin \
     -addext subjectAltName=IP:127.0.0.1 2>/dev/null
 ask() { curl -sf --cacert crt --cert crt --key key -H 'Content-Type: application/json' "https://127.0.0.1:$1" "${@:2}"; }
@@ -11,6 +17,7 @@ start() {
     local etcd=http://127.0.0.1:$(($2 + 1))
     "$1/etcd" "--data-dir=$PWD/data$2" "--listen-client-urls=$etcd" "--advertise-client-urls=$etcd" \
         "--listen-peer-urls=http://127.0.0.1:$(($2 + 2))" &>"etcd$2.log" &
+    wait_for 60 curl -sf "$etcd/health"
     "$1/kube-apiserver" "--etcd-servers=$etcd" --bind-address=127.0.0.1 "--secure-port=$2" --tls-cert-file=crt \
         --tls-private-key-file=key --client-ca-file=crt --authorization-mode=RBAC --allow-privileged=true \
         --service-account-issuer=https://issuer.example --service-account-signing-key-file=key --service-account-key-file=crt \
