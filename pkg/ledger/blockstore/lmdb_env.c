@@ -2,7 +2,6 @@
 #include "blockstore/blockstore_internal.h"
 #include "blockstore/bytes.h"
 
-#include "base/fatal_signal.h"
 #include "base/mem.h"
 
 #include <errno.h>
@@ -124,35 +123,25 @@ static int create_dbs(struct blockstore *store, struct err *err)
     return rc ? lmdb_error(err, rc, "write to the state store") : 0;
 }
 
-/* Where LMDB has mapped a file of the store with at least *size bytes, which is set; it does not tell. */
-static void *find_map(const struct blockstore *store, const char *name, size_t *size)
+/* Where LMDB has mapped data.mdb; it does not tell. */
+static void *find_map(MDB_env *env)
 {
+    mdb_filehandle_t fd;
     struct stat st;
-    mem_auto char *path = mem_printf("%s/%s", store->dir, name);
     FILE *maps = fopen("/proc/self/maps", "r");
     void *found = NULL;
-    if (maps && !stat(path, &st)) {
+    if (maps && !mdb_env_get_fd(env, &fd) && !fstat(fd, &st)) {
         char line[4500];
         while (!found && fgets(line, sizeof(line), maps)) {
             unsigned long start, end, inode;
             if (sscanf(line, "%lx-%lx %*s %*s %*s %lu", &start, &end, &inode) == 3 && inode == st.st_ino &&
-                end - start >= *size && strstr(line, name)) {
+                end - start >= MAP_SIZE)
                 found = (void *)start;
-                *size = end - start;
-            }
         }
     }
     if (maps)
         fclose(maps);
     return found;
-}
-
-/* Even a read writes to the table of readers in lock.mdb. */
-static void retry_refused_writes(const struct blockstore *store)
-{
-    size_t size = 0;
-    const void *start = find_map(store, "lock.mdb", &size);
-    fatal_signal_retry_in(start, size);
 }
 
 int lmdb_open(struct blockstore *store, struct err *err)
@@ -172,12 +161,10 @@ int lmdb_open(struct blockstore *store, struct err *err)
         return err_set(err, ERR_NOT_FOUND, "there is no chain in %s", store->dir);
     if (rc)
         return lmdb_error(err, rc, "open the state store");
-    store->map = find_map(store, "data.mdb", &(size_t){MAP_SIZE});
+    store->map = find_map(store->env);
     int dead;
-    if (!read_only) {
-        retry_refused_writes(store);
+    if (!read_only)
         mdb_reader_check(store->env, &dead);
-    }
     bool found;
     rc = open_existing(store, &found, err);
     if (!rc && !found)
@@ -219,8 +206,6 @@ void lmdb_close(struct blockstore *store)
 {
     if (store->env)
         mdb_env_close(store->env);
-    if (store->env && !store->options.read_only)
-        fatal_signal_retry_in(NULL, 0);
     store->env = NULL;
 }
 

@@ -5,39 +5,48 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #define THREAD_NAME_SIZE 16
 #define RETRY_MS 100
+#define RETRIES_PER_LINE 600
 
 static const int signals[] = {SIGSEGV, SIGBUS, SIGABRT, SIGFPE, SIGILL};
 #define SIGNALS (sizeof(signals) / sizeof(*signals))
 
 static struct sigaction before[SIGNALS]; /* the default, or a sanitizer's handler */
 static char marker[PATH_MAX];
-static _Atomic uintptr_t retried_start;
-static _Atomic size_t retried_size;
 
-void fatal_signal_retry_in(const void *start, size_t size)
+/* The kernel reads it, which raises no signal. */
+static bool is_readable(const void *address)
 {
-    retried_size = 0;
-    retried_start = (uintptr_t)start;
-    retried_size = size;
+    int ends[2];
+    if (pipe2(ends, O_CLOEXEC) != 0)
+        return false;
+    bool readable = syscall(SYS_write, ends[1], address, 1) == 1;
+    close(ends[0]);
+    close(ends[1]);
+    return readable;
 }
 
 bool fatal_signal_retries(const siginfo_t *info)
 {
-    if (info->si_signo != SIGBUS || info->si_code != BUS_ADRERR ||
-        (uintptr_t)info->si_addr - retried_start >= retried_size)
-        return false;
+    static const char line[] =
+        "katena: the disk is full or refuses writes; waiting to write to a mapped file\n";
+    static _Atomic unsigned retries;
     int interrupted = errno;
-    poll(NULL, 0, RETRY_MS);
+    bool is_refused = info->si_signo == SIGBUS && info->si_code == BUS_ADRERR && is_readable(info->si_addr);
+    if (is_refused) {
+        if (retries++ % RETRIES_PER_LINE == 0)
+            (void)!write(STDERR_FILENO, line, sizeof(line) - 1);
+        poll(NULL, 0, RETRY_MS);
+    }
     errno = interrupted;
-    return true;
+    return is_refused;
 }
 
 /* It calls only what is async-signal-safe. A fault comes again by itself. */

@@ -5,7 +5,6 @@
 
 #include <signal.h>
 #include <stdbool.h>
-#include <stddef.h>
 
 /* From now on a crash prints "katena: fatal signal SIGSEGV in thread NAME", and then takes its usual course.
  * A stack overflow prints nothing. Before other threads are started. */
@@ -13,10 +12,9 @@ void fatal_signal_log(void);
 /* It also creates this file, if that does not exist. The path is copied. */
 void fatal_signal_create(const char *path);
 
-/* A write to a shared mapping raises SIGBUS while the file system is full or refuses writes. In this range it
- * is no crash: the thread tries again, as if the disk had stalled. There is one such range; size 0: none. */
-void fatal_signal_retry_in(const void *start, size_t size);
-/* For handlers of fatal signals. After a fault in that range it pauses, and the handler has to return. */
+/* For handlers of fatal signals. A write to a mapped file raises SIGBUS while its file system is full or
+ * refuses writes. Unlike after damage, the page can be read. Then this pauses and returns true, and the
+ * handler has to return, so that the thread tries again as if the disk had stalled. */
 bool fatal_signal_retries(const siginfo_t *info);
 
 #endif
