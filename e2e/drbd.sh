@@ -45,7 +45,8 @@ UNIT
 power_on() {
     VM_OPTIONS=(-netdev "tap,id=net,ifname=ke2e$1,script=no,downscript=no" -device "virtio-net-pci,netdev=net,romfile=,mac=52:54:00:00:00:0$1"
         -drive "file=data,format=raw,if=none,id=data,cache=unsafe,werror=report" -device "virtio-blk-pci,drive=data" "${MACHINE_OPTIONS[@]}")
-    VM_KERNEL_OPTIONS+=(net.ifnames=0)
+    # The driver polls for a completion whose interrupt it has missed only after this time.
+    local VM_KERNEL_OPTIONS=("${VM_KERNEL_OPTIONS[@]}" net.ifnames=0 nvme_core.io_timeout=120)
     on "$1" vm_boot
 }
 
@@ -290,6 +291,24 @@ disk_fails_without_katena() {
     rows_check "$active"
     on "$passive" vm systemctl start katena
 }
+
+# The same, but the other node stays away until the volume has continued with the outdated disk.
+outdated_disk_returns_alone() {
+    local i other=$((5 - $1))
+    for i in 2 3; do on $i vm systemctl stop katena; done
+    cp acknowledged mirrored-rows
+    echo drive_del data >"machine$1/monitor.in"
+    on "$1" vm_wait 'drbdsetup events2 all --now | grep " disk:Diskless"'
+    sql "create table alone$RANDOM as select 'only-on-the' || '-working-disk'"
+    for i in 2 3; do power_cut $i; done
+    rows_forget "$active" mirrored-rows
+    power_on "$1"
+    rows_check "$1"
+    power_on $other
+    image_has $other only-on-the-working-disk
+}
+outdated_primary_returns_alone() { outdated_disk_returns_alone "$active"; }
+outdated_secondary_returns_alone() { outdated_disk_returns_alone "$passive"; }
 
 # The volume waits for its only current replica, until the administrator gives that up.
 outdated_replica_is_promoted() {

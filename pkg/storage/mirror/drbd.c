@@ -8,6 +8,7 @@
 #include "volume/drivers/host_program.h"
 #include "volume/local/loop_image.h"
 
+#include <endian.h>
 #include <fcntl.h>
 #include <glob.h>
 #include <string.h>
@@ -18,6 +19,13 @@
 #define HELPER "/bin/true"
 
 #define RUN(err, ...) host_program_run((const char *[]){__VA_ARGS__, NULL}, 0, err)
+
+/* The beginning of external metadata in the format v08; big-endian. */
+struct superblock {
+    uint64_t sectors, current_uuid, bitmap_uuid, history_uuids[2], device_uuid, reserved;
+    uint32_t flags, magic;
+};
+#define FLAG_CONSISTENT 1U
 
 bool drbd_is_installed(void)
 {
@@ -91,6 +99,16 @@ int drbd_attach(const struct drbd_resource *r, const char *data, const char *met
 int drbd_down(const struct drbd_resource *r, struct err *err)
 {
     return RUN(err, "drbdsetup", "down", r->name);
+}
+
+/* DRBD then has begun a new generation of the data, and keeps the previous one as the bitmap UUID until a
+ * resync ends. drbdmeta would need a loop device to tell. */
+bool drbd_has_written_alone(const char *metadata)
+{
+    struct superblock head;
+    flow_auto_fd int fd = open(metadata, O_RDONLY | O_CLOEXEC);
+    return fd >= 0 && read(fd, &head, sizeof(head)) == sizeof(head) && head.bitmap_uuid &&
+           be32toh(head.flags) & FLAG_CONSISTENT;
 }
 
 /* A peer is lost after 5 s of silence, or when a write has waited 10 s for its disk. Timeouts are in tenths

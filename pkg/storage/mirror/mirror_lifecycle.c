@@ -174,6 +174,13 @@ static bool was_replaced(const struct mirror_pass *p)
     return !mirror_is_member(p->record, p->node->name) || (pair && !json_bool_at(p->record, "inSync"));
 }
 
+/* Its next connection would discard its own changes. */
+static bool is_to_be_overwritten(const struct mirror_pass *p)
+{
+    return !mirror_is_primary(p->record, p->node->name) && !json_bool_at(p->record, "inSync") &&
+           mirror_primary_writes(p->record) && !p->drbd.primary && p->drbd.link == DRBD_STANDALONE;
+}
+
 /* For a replica that the record does not name. */
 static int reconcile_other(struct mirror_pass *p, struct err *err)
 {
@@ -210,6 +217,9 @@ int mirror_reconcile(struct mirror_pass *p, struct err *err)
         return is_primary ? dissolve(p, err) : 0;
     if (!is_primary && json_at(note, "epoch") && !(p->drbd.primary && is_member))
         return yield(p, err);
+    /* The record does not know of writes after a failure of the other disk while no katena could commit. */
+    if ((was_replaced(p) || is_to_be_overwritten(p)) && drbd_has_written_alone(p->replica.metadata))
+        return end(p, replica_retain, err);
     if (was_replaced(p))
         return end(p, replica_delete, err);
     return is_member ? mirror_step(p, err) : 0;

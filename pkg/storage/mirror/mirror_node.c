@@ -92,7 +92,7 @@ static json_t *links_of(json_t *notes)
     return links;
 }
 
-static int start_following(struct mirror_node *n, struct err *err)
+static int prepare_host(struct mirror_node *n, struct err *err)
 {
     mem_auto char *dir = mem_printf("%s/" REPLICA_NOTES, n->root);
     json_auto_t *notes = replica_notes(n->root), *links = links_of(notes);
@@ -106,7 +106,7 @@ static int start_following(struct mirror_node *n, struct err *err)
 int mirror_prepare_host(struct mirror_node *n, struct err *err)
 {
     pthread_mutex_lock(&n->host_lock);
-    int rc = n->drbd_events ? 0 : start_following(n, err);
+    int rc = n->drbd_events ? 0 : prepare_host(n, err);
     pthread_mutex_unlock(&n->host_lock);
     return rc;
 }

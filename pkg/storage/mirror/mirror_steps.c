@@ -18,7 +18,7 @@
  * because its peer may have done so after the second. */
 #define WITNESS_US (8 * MIRROR_SECOND)
 #define WITNESS_FAILOVER_US (12 * MIRROR_SECOND)
-#define BOOT_US (60 * MIRROR_SECOND) /* by so much the other node may boot later */
+#define BOOT_US (60 * MIRROR_SECOND) /* how long a node that has booted waits for its peer to boot */
 #define CONNECT_PAUSE_US (2 * MIRROR_SECOND)
 #define RESET_PAUSE_US (10 * MIRROR_SECOND)
 
