@@ -1,4 +1,5 @@
 # Pods find Services, each other and the world by name, from their own node: also when it is cut off from all others.
+# Roles: server, agent
 check_fails 'unknown component "dnss"; the components are: multicast scheduler dns' "$KATENA" server --disable dns,dnss
 . "$ROOT/e2e/netns.sh"
 NET_OPTIONS=(--service-cidr 10.153.0.0/16 --cluster-cidr 10.152.0.0/16)
@@ -84,9 +85,12 @@ data:
 YAML
 nk 1 wait --for=condition=Ready pod --all --timeout=60s
 
+client=$(nk 2 exec client -- readlink /proc/self/ns/net)
+client=$(for pid in $(pgrep -fx 'sleep 600'); do [ "$(readlink "/proc/$pid/ns/net")" != "$client" ] || echo "$pid"; done)
+in_client() { nsenter -t "$client" -n -m -r "$@"; }
 # resolve NAME: the address that a program in the pod gets from its C library.
 resolve() {
-    nk 2 exec client -- sh -c "ping -c 1 -W 1 $1 2>/dev/null || true" | sed -n 's/^PING [^(]*(\(.*\)):.*/\1/p'
+    in_client sh -c "ping -c 1 -W 1 $1 2>/dev/null || true" | sed -n 's/^PING [^(]*(\(.*\)):.*/\1/p'
 }
 all_names() {
     local ip
@@ -103,7 +107,7 @@ all_names() {
 }
 all_names
 grep -q '"A IN files.corp.test. udp" NOERROR' node2.log || fail "the query is not in the log"
-nk 2 get --raw /metrics/dns >dns.metrics
+nk 2 get --raw /api/v1/nodes/node2/proxy/metrics/dns >dns.metrics
 grep -q '^coredns_proxy_request_duration_seconds_count{.*to="10.99.0.254:5353"' dns.metrics || fail "the stub server has no series"
 ignored() { nk 1 get events -n kube-system --field-selector reason=DNSConfigIgnored -o 'jsonpath={.items[*].count}'; }
 wait_equal 20 1 ignored
@@ -120,9 +124,7 @@ wait_for 20 eval "! pid_running $server"
 wait_for 20 pgrep -P "$(control_of "$(net_pid 2)")" -x katena-dns
 all_names
 server=$(pgrep -P "$(control_of "$(net_pid 2)")" -x katena-dns)
-client=$(nk 2 exec client -- readlink /proc/self/ns/net)
-client=$(for pid in $(pgrep -fx 'sleep 600'); do [ "$(readlink "/proc/$pid/ns/net")" != "$client" ] || echo "$pid"; done)
-lookup() { nsenter -t "$client" -n -m -r nslookup -type=a "$1" 10.153.0.10; }
+lookup() { in_client nslookup -type=a "$1" 10.153.0.10; }
 for signal in STOP KILL; do
     signal_all "$signal" "$(net_pid 2)"
     check_contains "$(lookup web.default.svc.cluster.local)" 10.153.0.20

@@ -1,4 +1,5 @@
 # The subresource proxy of pods, Services and nodes.
+# Roles: server, agent
 k run web --image=katena.local/nginx:1 --port=80 --expose
 node=$("$KUBECTL" get nodes -o 'jsonpath={.items[0].metadata.name}')
 k wait --for=condition=Ready "node/$node" --timeout=60s
@@ -19,7 +20,7 @@ pose "$ip"
 k create serviceaccount visitor
 bearer="Authorization: Bearer $(k create token visitor)"
 proxy=$base/pods/posed:18080/proxy
-url=https://127.0.0.1:$E2E_PORT$proxy
+url=https://$API_ADDRESS$proxy
 ask() { curl -sSk -m 60 -H "$bearer" "$@"; }
 check_contains "$(ask "$url/")" 'cannot get resource \"pods/proxy\"'
 k create rolebinding visitor --clusterrole=edit --serviceaccount="$NS:visitor"
@@ -54,7 +55,7 @@ converse() {
     wait_for 60 grep -q ready "$said"
     echo hello
 }
-converse | timeout 90 openssl s_client -quiet -connect "127.0.0.1:$E2E_PORT" >>"$said" || true
+converse | timeout 90 openssl s_client -quiet -connect "$API_ADDRESS" >>"$said" || true
 check_contains "$(cat "$said")" HELLO
 
 # A tenant has 30 MiB for pages in memory.
@@ -69,9 +70,14 @@ kill "${readers[@]}" 2>/dev/null || true
 pose 127.0.0.1
 check_contains "$(ask "$url/")" "address not allowed"
 
-check_equal "$(k get --raw "/api/v1/nodes/$node:18080/proxy/x")" "GET /x None "
 check_equal "$(k get --raw "/api/v1/nodes/$node/proxy/healthz")" ok
-check_fails "the kubelet serves GET" k get --raw "/api/v1/nodes/$node/proxy/api/v1/secrets"
+if [ "$E2E_ROLE" = server ]; then
+    check_equal "$(k get --raw "/api/v1/nodes/$node:18080/proxy/x")" "GET /x None "
+    check_fails "the kubelet serves GET" k get --raw "/api/v1/nodes/$node/proxy/api/v1/secrets"
+else
+    check_fails "only GET requests to its kubelet" k get --raw "/api/v1/nodes/$node:18080/proxy/x"
+    check_fails "an agent serves" k get --raw "/api/v1/nodes/$node/proxy/api/v1/secrets"
+fi
 wait_for 60 k get --raw "$base/services/web/proxy/"
 check_contains "$(k get --raw "$base/services/web:80/proxy/")" "Hello from a pod"
 check_contains "$(k get --raw "$base/pods/web/proxy/")" "Hello from a pod"

@@ -1,4 +1,5 @@
 # A restart of katena, orderly or by kill -9, never restarts a pod, and loses no answered write.
+# Roles: server, agent
 k create deployment steady --image=katena.local/nginx:1 --replicas=2
 k rollout status deployment/steady --timeout=60s
 ids() { k get pods -l app=steady -o 'jsonpath={range .items[*]}{.metadata.name} {.status.containerStatuses[0].containerID} {.status.containerStatuses[0].restartCount}{"\n"}{end}' | sort; }
@@ -13,26 +14,28 @@ for signal in TERM KILL; do
     check_equal "$(ids)" "$before"
 done
 
-echo "a start that fails leaves no containerd that it has started"
 runtime() { cat "$DATA_DIR/containerd/containerd.pid"; }
 runtime_ended() { ! pid_running "$(runtime)"; }
-node_end TERM
-ended=$(runtime)
-kill "$ended"
-wait_for 60 runtime_ended
-python3 -uc 'import signal, socket, sys
+if [ "$E2E_ROLE" = server ]; then # an agent does not need that port
+    echo "a start that fails leaves no containerd that it has started"
+    node_end TERM
+    ended=$(runtime)
+    kill "$ended"
+    wait_for 60 runtime_ended
+    python3 -uc 'import signal, socket, sys
 held = socket.create_server(("", int(sys.argv[1])))
 print("held")
 signal.pause()' "$E2E_PORT" >held &
-holder=$!
-wait_for 60 grep -q held held
-check_fails "$E2E_PORT" node_exec
-check_output_differs "$ended" runtime
-runtime_ended || fail "containerd is left running"
-kill $holder
-wait $holder || true
-node_start
-check_equal "$(ids)" "$before"
+    holder=$!
+    wait_for 60 grep -q held held
+    check_fails "$E2E_PORT" node_exec
+    check_output_differs "$ended" runtime
+    runtime_ended || fail "containerd is left running"
+    kill $holder
+    wait $holder || true
+    node_start
+    check_equal "$(ids)" "$before"
+fi
 
 wait_equal 20 2 k get deployment steady -o 'jsonpath={.status.readyReplicas}'
 k delete deployment steady

@@ -1,4 +1,5 @@
 # The node's own containerd: what it gives to containers, what it imports, and when it is restarted or ended.
+# Roles: server, agent
 . "$ROOT/hack/lib/image.sh"
 wait_for 60 node_started
 images=$DATA_DIR/images
@@ -53,7 +54,7 @@ pack 2
 mkdir -p "$DATA_DIR/registries/registry.invalid"
 printf '[host."http://127.0.0.1:1"]\n  capabilities = [pull]\n' >"$DATA_DIR/registries/registry.invalid/hosts.toml"
 mistake="registry.invalid/hosts.toml: line 2: a value is expected"
-HTTPS_PROXY=http://127.0.0.1:$proxy_port https_proxy='' NO_PROXY=127.0.0.1 no_proxy=127.0.0.1 restart
+HTTPS_PROXY=http://127.0.0.1:$proxy_port https_proxy='' NO_PROXY=${API_ADDRESS%:*} no_proxy=${API_ADDRESS%:*} restart
 check_contains "$(<"$E2E_DIR/katena.log")" "$mistake"
 check_contains "$("$KATENA" check --data-dir "$DATA_DIR")" "$mistake"
 k run puller --image=registry.invalid/shop:1
