@@ -2,12 +2,12 @@
 #
 # A round starts each of them on data of its own, lets it write and read, and ends it: first one, then the other, and
 # the next round the other way round, so that a machine that drifts does so for both. What counts is the ratio within a
-# round. All four figures are costs: above 1, this tree has become worse.
+# round. All figures are costs: above 1, this tree has become worse.
 
 # shellcheck disable=SC2154 # hack/bench has set what is used here
 
 AGAINST_ROUNDS=20
-AGAINST_FIGURES=("a write, us" "a read, us" "memory, anonymous KiB" "start to ready, ms")
+AGAINST_FIGURES=("a write, us" "a read, us" "memory, anonymous KiB" "start to ready, ms" "a list, us")
 AGAINST_WORSE=1.03
 
 # against_program DIR: the katena of a checkout, which is built, or of a folder with a build.
@@ -43,7 +43,8 @@ against_turn() {
     {
         katena_load katena-fill 4000 | each_us # more than the store keeps out of its index
         katena_load katena-get 8 0.3 | each_us
-        printf '%s %s\n' "$(anon_kib "$katena_pid")" "$(ratio $(($(ready_ns) - started_ns)) 1000000)"
+        printf '%s %s ' "$(anon_kib "$katena_pid")" "$(ratio $(($(ready_ns) - started_ns)) 1000000)"
+        katena_load katena-list /api/v1/namespaces/bench/pods 21 2>/dev/null | awk '{ print $2 }'
     } >>"$work/$1.figures"
     stop_katena
 }
@@ -55,6 +56,7 @@ against_prepare() {
     start_katena --control-plane-only
     "$KUBECTL" create namespace bench >/dev/null
     make_one
+    katena_load katena-pods 1000 >/dev/null
     stop_katena
 }
 
@@ -70,7 +72,7 @@ against_row() {
     ours=$(awk -v n=$(($1 + 1)) '{ print $n }' "$work/ours.figures" | middle %.1f)
     theirs=$(awk -v n=$(($1 + 1)) '{ print $n }' "$work/theirs.figures" | middle %.1f)
     mapfile -t ratios < <(paste "$work/ours.figures" "$work/theirs.figures" |
-        awk -v n=$(($1 + 1)) '{ printf "%.3f\n", $n / $(n + 4) }' | sort -n)
+        awk -v n=$(($1 + 1)) '{ printf "%.3f\n", $n / $(n + NF / 2) }' | sort -n)
     median=$(printf '%s\n' "${ratios[@]}" | middle %.3f)
     against_print "${AGAINST_FIGURES[$1]}" "$ours" "$theirs" "$median" "${ratios[5]} to ${ratios[14]}"
     awk -v median="$median" -v low="${ratios[5]}" -v worse=$AGAINST_WORSE 'BEGIN { exit median > worse && low > 1 }'
