@@ -27,7 +27,7 @@ declare -A LONG_AREAS=(
     [pods]='kubelet|fuzz_cri_|pods$|pod-cert|userns|/dra$|device|resize|fsgroup|driverpod|deployment|streams|apps'
     [security]='lock(s|_)|stolen|rotation|revoke|compromised|exposure|pki|x509|https|owncert'
     [sleep]='zero|sleep'
-    [volumes]='workloadsim|volume|kept|replicas|trash|snapshot|staledisk|postgres|slow-disk|convert|failover|copy-on-write|claims|planned-stops|soak/stock'
+    [volumes]='workloadsim|volume|kept|mirrored|replicas|trash|snapshot|staledisk|postgres|slow-disk|convert|failover|copy-on-write|claims|planned-stops|soak/stock'
 )
 
 # digest PATH...: of these files and directories of the project, as they are now.
