@@ -132,9 +132,10 @@ static void check_runtime(struct check *c)
     mem_auto char *seccomp = mem_printf("%s/seccomp", c->node->data_dir);
     flow_auto_fd int profiles = open(seccomp, O_PATH | O_CLOEXEC);
     struct err err;
+    bool systemd;
     if (!endpoint)
         check_registries(c);
-    else if (cri_check_cgroup_driver(cri_endpoint_path(endpoint), &err))
+    else if (cri_check_cgroup_driver(cri_endpoint_path(endpoint), &systemd, &err) == ERR_INVALID)
         tell(c, false, NEEDED, err.message, "cgroup driver of the runtime");
     if (profiles >= 0)
         tree_walk(profiles, check_seccomp_profile, c);

@@ -183,12 +183,13 @@ const struct component_flag component_flags[] = {
             "local-storage-capacity-isolation/localStorageCapacityIsolation register-node/registerNode "
             "make-iptables-util-chains/makeIPTablesUtilChains", "true", "it is always so, or needs nothing"),
     TRUE_IF(KUBELET, "fail-swap-on/failSwapOn fail-cgroupv1/failCgroupV1 runonce/runOnce", "false", "it is always so"),
-    TRUE_IF(KUBELET, "cgroup-driver/cgroupDriver", "cgroupfs", "it is always so"),
-    IGNORED(KUBELET, "cgroup-driver/cgroupDriver cgroup-root/cgroupRoot cgroups-per-qos/cgroupsPerQOS kubelet-cgroups/kubeletCgroups "
+    TRUE_IF(KUBELET, "cgroup-driver/cgroupDriver", "cgroupfs", "it is so with the node's own containerd"),
+    IGNORED(KUBELET, "cgroup-driver/cgroupDriver", "the kubelet uses the cgroup driver of the runtime"),
+    IGNORED(KUBELET, "cgroup-root/cgroupRoot cgroups-per-qos/cgroupsPerQOS kubelet-cgroups/kubeletCgroups "
             "system-cgroups/systemCgroups runtime-cgroups kube-reserved-cgroup/kubeReservedCgroup "
             "system-reserved-cgroup/systemReservedCgroup enforce-node-allocatable/enforceNodeAllocatable "
             "cpu-cfs-quota/cpuCFSQuota cpu-cfs-quota-period/cpuCFSQuotaPeriod /singleProcessOOMKill /memorySwap.swapBehavior",
-            "pods are in the cgroup /katena, with the limits of their specs"),
+            "pods are in the cgroup /katena or katena.slice, with the limits of their specs"),
     IGNORED(KUBELET, "eviction-minimum-reclaim/evictionMinimumReclaim /mergeDefaultEvictionSettings "
             "eviction-pressure-transition-period/evictionPressureTransitionPeriod kernel-memcg-notification/kernelMemcgNotification "
             "experimental-allocatable-ignore-eviction", "only the thresholds and their grace periods can be set"),

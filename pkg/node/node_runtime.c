@@ -2,6 +2,7 @@
 #include "node/node_agent.h"
 
 #include "base/mem.h"
+#include "cgroup/pod_cgroup.h"
 #include "cri/containerd.h"
 #include "cri/external.h"
 #include "kubelet/node/pod_network.h"
@@ -82,8 +83,11 @@ static int start_own_containerd(struct node *node, struct err *err)
 int node_start_runtime(struct node *node, struct err *err)
 {
     const char *endpoint = node->options.container_runtime_endpoint;
-    return endpoint ? cri_check_cgroup_driver(cri_endpoint_path(endpoint), err)
-                    : start_own_containerd(node, err);
+    bool systemd;
+    if (!endpoint)
+        return start_own_containerd(node, err);
+    int rc = cri_check_cgroup_driver(cri_endpoint_path(endpoint), &systemd, err);
+    return rc || !systemd ? rc : pod_cgroup_use_systemd(err);
 }
 
 void node_stop_runtime(struct node *node)

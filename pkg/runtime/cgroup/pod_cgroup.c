@@ -4,8 +4,10 @@
  */
 #include "cgroup/pod_cgroup.h"
 
+#include "base/log.h"
 #include "base/mem.h"
 #include "cgroup/huge_pages.h"
+#include "cgroup/slice.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "object/quantity.h"
@@ -15,6 +17,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
@@ -24,6 +27,9 @@
 
 #define MOUNT "/sys/fs/cgroup"
 #define CONTROLLERS "+cpu +memory +pids"
+#define ROOT_SLICE "katena.slice"
+#define POD_SLICE_PREFIX "katena-pod"
+#define SCOPE_PREFIX "cri-containerd-"
 
 #define PIDS_MAX (1 << 22) /* of the kernel */
 #define CPU_QUOTA_MIN_US 1000
@@ -34,6 +40,8 @@
 static struct metric durations =
     METRIC("kubelet_cgroup_manager_duration_seconds", "histogram", "operation_type",
            "Duration of changes to the cgroups of pods that have their own.");
+
+static atomic_bool systemd; /* is the runtime's cgroup driver */
 
 static int64_t between(int64_t low, int64_t value, int64_t high)
 {
@@ -104,22 +112,82 @@ static const char *pids_hierarchy(void)
     return pod_cgroup_v2() ? "" : "/pids";
 }
 
+int pod_cgroup_use_systemd(struct err *err)
+{
+    systemd = true;
+    return slice_start(ROOT_SLICE, err);
+}
+
+static const char *root_path(void)
+{
+    return systemd ? "/" ROOT_SLICE : POD_CGROUP_ROOT;
+}
+
+/* In the name of a slice, a dash separates it from its parent. */
+static char *slice_name(const char *uid)
+{
+    char *name = mem_printf(POD_SLICE_PREFIX "%s.slice", uid);
+    for (char *dash = name + strlen(POD_SLICE_PREFIX); (dash = strchr(dash, '-'));)
+        *dash = '_';
+    return name;
+}
+
+static char *own_path(const char *uid, bool as_slice)
+{
+    char *slice mem_auto = as_slice ? slice_name(uid) : NULL;
+    return slice ? mem_printf("/" ROOT_SLICE "/%s", slice) : mem_printf(POD_CGROUP_ROOT "/pod%s", uid);
+}
+
+static bool exists(const char *cgroup)
+{
+    char *dir mem_auto = mem_printf(MOUNT "%s%s", pids_hierarchy(), cgroup);
+    return access(dir, F_OK) == 0;
+}
+
 bool pod_cgroup_own(const json_t *pod)
 {
-    char *dir mem_auto = mem_printf(MOUNT "%s" POD_CGROUP_ROOT "/pod%s", pids_hierarchy(), kube_uid(pod));
-    return has_limits(pod) || access(dir, F_OK) == 0;
+    char *own mem_auto = own_path(kube_uid(pod), systemd);
+    return has_limits(pod) || exists(own);
 }
 
 char *pod_cgroup_path(const json_t *pod)
 {
-    return pod_cgroup_own(pod) ? mem_printf(POD_CGROUP_ROOT "/pod%s", kube_uid(pod))
-                               : mem_strdup(POD_CGROUP_ROOT);
+    return pod_cgroup_own(pod) ? own_path(kube_uid(pod), systemd) : mem_strdup(root_path());
+}
+
+char *pod_cgroup_find(const char *uid, const char *container_id)
+{
+    char *own mem_auto = own_path(uid, false), *slice mem_auto = own_path(uid, true);
+    /* crun puts the processes one level below the scope. */
+    const char *const places[][3] = {{POD_CGROUP_ROOT, "", ""},
+                                     {own, "", ""},
+                                     {"/" ROOT_SLICE, SCOPE_PREFIX, ".scope/container"},
+                                     {"/" ROOT_SLICE, SCOPE_PREFIX, ".scope"},
+                                     {slice, SCOPE_PREFIX, ".scope/container"},
+                                     {slice, SCOPE_PREFIX, ".scope"}};
+    for (size_t i = 0; *container_id && i < sizeof(places) / sizeof(*places); i++) {
+        char *cgroup = mem_printf("%s/%s%s%s", places[i][0], places[i][1], container_id, places[i][2]);
+        if (exists(cgroup))
+            return cgroup;
+        free(cgroup);
+    }
+    return NULL;
+}
+
+char *pod_cgroup_of_container(const json_t *pod, const char *container_id)
+{
+    char *found = pod_cgroup_find(kube_uid(pod), container_id);
+    if (found)
+        return found;
+    char *parent mem_auto = pod_cgroup_path(pod);
+    return systemd ? mem_printf("%s/" SCOPE_PREFIX "%s.scope", parent, container_id)
+                   : mem_printf("%s/%s", parent, container_id);
 }
 
 char *pod_cgroup_pids_file(const json_t *pod, const char *container_id)
 {
-    char *path mem_auto = pod_cgroup_path(pod);
-    return mem_printf(MOUNT "%s%s/%s/pids.current", pids_hierarchy(), path, container_id);
+    char *cgroup mem_auto = pod_cgroup_of_container(pod, container_id);
+    return mem_printf(MOUNT "%s%s/pids.current", pids_hierarchy(), cgroup);
 }
 
 static int write_value(const char *dir, const char *file, const char *value, struct err *err)
@@ -148,25 +216,56 @@ static int make_dir(const char *dir, struct err *err)
 /* The pod's directory below a hierarchy. *dir is the caller's. */
 static int make_group(const char *hierarchy, const json_t *pod, char **dir, struct err *err)
 {
-    char *root mem_auto = mem_printf(MOUNT "%s" POD_CGROUP_ROOT, hierarchy);
-    *dir = mem_printf("%s/pod%s", root, kube_uid(pod));
+    char *root mem_auto = mem_printf(MOUNT "%s%s", hierarchy, root_path());
+    char *own mem_auto = own_path(kube_uid(pod), systemd);
+    *dir = mem_printf(MOUNT "%s%s", hierarchy, own);
     int rc = make_dir(root, err);
     return rc ? rc : make_dir(*dir, err);
+}
+
+/* Makes controllers available to the cgroups of pods. Version 1 needs nothing. */
+static int enable(const char *controllers, struct err *err)
+{
+    char *root mem_auto = mem_printf(MOUNT "%s", root_path());
+    if (!pod_cgroup_v2())
+        return 0;
+    return write_value(MOUNT, "cgroup.subtree_control", controllers, err)
+               ?: write_value(root, "cgroup.subtree_control", controllers, err);
+}
+
+/* From 2…262144 shares to a weight of 1…10000. */
+static int64_t cpu_weight(const struct pod_limits *limits)
+{
+    return 1 + (limits->cpu_shares - 2) * 9999 / 262142;
+}
+
+static int set_slice(const json_t *pod, const struct pod_limits *limits, struct err *err)
+{
+    char *slice mem_auto = slice_name(kube_uid(pod));
+    struct buf properties buf_auto = BUF_INIT;
+    if (pod_cgroup_v2())
+        buf_printf(&properties, "CPUWeight=%lld", (long long)cpu_weight(limits));
+    else
+        buf_printf(&properties, "CPUShares=%lld", (long long)limits->cpu_shares);
+    if (limits->memory > 0)
+        buf_printf(&properties, " MemoryMax=%lld", (long long)limits->memory);
+    if (limits->cpu_quota > 0) /* systemd stores whole percents */
+        buf_printf(&properties, " CPUQuota=%lld%%",
+                   (long long)howmany(limits->cpu_quota, POD_CPU_PERIOD_US / 100));
+    return slice_set(slice, buf_str(&properties), err);
 }
 
 static int set_v2(const json_t *pod, const struct pod_limits *limits, struct err *err)
 {
     char *dir mem_auto = NULL, text[64];
     int rc = make_group("", pod, &dir, err);
-    rc = rc ? rc : write_value(MOUNT, "cgroup.subtree_control", CONTROLLERS, err);
-    rc = rc ? rc : write_value(MOUNT POD_CGROUP_ROOT, "cgroup.subtree_control", CONTROLLERS, err);
+    rc = rc ? rc : enable(CONTROLLERS, err);
     if (!rc && limits->memory > 0)
         rc = write_number(dir, "memory.max", limits->memory, err);
     snprintf(text, sizeof(text), "%lld %d", (long long)limits->cpu_quota, POD_CPU_PERIOD_US);
     if (!rc && limits->cpu_quota > 0)
         rc = write_value(dir, "cpu.max", text, err);
-    /* From 2…262144 shares to a weight of 1…10000. */
-    return rc ? rc : write_number(dir, "cpu.weight", 1 + (limits->cpu_shares - 2) * 9999 / 262142, err);
+    return rc ? rc : write_number(dir, "cpu.weight", cpu_weight(limits), err);
 }
 
 static int set_v1(const json_t *pod, const struct pod_limits *limits, struct err *err)
@@ -191,10 +290,7 @@ static int limit_huge_pages(const json_t *pod, const char *size, int64_t bytes, 
     char *dir mem_auto = NULL,
               *file mem_auto = mem_printf("hugetlb.%s.%s", size, v2 ? "max" : "limit_in_bytes");
     int rc = make_group(v2 ? "" : "/hugetlb", pod, &dir, err);
-    if (v2) {
-        rc = rc ? rc : write_value(MOUNT, "cgroup.subtree_control", "+hugetlb", err);
-        rc = rc ? rc : write_value(MOUNT POD_CGROUP_ROOT, "cgroup.subtree_control", "+hugetlb", err);
-    }
+    rc = rc ? rc : enable("+hugetlb", err);
     return rc ? rc : write_number(dir, file, bytes, err);
 }
 
@@ -230,7 +326,7 @@ int pod_cgroup_set(const json_t *pod, struct err *err)
     struct pod_limits limits = pod_limits(json_at(pod, "spec", "resources"), NULL);
     add_overhead(&limits, json_object_get(pod, "spec"));
     int64_t began_us = clock_mono_us();
-    int rc = pod_cgroup_v2() ? set_v2(pod, &limits, err) : set_v1(pod, &limits, err);
+    int rc = (systemd ? set_slice : pod_cgroup_v2() ? set_v2 : set_v1)(pod, &limits, err);
     rc = rc ? rc : set_huge_pages(pod, err);
     metric_observe(&durations, METRIC_LABELS("update"), clock_mono_us() - began_us);
     return rc;
@@ -241,25 +337,39 @@ int pod_cgroup_limit_pids(const json_t *pod, int64_t max, struct err *err)
     char *dir mem_auto = NULL;
     if (max <= 0)
         return 0;
-    int rc = make_group(pids_hierarchy(), pod, &dir, err);
-    if (pod_cgroup_v2()) {
-        rc = rc ? rc : write_value(MOUNT, "cgroup.subtree_control", "+pids", err);
-        rc = rc ? rc : write_value(MOUNT POD_CGROUP_ROOT, "cgroup.subtree_control", "+pids", err);
+    if (systemd) {
+        char *slice mem_auto = slice_name(kube_uid(pod));
+        char *property mem_auto = mem_printf("TasksMax=%lld", (long long)MIN(max, PIDS_MAX));
+        return slice_set(slice, property, err);
     }
+    int rc = make_group(pids_hierarchy(), pod, &dir, err);
+    rc = rc ? rc : enable("+pids", err);
     return rc ? rc : write_number(dir, "pids.max", MIN(max, PIDS_MAX), err);
+}
+
+bool pod_cgroup_rmdir(const char *cgroup)
+{
+    static const char *const hierarchies[] = {"",         "/blkio",    "/cpu",        "/cpuacct", "/cpuset",
+                                              "/devices", "/freezer",  "/hugetlb",    "/memory",  "/misc",
+                                              "/net_cls", "/net_prio", "/perf_event", "/pids",    "/rdma",
+                                              "/systemd", "/unified"};
+    bool existed = false;
+    for (size_t i = 0; i < sizeof(hierarchies) / sizeof(hierarchies[0]); i++) {
+        char *dir mem_auto = mem_printf(MOUNT "%s%s", hierarchies[i], cgroup);
+        existed |= rmdir(dir) == 0;
+    }
+    return existed;
 }
 
 void pod_cgroup_remove(const char *uid)
 {
-    static const char *const hierarchies[] = {
-        "",        "/blkio", "/cpu",     "/cpuacct",  "/cpuset",     "/devices", "/freezer", "/hugetlb",
-        "/memory", "/misc",  "/net_cls", "/net_prio", "/perf_event", "/pids",    "/rdma",    "/systemd"};
+    char *own mem_auto = own_path(uid, systemd), *slice mem_auto = slice_name(uid);
     int64_t began_us = clock_mono_us();
-    bool existed = false;
-    for (size_t i = 0; i < sizeof(hierarchies) / sizeof(hierarchies[0]); i++) {
-        char *dir mem_auto = mem_printf(MOUNT "%s" POD_CGROUP_ROOT "/pod%s", hierarchies[i], uid);
-        existed |= rmdir(dir) == 0;
-    }
+    struct err err;
+    bool existed = systemd && exists(own);
+    if (existed && slice_stop(slice, &err))
+        log_warn("kubelet", "cannot stop %s: %s", slice, err.message);
+    existed |= pod_cgroup_rmdir(own);
     if (existed)
         metric_observe(&durations, METRIC_LABELS("destroy"), clock_mono_us() - began_us);
 }

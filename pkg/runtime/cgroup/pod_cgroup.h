@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Above the cgroups of all pods. */
+/* Above the cgroups of all pods, with the cgroup driver cgroupfs. */
 #define POD_CGROUP_ROOT "/katena"
 
 #define POD_CPU_PERIOD_US 100000
@@ -32,11 +32,21 @@ int64_t pod_limit_milli(const json_t *resources, const json_t *whole, const char
 /* An amount in thousandths; 0 where there is none. */
 int64_t pod_resource_milli(const json_t *resources, const char *group, const char *name);
 
+/* For a containerd with the systemd cgroup driver, before this process starts its kubelet: from now on, the
+ * cgroups of pods are slices. Fails if systemd cannot be reached. */
+int pod_cgroup_use_systemd(struct err *err);
+
 /* Whether the pod has a cgroup. */
 bool pod_cgroup_own(const json_t *pod);
 
 /* Where the pod's containers go; the caller's. */
 char *pod_cgroup_path(const json_t *pod);
+
+/* The cgroup of a container of the pod with this uid, with either driver and in any process; the caller's.
+ * NULL: it has none. */
+char *pod_cgroup_find(const char *uid, const char *container_id);
+/* The same, but for one that has none it is the path that it would get. */
+char *pod_cgroup_of_container(const json_t *pod, const char *container_id);
 
 /* Makes the pod's cgroup, if it has one, and sets its limits. */
 int pod_cgroup_set(const json_t *pod, struct err *err);
@@ -51,6 +61,9 @@ char *pod_cgroup_pids_file(const json_t *pod, const char *container_id);
 
 /* Removes what there is of the pod with this uid, whose containers have ended. */
 void pod_cgroup_remove(const char *uid);
+
+/* Removes an empty cgroup from all hierarchies. Returns whether it was removed from any. */
+bool pod_cgroup_rmdir(const char *cgroup);
 
 /* Appends how long pod_cgroup_set and pod_cgroup_remove have taken, for /metrics. */
 void pod_cgroup_put_metrics(struct buf *out);

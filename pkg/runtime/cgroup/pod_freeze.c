@@ -58,15 +58,16 @@ int pod_freezer_halt(const char *cgroup, struct err *err)
 
 static void add_cgroups(json_t *cgroups, const json_t *pod, const char *statuses)
 {
-    mem_auto char *parent = pod_cgroup_path(pod);
     size_t i;
     const json_t *status;
     json_array_foreach(json_at(pod, "status", statuses), i, status)
     {
         const char *slash = strrchr(json_str_or_empty(status, "containerID"), '/');
         const char *id = slash ? slash + 1 : "";
-        if (json_at(status, "state", "running") && *id && !id[strspn(id, "0123456789abcdef")])
-            json_array_append_new(cgroups, json_sprintf("%s/%s", parent, id));
+        if (json_at(status, "state", "running") && *id && !id[strspn(id, "0123456789abcdef")]) {
+            mem_auto char *cgroup = pod_cgroup_of_container(pod, id);
+            json_array_append_new(cgroups, json_string(cgroup));
+        }
     }
 }
 

@@ -11,8 +11,7 @@
 
 char *processes_cgroup(const json_t *pod, const char *id)
 {
-    mem_auto char *parent = pod_cgroup_path(pod);
-    return mem_printf("%s/%s", parent, id);
+    return pod_cgroup_of_container(pod, id);
 }
 
 static bool is_gone(void)

@@ -48,17 +48,21 @@ static bool has_systemd_driver(struct grpc_channel *channel)
     return systemd;
 }
 
-int cri_check_cgroup_driver(const char *socket_path, struct err *err)
+int cri_check_cgroup_driver(const char *socket_path, bool *systemd, struct err *err)
 {
+    const Cri__VersionRequest request = CRI__VERSION_REQUEST__INIT;
+    Cri__VersionResponse *version = NULL;
     struct grpc_channel *channel = grpc_open(socket_path);
-    bool systemd = has_systemd_driver(channel);
+    int rc = grpc_call(channel, SERVICE "Version", &request.base, &cri__version_response__descriptor,
+                       TIMEOUT_MS, (ProtobufCMessage **)&version, err);
+    *systemd = !rc && has_systemd_driver(channel);
+    if (*systemd && strcmp(version->runtime_name, "containerd") != 0)
+        rc = err_set(
+            err, ERR_INVALID,
+            "the runtime at %s has the systemd cgroup driver, which katena supports only with containerd: "
+            "set cgroup_manager = \"cgroupfs\" and conmon_cgroup = \"pod\" in CRI-O",
+            socket_path);
+    cri_free(version);
     grpc_close(channel);
-    if (!systemd)
-        return 0;
-    return err_set(
-        err, ERR_INVALID,
-        "the runtime at %s has the systemd cgroup driver, and katena needs cgroupfs: set "
-        "SystemdCgroup = false in containerd, or cgroup_manager = \"cgroupfs\" and conmon_cgroup = "
-        "\"pod\" in CRI-O",
-        socket_path);
+    return rc;
 }

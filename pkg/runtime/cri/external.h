@@ -7,11 +7,13 @@
 
 #include "base/err.h"
 
+#include <stdbool.h>
+
 /* The path of the socket: endpoint without its "unix://", and a part of it. */
 const char *cri_endpoint_path(const char *endpoint);
 
-/* ERR_INVALID: the runtime has the systemd cgroup driver, with which it would start none of the kubelet's
- * pods. One that does not tell, or does not answer, passes. */
-int cri_check_cgroup_driver(const char *socket_path, struct err *err);
+/* Asks whether the runtime has the systemd cgroup driver; one that does not report its driver has cgroupfs.
+ * ERR_INVALID: it has, and is not containerd. Other errors: it does not answer. */
+int cri_check_cgroup_driver(const char *socket_path, bool *systemd, struct err *err);
 
 #endif

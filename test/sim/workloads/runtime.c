@@ -450,8 +450,9 @@ WRAP(struct cri_runtime *, cri_connect, const char *endpoint)
     return &runtime;
 }
 
-WRAP(int, cri_check_cgroup_driver, const char *endpoint, struct err *err)
+WRAP(int, cri_check_cgroup_driver, const char *endpoint, bool *systemd, struct err *err)
 {
     (void)endpoint, (void)err;
+    *systemd = false;
     return 0;
 }

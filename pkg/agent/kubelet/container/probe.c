@@ -222,8 +222,8 @@ static void report(struct kubelet_probe *probe, const json_t *object, enum verdi
 /* A container that the node holds still, as for a copy of its volume, cannot answer. */
 static bool is_frozen(const struct probe_view *view)
 {
-    mem_auto char *parent = pod_cgroup_path(view->object);
-    mem_auto char *path = mem_printf("%s%s/%s/%s", pod_freezer_mount(), parent, view->id,
+    mem_auto char *cgroup = pod_cgroup_of_container(view->object, view->id);
+    mem_auto char *path = mem_printf("%s%s/%s", pod_freezer_mount(), cgroup,
                                      pod_cgroup_v2() ? "cgroup.freeze" : "freezer.self_freezing");
     buf_auto struct buf state = BUF_INIT;
     return !file_read(&state, path, NULL) && *buf_str(&state) == '1';

@@ -165,13 +165,20 @@ static void test_changed_inputs_are_noticed(void **state)
 struct runtime {
     int fd;
     struct grpc_server server;
-    const char *answer;
+    const char *name, *answer;
 };
 
 static int answer(const struct grpc_served *call)
 {
     const struct runtime *runtime = call->arg;
     buf_append(call->answer, runtime->answer, (size_t)runtime->answer[1] + 2); /* one short field */
+    return 0;
+}
+
+static int answer_version(const struct grpc_served *call)
+{
+    const struct runtime *runtime = call->arg;
+    buf_printf(call->answer, "\022%c%s", (int)strlen(runtime->name), runtime->name);
     return 0;
 }
 
@@ -187,22 +194,25 @@ static void *serve(void *arg)
     return NULL;
 }
 
-static int check_driver(const char *method, const char *message)
+/* An error, or whether the driver is systemd. */
+static int check_driver(const char *name, const char *method, const char *message)
 {
     mem_auto char *path = mem_printf("/runtime.v1.RuntimeService/%s", method);
     const char *socket = scratch_file(&dir, "runtime.sock");
-    const struct grpc_server_method methods[] = {{path, answer}, {NULL, NULL}};
-    struct runtime runtime = {.server = {methods, &runtime, -1}, .answer = message};
+    const struct grpc_server_method methods[] = {
+        {path, answer}, {"/runtime.v1.RuntimeService/Version", answer_version}, {NULL, NULL}};
+    struct runtime runtime = {.server = {methods, &runtime, -1}, .name = name, .answer = message};
     struct err err;
     pthread_t thread;
     unlink(socket);
     assert_int_equal(grpc_server_listen(&runtime.fd, socket, &err), 0);
     assert_int_equal(pthread_create(&thread, NULL, serve, &runtime), 0);
-    int rc = cri_check_cgroup_driver(socket, &err);
+    bool systemd;
+    int rc = cri_check_cgroup_driver(socket, &systemd, &err);
     shutdown(runtime.fd, SHUT_RDWR);
     pthread_join(thread, NULL);
     close(runtime.fd);
-    return rc;
+    return rc ?: systemd;
 }
 
 static int check_status(const char *options)
@@ -211,15 +221,16 @@ static int check_status(const char *options)
         "{\"containerd\":{\"defaultRuntimeName\":\"r\",\"runtimes\":{\"r\":{\"options\":{%s}}}}}", options);
     int len = (int)strlen(config);
     mem_auto char *message = mem_printf("\022%c\012\006config\022%c%s", len + 10, len, config);
-    return check_driver("Status", message);
+    return check_driver("containerd", "Status", message);
 }
 
-static void test_the_systemd_driver_is_refused(void **state)
+static void test_the_systemd_driver_needs_containerd(void **state)
 {
     (void)state;
-    assert_int_equal(check_driver("RuntimeConfig", "\012\000"), ERR_INVALID);
-    assert_int_equal(check_driver("RuntimeConfig", "\012\002\010\001"), 0);
-    assert_int_equal(check_status("\"SystemdCgroup\":true"), ERR_INVALID);
+    assert_int_equal(check_driver("containerd", "RuntimeConfig", "\012\000"), true);
+    assert_int_equal(check_driver("cri-o", "RuntimeConfig", "\012\000"), ERR_INVALID);
+    assert_int_equal(check_driver("cri-o", "RuntimeConfig", "\012\002\010\001"), 0);
+    assert_int_equal(check_status("\"SystemdCgroup\":true"), true);
     assert_int_equal(check_status("\"SystemdCgroup\":false"), 0);
 }
 
@@ -241,6 +252,6 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_compressed_archives, setup, teardown),
     cmocka_unit_test_setup_teardown(test_mistakes_in_hosts_files, setup, teardown),
     cmocka_unit_test_setup_teardown(test_changed_inputs_are_noticed, setup, teardown),
-    cmocka_unit_test_setup_teardown(test_the_systemd_driver_is_refused, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_the_systemd_driver_needs_containerd, setup, teardown),
 };
 UNIT_MAIN(tests)
