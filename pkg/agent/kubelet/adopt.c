@@ -62,6 +62,7 @@ static void adopt_container(struct kubelet *k, const Cri__Container *container)
         cri_pair_get(container->annotations, container->n_annotations, ANNOTATION_RESTARTS);
     *adopted = (struct kubelet_adopted){.name = mem_strdup(name), .restarts = restarts ? atoi(restarts) : 0};
     instance_from_status(&adopted->instance, response->status);
+    instance_kill_remaining(pod, &adopted->instance);
     host_logs_link(pod, name, &adopted->instance);
     adopted->instance.former = pod->sandbox_id && strcmp(pod->sandbox_id, container->pod_sandbox_id) != 0;
     cri_free(response);

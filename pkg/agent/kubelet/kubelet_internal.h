@@ -76,6 +76,9 @@ int pod_stop_container(struct kubelet *k, const char *id, int64_t grace_s, struc
 void instance_set_message(struct kubelet_instance *instance, const char *text, size_t len);
 int instance_refresh(struct kubelet_container *c);
 void instance_from_status(struct kubelet_instance *out, const Cri__ContainerStatus *status);
+/* Ensures that an exited container has no processes. When a shim dies, containerd 2 may report its containers
+ * as exited and leave them running, beside their replacements. */
+void instance_kill_remaining(const struct kubelet_pod *pod, const struct kubelet_instance *instance);
 void container_set_wait(struct kubelet_container *c, const char *reason, const char *message);
 
 /* hook.c */

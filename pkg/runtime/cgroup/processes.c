@@ -6,8 +6,15 @@
 #include "cgroup/pod_cgroup.h"
 #include "cgroup/pod_freeze.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <signal.h>
+#include <string.h>
+#include <unistd.h>
+
+#define KILL_TRIES 200
+#define KILL_PAUSE_US 5000
+#define DEPTH_MAX 32
 
 char *processes_cgroup(const json_t *pod, const char *id)
 {
@@ -46,6 +53,37 @@ bool processes_signal_cgroup(const char *cgroup, int signal)
     for (size_t i = 0; i < json_array_size(pids); i++)
         kill((pid_t)json_integer_value(json_array_get(pids, i)), signal);
     return json_array_size(pids) > 0;
+}
+
+/* Kills what is in a cgroup and in those below it, and removes the empty ones. Returns whether it found any
+ * process. In version 1, a frozen process ends only when it is thawed. */
+static bool kill_tree(const char *cgroup, int depth)
+{
+    mem_auto char *path = mem_printf("%s%s", pod_freezer_mount(), cgroup);
+    bool found = processes_signal_cgroup(cgroup, SIGKILL);
+    DIR *dir = depth < DEPTH_MAX ? opendir(path) : NULL;
+    for (const struct dirent *entry; dir && (entry = readdir(dir));) {
+        if (entry->d_type != DT_DIR || !strcmp(entry->d_name, ".") || !strcmp(entry->d_name, ".."))
+            continue;
+        mem_auto char *child = mem_printf("%s/%s", cgroup, entry->d_name);
+        found |= kill_tree(child, depth + 1);
+    }
+    if (dir)
+        closedir(dir);
+    if (found)
+        pod_freezer_set(cgroup, false);
+    else
+        pod_cgroup_rmdir(cgroup);
+    return found;
+}
+
+bool processes_kill_remaining(const char *pod_uid, const char *id)
+{
+    mem_auto char *cgroup = pod_cgroup_find(pod_uid, id);
+    int tries = 0;
+    for (; cgroup && tries < KILL_TRIES && kill_tree(cgroup, 0); tries++)
+        usleep(KILL_PAUSE_US);
+    return tries > 0;
 }
 
 /* The youngest first, so that parents seldom find their children stopped. */

@@ -20,6 +20,10 @@ int processes_signal(const json_t *pod, const char *id, int signal, struct err *
 char *processes_cgroup(const json_t *pod, const char *id);
 bool processes_signal_cgroup(const char *cgroup, int signal);
 
+/* Kills all processes of a container, waits up to a second for their end, and removes its cgroup. Returns
+ * whether there were any. */
+bool processes_kill_remaining(const char *pod_uid, const char *id);
+
 /* Returns when all stand still. After a failure some may. */
 int processes_freeze(const json_t *pod, const char *id, struct err *err);
 int processes_thaw(const json_t *pod, const char *id, struct err *err);

@@ -1,6 +1,8 @@
 /* The status of a container's instances (runs), as the runtime reports it. */
 #include "base/clock.h"
+#include "base/log.h"
 #include "base/mem.h"
+#include "cgroup/processes.h"
 #include "codec/json.h"
 #include "codec/utf8.h"
 #include "kubelet/container/log_read.h"
@@ -110,6 +112,13 @@ static void read_termination_message(struct kubelet_container *c, struct kubelet
         instance_set_message(instance, text, len);
 }
 
+void instance_kill_remaining(const struct kubelet_pod *pod, const struct kubelet_instance *instance)
+{
+    if (instance->state == POD_STATE_EXITED && processes_kill_remaining(pod->uid, instance->id))
+        log_warn("kubelet", "killed the processes of container %.12s of %s/%s, which the runtime has lost",
+                 instance->id, pod->namespace, pod->name);
+}
+
 /* Brings c->now up to date. Returns milliseconds after which to look again (the runtime is behind an exit
  * event), 0 when all is well. */
 int instance_refresh(struct kubelet_container *c)
@@ -134,6 +143,7 @@ int instance_refresh(struct kubelet_container *c)
     if (rc && rc != ERR_NOT_FOUND)
         return 500;
     if (c->now.state == POD_STATE_EXITED && before != POD_STATE_EXITED) {
+        instance_kill_remaining(c->pod, &c->now);
         json_t *object = kubelet_pod_object(c->pod);
         read_termination_message(c, &c->now, object ? pod_container_spec(object, c) : NULL);
         json_decref(object);
