@@ -21,6 +21,7 @@
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/migrator.h"
 #include "kubelet/partition/fence.h"
+#include "kubelet/shim_groups.h"
 #include "kubelet/slots.h"
 #include "kubelet/static_pods.h"
 #include "volume/csi/csi.h"
@@ -394,6 +395,8 @@ int kubelet_start(struct kubelet **out, const struct kubelet_options *options, s
         rc = k->migrator->start(k, options, err);
     if (rc == 0)
         rc = kubelet_find_abilities(k, err);
+    if (rc == 0 && k->own_containerd)
+        k->shim_groups = shim_groups_new(k->rt);
     if (rc == 0)
         rc = kubelet_adopt(k, err);
     if (rc == 0)
@@ -468,6 +471,7 @@ void kubelet_stop(struct kubelet *k)
     devices_free(k->devices);
     dra_free(k->dra);
     fence_free(k->fence);
+    shim_groups_free(k->shim_groups);
     static_pods_free(k->static_pods);
     volume_stats_free(k->volume_stats);
     plugin_calls_free(k->plugin_calls);

@@ -70,6 +70,7 @@ void pod_kill_container(struct kubelet_pod *pod, const json_t *object, struct ku
 int64_t pod_kill_task(struct task *task);
 /* SIGTERM, and SIGKILL after the grace period, which is never shorter than Kubernetes' two seconds. */
 int pod_stop_container(struct kubelet *k, const char *id, int64_t grace_s, struct err *err);
+int pod_stop_sandbox(struct kubelet *k, const char *id, struct err *err);
 
 /* instance.c */
 /* What a program or the runtime says, whatever bytes that are. */

@@ -12,6 +12,7 @@
 #include "kubelet/device/dra.h"
 #include "kubelet/image_volume.h"
 #include "kubelet/kubelet_internal.h"
+#include "kubelet/shim_groups.h"
 #include "volume/volume.h"
 #include "volume/volume_records.h"
 #include "kubelet/host_logs.h"
@@ -106,6 +107,12 @@ static void stop_containers(struct kubelet *k, const char *sandbox)
     cri_free(list);
 }
 
+int pod_stop_sandbox(struct kubelet *k, const char *id, struct err *err)
+{
+    shim_groups_leave(k->shim_groups, id);
+    return k->rt->ops->stop_sandbox(k->rt, id, err);
+}
+
 /* Every container and sandbox of the pod in the runtime, whether we know it or not. */
 static int remove_from_runtime(struct kubelet_pod *pod, struct err *err)
 {
@@ -120,7 +127,7 @@ static int remove_from_runtime(struct kubelet_pod *pod, struct err *err)
         if (!uid || strcmp(uid, pod->uid) != 0)
             continue;
         stop_containers(k, sandbox->id);
-        rc = k->rt->ops->stop_sandbox(k->rt, sandbox->id, err);
+        rc = pod_stop_sandbox(k, sandbox->id, err);
         if (rc == 0)
             rc = k->rt->ops->remove_sandbox(k->rt, sandbox->id, err); /* and the containers in it */
         if (rc == ERR_NOT_FOUND)

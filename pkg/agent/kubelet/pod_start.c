@@ -19,6 +19,7 @@
 #include "kubelet/migrator.h"
 #include "kubelet/partition/fence.h"
 #include "kubelet/pod_image.h"
+#include "kubelet/shim_groups.h"
 #include "kubelet/sleep/hibernate.h"
 #include "kubelet/slots.h"
 #include "volume/csi/csi.h"
@@ -108,6 +109,7 @@ int pod_sandbox_refresh(struct kubelet_pod *pod)
     int rc = k->rt->ops->sandbox_status(k->rt, pod->sandbox_id, &response, &err);
     if (rc == ERR_NOT_FOUND) {
         pod->sandbox = POD_SANDBOX_NONE;
+        shim_groups_lost(k->shim_groups, pod->sandbox_id);
         return 0;
     }
     if (rc) {
@@ -118,6 +120,8 @@ int pod_sandbox_refresh(struct kubelet_pod *pod)
     bool ready = status && status->state == CRI__POD_SANDBOX_STATE__SANDBOX_READY;
     pod->other_handler = status && is_other_handler(status->runtime_handler);
     pod->sandbox = ready ? POD_SANDBOX_READY : POD_SANDBOX_NOT_READY;
+    if (!ready)
+        shim_groups_lost(k->shim_groups, pod->sandbox_id);
     if (ready) {
         pthread_mutex_lock(&pod->lock);
         free(pod->ip);
@@ -239,7 +243,7 @@ static int create_sandbox(struct kubelet_pod *pod, const json_t *object)
     if (pod->sandbox_id) {
         event_record(k->events, object, EVENT_NORMAL, "SandboxChanged",
                      "Pod sandbox changed, it will be killed and re-created.");
-        k->rt->ops->stop_sandbox(k->rt, pod->sandbox_id, NULL);
+        pod_stop_sandbox(k, pod->sandbox_id, NULL);
         pod->sandbox_attempt++;
     }
     int rc = pod_kernel_hostname(&hostname, object, &err);
@@ -257,7 +261,9 @@ static int create_sandbox(struct kubelet_pod *pod, const json_t *object)
     if (rc == 0) {
         struct pod_config_context context = config_context(pod, object, logs);
         Cri__PodSandboxConfig *config = sandbox_config(pod, object, &context);
+        struct shim_group *group = pod->other_handler ? NULL : shim_groups_join(k->shim_groups, config);
         rc = k->rt->ops->run_sandbox(k->rt, config, handler, &id, &err);
+        shim_groups_joined(k->shim_groups, group, id);
         cri_free(config);
     }
     if (rc) {

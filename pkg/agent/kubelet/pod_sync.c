@@ -483,7 +483,7 @@ static bool act(struct turn *turn, const struct pod_action *action)
         kill_container(turn, action);
         return true;
     case POD_ACTION_STOP_SANDBOX:
-        if (k->rt->ops->stop_sandbox(k->rt, pod->sandbox_id, &err) && err.code != ERR_NOT_FOUND) {
+        if (pod_stop_sandbox(k, pod->sandbox_id, &err) && err.code != ERR_NOT_FOUND) {
             log_warn("kubelet", "stop sandbox of %s/%s: %s", pod->namespace, pod->name, err.message);
             turn_wake(turn, clock_wall_us() + 2 * SECOND);
             return false;

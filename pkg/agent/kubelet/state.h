@@ -246,6 +246,7 @@ struct kubelet {
     atomic_uint room_changes;        /* how often pods may have left room; see pod_resize.h */
     _Atomic int64_t room_changed_us; /* monotonic */
     struct slots *sandbox_slots;
+    struct shim_groups *shim_groups;
     struct task sweep_task;
     atomic_bool network_ready; /* the runtime has said so, and no sandbox has failed since */
     atomic_int starting;       /* sandboxes and containers that the runtime is busy with */

@@ -17,7 +17,7 @@
 static struct {
     char *commands;
     char *fallbacks; /* commands of which the host's own are preferred: they match its firewall rules */
-    char *system_path, *cni_dir, *ca_file;
+    char *system_path, *cni_dir, *shell, *ca_file;
 } bundled;
 
 static void detect(void)
@@ -31,6 +31,7 @@ static void detect(void)
     bundled.fallbacks = mem_printf("%s/libexec/fallback", prefix);
     bundled.system_path = mem_printf("%s:" SYSTEM_PATH ":%s", bundled.commands, bundled.fallbacks);
     bundled.cni_dir = mem_printf("%s/libexec/cni", prefix);
+    bundled.shell = mem_printf("%s/libexec/busybox sh", prefix);
     bundled.ca_file = mem_printf("%s/share/katena/ca-certificates.crt", prefix);
 }
 
@@ -49,6 +50,11 @@ const char *portable_system_path(void)
 const char *portable_cni_dir(void)
 {
     return is_portable() ? bundled.cni_dir : "/usr/lib/cni";
+}
+
+const char *portable_shell(void)
+{
+    return is_portable() ? bundled.shell : NULL;
 }
 
 static const char *host_ca_file(void)

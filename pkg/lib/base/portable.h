@@ -16,6 +16,8 @@ void portable_set_environment(void);
 const char *portable_system_path(void);
 /* The directory of the CNI plugins. */
 const char *portable_cni_dir(void);
+/* The bundled shell, as the interpreter line of a script names it. NULL in other installations. */
+const char *portable_shell(void);
 /* The file of trusted CAs: the host's, or the bundled one if the host has none. NULL in other installations,
  * whose libraries were built for the host and know the file. */
 const char *portable_ca_file(void);

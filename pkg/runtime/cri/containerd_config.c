@@ -112,7 +112,8 @@ const char *containerd__find_runc(void)
 static void runtime_text(struct buf *out, const char *handler, const char *program)
 {
     buf_printf(out,
-               CRI_PLUGIN ".containerd.runtimes.%s]\n  runtime_type = \"io.containerd.runc.v2\"\n" CRI_PLUGIN
+               CRI_PLUGIN ".containerd.runtimes.%s]\n  runtime_type = \"io.containerd.runc.v2\"\n"
+                          "  pod_annotations = [\"" OCI_RUNTIME_SHIM_GROUP "\"]\n" CRI_PLUGIN
                           ".containerd.runtimes.%s.options]\n  SystemdCgroup = false\n",
                handler, handler);
     put_path(out, "  BinaryName", program, "");
@@ -133,10 +134,12 @@ static void handlers_text(struct buf *out, const char *data_dir)
     }
 }
 
-/* Its last argument is the container, for which there may be an order (checkpoint_restore.h). */
+/* Its last argument is the container, for which there may be an order (checkpoint_restore.h).
+ * A shared shim outlives its working directory, about which dash and bash would complain in the container's
+ * log. The bundled shell does not. */
 static void begin_script(struct buf *out, const struct containerd__paths *paths)
 {
-    buf_puts(out, "#!/bin/sh\nfor id; do :; done\norder=");
+    buf_printf(out, "#!%s\nfor id; do :; done\norder=", portable_shell() ?: "/bin/sh");
     put_word(out, paths->dir);
     buf_puts(out, "/" CRIU_ORDERS "/$id\n[ ! -f \"$order\" ] || export " CRIU_ORDER_VARIABLE "=\"$order\"\n");
 }
@@ -198,10 +201,12 @@ static void config_text(struct buf *out, const struct containerd__paths *paths,
                   "\"io.containerd.snapshotter.v1.btrfs\", \"io.containerd.snapshotter.v1.devmapper\", "
                   "\"io.containerd.snapshotter.v1.zfs\", \"io.containerd.internal.v1.opt\", "
                   "\"io.containerd.internal.v1.restart\", \"io.containerd.tracing.processor.v1.otlp\"]\n");
-    /* For containerd 2, such as Docker's. Its transfer service finds no hosts.toml by a list of folders,
+    /* For containerd 2. Its transfer service finds no hosts.toml by a list of folders,
      * and its NRI would take the socket from the host's own containerd. */
     buf_puts(out, "[plugins.\"io.containerd.cri.v1.images\"]\n  use_local_image_pull = true\n"
                   "[plugins.\"io.containerd.nri.v1.nri\"]\n  disable = true\n");
+    /* It would read every container's cgroup each second, for CPU rates that the kubelet computes itself. */
+    buf_puts(out, "[plugins.\"io.containerd.cri.v1.runtime\"]\n  stats_collect_period = \"24h\"\n");
     buf_puts(out, "[grpc]\n");
     put_path(out, "  address", paths->socket, "");
     buf_printf(out, CRI_PLUGIN "]\n  sandbox_image = \"%s\"\n  enable_cdi = true\n", CONTAINERD_PAUSE_IMAGE);

@@ -17,6 +17,8 @@
 #define OCI_RUNTIME_HANDLER "katena-sealed"
 /* That of the usual one, which is the same but for the sealed texts. */
 #define OCI_RUNTIME_USUAL "runc"
+/* Sandboxes of these two share a shim if they have the same value of this annotation. */
+#define OCI_RUNTIME_SHIM_GROUP "io.containerd.runc.v2.group"
 
 /* Opens what is sealed in `env` and `args` of a process, either the whole document (exec) or its member
  * "process" (create, with bundle, on which a relative root.path is made to stand). Replaces *json by the
