@@ -3,10 +3,44 @@ ARCH=$(dpkg --print-architecture)
 . "$ROOT/hack/lib/criu.sh"
 . "$ROOT/hack/lib/debian.sh"
 . "$ROOT/hack/lib/portable.sh"
+. "$ROOT/hack/lib/runtime.sh"
 
 # on_host COMMAND: runs a command of sh in the pod `host`, in which the node under test runs.
 on_host() {
     k exec host -- sh -ec "$*"
+}
+
+# portable_host_start: that pod, with nothing but busybox, and ./given as /given. It is deleted when the test ends.
+portable_host_start() {
+    k create -f - <<YAML
+apiVersion: v1
+kind: Pod
+metadata: {name: host}
+spec:
+  automountServiceAccountToken: false
+  shareProcessNamespace: true # so that orphans are reaped
+  terminationGracePeriodSeconds: 1
+  volumes:
+  - {name: given, hostPath: {path: $TEST_DIR/given}}
+  - {name: lib, emptyDir: {}}
+  - {name: opt, emptyDir: {medium: Memory}}
+  containers:
+  - name: c
+    image: katena.local/busybox:1
+    command: [sleep, "86400"]
+    env: [{name: KATENA_PROTECT_KERNEL_DEFAULTS, value: "true"}, {name: INSTALL_K3S_SKIP_ENABLE, value: "true"}]
+    securityContext: {privileged: true}
+    volumeMounts: [{name: given, mountPath: /given}, {name: lib, mountPath: /var/lib}, {name: opt, mountPath: /opt}]
+YAML
+    trap portable_host_finish EXIT
+    wait_for 120 on_host 'test ! -e /lib -a ! -e /usr'
+    on_host 'umount /etc/hosts; rm /etc/hosts /etc/passwd /etc/group; mkdir -p /run; mount --make-rshared /'
+}
+
+portable_host_finish() {
+    # shellcheck disable=SC2181 # the status of the test
+    [ $? = 0 ] || on_host 'tail -n 20 /log /var/lib/katena/containerd/*.log'
+    k delete pod host --wait=false --ignore-not-found # after a success, its namespace is already being deleted
 }
 
 # portable_workload: manifests that need the CNI plugins, iptables, nftables, DNS, haproxy and the time zones.

@@ -4,33 +4,7 @@
 mkdir given
 tar -C given --strip-components=1 --one-top-level=archive -xf "$(portable_for_tests portable)"
 portable_workload >given/workload.yaml
-k create -f - <<YAML
-apiVersion: v1
-kind: Pod
-metadata: {name: host}
-spec:
-  automountServiceAccountToken: false
-  shareProcessNamespace: true # so that orphans are reaped
-  terminationGracePeriodSeconds: 1
-  volumes:
-  - {name: given, hostPath: {path: $TEST_DIR/given}}
-  - {name: lib, emptyDir: {}}
-  - {name: opt, emptyDir: {medium: Memory}}
-  containers:
-  - name: c
-    image: katena.local/busybox:1
-    command: [sleep, "86400"]
-    env: [{name: KATENA_PROTECT_KERNEL_DEFAULTS, value: "true"}, {name: INSTALL_K3S_SKIP_ENABLE, value: "true"}]
-    securityContext: {privileged: true}
-    volumeMounts: [{name: given, mountPath: /given}, {name: lib, mountPath: /var/lib}, {name: opt, mountPath: /opt}]
-YAML
-finish() {
-    [ $? = 0 ] || on_host 'tail -n 20 /log /var/lib/katena/containerd/*.log'
-    k delete pod host --wait=false --ignore-not-found # after a success, its namespace is already being deleted
-}
-trap finish EXIT
-wait_for 120 on_host 'test ! -e /lib -a ! -e /usr'
-on_host 'umount /etc/hosts; rm /etc/hosts /etc/passwd /etc/group; mkdir -p /run; mount --make-rshared /'
+portable_host_start
 address=$(k get pod host -o 'jsonpath={.status.podIP}')
 install=/given/archive/install.sh
 
@@ -76,6 +50,21 @@ on_host kubectl create -f /given/workload.yaml
 portable_serves "$address"
 check_equal "$(on_host 'kubectl get nodes -l a=b -o name; kubectl exec web -- cat /proc/1/environ | grep -c "/opt/katena\|LD_" || true')" $'node/bare\n0'
 check_equal "$(on_host 'stat -c %u /proc/$(pidof haproxy)')" 65534
+
+echo "the runtime is the pinned one, and is listed with the other contents"
+check_equal "$(on_host 'kubectl get node bare -o jsonpath={..containerRuntimeVersion}')" "containerd://${CONTAINERD_VERSION#v}"
+contents=$(jq -r '.packages[].externalRefs[].referenceLocator' given/archive/share/doc/katena.spdx.json)
+for part in "containerd/v2@$CONTAINERD_VERSION" "runc@$RUNC_VERSION" "plugins@$CNI_PLUGINS_VERSION" grpc@v stdlib@1 debian/{haproxy,glibc}@; do
+    check_contains "$contents" "/$part"
+done
+
+echo "pods share a shim, and after its death each runs once"
+on_host 'kubectl run second --image katena.local/nginx:1 --command -- sleep 4321; kubectl wait --for condition=Ready pod/second --timeout 120s'
+check_equal "$(on_host 'pidof containerd-shim-runc-v2 | wc -w')" 1
+on_host 'kill -KILL $(pidof containerd-shim-runc-v2)'
+wait_equal 120 "1 1 true true" on_host 'kubectl get pods -o "jsonpath={..restartCount} {..ready}"'
+check_equal "$(on_host 'ps | grep -c "[s]leep 4321"')" 1
+portable_serves "$address"
 
 echo "the bundled CAs are trusted"
 on_host 'sed /certificate-authority-data/d /var/lib/katena/kubeconfig >/without-ca'

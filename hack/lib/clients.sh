@@ -140,24 +140,6 @@ lost_install() {
     fi
 }
 
-# containerd 2, of Debian's next release, whose lists stay apart from the host's; and a runc that maps the ids of mounts.
-# For long/userns; without micromamba, put such a runc into build/tools/runc/bin.
-runtime_install() {
-    if [ ! -x "$TOOLS/runc/bin/runc" ] && command -v micromamba >/dev/null; then
-        micromamba create -y -q -p "$TOOLS/runc" -c conda-forge 'runc>=1.2'
-    fi
-    [ ! -x "$TOOLS/containerd-2/usr/bin/containerd" ] || return 0
-    local work options
-    work=$(mktemp -d)
-    install -d -o _apt "$work" "$work/lists/partial"
-    echo "deb $(debian_archive) forky main" >"$work/sources.list"
-    options=(-qq -o "Dir::Etc::SourceList=$work/sources.list" -o Dir::Etc::SourceParts=/dev/null
-        -o "Dir::State::Lists=$work/lists" -o "Dir::Cache=$work")
-    { apt-get "${options[@]}" update && (cd "$work" && apt-get "${options[@]}" download containerd); } || die "containerd 2 could not be had"
-    dpkg-deb -x "$work"/containerd_*.deb "$TOOLS/containerd-2"
-    rm -rf "$work"
-}
-
 # Traefik 3 and CoreDNS in build/tools/others/bin, where you put them without micromamba.
 others_servers_install() {
     if [ ! -x "$TOOLS/others/bin/traefik" ] && command -v micromamba >/dev/null; then

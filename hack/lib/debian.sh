@@ -54,6 +54,7 @@ debian_enter() {
 debian_run() {
     local -A triplets=([amd64]=x86_64-linux-gnu [arm64]=aarch64-linux-gnu)
     local root=$DEBIAN_CACHE/$1-build packages=(ccache mount) settings=() triplet
+    local cas=${SSL_CERT_FILE:-/etc/ssl/certs/ca-certificates.crt}
     if [[ $1 == *-* ]]; then
         triplet=${triplets[${1#*-}]}
         packages+=("crossbuild-essential-${1#*-}" qemu-user)
@@ -66,6 +67,9 @@ debian_run() {
     fi
     mkdir -p "$BUILD/$1"
     cp /etc/resolv.conf /etc/hosts "$root/etc/"
+    # Go fetches modules there as it does on the host.
+    [ ! -e "$cas" ] || { cp "$cas" "$root/etc/host-cas.crt" && settings+=(SSL_CERT_FILE=/etc/host-cas.crt); }
+    settings+=(${GOPROXY:+"GOPROXY=$GOPROXY"})
     # shellcheck disable=SC2016 # of the inner shell
     debian_enter "$root" "$ROOT" /katena "${settings[@]}" sh -ec 'mount --bind "build/$0" build; exec "$@"' "$@"
 }

@@ -5,8 +5,6 @@ PORTABLE_PACKAGES=${XDG_CACHE_HOME:-$HOME/.cache}/katena/portable/$(debian_suite
 
 # DIRECTORY of the archive, PACKAGE, and the names of its commands. NAME=FILE is a link to that file of the package.
 PORTABLE_COMMANDS=(
-    "libexec/katena containerd containerd containerd-shim-runc-v2 ctr"
-    "libexec/katena runc runc"
     "libexec/katena haproxy haproxy"
     "libexec/katena nftables nft"
     "libexec/katena iproute2 ip"
@@ -17,10 +15,9 @@ PORTABLE_COMMANDS=(
     "libexec/katena coreutils rm"
     "libexec/katena tar tar" # CRIU runs these two
     "libexec/katena gzip gzip"
-    "libexec/cni containernetworking-plugins bridge host-local loopback portmap"
     "libexec/fallback iptables xtables-nft-multi xtables-legacy-multi
         $(echo ip{,6}tables{,-save,-restore}=xtables-nft-multi ip{,6}tables-legacy{,-restore}=xtables-legacy-multi)"
-    "libexec busybox-static busybox" # for the installer and the image
+    "libexec busybox-static busybox" # for the installer, the image and the runtime's scripts
     "libexec tini tini"
 )
 PORTABLE_DATA_PACKAGES=(base-files ca-certificates tzdata)
@@ -57,7 +54,7 @@ portable_commands() {
         case $name in
         *=*) ln -s "${name#*=}" "$1/$2/${name%=*}" ;;
         *)
-            file=$(find "$PORTABLE_PACKAGES/$3" -name "$name" -type f \( -path '*bin/*' -o -path '*/cni/*' \) -print -quit)
+            file=$(find "$PORTABLE_PACKAGES/$3" -name "$name" -type f -path '*bin/*' -print -quit)
             install -D "${file:?$3 has no $name}" "$1/$2/$name"
             ;;
         esac
@@ -87,18 +84,22 @@ portable_copyright() {
     for package in "${@:2}"; do
         owner=$(readlink "$PORTABLE_PACKAGES/$package/usr/share/doc/$package") || owner=$package
         install -Dm644 "$PORTABLE_PACKAGES/$owner/usr/share/doc/$owner/copyright" "$doc/$package/copyright"
-        grep -E '^(Package|Source|Version|(Static-)?Built-Using):' "$PORTABLE_PACKAGES/$package/DEBIAN/control"
+        grep -E '^(Package|Source|Version|Architecture|(Static-)?Built-Using):' "$PORTABLE_PACKAGES/$package/DEBIAN/control"
         echo
     done >"$doc/packages"
 }
 
-# portable_complete TREE VERSION: adds all else to a tree that has bin/katena and libexec/katena/{criu,helm,kubectl}.
+# portable_complete TREE VERSION [NAME=VERSION...]: adds all else to a tree that has bin/katena and
+# libexec/katena/{criu,helm,kubectl}. The further arguments are those of spdx.py.
 portable_complete() {
     local tree=$1 packages=("${PORTABLE_DATA_PACKAGES[@]}") deferred libraries providers owners line words lock
     for line in "${PORTABLE_COMMANDS[@]}"; do
         read -r _ words _ <<<"$line"
         packages+=("$words")
     done
+    runtime_install
+    cp -r "${RUNTIME_TREES[@]/%//.}" "$tree/"
+    chmod -R go+rX "$tree"
     deferred=$(run_built "$tree/bin/katena" libraries | awk '!seen[$1]++ { print $1 }')
     libraries=$(LC_ALL=C readelf --dynamic "$tree/bin/katena" "$tree"/libexec/katena/* | sed -n 's/.*(NEEDED).*\[\(.*\)\]/\1/p')
     # shellcheck disable=SC2086 # lists of names
@@ -118,6 +119,7 @@ portable_complete() {
     # shellcheck disable=SC2046,SC2086
     portable_copyright "$tree" $(printf '%s\n' "${packages[@]}" $owners | sort -u)
     exec {lock}>&-
+    python3 -B "$ROOT/hack/lib/spdx.py" "$@" >"$tree/share/doc/katena.spdx.json"
     # The installer takes two archives with the same line for the same.
     line=$(cd "$tree" && find . -type f -print0 | LC_ALL=C sort -z | xargs -0 cksum | cksum)
     echo "$2-${line%% *}" >"$tree/release"

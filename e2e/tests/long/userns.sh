@@ -1,9 +1,10 @@
 # With containerd 2 and a runc that maps ids: pods with users of their own, read-only trees of mounts, and strict groups.
 . "$ROOT/e2e/netns.sh"
+. "$ROOT/e2e/portable.sh"
 trap 'net_finish; umount tree/below' EXIT
 # shellcheck disable=SC2034
 NET_OPTIONS=()
-PATH=$TOOLS/containerd-2/usr/bin:$TOOLS/runc/bin:$PATH
+PATH=$(runtime_path):$PATH
 mkdir -p tree/below
 mount -t tmpfs none tree/below
 chmod o+x "$E2E_DIR"
