@@ -2,8 +2,8 @@
 #include "commands.h"
 #include "component_flags.h"
 #include "server.h"
-#include "server_k3s.h"
 #include "server_options.h"
+#include "server_unknown.h"
 #include "settings.h"
 
 #include "base/log.h"
@@ -52,26 +52,14 @@ static void parse_values(struct parsing *p, const struct server_option *option, 
     }
 }
 
-/* The value is not repeated, since it may be a secret. */
-static void refuse_unknown(const struct parsing *p, const char *name, const json_t *setting)
-{
-    const char *advice = k3s_refusal(name, json_str_or_empty(setting, "value"));
-    mem_auto char *text = advice ? mem_printf("cannot be used: %s", advice) : NULL;
-    settings_refuse(p->mistakes, setting, name,
-                    text ?: "is not a known option; `katena server --help` lists the options");
-}
-
 static void parse_option(struct parsing *p, const char *name, const json_t *values)
 {
     const struct server_option *option = server_option_find(name);
     const json_t *first = json_array_get(values, 0);
     bool on_command_line = !json_str(first, "where");
     bool has_flags = component_flags_are_in(name);
-    if (!option && !has_flags)
-        refuse_unknown(p, name, first);
-    else if (option && p->arguments->is_agent && !agent_takes_option(name))
-        settings_refuse(p->mistakes, first, name,
-                        "is only for servers; `katena agent --help` lists the options of agents");
+    if (option ? p->arguments->is_agent && !agent_takes_option(name) : !has_flags)
+        server_judge_unknown(p->arguments, name, first, p->mistakes);
     else if (has_flags)
         p->unreadable += p->runs_node ? component_flags_parse(p->arguments, name, p->mistakes) : 0;
     else if (!on_command_line && option->traits & OPTION_COMMAND_LINE)
@@ -203,6 +191,7 @@ static void parse_all(struct parsing *p)
     json_t *values;
     struct err err;
     json_object_foreach(p->arguments->settings, name, values) parse_option(p, name, values);
+    server_take_disabled(p->arguments, p->mistakes);
     for (size_t i = 0; i < sizeof(final_steps) / sizeof(*final_steps); i++) {
         int rc = final_steps[i](p, &err);
         if (rc)
@@ -264,4 +253,5 @@ void server_arguments_free(struct server_arguments *arguments)
     json_decref(arguments->warnings);
     json_decref(arguments->settings);
     json_decref(arguments->registries);
+    json_decref(arguments->node.disabled_manifests);
 }

@@ -55,7 +55,7 @@ static const struct help_entry options[] = {
     {"--disable LIST",
      "Built-in components to disable, separated by commas: dns, ingress, loadbalancer, "
      "storage, metrics, network, policy, helm, image-sharing, multicast, tunnel, service-proxy, scheduler, "
-     "graphs."},
+     "graphs. Any other name disables a file of the manifests directory."},
     {"--ingress-exclusive-hosts", "Reserve each host name for the namespace whose Ingress used it first."},
     {"--kube-apiserver-arg NAME=VALUE",
      "Set a flag of kube-apiserver, such as oidc-issuer-url or audit-log-path. Can be repeated."},

@@ -204,6 +204,11 @@ bool k3s_has_option(const char *name, bool *is_flag)
     return rule;
 }
 
+const char *k3s_option_at(size_t index)
+{
+    return rules[index].name;
+}
+
 const char *k3s_option_of_letter(char letter)
 {
     static const char letters[] = "cdiostv";

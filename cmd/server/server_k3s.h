@@ -12,6 +12,8 @@
 
 /* Whether k3s has this option; *is_flag: it takes no argument. */
 bool k3s_has_option(const char *name, bool *is_flag);
+/* The options by index, some of them repeatedly; NULL after the last. */
+const char *k3s_option_at(size_t index);
 /* The option for which a letter stands; NULL: none. */
 const char *k3s_option_of_letter(char letter);
 

@@ -185,21 +185,6 @@ static int parse_cluster_dns(const struct option_value *value, struct err *err)
     return 0;
 }
 
-static int parse_disable(const struct option_value *value, struct err *err)
-{
-    static const char *const only_in_k3s[] = {"runtimes", "gateway-api-crd", "ccm"};
-    buf_auto struct buf names = BUF_INIT;
-    bool known = node_part_named(value->text);
-    for (size_t i = 0; i < sizeof(only_in_k3s) / sizeof(*only_in_k3s); i++)
-        known |= !strcmp(only_in_k3s[i], value->text);
-    value->node->disabled |= node_part_named(value->text);
-    if (known)
-        return 0;
-    node_part_names(&names);
-    return err_set(err, ERR_INVALID, "names the unknown component \"%s\"; the components are:%s", value->text,
-                   buf_str(&names));
-}
-
 static int parse_flannel_backend(const struct option_value *value, struct err *err)
 {
     value->node->wireguard = !strcmp(value->text, "wireguard-native");
@@ -328,7 +313,7 @@ const struct server_option server_options[] = {
     {"config", COMMAND_LINE},
     {"data-dir", PATH(node.data_dir), LASTING},
     {"node-name", TEXT(node.name), .syntax = &syntax_name, LASTING},
-    {"disable", parse_disable, .shape = SHAPE_REPEATED, PUBLIC},
+    {"disable", .shape = SHAPE_REPEATED, PUBLIC}, /* server_take_disabled reads it */
     {"agent", FLAG(node.agent), LASTING},
     {"control-plane-only", FLAG(node.control_plane_only), PUBLIC},
 

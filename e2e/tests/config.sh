@@ -8,7 +8,7 @@ refused() {
     check_fails "$1" timeout 30 "$KATENA" server --config bad.yaml --data-dir unused --control-plane-only
 }
 refused 'bad.yaml:2: tls-sna is not a known option' 'debug: false' 'tls-sna: a'
-refused 'bad.yaml:3: disable names the unknown component' 'disable:' '- traefik' '- nothing'
+refused 'bad.yaml:3: disable names the unknown component' 'disable:' '- traefik' '- servicelbs'
 refused 'bad.yaml:1: debug takes true or false' 'debug: maybe'
 refused 'bad.yaml:2: debug is set twice' 'debug: true' 'debug: false'
 refused 'bad.yaml:1: node-name takes a value' 'node-name: {a: b}'

@@ -138,6 +138,21 @@ check_equal "$(versions)" "$before"
 check_equal "$(mk 1 -n shop get job migrate -o 'jsonpath={.metadata.uid}')" "$job_uid"
 check_equal "$(mk 1 -n shop get deployment web -o 'jsonpath={.metadata.generation}')" "$generation"
 
+echo "a disabled file loses its objects, except those with data and those of others"
+map() { echo "{apiVersion: v1, kind: ConfigMap, metadata: {name: $1}}"; }
+mk 1 create configmap manual
+member_end 1 TERM
+map helm >"$one/helm.yaml"
+printf -- '---\n%s\n' "$(map manual)" "$(map unwanted)" >"$one/more/extra.yaml"
+member_start 1 --disable helm,extra,shop
+wait_for 30 grep "more/shop.yml is disabled" "$(member_log 1)"
+check_equal "$(mk 1 get configmap helm manual unwanted --ignore-not-found -o name | xargs)" "configmap/helm configmap/manual"
+check_equal "$(mk 1 -n shop get secret/key service/web --ignore-not-found -o name)" secret/key
+grep "Namespace shop stays" "$(member_log 1)"
+member_end 1 TERM
+member_start 1
+wait_for 30 mk 1 -n shop get service web
+
 echo "deleting"
 check_equal "$(mkatena 2 manifest delete app/prices.yaml --dry-run)" "ConfigMap shop/prices would be deleted"
 check_equal "$(mkatena 2 manifest delete app/prices.yaml --dry-run -o json | jq -r '.items[].name')" prices

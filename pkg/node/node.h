@@ -67,6 +67,7 @@ struct node_options {
     const char *resolv_conf;                      /* NULL: the host's */
     const char *storage_path;                     /* of new local-path volumes; NULL: in the data directory */
     unsigned disabled;                            /* of enum node_part */
+    json_t *disabled_manifests;                   /* their names; outlives the node; NULL: none */
     const char *container_runtime_endpoint;       /* NULL: a containerd of our own */
     const json_t *registries;                     /* cri/registries.h; outlives the node; NULL: none */
     const char *unsafe_sysctls;                   /* that pods may set, with commas; NULL: none */

@@ -89,6 +89,7 @@ void node_start_manifests(struct node *node)
         &(struct manifests_options){.client = node_client(node, "system:katena:manifests", RIGHTS_OF_ADMIN),
                                     .data_dir = node->data_dir,
                                     .node_name = node->name,
+                                    .disabled = node->options.disabled_manifests,
                                     .rpc = node->neighbours,
                                     .servers = other_live_servers,
                                     .servers_arg = node});

@@ -98,7 +98,7 @@ class Help(unittest.TestCase):
 
 class Configuration(unittest.TestCase):
     def test_all_mistakes_are_listed(self) -> None:
-        Path("bad.yaml").write_text("tls-sna: a\ndebug: maybe\ndebug: true\ndisable: [nothing, dns, none]\n")
+        Path("bad.yaml").write_text("tls-sna: a\ndebug: maybe\ndebug: true\ndisable: [treafik, dns, ingres]\n")
         with mock.patch.dict(os.environ, KATENA_PEER_PORT="0"):
             result = katena("takes-port", "--config", "bad.yaml", "--colour", "red", "--retention", "soon", "--replace=a", "--join")
         expected = (
@@ -107,14 +107,37 @@ class Configuration(unittest.TestCase):
             "bad.yaml:3: debug is set twice",
             "bad.yaml:1: tls-sna is not a known option",
             "bad.yaml:2: debug takes true or false",
-            'bad.yaml:4: disable names the unknown component "nothing"',
-            'bad.yaml:4: disable names the unknown component "none"',
             "$KATENA_PEER_PORT: peer-port takes a port",
             "--retention takes a duration",
+            'bad.yaml:4: disable names the unknown component "treafik"',
+            'bad.yaml:4: disable names the unknown component "ingres"',
             "--replace requires --join",
         )
         for line, start in zip(result.stderr.splitlines(), expected, strict=True):
             self.assertTrue(line.startswith(f"katena: {start}"), line)
+
+    def test_unknown_names(self) -> None:
+        Path("own/manifests").mkdir(parents=True)
+        Path("own/manifests/traefik2.yaml").touch()
+        for text, status, message in (
+            ("colour: red", 0, "k3s.yaml:1: colour is ignored"),
+            ("metadata: [a, b]", 0, "metadata is ignored"),
+            ("disable: shop", 0, "no component or manifest has that name"),
+            ("disable: traefik2", 2, "unknown component"),
+            ("disable: traefik2\ndata-dir: own", 0, "^$"),
+            ("dataDir: a", 2, "did you mean data-dir"),
+            ("--node_taints: a", 2, "did you mean node-taint"),
+            ("sever: a", 2, "did you mean server"),
+            ("toekn: a", 2, "did you mean token"),
+            ("anonymous-auth: false", 2, "may concern security or data"),
+            ("agent: true\ntls-san: a", 0, "tls-san is ignored"),
+            ("agent: true\nbind-address: 192.0.2.1", 2, "is only for servers"),
+            ("agent: true\nbackup: /a", 2, "is only for servers"),
+        ):
+            Path("k3s.yaml").write_text(text)
+            result = katena("takes-port", "-c", "k3s.yaml")
+            self.assertEqual(result.returncode, status, (text, result.stderr))
+            self.assertRegex(result.stderr, message)
 
     def test_each_rule_for_k3s(self) -> None:
         own = katena("server-options").stdout.split()

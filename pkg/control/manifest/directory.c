@@ -125,3 +125,18 @@ json_t *manifest_read_index(const char *dir, const char *name)
     manifest_walk(dir, find_file, &search);
     return search.index;
 }
+
+static bool find_name(void *arg, const struct manifest_entry *entry)
+{
+    const char **missing = arg;
+    if (manifest_has_name(entry->name, *missing))
+        *missing = NULL;
+    return *missing;
+}
+
+bool manifest_exists(const char *dir, const char *name)
+{
+    const char *missing = name;
+    manifest_walk(dir, find_name, &missing);
+    return !missing;
+}

@@ -29,4 +29,7 @@ json_t *manifest_read(const struct manifest_entry *entry, const char *node, stru
  * NULL: it cannot be read or parsed, so nobody knows. */
 json_t *manifest_read_index(const char *dir, const char *name);
 
+/* Whether any entry has this name, as manifest_has_name means it. */
+bool manifest_exists(const char *dir, const char *name);
+
 #endif

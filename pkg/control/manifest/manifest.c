@@ -59,6 +59,19 @@ static struct event_recorder *events(struct manifests *m)
     return m->events;
 }
 
+static bool is_disabled(const struct manifests *m, const char *file)
+{
+    for (size_t i = 0; i < json_array_size(m->options.disabled); i++)
+        if (manifest_has_name(file, json_string_value(json_array_get(m->options.disabled, i))))
+            return true;
+    return false;
+}
+
+static json_t *own_index(const struct manifests *m, const char *file)
+{
+    return is_disabled(m, file) ? json_object() : manifest_read_index(m->dir, file);
+}
+
 /* ---- objects ---- */
 
 static void tell_conflict(struct manifests *m, const json_t *object, const json_t *newer, const json_t *older)
@@ -77,7 +90,7 @@ static json_t *fetch_index(struct manifests *m, const char *node, const char *fi
     json_auto_t *question = json_pack("{ss}", "file", file), *answer = NULL;
     struct err err;
     if (!strcmp(node, m->node))
-        return manifest_read_index(m->dir, file);
+        return own_index(m, file);
     enum client_liveness liveness = client_liveness(m->client, node);
     if (liveness == CLIENT_LIVENESS_UNKNOWN) /* it was removed */
         return json_object();
@@ -210,6 +223,30 @@ static int apply(struct manifests *m, const json_t *object, bool *lost, struct e
     return 0;
 }
 
+/* Deletes an object of a disabled file, if that file has applied it and no other server still does. */
+static int withdraw(struct manifests *m, const char *name, const json_t *object, struct err *err)
+{
+    comparison_auto struct comparison c = {0};
+    int rc = compare(&c, m, object, err);
+    if (rc)
+        return !c.kind || kube_deleting(c.live) ? 0 : rc;
+    if (strcmp(json_str_or_empty(c.theirs, "file"), name) != 0 || !mark_is_outdated(m, c.theirs, c.live))
+        return 0;
+    if (!manifest_may_delete(c.live)) {
+        log_warn("manifests",
+                 "%s %s stays, because it may hold or protect data; `katena manifest delete %s` deletes it",
+                 c.kind->kind, kube_name(object), name);
+        return 0;
+    }
+    json_auto_t *options =
+        json_pack("{ss s{ss}}", "propagationPolicy", "Background", "preconditions", "uid", kube_uid(c.live));
+    const struct client_request request = request_for(&c, CLIENT_DELETE, options);
+    rc = client_do(m->client, &request, NULL, err);
+    if (!rc)
+        log_info("manifests", "%s %s of %s is deleted", c.kind->kind, kube_name(object), name);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
 /* ---- files ---- */
 
 /* Each once for a version of the file. */
@@ -240,7 +277,7 @@ static void apply_left(struct manifests *m, const char *name, json_t *file)
     for (size_t i = 0; i < json_array_size(left) && !m->worker.stopping;) {
         const json_t *object = json_array_get(left, i);
         bool lost = false;
-        int rc = apply(m, object, &lost, &err);
+        int rc = is_disabled(m, name) ? withdraw(m, name, object, &err) : apply(m, object, &lost, &err);
         if (rc && rc != ERR_CONFLICT)
             tell_refusal(m, name, file, object, &err);
         json_set_int(file, "lost", json_int_or(0, file, "lost") + lost);
@@ -255,7 +292,7 @@ static void apply_left(struct manifests *m, const char *name, json_t *file)
     else if (lost)
         log_warn("manifests", "%s: newer files override %lld of its objects", name, lost);
     else
-        log_info("manifests", "%s is applied", name);
+        log_info("manifests", "%s is %s", name, is_disabled(m, name) ? "disabled" : "applied");
 }
 
 static bool is_left(const json_t *file, const json_t *object)
@@ -332,7 +369,7 @@ static void visit_manifest(struct manifests *m, const struct manifest_entry *ent
             log_warn("manifests", "%s has no objects", entry->name);
         json_object_set_new(file, "left", objects ?: json_array());
         m->retry_us = 0;
-    } else if (m->reviews) {
+    } else if (m->reviews && !is_disabled(m, entry->name)) {
         review_file(m, entry, file);
     }
     apply_left(m, entry->name, file);
@@ -385,7 +422,7 @@ static bool walk(struct manifests *m)
 static int serve_index(void *arg, const json_t *question, struct sink answer, struct err *err)
 {
     const struct manifests *m = arg;
-    json_auto_t *index = manifest_read_index(m->dir, json_str_or_empty(question, "file"));
+    json_auto_t *index = own_index(m, json_str_or_empty(question, "file"));
     json_auto_t *reply = json_pack("{sO*}", "objects", index);
     return peer_rpc_write_json(answer, reply, err);
 }

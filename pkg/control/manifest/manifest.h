@@ -16,6 +16,7 @@ struct manifests_options {
     struct client *client; /* borrowed until the stop, and nobody else's */
     const char *data_dir;
     const char *node_name;
+    const json_t *disabled;        /* names for manifest_has_name, borrowed until the stop; NULL: none */
     struct peer_rpc *rpc;          /* NULL: other servers' files count as they were applied */
     json_t *(*servers)(void *arg); /* the names of the other live ones, in an array that the caller frees */
     void *servers_arg;

@@ -7,6 +7,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "manifest/documents.h"
+#include "object/schema.h"
 
 static const char *what_is_wrong(const json_t *object)
 {
@@ -133,6 +134,37 @@ bool manifest_may_replace(const json_t *object, const json_t *live)
     json_auto_t *ours = manifest_mark(object), *theirs = manifest_mark(live);
     return !strcmp(json_str_or_empty(live, "apiVersion"), "batch/v1") &&
            !strcmp(json_str_or_empty(live, "kind"), "Job") && compare(ours, theirs, "digest") != 0;
+}
+
+bool manifest_has_name(const char *file, const char *name)
+{
+    const char *slash = strrchr(file, '/'), *base = slash ? slash + 1 : file;
+    size_t len = strlen(name);
+    return (!strncmp(file, name, len) && file[len] == '/') ||
+           (!strncmp(base, name, len) && base + len == strrchr(base, '.'));
+}
+
+/* The kinds of other groups, such as a HelmChart or an operator's database, may own volumes. */
+bool manifest_may_delete(const json_t *live)
+{
+    static const char *const groups[] = {"v1",
+                                         "apps",
+                                         "batch",
+                                         "autoscaling",
+                                         "policy",
+                                         "networking.k8s.io",
+                                         "gateway.networking.k8s.io",
+                                         "rbac.authorization.k8s.io",
+                                         "admissionregistration.k8s.io",
+                                         "apiregistration.k8s.io",
+                                         NULL};
+    static const char *const except[] = {
+        "Namespace", "Node", "PersistentVolume", "PersistentVolumeClaim", "Secret", "NetworkPolicy", NULL};
+    const char *version = json_str_or_empty(live, "apiVersion");
+    mem_auto char *group = mem_strndup(version, strcspn(version, "/"));
+    const json_t *claims = json_at(live, "spec", "persistentVolumeClaimRetentionPolicy");
+    return schema_has_text(groups, group) && !schema_has_text(except, json_str_or_empty(live, "kind")) &&
+           strcmp(json_str_or_empty(claims, "whenDeleted"), "Delete") != 0;
 }
 
 json_t *manifest_request(const json_t *object, const json_t *live, enum manifest_verdict verdict,

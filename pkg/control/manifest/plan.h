@@ -45,6 +45,13 @@ bool manifest_supersedes(const json_t *ours, const json_t *live);
 /* Whether an object that cannot be changed as its file says is deleted and created again. */
 bool manifest_may_replace(const json_t *object, const json_t *live);
 
+/* Whether a value of the option `disable` means a file: it is the file's name without the extension, or the
+ * path of a directory above it. */
+bool manifest_has_name(const char *file, const char *name);
+
+/* Whether a stored object can be deleted when its file is disabled, without losing or exposing data. */
+bool manifest_may_delete(const json_t *live);
+
 /* What to send for an object in place of the live one, which may be NULL. The caller's. */
 json_t *manifest_request(const json_t *object, const json_t *live, enum manifest_verdict verdict,
                          bool namespaced);
