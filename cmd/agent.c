@@ -13,6 +13,7 @@
 
 /* An agent takes these options, and no others. */
 static const struct help_entry options[] = {
+    HELP_GROUP("Common options"),
     {"--server URL[,URL...]",
      "Servers to connect to, as https://HOST:6443. The agent learns the others by itself."},
     {"--token TOKEN",
@@ -24,12 +25,16 @@ static const struct help_entry options[] = {
     {"--node-label KEY=VALUE", "Label that the Node gets when it joins. A token for agents has to allow it."},
     {"--node-taint KEY=VALUE:EFFECT", "Taint that the Node gets when it joins."},
     {"--node-ip ADDRESS[,ADDRESS]", "IP address of the node (default: the addresses of the host)."},
+    {"--disable NAME[,NAME...]", "Components not to run, as for `katena server`."},
+
+    HELP_GROUP("Network options"),
     {"--node-external-ip ADDRESS[,ADDRESS]", "External IP address of the node."},
     {"--flannel-iface NAME", "Network interface whose address is the default for --node-ip."},
-    {"--disable NAME[,NAME...]", "Components not to run, as for `katena server`."},
     {"--resolv-conf FILE", "Resolver configuration for names outside the cluster."},
     {"--cluster-dns ADDRESS", "DNS server for pods, in place of the built-in one."},
     {"--ingress-exclusive-hosts", "Let each Ingress host belong to one namespace. Set it as on the servers."},
+
+    HELP_GROUP("Kubelet options"),
     {"--default-local-storage-path DIR", "Directory for new local volumes."},
     {"--hardware-labels", "Label the Node with its hardware, if an administrator has allowed that."},
     {"--kubelet-arg NAME=VALUE", "Setting of the kubelet. Can be repeated."},
@@ -40,11 +45,15 @@ static const struct help_entry options[] = {
     {"--kubelet-root-dir DIR", "Directory in which plugins register with the kubelet."},
     {"--host-log-dir DIR", "Directory for links to the logs of pods, or none."},
     {"--shutdown-grace-period DURATION", "Time that pods get to terminate when the host shuts down."},
+
+    HELP_GROUP("Container runtime options"),
     {"--container-runtime-endpoint FILE",
      "Socket of a CRI runtime to use in place of the built-in containerd."},
     {"--private-registry FILE", "Configuration of registries and their mirrors."},
     {"--disable-default-registry-endpoint", "Do not fall back to a registry whose mirrors fail."},
     {"--selinux", "Give containers SELinux labels."},
+
+    HELP_GROUP("Maintenance options"),
     {"--release-key KEY", "Public key that signs automatic upgrades."},
     {"--log-format text|json", "Format of the log."},
     {"--debug", "Log more."},
@@ -72,9 +81,11 @@ const struct help agent_help = {
 
 bool agent_takes_option(const char *name)
 {
-    for (const struct help_entry *option = options; option->term; option++)
-        if (strcspn(option->term + 2, " ") == strlen(name) && !strncmp(option->term + 2, name, strlen(name)))
+    for (const struct help_entry *option = options; option->term; option++) {
+        const char *term = option->term + strspn(option->term, "-");
+        if (strcspn(term, " ") == strlen(name) && !strncmp(term, name, strlen(name)))
             return true;
+    }
     return !strcmp(name, "join") || !strcmp(name, "agent") || !strcmp(name, "flannel-backend");
 }
 

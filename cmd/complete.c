@@ -121,6 +121,8 @@ static const char *argument_of(const struct help *help, const char *word)
     size_t len = strcspn(word, "=");
     for (; help; help = help->also_takes) {
         for (const struct help_entry *option = help->options; option && option->term; option++) {
+            if (help_is_group(option))
+                continue;
             const char *space = strchr(long_form(option), ' ');
             if (begins_with(option->term, word, len) || begins_with(long_form(option), word, len))
                 return space ? space + 1 : NULL;
@@ -133,7 +135,8 @@ static enum directive offer_options(const struct help *help)
 {
     for (; help; help = help->also_takes)
         for (const struct help_entry *option = help->options; option && option->term; option++)
-            offer(long_form(option), strcspn(long_form(option), " "), option->text);
+            if (!help_is_group(option))
+                offer(long_form(option), strcspn(long_form(option), " "), option->text);
     offer("--help", strlen("--help"), "Show the help of this command.");
     return OFFER_NO_FILES;
 }

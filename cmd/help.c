@@ -47,6 +47,12 @@ void help_print_entry(FILE *out, const char *term, const char *text, int column)
     print_wrapped(out, text ?: "", column);
 }
 
+bool help_is_group(const struct help_entry *entry)
+{
+    return !*entry->term;
+}
+
+/* In the usage, which has a prefix, an empty term is the command without arguments. */
 static void print_section(FILE *out, const char *title, const char *prefix, const struct help_entry *entries)
 {
     size_t column = 0;
@@ -55,10 +61,14 @@ static void print_section(FILE *out, const char *title, const char *prefix, cons
         if (needed > column)
             column = needed < COLUMN_MAX ? needed : COLUMN_MAX;
     }
-    help_print_title(out, title);
+    if (*prefix || !help_is_group(entries))
+        help_print_title(out, title);
     for (const struct help_entry *entry = entries; entry->term; entry++) {
         mem_auto char *term = mem_printf("%s%s", prefix, entry->term);
-        help_print_entry(out, term, entry->text, (int)column);
+        if (!*prefix && help_is_group(entry))
+            help_print_title(out, entry->text);
+        else
+            help_print_entry(out, term, entry->text, (int)column);
     }
 }
 

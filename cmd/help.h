@@ -37,6 +37,8 @@ struct help {
 };
 
 /* clang-format off */
+/* Among options: the heading of those that follow. */
+#define HELP_GROUP(title) {"", title}
 #define HELP_JSON {"-o, --output json", "Print the result as JSON."}
 #define HELP_DATA_DIR {"--data-dir DIR", "Data directory of the node (default " DEFAULT_DATA_DIR ")."}
 /* Of commands that connect to a node. */
@@ -47,6 +49,8 @@ struct help {
 #define HELP_NAMESPACE(of) \
     {"-n, --namespace NAMESPACE", "Namespace of the " of " (default: the namespace of the current context)."}
 /* clang-format on */
+
+bool help_is_group(const struct help_entry *entry);
 
 void help_print(FILE *out, const struct help *help);
 /* A heading, and one entry whose text starts in this column. */

@@ -150,6 +150,7 @@ check_equal "$(mk 1 get configmap helm manual unwanted --ignore-not-found -o nam
 check_equal "$(mk 1 -n shop get secret/key service/web --ignore-not-found -o name)" secret/key
 grep "Namespace shop stays" "$(member_log 1)"
 member_end 1 TERM
+rm "$one/more/extra.yaml"
 member_start 1
 wait_for 30 mk 1 -n shop get service web
 

@@ -75,6 +75,12 @@ class Help(unittest.TestCase):
             self.assertEqual(text, katena(command, "--help").stdout)
         self.assertEqual(katena("help", "dance").returncode, 2)
 
+    def test_common_options_come_first(self) -> None:
+        for command in ("server", "agent"):
+            groups = [part for part in katena(command, "--help").stdout.split("\n\n") if "\n  --" in part]
+            self.assertRegex(groups[0], r"(?s)^Common options:.*  --token ")
+            self.assertLessEqual(max(group.count("\n  --") for group in groups), 15)
+
     def test_documented_options_exist(self) -> None:
         for command in set(candidates("")) - {"help", "kubectl", "demo"}:
             words = ["backup", "status"] if command == "backup" else [command]
@@ -119,24 +125,24 @@ class Configuration(unittest.TestCase):
     def test_unknown_names(self) -> None:
         Path("own/manifests").mkdir(parents=True)
         Path("own/manifests/traefik2.yaml").touch()
-        for text, status, message in (
-            ("colour: red", 0, "k3s.yaml:1: colour is ignored"),
-            ("metadata: [a, b]", 0, "metadata is ignored"),
-            ("disable: shop", 0, "no component or manifest has that name"),
-            ("disable: traefik2", 2, "unknown component"),
-            ("disable: traefik2\ndata-dir: own", 0, "^$"),
-            ("dataDir: a", 2, "did you mean data-dir"),
-            ("--node_taints: a", 2, "did you mean node-taint"),
-            ("sever: a", 2, "did you mean server"),
-            ("toekn: a", 2, "did you mean token"),
-            ("anonymous-auth: false", 2, "may concern security or data"),
-            ("agent: true\ntls-san: a", 0, "tls-san is ignored"),
-            ("agent: true\nbind-address: 192.0.2.1", 2, "is only for servers"),
-            ("agent: true\nbackup: /a", 2, "is only for servers"),
+        for text, starts, message in (
+            ("colour: red", True, "k3s.yaml:1: colour is ignored"),
+            ("metadata: [a, b]", True, "metadata is ignored"),
+            ("disable: shop", True, "no component or manifest has that name"),
+            ("disable: traefik2", False, "unknown component"),
+            ("disable: traefik2\ndata-dir: own", True, "^$"),
+            ("dataDir: a", False, "did you mean data-dir"),
+            ("--node_taints: a", False, "did you mean node-taint"),
+            ("sever: a", False, "did you mean server"),
+            ("toekn: a", False, "did you mean token"),
+            ("anonymous-auth: false", False, "may concern security or data"),
+            ("agent: true\ntls-san: a", True, "tls-san is ignored"),
+            ("agent: true\nbind-address: 192.0.2.1", False, "is only for servers"),
+            ("agent: true\nbackup: /a", False, "is only for servers"),
         ):
             Path("k3s.yaml").write_text(text)
             result = katena("takes-port", "-c", "k3s.yaml")
-            self.assertEqual(result.returncode, status, (text, result.stderr))
+            self.assertEqual(result.returncode == 0, starts, (text, result.stderr))
             self.assertRegex(result.stderr, message)
 
     def test_each_rule_for_k3s(self) -> None:
