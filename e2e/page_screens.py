@@ -29,6 +29,15 @@ def enter(page: Browser, words: str, role: str = "link") -> None:
     page.press(Keys.ENTER)
 
 
+def recovery(page: Browser) -> None:
+    for name, step, result in (("web", "Replace", "workloads are ready"), ("bare", "Keeps the change", "have not recovered")):
+        page.go(f"/configmaps/{NS}/{name}/history")
+        page.click("Undo", beside=f"typo-{name}")
+        page.sees(step, f"it started with the changed ConfigMap {name}")
+        page.confirm("Carry out")
+        page.sees(result)
+
+
 def graphs(page: Browser) -> None:
     page.sees("Memory", "Disk space")
     assert page.value(LARGEST_SCRIPT) < 100_000, "the plot library is loaded too early"
@@ -196,4 +205,4 @@ def asleep(page: Browser) -> None:
     look_everywhere(page, "asleep")
 
 
-SCENES = (asleep, observations, graphs, graphs_tour, helm, helm_chart, links, upgrades, reputation, locks, merges)
+SCENES = (asleep, observations, graphs, graphs_tour, helm, helm_chart, links, upgrades, reputation, locks, merges, recovery)

@@ -1,4 +1,5 @@
-/* katena undo: gets a plan from the node, shows it, and has the node carry it out. */
+/* katena undo: gets a plan from the node, shows it, has the node carry it out, and waits for the workloads.
+ */
 #include "chain/chain.h"
 #include "commands.h"
 #include "output.h"
@@ -20,20 +21,21 @@ const struct help undo_help = {
     .summary = "Undo a change, with everything that followed from it",
     .description =
         "Undo a change: one request, one kubectl run or one Helm revision, with everything that was "
-        "deleted because of it. The plan is shown first. Later changes stay.",
+        "deleted because of it. The plan is shown first. Later changes stay. Pods that keep the change are "
+        "replaced, and the command waits until the workloads are ready.",
     .usage = HELP_LIST({"", "Undo your last change. After an undo, that is the undo itself."},
                        {"ID", "Undo the change of a transaction from `katena chain log`."},
                        {"KIND/NAME", "Undo the last change that a user made to an object."},
                        {"--namespace NAMESPACE --to TIME", "Undo all changes in a namespace since a time."}),
-    .options =
-        HELP_LIST({"--to TIME", "A time such as " TIMEPARSE_EXAMPLES "."},
-                  {"-n, --namespace NAMESPACE", "Namespace to take back with --to, or that of KIND/NAME."},
-                  {"--dry-run", "Only show the plan."}, {"-y, --yes", "Do not ask for confirmation."},
-                  {"--timeout DURATION", "How long to wait for a deletion to finish (default 2m)."},
-                  HELP_JSON, HELP_CONNECTION),
-    .notes =
-        "The exit status is 1 if a part of the change could not be undone. Repeat an interrupted undo to "
-        "finish it.",
+    .options = HELP_LIST(
+        {"--to TIME", "A time such as " TIMEPARSE_EXAMPLES "."},
+        {"-n, --namespace NAMESPACE", "Namespace to take back with --to, or that of KIND/NAME."},
+        {"--dry-run", "Only show the plan."}, {"-y, --yes", "Do not ask for confirmation."},
+        {"--timeout DURATION",
+         "How long to wait for a deletion to finish, and for workloads that make no progress (default 2m)."},
+        HELP_JSON, HELP_CONNECTION),
+    .notes = "The exit status is 1 if a part of the change could not be undone, or a workload has not "
+             "recovered. Repeat an interrupted undo to finish it.",
 };
 
 #define UNDO_PATH "/katena/v1/undo/"
@@ -62,7 +64,10 @@ struct arguments {
 
 static void put_object(struct buf *line, const json_t *item)
 {
-    buf_printf(line, "%s ", json_str(item, "kind") ?: json_str_or_empty(item, "resource"));
+    buf_puts(line, json_str(item, "kind") ?: json_str_or_empty(item, "resource"));
+    if (!json_at(item, "name")) /* the user may not read it */
+        return;
+    buf_puts(line, " ");
     if (*json_str_or_empty(item, "namespace"))
         buf_printf(line, "%s/", json_str(item, "namespace"));
     chain_print_name(line, json_str_or_empty(item, "name"));
@@ -70,7 +75,8 @@ static void put_object(struct buf *line, const json_t *item)
 
 static void print_step(const json_t *step, const char *action, const char *text)
 {
-    bool bad = strstr("conflict lost failed", action) || !strcmp(json_str_or_empty(step, "volume"), "gone");
+    bool bad = strstr("conflict lost failed stale unready", action) ||
+               !strcmp(json_str_or_empty(step, "volume"), "gone");
     bool good = strstr("create revert bind", action);
     buf_auto struct buf line = BUF_INIT;
     put_object(&line, step);
@@ -112,7 +118,9 @@ static void print_plan(const json_t *plan)
     const char *kind;
     size_t i;
     print_title(plan);
-    json_array_foreach(json_at(plan, "steps"), i, step)
+    json_auto_t *steps = json_copy(json_at(plan, "steps"));
+    json_array_extend(steps, json_at(plan, "pods"));
+    json_array_foreach(steps, i, step)
         print_step(step, json_str_or_empty(step, "action"), json_str_or_empty(step, "message"));
     json_object_foreach(json_at(plan, "derived"), kind, count)
         buf_printf(&derived, "%s%s (%lld)", derived.len ? ", " : "", kind, json_integer_value(count));
@@ -123,8 +131,42 @@ static void print_plan(const json_t *plan)
     if (json_str(plan, "warning"))
         output_colored(COLOR_WARNING, "Warning: %s.\n", json_str(plan, "warning"));
     if (!json_bool_at(plan, "writes"))
-        puts(json_array_size(json_at(plan, "steps")) ? "Nothing can be undone."
-                                                     : "There is nothing to undo.");
+        puts(json_array_size(steps) ? "Nothing can be undone." : "There is nothing to undo.");
+}
+
+/* `recovered` is absent if there was no workload to check. */
+static bool has_recovered(const json_t *result)
+{
+    return !json_is_false(json_at(result, "recovered"));
+}
+
+static void print_verdict(const json_t *result)
+{
+    const json_t *workloads = json_at(result, "workloads"), *workload;
+    size_t i;
+    json_array_foreach(workloads, i, workload)
+    {
+        const char *state = json_str_or_empty(workload, "state");
+        print_step(workload,
+                   !strcmp(state, "waiting")  ? "unready"
+                   : !strcmp(state, "failed") ? state
+                                              : "note",
+                   json_str_or_empty(workload, "message"));
+    }
+    if (json_at(result, "error"))
+        printf("The objects are written, but the workloads could not be checked: %s.",
+               json_str(result, "error"));
+    else if (!has_recovered(result))
+        fputs("The objects are written, but these workloads have not recovered.", stdout);
+    else if (!json_bool_at(result, "complete"))
+        fputs("Undone, except for what the plan names.", stdout);
+    else
+        fputs(workloads && !json_array_size(workloads) ? "Undone. The affected workloads are ready."
+                                                       : "Undone.",
+              stdout);
+    if (*json_str_or_empty(result, "transaction"))
+        printf(" To take this back: katena undo %.*s", CHAIN_SHORT_ID, json_str(result, "transaction"));
+    putchar('\n');
 }
 
 /* Returns how many steps have failed. */
@@ -140,15 +182,10 @@ static size_t print_result(const json_t *result)
         if (text && !output_is_json())
             print_step(step, error ? "failed" : "note", text);
     }
-    if (output_is_json()) {
+    if (output_is_json())
         output_json(result);
-    } else if (!failed) {
-        fputs(json_bool_at(result, "complete") ? "Undone." : "Undone, except for what the plan names.",
-              stdout);
-        if (*json_str_or_empty(result, "transaction"))
-            printf(" To take this back: katena undo %.*s", CHAIN_SHORT_ID, json_str(result, "transaction"));
-        putchar('\n');
-    }
+    else if (!failed)
+        print_verdict(result);
     fflush(stdout);
     return failed;
 }
@@ -196,7 +233,48 @@ static bool is_confirmed(const struct arguments *a)
     return false;
 }
 
-static int apply(struct remote *remote, const json_t *plan)
+static void show_recovery(const json_t *result)
+{
+    buf_auto struct buf line = BUF_INIT;
+    const json_t *workload;
+    size_t i;
+    json_array_foreach(json_at(result, "workloads"), i, workload)
+    {
+        if (line.len || strcmp(json_str_or_empty(workload, "state"), "waiting") != 0)
+            continue;
+        put_object(&line, workload);
+        buf_puts(&line, ": ");
+        chain_print_json(&line, json_str_or_empty(workload, "message"));
+    }
+    progress_show("Waiting for %s", line.len ? buf_str(&line) : "the workloads");
+}
+
+/* Updates the result until the workloads have recovered, or have made no progress within the timeout. */
+static void await_recovery(struct remote *remote, const struct arguments *a, json_t *result)
+{
+    int64_t progress_us = clock_mono_us(), least = INT64_MAX;
+    for (useconds_t pause_us = 0; json_bool_at(result, "recovering");
+         pause_us += pause_us < POLL_MAX_US ? POLL_US : 0) {
+        json_auto_t *round = NULL;
+        struct err err;
+        show_recovery(result);
+        usleep(pause_us);
+        int rc = remote_ask(remote, "POST", UNDO_PATH "recover", json_at(result, "request"),
+                            REQUEST_TIMEOUT_S, &round, &err);
+        if (rc)
+            round = json_pack("{sb so}", "recovered", false, "error", output_string(err.message));
+        json_object_del(result, "error");
+        json_object_update(result, round);
+        if (json_int_or(least, round, "remaining") < least) {
+            least = json_int_or(0, round, "remaining");
+            progress_us = clock_mono_us();
+        }
+        if (rc == ERR_FORBIDDEN || rc == ERR_NOT_FOUND || clock_mono_us() - progress_us >= a->timeout_us)
+            return;
+    }
+}
+
+static int apply(struct remote *remote, const struct arguments *a, const json_t *plan)
 {
     json_auto_t *result = NULL;
     struct err err;
@@ -210,10 +288,16 @@ static int apply(struct remote *remote, const json_t *plan)
                      err.message);
         return 1;
     }
+    await_recovery(remote, a, result);
     size_t failed = print_result(result);
     if (failed) {
         output_error("%zu of the steps failed. Fix the cause, and repeat the command to finish the undo",
                      failed);
+        return 1;
+    }
+    if (!has_recovered(result)) {
+        output_error(
+            "the undo is not finished. `katena diagnose` looks for causes; repeat the command to continue");
         return 1;
     }
     json_auto_t *finish = json_pack("{sO}", "session", json_at(result, "session"));
@@ -238,7 +322,7 @@ static int run(struct remote *remote, const struct arguments *a, const json_t *t
         output_error("a deletion cannot be stopped; repeat the command when these objects are gone");
     if (!applies)
         return json_bool_at(plan, "complete") ? 0 : 1;
-    return is_confirmed(a) ? apply(remote, plan) : 1;
+    return is_confirmed(a) ? apply(remote, a, plan) : 1;
 }
 
 /* ---- the command line ---- */

@@ -146,6 +146,39 @@ struct batch {
     size_t count;
 };
 
+static struct api_request request_of(const struct undo *undo, enum api_verb verb,
+                                     const struct schema_kind *kind, const struct resource_key *key,
+                                     json_t *body)
+{
+    return (struct api_request){.user = undo->caller->user,
+                                .verb = verb,
+                                .kinds = undo->kinds,
+                                .kind = kind,
+                                .subresource = "",
+                                .namespace = key->namespace,
+                                .name = verb == API_CREATE ? "" : key->name,
+                                .body_value = body,
+                                .grace_period_s = -1,
+                                .field_manager = UNDO_MANAGER,
+                                .session = undo->session,
+                                .restores = true,
+                                .left = undo->caller->left,
+                                .until_us = clock_mono_us() + REQUEST_US};
+}
+
+int undo_delete_pod(struct undo *undo, const json_t *pod, struct err *err)
+{
+    const struct resource_key key = {"", "pods", kube_namespace(pod), kube_name(pod)};
+    json_auto_t *options = json_pack("{s{ss}}", "preconditions", "uid", kube_uid(pod));
+    struct api_request request = request_of(undo, API_DELETE, undo_kind_of(undo, pod), &key, options);
+    struct api_response *response;
+    api_handle_all(undo->caller->server, &request, &response, 1);
+    undo->caller->audit(undo->caller->audit_arg, &request, response);
+    int rc = api_response_error(response, err);
+    api_response_free(response);
+    return rc == ERR_NOT_FOUND || rc == ERR_CONFLICT ? 0 : rc;
+}
+
 static void add_request(struct undo *undo, struct batch *batch, struct step *step, const struct phase *phase)
 {
     enum api_verb verb = API_UPDATE;
@@ -156,20 +189,7 @@ static void add_request(struct undo *undo, struct batch *batch, struct step *ste
         return;
     }
     struct api_request *request = &batch->requests[batch->count];
-    *request = (struct api_request){.user = undo->caller->user,
-                                    .verb = verb,
-                                    .kinds = undo->kinds,
-                                    .kind = kind,
-                                    .subresource = "",
-                                    .namespace = step->write->key.namespace,
-                                    .name = verb == API_CREATE ? "" : step->write->key.name,
-                                    .body_value = body,
-                                    .grace_period_s = -1,
-                                    .field_manager = UNDO_MANAGER,
-                                    .session = undo->session,
-                                    .restores = true,
-                                    .left = undo->caller->left,
-                                    .until_us = clock_mono_us() + REQUEST_US};
+    *request = request_of(undo, verb, kind, &step->write->key, body);
     if (verb == API_CREATE)
         snprintf(request->drawn.uid, sizeof(request->drawn.uid), "%s",
                  json_str_or_empty(undo->uids, kube_uid(step->facts.deleted)));

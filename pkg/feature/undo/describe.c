@@ -22,7 +22,7 @@ static const struct {
                              "`katena restore pvc/NAME`, or delete it to begin with an empty volume"},
 };
 
-static json_t *describe_key(const struct resource_key *key)
+json_t *undo_describe_key(const struct resource_key *key)
 {
     return json_pack("{ss ss ss ss}", "group", key->group, "resource", key->resource, "namespace",
                      key->namespace, "name", key->name)
@@ -34,7 +34,7 @@ json_t *undo_describe_change(const struct undo_caller *caller, struct history *h
 {
     char id[2 * TX_ID_SIZE + 1], time[TIMEFMT_MAX];
     const struct tx *tx = entry->tx;
-    json_t *change = describe_key(&tx->outputs[output].key);
+    json_t *change = undo_describe_key(&tx->outputs[output].key);
     json_auto_t *intent = write_log_intent(tx);
     hex_encode(id, tx->id, TX_ID_SIZE);
     timefmt_seconds(time, entry->time_us / 1000000);
@@ -65,7 +65,7 @@ static json_t *describe_step(const struct step *step)
 {
     const struct step_decision *decision = &step->decision;
     bool is_claim = !strcmp(step->facts.resource, "persistentvolumeclaims");
-    json_t *item = describe_key(&step->write->key);
+    json_t *item = undo_describe_key(&step->write->key);
     buf_auto struct buf text = BUF_INIT;
     if (decision->action == STEP_UPDATE)
         history_summarize(&text, step->facts.live, decision->object);
@@ -76,6 +76,8 @@ static json_t *describe_step(const struct step *step)
                    is_claim ? "its deletion waits for the pods that use it" : "it is still being deleted");
         add_list(&text, "finalizers:", json_at(step->facts.live, "metadata", "finalizers"));
     }
+    if (step->write->is_effect && step_writes(step))
+        add_clause(&text, "this reverts a controller's reaction to the change");
     add_clause(&text, decision->reason);
     add_list(&text, decision->reason ? "fields:" : "changed later, and kept:", decision->conflicts);
     add_clause(&text, step->volume_error);
@@ -136,7 +138,8 @@ static void add_target(json_t *plan, const struct undo *undo)
 json_t *undo_describe(const struct undo *undo)
 {
     json_t *steps = json_array(), *derived = json_object();
-    bool waiting = undo_is_waiting(undo), complete = true, writes = undo->resumed;
+    bool waiting = undo_is_waiting(undo), complete = !undo->leaves_effects,
+         writes = undo->resumed || undo->replaces_pods;
     const struct step *step;
     undo_each_step(undo, step)
     {
@@ -146,15 +149,17 @@ json_t *undo_describe(const struct undo *undo)
             json_array_append_new(steps, describe_step(step));
         if (action == STEP_DERIVED)
             json_set_int(derived, kind, json_int_or(0, derived, kind) + 1);
-        writes |= action == STEP_CREATE || action == STEP_UPDATE || action == STEP_DELETE ||
-                  step->volume_state == VOLUME_RELEASED || step->volume_state == VOLUME_IN_TRASH;
+        writes |= step_writes(step) || step->volume_state == VOLUME_RELEASED ||
+                  step->volume_state == VOLUME_IN_TRASH;
         complete &= action != STEP_CONFLICT && !json_array_size(step->decision.conflicts) && !step->error &&
                     step->volume_state != VOLUME_GONE && step->volume_state != VOLUME_UNKNOWN &&
                     (action != STEP_LOST || step->write->actor == HISTORY_CONTROLLER);
     }
+    complete &= writes || !json_array_size(undo->pod_steps); /* after writes, the recovery judges the pods */
     json_t *plan =
         json_pack("{so so sb sb sb sb}", "steps", steps, "derived", derived, "resumed", undo->resumed,
                   "waiting", waiting, "writes", writes && !waiting, "complete", complete && !waiting);
+    json_object_set_new(plan, "pods", json_incref(undo->pod_steps) ?: json_array());
     if (undo->warning)
         json_set_str(plan, "warning", undo->warning);
     add_target(plan, undo);

@@ -26,9 +26,10 @@ static int answer(struct api_exchange *x, undo_call *call, json_t *taken)
 
 static int post(struct api_exchange *x)
 {
-    undo_call *call = !strcmp(x->name, "plan")    ? undo_plan
-                      : !strcmp(x->name, "apply") ? undo_apply
-                                                  : undo_finish;
+    undo_call *call = !strcmp(x->name, "plan")      ? undo_plan
+                      : !strcmp(x->name, "apply")   ? undo_apply
+                      : !strcmp(x->name, "recover") ? undo_recover
+                                                    : undo_finish;
     return answer(x, call, x->body->len > INPUT_MAX ? NULL : exchange_json(x));
 }
 
@@ -41,6 +42,7 @@ static int list(struct api_exchange *x)
 static const struct api_endpoint endpoints[] = {
     {"POST", "undo", "plan", post, .flags = ENDPOINT_ANY_USER | ENDPOINT_IN_POOL | ENDPOINT_READS_CHAIN},
     {"POST", "undo", "apply", post, .flags = ENDPOINT_ANY_USER | ENDPOINT_IN_POOL | ENDPOINT_READS_CHAIN},
+    {"POST", "undo", "recover", post, .flags = ENDPOINT_ANY_USER | ENDPOINT_IN_POOL | ENDPOINT_READS_CHAIN},
     {"POST", "undo", "finish", post, .flags = ENDPOINT_ANY_USER | ENDPOINT_IN_POOL | ENDPOINT_READS_CHAIN},
     {"GET", "undo", "changes", list, .flags = ENDPOINT_ANY_USER | ENDPOINT_IN_POOL},
     {"GET", "undo", "deleted", list, .flags = ENDPOINT_ANY_USER | ENDPOINT_IN_POOL},

@@ -40,6 +40,12 @@ const json_t *step_sample(const struct step *step)
     return facts->created ?: facts->deleted ?: json_at(json_array_get(facts->edits, 0), "before");
 }
 
+bool step_writes(const struct step *step)
+{
+    enum step_action action = step->decision.action;
+    return action == STEP_CREATE || action == STEP_UPDATE || action == STEP_DELETE;
+}
+
 static int compare_steps(const void *a, const void *b)
 {
     return key_compare(&((const struct step *)a)->write->key, &((const struct step *)b)->write->key);
@@ -199,7 +205,7 @@ static int check_permission(const struct undo *undo, const struct step *step, st
 /* A controller would replace a missing claim with an empty one. */
 static bool can_be_left_to_controller(const struct step *step)
 {
-    return step->decision.action == STEP_DERIVED ||
+    return step->decision.action == STEP_DERIVED || step->write->is_effect ||
            (kube_controller(step_sample(step)) &&
             strcmp(step->facts.resource, "persistentvolumeclaims") != 0);
 }
@@ -221,13 +227,20 @@ static int decide(struct undo *undo, struct step *step, struct err *err)
     step_decide(&step->decision, &step->facts, undo->uids);
     /* Operators write as users do, but what they own follows its owner back in time. */
     bool follows = undo->namespace && !step->facts.deleted && kube_controller(step_sample(step)) &&
-                   has_only_account_writes(step);
+                   !step->write->is_effect && has_only_account_writes(step);
     int rc = check_permission(undo, step, &refusal);
     if (rc && !can_be_left_to_controller(step))
         return err_set(err, rc, "%s", refusal.message);
     if (rc && !follows && step->decision.action != STEP_DERIVED && step->decision.action != STEP_NONE)
         undo->warning =
             "some objects are left to their controllers, because you lack the permissions for them";
+    if (rc && step->write->is_effect && step_writes(step) &&
+        history_may_read(undo->history, &undo->caller->user, &step->write->key, step->write->rv)) {
+        step->decision.action = STEP_CONFLICT;
+        step->decision.reason = "a controller has changed it, and you may not change it back";
+        return 0;
+    }
+    undo->leaves_effects |= rc && step->write->is_effect && step_writes(step);
     step->hidden = rc || follows;
     if (step->hidden)
         step_decision_free(&step->decision);
@@ -257,6 +270,8 @@ void undo_free_steps(struct undo *undo)
         json_decref(step->facts.deleted);
         json_decref(step->facts.live);
         step_decision_free(&step->decision);
+        json_decref(step->reversal.wrong);
+        json_decref(step->reversal.right);
         json_decref(step->volume);
         free(step->volume_error);
         free(step->note);

@@ -17,6 +17,11 @@ static const char *target_of(const char *session)
     return strrchr(session, ':') + 1;
 }
 
+bool undo_has_target_of(const struct undo *undo, const char *session)
+{
+    return write_log_is_undo(session) && !strcmp(target_of(session), target_of(undo->session));
+}
+
 static bool is_unfinished_undo(const json_t *finished, const char *session)
 {
     return write_log_is_undo(session) && !json_object_get(finished, session);
@@ -263,5 +268,5 @@ int undo_select_target(struct undo *undo, const json_t *input, struct err *err)
     if (rc)
         return rc;
     choose_session(undo);
-    return unit_select_cascade(&undo->log, err);
+    return undo_select_effects(undo, err) ?: unit_select_cascade(&undo->log, err);
 }

@@ -41,11 +41,12 @@ static void undo_close(struct undo *undo)
     history_close(undo->history);
     kind_set_release(undo->kinds);
     api_local_client_free(undo->system);
+    json_decref(undo->pod_steps);
     free(undo->namespace);
     free(undo->session);
 }
 
-/* Computes the plan. undo_close follows in any case. */
+/* Decides the steps. undo_close follows in any case. */
 static int undo_open(struct undo *undo, const struct undo_caller *caller, const json_t *input,
                      struct err *err)
 {
@@ -56,16 +57,20 @@ static int undo_open(struct undo *undo, const struct undo_caller *caller, const 
     undo->kinds = client_kinds(undo->system);
     undo->read_us = clock_wall_us();
     int rc = undo_select_target(undo, input, err) ?: undo_make_steps(undo, err);
-    if (rc)
-        return rc;
-    undo_relate_steps(undo);
-    return undo_is_waiting(undo) ? 0 : undo_find_volumes(undo, err);
+    if (!rc)
+        undo_relate_steps(undo);
+    return rc;
+}
+
+static int complete_plan(struct undo *undo, struct err *err)
+{
+    return undo_is_waiting(undo) ? 0 : undo_find_volumes(undo, err) ?: undo_plan_pods(undo, err);
 }
 
 int undo_plan(const struct undo_caller *caller, const json_t *input, json_t **out, struct err *err)
 {
     struct undo undo;
-    int rc = undo_open(&undo, caller, input, err);
+    int rc = undo_open(&undo, caller, input, err) ?: complete_plan(&undo, err);
     *out = rc ? NULL : undo_describe(&undo);
     undo_close(&undo);
     return rc;
@@ -83,17 +88,43 @@ static int check_current(const struct undo *undo, const json_t *input, struct er
     return 0;
 }
 
+/* After a failed step, or without the data of a claim, the result already says why waiting is useless. */
+static bool can_recover(const struct undo *undo)
+{
+    const struct step *step;
+    undo_each_step(undo, step)
+    {
+        bool lacks_data = step->volume_state == VOLUME_GONE || step->volume_state == VOLUME_UNKNOWN;
+        if (step->error || (lacks_data && !undo->replaces_pods))
+            return false;
+    }
+    return true;
+}
+
 int undo_apply(const struct undo_caller *caller, const json_t *input, json_t **out, struct err *err)
 {
     struct undo undo;
-    int rc = undo_open(&undo, caller, input, err) ?: check_current(&undo, input, err);
+    int rc = undo_open(&undo, caller, input, err) ?: complete_plan(&undo, err) ?: check_current(&undo, input, err);
     *out = NULL;
     if (!rc) {
         undo_write_steps(&undo);
         *out = undo_describe(&undo);
         json_set_str(*out, "transaction", undo.transaction);
         json_set_str(*out, "session", undo.session);
+        json_object_set_new(*out, "recovering",
+                            json_boolean(can_recover(&undo) && undo_has_workloads(&undo)));
     }
+    undo_close(&undo);
+    return rc;
+}
+
+int undo_recover(const struct undo_caller *caller, const json_t *input, json_t **out, struct err *err)
+{
+    struct undo undo;
+    *out = NULL;
+    if (!json_str(input, "fingerprint"))
+        return err_set(err, ERR_BAD_REQUEST, "the input must be the `request` of a plan");
+    int rc = undo_open(&undo, caller, input, err) ?: undo_recover_workloads(&undo, out, err);
     undo_close(&undo);
     return rc;
 }

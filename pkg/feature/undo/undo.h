@@ -27,6 +27,10 @@ int undo_plan(const struct undo_caller *caller, const json_t *input, json_t **ou
  * now. A step that fails is no error of the call: it has an `error` in the result. */
 int undo_apply(const struct undo_caller *caller, const json_t *input, json_t **out, struct err *err);
 
+/* The input is the same. Deletes the stale pods whose turn it is, and reports the workloads that have not
+ * recovered. The client calls it for as long as the last result has `recovering`. */
+int undo_recover(const struct undo_caller *caller, const json_t *input, json_t **out, struct err *err);
+
 /* The input is {session} of a result. Records that the caller has seen the undo succeed. Until then, undoing
  * the caller's last change continues this undo instead of reverting it. */
 int undo_finish(const struct undo_caller *caller, const json_t *input, json_t **out, struct err *err);

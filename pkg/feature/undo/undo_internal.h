@@ -2,10 +2,12 @@
  * One undo, from its target to its writes:
  *
  *   target.c     finds what the caller means, and selects its writes (unit.h)
+ *   effects.c    adds what controllers have written because of them
  *   steps.c      makes one step for each object, decides it (step_plan.h), and checks the permissions
  *   relations.c  revises the steps that depend on other objects
  *   volumes.c    finds the data of claims, and binds it again
  *   apply.c      writes
+ *   recovery.c   replaces the pods that keep the change, and checks the workloads (workloads.h)
  *   describe.c   puts the plan and its result into JSON
  */
 #ifndef KATENA_UNDO_INTERNAL_H
@@ -15,6 +17,7 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "undo/stale_plan.h"
 #include "undo/step_plan.h"
 #include "undo/undo.h"
 #include "undo/unit.h"
@@ -36,6 +39,7 @@ struct step {
     const struct write *write; /* the object's first selected one */
     struct step_facts facts;   /* owns its objects */
     struct step_decision decision;
+    struct reversal reversal; /* owns its objects; see undo_load_reversal */
     int rank;
     bool hidden;  /* it is left to its controller, because the caller has no permission for it */
     bool implied; /* another step deletes its namespace or definition */
@@ -61,6 +65,7 @@ struct undo {
     bool resumed;  /* an unfinished undo has made writes with this session */
 
     const char *warning; /* a constant, or NULL */
+    bool leaves_effects; /* the caller may not revert what a controller has done */
 
     struct write_log log;
     int64_t read_us; /* the log has all writes up to this time */
@@ -68,6 +73,11 @@ struct undo {
     size_t step_count, loaded_bytes;
     json_t *uids;                         /* old -> new */
     char transaction[2 * TX_ID_SIZE + 1]; /* the ID of its last write; "": none */
+
+    json_t *pod_steps; /* for stale pods, as the plan shows them */
+    bool replaces_pods;
+    uint64_t
+        restored_rv; /* of its last write other than of a pod; REVERSAL_PENDING; 0: it has none to make */
 };
 
 #define undo_each_step(undo, step)                                                                     \
@@ -75,12 +85,15 @@ struct undo {
          step##_at++)
 
 int undo_select_target(struct undo *undo, const json_t *input, struct err *err);
+int undo_select_effects(struct undo *undo, struct err *err);
 int undo_make_steps(struct undo *undo, struct err *err);
 void undo_free_steps(struct undo *undo);
 void undo_relate_steps(struct undo *undo);
 int undo_find_volumes(struct undo *undo, struct err *err);
 int undo_bind_volume(struct undo *undo, struct step *step, struct err *err);
 void undo_write_steps(struct undo *undo);
+int undo_plan_pods(struct undo *undo, struct err *err);
+int undo_recover_workloads(struct undo *undo, json_t **out, struct err *err);
 json_t *undo_describe(const struct undo *undo);
 void undo_fingerprint(char out[FINGERPRINT_MAX], const struct undo *undo);
 
@@ -96,6 +109,16 @@ bool undo_owner_key(struct resource_key *out, const struct undo *undo, const jso
 bool undo_is_waiting(const struct undo *undo);
 /* NULL: the object has no step. */
 struct step *undo_step_of(const struct undo *undo, const struct resource_key *key);
+/* Whether the step creates, updates or deletes its object. */
+bool step_writes(const struct step *step);
+/* Whether a session is that of any undo of the same change. */
+bool undo_has_target_of(const struct undo *undo, const char *session);
+/* Whether the change may have affected a workload. */
+bool undo_has_workloads(struct undo *undo);
+/* In the caller's name. It is no error if the pod is gone. */
+int undo_delete_pod(struct undo *undo, const json_t *pod, struct err *err);
+/* {group, resource, namespace, name}, the caller's. */
+json_t *undo_describe_key(const struct resource_key *key);
 /* Any version of a step's object; borrowed. */
 const json_t *step_sample(const struct step *step);
 /* Sleeps a little. False: the monotonic deadline has passed, or the caller has left. */

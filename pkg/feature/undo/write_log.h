@@ -22,8 +22,9 @@ struct write {
     uint32_t output;
     enum history_actor actor;
     bool creates, removes;
-    bool deletes;  /* it begins the object's deletion, which finalizers may delay */
-    bool selected; /* it is to be undone */
+    bool deletes;   /* it begins the object's deletion, which finalizers may delay */
+    bool selected;  /* it is to be undone */
+    bool is_effect; /* because a controller has reacted to the change (effects.c) */
 };
 
 struct write_log {
