@@ -29,6 +29,24 @@ def enter(page: Browser, words: str, role: str = "link") -> None:
     page.press(Keys.ENTER)
 
 
+def column(page: Browser, title: str) -> list[str]:
+    return list(page.value(f"[...document.querySelectorAll('td[data-title={title}]')].map(cell => cell.textContent)"))
+
+
+def usage_in_lists(page: Browser) -> None:
+    """As texts, the KiB of the idle pod would be more than the MiB of the busy one."""
+    page.go("/pods")
+    page.fill("Filter", NS)
+    for title in ("Memory", "CPU"):
+        for order in (["web", "idle", "lost"], ["lost", "idle", "web"]):
+            page.click(title)
+            page.until(f"{order} by {title}", lambda order=order: [name.split("-")[0] for name in column(page, "Name")] == order)
+    assert column(page, "Memory")[-1].endswith(" MiB")
+    look_everywhere(page, "pods-usage")
+    page.go("/nodes")
+    page.until("the node's usage", lambda: [text[-2:] for text in column(page, "Memory")] == ["iB"])
+
+
 def recovery(page: Browser) -> None:
     for name, step, result in (("web", "Replace", "workloads are ready"), ("bare", "Keeps the change", "have not recovered")):
         page.go(f"/configmaps/{NS}/{name}/history")
@@ -56,6 +74,7 @@ def graphs(page: Browser) -> None:
     page.confirm("Carry out")
     page.sees("Undone.")
     assert kubectl("get", "configmap", "settings", "-o", "jsonpath={.data.note}") == ""
+    usage_in_lists(page)
 
 
 def graphs_tour(page: Browser) -> None:

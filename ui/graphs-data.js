@@ -1,9 +1,8 @@
 // The metrics of /usage, and how to read and write their values. A value that was not measured is null.
 import {counted} from './parts.js';
-import {bytes} from './summaries/common.js';
+import {bytes, cores} from './units.js';
 
 const orDash = format => value => (value === null ? '–' : format(value));
-const cores = nano => (nano >= 1e9 ? counted(Number((nano / 1e9).toFixed(2)), 'core') : `${Number((nano / 1e6).toFixed(nano < 1e7 ? 1 : 0))}m`);
 const size = {format: orDash(bytes), base: 1024, least: 1 << 20};
 const rate = {format: orDash(value => `${bytes(value)}/s`), base: 1024, least: 1024};
 

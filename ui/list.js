@@ -1,11 +1,13 @@
 // Lists of objects of any kind, with the columns that kubectl shows.
 import {bulkActions, hasBulkActions} from './actions.js';
-import {kinds, may} from './api.js';
+import {kinds, may, pathOf} from './api.js';
 import {Component, age, ago, asked, button, byText, empty, h, heading, hrefOf, linkTo, live, number, section, state} from './parts.js';
+import {bytes, cores, quantity} from './units.js';
 
 const ROWS = 100;
+const USAGE_MS = 10000;
 
-// Each column has a value to sort by, and perhaps another way to show it.
+// Each column has a value to sort by, and perhaps another way to show it. A `numeric` one begins with the largest.
 function columnsOf(kind, definitions, withNamespace, extra) {
   const link = ({metadata: {namespace, name}}) => h('a', {href: hrefOf(kind.id, namespace, name)}, name);
   const created = row => row.metadata.creationTimestamp;
@@ -18,9 +20,21 @@ function columnsOf(kind, definitions, withNamespace, extra) {
     {name: 'Name', value: row => row.metadata.name, show: link},
     withNamespace && {name: 'Namespace', value: row => row.metadata.namespace},
     ...own,
-    extra,
+    ...extra,
     {name: 'Age', value: created, show: row => age(created(row))},
   ].filter(Boolean);
+}
+
+const keyOf = ({metadata: {namespace, name}}) => `${namespace}/${name}`;
+
+// From PodMetrics or NodeMetrics. What is not measured sorts below 0.
+function usageColumns(items) {
+  return [['CPU', 'cpu', amount => cores(amount * 1e9)], ['Memory', 'memory', bytes]].map(([name, resource, format]) => {
+    const total = item => (item.containers ?? [item]).reduce((sum, {usage}) => sum + quantity(usage?.[resource]), 0);
+    const amounts = new Map(items.map(item => [keyOf(item), total(item)]));
+    const value = row => amounts.get(keyOf(row)) ?? -1;
+    return {name, numeric: true, value, show: row => (value(row) < 0 ? '–' : format(value(row)))};
+  });
 }
 
 function matching(items, filter, textOf) {
@@ -56,17 +70,27 @@ export class Rows extends Component {
       h('div.actions', null, bulkActions(this.props.kind, rows, done => this.select(done, false))));
   }
 
-  title({name}, checkbox) {
+  title({name, numeric}, checkbox) {
     const {by, down} = this.state;
     return h('th', {scope: 'col', 'aria-sort': by === name && (down ? 'descending' : 'ascending')},
-      checkbox, button(name, () => this.setState({by: name, down: by === name && !down})));
+      checkbox, button(name, () => this.setState({by: name, down: by === name ? !down : Boolean(numeric)})));
   }
 
-  render({kind, namespace, labels, fields, only = () => true, filter = '', extra}, {by, down, most}) {
+  render({kind, namespace, labels, extra}) {
+    const metrics = kinds.get(`${kind.id}.metrics.k8s.io`);
+    if (!may('list', metrics, namespace)) return this.table([extra]);
+    const source = {path: pathOf(metrics, namespace), params: {labelSelector: labels}, every: USAGE_MS, fallback: {}};
+    return asked(source, ({items}) => this.table([extra, ...usageColumns(items ?? [])]));
+  }
+
+  table(extra) {
+    const {kind, namespace, labels, fields, only = () => true, filter = ''} = this.props;
+    const {by, down, most} = this.state;
     return live({kind, namespace, labels, fields, table: true}, (all, list) => {
       const columns = columnsOf(kind, list.columns ?? [], kind.namespaced && !namespace, extra);
-      const {value} = columns.find(column => column.name === by) ?? columns[0];
-      const rows = matching(all.filter(only), filter, textOfRow).sort((a, b) => (down ? -1 : 1) * byText(value(a), value(b)));
+      const {value, numeric} = columns.find(column => column.name === by) ?? columns[0];
+      const compare = numeric ? (a, b) => a - b : byText;
+      const rows = matching(all.filter(only), filter, textOfRow).sort((a, b) => (down ? -1 : 1) * compare(value(a), value(b)));
       if (!rows.length) return empty(!list.whole ? 'Loading…' : filter ? 'Nothing matches.' : `No ${kind.title} here.`);
       const shown = rows.slice(0, most);
       const selectable = new Set(shown.filter(row => hasBulkActions(kind, row)));

@@ -136,7 +136,7 @@ class Live extends Component {
 export const live = (source, show) => h(Live, {key: JSON.stringify(source), source, show});
 
 // What cannot be watched. It is asked again after `every` ms, or so that it takes a tenth of the time at most.
-// A `quiet` source shows nothing until it has an answer.
+// A `quiet` source shows nothing until it has an answer. One with a `fallback` shows that whenever it has none.
 class Asked extends Component {
   componentWillMount() {
     this.load();
@@ -164,6 +164,7 @@ class Asked extends Component {
   }
 
   render({source, show}, {value, error}) {
+    if (source.fallback) return h('div', null, show((!error && value) || source.fallback));
     if (source.quiet && !value) return null;
     return h('div', null, problem(error), value ? h('div', {class: error && 'stale'}, show(value)) : !error && loading());
   }

@@ -20,6 +20,8 @@ check_lacks "$marks" "$(printf nougat | base64)"
 
 wait_for 60 usage "$web" '.series[0] | .memory[0] == null and .memory[-1] > 16e6 and .memory[-1] < 32e6 and .cpu[-1] > 0' --as=guest
 usage of=nodes '(.series[0].memory | max) > 16e6 and (.series[0].diskUsed | max | numbers) < .sources[0].capacity.diskUsed'
+k run idle --image katena.local/busybox:1 --overrides '{"spec": {"terminationGracePeriodSeconds": 0}}' -- sleep 1000
+k run lost --image none --overrides '{"spec": {"nodeSelector": {"no": "where"}}}'
 browse graphs
 
 echo "a pod that is gone stays in its workload"

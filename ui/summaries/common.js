@@ -3,18 +3,7 @@ import {kinds, may} from '../api.js';
 import {Rows} from '../list.js';
 import {h, hrefOf, live, section, table} from '../parts.js';
 
-const DECIMAL = {n: -3, u: -2, m: -1, k: 1, K: 1, M: 2, G: 3, T: 4, P: 5, E: 6};
-
-// The value of a Kubernetes quantity: 250m, 1Gi, 1e3
-export function quantity(text = '0') {
-  const [, digits, prefix, binary] = String(text).match(/^(.*?)(?:([numkKMGTPE])(i)?)?$/);
-  return Number(digits) * (binary ? 1024 : 1000) ** (DECIMAL[prefix] ?? 0);
-}
-
-export function bytes(count) {
-  const power = Math.min(Math.floor(Math.log2(Math.max(count, 1)) / 10), 5);
-  return `${Number((count / 1024 ** power).toFixed(1))} ${['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'][power]}`;
-}
+export {bytes, quantity} from '../units.js';
 
 export const chips = texts => texts?.map(text => h('span.chip', null, text));
 export const labelChips = labels => chips(Object.entries(labels ?? {}).map(label => label.join('=')));
