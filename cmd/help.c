@@ -49,7 +49,7 @@ void help_print_entry(FILE *out, const char *term, const char *text, int column)
 
 bool help_is_group(const struct help_entry *entry)
 {
-    return !*entry->term;
+    return entry->term && !*entry->term;
 }
 
 /* In the usage, which has a prefix, an empty term is the command without arguments. */

@@ -35,7 +35,7 @@ static void collect_sources(json_t *items, const char *member, json_t *value)
     if (name && (schema_has_text(maps, member) || schema_has_text(secrets, member)))
         json_array_append_new(items, json_pack("{ss ss sO}", "resource",
                                                schema_has_text(maps, member) ? "configmaps" : "secrets",
-                                               "name", name, "source", value));
+                                               "name", name, "keySource", value));
     json_array_foreach(value, i, inner) collect_sources(items, "", inner);
     json_object_foreach(value, key, inner) collect_sources(items, key, inner);
 }
@@ -69,7 +69,7 @@ enum stale_if stale_by_source(const struct reversal *r, const json_t *item, cons
 {
     if (!strcmp(r->resource, "serviceaccounts"))
         return by_account(r, pod);
-    json_t *source = json_at(item, "source"), *entry;
+    json_t *source = json_at(item, "keySource"), *entry;
     json_auto_t *keys =
         json_at(source, "key") ? json_pack("[O]", source) : json_incref(json_at(source, "items"));
     bool changed = !json_array_size(keys) && (differs(r, "data") || differs(r, "binaryData")),

@@ -27,7 +27,8 @@ enum stale_if {
     STALE_IF_OLDER,   /* the pod was created before its end */
 };
 
-/* [{resource, name, source}], the caller's: the ConfigMaps, Secrets and ServiceAccount that a pod reads. */
+/* [{resource, name, keySource}], the caller's: the ConfigMaps, Secrets and ServiceAccount that a pod reads.
+ */
 json_t *stale_sources(const json_t *pod);
 /* The reversal is of the object that an item of that list names. */
 enum stale_if stale_by_source(const struct reversal *r, const json_t *item, const json_t *pod);

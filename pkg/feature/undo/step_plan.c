@@ -20,11 +20,13 @@ static bool has_own_status(const struct step_facts *facts)
     return !facts->kind || schema_subresource_find(facts->kind, "status");
 }
 
-/* The live object may be a successor with another UID, and an undo writes no status subresource. */
+/* The live object may be a successor with another UID, and an undo writes no status subresource. The API
+ * server counts a DaemonSet's templates itself. */
 static json_t *merge_side(const struct step_facts *facts, const json_t *object)
 {
     json_t *copy = json_deep_copy(object);
     json_object_del(json_at(copy, "metadata"), "uid");
+    json_object_del(json_at(copy, "metadata", "annotations"), "deprecated.daemonset.template.generation");
     if (has_own_status(facts))
         json_object_del(copy, "status");
     return copy;
