@@ -129,8 +129,8 @@ class Configuration(unittest.TestCase):
             ("colour: red", True, "k3s.yaml:1: colour is ignored"),
             ("metadata: [a, b]", True, "metadata is ignored"),
             ("disable: shop", True, "no component or manifest has that name"),
-            ("disable: traefik2", False, "unknown component"),
-            ("disable: traefik2\ndata-dir: own", True, "^$"),
+            ("disable: traefik3", False, "unknown component"),
+            ("disable: traefik2", True, "^$"),
             ("dataDir: a", False, "did you mean data-dir"),
             ("--node_taints: a", False, "did you mean node-taint"),
             ("sever: a", False, "did you mean server"),
@@ -141,7 +141,7 @@ class Configuration(unittest.TestCase):
             ("agent: true\nbackup: /a", False, "is only for servers"),
         ):
             Path("k3s.yaml").write_text(text)
-            result = katena("takes-port", "-c", "k3s.yaml")
+            result = katena("takes-port", "-c", "k3s.yaml", "--data-dir", "own")
             self.assertEqual(result.returncode == 0, starts, (text, result.stderr))
             self.assertRegex(result.stderr, message)
 
