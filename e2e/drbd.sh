@@ -161,11 +161,12 @@ image_has() {
 
 # ---- faults. Each begins and ends with both replicas in sync, and checks the rows ----
 
-# Sets $active and $passive to the primary and the secondary.
+# Sets $active and $passive to the primary and the secondary. A suspended volume is in sync too, and may resume alone.
 settle() {
     wait_for "$PATIENCE" "$IS_SETTLED"
     active=$(primary) passive=$(secondary)
     rows_check "$active"
+    wait_for "$PATIENCE" "$IS_SETTLED"
 }
 
 # fails_over_to NODE: prints how long that took since $SECONDS was $began.

@@ -1,5 +1,5 @@
 # Two servers with the real DRBD have no quorum after a failure. Each row of the manual's table for them, with the
-# witness and without one, and PostgreSQL's rows recorded outside. FAULTS chooses among those with the witness.
+# witness and without one, and PostgreSQL's rows recorded outside. FAULTS chooses some.
 . "$ROOT/e2e/drbd.sh"
 drbd_begin_servers "$ROOT/build/images/apps/postgres.tar"
 database_begin
@@ -87,6 +87,8 @@ one_boots_alone() {
 
 # ---- without one ----
 
+witness_is_removed() { partition "$ASKED" witness none; }
+
 path_is_cut() {
     net_cut
     nobody_writes
@@ -128,7 +130,7 @@ one_boots_alone_and_the_other_is_tainted() {
     power_on "$active"
 }
 
-read -ra faults <<<"${FAULTS:-secondary_is_unplugged secondary_dies primary_is_unplugged primary_dies switch_fails both_write_after_a_cut one_boots_alone}"
+faults=(secondary_is_unplugged secondary_dies primary_is_unplugged primary_dies switch_fails both_write_after_a_cut one_boots_alone
+    witness_is_removed path_is_cut secondary_dies_and_is_tainted primary_dies_and_is_tainted one_boots_alone_and_the_other_is_tainted)
+[ -z "${FAULTS:-}" ] || read -ra faults <<<"$FAULTS"
 run_faults "${faults[@]}"
-partition "$ASKED" witness none
-run_faults path_is_cut secondary_dies_and_is_tainted primary_dies_and_is_tainted one_boots_alone_and_the_other_is_tainted
