@@ -47,3 +47,13 @@ ports: [{port: $2}]
 endpoints: [{addresses: [${address:?}]}]
 YAML
 }
+
+# traefik_object KIND NAME SPEC: in SPEC, <text> stands for text in backticks.
+traefik_object() {
+    printf -- '---\n{apiVersion: traefik.io/v1alpha1, kind: %s, metadata: {name: %s}, spec: %s}\n' "$1" "$2" "${3//[<>]/\`}"
+}
+
+# traefik_route MATCH SERVICE [MEMBERS]: an entry of spec.routes.
+traefik_route() {
+    echo "{match: '$1', services: [{name: $2, port: 80}], ${3:-}}"
+}

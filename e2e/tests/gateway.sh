@@ -15,7 +15,7 @@ done
 finish() {
     kill "${started[@]}" 2>/dev/null || true
     k delete ingress --all >/dev/null
-    "$KUBECTL" delete --ignore-not-found -f "$TOOLS/gateway-api/gateway-api.yaml" >/dev/null
+    "$KUBECTL" delete --ignore-not-found -f "$TOOLS/gateway-api/gateway-api.yaml" -f "$ROOT/deploy/middleware-crd.yaml" >/dev/null
 }
 trap finish EXIT
 
@@ -65,11 +65,17 @@ check_equal "$(seen .url -H 'X-Canary: } or {' 'http://shop.test//%61pi/a?b')" '
 check_equal "$(get 'http://shop.test/?v=a&v=b%20c') $(code http://other.test/)" "a 404"
 wait_equal 60 "hello 0" node "$ROOT/e2e/ingress.mjs" grpc rpc.test
 
-echo "a rule with a filter that is not supported lets nothing through, in any spelling"
+echo "a rule with a missing Middleware lets nothing through, in any spelling"
 check_equal "$(code http://shop.test/admin/a) $(code http://shop.test/ADMIN) $(code 'http://shop.test/admin;a')" "500 503 503"
 check_equal "$(code http://shop.test/get) $(code http://shop.test/GET) $(code http://shop.test/get%2Fa) $(code -d a http://shop.test/get)" "500 503 503 200"
 check_equal "$(code http://shop.test/re/a%0Ab) $(code http://shop.test/RE/a) $(code 'http://shop.test/item/7;a')" "500 503 400"
-wait_contains 60 "spec.rules[4] answers with an error: the filter ExtensionRef is not supported" conditions k httproute/shop
+wait_contains 60 "spec.rules[4] answers with an error: Middleware login: it does not exist" conditions k httproute/shop
+"$KUBECTL" apply -f "$ROOT/deploy/middleware-crd.yaml"
+wait_for 60 k get middlewares
+k create secret generic users --from-literal 'auth=ann:{PLAIN}secret'
+middleware login '{basicAuth: {secret: users}}' | k apply -f -
+wait_equal 60 401 code http://shop.test/admin
+check_equal "$(get -u ann:secret http://shop.test/get) $(code http://shop.test/re/a) $(code http://shop.test/ADMIN)" "a 401 503"
 
 echo "another port is opened by a Service, and the pod is told the port that the client used"
 wait_equal 60 "18080 $address" seen '.headers | "\(.["x-forwarded-port"]) \(.["x-real-ip"])"' http://shop.test:18080/api

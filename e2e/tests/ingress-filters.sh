@@ -11,7 +11,8 @@ other() { "$KUBECTL" -n "$NS-other" "$@"; }
 finish() {
     kill "${started[@]}" 2>/dev/null || true
     k delete ingress --all >/dev/null
-    "$KUBECTL" -n kube-system delete --ignore-not-found --wait=false configmap/katena-ingress crd/middlewares.traefik.io "namespace/$NS-other"
+    "$KUBECTL" -n kube-system delete --ignore-not-found --wait=false configmap/katena-ingress "namespace/$NS-other"
+    "$KUBECTL" delete --ignore-not-found -f "$ROOT/deploy/middleware-crd.yaml"
 }
 trap finish EXIT
 other create namespace "$NS-other"

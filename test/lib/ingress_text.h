@@ -70,6 +70,23 @@ static const char *const text_rules[] = {
     "{'timeouts':{'request':'~'}}",
 };
 
+static const char *const text_matches[] = {
+    "~",
+    "Host(`~`)",
+    "HostRegexp(`~`)",
+    "!Path(`/~`)",
+    "PathPrefix(`/~`)",
+    "!PathPrefix(`/~`)",
+    "!PathRegexp(`^/~`)",
+    "Path(`/{a:~}~`)",
+    "Method(`~`)",
+    "ClientIP(`~`)",
+    "Header(`a`,`~`)",
+    "!HeaderRegexp(`~`,`a`)",
+    "Query(`a`,`~`)",
+    "!QueryRegexp(`~`,`a`)",
+};
+
 static inline json_t *with_text(const char *pattern, const json_t *text)
 {
     buf_auto struct buf whole = BUF_INIT;
@@ -159,6 +176,19 @@ static inline void text_put_routes(struct ingress_world *world, const json_t *te
     }
 }
 
+static inline void text_put_ingress_routes(struct ingress_world *world, const json_t *text)
+{
+    json_t *object =
+        with_text("{'metadata':{'namespace':'n','name':'r'},'spec':{'entryPoints':['web']}}", text);
+    for (size_t i = 0; i < sizeof(text_matches) / sizeof(*text_matches); i++) {
+        mem_auto char *route = mem_printf("{'match':'%s','priority':-%zu,'services':[{'name':'web','port':80,"
+                                          "'sticky':{'cookie':{'name':'~'}}}]}",
+                                          text_matches[i], i + 1);
+        json_array_append_new(json_array_ensure(json_at(object, "spec"), "routes"), with_text(route, text));
+    }
+    text_put(world, INGRESS_ROUTES, object);
+}
+
 /* The files of haproxy, the caller's. The text is a string without U+0000. *served: how many Ingresses are.
  */
 static inline json_t *ingress_files_with_text(const json_t *text, size_t *served)
@@ -178,6 +208,7 @@ static inline json_t *ingress_files_with_text(const json_t *text, size_t *served
                        text));
     text_put_ingresses(&world, text);
     text_put_routes(&world, text);
+    text_put_ingress_routes(&world, text);
     ingress_plan_make(&plan, &world);
     json_t *files = haproxy_config_files(
         &(struct haproxy_setup){.plan = &plan, .ports.http = true, .as_nobody = true}, "admin");

@@ -76,10 +76,27 @@ for i in 2 3 4; do wait_for 300 is_renewed $i; done
 two -n kube-system get configmap katena-ingress-acme -o 'jsonpath={.data.attempts}' | jq -e 'map(select(.error | not)) | length >= 2'
 check_equal "$(grep -c 'a certificate was issued\|CertificateIssued' <(two get events))" 2
 
+echo "IngressRoutes and Gateways get certificates too"
+# shellcheck source=e2e/gateway.sh
+. "$ROOT/e2e/gateway.sh"
+two apply --server-side -f "$TOOLS/gateway-api/gateway-api.yaml" >/dev/null
+wait_for 60 two get gateways,httproutes
+for host in blog wiki; do acme_resolve $host.test 10.99.0.4; done
+{
+    traefik_object IngressRoute blog "{tls: {certResolver: any}, routes: [$(traefik_route 'Host(<blog.test>)' a)]}"
+    gateway wiki '{name: https, port: 443, protocol: HTTPS, hostname: wiki.test, tls: {certificateRefs: [{name: wiki}]}}'
+    route HTTPRoute wiki wiki "{$(to a)}"
+} | two apply -f -
+two annotate gateway wiki katena.io/acme=true
+for i in 2 3 4; do
+    for host in blog wiki; do wait_equal 240 a get $i https://$host.test/; done
+done
+for object in ingressroute/blog gateway/wiki; do wait_contains 60 CertificateIssued two events --for $object; done
+
 echo "the agent starts without a server"
 net_cut
 net_agent_power_off 4 TERM
 net_agent_spawn 4
 wait_equal 120 a get 4 -u ann:secret http://shop.test/admin
-check_equal "$(code 4 http://shop.test/admin)" 401
+check_equal "$(code 4 http://shop.test/admin) $(get 4 -k https://blog.test/)" "401 a"
 check_equal "$(code 4 -k https://staff.test/) $(code 4 -k --cert ann.crt --key ann.key https://staff.test/)" "403 200"

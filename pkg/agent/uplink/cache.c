@@ -173,7 +173,8 @@ static void follow_ingress(struct uplink *u, const json_t *before, const json_t 
 static bool names_certificates(const struct feed *f)
 {
     const char *resource = f->what.resource ? f->what.resource->resource : "";
-    return !strcmp(resource, "gateways") || !strcmp(resource, "referencegrants");
+    return !strcmp(resource, "gateways") || !strcmp(resource, "referencegrants") ||
+           !strncmp(resource, "ingressroute", strlen("ingressroute")) || !strcmp(resource, "tlsstores");
 }
 
 /* The UIDs of this node's pods in an EndpointSlice, as members of a new object. */

@@ -16,7 +16,7 @@
 #include "ingress/filter/users.h"
 #include "ingress/gateway/plan.h"
 #include "ingress/settings.h"
-#include "ingress/traefik_values.h"
+#include "ingress/traefik/values.h"
 #include "object/storage.h"
 #include "replication/kept_rights_plan.h"
 
@@ -61,6 +61,15 @@ static bool some_refers(const struct access *a, struct resource_key prefix,
     }
     a->ops->iter_end(iter);
     return found;
+}
+
+/* The same for one of Traefik's kinds beside it, in both API groups. */
+static bool some_of_traefik_refers(const struct access *a, const char *resource,
+                                   bool (*refers)(const struct access *a, const json_t *object))
+{
+    return some_refers(a, (struct resource_key){"traefik.io", resource, a->what->namespace, ""}, refers) ||
+           some_refers(a, (struct resource_key){"traefik.containo.us", resource, a->what->namespace, ""},
+                       refers);
 }
 
 /* ---- the rules ---- */
@@ -197,6 +206,46 @@ static bool gateway_refers(const struct access *a, const json_t *gateway)
     return false;
 }
 
+static bool has_secret_name(const struct access *a, const json_t *reference)
+{
+    return !strcmp(json_str_or_empty(reference, "secretName"), a->what->name);
+}
+
+static bool router_refers(const struct access *a, const json_t *router)
+{
+    return has_secret_name(a, json_at(router, "spec", "tls")) &&
+           !json_bool_at(router, "spec", "tls", "passthrough");
+}
+
+static bool is_in_store(const struct access *a, const json_t *spec)
+{
+    const json_t *references = json_at(spec, "certificates");
+    for (size_t i = 0; i < json_array_size(references); i++)
+        if (has_secret_name(a, json_array_get(references, i)))
+            return true;
+    return has_secret_name(a, json_at(spec, "defaultCertificate"));
+}
+
+static bool store_refers(const struct access *a, const json_t *store)
+{
+    return !strcmp(kube_name(store), TRAEFIK_STORE) && is_in_store(a, json_at(store, "spec"));
+}
+
+static bool chart_refers(const struct access *a, const json_t *config)
+{
+    json_auto_t *values = strcmp(kube_name(config), TRAEFIK_CONFIG_NAME) ? NULL : traefik_values_read(config);
+    return is_in_store(a, json_at(values, "tlsStore"));
+}
+
+static bool is_traefik_certificate(const struct access *a)
+{
+    const struct resource_key configs = {"helm.cattle.io", "helmchartconfigs", TRAEFIK_CONFIG_NAMESPACE, ""};
+    return some_of_traefik_refers(a, "ingressroutes", router_refers) ||
+           some_of_traefik_refers(a, "ingressroutetcps", router_refers) ||
+           some_of_traefik_refers(a, "tlsstores", store_refers) ||
+           (!strcmp(a->what->namespace, TRAEFIK_CONFIG_NAMESPACE) && some_refers(a, configs, chart_refers));
+}
+
 static bool is_ingress_certificate(const struct access *a, const json_t *secret)
 {
     const struct resource_key ingresses = {"networking.k8s.io", "ingresses", a->what->namespace, ""};
@@ -206,6 +255,7 @@ static bool is_ingress_certificate(const struct access *a, const json_t *secret)
         return true;
     return (!secret || json_at(secret, "data", "tls.crt")) &&
            (some_refers(a, ingresses, ingress_refers) || some_refers(a, settings, settings_refer) ||
+            is_traefik_certificate(a) ||
             some_refers(a, (struct resource_key){GATEWAY_GROUP, "gateways", NULL, ""}, gateway_refers));
 }
 
@@ -217,10 +267,7 @@ static bool is_ingress_user_list(const struct access *a, const json_t *secret)
     return (!secret || users) &&
            (some_refers(a, (struct resource_key){"networking.k8s.io", "ingresses", namespace, ""},
                         annotation_refers) ||
-            some_refers(a, (struct resource_key){"traefik.io", "middlewares", namespace, ""},
-                        middleware_refers) ||
-            some_refers(a, (struct resource_key){"traefik.containo.us", "middlewares", namespace, ""},
-                        middleware_refers));
+            some_of_traefik_refers(a, "middlewares", middleware_refers));
 }
 
 static bool ingress_verifies_with(const struct access *a, const json_t *ingress)
@@ -260,10 +307,7 @@ static bool is_ingress_client_ca(const struct access *a, const json_t *secret)
     }
     return some_refers(a, (struct resource_key){"networking.k8s.io", "ingresses", namespace, ""},
                        ingress_verifies_with) ||
-           some_refers(a, (struct resource_key){"traefik.io", "tlsoptions", namespace, ""},
-                       option_verifies_with) ||
-           some_refers(a, (struct resource_key){"traefik.containo.us", "tlsoptions", namespace, ""},
-                       option_verifies_with) ||
+           some_of_traefik_refers(a, "tlsoptions", option_verifies_with) ||
            (!strcmp(namespace, TRAEFIK_CONFIG_NAMESPACE) &&
             some_refers(a, (struct resource_key){"helm.cattle.io", "helmchartconfigs", namespace, ""},
                         chart_verifies_with));
@@ -385,10 +429,18 @@ static const struct {
     {"storage.k8s.io", "csinodes", as_kubelet},
     {"storage.k8s.io", "storageclasses", reads},
     {"storage.k8s.io", "volumeattachments", is_own_attachment},
+    {"traefik.containo.us", "ingressroutes", reads_for_ingress},
+    {"traefik.containo.us", "ingressroutetcps", reads_for_ingress},
     {"traefik.containo.us", "middlewares", reads_for_ingress},
     {"traefik.containo.us", "tlsoptions", reads_for_ingress},
+    {"traefik.containo.us", "tlsstores", reads_for_ingress},
+    {"traefik.containo.us", "traefikservices", reads_for_ingress},
+    {"traefik.io", "ingressroutes", reads_for_ingress},
+    {"traefik.io", "ingressroutetcps", reads_for_ingress},
     {"traefik.io", "middlewares", reads_for_ingress},
     {"traefik.io", "tlsoptions", reads_for_ingress},
+    {"traefik.io", "tlsstores", reads_for_ingress},
+    {"traefik.io", "traefikservices", reads_for_ingress},
 };
 
 /* A watch would outlast the pod that needs its object. The agent's connection has its own, which are

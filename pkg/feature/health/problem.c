@@ -8,6 +8,7 @@
 #include "codec/json.h"
 #include "helpers/node_features.h"
 #include "ingress/acme/record.h"
+#include "ingress/subject.h"
 #include "helpers/reputation.h"
 #include "codec/utf8.h"
 #include "health/late.h"
@@ -513,10 +514,7 @@ static bool judge_orders(json_t *problems, const json_t *record, int64_t now_us)
     (void)now_us;
     json_object_foreach(failures, key, message)
     {
-        const char *slash = strchrnul(key, '/');
-        json_auto_t *ingress =
-            json_pack("{ss ss s{ss% ss}}", "apiVersion", "networking.k8s.io/v1", "kind", "Ingress",
-                      "metadata", "namespace", key, (size_t)(slash - key), "name", slash + !!*slash);
+        json_auto_t *ingress = ingress_subject_reference(key, NULL);
         problem_of_object(problems, PROBLEM_CERTIFICATE_ORDER_FAILED, ingress, "gets no certificate by ACME",
                           json_or_empty_(message));
     }

@@ -62,10 +62,18 @@ static const struct {
     {{"storage.k8s.io", "v1", "csinodes"}, false, false},
     {{"storage.k8s.io", "v1", "storageclasses"}, false, false},
     {{"storage.k8s.io", "v1", "volumeattachments"}, false, false},
+    {{"traefik.containo.us", "v1alpha1", "ingressroutes"}, true, false},
+    {{"traefik.containo.us", "v1alpha1", "ingressroutetcps"}, true, false},
     {{"traefik.containo.us", "v1alpha1", "middlewares"}, true, false},
     {{"traefik.containo.us", "v1alpha1", "tlsoptions"}, true, false},
+    {{"traefik.containo.us", "v1alpha1", "tlsstores"}, true, false},
+    {{"traefik.containo.us", "v1alpha1", "traefikservices"}, true, false},
+    {{"traefik.io", "v1alpha1", "ingressroutes"}, true, false},
+    {{"traefik.io", "v1alpha1", "ingressroutetcps"}, true, false},
     {{"traefik.io", "v1alpha1", "middlewares"}, true, false},
     {{"traefik.io", "v1alpha1", "tlsoptions"}, true, false},
+    {{"traefik.io", "v1alpha1", "tlsstores"}, true, false},
+    {{"traefik.io", "v1alpha1", "traefikservices"}, true, false},
 };
 
 bool agent_feed_is_custom(const struct client_resource *resource)

@@ -210,6 +210,12 @@ static void prepend_filters(struct ingress_annotations *a)
     json_array_extend(a->filters, later);
 }
 
+static bool is_priority(const char *text)
+{
+    text += *text == '-';
+    return !text[strspn(text, "0123456789")];
+}
+
 /* A copy without those that the planner resolves, because they refer to other objects. */
 static json_t *other_annotations(const json_t *ingress)
 {
@@ -218,6 +224,9 @@ static json_t *other_annotations(const json_t *ingress)
     json_object_del(rest, MIDDLEWARES);
     json_object_del(rest, NGINX_CLIENT_CA);
     json_object_del(rest, NGINX_VERIFY_CLIENT);
+    if (is_priority(kube_annotation(ingress, TRAEFIK_PRIORITY) ?: "") &&
+        !strstr(ingress_class_of(ingress) ?: "", "nginx"))
+        json_object_del(rest, TRAEFIK_PRIORITY);
     if (matches(options, "default *" TRAEFIK_PROVIDER))
         json_object_del(rest, TRAEFIK_TLS_OPTIONS);
     return rest;

@@ -46,7 +46,7 @@ static const char access_log[] = "  log " HAPROXY_LOG_SOCKET " len 1024 format r
 static const json_t *gateway_socket(const struct ingress_plan *plan, int socket)
 {
     mem_auto char *name = mem_printf("%d", socket);
-    return json_object_get(plan->gateway.sockets, name);
+    return json_object_get(plan->sockets, name);
 }
 
 void haproxy_put_bind(struct buf *out, const struct haproxy_setup *setup, int socket, const char *options)
@@ -79,7 +79,7 @@ static void put_sockets(struct buf *out, const struct haproxy_setup *setup)
         put_socket(out, setup, INGRESS_HTTP_PORT, false);
     if (setup->ports.https)
         put_socket(out, setup, INGRESS_HTTPS_PORT, true);
-    json_object_foreach(setup->plan->gateway.sockets, name, socket)
+    json_object_foreach(setup->plan->sockets, name, socket)
     {
         const int number = (int)strtol(name, NULL, 10);
         if (number != INGRESS_HTTP_PORT && number != INGRESS_HTTPS_PORT &&
@@ -131,7 +131,7 @@ void haproxy_put_clients(struct buf *out, const struct haproxy_setup *setup)
         put_proxies(out);
     else
         buf_puts(out, from_clients);
-    if (json_object_size(setup->plan->gateway.sockets)) /* the port of a socket may be a node port */
+    if (json_object_size(setup->plan->sockets)) /* the port of a socket may be a node port */
         buf_printf(out,
                    "  http-request set-var(txn.socket) so_name,field(1,_)\n"
                    "  http-request set-header X-Forwarded-Port %%[so_name,field(2,_)]%s\n",

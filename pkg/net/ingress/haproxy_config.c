@@ -10,7 +10,7 @@
 #include "ingress/gateway/addresses.h"
 #include "ingress/haproxy_clients.h"
 #include "ingress/haproxy_filters.h"
-#include "ingress/haproxy_gateway.h"
+#include "ingress/haproxy_listeners.h"
 #include "ingress/haproxy_routing.h"
 #include "ingress/haproxy_tls.h"
 
@@ -169,7 +169,7 @@ static void put_proxies(struct buf *out, const struct haproxy_setup *setup, bool
     haproxy_put_routing(out, setup->plan);
     buf_puts(out, to_successor);
     haproxy_put_dispatch(out);
-    haproxy_put_gateway_sections(out, setup);
+    haproxy_put_listener_sections(out, setup);
     put_challenges(out, setup->plan->thumbprint);
     haproxy_put_filter_sections(out, setup->plan, private);
     json_object_foreach(setup->plan->backends, name, backend) put_backend(out, name, backend, with_servers);
@@ -180,7 +180,7 @@ static json_t *data_files(const struct ingress_plan *plan)
 {
     json_t *files = json_object();
     haproxy_add_tls_files(files, plan);
-    haproxy_add_gateway_maps(files, plan);
+    haproxy_add_listener_maps(files, plan);
     haproxy_add_maps(files, plan);
     haproxy_add_client_files(files, plan);
     haproxy_add_filter_files(files, plan);

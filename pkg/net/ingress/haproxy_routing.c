@@ -4,14 +4,16 @@
  * request is refused when that leads to another route. Routes are compared by a number, which those with the
  * same folded form share.
  *
- *   routes.map   route          BACKEND:NUMBER[:RANK]
+ *   routes.map   route          see haproxy_choice
  *   folded.map   folded route   guarded:NUMBER or open:NUMBER
  */
 #include "ingress/haproxy_routing.h"
 
 #include "base/mem.h"
 #include "codec/json.h"
-#include "ingress/haproxy_gateway.h"
+#include "ingress/haproxy_conditions.h"
+#include "ingress/haproxy_listeners.h"
+#include "ingress/haproxy_tls.h"
 #include "ingress/path.h"
 
 #define FOLDED "folded.map"
@@ -56,7 +58,7 @@ static void put_step(struct buf *out, const char *variable, const char *key, con
 static void put_look_up(struct buf *out, const struct ingress_plan *plan, const char *variable,
                         const char *map, const char *condition)
 {
-    const char *table = json_object_size(plan->gateway.sockets) ? "table" : "scheme";
+    const char *table = json_object_size(plan->sockets) ? "table" : "scheme";
     mem_auto char *host = mem_printf("var(txn.%s),concat(:,txn.host)", table),
                   *wildcard = mem_printf("var(txn.%s),concat(:*.,txn.domain)", table),
                   *none = mem_printf("var(txn.%s),concat(:)", table),
@@ -87,6 +89,8 @@ static void put_comparison(struct buf *out, const struct ingress_plan *plan, con
                            const char *converters, const char *condition)
 {
     put_conversion(out, converters);
+    if (ingress_plan_has_ranks(plan))
+        buf_puts(out, "  http-request set-var(txn.folded) var(txn.path),lower\n");
     buf_puts(out, "  http-request set-var(txn.path) var(txn.path),lower,rtrim(/)\n");
     put_look_up(out, plan, variable, FOLDED, condition);
     buf_printf(out, "  acl same-%s var(txn.%s),field(2,:),strcmp(txn.number) -m int eq 0\n", variable,
@@ -126,11 +130,14 @@ void haproxy_put_routing(struct buf *out, const struct ingress_plan *plan)
     put_look_up(out, plan, "route", HAPROXY_ROUTES, "TRUE");
     buf_puts(out, "  http-request set-var(txn.to) var(txn.route),field(1,:)\n"
                   "  http-request set-var(txn.number) var(txn.route),field(2,:)\n");
-    haproxy_put_choices(out, plan);
+    haproxy_put_conditions(out, plan);
+    haproxy_put_listener_checks(out, plan);
+    haproxy_put_splits(out, "  http-request ", plan, NULL);
     /* Some servers decode before they drop parameters. Others do it afterwards, and some decode twice. */
     put_comparison(out, plan, "decoded", SEPARATE TRIM, "TRUE");
     put_comparison(out, plan, "stripped",
                    REPLACE("(;|%3b)[^/]*", "") REPLACE("%25(?=[2-7][0-9a-f])", "%") SEPARATE, "ambiguous");
+    haproxy_put_required_cas(out, plan);
     put_rewriting(out);
 }
 
@@ -155,15 +162,6 @@ static void add_map(json_t *files, const char *name, const json_t *values)
     json_set_str(files, name, buf_str(&text));
 }
 
-/* The end of a route's value, which the caller frees. See haproxy_put_choices. */
-static char *rank_of(const struct ingress_plan *plan, const char *route, const json_t *target)
-{
-    if (json_at(target, "rank"))
-        return mem_printf(":%d", (int)json_int_or(0, target, "rank"));
-    const bool has_host = strchr(route, ':')[1] != '/';
-    return mem_strdup(has_host || !json_object_size(plan->gateway.sockets) ? "" : HAPROXY_LAST_RANK);
-}
-
 void haproxy_add_maps(json_t *files, const struct ingress_plan *plan)
 {
     json_auto_t *routes = json_object(), *folded = json_object();
@@ -175,12 +173,11 @@ void haproxy_add_maps(json_t *files, const struct ingress_plan *plan)
         const char *before = json_str(folded, key);
         size_t number = before ? strtoul(strchr(before, ':') + 1, NULL, 10) : json_object_size(folded) + 1;
         bool guarded = json_bool_at(target, "guarded");
-        mem_auto char *rank = rank_of(plan, route, target);
-        json_object_set_new(routes, route,
-                            json_sprintf("%s:%zu%s", json_str_or_empty(target, "backend"), number, rank));
+        json_object_set_new(routes, route, haproxy_choice(plan, target, number));
         if (guarded || !before)
             json_object_set_new(folded, key, json_sprintf("%s:%zu", guarded ? "guarded" : "open", number));
     }
     add_map(files, HAPROXY_ROUTES, routes);
     add_map(files, FOLDED, folded);
+    haproxy_add_condition_maps(files, plan);
 }

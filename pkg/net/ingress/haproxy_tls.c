@@ -15,6 +15,7 @@
 #define RULE "  http-request "
 #define OWN_DEFAULT_PEM "setting.pem"
 #define CLIENT_CAS "client-cas.map"
+#define REQUIRED_CAS "required-cas.map"
 #define NO_CA "-"
 #define HOSTS_PER_LINE 100 /* of a list, for each line of which haproxy makes a TLS context */
 
@@ -86,7 +87,7 @@ static void add_list(json_t *files, int socket, struct list *list, json_t *defau
 /* The map has the names that have a line. Others get the CAs of the line that they fall on. */
 static void add_client_cas(json_t *files, const struct ingress_plan *plan)
 {
-    buf_auto struct buf map = BUF_INIT;
+    buf_auto struct buf map = BUF_INIT, required = BUF_INIT;
     const char *name, *secret;
     const json_t *value, *certificate;
     json_object_foreach(plan->client_cas, name, value)
@@ -103,7 +104,13 @@ static void add_client_cas(json_t *files, const struct ingress_plan *plan)
             buf_printf(&map, "%s %s\n", name, *ca ? ca : NO_CA);
         }
     }
+    json_object_foreach(plan->required_cas, name, value)
+    {
+        if (json_string_length(value))
+            buf_printf(&required, "%s %s\n", name, json_or_empty_(value));
+    }
     json_set_str(files, CLIENT_CAS, buf_str(&map));
+    json_set_str(files, REQUIRED_CAS, buf_str(&required));
 }
 
 void haproxy_add_tls_files(json_t *files, const struct ingress_plan *plan)
@@ -112,7 +119,7 @@ void haproxy_add_tls_files(json_t *files, const struct ingress_plan *plan)
     json_t *socket;
     add_list(files, INGRESS_HTTPS_PORT, &(struct list){BUF_INIT, plan->client_hosts, plan->client_cas},
              plan->default_pem, plan->certificates);
-    json_object_foreach(plan->gateway.sockets, name, socket)
+    json_object_foreach(plan->sockets, name, socket)
     {
         const int number = (int)strtol(name, NULL, 10);
         if (number != INGRESS_HTTPS_PORT && json_bool_at(socket, "secure"))
@@ -149,4 +156,19 @@ void haproxy_put_tls_variables(struct buf *out, const struct ingress_plan *plan)
                RULE "set-var(txn.subject) ssl_c_s_dn(,0,rfc2253) if verified\n"              /**/
                RULE "set-var(txn.issuer) ssl_c_i_dn(,0,rfc2253) if verified\n",
                *other ? other : NO_CA);
+}
+
+void haproxy_put_required_cas(struct buf *out, const struct ingress_plan *plan)
+{
+    if (!json_object_size(plan->client_cas))
+        return;
+    buf_printf(out,
+               RULE "set-var(txn.required) var(txn.to),field(1,_),concat(/,txn.host),map_str(" REQUIRED_CAS
+                    ") if { var(txn.%s) -m str https }\n"
+                    "  acl requires-ca var(txn.required) -m found\n"
+                    "  acl has-ca var(txn.ca),strcmp(txn.required) -m int eq 0\n" /**/
+               RULE "return status 421 if requires-ca !has-ca { ssl_fc_sni,lower,strcmp(txn.host) -m int lt "
+                    "0 gt 0 }\n" /**/
+               RULE "deny if requires-ca !has-ca\n",
+               ingress_plan_has_ranks(plan) ? "table" : "scheme");
 }

@@ -19,4 +19,7 @@ void haproxy_put_tls_settings(struct buf *out, const struct ingress_plan *plan);
  * they set txn.ca to the name of its CAs in the plan, txn.subject and txn.issuer. */
 void haproxy_put_tls_variables(struct buf *out, const struct ingress_plan *plan);
 
+/* Rules that enforce the plan's required_cas. They read txn.ca, txn.host and the backend in txn.to. */
+void haproxy_put_required_cas(struct buf *out, const struct ingress_plan *plan);
+
 #endif

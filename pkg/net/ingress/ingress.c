@@ -146,7 +146,7 @@ static bool has_haproxy_user(void)
 static void choose_ports(struct pass *p, struct haproxy_ports *out)
 {
     const struct haproxy_ports *has = &p->running.ports;
-    json_t *sockets = p->plan.gateway.sockets;
+    json_t *sockets = p->plan.sockets;
     buf_auto struct buf list = BUF_INIT;
     const char *name;
     const json_t *socket;
@@ -256,12 +256,10 @@ static bool is_needed(const struct ingress *in, json_t **stale, bool *again)
 {
     struct ingress_world world;
     const char *key;
-    const json_t *ingress, *gateway;
+    const json_t *gateway;
     if (in->disabled || !ingress_mirror_read(in->mirror, false, &world))
         return false;
-    bool needed = !gateway_classes_are_current(&world);
-    json_object_foreach(world.objects[INGRESS_INGRESSES], key, ingress) needed =
-        needed || ingress_is_ours(ingress, world.objects[INGRESS_CLASSES]);
+    bool needed = !gateway_classes_are_current(&world) || ingress_world_has_ours(&world);
     json_object_foreach(world.objects[INGRESS_GATEWAYS], key, gateway) needed =
         needed || gateway_is_ours(gateway, world.objects[INGRESS_GATEWAY_CLASSES]);
     *stale = in->on_agent ? NULL : ingress_find_stale(in->client, &world, in->checked, again);

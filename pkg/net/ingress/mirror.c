@@ -9,7 +9,7 @@
 #include "ingress/certificate.h"
 #include "ingress/filter/users.h"
 #include "ingress/settings.h"
-#include "ingress/traefik_values.h"
+#include "ingress/traefik/values.h"
 
 #define CONFIGMAP(name) {"", "v1", "configmaps"}, .selector = "metadata.name=" name
 
@@ -39,6 +39,16 @@ static const struct source {
     [INGRESS_MIDDLEWARES] = {{"traefik.io", "v1alpha1", "middlewares"}, .flags = CUSTOM},
     [INGRESS_OLD_TLS_OPTIONS] = {{"traefik.containo.us", "v1alpha1", "tlsoptions"}, .flags = CUSTOM},
     [INGRESS_TLS_OPTIONS] = {{"traefik.io", "v1alpha1", "tlsoptions"}, .flags = CUSTOM},
+    [INGRESS_OLD_ROUTES] = {{"traefik.containo.us", "v1alpha1", "ingressroutes"}, .flags = ALWAYS | CUSTOM},
+    [INGRESS_ROUTES] = {{"traefik.io", "v1alpha1", "ingressroutes"}, .flags = ALWAYS | CUSTOM},
+    [INGRESS_OLD_TCP_ROUTES] = {{"traefik.containo.us", "v1alpha1", "ingressroutetcps"},
+                                .flags = ALWAYS | CUSTOM},
+    [INGRESS_TCP_ROUTES] = {{"traefik.io", "v1alpha1", "ingressroutetcps"}, .flags = ALWAYS | CUSTOM},
+    [INGRESS_OLD_TLS_STORES] = {{"traefik.containo.us", "v1alpha1", "tlsstores"}, .flags = CUSTOM},
+    [INGRESS_TLS_STORES] = {{"traefik.io", "v1alpha1", "tlsstores"}, .flags = CUSTOM},
+    [INGRESS_OLD_TRAEFIK_SERVICES] = {{"traefik.containo.us", "v1alpha1", "traefikservices"},
+                                      .flags = CUSTOM},
+    [INGRESS_TRAEFIK_SERVICES] = {{"traefik.io", "v1alpha1", "traefikservices"}, .flags = CUSTOM},
     [INGRESS_TRAEFIK_CONFIG] = {{"helm.cattle.io", "v1", "helmchartconfigs"},
                                 .flags = CUSTOM,
                                 .selector = "metadata.name=" TRAEFIK_CONFIG_NAME},

@@ -1,7 +1,7 @@
 /*
- * The watch cache of the objects that a plan is built from. Ingresses, Gateways and their classes are always
- * watched; other kinds only on demand, so they cost nothing in a cluster without these. Only for the planning
- * thread.
+ * The watch cache of the objects that a plan is built from. Ingresses, IngressRoutes, Gateways and their
+ * classes are always watched; other kinds only on demand, so they cost nothing in a cluster without these.
+ * Only for the planning thread.
  */
 #ifndef KATENA_INGRESS_MIRROR_H
 #define KATENA_INGRESS_MIRROR_H

@@ -60,7 +60,9 @@ char *ingress_path_folded(const char *route)
         if (!in_parameter)
             buf_putc(&out, (char)tolower((unsigned char)*at));
     }
-    drop_dot_segment(&out);
+    if (strcmp(strrchr(route, '/') ?: "", "/.") !=
+        0) /* as a prefix, that stands for names with a leading dot */
+        drop_dot_segment(&out);
     return buf_steal(&out);
 }
 

@@ -101,7 +101,8 @@ void planning_report(struct planning *p, const char *ingress, const char *reason
 
 bool planning_charge(struct planning *p, const char *account, int64_t bytes, int64_t limit)
 {
-    json_t *accounts = json_object_ensure(p->accounts, kube_namespace(p->ingress));
+    mem_auto char *namespace = mem_strndup(p->key, strcspn(p->key, "/"));
+    json_t *accounts = json_object_ensure(p->accounts, namespace);
     int64_t taken = json_int_or(0, accounts, account);
     if (bytes > limit - taken)
         return false;
@@ -125,31 +126,38 @@ const json_t *planning_use(struct planning *p, enum ingress_kind kind, const cha
     return planning_use_key(p, kind, key);
 }
 
-bool planning_is_rejected(const struct planning *p, enum ingress_kind kind)
+bool planning_is_rejected(const struct planning *p)
 {
-    mem_auto char *subject = p->world->rejected ? ingress_subject(kind, p->key) : NULL;
-    return subject && json_object_get(p->world->rejected, subject);
+    return json_object_get(p->world->rejected, p->key);
+}
+
+void planning_take_up(struct planning *p, enum ingress_kind kind, const json_t *object)
+{
+    kube_key(p->key, object);
+    mem_auto char *subject = ingress_subject(kind, p->key);
+    snprintf(p->key, sizeof(p->key), "%s", subject);
+    p->ingress = object;
+    p->closed = p->partly_closed = false;
+    json_object_clear(p->requirements);
 }
 
 /* ---- Ingresses ---- */
 
-static void read_annotations(struct planning *p)
+void planning_begin_ingress(struct planning *p)
 {
     buf_auto struct buf text = BUF_INIT;
     const char *name;
     const json_t *reason;
     ingress_annotations_read(&p->asks, p->ingress, json_bool_at(p->plan->settings, SETTING_SSL_REDIRECT));
     planning_choose_entry_points(p);
-    json_object_clear(p->requirements);
-    p->partly_closed = false;
-    p->closed = json_object_size(p->asks.unmet) || planning_is_rejected(p, INGRESS_INGRESSES);
+    p->closed = json_object_size(p->asks.unmet) || planning_is_rejected(p);
     json_object_foreach(p->asks.unmet, name, reason)
         planning_fault(p, "Refused", "its paths are blocked: %s %s", name, json_or_empty_(reason));
     planning_resolve_filters(p);
     json_auto_t *requirement = json_object();
     p->guarded = (planning_merge_tls_option(p, requirement) && json_object_size(requirement)) ||
                  ingress_filters_restrict(p->asks.filters);
-    p->has_priorities |= kube_annotation(p->ingress, TRAEFIK_PRIORITY) != NULL;
+    p->tls = planning_tls_entries(p);
     p->filters_cost = planning_filters_cost(p->asks.filters);
     *p->filters_digest = '\0';
     if (json_array_size(p->asks.filters)) {
@@ -158,9 +166,9 @@ static void read_annotations(struct planning *p)
     }
 }
 
-/* Its hosts are closed at the end, when all routes are known. */
-static void leave_out(struct planning *p)
+void planning_leave_out(struct planning *p)
 {
+    p->closed = true;
     json_object_set(p->left_out, p->key, (json_t *)p->ingress);
     for (enum ingress_claim kind = 0; kind < CLAIM_KINDS; kind++)
         planning_keep_claims(p, kind);
@@ -182,27 +190,26 @@ static void refuse_as_too_large(struct planning *p, int64_t routes_cost)
         planning_keep_claims(p, CLAIM_HOST);
         planning_keep_claims(p, CLAIM_CERTIFICATE);
     } else {
-        leave_out(p);
+        planning_leave_out(p);
     }
 }
 
-static void report_ignored(struct planning *p)
+void planning_end_ingress(struct planning *p)
 {
-    for (size_t i = 0; i < json_array_size(p->asks.ignored); i++) {
-        const char *name = json_or_empty_(json_array_get(p->asks.ignored, i));
-        if (strcmp(name, TRAEFIK_PRIORITY) != 0)
-            planning_fault(p, "Unsupported", "%s has no effect without its own controller", name);
-        else if (!p->guarded && !p->closed)
-            planning_fault(p, "Unsupported", "%s counts only against Ingresses that restrict access", name);
-    }
+    json_object_set_new(p->plan->carried, p->key, json_boolean(!p->closed && !p->partly_closed));
+    for (size_t i = 0; i < json_array_size(p->asks.ignored); i++)
+        planning_fault(p, "Unsupported", "%s has no effect without its own controller",
+                       json_or_empty_(json_array_get(p->asks.ignored, i)));
+    ingress_annotations_free(&p->asks);
+    json_decref(p->tls);
 }
 
 static void read_host_requirements(struct planning *p, const json_t *ingress)
 {
     quarantine_auto struct quarantine_mark mark = quarantine_begin(&(struct quarantine_work){
         "ingress controller", ingress_resource_of(INGRESS_INGRESSES), .object = ingress});
-    p->ingress = ingress;
-    kube_key(p->key, ingress);
+    planning_take_up(p, INGRESS_INGRESSES, ingress);
+    planning_note_priority(p);
     if (!mark.refused && !ingress_is_canary(ingress))
         planning_read_host_requirements(p);
 }
@@ -211,10 +218,9 @@ static void add_ingress(struct planning *p, const json_t *ingress)
 {
     quarantine_auto struct quarantine_mark mark = quarantine_begin(&(struct quarantine_work){
         "ingress controller", ingress_resource_of(INGRESS_INGRESSES), .object = ingress});
-    p->ingress = ingress;
-    kube_key(p->key, ingress);
+    planning_take_up(p, INGRESS_INGRESSES, ingress);
     if (mark.refused) {
-        leave_out(p);
+        planning_leave_out(p);
         return;
     }
     if (ingress_is_canary(ingress)) {
@@ -222,8 +228,7 @@ static void add_ingress(struct planning *p, const json_t *ingress)
         planning_fault(p, "Unsupported", "a canary gets no requests: use the weights of an HTTPRoute");
         return;
     }
-    read_annotations(p);
-    p->tls = planning_tls_entries(p);
+    planning_begin_ingress(p);
     const int64_t routes_cost = planning_routes_cost(p);
     const int64_t cost =
         routes_cost + planning_backends_cost(p) + planning_users_cost(p) + planning_certificates_cost(p);
@@ -235,10 +240,7 @@ static void add_ingress(struct planning *p, const json_t *ingress)
     } else {
         refuse_as_too_large(p, routes_cost);
     }
-    json_object_set_new(p->plan->carried, p->key, json_boolean(!p->closed && !p->partly_closed));
-    report_ignored(p);
-    ingress_annotations_free(&p->asks);
-    json_decref(p->tls);
+    planning_end_ingress(p);
 }
 
 static int by_age(const void *a, const void *b, void *ingresses)
@@ -277,10 +279,16 @@ static void begin_plan(struct ingress_plan *plan, const struct ingress_world *wo
     *plan =
         (struct ingress_plan){.carried = json_object(),
                               .routes = json_object(),
+                              .conditions = json_array(),
+                              .overrides = json_array(),
+                              .splits = json_object(),
+                              .sockets = json_object(),
+                              .server_names = json_object(),
                               .backends = json_object(),
                               .certificates = json_object(),
                               .client_cas = json_object(),
                               .client_hosts = json_object(),
+                              .required_cas = json_object(),
                               .users = json_object(),
                               .orders = json_object(),
                               .thumbprint = thumbprint ? json_string(thumbprint) : NULL,
@@ -296,13 +304,18 @@ static void begin_plan(struct ingress_plan *plan, const struct ingress_world *wo
 
 static void finish_plan(struct planning *p)
 {
+    if (ingress_world_has_ours(p->world))
+        planning_add_tls_stores(p);
+    planning_order_for_gateways(p);
     planning_finish_claims(p);
     planning_finish_routes(p);
     planning_finish_precedence(p);
     planning_finish_certificates(p);
-    planning_check_authenticators(p);
-    p->plan->has_ingress_routes = json_object_size(p->plan->routes);
+    p->plan->has_ingress_routes = json_object_size(p->plan->routes) || json_array_size(p->plan->conditions);
     planning_add_gateways(p);
+    planning_finish_streams(p);
+    planning_finish_ranks(p);
+    planning_check_authenticators(p);
     planning_finish_client_cas(p);
 }
 
@@ -317,7 +330,7 @@ static void for_each_ingress(struct planning *p, const char **keys, size_t count
     }
 }
 
-static bool has_ingresses(const struct ingress_world *world)
+bool ingress_world_has_ours(const struct ingress_world *world)
 {
     const char *key;
     const json_t *ingress;
@@ -325,6 +338,13 @@ static bool has_ingresses(const struct ingress_world *world)
     {
         if (ingress_is_ours(ingress, world->objects[INGRESS_CLASSES]))
             return true;
+    }
+    for (enum ingress_kind kind = INGRESS_ROUTES; kind <= INGRESS_OLD_TCP_ROUTES; kind++) {
+        json_object_foreach(world->objects[kind], key, ingress)
+        {
+            if (ingress_route_is_ours(ingress, world->objects[INGRESS_CLASSES]))
+                return true;
+        }
     }
     return false;
 }
@@ -334,12 +354,13 @@ static void begin_restrictions(struct planning *p, json_t *tables)
     p->traefik = json_object_ensure(tables, "traefik");
     p->tls_options = json_object_ensure(tables, "tls_options");
     p->default_options = json_object_ensure(tables, "default_options");
+    p->named_options = json_object_ensure(tables, "named_options");
     p->host_requirements = json_object_ensure(tables, "host_requirements");
     p->client_cas = json_object_ensure(tables, "client_cas");
     p->outer_filters = json_object_ensure(tables, "outer_filters");
-    p->contenders = json_object_ensure(tables, "contenders");
+    p->contenders = json_array_ensure(tables, "contenders");
     p->requirements = json_object_ensure(tables, "requirements");
-    if (has_ingresses(p->world)) /* else those objects may be for a Traefik that runs */
+    if (ingress_world_has_ours(p->world)) /* else those objects may be for a Traefik that runs */
         planning_read_traefik(p);
 }
 
@@ -372,12 +393,17 @@ static bool make_within(struct ingress_plan *plan, const struct ingress_world *w
                          .secured = json_object_ensure(tables, "secured"),
                          .secured_below = json_object_ensure(tables, "secured_below"),
                          .middlewares = json_at(tables, "middlewares"),
+                         .routers = json_array_ensure(tables, "routers"),
+                         .streams = json_object_ensure(tables, "streams"),
+                         .https_hosts = json_object_ensure(tables, "https_hosts"),
                          .passwords = json_object_ensure(tables, "passwords"),
                          .routed_authenticators = json_array_ensure(tables, "routed_authenticators"),
                          .authenticators = json_array_ensure(tables, "authenticators")};
     begin_restrictions(&p, tables);
     for_each_ingress(&p, keys, count, read_host_requirements);
+    planning_read_routers(&p);
     for_each_ingress(&p, keys, count, add_ingress);
+    planning_add_routers(&p);
     if (p.total <= INGRESS_TOTAL_BYTES)
         finish_plan(&p);
     if (p.total > INGRESS_TOTAL_BYTES)
@@ -406,11 +432,17 @@ void ingress_plan_free(struct ingress_plan *plan)
 {
     json_decref(plan->carried);
     json_decref(plan->routes);
+    json_decref(plan->conditions);
+    json_decref(plan->overrides);
+    json_decref(plan->splits);
+    json_decref(plan->sockets);
+    json_decref(plan->server_names);
     json_decref(plan->backends);
     json_decref(plan->certificates);
     json_decref(plan->default_pem);
     json_decref(plan->client_cas);
     json_decref(plan->client_hosts);
+    json_decref(plan->required_cas);
     json_decref(plan->users);
     json_decref(plan->orders);
     json_decref(plan->thumbprint);

@@ -1,11 +1,12 @@
-/* The ingress planner: computes routes, backends, certificates and addresses from Ingresses and Gateways.
- * Pure. */
+/* The ingress planner: computes routes, backends, certificates and addresses from Ingresses, IngressRoutes
+ * and Gateways. Pure. */
 #ifndef KATENA_INGRESS_PLAN_H
 #define KATENA_INGRESS_PLAN_H
 
 #include "helpers/network.h"
 #include "ingress/claims.h"
 #include "ingress/gateway/plan.h"
+#include "ingress/routing.h"
 
 #include <jansson.h>
 #include <stdbool.h>
@@ -42,7 +43,15 @@ enum ingress_kind {
     INGRESS_MIDDLEWARES,
     INGRESS_OLD_TLS_OPTIONS,
     INGRESS_TLS_OPTIONS,
-    INGRESS_TRAEFIK_CONFIG, /* the HelmChartConfig of traefik_values.h */
+    INGRESS_ROUTES, /* IngressRoutes; this and the next three are routers */
+    INGRESS_OLD_ROUTES,
+    INGRESS_TCP_ROUTES,
+    INGRESS_OLD_TCP_ROUTES,
+    INGRESS_TRAEFIK_SERVICES,
+    INGRESS_OLD_TRAEFIK_SERVICES,
+    INGRESS_TLS_STORES,
+    INGRESS_OLD_TLS_STORES,
+    INGRESS_TRAEFIK_CONFIG, /* the HelmChartConfig of traefik/values.h */
     INGRESS_GATEWAY_CLASSES,
     INGRESS_GATEWAYS,
     INGRESS_HTTP_ROUTES, /* the three are in the order of gateway_route_kinds */
@@ -82,9 +91,18 @@ struct ingress_world {
  * without spaces.
  */
 struct ingress_plan {
-    json_t *carried; /* key of an Ingress of ours: false when it, or a host or port of it, is blocked */
-    json_t *routes; /* route: {"backend", "ingress", "guarded": closed, or for some clients only, "rank": only
-                       of a Gateway's} */
+    json_t *carried; /* subject of an Ingress or IngressRoute of ours: false when a part of it is blocked */
+    /* route: {"backend", "ingress": its subject, "guarded": closed, or for some clients only, "rank"; if
+     * overrides apply to it, "order" and "namespace"} */
+    json_t *routes;
+    json_t *conditions, *overrides; /* see routing.h; sorted arrays */
+    json_t *splits;                 /* likewise; by name */
+    size_t host_ranks;              /* so many ranks come before those of Gateways */
+    /* The ports that have listeners of Gateways or passthrough. port: {"port": that of its listeners,
+     * "plain", "secure", "passthrough": which protocols they have, "certificates" as below, "pem": the
+     * default}. 80 and 443 use the plan's certificates. */
+    json_t *sockets;
+    json_t *server_names; /* HOSTNAME:SOCKET: a target, for sockets with passthrough */
     /* name: {"protocol": "http", "h2c", "https" or "tcp", "namespace", "service", "servers": {name:
      * "address:port"}, "filters": see filter/filter.h, "onDemand": its workload scales to zero}. A name
      * begins with NAMESPACE_SERVICE_, and ends in "_" and the protocol. */
@@ -95,14 +113,15 @@ struct ingress_plan {
     json_t *default_pem; /* NULL: a self-signed certificate is shown */
     json_t *client_cas;  /* name: {"pem", "crl": optional}, for verifying the certificates of clients */
     json_t
-        *client_hosts;  /* server name, wildcard, or "" for all others: one of those names, or "" for none */
-    json_t *users;      /* by the member "users" of a filter: see filter/users.h */
-    json_t *orders;     /* by the key of their Secret, with its "version": see acme/record.h */
-    json_t *thumbprint; /* of the ACME account; may be NULL */
-    json_t *settings;   /* see settings.h */
-    json_t *faults;     /* [{"ingress": see subject.h, "reason", "message"}] */
-    json_t *used;       /* keys of the Services and Secrets that were asked for */
-    json_t *missing;    /* keys of those Secrets that are not there */
+        *client_hosts; /* server name, wildcard, or "" for all others: one of those names, or "" for none */
+    json_t *required_cas; /* NAMESPACE/HOST: the one that all its rules for that host require, or "" */
+    json_t *users;        /* by the member "users" of a filter: see filter/users.h */
+    json_t *orders;       /* by the key of their Secret, with its "version": see acme/record.h */
+    json_t *thumbprint;   /* of the ACME account; may be NULL */
+    json_t *settings;     /* see settings.h */
+    json_t *faults;       /* [{"ingress": see subject.h, "reason", "message"}] */
+    json_t *used;         /* keys of the Services and Secrets that were asked for */
+    json_t *missing;      /* keys of those Secrets that are not there */
     bool has_ingress_routes;
     struct ingress_claims claims;
     struct gateway_plan gateway;
@@ -110,6 +129,11 @@ struct ingress_plan {
 
 /* Whether an Ingress is for us; classes are all IngressClasses by their names. */
 bool ingress_is_ours(const json_t *ingress, const json_t *classes);
+/* The same for an IngressRoute or IngressRouteTCP. */
+bool ingress_route_is_ours(const json_t *route, const json_t *classes);
+bool ingress_world_has_ours(const struct ingress_world *world); /* any of those three */
+
+bool ingress_plan_has_ranks(const struct ingress_plan *plan); /* else the map of routes alone decides */
 
 void ingress_plan_make(struct ingress_plan *plan, const struct ingress_world *world);
 void ingress_plan_free(struct ingress_plan *plan);

@@ -73,10 +73,9 @@ static void add_host(struct planning *p, const char *key, const json_t *secret, 
 {
     if (!json_at(p->plan->orders, key))
         json_object_set_new(p->plan->orders, key,
-                            json_pack("{ss s[] sO* s{s{ss ss ss}}}", "secret", key, "hosts", "version",
-                                      json_at(secret, "metadata", "resourceVersion"), "ingress", "metadata",
-                                      "namespace", kube_namespace(p->ingress), "name", kube_name(p->ingress),
-                                      "uid", kube_uid(p->ingress)));
+                            json_pack("{ss s[] sO* ss so}", "secret", key, "hosts", "version",
+                                      json_at(secret, "metadata", "resourceVersion"), "subject", p->key,
+                                      "ingress", ingress_subject_reference(p->key, kube_uid(p->ingress))));
     json_t *hosts = json_at(p->plan->orders, key, "hosts");
     size_t place = 0;
     while (place < json_array_size(hosts) && by_text(hosts, place, host) < 0)

@@ -214,7 +214,7 @@ int64_t planning_backends_cost(struct planning *p)
         return 0;
     const json_t *fallback = json_at(p->ingress, "spec", "defaultBackend");
     int64_t bytes = fallback ? path_cost(p, "", fallback, "/", seen) + planning_client_ca_cost(p, "") : 0;
-    json_array_foreach(p->authenticators, i, rule) bytes += backend_cost(p, rule, "/", NULL, seen);
+    bytes += planning_authenticators_cost(p);
     json_array_foreach(json_at(p->ingress, "spec", "rules"), i, rule)
     {
         const char *host = json_str_or_empty(rule, "host");
@@ -304,11 +304,10 @@ static char *add_backend(struct planning *p, const struct target *t)
     return name;
 }
 
-/* NULL: nothing stands against them. */
-static const char *outer_obstacle(const struct planning *p, const json_t *outer)
+const char *planning_outer_obstacle(const json_t *outer, const json_t *filters)
 {
     const size_t limits = ingress_filters_count(json_at(outer, "filters"), FILTER_IN_FLIGHT);
-    if (limits && limits + ingress_filters_count(p->asks.filters, FILTER_IN_FLIGHT) > INGRESS_IN_FLIGHT_MAX)
+    if (limits && limits + ingress_filters_count(filters, FILTER_IN_FLIGHT) > INGRESS_IN_FLIGHT_MAX)
         return "it and its entry point have too many limits of concurrent requests";
     return json_str(outer, "blocked");
 }
@@ -318,7 +317,7 @@ char *planning_add_backend(struct planning *p, const json_t *backend, const char
 {
     target_auto struct target t = {.service = NULL};
     struct err err = {0};
-    const char *obstacle = p->closed ? NULL : outer_obstacle(p, outer);
+    const char *obstacle = p->closed ? NULL : planning_outer_obstacle(outer, p->asks.filters);
     *guarded = true;
     p->partly_closed |= obstacle != NULL;
     if (obstacle)
@@ -345,6 +344,15 @@ json_t *planning_backend_name(struct planning *p, const json_t *backend)
     return name ? json_string(name) : NULL;
 }
 
+int64_t planning_authenticators_cost(struct planning *p)
+{
+    json_auto_t *seen = json_object();
+    int64_t bytes = 0;
+    for (size_t i = 0; i < json_array_size(p->authenticators); i++)
+        bytes += backend_cost(p, json_array_get(p->authenticators, i), "/", NULL, seen);
+    return bytes;
+}
+
 void planning_add_authenticators(struct planning *p)
 {
     struct target t;
@@ -358,14 +366,14 @@ void planning_add_authenticators(struct planning *p)
 static bool resolve_service(struct planning *p, const struct planning_service *service, struct target *out)
 {
     json_auto_t *backend =
-        json_pack("{ss ss s{ss* s{si}}}", "namespace", service->namespace, "scheme", "http", "service",
-                  "name", service->name, "port", "number", service->port);
+        json_pack("{ss ss s{ss* s{si ss*}}}", "namespace", service->namespace, "scheme", "http", "service",
+                  "name", service->name, "port", "number", service->port, "name", service->port_name);
     const bool resolved = resolve(p, backend, out);
     const char *own = resolved ? ingress_service_protocol(out->service, out->port) : "http";
     const bool overrules = !service->protocol || (!strcmp(own, "https") && !strcmp(service->protocol, "h2c"));
     out->namespace = service->namespace;
     out->protocol = overrules ? own : service->protocol;
-    return resolved && service->port;
+    return resolved && (service->port || *(service->port_name ?: ""));
 }
 
 int planning_check_service(struct planning *p, const struct planning_service *service, struct err *err)
@@ -380,7 +388,10 @@ int planning_check_service(struct planning *p, const struct planning_service *se
         return err_set(err, ERR_INVALID,
                        "the Service %s/%s is an ExternalName: use one with an EndpointSlice", namespace,
                        name);
-    if (!t.port || !service->port)
+    if (!t.port && service->port_name)
+        return err_set(err, ERR_INVALID, "the Service %s/%s has no TCP port named %s", namespace, name,
+                       service->port_name);
+    if (!t.port || !json_at(t.index, "restriction"))
         return err_set(err, ERR_INVALID, "the Service %s/%s has no TCP port %d", namespace, name,
                        service->port);
     return err_set(err, ERR_INVALID, "the annotation %s of the Service %s/%s needs its own controller",

@@ -169,7 +169,8 @@ static void secure_host(struct planning *p, const char *host, const char *secret
     const char *other =
         before ? json_str(p->plan->claims.of[CLAIM_CERTIFICATE], host) : planning_certificate_rival(p, host);
     if (other) {
-        planning_fault(p, "Conflict", "%s uses the certificate of Ingress %s", host, other);
+        planning_fault(p, "Conflict", "%s uses the certificate of %s", host,
+                       ingress_subject_title(other).text);
         return;
     }
     json_auto_t *exceptions = exceptions_of(p, host, secret);
@@ -192,7 +193,7 @@ void planning_add_certificates(struct planning *p)
     char secret[KUBE_KEY_MAX];
     size_t i, k;
     const json_t *tls, *host;
-    const bool rejected = planning_is_rejected(p, INGRESS_INGRESSES);
+    const bool rejected = planning_is_rejected(p);
     json_array_foreach(p->tls, i, tls)
     {
         const json_t *found = find(p, tls, secret);
@@ -308,18 +309,17 @@ json_t *planning_renew_exceptions(struct planning *p, const char *wildcard)
 
 int planning_load_certificate(struct planning *p, const char *key, const json_t **found, struct err *err)
 {
-    static const char too_large[] = "the Ingresses, Gateways and routes of this namespace exceed their limit";
     json_auto_t *seen = json_object();
     if (!planning_use_key(p, INGRESS_SECRETS, key))
         return err_set(err, ERR_NOT_FOUND, "it does not exist");
     if (!may_read(p, key))
-        return err_set(err, ERR_INVALID, too_large);
+        return err_set(err, ERR_INVALID, PLANNING_TOO_LARGE);
     const json_t *read = read_by_key(p, key);
     if (!json_at(read, "pem"))
         return err_set(err, ERR_INVALID, "%s", json_str_or_empty(read, "fault"));
     if (!planning_charge(p, "served", certificate_cost(read) + hosts_cost(p, json_at(read, "names"), seen),
                          p->limit))
-        return err_set(err, ERR_INVALID, too_large);
+        return err_set(err, ERR_INVALID, PLANNING_TOO_LARGE);
     *found = read;
     return 0;
 }

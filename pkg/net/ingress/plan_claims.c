@@ -111,19 +111,31 @@ bool planning_claim_host(struct planning *p, const char *host)
     const char *other = find_other_user(p, p->users, host);
     const char *first = is_recorded_as_own(p, CLAIM_HOST, host) ? NULL : find_other_user(p, p->recorded_users, host) ?: other;
     if (first && p->world->exclusive_hosts) {
-        planning_fault(p, "Conflict", "%s is ignored: hosts are exclusive, and Ingress %s was first",
-                       *host ? host : "the rule without a host", first);
+        planning_fault(p, "Conflict", "%s is ignored: hosts are exclusive, and %s was first",
+                       *host ? host : "the rule without a host", ingress_subject_title(first).text);
         return false;
     }
     if (other && *host) {
-        planning_fault(p, "SharedHost", "%s is shared with Ingress %s of another namespace", host, other);
-        planning_report(p, other, "SharedHost", "%s is shared with Ingress %s of another namespace", host,
-                        p->key);
+        planning_fault(p, "SharedHost", "%s is shared with %s of another namespace", host,
+                       ingress_subject_title(other).text);
+        planning_report(p, other, "SharedHost", "%s is shared with %s of another namespace", host,
+                        ingress_subject_title(p->key).text);
     }
     if (!first)
         planning_claim(p, CLAIM_HOST, host);
     add_user(p->users, host, p->key);
     return true;
+}
+
+const char *planning_host_owner(const struct planning *p, const char *host)
+{
+    const char *owner = json_str(p->record->of[CLAIM_HOST], host)
+                            ?: json_str(p->plan->claims.of[CLAIM_HOST], host),
+               *namespace;
+    const json_t *user;
+    json_object_foreach(json_at(p->users, host), namespace, user) owner =
+        owner ?: if_foreign(p, json_string_value(user));
+    return if_foreign(p, owner);
 }
 
 /* ---- the record ---- */

@@ -67,9 +67,19 @@ int64_t planning_client_ca_cost(struct planning *p, const char *host)
                : 0;
 }
 
+/* The original controllers check in the handshake, so that also holds for the requests of wider rules. */
+static void note_required(struct planning *p, const char *host, const char *id)
+{
+    mem_auto char *key = mem_printf("%s/%s", kube_namespace(p->ingress), host);
+    json_set_str(p->plan->required_cas, key,
+                 strcmp(json_str(p->plan->required_cas, key) ?: id, id) ? "" : id);
+}
+
 void planning_add_client_ca(struct planning *p, const char *host, const char *server_name)
 {
     const char *id = planning_client_ca_for(p, host);
+    if (*host && p->asks.https && !p->closed && json_object_size(p->client_cas))
+        note_required(p, host, id ?: "");
     if (!id || json_object_get(p->plan->client_hosts, server_name))
         return;
     json_set_str(p->plan->client_hosts, server_name, id);

@@ -80,7 +80,7 @@ static const json_t *find_by_id(const struct planning *p, const char *reference,
     return NULL;
 }
 
-/* An entry of a chain. */
+/* An entry of a chain, or of a route. */
 static const json_t *find_member(const struct planning *p, const json_t *chain, const json_t *entry,
                                  struct err *err)
 {
@@ -153,9 +153,11 @@ static int add_middlewares(struct planning *p, const json_t *references, struct 
 {
     int left = MIDDLEWARES_MAX;
     for (size_t i = 0; i < json_array_size(references); i++) {
-        const char *reference = json_or_empty_(json_array_get(references, i));
-        if (add_middleware(p, find_by_id(p, reference, err), &left, err))
-            return err_wrap(err, "Middleware %s", reference);
+        const json_t *reference = json_array_get(references, i);
+        const char *id = json_string_value(reference);
+        if (add_middleware(p, id ? find_by_id(p, id, err) : find_member(p, p->ingress, reference, err), &left,
+                           err))
+            return err_wrap(err, "Middleware %s", id ?: json_str_or_empty(reference, "name"));
     }
     return 0;
 }
@@ -249,69 +251,111 @@ static int resolve(struct planning *p, json_t *filter, struct err *err)
     }
 }
 
-static int resolve_all(struct planning *p, const json_t *references, struct err *err)
+/* first: the index of the first filter that has not been resolved. */
+static int resolve_all(struct planning *p, const json_t *references, size_t first, struct err *err)
 {
     int rc = add_middlewares(p, references, err);
     json_array_clear(p->authenticators);
-    for (size_t i = 0; !rc && i < json_array_size(p->asks.filters); i++)
+    for (size_t i = first; !rc && i < json_array_size(p->asks.filters); i++)
         rc = resolve(p, json_array_get(p->asks.filters, i), err);
+    return rc;
+}
+
+int planning_add_middlewares(struct planning *p, json_t *filters, const json_t *references, struct err *err)
+{
+    json_t *of_ingress = p->asks.filters;
+    p->asks.filters = filters;
+    int rc = resolve_all(p, references, json_array_size(filters), err);
+    if (!rc &&
+        !planning_charge(p, "served", planning_users_cost(p) + planning_authenticators_cost(p), p->limit))
+        rc = err_set(err, ERR_TOO_LARGE, PLANNING_TOO_LARGE);
+    if (!rc) {
+        planning_add_users(p);
+        planning_add_authenticators(p);
+    }
+    p->asks.filters = of_ingress;
     return rc;
 }
 
 int planning_add_shared_middlewares(struct planning *p, const json_t *references, struct err *err)
 {
     p->for_all = true;
-    const int rc = resolve_all(p, references, err);
+    const int rc = planning_add_middlewares(p, p->asks.filters, references, err);
     p->for_all = false;
-    if (rc)
-        return rc;
-    if (!planning_charge(p, "served", planning_users_cost(p), p->limit))
-        return err_set(err, ERR_TOO_LARGE, "its Middlewares have too many users");
-    planning_add_users(p);
-    planning_add_authenticators(p);
-    return 0;
+    return rc;
 }
 
 void planning_resolve_filters(struct planning *p)
 {
     struct err err = {0};
     json_auto_t *references = ingress_words(p->asks.middlewares);
-    if (!resolve_all(p, references, &err))
+    if (!resolve_all(p, references, 0, &err))
         return;
     p->closed = true;
     planning_fault(p, "Refused", "its paths are blocked: %s", err.message);
 }
 
-/* The backend of the longest route that a URL has on its own host, as haproxy finds it; NULL: none. */
-static const json_t *backend_at(const struct planning *p, const json_t *filter, const char *host)
+/* The longest route that a request has on its own host, as haproxy finds it; NULL: none. */
+static const json_t *route_for(const struct planning *p, const char *request)
 {
-    const char *target = json_or_empty_(json_array_get(json_at(filter, "target"), 0));
-    mem_auto char *route = mem_printf("%s:%s%.*s/?", json_str(filter, "scheme"), host,
-                                      (int)strcspn(target, "?") % INGRESS_ROUTE_MAX, target);
-    for (size_t len = strlen(route); len > strcspn(route, "/"); len--)
-        if (json_object_getn(p->plan->routes, route, len))
-            return json_at(p->plan->backends,
-                           json_str_or_empty(json_object_getn(p->plan->routes, route, len), "backend"));
+    for (size_t len = strlen(request); len > strcspn(request, "/"); len--)
+        if (json_object_getn(p->plan->routes, request, len))
+            return json_object_getn(p->plan->routes, request, len);
     return NULL;
 }
 
-/* haproxy enforces this for each request. Here it is only explained, for hosts without variables. */
+/* Whether a condition or an override for the host may take a request from its route. member: what sorts them.
+ */
+static bool may_take(const json_t *entries, const char *member, const char *request, const json_t *route)
+{
+    const int64_t own = json_int_or(0, route, member);
+    for (size_t i = 0; json_int_or(own, json_array_get(entries, i), member) < own; i++) {
+        const json_t *entry = json_array_get(entries, i), *other = json_at(entry, "route");
+        if (other && !strncmp(request, json_string_value(other), json_string_length(other)) &&
+            !json_equal(json_at(entry, "backend"), json_at(route, "backend")) &&
+            (json_at(entry, "rank") || !json_at(entry, "namespace") ||
+             json_equal(json_at(entry, "namespace"), json_at(route, "namespace"))))
+            return true;
+    }
+    return false;
+}
+
+/* A subrequest goes by the map of routes alone. Where other rules apply too, it might reach an application
+ * that answers anything with 200. The namespace is checked by haproxy, and only explained here. */
+static void check_authenticator(struct planning *p, const char *subject, json_t *filter, const char *host)
+{
+    const char *target = json_or_empty_(json_array_get(json_at(filter, "target"), 0));
+    mem_auto char *request = mem_printf("%s:%s%.*s/?", json_str(filter, "scheme"), host,
+                                        (int)strcspn(target, "?") % INGRESS_ROUTE_MAX, target);
+    const json_t *route = route_for(p, request),
+                 *backend = json_at(p->plan->backends, json_str_or_empty(route, "backend"));
+    if (may_take(p->plan->conditions, "rank", request, route) ||
+        may_take(p->plan->overrides, "order", request, route)) {
+        json_set_str(filter, "backend", INGRESS_UNAVAILABLE);
+        planning_report(p, subject, "Refused",
+                        "its requests fail: several rules may apply to the URL for forward authentication at "
+                        "%.253s: name the Service in it",
+                        host);
+    } else if (!may_ask(p, json_str(filter, "namespace"), json_str_or_empty(backend, "namespace"),
+                        json_str_or_empty(backend, "service"))) {
+        planning_report(p, subject, "Refused",
+                        "its requests fail: forward authentication at %.253s does not lead to a Service of "
+                        "its namespace, or to one in the setting " SETTING_SHARED_SERVICES,
+                        host);
+    }
+}
+
+/* Only for hosts without variables. */
 void planning_check_authenticators(struct planning *p)
 {
     const json_t *entry;
     size_t i;
     json_array_foreach(p->routed_authenticators, i, entry)
     {
-        const json_t *filter = json_at(entry, "filter"), *parts = json_at(filter, "host");
+        json_t *filter = json_at(entry, "filter"), *parts = json_at(filter, "host");
         const char *host = json_array_size(parts) == 1 ? json_string_value(json_array_get(parts, 0)) : NULL;
-        const json_t *backend = host ? backend_at(p, filter, host) : NULL;
-        if (host && !may_ask(p, json_str(filter, "namespace"), json_str_or_empty(backend, "namespace"),
-                             json_str_or_empty(backend, "service")))
-            planning_report(
-                p, json_str(entry, "ingress"), "Refused",
-                "its requests fail: forward authentication at %.253s does not lead to a Service of "
-                "its namespace, or to one in the setting " SETTING_SHARED_SERVICES,
-                host);
+        if (host)
+            check_authenticator(p, json_str(entry, "ingress"), filter, host);
     }
 }
 

@@ -10,8 +10,11 @@
 #include "codec/json.h"
 #include "ingress/annotations.h"
 #include "ingress/plan.h"
+#include "ingress/subject.h"
 
 #define PLANNING_READ_SHARE 4 /* the account for reading Secrets has a quarter of the limit */
+#define PLANNING_LAST_PRIORITY INT64_MIN
+#define PLANNING_TOO_LARGE "the Ingresses, Gateways and routes of this namespace exceed their limit"
 
 struct planning {
     struct ingress_plan *plan;
@@ -38,17 +41,21 @@ struct planning {
     json_t *routed_authenticators; /* [{"ingress", "filter"}] where the host of a filter is not a Service */
     /* For restrictions. Requirements are described in plan_restrictions.c; the namespace "" stands for all.
      */
-    json_t *traefik;         /* see traefik_values.h; an entry point also has "filters" and their "digest" */
+    json_t *traefik;         /* see traefik/values.h; an entry point also has "filters" and their "digest" */
     json_t *tls_options;     /* name in references: {namespace: requirement} */
     json_t *default_options; /* namespace: requirement */
+    json_t *named_options;   /* namespace: {host: the first reference to a TLSOption} */
     json_t *host_requirements; /* namespace: {host: requirement} */
     json_t *client_cas;        /* like the plan's, also those that no host gets */
     json_t *outer_filters;     /* what planning_outer_filters has returned */
-    json_t *contenders;        /* namespace: {SCHEME:HOST: [see plan_precedence.c]} */
-    bool has_priorities;       /* some Ingress has router.priority */
+    json_t *contenders;        /* an array: see plan_precedence.c */
+    bool has_priorities;       /* there is an IngressRoute, or an Ingress with router.priority */
+    json_t *routers;           /* an array: see traefik/plan_internal.h */
+    json_t *streams;           /* server name: {"backend", "ingress", "priority"} */
+    json_t *https_hosts;       /* NAMESPACE/HOST with a rule at port 443: whether one of them is guarded */
     /* The Ingress at hand, or another object. */
     const json_t *ingress;
-    char key[KUBE_KEY_MAX];
+    char key[KUBE_KEY_MAX]; /* its subject */
     struct ingress_annotations asks;
     json_t *tls;                          /* planning_tls_entries */
     json_t *authenticators;               /* the backends of its filters, for planning_add_authenticators */
@@ -62,6 +69,16 @@ struct planning {
 };
 
 /* ---- plan.c ---- */
+
+/* Makes an object the one at hand, for faults, claims and charges. */
+void planning_take_up(struct planning *p, enum ingress_kind kind, const json_t *object);
+
+/* Around adding the Ingress at hand: they read its annotations, and release them. */
+void planning_begin_ingress(struct planning *p);
+void planning_end_ingress(struct planning *p);
+
+/* It is not added, and its namespace's routes for its hosts are closed at the end. */
+void planning_leave_out(struct planning *p);
 
 /* Each message once, and a limited number for an Ingress. */
 void planning_report(struct planning *p, const char *ingress, const char *reason, const char *format, ...)
@@ -83,7 +100,7 @@ const json_t *planning_use_key(struct planning *p, enum ingress_kind kind, const
 const char **planning_keys_by_age(json_t *objects, size_t *count);
 
 /* Whether haproxy has rejected the object at hand. */
-bool planning_is_rejected(const struct planning *p, enum ingress_kind kind);
+bool planning_is_rejected(const struct planning *p);
 
 /* Adds a name to a set; false when it was there. */
 bool planning_first_time(json_t *set, const char *name);
@@ -103,6 +120,9 @@ const char *planning_claim(struct planning *p, enum ingress_claim kind, const ch
 /* Notes that the Ingress at hand uses a host. False, after a fault: that is exclusively another namespace's.
  */
 bool planning_claim_host(struct planning *p, const char *host);
+
+/* An Ingress of another namespace that uses a host, unless the namespace at hand had it first; else NULL. */
+const char *planning_host_owner(const struct planning *p, const char *host);
 
 /* The Ingress at hand cannot be served in full, but keeps its recorded claims of a kind. */
 void planning_keep_claims(struct planning *p, enum ingress_claim kind);
@@ -130,13 +150,18 @@ char *planning_add_backend(struct planning *p, const json_t *backend, const char
 /* For forward authentication, a backend also has a namespace and a scheme, and gets no filters. Its name is a
  * new string; NULL: requests cannot be sent there. */
 json_t *planning_backend_name(struct planning *p, const json_t *backend);
+int64_t planning_authenticators_cost(struct planning *p);
 void planning_add_authenticators(struct planning *p);
+
+/* Why a backend cannot have outer filters before its own; NULL: it can. */
+const char *planning_outer_obstacle(const json_t *outer, const json_t *filters);
 
 /* A backend of a route. */
 struct planning_service {
     const char *namespace, *name; /* name NULL: its filters answer all requests */
     int port;
-    const char *protocol; /* NULL: as the Service says; TLS to the pods also overrules "h2c" */
+    const char *protocol;  /* NULL: as the Service says; TLS to the pods also overrules "h2c" */
+    const char *port_name; /* if port is 0 */
 };
 
 /* ERR_INVALID: requests cannot be sent there. */
@@ -156,7 +181,9 @@ void planning_resolve_filters(struct planning *p);
 /* Appends to asks.filters the Middlewares that an administrator has named for all Ingresses, and adds what
  * they need. */
 int planning_add_shared_middlewares(struct planning *p, const json_t *references, struct err *err);
-void planning_check_authenticators(struct planning *p); /* after planning_finish_routes */
+/* Likewise for a route of the object at hand, whose references are [{"name", "namespace"}]. */
+int planning_add_middlewares(struct planning *p, json_t *filters, const json_t *references, struct err *err);
+void planning_check_authenticators(struct planning *p); /* after planning_finish_ranks */
 
 int64_t planning_filters_cost(const json_t *filters);
 int64_t planning_users_cost(const struct planning *p);
@@ -164,10 +191,49 @@ void planning_add_users(struct planning *p);
 
 /* ---- plan_routes.c ---- */
 
+/* Where a host and path lead. */
+struct planning_rule {
+    char *names[2]; /* owned: the targets at port 80 and at port 443; NULL: it is not served there */
+    bool guarded;
+    bool widens;      /* it is a Prefix that its controller compares by characters */
+    json_t *tests;    /* what else a request needs; NULL: nothing */
+    int64_t priority; /* 0: that of the Ingress at hand */
+};
+void planning_rule_free(struct planning_rule *rule);
+#define planning_rule_auto __attribute__((cleanup(planning_rule_free)))
+
+/* place: a route without its scheme. False, after a fault: another namespace has it. */
+bool planning_add_rule(struct planning *p, const char *place, const struct planning_rule *rule);
+
+int64_t planning_route_cost(const json_t *host, const json_t *path);
 int64_t planning_routes_cost(const struct planning *p);
 void planning_add_routes(struct planning *p);
 void planning_add_challenge_route(struct planning *p, const char *host);
 void planning_finish_routes(struct planning *p); /* after planning_finish_claims */
+
+/* ---- plan_routing.c ---- */
+
+int64_t planning_condition_cost(const json_t *tests);
+
+/* The target for [{"backend", "weight": positive}], a new string. NULL: the namespace has too many splits. */
+json_t *planning_add_split(struct planning *p, const json_t *shares);
+
+struct planning_ranked {
+    json_t *item;
+    int64_t criteria[6]; /* larger ones come first */
+};
+
+/* Sorts them, and numbers the items from 1 on in that member. */
+void planning_rank(struct planning_ranked *all, size_t count, const char *member);
+void planning_finish_ranks(struct planning *p); /* after all routes and sockets */
+
+/* ---- plan_streams.c ---- */
+
+void planning_add_stream(struct planning *p, const char *host, const char *target, int64_t priority);
+void planning_add_passthrough(struct planning *p,
+                              const json_t *rule); /* if the Ingress at hand asks for it */
+void planning_note_https(struct planning *p, const char *place, bool guarded);
+void planning_finish_streams(struct planning *p); /* after planning_add_gateways */
 
 /* ---- plan_certificates.c ---- */
 
@@ -189,7 +255,13 @@ void planning_list_host(struct planning *p, const char *host, const char *secret
  * too many. */
 json_t *planning_renew_exceptions(struct planning *p, const char *wildcard);
 
-/* ---- plan_traefik.c ---- */
+/* ---- traefik/plan_routers.c, traefik/plan_stores.c ---- */
+
+void planning_read_routers(struct planning *p); /* before the first Ingress is added */
+void planning_add_routers(struct planning *p);
+void planning_add_tls_stores(struct planning *p);
+
+/* ---- traefik/plan_options.c ---- */
 
 void planning_read_traefik(struct planning *p); /* before any Ingress is at hand */
 
@@ -198,6 +270,9 @@ bool planning_is_for_traefik(const struct planning *p);
 
 /* Merges what the TLSOption of the Ingress at hand requires. Returns whether the Ingress names one itself. */
 bool planning_merge_tls_option(const struct planning *p, json_t *requirement);
+
+/* Merges what the TLSOption "default" requires of its namespace. */
+void planning_merge_default_option(const struct planning *p, json_t *requirement);
 
 /* Takes the ports from `asks` at which Traefik would not serve it. */
 void planning_choose_entry_points(struct planning *p);
@@ -233,9 +308,12 @@ void planning_finish_client_cas(struct planning *p); /* after planning_add_gatew
 
 /* ---- plan_precedence.c ---- */
 
-/* Notes a guarded route of the Ingress at hand. widens: it is a Prefix that its controller compares by
- * characters. */
-void planning_note_restricted(struct planning *p, const char *route, const char *backend, bool widens);
+void planning_note_priority(struct planning *p); /* for all Ingresses, before the first is added */
+
+/* Lets a rule of the object at hand compete by its priority. entry: its route or condition in the plan; may
+ * be NULL. Returns whether it wins over another rule that has this route. */
+bool planning_contend(struct planning *p, const char *route, const struct planning_rule *rule,
+                      const char *backend, json_t *entry);
 void planning_finish_precedence(struct planning *p); /* after planning_finish_routes */
 
 /* ---- plan_acme.c ---- */
@@ -246,8 +324,9 @@ json_t *planning_tls_entries(const struct planning *p);
 /* Adds the order for such an entry. False: its Secret is the user's to provide. */
 bool planning_order(struct planning *p, const json_t *tls);
 
-/* ---- gateway/plan.c ---- */
+/* ---- gateway/plan.c, gateway/plan_acme.c ---- */
 
-void planning_add_gateways(struct planning *p); /* after all that finishes the Ingresses */
+void planning_order_for_gateways(struct planning *p); /* before planning_finish_claims */
+void planning_add_gateways(struct planning *p);       /* after all that finishes the Ingresses */
 
 #endif

@@ -13,10 +13,10 @@
 #include "ingress/plan_internal.h"
 
 #include "base/mem.h"
-#include "ingress/filter/filter.h"
+#include "ingress/filter/middleware.h"
 #include "ingress/filter/nginx.h"
 #include "ingress/settings.h"
-#include "ingress/traefik_values.h"
+#include "ingress/traefik/values.h"
 
 #define CHALLENGE_PATH "/.well-known/acme-challenge/"
 
@@ -66,22 +66,36 @@ static void add_to_host(struct planning *p, const char *namespace, const char *h
             json_object_ensure(json_object_ensure(p->host_requirements, namespace), host), requirement);
 }
 
-/* Where the Ingresses of a host name different TLSOptions, Traefik takes the default for all of them. */
+/* Traefik finds a named TLSOption only by a host, and takes the default where the Ingresses of a host differ.
+ */
+static bool replaces_default_option(struct planning *p, const char *host)
+{
+    json_t *named = json_object_ensure(p->named_options, kube_namespace(p->ingress));
+    const char *option = kube_annotation(p->ingress, TRAEFIK_TLS_OPTIONS) ?: "";
+    if (!json_object_get(named, host))
+        json_set_str(named, host, option);
+    return *host && !strcmp(json_str_or_empty(named, host), option);
+}
+
 void planning_read_host_requirements(struct planning *p)
 {
     const char *namespace = kube_namespace(p->ingress);
     const bool by_admin = ingress_is_admin_namespace(p->plan->settings, namespace);
     const json_t *rules = json_at(p->ingress, "spec", "rules");
     json_auto_t *annotated = read_annotations(p), *by_default = json_object();
-    if (planning_merge_tls_option(p, by_default))
+    const bool names_option = planning_merge_tls_option(p, by_default);
+    if (names_option) {
         json_object_clear(by_default);
+        planning_merge_default_option(p, by_default);
+    }
     if (by_admin && json_object_size(annotated))
         json_object_set_new(annotated, "byAdmin", json_true());
     for (size_t i = 0; i < json_array_size(rules) + !!json_at(p->ingress, "spec", "defaultBackend"); i++) {
         const char *host = json_str_or_empty(json_array_get(rules, i), "host");
         /* A default backend is no reason to restrict the rules without a host of all namespaces. */
         add_to_host(p, by_admin && i < json_array_size(rules) ? "" : namespace, host, annotated);
-        add_to_host(p, namespace, host, by_default);
+        if (!names_option || !replaces_default_option(p, host))
+            add_to_host(p, namespace, host, by_default);
     }
 }
 
@@ -99,9 +113,9 @@ static void check_handshake(const struct planning *p, json_t *requirement, const
         json_set_str(requirement, "blocked",
                      "an older Ingress requires client certificates of other CAs for it");
     else if (rival && !json_at(requirement, "byAdmin"))
-        json_object_set_new(
-            requirement, "blocked",
-            planning_text("only the namespace of Ingress %s can require client certificates for it", rival));
+        json_object_set_new(requirement, "blocked",
+                            planning_text("only the namespace of %s can require client certificates for it",
+                                          ingress_subject_title(rival).text));
 }
 
 /* Borrowed. */

@@ -2,6 +2,7 @@
 #include "ingress/plan_internal.h"
 
 #include "base/mem.h"
+#include "ingress/filter/middleware.h"
 #include "ingress/filter/nginx.h"
 #include "ingress/path.h"
 #include "ingress/path_pattern.h"
@@ -12,6 +13,8 @@
 #define ROUTE_BYTES 3500
 #define ROUTE_BYTES_PER_BYTE 20
 #define BEGINNINGS_MAX 100 /* of a namespace on a host */
+
+static const char *const schemes[] = {"http", "https"};
 
 /* ---- routes ---- */
 
@@ -26,24 +29,25 @@ static const char *claim_path(struct planning *p, const char *place)
     return planning_claim(p, CLAIM_PATH, key);
 }
 
-/* Returns the Ingress that leads it elsewhere already, or NULL. */
-static const char *add_route(struct planning *p, json_t *routes, const char *scheme, const char *place,
-                             const char *backend, bool guarded)
+static json_t *new_entry(const struct planning *p, const char *backend, bool guarded)
+{
+    return json_pack("{ss ss sb}", "backend", backend, "ingress", p->key, "guarded", guarded);
+}
+
+/* It counts unless a rule has the same route. */
+static void add_fallback(struct planning *p, const char *scheme, const char *place, const char *backend,
+                         bool guarded)
 {
     mem_auto char *route = mem_printf("%s:%s", scheme, place);
-    const json_t *there = json_object_get(routes, route);
-    if (!there)
-        json_object_set_new(
-            routes, route,
-            json_pack("{ss ss sb}", "backend", backend, "ingress", p->key, "guarded", guarded));
-    return there && strcmp(json_str(there, "backend"), backend) != 0 ? json_str(there, "ingress") : NULL;
+    if (!json_object_get(p->fallbacks, route))
+        json_object_set_new(p->fallbacks, route, new_entry(p, backend, guarded));
 }
 
 /* Keeps requests from a wider rule, unless there is a rule for just this place. */
 static void close_place(struct planning *p, const char *place)
 {
-    add_route(p, p->fallbacks, "http", place, INGRESS_UNAVAILABLE, true);
-    add_route(p, p->fallbacks, "https", place, INGRESS_UNAVAILABLE, true);
+    add_fallback(p, "http", place, INGRESS_UNAVAILABLE, true);
+    add_fallback(p, "https", place, INGRESS_UNAVAILABLE, true);
 }
 
 /* For a guarded place whose path another namespace has, perhaps with a rule that fits fewer requests. */
@@ -54,26 +58,19 @@ static void note_displaced(struct planning *p, const char *place)
     json_set_str(p->displaced, secure, p->key);
 }
 
-/* Where a path leads, at port 80 and at port 443. */
-struct backends {
-    char *names[2]; /* NULL: it is not served there */
-    bool guarded;
-};
-
-static void backends_free(struct backends *backends)
+void planning_rule_free(struct planning_rule *rule)
 {
-    free(backends->names[0]);
-    free(backends->names[1]);
+    free(rule->names[0]);
+    free(rule->names[1]);
 }
-#define backends_auto __attribute__((cleanup(backends_free)))
 
-static struct backends add_backends(struct planning *p, const char *host, const json_t *backend,
-                                    const char *path)
+static struct planning_rule add_backends(struct planning *p, const char *host, const json_t *backend,
+                                         const char *path)
 {
     const bool served[] = {p->asks.http || p->asks.redirects, p->asks.https};
     const json_t *outer[] = {planning_outer_filters(p, host, path, false),
                              planning_outer_filters(p, host, path, true)};
-    struct backends out = {.guarded = p->closed};
+    struct planning_rule out = {.guarded = p->closed};
     for (size_t i = 0; i < 2; i++) {
         bool guarded = false;
         if (served[i])
@@ -85,24 +82,81 @@ static struct backends add_backends(struct planning *p, const char *host, const 
     return out;
 }
 
-/* Returns as add_route. widens: see planning_note_restricted. */
-static const char *add_routes(struct planning *p, json_t *routes, const char *place,
-                              const struct backends *to, bool widens)
+/* routes NULL: another namespace has it, so it only competes by its priority. Returns the Ingress that leads
+ * it elsewhere, or NULL. */
+static const char *add_route(struct planning *p, json_t *routes, const char *route,
+                             const struct planning_rule *rule, const char *backend)
 {
-    static const char *const schemes[] = {"http", "https"};
+    const json_t *there = rule->tests ? NULL : json_object_get(routes, route);
+    json_auto_t *entry = routes && !there ? new_entry(p, backend, rule->guarded) : NULL;
+    if (entry && rule->tests) {
+        json_set_str(entry, "route", route);
+        json_object_set_new(entry, "tests", routing_tests_of(route, rule->tests));
+        json_array_append(p->plan->conditions, entry);
+    } else if (entry) {
+        json_object_set(routes, route, entry);
+    }
+    const bool wins = planning_contend(p, route, rule, backend, entry);
+    return there && !wins && strcmp(json_str(there, "backend"), backend) != 0 ? json_str(there, "ingress")
+                                                                              : NULL;
+}
+
+/* Returns as add_route. */
+static const char *add_routes(struct planning *p, json_t *routes, const char *place,
+                              const struct planning_rule *rule)
+{
     const char *other = NULL;
     for (size_t i = 0; i < 2; i++) {
-        const char *rival =
-            to->names[i] ? add_route(p, routes, schemes[i], place, to->names[i], to->guarded) : NULL;
-        mem_auto char *route =
-            to->guarded && routes != p->fallbacks ? mem_printf("%s:%s", schemes[i], place) : NULL;
-        if (route)
-            planning_note_restricted(p, route, to->names[i] ?: INGRESS_UNAVAILABLE, widens);
+        mem_auto char *route = mem_printf("%s:%s", schemes[i], place);
+        const char *rival = rule->names[i] ? add_route(p, routes, route, rule, rule->names[i]) : NULL;
         other = other ?: rival;
     }
-    if (to->guarded && !(p->asks.http && p->asks.https))
-        close_place(p, place);
+    if (rule->names[1])
+        planning_note_https(p, place, rule->guarded);
     return other;
+}
+
+/* Rules with different patterns for the host all have the same place. */
+static bool has_host_pattern(const char *place, const json_t *tests)
+{
+    for (size_t i = 0; *place == '/' && i < json_array_size(tests); i++) {
+        const json_t *test = json_array_get(tests, i);
+        if (routing_test_type(test) == TEST_HOST && !json_at(test, "negated"))
+            return true;
+    }
+    return false;
+}
+
+bool planning_add_rule(struct planning *p, const char *place, const struct planning_rule *rule)
+{
+    const char *rival = has_host_pattern(place, rule->tests) ? NULL : claim_path(p, place);
+    const char *other = add_routes(p, rival ? NULL : p->plan->routes, place, rule) ?: rival;
+    const size_t end = strcspn(place, "?"),
+                 len = end - (place[end - 1] == '/' && strcspn(place, "/") < end - 1);
+    if (rival && rule->guarded)
+        note_displaced(p, place);
+    if (other)
+        planning_fault(p, "Conflict", "%.*s is already routed by %s", (int)(len < 300 ? len : 300), place,
+                       ingress_subject_title(other).text);
+    return !rival;
+}
+
+/* A restricted path of an Ingress is not left to a wider rule at the port where it is not served. A rule for
+ * the same path, such as a redirect, stays unless it loses to an annotated priority. */
+static void close_other_port(struct planning *p, const char *place, const struct planning_rule *rule)
+{
+    if (!rule->guarded || (p->asks.http && p->asks.https))
+        return;
+    close_place(p, place);
+    const struct planning_rule closed = {
+        .guarded = true,
+        .widens = rule->widens,
+        .priority = kube_annotation(p->ingress, TRAEFIK_PRIORITY) ? rule->priority : PLANNING_LAST_PRIORITY};
+    for (size_t i = 0; i < 2; i++) {
+        mem_auto char *route = mem_printf("%s:%s", schemes[i], place);
+        if (!rule->names[i])
+            planning_contend(p, route, &closed, INGRESS_UNAVAILABLE, NULL);
+    }
 }
 
 /* Beyond a number of them, the whole host counts, which bounds the work of close_beginnings. */
@@ -138,8 +192,8 @@ static void close_beginning(struct planning *p, const char *host, const char *pa
 }
 
 /* expanded: the path is known to be no pattern. */
-static void add_plain_path(struct planning *p, const char *host, const json_t *rule,
-                           const struct backends *to, bool expanded)
+static void add_plain_path(struct planning *p, const char *host, const json_t *rule, struct planning_rule *to,
+                           bool expanded)
 {
     const char *path = json_str_or_empty(rule, "path"), *type = json_str_or_empty(rule, "pathType");
     const bool exact = !strcmp(type, "Exact"), guarded = to->guarded;
@@ -152,16 +206,11 @@ static void add_plain_path(struct planning *p, const char *host, const json_t *r
         planning_fault(p, "BadPath", "%.60s... is longer than %d bytes", place.data, INGRESS_ROUTE_MAX);
     } else {
         const bool by_segments = !strcmp(type, "Prefix") && place.data[len - 1] != '/';
-        const bool widens = by_segments && (strstr(ingress_class_of(p->ingress) ?: "", "traefik") ||
-                                            ingress_nginx_has_patterns(p->ingress));
+        to->widens = by_segments && (strstr(ingress_class_of(p->ingress) ?: "", "traefik") ||
+                                     ingress_nginx_has_patterns(p->ingress));
         buf_puts(&place, exact ? "/?" : by_segments ? "/" : "");
-        const char *rival = claim_path(p, place.data);
-        const char *other = rival ?: add_routes(p, p->plan->routes, place.data, to, widens);
-        if (rival && guarded)
-            note_displaced(p, place.data);
-        if (other)
-            planning_fault(p, "Conflict", "%.*s is already routed by Ingress %s", len < 300 ? len : 300,
-                           place.data, other);
+        if (planning_add_rule(p, place.data, to))
+            close_other_port(p, place.data, to);
     }
     if (guarded && (path[literal] || len > INGRESS_ROUTE_MAX))
         close_beginning(p, host, path, literal);
@@ -177,7 +226,7 @@ static bool is_pattern(const struct planning *p, const json_t *rule)
 static void add_path(struct planning *p, const char *host, const json_t *rule)
 {
     const char *path = json_str_or_empty(rule, "path");
-    backends_auto struct backends to = add_backends(p, host, json_at(rule, "backend"), path);
+    planning_rule_auto struct planning_rule to = add_backends(p, host, json_at(rule, "backend"), path);
     json_auto_t *expanded = is_pattern(p, rule) ? ingress_path_expand(path) : NULL;
     for (size_t i = 0; i < json_array_size(expanded); i++)
         add_plain_path(p, host, json_array_get(expanded, i), &to, true);
@@ -197,14 +246,17 @@ static void add_path(struct planning *p, const char *host, const json_t *rule)
 static const char *add_default_backend(struct planning *p, const char *host)
 {
     mem_auto char *root = mem_printf("%s/", host);
-    backends_auto struct backends to =
+    planning_rule_auto struct planning_rule to =
         add_backends(p, host, json_at(p->ingress, "spec", "defaultBackend"), "/");
     const char *rival = planning_claim(p, CLAIM_DEFAULT, host);
     if (rival)
         return rival;
     if (*host && !planning_rival(p, CLAIM_HOST, host))
         claim_path(p, root);
-    return add_routes(p, p->fallbacks, root, &to, false);
+    to.priority = PLANNING_LAST_PRIORITY;
+    const char *other = add_routes(p, p->fallbacks, root, &to);
+    close_other_port(p, root, &to);
+    return other;
 }
 
 static bool claim_host(struct planning *p, const char *host)
@@ -226,6 +278,7 @@ void planning_add_routes(struct planning *p)
         if (!claim_host(p, host))
             continue;
         json_array_foreach(json_at(rule, "http", "paths"), k, path) add_path(p, host, path);
+        planning_add_passthrough(p, rule);
         if (has_default)
             add_default_backend(p, host);
     }
@@ -238,7 +291,7 @@ void planning_add_routes(struct planning *p)
 void planning_add_challenge_route(struct planning *p, const char *host)
 {
     mem_auto char *place = mem_printf("%s/.well-known/acme-challenge/", host);
-    add_route(p, p->fallbacks, "http", place, INGRESS_CHALLENGE, false);
+    add_fallback(p, "http", place, INGRESS_CHALLENGE, false);
 }
 
 /* ---- after the last Ingress ---- */
@@ -255,8 +308,8 @@ static void seal_hosts(struct planning *p)
         snprintf(p->key, sizeof(p->key), "%s", json_or_empty_(owner));
         if (!planning_is_foreign(p, hostless) || (wildcard && json_at(hosts, wildcard)))
             continue;
-        add_route(p, p->fallbacks, "http", root, INGRESS_NOT_FOUND, false);
-        add_route(p, p->fallbacks, "https", root, INGRESS_NOT_FOUND, false);
+        add_fallback(p, "http", root, INGRESS_NOT_FOUND, false);
+        add_fallback(p, "https", root, INGRESS_NOT_FOUND, false);
     }
 }
 
@@ -283,27 +336,37 @@ static void close_displaced(struct planning *p)
     }
 }
 
-/* A new {namespace: {host: [value of a route]}}. */
-static json_t *routes_by_host(json_t *routes)
+static void index_entry(json_t *all, const char *route, json_t *entry)
 {
-    json_t *all = json_object(), *target;
+    const char *ingress = json_str_or_empty(entry, "ingress"), *place = strchr(route, ':') + 1;
+    mem_auto char *namespace = mem_strndup(ingress, strcspn(ingress, "/"));
+    mem_auto char *host = mem_strndup(place, strcspn(place, "/"));
+    json_array_append(json_array_ensure(json_object_ensure(all, namespace), host), entry);
+}
+
+/* A new {namespace: {host: [route or condition]}}. */
+static json_t *entries_by_host(const struct ingress_plan *plan)
+{
+    json_t *all = json_object(), *entry;
     const char *route;
-    json_object_foreach(routes, route, target)
-    {
-        const char *ingress = json_str_or_empty(target, "ingress"), *place = strchr(route, ':') + 1;
-        mem_auto char *namespace = mem_strndup(ingress, strcspn(ingress, "/"));
-        mem_auto char *host = mem_strndup(place, strcspn(place, "/"));
-        json_array_append(json_array_ensure(json_object_ensure(all, namespace), host), target);
-    }
+    size_t i;
+    json_object_foreach(plan->routes, route, entry) index_entry(all, route, entry);
+    json_array_foreach(plan->conditions, i, entry) index_entry(all, json_str_or_empty(entry, "route"), entry);
     return all;
+}
+
+/* No priority opens it again. */
+static void close_entry(json_t *entry)
+{
+    json_set_str(entry, "backend", INGRESS_UNAVAILABLE);
+    json_object_set_new(entry, "blocked", json_true());
 }
 
 static void close_host(json_t *by_host, const char *host)
 {
     size_t i;
-    json_t *target;
-    json_array_foreach(json_at(by_host, host), i, target)
-        json_set_str(target, "backend", INGRESS_UNAVAILABLE);
+    json_t *entry;
+    json_array_foreach(json_at(by_host, host), i, entry) close_entry(entry);
     json_object_del(by_host, host);
 }
 
@@ -312,7 +375,7 @@ static void close_host(json_t *by_host, const char *host)
  * pods. */
 static void close_left_out(struct planning *p)
 {
-    json_auto_t *routes = routes_by_host(p->plan->routes);
+    json_auto_t *routes = entries_by_host(p->plan);
     const char *key;
     const json_t *ingress, *rule;
     size_t i;
@@ -326,6 +389,9 @@ static void close_left_out(struct planning *p)
             close_host(own, host);
             close_host(own, wildcard ?: host);
             close_host(own, "");
+            /* By its priority, such a rule of an IngressRoute may be meant for any host. */
+            while ((!*host || *host == '*') && json_at(ingress, "source") && json_object_size(own))
+                close_host(own, json_object_iter_key(json_object_iter(own)));
         }
     }
 }
@@ -346,7 +412,7 @@ static void close_beginnings(struct planning *p)
         json_array_foreach(json_at(p->beginnings, key), i, beginning)
         {
             if (!strncmp(place, json_string_value(beginning), json_string_length(beginning)))
-                json_set_str(target, "backend", INGRESS_UNAVAILABLE);
+                close_entry(target);
         }
     }
 }
@@ -365,7 +431,7 @@ void planning_finish_routes(struct planning *p)
 
 /* ---- cost ---- */
 
-static int64_t route_cost(const json_t *host, const json_t *path)
+int64_t planning_route_cost(const json_t *host, const json_t *path)
 {
     buf_auto struct buf normal = BUF_INIT;
     ingress_path_put_normal(&normal, json_or_empty_(path), json_string_length(path));
@@ -376,7 +442,7 @@ static int64_t route_cost(const json_t *host, const json_t *path)
 static int64_t path_cost(const struct planning *p, const json_t *host, const json_t *rule)
 {
     json_auto_t *expanded = is_pattern(p, rule) ? ingress_path_expand(json_str_or_empty(rule, "path")) : NULL;
-    return route_cost(host, json_at(rule, "path")) * (int64_t)(json_array_size(expanded) ?: 1);
+    return planning_route_cost(host, json_at(rule, "path")) * (int64_t)(json_array_size(expanded) ?: 1);
 }
 
 int64_t planning_routes_cost(const struct planning *p)
@@ -384,12 +450,12 @@ int64_t planning_routes_cost(const struct planning *p)
     const bool has_default = json_at(p->ingress, "spec", "defaultBackend");
     const json_t *rule, *path;
     size_t i, k;
-    int64_t bytes = has_default ? route_cost(NULL, NULL) : 0;
+    int64_t bytes = has_default ? planning_route_cost(NULL, NULL) : 0;
     json_array_foreach(json_at(p->ingress, "spec", "rules"), i, rule)
     {
         const json_t *host = json_at(rule, "host"), *paths = json_at(rule, "http", "paths");
         if (has_default || !json_array_size(paths))
-            bytes += route_cost(host, NULL);
+            bytes += planning_route_cost(host, NULL);
         json_array_foreach(paths, k, path) bytes += bytes <= p->limit ? path_cost(p, host, path) : 0;
     }
     return bytes;

@@ -169,7 +169,7 @@ static void report_faults(struct pass *p, size_t first)
         json_object_set_new(pub->reported, id, json_true());
         if (known)
             continue;
-        log_warn("ingress", "%s: %s", *key ? key : INGRESS_SETTINGS_KEY, message);
+        log_warn("ingress", "%s: %s", *key ? ingress_subject_title(key).text : INGRESS_SETTINGS_KEY, message);
         pub->events = pub->events ?: event_recorder_new(pub->client, "ingress", pub->node);
         event_record_kind(pub->events, api_version, ingress_kind_name(kind), object, EVENT_WARNING,
                           json_str_or_empty(fault, "reason"), "%s", message);
@@ -180,13 +180,11 @@ static void report_faults(struct pass *p, size_t first)
 
 static void report_unordered(struct pass *p)
 {
-    char ingress[KUBE_KEY_MAX];
     const char *secret;
     const json_t *order;
     json_object_foreach(p->of->plan.orders, secret, order)
     {
-        kube_key(ingress, json_at(order, "ingress"));
-        ingress_plan_fault(&p->of->plan, ingress, "CertificateOrderFailed",
+        ingress_plan_fault(&p->of->plan, json_str_or_empty(order, "subject"), "CertificateOrderFailed",
                            "no certificate is ordered or renewed while no ready server serves Ingresses");
     }
 }

@@ -28,8 +28,7 @@ static struct haproxy_setup whole_setup(const struct ingress_plan *plan)
     buf_auto struct buf list = BUF_INIT;
     const char *name;
     const json_t *socket;
-    json_object_foreach(plan->gateway.sockets, name, socket)
-        buf_printf(&list, "%s%s", list.len ? "," : "", name);
+    json_object_foreach(plan->sockets, name, socket) buf_printf(&list, "%s%s", list.len ? "," : "", name);
     snprintf(setup.ports.gateways, sizeof(setup.ports.gateways), "%s", buf_str(&list));
     return setup;
 }
@@ -38,8 +37,10 @@ static struct haproxy_setup whole_setup(const struct ingress_plan *plan)
  * there are. */
 static size_t list_candidates(struct search *s)
 {
-    static const enum ingress_kind kinds[] = {INGRESS_INGRESSES, INGRESS_GATEWAYS, INGRESS_HTTP_ROUTES,
-                                              INGRESS_GRPC_ROUTES, INGRESS_TLS_ROUTES};
+    static const enum ingress_kind kinds[] = {
+        INGRESS_INGRESSES,      INGRESS_ROUTES,      INGRESS_OLD_ROUTES,     INGRESS_TCP_ROUTES,
+        INGRESS_OLD_TCP_ROUTES, INGRESS_TLS_STORES,  INGRESS_OLD_TLS_STORES, INGRESS_GATEWAYS,
+        INGRESS_HTTP_ROUTES,    INGRESS_GRPC_ROUTES, INGRESS_TLS_ROUTES};
     json_auto_t *last = json_array();
     for (size_t k = 0, count; k < sizeof(kinds) / sizeof(*kinds); k++) {
         mem_auto const char **keys = planning_keys_by_age(s->world->objects[kinds[k]], &count);

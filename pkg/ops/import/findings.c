@@ -20,6 +20,7 @@ static const struct check {
 } checks[] = {
     /* Traefik */
     {"*.@(traefik.io|traefik.containo.us)", "", WATCHED, find_traefik_kind},
+    {"ingressroute?(tcp)s.@(traefik.io|traefik.containo.us)", "", REPORT_ONLY, find_traefik_routes},
     {"ingressclasses.networking.k8s.io", "", WATCHED, find_traefik_class},
     {"@(gateways|*routes).gateway.networking.k8s.io", "", WATCHED, find_traefik_gateway},
     {"helmchartconfigs.helm.cattle.io", SYSTEM, WATCHED, find_traefik_values},

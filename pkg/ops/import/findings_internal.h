@@ -32,9 +32,9 @@ bool finder_runs(const struct finder *f, const char *image, const char *chart);
 typedef void finder_check(const struct finder *f);
 
 /* findings_traefik.c */
-finder_check find_traefik_kind, find_traefik_class, find_traefik_gateway, find_traefik_values,
-    find_traefik_annotations, find_traefik_selector, find_traefik_policy, find_ingress_annotations,
-    find_blocked_service;
+finder_check find_traefik_kind, find_traefik_routes, find_traefik_class, find_traefik_gateway,
+    find_traefik_values, find_traefik_annotations, find_traefik_selector, find_traefik_policy,
+    find_ingress_annotations, find_blocked_service;
 
 /* findings_workload.c */
 finder_check find_node_labels, find_runtime_class, find_host_paths, find_bandwidth, find_second_provider;

@@ -1,13 +1,15 @@
 /* See findings.h: objects that rely on k3s' Traefik. */
 #include "import/findings_internal.h"
 
+#include "codec/json_texts.h"
 #include "helpers/ingress_identity.h"
 #include "ingress/annotations.h"
 #include "ingress/filter/middleware.h"
 #include "ingress/filter/nginx.h"
 #include "ingress/plan.h"
 #include "ingress/settings.h"
-#include "ingress/traefik_values.h"
+#include "ingress/traefik/rule.h"
+#include "ingress/traefik/values.h"
 
 #define INSTALL "install Traefik's chart"
 #define SERVICE_OPTION "traefik.ingress.kubernetes.io/service."
@@ -17,12 +19,18 @@ static bool lacks_traefik(const struct finder *f)
     return !finder_runs(f, "?(mirrored-library-)traefik?(-hub)", "traefik");
 }
 
-static bool is_served_here(const struct finder *f, const json_t *ingress)
+static json_t *classes_by_name(const struct finder *f)
 {
     const json_t *all = finder_list(f, "ingressclasses.networking.k8s.io"), *class;
-    json_auto_t *classes = json_object();
+    json_t *classes = json_object();
     size_t i;
     json_array_foreach(all, i, class) json_object_set(classes, kube_name(class), (json_t *)class);
+    return classes;
+}
+
+static bool is_served_here(const struct finder *f, const json_t *ingress)
+{
+    json_auto_t *classes = classes_by_name(f);
     return ingress_is_ours(ingress, classes);
 }
 
@@ -49,29 +57,72 @@ static void find_tls_option(const struct finder *f)
         finder_add(f, "katena's ingress enforces only its clientAuth and minVersion; for the rest, " INSTALL);
 }
 
+static void find_router_class(const struct finder *f)
+{
+    json_auto_t *classes = classes_by_name(f);
+    if (!ingress_route_is_ours(f->object, classes))
+        finder_add(f, "it is not served, because its class is not that of katena's ingress: " INSTALL);
+}
+
+static void find_tls_store(const struct finder *f)
+{
+    const char *namespace = kube_namespace(f->object);
+    if (json_at(f->object, "spec", "defaultCertificate") && !ingress_is_admin_namespace(NULL, namespace))
+        finder_add(f,
+                   "its defaultCertificate serves only the hosts that it names: set " SETTING_ADMIN_NAMESPACES
+                   "=%s in the ConfigMap " INGRESS_SETTINGS_KEY,
+                   namespace);
+}
+
 void find_traefik_kind(const struct finder *f)
 {
     const char *kind = json_str(f->object, "kind");
-    const char *instead = matches(kind, "IngressRoute") ? ", or write an Ingress"
-                          : matches(kind, "IngressRoute@(TCP|UDP)")
-                              ? ", or use a Service of type LoadBalancer"
-                          : matches(kind, "TLSStore") ? ", or set " SETTING_DEFAULT_CERTIFICATE
-                                                        " in the ConfigMap " INGRESS_SETTINGS_KEY
-                                                      : "";
-    if (!lacks_traefik(f))
+    if (json_at(f->object, "spec", "weighted") || !lacks_traefik(f))
         return;
     if (matches(kind, "Middleware"))
         find_middleware(f);
     else if (matches(kind, "TLSOption"))
         find_tls_option(f);
+    else if (matches(kind, "TLSStore"))
+        find_tls_store(f);
+    else if (matches(kind, "IngressRoute?(TCP)"))
+        find_router_class(f);
+    else if (matches(kind, "@(TraefikService|MiddlewareTCP|ServersTransportTCP)"))
+        finder_add(f, "katena's ingress blocks the routes that use it: " INSTALL);
     else
-        finder_add(f, "it has no effect, because katena's ingress is not Traefik: " INSTALL "%s", instead);
+        finder_add(f, "it has no effect, because katena's ingress is not Traefik: " INSTALL "%s",
+                   matches(kind, "IngressRouteUDP") ? ", or use a Service of type LoadBalancer" : "");
+}
+
+/* What can be checked without other objects. The ingress reports the rest. */
+void find_traefik_routes(const struct finder *f)
+{
+    const json_t *spec = json_at(f->object, "spec"), *names = json_at(spec, "entryPoints"), *route;
+    const bool old = matches(json_str(f->object, "apiVersion"), "traefik.containo.us/*"),
+               tcp = matches(json_str(f->object, "kind"), "*TCP");
+    int64_t cost = 0;
+    size_t i;
+    if (!lacks_traefik(f))
+        return;
+    if (old)
+        finder_add(f, "katena's ingress serves it, although Traefik 3 ignores its API group: delete it if it "
+                      "is out of use");
+    if (json_array_size(names) >
+        (size_t)(json_has_text(names, "web") && !tcp) + json_has_text(names, "websecure"))
+        finder_add(f, "katena's ingress lacks one of its entry points: use a Service of type LoadBalancer");
+    json_array_foreach(cost < INGRESS_NAMESPACE_BYTES ? json_at(spec, "routes") : NULL, i, route)
+    {
+        const struct traefik_syntax syntax = {old || matches(json_str(route, "syntax"), "v2"), tcp};
+        struct err err;
+        json_decref(traefik_rule_parse(json_str_or_empty(route, "match"), syntax, &cost, &err));
+        if (err.code)
+            finder_add(f, "katena's ingress does not serve spec.routes[%zu]: %s", i, err.message);
+    }
 }
 
 void find_traefik_class(const struct finder *f)
 {
-    if (matches(json_str(f->object, "spec", "controller"), "traefik.io/ingress-controller") &&
-        lacks_traefik(f))
+    if (matches(json_str(f->object, "spec", "controller"), TRAEFIK_CONTROLLER) && lacks_traefik(f))
         finder_add(f, "no controller serves its Ingresses: " INSTALL
                       ", or create it with the controller " INGRESS_CONTROLLER);
 }

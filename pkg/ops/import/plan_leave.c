@@ -96,11 +96,11 @@ static bool has_own_labels(const json_t *node)
     return json_array_size(json_at(node, "spec", "taints"));
 }
 
-/* katena's ingress reads those. */
+/* katena's ingress reads most of them, and manifests may have the others. */
 static bool defines_kind_of_ingress(const char *resource, const json_t *object)
 {
     return !strcmp(resource, "customresourcedefinitions.apiextensions.k8s.io") &&
-           matches(kube_name(object), "@(middlewares|tlsoptions).traefik.@(io|containo.us)");
+           matches(kube_name(object), "+([a-z]).traefik.@(io|containo.us)");
 }
 
 bool import_is_stock(const char *resource, const json_t *object, const json_t *source)

@@ -128,16 +128,17 @@ static char *account_key(struct pass *p)
 
 static void note_failure(struct pass *p, const json_t *order, const char *why, int64_t retry_s)
 {
-    char key[KUBE_KEY_MAX], time[TIMEFMT_MAX];
-    kube_key(key, json_at(order, "ingress"));
+    const char *key = json_str_or_empty(order, "subject");
+    char time[TIMEFMT_MAX];
     timefmt_seconds(time, retry_s);
     json_auto_t *before = acme_failures(p->record);
     json_t *message = json_sprintf("no certificate for %s: %s; the next attempt is at %s",
                                    json_or_empty_(json_array_get(json_at(order, "hosts"), 0)), why, time);
     if (!json_at(p->failures, key) && !json_equal(json_at(before, key), message)) {
         log_warn("ingress", "%s: %s", key, json_or_empty_(message));
-        event_record_kind(p->acme->events, "networking.k8s.io/v1", "Ingress", json_at(order, "ingress"),
-                          EVENT_WARNING, "CertificateOrderFailed", "%s", json_or_empty_(message));
+        event_record_kind(p->acme->events, json_str(order, "ingress", "apiVersion"),
+                          json_str(order, "ingress", "kind"), json_at(order, "ingress"), EVENT_WARNING,
+                          "CertificateOrderFailed", "%s", json_or_empty_(message));
     }
     json_object_update_missing_new(p->failures, json_pack("{so}", key, message));
 }
@@ -286,8 +287,9 @@ static int place(struct pass *p, const struct choice *choice, const char *key)
     }
     acme_attempt_succeed(attempt, certificate, clock_wall_us() / SECOND_US);
     acme_issued_add(p->issued, order, certificate);
-    event_record_kind(p->acme->events, "networking.k8s.io/v1", "Ingress", json_at(order, "ingress"),
-                      EVENT_NORMAL, "CertificateIssued", "a certificate was issued for Secret %s",
+    event_record_kind(p->acme->events, json_str(order, "ingress", "apiVersion"),
+                      json_str(order, "ingress", "kind"), json_at(order, "ingress"), EVENT_NORMAL,
+                      "CertificateIssued", "a certificate was issued for Secret %s",
                       json_str(order, "secret"));
     const int rc = store(p);
     return write_record(p) ?: rc;

@@ -7,11 +7,10 @@
  *     attempts    JSON: [{"time" in seconds, "secret", "hosts", "error": unless it succeeded, "due": when the
  *                 certificate that it got has to be renewed, "renewal": true if it was one}], oldest first
  *     issued      JSON: {digest of the hosts of a certificate: the day on which it expires}
- *     failures    JSON: {key of an Ingress: why it has no valid certificate}
+ *     failures    JSON: {subject of an order: why it has no valid certificate}
  *
- * An order is {"secret": its key, "hosts": sorted, "ingress": as an object with only metadata}. A certificate
- * is
- * {"names", "from", "until"}, with times in seconds.
+ * An order is {"secret": its key, "hosts": sorted, "subject" and "ingress": who asks for it, as in
+ * ingress/subject.h}. A certificate is {"names", "from", "until"}, with times in seconds.
  */
 #ifndef KATENA_INGRESS_ACME_RECORD_H
 #define KATENA_INGRESS_ACME_RECORD_H

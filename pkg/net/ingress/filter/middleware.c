@@ -472,3 +472,26 @@ int ingress_sticky_read(json_t *filters, const json_t *service, struct err *err)
                                         "attributes", attributes),
                               err);
 }
+
+/* Its fields are the annotations, with capital letters. */
+int ingress_sticky_read_cookie(json_t *filters, const json_t *cookie, const json_t *service, struct err *err)
+{
+    static const char *const fields[][2] = {
+        {"name", "name"},     {"secure", "secure"}, {"httpOnly", "httponly"}, {"sameSite", "samesite"},
+        {"maxAge", "maxage"}, {"path", "path"},     {"domain", "domain"}};
+    if (!json_is_object(cookie))
+        return 0;
+    json_t *annotations = json_pack("{ss}", TRAEFIK_ANNOTATION "service.sticky.cookie", "true");
+    json_auto_t *annotated = json_pack("{s{ss ss so}}", "metadata", "namespace", kube_namespace(service),
+                                       "name", kube_name(service), "annotations", annotations);
+    for (size_t i = 0; i < sizeof(fields) / sizeof(*fields); i++) {
+        const json_t *value = given(json_object_get(cookie, fields[i][0]));
+        mem_auto char *name = mem_printf(TRAEFIK_ANNOTATION "service.sticky.cookie.%s", fields[i][1]);
+        mem_auto char *text = value ? json_dumps(value, JSON_ENCODE_ANY) : NULL;
+        json_set_str(annotations, name, json_string_value(value) ?: text ?: "");
+    }
+    if (ingress_sticky_read(filters, annotated, err))
+        return err_wrap(err, "sticky.cookie");
+    json_set_str(json_array_get(filters, json_array_size(filters) - 1), "key", kube_uid(service));
+    return 0;
+}

@@ -19,5 +19,7 @@ char *ingress_middleware_id(const char *namespace, const char *name);
 
 /* Appends the filter for sticky sessions that a Service asks for, if any. */
 int ingress_sticky_read(json_t *filters, const json_t *service, struct err *err);
+/* The same for the sticky.cookie of an IngressRoute, which may be NULL. It sets the key, too. */
+int ingress_sticky_read_cookie(json_t *filters, const json_t *cookie, const json_t *service, struct err *err);
 
 #endif

@@ -12,8 +12,12 @@
 
 #include <ctype.h>
 #include <strings.h>
+#include <sys/param.h>
 
 #define SECOND_US INT64_C(1000000)
+#define READ_TIMEOUT_S 60     /* the default of ingress-nginx */
+#define TIMEOUT_MAX_S 2000000 /* haproxy takes a little more */
+#define HSTS_MAX_AGE_S 31536000
 
 struct reading {
     json_t *filters;
@@ -152,6 +156,53 @@ static int read_body_size(const struct reading *r, const char *value)
     if (!number || number > (INT64_C(1) << 52) / factor)
         return 0;
     return add(r, FILTER_BODY_LIMIT, json_pack("{sI}", "bytes", number * factor));
+}
+
+/* 0: it is absent, or is left to be reported. */
+static json_int_t take_seconds(const struct reading *r, const char *name)
+{
+    const json_int_t seconds = take_number(r, name, 0);
+    return seconds > 0 ? MIN(seconds, TIMEOUT_MAX_S) : put_back(r, name);
+}
+
+/* haproxy has one timeout for both directions, so the longer counts. */
+static int read_timeouts(const struct reading *r, const char *value)
+{
+    const json_int_t read = take_seconds(r, "proxy-read-timeout"),
+                     send = take_seconds(r, "proxy-send-timeout");
+    (void)value;
+    if ((!read && !send) || ingress_filters_count(r->filters, FILTER_TIMEOUT))
+        return 0;
+    return add(r, FILTER_TIMEOUT, json_pack("{sI}", "millis", 1000 * MAX(read ?: READ_TIMEOUT_S, send)));
+}
+
+/* ---- TLS ---- */
+
+static int read_hsts(const struct reading *r, const char *value)
+{
+    const json_int_t seconds = take_number(r, "hsts-max-age", HSTS_MAX_AGE_S);
+    const bool subdomains = is_true(take(r, "hsts-include-subdomains")),
+               preload = is_true(take(r, "hsts-preload"));
+    if (seconds < 0)
+        return put_back(r, "hsts-max-age") ?: put_back(r, "hsts");
+    if (!is_true(value))
+        return 0;
+    mem_auto char *header = mem_printf("max-age=%lld%s%s", (long long)seconds,
+                                       subdomains ? "; includeSubDomains" : "", preload ? "; preload" : "");
+    return add(
+        r, FILTER_RESPONSE_HEADER,
+        json_pack("{ss s[s] sb}", "name", "Strict-Transport-Security", "value", header, "httpsOnly", true));
+}
+
+/* haproxy always chooses by its own order. */
+static int read_cipher_order(const struct reading *r, const char *value)
+{
+    return is_true(value) ? 0 : put_back(r, "ssl-prefer-server-ciphers");
+}
+
+bool ingress_nginx_passes_through(const json_t *ingress)
+{
+    return is_true(kube_annotation(ingress, NGINX_ANNOTATION "ssl-passthrough")) && !is_for_traefik(ingress);
 }
 
 /* ---- authentication ---- */
@@ -343,6 +394,11 @@ void ingress_nginx_read(json_t *filters, json_t *unmet, json_t *annotations, con
                     {"limit-rpm", read_rate_per_minute, true},
                     {"limit-connections", read_connections, true},
                     {"proxy-body-size", read_body_size, false},
+                    {"proxy-read-timeout", read_timeouts, false},
+                    {"proxy-send-timeout", read_timeouts, false},
+                    {"hsts", read_hsts, false},
+                    {"ssl-prefer-server-ciphers", read_cipher_order, false},
+                    {"ssl-passthrough", NULL, false},
                     {"auth-url", read_forward_auth, true},
                     {"auth-type", read_basic_auth, true},
                     {"upstream-vhost", read_upstream_host, false},

@@ -16,6 +16,9 @@ void ingress_nginx_read(json_t *filters, json_t *unmet, json_t *annotations, con
  * asks for no certificate. ERR_INVALID: its annotations for that cannot be honoured. */
 int ingress_nginx_client_ca(const json_t *ingress, const char **name, struct err *err);
 
+/* Whether its pods end TLS themselves. */
+bool ingress_nginx_passes_through(const json_t *ingress);
+
 /* Whether its paths are regular expressions. */
 bool ingress_nginx_has_patterns(const json_t *ingress);
 

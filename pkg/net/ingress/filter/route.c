@@ -154,6 +154,15 @@ static int read_cors(json_t *filters, const json_t *spec, struct err *err)
 
 /* ---- all filters ---- */
 
+static int read_extension(json_t *filters, const json_t *ref, const struct route_context *context,
+                          struct err *err)
+{
+    if (strcmp(json_str_or_empty(ref, "group"), "traefik.io") != 0 ||
+        strcmp(json_str_or_empty(ref, "kind"), "Middleware") != 0)
+        return err_set(err, ERR_INVALID, "an ExtensionRef has to be a Middleware of the group traefik.io");
+    return context->add_middleware(context->arg, filters, json_str_or_empty(ref, "name"), err);
+}
+
 static int read_filter(json_t *filters, const json_t *filter, const struct route_context *context,
                        struct err *err)
 {
@@ -168,6 +177,8 @@ static int read_filter(json_t *filters, const json_t *filter, const struct route
         return read_rewrite(filters, json_at(filter, "urlRewrite"), context, err);
     if (!strcmp(type, "CORS"))
         return read_cors(filters, json_at(filter, "cors"), err);
+    if (!strcmp(type, "ExtensionRef"))
+        return read_extension(filters, json_at(filter, "extensionRef"), context, err);
     return err_set(err, ERR_INVALID, "the filter %.60s is not supported", type);
 }
 

@@ -12,6 +12,9 @@ struct route_context {
     const char *path; /* the prefix that it has matched, in normal form and with a final slash */
     int port;         /* of the listener */
     bool secure;
+    /* Appends the filters of a Middleware beside the route. */
+    int (*add_middleware)(void *arg, json_t *filters, const char *name, struct err *err);
+    void *arg;
 };
 
 /* These append to `filters`. ERR_INVALID: something is not supported. */

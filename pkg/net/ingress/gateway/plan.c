@@ -178,11 +178,7 @@ void planning_add_gateways(struct planning *p)
     struct gateway_planning g = {p,         plan,    gateways,  grants, tls_policies,
                                  listeners, matches, own_ports, 0,      0};
     *plan = (struct gateway_plan){.parents = {json_object(), json_object(), json_object()},
-                                  .sockets = json_object(),
-                                  .hosts = json_object(),
-                                  .server_names = json_object(),
-                                  .conditions = json_array(),
-                                  .splits = json_object()};
+                                  .hosts = json_object()};
     add_gateways(&g);
     for (int i = 0; plan->count && i < GATEWAY_ROUTE_KINDS; i++)
         add_routes(&g, INGRESS_HTTP_ROUTES + i);
@@ -212,10 +208,6 @@ void gateway_plan_free(struct gateway_plan *plan)
     free(plan->gateways);
     for (size_t i = 0; i < GATEWAY_ROUTE_KINDS; i++)
         json_decref(plan->parents[i]);
-    json_decref(plan->sockets);
     json_decref(plan->hosts);
-    json_decref(plan->server_names);
-    json_decref(plan->conditions);
-    json_decref(plan->splits);
     *plan = (struct gateway_plan){.gateways = NULL};
 }

@@ -1,6 +1,6 @@
 /*
- * The part of a plan (ingress/plan.h) that comes from the Gateway API. Pure. Backends, filters and the map of
- * paths are shared with Ingresses; docs/internals/gateway-api.md explains the rest.
+ * The part of a plan (ingress/plan.h) that comes from the Gateway API. Pure. Its routes are in the
+ * model of ingress/routing.h; docs/internals/gateway-api.md explains the rest.
  */
 #ifndef KATENA_INGRESS_GATEWAY_PLAN_H
 #define KATENA_INGRESS_GATEWAY_PLAN_H
@@ -19,12 +19,6 @@
 #define GATEWAY_ROUTE_KINDS 3 /* HTTPRoute, GRPCRoute and TLSRoute, in this order */
 
 #define GATEWAY_ROUTE_PREFIX "gateway:" /* of a route of the plan, followed by a group and a path */
-#define GATEWAY_SPLIT_PREFIX "split-"
-#define GATEWAY_SPLIT_RANGE 1000000000
-
-/* Targets that are not backends of the plan. */
-#define GATEWAY_INVALID "invalid"     /* 500, or a closed connection */
-#define GATEWAY_TERMINATE "terminate" /* the connection is not passed through */
 
 enum gateway_protocol { GATEWAY_HTTP, GATEWAY_HTTPS, GATEWAY_TLS, GATEWAY_UNSUPPORTED };
 
@@ -63,23 +57,15 @@ struct gateway {
 };
 
 /*
- * A target is the name of a backend or of a split. A group stands for the routes of one listener that have
- * the same hostname. Hostnames, targets and paths are printable ASCII without spaces.
+ * A group stands for the routes of one listener that have the same hostname. Hostnames, targets and paths are
+ * printable ASCII without spaces.
  */
 struct gateway_plan {
     struct gateway *gateways; /* those of our classes, the oldest first; their objects are the world's */
     size_t count;
     json_t *parents[GATEWAY_ROUTE_KINDS]; /* key of a route: its entries of status.parents, without times */
-    /* port: {"port": that of its listeners, "plain", "secure", "passthrough": which protocols they have,
-     * "certificates" as in the plan, "pem": the default}. 80 and 443 use the plan's certificates. */
-    json_t *sockets;
-    json_t *hosts;        /* HOSTNAME:SOCKET: "LISTENER:/GROUP/GROUP/", the most specific group first */
-    json_t *server_names; /* HOSTNAME:SOCKET: a target, for sockets with passthrough */
-    size_t depth;         /* the most groups that a host has */
-    /* The matches that a map cannot express, by rank: [{"rank", "group", "backend", "path" or "pattern",
-     * "method", "headers" and "queryParams": [{"name", "value" or "pattern"}]}] */
-    json_t *conditions;
-    json_t *splits; /* name: [{"backend", "below": its upper end in GATEWAY_SPLIT_RANGE}] */
+    json_t *hosts; /* HOSTNAME:SOCKET: "LISTENER:/GROUP/GROUP/", the most specific group first */
+    size_t depth;  /* the most groups that a host has */
 };
 
 extern const char *const gateway_route_kinds[GATEWAY_ROUTE_KINDS];

@@ -124,7 +124,7 @@ static void add_to_groups(struct gateway_route *r, const struct attachment *to, 
 
 static int64_t match_cost(const struct attachment *to, const json_t *match)
 {
-    const int64_t bytes = (gateway_match_is_conditional(match) ? GATEWAY_RULE_BYTES : MATCH_BYTES) +
+    const int64_t bytes = (gateway_match_is_conditional(match) ? ROUTING_RULE_BYTES : MATCH_BYTES) +
                           ((size_of(match) + HOSTNAME_MAX) * MATCH_BYTES_PER_BYTE);
     return bytes * (int64_t)json_array_size(to->hostnames);
 }
@@ -135,16 +135,16 @@ static bool add_match(struct gateway_route *r, const struct attachment *to, cons
 {
     const int64_t patterns = gateway_match_patterns(spec) * (int64_t)json_array_size(to->hostnames);
     struct err err;
-    bool blocked;
-    if (!gateway_route_charge(r, size_of(rule) + (patterns * GATEWAY_PATTERN_BYTES)))
+    bool guarded;
+    if (!gateway_route_charge(r, size_of(rule) + (patterns * ROUTING_PATTERN_BYTES)))
         return false;
     json_auto_t *match = gateway_read_match(r->kind, spec, &err);
     if (!match || !gateway_route_charge(r, match_cost(to, match)))
         return !r->too_large;
     json_object_set_new(
         match, "backend",
-        gateway_add_target(r, rule, json_str_or_empty(match, "path"), to->listener, &blocked));
-    json_object_set_new(match, "guarded", json_boolean(blocked));
+        gateway_add_target(r, rule, json_str_or_empty(match, "path"), to->listener, &guarded));
+    json_object_set_new(match, "guarded", json_boolean(guarded));
     add_to_groups(r, to, match);
     return !r->too_large;
 }
@@ -192,12 +192,12 @@ static void add_server_names(struct gateway_route *r, const struct attachment *a
     const json_t *rule = json_array_get(json_at(r->object, "spec", "rules"), 0), *hostname;
     json_auto_t *targets = json_array();
     size_t k;
-    bool blocked;
+    bool guarded;
     for (const struct attachment *to = attachments; to < attachments + count; to++) {
         const bool fits =
             is_served(to) && gateway_route_charge(r, MATCH_BYTES * (int64_t)json_array_size(to->hostnames));
         json_array_append_new(targets,
-                              fits ? gateway_add_target(r, rule, "", to->listener, &blocked) : json_null());
+                              fits ? gateway_add_target(r, rule, "", to->listener, &guarded) : json_null());
     }
     for (size_t i = 0; i < count && !r->too_large; i++) {
         json_t *groups = attachments[i].listener->groups;
@@ -287,9 +287,10 @@ void gateway_add_route(struct gateway_planning *g, enum ingress_kind kind, const
     const size_t count = list.len / sizeof(*attachments);
     if (!json_array_size(parents))
         return;
-    g->base->ingress = object;
-    kube_key(g->base->key, object);
-    r.too_large = r.rejected = planning_is_rejected(g->base, kind);
+    char key[KUBE_KEY_MAX];
+    kube_key(key, object);
+    planning_take_up(g->base, kind, object);
+    r.too_large = r.rejected = planning_is_rejected(g->base);
     const bool accepted = add_rules(&r, attachments, count);
     for (size_t i = 0; i < count; i++) {
         attachments[i].listener->attached_routes += accepted;
@@ -297,7 +298,7 @@ void gateway_add_route(struct gateway_planning *g, enum ingress_kind kind, const
     }
     for (size_t i = 0; i < json_array_size(parents); i++)
         finish_parent(&r, json_array_get(parents, i), accepted);
-    json_object_set(g->plan->parents[kind - INGRESS_HTTP_ROUTES], g->base->key, parents);
+    json_object_set(g->plan->parents[kind - INGRESS_HTTP_ROUTES], key, parents);
     free(r.unresolved.message);
     free(r.invalid.message);
 }

@@ -12,7 +12,7 @@
 static json_t *socket_of(const struct gateway_planning *g, int socket)
 {
     mem_auto char *name = mem_printf("%d", socket);
-    return json_object_get(g->plan->sockets, name);
+    return json_object_get(g->base->plan->sockets, name);
 }
 
 /* A new array of what a listener's routes have for a hostname, the most specific first. */
@@ -46,7 +46,7 @@ static void add_host(struct gateway_planning *g, const struct gateway_listener *
         const bool terminates = !passes || (!gateway_uses_service(l) && is_of_ingress(g, hostname));
         const char *target = json_string_value(json_array_get(groups, 0));
         if (terminates || target || gateway_uses_service(l))
-            json_set_str(g->plan->server_names, key, terminates ? GATEWAY_TERMINATE : target ?: GATEWAY_INVALID);
+            json_set_str(g->base->plan->server_names, key, terminates ? ROUTING_TERMINATE : target ?: ROUTING_INVALID);
     }
     buf_printf(&value, "%zu:/", l->number);
     for (size_t i = 0; !passes && i < json_array_size(groups); i++)
@@ -74,7 +74,7 @@ static void keep_ingress_hosts(struct gateway_planning *g)
     {
         mem_auto char *key = mem_printf("%s:%d", host, INGRESS_HTTPS_PORT);
         if (*host && hostname_is_valid(host))
-            json_set_str(g->plan->server_names, key, GATEWAY_TERMINATE);
+            json_set_str(g->base->plan->server_names, key, ROUTING_TERMINATE);
     }
 }
 

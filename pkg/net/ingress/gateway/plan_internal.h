@@ -5,11 +5,6 @@
 #include "ingress/gateway/hostname.h"
 #include "ingress/plan_internal.h"
 
-/* Every request may have to pass a rule of haproxy for each condition and each part of a split, so their time
- * counts like memory. */
-#define GATEWAY_RULE_BYTES (48 << 10)
-#define GATEWAY_PATTERN_BYTES (128 << 10)
-
 #define GATEWAY_REJECTED "haproxy rejects its configuration: see its Events"
 
 struct gateway_planning {
@@ -20,7 +15,8 @@ struct gateway_planning {
         *grants; /* NAMESPACE/KIND/NAMESPACE of a grant and a referrer: by kind, the names that it may use */
     json_t *tls_policies; /* NAMESPACE/SERVICE:PORT: the name of a BackendTLSPolicy for it */
     json_t *listeners;    /* HOSTNAME:SOCKET: [index of a Gateway, index of its listener] */
-    json_t *matches;   /* like the plan's conditions, with "hostname", "weight" and "ingress", without rank */
+    json_t *matches; /* [{"group", "hostname", "weight", "backend", "guarded", "ingress", "path" or "pattern",
+                        "method", "headers" and "queryParams": tests}] */
     json_t *own_ports; /* KEY:PORT of the listeners that use a Service */
     size_t listener_count, group_count;
 };
@@ -65,10 +61,10 @@ void gateway_add_route(struct gateway_planning *g, enum ingress_kind kind, const
 /* Finds the problems of a route's rules. False: none of them is valid. */
 bool gateway_check_rules(struct gateway_route *r);
 
-/* The target for a match of a rule at a listener, a new string. path: the match's, in normal form. *blocked:
- * the rule is invalid. */
+/* The target for a match of a rule at a listener, a new string. path: the match's, in normal form. *guarded:
+ * the rule is invalid, or restricts access. */
 json_t *gateway_add_target(struct gateway_route *r, const json_t *rule, const char *path,
-                           const struct gateway_listener *listener, bool *blocked);
+                           const struct gateway_listener *listener, bool *guarded);
 
 /* ---- plan_matches.c ---- */
 

@@ -223,11 +223,11 @@ static bool open_socket(struct gateway_planning *g, const struct gateway_listene
 {
     static const char *const flags[] = {"plain", "secure", "passthrough"};
     mem_auto char *name = mem_printf("%d", socket);
-    json_t *entry = json_object_get(g->plan->sockets, name);
+    json_t *entry = json_object_get(g->base->plan->sockets, name);
     const char *owner = gateway_uses_service(l) ? g->base->key : "";
     if (entry && strcmp(json_str_or_empty(entry, "owner"), owner) != 0)
         return false;
-    entry = json_object_ensure(g->plan->sockets, name);
+    entry = json_object_ensure(g->base->plan->sockets, name);
     json_set_str(entry, "owner", owner);
     json_set_int(entry, "port", l->port);
     json_object_set_new(entry, flags[l->protocol], json_true());
@@ -304,9 +304,10 @@ void gateway_add(struct gateway_planning *g, const json_t *object)
     struct gateway *gateway = &g->plan->gateways[g->plan->count];
     quarantine_auto struct quarantine_mark mark = quarantine_begin(&(struct quarantine_work){
         "ingress controller", ingress_resource_of(INGRESS_GATEWAYS), .object = object});
-    p->ingress = object;
-    kube_key(p->key, object);
-    json_set_int(g->gateways, p->key, (int64_t)g->plan->count++);
+    char key[KUBE_KEY_MAX];
+    kube_key(key, object);
+    planning_take_up(p, INGRESS_GATEWAYS, object);
+    json_set_int(g->gateways, key, (int64_t)g->plan->count++);
     gateway->object = object;
     gateway->service_name = gateway_service_name(object);
     const json_t *service = planning_use(p, INGRESS_SERVICES, gateway->service_name);
@@ -317,7 +318,7 @@ void gateway_add(struct gateway_planning *g, const json_t *object)
         return;
     }
 
-    if (planning_is_rejected(p, INGRESS_GATEWAYS))
+    if (planning_is_rejected(p))
         gateway_problem_set(&gateway->refused, "Invalid", GATEWAY_REJECTED);
     check_gateway(g, gateway);
     add_listeners(g, gateway);

@@ -14,8 +14,6 @@
 #define WEIGHT_OF_PATTERN (4 * INGRESS_ROUTE_MAX)
 #define WEIGHT_OF_EXACT (WEIGHT_OF_PATTERN + 1)
 
-#define VALUE_MAX 4096
-
 /* What is decoded may have line breaks. */
 static json_t *whole(const char *expression, struct err *err)
 {
@@ -77,25 +75,27 @@ static json_t *read_grpc_method(const json_t *spec, struct err *err)
 
 /* ---- headers and parameters ---- */
 
-static json_t *read_value(const json_t *spec, struct err *err)
+static json_t *read_value(enum routing_test_type test, const json_t *spec, struct err *err)
 {
     const char *type = json_str(spec, "type") ?: "Exact";
     json_t *name = json_at(spec, "name"), *value = json_at(spec, "value");
-    if (!ingress_is_token(name) || !json_string_length(value) || json_string_length(value) > VALUE_MAX) {
+    if (!ingress_is_token(name) || !json_string_length(value) ||
+        json_string_length(value) > ROUTING_VALUE_MAX) {
         err_set(err, ERR_INVALID,
                 "a header or parameter needs a value, and a name of letters, digits and -_.");
         return NULL;
     }
     if (!strcmp(type, "RegularExpression"))
-        return json_pack("{sO so}", "name", name, "pattern", whole(json_string_value(value), err));
+        return routing_pattern_test(test, json_string_value(name), whole(json_string_value(value), err));
     return strcmp(type, "Exact") ? unknown_type(type, err)
-                                 : json_pack("{sO sO}", "name", name, "value", value);
+                                 : routing_test(test, json_string_value(name), json_string_value(value));
 }
 
 /* Of entries with the same name, only the first counts. */
-static int read_values(json_t *match, const char *member, const json_t *specs,
-                       int (*compare)(const char *, const char *), struct err *err)
+static int read_values(json_t *match, const char *member, const json_t *specs, enum routing_test_type test,
+                       struct err *err)
 {
+    int (*compare)(const char *, const char *) = test == TEST_FIRST_HEADER ? strcasecmp : strcmp;
     const json_t *spec;
     size_t i;
     json_array_foreach(specs, i, spec)
@@ -104,7 +104,8 @@ static int read_values(json_t *match, const char *member, const json_t *specs,
         while (compare(json_str_or_empty(json_array_get(specs, first), "name"),
                        json_str_or_empty(spec, "name")) != 0)
             first++;
-        if (first == i && json_array_append_new(json_array_ensure(match, member), read_value(spec, err)))
+        if (first == i &&
+            json_array_append_new(json_array_ensure(match, member), read_value(test, spec, err)))
             return ERR_INVALID;
     }
     if (json_array_size(json_object_get(match, member)) > GATEWAY_VALUES_MAX)
@@ -118,8 +119,8 @@ json_t *gateway_read_match(enum ingress_kind kind, const json_t *spec, struct er
     json_t *method = grpc ? NULL : json_at(spec, "method");
     json_auto_t *match =
         grpc ? read_grpc_method(json_at(spec, "method"), err) : read_path(json_at(spec, "path"), err);
-    if (!match || read_values(match, "headers", json_at(spec, "headers"), strcasecmp, err) ||
-        read_values(match, "queryParams", json_at(spec, "queryParams"), strcmp, err))
+    if (!match || read_values(match, "headers", json_at(spec, "headers"), TEST_FIRST_HEADER, err) ||
+        read_values(match, "queryParams", json_at(spec, "queryParams"), TEST_FIRST_PARAMETER, err))
         return NULL;
     if (method && !ingress_is_token(method)) {
         err_set(err, ERR_INVALID, "the method is not valid");
@@ -163,44 +164,46 @@ bool gateway_match_is_conditional(const json_t *match)
 
 /* ---- precedence ---- */
 
-struct ranked {
-    json_t *match;
-    int64_t criteria[6]; /* larger ones come first */
-};
-
-static int by_precedence(const void *a, const void *b)
+static json_t *tests_of(const json_t *match)
 {
-    const struct ranked *x = a, *y = b;
-    for (size_t i = 0; i < sizeof(x->criteria) / sizeof(*x->criteria); i++)
-        if (x->criteria[i] != y->criteria[i])
-            return x->criteria[i] > y->criteria[i] ? -1 : 1;
-    return 0;
+    mem_auto char *group = mem_printf("/%d/", (int)json_int_or(0, match, "group"));
+    const char *path = json_str(match, "path"), *method = json_str(match, "method");
+    json_t *tests =
+        json_pack("[o o o*]", routing_test(TEST_GROUP, NULL, group),
+                  path ? routing_test(TEST_ROUTE, NULL, path)
+                       : routing_pattern_test(TEST_PATH, NULL, json_incref(json_at(match, "pattern"))),
+                  method ? routing_test(TEST_METHOD, NULL, method) : NULL);
+    json_array_extend(tests, json_at(match, "headers"));
+    json_array_extend(tests, json_at(match, "queryParams"));
+    return tests;
 }
 
 /* The matches were added by the age of their routes, and in the order of their rules. */
 void gateway_finish_matches(struct gateway_planning *g)
 {
     const size_t count = json_array_size(g->matches);
-    mem_auto struct ranked *all = mem_calloc(count + 1, sizeof(*all));
+    mem_auto struct planning_ranked *all = mem_calloc(count + 1, sizeof(*all));
     json_t *routes = g->base->plan->routes, *match;
     size_t i;
     json_array_foreach(g->matches, i, match)
     {
-        all[i] = (struct ranked){match,
-                                 {hostname_precedence(json_str_or_empty(match, "hostname")),
-                                  json_int_or(0, match, "weight"), json_at(match, "method") != NULL,
-                                  (int64_t)json_array_size(json_at(match, "headers")),
-                                  (int64_t)json_array_size(json_at(match, "queryParams")), -(int64_t)i}};
+        all[i] = (struct planning_ranked){
+            match,
+            {hostname_precedence(json_str_or_empty(match, "hostname")), json_int_or(0, match, "weight"),
+             json_at(match, "method") != NULL, (int64_t)json_array_size(json_at(match, "headers")),
+             (int64_t)json_array_size(json_at(match, "queryParams")), -(int64_t)i}};
     }
-    qsort(all, count, sizeof(*all), by_precedence);
+    planning_rank(all, count, "rank");
     for (i = 0; i < count; i++) {
-        match = all[i].match;
+        match = all[i].item;
         mem_auto char *route = mem_printf(GATEWAY_ROUTE_PREFIX "%d%s", (int)json_int_or(0, match, "group"),
                                           json_str_or_empty(match, "path"));
-        json_set_int(match, "rank", (int64_t)i + 1);
-        if (gateway_match_is_conditional(match))
-            json_array_append(g->plan->conditions, match);
-        else if (!json_object_get(routes, route))
+        if (gateway_match_is_conditional(match)) {
+            json_object_set_new(match, "tests", tests_of(match));
+            json_object_set_new(match, "lenient", json_boolean(!json_bool_at(match, "guarded")));
+            json_array_append(g->base->plan->conditions, match);
+        } else if (!json_object_get(routes, route)) {
             json_object_set(routes, route, match);
+        }
     }
 }

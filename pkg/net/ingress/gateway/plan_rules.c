@@ -13,7 +13,7 @@
 /* For gRPC clients, 503 is the status UNAVAILABLE. */
 static const char *error_target(const struct gateway_route *r)
 {
-    return r->kind == INGRESS_GRPC_ROUTES ? INGRESS_UNAVAILABLE : GATEWAY_INVALID;
+    return r->kind == INGRESS_GRPC_ROUTES ? INGRESS_UNAVAILABLE : ROUTING_INVALID;
 }
 
 /* False, after noting the problem: requests cannot be sent there. */
@@ -23,7 +23,7 @@ static bool resolve(struct gateway_route *r, const json_t *ref, struct planning_
     const int kind = (int)r->kind - INGRESS_HTTP_ROUTES;
     *out = (struct planning_service){json_str(ref, "namespace") ?: kube_namespace(r->object),
                                      json_str_or_empty(ref, "name"), (int)json_int_or(0, ref, "port"),
-                                     protocols[kind]};
+                                     protocols[kind], NULL};
     mem_auto char *key = mem_printf("%s/%s", out->namespace, out->name);
     mem_auto char *with_port = mem_printf("%s:%d", key, out->port);
     const char *policy = r->kind == INGRESS_TLS_ROUTES ? NULL : json_str(r->g->tls_policies, with_port);
@@ -45,6 +45,16 @@ static bool resolve(struct gateway_route *r, const json_t *ref, struct planning_
     return false;
 }
 
+static int add_middleware(void *arg, json_t *filters, const char *name, struct err *err)
+{
+    const struct gateway_route *r = arg;
+    struct planning *p = r->g->base;
+    json_auto_t *references = json_pack("[{ss}]", "name", name);
+    if (strchr(name, '@'))
+        return err_set(err, ERR_INVALID, "a Middleware has to be in the namespace of the route");
+    return planning_add_middlewares(p, filters, references, err);
+}
+
 /* ref may be NULL. NULL with ERR_INVALID. */
 static json_t *read_filters(struct gateway_route *r, const json_t *rule, const json_t *ref,
                             const struct route_context *context, struct err *err)
@@ -60,14 +70,16 @@ static json_t *read_filters(struct gateway_route *r, const json_t *rule, const j
     return rc ? NULL : json_incref(filters);
 }
 
-static int check_filters(struct gateway_route *r, const json_t *rule, struct err *err)
+static int check_filters(struct gateway_route *r, const json_t *rule, bool *restricts, struct err *err)
 {
-    const struct route_context context = {.path = "/", .port = INGRESS_HTTP_PORT};
+    const struct route_context context = {"/", INGRESS_HTTP_PORT, false, add_middleware, r};
     const json_t *refs = json_at(rule, "backendRefs");
+    *restricts = false;
     for (size_t i = 0; i < (json_array_size(refs) ?: 1); i++) {
         json_auto_t *filters = read_filters(r, rule, json_array_get(refs, i), &context, err);
         if (!filters)
             return ERR_INVALID;
+        *restricts |= ingress_filters_restrict(filters);
     }
     return 0;
 }
@@ -82,7 +94,7 @@ static bool check_rule(struct gateway_route *r, const json_t *rule, size_t index
     json_array_foreach(json_at(rule, "backendRefs"), i, item) resolve(r, item, &service);
     json_array_foreach(matches, i, item)
     {
-        if (!gateway_route_charge(r, gateway_match_patterns(item) * GATEWAY_PATTERN_BYTES))
+        if (!gateway_route_charge(r, gateway_match_patterns(item) * ROUTING_PATTERN_BYTES))
             return false;
         json_auto_t *match = gateway_read_match(r->kind, item, &err);
         valid += match != NULL;
@@ -90,7 +102,8 @@ static bool check_rule(struct gateway_route *r, const json_t *rule, size_t index
             gateway_problem_set(&r->invalid, "UnsupportedValue",
                                 "spec.rules[%zu].matches[%zu] matches nothing: %s", index, i, err.message);
     }
-    if (!check_filters(r, rule, &err))
+    bool restricts;
+    if (!check_filters(r, rule, &restricts, &err))
         return valid;
     gateway_problem_set(&r->invalid, "UnsupportedValue", "spec.rules[%zu] answers with an error: %s", index,
                         err.message);
@@ -107,6 +120,12 @@ bool gateway_check_rules(struct gateway_route *r)
     return valid || !json_array_size(rules);
 }
 
+static bool redirects(const json_t *filters)
+{
+    return ingress_filters_count(filters, FILTER_REDIRECT) || ingress_filters_count(filters, FILTER_SCHEME) ||
+           ingress_filters_count(filters, FILTER_REDIRECT_PATTERN);
+}
+
 /* A redirect needs no Service. */
 static json_t *add_backend(struct gateway_route *r, const json_t *rule, const json_t *ref,
                            const struct route_context *context)
@@ -114,7 +133,7 @@ static json_t *add_backend(struct gateway_route *r, const json_t *rule, const js
     struct planning_service service = {.namespace = kube_namespace(r->object)};
     struct err err;
     json_auto_t *filters = read_filters(r, rule, ref, context, &err);
-    if (!filters || (ref ? !resolve(r, ref, &service) : !ingress_filters_count(filters, FILTER_REDIRECT)))
+    if (!filters || (ref ? !resolve(r, ref, &service) : !redirects(filters)))
         return json_string(error_target(r));
     mem_auto char *name = r->too_large ? NULL : planning_add_service(r->g->base, &service, filters);
     r->too_large = !name;
@@ -127,48 +146,28 @@ static int64_t weight_of(const json_t *ref)
     return weight > 0 && weight <= INT32_MAX ? weight : 0;
 }
 
-/* Equal splits share a name, so a rule costs the same at any number of listeners. Takes the parts. */
-static json_t *add_split(struct gateway_route *r, json_t *parts)
-{
-    buf_auto struct buf text = BUF_INIT;
-    json_auto_t *split = parts;
-    char digest[FINGERPRINT_MAX];
-    json_dump_buf(&text, split);
-    fingerprint(digest, text.data, text.len);
-    mem_auto char *name = mem_printf(GATEWAY_SPLIT_PREFIX "%s", digest);
-    if (!json_object_get(r->g->plan->splits, name) &&
-        !gateway_route_charge(r, GATEWAY_RULE_BYTES * (int64_t)json_array_size(split)))
-        return json_string(error_target(r));
-    json_object_set(r->g->plan->splits, name, split);
-    return json_string(name);
-}
-
 json_t *gateway_add_target(struct gateway_route *r, const json_t *rule, const char *path,
-                           const struct gateway_listener *listener, bool *blocked)
+                           const struct gateway_listener *listener, bool *guarded)
 {
-    const struct route_context context = {path, listener->port, listener->protocol == GATEWAY_HTTPS};
-    const json_t *refs = json_at(rule, "backendRefs"), *ref, *last = NULL;
-    int64_t total = 0, sum = 0;
+    const struct route_context context = {path, listener->port, listener->protocol == GATEWAY_HTTPS,
+                                          add_middleware, r};
+    json_auto_t *shares = json_array();
+    const json_t *ref;
     size_t i;
     struct err err;
-    *blocked = check_filters(r, rule, &err);
-    if (*blocked)
+    if (check_filters(r, rule, guarded, &err)) {
+        *guarded = true;
         return json_string(error_target(r));
-    json_array_foreach(refs, i, ref)
-    {
-        total += weight_of(ref);
-        last = weight_of(ref) ? ref : last;
     }
-    if (!last || weight_of(last) == total)
-        return add_backend(r, rule, last, &context);
-    json_t *parts = json_array();
-    json_array_foreach(refs, i, ref)
+    json_array_foreach(json_at(rule, "backendRefs"), i, ref)
     {
-        sum += weight_of(ref);
-        const json_int_t below = (json_int_t)((double)sum / (double)total * GATEWAY_SPLIT_RANGE);
         if (weight_of(ref))
-            json_array_append_new(
-                parts, json_pack("{so sI}", "backend", add_backend(r, rule, ref, &context), "below", below));
+            json_array_append_new(shares, json_pack("{so sI}", "backend", add_backend(r, rule, ref, &context),
+                                                    "weight", (json_int_t)weight_of(ref)));
     }
-    return add_split(r, parts);
+    if (!json_array_size(shares))
+        return add_backend(r, rule, NULL, &context);
+    json_t *target = r->too_large ? NULL : planning_add_split(r->g->base, shares);
+    r->too_large = !target;
+    return target ?: json_string(error_target(r));
 }

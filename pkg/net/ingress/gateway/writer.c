@@ -233,7 +233,7 @@ bool gateway_write_all(struct client *client, const struct ingress_world *world,
     struct err err;
     const json_t *first = gateway_first_server(nodes);
     if (!world->has_gateway_api ||
-        (json_object_size(plan->sockets) && first && strcmp(kube_name(first), node) != 0))
+        (json_object_size(plan->hosts) && first && strcmp(kube_name(first), node) != 0))
         return true;
     for (size_t i = 0; i < plan->count; i++) {
         const struct gateway *gateway = &plan->gateways[in_turn(&w, i, plan->count)];

@@ -89,9 +89,9 @@ static void test_paths_go_into_the_map_and_other_matches_are_ranked(void **state
     assert_string_equal(backend_of("gateway:1/"), "n_web_80_http");
     assert_int_equal(json_int_or(0, plan.routes, "gateway:2/a/", "rank"), 2);
     assert_int_equal(json_int_or(0, plan.routes, "gateway:1/", "rank"), 4);
-    assert_int_equal(json_array_size(plan.gateway.conditions), 2);
-    assert_int_equal(json_int_or(0, json_array_get(plan.gateway.conditions, 0), "rank"), 1);
-    assert_int_equal(json_int_or(0, json_array_get(plan.gateway.conditions, 1), "rank"), 3);
+    assert_int_equal(json_array_size(plan.conditions), 2);
+    assert_int_equal(json_int_or(0, json_array_get(plan.conditions, 0), "rank"), 1);
+    assert_int_equal(json_int_or(0, json_array_get(plan.conditions, 1), "rank"), 3);
     assert_int_equal(listener(0, 0)->attached_routes, 2);
     assert_false(plan.has_ingress_routes);
 }
@@ -114,7 +114,7 @@ static void test_what_is_not_supported_blocks_its_rule(void **state)
                           "Accepted/Accepted ResolvedRefs/ResolvedRefs PartiallyInvalid/UnsupportedValue");
         put_route("r", "", alone);
         assert_conditions(parent_of("n/r"), "!Accepted/UnsupportedValue ResolvedRefs/ResolvedRefs");
-        assert_string_equal(backend_of("gateway:1/a/"), GATEWAY_INVALID);
+        assert_string_equal(backend_of("gateway:1/a/"), ROUTING_INVALID);
         assert_true(json_bool_at(plan.routes, "gateway:1/a/", "guarded"));
     }
 }
@@ -132,7 +132,7 @@ static void test_tls_settings_are_never_ignored(void **state)
     put(INGRESS_TLS_POLICIES, jq("{'metadata':{'namespace':'n','name':'p'},'spec':{'targetRefs':[{'kind':'"
                                  "Service','name':'web','sectionName':'http'}]}}"));
     assert_conditions(parent_of("n/r"), "Accepted/Accepted !ResolvedRefs/UnsupportedProtocol");
-    assert_string_equal(backend_of("gateway:1/"), GATEWAY_INVALID);
+    assert_string_equal(backend_of("gateway:1/"), ROUTING_INVALID);
 }
 
 static void test_a_secret_of_another_namespace_is_read_only_with_a_grant(void **state)
@@ -163,12 +163,12 @@ static void test_a_gateway_takes_nothing_from_an_ingress(void **state)
     put(INGRESS_TLS_ROUTES,
         jq("{'metadata':{'namespace':'o','name':'t'},'spec':{'parentRefs':[{'name':'g'}],'rules':[{}]}}"));
     assert_certificates("0.pem a.shop\n1.pem *.shop !a.shop\n");
-    assert_json(plan.gateway.server_names, "{'*.shop:443':'terminate','a.shop:443':'terminate'}");
+    assert_json(plan.server_names, "{'*.shop:443':'terminate','a.shop:443':'terminate'}");
 
     world.exclusive_hosts = true;
     put_gateway("o", "g", 1, HTTP, "");
     assert_string_equal(listener(0, 0)->refused.reason, "PortUnavailable");
-    assert_json(plan.gateway.sockets, "{}");
+    assert_json(plan.sockets, "{}");
 }
 
 static void test_with_a_pool_a_gateway_is_served_at_the_node_ports_of_its_service(void **state)
@@ -242,7 +242,7 @@ static void test_the_routes_of_a_namespace_are_limited(void **state)
     put_route("b", hostnames.data, rule);
     assert_conditions(parent_of("n/a"), "Accepted/Accepted ResolvedRefs/ResolvedRefs");
     assert_conditions(parent_of("n/b"), "!Accepted/TooLarge ResolvedRefs/ResolvedRefs");
-    assert_int_equal(json_array_size(plan.gateway.conditions), 64 * 16);
+    assert_int_equal(json_array_size(plan.conditions), 64 * 16);
     assert_string_equal(backend_of("gateway:1/"), INGRESS_UNAVAILABLE);
 }
 

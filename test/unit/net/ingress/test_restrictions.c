@@ -78,7 +78,7 @@ static void test_the_default_tls_option_reaches_other_namespaces_only_from_an_ad
     assert_guard("https:a/", "certificate");
     assert_guard("http:a/", "open");
     assert_guard("https:b/", "open");
-    assert_int_equal(count_faults("TLSOption n/default", "Unsupported"), 1);
+    assert_int_equal(count_faults("n/default:TLSOption", "Unsupported"), 1);
     put_admin_namespaces("x, n");
     assert_guard("https:b/", "certificate");
     assert_guard("https:c/", "open");
@@ -124,6 +124,11 @@ static void test_a_named_tls_option_replaces_the_default_unless_the_host_has_tha
     put_option("n", "own", "{}");
     put_option("kube-system", "default", CLIENT_AUTH);
     assert_guard("https:a/", "open");
+    put_option("n", "other", "{}");
+    put_ingress("b", 2021, TRAEFIK "router.tls.options':'n-other@kubernetescrd'", AT("", "/b"));
+    assert_guard("https:/b/", "certificate");
+    put_ingress("b", 2021, TRAEFIK "router.tls.options':'n-other@kubernetescrd'", AT("a", "/b"));
+    assert_guard("https:a/", "certificate");
     put_ingress("b", 2021, "", AT("a", "/b"));
     assert_guard("https:a/", "certificate");
 }
@@ -296,7 +301,7 @@ static void test_a_restricted_ingress_with_a_higher_priority_keeps_its_requests(
     assert_guard("http:h/api/", "list");
     put_ingress("a", 2020, OFFICE "," PRIORITY(1000), AT("", "/api/admin"));
     assert_guard("http:h/api/", "open");
-    assert_guard("http:h/api/admin/", "list");
+    assert_string_equal(json_str_or_empty(json_array_get(plan.overrides, 0), "route"), "https:/api/admin/");
     put_ingress("a", 2020, TRAEFIK "router.middlewares':'sso@file'," PRIORITY(1000), AT("", "/"));
     assert_guard("https:h/api/", "blocked");
     assert_guard("https:h/foreign/", "open");

@@ -51,7 +51,16 @@ static const struct example {
     const char *resource, *object, *cluster;
     const char *says; /* NULL: nothing. After a "!": the nodes record no Event for it */
 } examples[] = {
-    {"ingressroutes.traefik.io", "{'kind':'IngressRoute'}", "", "write an Ingress"},
+    {"ingressroutes.traefik.io", "{'kind':'IngressRoute','spec':{'routes':[{'match':'Host(`a`)'}]}}", "",
+     NULL},
+    {"ingressroutes.traefik.io", "{'kind':'IngressRoute','spec':{'routes':[{'match':'Host(`a`,`b`)'}]}}", "",
+     "!syntax: v2"},
+    {"ingressroutes.traefik.io", "{'kind':'IngressRoute','spec':{'ingressClassName':'outer'}}", "",
+     "not served"},
+    {"ingressroutetcps.traefik.io", "{'kind':'IngressRouteTCP','spec':{'entryPoints':['mqtt']}}", "",
+     "!entry points"},
+    {"traefikservices.traefik.io", "{'kind':'TraefikService','spec':{'mirroring':{}}}", "",
+     "blocks the routes"},
     {"ingressroutes.traefik.io", "{}", RUNS("traefik/whoami"), "install Traefik"},
     {"ingressroutes.traefik.io", "{}", TRAEFIK, NULL},
     {"ingressroutes.traefik.io", "{}", "'helmcharts.helm.cattle.io':[{'spec':{'chart':'traefik'}}]", NULL},
@@ -62,7 +71,7 @@ static const struct example {
     {"tlsoptions.traefik.io", "{'kind':'TLSOption','metadata':{'namespace':'edge','name':'default'}}", "",
      "admin-namespaces=edge"},
     {"middlewares.traefik.io", "{'kind':'Middleware','spec':{'errors':{}}}", "", "errors has no effect"},
-    {"tlsstores.traefik.io", "{'kind':'TLSStore'}", "", "default-certificate"},
+    {"tlsstores.traefik.io", "{'kind':'TLSStore','spec':{'defaultCertificate':{}}}", "", "admin-namespaces"},
     {"ingressclasses.networking.k8s.io", "{'spec':{'controller':'traefik.io/ingress-controller'}}", "",
      "no controller"},
     {"httproutes.gateway.networking.k8s.io", "{'spec':{'parentRefs':[{'name':'traefik-gateway'}]}}", "",

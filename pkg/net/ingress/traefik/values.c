@@ -1,5 +1,5 @@
-/* See traefik_values.h. The chart has changed its layout several times, and each of them is read. */
-#include "ingress/traefik_values.h"
+/* See values.h. The chart has changed its layout several times, and each of them is read. */
+#include "ingress/traefik/values.h"
 
 #include "base/mem.h"
 #include "client/kube.h"
@@ -74,12 +74,22 @@ static bool mentions(const json_t *value, const char *word)
 
 /* ---- Traefik's own options ---- */
 
+/* A flag without a value is the last argument, or is followed by the next flag. */
+static bool is_on(const json_t *value)
+{
+    return !value || *json_or_empty_(value) == '-' || !strcasecmp(json_or_empty_(value), "true");
+}
+
 /* name: such as entrypoints.web.http.middlewares, in any case and with any separator. */
 static void read_option(json_t *out, const char *name, const json_t *value)
 {
     mem_auto char *plain = mem_strdup(name);
     for (char *at = plain; *at; at++)
         *at = isalnum((unsigned char)*at) ? (char)tolower((unsigned char)*at) : '.';
+    if (!strcmp(plain, "providers.kubernetescrd.allowcrossnamespace"))
+        json_object_set_new(out, "allowCrossNamespace", json_boolean(is_on(value)));
+    if (!strcmp(plain, "core.defaultrulesyntax"))
+        json_set_str(out, "syntax", json_or_empty_(value));
     for (size_t i = 0; i < 2; i++) {
         mem_auto char *prefix = mem_printf("entrypoints.%s.", traefik_entry_points[i]);
         if (strncmp(plain, prefix, strlen(prefix)) != 0)
@@ -117,7 +127,7 @@ static void read_environment(json_t *out, const json_t *variables)
         const json_t *variable = json_array_get(variables, i);
         const char *name = json_str_or_empty(variable, "name");
         if (!strncasecmp(name, "TRAEFIK_", strlen("TRAEFIK_")))
-            read_option(out, name + strlen("TRAEFIK_"), json_at(variable, "value"));
+            read_option(out, name + strlen("TRAEFIK_"), json_at(variable, "value") ?: json_null());
     }
 }
 
@@ -138,6 +148,10 @@ json_t *traefik_values_read(const json_t *config)
         read_port(json_object_ensure(out, traefik_entry_points[i]),
                   json_at(values, "ports", traefik_entry_points[i]), json_bool_at(values, "hostNetwork"));
     read_source_ranges(out, json_at(values, "service"));
+    json_object_set(out, "allowCrossNamespace",
+                    json_at(values, "providers", "kubernetesCRD", "allowCrossNamespace"));
+    json_object_set(out, "syntax", json_at(values, "core", "defaultRuleSyntax"));
+    json_object_set(out, "tlsStore", json_at(values, "tlsStore", TRAEFIK_STORE));
     read_arguments(out, json_at(values, "globalArguments"));
     read_arguments(out, json_at(values, "additionalArguments"));
     read_environment(out, json_at(values, "env"));

@@ -8,23 +8,11 @@
 #include "ingress/filter/middleware.h"
 #include "ingress/settings.h"
 #include "ingress/subject.h"
-#include "ingress/traefik_values.h"
-
-#include <stdio.h>
+#include "ingress/traefik/values.h"
 
 #define DEFAULT_OPTION "default"
 
 /* ---- entry points ---- */
-
-/* Makes an object the one at hand, for faults and charges. */
-static void take_up(struct planning *p, enum ingress_kind kind, const json_t *object)
-{
-    char key[KUBE_KEY_MAX];
-    kube_key(key, object);
-    mem_auto char *subject = ingress_subject(kind, key);
-    snprintf(p->key, sizeof(p->key), "%s", subject);
-    p->ingress = object;
-}
 
 /* The list is for the peer of the connection, which has the depth 0, also if that is a trusted proxy. */
 static void add_source_ranges(struct planning *p)
@@ -129,7 +117,7 @@ static void add_tls_options(struct planning *p, enum ingress_kind kind)
     size_t count;
     mem_auto const char **keys = planning_keys_by_age(p->world->objects[kind], &count);
     for (size_t i = 0; i < count; i++) {
-        take_up(p, kind, json_object_get(p->world->objects[kind], keys[i]));
+        planning_take_up(p, kind, json_object_get(p->world->objects[kind], keys[i]));
         add_tls_option(p, kube_name(p->ingress), json_at(p->ingress, "spec"));
     }
 }
@@ -140,7 +128,7 @@ void planning_read_traefik(struct planning *p)
     const char *name;
     json_t *spec;
     if (config) {
-        take_up(p, INGRESS_TRAEFIK_CONFIG, config);
+        planning_take_up(p, INGRESS_TRAEFIK_CONFIG, config);
         json_object_update_new(p->traefik, traefik_values_read(config));
         for (size_t i = 0; i < 2; i++)
             resolve_entry_point(p, traefik_entry_points[i]);
@@ -196,6 +184,12 @@ static bool has_tls_settings(const json_t *ingress)
             return true;
     }
     return false;
+}
+
+void planning_merge_default_option(const struct planning *p, json_t *requirement)
+{
+    planning_merge_requirement(requirement, json_object_get(p->default_options, ""));
+    planning_merge_requirement(requirement, json_object_get(p->default_options, kube_namespace(p->ingress)));
 }
 
 bool planning_merge_tls_option(const struct planning *p, json_t *requirement)

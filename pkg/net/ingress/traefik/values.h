@@ -1,9 +1,11 @@
-/* Reads the restrictions in the values for k3s' Traefik, which are in a HelmChartConfig. Pure. */
+/* Reads what katena honours of the values for k3s' Traefik, which are in a HelmChartConfig. Pure. */
 #ifndef KATENA_INGRESS_TRAEFIK_VALUES_H
 #define KATENA_INGRESS_TRAEFIK_VALUES_H
 
 #include <jansson.h>
 
+#define TRAEFIK_CONTROLLER "traefik.io/ingress-controller"
+#define TRAEFIK_STORE "default"
 #define TRAEFIK_CONFIG_NAMESPACE "kube-system"
 #define TRAEFIK_CONFIG_NAME "traefik"
 #define TRAEFIK_CONFIG_KEY TRAEFIK_CONFIG_NAMESPACE "/" TRAEFIK_CONFIG_NAME
@@ -18,6 +20,9 @@ extern const char *const traefik_entry_points[2];
  *                     "redirects": to HTTPS, "hidden": Ingresses are not reachable there, "blocked": why}
  *     networks        from which clients may connect
  *     tlsOptions      {name: spec} of the TLSOptions that the chart would create
+ *     tlsStore        the spec of its TLSStore "default"
+ *     syntax          of rules that name none
+ *     allowCrossNamespace  IngressRoutes may refer to objects of other namespaces
  */
 json_t *traefik_values_read(const json_t *config);
 

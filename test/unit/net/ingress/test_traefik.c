@@ -1,0 +1,234 @@
+/* IngressRoutes in the plan: what is blocked, and what namespaces can do to each other. e2e/traefik.py
+ * compares the meaning of rules with Traefik. */
+#include "world.h"
+
+#include "ingress/filter/filter.h"
+#include "ingress/traefik/rule.h"
+
+#define TO_WEB "'services':[{'name':'web','port':80}]"
+#define ROUTE(match, more) "'routes':[{'match':'" match "'," more "}]"
+#define OFFICE "'middlewares':[{'name':'office'}],"
+#define PASS "'tls':{'passthrough':true}," ROUTE("HostSNI(`h`)", TO_WEB)
+
+static void put_object(enum ingress_kind kind, const char *namespace, const char *name, const char *spec)
+{
+    put(kind, jq("{'metadata':{'namespace':'%s','name':'%s'},'spec':{%s}}", namespace, name, spec));
+}
+
+static int prepare(void **state)
+{
+    static const char *const namespaces[] = {"n", "o", "kube-system"};
+    begin(state);
+    for (size_t i = 0; i < sizeof(namespaces) / sizeof(*namespaces); i++) {
+        put_object(INGRESS_SERVICES, namespaces[i], "web",
+                   "'ports':[{'port':80},{'name':'other','port':81}]");
+        put_object(INGRESS_MIDDLEWARES, namespaces[i], "office",
+                   "'ipAllowList':{'sourceRange':['10.0.0.0/8']}");
+    }
+    return 0;
+}
+
+/* The places of its alternatives, each with a plus for each further test; "!" first if it is not served. */
+static void assert_rule(const char *rule, const char *wanted)
+{
+    buf_auto struct buf text = BUF_INIT;
+    int64_t cost = 0;
+    struct err err;
+    json_auto_t *all = traefik_rule_parse(rule, (struct traefik_syntax){false, false}, &cost, &err);
+    buf_puts(&text, err.code ? "!" : "");
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        mem_auto char *place = traefik_rule_take_place(json_array_get(all, i));
+        buf_printf(&text, "%s%s%.*s", i ? " " : "", place, (int)json_array_size(json_array_get(all, i)),
+                   "+++");
+    }
+    assert_string_equal(buf_str(&text), wanted);
+}
+
+static void test_hosts_and_paths_of_a_rule_become_routes(void **state)
+{
+    (void)state;
+    assert_rule("(Host(`a`) || host(\"B\")) && /* c */ PathPrefix(`/x`,)\n", "a/x b/x");
+    assert_rule("Host(`a`) || Host(`*.b`) && Path(`/x`)", "a/ *.b/x/?");
+    assert_rule("!(!Host(`a`) || PathPrefix(`/x`))", "a/+");
+    assert_rule("PathPrefix(`/x/`) || PathPrefix(`/.`)", "/x/+ /.");
+    assert_rule("PathRegexp(`^/apis?`) || PathRegexp(`^/a|b`)", "/api+ /+");
+    assert_rule("Host(`a`) && !Header(`Host`, `b`)", "!a/");
+    assert_rule("Host(`a`, `b`)", "!a/ b/");
+    assert_rule("Host(`a b`)", "!");
+    assert_rule("Host(\"a\\", "!");
+    assert_rule("", "!");
+}
+
+static void test_a_rule_that_expands_too_far_is_blocked(void **state)
+{
+    buf_auto struct buf wide = BUF_INIT, deep = BUF_INIT;
+    (void)state;
+    for (int i = 0; i < 100; i++) {
+        buf_puts(&wide, " && (Method(`A`) || Method(`B`))");
+        buf_putc(&deep, '(');
+    }
+    assert_rule(deep.data, "!/");
+    mem_auto char *spec = mem_printf(ROUTE("Host(`h`)%s", TO_WEB), wide.data);
+    put_ingress("open", 2020, "", RULE("/", WEB));
+    put_in("o", "open", 2020, "", RULE("/o", WEB));
+    put_object(INGRESS_ROUTES, "n", "a", spec);
+    assert_int_equal(json_array_size(plan.conditions), 2 * TRAEFIK_ALTERNATIVES_MAX);
+    assert_string_equal(json_str(json_array_get(plan.conditions, 0), "backend"), INGRESS_UNAVAILABLE);
+    put_object(INGRESS_ROUTES, "n", "b", spec);
+    put_object(INGRESS_ROUTES, "n", "c", spec);
+    assert_int_equal(count_faults("n/c:IngressRoute", "TooLarge"), 1);
+    assert_string_equal(backend_of("http:h/"), INGRESS_UNAVAILABLE);
+    assert_string_equal(backend_of("http:h/o/"), "o_web_80_http");
+}
+
+static void test_common_routes_need_only_the_map(void **state)
+{
+    (void)state;
+    put_ingress("a", 2020, "", RULE("/", WEB));
+    put_object(INGRESS_ROUTES, "n", "a", ROUTE("Host(`h`) && PathPrefix(`/admin`)", OFFICE TO_WEB));
+    assert_true(json_bool_at(plan.routes, "https:h/admin", "guarded"));
+    assert_false(ingress_plan_has_ranks(&plan));
+    assert_json(plan.faults, "[]");
+}
+
+static void test_what_is_not_supported_is_blocked(void **state)
+{
+    static const char *const specs[] = {
+        ROUTE("Host(`h`)", "'guard':true," TO_WEB),
+        ROUTE("Host(`h`)", "'middlewares':{'name':'office'}," TO_WEB),
+        ROUTE("Host(`h`)", "'middlewares':['office']," TO_WEB),
+        ROUTE("Host(`h`)", "'middlewares':[{'name':'office','namespace':'o'}]," TO_WEB),
+        ROUTE("Host(`h`)", "'priority':'9'," TO_WEB),
+        ROUTE("Host(`h`)", "'services':[{" OFFICE "'name':'web','port':80}]"),
+        ROUTE("Host(`h`)", "'services':[{'name':'web','namespace':'o','port':80}]"),
+        ROUTE("Host(`h`)", "'services':[{'name':'web'}]"),
+        ROUTE("Host(`h`)", "'services':[{'name':'loop','kind':'TraefikService'}]"),
+        ROUTE("Host(`h`)", "'services':[{'name':'api@internal','kind':'TraefikService'}]"),
+        ROUTE("Host(`h`)", "'services':[]"),
+        "'tls':{'options':{'name':'gone'}}," ROUTE("Host(`h`)", TO_WEB),
+        "'tls':{'options':'mutual'}," ROUTE("Host(`h`)", TO_WEB),
+    };
+    (void)state;
+    put_object(INGRESS_TRAEFIK_SERVICES, "n", "loop",
+               "'weighted':{'services':[{'name':'loop','kind':'TraefikService'}]}");
+    for (size_t i = 0; i < sizeof(specs) / sizeof(*specs); i++) {
+        put_object(INGRESS_ROUTES, "n", "a", specs[i]);
+        if (strcmp(backend_of("https:h/"), INGRESS_UNAVAILABLE) != 0 ||
+            !count_faults("n/a:IngressRoute", "Refused"))
+            fail_msg("%s", specs[i]);
+    }
+}
+
+static void test_other_namespaces_can_be_allowed_as_in_k3s(void **state)
+{
+    (void)state;
+    put_object(INGRESS_TRAEFIK_CONFIG, "kube-system", "traefik",
+               "'valuesContent':'providers: {kubernetesCRD: {allowCrossNamespace: true}}'");
+    put_object(INGRESS_ROUTES, "n", "a",
+               ROUTE("Host(`h`)", "'services':[{'name':'web','namespace':'o','port':'other'}]"));
+    assert_string_equal(backend_of("http:h/"), "o_web_81_http");
+    put_object(INGRESS_ROUTES, "n", "a",
+               ROUTE("Host(`h`)",
+                     "'services':[{'name':'noop@internal','namespace':'a b','kind':'TraefikService'}]"));
+    assert_string_equal(backend_of("http:h/"), "n__0_http");
+}
+
+static void test_weights_multiply(void **state)
+{
+    (void)state;
+    put_object(INGRESS_TRAEFIK_SERVICES, "n", "w",
+               "'weighted':{'services':[{'name':'web','port':80,'weight':3},{'name':'web','port':81}]}");
+    put_object(
+        INGRESS_ROUTES, "n", "a",
+        ROUTE("Host(`h`)",
+              "'services':[{'name':'w','kind':'TraefikService'},{'name':'web','port':80,'scheme':'h2c'}]"));
+    assert_json(json_object_get(plan.splits, backend_of("http:h/")),
+                "[{'backend':'n_web_80_http','below':375000000},{'backend':'n_web_81_http','below':500000000}"
+                ",{'backend':'n_web_80_h2c','below':1000000000}]");
+}
+
+static void test_a_priority_takes_nothing_from_another_namespace(void **state)
+{
+    (void)state;
+    put_ingress("a", 2020, "", RULE("/a", WEB));
+    put_object(INGRESS_ROUTES, "o", "wide", ROUTE("Host(`h`) || PathPrefix(`/`)", "'priority':999," TO_WEB));
+    put_object(INGRESS_ROUTES, "o", "same", ROUTE("Host(`h`) && PathPrefix(`/a`) && Method(`GET`)", TO_WEB));
+    put_object(INGRESS_TCP_ROUTES, "o", "stream", PASS);
+    assert_string_equal(backend_of("http:h/a/"), "n_web_80_http");
+    assert_false(ingress_plan_has_ranks(&plan));
+    assert_int_equal(count_faults("o/same:IngressRoute", "Conflict") +
+                         count_faults("o/stream:IngressRouteTCP", "Conflict"),
+                     2);
+    put_object(INGRESS_ROUTES, "kube-system", "wide", ROUTE("PathPrefix(`/`)", "'priority':999," TO_WEB));
+    assert_string_equal(backend_of("http:h/a/"), "kube-system_web_80_http");
+}
+
+static void test_a_stream_bypasses_no_restriction(void **state)
+{
+    (void)state;
+    put_ingress("a", 2020, NGINX "ssl-passthrough':'true'", RULE("/", WEB));
+    assert_json(plan.server_names, "{'h:443':'n_web_80_tcp'}");
+    put_ingress("b", 2020, NGINX "whitelist-source-range':'10.0.0.0/8'", RULE("/admin", WEB));
+    assert_json(plan.server_names, "{}");
+    json_object_clear(world.objects[INGRESS_INGRESSES]);
+    put_object(INGRESS_TCP_ROUTES, "n", "a", PASS);
+    assert_json(plan.server_names, "{'h:443':'n_web_80_tcp'}");
+    put_object(INGRESS_TRAEFIK_CONFIG, "kube-system", "traefik",
+               "'valuesContent':'service: {loadBalancerSourceRanges: [10.0.0.0/8]}'");
+    assert_json(plan.server_names, "{'h:443':'invalid'}");
+}
+
+static void test_only_an_administrator_chooses_the_default_certificate(void **state)
+{
+    (void)state;
+    put_secret("n", "s", 1, "'h'");
+    put_secret("kube-system", "s", 2, "");
+    put_ingress("a", 2020, "", RULE("/", WEB));
+    put_object(INGRESS_TLS_STORES, "n", "default", "'defaultCertificate':{'secretName':'s'}");
+    assert_null(plan.default_pem);
+    assert_certificates("0.pem h\n");
+    put_object(INGRESS_TLS_STORES, "kube-system", "default", "'defaultCertificate':{'secretName':'s'}");
+    assert_int_equal(json_string_length(plan.default_pem), 2);
+}
+
+static void test_forward_authentication_does_not_reach_a_wider_route(void **state)
+{
+    (void)state;
+    put_object(INGRESS_MIDDLEWARES, "n", "office", "'forwardAuth':{'address':'http://h.test/auth/check'}");
+    put_object(INGRESS_ROUTES, "n", "open", ROUTE("Host(`h.test`)", TO_WEB));
+    put_object(INGRESS_ROUTES, "n", "a", ROUTE("Host(`a`)", OFFICE TO_WEB));
+    put_object(INGRESS_ROUTES, "n", "auth",
+               ROUTE("Host(`h.test`) && PathPrefix(`/auth/`)", "'services':[{'name':'web','port':81}]"));
+    const json_t *filter = json_array_get(json_at(plan.backends, backend_of("http:a/"), "filters"), 0);
+    assert_string_equal(json_str_or_empty(filter, "backend"), INGRESS_UNAVAILABLE);
+}
+
+static void test_the_longer_timeout_of_ingress_nginx_counts(void **state)
+{
+    (void)state;
+    put_ingress("a", 2020,
+                NGINX "proxy-read-timeout':'5'," NGINX "proxy-send-timeout':'7200'," NGINX
+                      "ssl-prefer-server-ciphers':'true'",
+                RULE("/", WEB));
+    assert_int_equal(
+        json_int_or(0, json_array_get(json_at(plan.backends, backend_of("http:h/"), "filters"), 0), "millis"),
+        7200000);
+    assert_json(plan.faults, "[]");
+}
+
+#undef CASE
+#define CASE(test) cmocka_unit_test_setup_teardown(test, prepare, end)
+static const struct CMUnitTest tests[] = {
+    CASE(test_hosts_and_paths_of_a_rule_become_routes),
+    CASE(test_a_rule_that_expands_too_far_is_blocked),
+    CASE(test_common_routes_need_only_the_map),
+    CASE(test_what_is_not_supported_is_blocked),
+    CASE(test_other_namespaces_can_be_allowed_as_in_k3s),
+    CASE(test_weights_multiply),
+    CASE(test_a_priority_takes_nothing_from_another_namespace),
+    CASE(test_a_stream_bypasses_no_restriction),
+    CASE(test_only_an_administrator_chooses_the_default_certificate),
+    CASE(test_forward_authentication_does_not_reach_a_wider_route),
+    CASE(test_the_longer_timeout_of_ingress_nginx_counts),
+};
+UNIT_MAIN(tests)
