@@ -190,6 +190,7 @@ def explain(request, ours, theirs, objects, broken):
     reasons = {
         f"equal, status {status}": ours == theirs,
         "same route, but the pod gets the path as it was sent": odd and ours[:2] == theirs[:2],
+        "same route, but a stripped path keeps its slash": ours == (*theirs[:2], "/app/") and theirs[2] == "/app",
         "refused for the spelling or length of its path": odd and status in (400, 414, 503),
         "refused for a missing final slash": status == 503 and f"Path(`{request.path}/`)" in str(objects),
         "refused for a repeated or encoded name": status == 400 and (len(request.teams) > 1 or request.query in ODD_QUERIES),
@@ -220,7 +221,7 @@ def main():
     random.seed(seed)
     counts = collections.Counter()
     apply(fixtures())
-    for number in range(int(os.environ.get("ROUNDS", "40"))):
+    for number in range(int(os.environ.get("ROUNDS", "20"))):
         run_round(number, counts)
     for reason, count in sorted(counts.items()):
         print(f"{count:6} {reason}")

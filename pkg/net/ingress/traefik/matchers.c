@@ -89,7 +89,7 @@ static int add_template(const struct reading *r, enum routing_test_type type, co
     if (!r->call->syntax.v2)
         return err_set(r->err, ERR_INVALID, "Traefik 3 has no placeholders in braces");
     buf_puts(&expression, type == TEST_HOST ? "(?i)^" : "^");
-    for (const char *at = name ? r->second : r->first; *at; at++) {
+    for (const char *at = type == TEST_ANY_PARAMETER ? r->second : r->first; *at; at++) {
         if (*at == '{')
             at = put_placeholder(&expression, at, type == TEST_HOST ? '.' : '/');
         else
