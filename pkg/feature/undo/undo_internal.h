@@ -76,8 +76,7 @@ struct undo {
 
     json_t *pod_steps; /* for stale pods, as the plan shows them */
     bool replaces_pods;
-    uint64_t
-        restored_rv; /* of its last write other than of a pod; REVERSAL_PENDING; 0: it has none to make */
+    uint64_t restored_rv; /* of its last write other than of a pod, or REVERSAL_PENDING; 0: it makes none */
 };
 
 #define undo_each_step(undo, step)                                                                     \

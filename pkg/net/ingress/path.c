@@ -60,8 +60,8 @@ char *ingress_path_folded(const char *route)
         if (!in_parameter)
             buf_putc(&out, (char)tolower((unsigned char)*at));
     }
-    if (strcmp(strrchr(route, '/') ?: "", "/.") !=
-        0) /* as a prefix, that stands for names with a leading dot */
+    /* As a prefix, "/." stands for names with a leading dot. */
+    if (strcmp(strrchr(route, '/') ?: "", "/.") != 0)
         drop_dot_segment(&out);
     return buf_steal(&out);
 }

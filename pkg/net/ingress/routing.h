@@ -34,9 +34,7 @@
 /* Targets that are not backends of the plan. */
 #define ROUTING_INVALID "invalid"     /* 500, or a closed connection */
 #define ROUTING_TERMINATE "terminate" /* the connection is served as HTTPS */
-#define ROUTING_DECRYPT                                                                \
-    "decrypt:" /* before the target of a server name: that gets the stream without TLS \
-                */
+#define ROUTING_DECRYPT "decrypt:"    /* before a target, which gets the stream without TLS */
 
 /* A value is not empty, except for a parameter. A pattern is one of filter/template.h, and is anchored. */
 enum routing_test_type {
