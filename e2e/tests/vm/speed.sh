@@ -19,11 +19,11 @@ compare() {
         END { printf "%s: %.2f of the hand-made one (%.2f to %.2f)\n", what, r[(NR + 1) / 2], r[1], r[NR] }'
 }
 
-# pod NAME NODE COMMAND VOLUMES MOUNTS [HOST_NETWORK]
+# pod NAME NODE COMMAND [VOLUMES MOUNTS HOST_NETWORK]
 pod() {
     nk 1 create -f - <<<"{apiVersion: v1, kind: Pod, metadata: {name: $1}, spec: {nodeSelector: {kubernetes.io/hostname: node$2},
-        hostNetwork: ${6:-false}, securityContext: {runAsUser: 65534}, volumes: [$4],
-        containers: [{name: c, image: 'katena.local/postgres:1', command: [sh, -c, '$3'], volumeMounts: [$5]}]}}"
+        hostNetwork: ${6:-false}, securityContext: {runAsUser: 65534}, volumes: [${4:-}],
+        containers: [{name: c, image: 'katena.local/postgres:1', command: [sh, -c, '$3'], volumeMounts: [${5:-}]}]}}"
     nk 1 wait --for=condition=Ready "pod/$1" --timeout="${PATIENCE}s"
 }
 
@@ -47,8 +47,8 @@ drbd_by_hand() {
     local i
     for i in 2 3; do
         on $i vm "echo 'global { usage-count no; } resource hand { device /dev/drbd0; disk /dev/vdb; meta-disk internal;
-                on node2 { address 10.77.2.1:7789; } on node3 { address 10.77.3.1:7789; } }' >/hand.conf
-            for step in create-md up; do __DRBD_NODE__=node$i drbdadm -c /hand.conf \$step hand; done"
+                on node2 { address 10.77.2.1:7789; } on node3 { address 10.77.3.1:7789; } }' >/etc/hand.conf
+            for step in create-md up; do __DRBD_NODE__=node$i drbdadm -c /etc/hand.conf \$step hand; done"
     done
     on "$active" vm "drbdsetup wait-connect 0; drbdsetup new-current-uuid 0 --clear-bitmap; drbdsetup primary 0
         mkfs.btrfs -q --mixed /dev/drbd0; mkdir /hand; mount -o noatime /dev/drbd0 /hand; chmod 777 /hand"
