@@ -13,6 +13,20 @@ run_with "$passive" reader "grep one /clone/rows" clone
 wait_equal 60 InSync mirrored reason clone
 nk 1 delete pod/reader pvc/clone
 
+echo "the replicas of several new volumes are filled one after the other"
+for name in one two three; do
+    nk 1 create -f - <<<"{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: $name},
+        spec: {storageClassName: mirrored, accessModes: [ReadWriteOnce], resources: {requests: {storage: 100Mi}}}}"
+done
+"$KUBECTL" --kubeconfig "$(net_config 1)" get pv --watch -o 'jsonpath={.metadata.annotations.katena\.io/mirror}{"\n"}' >records &
+watcher=$!
+run_with "$active" several "touch /one/a /two/b /three/c" one two three
+wait_equal 60 4 jq -s 'map(select(.inSync).id) | unique | length' records
+kill $watcher
+check_equal "$(jq -s '[foreach .[] as $record ({}; .[$record.id] = $record;
+    map(select(.secondary and (.started | not) and .replicas[.secondary].state != "Consistent")) | length)] | max' records)" 1
+nk 1 delete pod/several pvc/{one,two,three}
+
 echo "the secondary is removed, and replaced"
 ASKED=$active
 host_dies "$passive"

@@ -19,6 +19,7 @@ struct mirror_controller {
     struct client *watcher, *client;
     struct event_recorder *events;
     struct reconciler *reconciler;
+    json_t *resyncs; /* of pairing_view; the passes own it, which run one at a time */
     pthread_mutex_t lock;
     json_t *volumes; /* under lock: {NAME: {"namespace", "claim", and those of time_of}} */
 };
@@ -41,14 +42,14 @@ static void on_volume(void *arg, enum client_event event, const json_t *volume)
     json_t *known = json_object_ensure(c->volumes, kube_name(volume));
     json_set_str(known, "namespace", json_str_or_empty(ref, "namespace"));
     json_set_str(known, "claim", json_str_or_empty(ref, "name"));
-    if (event == CLIENT_DELETED)
-        json_object_del(c->volumes, kube_name(volume));
     const char *name;
     json_object_foreach(c->volumes, name, known) /* the volumes of one pod follow each other */
     {
         if (!strcmp(json_str(known, "namespace"), json_str_or_empty(ref, "namespace")))
             reconciler_add(c->reconciler, name);
     }
+    if (event == CLIENT_DELETED) /* its last pass ends its resync */
+        json_object_del(c->volumes, kube_name(volume));
     pthread_mutex_unlock(&c->lock);
 }
 
@@ -206,7 +207,7 @@ static int reconcile(struct pass *p, int64_t *again_us, struct err *err)
                                 .pods = p->pods,
                                 .placement = p->placement,
                                 .leader = p->leader,
-
+                                .resyncs = p->controller->resyncs,
                                 .servers = p->partition.members};
     view.unpaired_us = time_of(
         p, "alone", mirror_has_state(p->record, json_str_or_empty(p->record, "primary"), MIRROR_ALONE));
@@ -231,10 +232,16 @@ static int sync_volume(void *arg, const char *name, int64_t *again_us, struct er
     int rc = get(&p, &mirror_volumes, NULL, name, &p.volume, err);
     const char *namespace = json_str_or_empty(p.volume, "spec", "claimRef", "namespace");
     p.record = mirror_record_of(p.volume);
+    bool had_resync = !json_object_del(c->resyncs, name);
     client_partition(c->watcher, NULL, &p.partition);
     if (p.volume && p.partition.majority &&
         client_owns(c->watcher, &mirror_volumes, namespace, strlen(namespace)))
         rc = reconcile(&p, again_us, err);
+    /* Every server sees every volume. A change that was not written counts until the next pass. */
+    if (pairing_resyncs(p.record))
+        json_object_set(c->resyncs, name, p.record);
+    else if (had_resync)
+        on_members(c);
     json_t *const held[] = {p.volume, p.record, p.claim, p.nodes, p.pods, p.placement, p.leader};
     for (size_t i = 0; i < sizeof(held) / sizeof(*held); i++)
         json_decref(held[i]);
@@ -249,6 +256,7 @@ struct mirror_controller *mirror_controller_start(struct client *client)
     c->client = client_as(client, MIRROR_ACCOUNT);
     c->events = event_recorder_new(c->client, STORAGE_MIRRORED, NULL);
     c->volumes = json_object();
+    c->resyncs = json_object();
     pthread_mutex_init(&c->lock, NULL);
     c->reconciler = reconciler_new(&(struct reconciler_options){"mirror-pairs", c->client, client, .arg = c,
                                                                 .sync = sync_volume, .gate = GATE_ALL});
@@ -263,6 +271,7 @@ void mirror_controller_stop(struct mirror_controller *c)
     reconciler_free(c->reconciler);
     event_recorder_free(c->events);
     json_decref(c->volumes);
+    json_decref(c->resyncs);
     pthread_mutex_destroy(&c->lock);
     free(c);
 }

@@ -19,6 +19,8 @@
 #define QUOTED(x) #x
 #define TEXT_OF(macro) QUOTED(macro)
 #define REFUSED_MAX 8
+#define OVERTAKING_FACTOR \
+    4 /* a volume does not wait for the resync of one that is more than so many times larger */
 /* The scheduler may bind a pod to the former primary just after a failover. A later one has asked for it. */
 #define STRANDED_US (5 * INT64_C(1000000))
 
@@ -50,11 +52,11 @@ static bool runs_pods(const struct pairing_view *v, const char *name)
 }
 
 /* The first node whose entry has that member; NULL: none. */
-static const char *reporter_of(const struct pairing_view *v, const char *member)
+static const char *reporter_of(const json_t *record, const char *member)
 {
     const char *name;
     json_t *report;
-    json_object_foreach(json_at(v->record, "replicas"), name, report)
+    json_object_foreach(json_at(record, "replicas"), name, report)
     {
         if (json_str(report, member))
             return name;
@@ -89,6 +91,42 @@ static const char *best_candidate(const struct pairing_view *v)
     return best;
 }
 
+static bool secondary_lacks_data(const json_t *record)
+{
+    const char *secondary = json_str(record, "secondary");
+    return secondary && (!json_at(record, "replicas", secondary) ||
+                         mirror_has_state(record, secondary, MIRROR_INCONSISTENT));
+}
+
+bool pairing_resyncs(const json_t *record)
+{
+    return !json_bool_at(record, "inSync") && secondary_lacks_data(record) &&
+           !reporter_of(record, "problem") &&
+           (mirror_primary_writes(record) || !json_bool_at(record, "started"));
+}
+
+/* The volume whose resync has to end before that node becomes the secondary; NULL: none. */
+static const char *resync_ahead(const struct pairing_view *v, const char *candidate)
+{
+    const char *name;
+    json_t *other;
+    json_object_foreach(v->resyncs, name, other)
+    {
+        if ((mirror_is_member(other, primary_of(v)) || mirror_is_member(other, candidate)) &&
+            is_ready(v, json_str_or_empty(other, "primary")) && is_ready(v, json_str(other, "secondary")) &&
+            storage_size(other) / OVERTAKING_FACTOR <= storage_size(v->record))
+            return name;
+    }
+    return NULL;
+}
+
+/* NULL: there is no candidate, or the volume has to wait. */
+static const char *next_secondary(const struct pairing_view *v)
+{
+    const char *best = best_candidate(v);
+    return best && !resync_ahead(v, best) ? best : NULL;
+}
+
 /* name NULL: there is none. */
 static void set_secondary(json_t *record, const char *name)
 {
@@ -103,10 +141,8 @@ static void set_secondary(json_t *record, const char *name)
 
 bool pairing_awaits_connection(const struct pairing_view *v)
 {
-    const char *secondary = secondary_of(v);
-    bool lacks_data = !json_at(v->record, "replicas", secondary) ||
-                      mirror_has_state(v->record, secondary, MIRROR_INCONSISTENT);
-    return lacks_data && is_ready(v, secondary) && mirror_has_state(v->record, primary_of(v), MIRROR_ALONE);
+    return secondary_lacks_data(v->record) && is_ready(v, secondary_of(v)) &&
+           mirror_has_state(v->record, primary_of(v), MIRROR_ALONE);
 }
 
 /* Why the secondary cannot be one; NULL: that is not known. */
@@ -135,17 +171,17 @@ static void review_secondary(const struct pairing_view *v)
     if (refusal)
         json_set_str(json_object_ensure(v->record, "refused"), secondary, refusal);
     bool delays_start = !json_bool_at(v->record, "started") && !is_ready(v, secondary);
-    bool is_lost = !in_sync && (delays_start || (v->unpaired_us >= PAIRING_REPLACE_US && best_candidate(v)));
+    bool is_lost = !in_sync && (delays_start || (v->unpaired_us >= PAIRING_REPLACE_US && next_secondary(v)));
     if (!node || refusal || (primary_writes && (is_lost || !node_is_allowed(node, AGENT_ALLOW_REPLICAS))))
-        set_secondary(v->record, best_candidate(v));
+        set_secondary(v->record, next_secondary(v));
 }
 
 static void find_secondary(const struct pairing_view *v)
 {
     if (v->unpaired_us >= PAIRING_REPLACE_US)
         json_object_del(v->record, "refused");
-    if (best_candidate(v))
-        set_secondary(v->record, best_candidate(v));
+    if (next_secondary(v))
+        set_secondary(v->record, next_secondary(v));
 }
 
 /* ---- moving ---- */
@@ -204,7 +240,7 @@ static void update_size(const struct pairing_view *v)
     const json_t *requests = json_at(v->claim, "spec", "resources", "requests");
     const json_t *wanted = storage_size(requests) > storage_size(v->capacity) ? requests : v->capacity;
     if (storage_size(wanted) > storage_size(v->record) ||
-        (storage_size(wanted) < storage_size(v->record) && reporter_of(v, "problem")))
+        (storage_size(wanted) < storage_size(v->record) && reporter_of(v->record, "problem")))
         json_object_set(v->record, "storage", json_at(wanted, "storage"));
 }
 
@@ -214,7 +250,7 @@ int64_t pairing_update(const struct pairing_view *v)
         return 0;
     update_size(v);
     (*secondary_of(v) ? review_secondary : find_secondary)(v);
-    if (!*secondary_of(v))
+    if (!*secondary_of(v) && !best_candidate(v))
         json_object_set_new(v->record, "started", json_true());
     update_target(v);
     if (json_bool_at(v->record, "inSync"))
@@ -248,6 +284,12 @@ static const char *guarantee_of(uint32_t servers)
 
 static struct pairing_condition without_secondary(const struct pairing_view *v)
 {
+    const char *candidate = best_candidate(v), *ahead = candidate ? resync_ahead(v, candidate) : NULL;
+    if (ahead)
+        return (struct pairing_condition){
+            false, "Creating",
+            mem_printf("Only on node %s. The replica on node %s waits until the volume %s is in sync",
+                       primary_of(v), candidate, ahead)};
     void *refused = json_object_iter(json_at(v->record, "refused"));
     mem_auto char *why =
         refused ? mem_printf("Node %s cannot have one: %s", json_object_iter_key(refused),
@@ -278,7 +320,7 @@ static struct pairing_condition out_of_sync(const struct pairing_view *v)
 
 struct pairing_condition pairing_condition(const struct pairing_view *v)
 {
-    const char *failing = reporter_of(v, "problem"), *retaining = reporter_of(v, "retained");
+    const char *failing = reporter_of(v->record, "problem"), *retaining = reporter_of(v->record, "retained");
     if (failing)
         return (struct pairing_condition){
             false, "ReplicaFailed",

@@ -21,6 +21,7 @@ struct pairing_view {
     const json_t *placement; /* of those (replication/kept_placement_plan.h); may be NULL */
     /* The volumes of one pod go where the one with the first name is. This is that one's record. */
     const json_t *leader;
+    json_t *resyncs; /* the records of other volumes for which pairing_resyncs holds, by name; may be NULL */
     int64_t unpaired_us; /* since this pair was made, or was last connected */
     int64_t awaited_us;  /* for so long pairing_awaits_connection has held for this pair */
     uint32_t servers;
@@ -29,6 +30,10 @@ struct pairing_view {
 /* Whether the secondary is ready and has no data, and the primary writes without it. That is also so for a
  * moment when any resync begins. */
 bool pairing_awaits_connection(const struct pairing_view *v);
+
+/* Whether a secondary is being filled, or is about to be. That takes much of the processors, disks and link
+ * of both nodes, so a volume gets a new secondary only when neither node has a resync. */
+bool pairing_resyncs(const json_t *record);
 
 /* Changes the record. Returns in how many microseconds time alone may change it; 0: never. */
 int64_t pairing_update(const struct pairing_view *v);

@@ -137,6 +137,48 @@ static void test_nodes_that_cannot_are_not_paired(void **state)
     assert_string_not_equal(after_update("secondary"), "");
 }
 
+static void test_a_node_fills_one_new_replica_at_a_time(void **state)
+{
+    (void)state;
+    json_auto_t *resyncs = v.resyncs = jq("{'pv':{'primary':'a','secondary':'b','storage':'4Gi'}}");
+    json_t *other = json_at(resyncs, "pv");
+    json_object_clear(v.record);
+    change(jq("{'id':'abcdefghijkl','primary':'a','storage':'1Gi'}"));
+    assert_true(pairing_resyncs(other));
+    assert_string_equal(after_update("secondary"), "");
+    assert_null(json_at(v.record, "started"));
+    assert_condition("Creating", "waits until the volume pv is in sync");
+
+    /* The candidate's resync counts as well. */
+    json_set_str(other, "primary", "c");
+    assert_string_equal(after_update("secondary"), "");
+    /* That of a much larger volume does not, nor one that cannot proceed. */
+    json_set_str(other, "storage", "5Gi");
+    assert_string_not_equal(after_update("secondary"), "");
+    assert_true(pairing_resyncs(v.record));
+    json_object_del(v.record, "secondary");
+    json_set_str(other, "storage", "1Gi");
+    add_node("c", "Unknown");
+    assert_string_equal(after_update("secondary"), "b");
+    change(jq("{'replicas':{'b':{'state':'Inconsistent','problem':'I/O error'}}}"));
+    assert_false(pairing_resyncs(v.record));
+}
+
+static void test_a_lost_secondary_stays_until_its_replacement_can_be_filled(void **state)
+{
+    (void)state;
+    json_auto_t *resyncs = v.resyncs = jq("{'pv':{'primary':'a','secondary':'c'}}");
+    assert_false(pairing_resyncs(v.record));
+    degrade();
+    assert_false(pairing_resyncs(v.record));
+    add_node("b", "Unknown");
+    v.unpaired_us = PAIRING_REPLACE_US;
+    assert_string_equal(after_update("secondary"), "b");
+    json_object_clear(resyncs);
+    assert_string_equal(after_update("secondary"), "c");
+    assert_true(pairing_resyncs(v.record));
+}
+
 static void test_a_returning_secondary_gets_time_to_connect(void **state)
 {
     (void)state;
@@ -293,6 +335,8 @@ static const struct CMUnitTest tests[] = {
     TEST(test_a_lost_secondary_is_replaced_after_ten_minutes),
     TEST(test_an_old_replica_stays_while_the_primary_is_lost),
     TEST(test_nodes_that_cannot_are_not_paired),
+    TEST(test_a_node_fills_one_new_replica_at_a_time),
+    TEST(test_a_lost_secondary_stays_until_its_replacement_can_be_filled),
     TEST(test_an_agent_needs_the_permission),
     TEST(test_a_volume_leaves_a_cordoned_node_after_its_pod),
     TEST(test_a_node_that_is_not_ready_loses_it_with_the_eviction),
