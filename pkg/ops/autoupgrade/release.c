@@ -10,13 +10,6 @@
 #define SIGNED "katena release\n%s"
 
 const char *const release_architectures[] = {"amd64", "arm64"};
-#if defined(__x86_64__)
-const char *const release_own_architecture = "amd64";
-#elif defined(__aarch64__)
-const char *const release_own_architecture = "arm64";
-#else
-const char *const release_own_architecture = "this architecture";
-#endif
 
 struct pair {
     uint8_t public_key[crypto_sign_PUBLICKEYBYTES], secret_key[crypto_sign_SECRETKEYBYTES];

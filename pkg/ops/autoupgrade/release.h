@@ -15,10 +15,9 @@
 #define RELEASE_KEY_MAX (2 * RELEASE_KEY_SIZE + 1)
 #define RELEASE_SIGNATURE_MAX 129
 
-/* Debian's names, and the one of this program. */
+/* Debian's names. */
 #define RELEASE_ARCHITECTURES 2
 extern const char *const release_architectures[RELEASE_ARCHITECTURES];
-extern const char *const release_own_architecture;
 
 void release_public_key(char out[RELEASE_KEY_MAX], const uint8_t secret[RELEASE_KEY_SIZE]);
 void release_sign(char out[RELEASE_SIGNATURE_MAX], const char *text, const uint8_t secret[RELEASE_KEY_SIZE]);

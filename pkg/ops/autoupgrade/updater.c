@@ -4,6 +4,7 @@
 #include "autoupgrade/binaries.h"
 #include "autoupgrade/order.h"
 #include "autoupgrade/release.h"
+#include "base/architecture.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -75,8 +76,8 @@ static int check(struct step *s, const json_t *state, struct err *err)
                               s->u->o.release_key, err);
     if (!s->release)
         return err->code;
-    if (!release_program(&s->program, s->release, release_own_architecture))
-        return err_set(err, ERR_NOT_FOUND, "it has no binary for %s", release_own_architecture);
+    if (!release_program(&s->program, s->release, ARCHITECTURE))
+        return err_set(err, ERR_NOT_FOUND, "it has no binary for " ARCHITECTURE);
     int rc = release_check_later(s->release, KATENA_VERSION, json_int_or(0, state, "current", "signed"), err);
     return rc ? rc : order_read_times(&s->times, s->data, err);
 }

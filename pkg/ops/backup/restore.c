@@ -8,6 +8,7 @@
 #include "backup/copy.h"
 #include "backup/point.h"
 #include "backup/volumes_plan.h"
+#include "base/architecture.h"
 #include "base/file.h"
 #include "base/fingerprint.h"
 #include "base/mem.h"
@@ -42,21 +43,20 @@ static void put_beside(const struct restore *r, json_t *volume)
     json_set_str(json_object_ensure(json_at(volume, "spec"), "local"), "path", path);
 }
 
-/* The node's volumes as they were at the moment; the caller's. */
-static json_t *find_volumes(const struct restore *r, const json_t *point)
+/* The node's volumes as they were at the moment, and its Node, if it had one; the caller's. */
+static json_t *find_volumes(const struct restore *r, const json_t *point, json_t **node)
 {
-    json_auto_t *node = NULL;
     json_t *volumes = json_array();
     size_t count;
     mem_auto struct state_object *all = moment_objects(&r->moment, &count);
     for (const struct state_object *o = all; o < all + count && !*o->key.group; o++) { /* nodes come first */
         if (!strcmp(o->key.resource, "nodes") && !strcmp(o->key.name, r->vault->node))
-            node = json_parse_stored(o->content, o->content_len, NULL);
+            *node = json_parse_stored(o->content, o->content_len, NULL);
         if (strcmp(o->key.resource, "persistentvolumes") != 0)
             continue;
         json_auto_t *volume = json_parse_stored(o->content, o->content_len, NULL);
         bool ours = json_at(point, "volumes", o->key.name) || local_volume_has_own_directory(volume);
-        if (!ours || !backup_volume_is_on(volume, node))
+        if (!ours || !backup_volume_is_on(volume, *node))
             continue;
         bool only_copy =
             *r->data.follows && r->at_us != RESTORED_NEWEST && json_at(point, "volumes", o->key.name);
@@ -267,6 +267,11 @@ static int write_image(const struct restore *r, const char *path, const json_t *
     return rc || !fsync(fd) ? rc : err_set_errno(err, "cannot write %s", path);
 }
 
+static const char *image_label(const char *id, const json_t *image)
+{
+    return json_object_iter_key(json_object_iter(json_at(image, "names"))) ?: id;
+}
+
 /* As an archive that the node imports at its start. */
 static int bring_image(struct restore *r, const char *id, const json_t *image, struct err *err)
 {
@@ -280,10 +285,24 @@ static int bring_image(struct restore *r, const char *id, const json_t *image, s
     bool lost = rc == ERR_CORRUPT || rc == ERR_NOT_FOUND; /* a registry may have it */
     if (rc)
         unlink(path);
-    fprintf(r->report, "image %s%s%s\n",
-            json_object_iter_key(json_object_iter(json_at(image, "names"))) ?: id, rc ? ": SKIPPED, " : "",
+    fprintf(r->report, "image %s%s%s\n", image_label(id, image), rc ? ": SKIPPED, " : "",
             rc ? err->message : "");
     return lost ? 0 : rc;
+}
+
+static int bring_images(struct restore *r, json_t *images, const json_t *node, struct err *err)
+{
+    const char *architecture = json_str(node, "status", "nodeInfo", "architecture") ?: ARCHITECTURE, *id;
+    json_t *image;
+    json_object_foreach(images, id, image)
+    {
+        if (strcmp(architecture, ARCHITECTURE) != 0)
+            fprintf(r->report, "image %s: SKIPPED, it is for %s, and has to be pulled or imported for %s\n",
+                    image_label(id, image), architecture, ARCHITECTURE);
+        else if (bring_image(r, id, image, err))
+            return err->code;
+    }
+    return 0;
 }
 
 /* Without these records, a private image would count as imported, and be any pod's. */
@@ -316,14 +335,13 @@ int restore_data(struct restore *r, struct err *err)
         restore_check_moment(r, point_us, err))
         return err->code;
     r->vault->patient = r->report;
-    json_auto_t *volumes = find_volumes(r, point);
-    const char *id;
+    json_auto_t *node = NULL, *volumes = find_volumes(r, point, &node);
     json_t *each;
     size_t i;
     int rc = take_data_dir(r, err) ?: take_places(r, volumes, point, err) ?: bring_pulls(r, err);
     json_array_foreach(volumes, i, each) rc =
         rc ?: bring_volume(r, each, json_at(point, "volumes", kube_name(each)), err);
-    json_object_foreach(json_at(point, "images"), id, each) rc = rc ?: bring_image(r, id, each, err);
+    rc = rc ?: bring_images(r, json_at(point, "images"), node, err);
     for (const char *const *name = point_folders; *name && !rc; name++)
         rc = bring_folder(r, *name, json_at(point, "folders", *name), err);
     return rc;

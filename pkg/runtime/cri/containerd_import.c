@@ -4,6 +4,7 @@
  */
 #include "cri/containerd.h"
 
+#include "base/architecture.h"
 #include "base/mem.h"
 #include "base/subprocess.h"
 #include "base/thread.h"
@@ -16,14 +17,7 @@
 #include <unistd.h>
 
 #define IMPORT_TIMEOUT_US (INT64_C(4) * 3600 * 1000000) /* gigabytes, onto an SD card */
-
-#if defined(__x86_64__)
-#define OWN_PLATFORM "--platform=linux/amd64"
-#elif defined(__aarch64__)
-#define OWN_PLATFORM "--platform=linux/arm64"
-#else
-#define OWN_PLATFORM NULL
-#endif
+#define OWN_PLATFORM "--platform=linux/" ARCHITECTURE
 
 struct feeder {
     struct archive_reader *reader;

@@ -1,6 +1,7 @@
 /* A docker-archive: manifest.json, the configuration named by its digest, and the layer; all ustar. */
 #include "cri/image.h"
 
+#include "base/architecture.h"
 #include "base/hex.h"
 #include "base/mem.h"
 #include "codec/json.h"
@@ -111,14 +112,9 @@ static void set_strings(json_t *object, const char *member, const char *const *l
 
 static void make_config(struct buf *out, const struct image *image, const char *layer_digest)
 {
-#if defined(__aarch64__)
-    const char *arch = "arm64";
-#else
-    const char *arch = "amd64";
-#endif
-    json_auto_t *config = json_pack("{s:s, s:s, s:s, s:{}, s:{s:s, s:[o]}}", "architecture", arch, "os",
-                                    "linux", "created", "1970-01-01T00:00:00Z", "config", "rootfs", "type",
-                                    "layers", "diff_ids", json_sprintf("sha256:%s", layer_digest));
+    json_auto_t *config = json_pack("{s:s, s:s, s:s, s:{}, s:{s:s, s:[o]}}", "architecture", ARCHITECTURE,
+                                    "os", "linux", "created", "1970-01-01T00:00:00Z", "config", "rootfs",
+                                    "type", "layers", "diff_ids", json_sprintf("sha256:%s", layer_digest));
     json_t *run = json_object_get(config, "config");
     set_strings(run, "Entrypoint", image->entrypoint);
     set_strings(run, "Cmd", image->command);

@@ -2,6 +2,7 @@
 #ifndef KATENA_HTTP_VERSION_H
 #define KATENA_HTTP_VERSION_H
 
+#include "base/architecture.h"
 #include "katena_version.h"
 
 #define KUBERNETES_VERSION ("v" KUBERNETES_RELEASE ".0+katena1")
@@ -9,17 +10,6 @@
 #define VERSION_TREE_STATE "clean"
 #define VERSION_BUILD_DATE "1970-01-01T00:00:00Z"
 #define VERSION_COMPILER "gcc"
-
-#if defined(__x86_64__)
-#define VERSION_PLATFORM "linux/amd64"
-#elif defined(__aarch64__)
-#define VERSION_PLATFORM "linux/arm64"
-#elif defined(__arm__)
-#define VERSION_PLATFORM "linux/arm"
-#elif defined(__riscv)
-#define VERSION_PLATFORM "linux/riscv64"
-#else
-#define VERSION_PLATFORM "linux/unknown"
-#endif
+#define VERSION_PLATFORM ("linux/" ARCHITECTURE)
 
 #endif
