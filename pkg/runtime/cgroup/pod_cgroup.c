@@ -63,7 +63,9 @@ int64_t pod_limit_milli(const json_t *resources, const json_t *whole, const char
 
 struct pod_limits pod_limits(const json_t *resources, const json_t *whole)
 {
-    struct pod_limits out = {.memory = pod_limit_milli(resources, whole, "memory") / 1000};
+    /* Rounded up, because "128m" would otherwise mean no limit. */
+    int64_t memory_milli = pod_limit_milli(resources, whole, "memory");
+    struct pod_limits out = {.memory = memory_milli / 1000 + (memory_milli % 1000 > 0)};
     int64_t cpu = between(0, pod_limit_milli(resources, whole, "cpu"), CPU_MILLI_MAX);
     int64_t request =
         json_at(resources, "requests", "cpu") ? pod_resource_milli(resources, "requests", "cpu") : cpu;

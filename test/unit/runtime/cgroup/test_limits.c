@@ -17,6 +17,16 @@ static void test_limits_beyond_any_machine(void **state)
     assert_in_range(limits.cpu_quota, 1LL << 30, 1LL << 43);
 }
 
+static void test_a_fraction_of_a_byte_is_a_limit(void **state)
+{
+    (void)state;
+    json_auto_t *fraction = jq("{'limits':{'memory':'128m'}}"), *whole = jq("{'limits':{'memory':'128M'}}");
+    assert_int_equal(pod_limits(fraction, NULL).memory, 1);
+    assert_int_equal(pod_limits(NULL, fraction).memory, 1);
+    assert_int_equal(pod_limits(whole, NULL).memory, 128000000);
+    assert_int_equal(pod_limits(NULL, NULL).memory, 0);
+}
+
 /* wanted: the size of the pages, or a part of the refusal. */
 static void expect_pages(const char *limits, const char *medium, const char *wanted)
 {
@@ -52,6 +62,7 @@ static void test_sizes_of_huge_pages(void **state)
 
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_limits_beyond_any_machine),
+    cmocka_unit_test(test_a_fraction_of_a_byte_is_a_limit),
     cmocka_unit_test(test_sizes_of_huge_pages),
 };
 
