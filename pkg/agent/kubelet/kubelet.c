@@ -20,6 +20,7 @@
 #include "kubelet/image_watch.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/migrator.h"
+#include "kubelet/node/usage.h"
 #include "kubelet/partition/fence.h"
 #include "kubelet/shim_groups.h"
 #include "kubelet/slots.h"
@@ -41,7 +42,8 @@
 #define PLUGIN_DIR "/var/lib/kubelet"
 /* So many that are being made keep a processor busy. More only take it from each other, and all are late. */
 #define SANDBOXES_PER_CPU 2
-#define SANDBOX_PATIENCE_US INT64_C(1000000)
+#define SANDBOX_TIMEOUT_US INT64_C(1000000)
+#define SANDBOX_BUSY_TIMEOUT_US INT64_C(60000000)
 
 char *kubelet_pod_dir(const struct kubelet_pod *pod)
 {
@@ -332,7 +334,9 @@ static struct kubelet *kubelet_new(const struct kubelet_options *options)
     k->events = event_recorder_new(options->client, "kubelet", options->node_name);
     k->cpus = (int)sysconf(_SC_NPROCESSORS_ONLN);
     k->cpus_max = (int)sysconf(_SC_NPROCESSORS_CONF);
-    k->sandbox_slots = slots_new((size_t)k->cpus * SANDBOXES_PER_CPU, SANDBOX_PATIENCE_US);
+    k->sandbox_slots =
+        slots_new(&(struct slots_options){(size_t)k->cpus * SANDBOXES_PER_CPU, SANDBOX_TIMEOUT_US,
+                                          SANDBOX_BUSY_TIMEOUT_US, usage_node_idle_us});
     k->cgroup2 = pod_cgroup_v2();
     if (sysinfo(&info) == 0)
         k->memory_bytes = (int64_t)info.totalram * info.mem_unit;

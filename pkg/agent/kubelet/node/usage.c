@@ -25,21 +25,34 @@ struct reading {
     int64_t node_ns;    /* processor time of the whole machine */
 };
 
-/* proc(5), /proc/stat: the first line adds up all processors, in ticks; the fourth figure is idle time, the
- * fifth that of waiting for disks, and guests are counted twice. */
-int64_t usage_node_cpu_ns(void)
+/* The figures of the first line of /proc/stat, which adds up all processors. Those of guests follow, but are
+ * included in the first two. */
+enum { CPU_USER, CPU_NICE, CPU_SYSTEM, CPU_IDLE, CPU_IOWAIT, CPU_IRQ, CPU_SOFTIRQ, CPU_STEAL, CPU_STATES };
+
+static bool read_cpu_ns(int64_t ns[CPU_STATES])
 {
-    unsigned long long ticks[8] = {0};
     FILE *file = fopen("/proc/stat", "re");
-    int found = file ? fscanf(file, "cpu %llu %llu %llu %llu %llu %llu %llu %llu", &ticks[0], &ticks[1],
-                              &ticks[2], &ticks[3], &ticks[4], &ticks[5], &ticks[6], &ticks[7])
-                     : 0;
+    int found = 0;
+    for (long long ticks;
+         file && found < CPU_STATES && fscanf(file, found ? "%lld" : "cpu %lld", &ticks) == 1;)
+        ns[found++] = ticks * (1000000000 / sysconf(_SC_CLK_TCK));
     if (file)
         fclose(file);
-    unsigned long long busy = 0;
-    for (int i = 0; i < found; i++)
-        busy += i == 3 || i == 4 ? 0 : ticks[i];
-    return (int64_t)(busy * (1000000000ull / (unsigned long long)sysconf(_SC_CLK_TCK)));
+    return found == CPU_STATES;
+}
+
+int64_t usage_node_cpu_ns(void)
+{
+    int64_t ns[CPU_STATES] = {0};
+    read_cpu_ns(ns);
+    return ns[CPU_USER] + ns[CPU_NICE] + ns[CPU_SYSTEM] + ns[CPU_IRQ] + ns[CPU_SOFTIRQ] + ns[CPU_STEAL];
+}
+
+/* Without the figures, one processor counts as idle. */
+int64_t usage_node_idle_us(void)
+{
+    int64_t ns[CPU_STATES];
+    return read_cpu_ns(ns) ? (ns[CPU_IDLE] + ns[CPU_NICE]) / 1000 : clock_mono_us();
 }
 
 /* proc(5), /proc/meminfo. The working set is what cannot be taken back without hurting somebody. */

@@ -17,6 +17,9 @@ int usage_measure(struct kubelet *k, json_t **out, struct err *err);
  * caches, "rss"}; the caller's, also on failure. */
 int usage_counters(struct kubelet *k, json_t **out, struct err *err);
 int64_t usage_node_cpu_ns(void);
+/* The time that all processors have spent idle, or on work of low priority. Waiting for a disk is not idle.
+ */
+int64_t usage_node_idle_us(void);
 
 /* Bytes of the whole machine's memory. */
 struct usage_node {
