@@ -18,13 +18,16 @@ for name in one two three; do
     nk 1 create -f - <<<"{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: $name},
         spec: {storageClassName: mirrored, accessModes: [ReadWriteOnce], resources: {requests: {storage: 100Mi}}}}"
 done
-"$KUBECTL" --kubeconfig "$(net_config 1)" get pv --watch -o 'jsonpath={.metadata.annotations.katena\.io/mirror}{"\n"}' >records &
+"$KUBECTL" --kubeconfig "$(net_config 1)" get pv --watch -o json >volumes &
 watcher=$!
+records() {
+    jq 'select(.spec.claimRef.name | IN("one", "two", "three")).metadata.annotations["katena.io/mirror"] // empty | fromjson' volumes | jq -s "$1"
+}
 run_with "$active" several "touch /one/a /two/b /three/c" one two three
-wait_equal 60 4 jq -s 'map(select(.inSync).id) | unique | length' records
+wait_equal 60 3 records 'map(select(.inSync).id) | unique | length'
 kill $watcher
-check_equal "$(jq -s '[foreach .[] as $record ({}; .[$record.id] = $record;
-    map(select(.secondary and (.started | not) and .replicas[.secondary].state != "Consistent")) | length)] | max' records)" 1
+check_equal "$(records '[foreach .[] as $record ({}; .[$record.id] = $record;
+    map(select(.secondary and (.started | not) and .replicas[.secondary].state != "Consistent")) | length)] | max')" 1
 nk 1 delete pod/several pvc/{one,two,three}
 
 echo "the secondary is removed, and replaced"
