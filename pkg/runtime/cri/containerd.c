@@ -154,44 +154,46 @@ static int wait_until_ready(const struct containerd__paths *paths, pid_t pid, st
     return rc;
 }
 
-static int image_present(struct cri_runtime *rt, const char *name, bool *present, struct err *err)
+static int has_pause_image(struct cri_runtime *rt, const char *id, bool *present, struct err *err)
 {
     Cri__ImageStatusResponse *status = NULL;
-    int rc = rt->ops->image_status(rt, name, &status, err);
-    *present = rc == 0 && status->image;
+    int rc = rt->ops->image_status(rt, CONTAINERD_PAUSE_IMAGE, &status, err);
+    *present = rc == 0 && status->image && !strcmp(status->image->id, id);
     cri_free(status);
     return rc;
 }
 
-static int write_archive(const char *path, struct err *err)
+static int write_archive(const char *path, const struct buf *archive, struct err *err)
 {
-    struct buf archive buf_auto = BUF_INIT;
-    image_pause_archive(&archive, CONTAINERD_PAUSE_IMAGE);
     int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd < 0)
         return err_set_errno(err, "create %s", path);
-    bool ok = write(fd, archive.data, archive.len) == (ssize_t)archive.len;
+    bool ok = write(fd, archive->data, archive->len) == (ssize_t)archive->len;
     int rc = ok ? 0 : err_set_errno(err, "write %s", path);
     close(fd);
     return rc;
 }
 
-/* The CRI plugin learns of an imported image by an event, shortly after the import. */
+/* It replaces another image of that name, such as the empty one of 0.10.1 on arm64. The CRI plugin learns of
+ * an imported image by an event, shortly after the import. */
 static int ensure_pause_image(const struct containerd__paths *paths, struct err *err)
 {
     struct cri_runtime *rt = cri_connect(paths->socket);
     char *tar mem_auto = mem_printf("%s/pause.tar", paths->dir);
+    struct buf archive buf_auto = BUF_INIT;
+    char id[IMAGE_ID_MAX];
     bool present = false;
-    int rc = image_present(rt, CONTAINERD_PAUSE_IMAGE, &present, err);
+    image_pause_archive(&archive, id, CONTAINERD_PAUSE_IMAGE);
+    int rc = has_pause_image(rt, id, &present, err);
     if (rc == 0 && !present) {
-        rc = write_archive(tar, err);
+        rc = write_archive(tar, &archive, err);
         if (rc == 0)
             rc = containerd_import(paths->socket, tar, err);
         unlink(tar);
         for (int i = 0; rc == 0 && !present; i++) {
             if (i > 0)
                 sleep_ms(10);
-            rc = image_present(rt, CONTAINERD_PAUSE_IMAGE, &present, err);
+            rc = has_pause_image(rt, id, &present, err);
             if (rc == 0 && !present && i == 500)
                 rc = err_set(err, ERR_TIMEOUT, "the sandbox image does not appear after its import");
         }

@@ -12,14 +12,15 @@
 
 #define BLOCK IMAGE_TAR_BLOCK
 
-/* The pause program, built from pause/pause.c. */
+/* The pause program, built from pause/pause.c. Unless the labels are hidden, arm64 reads their addresses from
+ * the global offset table, where local ones of a section share an entry. */
 __asm__(".section .rodata\n"
         ".balign 16\n"
         "katena_pause_start:\n"
         ".incbin \"" KATENA_PAUSE_PATH "\"\n"
         "katena_pause_end:\n"
         ".previous\n");
-extern const uint8_t katena_pause_start[], katena_pause_end[];
+__attribute__((visibility("hidden"))) extern const uint8_t katena_pause_start[], katena_pause_end[];
 
 struct ustar {
     char name[100], mode[8], uid[8], gid[8], size[12], mtime[12], checksum[8], type, link[100];
@@ -122,12 +123,12 @@ static void make_config(struct buf *out, const struct image *image, const char *
     json_dump_buf(out, config);
 }
 
-void image_archive(struct buf *out, const struct image *image)
+static void append_archive(struct buf *out, char config_digest[65], const struct image *image)
 {
     struct buf layer buf_auto = BUF_INIT;
     struct buf config buf_auto = BUF_INIT;
     struct buf manifest buf_auto = BUF_INIT;
-    char layer_digest[65], config_digest[65], layer_name[80], config_name[80];
+    char layer_digest[65], layer_name[80], config_name[80];
     make_layer(&layer, image);
     sha256_hex(layer_digest, layer.data, layer.len);
     make_config(&config, image, layer_digest);
@@ -143,7 +144,12 @@ void image_archive(struct buf *out, const struct image *image)
     tar_end(out);
 }
 
-void image_pause_archive(struct buf *out, const char *name)
+void image_archive(struct buf *out, const struct image *image)
+{
+    append_archive(out, (char[65]){0}, image);
+}
+
+void image_pause_archive(struct buf *out, char id[IMAGE_ID_MAX], const char *name)
 {
     const struct image_file pause = {.path = "pause",
                                      .mode = 0755,
@@ -151,5 +157,5 @@ void image_pause_archive(struct buf *out, const char *name)
                                      .len = (size_t)(katena_pause_end - katena_pause_start)};
     const char *const entrypoint[] = {"/pause", NULL};
     const struct image image = {.name = name, .files = &pause, .file_count = 1, .entrypoint = entrypoint};
-    image_archive(out, &image);
+    append_archive(out, stpcpy(id, "sha256:"), &image);
 }

@@ -47,7 +47,8 @@ int image_archive_scan(struct archive_reader *reader, const struct sink *copy, j
 #define IMAGE_TAR_FILE_MAX ((UINT64_C(1) << 33) - 1)
 void image_tar_header(struct buf *out, const char *name, uint64_t size);
 
-/* The archive of the sandbox image. */
-void image_pause_archive(struct buf *out, const char *name);
+/* The archive of the sandbox image, and the id that the runtime gives that. */
+#define IMAGE_ID_MAX (sizeof("sha256:") + 64)
+void image_pause_archive(struct buf *out, char id[IMAGE_ID_MAX], const char *name);
 
 #endif

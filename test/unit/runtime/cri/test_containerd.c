@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "containerd_fixture.h"
+#include "cri/store.h"
 
 #include <pthread.h>
 #include <signal.h>
@@ -265,6 +266,35 @@ static void test_start_ahead(void **state)
     pod_remove(&pod);
 }
 
+static bool is_pause_image_busybox(void)
+{
+    Cri__ImageStatusResponse *pause = NULL, *busybox = NULL;
+    OK(fixture.rt->ops->image_status(fixture.rt, CONTAINERD_PAUSE_IMAGE, &pause, err));
+    OK(fixture.rt->ops->image_status(fixture.rt, FIXTURE_IMAGE, &busybox, err));
+    bool is_same = pause->image && !strcmp(pause->image->id, busybox->image->id);
+    cri_free(pause);
+    cri_free(busybox);
+    return is_same;
+}
+
+static void test_another_sandbox_image_is_replaced(void **state)
+{
+    (void)state;
+    struct containerd_options options = {
+        .data_dir = fixture.dir, .pod_cidr = "10.199.1.0/24", .bridge = "kattest1"};
+    OK(store_tag(containerd_endpoint(fixture.containerd), FIXTURE_IMAGE, CONTAINERD_PAUSE_IMAGE, err));
+    for (int i = 0; !is_pause_image_busybox(); i++) {
+        assert_true(i < 3000);
+        usleep(20000);
+    }
+    containerd_release(fixture.containerd);
+    OK(containerd_start(&fixture.containerd, &options, err));
+    assert_false(is_pause_image_busybox());
+    struct pod pod;
+    pod_run(&pod, (char[]){"replaced"});
+    pod_remove(&pod);
+}
+
 static int setup(void **state)
 {
     (void)state;
@@ -286,9 +316,13 @@ static int teardown(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_version_and_latency), cmocka_unit_test(test_errors),
-        cmocka_unit_test(test_pod_and_exit_events), cmocka_unit_test(test_an_abort_lets_commands_start),
-        cmocka_unit_test(test_attach_and_respawn),  cmocka_unit_test(test_start_ahead),
+        cmocka_unit_test(test_version_and_latency),
+        cmocka_unit_test(test_errors),
+        cmocka_unit_test(test_pod_and_exit_events),
+        cmocka_unit_test(test_an_abort_lets_commands_start),
+        cmocka_unit_test(test_attach_and_respawn),
+        cmocka_unit_test(test_start_ahead),
+        cmocka_unit_test(test_another_sandbox_image_is_replaced),
     };
     if (argc > 1)
         cmocka_set_test_filter(argv[1]);

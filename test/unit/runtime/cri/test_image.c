@@ -39,8 +39,9 @@ static void test_pause_archive(void **state)
     (void)state;
     struct buf tar buf_auto = BUF_INIT;
     struct buf again buf_auto = BUF_INIT;
-    image_pause_archive(&tar, "example.test/pause:1");
-    image_pause_archive(&again, "example.test/pause:1");
+    char id[IMAGE_ID_MAX];
+    image_pause_archive(&tar, id, "example.test/pause:1");
+    image_pause_archive(&again, id, "example.test/pause:1");
     assert_int_equal(tar.len, again.len);
     assert_memory_equal(tar.data, again.data, tar.len);
     assert_int_equal(tar.len % 512, 0);
