@@ -13,7 +13,7 @@ BOX_PHASES=(vm_boot box_install box_reload box_switch_off box_switch_on box_kern
 # depends on would take most of the time under emulation, so the archive does that before the boot.
 box_root() {
     cp -a "$DEBIAN_CACHE/$1" root
-    tar -C root/root -xf "$ROOT/build/vm/${1%-*}"/katena_*.tar
+    tar -C root/root -xf "${BOX_ARCHIVES:-$ROOT/build/vm/${1%-*}}"/katena_*.tar
     debian_enter root root/root /root unshare --net sh -ec "
         katena_*/install -y -q -o Dpkg::Options::=--force-unsafe-io
         ${2:-}" >install.log 2>&1 || fail "$(tail install.log)"

@@ -4,15 +4,13 @@
 # shellcheck disable=SC2016 # commands of the machines' shell
 . "$ROOT/e2e/kept.sh"
 . "$ROOT/e2e/mirrored.sh"
+. "$ROOT/e2e/machines.sh"
 . "$ROOT/e2e/box.sh"
 NET_OPTIONS=(--control-plane-only)
 PATIENCE=${PATIENCE:-600} VM_PATIENCE=600
 MACHINES=(2 3) MACHINE_OPTIONS=() IS_SETTLED=is_in_sync
 VM_LOG='dmesg | tail -n 40; journalctl --unit=katena --lines=40 --output=cat; cat /proc/drbd'
 PSQL=$(echo /usr/lib/postgresql/*/bin/psql)
-
-# on I COMMAND...: a function of vm.sh for that machine.
-on() { (cd "$TEST_DIR/machine$1" && "${@:2}"); }
 
 drbd_finish() {
     local rc=$? i
@@ -38,22 +36,15 @@ UNIT
     on "$1" vm_begin ../root
     mke2fs -q -F -t ext4 -L data "machine$1/data" 4G >/dev/null
     truncate -s 400M "machine$1/spare"
-    ip tuntap add "ke2e$1" mode tap
-    ip link set "ke2e$1" master $NET_SWITCH up
+    machine_plug "$1"
 }
 
 power_on() {
-    VM_OPTIONS=(-netdev "tap,id=net,ifname=ke2e$1,script=no,downscript=no" -device "virtio-net-pci,netdev=net,romfile=,mac=52:54:00:00:00:0$1"
-        -drive "file=data,format=raw,if=none,id=data,cache=unsafe,werror=report" -device "virtio-blk-pci,drive=data" "${MACHINE_OPTIONS[@]}")
+    machine_network "$1"
+    VM_OPTIONS+=(-drive "file=data,format=raw,if=none,id=data,cache=unsafe,werror=report" -device "virtio-blk-pci,drive=data" "${MACHINE_OPTIONS[@]}")
     # The driver polls for a completion whose interrupt it has missed only after this time.
     local VM_KERNEL_OPTIONS=("${VM_KERNEL_OPTIONS[@]}" net.ifnames=0 nvme_core.io_timeout=120)
     on "$1" vm_boot
-}
-
-# What the machine has not written to its disks is lost.
-power_cut() {
-    ! on "$1" vm_running || kill -KILL "$(<"$TEST_DIR/machine$1/qemu.pid")"
-    wait_for 30 eval "! on $1 vm_running"
 }
 
 power_on_both() {

@@ -18,6 +18,7 @@ VM_LOG='journalctl --unit=katena --lines=25 --output=cat'
 # above all, it translates a library anew for each address at which that is loaded.
 VM_KERNEL_OPTIONS=(root=/dev/nvme0n1 rw nvme_core.io_timeout=1800 console=ttyS0 quiet panic=-1 systemd.debug_shell=ttyS1
     systemd.getty_auto=no norandmaps mitigations=off init_on_alloc=0 cryptomgr.notests audit=0)
+VM_MACHINE=(qemu-system-x86_64 -machine q35 -cpu qemu64 -m 2G -serial chardev:console -serial pipe:shell)
 # A machine with a network device needs the host's clock instead.
 VM_OPTIONS=(-icount shift=0)
 
@@ -28,10 +29,10 @@ vm_begin() {
 }
 
 vm_boot() {
-    qemu-system-x86_64 -nodefaults -display none -no-reboot -machine q35 -cpu qemu64 -m 2G -accel tcg "${VM_OPTIONS[@]}" \
+    "${VM_MACHINE[@]}" -nodefaults -display none -no-reboot -accel tcg "${VM_OPTIONS[@]}" \
         -kernel kernel -append "${VM_KERNEL_OPTIONS[*]}" \
         -drive file=disk,format=raw,if=none,id=disk,cache=unsafe -device nvme,serial=root,drive=disk \
-        -chardev file,id=console,path=console.log,append=on -serial chardev:console -serial pipe:shell -monitor pipe:monitor \
+        -chardev file,id=console,path=console.log,append=on -monitor pipe:monitor \
         >>console.log 2>&1 &
     echo $! >qemu.pid
     timeout $VM_PATIENCE bash -c 'read -r -d "#" <shell.out' || fail "no shell in the machine: $(tail console.log)"

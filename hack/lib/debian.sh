@@ -3,17 +3,19 @@
 
 DEBIAN_CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/katena/debian
 # All that a virtual machine has beyond apt. The power button takes logind, and that takes D-Bus.
-DEBIAN_BARE_PACKAGES=(systemd-sysv udev dbus kmod tiny-initramfs linux-image-cloud-amd64)
+DEBIAN_BARE_PACKAGES=(systemd-sysv udev dbus kmod tiny-initramfs)
+DEBIAN_KERNEL=linux-image-cloud-amd64
+DEBIAN_ROOT_ARCH=$(dpkg --print-architecture)
+DEBIAN_EMULATED_CPU=cortex-a72 # QEMU's default has pointer authentication, which makes Debian 13 many times slower
 
 # debian_suite: prints the name of the host's release.
 debian_suite() {
     sed -n 's/^VERSION_CODENAME=//p' /etc/os-release
 }
 
-# debian_bootstrap SUITE[-ARCH] DIR PACKAGE...: of the host's architecture. It takes packages of ARCH, too.
+# debian_bootstrap SUITE[-ARCH] DIR PACKAGE...: for DEBIAN_ROOT_ARCH. It takes packages of ARCH, too.
 debian_bootstrap() {
-    local archive suite=${1%-*} architectures
-    architectures=$(dpkg --print-architecture)
+    local archive suite=${1%-*} architectures=$DEBIAN_ROOT_ARCH
     [ "$suite" = "$1" ] || architectures+=,${1#*-}
     install_packages mmdebstrap debian-archive-keyring
     archive=$(debian_archive) || die "apt knows no archive of Debian"
@@ -30,10 +32,20 @@ debian_bootstrap() {
 debian_box() {
     local root=$DEBIAN_CACHE/$1-$2
     [ ! -e "$root.made" ] || [ "$(<"$root.made")" != "${*:3}" ] || return 0
-    debian_bootstrap "$1" "$root" "${DEBIAN_BARE_PACKAGES[@]}" "${@:3}"
+    debian_bootstrap "$1" "$root" "${DEBIAN_BARE_PACKAGES[@]}" "$DEBIAN_KERNEL" "${@:3}"
     echo box >"$root/etc/hostname"
     : >"$root/etc/resolv.conf"
     echo "${*:3}" >"$root.made"
+}
+
+# debian_board SUITE KERNEL: makes $DEBIAN_CACHE/SUITE-board, which is such a root for arm64 with that kernel package.
+# From then on, the host runs programs for arm64 by QEMU.
+debian_board() {
+    local DEBIAN_ROOT_ARCH=arm64 DEBIAN_KERNEL=$2 formats=/proc/sys/fs/binfmt_misc
+    install_packages qemu-user-static arch-test
+    [ -e $formats/register ] || mount -t binfmt_misc none $formats
+    [ -e $formats/qemu-aarch64 ] || grep '^:' /usr/lib/binfmt.d/qemu-aarch64.conf >$formats/register
+    QEMU_CPU=$DEBIAN_EMULATED_CPU debian_box "$1" board
 }
 
 # debian_enter ROOT FROM TO COMMAND...: runs it in ROOT, where the host's directory FROM is TO, and the current one.
@@ -46,7 +58,8 @@ debian_enter() {
         mount --rbind /dev "$root/dev"
         mount -t proc proc "$root/proc"
         shift 3
-        exec chroot "$root" env -i -C "$to" HOME=/root PATH=/usr/sbin:/usr/bin DEBIAN_FRONTEND=noninteractive "$@"' - "$@"
+        exec chroot "$root" env -i -C "$to" HOME=/root PATH=/usr/sbin:/usr/bin DEBIAN_FRONTEND=noninteractive "$@"' \
+        - "${@:1:3}" "QEMU_CPU=$DEBIAN_EMULATED_CPU" "${@:4}"
 }
 
 # debian_run SUITE[-ARCH] COMMAND...: in that release, at the top of this checkout. Its build/ is build/SUITE[-ARCH] of

@@ -26,6 +26,7 @@ records() {
 run_with "$active" several "touch /one/a /two/b /three/c" one two three
 wait_equal 60 3 records 'map(select(.inSync).id) | unique | length'
 kill $watcher
+# shellcheck disable=SC2016 # a variable of jq
 check_equal "$(records '[foreach .[] as $record ({}; .[$record.id] = $record;
     map(select(.secondary and (.started | not) and .replicas[.secondary].state != "Consistent")) | length)] | max')" 1
 nk 1 delete pod/several pvc/{one,two,three}
