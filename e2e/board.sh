@@ -111,7 +111,7 @@ board_serves() {
     echo "  $BOARD_PODS pods serve after $SECONDS s; $(board 'grep -E "^Mem(Total|Available)" /proc/meminfo | xargs')"
 }
 
-# board_life: once the board has joined, and has the image.
+# board_life: once the board has joined. Its image is the sample.
 board_life() {
     wait_for "$PATIENCE" nk 1 wait --for=condition=Ready node/board
     check_equal "$(nk 1 get node board -o 'jsonpath={.metadata.labels.kubernetes\.io/arch}')" arm64

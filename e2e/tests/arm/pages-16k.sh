@@ -31,13 +31,14 @@ check_equal "$(board getconf PAGESIZE)" 16384
 echo "the restore, after $SECONDS s"
 board INSTALL_K3S_SKIP_START=true /root/archive/install.sh
 check_contains "$(board /usr/local/bin/katena restore)" "katena.local/nginx:1: SKIPPED, it is for amd64"
-board 'install -D -t /var/lib/katena/images /opt/katena/share/katena/sample.tar; systemctl start katena'
+board systemctl start katena
 ASKED=2
 mkdir "$(net_dir 2)"
 sed 's|//10.99.0.1:|//10.99.0.2:|' "$(net_config 1)" >"$(net_config 2)"
 board_serves ".containerID | inside(\"$(<containers)\") | not"
 check_equal "$(nk 2 get secret word -o 'jsonpath={.data.word}' | base64 -d)" 'Grüße, 鎖'
-check_equal "$(in_db "stat -f -c '%T %s' /data; md5sum </data/rows")" "btrfs 4096"$'\n'"$(seq 100000 | md5sum)"
+check_equal "$(in_db "md5sum </data/rows")" "$(seq 100000 | md5sum)"
+check_equal "$(in_db "stat -f -c '%t %s' /data")" "9123683e 4096" # btrfs, with the sectors that amd64 can mount
 
 echo "its own backup"
 board '/usr/local/bin/katena backup now && /usr/local/bin/katena backup verify'

@@ -3,7 +3,6 @@
 net_begin 1
 net_node_start 1
 board_root_portable bookworm
-install -D -t root/var/lib/katena/images root/root/archive/share/katena/sample.tar
 board_make
 board_power_on
 
