@@ -78,10 +78,11 @@ int subvolume_create(const char *path, struct err *err)
 
 /* ---- versions ---- */
 
+/* Many kernels, such as 6.12, return 1 for success. */
 static bool describe(const char *path, struct btrfs_ioctl_get_subvol_info_args *out)
 {
     flow_auto_fd int fd = open_dir(path);
-    return fd >= 0 && ioctl(fd, BTRFS_IOC_GET_SUBVOL_INFO, out) == 0;
+    return fd >= 0 && ioctl(fd, BTRFS_IOC_GET_SUBVOL_INFO, out) >= 0;
 }
 
 /* All subvolumes have the same inode number. */
