@@ -14,6 +14,8 @@ ASKED=1 # the node whose API the test uses
 trap board_finish EXIT
 
 board() { on 2 vm "$@"; }
+# Not on the terminal, where it would show its progress.
+board_katena() { board "PATH=\$PATH:/usr/local/bin; katena $* >/run/output 2>&1 || { cat /run/output; false; }; cat /run/output"; }
 
 board_finish() {
     # shellcheck disable=SC2181 # the status of the test

@@ -13,7 +13,7 @@ echo "the installation, after $SECONDS s"
 board 'DEBIAN_FRONTEND=noninteractive /root/katena_*/install -y -q >/root/install.log 2>&1 || { cat /root/install.log; false; }'
 wait_equal "$PATIENCE" 2 net_acting 1
 wait_for "$PATIENCE" nk 1 wait --for=condition=Ready node/board
-board "katena check >/run/check || { cat /run/check; false; }"
+board_katena check
 board_life
 
 echo "both have the same chain"

@@ -30,7 +30,7 @@ check_equal "$(board getconf PAGESIZE)" 16384
 
 echo "the restore, after $SECONDS s"
 board INSTALL_K3S_SKIP_START=true /root/archive/install.sh
-check_contains "$(board /usr/local/bin/katena restore)" "katena.local/nginx:1: SKIPPED, it is for amd64"
+check_contains "$(board_katena restore)" "katena.local/nginx:1: SKIPPED, it is for amd64"
 board systemctl start katena
 ASKED=2
 mkdir "$(net_dir 2)"
@@ -40,5 +40,10 @@ check_equal "$(nk 2 get secret word -o 'jsonpath={.data.word}' | base64 -d)" 'Gr
 check_equal "$(in_db "md5sum </data/rows")" "$(seq 100000 | md5sum)"
 check_equal "$(in_db "stat -f -c '%t %s' /data")" "9123683e 4096" # btrfs, with the sectors that amd64 can mount
 
-echo "its own backup"
-board '/usr/local/bin/katena backup now && /usr/local/bin/katena backup verify'
+echo "its own backups, from snapshots of that volume"
+board_katena backup now
+in_db "echo changed >>/data/rows"
+board_katena backup now
+board_katena backup verify
+board_katena restore pvc/data-db-0 -n default --file rows --as restored --yes
+check_equal "$(in_db "md5sum </data/restored")" "$({ seq 100000 && echo changed; } | md5sum)"
