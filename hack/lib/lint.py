@@ -25,7 +25,7 @@ ROOT = Path(__file__).resolve().parents[2]
 BUILD = ROOT / "build"
 TOOLS = BUILD / "tools/lint/bin"
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "katena/lint"
-CACHE_MAX = 20000  # results; an empty file each
+CACHE_MAX = 20000  # results; a file each
 NO_CODE = re.compile(r"\s*(#include .*|/?\*( (?!.*NOLINT)(?!.*\*/.).*|/)?)?")
 API_COMPONENTS = ["admission", "aggregator", "audit", "cluster", "context", "fairness", "http", "merge", "request", "server", "watch"]
 FOR_ALL_KINDS = [*(f"{component}/**/*" for component in API_COMPONENTS), "replay/*", "controller/core/garbage*", "controller/core/namespace*"]
@@ -50,6 +50,9 @@ FOR_THEIR_KINDS = [
 def run(*command: str | Path) -> str:
     """What a command prints, whatever it ends with: linters that find something fail."""
     return subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, errors="replace", check=False).stdout
+
+
+run_once = cache(run)
 
 
 class Changes:
@@ -173,7 +176,6 @@ def judge(source: Source, result: Path) -> bool:
 
 def lint_c(changes: Changes, everything: bool) -> bool:
     version = run("clang-tidy", "--version")
-    CACHE.mkdir(parents=True, exist_ok=True)
     due = []
     for source in sources(changes, everything):
         result = CACHE / source.key(version)
@@ -205,13 +207,36 @@ def interpreter(file: str) -> str:
     return first.decode(errors="replace").rstrip() if first.startswith(b"#!") else ""
 
 
+def sourced_by(file: str, found: set[str]) -> set[str]:
+    """Adds the script, and all that it may source. They are found by their base names."""
+    found.add(file)
+    names = set(re.findall(r"[\w-]+\.sh\b", (ROOT / file).read_text(errors="replace")))
+    for other in run_once("git", "ls-files", "--cached", "--others", "--exclude-standard", "*.sh").split():
+        if other.rpartition("/")[2] in names and other not in found and (ROOT / other).is_file():
+            sourced_by(other, found)
+    return found
+
+
+def shellcheck(file: str) -> str:
+    """Its findings, from the cache if nothing that it reads has changed."""
+    inputs = [(name, digest(ROOT / name).hex()) for name in sorted(sourced_by(file, {".shellcheckrc"}))]
+    result = CACHE / hashlib.sha256(json.dumps([run_once("shellcheck", "--version"), file, inputs]).encode()).hexdigest()
+    if not result.exists():
+        command = ["shellcheck", "-f", "gcc", *([] if interpreter(file) else ["-s", "bash"]), file]
+        done = subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, check=False)
+        if done.returncode != 1:  # that stands for findings
+            done.check_returncode()
+        partial = result.with_suffix(f".{os.getpid()}")
+        partial.write_bytes(done.stdout)
+        partial.replace(result)
+    result.touch()
+    return result.read_text(errors="replace")
+
+
 def lint_scripts(changes: Changes) -> bool:
-    found = ""
     files = {file: interpreter(file) for file in changes.files()}
-    if programs := [file for file, first in files.items() if first.endswith("sh")]:
-        found += run("shellcheck", "-f", "gcc", *programs)
-    if sourced := [file for file, first in files.items() if file.endswith(".sh") and not first]:
-        found += run("shellcheck", "-f", "gcc", "-s", "bash", *sourced)
+    scripts = [file for file, first in files.items() if first.endswith("sh") or (file.endswith(".sh") and not first)]
+    found = "".join(map(shellcheck, scripts))
     python = [file for file, first in files.items() if file.endswith(".py") or "python" in first]
     if python and TOOLS.is_dir():
         found += run(TOOLS / "ruff", "check", "--quiet", "--output-format", "concise", *python)
@@ -286,6 +311,7 @@ def main() -> None:
     changes = Changes(arguments.release)
     if not changes.known:
         print(f"{arguments.release} is not in this clone's history: all of pkg/ and cmd/ is read", file=sys.stderr)
+    CACHE.mkdir(parents=True, exist_ok=True)
     clean = lint_kinds()
     clean &= lint_threads()
     clean &= lint_absence_checks()
