@@ -47,10 +47,15 @@ void check_wear_print(const json_t *writes)
 {
     printf("The datastore writes about %.1f MiB per day, estimated from the blocks of the last 24 hours.\n",
            (double)json_int_or(0, writes, "datastoreBytesLastDay") / MIB);
-    if (json_at(writes, "deviceBytesPerDay"))
+    double per_day = (double)json_int_or(0, writes, "deviceBytesPerDay") / MIB,
+           uptime_s = (double)json_int_or(0, writes, "uptimeSeconds");
+    /* The boot and the first pulls would dominate a rate from less than a day. */
+    if (uptime_s >= DAY_S)
+        printf("All processes together write %.1f MiB per day to its file system, measured over the %.1f "
+               "hours since boot.\n",
+               per_day, uptime_s / 3600);
+    else if (uptime_s > 0)
         printf(
-            "All processes together write %.1f MiB per day to its file system, measured over the %.1f hours "
-            "since boot.\n",
-            (double)json_int_or(0, writes, "deviceBytesPerDay") / MIB,
-            (double)json_int_or(0, writes, "uptimeSeconds") / 3600);
+            "All processes together have written %.1f MiB to its file system in the %.1f hours since boot.\n",
+            per_day * uptime_s / DAY_S, uptime_s / 3600);
 }
