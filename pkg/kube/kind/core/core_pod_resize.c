@@ -76,31 +76,36 @@ static void check_none_removed(struct field_errors *errors, const struct where *
 }
 
 /* The container without what a resize may change. */
-static json_t *fixed_part(const json_t *container, bool resizable)
+static json_t *fixed_part(const json_t *container)
 {
     json_t *copy = json_deep_copy(container);
     for (size_t g = 0; g < 2; g++) {
         json_t *amounts = json_object_ensure(json_object_ensure(copy, "resources"), groups[g]);
-        if (resizable) {
-            json_object_del(amounts, "cpu");
-            json_object_del(amounts, "memory");
-        }
+        json_object_del(amounts, "cpu");
+        json_object_del(amounts, "memory");
     }
     return copy;
+}
+
+static bool restarts_for_resize(const json_t *container)
+{
+    const json_t *policies = json_object_get(container, "resizePolicy");
+    for (size_t i = 0; i < json_array_size(policies); i++)
+        if (!strcmp(text_at(json_array_get(policies, i), "restartPolicy"), "RestartContainer"))
+            return true;
+    return false;
 }
 
 static void check_container(struct field_errors *errors, const struct where *at, const json_t *now,
                             const json_t *before, bool init)
 {
-    bool resizable = !init || !strcmp(text_at(before, "restartPolicy"), "Always");
-    json_auto_t *a = fixed_part(now, resizable), *b = fixed_part(before, resizable);
-    if (resizable)
-        check_none_removed(errors, AT(at, "resources"), now, before);
+    bool runs_once = init && strcmp(text_at(before, "restartPolicy"), "Always") != 0;
+    json_auto_t *a = fixed_part(now), *b = fixed_part(before);
+    check_none_removed(errors, AT(at, "resources"), now, before);
     if (!json_equal(a, b))
-        error_forbidden(errors, AT(NULL, "spec"),
-                        !init       ? "only cpu and memory resources are mutable"
-                        : resizable ? "only cpu and memory resources for sidecar containers are mutable"
-                                    : "resources for non-sidecar init containers are immutable");
+        error_forbidden(errors, init ? at : AT(NULL, "spec"), "only cpu and memory resources are mutable");
+    if (runs_once && restarts_for_resize(now) && !json_equal(now, before))
+        error_forbidden(errors, at, "only a sidecar can be resized with the policy RestartContainer");
 }
 
 /* A kubelet that can resize tells the resources of what runs. */
