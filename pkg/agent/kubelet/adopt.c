@@ -12,6 +12,7 @@
 #include <dirent.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 static struct kubelet_pod *pod_for(struct kubelet *k, Cri__Pair *const *labels, size_t count)
@@ -135,6 +136,7 @@ void kubelet_adopt_states(struct kubelet_pod *pod, const json_t *object)
     for (size_t i = 0; i < pod->adopted_count; i++) {
         struct kubelet_adopted *adopted = &pod->adopted[i];
         struct kubelet_container *c = pod_container_find(pod, adopted->name);
+        pod->restarts = MAX(pod->restarts, adopted->instance.pod_restarts);
         if (c && (!c->now.id || adopted->instance.attempt >= c->now.attempt)) {
             instance_clear(&c->last);
             c->last = c->now;

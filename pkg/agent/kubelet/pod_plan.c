@@ -27,7 +27,7 @@ int64_t pod_backoff_us(int crashes)
 
 bool pod_restarts(enum pod_restart restart, const struct pod_plan_container *container)
 {
-    if (container->kind == POD_CONTAINER_SIDECAR)
+    if (container->kind == POD_CONTAINER_SIDECAR || container->superseded)
         return true;
     if (container->kind == POD_CONTAINER_EPHEMERAL)
         return false;
@@ -81,11 +81,16 @@ static bool kill_if_wrong(struct pod_plan *out, const struct pod_plan_view *view
 
 enum init_result { INIT_GOING, INIT_DONE, INIT_FAILED };
 
+static bool is_current(const struct pod_plan_container *c)
+{
+    return !c->former && !c->superseded;
+}
+
 static bool any_app_started(const struct pod_plan_view *view, bool ever)
 {
     for (size_t i = 0; i < view->container_count; i++) {
         const struct pod_plan_container *c = &view->containers[i];
-        if (c->kind == POD_CONTAINER_APP && c->state != POD_STATE_NONE && (ever || !c->former))
+        if (c->kind == POD_CONTAINER_APP && c->state != POD_STATE_NONE && (ever || is_current(c)))
             return true;
     }
     return false;
@@ -101,7 +106,7 @@ static enum init_result plan_init(struct pod_plan *out, const struct pod_plan_vi
             break;
         if (c->kind == POD_CONTAINER_INIT) {
             bool succeeded = c->state == POD_STATE_EXITED && c->exit_code == 0;
-            if (apps_started || (succeeded && !c->former))
+            if (apps_started || (succeeded && is_current(c)))
                 continue;
             if (c->state == POD_STATE_EXITED && !succeeded && !pod_restarts(view->restart, c))
                 return INIT_FAILED;
@@ -163,6 +168,21 @@ static bool plan_kill_all(struct pod_plan *out, const struct pod_plan_view *view
         const struct pod_plan_container *c = &view->containers[i];
         if (alive(c) && !c->killing && (c->kind != POD_CONTAINER_SIDECAR || !apps))
             add(out, POD_ACTION_KILL, i, reason);
+    }
+    return any;
+}
+
+/* True while any of them is alive. */
+static bool plan_kill_superseded(struct pod_plan *out, const struct pod_plan_view *view)
+{
+    bool any = false;
+    for (size_t i = 0; i < view->container_count; i++) {
+        const struct pod_plan_container *c = &view->containers[i];
+        if (!c->superseded || !alive(c))
+            continue;
+        any = true;
+        if (!c->killing)
+            add(out, POD_ACTION_KILL, i, POD_KILL_SUPERSEDED);
     }
     return any;
 }
@@ -229,6 +249,8 @@ void pod_plan(struct pod_plan *out, const struct pod_plan_view *view)
         return;
     }
     plan_ephemeral(out, view);
+    if (plan_kill_superseded(out, view))
+        return;
     enum init_result init = plan_init(out, view, any_app_started(view, false));
     out->initialized = out->initialized || init == INIT_DONE;
     if (init == INIT_FAILED || (init == INIT_DONE && !plan_apps(out, view)))

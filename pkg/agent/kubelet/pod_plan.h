@@ -8,6 +8,8 @@
  *     until it has started, and is then kept running;
  *   - then all app containers start at once; one that exits is restarted according to the restart policy:
  *     the first time without delay, then with a back-off of 10 s that doubles up to 5 min;
+ *   - after a restart rule with RestartAllContainers has matched, all are stopped, and the sequence begins
+ * again in the same sandbox;
  *   - ephemeral containers start once, as soon as there is a sandbox, regardless of the others;
  *   - when a pod ends (all app containers exited for good, an init container failed for good, its deadline
  *     passed, it was evicted, or it is being deleted), its app containers are stopped, then its sidecars,
@@ -50,6 +52,7 @@ struct pod_plan_container {
     bool unhealthy;   /* a liveness or startup probe has failed for good */
     bool changed;     /* has to start again, for another image or size */
     bool former;      /* it ran in a sandbox that another one has replaced */
+    bool superseded;  /* it is from before a restart of all containers */
     bool killing;     /* is being stopped */
     int64_t retry_us; /* the last attempt to start it failed: not before this time; 0: none */
 };
@@ -80,7 +83,13 @@ enum pod_action_type {
     POD_ACTION_FINISH, /* the API object can go */
 };
 
-enum pod_kill_reason { POD_KILL_OVER, POD_KILL_UNHEALTHY, POD_KILL_CHANGED, POD_KILL_SANDBOX };
+enum pod_kill_reason {
+    POD_KILL_OVER,
+    POD_KILL_UNHEALTHY,
+    POD_KILL_CHANGED,
+    POD_KILL_SANDBOX,
+    POD_KILL_SUPERSEDED
+};
 
 struct pod_action {
     enum pod_action_type type;

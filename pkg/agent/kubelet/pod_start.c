@@ -19,6 +19,7 @@
 #include "kubelet/migrator.h"
 #include "kubelet/partition/fence.h"
 #include "kubelet/pod_image.h"
+#include "kubelet/restart_policy.h"
 #include "kubelet/shim_groups.h"
 #include "kubelet/sleep/hibernate.h"
 #include "kubelet/slots.h"
@@ -509,6 +510,7 @@ static int create(struct kubelet_container *c, const json_t *object, const json_
                                                  .allocations = allocations,
                                                  .attempt = attempt,
                                                  .restarts = restarts,
+                                                 .pod_restarts = pod->restarts,
                                                  .target_id = target_id,
                                                  .log_path = log_path,
                                                  .seal_key = seals(pod) ? k->seal_key : NULL};
@@ -540,6 +542,7 @@ static void shift_instances(struct kubelet_container *c, char *id, uint32_t atte
     }
     c->now.id = id;
     c->now.attempt = attempt;
+    c->now.pod_restarts = c->pod->restarts;
     c->now.resources = json_incref(c->granted);
     c->now.state = POD_STATE_CREATED;
     pthread_mutex_unlock(&c->pod->lock);
@@ -608,7 +611,8 @@ void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct k
     }
     if (restart) {
         c->restarts++;
-        bool initialized = c->kind == POD_CONTAINER_INIT && c->now.exit_code == 0;
+        bool initialized =
+            c->kind == POD_CONTAINER_INIT && c->now.exit_code == 0 && !restart_policy_restarts_all(spec, 0);
         c->crashes = initialized || pod_container_changed(c, object) ? 0 : c->crashes + 1;
     }
     shift_instances(c, id, attempt);

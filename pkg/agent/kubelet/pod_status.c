@@ -51,7 +51,10 @@ static json_t *terminated_state(const struct kubelet_instance *instance)
 
 static bool will_restart(const struct kubelet_container *c, const struct pod_status_context *context)
 {
-    struct pod_plan_container plan = {.kind = c->kind, .state = c->now.state, .exit_code = c->now.exit_code};
+    struct pod_plan_container plan = {.kind = c->kind,
+                                      .state = c->now.state,
+                                      .exit_code = c->now.exit_code,
+                                      .superseded = container_is_superseded(c)};
     if (!c->now.slept)
         restart_policy_own(&plan, pod_container_spec(context->object, c));
     return !context->over && (pod_restarts(restart_policy_of(context->object), &plan) ||
@@ -289,6 +292,20 @@ static void add_resize(json_t *conditions, const struct kubelet_pod *pod,
         add_condition(conditions, context, POD_RESIZE_IN_PROGRESS, true, NULL, NULL);
 }
 
+static void add_restarting(json_t *conditions, const struct kubelet_pod *pod,
+                           const struct pod_status_context *context)
+{
+    static const char type[] = "AllContainersRestarting";
+    bool stopping = false;
+    for (size_t i = 0; i < pod->container_count; i++)
+        stopping |=
+            container_is_superseded(pod->containers[i]) && pod->containers[i]->now.state != POD_STATE_EXITED;
+    if (stopping && !context->over)
+        add_reasoned(conditions, context, type, "RestartAllContainersStarted", "a restart rule has matched");
+    else if (needs_restart_of_all(context->object))
+        add_condition(conditions, context, type, false, NULL, NULL);
+}
+
 static void list_names(struct buf *out, const struct kubelet_pod *pod, bool init)
 {
     for (size_t i = 0; i < pod->container_count; i++) {
@@ -356,6 +373,7 @@ static json_t *pod_conditions(const struct kubelet_pod *pod, const struct pod_st
     if (pod->evicted || pod->fence.ended) /* tells controllers that the pod did not fail by itself */
         add_reasoned(conditions, context, "DisruptionTarget", "TerminationByKubelet", pod->end_message);
     add_resize(conditions, pod, context);
+    add_restarting(conditions, pod, context);
     add_scheduled(conditions, context);
     return conditions;
 }

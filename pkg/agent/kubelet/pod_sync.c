@@ -269,6 +269,19 @@ bool pod_container_changed(const struct kubelet_container *c, const json_t *obje
     return c->now.outgrown || strcmp(hash, c->now.hash) != 0;
 }
 
+/* The count follows from the runtime's records, so a new kubelet continues a restart. Containers that the
+ * restart itself stops have the earlier count, and so cause no further one. */
+static void count_restarts(struct kubelet_pod *pod, const json_t *object)
+{
+    for (size_t i = 0; i < pod->container_count; i++) {
+        const struct kubelet_container *c = pod->containers[i];
+        bool triggers = c->now.state == POD_STATE_EXITED && !c->now.slept && !migrator_start_owed(c) &&
+                        restart_policy_restarts_all(pod_container_spec(object, c), c->now.exit_code);
+        if (c->now.pod_restarts + triggers > pod->restarts)
+            pod->restarts = c->now.pod_restarts + triggers;
+    }
+}
+
 static void view_container(struct pod_plan_container *out, struct kubelet_container *c, const json_t *object)
 {
     *out = (struct pod_plan_container){.kind = c->kind,
@@ -279,6 +292,7 @@ static void view_container(struct pod_plan_container *out, struct kubelet_contai
                                        .crashes = c->crashes,
                                        .changed = pod_container_changed(c, object),
                                        .former = c->now.former,
+                                       .superseded = container_is_superseded(c),
                                        .retry_us = pod_image_may_have_come(c) ? 0 : c->retry_us};
     if (!c->now.slept) /* after a sleep the pod's policy applies, which is Always */
         restart_policy_own(out, pod_container_spec(object, c));
@@ -343,6 +357,7 @@ static void decide(struct turn *turn, struct pod_plan *plan)
     struct kubelet_pod *pod = turn->pod;
     struct pod_plan_container *containers mem_auto =
         mem_calloc(pod->container_count ? pod->container_count : 1, sizeof(*containers));
+    count_restarts(pod, turn->object);
     for (size_t i = 0; i < pod->container_count; i++)
         view_container(&containers[i], pod->containers[i], turn->object);
     int64_t deadline_s = json_int_or(0, turn->object, "spec", "activeDeadlineSeconds");
@@ -434,6 +449,9 @@ static void kill_container(struct turn *turn, const struct pod_action *action)
         snprintf(message, sizeof(message), "Container %s resize requires restart", c->name);
     } else if (action->reason == POD_KILL_CHANGED) {
         snprintf(message, sizeof(message), "%s %s definition changed, will be restarted", init, c->name);
+    } else if (action->reason == POD_KILL_SUPERSEDED) {
+        grace = 0;
+        snprintf(message, sizeof(message), "Stopping container %s to restart all containers", c->name);
     } else {
         snprintf(message, sizeof(message), "Stopping container %s", c->name);
     }

@@ -29,21 +29,28 @@ static bool matches(const json_t *rule, int exit_code)
     return strcmp(sense, "In") == 0 ? listed : strcmp(sense, "NotIn") == 0 && !listed;
 }
 
+/* That of the first rule that matches; "": none does. */
+static const char *action_for(const json_t *spec, int exit_code)
+{
+    size_t i;
+    json_t *rule;
+    json_array_foreach(json_object_get(spec, "restartPolicyRules"), i, rule)
+    {
+        if (matches(rule, exit_code))
+            return json_str_or_empty(rule, "action");
+    }
+    return "";
+}
+
 void restart_policy_own(struct pod_plan_container *container, const json_t *spec)
 {
     const char *policy = json_str(spec, "restartPolicy");
-    size_t i;
-    json_t *rule;
     container->own_restart = policy != NULL;
-    if (!policy)
-        return;
-    container->restart = named(policy);
-    json_array_foreach(json_object_get(spec, "restartPolicyRules"), i, rule)
-    {
-        if (!matches(rule, container->exit_code))
-            continue;
-        if (strcmp(json_str_or_empty(rule, "action"), "Restart") == 0)
-            container->restart = POD_RESTART_ALWAYS;
-        return; /* the first one that matches counts */
-    }
+    if (policy)
+        container->restart = *action_for(spec, container->exit_code) ? POD_RESTART_ALWAYS : named(policy);
+}
+
+bool restart_policy_restarts_all(const json_t *spec, int exit_code)
+{
+    return !strcmp(action_for(spec, exit_code), "RestartAllContainers");
 }

@@ -15,4 +15,7 @@ enum pod_restart restart_policy_of(const json_t *pod);
 /* Sets what the container's specification says itself, for the exit code that the container has. */
 void restart_policy_own(struct pod_plan_container *container, const json_t *spec);
 
+/* Whether that exit of a container restarts all containers of its pod. */
+bool restart_policy_restarts_all(const json_t *spec, int exit_code);
+
 #endif

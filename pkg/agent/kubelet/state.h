@@ -36,6 +36,7 @@
 #define ANNOTATION_HASH "io.kubernetes.container.hash"
 #define VANISH_US INT64_C(2000000) /* an object that vanished is looked for once more after so long */
 #define ANNOTATION_RESTARTS "io.kubernetes.container.restartCount"
+#define ANNOTATION_POD_RESTARTS "io.katena.pod.restartCount"
 
 struct kubelet_pod;
 struct kubelet_container;
@@ -48,6 +49,7 @@ struct kubelet_instance {
     char *id; /* NULL: none */
     enum pod_container_state state;
     uint32_t attempt;
+    int pod_restarts; /* the pod's `restarts` when it was created */
     int exit_code;
     int64_t started_us;
     int64_t finished_us;
@@ -185,6 +187,7 @@ struct kubelet_pod {
     atomic_bool halted;  /* for good, since the host goes down */
     int user_range;      /* under kubelet->lock; see user_range.c */
     bool initialized;
+    int restarts;                   /* of all its containers at once, by a restart rule */
     char *end_reason, *end_message; /* "DeadlineExceeded", … */
     const struct need *unmet;       /* why it is not started here; NULL: it may be */
     int64_t start_us;
@@ -318,6 +321,12 @@ int pod_remove_all(struct kubelet_pod *pod, const json_t *object);
 void instance_clear(struct kubelet_instance *instance);
 void probe_container_started(struct kubelet_container *c, const json_t *spec);
 void probe_container_ended(struct kubelet_container *c);
+
+/* Whether its instance is from before the last restart of all containers. */
+static inline bool container_is_superseded(const struct kubelet_container *c)
+{
+    return c->now.id && c->kind != POD_CONTAINER_EPHEMERAL && c->now.pod_restarts < c->pod->restarts;
+}
 
 /* Events about a container: the field path says which. */
 #define container_event(c, object, type, reason, ...)                                            \

@@ -53,6 +53,23 @@ static bool needs_read_only_trees(const json_t *pod)
     return any_container(pod, mounts_read_only_trees);
 }
 
+static bool restarts_all(const json_t *container)
+{
+    size_t i;
+    json_t *rule;
+    json_array_foreach(json_object_get(container, "restartPolicyRules"), i, rule)
+    {
+        if (!strcmp(json_str_or_empty(rule, "action"), "RestartAllContainers"))
+            return true;
+    }
+    return false;
+}
+
+bool needs_restart_of_all(const json_t *pod)
+{
+    return any_container(pod, restarts_all);
+}
+
 static bool confines(const json_t *owner)
 {
     const char *type = json_str(owner, "securityContext", "appArmorProfile", "type");
@@ -308,6 +325,12 @@ static bool gives_pod_limits(const json_t *pod, const json_t *node)
     return declares(node, NEEDS_POD_RESOURCES);
 }
 
+static bool gives_restart_of_all(const json_t *pod, const json_t *node)
+{
+    (void)pod;
+    return declares(node, NEEDS_RESTART_OF_ALL);
+}
+
 /* For what other kubelets have always had. */
 static bool declares_or_is_foreign(const json_t *node, const char *feature)
 {
@@ -403,6 +426,8 @@ static const struct {
     {NEED("ImageVolumesNotSupported", "volumes of images"), needs_image_volumes, gives_image_volumes},
     {NEED("SCSIVolumesNotSupported", "volumes of iSCSI and Fibre Channel"), needs_disks, gives_disks},
     {NEED("FlexVolumesNotSupported", "FlexVolume drivers"), needs_flex, gives_flex},
+    {NEED("PodFeatureUnsupported", "the restart of all containers"), needs_restart_of_all,
+     gives_restart_of_all},
 };
 #define NEEDS (sizeof(table) / sizeof(table[0]))
 

@@ -23,6 +23,7 @@
 #define NEEDS_CLAIMS "ResourceClaims"
 #define NEEDS_RUNTIME_CLASSES "RuntimeClasses"
 #define NEEDS_IMAGE_VOLUMES "ImageVolumes"
+#define NEEDS_RESTART_OF_ALL "RestartAllContainersOnContainerExits"
 #define NEEDS_DRIVERS "VolumeDrivers" /* volumes of CSI and NFS, and raw devices */
 #define NEEDS_DISKS "SCSIVolumes"     /* iscsi and fc */
 #define NEEDS_FLEX "FlexVolumes"
@@ -43,6 +44,9 @@ unsigned needs_of(const json_t *pod);
 
 /* Whether it has volumes that stand for claims. */
 bool needs_volumes(const json_t *pod);
+
+/* Whether it has a restart rule with the action RestartAllContainers. */
+bool needs_restart_of_all(const json_t *pod);
 
 /* Whether a node can mount the source in a volume of a pod, or in the spec of a PersistentVolume. */
 bool needs_source_met(const json_t *source, const json_t *node);

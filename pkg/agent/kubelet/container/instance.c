@@ -7,6 +7,7 @@
 #include "codec/utf8.h"
 #include "kubelet/container/log_read.h"
 #include "kubelet/kubelet_internal.h"
+#include "kubelet/metrics/metrics.h"
 
 #include <fcntl.h>
 #include <string.h>
@@ -72,6 +73,8 @@ void instance_from_status(struct kubelet_instance *out, const Cri__ContainerStat
     json_decref(out->user);
     out->user = user_of(status);
     out->attempt = status->metadata ? status->metadata->attempt : 0;
+    out->pod_restarts =
+        atoi(cri_pair_get(status->annotations, status->n_annotations, ANNOTATION_POD_RESTARTS) ?: "0");
     out->exit_code = status->exit_code;
     out->started_us = status->started_at / 1000;
     out->finished_us = status->finished_at / 1000;
@@ -148,6 +151,7 @@ int instance_refresh(struct kubelet_container *c)
         read_termination_message(c, &c->now, object ? pod_container_spec(object, c) : NULL);
         json_decref(object);
         probe_container_ended(c);
+        kubelet_metrics_container_exited(c);
         if (c->now.started_us > 0 && c->now.finished_us - c->now.started_us >= POD_BACKOFF_RESET_US)
             c->crashes = 0;
     }

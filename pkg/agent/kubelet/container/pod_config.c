@@ -237,7 +237,7 @@ static void add_env(Cri__ContainerConfig *config, const json_t *env, const uint8
 }
 
 static void add_container_labels(Cri__ContainerConfig *config, const json_t *pod, const json_t *spec,
-                                 int restarts)
+                                 int restarts, int pod_restarts)
 {
     char hash[17], count[16];
     pod_config_hash(hash, spec);
@@ -248,6 +248,9 @@ static void add_container_labels(Cri__ContainerConfig *config, const json_t *pod
     ADD_LABEL(config, LABEL_POD_UID, kube_uid(pod));
     APPEND(config->annotations, config->n_annotations, pod_config__pair(ANNOTATION_HASH, hash));
     APPEND(config->annotations, config->n_annotations, pod_config__pair(ANNOTATION_RESTARTS, count));
+    snprintf(count, sizeof(count), "%d", pod_restarts);
+    if (pod_restarts)
+        APPEND(config->annotations, config->n_annotations, pod_config__pair(ANNOTATION_POD_RESTARTS, count));
 }
 
 /* What of an allocation is for the runtime itself to read. */
@@ -323,7 +326,7 @@ Cri__ContainerConfig *pod_config_container(const struct pod_config_context *cont
     add_mounts(config, container->mounts, context);
     for (size_t i = 0; i < json_array_size(container->allocations); i++)
         add_for_runtime(config, json_array_get(container->allocations, i));
-    add_container_labels(config, context->pod, spec, container->restarts);
+    add_container_labels(config, context->pod, spec, container->restarts, container->pod_restarts);
     config->linux_config = NEW(Cri__LinuxContainerConfig, CRI__LINUX_CONTAINER_CONFIG__INIT);
     config->linux_config->resources = new_resources(context, spec);
     config->linux_config->security_context = pod_config__security(context, container);

@@ -41,7 +41,7 @@ struct pod_config_container {
     const struct pod_mounts *mounts;
     const json_t *allocations; /* of device plugins; may be NULL */
     uint32_t attempt;
-    int restarts;
+    int restarts, pod_restarts;
     const char *target_id;   /* the container whose processes it sees; NULL: none */
     const char *log_path;    /* relative to the log directory */
     const uint8_t *seal_key; /* NULL: nothing is sealed */

@@ -2,6 +2,7 @@
 #include "kubelet/metrics/metrics.h"
 
 #include "base/clock.h"
+#include "base/mem.h"
 #include "cgroup/pod_cgroup.h"
 #include "client/kube.h"
 #include "codec/json.h"
@@ -31,6 +32,8 @@ static struct metric relist_intervals =
            "Time between two comparisons with the runtime's lists. A minute is normal.");
 static struct metric evictions =
     METRIC("kubelet_evictions", "counter", "eviction_signal", "Pods that were evicted under node pressure.");
+static struct metric exits = METRIC("kubelet_terminated_containers_total", "counter",
+                                    "container_type exit_code reason", "Containers that have exited.");
 
 void kubelet_metrics_pod_synced(const char *operation, int64_t began_us)
 {
@@ -43,6 +46,15 @@ void kubelet_metrics_container_started(struct kubelet_pod *pod)
         if (pod->containers[i]->kind == POD_CONTAINER_APP && !pod->containers[i]->now.id)
             return;
     metric_observe(&pod_starts, NULL, clock_mono_us() - pod->seen_us);
+}
+
+void kubelet_metrics_container_exited(const struct kubelet_container *c)
+{
+    const char *type = c->kind == POD_CONTAINER_APP         ? "container"
+                       : c->kind == POD_CONTAINER_EPHEMERAL ? "ephemeral_container"
+                                                            : "init_container";
+    mem_auto char *code = mem_printf("%d", c->now.exit_code);
+    metric_count(&exits, METRIC_LABELS(type, code, c->now.reason ?: ""));
 }
 
 void kubelet_metrics_relisted(int64_t began_us, int64_t previous_us)
@@ -125,8 +137,8 @@ static void put_counts(struct kubelet *k, struct buf *out)
 
 void kubelet_metrics_put(struct kubelet *k, struct buf *out)
 {
-    static const struct metric *const recorded[] = {&pod_starts,       &pod_syncs, &relists,
-                                                    &relist_intervals, &evictions, NULL};
+    static const struct metric *const recorded[] = {&pod_starts, &pod_syncs, &relists, &relist_intervals,
+                                                    &evictions,  &exits,     NULL};
     metric_put_header(out, &node_name);
     metric_put(out, &node_name, METRIC_LABELS(k->node_name), 1);
     put_counts(k, out);

@@ -10,6 +10,7 @@
 #include "base/metric.h"
 
 struct kubelet;
+struct kubelet_container;
 struct kubelet_pod;
 struct readings;
 
@@ -21,6 +22,7 @@ void kubelet_metrics_put(struct kubelet *k, struct buf *out);
 void kubelet_metrics_pod_synced(const char *operation, int64_t began_us);
 /* On the pod's task, when one of its containers has started for the first time. */
 void kubelet_metrics_container_started(struct kubelet_pod *pod);
+void kubelet_metrics_container_exited(const struct kubelet_container *c);
 /* previous_us: when the relist before it began; 0: there was none. */
 void kubelet_metrics_relisted(int64_t began_us, int64_t previous_us);
 void kubelet_metrics_evicted(const char *signal); /* such as "memory.available" */

@@ -26,8 +26,8 @@ static bool has_apparmor(void)
 
 static json_t *declared_features(const struct kubelet *k)
 {
-    json_t *list = json_pack("[ssssss]", NEEDS_VOLUMES, NEEDS_DRIVERS, NEEDS_DISKS, NEEDS_FLEX,
-                             NEEDS_RUNTIME_CLASSES, NEEDS_CLAIMS);
+    json_t *list = json_pack("[sssssss]", NEEDS_VOLUMES, NEEDS_DRIVERS, NEEDS_DISKS, NEEDS_FLEX,
+                             NEEDS_RUNTIME_CLASSES, NEEDS_CLAIMS, NEEDS_RESTART_OF_ALL);
     if (k->snapshotter)
         json_array_append_new(list, json_string(NEEDS_IMAGE_VOLUMES));
     if (has_apparmor())

@@ -12,7 +12,7 @@ static const char *const policies[] = {"Always", "Never", "OnFailure", NULL};
 
 static void check_rule(struct field_errors *errors, const struct where *at, const json_t *rule)
 {
-    static const char *const actions[] = {"Restart", NULL};
+    static const char *const actions[] = {"Restart", "RestartAllContainers", NULL};
     static const char *const operators[] = {"In", "NotIn", NULL};
     const json_t *codes = json_object_get(rule, "exitCodes");
     const struct where *codes_at = AT(at, "exitCodes");

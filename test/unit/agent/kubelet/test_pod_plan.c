@@ -68,6 +68,33 @@ static void expect(const char *text)
 
 static const struct pod_plan_view ready = {.sandbox = POD_SANDBOX_READY};
 
+static void test_a_restart_of_all_stops_them_and_begins_again(void **state)
+{
+    (void)state;
+    const struct pod_plan_view never = {.sandbox = POD_SANDBOX_READY, .restart = POD_RESTART_NEVER};
+    struct pod_plan_container all[] = {INIT_DONE, SIDECAR, APP_EXIT(42, 0), APP_RUN};
+    for (size_t i = 0; i < 4; i++)
+        all[i].superseded = true;
+    decide(never, all, 4);
+    expect("kill 1, kill 3");
+    all[1].state = POD_STATE_EXITED;
+    all[3].killing = true;
+    decide(never, all, 4);
+    expect("");
+    all[3].state = POD_STATE_EXITED;
+    decide(never, all, 4);
+    expect("start 0");
+    all[0] = (struct pod_plan_container)INIT_DONE;
+    decide(never, all, 4);
+    expect("start 1");
+    all[1] = (struct pod_plan_container)SIDECAR;
+    decide(never, all, 4);
+    expect("start 2, start 3");
+    all[0] = (struct pod_plan_container)INIT_BAD;
+    decide(never, all, 4);
+    assert_true(plan.over);
+}
+
 static void test_start_order(void **state)
 {
     (void)state;
@@ -278,6 +305,7 @@ static void test_init_in_each_sandbox(void **state)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_init_in_each_sandbox),
     cmocka_unit_test(test_start_order),
+    cmocka_unit_test(test_a_restart_of_all_stops_them_and_begins_again),
     cmocka_unit_test(test_sidecar_holds_back_until_started),
     cmocka_unit_test(test_init_failure),
     cmocka_unit_test(test_restart_policy_and_backoff),
