@@ -1,5 +1,6 @@
 # Agents in a further pod range, and the exposure report of an agent.
 . "$ROOT/e2e/agents.sh"
+. "$ROOT/e2e/ingress.sh"
 trap net_finish EXIT
 net_begin 3
 nkatena() { "$KATENA" "$@" --data-dir "$(net_dir 1)"; }
@@ -56,6 +57,14 @@ nk 1 run gone --image=none --overrides \
 nk 1 delete pod/gone pv/gone-data --now
 nk 1 create secret generic certificate
 nk 1 create ingress web --rule 'web.test/=web:80,tls=certificate'
+for name in of-acme of-route of-settings of-users; do nk 1 create secret generic $name; done
+nk 1 label secret of-acme katena.io/acme=true
+nk 1 -n kube-system create configmap katena-ingress --from-literal default-certificate=default/of-settings
+{
+    traefik_object IngressRoute gone '{tls: {secretName: of-route}}'
+    middleware login '{basicAuth: {secret: of-users}}'
+} | nk 1 create -f -
+nk 1 delete ingressroute gone
 secrets() { nkatena node exposure node3 -o json | jq -r '[.role, .secrets[].name, .serviceAccounts[]] | join(" ")'; }
 check_equal "$(secrets)" "agent former gone-data present default/default"
 nk 1 label node node3 katena.io/allow-ingress=true
@@ -65,7 +74,7 @@ grep 'added .* nodes node3' report
 grep 'added .* podranges current' report
 grep 'added .* persistentvolumes unused' report
 grep -x '  default/present' report
-check_equal "$(secrets)" "agent certificate former gone-data present default/default"
+check_equal "$(secrets)" "agent certificate former gone-data of-acme of-route of-settings of-users present default/default"
 
 echo "floating addresses stay out of an added range"
 net_end 1 TERM

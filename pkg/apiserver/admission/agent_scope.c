@@ -12,9 +12,9 @@
 #include "helpers/cluster_addresses.h"
 #include "ingress/acme/record.h"
 #include "ingress/claims.h"
-#include "ingress/filter/nginx.h"
 #include "ingress/filter/users.h"
 #include "ingress/gateway/plan.h"
+#include "ingress/secret_sources.h"
 #include "ingress/settings.h"
 #include "ingress/traefik/values.h"
 #include "object/storage.h"
@@ -27,6 +27,7 @@ struct access {
     const json_t *node;
     const struct rbac_attributes *what;
     const char *field_selector;
+    const struct ingress_secret_source *source; /* for source_refers */
 };
 
 #define VIEW(a) (&(struct agent_view){(a)->server, (a)->snapshot, (a)->node})
@@ -61,15 +62,6 @@ static bool some_refers(const struct access *a, struct resource_key prefix,
     }
     a->ops->iter_end(iter);
     return found;
-}
-
-/* The same for one of Traefik's kinds beside it, in both API groups. */
-static bool some_of_traefik_refers(const struct access *a, const char *resource,
-                                   bool (*refers)(const struct access *a, const json_t *object))
-{
-    return some_refers(a, (struct resource_key){"traefik.io", resource, a->what->namespace, ""}, refers) ||
-           some_refers(a, (struct resource_key){"traefik.containo.us", resource, a->what->namespace, ""},
-                       refers);
 }
 
 /* ---- the rules ---- */
@@ -142,39 +134,6 @@ static bool is_needed_config(const struct access *a)
     return reads(a) && ((shared && !strcmp(a->what->namespace, "kube-system")) || as_kubelet(a));
 }
 
-static bool ingress_refers(const struct access *a, const json_t *ingress)
-{
-    const json_t *entries = json_at(ingress, "spec", "tls");
-    for (size_t i = 0; i < json_array_size(entries); i++)
-        if (!strcmp(json_str_or_empty(json_array_get(entries, i), "secretName"), a->what->name))
-            return true;
-    return false;
-}
-
-static bool settings_refer(const struct access *a, const json_t *configmap)
-{
-    json_auto_t *settings = ingress_settings_read(configmap, NULL);
-    mem_auto char *key = mem_printf("%s/%s", a->what->namespace, a->what->name);
-    return !strcmp(kube_name(configmap), INGRESS_SETTINGS_NAME) &&
-           !strcmp(json_str_or_empty(settings, SETTING_DEFAULT_CERTIFICATE), key);
-}
-
-static bool is_named_by(const struct access *a, const json_t *ingress, const char *annotation)
-{
-    const char *secret = kube_annotation(ingress, annotation) ?: "", *slash = strchr(secret, '/');
-    return !strcmp(slash ? slash + 1 : secret, a->what->name);
-}
-
-static bool annotation_refers(const struct access *a, const json_t *ingress)
-{
-    return is_named_by(a, ingress, NGINX_ANNOTATION "auth-secret");
-}
-
-static bool middleware_refers(const struct access *a, const json_t *middleware)
-{
-    return !strcmp(json_str_or_empty(middleware, "spec", "basicAuth", "secret"), a->what->name);
-}
-
 static bool is_granted(const struct access *a, const char *to_namespace)
 {
     buf_auto struct buf prefix = BUF_INIT;
@@ -189,128 +148,57 @@ static bool is_granted(const struct access *a, const char *to_namespace)
     return granted;
 }
 
-static bool gateway_refers(const struct access *a, const json_t *gateway)
+static bool source_refers(const struct access *a, const json_t *object)
 {
-    const json_t *listener, *ref;
-    const char *own = kube_namespace(gateway);
-    size_t i, k;
-    json_array_foreach(json_at(gateway, "spec", "listeners"), i, listener)
-    {
-        json_array_foreach(json_at(listener, "tls", "certificateRefs"), k, ref)
-        {
-            if (!strcmp(json_str_or_empty(ref, "name"), a->what->name) &&
-                !strcmp(json_str(ref, "namespace") ?: own, a->what->namespace))
-                return !strcmp(own, a->what->namespace) || is_granted(a, own);
-        }
+    const char *own = kube_namespace(object);
+    mem_auto char *key = mem_printf("%s/%s", a->what->namespace, a->what->name);
+    json_auto_t *keys = json_object();
+    if (a->source->name && strcmp(a->source->name, kube_name(object)) != 0)
+        return false;
+    a->source->add(keys, object);
+    return json_object_get(keys, key) &&
+           (!a->source->by_grant || !strcmp(own, a->what->namespace) || is_granted(a, own));
+}
+
+static bool is_named_for(const struct access *a, enum ingress_secret_use use)
+{
+    struct access search = *a;
+    for (const struct ingress_secret_source *s = ingress_secret_sources; s->resource; s++) {
+        const char *namespace = s->by_grant ? NULL : s->namespace ?: a->what->namespace;
+        search.source = s;
+        if (s->use == use &&
+            some_refers(&search, (struct resource_key){s->group, s->resource, namespace, ""}, source_refers))
+            return true;
     }
     return false;
-}
-
-static bool has_secret_name(const struct access *a, const json_t *reference)
-{
-    return !strcmp(json_str_or_empty(reference, "secretName"), a->what->name);
-}
-
-static bool router_refers(const struct access *a, const json_t *router)
-{
-    return has_secret_name(a, json_at(router, "spec", "tls")) &&
-           !json_bool_at(router, "spec", "tls", "passthrough");
-}
-
-static bool is_in_store(const struct access *a, const json_t *spec)
-{
-    const json_t *references = json_at(spec, "certificates");
-    for (size_t i = 0; i < json_array_size(references); i++)
-        if (has_secret_name(a, json_array_get(references, i)))
-            return true;
-    return has_secret_name(a, json_at(spec, "defaultCertificate"));
-}
-
-static bool store_refers(const struct access *a, const json_t *store)
-{
-    return !strcmp(kube_name(store), TRAEFIK_STORE) && is_in_store(a, json_at(store, "spec"));
-}
-
-static bool chart_refers(const struct access *a, const json_t *config)
-{
-    json_auto_t *values = strcmp(kube_name(config), TRAEFIK_CONFIG_NAME) ? NULL : traefik_values_read(config);
-    return is_in_store(a, json_at(values, "tlsStore"));
-}
-
-static bool is_traefik_certificate(const struct access *a)
-{
-    const struct resource_key configs = {"helm.cattle.io", "helmchartconfigs", TRAEFIK_CONFIG_NAMESPACE, ""};
-    return some_of_traefik_refers(a, "ingressroutes", router_refers) ||
-           some_of_traefik_refers(a, "ingressroutetcps", router_refers) ||
-           some_of_traefik_refers(a, "tlsstores", store_refers) ||
-           (!strcmp(a->what->namespace, TRAEFIK_CONFIG_NAMESPACE) && some_refers(a, configs, chart_refers));
 }
 
 static bool is_ingress_certificate(const struct access *a, const json_t *secret)
 {
-    const struct resource_key ingresses = {"networking.k8s.io", "ingresses", a->what->namespace, ""};
-    const struct resource_key settings = {"", "configmaps", INGRESS_SETTINGS_NAMESPACE, ""};
-    if (secret ? kube_label(secret, ACME_SECRET_LABEL) != NULL
-               : !strncmp(a->what->name, ACME_SECRET_PREFIX, strlen(ACME_SECRET_PREFIX)))
-        return true;
-    return (!secret || json_at(secret, "data", "tls.crt")) &&
-           (some_refers(a, ingresses, ingress_refers) || some_refers(a, settings, settings_refer) ||
-            is_traefik_certificate(a) ||
-            some_refers(a, (struct resource_key){GATEWAY_GROUP, "gateways", NULL, ""}, gateway_refers));
+    return ingress_secret_is_from_acme(a->what->name, secret) ||
+           ((!secret || json_at(secret, "data", "tls.crt")) && is_named_for(a, INGRESS_SECRET_CERTIFICATE));
 }
 
 static bool is_ingress_user_list(const struct access *a, const json_t *secret)
 {
-    const char *namespace = a->what->namespace;
     struct err err;
     json_auto_t *users = secret ? ingress_users_of(secret, &err) : NULL;
-    return (!secret || users) &&
-           (some_refers(a, (struct resource_key){"networking.k8s.io", "ingresses", namespace, ""},
-                        annotation_refers) ||
-            some_of_traefik_refers(a, "middlewares", middleware_refers));
-}
-
-static bool ingress_verifies_with(const struct access *a, const json_t *ingress)
-{
-    return is_named_by(a, ingress, NGINX_CLIENT_CA);
-}
-
-static bool option_verifies_with(const struct access *a, const json_t *option)
-{
-    return json_has_text(json_at(option, "spec", "clientAuth", "secretNames"), a->what->name);
-}
-
-static bool chart_verifies_with(const struct access *a, const json_t *config)
-{
-    json_auto_t *values = strcmp(kube_name(config), TRAEFIK_CONFIG_NAME) ? NULL : traefik_values_read(config);
-    const char *name;
-    const json_t *spec;
-    json_object_foreach(json_at(values, "tlsOptions"), name, spec)
-    {
-        if (json_has_text(json_at(spec, "clientAuth", "secretNames"), a->what->name))
-            return true;
-    }
-    return false;
+    return (!secret || users) && is_named_for(a, INGRESS_SECRET_USERS);
 }
 
 /* Many Secrets have a ca.crt beside a token or a password. One with a key would let the agent sign as that
  * CA. */
-static bool is_ingress_client_ca(const struct access *a, const json_t *secret)
+static bool is_ingress_ca(const struct access *a, const json_t *secret)
 {
     static const char *const public[] = {"ca.crl", "ca.crt", "tls.ca", "tls.crt", NULL};
-    const char *namespace = a->what->namespace, *name;
+    const char *name;
     const json_t *value;
     json_object_foreach(json_at(secret, "data"), name, value)
     {
         if (!schema_has_text(public, name))
             return false;
     }
-    return some_refers(a, (struct resource_key){"networking.k8s.io", "ingresses", namespace, ""},
-                       ingress_verifies_with) ||
-           some_of_traefik_refers(a, "tlsoptions", option_verifies_with) ||
-           (!strcmp(namespace, TRAEFIK_CONFIG_NAMESPACE) &&
-            some_refers(a, (struct resource_key){"helm.cattle.io", "helmchartconfigs", namespace, ""},
-                        chart_verifies_with));
+    return is_named_for(a, INGRESS_SECRET_CAS);
 }
 
 static bool is_traefik_config(const struct access *a)
@@ -327,8 +215,7 @@ static bool is_needed_secret(const struct access *a)
     if (!reads_for_ingress(a) || !*a->what->name || !*a->what->namespace)
         return false;
     json_auto_t *secret = read_requested(a);
-    return is_ingress_certificate(a, secret) || is_ingress_user_list(a, secret) ||
-           is_ingress_client_ca(a, secret);
+    return is_ingress_certificate(a, secret) || is_ingress_user_list(a, secret) || is_ingress_ca(a, secret);
 }
 
 static bool own_volume_refers(const struct access *a, const json_t *volume)
@@ -432,12 +319,14 @@ static const struct {
     {"traefik.containo.us", "ingressroutes", reads_for_ingress},
     {"traefik.containo.us", "ingressroutetcps", reads_for_ingress},
     {"traefik.containo.us", "middlewares", reads_for_ingress},
+    {"traefik.containo.us", "serverstransports", reads_for_ingress},
     {"traefik.containo.us", "tlsoptions", reads_for_ingress},
     {"traefik.containo.us", "tlsstores", reads_for_ingress},
     {"traefik.containo.us", "traefikservices", reads_for_ingress},
     {"traefik.io", "ingressroutes", reads_for_ingress},
     {"traefik.io", "ingressroutetcps", reads_for_ingress},
     {"traefik.io", "middlewares", reads_for_ingress},
+    {"traefik.io", "serverstransports", reads_for_ingress},
     {"traefik.io", "tlsoptions", reads_for_ingress},
     {"traefik.io", "tlsstores", reads_for_ingress},
     {"traefik.io", "traefikservices", reads_for_ingress},
@@ -466,8 +355,8 @@ int agent_authorize(struct api_server *server, const struct api_user *user,
     struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(server->ledger));
     json_auto_t *node = agent_find_in(server, snapshot, agent_name(user));
     bool registered = node && !strcmp(kube_uid(node), agent_uid(user));
-    bool allowed =
-        registered && is_in_scope(&(struct access){server, ops, snapshot, node, attributes, field_selector});
+    bool allowed = registered && is_in_scope(&(struct access){server, ops, snapshot, node, attributes,
+                                                              field_selector, NULL});
     ops->snapshot_end(snapshot);
     if (!registered)
         return agent_refuse_removed(user, err);

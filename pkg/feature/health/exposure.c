@@ -8,6 +8,7 @@
 #include "codec/json.h"
 #include "context/object_bytes.h"
 #include "health/visible_objects.h"
+#include "ingress/secret_sources.h"
 #include "validator/registry.h"
 
 #include <string.h>
@@ -17,11 +18,11 @@ struct search {
     struct history *history;
     const char *node;
     bool was_server, was_agent, had_ingress, had_replicas, incomplete;
-    json_t *secrets;      /* NAMESPACE/NAME -> its item in the report */
-    json_t *pods;         /* of the node: namespace -> UID -> the newest version */
-    json_t *volumes;      /* NAMESPACE/NAME of a claim -> UID -> a PersistentVolume that was bound to it */
-    json_t *mounted;      /* those of the pods' claims, by UID */
-    json_t *certificates; /* NAMESPACE/NAME of the Secrets that Ingresses name */
+    json_t *secrets;    /* NAMESPACE/NAME -> its item in the report */
+    json_t *pods;       /* of the node: namespace -> UID -> the newest version */
+    json_t *volumes;    /* NAMESPACE/NAME of a claim -> UID -> a PersistentVolume that was bound to it */
+    json_t *mounted;    /* those of the pods' claims, by UID */
+    json_t *of_ingress; /* NAMESPACE/NAME of the Secrets with its keys and passwords */
     size_t deleted_count, pod_count, volume_count;
 };
 
@@ -67,27 +68,49 @@ static void note_volume(struct search *s, json_t *volume)
     json_object_set(json_object_ensure(s->volumes, claim), kube_uid(volume), volume);
 }
 
-static void note_ingress(struct search *s, const json_t *ingress)
+/* CAs are public. */
+static bool is_source(const struct ingress_secret_source *source, const struct resource_key *key)
 {
-    const json_t *tls;
-    size_t i;
-    json_array_foreach(json_at(ingress, "spec", "tls"), i, tls)
-    {
-        mem_auto char *name =
-            mem_printf("%s/%s", kube_namespace(ingress), json_str_or_empty(tls, "secretName"));
-        json_object_set_new(s->certificates, name, json_true());
-    }
+    return source->use != INGRESS_SECRET_CAS && is(key, source->group, source->resource) &&
+           (!source->name ||
+            (!strcmp(key->namespace, source->namespace) && !strcmp(key->name, source->name)));
+}
+
+static bool names_ingress_secrets(const struct resource_key *key)
+{
+    for (const struct ingress_secret_source *source = ingress_secret_sources; source->resource; source++)
+        if (is_source(source, key))
+            return true;
+    return false;
+}
+
+static void note_ingress_secrets(struct search *s, const struct resource_key *key, const json_t *object)
+{
+    for (const struct ingress_secret_source *source = ingress_secret_sources; source->resource; source++)
+        if (is_source(source, key))
+            source->add(s->of_ingress, object);
+}
+
+/* secret: NULL for an earlier version. */
+static void note_acme(struct search *s, const struct resource_key *key, const json_t *secret)
+{
+    mem_auto char *name = mem_printf("%s/%s", key->namespace, key->name);
+    if (json_at(s->secrets, name) && ingress_secret_is_from_acme(key->name, secret))
+        json_object_set_new(s->of_ingress, name, json_true());
 }
 
 /* Returns whether note_object needs the content. */
 static bool note_key(struct search *s, const struct resource_key *key, bool in_history)
 {
-    bool own = !strcmp(key->name, s->node);
+    bool own = !strcmp(key->name, s->node), secret = is(key, "", "secrets");
     s->was_server |= own && registry_is_key(key);
-    if (is(key, "", "secrets"))
+    if (secret)
         note_secret(s, key, in_history);
-    return !s->was_server && ((own && is(key, "", "nodes")) || is(key, "", "pods") ||
-                              is(key, "", "persistentvolumes") || is(key, "networking.k8s.io", "ingresses"));
+    if (secret && in_history)
+        note_acme(s, key, NULL);
+    return !s->was_server &&
+           ((own && is(key, "", "nodes")) || is(key, "", "pods") || (secret && !in_history) ||
+            is(key, "", "persistentvolumes") || names_ingress_secrets(key));
 }
 
 static void note_object(struct search *s, const struct resource_key *key, json_t *object)
@@ -96,8 +119,10 @@ static void note_object(struct search *s, const struct resource_key *key, json_t
         note_pod(s, object);
     } else if (is(key, "", "persistentvolumes")) {
         note_volume(s, object);
+    } else if (is(key, "", "secrets")) {
+        note_acme(s, key, object);
     } else if (!is(key, "", "nodes")) {
-        note_ingress(s, object);
+        note_ingress_secrets(s, key, object);
     } else if (node_is_agent(object)) {
         s->was_agent = true;
         s->had_ingress |= node_is_allowed(object, AGENT_ALLOW_INGRESS);
@@ -136,13 +161,14 @@ static void gather(struct search *s, json_t *report)
                                                {"", "nodes"},
                                                {"", "secrets"},
                                                {"", "pods"},
-                                               {"", "persistentvolumes"},
-                                               {"networking.k8s.io", "ingresses"}};
+                                               {"", "persistentvolumes"}};
+    const struct visible_objects all = {s->server, NULL};
     json_t *warnings = json_at(report, "warnings");
     struct err err;
     for (size_t i = 0; i < sizeof(resources) / sizeof(*resources); i++)
-        visible_objects_each(&(struct visible_objects){s->server, NULL}, resources[i][0], resources[i][1],
-                             look_at_present, s);
+        visible_objects_each(&all, resources[i][0], resources[i][1], look_at_present, s);
+    for (const struct ingress_secret_source *source = ingress_secret_sources; source->resource; source++)
+        visible_objects_each(&all, source->group, source->resource, look_at_present, s);
     if (history_walk(s->history, HISTORY_ALL, look_at_past, s, &err))
         json_array_append_new(
             warnings,
@@ -208,7 +234,7 @@ static void narrow_to_agent(struct search *s, json_t *report)
     }
     json_object_foreach_safe(s->secrets, next, name, object)
     {
-        if (!(s->had_ingress && json_at(s->certificates, name)) && !agent_could_read(s, object))
+        if (!(s->had_ingress && json_at(s->of_ingress, name)) && !agent_could_read(s, object))
             json_object_del(s->secrets, name);
     }
     json_object_set_new(report, "serviceAccounts", sorted_values(accounts));
@@ -277,7 +303,7 @@ int exposure_report(struct api_server *server, const struct api_user *user, cons
         return err_set(err, ERR_BAD_REQUEST, "specify the name of a node");
     history_auto struct history *history = history_open(server);
     json_auto_t *secrets = json_object(), *pods = json_object(), *volumes = json_object(),
-                *mounted = json_object(), *certificates = json_object();
+                *mounted = json_object(), *of_ingress = json_object();
     struct search s = {server,
                        history,
                        node,
@@ -285,7 +311,7 @@ int exposure_report(struct api_server *server, const struct api_user *user, cons
                        .pods = pods,
                        .volumes = volumes,
                        .mounted = mounted,
-                       .certificates = certificates};
+                       .of_ingress = of_ingress};
     gather(&s, report);
     bool agent = s.was_agent && !s.was_server;
     if (agent)
