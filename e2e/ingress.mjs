@@ -3,6 +3,7 @@
 //   serve ADDRESS   tells who was asked at the ports 18001 (a) and 18002 (b), and answers gRPC at 18003
 //   versions ADDRESS KEY CERTIFICATE   tells the version of HTTP at 18004, and with TLS at 18005
 //   inspect ADDRESS answers with the request as JSON at 18006, and authenticates by the cookie "session" at 18007
+//   decrypt ADDRESS KEY CERTIFICATE   ends TLS at 18008, and passes the connections on to 18006
 //   relay KEY CERTIFICATE   passes port 14001 on to an ACME CA at 14000, and lists a challenge without a token first
 //   grpc HOST       prints the answer of a call and its status
 //   busy HOST FILE  asks over new and kept connections and a WebSocket until FILE is gone, and fails with the first
@@ -16,6 +17,7 @@ import https from "node:https";
 import net from "node:net";
 import { text } from "node:stream/consumers";
 import { setTimeout } from "node:timers/promises";
+import tls from "node:tls";
 
 function echoFrames(request, socket) {
   const key = `${request.headers["sec-websocket-key"]}258EAFA5-E914-47DA-95CA-C5AB0DC85B11`;
@@ -58,6 +60,12 @@ function inspect(address) {
     else answer.writeHead(session ? 403 : 401, { "www-authenticate": "Bearer" }).write("who ");
     answer.end("are you");
   }).listen(18007, address);
+}
+
+function decrypt(address, key, cert) {
+  tls.createServer({ key: fs.readFileSync(key), cert: fs.readFileSync(cert) }, (socket) => {
+    socket.on("error", () => {}).pipe(net.connect(18006, address).on("error", () => {})).pipe(socket);
+  }).listen(18008, address);
 }
 
 // Like many servers, these take upgrades by HTTP/1.1 only. At 18004 the first bytes tell the versions apart.
@@ -128,4 +136,4 @@ async function busy(host, file) {
   process.exit();
 }
 
-await { serve, inspect, versions, relay, grpc, busy }[process.argv[2]](...process.argv.slice(3));
+await { serve, inspect, decrypt, versions, relay, grpc, busy }[process.argv[2]](...process.argv.slice(3));

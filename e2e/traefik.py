@@ -1,7 +1,7 @@
 """Compares katena's ingress with Traefik: traefik.py KUBECTL NAMESPACE.
 
-Each round applies random IngressRoutes and Ingresses, and sends the same requests to both. Each route sets a header, so the
-response shows which one has served it, and with which path. Whatever katena serves, Traefik has to serve in the same way.
+Each round applies random IngressRoutes, IngressRouteTCPs and Ingresses, and sends the same requests to both. Each route sets a header,
+so the response shows which one has served it, and with which path. Whatever katena serves, Traefik has to serve in the same way.
 katena may refuse more only for the reasons in `explain`, which docs/networking/ingress-routes.md lists.
 """
 
@@ -19,7 +19,7 @@ from typing import NamedTuple
 
 KUBECTL, NAMESPACE = sys.argv[1:]
 KATENA, TRAEFIK = (80, 443), (8000, 8443)
-ROUTES, INGRESSES, REQUESTS = 10, 3, 250
+ROUTES, INGRESSES, STREAMS, REQUESTS = 10, 3, 3, 250
 ANNOTATION = "traefik.ingress.kubernetes.io/router."
 TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 TLS.check_hostname = False
@@ -50,9 +50,22 @@ MIDDLEWARES = {
     "chain": {"chain": {"middlewares": [{"name": "office"}, {"name": "prefix"}]}},
 }
 APP = {"name": "app", "port": 80}
-SERVICES = [[APP], [APP], [{"name": "app", "port": "web"}], [{"name": "weighted", "kind": "TraefikService"}], [{**APP, "weight": 0}]]
+SECURE = {"name": "secure", "port": 80, "scheme": "https"}
+TRANSPORTS = {
+    "verified": {"serverName": "pod.test", "rootCAs": [{"secret": "pods"}]},
+    "unverified": {"insecureSkipVerify": True},
+    "other-name": {"serverName": "other.test", "rootCAs": [{"secret": "pods"}]},
+    "other-ca": {"serverName": "pod.test", "rootCAs": [{"secret": "clients"}]},
+    "no-name": {"rootCAs": [{"secret": "pods"}]},
+    "no-ca": {"serverName": "pod.test"},
+}
+SERVICES = [[APP], [APP], [{"name": "app", "port": "web"}], [{"name": "weighted", "kind": "TraefikService"}], [{**APP, "weight": 0}],
+            *([{**SECURE, "serversTransport": name}] for name in ("verified", "unverified"))]
+UNTRUSTED = [[SECURE], *([{**SECURE, "serversTransport": name}] for name in ("other-name", "other-ca", "no-name", "no-ca"))]
+STREAM_HOSTS = ["db.stream", "mq.stream"]
 BROKEN = [{"middlewares": [{"name": "gone"}]}, {"services": [{"name": "gone", "port": 80}]}, {"services": [{**APP, "namespace": "default"}]},
-          {"middlewares": [{"name": f"{NAMESPACE}-prefix@kubernetescrd"}]}, {"match": V2_RULES[0], "syntax": "v3"}, {"kind": "Other"}]
+          {"middlewares": [{"name": f"{NAMESPACE}-prefix@kubernetescrd"}]}, {"match": V2_RULES[0], "syntax": "v3"}, {"kind": "Other"},
+          {"middlewares": [{"name": "foreign"}]}, {"services": [{**APP, "serversTransport": "gone"}]}]
 
 LONG_PATH = "/" + "a." * 15000 + "php"
 PLAIN_PATHS = [*PATHS, "/apis", "/api/v2/x", "/admin.php", "/.git", "/other"]
@@ -91,6 +104,8 @@ def apply(objects):
 def fixtures():
     tags = {f"tag{i}": {"headers": {"customRequestHeaders": {"X-Route": str(i)}}} for i in range(ROUTES + INGRESSES)}
     return [*(custom("Middleware", name, spec) for name, spec in (MIDDLEWARES | tags).items()),
+            *(custom("ServersTransport", name, spec) for name, spec in TRANSPORTS.items()),
+            custom("Middleware", "foreign", {"chain": {"middlewares": [{"name": f"{NAMESPACE}-prefix@kubernetescrd"}]}}),
             custom("TraefikService", "weighted", {"weighted": {"services": [{**APP, "weight": 3}, {"name": "app", "port": "web"}]}}),
             custom("TLSOption", "mutual", {"clientAuth": {"secretNames": ["clients"], "clientAuthType": "RequireAndVerifyClientCert"}}),
             custom("IngressRoute", "mutual", {"tls": {"options": {"name": "mutual"}}, "routes": [{"match": "Host(`mutual.test`)", "services": [APP]}]})]
@@ -139,6 +154,19 @@ def random_ingress(number, taken):
     return ingress(f"r{number}", host, path, "Exact" if exact else "ImplementationSpecific", annotations)
 
 
+def random_stream(number, taken):
+    """A request is answered only if TLS ends exactly once, which shows the route that has won."""
+    hosts = random.sample(STREAM_HOSTS, random.randint(1, 2))
+    route = {"match": " || ".join(f"HostSNI(`{host}`)" for host in hosts), "priority": unused_priority(taken)}
+    passthrough, service = random.choice([(True, "secure"), (False, "app"), (False, "secure")])
+    return custom("IngressRouteTCP", f"r{number}", {"entryPoints": [random.choice(["websecure", "websecure", "other"])],
+                  "tls": {"passthrough": passthrough}, "routes": [{**route, "services": [{"name": service, "port": 80}]}]})
+
+
+def untrusted_route():
+    return custom("IngressRoute", "untrusted", {"routes": [{"match": "Host(`untrusted.test`)", "priority": 1000, "services": random.choice(UNTRUSTED)}]})
+
+
 def random_request():
     def pick(plain, odd):
         return random.choice(odd if random.random() < 0.15 else plain)
@@ -166,7 +194,7 @@ def send(ports, request):
         response = connection.getresponse()
         seen = json.load(response) if response.status == 200 else {"headers": {}, "url": ""}
         return response.status, seen["headers"].get("x-route"), seen["url"].split("?")[0]
-    except OSError:
+    except (OSError, http.client.HTTPException):
         return 0, None, ""
     finally:
         connection.close()
@@ -176,9 +204,12 @@ def settle(number):
     """Objects of one kind arrive in order, so all have arrived when the last of each kind is served."""
     hosts = f"route{number}.test", f"ingress{number}.test"
     route = {"match": f"Host(`{hosts[0]}`)", "priority": 10000, "services": [APP]}
-    apply([custom("IngressRoute", "last", {"routes": [route]}), ingress("last", hosts[1], "/", "Prefix", {ANNOTATION + "priority": "10000"})])
+    stream = {**route, "match": f"HostSNI(`last{number}.stream`)"}
+    apply([custom("IngressRoute", "last", {"routes": [route]}), ingress("last", hosts[1], "/", "Prefix", {ANNOTATION + "priority": "10000"}),
+           custom("IngressRouteTCP", "last", {"entryPoints": ["websecure"], "tls": {}, "routes": [stream]})])
+    requests = [*map(Request, hosts), Request(f"last{number}.stream", secure=True)]
     deadline = time.monotonic() + 120
-    while any(send(ports, Request(host)) != (200, None, "/") for ports in (KATENA, TRAEFIK) for host in hosts):
+    while any(send(ports, request) != (200, None, "/") for ports in (KATENA, TRAEFIK) for request in requests):
         if time.monotonic() > deadline:
             sys.exit(f"the routes of round {number} are not served")
         time.sleep(0.1)
@@ -195,6 +226,7 @@ def explain(request, ours, theirs, objects, broken):
         "refused for a missing final slash": status == 503 and f"Path(`{request.path}/`)" in str(objects),
         "refused for a repeated or encoded name": status == 400 and (len(request.teams) > 1 or request.query in ODD_QUERIES),
         "blocked by a route that Traefik drops": status == 503 and broken,
+        "503 instead of 500 for an untrusted pod": request.host == "untrusted.test" and (status, theirs[0]) == (503, 500),
         "refused after the handshake, not in it": not theirs[0] and request.host == "mutual.test" and status >= 400,
     }
     return next((reason for reason, holds in reasons.items() if holds), None)
@@ -204,9 +236,11 @@ def run_round(number, counts):
     taken = {len("Host(`mutual.test`)")}
     broken = number % 5 == 4
     objects = [random_route(i, taken, broken and not i) for i in range(ROUTES)] + [random_ingress(ROUTES + i, taken) for i in range(INGRESSES)]
+    objects += [untrusted_route(), *(random_stream(i, taken) for i in range(STREAMS))]
     apply(objects)
     settle(number)
-    for request in [random_request() for _ in range(REQUESTS)]:
+    fixed = [Request("untrusted.test"), *(Request(host, secure=True) for host in STREAM_HOSTS)]
+    for request in fixed + [random_request() for _ in range(REQUESTS)]:
         ours, theirs = send(KATENA, request), send(TRAEFIK, request)
         reason = explain(request, ours, theirs, objects, broken)
         if not reason:

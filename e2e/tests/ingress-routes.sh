@@ -56,11 +56,32 @@ check_equal "$(get http://blog.test/) $(get -H 'X-Beta: 1' http://blog.test/) $(
 check_equal "$(code http://blog.test/sso) $(code http://blog.test/a.PHP) $(code https://blog.test/)" "503 503 404"
 check_contains "$(get -i http://sticky.test/)" "; HttpOnly"
 wait_contains 60 "IngressRoute/plain Refused spec.routes[2] is blocked: Middleware sso@file" events
+wait_contains 60 "IngressRoute $NS/plain has routes that are not served" k get --raw /katena/v1/ui/troubles
 
 echo "certificates and TLS options"
 wait_equal 60 b get https://shop.test/
 wait_equal 60 store subject blog.test
 check_equal "$(subject shop.test) $(code --tls-max 1.2 https://shop.test/) $(code http://shop.test/)" "shop 403 404"
+
+echo "the certificates of pods, also of one that comes later"
+for name in pod shop; do k create secret generic $name-ca --from-file ca.crt=$name.crt; done
+# transport NAME SPEC: for the host NAME.test.
+transport() {
+    traefik_object ServersTransport "$1" "$2"
+    traefik_object IngressRoute "$1" "{routes: [{match: 'Host(<$1.test>)', services: [{name: late, port: 80, serversTransport: $1}]}]}"
+}
+{
+    service late 18005 https | sed '/^endpoints/d'
+    transport other-name '{serverName: shop.test, rootCAsSecrets: [pod-ca]}'
+    transport other-ca '{serverName: pod.test, rootCAsSecrets: [shop-ca]}'
+    transport verified '{serverName: pod.test, rootCAs: [{secret: pod-ca}]}'
+    transport unverified '{insecureSkipVerify: true, disableHTTP2: true}'
+} | k apply -f -
+wait_equal 60 503 code http://unverified.test/
+service late 18005 https | k apply -f -
+wait_equal 60 2.0 get http://verified.test/
+wait_equal 60 1.1 get http://unverified.test/
+check_equal "$(code http://other-name.test/) $(code http://other-ca.test/)" "503 503"
 
 echo "streams by server name, and Ingresses beside them"
 {

@@ -11,6 +11,10 @@ address=${address%% *}
 wait_for 60 "$KUBECTL" wait --for condition=Established -f "$ROOT/deploy/middleware-crd.yaml"
 node "$ROOT/e2e/ingress.mjs" inspect "$address" &
 started=($!)
+openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=pod -addext subjectAltName=DNS:pod.test \
+    -keyout pod.key -out pod.crt 2>/dev/null
+node "$ROOT/e2e/ingress.mjs" decrypt "$address" pod.key pod.crt &
+started+=($!)
 "$traefik" --global.checkNewVersion=false --global.sendAnonymousUsage=false --providers.kubernetesingress --providers.kubernetescrd \
     --providers.providersThrottleDuration=100ms --entryPoints.web.address=127.0.0.1:8000 \
     --entryPoints.websecure.address=127.0.0.1:8443 --entryPoints.websecure.http.tls=true >traefik.out 2>&1 &
@@ -24,5 +28,6 @@ trap finish EXIT
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=clients -keyout ca.key -out ca.crt 2>/dev/null
 k create secret generic clients --from-file ca.crt
 k create secret generic users --from-literal "users=ann:$(openssl passwd -apr1 secret)"
-service app 18006 | sed 's/ports: \[{/&name: web, /; s/addresses: \[[^]]*\]/&, conditions: {ready: true}/' | k apply -f -
+k create secret generic pods --from-file ca.crt=pod.crt
+{ service app 18006 && service secure 18008; } | sed 's/ports: \[{/&name: web, /; s/addresses: \[[^]]*\]/&, conditions: {ready: true}/' | k apply -f -
 python3 -Bu "$ROOT/e2e/traefik.py" "$KUBECTL" "$NS" | tee "${KEEP_LOGS:-.}/traefik-differences.txt"

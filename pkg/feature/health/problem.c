@@ -8,6 +8,7 @@
 #include "codec/json.h"
 #include "helpers/node_features.h"
 #include "ingress/acme/record.h"
+#include "ingress/claims.h"
 #include "ingress/subject.h"
 #include "helpers/reputation.h"
 #include "codec/utf8.h"
@@ -525,10 +526,25 @@ static bool judge_orders(json_t *problems, const json_t *record, int64_t now_us)
     return !json_object_size(failures);
 }
 
+static bool judge_ingress_routes(json_t *problems, const json_t *record, int64_t now_us)
+{
+    json_auto_t *blocked = strcmp(kube_namespace(record), INGRESS_RECORD_NAMESPACE)
+                               ? NULL
+                               : ingress_recorded_blocked(json_at(record, "data"));
+    (void)now_us;
+    for (size_t i = 0; i < json_array_size(blocked); i++) {
+        json_auto_t *route = ingress_subject_reference(json_or_empty_(json_array_get(blocked, i)), NULL);
+        problem_of_object(problems, PROBLEM_INGRESS_UNAVAILABLE, route, "has routes that are not served",
+                          "See its Events for the reason.");
+    }
+    return !json_array_size(blocked);
+}
+
 const struct problem_judge problem_judges[] = {
     {"", "nodes", NULL, judge_node, true},
     {"", "configmaps", "katena-update", judge_update, false},
     {"", "configmaps", ACME_RECORD_NAME, judge_orders, false},
+    {"", "configmaps", INGRESS_RECORD_NAME, judge_ingress_routes, false},
     {"", "secrets", NULL, judge_secret, false},
     {"katena.io", "conflicts", NULL, judge_conflict, false},
     {"", "persistentvolumeclaims", NULL, judge_claim, true},

@@ -35,4 +35,9 @@ json_t *ingress_claims_print(const struct ingress_claims *claims);
 
 void ingress_claims_free(struct ingress_claims *claims);
 
+/* IngressRoutes have no status, so the same ConfigMap lists those that are not served in full, for alerts.
+ * carried: as in a plan. The list is limited, also for each namespace. */
+void ingress_record_blocked(json_t *data, const json_t *carried);
+json_t *ingress_recorded_blocked(const json_t *data); /* a new array of subjects */
+
 #endif

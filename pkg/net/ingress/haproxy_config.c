@@ -1,6 +1,6 @@
 /*
  * See haproxy_config.h. Hosts and paths go into a map. Apart from filters, the only user input in the
- * configuration is Service names and addresses.
+ * configuration is Service names, DNS names and addresses.
  */
 #include "ingress/haproxy_config.h"
 
@@ -93,22 +93,36 @@ static const char on_demand[] = "  http-reuse never\n"
                                 "  option http-server-close\n";
 
 /* Each backend of a plan for HTTP is two of haproxy's: the second is for the requests that need the other
- * version of HTTP. Pods have no certificates that could be checked. */
+ * version of HTTP. */
 #define VARIANTS 3 /* with the end */
 static const struct variant {
     const char *suffix, *options;
 } plain[VARIANTS] = {{"", ""}, {HAPROXY_FOR_GRPC, " proto h2"}},
   h2c[VARIANTS] = {{"", " proto h2"}, {HAPROXY_FOR_UPGRADES, ""}},
-  secure[VARIANTS] = {{"", " ssl verify none alpn h2,http/1.1"},
-                      {HAPROXY_FOR_UPGRADES, " ssl verify none alpn http/1.1"}},
+  secure[VARIANTS] = {{"", " ssl alpn h2,http/1.1"}, {HAPROXY_FOR_UPGRADES, " ssl alpn http/1.1"}},
+  secure_http1[VARIANTS] = {{"", " ssl alpn http/1.1"}, {HAPROXY_FOR_UPGRADES, " ssl alpn http/1.1"}},
   tcp[VARIANTS] = {{"", ""}};
 
 static const struct variant *variants_of(const json_t *backend)
 {
     const char *protocol = json_str_or_empty(backend, "protocol");
-    if (!strcmp(protocol, "tcp"))
-        return tcp;
-    return !strcmp(protocol, "h2c") ? h2c : !strcmp(protocol, "https") ? secure : plain;
+    if (!strcmp(protocol, "https"))
+        return json_bool_at(backend, "tls", "disableHTTP2") ? secure_http1 : secure;
+    return !strcmp(protocol, "tcp") ? tcp : !strcmp(protocol, "h2c") ? h2c : plain;
+}
+
+/* The caller frees them. haproxy compares a verified certificate with the server name that it has sent. */
+static char *server_options(const json_t *backend, const struct variant *variant)
+{
+    const char *ca = json_str(backend, "tls", "ca"), *name = json_str(backend, "tls", "serverName");
+    buf_auto struct buf text = BUF_INIT;
+    if (ca)
+        buf_printf(&text, " verify required ca-file %s.ca", ca);
+    else if (!strcmp(json_str_or_empty(backend, "protocol"), "https"))
+        buf_puts(&text, " verify none");
+    if (name)
+        buf_printf(&text, " sni str(%s)", name);
+    return mem_printf("%s%s", variant->options, buf_str(&text));
 }
 
 static void put_backend(struct buf *out, const char *name, const json_t *backend, bool with_servers)
@@ -121,8 +135,11 @@ static void put_backend(struct buf *out, const char *name, const json_t *backend
         haproxy_put_filters(out, json_at(backend, "filters"));
         if (json_bool_at(backend, "onDemand"))
             buf_printf(out, "%s  timeout connect 30s\n", v == tcp ? "" : on_demand);
+        mem_auto char *options = server_options(backend, v);
+        if (json_at(backend, "pem")) /* a server that is added later can use only a file that is loaded */
+            buf_printf(out, "  default-server%s\n", options);
         json_object_foreach(with_servers ? json_at(backend, "servers") : NULL, server, address)
-            buf_printf(out, "  server %s %s%s\n", server, json_or_empty_(address), v->options);
+            buf_printf(out, "  server %s %s%s\n", server, json_or_empty_(address), options);
     }
 }
 
@@ -289,8 +306,8 @@ json_t *haproxy_config_commands(const struct ingress_plan *plan, const char *ans
     json_object_foreach(plan->backends, name, backend)
     {
         for (const struct variant *v = variants_of(backend); v->suffix; v++) {
-            mem_auto char *full = mem_printf("%s%s", name, v->suffix);
-            add_commands(commands, full, v->options, backend, json_at(running, full));
+            mem_auto char *full = mem_printf("%s%s", name, v->suffix), *options = server_options(backend, v);
+            add_commands(commands, full, options, backend, json_at(running, full));
         }
     }
     return commands;

@@ -113,6 +113,19 @@ static void add_client_cas(json_t *files, const struct ingress_plan *plan)
     json_set_str(files, REQUIRED_CAS, buf_str(&required));
 }
 
+static void add_backend_cas(json_t *files, const struct ingress_plan *plan)
+{
+    const char *name;
+    const json_t *backend;
+    json_object_foreach(plan->backends, name, backend)
+    {
+        mem_auto char *file =
+            json_at(backend, "pem") ? mem_printf("%s.ca", json_str(backend, "tls", "ca")) : NULL;
+        if (file)
+            json_object_set(files, file, json_at(backend, "pem"));
+    }
+}
+
 void haproxy_add_tls_files(json_t *files, const struct ingress_plan *plan)
 {
     const char *name;
@@ -128,6 +141,7 @@ void haproxy_add_tls_files(json_t *files, const struct ingress_plan *plan)
     }
     if (json_object_size(plan->client_cas))
         add_client_cas(files, plan);
+    add_backend_cas(files, plan);
 }
 
 /* A session that was verified for one server name could be resumed for another, which has other CAs. */

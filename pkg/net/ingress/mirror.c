@@ -49,6 +49,8 @@ static const struct source {
     [INGRESS_OLD_TRAEFIK_SERVICES] = {{"traefik.containo.us", "v1alpha1", "traefikservices"},
                                       .flags = CUSTOM},
     [INGRESS_TRAEFIK_SERVICES] = {{"traefik.io", "v1alpha1", "traefikservices"}, .flags = CUSTOM},
+    [INGRESS_OLD_TRANSPORTS] = {{"traefik.containo.us", "v1alpha1", "serverstransports"}, .flags = CUSTOM},
+    [INGRESS_TRANSPORTS] = {{"traefik.io", "v1alpha1", "serverstransports"}, .flags = CUSTOM},
     [INGRESS_TRAEFIK_CONFIG] = {{"helm.cattle.io", "v1", "helmchartconfigs"},
                                 .flags = CUSTOM,
                                 .selector = "metadata.name=" TRAEFIK_CONFIG_NAME},

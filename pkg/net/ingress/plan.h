@@ -49,6 +49,8 @@ enum ingress_kind {
     INGRESS_OLD_TCP_ROUTES,
     INGRESS_TRAEFIK_SERVICES,
     INGRESS_OLD_TRAEFIK_SERVICES,
+    INGRESS_TRANSPORTS, /* ServersTransports */
+    INGRESS_OLD_TRANSPORTS,
     INGRESS_TLS_STORES,
     INGRESS_OLD_TLS_STORES,
     INGRESS_TRAEFIK_CONFIG, /* the HelmChartConfig of traefik/values.h */
@@ -104,8 +106,9 @@ struct ingress_plan {
     json_t *sockets;
     json_t *server_names; /* HOSTNAME:SOCKET: a target, for sockets with passthrough */
     /* name: {"protocol": "http", "h2c", "https" or "tcp", "namespace", "service", "servers": {name:
-     * "address:port"}, "filters": see filter/filter.h, "onDemand": its workload scales to zero}. A name
-     * begins with NAMESPACE_SERVICE_, and ends in "_" and the protocol. */
+     * "address:port"}, "filters": see filter/filter.h, "onDemand": its workload scales to zero, "tls": see
+     * planning_service, "pem": its CAs}. A name begins with NAMESPACE_SERVICE_, and ends in "_" and the
+     * protocol. */
     json_t *backends;
     /* key of a Secret: {"pem", "hosts": {host or wildcard: [hosts that the wildcard does not stand for]}}.
      * The key "" has no "pem", and stands for the default. */

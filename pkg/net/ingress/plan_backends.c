@@ -19,6 +19,7 @@ struct target {
     bool filtered;       /* it has the filters of the Ingress */
     const json_t *outer; /* the filters before those: see planning_outer_filters */
     json_t *own;         /* owned: the filters that follow those, for its path and its Service */
+    json_t *tls;         /* see planning_service; NULL: the defaults */
 };
 
 static void target_free(struct target *t)
@@ -152,6 +153,8 @@ static char *name_of(const struct planning *p, const struct target *t)
     buf_puts(&filters, t->filtered ? p->filters_digest : "");
     if (json_array_size(t->own))
         json_dump_buf(&filters, t->own);
+    if (t->tls)
+        json_dump_buf(&filters, t->tls);
     if (filters.len)
         fingerprint(digest, filters.data, filters.len);
     return mem_printf("%s_%s_%d_%s%s%s", t->namespace, kube_name(t->service),
@@ -163,13 +166,19 @@ static json_t *slices_of(const struct target *t)
     return json_at(t->index, "slices", json_str_or_empty(t->port, "name"));
 }
 
+static json_t *cas_of(const struct planning *p, const struct target *t)
+{
+    return json_at(p->client_cas, json_str_or_empty(t->tls, "ca"), "pem");
+}
+
 /* ---- cost ---- */
 
 /* Pods count whether they are ready or not, so that probes do not move an Ingress across the limit. */
 static int64_t target_cost(const struct planning *p, const struct target *t)
 {
     int64_t bytes = BACKEND_BYTES + json_int_or(0, t->outer, "cost") + (t->filtered ? p->filters_cost : 0) +
-                    planning_filters_cost(t->own);
+                    planning_filters_cost(t->own) +
+                    ((int64_t)json_string_length(cas_of(p, t)) * PLANNING_BYTES_PER_PEM_BYTE);
     size_t i;
     const json_t *one;
     json_array_foreach(slices_of(t), i, one)
@@ -298,9 +307,10 @@ static char *add_backend(struct planning *p, const struct target *t)
     json_array_extend(filters, t->filtered ? p->asks.filters : NULL);
     json_array_extend(filters, t->own);
     json_object_set_new(p->plan->backends, name,
-                        json_pack("{ss ss ss so so so*}", "protocol", t->protocol, "namespace", t->namespace,
-                                  "service", kube_name(t->service), "servers", on_demand ?: servers_of(t),
-                                  "filters", filters, "onDemand", on_demand ? json_true() : NULL));
+                        json_pack("{ss ss ss so so so* sO* sO*}", "protocol", t->protocol, "namespace",
+                                  t->namespace, "service", kube_name(t->service), "servers",
+                                  on_demand ?: servers_of(t), "filters", filters, "onDemand",
+                                  on_demand ? json_true() : NULL, "tls", t->tls, "pem", cas_of(p, t)));
     return name;
 }
 
@@ -373,7 +383,14 @@ static bool resolve_service(struct planning *p, const struct planning_service *s
     const bool overrules = !service->protocol || (!strcmp(own, "https") && !strcmp(service->protocol, "h2c"));
     out->namespace = service->namespace;
     out->protocol = overrules ? own : service->protocol;
+    out->tls = json_object_size(service->tls) ? service->tls : NULL;
     return resolved && (service->port || *(service->port_name ?: ""));
+}
+
+bool planning_service_has_tls(struct planning *p, const struct planning_service *service)
+{
+    struct target t;
+    return resolve_service(p, service, &t) && !strcmp(t.protocol, "https");
 }
 
 int planning_check_service(struct planning *p, const struct planning_service *service, struct err *err)

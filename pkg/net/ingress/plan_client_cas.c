@@ -9,19 +9,19 @@
 
 #include <stdio.h>
 
-#define SECRETS_MAX 16        /* of one TLSOption */
-#define READ_BYTES (12 << 10) /* for a Secret, besides its text */
-#define HOST_BYTES (26 << 10) /* haproxy may have a TLS context for each */
-#define BYTES_PER_PEM_BYTE 12
+#define SECRETS_MAX 16         /* of one TLSOption */
+#define READ_BYTES (12 << 10)  /* for a Secret, besides its text */
+#define HOST_BYTES (26 << 10)  /* haproxy may have a TLS context for each */
 #define DEFAULT_CERTIFICATE "" /* in the place of a Secret's key */
 
-static int read_secret(struct planning *p, const char *name, bool with_crl, struct buf *pem, struct buf *crl,
-                       struct err *err)
+static int read_secret(struct planning *p, const char *namespace, const char *name, bool with_crl,
+                       struct buf *pem, struct buf *crl, struct err *err)
 {
-    const json_t *secret = planning_use(p, INGRESS_SECRETS, name);
+    mem_auto char *of_secret = mem_printf("%s/%s", namespace, name);
+    const json_t *secret = planning_use_key(p, INGRESS_SECRETS, of_secret);
     if (!secret)
         return err_set(err, ERR_NOT_FOUND, "Secret %.253s: it does not exist", name);
-    mem_auto char *key = mem_printf("CA %s/%s", kube_namespace(secret), name);
+    mem_auto char *key = mem_printf("CA %s", of_secret);
     const bool is_new = !json_object_get(p->read, key);
     if (is_new && !planning_charge(p, "read", READ_BYTES, p->limit / PLANNING_READ_SHARE))
         return err_set(err, ERR_TOO_LARGE, "its namespace refers to too many Secrets");
@@ -39,21 +39,29 @@ static int read_secret(struct planning *p, const char *name, bool with_crl, stru
     return 0;
 }
 
-int planning_require_client_ca(struct planning *p, json_t *requirement, const json_t *secrets, bool with_crl,
-                               struct err *err)
+int planning_read_cas(struct planning *p, char id[FINGERPRINT_MAX], const char *namespace,
+                      const json_t *secrets, bool with_crl, struct err *err)
 {
     buf_auto struct buf pem = BUF_INIT, crl = BUF_INIT;
-    char id[FINGERPRINT_MAX];
     if (!json_array_size(secrets) || json_array_size(secrets) > SECRETS_MAX)
         return err_set(err, ERR_INVALID, "it has to name 1 to %d Secrets with CAs", SECRETS_MAX);
     for (size_t i = 0; i < json_array_size(secrets); i++)
-        if (read_secret(p, json_or_empty_(json_array_get(secrets, i)), with_crl, &pem, &crl, err))
+        if (read_secret(p, namespace, json_or_empty_(json_array_get(secrets, i)), with_crl, &pem, &crl, err))
             return err->code;
     mem_auto char *both = mem_printf("%s%s", buf_str(&pem), buf_str(&crl));
     fingerprint(id, both, strlen(both));
     if (!json_object_get(p->client_cas, id))
         json_object_set_new(p->client_cas, id,
                             json_pack("{ss ss*}", "pem", buf_str(&pem), "crl", crl.len ? crl.data : NULL));
+    return 0;
+}
+
+int planning_require_client_ca(struct planning *p, json_t *requirement, const json_t *secrets, bool with_crl,
+                               struct err *err)
+{
+    char id[FINGERPRINT_MAX];
+    if (planning_read_cas(p, id, kube_namespace(p->ingress), secrets, with_crl, err))
+        return err->code;
     json_set_str(requirement, "clientCa", id);
     return 0;
 }
@@ -63,7 +71,7 @@ int64_t planning_client_ca_cost(struct planning *p, const char *host)
     const json_t *ca = json_object_get(p->client_cas, planning_client_ca_for(p, host) ?: "");
     const size_t bytes = json_string_length(json_at(ca, "pem")) + json_string_length(json_at(ca, "crl"));
     return ca && !json_object_get(p->plan->client_hosts, host)
-               ? HOST_BYTES + ((int64_t)bytes * BYTES_PER_PEM_BYTE)
+               ? HOST_BYTES + ((int64_t)bytes * PLANNING_BYTES_PER_PEM_BYTE)
                : 0;
 }
 

@@ -141,7 +141,8 @@ static int add_middleware(struct planning *p, const json_t *middleware, int *lef
         return ERR_INVALID;
     json_array_foreach(json_at(middleware, "spec", "chain", "middlewares"), i, entry)
     {
-        int rc = add_middleware(p, find_member(p, middleware, entry, err), left, err);
+        int rc = planning_check_router_middleware(p, kube_namespace(middleware), entry, err)
+                     ?: add_middleware(p, find_member(p, middleware, entry, err), left, err);
         if (rc)
             return rc == ERR_TOO_LARGE ? rc
                                        : err_wrap(err, "its member %s", json_str_or_empty(entry, "name"));

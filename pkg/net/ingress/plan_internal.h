@@ -12,7 +12,8 @@
 #include "ingress/plan.h"
 #include "ingress/subject.h"
 
-#define PLANNING_READ_SHARE 4 /* the account for reading Secrets has a quarter of the limit */
+#define PLANNING_READ_SHARE 4          /* the account for reading Secrets has a quarter of the limit */
+#define PLANNING_BYTES_PER_PEM_BYTE 12 /* of CAs */
 #define PLANNING_LAST_PRIORITY INT64_MIN
 #define PLANNING_TOO_LARGE "the Ingresses, Gateways and routes of this namespace exceed their limit"
 
@@ -162,7 +163,10 @@ struct planning_service {
     int port;
     const char *protocol;  /* NULL: as the Service says; TLS to the pods also overrules "h2c" */
     const char *port_name; /* if port is 0 */
+    json_t *tls; /* for HTTPS, all optional: {"serverName", "ca": see planning_read_cas, "disableHTTP2"} */
 };
+
+bool planning_service_has_tls(struct planning *p, const struct planning_service *service);
 
 /* ERR_INVALID: requests cannot be sent there. */
 int planning_check_service(struct planning *p, const struct planning_service *service, struct err *err);
@@ -261,6 +265,11 @@ void planning_read_routers(struct planning *p); /* before the first Ingress is a
 void planning_add_routers(struct planning *p);
 void planning_add_tls_stores(struct planning *p);
 
+/* ERR_FORBIDDEN: the object at hand is a router, and a route or chain in the namespace `own` may not use
+ * this. */
+int planning_check_router_middleware(const struct planning *p, const char *own, const json_t *reference,
+                                     struct err *err);
+
 /* ---- traefik/plan_options.c ---- */
 
 void planning_read_traefik(struct planning *p); /* before any Ingress is at hand */
@@ -295,6 +304,10 @@ const json_t *planning_outer_filters(struct planning *p, const char *host, const
 const char *planning_client_ca_for(struct planning *p, const char *host);
 
 /* ---- plan_client_cas.c ---- */
+
+/* Reads the CAs in an array of names of Secrets. id: their name in the planning's client_cas. */
+int planning_read_cas(struct planning *p, char id[FINGERPRINT_MAX], const char *namespace,
+                      const json_t *secrets, bool with_crl, struct err *err);
 
 /* Sets "clientCa" to the CAs in an array of names of Secrets beside the object at hand. */
 int planning_require_client_ca(struct planning *p, json_t *requirement, const json_t *secrets, bool with_crl,

@@ -43,9 +43,12 @@ static const json_t *root_backend(const json_t *rule)
 
 static int pass_through(struct planning *p, const char *host, const json_t *backend, struct err *err)
 {
-    const struct planning_service service = {kube_namespace(p->ingress), json_str(backend, "name"),
-                                             (int)json_int_or(0, backend, "port", "number"), "tcp",
-                                             json_str(backend, "port", "name")};
+    const struct planning_service service = {kube_namespace(p->ingress),
+                                             json_str(backend, "name"),
+                                             (int)json_int_or(0, backend, "port", "number"),
+                                             "tcp",
+                                             json_str(backend, "port", "name"),
+                                             NULL};
     if (!*host || *host == '*' || !service.name)
         return err_set(err, ERR_INVALID, "it needs a host without a wildcard, and the path /");
     if (p->closed || !p->asks.https || planning_outer_filters(p, host, "/", true))

@@ -116,9 +116,11 @@ static void write_record(struct pass *p, json_t *data)
 /* While no node carries Ingresses all would write, and their options may differ: then it is only deleted. */
 static void record_claims(struct pass *p, bool is_first)
 {
-    json_auto_t *data = ingress_claims_print(&p->of->plan.claims);
-    if (is_first || !data)
-        write_record(p, data);
+    json_auto_t *data = ingress_claims_print(&p->of->plan.claims) ?: json_object();
+    if (is_first)
+        ingress_record_blocked(data, p->of->plan.carried);
+    if (is_first || !json_object_size(data))
+        write_record(p, json_object_size(data) ? data : NULL);
 }
 
 /* One that has become another controller's loses our addresses. */

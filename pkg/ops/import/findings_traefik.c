@@ -85,6 +85,9 @@ void find_traefik_kind(const struct finder *f)
         find_tls_option(f);
     else if (matches(kind, "TLSStore"))
         find_tls_store(f);
+    else if (matches(kind, "ServersTransport"))
+        finder_add(f, "it applies only to IngressRoutes, and blocks them if it has client certificates, or "
+                      "verifies without a serverName and CAs in Secrets");
     else if (matches(kind, "IngressRoute?(TCP)"))
         find_router_class(f);
     else if (matches(kind, "@(TraefikService|MiddlewareTCP|ServersTransportTCP)"))

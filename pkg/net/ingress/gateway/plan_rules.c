@@ -23,7 +23,7 @@ static bool resolve(struct gateway_route *r, const json_t *ref, struct planning_
     const int kind = (int)r->kind - INGRESS_HTTP_ROUTES;
     *out = (struct planning_service){json_str(ref, "namespace") ?: kube_namespace(r->object),
                                      json_str_or_empty(ref, "name"), (int)json_int_or(0, ref, "port"),
-                                     protocols[kind], NULL};
+                                     .protocol = protocols[kind]};
     mem_auto char *key = mem_printf("%s/%s", out->namespace, out->name);
     mem_auto char *with_port = mem_printf("%s:%d", key, out->port);
     const char *policy = r->kind == INGRESS_TLS_ROUTES ? NULL : json_str(r->g->tls_policies, with_port);

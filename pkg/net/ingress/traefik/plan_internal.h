@@ -35,6 +35,12 @@ json_t *traefik_read_services(struct planning *p, const json_t *route, bool tcp,
 /* Adds their backends, with these filters. The target is a new string; NULL with ERR_TOO_LARGE. */
 json_t *traefik_add_target(struct planning *p, const json_t *services, json_t *filters, struct err *err);
 
+/* ---- plan_transports.c ---- */
+
+/* Fills in the `tls` of a planning_service. name: that of its ServersTransport; NULL: the default one. */
+int traefik_read_transport(struct planning *p, json_t *tls, const struct planning_service *service,
+                           const json_t *name, struct err *err);
+
 /* ---- plan_routes.c ---- */
 
 /* Of the router at hand, apart from its backends. */

@@ -5,6 +5,7 @@
 #include "codec/json_texts.h"
 #include "ingress/filter/middleware.h"
 #include "ingress/mirror.h"
+#include "ingress/settings.h"
 #include "ingress/traefik/rule.h"
 #include "ingress/traefik/values.h"
 #include "quarantine/quarantine.h"
@@ -57,6 +58,16 @@ int traefik_check_reference(const struct planning *p, const char *own, const jso
                    "the reference to %.200s needs providers.kubernetesCRD.allowCrossNamespace in the "
                    "HelmChartConfig " TRAEFIK_CONFIG_KEY,
                    name);
+}
+
+int planning_check_router_middleware(const struct planning *p, const char *own, const json_t *reference,
+                                     struct err *err)
+{
+    if (!json_at(p->ingress, "parsed") || ingress_setting_lists(p->plan->settings, SETTING_SHARED_MIDDLEWARES,
+                                                                json_str_or_empty(reference, "namespace"),
+                                                                json_str_or_empty(reference, "name")))
+        return 0;
+    return traefik_check_reference(p, own, reference, err);
 }
 
 /* ---- reading ---- */

@@ -54,12 +54,8 @@ static int read_middlewares(struct route *r, const json_t *references, struct er
         return err_set(err, ERR_INVALID, "middlewares has to be a list");
     json_array_foreach(references, i, reference)
     {
-        if (traefik_check_fields(r->p, reference, " name namespace ", "", err))
-            return err->code;
-        if (!ingress_setting_lists(r->p->plan->settings, SETTING_SHARED_MIDDLEWARES,
-                                   json_str_or_empty(reference, "namespace"),
-                                   json_str_or_empty(reference, "name")) &&
-            traefik_check_reference(r->p, kube_namespace(r->p->ingress), reference, err))
+        if (traefik_check_fields(r->p, reference, " name namespace ", "", err) ||
+            planning_check_router_middleware(r->p, kube_namespace(r->p->ingress), reference, err))
             return err->code;
     }
     return planning_add_middlewares(r->p, r->filters, references, err);
@@ -183,6 +179,7 @@ static void add_route(struct planning *p, size_t index, const json_t *parsed, bo
     struct err err = {0};
     size_t i;
     if (!json_array_size(json_at(parsed, "alternatives"))) {
+        p->partly_closed = true;
         planning_fault(p, "Refused", "spec.routes[%zu] matches nothing: %s", index, blocked);
         return;
     }

@@ -1,6 +1,6 @@
 /*
  * The services of a route. Weighted TraefikServices are flattened to a list of {"namespace", "name", "port",
- * "protocol", "filters", "weight": its fraction of all requests}. See plan_internal.h.
+ * "protocol", "tls", "filters", "weight": its fraction of all requests}. See plan_internal.h.
  */
 #include "ingress/traefik/plan_internal.h"
 
@@ -23,9 +23,9 @@ static int read_list(struct reading *r, const char *namespace, const json_t *lis
 static struct planning_service service_of(const json_t *entry)
 {
     const int64_t port = json_int_or(0, entry, "port");
-    return (struct planning_service){json_str(entry, "namespace"), json_str(entry, "name"),
-                                     port > 0 && port <= UINT16_MAX ? (int)port : 0,
-                                     json_str(entry, "protocol"), json_str(entry, "port")};
+    return (struct planning_service){
+        json_str(entry, "namespace"), json_str(entry, "name"), port > 0 && port <= UINT16_MAX ? (int)port : 0,
+        json_str(entry, "protocol"),  json_str(entry, "port"), json_at(entry, "tls")};
 }
 
 static int read_service(struct reading *r, const char *namespace, const json_t *reference, double share)
@@ -35,15 +35,16 @@ static int read_service(struct reading *r, const char *namespace, const json_t *
         return err_set(r->err, ERR_INVALID, "the scheme has to be http, https or h2c");
     if (json_is_false(json_at(reference, "passHostHeader")))
         planning_fault(r->p, "Unsupported", "passHostHeader has no effect without Traefik");
-    json_auto_t *entry = json_pack("{ss ss sO* ss* s[] sf}", "namespace", namespace, "name", name, "port",
+    json_auto_t *entry = json_pack("{ss ss sO* ss* s{} s[] sf}", "namespace", namespace, "name", name, "port",
                                    json_at(reference, "port"), "protocol",
                                    r->tcp    ? "tcp"
                                    : *scheme ? scheme
                                              : NULL,
-                                   "filters", "weight", share);
+                                   "tls", "filters", "weight", share);
     const struct planning_service service = service_of(entry);
     mem_auto char *key = mem_printf("%s/%s", namespace, name);
     if (planning_check_service(r->p, &service, r->err) ||
+        traefik_read_transport(r->p, service.tls, &service, json_at(reference, "serversTransport"), r->err) ||
         ingress_sticky_read_cookie(json_at(entry, "filters"), json_at(reference, "sticky", "cookie"),
                                    planning_use_key(r->p, INGRESS_SERVICES, key), r->err))
         return ERR_INVALID;
@@ -78,10 +79,11 @@ static int read_traefik_service(struct reading *r, const char *namespace, const 
 
 static int read_reference(struct reading *r, const char *own, const json_t *reference, double share)
 {
-    static const char
-        for_tcp[] = " name namespace nativeLB nodePortLB port weight ",
-        for_http[] = " kind name namespace nativeLB nodePortLB passHostHeader port scheme sticky weight ",
-        ignored[] = " healthCheck passiveHealthCheck responseForwarding serversTransport strategy ";
+    static const char for_tcp
+        [] = " name namespace nativeLB nodePortLB port weight ",
+ for_http[] =
+        " kind name namespace nativeLB nodePortLB passHostHeader port scheme serversTransport sticky weight ",
+ ignored[] = " healthCheck passiveHealthCheck responseForwarding strategy ";
     const char *kind = json_str_or_empty(reference, "kind"),
                *namespace = json_str_or_empty(reference, "namespace");
     if (--r->left < 0)

@@ -88,6 +88,8 @@ static void read_option(json_t *out, const char *name, const json_t *value)
         *at = isalnum((unsigned char)*at) ? (char)tolower((unsigned char)*at) : '.';
     if (!strcmp(plain, "providers.kubernetescrd.allowcrossnamespace"))
         json_object_set_new(out, "allowCrossNamespace", json_boolean(is_on(value)));
+    if (!strcmp(plain, "serverstransport.insecureskipverify"))
+        json_object_set_new(out, "insecureSkipVerify", json_boolean(is_on(value)));
     if (!strcmp(plain, "core.defaultrulesyntax"))
         json_set_str(out, "syntax", json_or_empty_(value));
     for (size_t i = 0; i < 2; i++) {

@@ -23,6 +23,7 @@ extern const char *const traefik_entry_points[2];
  *     tlsStore        the spec of its TLSStore "default"
  *     syntax          of rules that name none
  *     allowCrossNamespace  IngressRoutes may refer to objects of other namespaces
+ *     insecureSkipVerify   without a ServersTransport, they accept any certificate of a pod
  */
 json_t *traefik_values_read(const json_t *config);
 

@@ -106,9 +106,14 @@ static void test_what_is_not_supported_is_blocked(void **state)
         ROUTE("Host(`h`)", "'services':[{'name':'api@internal','kind':'TraefikService'}]"),
         ROUTE("Host(`h`)", "'services':[]"),
         "'tls':{'options':{'name':'gone'}}," ROUTE("Host(`h`)", TO_WEB),
+        ROUTE("Host(`h`)", "'middlewares':[{'name':'foreign'}]," TO_WEB),
+        ROUTE("Host(`h`)", "'services':[{'name':'web','port':80,'scheme':'https'}]"),
+        ROUTE("Host(`h`)", "'services':[{'name':'web','port':80,'serversTransport':'gone'}]"),
         "'tls':{'options':'mutual'}," ROUTE("Host(`h`)", TO_WEB),
     };
     (void)state;
+    put_object(INGRESS_MIDDLEWARES, "n", "foreign",
+               "'chain':{'middlewares':[{'name':'office','namespace':'o'}]}");
     put_object(INGRESS_TRAEFIK_SERVICES, "n", "loop",
                "'weighted':{'services':[{'name':'loop','kind':'TraefikService'}]}");
     for (size_t i = 0; i < sizeof(specs) / sizeof(*specs); i++) {
@@ -131,6 +136,70 @@ static void test_other_namespaces_can_be_allowed_as_in_k3s(void **state)
                ROUTE("Host(`h`)",
                      "'services':[{'name':'noop@internal','namespace':'a b','kind':'TraefikService'}]"));
     assert_string_equal(backend_of("http:h/"), "n__0_http");
+}
+
+static bool is_served_by_transport(const char *name)
+{
+    mem_auto char *spec = mem_printf(
+        ROUTE("Host(`h`)", "'services':[{'name':'web','port':80,'scheme':'https','serversTransport':'%s'}]"),
+        name);
+    put_object(INGRESS_ROUTES, "n", "a", spec);
+    return strcmp(backend_of("http:h/"), INGRESS_UNAVAILABLE) != 0;
+}
+
+static void test_a_transport_that_cannot_be_honoured_blocks(void **state)
+{
+    static const char *const specs[] = {
+        "",
+        "'serverName':'a'",
+        "'rootCAsSecrets':['ca']",
+        "'serverName':'a','rootCAs':[{'configMap':'ca'}]",
+        "'serverName':'a','rootCAs':[{'secret':'gone'}]",
+        "'serverName':'a) verify none','rootCAsSecrets':['ca']",
+        "'serverName':'a','rootCAsSecrets':['ca'],'peerCertURI':'spiffe://a'",
+        "'insecureSkipVerify':true,'certificatesSecrets':['ca']",
+    };
+    (void)state;
+    put_secret("n", "ca", 10, "");
+    for (size_t i = 0; i < sizeof(specs) / sizeof(*specs); i++) {
+        put_object(INGRESS_TRANSPORTS, "n", "t", specs[i]);
+        if (is_served_by_transport("t"))
+            fail_msg("%s", specs[i]);
+    }
+    put_object(INGRESS_TRANSPORTS, "n", "t", "'serverName':'a','rootCAsSecrets':['ca']");
+    assert_true(is_served_by_transport("t"));
+}
+
+static void test_the_chart_allows_other_transports(void **state)
+{
+    (void)state;
+    put_secret("kube-system", "ca", 10, "");
+    put_object(INGRESS_TRANSPORTS, "kube-system", "t", "'serverName':'a','rootCAsSecrets':['ca']");
+    assert_false(is_served_by_transport("kube-system-t@kubernetescrd"));
+    assert_false(is_served_by_transport("default@internal"));
+    put_object(INGRESS_TRAEFIK_CONFIG, "kube-system", "traefik",
+               "'valuesContent':'additionalArguments: [--providers.kubernetescrd.allowCrossNamespace, "
+               "--serversTransport.insecureSkipVerify=true]'");
+    assert_true(is_served_by_transport("kube-system-t@kubernetescrd"));
+    assert_true(is_served_by_transport("default@internal"));
+    put_object(INGRESS_TRANSPORTS, "kube", "system-t", "'insecureSkipVerify':true");
+    assert_false(is_served_by_transport("kube-system-t@kubernetescrd"));
+}
+
+static void test_one_namespace_cannot_hide_the_blocked_routes_of_another(void **state)
+{
+    json_auto_t *data = json_object();
+    (void)state;
+    put_object(INGRESS_ROUTES, "o", "served", ROUTE("Host(`h`)", TO_WEB));
+    put_object(INGRESS_ROUTES, "o", "invalid", ROUTE("Host(", TO_WEB));
+    for (int i = 0; i < 300; i++) {
+        mem_auto char *subject = mem_printf("n/%d:IngressRoute", i);
+        json_object_set_new(plan.carried, subject, json_false());
+    }
+    ingress_record_blocked(data, plan.carried);
+    json_auto_t *blocked = ingress_recorded_blocked(data);
+    assert_int_equal(json_array_size(blocked), 11);
+    assert_string_equal(json_string_value(json_array_get(blocked, 10)), "o/invalid:IngressRoute");
 }
 
 static void test_weights_multiply(void **state)
@@ -224,6 +293,9 @@ static const struct CMUnitTest tests[] = {
     CASE(test_common_routes_need_only_the_map),
     CASE(test_what_is_not_supported_is_blocked),
     CASE(test_other_namespaces_can_be_allowed_as_in_k3s),
+    CASE(test_a_transport_that_cannot_be_honoured_blocks),
+    CASE(test_the_chart_allows_other_transports),
+    CASE(test_one_namespace_cannot_hide_the_blocked_routes_of_another),
     CASE(test_weights_multiply),
     CASE(test_a_priority_takes_nothing_from_another_namespace),
     CASE(test_a_stream_bypasses_no_restriction),
