@@ -59,3 +59,22 @@ runtime_check_shim_death() {
     runtime_check_replaced "$1" "$process" 1
     runtime_check_pod "$1"
 }
+
+# runtime_check_upgrade DIRECTORIES VERSION: to the containerd in those, under a running pod.
+runtime_check_upgrade() {
+    local before
+    k create secret generic word --from-literal word=secret
+    runtime_pod old | k create -f -
+    runtime_await_pods
+    runtime_check_shim_death old
+    before=$(runtime_process old)
+
+    PATH=$1:$PATH runtime_restart_node
+    wait_contains 60 "containerd://$2" k get nodes -o 'jsonpath={..containerRuntimeVersion}'
+    runtime_pod new | k create -f -
+    runtime_await_pods
+    runtime_check_shim_death new
+    runtime_check_pod old
+    check_equal "$(runtime_process old)" "$before"
+    k delete pods --all --timeout 120s
+}

@@ -13,6 +13,18 @@ debian_suite() {
     sed -n 's/^VERSION_CODENAME=//p' /etc/os-release
 }
 
+# debian_download SUITE DIR PACKAGE...: into DIR/archives, with their dependencies. apt's lists of that suite stay below DIR.
+debian_download() {
+    local dir=$2 archive options
+    archive=$(debian_archive) || return 1
+    mkdir -p "$dir"/{lists/partial,archives/partial,none}
+    touch "$dir/status"
+    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $archive $1 main" >"$dir/sources.list"
+    options=(-qq -o "Dir::Etc::SourceList=$dir/sources.list" -o "Dir::Etc::SourceParts=$dir/none"
+        -o "Dir::State::Lists=$dir/lists" -o "Dir::State::status=$dir/status" -o "Dir::Cache=$dir")
+    apt-get "${options[@]}" update && apt-get "${options[@]}" install -y --download-only --no-install-recommends "${@:3}"
+}
+
 # debian_bootstrap SUITE[-ARCH] DIR PACKAGE...: for DEBIAN_ROOT_ARCH. It takes packages of ARCH, too.
 debian_bootstrap() {
     local archive suite=${1%-*} architectures=$DEBIAN_ROOT_ARCH

@@ -53,6 +53,15 @@ containerd_install() {
         "-X $module/version.Version=$1" /cmd/{containerd,containerd-shim-runc-v2,ctr}
 }
 
+# containerd_debian13_install: its containerd 1.7 in build/tools/containerd-trixie/usr/bin, for tests.
+containerd_debian13_install() {
+    local dir=$TOOLS/containerd-trixie
+    [ ! -d "$dir/usr" ] || return 0
+    debian_download trixie "$dir/apt" containerd || die "the containerd of Debian 13 could not be had"
+    dpkg-deb -x "$dir"/apt/archives/containerd_*.deb "$dir"
+    rm -rf "$dir/apt"
+}
+
 # runtime_install: makes RUNTIME_TREES.
 runtime_install() {
     local plugins=github.com/containernetworking/plugins

@@ -4,19 +4,14 @@
 set -euo pipefail
 # shellcheck source=hack/lib/common.sh
 . "$(dirname "$0")/../../hack/lib/common.sh"
+. "$ROOT/hack/lib/debian.sh"
 SUITE=trixie
 home=$TOOLS/haproxy-$SUITE
 
-# unpack DIR: the lists of the other suite stay below it.
 unpack() {
-    local dir=$1 archive options package
-    archive=$(debian_archive) || return 1
-    mkdir -p "$dir"/{lists/partial,archives/partial,none,root/bin-for-path}
-    touch "$dir/status"
-    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $archive $SUITE main" >"$dir/sources.list"
-    options=(-qq -o "Dir::Etc::SourceList=$dir/sources.list" -o "Dir::Etc::SourceParts=$dir/none"
-        -o "Dir::State::Lists=$dir/lists" -o "Dir::State::status=$dir/status" -o "Dir::Cache=$dir")
-    apt-get "${options[@]}" update && apt-get "${options[@]}" install -y --download-only --no-install-recommends haproxy || return 1
+    local dir=$1 package
+    mkdir -p "$dir/root/bin-for-path"
+    debian_download $SUITE "$dir" haproxy || return 1
     for package in "$dir"/archives/{haproxy,lib,zlib}*.deb; do dpkg-deb -x "$package" "$dir/root" || return 1; done
     cat >"$dir/root/bin-for-path/haproxy" <<'SCRIPT'
 #!/bin/sh
