@@ -15,7 +15,8 @@ STATES = ("passed", "failed", "skipped")
 PAGE = """# Conformance
 
 `./hack/conformance` generates this page; do not edit it. It runs the conformance tests of Kubernetes 1.37 against two
-nodes, each with its own network and containerd. The test images are built from Debian's binaries and the tests' own helpers.
+nodes, each with its own network, and the container runtime of the portable archive.
+The test images are built from Debian's binaries and the tests' own helpers.
 
 Commit {commit}, {date}, {cores} cores, {minutes} minutes: **{passed} of {count} pass**.
 
