@@ -9,7 +9,7 @@
  *   - then all app containers start at once; one that exits is restarted according to the restart policy:
  *     the first time without delay, then with a back-off of 10 s that doubles up to 5 min;
  *   - after a restart rule with RestartAllContainers has matched, all are stopped, and the sequence begins
- * again in the same sandbox;
+ *     again in the same sandbox;
  *   - ephemeral containers start once, as soon as there is a sandbox, regardless of the others;
  *   - when a pod ends (all app containers exited for good, an init container failed for good, its deadline
  *     passed, it was evicted, or it is being deleted), its app containers are stopped, then its sidecars,

@@ -37,9 +37,9 @@ json_t *traefik_add_target(struct planning *p, const json_t *services, json_t *f
 
 /* ---- plan_transports.c ---- */
 
-/* Fills in the `tls` of a planning_service. name: that of its ServersTransport; NULL: the default one. */
-int traefik_read_transport(struct planning *p, json_t *tls, const struct planning_service *service,
-                           const json_t *name, struct err *err);
+/* Fills in the service's `tls`. name: that of its ServersTransport; NULL: the default one. */
+int traefik_read_transport(struct planning *p, const struct planning_service *service, const json_t *name,
+                           struct err *err);
 
 /* ---- plan_routes.c ---- */
 

@@ -44,7 +44,7 @@ static int read_service(struct reading *r, const char *namespace, const json_t *
     const struct planning_service service = service_of(entry);
     mem_auto char *key = mem_printf("%s/%s", namespace, name);
     if (planning_check_service(r->p, &service, r->err) ||
-        traefik_read_transport(r->p, service.tls, &service, json_at(reference, "serversTransport"), r->err) ||
+        traefik_read_transport(r->p, &service, json_at(reference, "serversTransport"), r->err) ||
         ingress_sticky_read_cookie(json_at(entry, "filters"), json_at(reference, "sticky", "cookie"),
                                    planning_use_key(r->p, INGRESS_SERVICES, key), r->err))
         return ERR_INVALID;
@@ -79,11 +79,10 @@ static int read_traefik_service(struct reading *r, const char *namespace, const 
 
 static int read_reference(struct reading *r, const char *own, const json_t *reference, double share)
 {
-    static const char for_tcp
-        [] = " name namespace nativeLB nodePortLB port weight ",
- for_http[] =
-        " kind name namespace nativeLB nodePortLB passHostHeader port scheme serversTransport sticky weight ",
- ignored[] = " healthCheck passiveHealthCheck responseForwarding strategy ";
+    static const char for_tcp[] = " name namespace nativeLB nodePortLB port weight ";
+    static const char for_http[] =
+        " kind name namespace nativeLB nodePortLB passHostHeader port scheme serversTransport sticky weight ";
+    static const char ignored[] = " healthCheck passiveHealthCheck responseForwarding strategy ";
     const char *kind = json_str_or_empty(reference, "kind"),
                *namespace = json_str_or_empty(reference, "namespace");
     if (--r->left < 0)

@@ -81,8 +81,8 @@ static int read_spec(struct planning *p, json_t *tls, const json_t *transport, s
     return json_bool_at(spec, "insecureSkipVerify") ? 0 : read_cas(p, tls, transport, err);
 }
 
-int traefik_read_transport(struct planning *p, json_t *tls, const struct planning_service *service,
-                           const json_t *name, struct err *err)
+int traefik_read_transport(struct planning *p, const struct planning_service *service, const json_t *name,
+                           struct err *err)
 {
     const bool secure = planning_service_has_tls(p, service);
     if (kube_equal(name, NULL) || !strcmp(json_or_empty_(name), DEFAULT_TRANSPORT))
@@ -97,7 +97,7 @@ int traefik_read_transport(struct planning *p, json_t *tls, const struct plannin
         return err->code;
     if (!secure && json_at(transport, "spec", "forwardingTimeouts"))
         planning_fault(p, "Unsupported", "forwardingTimeouts has no effect without Traefik");
-    return secure && read_spec(p, tls, transport, err)
+    return secure && read_spec(p, service->tls, transport, err)
                ? err_wrap(err, "ServersTransport %s", kube_name(transport))
                : 0;
 }
