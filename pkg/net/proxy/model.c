@@ -15,6 +15,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#define LABEL_HEADLESS "service.kubernetes.io/headless"
+
 #define AFFINITY_S 10800
 #define UNPACKED_PORTS_MAX 100
 #define PORT_KEY_MAX 80 /* "tcp http" */
@@ -163,8 +165,7 @@ static bool spec_is(const json_t *service, const char *member, const char *value
 static bool needs_rules(const json_t *service)
 {
     const char *proxy = kube_label(service, NETWORK_PROXY_NAME);
-    return !spec_is(service, "type", "ExternalName") &&
-           !kube_label(service, "service.kubernetes.io/headless") &&
+    return !spec_is(service, "type", "ExternalName") && !kube_label(service, LABEL_HEADLESS) &&
            (!proxy || !strcmp(proxy, NETWORK_OWN_PROXY)) &&
            (network_service_ip(service, IP_V4) || network_service_ip(service, IP_V6));
 }
@@ -355,7 +356,8 @@ bool proxy_model_slice(struct proxy_model *m, const json_t *slice, bool gone)
 {
     char key[KUBE_KEY_MAX];
     kube_key(key, slice);
-    const char *name = gone ? NULL : kube_label(slice, "kubernetes.io/service-name");
+    const char *name =
+        gone || kube_label(slice, LABEL_HEADLESS) ? NULL : kube_label(slice, "kubernetes.io/service-name");
     const json_t *before = json_object_get(m->slice_services, key);
     json_t *service = name ? json_sprintf("%s/%s", kube_namespace(slice), name) : NULL;
     bool changed =

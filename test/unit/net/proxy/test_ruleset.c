@@ -253,6 +253,23 @@ static void test_traffic_prefers_the_node(void **state)
     proxy_model_free(&m);
 }
 
+static void test_a_headless_slice_gets_no_traffic(void **state)
+{
+    (void)state;
+    struct proxy_model m;
+    proxy_model_init(&m);
+    set_service(&m, WEB);
+    json_auto_t *slice = parse(SLICE(ON("10.42.1.2", "there")));
+    assert_true(proxy_model_slice(&m, slice, false));
+    json_object_set_new(json_at(slice, "metadata", "labels"), "service.kubernetes.io/headless",
+                        json_string(""));
+    assert_true(proxy_model_slice(&m, slice, false));
+    char *text = render(&m);
+    assert_has_not(text, "10.42.1.2");
+    free(text);
+    proxy_model_free(&m);
+}
+
 /* A service that is for another program gets no rule, from the moment on that it says so. */
 static void test_services_for_others(void **state)
 {
@@ -558,6 +575,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_hostile_text_stays_out),
     cmocka_unit_test(test_traffic_stays_on_the_node),
     cmocka_unit_test(test_traffic_prefers_the_node),
+    cmocka_unit_test(test_a_headless_slice_gets_no_traffic),
     cmocka_unit_test(test_services_for_others),
     cmocka_unit_test(test_kernel_leads_connections),
 };
