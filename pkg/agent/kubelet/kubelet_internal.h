@@ -67,6 +67,7 @@ int64_t retry_time_us(int failures, int64_t first_us, int64_t max_us);
 /* pod_kill.c */
 void pod_kill_container(struct kubelet_pod *pod, const json_t *object, struct kubelet_container *c,
                         int64_t grace_s, const char *message);
+void pod_order_kills(struct kubelet_pod *pod, size_t stop_from); /* as in struct pod_plan */
 int64_t pod_kill_task(struct task *task);
 /* SIGTERM, and SIGKILL after the grace period, which is never shorter than Kubernetes' two seconds. */
 int pod_stop_container(struct kubelet *k, const char *id, int64_t grace_s, struct err *err);

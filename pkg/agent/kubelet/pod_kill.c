@@ -30,6 +30,7 @@ void pod_kill_container(struct kubelet_pod *pod, const json_t *object, struct ku
 {
     pthread_mutex_lock(&pod->lock);
     c->killing = true;
+    c->kill_began_us = 0;
     free(c->kill_id);
     free(c->kill_message);
     c->kill_id = mem_strdup(c->now.id);
@@ -39,6 +40,20 @@ void pod_kill_container(struct kubelet_pod *pod, const json_t *object, struct ku
     if (object)
         container_event(c, object, EVENT_NORMAL, "Killing", "%s", message);
     pool_schedule(pod->kubelet->pool, &c->kill_task, 0);
+}
+
+void pod_order_kills(struct kubelet_pod *pod, size_t stop_from)
+{
+    for (size_t i = 0; i < pod->container_count; i++) {
+        struct kubelet_container *c = pod->containers[i];
+        bool waits = c->kind == POD_CONTAINER_SIDECAR && i < stop_from;
+        pthread_mutex_lock(&pod->lock);
+        bool released = c->killing && c->kill_waits && !waits;
+        c->kill_waits = waits;
+        pthread_mutex_unlock(&pod->lock);
+        if (released)
+            pool_schedule(pod->kubelet->pool, &c->kill_task, 0);
+    }
 }
 
 /* The hook takes its time out of the grace period. */
@@ -72,15 +87,36 @@ int pod_end_container(struct kubelet_container *c, const json_t *object, const c
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
+/* Runs the hook once. False: the container is not being stopped. */
+static bool begin_kill(struct kubelet_container *c)
+{
+    pthread_mutex_lock(&c->pod->lock);
+    bool killing = c->killing, first = killing && !c->kill_began_us;
+    int64_t grace_s = c->kill_grace_s;
+    if (first)
+        c->kill_began_us = clock_mono_us();
+    pthread_mutex_unlock(&c->pod->lock);
+    if (first) {
+        json_auto_t *object = kubelet_pod_object(c->pod);
+        run_pre_stop(c, object, c->kill_id, grace_s);
+    }
+    return killing;
+}
+
 int64_t pod_kill_task(struct task *task)
 {
     struct kubelet_container *c =
         (struct kubelet_container *)((char *)task - offsetof(struct kubelet_container, kill_task));
     struct kubelet *k = c->pod->kubelet;
     struct err err;
-    json_t *object = kubelet_pod_object(c->pod);
-    int64_t grace_s = run_pre_stop(c, object, c->kill_id, c->kill_grace_s);
-    json_decref(object);
+    if (!begin_kill(c))
+        return POOL_NEVER;
+    pthread_mutex_lock(&c->pod->lock);
+    int64_t grace_s = c->kill_grace_s - (clock_mono_us() - c->kill_began_us) / 1000000;
+    bool waits = c->kill_waits;
+    pthread_mutex_unlock(&c->pod->lock);
+    if (waits && grace_s > 0)
+        return clock_mono_us() + grace_s * 1000000;
     int rc = pod_stop_container(k, c->kill_id, grace_s, &err);
     if (rc && rc != ERR_NOT_FOUND && !k->stopping) {
         log_warn("kubelet", "cannot stop container %s of %s/%s: %s", c->name, c->pod->namespace, c->pod->name,

@@ -153,20 +153,17 @@ static void plan_ephemeral(struct pod_plan *out, const struct pod_plan_view *vie
             start_or_wait(out, view, i);
 }
 
-/* Stops app containers first, then sidecars; true while anything is alive. */
+/* True while anything is alive. */
 static bool plan_kill_all(struct pod_plan *out, const struct pod_plan_view *view, enum pod_kill_reason reason)
 {
-    bool apps = false, any = false;
+    bool any = false;
     for (size_t i = 0; i < view->container_count; i++) {
         const struct pod_plan_container *c = &view->containers[i];
         if (!alive(c))
             continue;
         any = true;
-        apps = apps || c->kind != POD_CONTAINER_SIDECAR;
-    }
-    for (size_t i = 0; i < view->container_count; i++) {
-        const struct pod_plan_container *c = &view->containers[i];
-        if (alive(c) && !c->killing && (c->kind != POD_CONTAINER_SIDECAR || !apps))
+        out->stop_from = i;
+        if (!c->killing)
             add(out, POD_ACTION_KILL, i, reason);
     }
     return any;

@@ -12,8 +12,9 @@
  *     again in the same sandbox;
  *   - ephemeral containers start once, as soon as there is a sandbox, regardless of the others;
  *   - when a pod ends (all app containers exited for good, an init container failed for good, its deadline
- *     passed, it was evicted, or it is being deleted), its app containers are stopped, then its sidecars,
- *     then its sandbox; if it is being deleted, or disk space is needed, everything is also removed.
+ *     passed, it was evicted, or it is being deleted), all preStop hooks begin. Within one grace period, its
+ *     app containers are stopped, and then its sidecars in reverse order. Its sandbox follows; if it is being
+ *     deleted, or disk space is needed, everything is also removed.
  */
 #ifndef KATENA_KUBELET_POD_PLAN_H
 #define KATENA_KUBELET_POD_PLAN_H
@@ -100,8 +101,9 @@ struct pod_action {
 struct pod_plan {
     struct pod_action actions[POD_PLAN_ACTIONS_MAX];
     size_t action_count;
-    int64_t wake_us; /* when to decide again if nothing happens before; INT64_MAX: never */
-    bool over;       /* the pod has ended or is being deleted */
+    size_t stop_from; /* a sidecar before this index gets no signal until its grace period ends */
+    int64_t wake_us;  /* when to decide again if nothing happens before; INT64_MAX: never */
+    bool over;        /* the pod has ended or is being deleted */
     bool deadline_exceeded;
     bool initialized; /* all init containers are done */
 };

@@ -378,6 +378,7 @@ static void decide(struct turn *turn, struct pod_plan *plan)
                                  .now_us = clock_wall_us()};
     hibernate_view(turn, &view);
     pod_plan(plan, &view);
+    pod_order_kills(pod, plan->stop_from);
     pod->initialized = plan->initialized || (plan->over && pod->initialized);
     if (plan->deadline_exceeded && !pod->end_reason)
         end_pod(turn, EVENT_NORMAL, "DeadlineExceeded",

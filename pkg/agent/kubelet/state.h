@@ -112,6 +112,8 @@ struct kubelet_container {
     char *kill_id;      /* what kill_task stops */
     char *kill_message; /* for the event */
     int64_t kill_grace_s;
+    int64_t kill_began_us; /* when its preStop hook began; monotonic, 0: not yet */
+    bool kill_waits;       /* for the containers that have to stop before it */
     struct task kill_task;
     struct kubelet_probe probes[PROBE_KINDS];
 };

@@ -189,13 +189,13 @@ static void test_deletion(void **state)
     view.deleting = true;
     struct pod_plan_container c[] = {SIDECAR, APP_RUN};
     decide(view, c, 2);
-    expect("kill 1");
+    expect("kill 0, kill 1");
+    assert_int_equal(plan.stop_from, 1);
+    c[0].killing = true;
     c[1] = (struct pod_plan_container)APP_EXIT(0, 0);
     decide(view, c, 2);
-    expect("kill 0");
-    c[0].killing = true;
-    decide(view, c, 2);
     expect("");
+    assert_int_equal(plan.stop_from, 0);
     c[0].state = POD_STATE_EXITED;
     decide(view, c, 2);
     expect("stop");
