@@ -86,6 +86,8 @@ void ingress_record_blocked(json_t *data, const json_t *carried)
     }
     if (listed)
         json_set_str(data, "blocked", text.data);
+    else
+        json_object_del(data, "blocked");
 }
 
 json_t *ingress_recorded_blocked(const json_t *data)

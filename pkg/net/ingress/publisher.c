@@ -113,14 +113,14 @@ static void write_record(struct pass *p, json_t *data)
         log_warn("ingress", "configmaps %s: %s", INGRESS_RECORD_KEY, err.message);
 }
 
-/* While no node carries Ingresses all would write, and their options may differ: then it is only deleted. */
+/* While no server serves Ingresses all write, and their options may differ: then claims are only deleted. */
 static void record_claims(struct pass *p, bool is_first)
 {
-    json_auto_t *data = ingress_claims_print(&p->of->plan.claims) ?: json_object();
-    if (is_first)
-        ingress_record_blocked(data, p->of->plan.carried);
-    if (is_first || !json_object_size(data))
-        write_record(p, json_object_size(data) ? data : NULL);
+    json_auto_t *claims = ingress_claims_print(&p->of->plan.claims), *data = json_object();
+    json_t *recorded = json_at(p->of->world.objects[INGRESS_RECORDS], INGRESS_RECORD_KEY, "data");
+    json_object_update(data, is_first || !claims ? claims : recorded);
+    ingress_record_blocked(data, p->pub->disabled ? NULL : p->of->plan.carried);
+    write_record(p, json_object_size(data) ? data : NULL);
 }
 
 /* One that has become another controller's loses our addresses. */
