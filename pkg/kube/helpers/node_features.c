@@ -110,15 +110,10 @@ static bool needs_pod_limits(const json_t *pod)
     return json_object_size(json_at(pod, "spec", "resources", "limits")) > 0;
 }
 
-static bool has_windows_options(const json_t *owner)
-{
-    return json_object_size(json_at(owner, "securityContext", "windowsOptions")) > 0;
-}
-
+/* Manifests for both systems have windowsOptions, which do not apply on Linux. */
 static bool needs_windows(const json_t *pod)
 {
-    return !strcmp(json_str_or_empty(pod, "spec", "os", "name"), "windows") ||
-           has_windows_options(json_object_get(pod, "spec")) || any_container(pod, has_windows_options);
+    return !strcmp(json_str_or_empty(pod, "spec", "os", "name"), "windows");
 }
 
 /* Devices, which a driver hands out. */

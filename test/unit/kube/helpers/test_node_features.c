@@ -36,6 +36,7 @@ static void expect(const char *spec, const char *on_silent, const char *on_plain
 static void test_what_any_node_does(void **state)
 {
     (void)state;
+    expect("{'containers':[{'securityContext':{'windowsOptions':{'runAsUserName':'a'}}}]}", "", "", "");
     expect("{'hostUsers':true,'os':{'name':'linux'},'resources':{'requests':{'cpu':'1'}},'securityContext':{"
            "'supplementalGroupsPolicy':'Merge','appArmorProfile':{'type':'Unconfined'},'seLinuxOptions':{},"
            "'seccompProfile':{'type':'RuntimeDefault'},'sysctls':[{'name':'net.ipv4.tcp_rmem'},"
@@ -87,8 +88,6 @@ static void test_what_no_node_does(void **state)
 {
     (void)state;
     expect("{'os':{'name':'windows'}}", "PodOSNotSupported", "PodOSNotSupported", "PodOSNotSupported");
-    expect("{'containers':[{'securityContext':{'windowsOptions':{'runAsUserName':'a'}}}]}",
-           "PodOSNotSupported", "PodOSNotSupported", "PodOSNotSupported");
     const char *claims = "{'resourceClaims':[{'name':'gpu','resourceClaimName':'gpu'}]}";
     expect(claims, "", "", "");
     assert_string_equal(unmet("{'metadata':{'annotations':{'" NEEDS_OWN_NODE "':'older'}}}", claims, "{}"),
