@@ -138,8 +138,8 @@ class Standing(NamedTuple):
 
 
 def read_standing(folder: Path) -> Standing:
-    """Of all runs in the folder, in the order of their ends: each test counts with its last."""
-    runs = [read_run(path) for path in sorted(folder.glob("*/report.json"), key=lambda path: path.stat().st_mtime)]
+    """Of all runs in the folder, in the order of their starts: each test counts with its last."""
+    runs = [read_run(path) for path in sorted(folder.glob("*/report.json"))]
     if not runs:
         sys.exit(f"{folder} holds no run")
     left_out = {name: why for name in runs[-1].names if (why := reason("left_out", name))}
