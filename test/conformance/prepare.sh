@@ -39,18 +39,19 @@ rootfs_add() {
 registry_add() {
     local dir=$1 config layer digest
     mkdir -p "$dir"/{blobs,manifests}
+    store() { install -D -m 644 "$dir/$1" "$dir/$1s/sha256/${digest:7:2}/${digest:7}/data" && rm "$dir/$1"; }
     blob() {
         tar -xOf "$1" "$(tar -xOf "$1" manifest.json | jq -r ".[0].$2")" >"$dir/blob"
         digest=sha256:$(sha256sum <"$dir/blob" | cut -d' ' -f1)
         printf '{"mediaType": "application/vnd.oci.image.%s", "digest": "%s", "size": %d}' "$3" "$digest" "$(wc -c <"$dir/blob")"
-        mv "$dir/blob" "$dir/blobs/$digest"
+        store blob
     }
     config=$(blob "$3" Config config.v1+json)
     layer=$(blob "$3" 'Layers[0]' layer.v1.tar)
     printf '{"schemaVersion": 2, "mediaType": "application/vnd.oci.image.manifest.v1+json", "config": %s, "layers": [%s]}' \
         "$config" "$layer" >"$dir/manifest"
     digest=sha256:$(sha256sum <"$dir/manifest" | cut -d' ' -f1)
-    mv "$dir/manifest" "$dir/manifests/$digest"
+    store manifest
     echo "$digest" >"$dir/manifests/$2"
 }
 
