@@ -112,7 +112,7 @@ int64_t pod_kill_task(struct task *task)
     if (!begin_kill(c))
         return POOL_NEVER;
     pthread_mutex_lock(&c->pod->lock);
-    int64_t grace_s = c->kill_grace_s - (clock_mono_us() - c->kill_began_us) / 1000000;
+    int64_t used_us = clock_mono_us() - c->kill_began_us, grace_s = c->kill_grace_s - used_us / 1000000;
     bool waits = c->kill_waits;
     pthread_mutex_unlock(&c->pod->lock);
     if (waits && grace_s > 0)
@@ -121,7 +121,12 @@ int64_t pod_kill_task(struct task *task)
     if (rc && rc != ERR_NOT_FOUND && !k->stopping) {
         log_warn("kubelet", "cannot stop container %s of %s/%s: %s", c->name, c->pod->namespace, c->pod->name,
                  err.message);
-        return clock_mono_us() + 2000000;
+        int64_t retry_us = clock_mono_us() + 2000000;
+        pthread_mutex_lock(&c->pod->lock);
+        c->kill_began_us =
+            retry_us - used_us; /* it may have had no signal yet, so it keeps its grace period */
+        pthread_mutex_unlock(&c->pod->lock);
+        return retry_us;
     }
     pthread_mutex_lock(&c->pod->lock);
     c->killing = false;
