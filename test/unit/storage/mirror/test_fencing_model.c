@@ -378,26 +378,31 @@ struct search {
     bool is_unsafe, is_stuck;
 };
 
-/* Of the table: the state's, or the free one for it. */
-static size_t slot_of(const struct search *s, const struct world *w)
+static bool is_same_but_for_faults(const struct world *a, struct world b)
 {
-    size_t slot = (fnv64(FNV64_START, w, sizeof(*w)) >> 20) % TABLE_SIZE;
-    while (s->table[slot] && memcmp(&s->queue[s->table[slot] - 1], w, sizeof(*w)) != 0)
+    b.faults = a->faults;
+    return !memcmp(a, &b, sizeof(b));
+}
+
+/* Of the table: that of the state with any number of faults, or the free one for it. */
+static size_t slot_of(const struct search *s, struct world w)
+{
+    w.faults = 0;
+    size_t slot = (fnv64(FNV64_START, &w, sizeof(w)) >> 20) % TABLE_SIZE;
+    while (s->table[slot] && !is_same_but_for_faults(&s->queue[s->table[slot] - 1], w))
         slot = (slot + 1) % TABLE_SIZE;
     return slot;
 }
 
-/* A state that has been reached with fewer faults has nothing new. */
+/* A state that has been reached with no more faults has nothing new. Most events change nothing. */
 static void visit(struct search *s, struct world *w, struct origin origin)
 {
     for (int i = 0; i < 2; i++)
         w->hosts[i].has_crashed &= !w->hosts[i].has_diverged;
-    struct world fewer = *w;
-    size_t slot = slot_of(s, w);
-    bool is_known = s->table[slot];
-    while (!is_known && fewer.faults--)
-        is_known = s->table[slot_of(s, &fewer)];
-    if (is_known)
+    if (s->count && is_same_but_for_faults(&s->queue[origin.from], *w))
+        return;
+    const size_t slot = slot_of(s, *w);
+    if (s->table[slot] && s->queue[s->table[slot] - 1].faults <= w->faults)
         return;
     assert_true(s->count < TABLE_SIZE / 2);
     s->queue[s->count] = *w;
