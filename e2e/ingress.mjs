@@ -4,7 +4,7 @@
 //   versions ADDRESS KEY CERTIFICATE   tells the version of HTTP at 18004, and with TLS at 18005
 //   inspect ADDRESS answers with the request as JSON at 18006, and authenticates by the cookie "session" at 18007
 //   decrypt ADDRESS KEY CERTIFICATE   ends TLS at 18008, and passes the connections on to 18006
-//   relay KEY CERTIFICATE   passes port 14001 on to an ACME CA at 14000, and lists a challenge without a token first
+//   relay ADDRESS KEY CERTIFICATE   passes port 14001 on to an ACME CA at 14000, and lists a challenge without a token first
 //   grpc HOST       prints the answer of a call and its status
 //   busy HOST FILE  asks over new and kept connections and a WebSocket until FILE is gone, and fails with the first
 //                   that fails. In the end it prints who answers a connection that was idle all the while.
@@ -88,16 +88,16 @@ function switchProtocols(request, socket) {
     .end(`HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${request.headers.upgrade}\r\n\r\n`);
 }
 
-function relay(key, certificate) {
+function relay(host, key, certificate) {
   const cert = fs.readFileSync(certificate);
   https.createServer({ key: fs.readFileSync(key), cert }, async (request, answer) => {
     const { method, url: path, headers } = request;
-    const [response] = await once(request.pipe(https.request({ host: "127.0.0.1", port: 14000, ca: cert, method, path, headers })), "response");
+    const [response] = await once(request.pipe(https.request({ host, port: 14000, ca: cert, method, path, headers })), "response");
     const body = (await text(response)).replace(/"challenges": \[/, '$&{"type": "dns-persist-01", "status": "pending", "url": "none"},');
     if (body.includes("dns-persist-01")) console.log("listed a challenge without a token");
     delete response.headers["content-length"];
     answer.writeHead(response.statusCode, response.headers).end(body);
-  }).listen(14001, "127.0.0.1");
+  }).listen(14001, host);
 }
 
 // The answer comes while the call is still open, as a stream in both directions needs it.

@@ -1,16 +1,17 @@
 # With one setting, hosts that ask for it get certificates from a real ACME CA, also if that offers unknown challenges.
 # A failure is an Event and a problem.
+# Roles: server, agent
 wait_for 60 node_started
 address=$(k get nodes -o 'jsonpath={.items[0].status.addresses[?(@.type=="InternalIP")].address}')
 address=${address%% *}
 # shellcheck source=e2e/acme.sh
 . "$ROOT/e2e/acme.sh"
-acme_begin 127.0.0.1
+acme_begin "$address"
 node "$ROOT/e2e/ingress.mjs" serve "$address" &
 started=($!)
-node "$ROOT/e2e/ingress.mjs" relay pebble.key pebble.crt >relay.log &
+node "$ROOT/e2e/ingress.mjs" relay "$address" pebble.key pebble.crt >relay.log &
 started+=($!)
-wait_for 60 curl -sf --noproxy '*' https://127.0.0.1:14001/dir
+wait_for 60 curl -sf --noproxy '*' "https://$address:14001/dir"
 finish() {
     kill "${started[@]}"
     k delete ingress --all
@@ -31,11 +32,12 @@ ingress k3s a / 'traefik.ingress.kubernetes.io/router.tls.certresolver: default'
 ingress nowhere a / 'katena.io/acme: "true"' | k apply -f -
 wait_contains 60 "shop CertificateOrderFailed no certificate is ordered: the ConfigMap kube-system/katena-ingress has no acme-email" events
 
-ingress_settings "$KUBECTL" acme-email=ann@shop.test acme-server=https://127.0.0.1:14001/dir
+ingress_settings "$KUBECTL" acme-email=ann@shop.test acme-server="https://$address:14001/dir"
 for host in shop www.shop k3s; do wait_equal 180 a get https://$host.test/; done
 check_equal "$(k get secrets -l katena.io/acme -o 'jsonpath={range .items[*]}{.metadata.name} {.type}, {end}')" \
     "acme-k3s.test kubernetes.io/tls, shop kubernetes.io/tls, "
 check_equal "$(k get secret own -o 'jsonpath={.data}') $(acme_issued)" '{"note":"bWluZQ=="} 2'
+check_contains "$("$KUBECTL" -n kube-system get configmap katena-ingress-claims -o 'jsonpath={.data.hosts}')" "$NS/shop shop.test"
 grep -q "listed a challenge without a token" relay.log
 check_equal "$(get -o /dev/null -w '%{http_code}' 'http://shop.test/.well-known/acme-challenge/<script>')" 404
 

@@ -1,14 +1,14 @@
 /*
  * See publisher.h. Each node records on its Node the ports on which it serves Ingresses. Their status follows
- * from the Nodes and the virtual IPs, so it is the same whoever writes it: the first of those nodes does, or
- * all nodes while none serves Ingresses. That node also writes the record of claims. Agents write neither.
+ * from the Nodes and the virtual IPs, so it is the same whoever writes it: the first server among those nodes
+ * does, or all servers while none is among them. Claims and certificates need a single writer, the leader.
+ * Agents write none of these.
  */
 #include "ingress/publisher.h"
 
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "client/agent_node.h"
 #include "client/event.h"
 #include "client/kube.h"
 #include "codec/json.h"
@@ -27,7 +27,7 @@
 struct publisher {
     struct client *client;
     char *node;
-    bool disabled;
+    bool disabled, on_agent;
     struct reconciler *planner;
     bool started; /* the planner's */
     pthread_mutex_t lock;
@@ -113,12 +113,12 @@ static void write_record(struct pass *p, json_t *data)
         log_warn("ingress", "configmaps %s: %s", INGRESS_RECORD_KEY, err.message);
 }
 
-/* While no server serves Ingresses all write, and their options may differ: then claims are only deleted. */
-static void record_claims(struct pass *p, bool is_first)
+/* The options of servers may differ, so all but the leader only delete the claims. */
+static void record_claims(struct pass *p, bool leads)
 {
     json_auto_t *claims = ingress_claims_print(&p->of->plan.claims), *data = json_object();
     json_t *recorded = json_at(p->of->world.objects[INGRESS_RECORDS], INGRESS_RECORD_KEY, "data");
-    json_object_update(data, is_first || !claims ? claims : recorded);
+    json_object_update(data, leads || !claims ? claims : recorded);
     ingress_record_blocked(data, p->pub->disabled ? NULL : p->of->plan.carried);
     write_record(p, json_object_size(data) ? data : NULL);
 }
@@ -187,18 +187,18 @@ static void report_unordered(struct pass *p)
     json_object_foreach(p->of->plan.orders, secret, order)
     {
         ingress_plan_fault(&p->of->plan, json_str_or_empty(order, "subject"), "CertificateOrderFailed",
-                           "no certificate is ordered or renewed while no ready server serves Ingresses");
+                           "no certificate is ordered or renewed while no ready node serves Ingresses");
     }
 }
 
-/* While no server serves Ingresses, nothing can be ordered, and all that is left is to clear the failures. */
-static void order_certificates(struct pass *p, bool speaks_for_all, bool is_first)
+/* While no node serves Ingresses, nothing can be ordered, and all that is left is to clear the failures. */
+static void order_certificates(struct pass *p, bool leads, bool none_serves)
 {
     struct publisher *pub = p->pub;
     json_auto_t *none = json_object(),
                 *failures = acme_failures(json_at(p->of->world.objects[INGRESS_ACME], ACME_RECORD_KEY));
-    const json_t *orders = is_first ? p->of->plan.orders : speaks_for_all ? none : NULL;
-    if (speaks_for_all && !is_first && json_object_size(p->of->plan.orders))
+    const json_t *orders = leads ? p->of->plan.orders : none_serves ? none : NULL;
+    if (none_serves)
         report_unordered(p);
     if (!pub->acme && orders && (json_object_size(orders) || json_object_size(failures)))
         pub->acme = acme_start(pub->client, pub->node);
@@ -208,6 +208,14 @@ static void order_certificates(struct pass *p, bool speaks_for_all, bool is_firs
 
 /* ---- passes ---- */
 
+/* While only agents serve Ingresses, the leader is chosen among all servers, which may have no Nodes. */
+static bool leads_for_agents(struct publisher *pub)
+{
+    reconciler_follow_members(pub->planner, NULL);
+    return !pub->disabled &&
+           client_owns(pub->client, &kube_configmaps, INGRESS_RECORD_KEY, strlen(INGRESS_RECORD_KEY));
+}
+
 /* Statuses come last, because the authors of the objects may have webhooks for them. */
 static void publish(struct pass *p)
 {
@@ -216,11 +224,12 @@ static void publish(struct pass *p)
     const char *first;
     note_ports(p);
     json_auto_t *addresses = ingress_addresses(&of->world, &first);
-    const bool speaks_for_all = first ? !strcmp(first, pub->node)
-                                      : !node_is_agent(json_at(of->world.objects[INGRESS_NODES], pub->node));
+    const bool speaks_for_all = first ? !strcmp(first, pub->node) : !pub->on_agent;
+    const bool is_served = first || json_array_size(addresses);
+    const bool leads = speaks_for_all && is_served && (first || leads_for_agents(pub));
     if (speaks_for_all)
-        record_claims(p, first != NULL);
-    order_certificates(p, speaks_for_all, speaks_for_all && first);
+        record_claims(p, leads);
+    order_certificates(p, leads, speaks_for_all && !is_served);
     report_faults(p, speaks_for_all && !pub->disabled ? 0 : of->common_faults);
     if (speaks_for_all)
         write_statuses(p, addresses);
@@ -272,6 +281,7 @@ struct publisher *publisher_new(const struct ingress_options *options, struct re
     *pub = (struct publisher){.client = options->client,
                               .node = mem_strdup(options->node_name),
                               .disabled = options->disabled,
+                              .on_agent = options->on_agent,
                               .planner = planner,
                               .gateways = json_object()};
     pthread_mutex_init(&pub->lock, NULL);
