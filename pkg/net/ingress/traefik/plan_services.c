@@ -42,9 +42,10 @@ static int read_service(struct reading *r, const char *namespace, const json_t *
                                              : NULL,
                                    "tls", "filters", "weight", share);
     const struct planning_service service = service_of(entry);
+    const json_t *transport = json_at(reference, "serversTransport");
     mem_auto char *key = mem_printf("%s/%s", namespace, name);
     if (planning_check_service(r->p, &service, r->err) ||
-        traefik_read_transport(r->p, &service, json_at(reference, "serversTransport"), r->err) ||
+        ((share > 0 || transport) && traefik_read_transport(r->p, &service, transport, r->err)) ||
         ingress_sticky_read_cookie(json_at(entry, "filters"), json_at(reference, "sticky", "cookie"),
                                    planning_use_key(r->p, INGRESS_SERVICES, key), r->err))
         return ERR_INVALID;

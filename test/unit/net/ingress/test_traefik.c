@@ -170,6 +170,15 @@ static void test_a_transport_that_cannot_be_honoured_blocks(void **state)
     assert_true(is_served_by_transport("t"));
 }
 
+static void test_a_service_without_weight_needs_no_transport(void **state)
+{
+    (void)state;
+    put_object(INGRESS_ROUTES, "n", "a",
+               ROUTE("Host(`h`)", "'services':[{'name':'web','port':80},"
+                                  "{'name':'web','port':80,'scheme':'https','weight':0}]"));
+    assert_string_equal(backend_of("http:h/"), "n_web_80_http");
+}
+
 static void test_the_chart_allows_other_transports(void **state)
 {
     (void)state;
@@ -294,6 +303,7 @@ static const struct CMUnitTest tests[] = {
     CASE(test_what_is_not_supported_is_blocked),
     CASE(test_other_namespaces_can_be_allowed_as_in_k3s),
     CASE(test_a_transport_that_cannot_be_honoured_blocks),
+    CASE(test_a_service_without_weight_needs_no_transport),
     CASE(test_the_chart_allows_other_transports),
     CASE(test_one_namespace_cannot_hide_the_blocked_routes_of_another),
     CASE(test_weights_multiply),
