@@ -2,7 +2,7 @@
 # Roles: server, agent
 wait_for 60 node_started
 mkdir work
-k create -f - <<YAML
+cat >pod.yaml <<YAML
 apiVersion: v1
 kind: Pod
 metadata: {name: p}
@@ -22,6 +22,7 @@ spec:
   containers:
   - {<<: *container, name: app, args: [app]}
 YAML
+k create -f pod.yaml
 wait_for 120 ls work/{first,second,app}
 k delete pod p --wait=false
 wait_equal 60 "hook hook hook" xargs -a work/hooks
@@ -33,3 +34,10 @@ for name in app second first; do
 done
 k wait --for delete --timeout 120s pod/p
 check_equal "$(xargs -a work/hooks)" "hook hook hook"
+
+echo "when the grace period ends, sidecars that still wait for their turn are signalled and killed"
+rm work/log
+k create -f pod.yaml
+wait_for 120 ls work/{first,second,app}
+k delete pod p --grace-period 3 --timeout 120s
+check_equal "$(sort -u work/log | xargs)" "app first second"
