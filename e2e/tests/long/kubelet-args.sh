@@ -12,7 +12,9 @@ katena() { KATENA_DATA_DIR=$(net_dir 1) in_net 1 "$KATENA" "$@"; }
 
 configure image-gc-high-threshold=50
 check_fails "image-gc-low-threshold (80) must not be above" katena check
-# Any disk is fuller than 1 %.
+# The disk has to be fuller than 1 %, and that of a test run begins empty.
+read -r size used < <(df --output=size,used -B1 . | tail -1)
+((used > size / 30)) || fallocate --length $((size / 30)) filler
 configure "image-gc-high-threshold=1, image-gc-low-threshold=1, container-log-max-size=1Ki, container-log-max-files=2"
 net_cluster_start
 tar -xOf "$ROOT/build/images/busybox.tar" layer.tar | tar -x -C rootfs
