@@ -21,6 +21,8 @@
 #include <unistd.h>
 
 #define CAP_SYS_RESOURCE_BIT 24
+#define CRUN_HANDLER "crun"
+#define CRUN_WRAPPER "/katena-crun"
 
 /* A setting whose value is a path and what is added to it, whatever characters a path has. */
 static void put_path(struct buf *out, const char *name, const char *path, const char *more)
@@ -119,8 +121,9 @@ static void runtime_text(struct buf *out, const char *handler, const char *progr
     put_path(out, "  BinaryName", program, "");
 }
 
-static void handlers_text(struct buf *out, const char *data_dir)
+static void handlers_text(struct buf *out, const struct containerd__paths *paths, const char *data_dir)
 {
+    mem_auto char *crun = mem_printf("%s" CRUN_WRAPPER, paths->dir);
     json_auto_t *handlers = containerd__handlers(data_dir);
     const char *name;
     json_t *handler;
@@ -130,7 +133,8 @@ static void handlers_text(struct buf *out, const char *data_dir)
         if (shim)
             buf_printf(out, CRI_PLUGIN ".containerd.runtimes.%s]\n  runtime_type = \"%s\"\n", name, shim);
         else
-            runtime_text(out, name, json_str_or_empty(handler, "program"));
+            runtime_text(out, name,
+                         !strcmp(name, CRUN_HANDLER) ? crun : json_str_or_empty(handler, "program"));
     }
 }
 
@@ -163,6 +167,27 @@ static int write_runtimes(const struct containerd__paths *paths, const char *sea
     buf_puts(&sealed, " \"$@\"\n");
     int rc = containerd__write_file(paths->runc, buf_str(&plain), 0755, err);
     return rc ? rc : containerd__write_file(paths->sealed, buf_str(&sealed), 0755, err);
+}
+
+/* crun before 1.14.3, as in Debian 12 and Ubuntu 24.04, refuses the version of the OCI specification that
+ * containerd 2 declares. No crun uses that number for anything else. */
+static int write_crun_wrapper(const struct containerd__paths *paths, const char *data_dir, struct err *err)
+{
+    json_auto_t *handlers = containerd__handlers(data_dir);
+    const char *crun = json_str(handlers, CRUN_HANDLER, "program");
+    if (!crun)
+        return 0;
+    mem_auto char *path = mem_printf("%s" CRUN_WRAPPER, paths->dir);
+    buf_auto struct buf script = BUF_INIT;
+    buf_printf(&script, "#!%s\n", portable_shell() ?: "/bin/sh");
+    buf_puts(&script,
+             "option=\nfor value; do\n"
+             "    [ \"$option\" != --bundle ] ||\n"
+             "        sed -i 's/^\\({\"ociVersion\":\"1\\.\\)[^\"]*/\\10.2/' \"$value/config.json\"\n"
+             "    option=$value\ndone\nexec ");
+    put_word(&script, crun);
+    buf_puts(&script, " \"$@\"\n");
+    return containerd__write_file(path, buf_str(&script), 0755, err);
 }
 
 static void registries_text(struct buf *out, const struct containerd_options *options)
@@ -229,7 +254,7 @@ static void config_text(struct buf *out, const struct containerd__paths *paths,
     runtime_text(out, OCI_RUNTIME_USUAL, own ? paths->runc : containerd__find_runc());
     if (own)
         runtime_text(out, OCI_RUNTIME_HANDLER, paths->sealed);
-    handlers_text(out, data_dir);
+    handlers_text(out, paths, data_dir);
 }
 
 /* A bridge of the node with addresses by host-local; what leaves the cluster's network is masqueraded by the
@@ -301,6 +326,8 @@ int containerd__write_config(const struct containerd__paths *paths, const struct
         rc = containerd__make_dirs(cni_dir, err);
     if (rc == 0 && options->seal_key_file)
         rc = write_runtimes(paths, options->seal_key_file, err);
+    if (rc == 0)
+        rc = write_crun_wrapper(paths, options->data_dir, err);
     if (rc)
         return rc;
     config_text(&config, paths, options);
