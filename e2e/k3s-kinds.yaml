@@ -24,7 +24,11 @@ items:
   metadata:
     name: middlewares.traefik.io
     annotations: {meta.helm.sh/release-name: traefik-crd, meta.helm.sh/release-namespace: kube-system}
-  spec: {group: traefik.io, names: {plural: middlewares, kind: Middleware}, scope: Namespaced, versions: *versions}
+  spec:
+    group: traefik.io
+    names: {plural: middlewares, kind: Middleware}
+    scope: Namespaced
+    versions: [{name: v1alpha1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]
 - apiVersion: storage.k8s.io/v1
   kind: StorageClass
   metadata:

@@ -21,7 +21,7 @@
     annotations: {objectset.rio.cattle.io/owner-gvk: "k3s.cattle.io/v1, Kind=Addon", objectset.rio.cattle.io/owner-name: metrics-apiservice}
   spec:
     {group: metrics.k8s.io, version: v1beta1, groupPriorityMinimum: 100, versionPriority: 100, service: {name: metrics-server, namespace: kube-system}}
-- {apiVersion: traefik.io/v1, kind: Middleware, metadata: {name: login, namespace: shop}, spec: {basicAuth: {secret: login}}}
+- {apiVersion: traefik.io/v1alpha1, kind: Middleware, metadata: {name: login, namespace: shop}, spec: {basicAuth: {secret: login}}}
 - {apiVersion: v1, kind: ServiceAccount, metadata: {name: robot, namespace: shop}}
 - apiVersion: v1
   kind: Secret
