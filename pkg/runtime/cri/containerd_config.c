@@ -170,7 +170,7 @@ static int write_runtimes(const struct containerd__paths *paths, const char *sea
 }
 
 /* crun before 1.14.3, as in Debian 12 and Ubuntu 24.04, refuses the version of the OCI specification that
- * containerd 2 declares. No crun uses that number for anything else. */
+ * containerd 2 declares, so the wrapper declares 1.0.2. */
 static int write_crun_wrapper(const struct containerd__paths *paths, const char *data_dir, struct err *err)
 {
     json_auto_t *handlers = containerd__handlers(data_dir);
