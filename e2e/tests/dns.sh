@@ -125,12 +125,13 @@ wait_for 20 pgrep -P "$(control_of "$(net_pid 2)")" -x katena-dns
 all_names
 server=$(pgrep -P "$(control_of "$(net_pid 2)")" -x katena-dns)
 lookup() { in_client nslookup -type=a "$1" 10.153.0.10; }
+processes=$(processes_of "$(net_pid 2)")
 for signal in STOP KILL; do
     signal_all "$signal" "$(net_pid 2)"
     check_contains "$(lookup web.default.svc.cluster.local)" 10.153.0.20
     check_contains "$(lookup www.example.com)" 192.0.2.7
 done
-wait_for 20 eval "! net_alive 2"
+for pid in $processes; do wait_for 20 eval "! pid_running $pid"; done
 net_node_start 2
 wait_for 20 eval "! pid_running $server"
 all_names
