@@ -5,6 +5,8 @@
 ! mountpoint -q /sys/fs/cgroup/unified || umount /sys/fs/cgroup/unified
 mkdir -p "$DATA_DIR/runtimes"
 ln -s "$ROOT/build/tools/crun/usr/bin/crun" "$DATA_DIR/runtimes/"
+# The wrapper of crun cannot be written at first, as on a full disk.
+mkdir "$DATA_DIR/containerd/katena-crun.new"
 runtime_restart_node
 k create -f - <<<'{apiVersion: node.k8s.io/v1, kind: RuntimeClass, metadata: {name: crun}, handler: crun}'
 k create secret generic word --from-literal word=secret
@@ -14,6 +16,8 @@ start() {
 }
 
 start old
+[ ! -e "$DATA_DIR/containerd/katena-crun" ] || fail "the wrapper was written"
+rmdir "$DATA_DIR/containerd/katena-crun.new"
 before=$(runtime_process old)
 runtime_lay_out "$TEST_DIR/bundled" "$KATENA"
 KATENA=$TEST_DIR/bundled/bin/katena runtime_restart_node

@@ -4,6 +4,7 @@
 #include "base/buf.h"
 #include "base/child.h"
 #include "base/ip.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/portable.h"
 #include "base/subprocess.h"
@@ -124,6 +125,7 @@ static void runtime_text(struct buf *out, const char *handler, const char *progr
 static void handlers_text(struct buf *out, const struct containerd__paths *paths, const char *data_dir)
 {
     mem_auto char *crun = mem_printf("%s" CRUN_WRAPPER, paths->dir);
+    const bool has_wrapper = access(crun, X_OK) == 0;
     json_auto_t *handlers = containerd__handlers(data_dir);
     const char *name;
     json_t *handler;
@@ -132,9 +134,10 @@ static void handlers_text(struct buf *out, const struct containerd__paths *paths
         const char *shim = json_str(handler, "shim");
         if (shim)
             buf_printf(out, CRI_PLUGIN ".containerd.runtimes.%s]\n  runtime_type = \"%s\"\n", name, shim);
+        else if (has_wrapper && !strcmp(name, CRUN_HANDLER))
+            runtime_text(out, name, crun);
         else
-            runtime_text(out, name,
-                         !strcmp(name, CRUN_HANDLER) ? crun : json_str_or_empty(handler, "program"));
+            runtime_text(out, name, json_str_or_empty(handler, "program"));
     }
 }
 
@@ -170,13 +173,13 @@ static int write_runtimes(const struct containerd__paths *paths, const char *sea
 }
 
 /* crun before 1.14.3, as in Debian 12 and Ubuntu 24.04, refuses the version of the OCI specification that
- * containerd 2 declares, so the wrapper declares 1.0.2. */
-static int write_crun_wrapper(const struct containerd__paths *paths, const char *data_dir, struct err *err)
+ * containerd 2 declares, so the wrapper declares 1.0.2. If the disk is full, crun runs without it. */
+static void write_crun_wrapper(const struct containerd__paths *paths, const char *data_dir)
 {
     json_auto_t *handlers = containerd__handlers(data_dir);
     const char *crun = json_str(handlers, CRUN_HANDLER, "program");
     if (!crun)
-        return 0;
+        return;
     mem_auto char *path = mem_printf("%s" CRUN_WRAPPER, paths->dir);
     buf_auto struct buf script = BUF_INIT;
     buf_printf(&script, "#!%s\n", portable_shell() ?: "/bin/sh");
@@ -187,7 +190,9 @@ static int write_crun_wrapper(const struct containerd__paths *paths, const char 
              "    option=$value\ndone\nexec ");
     put_word(&script, crun);
     buf_puts(&script, " \"$@\"\n");
-    return containerd__write_file(path, buf_str(&script), 0755, err);
+    struct err err;
+    if (containerd__write_file(path, buf_str(&script), 0755, &err))
+        log_warn("containerd", "crun before 1.14.3 may be unable to start containers: %s", err.message);
 }
 
 static void registries_text(struct buf *out, const struct containerd_options *options)
@@ -326,10 +331,9 @@ int containerd__write_config(const struct containerd__paths *paths, const struct
         rc = containerd__make_dirs(cni_dir, err);
     if (rc == 0 && options->seal_key_file)
         rc = write_runtimes(paths, options->seal_key_file, err);
-    if (rc == 0)
-        rc = write_crun_wrapper(paths, options->data_dir, err);
     if (rc)
         return rc;
+    write_crun_wrapper(paths, options->data_dir);
     config_text(&config, paths, options);
     cni_text(&cni, options, bridge);
     remove_old_network(paths, options, cni_path, bridge);
