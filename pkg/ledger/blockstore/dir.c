@@ -1,11 +1,13 @@
 /* See dir.h. */
 #include "blockstore/dir.h"
 
+#include "base/file.h"
 #include "base/mem.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
@@ -14,6 +16,8 @@
 #include <unistd.h>
 
 #define LOCK_TRIES 100
+#define LOCK_TRIES_KILLED 6000
+#define PID_TEXT_MAX 24
 #define LOCK_RETRY_US 10000
 
 #define BESIDE_MAX 10000
@@ -67,12 +71,36 @@ int dir_exchange(const char *a, const char *b, struct err *err)
     return err_set_errno(err, "cannot exchange %s and %s", a, b);
 }
 
-/* The writer of a node that was killed may still be exiting when the next node starts. */
+static void read_holder(int lock_fd, char pid[PID_TEXT_MAX])
+{
+    ssize_t n = pread(lock_fd, pid, PID_TEXT_MAX - 1, 0);
+    pid[n > 0 ? n : 0] = '\0';
+    pid[strspn(pid, "0123456789")] = '\0';
+}
+
+/* SIGKILL stays pending for a process until all its threads have exited. */
+static bool holder_was_killed(int lock_fd)
+{
+    static const char field[] = "\nShdPnd:";
+    char pid[PID_TEXT_MAX];
+    read_holder(lock_fd, pid);
+    mem_auto char *path = mem_printf("/proc/%s/status", pid);
+    buf_auto struct buf status = BUF_INIT;
+    const char *pending = file_read(&status, path, NULL) ? NULL : strstr(buf_str(&status), field);
+    return pending && (strtoull(pending + strlen(field), NULL, 16) >> (SIGKILL - 1) & 1);
+}
+
+/* The previous node may still be exiting. One that was killed first has to return from its fsync. */
 static bool await_lock(int fd)
 {
-    for (int tries = 1; flock(fd, LOCK_EX | LOCK_NB) < 0; tries++)
-        if (errno != EWOULDBLOCK || tries == LOCK_TRIES || usleep(LOCK_RETRY_US))
+    for (int tries = 1, limit = LOCK_TRIES; flock(fd, LOCK_EX | LOCK_NB) < 0; tries++) {
+        if (errno != EWOULDBLOCK || tries == limit)
             return false;
+        if (limit == LOCK_TRIES && holder_was_killed(fd))
+            limit = LOCK_TRIES_KILLED;
+        if (usleep(LOCK_RETRY_US))
+            return false;
+    }
     return true;
 }
 
@@ -81,13 +109,11 @@ int dir_lock(int dir_fd, const char *path, int *lock_fd, struct err *err)
     *lock_fd = openat(dir_fd, "lock", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (*lock_fd < 0)
         return err_set_errno(err, "cannot open %s/lock", path);
-    char pid[24] = "";
+    char pid[PID_TEXT_MAX];
     if (!await_lock(*lock_fd)) {
         if (errno != EWOULDBLOCK)
             return err_set_errno(err, "cannot lock %s", path);
-        ssize_t n = pread(*lock_fd, pid, sizeof(pid) - 1, 0);
-        pid[n > 0 ? n : 0] = '\0';
-        pid[strcspn(pid, "\n")] = '\0';
+        read_holder(*lock_fd, pid);
         return err_set(err, ERR_CONFLICT,
                        "%s is in use by another katena (process %s): stop it, or choose another --data-dir",
                        path, *pid ? pid : "unknown");
