@@ -15,7 +15,7 @@ check_fails "image-gc-low-threshold (80) must not be above" katena check
 # The disk has to be fuller than 1 %, and that of a test run begins empty.
 read -r size used < <(df --output=size,used -B1 . | tail -1)
 ((used > size / 30)) || fallocate --length $((size / 30)) filler
-configure "image-gc-high-threshold=1, image-gc-low-threshold=1, container-log-max-size=1Ki, container-log-max-files=2"
+configure "image-gc-high-threshold=1, image-gc-low-threshold=0, container-log-max-size=1Ki, container-log-max-files=2"
 net_cluster_start
 tar -xOf "$ROOT/build/images/busybox.tar" layer.tar | tar -x -C rootfs
 for name in unused pinned; do image_pack $name.tar localhost/$name:1 rootfs $name; done

@@ -15,11 +15,13 @@ static int parse_count(int64_t *out, const char *text, int least, struct err *er
     return err_set(err, ERR_INVALID, "takes a number of at least %d, not \"%s\"", least, text);
 }
 
+/* 0 is stored as 1, because it stands for the default. */
 static int parse_percent(int64_t *out, const char *text, struct err *err)
 {
-    if (!parse_count(out, text, 1, err) && *out <= 100)
-        return 0;
-    return err_set(err, ERR_INVALID, "takes a percentage from 1 to 100, not \"%s\"", text);
+    if (parse_count(out, text, 0, err) || *out > 100)
+        return err_set(err, ERR_INVALID, "takes a percentage from 0 to 100, not \"%s\"", text);
+    *out = *out ?: 1;
+    return 0;
 }
 
 static bool parse_resource(struct kubelet_reserved *out, const char *item)
