@@ -34,8 +34,9 @@ struct ingress {
     struct client *client;
     char *dir, *node;
     bool disabled, exclusive_hosts, on_agent, for_agents;
-    atomic_bool has_serving_agent; /* there has been one */
+    atomic_bool has_allowed_agent; /* there has been one */
     pthread_mutex_t lock;
+    json_t *serving_agents;        /* under lock: the set of their names */
     json_t *virtual_ips;           /* under lock */
     struct reconciler *reconciler; /* all below belongs to its pass */
     int process_fd;                /* of haproxy; -1: none */
@@ -52,8 +53,9 @@ struct pass {
     struct ingress_world world;
     struct ingress_plan plan;
     struct haproxy_info running;
-    bool suspects; /* haproxy has just failed to start, and no object has been looked for as the cause */
-    bool again;    /* something is left to do of which no watch will tell */
+    bool withdraws; /* see struct publication */
+    bool suspects;  /* haproxy has just failed to start, and no object has been looked for as the cause */
+    bool again;     /* something is left to do of which no watch will tell */
 };
 
 /* ---- haproxy ---- */
@@ -237,6 +239,11 @@ static void reconcile(struct pass *p)
     p->again |= !watch_process(in, p->running.pid);
 }
 
+static bool has_ports(const json_t *node)
+{
+    return kube_annotation(node, NETWORK_INGRESS_PORTS) || kube_annotation(node, NETWORK_GATEWAY_PORTS);
+}
+
 /* Whether this node has served Ingresses or Gateways, perhaps before its start, and has not taken that back.
  */
 static bool has_traces(const struct ingress *in)
@@ -248,7 +255,7 @@ static bool has_traces(const struct ingress *in)
         running.pid)
         return true;
     client_get(in->client, &kube_nodes, NULL, in->node, &node, &err);
-    return kube_annotation(node, NETWORK_INGRESS_PORTS) || kube_annotation(node, NETWORK_GATEWAY_PORTS);
+    return has_ports(node);
 }
 
 /* *again: an object could not be read. *stale is the caller's; see ingress_find_stale. */
@@ -257,7 +264,7 @@ static bool is_needed(const struct ingress *in, json_t **stale, bool *again)
     struct ingress_world world;
     const char *key;
     const json_t *gateway;
-    if (in->disabled || !ingress_mirror_read(in->mirror, false, &world))
+    if (!ingress_mirror_read(in->mirror, false, &world))
         return false;
     bool needed = !gateway_classes_are_current(&world) || ingress_world_has_ours(&world);
     json_object_foreach(world.objects[INGRESS_GATEWAYS], key, gateway) needed =
@@ -279,10 +286,10 @@ static bool plan_and_apply(struct pass *p, json_t *stale, bool publishes)
     ingress_plan_make_accepted(&p->plan, &p->world, &in->rejections);
     p->again |= !ingress_mirror_narrow(in->mirror, &p->plan);
     const size_t common_faults = json_array_size(p->plan.faults);
-    const bool serves = !in->disabled && (json_object_size(p->plan.carried) || p->plan.gateway.count);
+    const bool serves = !p->withdraws && (json_object_size(p->plan.carried) || p->plan.gateway.count);
     reconcile(p);
-    struct publication publication = {p->world,           p->plan,      p->running.ports, virtual_ips,
-                                      json_incref(stale), common_faults};
+    struct publication publication = {p->world,           p->plan,       p->running.ports, virtual_ips,
+                                      json_incref(stale), common_faults, p->withdraws};
     if (publishes && !p->suspects)
         publisher_submit(in->publisher, &publication);
     else
@@ -290,15 +297,23 @@ static bool plan_and_apply(struct pass *p, json_t *stale, bool publishes)
     return serves;
 }
 
+static bool has_serving_agent(struct ingress *in)
+{
+    pthread_mutex_lock(&in->lock);
+    const bool has = json_object_size(in->serving_agents);
+    pthread_mutex_unlock(&in->lock);
+    return has;
+}
+
 static int64_t run_pass(void *arg)
 {
     struct ingress *in = arg;
-    struct pass p = {.in = in};
+    struct pass p = {.in = in, .withdraws = in->disabled && !has_serving_agent(in)};
     json_auto_t *stale = NULL;
-    if (in->for_agents && !in->has_serving_agent)
+    if (in->for_agents && !in->has_allowed_agent)
         return RECONCILE_NEVER;
     const bool publishes = publisher_is_ready(in->publisher);
-    if (!is_needed(in, &stale, &p.again) && !p.again && !has_traces(in)) {
+    if ((p.withdraws || !is_needed(in, &stale, &p.again)) && !p.again && !has_traces(in)) {
         ingress_mirror_rest(in->mirror);
         return RECONCILE_NEVER;
     }
@@ -318,9 +333,18 @@ static void on_kinds(void *ingress)
 static void on_node(void *arg, enum client_event event, const json_t *node)
 {
     struct ingress *in = arg;
-    (void)event;
-    if (node && node_is_agent(node) && node_is_allowed(node, AGENT_ALLOW_INGRESS) &&
-        !atomic_exchange(&in->has_serving_agent, true))
+    if (!node)
+        return;
+    const bool is_allowed = node_is_agent(node) && node_is_allowed(node, AGENT_ALLOW_INGRESS);
+    const bool is_first = is_allowed && !atomic_exchange(&in->has_allowed_agent, true);
+    const bool was_served = has_serving_agent(in);
+    pthread_mutex_lock(&in->lock);
+    if (is_allowed && event != CLIENT_DELETED && has_ports(node))
+        json_object_set_new(in->serving_agents, kube_name(node), json_true());
+    else
+        json_object_del(in->serving_agents, kube_name(node));
+    pthread_mutex_unlock(&in->lock);
+    if (is_first || was_served != has_serving_agent(in))
         reconciler_wake(in->reconciler);
 }
 
@@ -337,6 +361,7 @@ struct ingress *ingress_start(const struct ingress_options *options)
     in->on_agent = options->on_agent;
     in->for_agents = options->for_agents;
     in->checked = json_object();
+    in->serving_agents = json_object();
     in->virtual_ips = json_deep_copy(options->virtual_ips);
     pthread_mutex_init(&in->lock, NULL);
     in->process_fd = -1;
@@ -346,7 +371,7 @@ struct ingress *ingress_start(const struct ingress_options *options)
     in->publisher = publisher_new(options, in->reconciler);
     in->rejections = (struct ingress_rejections){.check = check_setup, .arg = in};
     reconciler_follow_kinds(in->reconciler, on_kinds);
-    if (in->for_agents)
+    if (in->for_agents || (in->disabled && !in->on_agent))
         reconciler_watch(in->reconciler, node_sources);
     reconciler_wake(in->reconciler);
     return in;
@@ -375,6 +400,7 @@ void ingress_stop(struct ingress *ingress)
     reconciler_free(ingress->reconciler);
     json_decref(ingress->rejections.objects);
     json_decref(ingress->checked);
+    json_decref(ingress->serving_agents);
     json_decref(ingress->virtual_ips);
     pthread_mutex_destroy(&ingress->lock);
     free(ingress->dir);

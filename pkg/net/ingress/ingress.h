@@ -21,7 +21,7 @@ struct ingress_options {
     struct client *client; /* borrowed until the stop */
     const char *data_dir;
     const char *node_name;
-    bool disabled; /* it only takes back what an earlier start has left */
+    bool disabled; /* it runs no haproxy. A server still publishes while an agent serves */
     bool on_agent;
     bool for_agents;           /* the node runs no pods: it only publishes, once an agent may serve Ingress */
     bool exclusive_hosts;      /* see plan.h */

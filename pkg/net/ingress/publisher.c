@@ -27,7 +27,7 @@
 struct publisher {
     struct client *client;
     char *node;
-    bool disabled, on_agent;
+    bool on_agent;
     struct reconciler *planner;
     bool started; /* the planner's */
     pthread_mutex_t lock;
@@ -119,7 +119,7 @@ static void record_claims(struct pass *p, bool leads)
     json_auto_t *claims = ingress_claims_print(&p->of->plan.claims), *data = json_object();
     json_t *recorded = json_at(p->of->world.objects[INGRESS_RECORDS], INGRESS_RECORD_KEY, "data");
     json_object_update(data, leads || !claims ? claims : recorded);
-    ingress_record_blocked(data, p->pub->disabled ? NULL : p->of->plan.carried);
+    ingress_record_blocked(data, p->of->withdraws ? NULL : p->of->plan.carried);
     write_record(p, json_object_size(data) ? data : NULL);
 }
 
@@ -212,8 +212,7 @@ static void order_certificates(struct pass *p, bool leads, bool none_serves)
 static bool leads_for_agents(struct publisher *pub)
 {
     reconciler_follow_members(pub->planner, NULL);
-    return !pub->disabled &&
-           client_owns(pub->client, &kube_configmaps, INGRESS_RECORD_KEY, strlen(INGRESS_RECORD_KEY));
+    return client_owns(pub->client, &kube_configmaps, INGRESS_RECORD_KEY, strlen(INGRESS_RECORD_KEY));
 }
 
 /* Statuses come last, because the authors of the objects may have webhooks for them. */
@@ -230,16 +229,16 @@ static void publish(struct pass *p)
     if (speaks_for_all)
         record_claims(p, leads);
     order_certificates(p, leads, speaks_for_all && !is_served);
-    report_faults(p, speaks_for_all && !pub->disabled ? 0 : of->common_faults);
+    report_faults(p, speaks_for_all && !of->withdraws ? 0 : of->common_faults);
     if (speaks_for_all)
         write_statuses(p, addresses);
-    if (!pub->disabled && of->world.has_gateway_api) {
+    if (!of->withdraws && of->world.has_gateway_api) {
         p->failed |= !gateway_write_classes(pub->client, &of->world);
         p->failed |= !gateway_release(pub->client, &of->world, pub->gateways);
         p->failed |= !gateway_write_all(pub->client, &of->world, &of->plan.gateway, pub->node);
     }
     json_decref(pub->carried);
-    pub->carried = pub->disabled ? NULL : json_incref(of->plan.carried);
+    pub->carried = of->withdraws ? NULL : json_incref(of->plan.carried);
 }
 
 /* A write is never repeated from the same plan, which may be the reason why it has failed. */
@@ -255,7 +254,7 @@ static int64_t run_pass(void *arg)
         pthread_mutex_lock(&pub->lock);
         wakes = pub->missed || (pub->failed && !p.failed); /* it may have nothing left to watch */
         pub->failed = p.failed;
-        pub->has_published = json_object_size(pub->carried) || (p.of->plan.gateway.count && !pub->disabled);
+        pub->has_published = json_object_size(pub->carried) || (p.of->plan.gateway.count && !p.of->withdraws);
         pub->current = NULL;
         pthread_mutex_unlock(&pub->lock);
         publication_free(p.of);
@@ -280,7 +279,6 @@ struct publisher *publisher_new(const struct ingress_options *options, struct re
     struct publisher *pub = mem_alloc(sizeof(*pub));
     *pub = (struct publisher){.client = options->client,
                               .node = mem_strdup(options->node_name),
-                              .disabled = options->disabled,
                               .on_agent = options->on_agent,
                               .planner = planner,
                               .gateways = json_object()};

@@ -19,6 +19,7 @@ struct publication {
     json_t *virtual_ips;        /* the reference for the world's */
     json_t *stale;              /* see ingress_find_stale; may be NULL */
     size_t common_faults; /* so many of the plan's are the same on all nodes; the rest are this node's */
+    bool withdraws;       /* the ingress is disabled: it only takes back what this node has published */
 };
 void publication_free(struct publication *publication); /* its members */
 
