@@ -91,8 +91,7 @@ echo "TLS is passed through beside HTTPS, and an Ingress keeps its host"
 check_equal "$(shown pod.test) $(shown shop.test) $(get http://old.test/)" "pod shop a"
 k create ingress old --rule='old.test/*=b:80,tls=old'
 wait_equal 60 b get https://old.test/
-wait_equal 60 old shown old.test # an agent may read the Secret only once the Ingress names it
-check_equal "$(seen '.headers["x-real-ip"]' https://shop.test/api)" "$address"
+check_equal "$(shown old.test) $(seen '.headers["x-real-ip"]' https://shop.test/api)" "old $address"
 check_equal "$(code http://old.test:18080/) $(get http://old.test:18080/)" "200 a"
 
 echo "no request is lost while routes change"

@@ -284,6 +284,10 @@ static bool plan_and_apply(struct pass *p, json_t *stale, bool publishes)
     p->world.virtual_ips = virtual_ips;
     p->world.exclusive_hosts = in->exclusive_hosts;
     ingress_plan_make_accepted(&p->plan, &p->world, &in->rejections);
+    if (ingress_mirror_fetch_missing(in->mirror, &p->plan, &p->world)) {
+        ingress_plan_free(&p->plan);
+        ingress_plan_make_accepted(&p->plan, &p->world, &in->rejections);
+    }
     p->again |= !ingress_mirror_narrow(in->mirror, &p->plan);
     const size_t common_faults = json_array_size(p->plan.faults);
     const bool serves = !p->withdraws && (json_object_size(p->plan.carried) || p->plan.gateway.count);

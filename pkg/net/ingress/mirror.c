@@ -311,19 +311,25 @@ static void keep_used(json_t *cache, const json_t *used)
     }
 }
 
-/* The watch shows them from then on, if the agent may have them. */
-static void ask_for(struct ingress_mirror *m, json_t *secrets)
+/* The watch shows them from then on. */
+bool ingress_mirror_fetch_missing(struct ingress_mirror *m, const struct ingress_plan *plan,
+                                  struct ingress_world *world)
 {
     const char *key, *namespace, *name;
     const json_t *value;
-    json_object_foreach(secrets, key, value)
+    bool fetched = false;
+    json_object_foreach(m->on_agent ? plan->missing : NULL, key, value)
     {
         mem_auto char *parts = mem_strdup(key);
         json_auto_t *secret = NULL;
         struct err err;
         kube_key_split(parts, &namespace, &name);
-        client_get(m->client, &kube_secrets, namespace, name, &secret, &err);
+        if (client_get(m->client, &kube_secrets, namespace, name, &secret, &err))
+            continue;
+        json_object_set_new(world->objects[INGRESS_SECRETS], key, reduce(INGRESS_SECRETS, secret));
+        fetched = true;
     }
+    return fetched;
 }
 
 bool ingress_mirror_narrow(struct ingress_mirror *m, const struct ingress_plan *plan)
@@ -331,7 +337,6 @@ bool ingress_mirror_narrow(struct ingress_mirror *m, const struct ingress_plan *
     keep_used(m->certificates, plan->used);
     keep_used(m->users, plan->used);
     keep_used(m->client_cas, plan->used);
-    ask_for(m, m->on_agent ? plan->missing : NULL);
     pthread_mutex_lock(&m->lock);
     json_decref(m->used);
     m->used = json_incref(plan->used);

@@ -28,6 +28,11 @@ void ingress_mirror_free(struct ingress_mirror *m); /* NULL is fine */
 bool ingress_mirror_read(struct ingress_mirror *m, bool all, struct ingress_world *out);
 void ingress_world_free(struct ingress_world *world);
 
+/* An agent has only the Secrets that it has asked for. This asks for those that the plan lacks, waits for the
+ * server, and adds them to the world. True: it has added some, so the plan is outdated. */
+bool ingress_mirror_fetch_missing(struct ingress_mirror *m, const struct ingress_plan *plan,
+                                  struct ingress_world *world);
+
 /* Until the next reading only the Services and Secrets matter that a plan has asked for. False: one of
  * its Secrets could not be read, and may be the next time. */
 bool ingress_mirror_narrow(struct ingress_mirror *m, const struct ingress_plan *plan);
