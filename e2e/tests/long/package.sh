@@ -17,6 +17,7 @@ in_root --install "$deb"
 katena=$TEST_DIR/root/usr/bin/katena
 test -L root/etc/systemd/system/multi-user.target.wants/katena.service
 check_contains "$(zcat root/usr/share/man/man1/katena-server.1.gz)" 'tls\-san'
+check_contains "$(zcat root/usr/share/man/man1/katena-server.1.gz | grep -A1 -x '.SH OPTIONS')" 'Common options'
 grep -q "name: httproutes.gateway.networking.k8s.io" root/usr/share/katena/gateway-api.yaml
 for file in bash-completion/completions/katena zsh/vendor-completions/_katena fish/vendor_completions.d/katena.fish; do
     check_contains "$(cat "root/usr/share/$file")" __complete
