@@ -199,7 +199,7 @@ struct ledger {
     uint64_t lacked_height;
     uint64_t shared_height; /* up to where, above what is final, their chains are the same; 0: not known */
     uint64_t orphan_newest; /* number */
-    bool failing;           /* the disk does not take the others' blocks */
+    unsigned failing;       /* FAILING_*: the writes that the disk refuses */
     bool stuck_said;        /* to the peers, as the members were last refreshed */
     struct buf stuck_peers; /* the keys of those who have said so */
     bool any_busy;          /* among the members */
@@ -405,7 +405,8 @@ bool ledger_stall_end(struct ledger *ledger, int64_t round_begun_us);
 void ledger_recovery_begin(struct ledger *ledger);
 bool ledger_recovery_end(struct ledger *ledger);
 void ledger_stuck_say(struct ledger *ledger); /* how things stand */
-void ledger_set_failing(struct ledger *ledger, bool failing);
+enum { FAILING_CHAIN = 1, FAILING_VOTES = 2 };
+void ledger_set_failing(struct ledger *ledger, unsigned failing);
 void ledger_stuck_note(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], bool stuck);
 bool ledger_peer_is_stuck(const struct ledger *ledger, const uint8_t key[TX_KEY_SIZE]);
 /* Whether it is there, and can work. */

@@ -44,7 +44,7 @@ void ledger_stuck_say(struct ledger *ledger)
     ledger->stuck_said = stuck;
 }
 
-void ledger_set_failing(struct ledger *ledger, bool failing)
+void ledger_set_failing(struct ledger *ledger, unsigned failing)
 {
     if (!failing && !ledger->failing)
         return;

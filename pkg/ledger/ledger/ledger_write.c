@@ -477,17 +477,18 @@ static int write_rewind(struct ledger *ledger, uint64_t height, struct err *err)
     return 0;
 }
 
-/* A block that others have and that cannot be written here is tried again and again until there is room. What
- * was submitted here may be in it. */
+/* The core repeats each write that has failed, except that of an own block, and cannot follow its peers
+ * meanwhile. What was submitted here may be in their blocks. */
 static void note_stuck(struct ledger *ledger, const struct consensus_persist *persist, bool failed)
 {
+    const unsigned kind = persist->type == CONSENSUS_PERSIST_RECORD ? FAILING_VOTES : FAILING_CHAIN;
     if (!failed)
+        ledger_set_failing(ledger, ledger->failing & ~kind);
+    if (!ledger->failing)
         atomic_store(&ledger->stuck_until_us, 0);
-    if (!failed && persist->type == CONSENSUS_PERSIST_BLOCK)
-        ledger_set_failing(ledger, false);
-    if (!failed || !persist->received)
+    if (!failed || (persist->type == CONSENSUS_PERSIST_BLOCK && !persist->received))
         return;
-    ledger_set_failing(ledger, true);
+    ledger_set_failing(ledger, ledger->failing | kind);
     atomic_store(&ledger->stuck_until_us, clock_mono_us() + STUCK_US);
     ledger_answer_all(ledger);
 }
