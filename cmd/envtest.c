@@ -5,6 +5,7 @@
 #include "base/child.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/mkdirs.h"
 #include "base/subprocess.h"
 #include "envtest/controllers.h"
 #include "envtest/flags.h"
@@ -42,16 +43,6 @@ static const struct {
     const char *name, *command;
 } stand_ins[] = {{"etcd", "envtest-etcd"}, {"kube-apiserver", "envtest-apiserver"}};
 #define STAND_INS (sizeof(stand_ins) / sizeof(*stand_ins))
-
-static int make_directories(const char *path, struct err *err)
-{
-    for (size_t len = 1; len <= strlen(path); len++) {
-        mem_auto char *part = !path[len] || path[len] == '/' ? mem_strndup(path, len) : NULL;
-        if (part && mkdir(part, 0777) && errno != EEXIST)
-            return err_set_errno(err, "cannot create %s", part);
-    }
-    return 0;
-}
 
 static int check_replaceable(const char *dir, const char *name, struct err *err)
 {
@@ -99,7 +90,7 @@ static bool link_kubectl(const char *path)
 
 static int make_assets(const char *given, struct err *err)
 {
-    if (make_directories(given, err))
+    if (mkdirs(given, 0777, err))
         return err->code;
     mem_auto char *dir = realpath(given, NULL);
     int rc = dir ? 0 : err_set_errno(err, "cannot use %s", given);

@@ -2,6 +2,7 @@
 #include "key_file.h"
 
 #include "base/mem.h"
+#include "base/mkdirs.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -46,16 +47,6 @@ char *key_file_path(const char *word)
     return is_path(word) ? mem_strdup(word) : mem_printf("%s/%s" KEY_FILE_SUFFIX, directory, word);
 }
 
-/* A failure shows when the file is created. */
-static void make_parents(char *path)
-{
-    for (char *slash = strchr(path + 1, '/'); slash; slash = strchr(slash + 1, '/')) {
-        *slash = '\0';
-        mkdir(path, 0700);
-        *slash = '/';
-    }
-}
-
 static void sync_parent(const char *path)
 {
     mem_auto char *copy = mem_strdup(path);
@@ -84,7 +75,7 @@ int key_file_create(struct user_key *out, const char *word, struct err *err)
     if (sodium_init() < 0 || crypto_sign_keypair(out->public_key, out->secret))
         return err_set(err, ERR_INTERNAL, "cannot generate a key");
     if (!is_path(word))
-        make_parents(path);
+        mkdirs_above(path, 0700, NULL); /* a failure shows when the file is created */
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0 && errno == EEXIST)
         return err_set(err, ERR_EXISTS, "%s already exists, and a key is never overwritten", path);

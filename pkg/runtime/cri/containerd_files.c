@@ -4,6 +4,7 @@
 #include "base/buf.h"
 #include "base/hex.h"
 #include "base/mem.h"
+#include "base/mkdirs.h"
 #include "cri/oci_runtime.h"
 
 #include <errno.h>
@@ -74,18 +75,7 @@ char *containerd_socket(const char *data_dir)
 
 int containerd__make_dirs(const char *path, struct err *err)
 {
-    char *copy mem_auto = mem_strdup(path);
-    for (char *p = copy + 1;; p++) {
-        if (*p != '/' && *p != '\0')
-            continue;
-        char c = *p;
-        *p = '\0';
-        if (mkdir(copy, 0711) != 0 && errno != EEXIST)
-            return err_set_errno(err, "mkdir %s", copy);
-        *p = c;
-        if (c == '\0')
-            return 0;
-    }
+    return mkdirs(path, 0711, err);
 }
 
 static bool write_text(const char *path, const char *text, int flags, int mode)
