@@ -179,11 +179,38 @@ static int check_kubelet_args(const struct parsing *p, struct err *err)
     return kubelet_settings_check(&p->arguments->node.kubelet, err) ? err_wrap(err, "--kubelet-arg") : 0;
 }
 
+static int check_authentication(const struct parsing *p, struct err *err)
+{
+    return p->runs_node ? authn_options_check(&p->arguments->node.authn, err) : 0;
+}
+
+/* Kubernetes also starts with only a part of the options, and logs nothing. */
+static int take_audit(const struct parsing *p, struct err *err)
+{
+    struct audit_options *audit = &p->arguments->node.audit;
+    if (audit->policy_file && *audit->policy_file && audit->path && *audit->path)
+        return p->runs_node ? audit_check(audit, err) : 0;
+    if (audit->policy_file || audit->path || audit->max_size || audit->max_backup || audit->max_age)
+        settings_mistake(p->arguments->warnings,
+                         "there is no audit log: it requires both audit-policy-file and audit-log-path");
+    *audit = (struct audit_options){0};
+    return 0;
+}
+
 /* They run after all options are parsed, also if some were refused. Their errors are whole sentences. */
 static int (*const final_steps[])(const struct parsing *p, struct err *err) = {
-    check_reset,        check_token,         take_replaced,      take_backup,       check_own_cert,
-    check_k3s_data_dir, check_soft_eviction, check_kubelet_args, check_agent_token, take_interface,
+    check_reset,       check_token,        take_replaced,        take_backup,
+    check_own_cert,    check_k3s_data_dir, check_soft_eviction,  check_kubelet_args,
+    check_agent_token, take_interface,     check_authentication, take_audit,
 };
+
+static void set_profile(struct server_arguments *arguments)
+{
+    arguments->profile.issuers = arguments->issuers;
+    arguments->profile.audiences = arguments->audiences;
+    arguments->profile.has_ingress = !(arguments->node.disabled & NODE_INGRESS);
+    api_profile_set(&arguments->profile);
+}
 
 static void parse_all(struct parsing *p)
 {
@@ -192,6 +219,7 @@ static void parse_all(struct parsing *p)
     struct err err;
     json_object_foreach(p->arguments->settings, name, values) parse_option(p, name, values);
     server_take_disabled(p->arguments, p->mistakes);
+    set_profile(p->arguments);
     for (size_t i = 0; i < sizeof(final_steps) / sizeof(*final_steps); i++) {
         int rc = final_steps[i](p, &err);
         if (rc)
@@ -231,10 +259,6 @@ int server_arguments_parse(struct server_arguments *arguments, int argc, char **
                         .runs_node = !settings_is_on(settings, "cleanup") &&
                                      !settings_is_on(settings, "cluster-reset")};
     parse_all(&p);
-    arguments->profile.issuers = arguments->issuers;
-    arguments->profile.audiences = arguments->audiences;
-    arguments->profile.has_ingress = !(arguments->node.disabled & NODE_INGRESS);
-    api_profile_set(&arguments->profile);
     if (!settings_print_mistakes(mistakes))
         return -1;
     return json_array_size(mistakes) == p.unreadable ? 1 : USAGE_STATUS;

@@ -27,7 +27,7 @@ node-label: [first=1]
 kube-apiserver-arg:
 - enable-admission-plugins=NodeRestriction,EventRateLimit,DenyServiceExternalIPs
 - admission-control-config-file=$PWD/admission.yaml
-- audit-log-path=$PWD/audit.log
+- audit-log-path=$PWD/logs/api/audit.log
 - audit-policy-file=$PWD/audit.yaml
 - service-account-extend-token-expiration=false
 - service-account-max-token-expiration=2h
@@ -84,7 +84,7 @@ check_equal "$(jq -Rr 'split(".")[1] | gsub("-"; "+") | gsub("_"; "/") | @base64
 review() { k create -o 'jsonpath={.status.authenticated}' -f - <<<"{apiVersion: authentication.k8s.io/v1, kind: TokenReview, spec: {token: $1}}"; }
 check_equal "$(review "$token")" true
 check_equal "$(review "$(k exec older -- cat /var/run/secrets/kubernetes.io/serviceaccount/token)")" true
-test -s audit.log
+test -s logs/api/audit.log
 
 echo "cipher suites"
 server=$(k config view --minify -o 'jsonpath={..server}')

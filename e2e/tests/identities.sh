@@ -39,6 +39,22 @@ options=(--kube-apiserver-arg={token-auth-file=tokens,audit-policy-file=policy,a
     --kube-apiserver-arg=oidc-{issuer-url=$issuer,client-id=katena,ca-file=cert,username-claim=email}
     --kube-apiserver-arg=oidc-{groups-claim=teams,groups-prefix=oidc:,signing-algs=RS256,signing-algs=ES256})
 check_fails "etcd-servers cannot be used" "$KATENA" server --data-dir never --control-plane-only --kube-apiserver-arg etcd-servers=x
+
+echo "the check before a reload finds what the API server would refuse"
+try_flags() { "$KATENA" takes-port --data-dir never "${@/#/--kube-apiserver-arg=}"; }
+check_fails token-auth-file try_flags token-auth-file=missing
+check_fails "requires both" try_flags oidc-client-id=katena
+check_fails "has no certificate" try_flags oidc-{issuer-url="$issuer",client-id=katena,ca-file=tokens}
+check_fails "not a plain https URL" try_flags oidc-{issuer-url="$issuer",client-id=katena} service-account-issuer="$issuer"
+check_fails tokens try_flags audit-{policy-file=tokens,log-path=-}
+check_fails "takes a number" try_flags audit-{policy-file=policy,log-path=-,log-maxage=1d}
+check_fails "cannot be a file" try_flags audit-{policy-file=policy,log-path=.}
+
+echo "as in Kubernetes, an audit log without a policy does not prevent the start"
+member_start 1 --kube-apiserver-arg audit-log-path=audit.log
+check_contains "$(<"$(member_log 1)")" "there is no audit log"
+member_end 1 TERM
+
 wait_for 60 grep -q listening said
 member_start 1 "${options[@]}"
 

@@ -6,6 +6,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/mkdirs.h"
 #include "base/timefmt.h"
 #include "codec/json.h"
 #include "codec/yaml.h"
@@ -124,6 +125,29 @@ static int read_policy(struct audit *a, const char *path, struct err *err)
     return !a->policy || audit_policy_check(a->policy, err) ? err_wrap(err, "%s", path) : 0;
 }
 
+static int read_options(struct audit *a, const struct audit_options *options, struct err *err)
+{
+    if (read_number(&a->max_mib, "maxsize", options->max_size ?: "0", err) ||
+        read_number(&a->max_backup, "maxbackup", options->max_backup ?: "10", err) ||
+        read_number(&a->max_days, "maxage", options->max_age ?: "0", err))
+        return err->code;
+    a->max_mib = a->max_mib ?: 100;
+    return read_policy(a, options->policy_file, err);
+}
+
+int audit_check(const struct audit_options *options, struct err *err)
+{
+    struct audit a = {0};
+    struct stat st;
+    int rc = read_options(&a, options, err);
+    json_decref(a.policy);
+    if (rc || !strcmp(options->path, "-"))
+        return rc;
+    if (stat(options->path, &st) ? errno == ENOTDIR : S_ISDIR(st.st_mode))
+        return err_set(err, ERR_BAD_REQUEST, "audit-log-path: %s cannot be a file", options->path);
+    return 0;
+}
+
 int audit_open(struct audit **out, const struct audit_options *options, struct err *err)
 {
     static const struct audit_options none;
@@ -135,12 +159,8 @@ int audit_open(struct audit **out, const struct audit_options *options, struct e
     struct audit *a = *out = mem_alloc(sizeof(*a));
     *a = (struct audit){.path = strcmp(options->path, "-") ? mem_strdup(options->path) : NULL, .fd = -1};
     pthread_mutex_init(&a->lock, NULL);
-    if (read_number(&a->max_mib, "maxsize", options->max_size ?: "0", err) ||
-        read_number(&a->max_backup, "maxbackup", options->max_backup ?: "10", err) ||
-        read_number(&a->max_days, "maxage", options->max_age ?: "0", err) ||
-        read_policy(a, options->policy_file, err))
+    if (read_options(a, options, err) || (a->path && mkdirs_above(a->path, 0700, err)))
         return err->code;
-    a->max_mib = a->max_mib ?: 100;
     if (a->path)
         remove_old(a);
     return open_file(a) < 0 ? err_set_errno(err, "open the audit log %s", options->path) : 0;

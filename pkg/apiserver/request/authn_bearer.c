@@ -188,6 +188,13 @@ static bool identify_bootstrap(struct api_server *server, const char *token, int
 
 /* ---- all of them ---- */
 
+int authn_options_check(const struct authn_options *options, struct err *err)
+{
+    json_auto_t *listed = json_object();
+    int rc = options->token_file ? read_tokens(listed, options->token_file, err) : 0;
+    return rc ?: oidc_check(&options->oidc, err);
+}
+
 int api_bearers_start(struct api_server *server, const struct authn_options *options, struct err *err)
 {
     struct api_bearers *bearers = server->bearers = mem_zalloc(sizeof(*bearers));

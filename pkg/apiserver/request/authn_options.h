@@ -5,6 +5,8 @@
 #ifndef KATENA_REQUEST_AUTHN_OPTIONS_H
 #define KATENA_REQUEST_AUTHN_OPTIONS_H
 
+#include "base/err.h"
+
 /* NULL: not given. The texts outlive the server. */
 struct authn_options {
     const char *token_file;
@@ -16,5 +18,8 @@ struct authn_options {
         const char *signing_algs;    /* with commas */
     } oidc;
 };
+
+/* Validates them and their files, after api_profile_set. ERR_IO: a file is unreadable. */
+int authn_options_check(const struct authn_options *options, struct err *err);
 
 #endif

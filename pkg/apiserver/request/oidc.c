@@ -239,6 +239,21 @@ int oidc_identify(struct oidc *o, const char *token, int64_t now_s, struct api_i
 
 /* ---- start and end ---- */
 
+static bool is_configured(const struct oidc_options *options)
+{
+    static const struct oidc_options none;
+    return memcmp(options, &none, sizeof(none)) != 0;
+}
+
+static int read_ca(struct buf *out, const char *path, struct err *err)
+{
+    if (path && file_read(out, path, err))
+        return err_wrap(err, "oidc-ca-file");
+    if (path && !strstr(buf_str(out), "-----BEGIN CERTIFICATE-----"))
+        return err_set(err, ERR_BAD_REQUEST, "oidc-ca-file: %s has no certificate", path);
+    return 0;
+}
+
 static int check_options(const struct oidc_options *options, struct err *err)
 {
     if (!options->issuer_url || !options->client_id || !*options->client_id)
@@ -256,6 +271,14 @@ static int check_options(const struct oidc_options *options, struct err *err)
     return 0;
 }
 
+int oidc_check(const struct oidc_options *options, struct err *err)
+{
+    buf_auto struct buf ca = BUF_INIT;
+    if (!is_configured(options))
+        return 0;
+    return check_options(options, err) ?: read_ca(&ca, options->ca_file, err);
+}
+
 static char *prefix_of(const struct oidc_options *options)
 {
     const char *given = options->username_prefix;
@@ -266,8 +289,7 @@ static char *prefix_of(const struct oidc_options *options)
 
 int oidc_new(struct oidc **out, const struct oidc_options *options, const char *data_dir, struct err *err)
 {
-    static const struct oidc_options none;
-    if (!memcmp(options, &none, sizeof(none)))
+    if (!is_configured(options))
         return 0;
     if (check_options(options, err))
         return err->code;
@@ -278,10 +300,8 @@ int oidc_new(struct oidc **out, const struct oidc_options *options, const char *
     o->options.username_claim = options->username_claim ?: "sub";
     o->options.signing_algs = options->signing_algs ?: "RS256";
     o->prefix = prefix_of(&o->options);
-    if (options->ca_file && file_read(&o->ca, options->ca_file, err))
-        return err_wrap(err, "oidc-ca-file");
-    if (options->ca_file && !strstr(buf_str(&o->ca), "-----BEGIN CERTIFICATE-----"))
-        return err_set(err, ERR_BAD_REQUEST, "oidc-ca-file: %s has no certificate", options->ca_file);
+    if (read_ca(&o->ca, options->ca_file, err))
+        return err->code;
     json_auto_t *kept = json_load_file(o->path, 0, NULL);
     if (json_is_object(kept) && !strcmp(json_str_or_empty(kept, "issuer"), options->issuer_url))
         o->keys = json_incref(kept);

@@ -12,6 +12,9 @@
 
 struct oidc;
 
+/* Fails as oidc_new would, without a request to the provider. */
+int oidc_check(const struct oidc_options *options, struct err *err);
+
 /* *out is the caller's, also after a failure; it stays NULL when no provider is named. */
 int oidc_new(struct oidc **out, const struct oidc_options *options, const char *data_dir, struct err *err);
 void oidc_free(struct oidc *oidc); /* NULL is fine */
