@@ -9,12 +9,20 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+/* All of the other process's clients that have one user share it. */
+struct shared_client {
+    struct shared_client *next;
+    struct client *client;
+    pthread_mutex_t lock;
+    struct events *streams; /* changed under both locks: that of ipc_clients, and then this one */
+};
+
 struct ipc_clients {
     ipc_clients_find_fn find;
     void *arg;
     int stop_fd;
     pthread_mutex_t lock;
-    struct buf found; /* of struct client * */
+    struct shared_client *found;
 };
 
 /* ---- events ---- */
@@ -24,6 +32,7 @@ struct events {
     int fd, members_fd;
     pthread_mutex_t lock; /* for sending */
     struct served_watch *watches;
+    struct events *next; /* of the same client */
 };
 
 struct served_watch {
@@ -49,9 +58,40 @@ static void on_event(void *arg, enum client_event event, const json_t *object)
                                       "object", object));
 }
 
-static void on_members(void *events)
+static void on_members(void *arg)
 {
-    eventfd_write(((struct events *)events)->members_fd, 1);
+    struct shared_client *shared = arg;
+    pthread_mutex_lock(&shared->lock);
+    for (const struct events *e = shared->streams; e; e = e->next)
+        eventfd_write(e->members_fd, 1);
+    pthread_mutex_unlock(&shared->lock);
+}
+
+/* A client takes only one callback for the members, so the first stream sets it for all. */
+static void add_stream(struct ipc_clients *all, struct shared_client *shared, struct events *e)
+{
+    pthread_mutex_lock(&all->lock);
+    if (!shared->streams)
+        client_on_members(shared->client, on_members, shared);
+    pthread_mutex_lock(&shared->lock);
+    e->next = shared->streams;
+    shared->streams = e;
+    pthread_mutex_unlock(&shared->lock);
+    pthread_mutex_unlock(&all->lock);
+}
+
+static void remove_stream(struct ipc_clients *all, struct shared_client *shared, const struct events *e)
+{
+    pthread_mutex_lock(&all->lock);
+    pthread_mutex_lock(&shared->lock);
+    struct events **at = &shared->streams;
+    while (*at != e)
+        at = &(*at)->next;
+    *at = e->next;
+    pthread_mutex_unlock(&shared->lock);
+    if (!shared->streams)
+        client_on_members(shared->client, NULL, NULL);
+    pthread_mutex_unlock(&all->lock);
 }
 
 static void start_watch(struct events *e, json_t *request)
@@ -92,12 +132,13 @@ static bool take_message(struct events *e)
     return open;
 }
 
-static void serve_events(const struct ipc_clients *all, struct client *client, int fd)
+static void serve_events(struct ipc_clients *all, struct shared_client *shared, int fd)
 {
-    struct events e = {client, fd, eventfd(1, EFD_CLOEXEC | EFD_NONBLOCK), PTHREAD_MUTEX_INITIALIZER, NULL};
+    struct events e = {shared->client, fd, eventfd(1, EFD_CLOEXEC | EFD_NONBLOCK),
+                       .lock = PTHREAD_MUTEX_INITIALIZER};
     if (e.members_fd < 0)
         return;
-    client_on_members(client, on_members, &e);
+    add_stream(all, shared, &e);
     for (bool open = true; open;) {
         struct pollfd fds[] = {{fd, POLLIN, 0}, {e.members_fd, POLLIN, 0}, {all->stop_fd, POLLIN, 0}};
         poll(fds, 3, -1);
@@ -105,7 +146,7 @@ static void serve_events(const struct ipc_clients *all, struct client *client, i
             send_message(&e, json_pack("{sb}", "members", true));
         open = !fds[2].revents && (!fds[0].revents || take_message(&e));
     }
-    client_on_members(client, NULL, NULL);
+    remove_stream(all, shared, &e);
     stop_watches(&e, NULL);
     close(e.members_fd);
 }
@@ -146,28 +187,30 @@ static json_t *answer(struct client *client, enum ipc_client_call call, const js
     }
 }
 
-static struct client *client_of(struct ipc_clients *all, const json_t *request)
+static struct shared_client *client_of(struct ipc_clients *all, const json_t *request)
 {
     const char *user = json_str_or_empty(request, "user");
-    struct client *client = NULL;
     pthread_mutex_lock(&all->lock);
-    struct client **found = (void *)all->found.data;
-    for (size_t i = 0; i < all->found.len / sizeof(void *); i++)
-        client = strcmp(found[i]->user, user) ? client : found[i];
-    if (!client) {
-        client = all->find(all->arg, user, (int)json_int_or(0, request, "rights"));
-        buf_append(&all->found, &client, sizeof(void *));
+    struct shared_client *shared = all->found;
+    while (shared && strcmp(shared->client->user, user) != 0)
+        shared = shared->next;
+    if (!shared) {
+        struct client *client = all->find(all->arg, user, (int)json_int_or(0, request, "rights"));
+        shared = mem_alloc(sizeof(*shared));
+        *shared = (struct shared_client){all->found, client, .lock = PTHREAD_MUTEX_INITIALIZER};
+        all->found = shared;
     }
     pthread_mutex_unlock(&all->lock);
-    return client;
+    return shared;
 }
 
 void ipc_clients_serve(struct ipc_clients *all, const json_t *request, int fd)
 {
-    struct client *client = client_of(all, request);
+    struct shared_client *shared = client_of(all, request);
+    struct client *client = shared->client;
     enum ipc_client_call call = json_int_or(0, request, "call");
     if (call == CALL_EVENTS)
-        serve_events(all, client, fd);
+        serve_events(all, shared, fd);
     else if (call == CALL_REQUEST)
         serve_request(client, json_at(request, "arguments"), fd);
     else
@@ -176,9 +219,8 @@ void ipc_clients_serve(struct ipc_clients *all, const json_t *request, int fd)
 
 struct ipc_clients *ipc_clients_new(ipc_clients_find_fn find, void *arg)
 {
-    return mem_dup(
-        &(struct ipc_clients){find, arg, eventfd(0, EFD_CLOEXEC), PTHREAD_MUTEX_INITIALIZER, BUF_INIT},
-        sizeof(struct ipc_clients));
+    return mem_dup(&(struct ipc_clients){find, arg, eventfd(0, EFD_CLOEXEC), PTHREAD_MUTEX_INITIALIZER, NULL},
+                   sizeof(struct ipc_clients));
 }
 
 void ipc_clients_interrupt(struct ipc_clients *all)
@@ -189,6 +231,9 @@ void ipc_clients_interrupt(struct ipc_clients *all)
 void ipc_clients_free(struct ipc_clients *all)
 {
     close(all->stop_fd);
-    buf_free(&all->found);
+    for (struct shared_client *shared; (shared = all->found);) {
+        all->found = shared->next;
+        free(shared);
+    }
     free(all);
 }

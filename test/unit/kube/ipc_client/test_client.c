@@ -161,10 +161,61 @@ static void test_offline_it_is_a_minority_that_destroys_nothing(void **state)
     start_serving();
 }
 
+static client_members_fn members_fn;
+static void *members_arg;
+
+static void keep_members_fn(struct client *of, client_members_fn fn, void *arg)
+{
+    (void)of;
+    pthread_mutex_lock(&lock);
+    members_fn = fn;
+    members_arg = arg;
+    pthread_mutex_unlock(&lock);
+}
+
+static void change_members(void)
+{
+    pthread_mutex_lock(&lock);
+    if (members_fn)
+        members_fn(members_arg);
+    pthread_mutex_unlock(&lock);
+}
+
+static void on_members(void *arg)
+{
+    (void)arg;
+    pthread_mutex_lock(&lock);
+    buf_puts(&seen, "members ");
+    pthread_cond_broadcast(&changed);
+    pthread_mutex_unlock(&lock);
+}
+
+static void test_all_clients_of_a_user_learn_of_members(void **state)
+{
+    (void)state;
+    static struct client_ops ops;
+    ops = *api->base.ops;
+    ops.on_members = keep_members_fn;
+    api->base.ops = &ops;
+    struct client *second =
+        ipc_client_new(&(struct ipc_client_options){ends[0], "kubelet", .offline = offline});
+    client_on_members(client, on_members, NULL);
+    assert_sees("members ");
+    client_on_members(second, on_members, NULL);
+    assert_sees("members ");
+    change_members();
+    assert_sees("members members ");
+    client_on_members(second, NULL, NULL);
+    ipc_client_free(second);
+    change_members();
+    assert_sees("members ");
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 static const struct CMUnitTest tests[] = {
     CASE(test_a_watch_goes_on_with_the_differences),
     CASE(test_so_does_one_of_metadata),
     CASE(test_offline_it_is_a_minority_that_destroys_nothing),
+    CASE(test_all_clients_of_a_user_learn_of_members),
 };
 UNIT_MAIN(tests)
