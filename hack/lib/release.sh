@@ -58,21 +58,24 @@ release_make() {
         rm -rf "$source"
 }
 
-# release_portable COMMIT: makes its portable archive with its own scripts, once for each machine, and prints where that is.
+# release_pack COMMIT SUFFIX [OPTION...]: runs its own hack/package, once for each machine, and prints the result's path.
 # It has the tests' kubectl and images, and neither Helm nor CRIU. The first time needs the network.
-release_portable() {
+release_pack() {
     local katena dir
     katena=$(release_build "$1") || return 1
-    dir=${katena%/*}/portable
-    if ! compgen -G "$dir/*.tar" >/dev/null; then
+    dir=${katena%/*}/$2
+    if ! compgen -G "$dir/*.$2" >/dev/null; then
         rm -rf "$dir"
         mkdir -p "$dir/source/build"
         git -C "$ROOT" archive "$1" | tar -x -C "$dir/source"
         ln -s "$ROOT/build/tools" "$dir/source/build/"
         cp -rL "$ROOT/build/images" "$dir/source/build/"
-        XDG_CACHE_HOME=$dir/source/cache "$dir/source/hack/package" --portable --uncompressed --output "$dir" --katena "$katena" \
+        XDG_CACHE_HOME=$dir/source/cache "$dir/source/hack/package" "${@:3}" --output "$dir" --katena "$katena" \
             --kubectl "$ROOT/build/tools/kubectl-1.35" --helm /bin/true --criu /bin/true >&2 || return 1
         rm -rf "$dir/source"
     fi
-    echo "$dir"/*.tar
+    echo "$dir"/*."$2"
 }
+
+release_portable() { release_pack "$1" tar --portable --uncompressed; }
+release_package() { DPKG_DEB_COMPRESSOR_TYPE=none release_pack "$1" deb; }

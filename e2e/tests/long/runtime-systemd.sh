@@ -1,17 +1,14 @@
 # An external containerd with the systemd cgroup driver, under a real systemd: Debian's, and that of the portable archive.
 # Roles: server, agent
 . "$ROOT/e2e/runtime.sh"
-mapfile -t cgroups < <(findmnt -rn -t cgroup,cgroup2 -o TARGET | sed -n "\,^/sys/fs/cgroup,s,\$,/${E2E_DIR##*/},p")
+. "$ROOT/e2e/systemd.sh"
 finish() {
-    kill -KILL "${systemd:-$namespaces}"
-    wait "$namespaces" || true
-    find "${cgroups[@]}" -depth -type d -delete
+    systemd_finish
     : >"$E2E_DIR/config.yaml"
     node_end KILL
     KATENA=$katena node_start
 }
-inside() { nsenter -t "$systemd" --mount --pid --cgroup "$@"; }
-join_cgroups() { for cgroup in "${cgroups[@]}"; do echo $BASHPID >"$cgroup/cgroup.procs"; done; }
+inside() { systemd_run host "$@"; }
 # limit CGROUP CONTROLLER FILE-OF-V1 FILE-OF-V2
 limit() { inside sh -c "cat /sys/fs/cgroup$1/$4 2>/dev/null || cat /sys/fs/cgroup/$2$1/$3" | cut -d' ' -f1; }
 
@@ -24,15 +21,10 @@ socket=$TEST_DIR/external/containerd.sock
 ctr -a "$DATA_DIR/containerd/containerd.sock" -n k8s.io images export pause.tar katena.local/pause:1
 printf '%s\n' "container-runtime-endpoint: $socket" "kubelet-arg: [pod-max-pids=77]" >"$E2E_DIR/config.yaml"
 
-mkdir "${cgroups[@]}"
-for cgroup in "${cgroups[@]}"; do [[ $cgroup != */cpuset/* ]] || cp "$cgroup"/../cpuset.{cpus,mems} "$cgroup/"; done
-(join_cgroups && exec unshare --pid --uts --cgroup --fork --kill-child --mount-proc "$ROOT/e2e/systemd-host" "$TEST_DIR") &
-namespaces=$! katena=$KATENA
+katena=$KATENA
 trap finish EXIT
-wait_for 30 pgrep -P $namespaces -x systemd
-systemd=$(pgrep -P $namespaces)
-wait_for 60 inside busctl status org.freedesktop.systemd1
-printf '#!/bin/sh\nexec nsenter -t %s --mount --pid --cgroup %q "$@"\n' "$systemd" "$katena" >katena
+systemd_start host
+printf '#!/bin/sh\nexec nsenter -t %s --mount --pid --cgroup %q "$@"\n' "${SYSTEMD_PIDS[host]}" "$katena" >katena
 chmod +x katena
 
 for path in "$PATH" "$(runtime_path):$PATH"; do
