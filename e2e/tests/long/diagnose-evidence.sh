@@ -33,7 +33,6 @@ define() {
         schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]}"
 }
 define example.com Service
-define traefik.io IngressRoute
 wait_for 90 k get gatewayclass katena
 wait_equal 60 "No problems found." "$KATENA" diagnose
 
