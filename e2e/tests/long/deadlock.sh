@@ -21,7 +21,7 @@ mk 1 create configmap before
 fsfreeze --freeze "$(member_dir 2)"
 mk 2 create configmap stalled --request-timeout 1s || true
 
-# A debugger stops the ledger's thread, and the writes that follow wait for it.
+# A debugger stops the ledger's thread. A write needs that thread only if it arrives during another one.
 stuck=$(member_pid 1)
 thread=$(ps -L -o tid=,comm= -p "$stuck" | awk '$2 == "ledger" { print $1 }')
 python3 -c '
@@ -34,7 +34,17 @@ print("stopped", flush=True)
 while os.WIFSTOPPED(os.waitpid(thread, ALL_CHILDREN)[1]):
     pass' "$thread" >tracer &
 wait_equal 30 stopped cat tracer
-for i in $(seq 8); do mk 1 create configmap "during-$i" --request-timeout 2s &>/dev/null & done
+writes_hang() {
+    local writers=()
+    for _ in $(seq 8); do
+        for _ in $(seq 30); do printf '%s\n' --- '{apiVersion: v1, kind: ConfigMap, metadata: {generateName: during-}}'; done |
+            timeout 10 "$KUBECTL" --kubeconfig "$(member_dir 1)/kubeconfig" create --validate=false -f - &>/dev/null &
+        writers+=($!)
+    done
+    wait "${writers[@]}" || true
+    ! mk 1 create configmap "probe-$RANDOM" --request-timeout 10s
+}
+wait_for 120 writes_hang
 aborted() { ! member_running 1; }
 wait_for 300 aborted
 check_contains "$(<"$(member_log 1)")" "the ledger has made no progress"
