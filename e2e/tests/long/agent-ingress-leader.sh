@@ -17,7 +17,7 @@ for down in 1 2 3; do
     nk $up create ingress "shop$down" --rule="shop$down.test/*=web:80"
     wait_equal 120 10.99.0.4 addresses $up "shop$down"
     wait_contains 120 "default/shop$down shop$down.test" owners $up
-    check_equal "$(in_net $up ss -Hltn sport = :80)" ""
+    check_no_output in_net $up ss -Hltn sport = :80
     net_node_start $down
 done
 
