@@ -114,7 +114,7 @@ static void tell_progress(void *arg, const struct ledger_sync_progress *progress
     struct node_peers *p = arg;
     int64_t now_us = clock_mono_us();
     if (progress->have != p->had)
-        p->moved_us = now_us;
+        p->stalled_us = 0;
     p->had = progress->have;
     bool whole = progress->chunks && progress->have == progress->chunks;
     if (!progress->height ||
@@ -160,7 +160,7 @@ static void note_senders(struct node_peers *p, struct ledger_sync *sync)
             peer->bytes_in = bytes_in;
             ledger_sync_peer_sends(sync, peer->key);
             if (metered)
-                p->moved_us = clock_mono_us();
+                p->stalled_us = 0;
         }
     pthread_rwlock_unlock(&p->target_lock);
 }
@@ -193,7 +193,8 @@ int node_peers_fetch(struct node_peers *p, const char *into, const struct ledger
                                           .is_metered = is_metered};
     memcpy(options.chain_id, p->options.record->chain_id, sizeof(options.chain_id));
     int64_t begin_us = clock_mono_us();
-    p->told_us = p->moved_us = begin_us;
+    p->told_us = begin_us;
+    p->stalled_us = 0;
     int code = ledger_sync_start(&sync, &options, err);
     if (code)
         return code;
@@ -203,7 +204,8 @@ int node_peers_fetch(struct node_peers *p, const char *into, const struct ledger
             code = err_set(err, ERR_UNAVAILABLE, "interrupted; what was fetched is kept for the next start");
         else if (node_peers_denial(p) == DENIAL_LASTS)
             code = node_removed_err(err, p->options.data_dir);
-        if (code != ERR_TIMEOUT || (patience_us && clock_mono_us() - p->moved_us > patience_us))
+        p->stalled_us += FETCH_LOOK_US; /* the time of this node's own work is not the peers' delay */
+        if (code != ERR_TIMEOUT || (patience_us && p->stalled_us > patience_us))
             break;
         note_senders(p, sync);
         tell_waiting(p);

@@ -61,7 +61,7 @@ struct node_peers {
     bool thread_runs;
     _Atomic int64_t told_us;
     uint64_t told_height;
-    _Atomic int64_t moved_us; /* something was fetched */
+    int64_t stalled_us; /* waited since something was fetched */
     size_t had;
     _Atomic bool has_marks, marks_changed; /* of metered links */
 };

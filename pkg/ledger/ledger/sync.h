@@ -13,7 +13,7 @@
  *   u8 6 STUCK, u8 7 FOLLOWS: the sender's disk accepts no blocks, or does again (ledger_stuck.c)
  *   u8 8 MERGING    u8 flags (1: all scopes, 2: busy) | u64 height | u64 for each scope: what the sender has
  *                   yet to merge when its head is at that height (merging.h)
- *   u8 9 HOLD       keep the snapshot: the sender is still fetching it, over a metered link
+ *   u8 9 HOLD       keep the snapshot: the sender is still fetching it, but it or its link is slow
  *   u8 10 COMPARE   id 32 | ids of 32 bytes: the sender's final block, then later blocks, oldest first, and
  *                   transactions (shortcut.h)
  *   u8 11 ADVICE    that id 32 | u64 height of the last shared block | u64 min_height (0: fetch the blocks) |
@@ -27,7 +27,8 @@
  * a few at a time. A peer that does not respond is skipped; when no peer has the snapshot any more, the
  * client starts again with a newer one. Fetched chunks stay on disk, so the download resumes after a restart.
  *
- * Threads: any; the send function is called without a lock held, and must not call back.
+ * Threads: ledger_sync_peer_up, _peer_down and _frame only queue an event, on any thread. All work, and every
+ * callback, runs in ledger_sync_wait, whose thread also calls the other functions.
  */
 #ifndef KATENA_LEDGER_SYNC_H
 #define KATENA_LEDGER_SYNC_H

@@ -8,15 +8,16 @@
 #include "blockstore/dir.h"
 #include "blockstore/snapshot.h"
 #include "ledger/sync_frame.h"
+#include "ledger/sync_inbox.h"
 
-#include <assert.h>
-#include <pthread.h>
 #include <string.h>
 
 #define SOURCES_MAX 256
 #define ASKED_MAX 4 /* chunks of one peer under way */
+#define ALL_ASKED_MAX (SYNC_INBOX_BYTES_MAX / BLOCKSTORE_CHUNK_BYTES / 2)
 #define PATIENCE_US (5ll * 1000 * 1000)
 #define METERED_PATIENCE_FACTOR 6
+#define SLOW_US (1000ll * 1000)         /* from a frame's arrival until it is handled */
 #define BEHIND_US (300ll * 1000 * 1000) /* a source whose snapshot is too old is passed over for so long */
 #define TICK_US (200 * 1000)
 #define NO_SOURCE UINT32_MAX
@@ -39,78 +40,44 @@ struct chunk {
     int64_t asked_us;
 };
 
-/* Frames are made under the lock and sent without it. */
-struct outgoing {
-    uint8_t key[TX_KEY_SIZE];
-    struct buf bytes;
-};
-
 struct ledger_sync {
     struct ledger_sync_options options;
     char *dir;
-    pthread_mutex_t lock;
-    pthread_cond_t wake;
+    struct sync_inbox inbox; /* all else belongs to the waiting thread */
     struct source sources[SOURCES_MAX];
     size_t source_count;
     struct blockstore_import *import; /* NULL: no manifest yet */
     uint8_t id[HASH_SIZE];
     struct chunk *chunks;
     size_t chunk_count, have_count, first_missing;
-    struct outgoing *outgoing;
-    size_t outgoing_count, outgoing_cap;
-    bool finished;
     bool expired; /* see struct ledger_sync_range */
-    bool told;    /* of the newest progress */
+    bool slow;    /* this node has exceeded SLOW_US */
 };
 
-/* ---- speaking ---- */
+/* ---- output ---- */
 
-static void queue(struct ledger_sync *sync, const struct source *source, enum sync_frame_type type,
-                  uint32_t index)
+static void send_frame(const struct ledger_sync *sync, const struct source *source, enum sync_frame_type type,
+                       uint32_t index)
 {
     struct sync_frame frame = {.type = type, .index = index};
+    buf_auto struct buf bytes = BUF_INIT;
     memcpy(frame.id, sync->id, HASH_SIZE);
-    if (sync->outgoing_count == sync->outgoing_cap) {
-        sync->outgoing_cap = sync->outgoing_cap ? 2 * sync->outgoing_cap : 16;
-        sync->outgoing = mem_reallocarray(sync->outgoing, sync->outgoing_cap, sizeof(*sync->outgoing));
-    }
-    struct outgoing *out = &sync->outgoing[sync->outgoing_count++];
-    *out = (struct outgoing){.bytes = BUF_INIT};
-    memcpy(out->key, source->key, TX_KEY_SIZE);
-    sync_frame_encode(&out->bytes, &frame);
+    sync_frame_encode(&bytes, &frame);
+    sync->options.send(sync->options.arg, source->key, bytes.data, bytes.len);
 }
 
-static struct ledger_sync_progress progress_of(const struct ledger_sync *sync)
+static void report_progress(const struct ledger_sync *sync)
 {
     struct ledger_sync_progress progress = {.chunks = sync->chunk_count, .have = sync->have_count};
     if (sync->import)
         progress.height = blockstore_import_header(sync->import)->height;
     for (size_t i = 0; i < sync->source_count; i++)
         progress.peers += sync->sources[i].up;
-    return progress;
-}
-
-/* Leaves the lock; sends what was queued, and tells how far it is. */
-static void unlock(struct ledger_sync *sync)
-{
-    struct outgoing *list = sync->outgoing;
-    size_t count = sync->outgoing_count;
-    struct ledger_sync_progress progress = progress_of(sync);
-    bool tell = !sync->told;
-    sync->told = true;
-    sync->outgoing = NULL;
-    sync->outgoing_count = sync->outgoing_cap = 0;
-    pthread_mutex_unlock(&sync->lock);
-    for (size_t i = 0; i < count; i++) {
-        sync->options.send(sync->options.arg, list[i].key, list[i].bytes.data, list[i].bytes.len);
-        buf_free(&list[i].bytes);
-    }
-    free(list);
-    if (tell && sync->options.progress)
+    if (sync->options.progress)
         sync->options.progress(sync->options.arg, &progress);
 }
 
-/* ---- what to ask whom; the lock is held ---- */
+/* ---- what to ask whom ---- */
 
 static struct source *find_source(struct ledger_sync *sync, const uint8_t key[TX_KEY_SIZE])
 {
@@ -130,13 +97,13 @@ static int64_t patience_us(const struct ledger_sync *sync, const struct source *
     return sync->options.patience_us * (source->metered ? METERED_PATIENCE_FACTOR : 1);
 }
 
-/* Over a slow link, requests are too far apart to make a source keep its snapshot. */
+/* Over a slow link, or on a slow node, requests are too far apart to make a source keep its snapshot. */
 static void renew_hold(struct ledger_sync *sync, struct source *source, int64_t now_us)
 {
-    if (!source->metered || !is_in_use(source) || now_us - source->held_us < SYNC_HOLD_US / 3)
+    if (!(source->metered || sync->slow) || !is_in_use(source) || now_us - source->held_us < SYNC_HOLD_US / 3)
         return;
     source->held_us = now_us;
-    queue(sync, source, SYNC_HOLD, 0);
+    send_frame(sync, source, SYNC_HOLD, 0);
 }
 
 /* A manifest is large, so a metered source is asked only while there is no other. */
@@ -148,7 +115,7 @@ static void ask_manifest(struct ledger_sync *sync, struct source *source, int64_
         if (is_in_use(&sync->sources[i]))
             return;
     source->asked_us = now_us;
-    queue(sync, source, SYNC_GET_MANIFEST, 0);
+    send_frame(sync, source, SYNC_GET_MANIFEST, 0);
     renew_hold(sync, source, now_us);
 }
 
@@ -187,10 +154,13 @@ static void ask_chunks(struct ledger_sync *sync, int64_t now_us)
 {
     bool skips_metered = unmetered_has(sync);
     bool asked = sync->import != NULL;
+    size_t under_way = 0;
+    for (size_t i = 0; i < sync->source_count; i++)
+        under_way += sync->sources[i].under_way;
     /* In turn, so that all who have it give alike. */
     while (asked) {
         asked = false;
-        for (size_t i = 0; i < sync->source_count; i++) {
+        for (size_t i = 0; i < sync->source_count && under_way < ALL_ASKED_MAX; i++) {
             struct source *source = &sync->sources[i];
             size_t index;
             if (!source->up || !source->has || source->away_us > now_us || source->under_way >= ASKED_MAX ||
@@ -199,7 +169,8 @@ static void ask_chunks(struct ledger_sync *sync, int64_t now_us)
             sync->chunks[index].source = (uint32_t)i;
             sync->chunks[index].asked_us = now_us;
             source->under_way++;
-            queue(sync, source, SYNC_GET_CHUNK, (uint32_t)index);
+            under_way++;
+            send_frame(sync, source, SYNC_GET_CHUNK, (uint32_t)index);
             asked = true;
         }
     }
@@ -214,19 +185,26 @@ static void pass_over(struct ledger_sync *sync, struct source *source, int64_t n
     release_chunks(sync, source);
 }
 
-/* Passes over who is silent; asks again who may have changed. */
-static void look_around(struct ledger_sync *sync, int64_t now_us)
+/* Everything that had arrived by heard_us was handled. Later answers may still be in the inbox. */
+static void pass_over_silent(struct ledger_sync *sync, int64_t heard_us)
 {
     for (size_t i = 0; i < sync->chunk_count; i++) {
         const struct chunk *chunk = &sync->chunks[i];
         if (!chunk->have && chunk->source != NO_SOURCE &&
-            now_us - chunk->asked_us > patience_us(sync, &sync->sources[chunk->source]))
-            pass_over(sync, &sync->sources[chunk->source], now_us);
+            heard_us - chunk->asked_us > patience_us(sync, &sync->sources[chunk->source]))
+            pass_over(sync, &sync->sources[chunk->source], heard_us);
     }
     for (size_t i = 0; i < sync->source_count; i++) {
         struct source *source = &sync->sources[i];
-        if (source->asked_us && now_us - source->asked_us > patience_us(sync, source))
-            pass_over(sync, source, now_us);
+        if (source->asked_us && heard_us - source->asked_us > patience_us(sync, source))
+            pass_over(sync, source, heard_us);
+    }
+}
+
+static void ask_sources(struct ledger_sync *sync, int64_t now_us)
+{
+    for (size_t i = 0; i < sync->source_count; i++) {
+        struct source *source = &sync->sources[i];
         if (source->up && !source->has && !source->asked_us && source->away_us <= now_us)
             ask_manifest(sync, source, now_us);
         renew_hold(sync, source, now_us);
@@ -234,7 +212,7 @@ static void look_around(struct ledger_sync *sync, int64_t now_us)
     ask_chunks(sync, now_us);
 }
 
-/* ---- what comes; the lock is held ---- */
+/* ---- events ---- */
 
 static bool anybody_has(const struct ledger_sync *sync)
 {
@@ -357,75 +335,82 @@ static void on_lack(struct ledger_sync *sync, struct source *source, int64_t now
         pass_over(sync, source, now_us);
 }
 
+static void on_frame(struct ledger_sync *sync, struct source *source, const struct sync_event *event,
+                     int64_t now_us)
+{
+    struct sync_frame frame;
+    if (!sync_frame_decode(&frame, event->bytes, event->len))
+        return;
+    if (frame.type == SYNC_MANIFEST)
+        on_manifest(sync, source, &frame, now_us);
+    else if (frame.type == SYNC_CHUNK)
+        on_chunk(sync, source, &frame, now_us);
+    else if (frame.type == SYNC_LACK)
+        on_lack(sync, source, now_us);
+}
+
+static void on_up(struct ledger_sync *sync, const uint8_t key[TX_KEY_SIZE], int64_t now_us)
+{
+    struct source *source = find_source(sync, key);
+    if (!source && sync->source_count == SOURCES_MAX)
+        return;
+    if (!source) {
+        source = &sync->sources[sync->source_count++];
+        memcpy(source->key, key, TX_KEY_SIZE);
+    }
+    source->up = true;
+    source->metered = sync->options.is_metered && sync->options.is_metered(sync->options.arg, key);
+    source->away_us = 0;
+    ask_manifest(sync, source, now_us);
+}
+
+static void on_down(struct ledger_sync *sync, struct source *source)
+{
+    source->up = source->has = false;
+    source->asked_us = 0;
+    release_chunks(sync, source);
+}
+
+static void handle(struct ledger_sync *sync, const struct sync_event *event)
+{
+    struct source *source = find_source(sync, event->key);
+    if (event->type == SYNC_EVENT_UP)
+        on_up(sync, event->key, clock_mono_us());
+    else if (source && event->type == SYNC_EVENT_DOWN)
+        on_down(sync, source);
+    else if (source)
+        on_frame(sync, source, event, clock_mono_us());
+    int64_t now_us = clock_mono_us();
+    sync->slow |= now_us - event->arrived_us > SLOW_US;
+    ask_chunks(sync, now_us);
+    report_progress(sync);
+}
+
 void ledger_sync_frame(struct ledger_sync *sync, const uint8_t key[TX_KEY_SIZE], const void *bytes,
                        size_t len)
 {
-    struct sync_frame frame;
-    if (!sync_frame_decode(&frame, bytes, len))
-        return;
-    int64_t now = clock_mono_us();
-    pthread_mutex_lock(&sync->lock);
-    struct source *source = find_source(sync, key);
-    if (source && !sync->finished) {
-        if (frame.type == SYNC_MANIFEST)
-            on_manifest(sync, source, &frame, now);
-        else if (frame.type == SYNC_CHUNK)
-            on_chunk(sync, source, &frame, now);
-        else if (frame.type == SYNC_LACK)
-            on_lack(sync, source, now);
-        ask_chunks(sync, now);
-        sync->told = false;
-        if (sync->import && sync->have_count == sync->chunk_count)
-            pthread_cond_signal(&sync->wake);
-    }
-    unlock(sync);
+    sync_inbox_put(&sync->inbox, SYNC_EVENT_FRAME, key, bytes, len);
 }
 
 void ledger_sync_peer_up(struct ledger_sync *sync, const uint8_t key[TX_KEY_SIZE])
 {
-    bool metered = sync->options.is_metered && sync->options.is_metered(sync->options.arg, key);
-    pthread_mutex_lock(&sync->lock);
-    struct source *source = find_source(sync, key);
-    if (!source && sync->source_count < SOURCES_MAX) {
-        source = &sync->sources[sync->source_count++];
-        *source = (struct source){0};
-        memcpy(source->key, key, TX_KEY_SIZE);
-    }
-    if (source) {
-        source->up = true;
-        source->metered = metered;
-        source->away_us = 0;
-        ask_manifest(sync, source, clock_mono_us());
-    }
-    sync->told = false;
-    unlock(sync);
+    sync_inbox_put(&sync->inbox, SYNC_EVENT_UP, key, NULL, 0);
 }
 
 void ledger_sync_peer_down(struct ledger_sync *sync, const uint8_t key[TX_KEY_SIZE])
 {
-    pthread_mutex_lock(&sync->lock);
-    struct source *source = find_source(sync, key);
-    if (source) {
-        source->up = source->has = false;
-        source->asked_us = 0;
-        release_chunks(sync, source);
-        ask_chunks(sync, clock_mono_us());
-    }
-    sync->told = false;
-    unlock(sync);
+    sync_inbox_put(&sync->inbox, SYNC_EVENT_DOWN, key, NULL, 0);
 }
 
 void ledger_sync_peer_sends(struct ledger_sync *sync, const uint8_t key[TX_KEY_SIZE])
 {
     int64_t now = clock_mono_us();
-    pthread_mutex_lock(&sync->lock);
     struct source *source = find_source(sync, key);
     if (source && source->asked_us)
         source->asked_us = now;
     for (size_t i = 0; source && i < sync->chunk_count; i++)
         if (sync->chunks[i].source == (uint32_t)(source - sync->sources))
             sync->chunks[i].asked_us = now;
-    pthread_mutex_unlock(&sync->lock);
 }
 
 /* ---- life ---- */
@@ -438,9 +423,7 @@ int ledger_sync_start(struct ledger_sync **out, const struct ledger_sync_options
         sync->options.patience_us = PATIENCE_US;
     sync->dir = mem_printf("%s/chain", options->data_dir);
     sync->options.data_dir = NULL;
-    sync->told = true;
-    pthread_mutex_init(&sync->lock, NULL);
-    pthread_cond_init(&sync->wake, NULL);
+    sync_inbox_init(&sync->inbox);
     int rc = dir_make(options->data_dir, err);
     if (rc < 0) {
         ledger_sync_stop(sync);
@@ -450,10 +433,14 @@ int ledger_sync_start(struct ledger_sync **out, const struct ledger_sync_options
     return 0;
 }
 
+static bool is_complete(const struct ledger_sync *sync)
+{
+    return sync->import && sync->have_count == sync->chunk_count;
+}
+
 static int finish(struct ledger_sync *sync, struct err *err)
 {
     struct blockstore_import *import = sync->import;
-    sync->finished = true;
     sync->import = NULL;
     int rc = blockstore_import_finish(import, err);
     return rc < 0 ? err_wrap(err, "the snapshot is complete but invalid") : 0;
@@ -464,21 +451,21 @@ int ledger_sync_wait(struct ledger_sync *sync, int64_t timeout_us, struct err *e
     int64_t end = clock_mono_us() + timeout_us;
     for (;;) {
         int64_t now = clock_mono_us(), until = now + TICK_US < end ? now + TICK_US : end;
-        struct timespec at = {.tv_sec = until / 1000000, .tv_nsec = until % 1000000 * 1000};
-        pthread_mutex_lock(&sync->lock);
-        if (!sync->import || sync->have_count < sync->chunk_count)
-            pthread_cond_clockwait(&sync->wake, &sync->lock, CLOCK_MONOTONIC, &at);
-        if (sync->import && sync->have_count == sync->chunk_count) {
-            int rc = finish(sync, err);
-            pthread_mutex_unlock(&sync->lock);
-            return rc;
+        struct sync_event *event = sync_inbox_take(&sync->inbox, until);
+        int64_t heard_us = clock_mono_us();
+        for (struct sync_event *next; event; event = next) {
+            next = event->next;
+            if (!is_complete(sync))
+                handle(sync, event);
+            free(event);
         }
-        now = clock_mono_us();
-        bool expired = sync->expired;
-        look_around(sync, now);
-        unlock(sync);
-        if (expired)
+        if (is_complete(sync))
+            return finish(sync, err);
+        if (sync->expired)
             return err_set(err, ERR_EXPIRED, "the peers no longer have the snapshot that was planned");
+        pass_over_silent(sync, heard_us);
+        now = clock_mono_us();
+        ask_sources(sync, now);
         if (now >= end)
             return err_set(err, ERR_TIMEOUT, "no snapshot of the chain is complete yet");
     }
@@ -491,9 +478,7 @@ void ledger_sync_stop(struct ledger_sync *sync)
     if (sync->import)
         forget_import(sync);
     free(sync->chunks);
-    assert(!sync->outgoing_count);
-    pthread_mutex_destroy(&sync->lock);
-    pthread_cond_destroy(&sync->wake);
+    sync_inbox_free(&sync->inbox);
     free(sync->dir);
     free(sync);
 }

@@ -21,7 +21,7 @@
 #define FETCHING_US (10ll * 1000 * 1000)   /* since the last chunk, or request */
 #define FETCHED_US (1ll * 1000 * 1000)     /* since the last request, when all chunks were fetched */
 #define UNWANTED_US (3ll * 1000 * 1000)    /* since the last request, when none was */
-#define HELD_MAX_US (3600ll * 1000 * 1000) /* of a snapshot that is fetched over a metered link */
+#define HELD_MAX_US (3600ll * 1000 * 1000) /* of a snapshot that a slow client holds */
 #define HELD_GROWTH_MAX (256ll << 20)      /* of data.mdb meanwhile */
 #define REQUESTS_MAX 64                    /* who asks for more than that asks again */
 

@@ -1,10 +1,14 @@
-/* Which source a snapshot is taken from: a slow one, a metered one, one that is behind. */
+/* Which source a snapshot is taken from: a slow one, a metered one, one that is behind; and a slow client. */
 #include "unit.h"
 #include "scratch.h"
 #include "store_fixture.h"
 
+#include "base/mem.h"
 #include "ledger/sync.h"
 #include "ledger/sync_frame.h"
+#include "ledger/sync_inbox.h"
+
+#include <unistd.h>
 
 #define PATIENCE_US 300000
 
@@ -58,6 +62,7 @@ static void test_a_late_manifest_is_used_at_once(void **state)
     ledger_sync_peer_up(sync, source);
     assert_int_equal(ledger_sync_wait(sync, PATIENCE_US + 1, &err), ERR_TIMEOUT);
     ledger_sync_frame(sync, source, frame.data, frame.len);
+    assert_int_equal(ledger_sync_wait(sync, 0, &err), ERR_TIMEOUT);
     assert_int_equal(requests, 1);
     ledger_sync_stop(sync);
     scratch_remove(&dir);
@@ -114,7 +119,75 @@ static void test_only_a_snapshot_in_the_range_is_taken(void **state)
     assert_int_equal(offer_two((struct ledger_sync_range){1, 1}, ERR_EXPIRED), 0);
 }
 
+static void count_by_type(void *counts, const uint8_t key[TX_KEY_SIZE], const void *bytes, size_t len)
+{
+    struct sync_frame frame;
+    (void)key;
+    assert_true(sync_frame_decode(&frame, bytes, len));
+    ((int *)counts)[frame.type]++;
+}
+
+static void test_a_slow_client_blocks_no_sender_and_holds_its_source(void **state)
+{
+    (void)state;
+    static const uint8_t source[TX_KEY_SIZE] = {1};
+    struct scratch dir;
+    struct tx_fixture f;
+    struct ledger_sync *sync;
+    struct err err;
+    int sent[SYNC_HEAD + 1] = {0};
+    buf_auto struct buf frame = BUF_INIT;
+    tx_fixture_begin(&f);
+    scratch_make_in_memory(&dir);
+    make_manifest_frame(&frame, &f, "a");
+    struct ledger_sync_options options = {
+        .data_dir = dir.path, .send = count_by_type, .arg = sent, .patience_us = PATIENCE_US};
+    memcpy(options.chain_id, f.genesis->header.hash, HASH_SIZE);
+    assert_int_equal(ledger_sync_start(&sync, &options, &err), 0);
+    ledger_sync_peer_up(sync, source);
+    assert_int_equal(ledger_sync_wait(sync, 0, &err), ERR_TIMEOUT);
+
+    ledger_sync_frame(sync, source, frame.data, frame.len);
+    mem_auto char *chain = mem_printf("%s/chain", dir.path);
+    assert_int_equal(access(chain, F_OK), -1);
+    usleep(1100000); /* the client gets no processor */
+    assert_int_equal(ledger_sync_wait(sync, 0, &err), ERR_TIMEOUT);
+    assert_int_equal(access(chain, F_OK), 0);
+    assert_int_equal(sent[SYNC_GET_MANIFEST], 1);
+    assert_int_equal(sent[SYNC_GET_CHUNK], 1);
+    assert_int_equal(sent[SYNC_HOLD], 1);
+    ledger_sync_stop(sync);
+    scratch_remove(&dir);
+    tx_fixture_end(&f);
+}
+
+static void test_the_inbox_is_bounded(void **state)
+{
+    (void)state;
+    static const uint8_t steady[TX_KEY_SIZE] = {1}, flapping[TX_KEY_SIZE] = {2};
+    mem_auto uint8_t *bytes = mem_zalloc(SYNC_INBOX_BYTES_MAX / 4);
+    struct sync_inbox inbox;
+    size_t counts[SYNC_EVENT_FRAME + 1] = {0};
+    sync_inbox_init(&inbox);
+    for (int i = 0; i < 10; i++) {
+        sync_inbox_put(&inbox, SYNC_EVENT_FRAME, steady, bytes, SYNC_INBOX_BYTES_MAX / 4);
+        sync_inbox_put(&inbox, SYNC_EVENT_DOWN, flapping, NULL, 0);
+        sync_inbox_put(&inbox, SYNC_EVENT_UP, flapping, NULL, 0);
+    }
+    for (struct sync_event *event = sync_inbox_take(&inbox, 0), *next; event; event = next) {
+        next = event->next;
+        counts[event->type]++;
+        assert_int_equal(event->type == SYNC_EVENT_UP, !next);
+        free(event);
+    }
+    assert_int_equal(counts[SYNC_EVENT_FRAME], 4);
+    assert_int_equal(counts[SYNC_EVENT_DOWN], 1);
+    sync_inbox_free(&inbox);
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_a_slow_client_blocks_no_sender_and_holds_its_source),
+    cmocka_unit_test(test_the_inbox_is_bounded),
     cmocka_unit_test(test_an_unmetered_source_takes_over),
     cmocka_unit_test(test_only_a_snapshot_in_the_range_is_taken),
     cmocka_unit_test(test_a_late_manifest_is_used_at_once),
