@@ -23,3 +23,15 @@ done
 
 nk 1 label node node4 katena.io/allow-ingress-
 for i in 1 2 3; do wait_equal 120 "" addresses 1 "shop$i"; done
+
+echo "Gateways, without any Ingress"
+# shellcheck source=e2e/gateway.sh
+. "$ROOT/e2e/gateway.sh"
+k1() { nk 1 "$@"; }
+k1 delete ingress --all
+k1 label node node4 katena.io/allow-ingress=true
+k1 apply --server-side -f "$TOOLS/gateway-api/gateway-api.yaml" >/dev/null
+wait_contains 120 Accepted=True conditions k1 gatewayclass/katena
+gateway web '{name: http, port: 8080, protocol: HTTP}' | k1 apply -f -
+wait_equal 120 10.99.0.4 k1 get gateway web -o 'jsonpath={.status.addresses[*].value}'
+wait_equal 120 404 in_net 1 curl -s -m 10 --noproxy '*' -o /dev/null -w '%{http_code}' http://10.99.0.4:8080/

@@ -36,7 +36,7 @@ struct ingress {
     bool disabled, exclusive_hosts, on_agent, for_agents;
     atomic_bool has_allowed_agent; /* there has been one */
     pthread_mutex_t lock;
-    json_t *serving_agents;        /* under lock: the set of their names */
+    json_t *allowed_agents;        /* under lock: by name, whether it serves */
     json_t *virtual_ips;           /* under lock */
     struct reconciler *reconciler; /* all below belongs to its pass */
     int process_fd;                /* of haproxy; -1: none */
@@ -258,17 +258,25 @@ static bool has_traces(const struct ingress *in)
     return has_ports(node);
 }
 
+static bool has_gateway_work(const struct ingress_world *world)
+{
+    const char *key;
+    const json_t *gateway;
+    json_object_foreach(world->objects[INGRESS_GATEWAYS], key, gateway)
+    {
+        if (gateway_is_ours(gateway, world->objects[INGRESS_GATEWAY_CLASSES]))
+            return true;
+    }
+    return !gateway_classes_are_current(world);
+}
+
 /* *again: an object could not be read. *stale is the caller's; see ingress_find_stale. */
 static bool is_needed(const struct ingress *in, json_t **stale, bool *again)
 {
     struct ingress_world world;
-    const char *key;
-    const json_t *gateway;
     if (!ingress_mirror_read(in->mirror, false, &world))
         return false;
-    bool needed = !gateway_classes_are_current(&world) || ingress_world_has_ours(&world);
-    json_object_foreach(world.objects[INGRESS_GATEWAYS], key, gateway) needed =
-        needed || gateway_is_ours(gateway, world.objects[INGRESS_GATEWAY_CLASSES]);
+    const bool needed = has_gateway_work(&world) || ingress_world_has_ours(&world);
     *stale = in->on_agent ? NULL : ingress_find_stale(in->client, &world, in->checked, again);
     ingress_world_free(&world);
     return needed || json_object_size(*stale);
@@ -301,18 +309,39 @@ static bool plan_and_apply(struct pass *p, json_t *stale, bool publishes)
     return serves;
 }
 
-static bool has_serving_agent(struct ingress *in)
+enum agents_state { AGENTS_NONE, AGENTS_ALLOWED, AGENTS_SERVE };
+
+static enum agents_state agents_state(struct ingress *in)
 {
+    const char *name;
+    const json_t *serves;
+    enum agents_state state = AGENTS_NONE;
     pthread_mutex_lock(&in->lock);
-    const bool has = json_object_size(in->serving_agents);
+    json_object_foreach(in->allowed_agents, name, serves)
+    {
+        if (state != AGENTS_SERVE)
+            state = json_is_true(serves) ? AGENTS_SERVE : AGENTS_ALLOWED;
+    }
     pthread_mutex_unlock(&in->lock);
-    return has;
+    return state;
+}
+
+/* An agent begins to serve Ingresses by itself, but Gateways only once a server has written their class. */
+static bool is_needed_by_agents(struct ingress *in)
+{
+    struct ingress_world world;
+    const enum agents_state state = agents_state(in);
+    if (state != AGENTS_ALLOWED || !ingress_mirror_read(in->mirror, false, &world))
+        return state == AGENTS_SERVE;
+    const bool needed = has_gateway_work(&world);
+    ingress_world_free(&world);
+    return needed;
 }
 
 static int64_t run_pass(void *arg)
 {
     struct ingress *in = arg;
-    struct pass p = {.in = in, .withdraws = in->disabled && !has_serving_agent(in)};
+    struct pass p = {.in = in, .withdraws = in->disabled && !is_needed_by_agents(in)};
     json_auto_t *stale = NULL;
     if (in->for_agents && !in->has_allowed_agent)
         return RECONCILE_NEVER;
@@ -341,14 +370,14 @@ static void on_node(void *arg, enum client_event event, const json_t *node)
         return;
     const bool is_allowed = node_is_agent(node) && node_is_allowed(node, AGENT_ALLOW_INGRESS);
     const bool is_first = is_allowed && !atomic_exchange(&in->has_allowed_agent, true);
-    const bool was_served = has_serving_agent(in);
+    const enum agents_state before = agents_state(in);
     pthread_mutex_lock(&in->lock);
-    if (is_allowed && event != CLIENT_DELETED && has_ports(node))
-        json_object_set_new(in->serving_agents, kube_name(node), json_true());
+    if (is_allowed && event != CLIENT_DELETED)
+        json_object_set_new(in->allowed_agents, kube_name(node), json_boolean(has_ports(node)));
     else
-        json_object_del(in->serving_agents, kube_name(node));
+        json_object_del(in->allowed_agents, kube_name(node));
     pthread_mutex_unlock(&in->lock);
-    if (is_first || was_served != has_serving_agent(in))
+    if (is_first || before != agents_state(in))
         reconciler_wake(in->reconciler);
 }
 
@@ -365,7 +394,7 @@ struct ingress *ingress_start(const struct ingress_options *options)
     in->on_agent = options->on_agent;
     in->for_agents = options->for_agents;
     in->checked = json_object();
-    in->serving_agents = json_object();
+    in->allowed_agents = json_object();
     in->virtual_ips = json_deep_copy(options->virtual_ips);
     pthread_mutex_init(&in->lock, NULL);
     in->process_fd = -1;
@@ -404,7 +433,7 @@ void ingress_stop(struct ingress *ingress)
     reconciler_free(ingress->reconciler);
     json_decref(ingress->rejections.objects);
     json_decref(ingress->checked);
-    json_decref(ingress->serving_agents);
+    json_decref(ingress->allowed_agents);
     json_decref(ingress->virtual_ips);
     pthread_mutex_destroy(&ingress->lock);
     free(ingress->dir);
