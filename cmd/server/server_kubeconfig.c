@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 
+#include <errno.h>
 #include <grp.h>
 #include <libgen.h>
 #include <string.h>
@@ -70,6 +71,19 @@ static int write_copy(const char *source, const char *named, const struct kubeco
     if (!has_content(path, &text) && file_replace(path, buf_str(&text), text.len, err))
         return err->code;
     return set_access(path, copy, err);
+}
+
+int server_check_kubeconfig_path(const char *path, struct err *err)
+{
+    mem_auto char *parent = mem_strdup(path);
+    struct stat st;
+    if (!stat(path, &st) && !S_ISREG(st.st_mode))
+        return err_set(err, ERR_INVALID, "%s is not a regular file", path);
+    char *dir = dirname(parent);
+    if (access(dir, F_OK) && errno == ENOENT) /* write_copy creates one directory */
+        dir = dirname(dir);
+    mem_auto char *inside = mem_printf("%s/.", dir);
+    return access(inside, W_OK) ? err_set_errno(err, "cannot write in %s", dir) : 0;
 }
 
 void server_copy_kubeconfig(const char *source, const struct kubeconfig_copy *copy)

@@ -132,6 +132,7 @@ void server_take_registries(struct server_arguments *arguments, json_t *mistakes
 /* server_kubeconfig.c. A failure to copy is logged, and does not stop the node. */
 int server_parse_kubeconfig_mode(const struct option_value *value, struct err *err);
 int server_parse_kubeconfig_group(const struct option_value *value, struct err *err);
+int server_check_kubeconfig_path(const char *path, struct err *err);
 void server_copy_kubeconfig(const char *source, const struct kubeconfig_copy *copy);
 
 /* server_interface.c. Takes the node's addresses from arguments->interface, unless they are given. ERR_IO:

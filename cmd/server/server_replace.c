@@ -57,10 +57,13 @@ void server_inherit(struct node_options *options)
     options->dns_fd = inherited_fd(DNS_VARIABLE);
 }
 
-static int approve(const struct node_options *options)
+static int check_options(const struct node_options *options)
 {
-    (void)options;
-    return 0;
+    struct err err;
+    int rc = node_check_options(options, &err);
+    if (rc)
+        output_error("%s", err.message);
+    return rc != 0;
 }
 
 int cmd_takes_port(int argc, char **argv)
@@ -70,7 +73,7 @@ int cmd_takes_port(int argc, char **argv)
         log_error("server", "%s", err.message);
         return NOT_RUN;
     }
-    return server_with_options(argc, argv, approve) ? MISCONFIGURED : 0;
+    return server_with_options(argc, argv, check_options) ? MISCONFIGURED : 0;
 }
 
 /* The arguments of the next program, with ours behind the command. The caller frees the array. */

@@ -4,9 +4,13 @@
 #include "server_options.h"
 #include "settings.h"
 
+#include "base/listener.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "codec/json.h"
+#include "cri/external.h"
+
+#include <unistd.h>
 
 static const char *const for_joining[] = {"join", "server", "token", "token-file", "replace", NULL};
 
@@ -67,14 +71,47 @@ static bool has_changed(const json_t *before, const json_t *now, const char *nam
     return strcmp(old, new) != 0;
 }
 
+static int try_port(const char *address, int port, struct err *err)
+{
+    int fd;
+    int rc = listener_open(&fd, address, port, err);
+    if (!rc)
+        close(fd);
+    return rc;
+}
+
+/* Only a new value can be tried: the running node has its ports. */
+static int try_new_value(const char *name, const char *value, const json_t *now, struct err *err)
+{
+    bool systemd;
+    if (!strcmp(name, "bind-address"))
+        return try_port(value, 0, err);
+    if (!strcmp(name, "https-listen-port") || !strcmp(name, "peer-port"))
+        return try_port(settings_last(now, "bind-address") ?: "0.0.0.0", atoi(value), err);
+    if (!strcmp(name, "write-kubeconfig"))
+        return server_check_kubeconfig_path(value, err);
+    if (!strcmp(name, "container-runtime-endpoint"))
+        return cri_check_cgroup_driver(cri_endpoint_path(value), &systemd, err);
+    return 0;
+}
+
 enum server_next server_settings_allow(enum server_next next, const json_t *before, const json_t *now)
 {
     for (const struct server_option *option = server_options; option->name; option++) {
-        if (!(option->traits & OPTION_LASTING) || !has_changed(before, now, option->name))
+        const char *value = settings_last(now, option->name);
+        struct err err;
+        if (!has_changed(before, now, option->name))
             continue;
-        log_error("server", "%s cannot be changed while the node runs, so the reload is refused",
-                  option->name);
-        return SERVER_NEXT_NONE;
+        if (option->traits & OPTION_LASTING) {
+            log_error("server", "%s cannot be changed while the node runs, so the reload is refused",
+                      option->name);
+            return SERVER_NEXT_NONE;
+        }
+        if (value && try_new_value(option->name, value, now, &err)) {
+            log_error("server", "the new %s cannot be used, so the reload is refused: %s", option->name,
+                      err.message);
+            return SERVER_NEXT_NONE;
+        }
     }
     bool moves = has_changed(before, now, "bind-address") || has_changed(before, now, "https-listen-port");
     return moves ? SERVER_NEXT_LISTENS : next;

@@ -40,10 +40,41 @@ echo "changes"
 change() { echo "$1" >one.yaml.d/3.yaml && kill -USR2 "$(member_pid 1)"; }
 change 'retention: soon'
 wait_for 30 grep -q "the configuration is invalid, so the reload is refused" "$(member_log 1)"
-change 'service-cidr: 10.9.0.0/16'
-wait_for 30 grep -q "service-cidr cannot be changed while the node runs" "$(member_log 1)"
+refused() { change "$1" && wait_for 30 grep -q -- "$2" "$(member_log 1)"; }
+refused 'service-cidr: 10.9.0.0/16' "the cluster's --service-cidr is 10.43.0.0/16"
+refused 'service-cidr: 10.43.0.0/16' "service-cidr cannot be changed while the node runs"
+refused 'vip: 10.43.0.7' "is in the network of pods or Services"
+refused 'node-external-ip: fd00::7' "the cluster has no such network"
 change 'tls-san+: d.example'
 wait_equal 30 "b.example c.example d.example member-1 member-1.local" names
+
+echo "the check before an installation knows the data directory"
+would_start() { "$KATENA" takes-port --data-dir "$@"; }
+would_start new --node-name Barn
+would_start new --agent
+would_start "$(member_dir 1)"
+check_fails "not a valid node name" would_start new --node-name barn_1
+check_fails "not a valid node name" would_start new --agent --node-name barn_1
+check_fails "of /24 or wider" would_start new --cluster-cidr 10.42.0.0/28
+check_fails "cannot be renamed" would_start "$(member_dir 1)" --node-name other
+check_fails "belongs to a server" would_start "$(member_dir 1)" --agent
+check_fails "cluster-domain is cluster.local" would_start "$(member_dir 1)" --cluster-domain farm.local
+[ ! -e new ] || fail "the check has created the data directory"
+
+echo "a reload tries new values on the host"
+printf '%s\n' 'bind-address: 127.0.0.1' "https-listen-port: $((MEMBER_PORT + 2))" "peer-port: $((MEMBER_PORT + 3))" >three.yaml
+mkdir three.yaml.d
+"$KATENA" server --control-plane-only --data-dir "$(member_dir 3)" --config three.yaml >"$(member_log 3)" 2>&1 &
+echo $! >"$TEST_DIR/member-3.pid"
+wait_for 60 grep -q "server: ready" "$(member_log 3)"
+for line in "https-listen-port: $MEMBER_PORT" "peer-port: $MEMBER_PORT" 'bind-address: 192.0.2.7' "write-kubeconfig: $PWD/three.yaml/config" \
+    "container-runtime-endpoint: $PWD/none.sock"; do
+    echo "$line" >three.yaml.d/new.yaml && kill -USR2 "$(member_pid 3)"
+    wait_for 60 grep -q "the new ${line%%:*} cannot be used, so the reload is refused" "$(member_log 3)"
+done
+echo "https-listen-port: $((MEMBER_PORT + 4))" >three.yaml.d/new.yaml && kill -USR2 "$(member_pid 3)"
+wait_for 60 curl -ksf "https://127.0.0.1:$((MEMBER_PORT + 4))/readyz"
+member_end 3 TERM
 
 echo "lists, values that are not set, and files as editors save them"
 printf '\xef\xbb\xbfannas,anna,1,"shop, till", \r\n,,,\r\n' >users.csv

@@ -134,6 +134,10 @@ enum node_outcome {
  * anew. */
 int node_start(struct node **out, const struct node_options *options, struct err *err);
 
+/* The error with which node_start would refuse these options for their data directory, which need not exist.
+ * Only reads, also beside a running node. */
+int node_check_options(const struct node_options *options, struct err *err);
+
 /* Waits for one of these signals, which are blocked, and returns it; or returns 0 when the node is to be
  * started again because its host has another address, the time for new certificates has come, or a watch of
  * its own was lost. It answers for NODE.local meanwhile. */

@@ -62,12 +62,6 @@ static int load_key(struct node_agent *a, struct err *err)
 static int open_files(struct node *node, struct err *err)
 {
     struct node_agent *a = node->agent;
-    if (*node->record.name)
-        return err_set(
-            err, ERR_CONFLICT,
-            "%s belongs to a server. To make this host an agent, remove the server from its cluster, "
-            "run `katena server --cleanup`, and move that directory away",
-            node->data_dir);
     a->dir = mem_printf("%s/uplink", node->data_dir);
     a->cache_dir = mem_printf("%s/cache", a->dir);
     a->key_file = mem_printf("%s/key", a->dir);
@@ -124,14 +118,23 @@ static int join(const struct node *node, struct err *err)
     }
 }
 
-static int find_identity(struct node *node, struct err *err)
+int node_agent_identify(struct node *node, bool *has_joined, struct err *err)
 {
     struct agent_credentials credentials = {0};
+    if (*node->record.name)
+        return err_set(
+            err, ERR_CONFLICT,
+            "%s belongs to a server. To make this host an agent, remove the server from its cluster, "
+            "run `katena server --cleanup`, and move that directory away",
+            node->data_dir);
     int rc = agent_credentials_load(&credentials, node->data_dir, err);
-    if (rc)
-        return rc == ERR_NOT_FOUND ? node_resolve_name(node, err) ?: join(node, err) : rc;
-    snprintf(node->record.name, sizeof(node->record.name), "%s", credentials.name);
-    agent_credentials_free(&credentials);
+    if (rc && rc != ERR_NOT_FOUND)
+        return rc;
+    *has_joined = !rc;
+    if (!rc) {
+        snprintf(node->record.name, sizeof(node->record.name), "%s", credentials.name);
+        agent_credentials_free(&credentials);
+    }
     return node_resolve_name(node, err);
 }
 
@@ -282,7 +285,10 @@ int node_agent_connect(struct node *node, struct err *err)
     node->options.disabled |= NODE_MULTICAST;
     node->options.port = 0;
     pki_clock_install();
-    int rc = node_open_directory(node, err) ?: open_files(node, err) ?: find_identity(node, err);
+    bool has_joined = false;
+    int rc = node_open_directory(node, err) ?: node_agent_identify(node, &has_joined, err) ?: open_files(node, err);
+    if (!rc && !has_joined)
+        rc = join(node, err);
     if (rc)
         return rc;
     start_uplink(node);

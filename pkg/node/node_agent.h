@@ -69,6 +69,8 @@ void node_agent_adapt_proxy(struct proxy_options *options);
 
 /* For a server: ERR_CONFLICT if the directory is an agent's. */
 int node_agent_check_absent(const char *data_dir, struct err *err);
+/* Sets the node's name from its credentials or its options, and refuses a server's directory. Only reads. */
+int node_agent_identify(struct node *node, bool *has_joined, struct err *err);
 
 /* For a server: the pins of agents_options. */
 json_t *node_agent_pins(void *node);
