@@ -6,6 +6,8 @@
 
 #include <jansson.h>
 
+struct server_arguments;
+
 /* server_replace.c. Takes the sockets that the program before has left into the options. */
 void server_inherit(struct node_options *options);
 /* What lies there now: a program that takes over the API's port, one that listens itself, or none that runs
@@ -29,7 +31,8 @@ json_t *server_settings_read(int argc, char **argv, json_t *mistakes);
 /* The same for a command line that has been read. */
 json_t *server_settings_complete(json_t *given, json_t *mistakes);
 /* What becomes of the next program when the settings are others now. */
-enum server_next server_settings_allow(enum server_next next, const json_t *before, const json_t *now);
+enum server_next server_settings_allow(enum server_next next, const struct server_arguments *running,
+                                       const json_t *now);
 
 /* How the run of a node has ended. */
 struct server_result {
@@ -37,7 +40,6 @@ struct server_result {
     bool ran;     /* a start has succeeded */
     bool replace; /* another program is to follow, with the sockets of the options */
 };
-struct server_arguments;
 typedef struct server_result server_run_fn(struct server_arguments *arguments);
 /* server_supervisor.c. Calls run_node in a process of its own, beside the kubelet's, until it ends in order.
  * The caller has no threads, and has blocked the signals, which are passed on. */

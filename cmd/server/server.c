@@ -81,7 +81,7 @@ static enum server_next find_next(const struct server_arguments *arguments)
         json_auto_t *mistakes = json_array();
         json_auto_t *now = server_settings_read(arguments->argc, arguments->argv, mistakes);
         next = settings_print_mistakes(mistakes) ? SERVER_NEXT_NONE
-                                                 : server_settings_allow(next, arguments->settings, now);
+                                                 : server_settings_allow(next, arguments, now);
     }
     if (!next)
         binaries_withdraw(arguments->node.data_dir,

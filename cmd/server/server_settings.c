@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "cri/external.h"
+#include "peer/peer.h"
 
 #include <unistd.h>
 
@@ -80,13 +81,23 @@ static int try_port(const char *address, int port, struct err *err)
     return rc;
 }
 
-/* Only a new value can be tried: the running node has its ports. */
-static int try_new_value(const char *name, const char *value, const json_t *now, struct err *err)
+static bool has_port(const struct node_options *running, int port)
 {
+    return port == running->port || port == (running->peer_port ?: PEER_PORT) ||
+           port == running->kubelet_port;
+}
+
+static int try_new_value(const struct server_arguments *running, const json_t *now, const char *name,
+                         struct err *err)
+{
+    const char *value = settings_last(now, name);
     bool systemd;
+    if (!value || (running->is_agent && !agent_takes_option(name)))
+        return 0;
     if (!strcmp(name, "bind-address"))
         return try_port(value, 0, err);
-    if (!strcmp(name, "https-listen-port") || !strcmp(name, "peer-port"))
+    if ((!strcmp(name, "https-listen-port") || !strcmp(name, "peer-port")) &&
+        !has_port(&running->node, atoi(value)))
         return try_port(settings_last(now, "bind-address") ?: "0.0.0.0", atoi(value), err);
     if (!strcmp(name, "write-kubeconfig"))
         return server_check_kubeconfig_path(value, err);
@@ -95,10 +106,11 @@ static int try_new_value(const char *name, const char *value, const json_t *now,
     return 0;
 }
 
-enum server_next server_settings_allow(enum server_next next, const json_t *before, const json_t *now)
+enum server_next server_settings_allow(enum server_next next, const struct server_arguments *running,
+                                       const json_t *now)
 {
+    const json_t *before = running->settings;
     for (const struct server_option *option = server_options; option->name; option++) {
-        const char *value = settings_last(now, option->name);
         struct err err;
         if (!has_changed(before, now, option->name))
             continue;
@@ -107,7 +119,7 @@ enum server_next server_settings_allow(enum server_next next, const json_t *befo
                       option->name);
             return SERVER_NEXT_NONE;
         }
-        if (value && try_new_value(option->name, value, now, &err)) {
+        if (try_new_value(running, now, option->name, &err)) {
             log_error("server", "the new %s cannot be used, so the reload is refused: %s", option->name,
                       err.message);
             return SERVER_NEXT_NONE;

@@ -74,6 +74,8 @@ for line in "https-listen-port: $MEMBER_PORT" "peer-port: $MEMBER_PORT" 'bind-ad
 done
 echo "https-listen-port: $((MEMBER_PORT + 4))" >three.yaml.d/new.yaml && kill -USR2 "$(member_pid 3)"
 wait_for 60 curl -ksf "https://127.0.0.1:$((MEMBER_PORT + 4))/readyz"
+echo "peer-port: $((MEMBER_PORT + 4))"$'\n'"https-listen-port: $((MEMBER_PORT + 3))" >three.yaml.d/new.yaml && kill -USR2 "$(member_pid 3)"
+wait_for 60 curl -ksf "https://127.0.0.1:$((MEMBER_PORT + 3))/readyz" # its own ports do not count as taken
 member_end 3 TERM
 
 echo "lists, values that are not set, and files as editors save them"
