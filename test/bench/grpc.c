@@ -153,6 +153,10 @@ size_t grpc_call(struct grpc_connection *c, const char *path, const void *messag
         uint8_t head[9];
         read_all(c, head, sizeof(head));
         size_t size = read_payload(c, head);
+        uint32_t of;
+        memcpy(&of, head + 5, sizeof(of));
+        if (head[3] == FRAME_RST && ntohl(of) != stream) /* etcd may reset a stream that it has completed */
+            continue;
         if (head[3] == FRAME_DATA)
             answer += size;
         else if (head[3] != FRAME_HEADERS)
