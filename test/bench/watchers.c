@@ -84,7 +84,8 @@ static struct watcher *watchers_begin(const struct target *target, int count)
         pthread_t thread;
         http_open(&all[i].http, target ? target : &bare);
         if (target)
-            http_send_get(&all[i].http, BASE "configmaps?watch=true&fieldSelector=metadata.name%3Done");
+            http_send_get(&all[i].http,
+                          BASE "configmaps?watch=true&resourceVersion=0&fieldSelector=metadata.name%3Done");
         else
             all[i].sender = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
         if (pthread_create(&thread, &attributes, watcher_main, &all[i].http))
