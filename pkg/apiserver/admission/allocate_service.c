@@ -46,15 +46,25 @@ static int64_t node_port_of(const json_t *port)
     return json_int_or(0, port, "nodePort");
 }
 
+/* Whether the Service names it, for each number. The caller frees the array. */
+static bool *named_ports(const json_t *spec)
+{
+    bool *named = mem_calloc(UINT16_MAX + 1, sizeof(*named));
+    size_t i;
+    const json_t *port;
+    json_array_foreach(json_at(spec, "ports"), i, port) named[(uint16_t)node_port_of(port)] = true;
+    named[(uint16_t)json_int_or(0, spec, "healthCheckNodePort")] = true;
+    return named;
+}
+
 /* A port for which the client names no node port keeps that of the live port with its name, whatever else has
  * changed, unless the client wants the number for another one now. */
-static void keep_node_ports(const struct api_call *call, json_t *ports)
+static void keep_node_ports(const struct api_call *call, json_t *spec)
 {
-    mem_auto bool *asked = mem_calloc(UINT16_MAX + 1, sizeof(*asked));
+    mem_auto bool *asked = named_ports(spec);
     json_auto_t *by_name = json_object();
     size_t i;
-    json_t *port;
-    json_array_foreach(ports, i, port) asked[(uint16_t)node_port_of(port)] = true;
+    json_t *ports = json_object_get(spec, "ports"), *port;
     json_array_foreach(json_at(call->live, "spec", "ports"), i, port)
         json_set_int(by_name, json_str_or_empty(port, "name"), node_port_of(port));
     json_array_foreach(ports, i, port)
@@ -114,8 +124,8 @@ static int take_port(struct api_call *call, const json_t *service, const char *f
                               (long long)node_port);
 }
 
-/* Puts a free node port into the member. */
-static int choose_port(struct api_call *call, json_t *object, const char *member)
+/* Puts a free node port into the member. Those that the Service names itself would count as free. */
+static int choose_port(struct api_call *call, const bool *named, json_t *object, const char *member)
 {
     struct allocate_range range;
     allocate_range_parse(&range, call->server->node_port_range);
@@ -124,7 +134,7 @@ static int choose_port(struct api_call *call, json_t *object, const char *member
         range = (struct allocate_range){ALLOCATE_PORT_FIRST, ALLOCATE_PORT_LAST};
     for (int i = 0; i < ALLOCATE_TRIES; i++) {
         int64_t number = range.first + call_draw(call, (uint32_t)(range.last - range.first + 1));
-        if (reserve_port(call, number)) {
+        if (!named[number] && reserve_port(call, number)) {
             json_set_int(object, member, number);
             return 0;
         }
@@ -138,7 +148,9 @@ static int allocate_ports(struct api_call *call, json_t *service, json_t *spec)
     json_t *ports = json_object_get(spec, "ports");
     bool by_default = wanted && !json_is_false(json_object_get(spec, "allocateLoadBalancerNodePorts"));
     if (by_default)
-        keep_node_ports(call, ports);
+        keep_node_ports(call, spec);
+    mem_auto bool *named = named_ports(spec);
+    named[(uint16_t)json_int_or(0, call->live, "spec", "healthCheckNodePort")] = true; /* it may be kept */
     size_t i;
     json_t *port;
     json_array_foreach(ports, i, port)
@@ -154,7 +166,8 @@ static int allocate_ports(struct api_call *call, json_t *service, json_t *spec)
             continue;
         mem_auto char *field = mem_printf("spec.ports[%zu].nodePort", i);
         bool held = live_has(call, number) || shared_within(ports, i, number);
-        int rc = number ? take_port(call, service, field, number, held) : choose_port(call, port, "nodePort");
+        int rc = number ? take_port(call, service, field, number, held)
+                        : choose_port(call, named, port, "nodePort");
         if (rc)
             return rc;
     }
@@ -213,9 +226,12 @@ static int allocate_health_port(struct api_call *call, const json_t *service, js
     int64_t live = json_int_or(0, call->live, "spec", "healthCheckNodePort");
     if (asked)
         return asked == live ? 0 : take_port(call, service, "spec.healthCheckNodePort", asked, false);
-    if (live)
+    if (live) {
         json_set_int(spec, "healthCheckNodePort", live);
-    return live ? 0 : choose_port(call, spec, "healthCheckNodePort");
+        return 0;
+    }
+    mem_auto bool *named = named_ports(spec);
+    return choose_port(call, named, spec, "healthCheckNodePort");
 }
 
 int allocate_service(struct api_call *call, json_t *service)

@@ -1,6 +1,8 @@
 /* What the API adds to pods and Services, and what it refuses. */
 #include "api_fixture.h"
 
+#include "context/call.h"
+
 #define POD(name, spec)                                     \
     "{\"metadata\":{\"name\":\"" name "\"},\"spec\":{" spec \
     "\"containers\":[{\"name\":\"c\",\"image\":\"i\"}]}}"
@@ -364,6 +366,32 @@ static void test_node_ports_stay_with_their_names(void **state)
     api_fixture_close(&f);
 }
 
+/* With three ports in the range, most draws hit a number that the Service has elsewhere. */
+static void test_a_drawn_node_port_is_none_of_the_services_own(void **state)
+{
+    (void)state;
+    struct api_fixture f;
+    api_fixture_open(&f);
+    snprintf(f.server->node_port_range, sizeof(f.server->node_port_range), "30080-30082");
+    static const char *const specs[] = {
+        "\"healthCheckNodePort\":30082,\"ports\":[{\"name\":\"a\",\"port\":1},{\"name\":\"b\",\"port\":2,"
+        "\"nodePort\":30081}]",
+        "\"ports\":[{\"name\":\"c\",\"port\":3},{\"name\":\"b\",\"port\":2}]",
+    };
+    for (int i = 0; i < 40; i++) {
+        mem_auto char *body = mem_printf("{\"metadata\":{\"name\":\"s\"},\"spec\":{\"type\":\"LoadBalancer\","
+                                         "\"externalTrafficPolicy\":\"Local\",%s}}",
+                                         specs[i % 2]);
+        json_auto_t *service = i % 2 ? api_ok(&f, 200, API_UPDATE, "services", "default", "s", body)
+                                     : api_ok(&f, 201, API_CREATE, "services", "default", "", body);
+        assert_int_equal(json_int_or(0, json_array_get(json_at(service, "spec", "ports"), 0), "nodePort"),
+                         30080);
+        if (i % 2)
+            json_decref(api_ok(&f, 200, API_DELETE, "services", "default", "s", NULL));
+    }
+    api_fixture_close(&f);
+}
+
 static void test_secret_string_data(void **state)
 {
     (void)state;
@@ -388,6 +416,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_new_node_is_tainted),
     cmocka_unit_test(test_priority),
     cmocka_unit_test(test_node_ports_stay_with_their_names),
+    cmocka_unit_test(test_a_drawn_node_port_is_none_of_the_services_own),
     cmocka_unit_test(test_placement),
     cmocka_unit_test(test_pods_know_where_they_are),
     cmocka_unit_test(test_service_addresses),
