@@ -40,11 +40,11 @@ echo "changes"
 change() { echo "$1" >one.yaml.d/3.yaml && kill -USR2 "$(member_pid 1)"; }
 change 'retention: soon'
 wait_for 30 grep -q "the configuration is invalid, so the reload is refused" "$(member_log 1)"
-refused() { change "$1" && wait_for 30 grep -q -- "$2" "$(member_log 1)"; }
-refused 'service-cidr: 10.9.0.0/16' "the cluster's --service-cidr is 10.43.0.0/16"
-refused 'service-cidr: 10.43.0.0/16' "service-cidr cannot be changed while the node runs"
-refused 'vip: 10.43.0.7' "is in the network of pods or Services"
-refused 'node-external-ip: fd00::7' "the cluster has no such network"
+reload_refused() { change "$1" && wait_for 30 grep -q -- "$2" "$(member_log 1)"; }
+reload_refused 'service-cidr: 10.9.0.0/16' "the cluster's --service-cidr is 10.43.0.0/16"
+reload_refused 'service-cidr: 10.43.0.0/16' "service-cidr cannot be changed while the node runs"
+reload_refused 'vip: 10.43.0.7' "is in the network of pods or Services"
+reload_refused 'node-external-ip: fd00::7' "the cluster has no such network"
 change 'tls-san+: d.example'
 wait_equal 30 "b.example c.example d.example member-1 member-1.local" names
 
