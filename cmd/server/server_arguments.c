@@ -244,8 +244,8 @@ int server_arguments_parse(struct server_arguments *arguments, int argc, char **
                                            .issuers = {*api_profile()->issuers},
                                            .audiences = {*api_profile()->audiences},
                                            .node = {.data_dir = DEFAULT_DATA_DIR,
-                                                    .bind_address = "0.0.0.0",
-                                                    .port = 6443,
+                                                    .bind_address = DEFAULT_BIND_ADDRESS,
+                                                    .port = DEFAULT_API_PORT,
                                                     .kubelet_port = NODE_KUBELET_PORT,
                                                     .tls_san = arguments->tls_san,
                                                     .peer_addresses = arguments->peer_addresses}};

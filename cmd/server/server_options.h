@@ -19,6 +19,8 @@
 #define PEER_ADDRESSES_MAX 8
 #define TOKEN_NAMES_MAX 16
 
+#define DEFAULT_BIND_ADDRESS "0.0.0.0"
+#define DEFAULT_API_PORT 6443
 #define SHARED_KUBECONFIG "/etc/katena/kubeconfig"
 
 struct kubeconfig_copy {

@@ -4,6 +4,7 @@
 #include "server_options.h"
 #include "settings.h"
 
+#include "base/ip.h"
 #include "base/listener.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -72,19 +73,27 @@ static bool has_changed(const json_t *before, const json_t *now, const char *nam
     return strcmp(old, new) != 0;
 }
 
-static int try_port(const char *address, int port, struct err *err)
+static bool is_own_socket(const struct node_options *running, const char *address, int port)
 {
-    int fd;
+    const char *own = running->bind_address;
+    return (ip_is_any(own) || ip_is_any(address) || !strcmp(own, address)) &&
+           (port == running->port || port == (running->peer_port ?: PEER_PORT) ||
+            port == running->kubelet_port);
+}
+
+/* Only the address is tried for a port that the running node has, and on an agent, which needs none. */
+static int try_port(const struct server_arguments *running, const json_t *now, const char *name,
+                    struct err *err)
+{
+    const char *address = settings_last(now, "bind-address") ?: DEFAULT_BIND_ADDRESS;
+    const char *value = settings_last(now, name);
+    int fd, port = value ? atoi(value) : !strcmp(name, "peer-port") ? PEER_PORT : DEFAULT_API_PORT;
+    if (running->is_agent || is_own_socket(&running->node, address, port))
+        port = 0;
     int rc = listener_open(&fd, address, port, err);
     if (!rc)
         close(fd);
     return rc;
-}
-
-static bool has_port(const struct node_options *running, int port)
-{
-    return port == running->port || port == (running->peer_port ?: PEER_PORT) ||
-           port == running->kubelet_port;
 }
 
 static int try_new_value(const struct server_arguments *running, const json_t *now, const char *name,
@@ -92,13 +101,14 @@ static int try_new_value(const struct server_arguments *running, const json_t *n
 {
     const char *value = settings_last(now, name);
     bool systemd;
-    if (!value || (running->is_agent && !agent_takes_option(name)))
+    if (running->is_agent && !agent_takes_option(name))
         return 0;
     if (!strcmp(name, "bind-address"))
-        return try_port(value, 0, err);
-    if ((!strcmp(name, "https-listen-port") || !strcmp(name, "peer-port")) &&
-        !has_port(&running->node, atoi(value)))
-        return try_port(settings_last(now, "bind-address") ?: "0.0.0.0", atoi(value), err);
+        return try_port(running, now, "https-listen-port", err) ?: try_port(running, now, "peer-port", err);
+    if (!strcmp(name, "https-listen-port") || !strcmp(name, "peer-port"))
+        return try_port(running, now, name, err);
+    if (!value)
+        return 0;
     if (!strcmp(name, "write-kubeconfig"))
         return server_check_kubeconfig_path(value, err);
     if (!strcmp(name, "container-runtime-endpoint"))

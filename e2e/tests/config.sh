@@ -76,6 +76,20 @@ echo "https-listen-port: $((MEMBER_PORT + 4))" >three.yaml.d/new.yaml && kill -U
 wait_for 60 curl -ksf "https://127.0.0.1:$((MEMBER_PORT + 4))/readyz"
 echo "peer-port: $((MEMBER_PORT + 4))"$'\n'"https-listen-port: $((MEMBER_PORT + 3))" >three.yaml.d/new.yaml && kill -USR2 "$(member_pid 3)"
 wait_for 60 curl -ksf "https://127.0.0.1:$((MEMBER_PORT + 3))/readyz" # its own ports do not count as taken
+check_port_refused() {
+    kill -USR2 "$(member_pid 3)"
+    wait_for 60 grep -q "the new $1 cannot be used, so the reload is refused: .*$2" "$(member_log 3)"
+}
+MEMBER_PORTS[4]=$((MEMBER_PORT + 3))
+member_start 4
+echo 'bind-address: 127.0.0.4' >>three.yaml.d/new.yaml
+check_port_refused bind-address "${MEMBER_PORTS[4]}"
+member_end 4 TERM
+MEMBER_PORTS[4]=6443
+member_start 4 --bind-address 0.0.0.0 --peer-port $((MEMBER_PORT + 5))
+rm three.yaml.d/new.yaml && sed -i /https-listen-port/d three.yaml
+check_port_refused https-listen-port 6443 # the default
+member_end 4 TERM
 member_end 3 TERM
 
 echo "lists, values that are not set, and files as editors save them"
