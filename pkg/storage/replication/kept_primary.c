@@ -20,7 +20,7 @@
 #define FLUSH_PATIENCE_S 10 /* a node that is silent must not use up the time of a shutdown */
 #define PLACEMENT_MAX 16384
 #define RETRY_MIN_US REPLICATION_SECOND
-#define REPAIR_US (10 * REPLICATION_SECOND) /* from the last copy, when a node has withdrawn its own */
+#define REPAIR_US (10 * REPLICATION_SECOND) /* from the last copy, when a replica is missing */
 #define LOOK_US REPLICATION_SECOND          /* whether the kubelet has cleared away a pod that is gone */
 
 static int note_held(struct kept_pass *p, struct err *err)
@@ -228,6 +228,19 @@ static bool needs_checks(const struct kept_pass *p, const json_t *keepers)
     return json_array_size(keepers) && (!p->kept->at_rest || is_short(p, keepers));
 }
 
+/* The copy on an unreachable node still counts, so that a reboot does not cause a full transfer. */
+static bool can_add_replica(const struct kept_pass *p, const json_t *keepers)
+{
+    json_t *on = json_at(p->view.state, "on"), *copy;
+    const char *node;
+    size_t replicas = 0;
+    json_object_foreach(on, node, copy) replicas += json_object_get(p->view.nodes, node) != NULL;
+    for (size_t i = 0; i < json_array_size(keepers) && replicas < p->keeping.copies; i++)
+        if (!json_object_get(on, json_string_value(json_array_get(keepers, i))))
+            return true;
+    return false;
+}
+
 static bool is_due(struct kept_pass *p, const json_t *keepers, bool unused, bool last)
 {
     struct kept *kept = p->kept;
@@ -239,7 +252,8 @@ static bool is_due(struct kept_pass *p, const json_t *keepers, bool unused, bool
         return true;
     if (unused && !kept->at_rest) /* its last pod has stopped */
         return true;
-    if (json_object_size(json_at(p->view.state, "on")) < kept->copies_listed)
+    if (json_object_size(json_at(p->view.state, "on")) < kept->copies_listed ||
+        (!last && can_add_replica(p, keepers))) /* a final copy need not go to agents */
         return kept_waited(p, &kept->copied_us, MIN(p->keeping.every_us, REPAIR_US));
     return needs_checks(p, keepers) && kept_waited(p, &kept->copied_us, p->keeping.every_us);
 }
