@@ -12,62 +12,62 @@
 #include "state/record.h"
 
 #include <string.h>
+#include <sys/mman.h>
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#define WAYS 4
-#define SETS_MIN 256
-#define VERIFIED_OBJECTS_MAX (1u << 20)
+#define WAYS 8            /* one cache line */
+#define OBJECTS_PER_SET 4 /* at most, on average; then 2 % of the sets overflow */
+#define SETS_MIN 128
+#define SETS_MAX (1u << 18)
 
+/* Mapped at its largest size, so it grows in place while other threads read it. Only the sets in use take
+ * memory. A checksum that growth has left in the wrong set is evicted like an outdated one. */
 struct verified {
-    struct verified *smaller; /* which other threads may still be reading */
-    size_t sets;              /* a power of two */
+    _Atomic uint64_t checksums[SETS_MAX][WAYS];
+    atomic_size_t sets; /* in use; a power of two */
     atomic_uint turn;
-    _Atomic uint64_t checksums[];
 };
 
 /* ---- the cache ---- */
 
 static _Atomic uint64_t *set_of(struct verified *cache, uint64_t checksum)
 {
-    return cache->checksums + (checksum & (cache->sets - 1)) * WAYS;
+    return cache->checksums[checksum & (atomic_load_explicit(&cache->sets, memory_order_relaxed) - 1)];
 }
 
 static bool is_remembered(struct blockstore *store, uint64_t checksum)
 {
     struct verified *cache = atomic_load_explicit(&store->verified, memory_order_acquire);
-    for (size_t way = 0; cache && checksum && way < WAYS; way++)
-        if (atomic_load_explicit(&set_of(cache, checksum)[way], memory_order_relaxed) == checksum)
+    _Atomic uint64_t *set = cache && checksum ? set_of(cache, checksum) : NULL;
+    for (size_t way = 0; set && way < WAYS; way++)
+        if (atomic_load_explicit(&set[way], memory_order_relaxed) == checksum)
             return true;
     return false;
 }
 
-/* With a set for each object, few sets overflow. */
-static struct verified *cache_for(struct blockstore *store, size_t objects)
+static struct verified *cache_of(struct blockstore *store)
 {
     struct verified *cache = atomic_load(&store->verified);
-    if (cache && cache->sets >= objects)
+    if (cache)
         return cache;
-    size_t sets = SETS_MIN;
-    while (sets < objects)
-        sets *= 2;
-    struct verified *larger = mem_zalloc(sizeof(*larger) + sets * WAYS * sizeof(*larger->checksums));
-    larger->smaller = cache;
-    larger->sets = sets;
-    if (atomic_compare_exchange_strong(&store->verified, &cache, larger))
-        return larger;
-    free(larger);
+    struct verified *new = mem_map(sizeof(*new));
+    madvise(new, sizeof(*new), MADV_NOHUGEPAGE);
+    new->sets = SETS_MIN;
+    if (atomic_compare_exchange_strong(&store->verified, &cache, new))
+        return new;
+    verified_free(new);
     return cache;
 }
 
 static void remember(struct state_snapshot *snapshot, uint64_t checksum)
 {
+    struct verified *cache = cache_of(snapshot->store);
     MDB_stat stat = {0};
     mdb_stat(snapshot->txn, snapshot->store->dbs.objects, &stat);
-    /* The count is read from the disk, too. */
-    size_t objects = stat.ms_entries < VERIFIED_OBJECTS_MAX ? stat.ms_entries : VERIFIED_OBJECTS_MAX;
-    struct verified *cache = cache_for(snapshot->store, objects);
+    for (size_t sets; (sets = cache->sets) < SETS_MAX && sets * OBJECTS_PER_SET < stat.ms_entries;)
+        atomic_compare_exchange_strong(&cache->sets, &sets, 2 * sets);
     _Atomic uint64_t *set = set_of(cache, checksum);
     size_t way = 0;
     while (way < WAYS && atomic_load_explicit(&set[way], memory_order_relaxed))
@@ -77,10 +77,8 @@ static void remember(struct state_snapshot *snapshot, uint64_t checksum)
 
 void verified_free(struct verified *cache)
 {
-    for (struct verified *smaller; cache; cache = smaller) {
-        smaller = cache->smaller;
-        free(cache);
-    }
+    if (cache)
+        munmap(cache, sizeof(*cache));
 }
 
 /* ---- reporting ---- */
