@@ -16,6 +16,7 @@ struct node {
     uint64_t hash;
     int64_t due_us, taken_us;
     int64_t again_us;      /* asked for while being worked on; NEVER: not asked for */
+    int64_t retry_us;      /* a failure before this time does not lengthen the back-off */
     uint64_t seq;          /* order of adding */
     size_t heap;           /* index; HEAP_NONE: being worked on */
     struct work_item item; /* last: its key follows */
@@ -204,7 +205,10 @@ void workqueue_done(struct workqueue *q, struct work_item *item, bool failed, in
     assert(n->heap == HEAP_NONE);
     metric_histogram_add(&q->stats.working, now_us - n->taken_us);
     q->stats.retries += failed;
-    n->item.failures = failed ? n->item.failures + 1 : 0;
+    if (!failed)
+        n->item.failures = 0;
+    else if (!n->item.failures || now_us >= n->retry_us)
+        n->retry_us = now_us + backoff_us(q, ++n->item.failures);
     int64_t due = failed ? now_us + backoff_us(q, n->item.failures) : again_us ? again_us : NEVER;
     if (n->again_us < due)
         due = n->again_us;

@@ -4,7 +4,8 @@
  *
  *   - A key is queued once, however often it is added; the earliest requested time applies.
  *   - A key in progress is given to no other worker; if it is added meanwhile, it is requeued afterwards.
- *   - A key that failed is retried after a delay that doubles with each failure.
+ *   - A key that failed is retried after a delay that doubles each time it has passed. Attempts that
+ *     changes cause in between do not lengthen it.
  *   - A key that is not pending takes no memory.
  */
 #ifndef KATENA_RECONCILE_WORKQUEUE_H
@@ -22,7 +23,7 @@
 struct workqueue;
 
 struct work_item {
-    unsigned failures; /* in a row */
+    unsigned failures; /* in a row, at most one for each delay */
     char key[];        /* NUL-terminated */
 };
 

@@ -96,6 +96,20 @@ static void test_failures_back_off(void **state)
     workqueue_free(q);
 }
 
+static void test_a_burst_of_changes_does_not_lengthen_the_backoff(void **state)
+{
+    (void)state;
+    struct workqueue *q = workqueue_new(1000, WORKQUEUE_BACKOFF_MAX_US);
+    int64_t now = 0;
+    for (; now <= 2000; now += 100) {
+        workqueue_add(q, "a", now);
+        workqueue_done(q, take(q, now, "a"), true, 0, now);
+    }
+    /* As without the changes: the delay doubled at 1,000, and would again at 3,000. */
+    assert_int_equal(workqueue_due(q), 2000 + 2000);
+    workqueue_free(q);
+}
+
 /* Many keys, with times drawn from a fixed sequence, come in the order of their times. */
 static void test_many_keys_in_order(void **state)
 {
@@ -141,6 +155,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_added_while_worked_on_comes_again),
     cmocka_unit_test(test_earliest_time_counts),
     cmocka_unit_test(test_failures_back_off),
+    cmocka_unit_test(test_a_burst_of_changes_does_not_lengthen_the_backoff),
     cmocka_unit_test(test_many_keys_in_order),
 };
 UNIT_MAIN(tests)
