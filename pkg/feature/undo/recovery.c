@@ -90,7 +90,7 @@ bool undo_has_workloads(struct undo *undo)
 
 struct round {
     json_t *workloads;
-    int64_t remaining; /* replicas that are stale or not ready */
+    int64_t remaining; /* falls with each step of the recovery */
     bool examined, waiting, failed;
 };
 
@@ -173,7 +173,7 @@ static int recover_workload(struct undo *undo, const struct workload *w, void *a
         report(round, w, &progress, "failed");
     } else if (progress.stale || w->worse) {
         round->waiting = true;
-        round->remaining += progress.stale + shortfall;
+        round->remaining += progress.stale + workload_steps_left(w->object, w->pods);
         report(round, w, &progress, "waiting");
     } else if (shortfall && w->involved && w->readable) {
         report(round, w, &progress, "unchanged");

@@ -88,6 +88,13 @@ int64_t workload_shortfall(const json_t *workload, const json_t *pods)
     return MAX(unready, 0) + MAX(outdated, 0);
 }
 
+int64_t workload_steps_left(const json_t *workload, const json_t *pods)
+{
+    int64_t shortfall = workload_shortfall(workload, pods);
+    int64_t missing = shortfall && pods ? count_wanted(workload) - (int64_t)json_array_size(pods) : 0;
+    return shortfall + MAX(missing, 0);
+}
+
 bool workload_is_worse(const json_t *workload, const json_t *pods, const json_t *before)
 {
     if (!before || !workload_shortfall(workload, pods))

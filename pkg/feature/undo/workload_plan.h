@@ -21,6 +21,10 @@ bool workload_is_updating(const json_t *workload);
  * because the status follows them with a delay; NULL: the status counts. */
 int64_t workload_shortfall(const json_t *workload, const json_t *pods);
 
+/* Falls as it recovers: the shortfall, plus the pods that are not created yet. Their controller may be in
+ * back-off for most of the undo's timeout, so their creation has to count as progress. */
+int64_t workload_steps_left(const json_t *workload, const json_t *pods);
+
 /* Whether it has a shortfall that the earlier version does not explain. before NULL: it did not exist. */
 bool workload_is_worse(const json_t *workload, const json_t *pods, const json_t *before);
 

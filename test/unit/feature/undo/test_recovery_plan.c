@@ -77,12 +77,21 @@ static void test_a_workload_is_compared_with_its_past(void **state)
     assert_false(workload_is_worse(degraded, NULL, degraded));
 }
 
+static void test_a_created_pod_is_progress(void **state)
+{
+    (void)state;
+    json_auto_t *down = deployment(0, 3), *none = json_array(), *starting = jq("[{},{},{}]");
+    assert_int_equal(workload_steps_left(down, none), 6);
+    assert_int_equal(workload_steps_left(down, starting), 3);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_only_the_keys_that_a_pod_reads_count),
     cmocka_unit_test(test_a_pod_stays_if_its_replacement_could_not_start),
     cmocka_unit_test(test_a_webhook_counts_for_what_it_selects),
     cmocka_unit_test(test_periods),
     cmocka_unit_test(test_a_workload_is_compared_with_its_past),
+    cmocka_unit_test(test_a_created_pod_is_progress),
 };
 
 UNIT_MAIN(tests)
