@@ -31,8 +31,8 @@ json_t *server_settings_read(int argc, char **argv, json_t *mistakes);
 /* The same for a command line that has been read. */
 json_t *server_settings_complete(json_t *given, json_t *mistakes);
 /* What becomes of the next program when the settings are others now. */
-enum server_next server_settings_allow(enum server_next next, const struct server_arguments *running,
-                                       const json_t *now);
+enum server_next server_settings_allow(enum server_next next, const struct node *node,
+                                       const struct server_arguments *running, const json_t *now);
 
 /* How the run of a node has ended. */
 struct server_result {

@@ -74,14 +74,14 @@ struct ending {
     bool with_host;        /* that is switched off */
 };
 
-static enum server_next find_next(const struct server_arguments *arguments)
+static enum server_next find_next(const struct node *node, const struct server_arguments *arguments)
 {
     enum server_next next = server_find_next(arguments->argc, arguments->argv);
     if (next) {
         json_auto_t *mistakes = json_array();
         json_auto_t *now = server_settings_read(arguments->argc, arguments->argv, mistakes);
         next = settings_print_mistakes(mistakes) ? SERVER_NEXT_NONE
-                                                 : server_settings_allow(next, arguments, now);
+                                                 : server_settings_allow(next, node, arguments, now);
     }
     if (!next)
         binaries_withdraw(arguments->node.data_dir,
@@ -96,7 +96,7 @@ static struct ending await_end(struct node *node, const struct server_arguments 
         int caught = node_await(node, signals);
         struct ending end = {.outcome = caught ? node_outcome(node) : NODE_AGAIN, .at_once = !caught};
         if (caught == SIGUSR2 && end.outcome == NODE_RUNS) {
-            end.next = find_next(arguments);
+            end.next = find_next(node, arguments);
             if (end.next == SERVER_NEXT_NONE)
                 continue;
         }

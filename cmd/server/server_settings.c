@@ -10,6 +10,8 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "cri/external.h"
+#include "helpers/address_pool.h"
+#include "node/node_vip.h"
 #include "peer/peer.h"
 
 #include <unistd.h>
@@ -96,8 +98,8 @@ static int try_port(const struct server_arguments *running, const json_t *now, c
     return rc;
 }
 
-static int try_new_value(const struct server_arguments *running, const json_t *now, const char *name,
-                         struct err *err)
+static int try_new_value(const struct node *node, const struct server_arguments *running, const json_t *now,
+                         const char *name, struct err *err)
 {
     const char *value = settings_last(now, name);
     bool systemd;
@@ -109,6 +111,10 @@ static int try_new_value(const struct server_arguments *running, const json_t *n
         return try_port(running, now, name, err);
     if (!value)
         return 0;
+    if (!strcmp(name, "vip") || !strcmp(name, ADDRESS_POOL_OPTION)) {
+        mem_auto char *addresses = with_commas(json_object_get(now, name));
+        return node_vip_check_pod_ranges(node, addresses, err);
+    }
     if (!strcmp(name, "write-kubeconfig"))
         return server_check_kubeconfig_path(value, err);
     if (!strcmp(name, "container-runtime-endpoint"))
@@ -116,8 +122,8 @@ static int try_new_value(const struct server_arguments *running, const json_t *n
     return 0;
 }
 
-enum server_next server_settings_allow(enum server_next next, const struct server_arguments *running,
-                                       const json_t *now)
+enum server_next server_settings_allow(enum server_next next, const struct node *node,
+                                       const struct server_arguments *running, const json_t *now)
 {
     const json_t *before = running->settings;
     for (const struct server_option *option = server_options; option->name; option++) {
@@ -129,7 +135,7 @@ enum server_next server_settings_allow(enum server_next next, const struct serve
                       option->name);
             return SERVER_NEXT_NONE;
         }
-        if (try_new_value(running, now, option->name, &err)) {
+        if (try_new_value(node, running, now, option->name, &err)) {
             log_error("server", "the new %s cannot be used, so the reload is refused: %s", option->name,
                       err.message);
             return SERVER_NEXT_NONE;

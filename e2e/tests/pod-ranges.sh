@@ -28,7 +28,8 @@ nkatena pod-range add 10.44.0.0/14
 wait_contains 60 10.44.0.0/14 in_net 1 nft list ruleset
 nkatena pod-range add 10.44.0.0/14
 
-net_node_start 2
+touch two.yaml
+net_node_start 2 --config "$PWD/two.yaml" --bind-address 0.0.0.0
 wait_for 60 nk 1 wait --for=condition=Ready node/node2
 net_who_pod pod2 2 | nk 1 create -f -
 nk 1 wait --for=condition=Ready pod/pod2 --timeout=120s
@@ -39,3 +40,9 @@ for i in 1 2; do
         nk 1 exec pod$i -- timeout 5 wget -qO- "http://pod$((3 - i))/cgi-bin/who"
 done
 check_equal "$(nk 1 get pod pod1 -o 'jsonpath={..restartCount}') $(alerts)" "0 0"
+
+echo "a reload refuses addresses in the added range"
+for line in 'vip: 10.45.0.1' 'load-balancer-pool: [10.45.0.0/28, 10.98.1.0/28]'; do
+    echo "$line" >two.yaml && kill -USR2 "$(net_pid 2)"
+    wait_for 60 grep -q "the new ${line%%:*} cannot be used, so the reload is refused: 10.45.* overlaps a pod range" node2.log
+done

@@ -126,6 +126,18 @@ int node_vip_check(const struct node *node, struct err *err)
     return rc;
 }
 
+int node_vip_check_pod_ranges(const struct node *node, const char *addresses, struct err *err)
+{
+    json_auto_t *list = network_split(addresses);
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const char *text = json_or_empty_(json_array_get(list, i));
+        struct address_range range;
+        if (address_range_parse(&range, text) && overlaps(&range, node->pod_ranges))
+            return err_set(err, ERR_INVALID, "%s overlaps a pod range", text);
+    }
+    return 0;
+}
+
 static char *entry_of(const struct node_options *o)
 {
     json_auto_t *vips = network_split(o->vips);

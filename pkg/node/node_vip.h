@@ -13,6 +13,9 @@ struct node_vip;
 
 /* Whether the node's own options fit its networks, once they are known. */
 int node_vip_check(const struct node *node, struct err *err);
+/* Before a reload: whether these virtual IPs or pools, separated by commas, stay clear of the pod ranges.
+ * Only a running node knows those that were added. */
+int node_vip_check_pod_ranges(const struct node *node, const char *addresses, struct err *err);
 
 void node_vip_start(struct node *node);
 /* The array of the cluster's virtual IPs, borrowed until the next call of this header. May be NULL. */
