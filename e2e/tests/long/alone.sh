@@ -13,6 +13,8 @@ wait_for 30 ages_final 2
 member_end 2 TERM
 
 ages_write 1 1 365 "$a_day"
+has_renewed() { sed -n '/restarting with new certificates/,$p' "$(member_log 1)" | grep "server: ready"; }
+wait_for 300 has_renewed # that start reads the year's blocks, and a stop would have to wait for it
 used=$(du -sm "$(member_dir 1)" | cut -f1)
 echo "$((365 * a_day)) changes in a year: $used MiB, after $SECONDS s"
 [ "$used" -lt 950 ] || fail "the remaining node keeps $used MiB"
