@@ -90,8 +90,8 @@ static const char *need_of_mirrored(const struct cluster *c, const json_t *volum
     if (is_only_here(c, volume))
         return in_sync && peer_runs ? "mirrored volume that has not moved to its other node"
                                     : "mirrored volume whose latest writes are on no other running node";
-    return mirror_is_member(record, c->leaving) && !peer_runs ? "last reachable replica of a mirrored volume"
-                                                              : NULL;
+    bool has_replica = mirror_is_member(record, c->leaving) || mirror_is_replaced(record, c->leaving);
+    return has_replica && !peer_runs ? "last reachable replica of a mirrored volume" : NULL;
 }
 
 static bool can_move(const struct cluster *c, const json_t *volume)

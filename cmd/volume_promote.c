@@ -29,16 +29,19 @@ static int check_primary(struct remote *remote, const json_t *record, struct err
                : 0;
 }
 
-static int check_secondary(const json_t *record, struct err *err)
+/* Makes sure that the secondary has a complete replica. */
+static int choose_secondary(json_t *record, struct err *err)
 {
     const char *secondary = json_str(record, "secondary");
     if (json_bool_at(record, "inSync"))
         return err_set(err, ERR_INVALID, "the replica on node %s is in sync, and takes over by itself",
                        secondary ?: "");
-    if (!secondary ||
-        strcmp(json_str_or_empty(record, "replicas", secondary, "state"), MIRROR_CONSISTENT) != 0)
+    if (secondary && mirror_has_state(record, secondary, MIRROR_CONSISTENT))
+        return 0;
+    if (!json_str(record, "replaced"))
         return err_set(err, ERR_INVALID,
                        "no other node has a complete replica: restore the claim from a backup");
+    mirror_record_set_secondary(record, json_str(record, "replaced"));
     return 0;
 }
 
@@ -55,7 +58,7 @@ static int request(struct remote *remote, const char *path, struct err *err)
             return err_set(err, ERR_INVALID, "the volume is not mirrored");
         if (json_bool_at(record, "stale") && !mirror_primary_writes(record)) /* the command is repeated */
             return 0;
-        if (check_primary(remote, record, err) || check_secondary(record, err))
+        if (check_primary(remote, record, err) || choose_secondary(record, err))
             return err->code;
         timefmt_seconds(now, clock_wall_us() / 1000000);
         mirror_record_switch(record, now);

@@ -217,6 +217,8 @@ int mirror_reconcile(struct mirror_pass *p, struct err *err)
         return is_primary ? dissolve(p, err) : 0;
     if (!is_primary && json_at(note, "epoch") && !(p->drbd.primary && is_member))
         return yield(p, err);
+    if (mirror_is_replaced(p->record, node))
+        return 0;
     /* The record does not know of writes after a failure of the other disk while no katena could commit. */
     bool has_own_writes = false;
     if ((was_replaced(p) || is_to_be_overwritten(p)) &&

@@ -44,6 +44,11 @@ bool mirror_is_member(const json_t *record, const char *node)
     return mirror_is_primary(record, node) || !strcmp(json_str_or_empty(record, "secondary"), node);
 }
 
+bool mirror_is_replaced(const json_t *record, const char *node)
+{
+    return !strcmp(json_str_or_empty(record, "replaced"), node);
+}
+
 const char *mirror_peer_of(const json_t *record, const char *node)
 {
     return mirror_is_primary(record, node) ? json_str_or_empty(record, "secondary")
@@ -85,6 +90,18 @@ static void set_in_sync(json_t *record, bool in_sync)
     json_object_del(record, "forced");
 }
 
+void mirror_record_set_secondary(json_t *record, const char *node)
+{
+    json_object_del(json_at(record, "replicas"), json_str_or_empty(record, "secondary"));
+    json_object_del(record, "secondary");
+    if (node)
+        json_set_str(record, "secondary", node);
+    if (node && mirror_is_replaced(record, node))
+        json_object_del(record, "replaced");
+    json_set_int(record, "pair", json_int_or(0, record, "pair") + 1);
+    set_in_sync(record, false);
+}
+
 void mirror_record_switch(json_t *record, const char *time)
 {
     json_auto_t *former = json_incref(json_at(record, "primary"));
@@ -110,6 +127,7 @@ bool mirror_record_apply(json_t *record, enum fencing_step change, const char *n
         json_object_set_new(record, "started", json_true());
         json_object_del(record, "stale");
         json_object_del(record, "refused");
+        json_object_del(record, "replaced");
     }
     return true;
 }

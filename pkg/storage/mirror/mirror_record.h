@@ -16,6 +16,7 @@
  * and the servers these (pairing_plan.h):
  *
  *     "secondary"  a node, and "pair": rises whenever that is assigned or removed
+ *     "replaced"   a former secondary that was in sync; it keeps its replica until another one is
  *     "started"    pods may have the volume: it has been in sync, or no secondary was found
  *     "storage"    the size that the claim requests
  *     "target"     the secondary, if the volume is to move there; "forced": without the primary's consent
@@ -44,6 +45,7 @@ void mirror_record_set(json_t *volume, const json_t *record);
 
 bool mirror_is_primary(const json_t *record, const char *node);
 bool mirror_is_member(const json_t *record, const char *node);
+bool mirror_is_replaced(const json_t *record, const char *node);
 /* The other member; "": there is none. */
 const char *mirror_peer_of(const json_t *record, const char *node);
 bool mirror_has_state(const json_t *record, const char *node, const char *state);
@@ -56,6 +58,8 @@ bool mirror_involves(const json_t *volume, const char *node);
 json_t *mirror_record_first(const json_t *volume, const char *node, const char *id);
 /* Applies one of the FENCING_PROPOSE steps. False: the node may not propose that. time: as in RFC 3339. */
 bool mirror_record_apply(json_t *record, enum fencing_step change, const char *node, const char *time);
+/* Begins a new pair, which is not in sync. node NULL: there is no secondary. */
+void mirror_record_set_secondary(json_t *record, const char *node);
 /* Exchanges primary and secondary. */
 void mirror_record_switch(json_t *record, const char *time);
 

@@ -51,6 +51,35 @@ static bool runs_pods(const struct pairing_view *v, const char *name)
            kept_placement_allows(v->placement, json_at(v->nodes, name));
 }
 
+/* Counts the pods on a node ("": on none yet), and those among them that are not being deleted. */
+static size_t pods_on(const struct pairing_view *v, const char *name, size_t *staying)
+{
+    size_t count = 0, i;
+    const json_t *pod;
+    *staying = 0;
+    json_array_foreach(v->pods, i, pod)
+    {
+        bool is_there = !strcmp(json_str_or_empty(pod, "spec", "nodeName"), name);
+        count += is_there;
+        *staying += is_there && !kube_deleting(pod);
+    }
+    return count;
+}
+
+/* Whether the pods could start there, together with their other mirrored volumes. */
+static bool fits_pods(const struct pairing_view *v, const char *name)
+{
+    const char *leading = json_str_or_empty(v->leader, "primary");
+    return runs_pods(v, leading) ? !strcmp(name, leading) : runs_pods(v, name);
+}
+
+static bool pod_awaits_move(const struct pairing_view *v)
+{
+    size_t staying;
+    return !storage_is_for_many(v->claim) && !fits_pods(v, primary_of(v)) &&
+           !pods_on(v, primary_of(v), &staying) && pods_on(v, "", &staying);
+}
+
 /* The first node whose entry has that member; NULL: none. */
 static const char *reporter_of(const json_t *record, const char *member)
 {
@@ -74,16 +103,20 @@ static uint64_t score_of(const struct pairing_view *v, const char *name, const j
     return (rank + 1) << 32 | order >> 32;
 }
 
-/* NULL: there is none. One on which the pods may not run still saves the data. */
+/* NULL: there is none. One on which the pods may not run still saves the data, unless that is on two nodes
+ * already. */
 static const char *best_candidate(const struct pairing_view *v)
 {
+    bool must_fit =
+        pod_awaits_move(v) && (json_bool_at(v->record, "inSync") || json_at(v->record, "replaced"));
     const char *name, *best = NULL;
     uint64_t best_score = 0;
     json_t *node;
     json_object_foreach(v->nodes, name, node)
     {
         if (mirror_is_member(v->record, name) || json_at(v->record, "refused", name) || !is_ready(v, name) ||
-            !needs_mirrors_met(node) || !needs_replicas_met(node) || score_of(v, name, node) <= best_score)
+            !needs_mirrors_met(node) || !needs_replicas_met(node) || (must_fit && !fits_pods(v, name)) ||
+            score_of(v, name, node) <= best_score)
             continue;
         best = name;
         best_score = score_of(v, name, node);
@@ -127,18 +160,6 @@ static const char *next_secondary(const struct pairing_view *v)
     return best && !resync_ahead(v, best) ? best : NULL;
 }
 
-/* name NULL: there is none. */
-static void set_secondary(json_t *record, const char *name)
-{
-    json_object_del(json_at(record, "replicas"), json_str_or_empty(record, "secondary"));
-    json_object_del(record, "secondary");
-    if (name)
-        json_set_str(record, "secondary", name);
-    json_set_int(record, "pair", json_int_or(0, record, "pair") + 1);
-    json_set_int(record, "epoch", json_int_or(0, record, "epoch") + 1);
-    json_object_set_new(record, "inSync", json_false());
-}
-
 bool pairing_awaits_connection(const struct pairing_view *v)
 {
     return secondary_lacks_data(v->record) && is_ready(v, secondary_of(v)) &&
@@ -173,7 +194,7 @@ static void review_secondary(const struct pairing_view *v)
     bool delays_start = !json_bool_at(v->record, "started") && !is_ready(v, secondary);
     bool is_lost = !in_sync && (delays_start || (v->unpaired_us >= PAIRING_REPLACE_US && next_secondary(v)));
     if (!node || refusal || (primary_writes && (is_lost || !node_is_allowed(node, AGENT_ALLOW_REPLICAS))))
-        set_secondary(v->record, next_secondary(v));
+        mirror_record_set_secondary(v->record, next_secondary(v));
 }
 
 static void find_secondary(const struct pairing_view *v)
@@ -181,25 +202,10 @@ static void find_secondary(const struct pairing_view *v)
     if (v->unpaired_us >= PAIRING_REPLACE_US)
         json_object_del(v->record, "refused");
     if (next_secondary(v))
-        set_secondary(v->record, next_secondary(v));
+        mirror_record_set_secondary(v->record, next_secondary(v));
 }
 
 /* ---- moving ---- */
-
-/* Counts the pods on the primary, and those among them that are not being deleted. */
-static size_t pods_on_primary(const struct pairing_view *v, size_t *staying)
-{
-    size_t count = 0, i;
-    const json_t *pod;
-    *staying = 0;
-    json_array_foreach(v->pods, i, pod)
-    {
-        bool is_there = !strcmp(json_str_or_empty(pod, "spec", "nodeName"), primary_of(v));
-        count += is_there;
-        *staying += is_there && !kube_deleting(pod);
-    }
-    return count;
-}
 
 static bool is_wanted_on_secondary(const struct pairing_view *v)
 {
@@ -218,10 +224,27 @@ static bool is_wanted_on_secondary(const struct pairing_view *v)
            (!runs_pods(v, primary_of(v)) || mirror_is_primary(v->leader, secondary));
 }
 
+/* If a pod can start on neither node, the volume moves by way of a new secondary. */
+static void replace_unfit_secondary(const struct pairing_view *v)
+{
+    const json_t *replaced = json_at(v->nodes, json_str_or_empty(v->record, "replaced"));
+    if (!is_ready(v, primary_of(v)) || !mirror_primary_writes(v->record))
+        return;
+    if (!replaced || !node_is_allowed(replaced, AGENT_ALLOW_REPLICAS))
+        json_object_del(v->record, "replaced");
+    bool is_unfit = json_bool_at(v->record, "inSync") && !json_at(v->record, "target") &&
+                    pod_awaits_move(v) && !fits_pods(v, secondary_of(v));
+    const char *next = is_unfit ? next_secondary(v) : NULL;
+    if (!next)
+        return;
+    json_set_str(v->record, "replaced", secondary_of(v));
+    mirror_record_set_secondary(v->record, next);
+}
+
 /* A primary that is not ready, but still connected, keeps the volume until its pods are evicted. */
 static void update_target(const struct pairing_view *v)
 {
-    size_t staying, count = pods_on_primary(v, &staying);
+    size_t staying, count = pods_on(v, primary_of(v), &staying);
     bool is_down = !is_ready(v, primary_of(v));
     bool is_free = is_down ? !staying && json_array_size(v->pods) : !count;
     json_object_del(v->record, "target");
@@ -253,6 +276,7 @@ int64_t pairing_update(const struct pairing_view *v)
     if (!*secondary_of(v) && !best_candidate(v))
         json_object_set_new(v->record, "started", json_true());
     update_target(v);
+    replace_unfit_secondary(v);
     if (json_bool_at(v->record, "inSync"))
         return 0;
     int64_t replace_us = MAX(PAIRING_REPLACE_US - v->unpaired_us, 0),

@@ -235,6 +235,58 @@ static void test_the_volumes_of_a_pod_stay_together(void **state)
     assert_string_equal(after_update("target"), "b");
 }
 
+static void cordon(const char *name, bool is_cordoned)
+{
+    json_object_set_new(json_at(v.nodes, name, "spec"), "unschedulable", json_boolean(is_cordoned));
+}
+
+static void test_a_volume_leaves_two_cordoned_nodes_for_a_pending_pod(void **state)
+{
+    (void)state;
+    cordon("a", true);
+    cordon("b", true);
+    assert_string_equal(after_update("secondary"), "b");
+    json_array_append_new(pods, jq("{'spec':{'nodeName':'a'}}"));
+    json_array_append_new(pods, jq("{'spec':{}}"));
+    assert_string_equal(after_update("secondary"), "b");
+    json_array_remove(pods, 0);
+    cordon("c", true);
+    assert_string_equal(after_update("secondary"), "b");
+    cordon("c", false);
+    assert_string_equal(after_update("secondary"), "c");
+    assert_string_equal(after_update("replaced"), "b");
+    assert_true(mirror_record_apply(v.record, FENCING_PROPOSE_IN_SYNC, "a", ""));
+    assert_string_equal(after_update("replaced"), "");
+    assert_string_equal(after_update("target"), "c");
+}
+
+static void test_a_replaced_secondary_keeps_its_replica_if_the_new_one_fails(void **state)
+{
+    (void)state;
+    cordon("a", true);
+    cordon("b", true);
+    json_array_append_new(pods, jq("{'spec':{}}"));
+    assert_string_equal(after_update("secondary"), "c");
+    change(jq("{'replicas':{'c':{'unable':true,'problem':'no space'}}}"));
+    assert_string_equal(after_update("secondary"), "");
+    assert_string_equal(after_update("replaced"), "b");
+    assert_condition("NoReplica", "Node c cannot have one: no space");
+    cordon("a", false);
+    assert_string_equal(after_update("secondary"), "b");
+    assert_string_equal(after_update("replaced"), "");
+}
+
+static void test_a_volume_follows_the_others_of_its_pod_to_a_third_node(void **state)
+{
+    (void)state;
+    json_auto_t *leader = jq("{'id':'x','primary':'d','secondary':'c'}");
+    v.leader = leader;
+    add_node("d", "True");
+    make_agent("d", "true");
+    json_array_append_new(pods, jq("{'spec':{}}"));
+    assert_string_equal(after_update("secondary"), "d");
+}
+
 static void test_only_pods_from_before_the_failover_are_removed(void **state)
 {
     (void)state;
@@ -341,6 +393,9 @@ static const struct CMUnitTest tests[] = {
     TEST(test_a_volume_leaves_a_cordoned_node_after_its_pod),
     TEST(test_a_node_that_is_not_ready_loses_it_with_the_eviction),
     TEST(test_the_volumes_of_a_pod_stay_together),
+    TEST(test_a_volume_leaves_two_cordoned_nodes_for_a_pending_pod),
+    TEST(test_a_replaced_secondary_keeps_its_replica_if_the_new_one_fails),
+    TEST(test_a_volume_follows_the_others_of_its_pod_to_a_third_node),
     TEST(test_only_pods_from_before_the_failover_are_removed),
     TEST(test_an_agent_makes_only_the_changes_of_a_replica),
     TEST(test_the_status_of_drbd_is_parsed),
