@@ -28,6 +28,12 @@ grep 'configmaps default/prices does not match the chain' node1.log
 grep 'rebuilding the state from the block log' node1.log
 has_problem 1 DiskForgets node1
 
+echo "an entry that the start needs is missing"
+net_end 1 TERM
+disk_replace_text 1 data.mdb state0 state9
+net_node_start 1
+check_equal "$(price 1)" 1000-cents
+
 echo "a key changes on a server that began with a snapshot"
 net_node_start 2
 wait_equal 60 2 net_acting 1
@@ -35,6 +41,13 @@ damage 2 prices prizes
 repaired 2
 nk 2 label configmap prices checked=yes
 check_equal "$(price 1)" 1000-cents
+
+echo "and that server's start misses an entry"
+net_end 2 TERM
+disk_replace_text 2 data.mdb state0 state9
+net_node_start 2
+repaired 2
+nk 2 label configmap prices started=yes
 
 echo "the scrub finds damage in the log"
 nk 1 create configmap history --from-literal=text=as-it-was-written

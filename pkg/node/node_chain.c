@@ -24,6 +24,8 @@
 #define CHECK_WAIT_US 10000000 /* at the start, for the only check that finds an outdated page */
 /* Says what a read has found damaged. After a crash, which damage may have caused, it is empty. */
 #define SUSPECT "chain.suspect"
+/* No check finds all damage that crashes a write, but opening the store repeats the last writes. */
+#define CRASHED_OPENING "the node has crashed while it opened data.mdb"
 /* Of the stores that were set aside, a newer one replaces the last. */
 #define DAMAGED_MAX 3
 #define DAMAGED_LAST "chain.damaged-3"
@@ -57,7 +59,10 @@ static int open_ledger(struct node *node, struct err *err)
                                      .ahead_us = node->record.ahead_us,
                                      .damage = {on_damaged_read, node, node->record.damaged}};
     node->unrepaired = node->record.damaged;
-    return ledger_open(&node->ledger, &options, err);
+    fatal_signal_explain(CRASHED_OPENING);
+    int rc = ledger_open(&node->ledger, &options, err);
+    fatal_signal_explain(NULL);
+    return rc;
 }
 
 /* Of the chains that were only too old the last one is kept, under a name that does not blame the disk. */
@@ -207,8 +212,8 @@ static enum last_end examine_suspect(struct node *node)
     fatal_signal_create(path);
     if (file_read(&what, path, NULL))
         return LAST_END_OTHER;
-    bool was_read = what.len > 0;
-    if (!was_read && node->found_chain && state_check_finds_damage(node->data_dir, STATE_CHECK_OBJECTS, &why))
+    bool was_read = what.len && strcmp(buf_str(&what), CRASHED_OPENING) != 0;
+    if (!what.len && node->found_chain && state_check_finds_damage(node->data_dir, STATE_CHECK_OBJECTS, &why))
         buf_puts(&what, why.message);
     if (what.len) {
         survey_note_damage(node->data_dir, buf_str(&what));
@@ -277,8 +282,12 @@ int node_open_chain(struct node *node, struct err *err)
     int rc = open_ledger(node, err);
     if (!rc && shortcut)
         shortcut_pause(node->ledger);
-    if (rc != ERR_CORRUPT || !others)
+    if (rc != ERR_CORRUPT)
         return rc;
+    if (!others)
+        return strstr(err->message, "backup")
+                   ? rc
+                   : err_wrap(err, "the chain cannot be repaired, so restore a backup with `katena restore`");
     log_error("node", "the chain of this node is damaged: %s. Fetching it again from the other nodes",
               err->message);
     return replace_chain(node, err);

@@ -218,6 +218,20 @@ static int pin_opened(struct blockstore *store, uint64_t saved_txn, struct err *
     return maintenance_pin_first(store, saved_txn && info.me_last_txnid == saved_txn, err);
 }
 
+static int check_head(struct blockstore *store, struct err *err)
+{
+    struct blockstore_head head;
+    uint8_t digest[HASH_SIZE];
+    int rc = blockstore_head(store, &head, err);
+    if (rc)
+        return rc;
+    lthash_digest(digest, &head.state_hash);
+    if (memcmp(digest, head.header.state_digest, HASH_SIZE) != 0)
+        return err_set(err, ERR_CORRUPT, "data.mdb is damaged: the state hash is not that of block %llu",
+                       (unsigned long long)head.header.height);
+    return store->head.final > store->head.height ? lmdb_error(err, MDB_CORRUPTED, "read the head") : 0;
+}
+
 /* Reads the head; *found: there is one. */
 static int load_head(struct blockstore *store, bool *found, struct err *err)
 {
@@ -232,7 +246,7 @@ static int load_head(struct blockstore *store, bool *found, struct err *err)
         return rc == ERR_NOT_FOUND ? 0 : rc;
     store->final_height = store->head.final;
     struct block_header header;
-    rc = blockstore_header_at(store, store->head.height, &header, err);
+    rc = check_head(store, err) ?: blockstore_header_at(store, store->head.height, &header, err);
     if (!rc)
         blockstore_note_head(store, &header);
     return rc;
@@ -398,17 +412,37 @@ static int open_readable(struct blockstore *store, struct err *err)
     return rc ? rc : blockstore_head(store, &head, err);
 }
 
-/* A state with one damaged object is worth more than a log that ends at its damage. */
-static int check_whole_log(const struct blockstore *store, struct err *err)
+struct log_reach {
+    const struct lmdb_head *head;
+    bool reached;
+};
+
+/* One of the two may be what is damaged. */
+static int note_reach(void *arg, const struct blocklog_record *record, struct err *err)
 {
-    struct blocklog *log = NULL;
-    int rc = blocklog_open(&log, &(struct blocklog_options){.dir = store->dir, .read_only = true}, err)
-                 ?: blocklog_recover(log, (struct blocklog_pos){0, 0}, 0, NULL, NULL, err);
-    blocklog_close(log);
-    return rc;
+    struct log_reach *reach = arg;
+    const struct blocklog_pos newest = reach->head->newest;
+    (void)err;
+    reach->reached |= record->seq + 1 >= reach->head->next_seq ||
+                      (record->pos.segment == newest.segment && record->pos.offset == newest.offset);
+    return 0;
 }
 
-int blockstore_forget_state(const char *dir, struct err *err)
+/* A state with one damaged object is worth more than a log that ends at its damage, or before the state's
+ * head. */
+static int check_whole_log(const struct blockstore *store, const struct lmdb_head *head, struct err *err)
+{
+    struct log_reach reach = {.head = head};
+    struct blocklog *log = NULL;
+    int rc = blocklog_open(&log, &(struct blocklog_options){.dir = store->dir, .read_only = true}, err)
+                 ?: blocklog_recover(log, (struct blocklog_pos){0, 0}, 0, note_reach, &reach, err);
+    blocklog_close(log);
+    return rc || reach.reached
+               ? rc
+               : err_set(err, ERR_CORRUPT, "the block log in %s is older than the state store", store->dir);
+}
+
+static int forget_state(const char *dir, const struct lmdb_head *head, struct err *err)
 {
     struct blockstore_options options = {.dir = dir};
     struct blockstore *store = blockstore_new(&options);
@@ -417,9 +451,14 @@ int blockstore_forget_state(const char *dir, struct err *err)
     if (!rc)
         rc = dir_lock(store->dir_fd, dir, &store->lock_fd, err);
     if (!rc)
-        rc = check_whole_log(store, err) ?: remove_env(store, false, err);
+        rc = check_whole_log(store, head, err) ?: remove_env(store, false, err);
     blockstore_free(store);
     return rc;
+}
+
+int blockstore_forget_state(const char *dir, struct err *err)
+{
+    return forget_state(dir, &(struct lmdb_head){0}, err);
 }
 
 bool blockstore_exists(const char *dir)
@@ -433,9 +472,9 @@ bool blockstore_exists(const char *dir)
     return false;
 }
 
-/* *unreadable: it failed since pages of data.mdb are damaged. */
-static int open_once(struct blockstore **out, const struct blockstore_options *options, bool *unreadable,
-                     struct err *err)
+/* *head, after a failure: that of data.mdb, or zeros if it was not read. */
+static int open_once(struct blockstore **out, const struct blockstore_options *options,
+                     struct lmdb_head *head, struct err *err)
 {
     struct blockstore *store = blockstore_new(options);
     int rc;
@@ -446,11 +485,13 @@ static int open_once(struct blockstore **out, const struct blockstore_options *o
         rc = err_set_errno(err, "cannot open %s", options->dir);
     else
         rc = options->read_only ? open_readable(store, err) : open_writable(store, err);
-    *unreadable = rc == ERR_CORRUPT && store->env && !lmdb_is_readable(store);
-    if (rc < 0)
+    if (rc < 0) {
+        lmdb_batch_settle(store, NULL); /* its thread moves the head */
+        *head = store->head;
         blockstore_free(store);
-    else
+    } else {
         *out = store;
+    }
     return rc;
 }
 
@@ -461,14 +502,14 @@ int blockstore_open(struct blockstore **out, const struct blockstore_options *op
         return err_set(err, ERR_INTERNAL, "libsodium cannot be used on this machine");
     if (!options->read_only && dir_make(options->dir, err) < 0)
         return ERR_IO;
-    bool unreadable;
-    int rc = open_once(out, options, &unreadable, err);
-    if (!unreadable || options->read_only)
+    struct lmdb_head head;
+    int rc = open_once(out, options, &head, err);
+    if (options->read_only || (rc != ERR_CORRUPT && rc != ERR_NOT_FOUND && rc != ERR_GONE))
         return rc;
+    /* The two files contradict each other or themselves. If the log is intact, the state is not. */
     mem_auto char *why = mem_strdup(err ? err->message : "data.mdb is damaged");
-    rc = blockstore_forget_state(options->dir, err);
-    if (rc)
-        return rc;
+    if (forget_state(options->dir, &head, NULL))
+        return err_set(err, ERR_CORRUPT, "%s", why);
     log_warn("blockstore", "%s: rebuilding the state from the block log", why);
-    return open_once(out, options, &unreadable, err);
+    return open_once(out, options, &head, err);
 }

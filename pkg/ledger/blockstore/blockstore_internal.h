@@ -208,8 +208,8 @@ struct lmdb_block {
 int lmdb_error(struct err *err, int rc, const char *what);
 int lmdb_open(struct blockstore *store, struct err *err);
 void lmdb_close(struct blockstore *store);
-/* Reads every entry: false when a page is damaged. */
-bool lmdb_is_readable(struct blockstore *store);
+/* Whether a code of LMDB that the caller does not expect comes only from damaged pages. */
+bool lmdb_means_damage(int rc);
 MDB_val lmdb_val(const void *data, size_t len);
 /* Reads the head within a transaction; ERR_NOT_FOUND (err not filled) before the genesis. */
 int lmdb_head_get(struct blockstore *store, MDB_txn *txn, struct lmdb_head *out, struct err *err);
@@ -220,6 +220,9 @@ uint64_t lmdb_first_header(struct blockstore *store, MDB_txn *txn);
 uint64_t lmdb_oldest_body(struct blockstore *store, MDB_txn *txn, uint64_t head);
 int lmdb_block_get(struct blockstore *store, MDB_txn *txn, uint64_t height, struct lmdb_block *out,
                    struct err *err);
+/* The same for a reader, to whom a gap in the chain is damage. In a write transaction the head may lag. */
+int lmdb_block_read(struct state_snapshot *snapshot, uint64_t height, struct lmdb_block *out,
+                    struct err *err);
 
 int lmdb_snapshot_head(struct state_snapshot *snapshot, struct blockstore_head *out, struct err *err);
 int lmdb_base_get(struct blockstore *store, MDB_txn *txn);

@@ -55,7 +55,7 @@ static int header_at(struct blockstore_export *export, uint64_t height, struct b
                      struct err *err)
 {
     struct lmdb_block block;
-    int rc = lmdb_block_get(export->store, export->snapshot->txn, height, &block, err);
+    int rc = lmdb_block_read(export->snapshot, height, &block, err);
     return rc ? rc : block_header_decode(out, block.header, sizeof(block.header), err);
 }
 
@@ -389,7 +389,7 @@ static int add_ids(struct blockstore_export *export, struct err *err)
     while (!rc && height >= oldest && height > export->store->base_height) {
         struct lmdb_block place;
         struct block *block;
-        rc = lmdb_block_get(export->store, export->snapshot->txn, height, &place, err);
+        rc = lmdb_block_read(export->snapshot, height, &place, err);
         if (!rc)
             rc = lmdb_body_get(export->store, place.pos, place.hash, &block, err);
         if (rc)

@@ -39,7 +39,7 @@ int lmdb_snapshot_head(struct state_snapshot *snapshot, struct blockstore_head *
     if (rc == ERR_NOT_FOUND)
         err_set(err, rc, "there is no chain in %s yet", store->dir);
     if (!rc)
-        rc = lmdb_block_get(store, snapshot->txn, head.height, &block, err);
+        rc = lmdb_block_read(snapshot, head.height, &block, err);
     if (!rc)
         rc = block_header_decode(&out->header, block.header, sizeof(block.header), err);
     if (!rc)
@@ -61,7 +61,7 @@ static int block_get(struct state_snapshot *snapshot, uint64_t height, struct lm
 {
     const struct late_block *late = overlay_at(snapshot->overlay, height);
     if (!late)
-        return lmdb_block_get(snapshot->store, snapshot->txn, height, out, err);
+        return lmdb_block_read(snapshot, height, out, err);
     out->pos = late->place.pos;
     memcpy(out->hash, late->header.hash, HASH_SIZE);
     block_header_encode(out->header, &late->header);

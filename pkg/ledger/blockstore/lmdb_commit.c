@@ -9,14 +9,10 @@
 #include <assert.h>
 #include <string.h>
 
-/* Some errors of LMDB come only from pages that it has not written that way. */
 static int write_error(struct blockstore *store, struct err *err, int rc)
 {
-    if (rc == MDB_CORRUPTED || rc == MDB_PAGE_NOTFOUND || rc == MDB_PAGE_FULL || rc == MDB_CURSOR_FULL ||
-        rc == MDB_INCOMPATIBLE) {
+    if (lmdb_means_damage(rc))
         lmdb_damaged(store, err, mdb_strerror(rc));
-        rc = MDB_CORRUPTED;
-    }
     return lmdb_error(err, rc, "write to the state store");
 }
 

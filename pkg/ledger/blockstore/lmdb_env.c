@@ -13,25 +13,42 @@
 #define READERS_MAX 4096
 /* Address space only: the file grows as it is used. */
 #define MAP_SIZE (sizeof(void *) >= 8 ? (size_t)64 << 30 : (size_t)1 << 30)
+#define FREE_LIST_DBI 0 /* LMDB's own, which mdb_stat(1) also reads */
 
 MDB_val lmdb_val(const void *data, size_t len)
 {
     return (MDB_val){.mv_size = len, .mv_data = (void *)data};
 }
 
+bool lmdb_means_damage(int rc)
+{
+    switch (rc) {
+    case MDB_CORRUPTED:
+    case MDB_INVALID:
+    case MDB_PAGE_NOTFOUND:
+    case MDB_VERSION_MISMATCH:
+    case MDB_PAGE_FULL:
+    case MDB_CURSOR_FULL:
+    case MDB_INCOMPATIBLE:
+    case MDB_BAD_TXN:  /* an earlier read in it has failed */
+    case MDB_NOTFOUND: /* an entry that has to be there */
+    case MDB_KEYEXIST: /* an appended key is not the last */
+        return true;
+    default:
+        return false;
+    }
+}
+
 int lmdb_error(struct err *err, int rc, const char *what)
 {
+    if (lmdb_means_damage(rc))
+        return err_set(err, ERR_CORRUPT, "cannot %s: data.mdb is damaged (%s)", what, mdb_strerror(rc));
     switch (rc) {
     case ENOSPC:
     case EDQUOT:
         return err_set(err, ERR_UNAVAILABLE, "the disk is full: cannot %s", what);
     case MDB_MAP_FULL:
         return err_set(err, ERR_UNAVAILABLE, "the state store has reached its maximum size: cannot %s", what);
-    case MDB_CORRUPTED:
-    case MDB_INVALID:
-    case MDB_PAGE_NOTFOUND:
-    case MDB_VERSION_MISMATCH:
-        return err_set(err, ERR_CORRUPT, "cannot %s: data.mdb is damaged (%s)", what, mdb_strerror(rc));
     case EIO: /* LMDB's word for a page that was written in part */
         return err_set(err, ERR_IO, "cannot %s: the disk is full or failing", what);
     case EACCES:
@@ -64,9 +81,33 @@ static int open_dbs(struct blockstore *store, MDB_txn *txn, bool create)
         {"abandoned", &store->dbs.abandoned, 0},
     };
     int rc = 0;
-    for (size_t i = 0; !rc && i < sizeof(all) / sizeof(all[0]); i++)
-        rc = mdb_dbi_open(txn, all[i].name, all[i].flags | (create ? MDB_CREATE : 0), all[i].dbi);
+    for (size_t i = 0; !rc && i < sizeof(all) / sizeof(all[0]); i++) {
+        unsigned stored = 0;
+        rc = mdb_dbi_open(txn, all[i].name, all[i].flags | (create ? MDB_CREATE : 0), all[i].dbi)
+                 ?: mdb_dbi_flags(txn, *all[i].dbi, &stored);
+        if (!rc && stored != all[i].flags)
+            rc = MDB_CORRUPTED;
+    }
     return rc;
+}
+
+/* An entry is a count, and so many page numbers. A wrong count can keep a write busy for ever. */
+static int check_free_list(MDB_txn *txn)
+{
+    MDB_cursor *cursor;
+    MDB_val key, value;
+    int rc = mdb_cursor_open(txn, FREE_LIST_DBI, &cursor);
+    if (rc)
+        return rc;
+    while (!rc && !(rc = mdb_cursor_get(cursor, &key, &value, MDB_NEXT))) {
+        size_t count = 0, room = value.mv_size / sizeof(count);
+        if (room)
+            memcpy(&count, value.mv_data, sizeof(count));
+        if (count >= room)
+            rc = MDB_CORRUPTED;
+    }
+    mdb_cursor_close(cursor);
+    return rc == MDB_NOTFOUND ? 0 : rc;
 }
 
 /* Compares the format that stands in the store with ours. */
@@ -90,8 +131,8 @@ static int open_existing(struct blockstore *store, bool *found, struct err *err)
     int rc = mdb_txn_begin(store->env, NULL, MDB_RDONLY, &txn);
     if (rc)
         return lmdb_error(err, rc, "read the state store");
-    rc = open_dbs(store, txn, false);
-    if (rc == MDB_NOTFOUND)
+    rc = open_dbs(store, txn, false) ?: store->options.read_only ? 0 : check_free_list(txn);
+    if (rc == MDB_NOTFOUND && !mdb_txn_id(txn)) /* the first transaction creates all of them */
         *found = false;
     else
         rc = rc ? lmdb_error(err, rc, "open the state store") : check_format(store, txn, err);
@@ -173,35 +214,6 @@ int lmdb_open(struct blockstore *store, struct err *err)
     return rc;
 }
 
-static int read_all(MDB_txn *txn, MDB_dbi dbi)
-{
-    MDB_cursor *cursor;
-    MDB_val key, value;
-    int rc = mdb_cursor_open(txn, dbi, &cursor);
-    if (rc)
-        return rc;
-    while (!(rc = mdb_cursor_get(cursor, &key, &value, MDB_NEXT))) {
-    }
-    mdb_cursor_close(cursor);
-    return rc == MDB_NOTFOUND ? 0 : rc;
-}
-
-bool lmdb_is_readable(struct blockstore *store)
-{
-    const struct lmdb_dbs *dbs = &store->dbs;
-    const MDB_dbi all[] = {dbs->meta,     dbs->blocks, dbs->txs,     dbs->objects,
-                           dbs->terms,    dbs->claims, dbs->undo,    dbs->segments,
-                           dbs->rollback, dbs->sides,  dbs->orphans, dbs->abandoned};
-    MDB_txn *txn;
-    int rc = mdb_txn_begin(store->env, NULL, MDB_RDONLY, &txn);
-    if (rc)
-        return false;
-    for (size_t i = 0; !rc && i < sizeof(all) / sizeof(*all); i++)
-        rc = read_all(txn, all[i]);
-    mdb_txn_abort(txn);
-    return !rc;
-}
-
 void lmdb_close(struct blockstore *store)
 {
     if (store->env)
@@ -262,6 +274,14 @@ uint64_t lmdb_number_get(struct blockstore *store, MDB_txn *txn, const char *nam
     return mdb_get(txn, store->dbs.meta, &key, &value) || value.mv_size != 8 ? 0 : bytes_get64(value.mv_data);
 }
 
+static int header_damaged(struct blockstore *store, uint64_t height, const char *how, struct err *err)
+{
+    mem_auto char *what =
+        mem_printf("data.mdb is damaged: the header of block %llu %s", (unsigned long long)height, how);
+    blockstore_report_damage(store, what, true);
+    return err_set(err, ERR_CORRUPT, "%s", what);
+}
+
 int lmdb_block_get(struct blockstore *store, MDB_txn *txn, uint64_t height, struct lmdb_block *out,
                    struct err *err)
 {
@@ -272,7 +292,7 @@ int lmdb_block_get(struct blockstore *store, MDB_txn *txn, uint64_t height, stru
     if (rc == MDB_NOTFOUND)
         return err_set(err, ERR_NOT_FOUND, "there is no block %llu", (unsigned long long)height);
     if (rc || value.mv_size != LMDB_BLOCK_SIZE)
-        return lmdb_error(err, rc ? rc : MDB_CORRUPTED, "read a block's header");
+        return header_damaged(store, height, "cannot be read", err);
     const uint8_t *p = value.mv_data;
     out->pos = pos_get(p);
     memcpy(out->hash, p + 8, HASH_SIZE);
@@ -281,8 +301,16 @@ int lmdb_block_get(struct blockstore *store, MDB_txn *txn, uint64_t height, stru
     if (!block_header_decode(&header, out->header, BLOCK_HEADER_SIZE, NULL) && header.height == height &&
         !memcmp(header.hash, out->hash, HASH_SIZE))
         return 0;
-    mem_auto char *what = mem_printf("data.mdb is damaged: the header of block %llu does not match its hash",
-                                     (unsigned long long)height);
-    blockstore_report_damage(store, what, true);
-    return err_set(err, ERR_CORRUPT, "%s", what);
+    return header_damaged(store, height, "does not match its hash", err);
+}
+
+int lmdb_block_read(struct state_snapshot *snapshot, uint64_t height, struct lmdb_block *out, struct err *err)
+{
+    struct blockstore *store = snapshot->store;
+    struct lmdb_head head;
+    int rc = lmdb_block_get(store, snapshot->txn, height, out, err);
+    if (rc != ERR_NOT_FOUND || lmdb_head_get(store, snapshot->txn, &head, NULL) || height > head.height ||
+        (height && height < lmdb_first_header(store, snapshot->txn)))
+        return rc;
+    return header_damaged(store, height, "is missing", err);
 }

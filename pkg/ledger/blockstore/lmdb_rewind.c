@@ -187,6 +187,8 @@ int lmdb_rewind(struct blockstore *store, uint64_t height, const struct log_plac
         rc = undo_block(&r, err);
     if (rc < 0) {
         mdb_txn_abort(r.txn);
+        if (rc == ERR_CORRUPT || rc == ERR_NOT_FOUND)
+            blockstore_report_damage(store, "the store is damaged: a block cannot be rolled back", true);
     } else {
         struct lmdb_end end = {.head = &r.head, .place = place};
         rc = lmdb_finish(store, r.txn, put_indexes(&r, place), &end, err);

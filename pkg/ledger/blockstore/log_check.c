@@ -16,15 +16,23 @@ bool blockstore_has_writer(struct blockstore *store)
     return running;
 }
 
+/* Recovery overwrites what it cannot read at the head's end. */
+static bool ends_at_head(const struct blocklog_record *record, const struct lmdb_head *head)
+{
+    const struct blocklog_pos end = blocklog_behind(record->pos, record->len);
+    return record->seq + 1 == head->next_seq && end.segment == head->end.segment &&
+           end.offset == head->end.offset;
+}
+
 /* A record that LMDB knows of has to be whole in the log: otherwise files were lost or mixed. */
-static int check_record(struct blockstore *store, struct blocklog_pos pos, uint64_t seq, struct err *err)
+static int check_record(struct blockstore *store, struct blocklog_pos pos, bool is_newest, struct err *err)
 {
     buf_auto struct buf bytes = BUF_INIT;
     struct blocklog_record found;
     if (!pos.segment)
         return 0;
     int rc = blocklog_read(store->log, pos, &found, &bytes, err);
-    if (!rc && seq != UINT64_MAX && found.seq != seq)
+    if (!rc && is_newest && !ends_at_head(&found, &store->head))
         rc = ERR_CORRUPT;
     if (rc == ERR_GONE || rc == ERR_CORRUPT)
         rc = err_set(err, ERR_CORRUPT,
@@ -37,8 +45,8 @@ static int check_record(struct blockstore *store, struct blocklog_pos pos, uint6
 
 int blockstore_check_head_records(struct blockstore *store, struct err *err)
 {
-    return check_record(store, store->head.newest, store->head.next_seq - 1, err)
-               ?: check_record(store, store->head.note, UINT64_MAX, err);
+    return check_record(store, store->head.newest, true, err)
+               ?: check_record(store, store->head.note, false, err);
 }
 
 int blockstore_check_log(struct blockstore *store, struct err *err)

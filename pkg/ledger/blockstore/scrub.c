@@ -6,6 +6,7 @@
 
 #include <fcntl.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #define PAUSE_MIN_US 10000
@@ -55,14 +56,10 @@ static int scrub_body(struct blockstore *store, uint64_t height, const struct lm
 }
 
 /* ERR_NOT_FOUND: it is pruned, or was rolled back. */
-static int scrub_header(struct blockstore *store, uint64_t height, bool is_final, struct lmdb_block *place,
-                        struct err *err)
+static int scrub_header(struct blockstore *store, uint64_t height, struct lmdb_block *place, struct err *err)
 {
     struct state_snapshot *snapshot = lmdb_snapshot_begin(store);
-    int rc = lmdb_block_get(store, snapshot->txn, height, place, err);
-    if (rc == ERR_NOT_FOUND && is_final && height >= lmdb_first_header(store, snapshot->txn))
-        rc = err_set(err, ERR_CORRUPT, "data.mdb is damaged: the header of block %llu is missing",
-                     (unsigned long long)height);
+    int rc = lmdb_block_read(snapshot, height, place, err);
     lmdb_snapshot_end(snapshot);
     blockstore_pace(store, LMDB_BLOCK_SIZE);
     return rc;
@@ -79,7 +76,7 @@ static int scrub_blocks(struct blockstore *store, struct err *err)
     lmdb_snapshot_end(snapshot);
     struct err log_err;
     for (uint32_t segment = 0; !rc && height <= head.height; height++) {
-        rc = scrub_header(store, height, height <= head.final, &place, err);
+        rc = scrub_header(store, height, &place, err);
         if (!rc && !of_log && height >= oldest_body) {
             if (place.pos.segment != segment)
                 drop_cached(store, segment = place.pos.segment);
@@ -90,8 +87,38 @@ static int scrub_blocks(struct blockstore *store, struct err *err)
     return rc || !of_log ? rc : err_set(err, of_log, "%s", log_err.message);
 }
 
+static int scrub_table(struct blockstore *store, MDB_dbi table, struct err *err)
+{
+    struct state_snapshot *snapshot = lmdb_snapshot_begin(store);
+    MDB_cursor *cursor = NULL;
+    MDB_val key, value;
+    MDB_stat stat = {0};
+    size_t entries = 0;
+    int rc = mdb_stat(snapshot->txn, table, &stat) ?: mdb_cursor_open(snapshot->txn, table, &cursor);
+    while (!rc && !(rc = mdb_cursor_get(cursor, &key, &value, MDB_NEXT)) && entries++ < stat.ms_entries)
+        blockstore_pace(store, key.mv_size + MIN(value.mv_size, stat.ms_psize));
+    if (cursor)
+        mdb_cursor_close(cursor);
+    lmdb_snapshot_end(snapshot);
+    return rc == MDB_NOTFOUND && entries == stat.ms_entries
+               ? 0
+               : lmdb_error(err, rc ?: MDB_CORRUPTED, "read an index");
+}
+
+/* Those that the other checks do not read. Only their structure can be verified. */
+static int scrub_tables(struct blockstore *store, struct err *err)
+{
+    const struct lmdb_dbs *dbs = &store->dbs;
+    const MDB_dbi tables[] = {dbs->meta,     dbs->txs,   dbs->undo,    dbs->segments,
+                              dbs->rollback, dbs->sides, dbs->orphans, dbs->abandoned};
+    int rc = 0;
+    for (size_t i = 0; !rc && i < sizeof(tables) / sizeof(*tables); i++)
+        rc = scrub_table(store, tables[i], err);
+    return rc;
+}
+
 int blockstore_scrub(struct blockstore *store, struct err *err)
 {
     struct blockstore_checked checked;
-    return blockstore_check_state(store, &checked, err) ?: scrub_blocks(store, err);
+    return blockstore_check_state(store, &checked, err) ?: scrub_tables(store, err) ?: scrub_blocks(store, err);
 }

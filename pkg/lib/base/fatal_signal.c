@@ -20,6 +20,7 @@ static const int signals[] = {SIGSEGV, SIGBUS, SIGABRT, SIGFPE, SIGILL};
 
 static struct sigaction before[SIGNALS]; /* the default, or a sanitizer's handler */
 static char marker[PATH_MAX];
+static const char *_Atomic explanation;
 
 /* The kernel reads it, which raises no signal. */
 static bool is_readable(const void *address)
@@ -49,6 +50,17 @@ bool fatal_signal_retries(const siginfo_t *info)
     return is_refused;
 }
 
+static void create_marker(void)
+{
+    const char *text = explanation;
+    int fd = *marker ? open(marker, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600) : -1;
+    if (fd < 0)
+        return;
+    if (text)
+        (void)!write(fd, text, strlen(text));
+    close(fd);
+}
+
 /* It calls only what is async-signal-safe. A fault comes again by itself. */
 static void on_fatal(int number, siginfo_t *info, void *context)
 {
@@ -60,8 +72,7 @@ static void on_fatal(int number, siginfo_t *info, void *context)
     char *end = stpcpy(stpcpy(line, "katena: fatal signal SIG"), sigabbrev_np(number));
     end = stpcpy(stpcpy(stpcpy(end, " in thread "), thread), "\n");
     (void)!write(STDERR_FILENO, line, (size_t)(end - line));
-    if (*marker)
-        close(open(marker, O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+    create_marker();
     for (size_t i = 0; i < SIGNALS; i++)
         sigaction(signals[i], &before[i], NULL);
     if (info->si_code <= 0)
@@ -79,4 +90,9 @@ void fatal_signal_create(const char *path)
 {
     if (strcmp(marker, path) != 0)
         snprintf(marker, sizeof(marker), "%s", path);
+}
+
+void fatal_signal_explain(const char *text)
+{
+    explanation = text;
 }

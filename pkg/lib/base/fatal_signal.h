@@ -11,6 +11,8 @@
 void fatal_signal_log(void);
 /* It also creates this file, if that does not exist. The path is copied. */
 void fatal_signal_create(const char *path);
+/* What the file is to contain: a static text, or NULL. Any thread. */
+void fatal_signal_explain(const char *text);
 
 /* For handlers of fatal signals. A write to a mapped file raises SIGBUS while its file system is full or
  * refuses writes. Unlike after damage, the page can be read. Then this pauses and returns true, and the
