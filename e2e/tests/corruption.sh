@@ -34,6 +34,19 @@ disk_replace_text 1 data.mdb state0 state9
 net_node_start 1
 check_equal "$(price 1)" 1000-cents
 
+echo "after a crash, damage is also found in a table that no start reads"
+net_end 1 TERM
+store=$(net_dir 1)/chain/data.mdb
+# LMDB has the number of a table's entries 32 bytes behind its name.
+mapfile -t places < <(LC_ALL=C grep -aboP 'rollback(?=\x00{6})' "$store")
+for place in "${places[@]}"; do printf x | dd of="$store" bs=1 seek=$((${place%:*} + 8 + 32)) conv=notrunc status=none; done
+"$KATENA" chain verify --state --data-dir "$(net_dir 1)"
+rebuilds=$(grep -c 'rebuilding the state' node1.log)
+touch "$(net_dir 1)/chain.suspect"
+net_node_start 1
+check_equal "$(grep -c 'rebuilding the state' node1.log)" $((rebuilds + 1))
+"$KATENA" scrub "$(net_dir 1)"
+
 echo "a key changes on a server that began with a snapshot"
 net_node_start 2
 wait_equal 60 2 net_acting 1

@@ -175,7 +175,7 @@ static int fetch_instead(struct node *node, enum last_end last, struct err *err)
     struct err why;
     int rc = fetch_beside(node, &any_snapshot, PATIENCE_US, err);
     if (!rc && node->options.restart &&
-        (last == LAST_END_CRASH || (state_check_finds_damage(node->data_dir, STATE_CHECK_OBJECTS, &why) &&
+        (last == LAST_END_CRASH || (state_check_finds_damage(node->data_dir, STATE_CHECK_TABLES, &why) &&
                                     strstr(why.message, STATE_CHECK_CRASHES))))
         unlink(checkpoint);
     return rc ?: adopt_fetched(node, false, err);
@@ -213,7 +213,7 @@ static enum last_end examine_suspect(struct node *node)
     if (file_read(&what, path, NULL))
         return LAST_END_OTHER;
     bool was_read = what.len && strcmp(buf_str(&what), CRASHED_OPENING) != 0;
-    if (!what.len && node->found_chain && state_check_finds_damage(node->data_dir, STATE_CHECK_OBJECTS, &why))
+    if (!what.len && node->found_chain && state_check_finds_damage(node->data_dir, STATE_CHECK_TABLES, &why))
         buf_puts(&what, why.message);
     if (what.len) {
         survey_note_damage(node->data_dir, buf_str(&what));

@@ -82,7 +82,8 @@ int state_check_start(struct state_check **out, const char *data_dir, enum state
     struct state_check *check = mem_zalloc(sizeof(*check));
     const char *const arguments[] = {"katena",   "chain",      "verify", "--state",
                                      "--served", "--data-dir", data_dir, NULL};
-    const char *const scrub[] = {"katena", STATE_SCRUB_COMMAND, data_dir, NULL};
+    const char *const scrub[] = {"katena", STATE_SCRUB_COMMAND, data_dir,
+                                 kind == STATE_CHECK_TABLES ? "tables" : NULL, NULL};
     check->damaged = damaged;
     check->arg = arg;
     check->kind = kind;
@@ -91,7 +92,7 @@ int state_check_start(struct state_check **out, const char *data_dir, enum state
     check->errors = memfd_create("katena-check-errors", MFD_CLOEXEC);
     int rc = check->errors < 0 ? err_set_errno(err, "check the state") : 0;
     if (!rc)
-        rc = child_start(&check->child, kind == STATE_CHECK_SCRUB ? scrub : arguments, check->errors,
+        rc = child_start(&check->child, kind == STATE_CHECK_OBJECTS ? arguments : scrub, check->errors,
                          check->errors, err);
     if (!rc) {
         rc = thread_start(&check->thread, THREAD("state-check"), wait_for_child, check, err);

@@ -13,7 +13,8 @@
 #define STATE_SCRUB_COMMAND "scrub"              /* of katena, with a data directory */
 #define STATE_CHECK_CRASHES "reading it crashes" /* in the message, if so */
 
-enum state_check_kind { STATE_CHECK_OBJECTS, STATE_CHECK_SCRUB };
+/* Each includes those before it. */
+enum state_check_kind { STATE_CHECK_OBJECTS, STATE_CHECK_TABLES, STATE_CHECK_SCRUB };
 
 /* Called on a thread of the check's own. why has the code ERR_CORRUPT, or ERR_GONE if only the block log is
  * damaged. Returns whether that is for state_check_wait to know. */

@@ -1,4 +1,6 @@
 /* Verifies a whole store at a limited rate. See damage.h. */
+#include "blockstore/scrub.h"
+
 #include "blockstore/blocklog_segment.h"
 #include "blockstore/blockstore_internal.h"
 
@@ -95,23 +97,26 @@ static int scrub_table(struct blockstore *store, MDB_dbi table, struct err *err)
     MDB_stat stat = {0};
     size_t entries = 0;
     int rc = mdb_stat(snapshot->txn, table, &stat) ?: mdb_cursor_open(snapshot->txn, table, &cursor);
-    while (!rc && !(rc = mdb_cursor_get(cursor, &key, &value, MDB_NEXT)) && entries++ < stat.ms_entries)
+    while (!rc && !(rc = mdb_cursor_get(cursor, &key, &value, MDB_NEXT)) && entries++ < stat.ms_entries) {
+        if (value.mv_size > (stat.ms_overflow_pages + 1) * stat.ms_psize)
+            rc = MDB_CORRUPTED;
         blockstore_pace(store, key.mv_size + MIN(value.mv_size, stat.ms_psize));
+    }
     if (cursor)
         mdb_cursor_close(cursor);
     lmdb_snapshot_end(snapshot);
     return rc == MDB_NOTFOUND && entries == stat.ms_entries
                ? 0
-               : lmdb_error(err, rc ?: MDB_CORRUPTED, "read an index");
+               : lmdb_error(err, rc ?: MDB_CORRUPTED, "read a table");
 }
 
-/* Those that the other checks do not read. Only their structure can be verified. */
-static int scrub_tables(struct blockstore *store, struct err *err)
+int blockstore_check_tables(struct blockstore *store, struct err *err)
 {
     const struct lmdb_dbs *dbs = &store->dbs;
-    const MDB_dbi tables[] = {dbs->meta,     dbs->txs,   dbs->undo,    dbs->segments,
-                              dbs->rollback, dbs->sides, dbs->orphans, dbs->abandoned};
-    int rc = 0;
+    const MDB_dbi tables[] = {dbs->meta,     dbs->blocks, dbs->txs,     dbs->undo,     dbs->segments,
+                              dbs->rollback, dbs->sides,  dbs->orphans, dbs->abandoned};
+    struct blockstore_checked checked;
+    int rc = blockstore_check_state(store, &checked, err);
     for (size_t i = 0; !rc && i < sizeof(tables) / sizeof(*tables); i++)
         rc = scrub_table(store, tables[i], err);
     return rc;
@@ -119,6 +124,5 @@ static int scrub_tables(struct blockstore *store, struct err *err)
 
 int blockstore_scrub(struct blockstore *store, struct err *err)
 {
-    struct blockstore_checked checked;
-    return blockstore_check_state(store, &checked, err) ?: scrub_tables(store, err) ?: scrub_blocks(store, err);
+    return blockstore_check_tables(store, err) ?: scrub_blocks(store, err);
 }
