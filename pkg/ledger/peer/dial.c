@@ -19,6 +19,7 @@
 #define HURRY_US 1000000       /* between two hurries */
 #define HURRY_SYN_US 100000    /* an attempt this old lost its first packet */
 #define RELAYED_US 30000000    /* between attempts at a node that has long been reached by way of another */
+#define SLOW_US (HANDSHAKE_US / 2)
 #define LOG_AGAIN_US 60000000
 
 static uint32_t random_32(void)
@@ -61,6 +62,14 @@ static void route_pause(const struct peers *peers, struct route *route, int64_t 
     route->wanted = false;
 }
 
+/* Without the CPU time for all of them, concurrent handshakes would time out together again and again. So
+ * such routes take turns, which delays no other route. */
+static void route_take_turn(struct peers *peers, struct route *route, int64_t now_us)
+{
+    route->turn_us = MAX(now_us, peers->slow_turn_us);
+    peers->slow_turn_us = route->turn_us + HANDSHAKE_US;
+}
+
 void dial_ended(struct conn *conn, bool was_up)
 {
     struct route *route = conn->route;
@@ -80,6 +89,8 @@ void dial_ended(struct conn *conn, bool was_up)
             route_pause(peers, route, 0);
         } else {
             route_note(peers, route, conn->error);
+            if (conn->reached && now - conn->created_us > SLOW_US)
+                route_take_turn(peers, route, now);
             if (!conn->open && more)
                 route->due_us = now; /* the next of its addresses */
             else
@@ -145,8 +156,8 @@ static int64_t route_ready(struct peers *peers, struct route *route, int64_t now
         return INT64_MAX;
     if (route->sources == ROUTE_HINT && !address_book_misses(peers))
         return INT64_MAX;
-    if (route->due_us > now_us)
-        return route->due_us;
+    if (MAX(route->due_us, route->turn_us) > now_us)
+        return MAX(route->due_us, route->turn_us);
     if (peers->conn_count >= CONNS_MAX || route_busy(peers, route))
         return route->due_us = now_us + BUSY_US;
     if (contact && score_refused(&contact->score, now_us))

@@ -112,7 +112,8 @@ struct route {
     bool wanted; /* by the overlay, for one round of attempts */
     bool self;   /* our own key was at the other end */
 
-    int64_t due_us; /* monotonic: of the next attempt */
+    int64_t due_us;  /* monotonic: of the next attempt */
+    int64_t turn_us; /* and not before this, even if it is hurried */
     struct backoff backoff;
     bool refused; /* the last attempt failed after TLS */
     struct resolution *resolution;
@@ -272,6 +273,7 @@ struct peers {
     struct conn *conns; /* the loop's alone, as all below */
     size_t conn_count;
     struct search *search; /* NULL: nobody is missed */
+    int64_t slow_turn_us;  /* the next free turn for a route whose attempt has failed slowly */
     int64_t hurry_us;      /* when all addresses were made due */
     struct bucket log_bucket;
     uint64_t log_dropped;
