@@ -18,7 +18,8 @@ apiserver_start() {
     wait_for 300 as_admin "https://127.0.0.1:$1/"{readyz,api/v1/namespaces/default}
 }
 as_admin() { curl -ksf --fail-early -m 10 --cert admin.pem "$@"; }
-has_objects() { as_admin "${LINEAR_ENDPOINTS[0]}/api/v1/namespaces/$1/configmaps?labelSelector=history" | jq -e '.items[0]'; }
+# With one server left, the Lease has one candidate. The checker requires three holders in turn, and the last may not be acknowledged.
+has_had_four_holders() { [ "$(jq -r '.object.spec.holderIdentity // empty' leases | grep . | uniq | wc -l)" -ge 4 ]; }
 
 echo "Kubernetes"
 openssl ecparam -genkey -noout -name prime256v1 -out admin.key
@@ -32,9 +33,10 @@ cp pki/apiserver.crt ca.pem
 linear_accepted "${LINEAR_ADMIN[@]}" -duration 10s
 
 echo "Kubernetes, of which one server is killed"
-(wait_for 120 has_objects kube-public && kill -KILL "${kubernetes_pids[2]}") &
+curl -ksN --cert admin.pem "${LINEAR_ENDPOINTS[1]}/apis/coordination.k8s.io/v1/namespaces/kube-public/leases?watch=1" >leases &
+(wait_for 120 has_had_four_holders && kill -KILL "${kubernetes_pids[2]}" && touch killed) &
 killer=$!
-linear_accepted "${LINEAR_ADMIN[@]}" -duration 10s -patience 15s -namespace kube-public -faults
+linear_accepted "${LINEAR_ADMIN[@]}" -until killed -duration 10s -patience 15s -namespace kube-public -faults
 wait $killer
 kill -KILL "${kubernetes_pids[@]:0:2}"
 kubernetes_pids=()
