@@ -143,6 +143,27 @@ static void check_hostname(struct field_errors *errors, const struct where *spec
         error_too_long(errors, at, HOSTNAME_MAX);
 }
 
+/* Without a selector they would have no effect. */
+static void check_label_keys(struct field_errors *errors, const struct where *at, const json_t *term)
+{
+    static const char *const lists[] = {"matchLabelKeys", "mismatchLabelKeys", NULL};
+    for (const char *const *list = lists; *list; list++)
+        if (json_array_size(json_at(term, *list)) && !json_at(term, "labelSelector"))
+            error_forbidden(errors, AT(at, *list), "must not be specified when labelSelector is not set");
+}
+
+static void check_affinity_keys(struct field_errors *errors, const struct where *at, const json_t *affinity)
+{
+    const char *required = "requiredDuringSchedulingIgnoredDuringExecution";
+    const char *preferred = "preferredDuringSchedulingIgnoredDuringExecution";
+    const json_t *term;
+    size_t i;
+    json_array_foreach(json_at(affinity, required), i, term)
+        check_label_keys(errors, AT_INDEX(AT(at, required), i), term);
+    json_array_foreach(json_at(affinity, preferred), i, term) check_label_keys(
+        errors, AT(AT_INDEX(AT(at, preferred), i), "podAffinityTerm"), json_at(term, "podAffinityTerm"));
+}
+
 static void check_spread_options(struct field_errors *errors, const struct where *at,
                                  const json_t *constraint)
 {
@@ -151,15 +172,14 @@ static void check_spread_options(struct field_errors *errors, const struct where
         mem_printf("can only use minDomains if whenUnsatisfiable=DoNotSchedule, not %s", action);
     if (json_at(constraint, "minDomains") && strcmp(action, "DoNotSchedule") != 0)
         error_invalid(errors, AT(at, "minDomains"), json_at(constraint, "minDomains"), detail);
-    if (json_array_size(json_at(constraint, "matchLabelKeys")) && !json_at(constraint, "labelSelector"))
-        error_forbidden(errors, AT(at, "matchLabelKeys"),
-                        "must not be specified when labelSelector is not set");
+    check_label_keys(errors, at, constraint);
 }
 
 static void check_optional_fields(struct field_errors *errors, const struct where *at, const json_t *spec)
 {
     static const char *const names[] = {"runtimeClassName", "hostnameOverride", NULL};
     static const char *const policies[] = {"MountOption", "Recursive", NULL};
+    static const char *const affinities[] = {"podAffinity", "podAntiAffinity", NULL};
     const char *policy = json_str(spec, "securityContext", "seLinuxChangePolicy");
     const json_t *constraints = json_at(spec, "topologySpreadConstraints");
     for (const char *const *name = names; *name; name++)
@@ -170,6 +190,8 @@ static void check_optional_fields(struct field_errors *errors, const struct wher
     for (size_t i = 0; i < json_array_size(constraints); i++)
         check_spread_options(errors, AT_INDEX(AT(at, "topologySpreadConstraints"), i),
                              json_array_get(constraints, i));
+    for (const char *const *kind = affinities; *kind; kind++)
+        check_affinity_keys(errors, AT(AT(at, "affinity"), *kind), json_at(spec, "affinity", *kind));
 }
 
 /* Goes down from value to the spec of a Pod, by the members that lead there in any kind. Name and owners are
