@@ -417,7 +417,7 @@ struct log_reach {
     bool reached;
 };
 
-/* One of the two may be what is damaged. */
+/* Either the head's number or its position may be what is damaged. */
 static int note_reach(void *arg, const struct blocklog_record *record, struct err *err)
 {
     struct log_reach *reach = arg;
