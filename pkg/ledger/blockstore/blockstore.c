@@ -415,6 +415,7 @@ static int open_readable(struct blockstore *store, struct err *err)
 struct log_reach {
     const struct lmdb_head *head;
     bool reached;
+    struct blocklog_pos end;
 };
 
 /* Either the head's number or its position may be what is damaged. */
@@ -423,9 +424,21 @@ static int note_reach(void *arg, const struct blocklog_record *record, struct er
     struct log_reach *reach = arg;
     const struct blocklog_pos newest = reach->head->newest;
     (void)err;
+    reach->end = blocklog_behind(record->pos, record->len);
     reach->reached |= record->seq + 1 >= reach->head->next_seq ||
                       (record->pos.segment == newest.segment && record->pos.offset == newest.offset);
     return 0;
+}
+
+/* It has a checksum, and so tells how long the log was even if the head cannot be read. */
+static bool ends_before_checkpoint(const struct blockstore *store, struct blocklog_pos end)
+{
+    struct checkpoint saved = {0};
+    bool is_before =
+        !checkpoint_load(&saved, store->dir_fd, NULL) &&
+        (end.segment == saved.log_segment ? end.offset < saved.log_offset : end.segment < saved.log_segment);
+    checkpoint_free(&saved);
+    return is_before;
 }
 
 /* A state with one damaged object is worth more than a log that ends at its damage, or before the state's
@@ -437,7 +450,7 @@ static int check_whole_log(const struct blockstore *store, const struct lmdb_hea
     int rc = blocklog_open(&log, &(struct blocklog_options){.dir = store->dir, .read_only = true}, err)
                  ?: blocklog_recover(log, (struct blocklog_pos){0, 0}, 0, note_reach, &reach, err);
     blocklog_close(log);
-    return rc || reach.reached
+    return rc || (reach.reached && !ends_before_checkpoint(store, reach.end))
                ? rc
                : err_set(err, ERR_CORRUPT, "the block log in %s is older than the state store", store->dir);
 }

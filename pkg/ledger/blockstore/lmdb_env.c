@@ -13,6 +13,7 @@
 #define READERS_MAX 4096
 /* Address space only: the file grows as it is used. */
 #define MAP_SIZE (sizeof(void *) >= 8 ? (size_t)64 << 30 : (size_t)1 << 30)
+#define META_PAGES 2
 #define FREE_LIST_DBI 0 /* LMDB's own, which mdb_stat(1) also reads */
 
 MDB_val lmdb_val(const void *data, size_t len)
@@ -91,21 +92,33 @@ static int open_dbs(struct blockstore *store, MDB_txn *txn, bool create)
     return rc;
 }
 
-/* An entry is a count, and so many page numbers. A wrong count can keep a write busy for ever. */
+/* It is a count, and so many page numbers. */
+static bool is_free_list_entry(const MDB_val *value, size_t last_page)
+{
+    const char *words = value->mv_data;
+    size_t count = 0, page, room = value->mv_size / sizeof(count);
+    if (room)
+        memcpy(&count, words, sizeof(count));
+    bool is_valid = count < room;
+    for (size_t i = 1; is_valid && i <= count; i++) {
+        memcpy(&page, words + i * sizeof(page), sizeof(page));
+        is_valid = page >= META_PAGES && page <= last_page;
+    }
+    return is_valid;
+}
+
+/* Damage there can keep a write busy for ever. */
 static int check_free_list(MDB_txn *txn)
 {
+    MDB_envinfo info;
+    mdb_env_info(mdb_txn_env(txn), &info);
     MDB_cursor *cursor;
     MDB_val key, value;
     int rc = mdb_cursor_open(txn, FREE_LIST_DBI, &cursor);
     if (rc)
         return rc;
-    while (!rc && !(rc = mdb_cursor_get(cursor, &key, &value, MDB_NEXT))) {
-        size_t count = 0, room = value.mv_size / sizeof(count);
-        if (room)
-            memcpy(&count, value.mv_data, sizeof(count));
-        if (count >= room)
-            rc = MDB_CORRUPTED;
-    }
+    while (!rc && !(rc = mdb_cursor_get(cursor, &key, &value, MDB_NEXT)))
+        rc = is_free_list_entry(&value, info.me_last_pgno) ? 0 : MDB_CORRUPTED;
     mdb_cursor_close(cursor);
     return rc == MDB_NOTFOUND ? 0 : rc;
 }

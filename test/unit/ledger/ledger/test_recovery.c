@@ -387,6 +387,7 @@ static void test_log_behind_the_state(void **state)
     write_file(scratch_file(&r.dir, "chain/log-00000001.seg"), log.data, end - 1);
     assert_int_equal(ledger_open(&ledger, &options, &err), ERR_CORRUPT);
     assert_non_null(strstr(err.message, "older than the state"));
+    assert_int_equal(blockstore_forget_state(scratch_file(&r.dir, "chain"), &err), ERR_CORRUPT);
     unlink(scratch_file(&r.dir, "chain/log-00000001.seg"));
     assert_int_equal(ledger_open(&ledger, &options, &err), ERR_CORRUPT);
     assert_non_null(strstr(err.message, "missing"));
