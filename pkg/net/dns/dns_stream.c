@@ -13,9 +13,10 @@
 
 #define IDLE_US 10000000LL
 #define HELD_MAX 16 /* questions of a connection that wait; more stay in the socket */
-#define UNSENT_MAX                                                                           \
-    65536 /* bytes that the client does not take; then its questions stay in the socket, too \
-           */
+#define UNSENT_MAX                                                                                    \
+    65536          /* bytes that the client does not take; then its questions stay in the socket, too \
+                    */
+#define TURN_MAX 4 /* questions of a connection in a row; then other clients are served */
 #define QUESTION_MAX 4096
 #define LENGTH_SIZE 2
 
@@ -34,6 +35,24 @@ static bool is_full(const struct dns_connection *c)
     return c->held >= HELD_MAX || c->out.len >= UNSENT_MAX;
 }
 
+static size_t next_length(const struct dns_connection *c)
+{
+    const uint8_t *b = (const uint8_t *)c->in.data;
+    return (size_t)(b[0] << 8 | b[1]);
+}
+
+/* Whether the next question is whole or too long, and there is room for its answer. */
+static bool can_take(const struct dns_connection *c)
+{
+    return c->source.fd >= 0 && !is_full(c) && c->in.len >= LENGTH_SIZE &&
+           (next_length(c) > QUESTION_MAX || c->in.len >= LENGTH_SIZE + next_length(c));
+}
+
+static bool can_receive(const struct dns_connection *c)
+{
+    return c->source.fd >= 0 && !c->ended && !is_full(c) && !can_take(c);
+}
+
 static void close_connection(struct dns_connection *c)
 {
     if (c->source.fd >= 0)
@@ -47,7 +66,7 @@ static void settle(struct dns_connection *c)
         close_connection(c);
     if (c->source.fd >= 0) {
         loop_expect(&c->dns->loop, &c->source,
-                    (c->ended || is_full(c) ? 0 : EPOLLIN) | (c->out.len ? EPOLLOUT : 0));
+                    (can_receive(c) ? EPOLLIN : 0) | (c->out.len || can_take(c) ? EPOLLOUT : 0));
     } else if (!c->held && !c->taking) {
         c->dns->connections--;
         buf_free(&c->in);
@@ -77,15 +96,13 @@ static void take_questions(struct dns_connection *c)
     if (c->taking)
         return;
     c->taking = true;
-    for (bool more = true; more && c->source.fd >= 0 && c->in.len >= LENGTH_SIZE && !is_full(c);) {
-        const uint8_t *b = (const uint8_t *)c->in.data;
-        size_t len = (size_t)(b[0] << 8 | b[1]);
+    for (int taken = 0; taken < TURN_MAX && can_take(c); taken++) {
+        size_t len = next_length(c);
         struct dns_client client = {.connection = c, .address = c->address};
-        more = len <= QUESTION_MAX && c->in.len >= LENGTH_SIZE + len;
-        if (len > QUESTION_MAX)
+        if (len > QUESTION_MAX) {
             close_connection(c);
-        if (more) {
-            dns_request(c->dns, &client, b + LENGTH_SIZE, len);
+        } else {
+            dns_request(c->dns, &client, c->in.data + LENGTH_SIZE, len);
             buf_consume(&c->in, LENGTH_SIZE + len);
         }
     }
@@ -113,8 +130,7 @@ static void connection_ready(struct loop_source *source)
     if ((c->ended || is_full(c)) && !c->out.len)
         close_connection(c); /* nothing was waited for, so the client is gone */
     flush(c);
-    take_questions(c); /* before there are more */
-    if (c->source.fd >= 0 && !c->ended && !is_full(c))
+    if (can_receive(c))
         receive(c);
     take_questions(c);
     settle(c);
