@@ -320,7 +320,7 @@ int lmdb_block_get(struct blockstore *store, MDB_txn *txn, uint64_t height, stru
 int lmdb_block_read(struct state_snapshot *snapshot, uint64_t height, struct lmdb_block *out, struct err *err)
 {
     struct blockstore *store = snapshot->store;
-    struct lmdb_head head;
+    struct lmdb_head head = {0};
     int rc = lmdb_block_get(store, snapshot->txn, height, out, err);
     if (rc != ERR_NOT_FOUND || lmdb_head_get(store, snapshot->txn, &head, NULL) || height > head.height ||
         (height && height < lmdb_first_header(store, snapshot->txn)))
