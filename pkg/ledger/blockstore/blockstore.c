@@ -430,7 +430,7 @@ static int note_reach(void *arg, const struct blocklog_record *record, struct er
     return 0;
 }
 
-/* It has a checksum, and so tells how long the log was even if the head cannot be read. */
+/* For a head that is not known. Otherwise the checkpoint may just have copied its damage. */
 static bool ends_before_checkpoint(const struct blockstore *store, struct blocklog_pos end)
 {
     struct checkpoint saved = {0};
@@ -450,7 +450,7 @@ static int check_whole_log(const struct blockstore *store, const struct lmdb_hea
     int rc = blocklog_open(&log, &(struct blocklog_options){.dir = store->dir, .read_only = true}, err)
                  ?: blocklog_recover(log, (struct blocklog_pos){0, 0}, 0, note_reach, &reach, err);
     blocklog_close(log);
-    return rc || (reach.reached && !ends_before_checkpoint(store, reach.end))
+    return rc || (head->next_seq ? reach.reached : !ends_before_checkpoint(store, reach.end))
                ? rc
                : err_set(err, ERR_CORRUPT, "the block log in %s is older than the state store", store->dir);
 }
