@@ -52,17 +52,22 @@ static void assert_holder(struct api_fixture *f, const char *name, const char *h
     assert_string_equal(json_str_or_empty(lease, "spec", "holderIdentity"), holder);
 }
 
+/* The API learns of it after the ledger. */
 static bool is_noticed(struct cluster *cluster, void *arg)
 {
-    (void)arg;
-    return ledger_reach(cluster->nodes[0].ledger).reachable == 1 &&
+    struct api_switch *t = arg;
+    struct partition_view minority, majority;
+    api_partition_view(t->loser->server, NULL, &minority);
+    api_partition_view(t->winner->server, NULL, &majority);
+    return minority.reachable == 1 && majority.reachable == 2 &&
+           ledger_reach(cluster->nodes[0].ledger).reachable == 1 &&
            ledger_reach(cluster->nodes[1].ledger).reachable == 2;
 }
 
 static void partition(struct api_switch *t)
 {
     switch_cut(t);
-    assert_true(cluster_wait(is_noticed, t->cluster, NULL));
+    assert_true(cluster_wait(is_noticed, t->cluster, t));
     switch_write_elsewhere(t, t->winner);
 }
 
