@@ -10,6 +10,7 @@
 #include "blockstore/dir.h"
 #include "health/survey.h"
 #include "ledger/ledger.h"
+#include "ledger/set_aside.h"
 #include "ledger/shortcut.h"
 
 #include <fcntl.h>
@@ -79,7 +80,7 @@ static int set_chain_aside(struct node *node, bool outdated, struct err *err)
     mem_auto char *dir = mem_printf("%s/chain", node->data_dir);
     mem_auto char *recovering = mem_printf("%s/" BLOCKSTORE_RECOVERING, dir);
     int rc = outdated ? 0 : file_replace_durably(recovering, "", 0, err);
-    rc = rc ?: blockstore_set_aside(dir, !outdated, aside, sizeof(aside), err);
+    rc = rc ?: ledger_set_aside(dir, !outdated, aside, sizeof(aside), err);
     if (!rc && outdated && !node->record.damaged)
         keep_as(node, "chain.outdated", aside);
     else if (!rc && strtoul(strrchr(aside, '-') + 1, NULL, 10) > DAMAGED_MAX)

@@ -306,7 +306,8 @@ static inline void cluster_make_store(struct cluster_node *node, struct ledger *
     assert_int_equal(blockstore_commit(store, genesis, &update, &err), 0);
     blockstore_close(store);
     block_free(genesis);
-    assert_int_equal(node_key_make(key, key_path, &err), 0);
+    if (access(key_path, F_OK) != 0)
+        assert_int_equal(node_key_make(key, key_path, &err), 0);
 }
 
 static inline struct registry_validator cluster_validator(const struct cluster_node *node)

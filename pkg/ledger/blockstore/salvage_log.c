@@ -97,7 +97,20 @@ static int note_record(void *arg, const struct blocklog_record *found, struct er
     return 0;
 }
 
-static void give(struct blocklog *log, const struct candidate *c, salvage_tx_fn *fn, void *arg)
+static void search_log(struct search *s)
+{
+    blocklog_salvage(s->log, (struct blocklog_pos){0}, note_record, s);
+    drop_settled(s);
+}
+
+/* Either function may be NULL. */
+struct receiver {
+    salvage_tx_fn *tx;
+    salvage_block_fn *block;
+    void *arg;
+};
+
+static void give(struct blocklog *log, const struct candidate *c, const struct receiver *to)
 {
     struct err err;
     struct blocklog_record found;
@@ -107,22 +120,36 @@ static void give(struct blocklog *log, const struct candidate *c, salvage_tx_fn 
     if (blocklog_read(log, c->pos, &found, &bytes, &err) ||
         log_record_load(&record, log, &found, &other, &err))
         return;
-    if (!c->height) {
-        fn(arg, record.bytes, record.len);
-    } else if (!block_decode(&block, record.bytes, record.len, &err)) {
-        for (uint32_t i = 0; i < block->header.tx_count; i++)
-            fn(arg, block->txs[i]->encoded, block->txs[i]->encoded_len);
-        block_free(block);
-    }
+    if (!c->height && to->tx)
+        to->tx(to->arg, record.bytes, record.len);
+    if (!c->height || block_decode(&block, record.bytes, record.len, &err))
+        return;
+    if (to->block)
+        to->block(to->arg, block);
+    for (uint32_t i = 0; to->tx && i < block->header.tx_count; i++)
+        to->tx(to->arg, block->txs[i]->encoded, block->txs[i]->encoded_len);
+    block_free(block);
 }
 
 void salvage_log_transactions(struct blocklog *log, bool with_orphans, salvage_tx_fn *fn, void *arg)
 {
     struct search s = {.log = log};
-    blocklog_salvage(log, (struct blocklog_pos){0}, note_record, &s);
-    drop_settled(&s);
+    search_log(&s);
     for (size_t i = 0; i < s.count; i++)
         if (with_orphans || !s.items[i].orphaned)
-            give(log, &s.items[i], fn, arg);
+            give(log, &s.items[i], &(struct receiver){.tx = fn, .arg = arg});
     free(s.items);
+}
+
+void salvage_log_blocks(const char *dir, salvage_block_fn *fn, void *arg)
+{
+    const struct blocklog_options options = {.dir = dir, .read_only = true, .existing = true};
+    struct search s = {0};
+    if (blocklog_open(&s.log, &options, NULL))
+        return;
+    search_log(&s);
+    for (size_t i = 0; i < s.count; i++)
+        give(s.log, &s.items[i], &(struct receiver){.block = fn, .arg = arg});
+    free(s.items);
+    blocklog_close(s.log);
 }

@@ -15,4 +15,9 @@ typedef void salvage_tx_fn(void *arg, const void *encoded, size_t len);
  * it gives those of the last hour of the chain; deciding one again changes nothing. */
 void salvage_log_transactions(struct blocklog *log, bool with_orphans, salvage_tx_fn *fn, void *arg);
 
+/* The blocks that those transactions were in, with the rolled-back ones, from the log in dir. */
+struct block;
+typedef void salvage_block_fn(void *arg, const struct block *block);
+void salvage_log_blocks(const char *dir, salvage_block_fn *fn, void *arg);
+
 #endif

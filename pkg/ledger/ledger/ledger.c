@@ -116,7 +116,7 @@ int ledger_open(struct ledger **out, const struct ledger_options *options, struc
     ledger->dir = mem_strdup(dir);
     ledger->forks_path = mem_printf("%s/forks", dir);
     ledger->shown_path = mem_printf("%s/shown", dir);
-    ledger->marks_path = mem_printf("%s/marks", dir);
+    ledger->marks_path = mem_printf("%s/" MARKS_FILE, dir);
     if (!rc)
         rc = blockstore_open(&ledger->store, &store_options, err);
     if (!rc)

@@ -9,8 +9,11 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "blockstore/dir.h"
+#include "blockstore/salvage_log.h"
 #include "chain/wire.h"
+#include "ledger/set_aside.h"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -66,13 +69,37 @@ static int append_durably(const char *path, const struct buf *bytes, struct err 
     return !rc && fresh ? dir_sync_parent(path, err) : rc;
 }
 
-void ledger_shown_save_marks(struct ledger *ledger)
+static void save_marks(struct marks *marks, const char *path)
 {
     struct err err;
     buf_auto struct buf bytes = BUF_INIT;
-    marks_encode(&ledger->marks, &bytes);
-    if (bytes.len && append_durably(ledger->marks_path, &bytes, &err))
+    marks_encode(marks, &bytes);
+    if (bytes.len && append_durably(path, &bytes, &err))
         log_warn("ledger", "%s", err.message);
+}
+
+void ledger_shown_save_marks(struct ledger *ledger)
+{
+    save_marks(&ledger->marks, ledger->marks_path);
+}
+
+static void add_marks(void *marks, const struct block *block)
+{
+    marks_add_block(marks, block);
+}
+
+int ledger_set_aside(const char *dir, bool damaged, char *path, size_t path_size, struct err *err)
+{
+    int rc = blockstore_set_aside(dir, damaged, path, path_size, err);
+    if (rc || !damaged)
+        return rc;
+    struct marks marks = {0};
+    mem_auto char *marks_path = mem_printf("%s/" MARKS_FILE, dir);
+
+    salvage_log_blocks(path, add_marks, &marks);
+    save_marks(&marks, marks_path);
+    marks_clear(&marks);
+    return 0;
 }
 
 /* Marks that come back after a power cut are found in place. */

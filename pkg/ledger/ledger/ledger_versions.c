@@ -67,7 +67,7 @@ void ledger_mark_undone(struct ledger *ledger, const struct state_change *change
     pthread_mutex_unlock(&ledger->told_lock);
 }
 
-/* One that comes without marks was saved from another store, or the process has ended before they were
+/* One that comes without marks was handed over by a clone, or the process has ended before they were
  * written. All that is known then is that it was shown before now. */
 void ledger_mark_orphan(struct ledger *ledger, const struct tx *tx)
 {

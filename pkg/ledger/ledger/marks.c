@@ -2,6 +2,7 @@
 #include "ledger/marks.h"
 
 #include "base/mem.h"
+#include "chain/block.h"
 #include "chain/wire.h"
 
 #include <string.h>
@@ -130,6 +131,20 @@ bool marks_undo(struct marks *marks, const struct state_change *change, uint64_t
     mark->unsaved = true;
     reopen(marks, mark);
     return shown;
+}
+
+void marks_add_block(struct marks *marks, const struct block *block)
+{
+    uint32_t index = 0;
+    for (uint32_t t = 0; t < block->header.tx_count; t++)
+        for (size_t i = 0; i < block->txs[t]->output_count; i++) {
+            const struct tx_output *output = &block->txs[t]->outputs[i];
+            struct mark *mark = ensure(marks, &output->key);
+            note_seen(mark, block_rv(block->header.time_us, index++),
+                      output->op == TX_OUTPUT_PUT ? output->content_hash : NULL);
+            mark->unsaved = true;
+            reopen(marks, mark);
+        }
 }
 
 /* ---- orphans ---- */

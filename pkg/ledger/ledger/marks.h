@@ -14,6 +14,8 @@
 #include "chain/bytemap.h"
 #include "state/state_store.h"
 
+#define MARKS_FILE "marks" /* in the store's directory */
+
 enum mark_standing {
     MARK_PLACED,
     MARK_STAYS,     /* in an older version, which no write can or may mend */
@@ -78,6 +80,10 @@ static inline bool mark_is_open(const struct mark *mark)
 /* A change is undone, the newest first, while the chain's head is still head_rv. Returns whether its object
  * could be shown as the chain had it. */
 bool marks_undo(struct marks *marks, const struct state_change *change, uint64_t head_rv, uint64_t hold);
+
+/* A block is given up without being undone, since its store is replaced. */
+struct block;
+void marks_add_block(struct marks *marks, const struct block *block);
 
 /* An orphan that is not settled. Objects that have no mark may have been seen at seen_rv. */
 struct marked_orphan *marks_add_orphan(struct marks *marks, const struct tx *tx, uint64_t seen_rv);

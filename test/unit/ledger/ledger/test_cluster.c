@@ -1,6 +1,7 @@
 /* Ledgers of several nodes that talk to each other: what is written on one is there on all. */
 #include "ledger_cluster.h"
 
+#include "ledger/set_aside.h"
 #include "ledger/sync.h"
 #include "validator/registry.h"
 
@@ -560,6 +561,60 @@ static void test_away_with_what_was_shared(void **state)
     }
 }
 
+static int setup_four(void **state)
+{
+    *state = cluster_new(4);
+    return 0;
+}
+
+static bool pair_has_shared(struct cluster *cluster, void *arg)
+{
+    (void)arg;
+    return has(cluster->nodes[2].ledger, "shared", "1") && has(cluster->nodes[3].ledger, "shared", "1");
+}
+
+static void drop_orphans(struct ledger *ledger)
+{
+    struct tx *tx;
+    struct err err;
+    for (uint64_t number = 0; !ledger_orphan_next(ledger, number, &number, &tx, &err); tx_free(tx))
+        assert_int_equal(ledger_orphan_done(ledger, number, &err), 0);
+}
+
+/* Two blocks of a damaged store are not final. One comes back as it was, and the other is lost. */
+static void test_a_repair_rewrites_only_what_has_become_older(void **state)
+{
+    struct cluster *cluster = *state;
+    struct cluster_node *node = &cluster->nodes[2];
+    put(cluster, 0, "lost", "1", NULL);
+    assert_true(cluster_wait(all_final, cluster, NULL));
+    for (size_t i = 0; i < 4; i++)
+        cluster_link(cluster, i / 2, 2 + i % 2, false);
+    put(cluster, 2, "shared", "1", NULL);
+    assert_true(cluster_wait(pair_has_shared, cluster, NULL));
+    cluster_link(cluster, 2, 3, false);
+    put(cluster, 2, "lost", "2", NULL);
+    cluster_close(node);
+
+    char aside[256];
+    assert_int_equal(ledger_set_aside(scratch_file(&node->dir, "chain"), true, aside, sizeof(aside), NULL),
+                     0);
+    cluster_make_store(node, cluster->nodes[0].ledger);
+    cluster_open(node);
+    cluster_link(cluster, 2, 3, true);
+    assert_true(cluster_wait(pair_has_shared, cluster, NULL));
+    drop_orphans(node->ledger);
+
+    struct ledger_backward *list;
+    struct resource_key key;
+    ledger_keep_versions(node->ledger, true);
+    assert_int_equal(ledger_backward(node->ledger, &list), 1);
+    assert_true(key_decode(&key, list->key.data, list->key.len));
+    assert_string_equal(key.name, "lost");
+    buf_free(&list->key);
+    free(list);
+}
+
 struct answer {
     char message[64];
     _Atomic int count, code;
@@ -625,6 +680,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_a_snapshot_from_others, setup, teardown),
     cmocka_unit_test_setup_teardown(test_away_for_too_long, setup_forgetful, teardown),
     cmocka_unit_test_setup_teardown(test_away_with_what_was_shared, setup_forgetful, teardown),
+    cmocka_unit_test_setup_teardown(test_a_repair_rewrites_only_what_has_become_older, setup_four, teardown),
     cmocka_unit_test_setup_teardown(test_nobody_waits_where_nothing_is_included, setup_forgetful, teardown),
     cmocka_unit_test_setup_teardown(test_nobody_waits_for_a_node_that_ends, setup_forgetful, teardown),
 };
