@@ -400,7 +400,7 @@ static int open_readable(struct blockstore *store, struct err *err)
     int rc = needs_recovery(store) ? recover_first(store, err) : 0;
     if (!rc)
         rc = lmdb_open(store, err);
-    if (rc == ERR_CORRUPT) {
+    if (rc == ERR_CORRUPT && !blockstore_has_writer(store)) {
         lmdb_close(store);
         rc = recover_first(store, err);
         if (!rc)

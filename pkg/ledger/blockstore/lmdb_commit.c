@@ -7,12 +7,17 @@
 #include "state/record.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <string.h>
 
+/* Only a scrub can tell whether a short write is caused by a full disk, or by a damaged page (lmdb_pages.h).
+ */
 static int write_error(struct blockstore *store, struct err *err, int rc)
 {
     if (lmdb_means_damage(rc))
         lmdb_damaged(store, err, mdb_strerror(rc));
+    else if ((rc == EIO || rc == EFAULT) && !blockstore_has_failed(store))
+        blockstore_report_damage(store, "data.mdb cannot be written", false);
     return lmdb_error(err, rc, "write to the state store");
 }
 

@@ -3,6 +3,7 @@
 
 #include "blockstore/blocklog_segment.h"
 #include "blockstore/blockstore_internal.h"
+#include "blockstore/lmdb_pages.h"
 
 #include "base/clock.h"
 
@@ -119,7 +120,7 @@ int blockstore_check_tables(struct blockstore *store, struct err *err)
     int rc = blockstore_check_state(store, &checked, err);
     for (size_t i = 0; !rc && i < sizeof(tables) / sizeof(*tables); i++)
         rc = scrub_table(store, tables[i], err);
-    return rc;
+    return rc ?: lmdb_check_pages(store, err);
 }
 
 int blockstore_scrub(struct blockstore *store, struct err *err)

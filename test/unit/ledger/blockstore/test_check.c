@@ -1,4 +1,7 @@
 /* Reading the state again finds whatever is not as the chain says, in the objects and in their indexes. */
+#include "blockstore/blockstore_internal.h"
+#include "blockstore/lmdb_pages.h"
+
 #include "store_setup.h"
 
 #include <fcntl.h>
@@ -202,6 +205,33 @@ static void test_made_again_from_the_log(void **state)
     assert_string_equal(buf_str(&after), buf_str(&before));
 }
 
+/* Values of several pages in one table, and keys with a tree of values in another. Both grow and shrink. */
+static void change_tables(unsigned *seed, bool grow)
+{
+    static const char large[70000];
+    MDB_txn *txn;
+    assert_int_equal(mdb_txn_begin(store->env, NULL, 0, &txn), 0);
+    for (int i = 0; i < 300; i++) {
+        int number[32] = {rand_r(seed) % 1000}, group = number[0] % 2;
+        MDB_val key = lmdb_val(number, sizeof(number)), term = lmdb_val(&group, sizeof(group));
+        MDB_val value = lmdb_val(large, (size_t)rand_r(seed) % (i % 20 ? 100 : sizeof(large)));
+        int rc = grow ? mdb_put(txn, store->dbs.claims, &key, &value, 0) ?: mdb_put(txn, store->dbs.terms, &term, &key, 0)
+                      : mdb_del(txn, store->dbs.claims, &key, NULL) ?: mdb_del(txn, store->dbs.terms, &term, &key);
+        assert_true(!rc || rc == MDB_NOTFOUND);
+    }
+    assert_int_equal(mdb_txn_commit(txn), 0);
+}
+
+static void test_intact_pages_of_each_type_pass(void **state)
+{
+    (void)state;
+    unsigned seed = 1;
+    for (int round = 0; round < 60; round++) {
+        change_tables(&seed, round % 30 < 10);
+        assert_int_equal(lmdb_check_pages(store, NULL), 0);
+    }
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_what_is_right, setup, teardown),
     cmocka_unit_test_setup_teardown(test_content, setup, teardown),
@@ -210,6 +240,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_wrong_claim, setup, teardown),
     cmocka_unit_test_setup_teardown(test_missing_claim, setup, teardown),
     cmocka_unit_test_setup_teardown(test_damage_is_no_verdict, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_intact_pages_of_each_type_pass, setup, teardown),
     cmocka_unit_test_setup_teardown(test_lost_pages, setup, teardown),
     cmocka_unit_test_setup_teardown(test_made_again_from_the_log, setup, teardown),
 };

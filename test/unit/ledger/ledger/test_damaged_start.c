@@ -10,6 +10,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "blockstore/blockstore.h"
+#include "blockstore/scrub.h"
 
 #include <fcntl.h>
 #include <signal.h>
@@ -17,10 +18,11 @@
 #include <sys/wait.h>
 
 #define SECTOR 512
+#define PAGE_FLAGS_AT (sizeof(size_t) + 2)
 #define OBJECTS 8
 #define HANG_S 60
 
-enum outcome { WORKS = 0, DAMAGE_FOUND = 100, FAILS, WRITE_FAILS, CRASHES };
+enum outcome { WORKS = 0, DAMAGE_FOUND = 100, FAILS, CRASHES };
 
 static struct scratch dir;
 static struct {
@@ -58,7 +60,9 @@ static enum outcome start_and_write(void)
     if (is_open && !write_objects(ledger, "new", &err))
         return WORKS;
     file_replace(scratch_file(&dir, "error"), err.message, strlen(err.message), NULL);
-    return is_open ? WRITE_FAILS : FAILS;
+    if (is_open)
+        raise(SIGSTOP); /* see scrub_beside */
+    return FAILS;
 }
 
 static enum outcome start_only(void)
@@ -71,10 +75,20 @@ static enum outcome check_state(void)
 {
     const struct blockstore_options options = {.dir = scratch_file(&dir, "chain"), .read_only = true};
     struct blockstore *store;
-    struct blockstore_checked checked;
     struct err err;
-    int rc = blockstore_open(&store, &options, &err) ?: blockstore_check_state(store, &checked, &err);
+    int rc = blockstore_open(&store, &options, &err) ?: blockstore_check_tables(store, &err);
     return rc == ERR_CORRUPT ? DAMAGE_FOUND : rc ? FAILS : WORKS;
+}
+
+static bool leads_to_repair(enum outcome (*run)(void));
+
+/* A node whose writes fail runs on, and keeps the store open while that is scrubbed. */
+static enum outcome scrub_beside(pid_t node)
+{
+    bool is_found = leads_to_repair(check_state);
+    kill(node, SIGKILL);
+    assert_int_equal(waitpid(node, NULL, 0), node);
+    return is_found ? DAMAGE_FOUND : FAILS;
 }
 
 static enum outcome in_process(enum outcome (*run)(void))
@@ -90,7 +104,9 @@ static enum outcome in_process(enum outcome (*run)(void))
         alarm(HANG_S);
         _exit((int)run());
     }
-    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_int_equal(waitpid(child, &status, WUNTRACED), child);
+    if (WIFSTOPPED(status))
+        return scrub_beside(child);
     if (WIFSIGNALED(status))
         return WTERMSIG(status) == SIGALRM ? FAILS : CRASHES;
     return WEXITSTATUS(status);
@@ -109,7 +125,7 @@ static bool leads_to_repair(enum outcome (*run)(void))
     return outcome == DAMAGE_FOUND || outcome == CRASHES;
 }
 
-/* The node checks the state once it has opened it, and after a crash. */
+/* The node checks the state after a crash. */
 static bool survives(const void *bytes, size_t len, size_t at)
 {
     for (size_t i = 0; i < sizeof(files) / sizeof(*files); i++)
@@ -117,12 +133,13 @@ static bool survives(const void *bytes, size_t len, size_t at)
     overwrite("error", O_TRUNC, "", 0, 0);
     overwrite(files[0].name, 0, bytes, len, at);
     enum outcome start = in_process(start_and_write);
-    if (start == WORKS || start == DAMAGE_FOUND || (start != FAILS && leads_to_repair(check_state)) ||
-        (start == CRASHES && (leads_to_repair(start_only) || in_process(start_and_write) == WORKS)))
+    if (start == WORKS || start == DAMAGE_FOUND ||
+        (start == CRASHES && (leads_to_repair(check_state) || leads_to_repair(start_only) ||
+                              in_process(start_and_write) == WORKS)))
         return true;
     buf_auto struct buf error = BUF_INIT;
     file_read(&error, scratch_file(&dir, "error"), NULL);
-    print_error("%zu bytes at %zu: %s\n", len, at,
+    print_error("%zu bytes at %zu, the first %#x: %s\n", len, at, *(const uint8_t *)bytes,
                 start == CRASHES ? "it crashes after each start" : buf_str(&error));
     return false;
 }
@@ -181,9 +198,22 @@ static void test_bits_flip(void **state)
     assert_int_equal(failures, 0);
 }
 
+/* They tell LMDB how to read a page and how much of it to write. */
+static void test_flags_of_each_page_flip(void **state)
+{
+    (void)state;
+    const char *data = files[0].bytes.data;
+    size_t failures = 0;
+    for (size_t at = PAGE_FLAGS_AT; at < files[0].bytes.len; at += (size_t)getpagesize())
+        for (size_t bit = 0; bit < 16; bit++)
+            failures += !survives(&(char){(char)(data[at + bit / 8] ^ 1 << bit % 8)}, 1, at + bit / 8);
+    assert_int_equal(failures, 0);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_each_sector_is_zeroed_or_replaced_by_another, setup, teardown),
     cmocka_unit_test_setup_teardown(test_bits_flip, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_flags_of_each_page_flip, setup, teardown),
 };
 
 UNIT_MAIN(tests)
