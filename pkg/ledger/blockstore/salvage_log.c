@@ -3,12 +3,15 @@
 
 #include "base/mem.h"
 #include "blockstore/log_record.h"
+#include "chain/arena.h"
+#include "chain/bytemap.h"
 
 #define ORPHANS_US INT64_C(3600000000)
 
 struct candidate {
     struct blocklog_pos pos;
     uint64_t height;  /* of a block; 0: a single orphan */
+    const void *id;   /* of a single orphan */
     bool orphaned;    /* else it is on the chain */
     int64_t since_us; /* the time of the first block after it was orphaned; 0: there is none yet */
 };
@@ -18,8 +21,10 @@ struct search {
     struct candidate *items; /* in the order of the log */
     size_t count, cap;
     uint64_t final;
-    int64_t newest_us; /* of a block */
-    bool undated;      /* some orphan has no since_us */
+    int64_t newest_us;     /* of a block */
+    bool undated;          /* some orphan has no since_us */
+    struct bytemap absent; /* the ids of the single orphans that no later block has */
+    struct arena ids;
 };
 
 static void add(struct search *s, struct candidate candidate)
@@ -33,6 +38,8 @@ static void add(struct search *s, struct candidate candidate)
 
 static bool is_settled(const struct search *s, const struct candidate *c)
 {
+    if (c->id && bytemap_get(&s->absent, c->id, TX_ID_SIZE) == BYTEMAP_NONE)
+        return true;
     return c->orphaned ? c->since_us && s->newest_us - c->since_us > ORPHANS_US : c->height <= s->final;
 }
 
@@ -51,6 +58,27 @@ static void note_rewind(struct search *s, uint64_t height)
         s->items[i].orphaned |= s->items[i].height > height;
 }
 
+static void note_orphan(struct search *s, const struct log_record *record, struct blocklog_pos pos)
+{
+    struct tx *tx;
+    if (tx_decode(&tx, record->bytes, record->len, NULL))
+        return;
+    const void *id = arena_dup(&s->ids, tx->id, TX_ID_SIZE);
+    tx_free(tx);
+    bytemap_set(&s->absent, id, TX_ID_SIZE, 0);
+    add(s, (struct candidate){.pos = pos, .id = id, .orphaned = true});
+}
+
+static void note_included(struct search *s, const struct log_record *record)
+{
+    struct block *block;
+    if (!s->absent.count || block_decode(&block, record->bytes, record->len, NULL))
+        return;
+    for (uint32_t i = 0; i < block->header.tx_count; i++)
+        bytemap_remove(&s->absent, block->txs[i]->id, TX_ID_SIZE);
+    block_free(block);
+}
+
 static void note_block(struct search *s, const struct log_record *record, struct blocklog_pos pos)
 {
     struct block_header header;
@@ -58,6 +86,7 @@ static void note_block(struct search *s, const struct log_record *record, struct
         block_header_decode(&header, record->bytes, BLOCK_HEADER_SIZE, NULL))
         return;
     s->newest_us = header.time_us;
+    note_included(s, record);
     if (record->type == LOG_RECORD_BLOCK)
         s->final = header.height;
     else if (header.tx_count)
@@ -87,7 +116,7 @@ static int note_record(void *arg, const struct blocklog_record *found, struct er
     if (record.type == LOG_RECORD_REWIND)
         note_rewind(s, record.height);
     if (record.type == LOG_RECORD_ORPHAN)
-        add(s, (struct candidate){.pos = found->pos, .orphaned = true});
+        note_orphan(s, &record, found->pos);
     if (record.type != LOG_RECORD_BLOCK && record.type != LOG_RECORD_TENTATIVE)
         return 0;
     note_block(s, &record, found->pos);
@@ -101,6 +130,13 @@ static void search_log(struct search *s)
 {
     blocklog_salvage(s->log, (struct blocklog_pos){0}, note_record, s);
     drop_settled(s);
+}
+
+static void search_free(struct search *s)
+{
+    free(s->items);
+    bytemap_free(&s->absent);
+    arena_free(&s->ids);
 }
 
 /* Either function may be NULL. */
@@ -138,7 +174,7 @@ void salvage_log_transactions(struct blocklog *log, bool with_orphans, salvage_t
     for (size_t i = 0; i < s.count; i++)
         if (with_orphans || !s.items[i].orphaned)
             give(log, &s.items[i], &(struct receiver){.tx = fn, .arg = arg});
-    free(s.items);
+    search_free(&s);
 }
 
 void salvage_log_blocks(const char *dir, salvage_block_fn *fn, void *arg)
@@ -150,6 +186,6 @@ void salvage_log_blocks(const char *dir, salvage_block_fn *fn, void *arg)
     search_log(&s);
     for (size_t i = 0; i < s.count; i++)
         give(s.log, &s.items[i], &(struct receiver){.block = fn, .arg = arg});
-    free(s.items);
+    search_free(&s);
     blocklog_close(s.log);
 }

@@ -1,4 +1,5 @@
 /* Snapshots: what comes out at the other end is the state at the final block, and nothing else is taken. */
+#include "blockstore/adopt.h"
 #include "store_setup.h"
 
 #include "blockstore/snapshot.h"
@@ -642,7 +643,9 @@ static void test_what_is_not_final_is_saved(void **state)
     for (int has_state = 0; has_state < 2; has_state++) {
         import_all(&c);
         store = open_at(other.path);
-        put("final", "1", false, NULL);
+        struct tx *final = store_fixture_pod(&f, store, "final", "1", NULL);
+        assert_int_equal(blockstore_adopt_orphan(store, final, &err), 0); /* by an earlier repair */
+        assert_int_equal(store_fixture_commit(&f, store, &final, 1, false, &err), 0);
         put("rolled-back", "1", true, ids[0]);
         assert_int_equal(blockstore_rewind(store, 2, &err), 0);
         put("b", "1", true, ids[1]);
