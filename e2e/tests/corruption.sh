@@ -30,9 +30,11 @@ has_problem 1 DiskForgets node1
 
 echo "an entry that the start needs is missing"
 net_end 1 TERM
+rm "$(net_dir 1)/chain.damaged.txt"
 disk_replace_text 1 data.mdb state0 state9
 net_node_start 1
 check_equal "$(price 1)" 1000-cents
+has_problem 1 DiskForgets node1
 
 echo "after a crash, damage is also found in a table that no start reads"
 net_end 1 TERM

@@ -49,16 +49,23 @@ static void on_damaged_read(void *arg, const char *what, bool in_state)
     node->options.restart(node->options.arg);
 }
 
+static void on_damaged_opening(void *arg, const char *what)
+{
+    const struct node *node = arg;
+    survey_note_damage(node->data_dir, what);
+}
+
 static int open_ledger(struct node *node, struct err *err)
 {
-    struct ledger_options options = {.data_dir = node->data_dir,
-                                     .retention_us = (uint64_t)node->options.retention_us,
-                                     .byzantine = node->options.byzantine,
-                                     .aggregates = node->options.aggregates,
-                                     .chain_id = node->record.has_chain ? node->record.chain_id : NULL,
-                                     .versions_later = true,
-                                     .ahead_us = node->record.ahead_us,
-                                     .damage = {on_damaged_read, node, node->record.damaged}};
+    struct ledger_options options = {
+        .data_dir = node->data_dir,
+        .retention_us = (uint64_t)node->options.retention_us,
+        .byzantine = node->options.byzantine,
+        .aggregates = node->options.aggregates,
+        .chain_id = node->record.has_chain ? node->record.chain_id : NULL,
+        .versions_later = true,
+        .ahead_us = node->record.ahead_us,
+        .damage = {on_damaged_read, node, node->record.damaged, on_damaged_opening}};
     node->unrepaired = node->record.damaged;
     fatal_signal_explain(CRASHED_OPENING);
     int rc = ledger_open(&node->ledger, &options, err);

@@ -108,6 +108,13 @@ enum trust {
     TRUST_NOTHING,    /* made again from the log */
 };
 
+static void report_rebuild(const struct blockstore_damage *damage, const char *why)
+{
+    log_warn("blockstore", "%s: rebuilding the state from the block log", why);
+    if (damage->found_opening)
+        damage->found_opening(damage->arg, why);
+}
+
 /* Whether the disk took what an earlier process of this boot has written. */
 static bool is_written(struct blockstore *store)
 {
@@ -131,7 +138,7 @@ static int judge(struct blockstore *store, struct checkpoint *checkpoint, enum t
     if (rc == ERR_NOT_FOUND)
         return 0; /* killed before the first checkpoint */
     if (rc == ERR_CORRUPT) {
-        log_warn("blockstore", "%s: rebuilding the state from the block log", err ? err->message : "damage");
+        report_rebuild(&store->options.damage, err ? err->message : "the checkpoint is damaged");
         return 0;
     }
     if (rc < 0)
@@ -139,7 +146,7 @@ static int judge(struct blockstore *store, struct checkpoint *checkpoint, enum t
     struct stat st;
     if (fstatat(store->dir_fd, "data.mdb", &st, 0) < 0 || (uint64_t)st.st_size < checkpoint->size) {
         /* LMDB would only notice by a signal, when it reads what is not there. */
-        log_warn("blockstore", "data.mdb is truncated: rebuilding the state from the block log");
+        report_rebuild(&store->options.damage, "data.mdb is truncated");
         return 0;
     }
     bool whole = checkpoint_is_current_boot(checkpoint, store->dir_fd) && is_written(store);
@@ -335,7 +342,7 @@ static int open_env(struct blockstore *store, uint64_t *saved_txn, struct err *e
     rc = remove_env(store, false, err);
     if (rc < 0)
         return rc;
-    log_warn("blockstore", "%s: rebuilding the state from the block log", why);
+    report_rebuild(&store->options.damage, why);
     *saved_txn = 0;
     return lmdb_open(store, err);
 }
@@ -523,6 +530,6 @@ int blockstore_open(struct blockstore **out, const struct blockstore_options *op
     mem_auto char *why = mem_strdup(err ? err->message : "data.mdb is damaged");
     if (forget_state(options->dir, &head, NULL))
         return err_set(err, ERR_CORRUPT, "%s", why);
-    log_warn("blockstore", "%s: rebuilding the state from the block log", why);
+    report_rebuild(&options->damage, why);
     return open_once(out, options, &head, err);
 }

@@ -24,6 +24,8 @@ struct blockstore_damage {
     void (*found)(void *arg, const char *what, bool in_state);
     void *arg;
     bool known; /* the state has damage that could not be repaired */
+    /* Called by blockstore_open for damage that it tries to repair by itself; may be NULL. */
+    void (*found_opening)(void *arg, const char *what);
 };
 
 /* ERR_IO, with its name, if an iterator over the keys with that prefix would skip an object. It reads nothing
