@@ -32,7 +32,7 @@
 #define DAMAGED_LAST "chain.damaged-3"
 
 /* How the last process has ended. */
-enum last_end { LAST_END_OTHER, LAST_END_DAMAGED_READ, LAST_END_CRASH };
+enum last_end { LAST_END_OTHER, LAST_END_DAMAGED_READ, LAST_END_CRASH, LAST_END_CRASH_OPENING };
 
 static const struct ledger_sync_range any_snapshot;
 
@@ -183,7 +183,7 @@ static int fetch_instead(struct node *node, enum last_end last, struct err *err)
     struct err why;
     int rc = fetch_beside(node, &any_snapshot, PATIENCE_US, err);
     if (!rc && node->options.restart &&
-        (last == LAST_END_CRASH || (state_check_finds_damage(node->data_dir, STATE_CHECK_TABLES, &why) &&
+        (last >= LAST_END_CRASH || (state_check_finds_damage(node->data_dir, STATE_CHECK_TABLES, &why) &&
                                     strstr(why.message, STATE_CHECK_CRASHES))))
         unlink(checkpoint);
     return rc ?: adopt_fetched(node, false, err);
@@ -195,7 +195,9 @@ static void heal(struct node *node, enum last_end last)
 {
     struct err err, why;
     mem_auto char *dir = mem_printf("%s/chain", node->data_dir);
-    int rc = blockstore_forget_state(dir, &err);
+    fatal_signal_explain(CRASHED_OPENING);
+    int rc = blockstore_forget_state(dir, last != LAST_END_CRASH_OPENING, &err);
+    fatal_signal_explain(NULL);
     if (!rc)
         log_info("node", "rebuilding the state from the block log");
     else if (node->has_others)
@@ -220,7 +222,9 @@ static enum last_end examine_suspect(struct node *node)
     fatal_signal_create(path);
     if (file_read(&what, path, NULL))
         return LAST_END_OTHER;
-    bool was_read = what.len && strcmp(buf_str(&what), CRASHED_OPENING) != 0;
+    enum last_end last = !what.len                                  ? LAST_END_CRASH
+                         : !strcmp(buf_str(&what), CRASHED_OPENING) ? LAST_END_CRASH_OPENING
+                                                                    : LAST_END_DAMAGED_READ;
     if (!what.len && node->found_chain && state_check_finds_damage(node->data_dir, STATE_CHECK_TABLES, &why))
         buf_puts(&what, why.message);
     if (what.len) {
@@ -228,7 +232,7 @@ static enum last_end examine_suspect(struct node *node)
         node->record.damaged = true;
     }
     unlink(path);
-    return was_read ? LAST_END_DAMAGED_READ : LAST_END_CRASH;
+    return last;
 }
 
 /* On the thread of a check. Returns whether the node has to end. */

@@ -462,23 +462,40 @@ static int check_whole_log(const struct blockstore *store, const struct lmdb_hea
                : err_set(err, ERR_CORRUPT, "the block log in %s is older than the state store", store->dir);
 }
 
-static int forget_state(const char *dir, const struct lmdb_head *head, struct err *err)
+/* Leaves *head alone if data.mdb does not tell it, or would be reset to its checkpoint. */
+static void read_head_alone(struct blockstore *store, struct lmdb_head *head)
 {
-    struct blockstore_options options = {.dir = dir};
+    struct checkpoint checkpoint = {0};
+    enum trust trust;
+    MDB_txn *txn;
+    bool is_current = !judge(store, &checkpoint, &trust, NULL) && trust == TRUST_AS_IS;
+    checkpoint_free(&checkpoint);
+    if (is_current && !lmdb_open(store, NULL) && !mdb_txn_begin(store->env, NULL, MDB_RDONLY, &txn)) {
+        lmdb_head_get(store, txn, head, NULL);
+        mdb_txn_abort(txn);
+    }
+    lmdb_close(store);
+}
+
+static int forget_state(const char *dir, struct lmdb_head head, bool read_head, struct err *err)
+{
+    struct blockstore_options options = {.dir = dir, .read_only = true};
     struct blockstore *store = blockstore_new(&options);
     store->dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     int rc = store->dir_fd < 0 ? err_set_errno(err, "cannot open %s", dir) : 0;
     if (!rc)
         rc = dir_lock(store->dir_fd, dir, &store->lock_fd, err);
+    if (!rc && read_head)
+        read_head_alone(store, &head);
     if (!rc)
-        rc = check_whole_log(store, head, err) ?: remove_env(store, false, err);
+        rc = check_whole_log(store, &head, err) ?: remove_env(store, false, err);
     blockstore_free(store);
     return rc;
 }
 
-int blockstore_forget_state(const char *dir, struct err *err)
+int blockstore_forget_state(const char *dir, bool read_head, struct err *err)
 {
-    return forget_state(dir, &(struct lmdb_head){0}, err);
+    return forget_state(dir, (struct lmdb_head){0}, read_head, err);
 }
 
 bool blockstore_exists(const char *dir)
@@ -528,7 +545,7 @@ int blockstore_open(struct blockstore **out, const struct blockstore_options *op
         return rc;
     /* The two files contradict each other or themselves. If the log is intact, the state is not. */
     mem_auto char *why = mem_strdup(err ? err->message : "data.mdb is damaged");
-    if (forget_state(options->dir, &head, NULL))
+    if (forget_state(options->dir, head, false, NULL))
         return err_set(err, ERR_CORRUPT, "%s", why);
     report_rebuild(&options->damage, why);
     return open_once(out, options, &head, err);

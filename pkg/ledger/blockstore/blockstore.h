@@ -78,9 +78,10 @@ struct blockstore_checked {
 int blockstore_check_state(struct blockstore *store, struct blockstore_checked *out, struct err *err);
 
 /* Removes a state that is damaged, so that the next blockstore_open makes it again from the block log.
- * ERR_CORRUPT, with nothing changed, where the log does not go back to the chain's beginning, or is damaged
- * too. */
-int blockstore_forget_state(const char *dir, struct err *err);
+ * ERR_CORRUPT, with nothing changed, where the log does not go back to the chain's beginning, is damaged too,
+ * or ends before the state does. The last is known from the checkpoint, and more exactly with `read_head`,
+ * which damage can turn into a crash. */
+int blockstore_forget_state(const char *dir, bool read_head, struct err *err);
 
 /* The newest block; ERR_NOT_FOUND in a store without a genesis. */
 int blockstore_head(struct blockstore *store, struct blockstore_head *out, struct err *err);

@@ -195,10 +195,10 @@ static void test_made_again_from_the_log(void **state)
     buf_auto struct buf before = BUF_INIT, after = BUF_INIT;
     fill();
     store_fixture_dump(&before, store);
-    assert_int_equal(blockstore_forget_state(dir.path, &err), ERR_CONFLICT); /* it is in use */
+    assert_int_equal(blockstore_forget_state(dir.path, true, &err), ERR_CONFLICT); /* it is in use */
     blockstore_close(store);
     do_damage("objects", FLIP);
-    assert_int_equal(blockstore_forget_state(dir.path, &err), 0);
+    assert_int_equal(blockstore_forget_state(dir.path, true, &err), 0);
     store = open_at(dir.path);
     assert_int_equal(check(&err), 0);
     store_fixture_dump(&after, store);

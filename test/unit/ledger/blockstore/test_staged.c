@@ -42,7 +42,7 @@ static void reopen(bool from_log)
 {
     blockstore_close(store);
     if (from_log)
-        assert_int_equal(blockstore_forget_state(dir.path, NULL), 0);
+        assert_int_equal(blockstore_forget_state(dir.path, true, NULL), 0);
     open_store();
 }
 

@@ -387,12 +387,37 @@ static void test_log_behind_the_state(void **state)
     write_file(scratch_file(&r.dir, "chain/log-00000001.seg"), log.data, end - 1);
     assert_int_equal(ledger_open(&ledger, &options, &err), ERR_CORRUPT);
     assert_non_null(strstr(err.message, "older than the state"));
-    assert_int_equal(blockstore_forget_state(scratch_file(&r.dir, "chain"), &err), ERR_CORRUPT);
+    assert_int_equal(blockstore_forget_state(scratch_file(&r.dir, "chain"), false, &err), ERR_CORRUPT);
     unlink(scratch_file(&r.dir, "chain/log-00000001.seg"));
     assert_int_equal(ledger_open(&ledger, &options, &err), ERR_CORRUPT);
     assert_non_null(strstr(err.message, "missing"));
     write_file(scratch_file(&r.dir, "chain/log-00000001.seg"), log.data, log.len);
     ledger_close(open_or_fail(r.dir.path));
+    recorded_free(&r);
+}
+
+/* The node was killed after a block that no checkpoint has, and the log has lost that block. */
+static void test_repair_keeps_a_state_that_is_ahead_of_the_log(void **state)
+{
+    (void)state;
+    struct recorded r;
+    record(&r);
+    buf_auto struct buf log = BUF_INIT, checkpoint = BUF_INIT, whole = BUF_INIT;
+    mem_auto char *chain = mem_strdup(scratch_file(&r.dir, "chain"));
+    read_file(&log, scratch_file(&r.dir, "chain/log-00000001.seg"));
+    read_file(&checkpoint, scratch_file(&r.dir, "chain/checkpoint"));
+    struct ledger *ledger = open_or_fail(r.dir.path);
+    put(ledger, "last", "1");
+    ledger_close(ledger);
+    read_file(&whole, scratch_file(&r.dir, "chain/log-00000001.seg"));
+    write_file(scratch_file(&r.dir, "chain/log-00000001.seg"), log.data, log.len);
+    write_file(scratch_file(&r.dir, "chain/checkpoint"), checkpoint.data, checkpoint.len);
+
+    struct err err;
+    assert_int_equal(blockstore_forget_state(chain, true, &err), ERR_CORRUPT);
+    assert_non_null(strstr(err.message, "older than the state"));
+    write_file(scratch_file(&r.dir, "chain/log-00000001.seg"), whole.data, whole.len);
+    assert_int_equal(blockstore_forget_state(chain, true, &err), 0);
     recorded_free(&r);
 }
 
@@ -485,6 +510,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_lost_files),
     cmocka_unit_test(test_unreadable_state),
     cmocka_unit_test(test_log_behind_the_state),
+    cmocka_unit_test(test_repair_keeps_a_state_that_is_ahead_of_the_log),
     cmocka_unit_test(test_read_only),
     cmocka_unit_test(test_a_reader_finds_a_transaction_that_is_written_after_its_open),
 };
