@@ -222,8 +222,13 @@ static void check_below(struct field_errors *errors, const struct where *at, con
     check_optional_fields(errors, at, value);
     check_hostname(errors, at, value);
     const json_t *volumes = json_object_get(value, "volumes");
-    for (size_t i = 0; i < json_array_size(volumes); i++)
-        check_disk(errors, AT_INDEX(AT(at, "volumes"), i), json_array_get(volumes, i));
+    for (size_t i = 0; i < json_array_size(volumes); i++) {
+        const json_t *volume = json_array_get(volumes, i);
+        const struct where *here = AT_INDEX(AT(at, "volumes"), i);
+        check_disk(errors, here, volume);
+        check_new_claim_spec(errors, AT(AT(AT(here, "ephemeral"), "volumeClaimTemplate"), "spec"),
+                             json_at(volume, "ephemeral", "volumeClaimTemplate", "spec"));
+    }
 }
 
 static size_t count_faults(const json_t *value, const json_t *object)
