@@ -88,18 +88,21 @@ static void add_marks(void *marks, const struct block *block)
     marks_add_block(marks, block);
 }
 
+static void mark_log(const char *dir)
+{
+    struct marks marks = {0};
+    mem_auto char *path = mem_printf("%s/" MARKS_FILE, dir);
+    salvage_log_blocks(dir, add_marks, &marks);
+    save_marks(&marks, path);
+    marks_clear(&marks);
+}
+
+/* The marks come first: if the store then stays, they are found in place. */
 int ledger_set_aside(const char *dir, bool damaged, char *path, size_t path_size, struct err *err)
 {
-    int rc = blockstore_set_aside(dir, damaged, path, path_size, err);
-    if (rc || !damaged)
-        return rc;
-    struct marks marks = {0};
-    mem_auto char *marks_path = mem_printf("%s/" MARKS_FILE, dir);
-
-    salvage_log_blocks(path, add_marks, &marks);
-    save_marks(&marks, marks_path);
-    marks_clear(&marks);
-    return 0;
+    if (damaged)
+        mark_log(dir);
+    return blockstore_set_aside(dir, damaged, path, path_size, err);
 }
 
 /* Marks that come back after a power cut are found in place. */

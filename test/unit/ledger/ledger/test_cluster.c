@@ -582,9 +582,8 @@ static void drop_orphans(struct ledger *ledger)
 }
 
 /* Two blocks of a damaged store are not final. One comes back as it was, and the other is lost. */
-static void test_a_repair_rewrites_only_what_has_become_older(void **state)
+static void check_repair(struct cluster *cluster, void (*set_aside)(const char *dir))
 {
-    struct cluster *cluster = *state;
     struct cluster_node *node = &cluster->nodes[2];
     put(cluster, 0, "lost", "1", NULL);
     assert_true(cluster_wait(all_final, cluster, NULL));
@@ -596,9 +595,7 @@ static void test_a_repair_rewrites_only_what_has_become_older(void **state)
     put(cluster, 2, "lost", "2", NULL);
     cluster_close(node);
 
-    char aside[256];
-    assert_int_equal(ledger_set_aside(scratch_file(&node->dir, "chain"), true, aside, sizeof(aside), NULL),
-                     0);
+    set_aside(scratch_file(&node->dir, "chain"));
     cluster_make_store(node, cluster->nodes[0].ledger);
     cluster_open(node);
     cluster_link(cluster, 2, 3, true);
@@ -613,6 +610,30 @@ static void test_a_repair_rewrites_only_what_has_become_older(void **state)
     assert_string_equal(key.name, "lost");
     buf_free(&list->key);
     free(list);
+}
+
+static void set_aside_whole(const char *dir)
+{
+    char aside[256];
+    assert_int_equal(ledger_set_aside(dir, true, aside, sizeof(aside), NULL), 0);
+}
+
+static void test_a_repair_rewrites_only_what_has_become_older(void **state)
+{
+    check_repair(*state, set_aside_whole);
+}
+
+/* As if the process had ended when the files were moved: only what was saved before that counts. */
+static void set_aside_interrupted(const char *dir)
+{
+    char aside[256];
+    assert_int_equal(ledger_set_aside(dir, true, aside, 1, NULL), ERR_INVALID);
+    assert_int_equal(blockstore_set_aside(dir, true, aside, sizeof(aside), NULL), 0);
+}
+
+static void test_an_interrupted_repair_keeps_its_marks(void **state)
+{
+    check_repair(*state, set_aside_interrupted);
 }
 
 struct answer {
@@ -681,6 +702,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_away_for_too_long, setup_forgetful, teardown),
     cmocka_unit_test_setup_teardown(test_away_with_what_was_shared, setup_forgetful, teardown),
     cmocka_unit_test_setup_teardown(test_a_repair_rewrites_only_what_has_become_older, setup_four, teardown),
+    cmocka_unit_test_setup_teardown(test_an_interrupted_repair_keeps_its_marks, setup_four, teardown),
     cmocka_unit_test_setup_teardown(test_nobody_waits_where_nothing_is_included, setup_forgetful, teardown),
     cmocka_unit_test_setup_teardown(test_nobody_waits_for_a_node_that_ends, setup_forgetful, teardown),
 };
