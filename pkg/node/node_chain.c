@@ -181,10 +181,11 @@ static int fetch_instead(struct node *node, enum last_end last, struct err *err)
 {
     mem_auto char *checkpoint = mem_printf("%s/chain/" CHECKPOINT_NAME, node->data_dir);
     struct err why;
+    bool crashed = last == LAST_END_CRASH || last == LAST_END_CRASH_OPENING;
     int rc = fetch_beside(node, &any_snapshot, PATIENCE_US, err);
     if (!rc && node->options.restart &&
-        (last >= LAST_END_CRASH || (state_check_finds_damage(node->data_dir, STATE_CHECK_TABLES, &why) &&
-                                    strstr(why.message, STATE_CHECK_CRASHES))))
+        (crashed || (state_check_finds_damage(node->data_dir, STATE_CHECK_TABLES, &why) &&
+                     strstr(why.message, STATE_CHECK_CRASHES))))
         unlink(checkpoint);
     return rc ?: adopt_fetched(node, false, err);
 }
