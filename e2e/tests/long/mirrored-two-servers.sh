@@ -57,6 +57,47 @@ wait_equal 120 ImageRetained mirrored reason
 check_equal "$(find "$TEST_DIR"/node?/storage -name '*.retained' -print -delete | wc -l)" 1
 stand_in_settle
 
+side_has() { "$KATENA" partition status --data-dir "$(net_dir "$1")" -o json | jq -e ".$2"; }
+is_mirrored() { record '.inSync and .replicas[.primary].state == "Replicating"'; }
+# returns_late NODE COMMAND...: that node writes alone and dies. The command brings the other back, whose longer branch will
+# prevail. When the servers meet again, it must not write before DRBD has connected.
+returns_late() {
+    local i other=$((3 - $1))
+    wait_for 60 writes "$1"
+    host_dies "$1"
+    "${@:2}"
+    wait_for 60 side_has "$other" majority
+    for i in $(seq 50); do nk "$other" create configmap "node$other-$SECONDS-$i" >/dev/null 2>&1; done
+    sleep 60 # for which a replica that was attached anew waits anyway
+    in_net "$other" bin/drbd-test cut
+    net_node_start "$1"
+    wait_for 60 side_has "$other" quorum
+    sleep 25
+    check_output_lacks "role:Primary suspended:no" drbd_of "$other"
+    in_net "$other" bin/drbd-test heal
+    wait_for 120 is_mirrored
+    find "$TEST_DIR"/node?/storage -name '*.retained' -delete
+    stand_in_settle
+}
+
+echo "an outdated secondary boots alone"
+ASKED=$active
+host_dies "$passive"
+wait_equal 60 Degraded mirrored reason
+# That changes the record, so the merge drops "not in sync".
+boots_and_grows() {
+    net_node_start "$1"
+    nk "$1" patch pvc data-db-0 -p '{"spec": {"resources": {"requests": {"storage": "120Mi"}}}}'
+}
+returns_late "$active" boots_and_grows "$passive"
+
+echo "an outdated primary gets its network back"
+ASKED=$passive
+net_lose_gateway "$active"
+net_cut 1 2
+links cut
+returns_late "$passive" net_heal
+
 echo "without a witness, a taint decides"
 wait_for 60 "$KATENA" partition witness none --data-dir "$(net_dir "$ASKED")"
 ASKED=$passive

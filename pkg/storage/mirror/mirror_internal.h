@@ -34,9 +34,11 @@ struct mirror_volume {
 
     char token[MIRROR_TOKEN_LEN + 1]; /* of its last proposal, if that asked for a grant */
     bool granted;
-    bool has_witness; /* since it was last connected, it has not been without the majority for long */
+    bool has_witness;      /* since it was last connected, it has not been without the majority for long */
+    bool may_lack_commits; /* it has lost that while half of the servers could have been the majority */
     int64_t disconnected_us, awaiting_us, outdated_us;
     int64_t majority_us;   /* since when this node has been in it */
+    int64_t quorum_us;     /* and has had a quorum */
     int64_t unattached_us; /* when it last had no resource */
     int64_t connect_due_us, reset_due_us;
     int64_t create_due_us;
@@ -96,6 +98,8 @@ int mirror_remove_source(struct mirror_pass *p, struct err *err);
 
 /* For a member with a whole replica, whose status has been read: takes one step. */
 int mirror_step(struct mirror_pass *p, struct err *err);
+/* False while a write of the record could displace, in a merge, a commit that this node has not seen. */
+bool mirror_may_write(const struct mirror_pass *p);
 
 /* ---- mirror_report.c ---- */
 

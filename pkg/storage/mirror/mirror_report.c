@@ -64,7 +64,6 @@ int mirror_write(struct mirror_pass *p, const char *token, struct err *err)
     return rc;
 }
 
-/* A write without the majority could displace the majority's in a merge. */
 int mirror_report(struct mirror_pass *p, const struct err *failure, struct err *err)
 {
     json_decref(p->record);
@@ -74,7 +73,7 @@ int mirror_report(struct mirror_pass *p, const struct err *failure, struct err *
     json_auto_t *entry = entry_of(p, NULL, failure);
     if (json_equal(entry, json_at(p->record, "replicas", p->node->name)) && !is_misplaced(p))
         return 0;
-    if (p->partition.majority)
+    if (mirror_may_write(p))
         return write_entry(p, json_incref(entry), err);
     mirror_poll(p);
     return 0;

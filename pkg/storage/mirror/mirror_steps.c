@@ -18,7 +18,8 @@
  * because its peer may have done so after the second. */
 #define WITNESS_US (8 * MIRROR_SECOND)
 #define WITNESS_FAILOVER_US (12 * MIRROR_SECOND)
-#define BOOT_US (60 * MIRROR_SECOND) /* how long a node that has booted waits for its peer to boot */
+#define BOOT_US (60 * MIRROR_SECOND)   /* how long a node that has booted waits for its peer to boot */
+#define MERGE_US (180 * MIRROR_SECOND) /* and, after a partition, for the peer's commits or its replica */
 #define CONNECT_PAUSE_US (2 * MIRROR_SECOND)
 #define RESET_PAUSE_US (10 * MIRROR_SECOND)
 
@@ -57,9 +58,27 @@ static int64_t update_memory(struct mirror_pass *p)
     m->unattached_us = p->drbd.disk == DRBD_NO_DISK ? clock_mono_us() : m->unattached_us;
     int64_t alone_us = connected ? 0 : clock_mono_us() - m->disconnected_us;
     m->has_witness = connected || (m->has_witness && (p->partition.majority || alone_us < WITNESS_US));
+    bool other_half_may_commit = !p->partition.quorum && p->partition.members % 2 == 0;
+    m->may_lack_commits = !m->has_witness && (m->may_lack_commits || other_half_may_commit);
+    m->quorum_us = p->partition.quorum ? m->quorum_us ?: clock_mono_us() : 0;
     m->granted = mirror_is_primary(p->record, p->node->name) && !json_bool_at(p->record, "inSync") &&
                  (m->granted || (has_own_token(p) && p->committed));
     return alone_us;
+}
+
+/* The peer may have run alone by a commit that is not final. A returning quorum does not show that commit
+ * at once, and the merge may drop it. So "in sync" counts only after DRBD has compared the replicas. */
+static bool trusts_in_sync(const struct mirror_pass *p)
+{
+    const struct mirror_volume *m = p->memory;
+    if (!p->partition.quorum)
+        return !p->partition.by_witness || m->has_witness;
+    return !m->may_lack_commits || clock_mono_us() - m->quorum_us >= MERGE_US;
+}
+
+bool mirror_may_write(const struct mirror_pass *p)
+{
+    return p->partition.majority && (!json_bool_at(p->record, "inSync") || trusts_in_sync(p));
 }
 
 static struct fencing_view view_of(struct mirror_pass *p, const json_t *connection)
@@ -78,8 +97,7 @@ static struct fencing_view view_of(struct mirror_pass *p, const json_t *connecti
         .needs_resync = mirror_has_state(record, json_str_or_empty(record, "primary"), MIRROR_INCONSISTENT),
         .started = json_bool_at(record, "started"),
         .forced = is_target && json_bool_at(record, "forced"),
-        .may_propose = side->majority && !(has_own_token(p) && !p->committed) &&
-                       (side->quorum || !side->by_witness || !in_sync || p->memory->has_witness),
+        .may_propose = mirror_may_write(p) && !(has_own_token(p) && !p->committed),
         .granted = p->memory->granted,
         .drbd = p->drbd,
         .has_peer = connection,
@@ -227,7 +245,7 @@ static int grow(struct mirror_pass *p, const struct fencing_view *v, struct err 
         return 0;
     mirror_poll(p);
     bool is_alone = v->drbd.link != DRBD_CONNECTED;
-    if (!v->mounted || !p->partition.majority || (!is_alone && !v->drbd.replicated))
+    if (!v->mounted || !mirror_may_write(p) || (!is_alone && !v->drbd.replicated))
         return 0;
     int rc = replica_expand(&p->replica, bytes, is_alone, &done, err);
     if (rc || !done)
