@@ -49,7 +49,7 @@ net_heal
 wait_for 120 left_file "$b" "$a" uncopied
 check_equal "$(db_container "$b")" "$container"
 check_equal "$(in_db "$b" "cat /data/orders")" order
-wait_for 30 told "$b" "ReplicaChosen.*No pod ran on that of node node$a"
+wait_for 30 told "$b" "ReplicaChosen.*No pod was seen on that of node node$a"
 
 echo "a drain of a volume without a pod"
 a=$(runs_on "$b")

@@ -327,7 +327,7 @@ static void announce(struct kept_pass *p, const json_t *replicas, const json_t *
     json_array_foreach(replicas, i, replica)
     {
         if (json_bool_at(replica, "superseded"))
-            buf_printf(&text, " No pod ran on that of node %s during the failover.",
+            buf_printf(&text, " No pod was seen on that of node %s during the failover.",
                        json_str_or_empty(replica, "node"));
     }
     buf_puts(&text, " Bytes changed since the last common copy:");

@@ -8,6 +8,7 @@
 #include "volume/local/local_volume_plan.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #define COPY_PERIOD_US (310 * SECOND)
 #define FAILOVER_US (60 * SECOND) /* from a failover to the start of its container, at most */
@@ -90,6 +91,15 @@ static void check_rows(const struct container *c, const json_t *volumes)
               "rows of %s are only in the volume %s, and no Conflict says so", c->pod, kube_name(holder));
 }
 
+/* A node records only at intervals that its pods run (kept_outages.c). After a power cut, it cannot know of
+ * the last one. */
+static bool is_known_to_run_at(const struct container *c, int64_t at_us)
+{
+    int64_t interval_us = MAX((at_us - world.episode->fork_us) / 32, 5 * SECOND);
+    bool ends_unobserved = !c->stop_asked_us && c->ended_us && c->ended_us <= at_us + interval_us;
+    return runs_at(c, at_us) && !ends_unobserved;
+}
+
 /* The last common copy is at most one period older than the fork. Only a container that has run through the
  * failovers competes. */
 static void check_busier_stays(const struct container *c)
@@ -103,7 +113,7 @@ static void check_busier_stays(const struct container *c)
             continue;
         contested |= rows_between(other, e->fork_us, e->heal_us) > 0;
         ran_through &= other->started_us < c->started_us || other->started_us > e->heal_us ||
-                       runs_at(c, other->started_us);
+                       is_known_to_run_at(c, other->started_us);
         others += rows_between(other, e->fork_us - COPY_PERIOD_US, e->heal_us + REACTION_US);
     }
     const char *live = live_directory(c->workload);
