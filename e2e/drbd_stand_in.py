@@ -2,7 +2,8 @@
 """Stands in for drbdsetup, drbdmeta and modprobe on a kernel without DRBD, by the name under which it is run.
 
 It has DRBD's states and its time to notice a loss, so it tests who decides what, and when. It replicates nothing: a
-promoted replica gets a copy of the last primary's image. So it proves nothing about data; tests/vm/mirrored.sh does.
+replica gets a copy of the last primary's image when it is promoted, or when that one connects after a boot. So it
+proves nothing about data; tests/vm/mirrored.sh does.
 
 A node is a network namespace. All share one file, $DRBD_STATE. Run as "drbd-test", it takes the test's commands:
 "off" (the power of this node is cut), "cut" and "heal" (its link), and "finish".
@@ -58,6 +59,9 @@ def settle(state):
             state["fresh"] = [m for m in state["fresh"] if m not in (r["minor"], peer["minor"])]
         if r["disk"] == "Consistent":
             r["disk"] = "UpToDate"
+            if state["last"].get(r["name"]) == r["image"]:
+                resynchronize(state, peer)
+                del state["last"][r["name"]]
         r.update(peer=peer["role"], peer_node=peer["node"], suspended=False)
 
 
@@ -95,10 +99,14 @@ def close_device(r):
         device.unlink()
 
 
-def promote(state, r):
+def resynchronize(state, r):
     last = state["last"].get(r["name"], r["image"])
     if last != r["image"] and Path(last).exists():
         run("dd", f"if={last}", f"of={r['image']}", "bs=4M", "conv=notrunc,nocreat")
+
+
+def promote(state, r):
+    resynchronize(state, r)
     state["last"][r["name"]] = r["image"]
     state["fresh"] = [m for m in state["fresh"] if m != r["minor"]]
     Path(f"/dev/drbd{r['minor']}").symlink_to(run("losetup", "--find", "--show", r["image"]))
