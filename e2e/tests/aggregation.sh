@@ -110,7 +110,7 @@ wait_equal 60 "Some resources are remaining: ropes.boats.example.com has 1 resou
 check_contains "$(condition "$NS-a" NamespaceFinalizersRemaining message)" "example.com/knot in 1"
 check_equal "$(find "$NS"-? -type f | sort | xargs)" "$NS-a/ropes/tied $NS-b/sails/jib $NS-b/sails/main"
 : >"$NS-a/ropes/tied"
-k label namespace "$NS-a" look=again
+k label namespace "$NS-a" look=again || true # the controller may have tried again by itself
 k wait namespace "$NS-a" --for delete --timeout 60s
 
 # A server that is down holds it only if it has something to delete.
