@@ -5,6 +5,7 @@
 #ifndef KATENA_TEST_HTTP_FIXTURE_H
 #define KATENA_TEST_HTTP_FIXTURE_H
 
+#include "reserved_port.h"
 #include "scratch.h"
 #include "unit.h"
 
@@ -29,17 +30,6 @@ struct http_fixture {
     gnutls_certificate_credentials_t stranger;  /* of no group */
     gnutls_certificate_credentials_t anonymous; /* without a certificate */
 };
-
-static inline int http_free_port(void)
-{
-    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    socklen_t len = sizeof(address);
-    int fd = socket(AF_INET, SOCK_STREAM, 0);
-    assert_int_equal(bind(fd, (struct sockaddr *)&address, len), 0);
-    assert_int_equal(getsockname(fd, (struct sockaddr *)&address, &len), 0);
-    close(fd);
-    return ntohs(address.sin_port);
-}
 
 static inline gnutls_certificate_credentials_t http_credentials(struct pki *pki, const char *user,
                                                                 const char *const *groups, size_t count)
@@ -81,7 +71,7 @@ static inline void http_fixture_open_as(struct http_fixture *f, const char *node
     scratch_make(&f->scratch);
     if (other)
         http_share_pki(f->scratch.path, other);
-    f->port = http_free_port();
+    f->port = reserve_port();
     const char *const addresses[] = {node, NULL};
     struct pki_options pki_options = {.data_dir = f->scratch.path, .node_name = node, .addresses = addresses};
     struct ledger_options ledger_options = {.data_dir = f->scratch.path};

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "peer/peer.h"
+#include "reserved_port.h"
 #include "scratch.h"
 
 #include <openssl/evp.h>
@@ -201,6 +202,8 @@ static inline void peer_node_init(struct peer_node *node, const char *name)
     pthread_mutex_init(&node->lock, NULL);
     snprintf(node->name, sizeof(node->name), "%s", name);
     crypto_sign_keypair(node->public_key, node->secret_key);
+    node->port = reserve_port();
+    snprintf(node->address, sizeof(node->address), "127.0.0.1:%d", node->port);
 }
 
 /* Two nodes, the first with the lower key. */
@@ -222,8 +225,7 @@ struct peer_node_options {
     int64_t heartbeat_us; /* 0: 500 ms, so that nobody is silent who only waits for a processor */
     uint8_t chain;
     const char *bind; /* NULL: 127.0.0.1 */
-    bool advertise;   /* from the second start on, when the port is known */
-    bool tunnels, alone;
+    bool advertise, tunnels, alone;
     const char *api;
 };
 
@@ -277,15 +279,6 @@ static inline void peer_node_free(struct peer_node *node)
     peer_node_stop(node);
     free(node->last);
     pthread_mutex_destroy(&node->lock);
-}
-
-/* Makes a port known before the node that will have it runs. */
-static inline void peer_node_reserve(struct peer_node *node, struct peer_authority *authority)
-{
-    struct err err;
-    if (peer_node_start(node, authority, NULL, &err))
-        abort();
-    peer_node_stop(node);
 }
 
 static inline size_t peer_node_frames(struct peer_node *node)

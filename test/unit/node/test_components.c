@@ -25,8 +25,8 @@ static struct node_options options_in(const char *dir)
     return (struct node_options){.data_dir = dir,
                                  .name = "here",
                                  .bind_address = "127.0.0.1",
-                                 .port = http_free_port(),
-                                 .peer_port = http_free_port(),
+                                 .port = reserve_port(),
+                                 .peer_port = reserve_port(),
                                  .control_plane_only = true};
 }
 

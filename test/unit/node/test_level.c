@@ -47,8 +47,8 @@ static int start(struct node **out, struct err *err)
     struct node_options options = {.data_dir = dir.path,
                                    .name = "here",
                                    .bind_address = "127.0.0.1",
-                                   .port = http_free_port(),
-                                   .peer_port = http_free_port(),
+                                   .port = reserve_port(),
+                                   .peer_port = reserve_port(),
                                    .control_plane_only = true,
                                    .ended = on_ended};
     return node_start(out, &options, err);

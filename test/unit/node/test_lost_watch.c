@@ -55,8 +55,8 @@ static void test_the_node_is_started_again(void **state)
     const struct node_options options = {.data_dir = dir.path,
                                          .name = "here",
                                          .bind_address = "127.0.0.1",
-                                         .port = http_free_port(),
-                                         .peer_port = http_free_port(),
+                                         .port = reserve_port(),
+                                         .peer_port = reserve_port(),
                                          .control_plane_only = true};
     if (node_start(&node, &options, &err))
         fail_msg("%s", err.message);

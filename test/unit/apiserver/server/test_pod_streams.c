@@ -549,7 +549,7 @@ static void expect_gateway_error(int status, const char *path, const char *wante
 static void test_a_node_that_is_away_is_named(void **state)
 {
     (void)state;
-    int port = http_free_port();
+    int port = reserve_port();
     mem_auto char *wanted = mem_printf("Get \"https://127.0.0.1:%d" PODS "/away/log?follow=true\": dial tcp "
                                        "127.0.0.1:%d: connect: connection refused",
                                        port, port);

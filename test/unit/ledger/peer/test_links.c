@@ -69,8 +69,6 @@ static void test_simultaneous_dial(void **state)
         struct peer_node a, b;
         peer_node_init(&a, "a");
         peer_node_init(&b, "b");
-        peer_node_reserve(&a, &authority);
-        peer_node_reserve(&b, &authority);
         start(&a, &(struct peer_node_options){.seeds = {b.address}, .advertise = true});
         start(&b, &(struct peer_node_options){.seeds = {a.address}, .advertise = true});
         const char *at_a = a.address, *at_b = b.address;
@@ -336,7 +334,6 @@ static void test_self(void **state)
     (void)state;
     struct peer_node a;
     peer_node_init(&a, "a");
-    peer_node_reserve(&a, &authority);
     start(&a, &(struct peer_node_options){.seeds = {a.address}});
     assert_true(PEER_WAIT(peers_list(a.peers, NULL, 0) == 0, PEER_PATIENCE_MS));
     assert_string_equal(peer_node_events(&a), "");
@@ -351,9 +348,6 @@ static void test_addresses_travel(void **state)
     peer_node_init(&a, "a");
     peer_node_init(&b, "b");
     peer_node_init(&c, "c");
-    peer_node_reserve(&a, &authority);
-    peer_node_reserve(&b, &authority);
-    peer_node_reserve(&c, &authority);
     start(&a, &(struct peer_node_options){.advertise = true});
     start(&b, &(struct peer_node_options){.advertise = true, .seeds = {a.address}});
     start(&c, &(struct peer_node_options){.advertise = true, .seeds = {b.address}});
@@ -506,7 +500,6 @@ static void test_mesh(void **state)
         char name[16];
         snprintf(name, sizeof(name), "n%d", i);
         peer_node_init(&nodes[i], name);
-        peer_node_reserve(&nodes[i], &authority);
     }
     struct peer_node_options options = {
         .advertise = true, .heartbeat_us = 500000, .seeds = {nodes[0].address}};
@@ -627,6 +620,7 @@ static void test_ipv6(void **state)
         skip();
     peer_node_init(&a, "a");
     peer_node_init(&b, "b");
+    a.port = 0; /* it is reserved at another address */
     assert_int_equal(peer_node_start(&a, &authority, &(struct peer_node_options){.bind = "::1"}, &err), 0);
     char seed[32];
     snprintf(seed, sizeof(seed), "[::1]:%d", a.port);
