@@ -16,6 +16,7 @@
 #include "ledger/set_aside.h"
 
 #include <fcntl.h>
+#include <string.h>
 #include <unistd.h>
 
 #define SHOWN_US (60 * 1000 * 1000) /* a node that cannot write is to serve reads in the end */
@@ -69,18 +70,18 @@ static int append_durably(const char *path, const struct buf *bytes, struct err 
     return !rc && fresh ? dir_sync_parent(path, err) : rc;
 }
 
-static void save_marks(struct marks *marks, const char *path)
+static void save_marks(const char *path, const struct buf *bytes)
 {
     struct err err;
-    buf_auto struct buf bytes = BUF_INIT;
-    marks_encode(marks, &bytes);
-    if (bytes.len && append_durably(path, &bytes, &err))
+    if (bytes->len && append_durably(path, bytes, &err))
         log_warn("ledger", "%s", err.message);
 }
 
 void ledger_shown_save_marks(struct ledger *ledger)
 {
-    save_marks(&ledger->marks, ledger->marks_path);
+    buf_auto struct buf bytes = BUF_INIT;
+    marks_encode(&ledger->marks, &bytes);
+    save_marks(ledger->marks_path, &bytes);
 }
 
 static void add_marks(void *marks, const struct block *block)
@@ -88,13 +89,25 @@ static void add_marks(void *marks, const struct block *block)
     marks_add_block(marks, block);
 }
 
+static bool file_ends_with(const char *path, const struct buf *end)
+{
+    struct err err;
+    buf_auto struct buf bytes = BUF_INIT;
+    return !file_read(&bytes, path, &err) && bytes.len >= end->len &&
+           !memcmp(bytes.data + bytes.len - end->len, end->data, end->len);
+}
+
+/* A node that cannot move its store comes here at every start, and the file must not grow with each. */
 static void mark_log(const char *dir)
 {
     struct marks marks = {0};
+    buf_auto struct buf bytes = BUF_INIT;
     mem_auto char *path = mem_printf("%s/" MARKS_FILE, dir);
     salvage_log_blocks(dir, add_marks, &marks);
-    save_marks(&marks, path);
+    marks_encode(&marks, &bytes);
     marks_clear(&marks);
+    if (bytes.len && !file_ends_with(path, &bytes))
+        save_marks(path, &bytes);
 }
 
 /* The marks come first: if the store then stays, they are found in place. */

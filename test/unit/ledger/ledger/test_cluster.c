@@ -1,9 +1,12 @@
 /* Ledgers of several nodes that talk to each other: what is written on one is there on all. */
 #include "ledger_cluster.h"
 
+#include "ledger/marks.h"
 #include "ledger/set_aside.h"
 #include "ledger/sync.h"
 #include "validator/registry.h"
+
+#include <sys/stat.h>
 
 static int setup(void **state)
 {
@@ -627,7 +630,13 @@ static void test_a_repair_rewrites_only_what_has_become_older(void **state)
 static void set_aside_interrupted(const char *dir)
 {
     char aside[256];
-    assert_int_equal(ledger_set_aside(dir, true, aside, 1, NULL), ERR_INVALID);
+    mem_auto char *marks = mem_printf("%s/" MARKS_FILE, dir);
+    struct stat attempts[2];
+    for (size_t i = 0; i < 2; i++) {
+        assert_int_equal(ledger_set_aside(dir, true, aside, 1, NULL), ERR_INVALID);
+        assert_int_equal(stat(marks, &attempts[i]), 0);
+    }
+    assert_int_equal(attempts[1].st_size, attempts[0].st_size);
     assert_int_equal(blockstore_set_aside(dir, true, aside, sizeof(aside), NULL), 0);
 }
 
