@@ -208,7 +208,8 @@ static int reconcile(struct pass *p, int64_t *again_us, struct err *err)
                                 .placement = p->placement,
                                 .leader = p->leader,
                                 .resyncs = p->controller->resyncs,
-                                .servers = p->partition.members};
+                                .servers = p->partition.members,
+                                .lacks_quorum = !p->partition.quorum};
     view.unpaired_us = time_of(
         p, "alone", mirror_has_state(p->record, json_str_or_empty(p->record, "primary"), MIRROR_ALONE));
     view.awaited_us = time_of(p, "awaited", pairing_awaits_connection(&view));

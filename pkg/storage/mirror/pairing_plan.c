@@ -224,11 +224,12 @@ static bool is_wanted_on_secondary(const struct pairing_view *v)
            (!runs_pods(v, primary_of(v)) || mirror_is_primary(v->leader, secondary));
 }
 
-/* If a pod can start on neither node, the volume moves by way of a new secondary. */
+/* If a pod can start on neither node, the volume moves by way of a new secondary. Without a quorum the old
+ * one may have taken over, and the merge would have to choose between the two changes. */
 static void replace_unfit_secondary(const struct pairing_view *v)
 {
     const json_t *replaced = json_at(v->nodes, json_str_or_empty(v->record, "replaced"));
-    if (!is_ready(v, primary_of(v)) || !mirror_primary_writes(v->record))
+    if (v->lacks_quorum || !is_ready(v, primary_of(v)) || !mirror_primary_writes(v->record))
         return;
     if (!replaced || !node_is_allowed(replaced, AGENT_ALLOW_REPLICAS))
         json_object_del(v->record, "replaced");

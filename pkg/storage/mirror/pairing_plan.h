@@ -25,6 +25,7 @@ struct pairing_view {
     int64_t unpaired_us; /* since this pair was made, or was last connected */
     int64_t awaited_us;  /* for so long pairing_awaits_connection has held for this pair */
     uint32_t servers;
+    bool lacks_quorum; /* the other servers may have a later record */
 };
 
 /* Whether the secondary is ready and has no data, and the primary writes without it. That is also so for a

@@ -253,6 +253,9 @@ static void test_a_volume_leaves_two_cordoned_nodes_for_a_pending_pod(void **sta
     cordon("c", true);
     assert_string_equal(after_update("secondary"), "b");
     cordon("c", false);
+    v.lacks_quorum = true;
+    assert_string_equal(after_update("secondary"), "b");
+    v.lacks_quorum = false;
     assert_string_equal(after_update("secondary"), "c");
     assert_string_equal(after_update("replaced"), "b");
     assert_true(mirror_record_apply(v.record, FENCING_PROPOSE_IN_SYNC, "a", ""));
