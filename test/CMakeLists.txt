@@ -62,6 +62,7 @@ endforeach()
 target_link_options(integration_switch_reads PRIVATE -Wl,--wrap=api_handle)
 target_link_libraries(integration_switch_reads PRIVATE katena_manifest)
 target_link_libraries(integration_retention PRIVATE katena_replication katena_health)
+target_link_libraries(integration_replay_mirror PRIVATE katena_mirror)
 target_link_options(integration_trash PRIVATE -Wl,--wrap=fsync) # for its crashes
 
 # What the thread sanitizer looks at.

@@ -7,7 +7,8 @@ check_contains "$(mirrored message)" "With two servers"
 drbd_of() { in_net "$1" bin/drbdsetup events2 all --now; }
 writes() { drbd_of "$1" | grep "role:Primary suspended:no"; }
 links() { in_net "$active" bin/drbd-test "$1"; }
-has_no_majority() { "$KATENA" partition status --data-dir "$(net_dir "$1")" -o json | jq -e '.majority | not'; }
+side_has() { "$KATENA" partition status --data-dir "$(net_dir "$1")" -o json | jq -e ".$2"; }
+has_no_majority() { side_has "$1" 'majority | not'; }
 # Longer than every timer that could lead to a decision.
 stays_suspended() {
     wait_for 60 has_no_majority "$active"
@@ -57,46 +58,45 @@ wait_equal 120 ImageRetained mirrored reason
 check_equal "$(find "$TEST_DIR"/node?/storage -name '*.retained' -print -delete | wc -l)" 1
 stand_in_settle
 
-side_has() { "$KATENA" partition status --data-dir "$(net_dir "$1")" -o json | jq -e ".$2"; }
-is_mirrored() { record '.inSync and .replicas[.primary].state == "Replicating"'; }
-# returns_late NODE COMMAND...: that node writes alone and dies. The command brings the other back, whose longer branch will
-# prevail. When the servers meet again, it must not write before DRBD has connected.
+version_of() { nk "$1" get "$2" -o 'jsonpath={.metadata.resourceVersion}'; }
+# returns_late NODE SIZE COMMAND...: that node writes alone and dies. The command brings the other back, which changes the record
+# for a larger claim, and whose longer branch prevails. When the servers meet again, the first is still the primary.
 returns_late() {
-    local i other=$((3 - $1))
+    local i made version other=$((3 - $1))
     wait_for 60 writes "$1"
     host_dies "$1"
-    "${@:2}"
+    "${@:3}"
     wait_for 60 side_has "$other" majority
-    for i in $(seq 50); do nk "$other" create configmap "node$other-$SECONDS-$i" >/dev/null 2>&1; done
+    nk "$other" patch pvc data-db-0 -p "{\"spec\": {\"resources\": {\"requests\": {\"storage\": \"$2\"}}}}"
+    ASKED=$other wait_equal 60 "$2" record .storage
+    for i in $(seq 50); do made=$(nk "$other" create configmap "node$other-$SECONDS-$i" -o name 2>/dev/null); done
+    version=$(version_of "$other" "$made")
     sleep 60 # for which a replica that was attached anew waits anyway
     in_net "$other" bin/drbd-test cut
     net_node_start "$1"
     wait_for 60 side_has "$other" quorum
     sleep 25
     check_output_lacks "role:Primary suspended:no" drbd_of "$other"
+    check_equal "$(version_of "$1" "$made")" "$version" # it was not replayed
+    check_equal "$(record '[.primary, .inSync, .storage] | join(" ")')" "node$1 false $2"
     in_net "$other" bin/drbd-test heal
-    wait_for 120 is_mirrored
-    find "$TEST_DIR"/node?/storage -name '*.retained' -delete
     stand_in_settle
+    check_equal "$active" "$1"
+    check_no_output find "$TEST_DIR"/node?/storage -name '*.retained'
 }
 
 echo "an outdated secondary boots alone"
 ASKED=$active
 host_dies "$passive"
 wait_equal 60 Degraded mirrored reason
-# That changes the record, so the merge drops "not in sync".
-boots_and_grows() {
-    net_node_start "$1"
-    nk "$1" patch pvc data-db-0 -p '{"spec": {"resources": {"requests": {"storage": "120Mi"}}}}'
-}
-returns_late "$active" boots_and_grows "$passive"
+returns_late "$active" 120Mi net_node_start "$passive"
 
 echo "an outdated primary gets its network back"
 ASKED=$passive
 net_lose_gateway "$active"
 net_cut 1 2
 links cut
-returns_late "$passive" net_heal
+returns_late "$passive" 140Mi net_heal
 
 echo "without a witness, a taint decides"
 wait_for 60 "$KATENA" partition witness none --data-dir "$(net_dir "$ASKED")"

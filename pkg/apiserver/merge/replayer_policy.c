@@ -57,10 +57,11 @@ static bool is_one_sided(const struct orphan_part *part)
 }
 
 /* What does not hold as it is may do so without its quotas: they were other ones on the other side. Which
- * work is done nobody could find again. */
+ * work is done nobody could find again, nor which replica has written alone. */
 static enum orphan_policy as_is(const struct orphan_part *part)
 {
-    if (orphan_is_batch_status(part) || orphan_ends_tracking(part))
+    if (orphan_is_batch_status(part) || orphan_ends_tracking(part) ||
+        (changes(part) && replay_fencing_differs(part->kind, part->base, part->orphan)))
         return ORPHAN_QUIET;
     return orphan_takes_quota(part->tx) && !changes(part) ? ORPHAN_QUIET : ORPHAN_AS_IS;
 }

@@ -17,6 +17,7 @@ static const char lost_strict[] =
     "the change required a specific resourceVersion, and the object has changed";
 static const char lost_exists[] = "another object was created with the same name";
 static const char lost_exact[] = "the change was conditional, and the object has changed";
+static const char lost_fenced[] = "the other side has also decided which node may write";
 static const char lost_unknown[] = "the version that it was based on is no longer known";
 
 static const char *uid_of(const json_t *object)
@@ -86,6 +87,33 @@ static void decide_create(struct replay_decision *out, const struct replay_case 
         merge(out, c, NULL, true);
 }
 
+bool replay_fencing_differs(const struct schema_kind *kind, const json_t *a, const json_t *b)
+{
+    if (!kind || !kind_rules(kind)->fencing_state || !a || !b)
+        return false;
+    json_auto_t *x = kind_rules(kind)->fencing_state(a), *y = kind_rules(kind)->fencing_state(b);
+    return !replay_same(x, y);
+}
+
+static enum replay_author always_earlier(void *arg, const char *path)
+{
+    (void)arg;
+    (void)path;
+    return REPLAY_BY_SAME_BEFORE;
+}
+
+/* Rule 7. A node may have acknowledged writes on the strength of the change, so nothing less than another
+ * change of the fencing state may defeat it. */
+static void decide_fencing(struct replay_decision *out, const struct replay_case *c)
+{
+    struct replay_case prevailing = *c;
+    prevailing.authors = (struct replay_authors){.of = always_earlier};
+    if (!replay_fencing_differs(c->kind, c->base, c->current))
+        merge(out, &prevailing, c->base, false);
+    else if (replay_fencing_differs(c->kind, c->orphan, c->current))
+        replay_lose(out, c, lost_fenced);
+}
+
 static void decide_change(struct replay_decision *out, const struct replay_case *c)
 {
     const json_t *known = c->base ? c->base : c->orphan;
@@ -93,6 +121,8 @@ static void decide_change(struct replay_decision *out, const struct replay_case 
         replay_lose(out, c, lost_deleted);
     else if (is_other(known, c->current))
         replay_lose(out, c, lost_replaced);
+    else if (!c->exact && replay_fencing_differs(c->kind, c->base, c->orphan))
+        decide_fencing(out, c);
     else if (c->strict && replay_has_rival(c))
         replay_lose(out, c, lost_strict);
     else if (c->exact && replay_has_changed(c))

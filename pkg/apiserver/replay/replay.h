@@ -13,6 +13,8 @@
  *      resurrects it
  *   6. with an explicit resourceVersion it is strict: a conflict, unless only the status or other fields
  *      that controllers maintain have changed
+ *   7. a change of a fencing state (kind.h) wins in every field if the other side has left that state alone,
+ *      and is otherwise lost as a whole
  *
  * Pure: objects in, a decision out. Secrets are passed decrypted. Deterministic: two nodes decide alike.
  */
@@ -72,6 +74,9 @@ void replay_decide(struct replay_decision *out, const struct replay_case *c);
 /* REPLAY_LOST with this reason (a constant, or NULL), and all that is lost with it: for a caller who could
  * not put what replay_decide gave. */
 void replay_lose(struct replay_decision *out, const struct replay_case *c, const char *reason);
+
+/* Whether the two versions of an object differ in their fencing state. */
+bool replay_fencing_differs(const struct schema_kind *kind, const json_t *a, const json_t *b);
 
 /* The object that was changed into orphan, from what the intent says of it: the old values of the members
  * that differ, with null for those that were not there. A new reference. */

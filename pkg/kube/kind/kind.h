@@ -150,6 +150,9 @@ struct kind_rules {
 
     /* Whether a controller did this because of what it could not see, so that it must not come back. */
     bool (*one_sided)(const struct kind_change *change);
+    /* The part of an object that says who may write the data behind it, as a new value; NULL: it has none. A
+     * change of it is replayed as a compare-and-swap of that part alone. */
+    json_t *(*fencing_state)(const json_t *object);
     /* Takes away what the server gave to an object, before it is merged with another of its name. */
     void (*forget_given)(json_t *object);
     bool stay_apart; /* two of one name never become one: later changes of one are not for the other */

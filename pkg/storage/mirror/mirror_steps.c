@@ -67,7 +67,7 @@ static int64_t update_memory(struct mirror_pass *p)
 }
 
 /* The peer may have run alone by a commit that is not final. A returning quorum does not show that commit
- * at once, and the merge may drop it. So "in sync" counts only after DRBD has compared the replicas. */
+ * at once. So "in sync" counts only after DRBD has compared the replicas. */
 static bool trusts_in_sync(const struct mirror_pass *p)
 {
     const struct mirror_volume *m = p->memory;

@@ -164,6 +164,24 @@ static bool one_sided(const struct kind_change *change)
            !json_equal(json_at(change->before, "spec", "local"), json_at(change->after, "spec", "local"));
 }
 
+/* Each proposal of a replica has a random token, so two branches that have reached the same epoch differ. */
+static json_t *fencing_state(const json_t *object)
+{
+    json_auto_t *record = storage_is_mirrored(object) ? mirror_of(object) : NULL;
+    if (!json_at(record, "id"))
+        return NULL;
+    json_t *tokens = json_object(), *report;
+    const char *node;
+    json_object_foreach(json_at(record, "replicas"), node, report)
+    {
+        if (json_at(report, "token"))
+            json_object_set(tokens, node, json_at(report, "token"));
+    }
+    return json_pack("{sO sO* sO* sO* sb so}", "id", json_at(record, "id"), "epoch", json_at(record, "epoch"),
+                     "primary", json_at(record, "primary"), "secondary", json_at(record, "secondary"),
+                     "inSync", json_bool_at(record, "inSync"), "tokens", tokens);
+}
+
 /* ---- columns ---- */
 
 static json_t *cell_modes(const struct table__call *call)
@@ -196,5 +214,6 @@ KIND_RULES(core_persistent_volume) = {
     .enumerates = true,
     .warn = warn,
     .one_sided = one_sided,
+    .fencing_state = fencing_state,
     .cells = cells,
 };
