@@ -33,7 +33,7 @@ def locked_state():
         fcntl.flock(file, fcntl.LOCK_EX)
         file.seek(0)
         text = file.read()
-        state = json.loads(text or '{"resources": [], "away": {}, "fresh": [], "last": {}}')
+        state = json.loads(text or '{"resources": [], "away": {}, "cut": {}, "fresh": [], "last": {}}')
         settle(state)
         yield state
         settle(state)
@@ -115,7 +115,8 @@ def promote(state, r):
 
 def drbdsetup(state, command, key, *rest):
     if command == "new-resource":
-        state["away"].pop(NODE, None)
+        if not state["cut"].get(NODE):
+            state["away"].pop(NODE, None)
         empty = dict.fromkeys(("minor", "ends", "peer", "peer_node", "suspended"))
         state["resources"].append({**empty, "node": NODE, "name": key, "role": "Secondary", "disk": "Diskless"})
         return
@@ -145,6 +146,7 @@ def drbdsetup(state, command, key, *rest):
 
 
 def test_command(state, command):
+    state["cut"][NODE] = command == "cut"
     if command == "heal":
         state["away"].pop(NODE, None)
     else:
