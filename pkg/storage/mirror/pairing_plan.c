@@ -179,6 +179,13 @@ static const char *refusal_of(const struct pairing_view *v)
                : NULL;
 }
 
+/* Without a quorum, a replica on the other side may have taken over, and the merge would have to choose
+ * between that and this change. None can have while the only current replica is on this side. */
+static bool may_change_secondary(const struct pairing_view *v)
+{
+    return !v->lacks_quorum || (!json_bool_at(v->record, "inSync") && is_ready(v, primary_of(v)));
+}
+
 /* While the primary cannot write, even an old replica may be all that is left. */
 static void review_secondary(const struct pairing_view *v)
 {
@@ -224,12 +231,11 @@ static bool is_wanted_on_secondary(const struct pairing_view *v)
            (!runs_pods(v, primary_of(v)) || mirror_is_primary(v->leader, secondary));
 }
 
-/* If a pod can start on neither node, the volume moves by way of a new secondary. Without a quorum the old
- * one may have taken over, and the merge would have to choose between the two changes. */
+/* If a pod can start on neither node, the volume moves by way of a new secondary. */
 static void replace_unfit_secondary(const struct pairing_view *v)
 {
     const json_t *replaced = json_at(v->nodes, json_str_or_empty(v->record, "replaced"));
-    if (v->lacks_quorum || !is_ready(v, primary_of(v)) || !mirror_primary_writes(v->record))
+    if (!may_change_secondary(v) || !is_ready(v, primary_of(v)) || !mirror_primary_writes(v->record))
         return;
     if (!replaced || !node_is_allowed(replaced, AGENT_ALLOW_REPLICAS))
         json_object_del(v->record, "replaced");
@@ -273,7 +279,8 @@ int64_t pairing_update(const struct pairing_view *v)
     if (!json_at(v->record, "id"))
         return 0;
     update_size(v);
-    (*secondary_of(v) ? review_secondary : find_secondary)(v);
+    if (may_change_secondary(v))
+        (*secondary_of(v) ? review_secondary : find_secondary)(v);
     if (!*secondary_of(v) && !best_candidate(v))
         json_object_set_new(v->record, "started", json_true());
     update_target(v);

@@ -201,6 +201,49 @@ static void test_an_agent_needs_the_permission(void **state)
     assert_string_equal(after_update("secondary"), "c");
 }
 
+static void assert_waits_for_a_quorum(void)
+{
+    json_auto_t *before = json_deep_copy(v.record);
+    v.lacks_quorum = true;
+    pairing_update(&v);
+    assert_true(json_equal(before, v.record));
+    v.lacks_quorum = false;
+    assert_string_equal(after_update("secondary"), "c");
+}
+
+static void test_a_deleted_node_is_replaced_only_with_a_quorum(void **state)
+{
+    (void)state;
+    json_object_del(v.nodes, "b");
+    assert_waits_for_a_quorum();
+}
+
+static void test_a_withdrawn_permission_counts_only_with_a_quorum(void **state)
+{
+    (void)state;
+    make_agent("b", "false");
+    assert_waits_for_a_quorum();
+}
+
+static void test_an_unreachable_primary_gets_a_secondary_only_with_a_quorum(void **state)
+{
+    (void)state;
+    mirror_record_set_secondary(v.record, NULL);
+    json_object_del(v.nodes, "b");
+    add_node("a", "Unknown");
+    assert_waits_for_a_quorum();
+}
+
+static void test_a_primary_that_writes_alone_gets_a_secondary_without_a_quorum(void **state)
+{
+    (void)state;
+    degrade();
+    add_node("b", "Unknown");
+    v.lacks_quorum = true;
+    v.unpaired_us = PAIRING_REPLACE_US;
+    assert_string_equal(after_update("secondary"), "c");
+}
+
 static void test_a_volume_leaves_a_cordoned_node_after_its_pod(void **state)
 {
     (void)state;
@@ -393,6 +436,10 @@ static const struct CMUnitTest tests[] = {
     TEST(test_a_node_fills_one_new_replica_at_a_time),
     TEST(test_a_lost_secondary_stays_until_its_replacement_can_be_filled),
     TEST(test_an_agent_needs_the_permission),
+    TEST(test_a_deleted_node_is_replaced_only_with_a_quorum),
+    TEST(test_a_withdrawn_permission_counts_only_with_a_quorum),
+    TEST(test_an_unreachable_primary_gets_a_secondary_only_with_a_quorum),
+    TEST(test_a_primary_that_writes_alone_gets_a_secondary_without_a_quorum),
     TEST(test_a_volume_leaves_a_cordoned_node_after_its_pod),
     TEST(test_a_node_that_is_not_ready_loses_it_with_the_eviction),
     TEST(test_the_volumes_of_a_pod_stay_together),
