@@ -2,21 +2,34 @@
  * other branch has decided too. */
 #include "replay_sides.h"
 
+#include "agents/agents.h"
+#include "client/agent_node.h"
 #include "client/kube.h"
+#include "context/agent_identity.h"
 #include "json_text.h"
 #include "mirror/mirror_record.h"
 #include "object/storage.h"
+#include "request/authn.h"
 #include "volume/local/local_volume_plan.h"
 
 static const struct client_resource volumes = {"", "v1", "persistentvolumes"};
 
-/* Updates the volume as a server's replica does. step: FENCING_IDLE for a report without a proposal. */
+static char agent_uid_group[80]; /* of node b; "": that is a server */
+
+static struct client *client_of(struct api_fixture *side, const char *node)
+{
+    static const char *const groups[] = {"system:authenticated", AGENTS_GROUP, agent_uid_group};
+    return *agent_uid_group && !strcmp(node, "b")
+               ? api_local_client(side->server, "system:node:b", groups, 3)
+               : api_local_client(side->server, "system:kube-controller-manager", groups, 1);
+}
+
+/* Updates the volume as a replica does. step: FENCING_IDLE for a report without a proposal. */
 static void write_as_replica(struct api_fixture *side, const char *node, enum fencing_step step,
                              const char *state)
 {
-    static const char *const groups[] = {"system:authenticated"};
     static int proposals;
-    struct client *client = api_local_client(side->server, "system:kube-controller-manager", groups, 1);
+    struct client *client = client_of(side, node);
     struct err err = {0};
     json_auto_t *volume = NULL;
     assert_int_equal(client_get(client, &volumes, NULL, "v", &volume, &err), 0);
@@ -29,7 +42,7 @@ static void write_as_replica(struct api_fixture *side, const char *node, enum fe
     }
     mirror_record_set(volume, record);
     if (step == FENCING_PROPOSE_TAKEOVER)
-        local_volume_place(volume, node, "/data/v");
+        local_volume_place(volume, node, "/data/v_1");
     if (client_update(client, &volumes, NULL, volume, NULL, &err))
         fail_msg("%s", err.message);
     api_local_client_free(client);
@@ -38,15 +51,30 @@ static void write_as_replica(struct api_fixture *side, const char *node, enum fe
 /* On node a, and in sync on b. */
 static void make_volume(struct api_fixture *f)
 {
+    *agent_uid_group = '\0';
     json_auto_t *volume = jq("{'metadata':{'name':'v','annotations':{'" STORAGE_MADE_BY "':'" STORAGE_MIRRORED
                              "'}},'spec':{'accessModes':['ReadWriteOnce'],'capacity':{'storage':'1Gi'}}}");
     json_auto_t *record = mirror_record_first(volume, "a", "abcdefghijkl");
     mirror_record_set_secondary(record, "b");
     mirror_record_set(volume, record);
-    local_volume_place(volume, "a", "/data/v");
+    local_volume_place(volume, "a", "/data/v_1");
     mem_auto char *body = json_dumps(volume, 0);
     api_do(f, 201, API_CREATE, "persistentvolumes", "", "", body);
     write_as_replica(f, "a", FENCING_PROPOSE_IN_SYNC, MIRROR_REPLICATING);
+}
+
+static void make_volume_with_agent(struct api_fixture *f)
+{
+    make_volume(f);
+    struct client *client = api_local_client(f->server, AGENT_REGISTRAR, api_masters, 2);
+    struct err err = {0};
+    json_auto_t *node = jq("{'metadata':{'name':'b','annotations':{'" AGENT_KEY "':'00','" AGENT_SERVER
+                           "':'a'},'labels':{'" AGENT_ALLOW_REPLICAS "':'true'}}}"),
+                *created = NULL;
+    if (client_create(client, &kube_nodes, NULL, node, &created, &err))
+        fail_msg("%s", err.message);
+    api_local_client_free(client);
+    snprintf(agent_uid_group, sizeof(agent_uid_group), AGENT_UID_GROUP_PREFIX "%s", kube_uid(created));
 }
 
 static void assert_volume(const char *primary, bool in_sync)
@@ -66,6 +94,28 @@ static void test_a_takeover_outlasts_a_report(void **state)
     write_as_replica(&s.winner, "a", FENCING_IDLE, MIRROR_WAITING);
     heal();
     assert_volume("b", false);
+    end();
+}
+
+static void test_a_takeover_by_an_agent_outlasts_a_report(void **state)
+{
+    (void)state;
+    cut(make_volume_with_agent);
+    write_as_replica(&s.loser, "b", FENCING_PROPOSE_TAKEOVER, MIRROR_WAITING);
+    write_as_replica(&s.winner, "a", FENCING_IDLE, MIRROR_WAITING);
+    heal();
+    assert_volume("b", false);
+    end();
+}
+
+static void test_a_takeover_by_an_agent_yields_to_another_decision(void **state)
+{
+    (void)state;
+    cut(make_volume_with_agent);
+    write_as_replica(&s.loser, "b", FENCING_PROPOSE_TAKEOVER, MIRROR_WAITING);
+    write_as_replica(&s.winner, "a", FENCING_PROPOSE_ALONE, MIRROR_WAITING);
+    heal();
+    assert_volume("a", false);
     end();
 }
 
@@ -133,6 +183,8 @@ static void test_in_sync_does_not_undo_a_withdrawal(void **state)
 
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_a_takeover_outlasts_a_report),
+    cmocka_unit_test(test_a_takeover_by_an_agent_outlasts_a_report),
+    cmocka_unit_test(test_a_takeover_by_an_agent_yields_to_another_decision),
     cmocka_unit_test(test_not_in_sync_outlasts_an_edit),
     cmocka_unit_test(test_all_steps_of_a_branch_are_replayed),
     cmocka_unit_test(test_a_report_does_not_undo_a_takeover),
