@@ -126,6 +126,13 @@ bool pod_any_running(const struct kubelet_pod *pod)
     return false;
 }
 
+static void set_dirty(struct kubelet_pod *pod, bool *dirty)
+{
+    pthread_mutex_lock(&pod->lock);
+    *dirty = true;
+    pthread_mutex_unlock(&pod->lock);
+}
+
 /* The first turn with an object: its containers, and what of them runs already. */
 static void first_turn(struct turn *turn)
 {
@@ -140,7 +147,7 @@ static void first_turn(struct turn *turn)
     pod->told = pod->ended && !pod_any_running(pod);
     pod->unmet = kubelet_unmet(pod->kubelet, turn->object);
     if (pod->sandbox == POD_SANDBOX_READY)
-        pod->sandbox_dirty = true; /* for its addresses */
+        set_dirty(pod, &pod->sandbox_dirty); /* for its addresses */
     else if (!pod->sandbox_id && pod->unmet && !pod->ended && !kube_deleting(turn->object))
         tell_unmet(turn);
 }
@@ -233,7 +240,7 @@ static void refresh(struct turn *turn)
     pod->sandbox_dirty = pod->volumes_dirty = false;
     pthread_mutex_unlock(&pod->lock);
     if (sandbox && pod->sandbox_id && pod_sandbox_refresh(pod)) {
-        pod->sandbox_dirty = true;
+        set_dirty(pod, &pod->sandbox_dirty);
         turn_wake(turn, clock_wall_us() + SECOND);
     }
     for (size_t i = 0; i < pod->container_count; i++) {
@@ -246,7 +253,7 @@ static void refresh(struct turn *turn)
         if (c->now.state == POD_STATE_CREATED && !pod_finish_start(c, turn->object))
             again_ms = 1000;
         if (again_ms) {
-            c->dirty = true;
+            set_dirty(pod, &c->dirty);
             turn_wake(turn, clock_wall_us() + again_ms * INT64_C(1000));
         }
     }

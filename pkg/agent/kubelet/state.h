@@ -103,10 +103,10 @@ struct kubelet_container {
     int start_failures;     /* in a row */
     int64_t retry_us;
     bool backoff_reported;
-    int refresh_tries; /* which query of the status after an exit event is next; 0: none */
-    size_t env_bytes;  /* pod_env_size of the instance that was created last */
+    size_t env_bytes; /* pod_env_size of the instance that was created last */
     /* under pod->lock: */
-    bool dirty; /* ask the runtime for its state */
+    bool dirty;        /* ask the runtime for its state */
+    int refresh_tries; /* which query of the status after an exit event is next; 0: none */
     bool started, ready, unhealthy;
     bool killing;
     char *kill_id;      /* what kill_task stops */

@@ -155,12 +155,14 @@ int instance_refresh(struct kubelet_container *c)
         if (c->now.started_us > 0 && c->now.finished_us - c->now.started_us >= POD_BACKOFF_RESET_US)
             c->crashes = 0;
     }
-    if (c->now.state == POD_STATE_EXITED || c->refresh_tries == 0 || c->refresh_tries > REFRESH_TRIES) {
-        c->refresh_tries = 0;
+    pthread_mutex_lock(&c->pod->lock);
+    int tries = c->refresh_tries;
+    bool is_done = c->now.state == POD_STATE_EXITED || tries == 0 || tries > REFRESH_TRIES;
+    c->refresh_tries = is_done ? 0 : tries + 1;
+    pthread_mutex_unlock(&c->pod->lock);
+    if (is_done)
         return 0;
-    }
     /* containerd syncs the status to disk after the event, which takes seconds on a busy disk. */
-    int tries = c->refresh_tries++;
     return tries <= 6 ? 5 : tries <= 12 ? 100 : 1000;
 }
 
