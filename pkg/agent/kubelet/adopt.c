@@ -2,6 +2,7 @@
  * Adopts the pods that a previous kubelet left running. Sandboxes and containers are found by their labels,
  * so that a restart of katena never restarts a pod.
  */
+#include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "codec/json.h"
@@ -107,9 +108,8 @@ int kubelet_adopt(struct kubelet *k, struct err *err)
     return 0;
 }
 
-/* Readiness as the API last had it, so that a restart of katena takes no pod out of its services; and its
- * size. */
-static void restore_shown(struct kubelet_container *c, const json_t *object)
+/* What the API last had of the container's present run; NULL: nothing. */
+static const json_t *shown_status(const struct kubelet_container *c, const json_t *object)
 {
     size_t i;
     json_t *status;
@@ -119,15 +119,21 @@ static void restore_shown(struct kubelet_container *c, const json_t *object)
                                                             : "initContainerStatuses";
     json_array_foreach(json_at(object, "status", list), i, status)
     {
-        if (strcmp(json_str_or_empty(status, "containerID"), id) != 0)
-            continue;
-        pthread_mutex_lock(&c->pod->lock);
-        c->ready = json_bool_at(status, "ready");
-        c->started = c->started || json_bool_at(status, "started");
-        pthread_mutex_unlock(&c->pod->lock);
-        c->now.resources = json_incref(json_object_get(status, "resources"));
-        return;
+        if (strcmp(json_str_or_empty(status, "containerID"), id) == 0)
+            return status;
     }
+    return NULL;
+}
+
+/* It stays as ready as it was, so that a restart of katena takes no pod out of its services. */
+static void resume_running(struct kubelet_container *c, const json_t *object)
+{
+    const json_t *shown = shown_status(c, object);
+    c->now.resources = json_incref(json_object_get(shown, "resources"));
+    probe_container_resumed(c, pod_container_spec(object, c),
+                            (struct probe_history){.ran_us = MAX(clock_wall_us() - c->now.started_us, 0),
+                                                   .started = json_bool_at(shown, "started"),
+                                                   .ready = json_bool_at(shown, "ready")});
 }
 
 void kubelet_adopt_states(struct kubelet_pod *pod, const json_t *object)
@@ -156,9 +162,7 @@ void kubelet_adopt_states(struct kubelet_pod *pod, const json_t *object)
     pthread_mutex_unlock(&pod->lock);
     for (size_t i = 0; i < pod->container_count; i++) {
         struct kubelet_container *c = pod->containers[i];
-        if (c->now.state != POD_STATE_RUNNING)
-            continue;
-        probe_container_started(c, pod_container_spec(object, c));
-        restore_shown(c, object);
+        if (c->now.state == POD_STATE_RUNNING)
+            resume_running(c, object);
     }
 }

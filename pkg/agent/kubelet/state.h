@@ -74,7 +74,6 @@ struct kubelet_probe {
     struct task task;
     struct kubelet_container *container;
     enum probe_kind kind;
-    bool present;
     /* under pod->lock: */
     bool active;      /* the container runs and the probe applies */
     uint32_t attempt; /* of the instance that is probed */
@@ -84,13 +83,20 @@ struct kubelet_probe {
     struct metric_histogram durations;
 };
 
+/* What is known of an instance that has run before this kubelet probes it. */
+struct probe_history {
+    int64_t ran_us; /* counts towards the initial delays */
+    bool started, ready;
+};
+
 struct kubelet_container {
     struct kubelet_pod *pod;
     char *name;
     enum pod_container_kind kind;
     size_t index; /* in its list of the spec */
     /* task: */
-    struct kubelet_instance now, last;
+    struct kubelet_instance now,
+        last;        /* others read id, state, attempt and started_us: set those under pod->lock */
     json_t *granted; /* the resources that the node has for it: see pod_resize.h */
     int restarts;
     int crashes;
@@ -322,6 +328,7 @@ int pod_end_container(struct kubelet_container *c, const json_t *object, const c
 int pod_remove_all(struct kubelet_pod *pod, const json_t *object);
 void instance_clear(struct kubelet_instance *instance);
 void probe_container_started(struct kubelet_container *c, const json_t *spec);
+void probe_container_resumed(struct kubelet_container *c, const json_t *spec, struct probe_history history);
 void probe_container_ended(struct kubelet_container *c);
 
 /* Whether its instance is from before the last restart of all containers. */

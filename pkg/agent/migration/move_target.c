@@ -188,13 +188,10 @@ void move_resume_probes(struct kubelet_container *c, const json_t *object)
 {
     if (c->now.state != POD_STATE_RUNNING)
         return;
-    json_auto_t *spec = json_deep_copy(pod_container_spec(object, c));
-    if (json_bool_at(move_facts(c), "started"))
-        json_object_del(spec, "startupProbe");
-    probe_container_started(c, spec);
-    pthread_mutex_lock(&c->pod->lock);
-    c->ready = c->ready || json_bool_at(move_facts(c), "ready");
-    pthread_mutex_unlock(&c->pod->lock);
+    const json_t *facts = move_facts(c);
+    probe_container_resumed(c, pod_container_spec(object, c),
+                            (struct probe_history){.started = json_bool_at(facts, "started"),
+                                                   .ready = json_bool_at(facts, "ready")});
 }
 
 /* Each node has measured its part by its own clock. */

@@ -16,6 +16,7 @@
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 /* For so long after its start a container may fail without consequence, and is asked again soon: Kubernetes,
  * which looks at its containers once a second, would not have asked yet. */
@@ -37,28 +38,44 @@ static void wake_pod(struct kubelet_pod *pod)
     pool_schedule(pod->kubelet->pool, &pod->task, 0);
 }
 
-void probe_container_started(struct kubelet_container *c, const json_t *spec)
+/* The startup probe until it has succeeded, then the others. */
+static void schedule_probes(struct kubelet_container *c)
 {
-    struct kubelet_pod *pod = c->pod;
-    bool startup = json_object_get(spec, members[PROBE_STARTUP]) != NULL;
+    int64_t due_us[PROBE_KINDS];
+    pthread_mutex_lock(&c->pod->lock);
+    for (int kind = 0; kind < PROBE_KINDS; kind++) {
+        const struct kubelet_probe *probe = &c->probes[kind];
+        due_us[kind] = probe->active && (kind == PROBE_STARTUP || c->started) ? probe->first_us : POOL_NEVER;
+    }
+    pthread_mutex_unlock(&c->pod->lock);
+    for (int kind = 0; kind < PROBE_KINDS; kind++)
+        if (due_us[kind] != POOL_NEVER)
+            pool_schedule(c->pod->kubelet->pool, &c->probes[kind].task, due_us[kind]);
+}
+
+void probe_container_resumed(struct kubelet_container *c, const json_t *spec, struct probe_history history)
+{
     int64_t now = clock_mono_us();
-    pthread_mutex_lock(&pod->lock);
-    c->started = !startup;
-    c->ready = !json_object_get(spec, members[PROBE_READINESS]);
+    pthread_mutex_lock(&c->pod->lock);
+    c->started = history.started || !json_object_get(spec, members[PROBE_STARTUP]);
+    c->ready = history.ready || !json_object_get(spec, members[PROBE_READINESS]);
     c->unhealthy = false;
     for (int kind = 0; kind < PROBE_KINDS; kind++) {
         struct kubelet_probe *probe = &c->probes[kind];
         const json_t *definition = json_object_get(spec, members[kind]);
-        probe->present = definition != NULL;
-        probe->active = probe->present;
+        int64_t delay_us = json_int_or(0, definition, "initialDelaySeconds") * 1000000;
+        probe->active = definition && !(kind == PROBE_STARTUP && c->started);
         probe->attempt = c->now.attempt;
         probe->successes = probe->failures = 0;
-        probe->first_us = now + json_int_or(0, definition, "initialDelaySeconds") * 1000000;
+        probe->first_us = now + MAX(delay_us - history.ran_us, 0);
     }
-    pthread_mutex_unlock(&pod->lock);
-    for (int kind = 0; kind < PROBE_KINDS; kind++)
-        if (c->probes[kind].present && (kind == PROBE_STARTUP || !startup))
-            pool_schedule(pod->kubelet->pool, &c->probes[kind].task, c->probes[kind].first_us);
+    pthread_mutex_unlock(&c->pod->lock);
+    schedule_probes(c);
+}
+
+void probe_container_started(struct kubelet_container *c, const json_t *spec)
+{
+    probe_container_resumed(c, spec, (struct probe_history){0});
 }
 
 void probe_container_ended(struct kubelet_container *c)
@@ -186,6 +203,7 @@ struct probe_view {
     char *id;
     char *ip;
     uint32_t attempt;
+    int64_t first_us;
 };
 
 /* A container that is ending is not ended again, but may say that it takes no more requests. Under pod->lock.
@@ -203,11 +221,18 @@ static bool view_take(struct probe_view *view, struct kubelet_probe *probe)
     bool wanted = is_heeded(probe) && pod->object && c->now.id && probe->attempt == c->now.attempt &&
                   (probe->kind == PROBE_STARTUP || c->started);
     if (wanted)
-        *view =
-            (struct probe_view){json_incref(pod->object), mem_strdup(c->now.id),
-                                mem_strdup(pod->ip ? pod->ip : pod->kubelet->node_address), probe->attempt};
+        *view = (struct probe_view){json_incref(pod->object), mem_strdup(c->now.id),
+                                    mem_strdup(pod->ip ? pod->ip : pod->kubelet->node_address),
+                                    probe->attempt, probe->first_us};
     pthread_mutex_unlock(&pod->lock);
     return wanted;
+}
+
+static void view_clear(struct probe_view *view)
+{
+    json_decref(view->object);
+    free(view->id);
+    free(view->ip);
 }
 
 static void report(struct kubelet_probe *probe, const json_t *object, enum verdict verdict,
@@ -229,38 +254,32 @@ static bool is_frozen(const struct probe_view *view)
     return !file_read(&state, path, NULL) && *buf_str(&state) == '1';
 }
 
-static bool too_early(const struct kubelet_probe *probe, const json_t *definition, int64_t start)
+static bool too_early(const struct probe_view *view, const json_t *definition, int64_t start)
 {
-    return json_int_or(0, definition, "initialDelaySeconds") == 0 && start - probe->first_us < EARLY_US;
+    return json_int_or(0, definition, "initialDelaySeconds") == 0 && start - view->first_us < EARLY_US;
 }
 
-static int64_t next_early(const struct kubelet_probe *probe)
+static int64_t next_early(const struct probe_view *view)
 {
     int64_t now = clock_mono_us();
-    int64_t age = now - probe->first_us;
+    int64_t age = now - view->first_us;
     return now + (age > EARLY_RETRY_MIN_US ? age : EARLY_RETRY_MIN_US);
 }
 
-int64_t probe_task(struct task *task)
+/* Returns when the probe is due again. */
+static int64_t run_probe(struct kubelet_probe *probe, const struct probe_view *view)
 {
-    struct kubelet_probe *probe =
-        (struct kubelet_probe *)((char *)task - offsetof(struct kubelet_probe, task));
     struct kubelet_container *c = probe->container;
-    struct probe_view view;
     struct err err = {0};
     int64_t start = clock_mono_us();
-    if (start < probe->first_us)
-        return probe->first_us;
-    if (!view_take(&view, probe))
-        return POOL_NEVER;
-    const json_t *spec = pod_container_spec(view.object, c);
+    const json_t *spec = pod_container_spec(view->object, c);
     const json_t *definition = json_object_get(spec, members[probe->kind]);
-    enum verdict verdict = probe_with_retries(probe, spec, view.id, view.ip, &err);
-    bool early = verdict >= SICK && too_early(probe, definition, start);
-    bool excused = verdict >= SICK && is_frozen(&view);
-    bool changed = false, current, active, started;
+    enum verdict verdict = probe_with_retries(probe, spec, view->id, view->ip, &err);
+    bool early = verdict >= SICK && too_early(view, definition, start);
+    bool excused = verdict >= SICK && is_frozen(view);
+    bool changed = false, current, active;
     pthread_mutex_lock(&c->pod->lock);
-    current = is_heeded(probe) && view.attempt == probe->attempt && !excused;
+    current = is_heeded(probe) && view->attempt == probe->attempt && !excused;
     if (current && !early && verdict != UNKNOWN)
         changed = record(probe, definition, verdict != SICK);
     if (current && !early) {
@@ -270,22 +289,27 @@ int64_t probe_task(struct task *task)
         metric_histogram_add(&probe->durations, clock_mono_us() - start);
     }
     active = probe->active;
-    started = c->started;
     pthread_mutex_unlock(&c->pod->lock);
     if (current && verdict != HEALTHY && !early)
-        report(probe, view.object, verdict, &err);
-    if (changed) {
+        report(probe, view->object, verdict, &err);
+    if (changed)
         wake_pod(c->pod);
-        if (probe->kind == PROBE_STARTUP && started)
-            for (int kind = PROBE_LIVENESS; kind <= PROBE_READINESS; kind++)
-                if (c->probes[kind].present)
-                    pool_schedule(c->pod->kubelet->pool, &c->probes[kind].task, c->probes[kind].first_us);
-    }
+    if (changed && probe->kind == PROBE_STARTUP)
+        schedule_probes(c);
+    if (!active)
+        return POOL_NEVER;
     int64_t period_s = json_int_or(10, definition, "periodSeconds");
-    json_decref(view.object);
-    free(view.id);
-    free(view.ip);
-    if (early && active)
-        return next_early(probe);
-    return active ? start + (period_s > 0 ? period_s : 10) * 1000000 : POOL_NEVER;
+    return early ? next_early(view) : start + (period_s > 0 ? period_s : 10) * 1000000;
+}
+
+int64_t probe_task(struct task *task)
+{
+    struct kubelet_probe *probe =
+        (struct kubelet_probe *)((char *)task - offsetof(struct kubelet_probe, task));
+    struct probe_view view;
+    if (!view_take(&view, probe))
+        return POOL_NEVER;
+    int64_t due_us = clock_mono_us() < view.first_us ? view.first_us : run_probe(probe, &view);
+    view_clear(&view);
+    return due_us;
 }

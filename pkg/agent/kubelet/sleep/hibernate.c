@@ -209,15 +209,11 @@ static int resume(const struct kubelet_container *c, const json_t *object, struc
     return processes_signal(object, c->now.id, SIGCONT, err);
 }
 
-/* It was ready when it fell asleep, so the delays of its probes do not apply again. */
+/* It was ready when it fell asleep. */
 static void resume_probes(struct kubelet_container *c, const json_t *object)
 {
-    json_auto_t *spec = json_deep_copy(pod_container_spec(object, c));
-    json_object_del(spec, "startupProbe");
-    probe_container_started(c, spec);
-    pthread_mutex_lock(&c->pod->lock);
-    c->ready = true;
-    pthread_mutex_unlock(&c->pod->lock);
+    probe_container_resumed(c, pod_container_spec(object, c),
+                            (struct probe_history){.started = true, .ready = true});
 }
 
 bool hibernate_finish_restore(struct kubelet_container *c, const json_t *object)

@@ -9,10 +9,12 @@
 #include "kubelet/kubelet.h"
 
 #include <arpa/inet.h>
+#include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 
 static struct containerd_fixture fixture;
 static struct fake_client *api;
@@ -527,6 +529,97 @@ static void test_adoption(void **state)
     wait_for("stay", 10, NULL, phase);
 }
 
+/* Succeeds while that file is in the fixture's directory "flags". */
+#define FLAG_PROBE(kind, flag, delay_s)                                                             \
+    ",'" kind                                                                                       \
+    "':{'periodSeconds':1,'timeoutSeconds':30,'failureThreshold':1,'initialDelaySeconds':" #delay_s \
+    ",'exec':{'command':['cat','/flags/" flag "']}}"
+
+static void set_flag(const char *name, bool on)
+{
+    mem_auto char *dir = mem_printf("%s/flags", fixture.dir), *path = mem_printf("%s/%s", dir, name);
+    mkdir(dir, 0755);
+    assert_int_equal(on ? close(creat(path, 0644)) : unlink(path), 0);
+}
+
+static void create_probed_pod(const char *name, const char *probes)
+{
+    mem_auto char *spec = mem_printf(
+        "{'terminationGracePeriodSeconds':0,'volumes':[{'name':'flags','hostPath':{'path':'%s/flags'}}],"
+        "'containers':[{'name':'c','image':'" FIXTURE_IMAGE "','command':['sleep','1000'],"
+        "'volumeMounts':[{'name':'flags','mountPath':'/flags'}]%s}]}",
+        fixture.dir, probes);
+    create_pod(name, spec);
+}
+
+static void remove_pod(const char *name)
+{
+    delete_pod(name, 0);
+    wait_for_sandboxes(name, 0);
+}
+
+static const char *has_restarted(const json_t *pod)
+{
+    return json_int_or(0, first_status(pod), "restartCount") ? "yes" : "no";
+}
+
+static void test_probes_go_on_after_adoption(void **state)
+{
+    (void)state;
+    set_flag("started", true);
+    set_flag("ready", true);
+    set_flag("alive", true);
+    create_probed_pod("probed", FLAG_PROBE("startupProbe", "started", 0) FLAG_PROBE(
+                                    "readinessProbe", "ready", 0) FLAG_PROBE("livenessProbe", "alive", 0));
+    wait_for("probed", 30, "True", ready);
+    kubelet_stop(kubelet);
+    set_flag("started", false); /* which is not asked again */
+    set_flag("ready", false);
+    start_kubelet();
+    wait_for("probed", 30, "False", ready);
+    set_flag("ready", true);
+    wait_for("probed", 30, "True", ready);
+    json_auto_t *pod = get_pod("probed");
+    assert_string_equal(has_restarted(pod), "no");
+    set_flag("alive", false);
+    wait_for("probed", 30, "yes", has_restarted);
+    remove_pod("probed");
+}
+
+static void test_a_startup_goes_on_after_adoption(void **state)
+{
+    (void)state;
+    set_flag("warm", true);
+    set_flag("warm", false);
+    create_probed_pod("cold", ",'startupProbe':{'periodSeconds':1,'failureThreshold':1000,"
+                              "'exec':{'command':['cat','/flags/warm']}}");
+    wait_for("cold", 30, "Running", phase);
+    kubelet_stop(kubelet);
+    start_kubelet();
+    set_flag("warm", true);
+    wait_for("cold", 30, "True", ready);
+    remove_pod("cold");
+}
+
+/* So the adopted container is probed before a new one with a shorter delay. */
+static void test_the_initial_delay_counts_from_the_containers_start(void **state)
+{
+    (void)state;
+    set_flag("old", true);
+    set_flag("new", true);
+    create_probed_pod("old", FLAG_PROBE("readinessProbe", "old", 6));
+    wait_for("old", 60, "True", ready);
+    kubelet_stop(kubelet);
+    set_flag("old", false);
+    start_kubelet();
+    create_probed_pod("new", FLAG_PROBE("readinessProbe", "new", 3));
+    wait_for("new", 60, "True", ready);
+    json_auto_t *old = get_pod("old");
+    assert_string_equal(ready(old), "False");
+    remove_pod("old");
+    remove_pod("new");
+}
+
 static void test_a_log_that_a_stop_cuts_short_fails(void **state)
 {
     (void)state;
@@ -713,6 +806,9 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_a_probe_that_is_led_away),
         cmocka_unit_test(test_an_irreversible_pod_waits_for_finality_once),
         cmocka_unit_test(test_adoption),
+        cmocka_unit_test(test_probes_go_on_after_adoption),
+        cmocka_unit_test(test_a_startup_goes_on_after_adoption),
+        cmocka_unit_test(test_the_initial_delay_counts_from_the_containers_start),
         cmocka_unit_test(test_a_log_that_a_stop_cuts_short_fails),
         cmocka_unit_test(test_an_ended_pod_stays_as_it_was_told),
         cmocka_unit_test(test_an_object_may_be_away_for_a_moment),
