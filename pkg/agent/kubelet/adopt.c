@@ -162,6 +162,8 @@ void kubelet_adopt_states(struct kubelet_pod *pod, const json_t *object)
     pthread_mutex_unlock(&pod->lock);
     for (size_t i = 0; i < pod->container_count; i++) {
         struct kubelet_container *c = pod->containers[i];
+        instance_read_message(c, &c->now, pod_container_spec(object, c));
+        instance_read_message(c, &c->last, pod_container_spec(object, c));
         if (c->now.state == POD_STATE_RUNNING)
             resume_running(c, object);
     }

@@ -76,6 +76,10 @@ int pod_stop_sandbox(struct kubelet *k, const char *id, struct err *err);
 /* instance.c */
 /* What a program or the runtime says, whatever bytes that are. */
 void instance_set_message(struct kubelet_instance *instance, const char *text, size_t len);
+/* Takes the message of an exited instance of c from its terminationMessagePath, or from the end of its log
+ * where the policy says so. */
+void instance_read_message(const struct kubelet_container *c, struct kubelet_instance *instance,
+                           const json_t *spec);
 int instance_refresh(struct kubelet_container *c);
 void instance_from_status(struct kubelet_instance *out, const Cri__ContainerStatus *status);
 /* Ensures that an exited container has no processes. When a shim dies, containerd 2 may report its containers

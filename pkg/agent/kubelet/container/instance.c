@@ -97,10 +97,11 @@ static size_t read_end(char *out, size_t size, const char *path)
     return n > 0 ? (size_t)n : 0;
 }
 
-/* The file at terminationMessagePath, or the end of the log where the policy says so. */
-static void read_termination_message(struct kubelet_container *c, struct kubelet_instance *instance,
-                                     const json_t *spec)
+void instance_read_message(const struct kubelet_container *c, struct kubelet_instance *instance,
+                           const json_t *spec)
 {
+    if (instance->state != POD_STATE_EXITED)
+        return;
     char text[TERMINATION_MESSAGE_MAX];
     char *dir mem_auto = kubelet_pod_dir(c->pod);
     char *path mem_auto = mem_printf("%s/containers/%s/%u", dir, c->name, instance->attempt);
@@ -148,7 +149,7 @@ int instance_refresh(struct kubelet_container *c)
     if (c->now.state == POD_STATE_EXITED && before != POD_STATE_EXITED) {
         instance_kill_remaining(c->pod, &c->now);
         json_t *object = kubelet_pod_object(c->pod);
-        read_termination_message(c, &c->now, object ? pod_container_spec(object, c) : NULL);
+        instance_read_message(c, &c->now, object ? pod_container_spec(object, c) : NULL);
         json_decref(object);
         probe_container_ended(c);
         kubelet_metrics_container_exited(c);

@@ -542,14 +542,22 @@ static void set_flag(const char *name, bool on)
     assert_int_equal(on ? close(creat(path, 0644)) : unlink(path), 0);
 }
 
+/* members: further ones of the container, each behind a comma. */
+static void create_pod_with_flags(const char *name, const char *policy, const char *script,
+                                  const char *members)
+{
+    mem_auto char *spec =
+        mem_printf("{'restartPolicy':'%s','terminationGracePeriodSeconds':0,"
+                   "'volumes':[{'name':'flags','hostPath':{'path':'%s/flags'}}],"
+                   "'containers':[{'name':'c','image':'" FIXTURE_IMAGE "','command':['sh','-c','%s'],"
+                   "'volumeMounts':[{'name':'flags','mountPath':'/flags'}]%s}]}",
+                   policy, fixture.dir, script, members);
+    create_pod(name, spec);
+}
+
 static void create_probed_pod(const char *name, const char *probes)
 {
-    mem_auto char *spec = mem_printf(
-        "{'terminationGracePeriodSeconds':0,'volumes':[{'name':'flags','hostPath':{'path':'%s/flags'}}],"
-        "'containers':[{'name':'c','image':'" FIXTURE_IMAGE "','command':['sleep','1000'],"
-        "'volumeMounts':[{'name':'flags','mountPath':'/flags'}]%s}]}",
-        fixture.dir, probes);
-    create_pod(name, spec);
+    create_pod_with_flags(name, "Always", "exec sleep 1000", probes);
 }
 
 static void remove_pod(const char *name)
@@ -618,6 +626,55 @@ static void test_the_initial_delay_counts_from_the_containers_start(void **state
     assert_string_equal(ready(old), "False");
     remove_pod("old");
     remove_pod("new");
+}
+
+static void wait_for_no_running_container(const char *name)
+{
+    for (int i = 0;; i++) {
+        Cri__ListContainersResponse *list = NULL;
+        bool runs = false;
+        assert_int_equal(fixture.rt->ops->list_containers(fixture.rt, NULL, &list, NULL), 0);
+        for (size_t n = 0; n < list->n_containers; n++) {
+            const Cri__Container *c = list->containers[n];
+            runs |= c->state == CRI__CONTAINER_STATE__CONTAINER_RUNNING &&
+                    !strcmp(cri_pair_get(c->labels, c->n_labels, "io.kubernetes.pod.name"), name);
+        }
+        cri_free(list);
+        if (!runs)
+            return;
+        assert_true(i < 1500);
+        usleep(20000);
+    }
+}
+
+static void test_termination_messages_are_read_at_adoption(void **state)
+{
+    (void)state;
+    set_flag("working", true);
+    set_flag("first", true);
+    set_flag("second", true);
+    create_pod_with_flags(
+        "task", "Never",
+        "while [ -e /flags/working ]; do sleep 0.05; done; echo -n result > /dev/termination-log", "");
+    create_pod_with_flags("crashed", "Always",
+                          "rm /flags/first || exec sleep 1000; echo -n cause > /dev/termination-log; exit 1",
+                          FLAG_PROBE("readinessProbe", "second", 0));
+    wait_for("task", 30, "Running", phase);
+    wait_for("crashed", 30, "yes", has_restarted);
+    wait_for("crashed", 30, "True", ready);
+    kubelet_stop(kubelet);
+    set_flag("working", false);
+    set_flag("second", false); /* so that its status is written again */
+    wait_for_no_running_container("task");
+    start_kubelet();
+    wait_for("task", 30, "Succeeded", phase);
+    wait_for("crashed", 30, "False", ready);
+    json_auto_t *task = get_pod("task"), *crashed = get_pod("crashed");
+    assert_string_equal(json_str_or_empty(first_status(task), "state", "terminated", "message"), "result");
+    assert_string_equal(json_str_or_empty(first_status(crashed), "lastState", "terminated", "message"),
+                        "cause");
+    remove_pod("task");
+    remove_pod("crashed");
 }
 
 static void test_a_log_that_a_stop_cuts_short_fails(void **state)
@@ -809,6 +866,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_probes_go_on_after_adoption),
         cmocka_unit_test(test_a_startup_goes_on_after_adoption),
         cmocka_unit_test(test_the_initial_delay_counts_from_the_containers_start),
+        cmocka_unit_test(test_termination_messages_are_read_at_adoption),
         cmocka_unit_test(test_a_log_that_a_stop_cuts_short_fails),
         cmocka_unit_test(test_an_ended_pod_stays_as_it_was_told),
         cmocka_unit_test(test_an_object_may_be_away_for_a_moment),
