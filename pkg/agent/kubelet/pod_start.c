@@ -101,6 +101,20 @@ static char *addresses_of(const struct kubelet *k, const Cri__PodSandboxNetworkS
     return mem_strdup(network->ip);
 }
 
+/* Takes the text over. The probes of adopted containers have waited for it. */
+static void take_addresses(struct kubelet_pod *pod, char *ips)
+{
+    bool is_first = !pod->ip;
+    pthread_mutex_lock(&pod->lock);
+    free(pod->ip);
+    free(pod->ips);
+    pod->ips = ips;
+    pod->ip = mem_strndup(ips, strcspn(ips, ","));
+    pthread_mutex_unlock(&pod->lock);
+    for (size_t i = 0; is_first && i < pod->container_count; i++)
+        probe_container_schedule(pod->containers[i]);
+}
+
 /* Reads the sandbox's state and address. */
 int pod_sandbox_refresh(struct kubelet_pod *pod)
 {
@@ -123,14 +137,8 @@ int pod_sandbox_refresh(struct kubelet_pod *pod)
     pod->sandbox = ready ? POD_SANDBOX_READY : POD_SANDBOX_NOT_READY;
     if (!ready)
         shim_groups_lost(k->shim_groups, pod->sandbox_id);
-    if (ready) {
-        pthread_mutex_lock(&pod->lock);
-        free(pod->ip);
-        free(pod->ips);
-        pod->ips = mem_strdup(migrator_address(pod)) ?: addresses_of(k, status->network);
-        pod->ip = mem_strndup(pod->ips, strcspn(pod->ips, ","));
-        pthread_mutex_unlock(&pod->lock);
-    }
+    else
+        take_addresses(pod, mem_strdup(migrator_address(pod)) ?: addresses_of(k, status->network));
     cri_free(response);
     return 0;
 }
@@ -633,9 +641,11 @@ void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct k
     host_logs_link(pod, c->name, &c->now);
     instance_refresh(c);
     if (rc && c->now.state == POD_STATE_CREATED) {
+        pthread_mutex_lock(&pod->lock);
         c->now.state = POD_STATE_EXITED; /* as good as ended: the restart policy decides */
         c->now.exit_code = 128;
         c->now.started_us = c->now.finished_us = clock_wall_us();
+        pthread_mutex_unlock(&pod->lock);
         c->now.reason = mem_strdup("StartError");
         instance_set_message(&c->now, err.message, strlen(err.message));
     }

@@ -177,7 +177,7 @@ struct kubelet_pod {
     bool other_handler; /* a RuntimeClass has given the sandbox to something else than runc */
     int sandbox_failures;
     int64_t sandbox_retry_us;
-    char *ip, *ips; /* the primary one; all, with a comma */
+    char *ip, *ips; /* the primary one; all, with a comma. Others read them: set under lock */
     bool volumes_ready;
     int volume_failures;
     unsigned volume_wakes;   /* the kubelet's wakes at the last of these */
@@ -329,6 +329,9 @@ int pod_remove_all(struct kubelet_pod *pod, const json_t *object);
 void instance_clear(struct kubelet_instance *instance);
 void probe_container_started(struct kubelet_container *c, const json_t *spec);
 void probe_container_resumed(struct kubelet_container *c, const json_t *spec, struct probe_history history);
+/* The startup probe until it has succeeded, then the others. One that finds the pod without an address waits
+ * for another call. */
+void probe_container_schedule(struct kubelet_container *c);
 void probe_container_ended(struct kubelet_container *c);
 
 /* Whether its instance is from before the last restart of all containers. */

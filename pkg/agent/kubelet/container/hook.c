@@ -26,24 +26,33 @@ static int run_exec(struct kubelet *k, const json_t *command, const char *id, in
     return rc;
 }
 
+static int run_http(struct kubelet_pod *pod, const json_t *spec, const json_t *action, int64_t limit_s,
+                    struct err *err)
+{
+    pthread_mutex_lock(&pod->lock);
+    mem_auto char *ip = mem_strdup(pod->ip);
+    pthread_mutex_unlock(&pod->lock);
+    if (!ip && !*json_str_or_empty(action, "host"))
+        return err_set(err, ERR_UNAVAILABLE, "the pod has no address");
+    struct https_answer answer = {0};
+    int rc = http_get(action, spec, ip, limit_s > 0 ? limit_s : 30, &answer, err);
+    if (rc == 0 && answer.status >= 400)
+        rc = err_set(err, ERR_INTERNAL, "HTTP hook failed with statuscode: %d", answer.status);
+    https_answer_free(&answer);
+    return rc;
+}
+
 int hook_run(struct kubelet_pod *pod, const struct kubelet_container *c, const json_t *spec,
              const json_t *hook, const char *container_id, int64_t limit_s, struct err *err)
 {
     const json_t *exec = json_object_get(hook, "exec");
     const json_t *http = json_object_get(hook, "httpGet");
     const json_t *sleep = json_object_get(hook, "sleep");
-    const char *ip = pod->ip ? pod->ip : pod->kubelet->node_address;
     (void)c;
     if (exec)
         return run_exec(pod->kubelet, json_object_get(exec, "command"), container_id, limit_s, err);
-    if (http) {
-        struct https_answer answer = {0};
-        int rc = http_get(http, spec, ip, limit_s > 0 ? limit_s : 30, &answer, err);
-        if (rc == 0 && answer.status >= 400)
-            rc = err_set(err, ERR_INTERNAL, "HTTP hook failed with statuscode: %d", answer.status);
-        https_answer_free(&answer);
-        return rc;
-    }
+    if (http)
+        return run_http(pod, spec, http, limit_s, err);
     if (sleep) {
         int64_t seconds = json_int_or(0, sleep, "seconds");
         if (limit_s > 0 && seconds > limit_s)

@@ -38,8 +38,7 @@ static void wake_pod(struct kubelet_pod *pod)
     pool_schedule(pod->kubelet->pool, &pod->task, 0);
 }
 
-/* The startup probe until it has succeeded, then the others. */
-static void schedule_probes(struct kubelet_container *c)
+void probe_container_schedule(struct kubelet_container *c)
 {
     int64_t due_us[PROBE_KINDS];
     pthread_mutex_lock(&c->pod->lock);
@@ -70,7 +69,7 @@ void probe_container_resumed(struct kubelet_container *c, const json_t *spec, st
         probe->first_us = now + MAX(delay_us - history.ran_us, 0);
     }
     pthread_mutex_unlock(&c->pod->lock);
-    schedule_probes(c);
+    probe_container_schedule(c);
 }
 
 void probe_container_started(struct kubelet_container *c, const json_t *spec)
@@ -218,11 +217,10 @@ static bool view_take(struct probe_view *view, struct kubelet_probe *probe)
     struct kubelet_container *c = probe->container;
     struct kubelet_pod *pod = c->pod;
     pthread_mutex_lock(&pod->lock);
-    bool wanted = is_heeded(probe) && pod->object && c->now.id && probe->attempt == c->now.attempt &&
-                  (probe->kind == PROBE_STARTUP || c->started);
+    bool wanted = is_heeded(probe) && pod->object && pod->ip && c->now.id &&
+                  probe->attempt == c->now.attempt && (probe->kind == PROBE_STARTUP || c->started);
     if (wanted)
-        *view = (struct probe_view){json_incref(pod->object), mem_strdup(c->now.id),
-                                    mem_strdup(pod->ip ? pod->ip : pod->kubelet->node_address),
+        *view = (struct probe_view){json_incref(pod->object), mem_strdup(c->now.id), mem_strdup(pod->ip),
                                     probe->attempt, probe->first_us};
     pthread_mutex_unlock(&pod->lock);
     return wanted;
@@ -295,7 +293,7 @@ static int64_t run_probe(struct kubelet_probe *probe, const struct probe_view *v
     if (changed)
         wake_pod(c->pod);
     if (changed && probe->kind == PROBE_STARTUP)
-        schedule_probes(c);
+        probe_container_schedule(c);
     if (!active)
         return POOL_NEVER;
     int64_t period_s = json_int_or(10, definition, "periodSeconds");

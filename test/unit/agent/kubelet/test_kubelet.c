@@ -628,6 +628,28 @@ static void test_the_initial_delay_counts_from_the_containers_start(void **state
     remove_pod("new");
 }
 
+/* The pod's address is not known at once, and nothing listens at the node's. */
+static void test_probes_wait_for_the_address_after_adoption(void **state)
+{
+    (void)state;
+    set_flag("serving", true);
+    create_pod_with_flags(
+        "server", "Always", "httpd -p 8099 && exec sleep 1000",
+        ",'startupProbe':{'periodSeconds':1,'failureThreshold':1000,'tcpSocket':{'port':8099}},"
+        "'livenessProbe':{'initialDelaySeconds':1,'timeoutSeconds':30,'tcpSocket':{'port':8099}}" FLAG_PROBE(
+            "readinessProbe", "serving", 1));
+    for (int restarts = 0; restarts < 3; restarts++) {
+        wait_for("server", 30, "True", ready);
+        kubelet_stop(kubelet);
+        set_flag("serving", false);
+        start_kubelet();
+        wait_for("server", 30, "False", ready);
+        set_flag("serving", true);
+    }
+    assert_false(has_event("127.0.0.1:8099"));
+    remove_pod("server");
+}
+
 static void wait_for_no_running_container(const char *name)
 {
     for (int i = 0;; i++) {
@@ -866,6 +888,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_probes_go_on_after_adoption),
         cmocka_unit_test(test_a_startup_goes_on_after_adoption),
         cmocka_unit_test(test_the_initial_delay_counts_from_the_containers_start),
+        cmocka_unit_test(test_probes_wait_for_the_address_after_adoption),
         cmocka_unit_test(test_termination_messages_are_read_at_adoption),
         cmocka_unit_test(test_a_log_that_a_stop_cuts_short_fails),
         cmocka_unit_test(test_an_ended_pod_stays_as_it_was_told),
