@@ -4,114 +4,22 @@
 #include "server/server.h"
 #include "base/clock.h"
 #include "client/partition.h"
-#include "containerd_fixture.h"
-#include "fake_client.h"
-#include "kubelet/kubelet.h"
+#include "kubelet_fixture.h"
 
 #include <arpa/inet.h>
-#include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
-
-static struct containerd_fixture fixture;
-static struct fake_client *api;
-static struct kubelet *kubelet;
-
-static void start_kubelet(void)
-{
-    struct err err;
-    struct kubelet_options options = {.client = &api->base,
-                                      .endpoint = containerd_endpoint(fixture.containerd),
-                                      .data_dir = fixture.dir,
-                                      .node_name = "node-1",
-                                      .node_address = "127.0.0.1",
-                                      .pod_cidr = "10.199.2.0/24"};
-    if (kubelet_start(&kubelet, &options, &err))
-        fail_msg("%s", err.message);
-}
-
-/* A pod from its spec in JSON with ' for ". */
-static void create_pod(const char *name, const char *spec)
-{
-    struct err err;
-    char *text mem_auto =
-        mem_printf("{'apiVersion':'v1','kind':'Pod','metadata':{'name':'%s','namespace':'default',"
-                   "'labels':{'app':'demo'}},'spec':%s}",
-                   name, spec);
-    for (char *p = text; *p; p++)
-        if (*p == '\'')
-            *p = '"';
-    json_auto_t *pod = json_parse(text, strlen(text), &err);
-    if (!pod)
-        fail_msg("%s", err.message);
-    json_set_str(json_object_get(pod, "spec"), "nodeName", "node-1");
-    if (client_create(&api->base, &kube_pods, "default", pod, NULL, &err))
-        fail_msg("%s", err.message);
-}
-
-static json_t *get_pod(const char *name)
-{
-    struct err err;
-    json_t *pod = NULL;
-    return client_get(&api->base, &kube_pods, "default", name, &pod, &err) ? NULL : pod;
-}
-
-/* Waits until the text of a value at a path is as wanted; NULL: until the pod is gone. Returns milliseconds.
- */
-static int64_t wait_for(const char *name, int seconds, const char *wanted,
-                        const char *(*value)(const json_t *))
-{
-    int64_t start = clock_mono_us();
-    json_t *pod = NULL;
-    while (clock_mono_us() - start < seconds * INT64_C(1000000)) {
-        json_decref(pod);
-        pod = get_pod(name);
-        const char *text = pod ? value(pod) : NULL;
-        if ((!wanted && !pod) || (wanted && text && strcmp(text, wanted) == 0)) {
-            json_decref(pod);
-            return (clock_mono_us() - start) / 1000;
-        }
-        usleep(1000);
-    }
-    char *dump = pod ? json_dumps(pod, JSON_INDENT(1)) : NULL;
-    fail_msg("%s did not become %s: %s", name, wanted ? wanted : "gone", dump ? dump : "");
-    return 0;
-}
-
-static const char *phase(const json_t *pod)
-{
-    return json_str(pod, "status", "phase");
-}
-
-static const char *ready(const json_t *pod)
-{
-    return kube_condition_status(pod, "Ready");
-}
 
 static const char *has_sandbox(const json_t *pod)
 {
     return kube_condition_status(pod, "PodReadyToStartContainers");
 }
 
-static const json_t *first_status(const json_t *pod)
-{
-    return json_array_get(json_at(pod, "status", "containerStatuses"), 0);
-}
-
 static const char *waiting_reason(const json_t *pod)
 {
     return json_str(first_status(pod), "state", "waiting", "reason");
-}
-
-static void delete_pod(const char *name, int grace)
-{
-    struct err err;
-    json_auto_t *options = json_pack("{s:i}", "gracePeriodSeconds", grace);
-    if (client_delete(&api->base, &kube_pods, "default", name, options, &err))
-        fail_msg("%s", err.message);
 }
 
 static char *read_logs(const char *name, const char *container, bool previous)
@@ -144,30 +52,6 @@ static char *wait_for_log(const char *name, const char *text)
     }
     return logs;
 }
-
-static size_t sandboxes_of(const char *name)
-{
-    Cri__ListPodSandboxResponse *list = NULL;
-    struct err err;
-    assert_int_equal(fixture.rt->ops->list_sandboxes(fixture.rt, &list, &err), 0);
-    size_t count = 0;
-    for (size_t i = 0; i < list->n_items; i++)
-        count += !strcmp(list->items[i]->metadata->name, name);
-    cri_free(list);
-    return count;
-}
-
-/* Waits until the runtime has so many sandboxes of a pod. */
-static void wait_for_sandboxes(const char *name, size_t count)
-{
-    for (int i = 0; i < 1000 && sandboxes_of(name) != count; i++)
-        usleep(20000);
-    if (sandboxes_of(name) != count)
-        fail_msg("there are %zu sandboxes of %s, not %zu", sandboxes_of(name), name, count);
-}
-
-#define CONTAINER(name, script) \
-    "{'name':'" name "','image':'" FIXTURE_IMAGE "','command':['sh','-c','" script "']}"
 
 static void test_run_and_delete(void **state)
 {
@@ -322,23 +206,6 @@ static void test_probes(void **state)
     delete_pod("probe", 0);
     wait_for("probe", 10, NULL, phase);
     wait_for_sandboxes("probe", 0);
-}
-
-/* Whether an event says that of a container. */
-static bool has_event(const char *part)
-{
-    struct err err;
-    json_auto_t *events = NULL;
-    size_t i;
-    json_t *event;
-    if (client_list(&api->base, &kube_events, "default", NULL, NULL, &events, &err))
-        fail_msg("%s", err.message);
-    json_array_foreach(events, i, event)
-    {
-        if (strstr(json_str_or_empty(event, "message"), part))
-            return true;
-    }
-    return false;
 }
 
 /* Answers everybody with a redirect to another host. */
@@ -506,199 +373,6 @@ static void test_an_irreversible_pod_waits_for_finality_once(void **state)
     restart_with(&fake_ops);
 }
 
-static void test_adoption(void **state)
-{
-    (void)state;
-    create_pod("stay", "{'containers':[" CONTAINER("c", "exec sleep 1000") "]}");
-    create_pod("orphan", "{'containers':[" CONTAINER("c", "exec sleep 1000") "]}");
-    wait_for("stay", 20, "True", ready);
-    wait_for("orphan", 20, "True", ready);
-    json_auto_t *before = get_pod("stay");
-    kubelet_stop(kubelet);
-    int writes = api->writes;
-    delete_pod("orphan", 0);
-    start_kubelet();
-    wait_for_sandboxes("orphan", 0);
-    assert_int_equal(sandboxes_of("stay"), 1);
-    json_auto_t *after = get_pod("stay");
-    assert_string_equal(json_str(first_status(before), "containerID"),
-                        json_str(first_status(after), "containerID"));
-    assert_string_equal(ready(after), "True");
-    assert_int_equal(api->writes, writes);
-    delete_pod("stay", 0);
-    wait_for("stay", 10, NULL, phase);
-}
-
-/* Succeeds while that file is in the fixture's directory "flags". */
-#define FLAG_PROBE(kind, flag, delay_s)                                                             \
-    ",'" kind                                                                                       \
-    "':{'periodSeconds':1,'timeoutSeconds':30,'failureThreshold':1,'initialDelaySeconds':" #delay_s \
-    ",'exec':{'command':['cat','/flags/" flag "']}}"
-
-static void set_flag(const char *name, bool on)
-{
-    mem_auto char *dir = mem_printf("%s/flags", fixture.dir), *path = mem_printf("%s/%s", dir, name);
-    mkdir(dir, 0755);
-    assert_int_equal(on ? close(creat(path, 0644)) : unlink(path), 0);
-}
-
-/* members: further ones of the container, each behind a comma. */
-static void create_pod_with_flags(const char *name, const char *policy, const char *script,
-                                  const char *members)
-{
-    mem_auto char *spec =
-        mem_printf("{'restartPolicy':'%s','terminationGracePeriodSeconds':0,"
-                   "'volumes':[{'name':'flags','hostPath':{'path':'%s/flags'}}],"
-                   "'containers':[{'name':'c','image':'" FIXTURE_IMAGE "','command':['sh','-c','%s'],"
-                   "'volumeMounts':[{'name':'flags','mountPath':'/flags'}]%s}]}",
-                   policy, fixture.dir, script, members);
-    create_pod(name, spec);
-}
-
-static void create_probed_pod(const char *name, const char *probes)
-{
-    create_pod_with_flags(name, "Always", "exec sleep 1000", probes);
-}
-
-static void remove_pod(const char *name)
-{
-    delete_pod(name, 0);
-    wait_for_sandboxes(name, 0);
-}
-
-static const char *has_restarted(const json_t *pod)
-{
-    return json_int_or(0, first_status(pod), "restartCount") ? "yes" : "no";
-}
-
-static void test_probes_go_on_after_adoption(void **state)
-{
-    (void)state;
-    set_flag("started", true);
-    set_flag("ready", true);
-    set_flag("alive", true);
-    create_probed_pod("probed", FLAG_PROBE("startupProbe", "started", 0) FLAG_PROBE(
-                                    "readinessProbe", "ready", 0) FLAG_PROBE("livenessProbe", "alive", 0));
-    wait_for("probed", 30, "True", ready);
-    kubelet_stop(kubelet);
-    set_flag("started", false); /* which is not asked again */
-    set_flag("ready", false);
-    start_kubelet();
-    wait_for("probed", 30, "False", ready);
-    set_flag("ready", true);
-    wait_for("probed", 30, "True", ready);
-    json_auto_t *pod = get_pod("probed");
-    assert_string_equal(has_restarted(pod), "no");
-    set_flag("alive", false);
-    wait_for("probed", 30, "yes", has_restarted);
-    remove_pod("probed");
-}
-
-static void test_a_startup_goes_on_after_adoption(void **state)
-{
-    (void)state;
-    set_flag("warm", true);
-    set_flag("warm", false);
-    create_probed_pod("cold", ",'startupProbe':{'periodSeconds':1,'failureThreshold':1000,"
-                              "'exec':{'command':['cat','/flags/warm']}}");
-    wait_for("cold", 30, "Running", phase);
-    kubelet_stop(kubelet);
-    start_kubelet();
-    set_flag("warm", true);
-    wait_for("cold", 30, "True", ready);
-    remove_pod("cold");
-}
-
-/* So the adopted container is probed before a new one with a shorter delay. */
-static void test_the_initial_delay_counts_from_the_containers_start(void **state)
-{
-    (void)state;
-    set_flag("old", true);
-    set_flag("new", true);
-    create_probed_pod("old", FLAG_PROBE("readinessProbe", "old", 6));
-    wait_for("old", 60, "True", ready);
-    kubelet_stop(kubelet);
-    set_flag("old", false);
-    start_kubelet();
-    create_probed_pod("new", FLAG_PROBE("readinessProbe", "new", 3));
-    wait_for("new", 60, "True", ready);
-    json_auto_t *old = get_pod("old");
-    assert_string_equal(ready(old), "False");
-    remove_pod("old");
-    remove_pod("new");
-}
-
-/* The pod's address is not known at once, and nothing listens at the node's. */
-static void test_probes_wait_for_the_address_after_adoption(void **state)
-{
-    (void)state;
-    set_flag("serving", true);
-    create_pod_with_flags(
-        "server", "Always", "httpd -p 8099 && exec sleep 1000",
-        ",'startupProbe':{'periodSeconds':1,'failureThreshold':1000,'tcpSocket':{'port':8099}},"
-        "'livenessProbe':{'initialDelaySeconds':1,'timeoutSeconds':30,'tcpSocket':{'port':8099}}" FLAG_PROBE(
-            "readinessProbe", "serving", 1));
-    for (int restarts = 0; restarts < 3; restarts++) {
-        wait_for("server", 30, "True", ready);
-        kubelet_stop(kubelet);
-        set_flag("serving", false);
-        start_kubelet();
-        wait_for("server", 30, "False", ready);
-        set_flag("serving", true);
-    }
-    assert_false(has_event("127.0.0.1:8099"));
-    remove_pod("server");
-}
-
-static void wait_for_no_running_container(const char *name)
-{
-    for (int i = 0;; i++) {
-        Cri__ListContainersResponse *list = NULL;
-        bool runs = false;
-        assert_int_equal(fixture.rt->ops->list_containers(fixture.rt, NULL, &list, NULL), 0);
-        for (size_t n = 0; n < list->n_containers; n++) {
-            const Cri__Container *c = list->containers[n];
-            runs |= c->state == CRI__CONTAINER_STATE__CONTAINER_RUNNING &&
-                    !strcmp(cri_pair_get(c->labels, c->n_labels, "io.kubernetes.pod.name"), name);
-        }
-        cri_free(list);
-        if (!runs)
-            return;
-        assert_true(i < 1500);
-        usleep(20000);
-    }
-}
-
-static void test_termination_messages_are_read_at_adoption(void **state)
-{
-    (void)state;
-    set_flag("working", true);
-    set_flag("first", true);
-    set_flag("second", true);
-    create_pod_with_flags(
-        "task", "Never",
-        "while [ -e /flags/working ]; do sleep 0.05; done; echo -n result > /dev/termination-log", "");
-    create_pod_with_flags("crashed", "Always",
-                          "rm /flags/first || exec sleep 1000; echo -n cause > /dev/termination-log; exit 1",
-                          FLAG_PROBE("readinessProbe", "second", 0));
-    wait_for("task", 30, "Running", phase);
-    wait_for("crashed", 30, "yes", has_restarted);
-    wait_for("crashed", 30, "True", ready);
-    kubelet_stop(kubelet);
-    set_flag("working", false);
-    set_flag("second", false); /* so that its status is written again */
-    wait_for_no_running_container("task");
-    start_kubelet();
-    wait_for("task", 30, "Succeeded", phase);
-    wait_for("crashed", 30, "False", ready);
-    json_auto_t *task = get_pod("task"), *crashed = get_pod("crashed");
-    assert_string_equal(json_str_or_empty(first_status(task), "state", "terminated", "message"), "result");
-    assert_string_equal(json_str_or_empty(first_status(crashed), "lastState", "terminated", "message"),
-                        "cause");
-    remove_pod("task");
-    remove_pod("crashed");
-}
-
 static void test_a_log_that_a_stop_cuts_short_fails(void **state)
 {
     (void)state;
@@ -849,25 +523,7 @@ static void test_idle_writes_nothing(void **state)
 static int setup(void **state)
 {
     (void)state;
-    struct err err;
-    signal(SIGPIPE, SIG_IGN);
-    api = fake_client_new();
-    if (fixture_start(&fixture, "kattest2", "10.199.2.0/24", &err)) {
-        print_message("%s\n", err.message);
-        fixture_stop(&fixture);
-        return -1;
-    }
-    start_kubelet();
-    return 0;
-}
-
-static int teardown(void **state)
-{
-    (void)state;
-    kubelet_stop(kubelet);
-    fake_client_free(api);
-    fixture_stop(&fixture);
-    return 0;
+    return kubelet_fixture_start("kattest2", "10.199.2.0/24");
 }
 
 int main(int argc, char **argv)
@@ -884,12 +540,6 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_a_sandbox_that_takes_long_is_told_of),
         cmocka_unit_test(test_a_probe_that_is_led_away),
         cmocka_unit_test(test_an_irreversible_pod_waits_for_finality_once),
-        cmocka_unit_test(test_adoption),
-        cmocka_unit_test(test_probes_go_on_after_adoption),
-        cmocka_unit_test(test_a_startup_goes_on_after_adoption),
-        cmocka_unit_test(test_the_initial_delay_counts_from_the_containers_start),
-        cmocka_unit_test(test_probes_wait_for_the_address_after_adoption),
-        cmocka_unit_test(test_termination_messages_are_read_at_adoption),
         cmocka_unit_test(test_a_log_that_a_stop_cuts_short_fails),
         cmocka_unit_test(test_an_ended_pod_stays_as_it_was_told),
         cmocka_unit_test(test_an_object_may_be_away_for_a_moment),
@@ -899,5 +549,5 @@ int main(int argc, char **argv)
     };
     if (argc > 1)
         cmocka_set_test_filter(argv[1]);
-    return fixture_usable() ? cmocka_run_group_tests(tests, setup, teardown) : 0;
+    return fixture_usable() ? cmocka_run_group_tests(tests, setup, kubelet_fixture_stop) : 0;
 }
