@@ -95,8 +95,8 @@ struct kubelet_container {
     enum pod_container_kind kind;
     size_t index; /* in its list of the spec */
     /* task: */
-    struct kubelet_instance now,
-        last;        /* others read id, state, attempt and started_us: set those under pod->lock */
+    /* Others read id, state, attempt and started_us, so those are set under pod->lock. */
+    struct kubelet_instance now, last;
     json_t *granted; /* the resources that the node has for it: see pod_resize.h */
     int restarts;
     int crashes;
@@ -177,7 +177,7 @@ struct kubelet_pod {
     bool other_handler; /* a RuntimeClass has given the sandbox to something else than runc */
     int sandbox_failures;
     int64_t sandbox_retry_us;
-    char *ip, *ips; /* the primary one; all, with a comma. Others read them: set under lock */
+    char *ip, *ips; /* the primary one; all, with a comma. Set under lock, since others read them */
     bool volumes_ready;
     int volume_failures;
     unsigned volume_wakes;   /* the kubelet's wakes at the last of these */
