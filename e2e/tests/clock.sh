@@ -27,11 +27,12 @@ past 1
 for i in 2 3; do member_join $i 1; done
 acting() { mkatena 1 node list -o json | jq '[.items[] | select(.phase == "Acting" and .live)] | length'; }
 wait_equal 30 3 acting
-# write I: a change at node I that nothing can undo any more.
-write() {
+# create I: prints a new object from node I that nothing can undo any more.
+create() {
     echo '{"metadata": {"generateName": "by-"}}' |
-        mk "$1" create --raw "/api/v1/namespaces/default/configmaps?commit=irreversible" -f - >/dev/null
+        mk "$1" create --raw "/api/v1/namespaces/default/configmaps?commit=irreversible" -f -
 }
+write() { create "$1" >/dev/null; }
 for i in 1 2 3; do write $i; done
 echo "each starts again"
 for i in 1 2 3; do
@@ -54,10 +55,13 @@ echo "all clocks go back behind the last block"
 member_end 1 TERM
 for i in 1 2; do KATENA=$PWD/early member_start $i; done
 clock_ahead 3
-wait_for 30 write 1
+# A server keeps its time until the others have reported the same jump, in either direction.
+write_ahead() { create "$1" | jq -e '.metadata.creationTimestamp | fromdate > now + 7200' >/dev/null; }
+noticed() { write 2 && grep -q "the clock is 1[01]... s behind the chain" "$(member_log 2)"; }
+for i in 1 2 3; do wait_for 30 write_ahead $i; done
 clock_ahead 0
+wait_for 30 noticed
 for i in 1 2 3; do wait_for 30 write $i; done
-grep -q "the clock is 1[01]... s behind the chain" "$(member_log 2)"
 member_end 2 TERM
 member_start 2
 for i in 2 3; do write $i; done
