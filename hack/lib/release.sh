@@ -19,7 +19,7 @@ RELEASE_NINTH=842b3512707214a551ba05c87b777b5f0529bc96
 # 0.10.1, the last one whose servers answer requests from their local state.
 RELEASE_LOCAL_READS=f281d869a721f8a1603046f2e18610a20830dfb9
 # The newest one. What stands as it did then was found clean (./hack/test lint).
-RELEASE_NEWEST=f281d869a721f8a1603046f2e18610a20830dfb9
+RELEASE_NEWEST=b11f6cb2648f381e13bc99667e2ffe2a0998a1f8
 
 # release_fetch COMMIT: gets it, where a clone lacks the history. Tests have no way out, so this comes before them.
 release_fetch() {

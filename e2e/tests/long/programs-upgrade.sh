@@ -1,7 +1,7 @@
-# Consistency for programs beside the newest release: off in its clusters until it is turned on, and suspended when it joins.
+# Consistency for programs beside 0.10.1: off in its clusters until it is turned on, and suspended when it joins.
 . "$ROOT/e2e/netns.sh"
 . "$ROOT/hack/lib/release.sh"
-newest=$(release_build "$RELEASE_NEWEST")
+old=$(release_build "$RELEASE_LOCAL_READS")
 trap net_finish EXIT
 net_begin 2
 katena_at() { in_net "$1" "$KATENA" "${@:2}" --data-dir "$(net_dir "$1")"; }
@@ -39,7 +39,7 @@ make_program() {
 }
 
 echo "an upgraded cluster serves programs on every side, until the setting is turned on"
-NET_PROGRAMS=([1]=$newest [2]=$newest)
+NET_PROGRAMS=([1]=$old [2]=$old)
 start
 for i in 1 2; do upgrade "$i"; done
 make_program
@@ -55,14 +55,14 @@ alone check_fails "is not in the majority" program create configmap after
 echo "the earlier release leaves a chain with staged blocks alone"
 wait_for 60 program create configmap staged
 net_end 2 TERM
-check_fails "cannot open" in_net 2 timeout 60 "$newest" server --control-plane-only --data-dir "$(net_dir 2)"
+check_fails "cannot open" in_net 2 timeout 60 "$old" server --control-plane-only --data-dir "$(net_dir 2)"
 check_output_lacks damaged ls "$(net_dir 2)"
 net_node_start 2
 nk 2 get configmap staged
 
 echo "an earlier release that joins a new cluster suspends the rule, with an alert"
 wipe
-NET_PROGRAMS[2]=$newest
+NET_PROGRAMS[2]=$old
 start
 make_program
 wait_contains 60 ConsistencySuspended nk 1 get --raw /katena/v1/ui/troubles
@@ -77,10 +77,10 @@ echo "it is off in a cluster that is restored from the earlier release's backup,
 wipe
 mkdir disk
 export KATENA_CONFIG=$TEST_DIR/config.yaml
-printf 'backup: %s/disk\nbackup-key: "%s"\n' "$TEST_DIR" "$("$newest" backup key)" >"$KATENA_CONFIG"
-NET_PROGRAMS[1]=$newest
+printf 'backup: %s/disk\nbackup-key: "%s"\n' "$TEST_DIR" "$("$old" backup key)" >"$KATENA_CONFIG"
+NET_PROGRAMS[1]=$old
 net_node_start 1
-wait_for 60 in_net 1 "$newest" backup now --data-dir "$(net_dir 1)"
+wait_for 60 in_net 1 "$old" backup now --data-dir "$(net_dir 1)"
 net_end 1 TERM
 rm -r "$(net_dir 1)"
 katena_at 1 restore
