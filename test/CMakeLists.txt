@@ -323,7 +323,7 @@ add_test(NAME schemas_rules COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/schemas/rules.sh
   ${CMAKE_SOURCE_DIR}/cmake/compile_schemas.py ${CMAKE_SOURCE_DIR}/api)
 set_tests_properties(schemas_rules PROPERTIES LABELS unit TIMEOUT 60)
 
-# For clusters of different versions (e2e/tests/versions.sh).
+# For clusters of different versions (e2e/tests/install/versions.sh).
 katena_newer_program(katena_newer ${CMAKE_CURRENT_SOURCE_DIR}/newer)
 
 # The numbers of the binary, the package and the changelog.

@@ -1,4 +1,4 @@
-"""absence.py URL DATA_DIR create|run COUNT: a client for long/absence.sh. It renews four Leases of five for each change."""
+"""absence.py URL DATA_DIR create|run COUNT: a client for long/absence. It renews four Leases of five for each change."""
 
 import http.client
 import json

@@ -1,8 +1,8 @@
-# Members (lib.sh) whose time passes fast, and many small writes.
+# Members (common.sh) whose time passes fast, and many small writes.
 
 # All that is started as $KATENA from here on has the clock that ages_write sets.
 ages_begin() {
-    gcc -shared -fPIC -O2 -o clock.so "$ROOT/e2e/history/clock.c"
+    gcc -shared -fPIC -O2 -o clock.so "$ROOT/e2e/fakes/clock.c"
     head -c 8 /dev/zero >ahead
     KATENA=$(ages_program "$KATENA")
 }

@@ -1,4 +1,4 @@
-"""corrupt.py URL DATA_DIR COMMAND...: a client for long/corruptions.sh.
+"""corrupt.py URL DATA_DIR COMMAND...: a client for long/corruptions.
 
 fill          creates the objects
 damage SEED   changes one place that is in use in a file of the chain

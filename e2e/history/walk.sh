@@ -8,12 +8,12 @@
 #
 # Each ends with all nodes up and at rest, which the record says for check.py.
 
-. "$ROOT/e2e/netns.sh"
+. "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/history/history.sh"
 
 walk_begin() {
     local i
-    gcc -shared -fPIC -O2 -o clock.so "$ROOT/e2e/history/clock.c"
+    gcc -shared -fPIC -O2 -o clock.so "$ROOT/e2e/fakes/clock.c"
     net_begin 3
     for i in 1 2 3; do
         head -c 8 /dev/zero >"ahead$i"

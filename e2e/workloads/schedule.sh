@@ -8,7 +8,7 @@
 #                 drawn; all by default
 #   OUTAGE=N      every heal has a power cut, of so many seconds; with 15 the other nodes take pods and volumes over
 #   ELECTOR=PATH  the program of test/elector, of which each node gets one
-. "$ROOT/e2e/faults.sh"
+. "$ROOT/e2e/lib/faults.sh"
 . "$ROOT/e2e/workloads/manifests.sh"
 
 SEED=${SEED:-$RANDOM}

@@ -278,7 +278,7 @@ def lint_absence_checks() -> bool:
     pattern = r'check_lacks "\$\(|check_equal "\$\(.*\)" ""|check_equal "\$\(.*(wc -l|grep -c).*\)" 0$'
     found = run("git", "grep", "--untracked", "-nE", pattern, "--", "e2e")
     if found:
-        print(f"{found}use check_output_lacks, check_no_output or check_no_match of e2e/lib.sh", flush=True)
+        print(f"{found}use check_output_lacks, check_no_output or check_no_match of e2e/lib/common.sh", flush=True)
     return not found
 
 

@@ -1,4 +1,4 @@
-# The programs of the chart kube-prometheus-stack, for e2e/tests/long/stack.sh. Sourced, not run.
+# The programs of the chart kube-prometheus-stack, for e2e/tests/diagnosis/long/stack.sh. Sourced, not run.
 #
 #   build/images/monitoring/PROGRAM.tar    katena.local/PROGRAM:1
 

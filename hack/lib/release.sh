@@ -53,7 +53,7 @@ release_make() {
     rm -rf "$source"
     mkdir "$source" &&
         git -C "$ROOT" archive "$1" | tar -x -C "$source" &&
-        "$source/hack/build" release --target katena &&
+        CCACHE_BASEDIR=$source "$source/hack/build" release --target katena &&
         mv "$source/build/katena" "$2/katena" &&
         rm -rf "$source"
 }

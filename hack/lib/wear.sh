@@ -1,4 +1,4 @@
-# What a write of 1 KiB every two seconds sends to the block device, for ./hack/bench and e2e/tests/long/wear.sh.
+# What a write of 1 KiB every two seconds sends to the block device, for ./hack/bench and e2e/tests/consensus/long/wear.sh.
 # Sourced, not run; needs root.
 #
 # A measurement has its own loop device with ext4 for the first member, and the addresses 127.0.NET.*, so several can

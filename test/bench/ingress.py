@@ -177,7 +177,7 @@ class Sink(http.server.BaseHTTPRequestHandler):
 def upload_seconds(stack):
     """By HTTP/1.1 and HTTP/2, from another network namespace."""
     threading.Thread(target=http.server.ThreadingHTTPServer((NODE, SINK), Sink).serve_forever, daemon=True).start()
-    start(stack, sys.executable, Path(__file__).parents[2] / "e2e/slow_link.py", "50", "near", "far")
+    start(stack, sys.executable, Path(__file__).parents[2] / "e2e/fakes/slow_link.py", "50", "near", "far")
     client = start(stack, "unshare", "--net", "sleep", "600").pid
     wait_until(lambda: Path(f"/proc/{client}/ns/net").readlink() != Path("/proc/self/ns/net").readlink() and "far" in run("ip", "link"))
     run("ip", "-batch", "-", input=f"addr add {FAR}/24 dev near\nlink set near up\nlink set far netns {client}\n")

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# The checks of e2e/lib.sh fail when their command does.
+# The checks of e2e/lib/common.sh fail when their command does.
 . "$(dirname "$0")/../../hack/lib/common.sh"
-. "$ROOT/e2e/lib.sh"
+. "$ROOT/e2e/lib/common.sh"
 trap 'rm -rf "$E2E_DIR"' EXIT
 cd "$E2E_DIR"
 echo secret >file

@@ -1,7 +1,7 @@
 # What Kubernetes' external storage tests need to test the built-in classes. Sourced by run, in the test's directory.
 # DRBD is the stand-in of the end-to-end tests. ReadWriteMany is left out, because it needs a kernel with NFS, and so are
 # clones, whose tests expect a CSI volume.
-. "$ROOT/e2e/mirrored.sh"
+. "$ROOT/e2e/lib/mirrored.sh"
 
 # storage_driver CLASS SIZE_IS_UNENFORCED
 storage_driver() {

@@ -1,4 +1,4 @@
-// Tests of test/operator as its author would write them with envtest, for e2e/tests/long/envtest.sh. They cover what
+// Tests of test/operator as its author would write them with envtest, for e2e/tests/api/long/envtest.sh. They cover what
 // controller-runtime's own suites leave out: conversion, users, garbage collection and a restart.
 package main
 

@@ -1,4 +1,4 @@
-// The conformance suite of the Gateway API, for e2e/tests/long/gateway-conformance.sh. The package has the definitions
+// The conformance suite of the Gateway API, for e2e/tests/ingress/long/gateway-conformance.sh. The package has the definitions
 // of the same version.
 module katena/gateway
 

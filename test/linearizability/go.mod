@@ -1,4 +1,4 @@
-// Records a history of requests and checks it with Porcupine, for e2e/linearizability.sh.
+// Records a history of requests and checks it with Porcupine, for e2e/lib/linearizability.sh.
 module katena/linearizability
 
 go 1.25.0

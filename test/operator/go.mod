@@ -1,4 +1,4 @@
-// An operator made with controller-runtime, for e2e/tests/long/manager.sh.
+// An operator made with controller-runtime, for e2e/tests/api/long/manager.sh.
 module katena/operator
 
 go 1.25.0

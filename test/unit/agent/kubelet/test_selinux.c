@@ -1,4 +1,4 @@
-/* What the runtime is told of SELinux. A kernel that has it is in e2e/tests/vm/server.sh. */
+/* What the runtime is told of SELinux. A kernel that has it is in e2e/tests/volumes/vm/server.sh. */
 #include "json_text.h"
 
 #include "base/mem.h"

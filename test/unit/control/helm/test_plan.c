@@ -1,4 +1,4 @@
-/* What Helm is told. What it makes of that, e2e/tests/helmchart.sh sees. */
+/* What Helm is told. What it makes of that, e2e/tests/controllers/helmchart.sh sees. */
 #include "json_text.h"
 
 #include "base/mem.h"

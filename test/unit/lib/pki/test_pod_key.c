@@ -1,4 +1,4 @@
-/* The keys of pod certificates. e2e/tests/pod-certificates.sh has the certificates. */
+/* The keys of pod certificates. e2e/tests/pods/pod-certificates.sh has the certificates. */
 #include "unit.h"
 
 #include "pki/pod_key.h"

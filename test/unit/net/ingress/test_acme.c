@@ -1,4 +1,4 @@
-/* Which certificates are ordered, and when. e2e/tests/ingress-acme.sh orders them from a CA. */
+/* Which certificates are ordered, and when. e2e/tests/ingress/ingress-acme.sh orders them from a CA. */
 #include "world.h"
 
 #include "ingress/acme/record.h"

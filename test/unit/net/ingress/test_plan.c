@@ -1,4 +1,4 @@
-/* From objects to what haproxy is told. What it makes of that, e2e/tests/ingress.sh sees. */
+/* From objects to what haproxy is told. What it makes of that, e2e/tests/ingress/ingress.sh sees. */
 #include "world.h"
 
 #include "base/file.h"

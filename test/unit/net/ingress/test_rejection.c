@@ -1,6 +1,6 @@
 /*
  * The search for the objects that haproxy rejects. The planner lets none through that is known, so the check
- * here rejects a word. e2e/tests/ingress-isolation.sh has the real haproxy do that.
+ * here rejects a word. e2e/tests/ingress/ingress-isolation.sh has the real haproxy do that.
  */
 #include "world.h"
 

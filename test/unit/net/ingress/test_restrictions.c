@@ -1,4 +1,4 @@
-/* Restrictions that reach beyond the object that declares them. e2e/tests/ingress-clients.sh has haproxy
+/* Restrictions that reach beyond the object that declares them. e2e/tests/ingress/ingress-clients.sh has haproxy
  * enforce them. */
 #include "world.h"
 

@@ -1,4 +1,4 @@
-/* IngressRoutes in the plan: what is blocked, and what namespaces can do to each other. e2e/traefik.py
+/* IngressRoutes in the plan: what is blocked, and what namespaces can do to each other. e2e/clients/traefik.py
  * compares the meaning of rules with Traefik. */
 #include "world.h"
 

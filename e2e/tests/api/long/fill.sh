@@ -1,0 +1,3 @@
+# More objects than in ../fill.sh, as large as the API accepts. FILL_CASES=0 takes every list and string of api/, and hours (E2E_LIMIT).
+. "$ROOT/e2e/lib/fill.sh"
+fill "${FILL_CASES:-80}" 2900000

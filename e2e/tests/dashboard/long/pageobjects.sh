@@ -1,0 +1,4 @@
+# The dashboard creates objects of all common kinds, summarizes, edits and deletes them. SCREENSHOTS=DIR keeps pictures.
+. "$ROOT/e2e/lib/page.sh"
+trap '"$KUBECTL" delete --ignore-not-found namespace/depot crd/pallets.page.example' EXIT
+NS=depot browse objects

@@ -1,3 +1,0 @@
-# The operation "drain" of combinations.sh, with all workloads.
-. "$ROOT/e2e/combinations.sh"
-combine drain "${ALL_WORKLOADS[@]}"

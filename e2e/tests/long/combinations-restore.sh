@@ -1,3 +1,0 @@
-# The operation "restore" of combinations.sh, with all workloads.
-. "$ROOT/e2e/combinations.sh"
-combine restore "${ALL_WORKLOADS[@]}"

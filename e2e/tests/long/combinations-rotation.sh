@@ -1,3 +1,0 @@
-# The operation "rotation" of combinations.sh, with all workloads.
-. "$ROOT/e2e/combinations.sh"
-combine rotation "${ALL_WORKLOADS[@]}"

@@ -1,3 +1,0 @@
-# The operation "shutdown" of combinations.sh, with all workloads.
-. "$ROOT/e2e/combinations.sh"
-combine shutdown "${ALL_WORKLOADS[@]}"

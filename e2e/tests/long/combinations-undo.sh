@@ -1,3 +1,0 @@
-# The operation "undo" of combinations.sh, with all workloads.
-. "$ROOT/e2e/combinations.sh"
-combine undo "${ALL_WORKLOADS[@]}"

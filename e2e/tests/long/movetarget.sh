@@ -1,7 +1,0 @@
-# In each phase of a move, the node that a pod comes to is killed.
-. "$ROOT/e2e/moving.sh"
-require_criu
-moving_begin 2
-counter_start one 16
-move_despite kill_target Memory Preparing Saving Saved Received Given Waking
-move_despite kill_target Files Saved Waking

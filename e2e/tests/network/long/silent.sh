@@ -1,0 +1,3 @@
+# The test `silent` with the stock timers, and with a katena that stays dead for longer than a probe takes.
+export SILENT_OPTIONS='' SILENT_PROBES=3
+. "$ROOT/e2e/tests/network/silent.sh"

@@ -1,0 +1,3 @@
+# The operation "partition" of combinations.sh, with all workloads.
+. "$ROOT/e2e/lib/combinations.sh"
+combine partition "${ALL_WORKLOADS[@]}"

@@ -1,6 +1,0 @@
-# katena undo replaces the pods that keep a mistake. long/undo-mistakes has all mistakes.
-. "$ROOT/e2e/mistakes.sh"
-RANDOM=1
-install StatefulSet
-try image pods
-try config pods

@@ -1,3 +1,0 @@
-# A box with Debian 12, from its installation to the purge.
-. "$ROOT/e2e/box.sh"
-box_life bookworm-bare

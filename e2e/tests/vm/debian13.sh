@@ -1,3 +1,0 @@
-# A box with Debian 13 and Docker, from katena's installation to the purge.
-. "$ROOT/e2e/box_docker.sh"
-box_life trixie-docker

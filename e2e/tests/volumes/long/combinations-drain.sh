@@ -1,0 +1,3 @@
+# The operation "drain" of combinations.sh, with all workloads.
+. "$ROOT/e2e/lib/combinations.sh"
+combine drain "${ALL_WORKLOADS[@]}"
