@@ -41,6 +41,15 @@ function(katena_test_program program source)
   target_compile_options(${program} PRIVATE -O0)
   target_link_libraries(${program} PRIVATE PkgConfig::CMOCKA)
   add_test(NAME ${program} COMMAND ${program})
+  set_tests_properties(${program} PROPERTIES REQUIRED_FILES ${source}) # hack/test reads its header
+endfunction()
+
+# katena_label_tests(REGEX LABEL...): adds labels to the tests of this directory whose names match. hack/test takes a test's
+# tier, areas and tools from them (docs/internals/testing.md#headers).
+function(katena_label_tests regex)
+  get_property(tests DIRECTORY PROPERTY TESTS)
+  list(FILTER tests INCLUDE REGEX "${regex}")
+  set_property(TEST ${tests} APPEND PROPERTY LABELS ${ARGN})
 endfunction()
 
 # katena_unit_tests(NAME DEPS ...): each test/unit/LAYER/NAME/test_*.c becomes the program unit_NAME_*

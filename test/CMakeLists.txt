@@ -41,7 +41,7 @@ if(NOT KATENA_SANITIZE)
   target_link_libraries(unit_deferred PRIVATE deferred_caller)
   katena_defer(unit_deferred CALLERS deferred_caller LIBRARIES $<TARGET_FILE:deferred_library>)
   add_test(NAME unit_deferred COMMAND unit_deferred)
-  set_tests_properties(unit_deferred PROPERTIES LABELS unit TIMEOUT 300)
+  set_tests_properties(unit_deferred PROPERTIES LABELS "unit;unsanitized" TIMEOUT 300)
 endif()
 
 if(KATENA_BLS)
@@ -72,7 +72,8 @@ list(FILTER threaded INCLUDE REGEX
 list(REMOVE_ITEM threaded unit_ledger_damaged_start) # LMDB reads out of bounds there, which a sanitizer reports
 set_property(TEST unit_ledger_damaged_start APPEND PROPERTY LABELS crash)
 set_property(TEST ${threaded} APPEND PROPERTY LABELS threads)
-add_custom_target(threads_tests DEPENDS ${threaded})
+# These take minutes there: some go through each place of a crash, others run containers or send many packets.
+katena_label_tests("^unit_(ledger_recovery|blockstore_(rewind|blocklog|power)|kubelet_(kubelet|streams)|proxy_packets|dns_dns)$" slow-threads)
 list(FILTER threaded INCLUDE REGEX
   "^(unit_(mux|ipc_client|kubelet|volume|replication|backup|proxy|dns|leader_election|scheduler|alert)_|integration_(retention|trash|webhooks))")
 set_property(TEST ${threaded} APPEND PROPERTY ENVIRONMENT_MODIFICATION
@@ -201,35 +202,36 @@ if(NOT KATENA_SANITIZE)
 endif()
 
 # Clusters that add up votes, and what else needs the library for it.
-if(KATENA_BLS)
-  add_test(NAME clustersim_aggregates COMMAND clustersim --aggregates --seed 11)
-  add_test(NAME clustersim_aggregates_liars COMMAND clustersim --aggregates --nodes 50 --seed 7 --phases 1)
-  set_tests_properties(clustersim_aggregates clustersim_aggregates_liars PROPERTIES LABELS sim TIMEOUT 600)
-  set(bls_programs unit_chain_vote_aggregate unit_validator_registry unit_ledger_aggregates)
-  set_property(TEST ${bls_programs} clustersim_aggregates clustersim_aggregates_liars APPEND PROPERTY LABELS bls)
-  add_custom_target(bls_tests DEPENDS ${bls_programs} clustersim)
+add_test(NAME clustersim_aggregates COMMAND clustersim --aggregates --seed 11)
+add_test(NAME clustersim_aggregates_liars COMMAND clustersim --aggregates --nodes 50 --seed 7 --phases 1)
+set_tests_properties(clustersim_aggregates clustersim_aggregates_liars PROPERTIES LABELS sim TIMEOUT 600)
+if(NOT KATENA_BLS)
+  set_tests_properties(clustersim_aggregates clustersim_aggregates_liars PROPERTIES DISABLED ON)
 endif()
+katena_label_tests("^(unit_chain_vote_aggregate|unit_validator_registry|unit_ledger_aggregates|clustersim_aggregates.*)$" bls)
 
 # The model of finality, for Debian's spin.
+file(MAKE_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/model)
 add_test(NAME finality_model COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/model/run.sh ${CMAKE_CURRENT_BINARY_DIR}/model)
-set_tests_properties(finality_model PROPERTIES LABELS sim TIMEOUT 600 SKIP_RETURN_CODE 77)
+set_tests_properties(finality_model PROPERTIES LABELS "sim;tool=spin" TIMEOUT 600 SKIP_RETURN_CODE 77)
 
 # Verdicts on certificates, beside those of Go.
 add_executable(x509_compare x509/compare.c)
 target_link_libraries(x509_compare PRIVATE katena_https)
 add_test(NAME x509_beside_go COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/x509/run.sh $<TARGET_FILE:x509_compare>)
-set_tests_properties(x509_beside_go PROPERTIES LABELS "unit;long" TIMEOUT ${long_timeout})
+set_tests_properties(x509_beside_go PROPERTIES LABELS "unit;long;release;area=security" TIMEOUT ${long_timeout})
 
 # The ingress with more random objects, and with haproxy 3.
 add_test(NAME ingress_random_more COMMAND unit_ingress_random)
 add_test(NAME ingress_random_haproxy3 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/haproxy/newer.sh $<TARGET_FILE:unit_ingress_random>)
 add_test(NAME ingress_text_haproxy3 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/haproxy/newer.sh $<TARGET_FILE:unit_ingress_haproxy_text>)
 set_tests_properties(ingress_random_more ingress_random_haproxy3 ingress_text_haproxy3 PROPERTIES
-  ENVIRONMENT ROUNDS=500 SKIP_RETURN_CODE 77 LABELS "unit;long" TIMEOUT ${long_timeout})
+  ENVIRONMENT ROUNDS=500 SKIP_RETURN_CODE 77 LABELS "unit;long;area=ingress" TIMEOUT ${long_timeout})
+katena_label_tests("_haproxy3$" release)
 
 add_test(NAME billing_histories_more COMMAND unit_billing_histories)
 set_tests_properties(billing_histories_more PROPERTIES
-  ENVIRONMENT ALL_HISTORIES=1 LABELS "unit;long" TIMEOUT ${long_timeout})
+  ENVIRONMENT ALL_HISTORIES=1 LABELS "unit;long;area=billing" TIMEOUT ${long_timeout})
 
 # The papers' tables and figures; hack/paper runs it.
 file(GLOB paper_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/paper/*.c)
@@ -272,7 +274,7 @@ foreach(source ${fuzz_sources})
   else()
     add_test(NAME ${program} COMMAND ${program} ${corpus})
   endif()
-  set_tests_properties(${program} PROPERTIES LABELS fuzz TIMEOUT 120 SKIP_RETURN_CODE 77)
+  set_tests_properties(${program} PROPERTIES LABELS fuzz TIMEOUT 120 SKIP_RETURN_CODE 77 REQUIRED_FILES ${source})
   list(APPEND fuzz_programs ${program})
 endforeach()
 add_custom_target(fuzz_programs DEPENDS ${fuzz_programs})
@@ -316,7 +318,7 @@ set_tests_properties(chain_command PROPERTIES LABELS unit TIMEOUT 60)
 # Help, completion, colour, progress and -o json.
 add_test(NAME command_line
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/cli/run.py $<TARGET_FILE:katena> $<TARGET_FILE:make_chain>)
-set_tests_properties(command_line PROPERTIES LABELS unit TIMEOUT 900)
+set_tests_properties(command_line PROPERTIES LABELS "unit;tool=shells" TIMEOUT 900)
 
 # What the build refuses of api/.
 add_test(NAME schemas_rules COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/schemas/rules.sh
@@ -340,16 +342,17 @@ add_test(NAME docs_reference
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/hack/gen-reference --check --katena $<TARGET_FILE:katena>)
 set_tests_properties(docs_reference PROPERTIES LABELS unit TIMEOUT 60)
 
-# How hack/test judges failures and resumes the long tests, that the checks of end-to-end tests can fail, and where
-# CRIU's source comes from.
-foreach(script flaky long checks criu)
+# That the checks of end-to-end tests can fail, and where CRIU's source comes from.
+foreach(script checks criu)
   add_test(NAME ci_${script} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/ci/${script}.sh)
   set_tests_properties(ci_${script} PROPERTIES LABELS unit TIMEOUT 300)
 endforeach()
 
-# The lint for retired words.
-add_test(NAME ci_words COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/ci/test_words.py)
-set_tests_properties(ci_words PROPERTIES LABELS unit TIMEOUT 60)
+# The runner of hack/test, its mutations, and the lint for retired words.
+foreach(script runner mutations words)
+  add_test(NAME ci_${script} COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/ci/test_${script}.py)
+  set_tests_properties(ci_${script} PROPERTIES LABELS unit TIMEOUT 300)
+endforeach()
 
 # What a durable commit costs; run by hand.
 add_executable(bench_commit commit/bench_commit.c)
@@ -365,3 +368,8 @@ target_link_libraries(bench_verbs PRIVATE katena_server PkgConfig::CMOCKA)
 add_executable(bench_scheduler bench/scale/bench_scheduler.c)
 target_include_directories(bench_scheduler PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/lib)
 target_link_libraries(bench_scheduler PRIVATE katena_server katena_scheduler PkgConfig::CMOCKA)
+
+# What only takes time under the sanitizers, since it reaches no further code; and what they would report on purpose.
+katena_label_tests("^(netsim|clustersim_|paper_table3|finality_model|ci_|crash_|unit_ledger_damaged_start$)" unsanitized)
+katena_label_tests("^(simulator|netsim|clustersim|finality_model|paper_(table|figure)|crash_)" area=consensus)
+katena_label_tests("^paper_plans" area=migration)

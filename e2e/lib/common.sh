@@ -265,6 +265,12 @@ members_finish() {
     wait "${pids[@]}" 2>/dev/null || true
 }
 
+# test_file NAME: prints its path, in whichever area it is.
+test_file() {
+    local file
+    for file in "$ROOT"/e2e/tests/*/"$1.sh"; do [ -f "$file" ] && echo "$file"; done
+}
+
 # run_test NAME: runs one test file with errexit, in a namespace of its own.
 run_test() {
     set -e
@@ -275,7 +281,7 @@ run_test() {
     cd "$TEST_DIR"
     trap 'echo "COMMAND FAILED (line $LINENO, status $?): $BASH_COMMAND"' ERR
     # shellcheck disable=SC1090
-    . "$ROOT/e2e/tests/$1.sh"
+    . "$(test_file "$1")"
     "$KUBECTL" delete namespace "$NS" --wait=false >/dev/null
 }
 

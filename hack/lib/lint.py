@@ -1,4 +1,4 @@
-"""Lints what changed since a release, after a release build; see docs/internals/testing.md.
+"""Lints what changed since a release or a later commit, after a build of katena; see docs/internals/testing.md.
 
 Of C under pkg/ and cmd/, all of a file whose code has changed has to be clean. Elsewhere findings count on the
 lines that are new: what is older was written without these checks. clang-tidy does not read a file again whose text,
@@ -12,7 +12,7 @@ import os
 import re
 import subprocess
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from functools import cache
 from pathlib import Path
@@ -26,6 +26,7 @@ BUILD = ROOT / "build"
 TOOLS = BUILD / "tools/lint/bin"
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "katena/lint"
 CACHE_MAX = 20000  # results; a file each
+NO_SHELL_CODE = re.compile(r'\s*(#(?! shellcheck).*|\. "\$ROOT/[\w/.-]+")?')
 NO_CODE = re.compile(r"\s*(#include .*|/?\*( (?!.*NOLINT)(?!.*\*/.).*|/)?)?")
 API_COMPONENTS = ["admission", "aggregator", "audit", "cluster", "context", "fairness", "http", "merge", "request", "server", "watch"]
 FOR_ALL_KINDS = [*(f"{component}/**/*" for component in API_COMPONENTS), "replay/*", "controller/core/garbage*", "controller/core/namespace*"]
@@ -55,8 +56,13 @@ def run(*command: str | Path) -> str:
 run_once = cache(run)
 
 
+def is_code(file: str, line: str) -> bool:
+    """Whether a line is more than a comment, an include, or the sourcing of a script."""
+    return not (NO_SHELL_CODE if file.endswith(".sh") else NO_CODE).fullmatch(line)
+
+
 class Changes:
-    """The lines that are new since a release."""
+    """The lines that are new since a commit."""
 
     def __init__(self, release: str) -> None:
         look = ["git", "cat-file", "-e", release + "^{commit}"]
@@ -74,7 +80,7 @@ class Changes:
                 first, count = int(match[1]), int(match[2] or 1)
                 if count:
                     self.lines[file].append((first, first + count - 1))
-            elif line.startswith(("+", "-")) and not line.startswith("--- ") and not NO_CODE.fullmatch(line[1:]):
+            elif line.startswith(("+", "-")) and not line.startswith("--- ") and is_code(file, line[1:]):
                 self.code.add(file)
         for file in run("git", "ls-files", "--others", "--exclude-standard").splitlines():
             self.lines[file] = [(1, 1 << 30)]
@@ -95,20 +101,23 @@ def digest(path: Path) -> bytes:
 
 
 class Source:
-    """A C file, with what the compiler read for it."""
+    """A C file, and the command that compiles it."""
 
-    def __init__(self, file: str, command: str, headers: Iterable[Path] | None) -> None:
+    def __init__(self, file: str, command: str, lines: list[tuple[int, int]]) -> None:
         self.file = file
-        self.command = command.replace(str(ROOT), ".")
-        self.built = headers is not None  # else they are not known, and no earlier result holds
-        self.headers = sorted(headers or [])
-        self.lines: list[tuple[int, int]] = []  # findings count there; none: everywhere
+        self.command = command
+        self.lines = lines  # findings count there; none: everywhere
+
+    def headers(self) -> list[Path]:
+        """The preprocessor names them, since the file need not have been compiled."""
+        rule = subprocess.run(re.sub(r" -o \S+ -c ", " -M ", self.command), shell=True, cwd=BUILD, stdout=subprocess.PIPE, text=True, check=True)
+        return sorted(BUILD / word for word in rule.stdout.split()[1:] if word != "\\")
 
     def key(self, version: str) -> str:
         """Names all that a finding can come from."""
-        text = json.dumps([version, self.file, self.command, self.lines])
+        text = json.dumps([version, self.file, self.command.replace(str(ROOT), "."), self.lines])
         sum = hashlib.sha256(text.encode())
-        for path in [ROOT / ".clang-tidy", ROOT / self.file, *self.headers]:
+        for path in [ROOT / ".clang-tidy", *self.headers()]:
             sum.update(digest(path))
         return sum.hexdigest()
 
@@ -121,35 +130,19 @@ class Source:
         return "" if done.returncode == 0 else done.stdout or done.stderr
 
 
-def objects() -> dict[str, list[Path]]:
-    """What the compiler read for each object file, as ninja remembers it."""
-    found: dict[str, list[Path]] = {}
-    current: list[Path] = []
-    for line in run("ninja", "-C", str(BUILD), "-t", "deps").splitlines():
-        if line.startswith("    "):
-            current.append(Path(os.path.normpath(BUILD / line.strip())))
-        elif ": #deps" in line:
-            current = found[line.split(":")[0]] = []
-    return found
-
-
 def sources(changes: Changes, everything: bool) -> Iterator[Source]:
     """The C files to look at."""
     tracked = set(run("git", "ls-files", "--cached", "--others", "--exclude-standard", "--", "*.c").splitlines())
-    headers = objects()
     for entry in json.loads((BUILD / "compile_commands.json").read_text()):
         file = os.path.relpath(entry["file"], ROOT)
         if file not in tracked:
             continue  # made by the build, or seen already
         tracked.remove(file)
-        output = re.search(r" -o (\S+) ", entry["command"])
-        source = Source(file, entry["command"], headers.get(output[1]) if output else None)
         if file.startswith(("pkg/", "cmd/")):
             if everything or file in changes.code:
-                yield source
+                yield Source(file, entry["command"], [])
         elif changes.lines.get(file) and file in changes.code:
-            source.lines = changes.lines[file]
-            yield source
+            yield Source(file, entry["command"], changes.lines[file])
 
 
 def forget_oldest() -> None:
@@ -179,7 +172,7 @@ def lint_c(changes: Changes, everything: bool) -> bool:
     due = []
     for source in sources(changes, everything):
         result = CACHE / source.key(version)
-        if source.built and result.exists():
+        if result.exists():
             result.touch()
         else:
             due.append((source, result))
@@ -234,18 +227,24 @@ def shellcheck(file: str) -> str:
 
 
 def lint_scripts(changes: Changes) -> bool:
-    files = {file: interpreter(file) for file in changes.files()}
+    files = {file: interpreter(file) for file in changes.files() if file in changes.code}
     scripts = [file for file, first in files.items() if first.endswith("sh") or (file.endswith(".sh") and not first)]
-    found = "".join(map(shellcheck, scripts))
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        found = "".join(pool.map(shellcheck, scripts))
     python = [file for file, first in files.items() if file.endswith(".py") or "python" in first]
-    if python and TOOLS.is_dir():
+    if python:
         found += run(TOOLS / "ruff", "check", "--quiet", "--output-format", "concise", *python)
         for file in python:
             if not file.startswith(("test/", "e2e/")):
-                found += run(TOOLS / "mypy", "--no-error-summary", "--show-column-numbers", file)
+                found += run(TOOLS / "mypy", "--cache-dir", BUILD / "mypy", "--no-error-summary", "--show-column-numbers", file)
     found = on_new_lines(changes, found)
     print(found, end="", flush=True)
     return not found
+
+
+def lint_format(changes: Changes, everything: bool) -> bool:
+    files = [file for file in (run("git", "ls-files").splitlines() if everything else changes.lines) if file.endswith((".c", ".cc", ".h"))]
+    return not files or subprocess.run(["clang-format", "--dry-run", "-Werror", *files], cwd=ROOT, check=False).returncode == 0
 
 
 def lint_kinds() -> bool:
@@ -306,13 +305,17 @@ def lint_roles(release: str) -> bool:
 def main() -> None:
     parser = argparse.ArgumentParser(description="Lints what changed since a release.")
     parser.add_argument("--all", action="store_true", help="all C files under pkg/ and cmd/")
+    parser.add_argument("--since", help="only what changed after this commit, if that is later than the release")
     parser.add_argument("release", help="a commit")
     arguments = parser.parse_args()
-    changes = Changes(arguments.release)
+    is_later = arguments.since and run("git", "rev-list", "--max-count=1", f"{arguments.release}..{arguments.since}")
+    changes = Changes(arguments.since if is_later else arguments.release)
     if not changes.known:
         print(f"{arguments.release} is not in this clone's history: all of pkg/ and cmd/ is read", file=sys.stderr)
     CACHE.mkdir(parents=True, exist_ok=True)
-    clean = lint_kinds()
+    everything = arguments.all or not changes.known
+    clean = lint_format(changes, everything or not arguments.since)
+    clean &= lint_kinds()
     clean &= lint_threads()
     clean &= lint_absence_checks()
     clean &= not changes.known or lint_roles(arguments.release)
@@ -320,7 +323,7 @@ def main() -> None:
     clean &= lint_members()
     clean &= lint_words(changes.files(), changes.has)
     clean &= lint_scripts(changes)
-    clean &= lint_c(changes, arguments.all or not changes.known)
+    clean &= lint_c(changes, everything)
     sys.exit(not clean)
 
 

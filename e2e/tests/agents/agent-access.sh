@@ -1,4 +1,7 @@
 # An agent joins with the agent token, reads only the Secret of its pod, and is shut out with its token.
+#
+# Tier: full
+# Areas: agents
 . "$ROOT/e2e/lib/agent_access.sh"
 trap net_finish EXIT
 net_begin 2

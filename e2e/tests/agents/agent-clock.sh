@@ -1,4 +1,7 @@
 # An agent goes by its server's time, whatever its host's clock says.
+#
+# Tier: full
+# Areas: agents
 . "$ROOT/e2e/lib/faults.sh"
 net_begin 2
 net_node_start 1 --control-plane-only

@@ -1,4 +1,7 @@
 # An agent behind NAT has its volume in the server's backup, and has graphs, diagnosis and load balancer ports.
+#
+# Tier: full
+# Areas: agents, backup, diagnosis
 . "$ROOT/e2e/lib/agents.sh"
 trap net_finish EXIT
 NET_OPTIONS=(--disable ingress)

@@ -1,4 +1,7 @@
 # Agents sign the readings of an Oracle that lists them. Others get no vote, also under the name of a listed one.
+#
+# Tier: full
+# Areas: agents, observations
 . "$ROOT/e2e/lib/observing.sh"
 . "$ROOT/e2e/lib/agents.sh"
 net_begin 4

@@ -1,5 +1,8 @@
 # An agent behind NAT has a replicated volume and a snapshot. The volume moves to the server in a drain, and fails over to
 # another agent only when that is allowed to hold replicas.
+#
+# Tier: full
+# Areas: agents, volumes
 . "$ROOT/e2e/lib/agents.sh"
 . "$ROOT/e2e/lib/kept.sh"
 NET_OPTIONS=(--disable ingress)

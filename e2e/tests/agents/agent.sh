@@ -1,4 +1,8 @@
 # An agent behind NAT runs a pod with an image from its server, reboots offline, and forgets a Secret with its pod.
+#
+# Tier: full
+# Areas: agents
+# Variants: tsan
 . "$ROOT/e2e/lib/agents.sh"
 trap net_finish EXIT
 NET_OPTIONS=()

@@ -1,4 +1,7 @@
 # A new server whose interface comes up late, and an agent that has only the variables of k3s: it joins and runs a pod.
+#
+# Tier: full
+# Areas: agents, node
 . "$ROOT/e2e/lib/agents.sh"
 trap net_finish EXIT
 net_begin 2

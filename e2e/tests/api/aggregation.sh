@@ -1,4 +1,7 @@
 # An APIService: its server is found, recognizes the API, hears who asks, streams, and is emptied with a namespace.
+#
+# Tier: full
+# Areas: api
 # shellcheck source=e2e/lib/extension.sh
 . "$ROOT/e2e/lib/extension.sh"
 discovered() { k get --raw /apis | grep -c "kites.example.com\|boats.example.com\|external.metrics" || true; }

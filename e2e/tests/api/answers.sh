@@ -1,4 +1,7 @@
 # Answers whose words and forms people know.
+#
+# Tier: full
+# Areas: api
 k create deployment d --image=katena.local/nginx:1
 k rollout status deployment/d --timeout=20s
 check_equal "$(k get deployment d -o 'jsonpath={.metadata.generation} {.status.observedGeneration}')" "1 1"

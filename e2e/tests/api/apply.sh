@@ -1,4 +1,7 @@
 # Client-side and server-side apply, diff, conflicts and force.
+#
+# Tier: full
+# Areas: api
 cat >d.yaml <<'Y'
 apiVersion: apps/v1
 kind: Deployment

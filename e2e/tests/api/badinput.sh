@@ -1,4 +1,7 @@
 # Bad input gets Kubernetes' error and status, and the node stays up.
+#
+# Tier: full
+# Areas: api
 server=$("$KUBECTL" config view --minify -o 'jsonpath={.clusters[0].cluster.server}')
 "$KUBECTL" config view --raw -o 'jsonpath={.users[0].user.client-certificate-data}' | base64 -d >cert.pem
 "$KUBECTL" config view --raw -o 'jsonpath={.users[0].user.client-key-data}' | base64 -d >key.pem

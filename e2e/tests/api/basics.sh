@@ -1,4 +1,7 @@
 # get, create, label, annotate, patch, replace, delete; every output form of get.
+#
+# Tier: full
+# Areas: api
 k create configmap settings --from-literal=color=blue --from-literal=size=3
 check_equal "$(k get configmap settings -o 'jsonpath={.data.color}')" blue
 check_equal "$(k get configmap settings -o name)" configmap/settings

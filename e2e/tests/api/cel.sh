@@ -1,4 +1,7 @@
 # CEL with kubectl: the rules of a custom resource, and a policy that takes such objects for its parameters.
+#
+# Tier: full
+# Areas: api
 cat >all.yaml <<YAML
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition

@@ -1,4 +1,8 @@
 # A client library that knows nothing of katena: JavaScript's @kubernetes/client-node.
+#
+# Tier: full
+# Areas: api
+# Tools: client-javascript
 cp "$TOOLS/client-node/package.json" . 2>/dev/null || true
 ln -sfn "$TOOLS/client-node/node_modules" node_modules
 cat >test.mjs <<'J'

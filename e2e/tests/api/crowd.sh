@@ -1,4 +1,7 @@
 # A thousand connections, slow and half-closed clients: the node goes on answering.
+#
+# Tier: full
+# Areas: api
 server=$("$KUBECTL" config view --minify -o 'jsonpath={.clusters[0].cluster.server}')
 python3 - "${server#https://}" <<'P' &
 import socket, ssl, sys, time

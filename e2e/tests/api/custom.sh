@@ -1,4 +1,8 @@
 # Custom resources with kubectl: a definition and its first object from one file, and all that goes with them.
+#
+# Tier: full
+# Areas: api
+# Tools: kubectl-old
 cat >crates.yaml <<'YAML'
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition

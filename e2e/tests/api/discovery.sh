@@ -1,4 +1,7 @@
 # What clients ask before they ask for anything: discovery, OpenAPI, explain, version, cluster-info.
+#
+# Tier: full
+# Areas: api
 resources=$(k api-resources)
 for name in pods services deployments replicasets configmaps secrets leases endpointslices rolebindings; do
     check_contains "$resources" "$name"

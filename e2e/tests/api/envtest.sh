@@ -1,4 +1,7 @@
 # katena envtest: its stand-ins, started as envtest starts them, by a user who is not root.
+#
+# Tier: full
+# Areas: api
 home=$(mktemp -d "/tmp/katena envtest's.XXXXXX")
 pids=()
 trap 'kill -KILL "${pids[@]}" 2>/dev/null || true; rm -rf "$home"' EXIT

@@ -1,4 +1,7 @@
 # Priority and fairness: a level without seats holds its users up, turns them away, and concerns nobody else.
+#
+# Tier: full
+# Areas: api
 trap members_finish EXIT
 member_start 1
 mk 1 create serviceaccount greedy

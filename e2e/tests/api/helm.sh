@@ -1,4 +1,8 @@
 # Helm 4, with a chart of its own: install, upgrade, history, rollback, uninstall.
+#
+# Tier: full
+# Areas: api
+# Variants: tsan
 mkdir -p chart/templates
 printf 'apiVersion: v2\nname: demo\nversion: 0.1.0\n' >chart/Chart.yaml
 printf 'replicas: 1\n' >chart/values.yaml

@@ -1,4 +1,8 @@
 # Renewals of Leases make no blocks while the programs of all nodes know how (docs/internals/leases.md).
+#
+# Tier: full
+# Areas: api, consensus
+# Tools: katena-0.1.0
 . "$ROOT/hack/lib/release.sh"
 trap members_finish EXIT
 first_release=$(release_build)

@@ -1,6 +1,9 @@
 # An object that would expand beyond a limit fails alone, and says why.
+#
+# Tier: full
+# Areas: api
+# Variants: agent
 # shellcheck disable=SC2016 # the dollar signs are for the kubelet and the container
-# Roles: server, agent
 events() { k get events --field-selector "involvedObject.name=$1" -o 'jsonpath={.items[*].message}'; }
 # pod NAME JQ
 pod() {

@@ -1,4 +1,8 @@
 # The basics with Debian's own kubectl 1.20.
+#
+# Tier: full
+# Areas: api
+# Tools: kubectl-old
 k20() { "$TOOLS/kubectl-1.20" -n "$NS" --cache-dir="$TEST_DIR/cache" "$@"; }
 k20 create configmap old --from-literal=a=b
 check_contains "$(k20 get configmaps)" "old"

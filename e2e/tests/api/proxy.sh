@@ -1,5 +1,8 @@
 # The subresource proxy of pods, Services and nodes.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: api
+# Variants: agent
 k run web --image=katena.local/nginx:1 --port=80 --expose
 node=$("$KUBECTL" get nodes -o 'jsonpath={.items[0].metadata.name}')
 k wait --for=condition=Ready "node/$node" --timeout=60s

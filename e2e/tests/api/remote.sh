@@ -1,4 +1,7 @@
 # The commands heed what a kubeconfig says, tell another cluster from katena, and keep a name a name in a URL.
+#
+# Tier: full
+# Areas: api
 trap 'members_finish; kill "${other:-}" 2>/dev/null || true' EXIT
 member_start 1
 usual=$KUBECONFIG

@@ -1,5 +1,8 @@
 # Ways to ask that kubectl has no command for, or seldom uses: a watch over a WebSocket, a list that goes on after
 # its state has expired, ComponentStatuses.
+#
+# Tier: full
+# Areas: api
 base=/api/v1/namespaces/$NS/podtemplates
 template() {
     echo '{"metadata":{"name":"'"$1"'"},"template":{"spec":{"containers":[{"name":"c","image":"i"}]}}}' | k create --raw "$base" -f -

@@ -1,4 +1,8 @@
 # A StorageVersionMigration rewrites all objects of an earlier version, which can then be removed; or it names one that is refused.
+#
+# Tier: full
+# Areas: api
+# Variants: tsan
 . "$ROOT/e2e/lib/storage_migration.sh"
 crd=crd/crates.$NS.test
 stored() { k get "$crd" -o 'jsonpath={.status.storedVersions[*]}'; }

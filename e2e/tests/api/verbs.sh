@@ -1,4 +1,7 @@
 # The verbs of kubectl that the other tests do not use.
+#
+# Tier: full
+# Areas: api
 k create configmap e --from-literal=a=1
 printf '#!/bin/sh\nsed -i "s/a: .1./a: \\"9\\"/" "$1"\n' >editor && chmod +x editor
 EDITOR=$PWD/editor k edit configmap e

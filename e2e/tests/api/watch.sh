@@ -1,4 +1,7 @@
 # get -w sees every change in order; wait returns when a condition holds.
+#
+# Tier: full
+# Areas: api
 k create configmap first
 k get configmaps -w --output-watch-events >events.txt 2>&1 &
 watcher=$!

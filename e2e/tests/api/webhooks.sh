@@ -1,4 +1,7 @@
 # Admission webhooks behind a Service: one changes objects, one guards exec, one never answers.
+#
+# Tier: full
+# Areas: api
 # shellcheck source=e2e/lib/extension.sh
 . "$ROOT/e2e/lib/extension.sh"
 trap 'extension_stop; k delete mutatingwebhookconfigurations,validatingwebhookconfigurations -l "test=$NS"' EXIT

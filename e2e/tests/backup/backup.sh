@@ -1,4 +1,7 @@
 # A node backs its objects up to a folder by itself, is lost, and comes back as it was at any moment.
+#
+# Tier: full
+# Areas: backup
 trap members_finish EXIT
 
 disk=$TEST_DIR/disk

@@ -1,4 +1,8 @@
 # A file and a claim come back from the backup while the node runs. long/partial-volumes has two nodes and failures.
+#
+# Tier: full
+# Areas: backup, volumes
+# Tools: nfs
 . "$ROOT/e2e/lib/netns.sh"
 trap 'net_finish; umount -l "$TEST_DIR/volumes"' EXIT
 NET_OPTIONS=()

@@ -1,4 +1,7 @@
 # A namespace and single objects come back from the backup into a running cluster. partial-claim has volumes.
+#
+# Tier: full
+# Areas: backup
 trap members_finish EXIT
 
 mkdir disk

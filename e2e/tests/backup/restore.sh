@@ -1,4 +1,7 @@
 # A cluster of two goes back to an earlier moment. The second node takes that moment, or is refused.
+#
+# Tier: full
+# Areas: backup
 trap members_finish EXIT
 
 mkdir disk

@@ -1,4 +1,8 @@
 # With chargeUsage, a pod pays for what it uses above its requests, on a server and on an agent. Downtime is deducted.
+#
+# Tier: full
+# Areas: billing, agents
+# Variants: tsan
 . "$ROOT/e2e/lib/metering.sh"
 . "$ROOT/e2e/lib/agent_access.sh"
 metering_begin 2

@@ -1,4 +1,8 @@
 # Usage without any setup; then payments, an account that runs dry, permissions, and verification on a node that joined later.
+#
+# Tier: full
+# Areas: billing
+# Variants: tsan
 . "$ROOT/e2e/lib/billing.sh"
 trap members_finish EXIT
 member_start 1

@@ -1,5 +1,8 @@
 # A node that was away for longer than the others keep blocks fetches the state anew. It stays who it was, and what it
 # wrote where nobody could see it is brought back, or told where it lost.
+#
+# Tier: full
+# Areas: consensus
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 NET_OPTIONS+=(--retention 1s)

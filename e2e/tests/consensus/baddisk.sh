@@ -1,5 +1,8 @@
 # A disk that does not take what the state store writes, while the block log still can: the node says so, takes no more
 # writes, and after a restart has all that it ever answered, though the kernel has forgotten what never got to the disk.
+#
+# Tier: full
+# Areas: consensus
 disk=$TEST_DIR/disk
 mkdir -p "$disk" "$(member_dir 1)"
 # Blocks that were never written need room below, which a file takes away.

@@ -1,4 +1,7 @@
 # The newest blocks are only in the block log. Commands that read the directory see them, and so does the next start.
+#
+# Tier: full
+# Areas: consensus
 trap members_finish EXIT
 member_start 1
 mk 1 create configmap newest

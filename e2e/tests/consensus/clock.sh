@@ -1,5 +1,8 @@
 # A first node whose clock was hours ahead when it began, and is right now: clients trust its certificates, and other nodes
 # join, vote, and come back. So does a member whose clock was ahead while it was alone, and so do all when all clocks go back.
+#
+# Tier: full
+# Areas: consensus, node
 trap members_finish EXIT
 gcc -shared -fPIC -O2 -o clock.so "$ROOT/e2e/fakes/clock.c"
 head -c 8 /dev/zero >ahead

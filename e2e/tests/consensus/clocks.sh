@@ -1,4 +1,7 @@
 # Servers stay one cluster, and go by one time, whatever their hosts' clocks say.
+#
+# Tier: full
+# Areas: consensus, node
 . "$ROOT/e2e/lib/faults.sh"
 net_begin 3
 for i in 1 2 3; do

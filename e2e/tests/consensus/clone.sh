@@ -1,5 +1,8 @@
 # A second machine is started from a clone of a node's data directory. The running one stays and the clone stops, with
 # its reason; what it has accepted while apart is replayed. A restart is no clone.
+#
+# Tier: full
+# Areas: consensus
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 net_begin 4

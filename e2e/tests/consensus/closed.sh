@@ -1,4 +1,7 @@
 # A node that was admitted, but never comes, since its peers' port is closed: the others do not wait for it, and let it go.
+#
+# Tier: full
+# Areas: consensus
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 net_begin 3

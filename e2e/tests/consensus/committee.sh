@@ -1,4 +1,8 @@
 # A committee of three among five servers: the draw, a replacement, and the majority (docs/operations/committee.md).
+#
+# Tier: full
+# Areas: consensus
+# Variants: tsan
 . "$ROOT/e2e/lib/committee.sh"
 trap net_finish EXIT
 net_begin 5

@@ -1,4 +1,7 @@
 # One of two dies for good. A command takes it out, or its successor does, and the chain stays the same.
+#
+# Tier: full
+# Areas: consensus
 trap members_finish EXIT
 status() { mk "$1" get --raw /katena/v1/status | jq -r "$2"; }
 phases() { mkatena 1 node list -o json | jq -r '[.items[] | "\(.name) \(.phase)"] | join(", ")'; }

@@ -1,4 +1,7 @@
 # The disk of one of three nodes is full: it says so at once, nobody waits for it, and it goes on when there is room.
+#
+# Tier: full
+# Areas: consensus
 . "$ROOT/e2e/lib/netns.sh"
 trap 'net_finish; umount "$(net_dir 3)"' EXIT
 net_begin 3

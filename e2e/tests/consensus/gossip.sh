@@ -1,4 +1,7 @@
 # The 16th server ends the full mesh. Writes, finality and liveness then travel through other servers.
+#
+# Tier: full
+# Areas: consensus
 . "$ROOT/e2e/lib/gossip.sh"
 trap net_finish EXIT
 net_begin 16

@@ -1,4 +1,8 @@
 # A store that is damaged while its node is down is noticed at the start, set aside, and fetched anew from the others.
+#
+# Tier: full
+# Areas: consensus
+# Variants: tsan
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 net_begin 3

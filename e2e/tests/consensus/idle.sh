@@ -1,5 +1,8 @@
 # Nodes with nothing to do write nothing to disk, alone or in a cluster: some ten seconds in a row without a byte. That
 # their APIs have different ports at one address makes no difference.
+#
+# Tier: full
+# Areas: consensus
 trap members_finish EXIT
 MEMBER_PORTS[2]=$((MEMBER_PORT + 2))
 member_start 1

@@ -1,4 +1,7 @@
 # Nodes join by tokens, all serve the same cluster, none is special; what must not join is told why.
+#
+# Tier: full
+# Areas: consensus
 trap members_finish EXIT
 
 # names I: the names of the nodes that node I has in its chain, and whether they are there.

@@ -1,5 +1,8 @@
 # A node that was away for too long, but missed few blocks, begins to serve before it is told that nobody keeps them. What
 # its start writes is in no chain, ever; it gives that up, and fetches the state.
+#
+# Tier: full
+# Areas: consensus
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 NET_OPTIONS+=(--retention 1s)

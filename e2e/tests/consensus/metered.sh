@@ -1,4 +1,8 @@
 # A link that is marked as metered falls silent and compresses, and a write does not wait for its long timeout.
+#
+# Tier: full
+# Areas: consensus
+# Variants: tsan
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/lib/metered.sh"
 trap net_finish EXIT

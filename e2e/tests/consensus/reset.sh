@@ -1,5 +1,8 @@
 # Of two nodes one is lost for good, and nothing becomes final any more: a cluster reset makes the other one the only
 # member, with everything that it had, and nodes join anew.
+#
+# Tier: full
+# Areas: consensus
 trap members_finish EXIT
 
 acting() { mkatena "$1" node list -o json | jq -r '[.items[] | select(.phase == "Acting" and .live) | .name] | join(" ")'; }

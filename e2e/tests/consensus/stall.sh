@@ -1,4 +1,7 @@
 # The disk of one of two servers stalls and refuses writes, and then an agent's stalls. The rest goes on, and they return with their disks.
+#
+# Tier: full
+# Areas: consensus
 . "$ROOT/e2e/lib/faults.sh"
 net_begin 3
 disk_attach 2

@@ -1,6 +1,9 @@
 # A client that goes from node to node can trust versions: of two the greater one is the newer state, and what all nodes
 # end with is the newest, whatever it has seen where. Meanwhile nodes are cut off and killed, and have clocks that jump.
 # long/walk does so for longer.
+#
+# Tier: full
+# Areas: consensus, api
 . "$ROOT/e2e/history/walk.sh"
 trap net_finish EXIT
 walk_begin --pause 0.05

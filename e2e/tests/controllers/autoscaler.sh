@@ -1,5 +1,8 @@
 # A HorizontalPodAutoscaler scales by what real containers use, and is one object in both versions.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: controllers
+# Variants: agent
 k create deployment web --image=katena.local/busybox:1 -- sh -c 'trap exit TERM; sleep 300 & wait'
 k rollout status deployment/web --timeout=60s
 k apply -f - <<EOF

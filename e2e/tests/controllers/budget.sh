@@ -1,4 +1,7 @@
 # A disruption budget by kubectl: a drain waits for it, and goes on when it allows more.
+#
+# Tier: full
+# Areas: controllers
 k apply -f - <<'YAML'
 apiVersion: apps/v1
 kind: Deployment

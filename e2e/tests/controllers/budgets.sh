@@ -1,4 +1,7 @@
 # Evictions that two nodes get at the same moment share what a disruption budget allows.
+#
+# Tier: full
+# Areas: controllers
 trap members_finish EXIT
 member_start 1 --node-monitor-grace-period 10m
 member_join 2 1 --node-monitor-grace-period 10m

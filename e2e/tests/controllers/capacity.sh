@@ -1,5 +1,8 @@
 # What katena capacity foretells is what the scheduler and the controllers do: with a manifest, and when a node is lost.
 # These nodes have no kubelets; long/apps.sh stops a real one.
+#
+# Tier: full
+# Areas: controllers
 trap members_finish EXIT
 member_start 1 --node-monitor-grace-period 1h
 capacity() { mkatena 1 capacity "$@"; }

@@ -1,5 +1,8 @@
 # A network has one leader, and a Work outlives its worker as in figure 5.1 of the paper on component networks: the first
 # does one part, stores a checkpoint and is killed; the second begins with the next part.
+#
+# Tier: full
+# Areas: controllers
 k create -f - <<'YAML'
 apiVersion: apps/v1
 kind: Deployment

@@ -1,5 +1,9 @@
 # Nodes that reach each other never give out more than there is: of a node's devices, of a volume for one pod, of a quota.
 # What both sides of a cut gave out stays, and nothing new comes until there is room. Pods of the first release count.
+#
+# Tier: full
+# Areas: controllers
+# Tools: katena-0.1.0
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/hack/lib/release.sh"
 trap net_finish EXIT

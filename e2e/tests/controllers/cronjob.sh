@@ -1,4 +1,7 @@
 # CronJobs by kubectl: a Job when one is due, and one by hand. The status says when it was due last, so nobody waits.
+#
+# Tier: full
+# Areas: controllers
 k create cronjob tidy --image=katena.local/busybox:1 --schedule='0 0 1 1 *' -- echo tidy
 check_contains "$(k get cronjob tidy)" "0 0 1 1 *"
 k create job now --from=cronjob/tidy

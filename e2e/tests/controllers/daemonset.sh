@@ -1,5 +1,8 @@
 # A DaemonSet by kubectl: a pod on the node, update, history, undo, restart, and a drain that leaves it alone.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: controllers
+# Variants: agent
 k apply -f - <<'YAML'
 apiVersion: apps/v1
 kind: DaemonSet

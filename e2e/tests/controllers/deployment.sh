@@ -1,4 +1,8 @@
 # A Deployment's whole life: pods run, scale, rolling update, history, undo, restart, pause, delete.
+#
+# Tier: full
+# Areas: controllers, pods
+# Variants: tsan
 k create deployment web --image=katena.local/nginx:1 --replicas=2 --port=80
 k rollout status deployment/web --timeout=60s
 wait_equal 30 2 k get deployment web -o 'jsonpath={.status.readyReplicas}'

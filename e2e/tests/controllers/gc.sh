@@ -1,4 +1,7 @@
 # Deletion: cascades by owner references, orphaning, foreground, namespaces with all they hold.
+#
+# Tier: full
+# Areas: controllers
 k create deployment web --image=katena.local/nginx:1 --replicas=1
 wait_for 20 sh -c "$KUBECTL -n $NS get replicasets -o name | grep -q ."
 k delete deployment web --cascade=orphan

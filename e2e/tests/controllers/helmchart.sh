@@ -1,4 +1,7 @@
 # A HelmChart is installed by Helm, follows its values, tells what fails, and takes its release along when it goes.
+#
+# Tier: full
+# Areas: controllers
 export HELM_CACHE_HOME=$TEST_DIR/h HELM_CONFIG_HOME=$TEST_DIR/h HELM_DATA_HOME=$TEST_DIR/h
 mkdir -p chart/templates repo bin
 printf 'apiVersion: v2\nname: demo\nversion: 0.1.0\n' >chart/Chart.yaml

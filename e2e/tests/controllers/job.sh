@@ -1,5 +1,8 @@
 # Jobs by kubectl and Helm: pods run to their end, one for each index; failures are told; a hook is waited for.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: controllers
+# Variants: agent
 k create job hello --image=katena.local/busybox:1 -- echo hello
 k wait --for=condition=complete job/hello --timeout=60s
 check_equal "$(k logs job/hello)" hello

@@ -1,4 +1,7 @@
 # What lies in the manifests folder of any node is applied; of two texts the newer counts; only a command deletes.
+#
+# Tier: full
+# Areas: controllers
 trap members_finish EXIT
 one=$(member_dir 1)/manifests two=$(member_dir 2)/manifests
 prices() { echo "{apiVersion: v1, kind: ConfigMap, metadata: {name: prices, namespace: shop}, data: {$1}}"; }

@@ -1,4 +1,7 @@
 # Owners and dependents among the objects of an aggregated server, also one that fails.
+#
+# Tier: full
+# Areas: controllers
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=harbour -keyout tls.key -out tls.crt
 echo fine >mood
 python3 "$ROOT/e2e/fakes/harbour.py" . &

@@ -1,4 +1,7 @@
 # LimitRanges complete and bound what pods ask for; what two nodes make at the same moment shares a quota.
+#
+# Tier: full
+# Areas: controllers
 trap members_finish EXIT
 member_start 1
 member_join 2 1

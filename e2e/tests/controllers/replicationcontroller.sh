@@ -1,4 +1,7 @@
 # A ReplicationController by kubectl: pods run, scale, a Service in front, and they stay when it goes alone.
+#
+# Tier: full
+# Areas: controllers
 k apply -f - <<'YAML'
 apiVersion: v1
 kind: ReplicationController

@@ -1,5 +1,9 @@
 # Scores of nodes, the scheduler's preference, and the recommendations of katena capacity. These Nodes have no kubelets;
 # long/scores.sh has real Jobs, breaches and partitions.
+#
+# Tier: full
+# Areas: controllers
+# Variants: tsan
 trap members_finish EXIT
 member_start 1
 for i in 2 3; do member_join $i 1; done

@@ -1,4 +1,7 @@
 # Node selectors, affinity, taints: an unschedulable pod says why, in Kubernetes' words.
+#
+# Tier: full
+# Areas: controllers
 node=$("$KUBECTL" get nodes -o 'jsonpath={.items[0].metadata.name}')
 pod() { printf '{"apiVersion":"v1","kind":"Pod","metadata":{"name":"%s"},"spec":{%s"containers":[{"name":"c","image":"katena.local/busybox:1","command":["sleep","60"]}],"terminationGracePeriodSeconds":0}}' "$1" "$2" | k apply -f -; }
 why() { k get pod "$1" -o 'jsonpath={.status.conditions[?(@.type=="PodScheduled")].message}'; }

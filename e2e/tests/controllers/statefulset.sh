@@ -1,6 +1,9 @@
 # A StatefulSet by kubectl: pods one after the other, each with its name and its data; a canary, the rest, back, and down
 # from the top.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: controllers, volumes
+# Variants: agent
 k apply -f - <<'YAML'
 apiVersion: apps/v1
 kind: StatefulSet

@@ -1,4 +1,9 @@
 # The usage of a real pod, who may see it, and its graphs in Chromium.
+#
+# Tier: full
+# Areas: dashboard, diagnosis
+# Tools: chromium
+# Variants: tsan
 . "$ROOT/e2e/lib/page.sh"
 . "$ROOT/e2e/lib/graphs.sh"
 busy_deployment

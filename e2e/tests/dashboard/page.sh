@@ -1,4 +1,8 @@
 # The page: signing in, what a user of one namespace gets from it, and a short visit with Chromium.
+#
+# Tier: full
+# Areas: dashboard
+# Tools: chromium
 . "$ROOT/e2e/lib/page.sh"
 node=https://127.0.0.1:$E2E_PORT
 k create configmap prices --from-literal=cake=marzipan

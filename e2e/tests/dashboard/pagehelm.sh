@@ -1,4 +1,8 @@
 # The dashboard's screens for Helm releases and HelmCharts.
+#
+# Tier: full
+# Areas: dashboard
+# Tools: chromium
 . "$ROOT/e2e/lib/page.sh"
 trap members_finish EXIT
 export HELM_CACHE_HOME=$TEST_DIR/h HELM_CONFIG_HOME=$TEST_DIR/h HELM_DATA_HOME=$TEST_DIR/h

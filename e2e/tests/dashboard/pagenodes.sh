@@ -1,4 +1,8 @@
 # The dashboard migrates a pod, and drains a node against a disruption budget. SCREENSHOTS=DIR keeps pictures.
+#
+# Tier: full
+# Areas: dashboard, migration
+# Tools: chromium, criu
 . "$ROOT/e2e/lib/page.sh"
 . "$ROOT/e2e/lib/moving.sh"
 moving_begin 2

@@ -1,4 +1,7 @@
 # Dashboard sessions outlast the restart of the only node and of all nodes, and no restart undoes a sign-out.
+#
+# Tier: full
+# Areas: dashboard, security
 trap members_finish EXIT
 # as MEMBER TOKEN VIEW [METHOD]
 as() { curl -ks -X "${4:-GET}" -H "Authorization: Bearer $2" "$(mk "$1" config view -o 'jsonpath={..server}')/katena/v1/ui/$3"; }

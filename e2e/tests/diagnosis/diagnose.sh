@@ -1,4 +1,8 @@
 # katena diagnose: from a symptom to the change and its undo, and nothing beyond the caller's permissions.
+#
+# Tier: full
+# Areas: diagnosis
+# Variants: tsan
 # shellcheck disable=SC2016 # the containers expand these
 . "$ROOT/e2e/lib/diagnose.sh"
 echo "nameserver 192.0.2.1" >resolv.conf # a closed port of this test

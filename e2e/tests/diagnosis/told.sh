@@ -1,4 +1,8 @@
 # What a node tells: alerts by POST and by mail, its log as JSON, a support bundle, what it keeps.
+#
+# Tier: full
+# Areas: diagnosis
+# Tools: smtp
 trap 'kill $(jobs -p); members_finish; umount -l "$(member_dir 2)"' EXIT
 /usr/bin/python3 "$ROOT/e2e/fakes/receiver.py" 19080 19025 &
 export KATENA_CONFIG=$TEST_DIR/config.yaml

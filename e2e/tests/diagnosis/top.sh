@@ -1,5 +1,8 @@
 # What nodes and pods use: kubectl top, and a kubelet's own paths.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: diagnosis, pods
+# Variants: agent
 k run busy --image=katena.local/busybox:1 --restart=Never --labels=kind=busy --command -- sh -c 'while :; do :; done'
 k run idle --image=katena.local/busybox:1 --restart=Never --command -- sleep 300
 k wait --for=condition=Ready pod/busy pod/idle --timeout=60s

@@ -1,4 +1,7 @@
 # The history of the cluster: log, show, blame, verify, prove; in the node's data, and over its API.
+#
+# Tier: full
+# Areas: history
 chain() { "$KATENA" chain "$@" --data-dir "$DATA_DIR"; }
 k create configmap told --from-literal=word=one
 # A name cannot pass for more than a name.

@@ -1,4 +1,7 @@
 # Reading the past: katena get --at, diff --since and chain log, as an administrator and as tenants, and on a node that joined later.
+#
+# Tier: full
+# Areas: history
 trap members_finish EXIT
 member_start 1
 now() { date -u +%FT%T.%6NZ; }

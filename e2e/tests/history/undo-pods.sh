@@ -1,4 +1,7 @@
 # katena undo replaces the pods that keep a mistake. long/undo-mistakes has all mistakes.
+#
+# Tier: full
+# Areas: history
 . "$ROOT/e2e/lib/mistakes.sh"
 RANDOM=1
 install StatefulSet

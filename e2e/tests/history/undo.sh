@@ -1,4 +1,9 @@
 # katena undo: a namespace with a database, kubectl runs, Helm revisions, and a tenant. long/undo-cases has the rarer cases.
+#
+# Tier: full
+# Areas: history
+# Tools: postgres
+# Variants: tsan
 . "$ROOT/e2e/lib/undo.sh"
 wait_for 120 "$KATENA" image import --data-dir "$DATA_DIR" "$ROOT/build/images/apps/postgres.tar"
 

@@ -1,5 +1,9 @@
 # Without a pool, Gateways share the node's ports 80 and 443 with Ingresses. long/gateway-conformance has the rest of the API.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: ingress
+# Tools: gateway-api
+# Variants: agent, tsan
 wait_for 60 node_started
 address=$(k get nodes -o 'jsonpath={.items[0].status.addresses[?(@.type=="InternalIP")].address}')
 address=${address%% *}

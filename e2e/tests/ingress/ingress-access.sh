@@ -1,5 +1,8 @@
 # The ingress fails closed: no spelling gets around a closed path, client lists hold, and another namespace replaces
 # neither a certificate nor a path. Each request reaches its pod by the version of HTTP that it needs.
+#
+# Tier: full
+# Areas: ingress
 wait_for 60 node_started
 address=$(k get nodes -o 'jsonpath={.items[0].status.addresses[?(@.type=="InternalIP")].address}')
 address=${address%% *}

@@ -1,6 +1,10 @@
 # With one setting, hosts that ask for it get certificates from a real ACME CA, also if that offers unknown challenges.
 # A failure is an Event and a problem.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: ingress
+# Tools: pebble
+# Variants: agent, tsan
 wait_for 60 node_started
 address=$(k get nodes -o 'jsonpath={.items[0].status.addresses[?(@.type=="InternalIP")].address}')
 address=${address%% *}

@@ -1,5 +1,8 @@
 # Client certificates and the allow lists of entry points hold for all that the original controllers apply them to, and no other
 # server name or resumed session gets around them. What cannot be enforced is blocked, with an alert.
+#
+# Tier: full
+# Areas: ingress
 wait_for 60 node_started
 address=$(k get nodes -o 'jsonpath={.items[0].status.addresses[?(@.type=="InternalIP")].address}')
 address=${address%% *}

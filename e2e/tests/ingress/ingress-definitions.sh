@@ -1,4 +1,7 @@
 # A new cluster has Traefik's kinds from its first request on, unless its ingress is disabled. A deleted one stays deleted.
+#
+# Tier: full
+# Areas: ingress
 trap members_finish EXIT
 definitions() { mk "$1" get customresourcedefinitions -o name | grep -c traefik.io || true; }
 member_start 1

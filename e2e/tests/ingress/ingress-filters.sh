@@ -1,4 +1,8 @@
 # Traefik's Middlewares and ingress-nginx' annotations do what they do there, and the settings of the ingress apply.
+#
+# Tier: full
+# Areas: ingress
+# Variants: tsan
 # shellcheck disable=SC2016 # nginx' variables, and jq's
 wait_for 60 node_started
 address=$(k get nodes -o 'jsonpath={.items[0].status.addresses[?(@.type=="InternalIP")].address}')

@@ -1,4 +1,7 @@
 # Neither an object that haproxy rejects nor a status write that hangs keeps the changes of other Ingresses from haproxy.
+#
+# Tier: full
+# Areas: ingress
 [ -n "${E2E_PRIVATE:-}" ] || skip "it wraps haproxy, which needs mounts of its own"
 wait_for 60 node_started
 address=$(k get nodes -o 'jsonpath={.items[0].status.addresses[?(@.type=="InternalIP")].address}')

@@ -1,6 +1,9 @@
 # Traefik's IngressRoutes and IngressRouteTCPs are served beside Ingresses, until a Traefik takes them over.
 # long/ingress-traefik compares their rules with the real one.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: ingress
+# Variants: agent
 wait_for 60 node_started
 address=$(k get nodes -o 'jsonpath={.items[0].status.addresses[?(@.type=="InternalIP")].address}')
 address=${address%% *}

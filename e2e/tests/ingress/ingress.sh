@@ -1,5 +1,8 @@
 # Ingresses are carried by haproxy: hosts, paths, TLS, gRPC and WebSocket; no request is lost by changes or a new katena.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: ingress
+# Variants: agent
 wait_for 60 node_started
 address=$(k get nodes -o 'jsonpath={.items[0].status.addresses[?(@.type=="InternalIP")].address}')
 address=${address%% *}

@@ -1,6 +1,10 @@
 # The move of docs/install/from-k3s.md: three nodes start from the config.yaml and registries.yaml of k3s, get an image
 # from an archive and one from a mirror, and serve at a virtual IP. Then the first node loses power, while kubectl, the
 # dashboard and an Ingress go on. All timers have their defaults.
+#
+# Tier: full
+# Areas: install
+# Tools: chromium, registry
 . "$ROOT/e2e/lib/vip.sh"
 . "$ROOT/hack/lib/image.sh"
 helpers=()

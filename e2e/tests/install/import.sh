@@ -1,4 +1,7 @@
 # katena import takes a shop over from another cluster, and leaves k3s' own parts there.
+#
+# Tier: full
+# Areas: install
 trap members_finish EXIT
 member_start 1
 member_start 2 --service-cidr 10.43.0.0/20

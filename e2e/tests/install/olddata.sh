@@ -1,5 +1,9 @@
 # Data of the first release opens whole, however its node ended, and goes on; the first release can have it back; and nodes
 # of it that were cut from each other merge when all run this program.
+#
+# Tier: full
+# Areas: install, consensus
+# Tools: katena-0.1.0
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/hack/lib/release.sh"
 trap 'members_finish; net_finish' EXIT

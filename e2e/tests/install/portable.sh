@@ -1,4 +1,8 @@
 # The portable archive on a host that has nothing but busybox: a privileged pod, without a C library, users, CAs or time zones.
+#
+# Tier: full
+# Areas: install
+# Tools: portable
 # shellcheck disable=SC2016 # commands of that host's shell
 . "$ROOT/e2e/lib/portable.sh"
 mkdir given

@@ -1,5 +1,9 @@
 # A node of the first release is a full member of a cluster of this program: it joins, writes, and is cut off and comes
 # back like any other. Nothing is written in circles meanwhile, although one API has another port than the others.
+#
+# Tier: full
+# Areas: install, consensus
+# Tools: katena-0.1.0
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/hack/lib/release.sh"
 trap net_finish EXIT

@@ -1,5 +1,9 @@
 # Another program takes the place of a running one: no request is refused, watches go on where they were, and no pod notices.
 # What does not run does not take over, and the first release takes over without the port.
+#
+# Tier: full
+# Areas: install, node
+# Tools: katena-0.1.0
 . "$ROOT/hack/lib/release.sh"
 trap members_finish EXIT
 

@@ -1,4 +1,7 @@
 # ./hack/run --stop leaves nothing behind, so that the next ./hack/run begins anew.
+#
+# Tier: full
+# Areas: install
 dir="$PWD/the node"
 for round in first second; do
     "$ROOT/hack/run" --control-plane-only --data-dir "$dir" --port 18443 >"$round.log" 2>&1 ||

@@ -1,5 +1,9 @@
 # Three programs in one cluster: the first release (node 2), this one (3), and a later one with a kind of its own (1).
 # Whoever a namespace falls to, it goes when nothing is in it; and nodes may go back to the first release.
+#
+# Tier: full
+# Areas: install, api
+# Tools: katena-0.1.0, katena-newer
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/hack/lib/release.sh"
 trap net_finish EXIT

@@ -1,4 +1,8 @@
 # Two clusters anchor each other, and one subscribes to the other. Then the exporter goes on from an old copy of its disk.
+#
+# Tier: full
+# Areas: links
+# Variants: tsan
 . "$ROOT/e2e/lib/links.sh"
 cluster_start 1
 cluster_start 2

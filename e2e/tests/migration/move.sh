@@ -1,6 +1,10 @@
 # A running pod goes to another node with its memory, a drain brings it back with its files, and it leaves with nothing.
 # One short case of each mode: all others are in long/.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: migration
+# Tools: criu
+# Variants: agent
 . "$ROOT/e2e/lib/moving.sh"
 require_criu
 moving_begin 2

@@ -1,4 +1,8 @@
 # A busy node, an idle one and a policy: a plan in the chain moves one of two pods, and its budget is charged.
+#
+# Tier: full
+# Areas: migration
+# Tools: criu
 . "$ROOT/e2e/lib/moving.sh"
 moving_begin 2
 counter_start one 16

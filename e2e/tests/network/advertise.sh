@@ -1,5 +1,8 @@
 # Where pods find the API: the endpoints of the kubernetes Service are the nodes that can be reached, on each side of a
 # cut, and all of them when it has healed.
+#
+# Tier: full
+# Areas: network
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 net_begin 3

@@ -1,5 +1,8 @@
 # Pods find Services, each other and the world by name, from their own node: also when it is cut off from all others.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: network
+# Variants: agent
 check_fails 'unknown component "dnss"; the components are: multicast scheduler dns' "$KATENA" server --disable dns,dnss
 . "$ROOT/e2e/lib/netns.sh"
 NET_OPTIONS=(--service-cidr 10.153.0.0/16 --cluster-cidr 10.152.0.0/16)

@@ -1,6 +1,9 @@
 # With flannel-backend: wireguard-native on the servers, no packet of a pod crosses the switch in plain text. WireGuard is
 # blocked here, if the kernel has it at all, so the pods use the tunnel. vm/wireguard.sh tests the device.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: network, security
+# Variants: agent
 . "$ROOT/e2e/lib/agents.sh"
 trap net_finish EXIT
 NET_OPTIONS=(--flannel-backend wireguard-native)

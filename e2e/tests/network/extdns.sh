@@ -1,4 +1,9 @@
 # External DNS with BIND and default settings. Multicast is off, so that only DNS can bring the nodes together.
+#
+# Tier: full
+# Areas: network
+# Tools: bind
+# Variants: tsan
 . "$ROOT/e2e/lib/extdns.sh"
 NET_OPTIONS=(--bind-address 0.0.0.0 --disable multicast)
 dns_begin 2

@@ -1,5 +1,8 @@
 # All nodes get other addresses at once, in another network. They find each other, their pods do, and so does a client
 # that knows only NODE.local.
+#
+# Tier: full
+# Areas: network
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 NET_OPTIONS=(--bind-address 0.0.0.0)

@@ -1,6 +1,9 @@
 # Two nodes with both address families, IPv6 first: joining, pods, names, the API, a load balancer whose pod sees the
 # client through the other node, and a policy that holds from a pod's first packet on.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: network
+# Variants: agent
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 NET_OPTIONS=(--bind-address ::)

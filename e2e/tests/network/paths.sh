@@ -1,6 +1,9 @@
 # Two nodes share a subnet whose switch drops the packets of pods, as a VPN does that carries only the nodes' addresses.
 # The pods reach each other through the tunnel, and directly again when the switch lets them.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: network
+# Variants: agent
 . "$ROOT/e2e/lib/agents.sh"
 trap net_finish EXIT
 NET_OPTIONS=()

@@ -1,4 +1,7 @@
 # The pod range is full, and a further one is added: pods of both reach each other with their own addresses.
+#
+# Tier: full
+# Areas: network
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 net_begin 2

@@ -1,4 +1,7 @@
 # Services of type LoadBalancer get floating addresses from a pool, at which only their own ports are open.
+#
+# Tier: full
+# Areas: network
 . "$ROOT/e2e/lib/vip.sh"
 vip_begin 2
 check_fails "contains the gateway" in_net 1 "$KATENA" server --data-dir refused --control-plane-only --load-balancer-pool 10.99.0.0/24

@@ -1,5 +1,8 @@
 # A Service is reached by its cluster IP from the host and from a pod; endpoints follow the pods.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: network
+# Variants: agent, tsan
 k create deployment web --image=katena.local/nginx:1 --replicas=2 --port=80
 k expose deployment web --port=8080 --target-port=80
 k rollout status deployment/web --timeout=60s

@@ -1,5 +1,8 @@
 # Connections of a pod on node1 while node2's katena is killed, while its own is, and when node2 goes silent.
 # The nodes' network has a small MTU, which pods get too. long/silent sets the variables SILENT_*.
+#
+# Tier: full
+# Areas: network
 . "$ROOT/e2e/lib/netns.sh"
 trap 'kill $(jobs -p) 2>/dev/null || true; net_finish' EXIT
 read -ra NET_OPTIONS <<<"${SILENT_OPTIONS---node-monitor-grace-period 3s}"

@@ -2,6 +2,9 @@
 # the node runs; only the data directory and /run can be written to; the resolver is systemd's, on a loopback address;
 # whoever starts katena has a strict umask. Pods reach pods, a Service and the API all the same, and neighbours reach node
 # ports and host ports. Names are resolved, too.
+#
+# Tier: full
+# Areas: network
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 NET_OPTIONS=(--cluster-cidr 10.152.0.0/16 --service-cidr 10.153.0.0/16)

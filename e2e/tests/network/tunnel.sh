@@ -1,5 +1,8 @@
 # Two nodes behind two routers, both at 192.168.1.10, and a third that both reach: their pods, a client of one,
 # logs and exec.
+#
+# Tier: full
+# Areas: network
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 net_begin 3

@@ -1,5 +1,8 @@
 # The virtual IP of one node's options is the cluster's: it serves the API and Ingresses, stays through a reload, and
 # leaves a node whose katena was killed.
+#
+# Tier: full
+# Areas: network
 . "$ROOT/e2e/lib/vip.sh"
 vip_begin 2
 for wrong in "10.99.0.1=this node's own" "10.43.0.5=in the network of pods or Services" "224.0.0.1=takes a unicast"; do

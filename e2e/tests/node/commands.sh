@@ -1,4 +1,7 @@
 # katena check, katena kubectl, and the completion of all commands.
+#
+# Tier: full
+# Areas: node
 ln -s "$KUBECTL" kubectl
 export PATH=$TEST_DIR:$PATH KATENA_DATA_DIR=$DATA_DIR
 check_equal "$(KUBECONFIG='' "$KATENA" kubectl get namespace "$NS" -o name)" "namespace/$NS"

@@ -1,5 +1,8 @@
 # While a server's control plane hangs, or is dead and cannot start, probes run, containers restart with their current
 # Secrets, and names resolve. It is started again, and then learns what has happened. No other container restarts.
+#
+# Tier: full
+# Areas: node, pods
 expect_crashes
 squatter=
 finish() {

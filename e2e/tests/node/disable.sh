@@ -1,4 +1,7 @@
 # disable-scheduler and disable-kube-proxy of k3s, and soft eviction thresholds.
+#
+# Tier: full
+# Areas: node
 trap members_finish EXIT
 pod() { echo "{apiVersion: v1, kind: Pod, metadata: {name: $1}, spec: {automountServiceAccountToken: false, containers: [{name: c,
     image: 'katena.local/busybox:1', command: [sh, -c, '${2:-sleep 1000}']}]}}"; echo ---; }

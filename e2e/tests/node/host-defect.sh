@@ -1,4 +1,7 @@
 # A running node reports a cgroup controller that its host lacks, with the remedy, until the host has it.
+#
+# Tier: full
+# Areas: node
 . "$ROOT/e2e/lib/faults.sh"
 NET_OPTIONS=(--disable "ingress,dns")
 net_begin 1

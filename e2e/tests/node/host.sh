@@ -1,4 +1,7 @@
 # A node follows its host: it starts before the network is there, and the network changes while it runs.
+#
+# Tier: full
+# Areas: node
 ip netns add moving
 ip link add moving type veth peer name eth0 netns moving
 ip link set moving up

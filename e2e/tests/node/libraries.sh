@@ -1,4 +1,7 @@
 # A node loads the libraries that it uses, and does not start when another one could not be had.
+#
+# Tier: full
+# Areas: node
 trap members_finish EXIT
 loaded() { grep -o '[^/]*\.so[^/]*$' "/proc/$(member_pid 1)/maps" | sort -u; }
 late=$("$KATENA" libraries | cut -d ' ' -f 1 | sort -u)

@@ -1,4 +1,7 @@
 # The options for labels, taints and the kubelet take effect at a reload, and changes with kubectl outlast the next one.
+#
+# Tier: full
+# Areas: node, pods
 role=node-role.kubernetes.io/control-plane
 node_json() { "$KUBECTL" get nodes -o json | jq -r --arg role $role ".items[0] | $1"; }
 node_has() { [ "$(node_json "$1")" = "$2" ]; }

@@ -1,4 +1,7 @@
 # A kubelet that runs out of memory at one pod, at each start, quarantines it and works on. Kills alone quarantine nothing.
+#
+# Tier: full
+# Areas: node, pods
 events() { k get events --field-selector reason=Quarantined -o 'jsonpath={.items[*].message}'; }
 quarantined() { k get --raw '/metrics?troubles=true' | sed -n 's/^katena_troubles{reason="Quarantined"} //p'; }
 pod() { # NAME FILES: with so many files of 1 MB

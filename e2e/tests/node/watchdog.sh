@@ -1,4 +1,8 @@
 # A node arms systemd's watchdog, and disarms it before a release takes over that would not feed it.
+#
+# Tier: full
+# Areas: node
+# Tools: katena-0.1.0
 . "$ROOT/e2e/lib/watchdog.sh"
 . "$ROOT/hack/lib/release.sh"
 trap watchdog_finish EXIT

@@ -1,5 +1,9 @@
 # On two servers and an agent: an objective counts one failing pod of three, both servers show current figures without
 # writes, and an Ingress is probed with its certificate. Only the agent, on which the pods fail, loses reputation.
+#
+# Tier: full
+# Areas: observations
+# Variants: tsan
 . "$ROOT/e2e/lib/observing.sh"
 . "$ROOT/e2e/lib/agents.sh"
 # shellcheck disable=SC2034 # netns.sh's

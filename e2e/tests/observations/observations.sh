@@ -1,4 +1,8 @@
 # Three nodes witness a ServiceObjective and an Oracle. One of them is wrong about both, which changes neither.
+#
+# Tier: full
+# Areas: observations
+# Variants: tsan
 . "$ROOT/e2e/lib/observing.sh"
 net_begin 3
 net_cluster_start

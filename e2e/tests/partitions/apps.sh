@@ -1,4 +1,8 @@
 # Debian's nginx, Redis and PostgreSQL, workers of a queue and a CronJob on three nodes, under one fault of each kind.
+#
+# Tier: full
+# Areas: partitions, pods
+# Tools: postgres, redis
 . "$ROOT/e2e/lib/apps.sh"
 apps_begin "$KATENA"
 fault_roll

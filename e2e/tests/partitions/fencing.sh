@@ -1,5 +1,8 @@
 # Under Strict a node without the majority stops its stateful pods, and so does the watchdog while katena is dead. They run
 # again after the heal, and a Job does not fail by it. One of two nodes is no majority, so nothing is replaced here.
+#
+# Tier: full
+# Areas: partitions, pods
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/workloads/manifests.sh"
 trap net_finish EXIT

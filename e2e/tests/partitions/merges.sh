@@ -1,4 +1,7 @@
 # After a partition a Helm release is what one side had, and one report tells what the merge did.
+#
+# Tier: full
+# Areas: partitions
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/lib/releases.sh"
 trap net_finish EXIT

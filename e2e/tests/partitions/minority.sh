@@ -1,4 +1,7 @@
 # What users see of a node without a quorum: warnings, Leases, and a namespace under Strict (docs/concepts/partitions.md).
+#
+# Tier: full
+# Areas: partitions
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 net_begin 3

@@ -1,5 +1,8 @@
 # Jobs and CronJobs through a partition under Safe: no work is done again after the heal. Each container appends a
 # line to a file of the host when it starts, and runs until a file named after its node exists.
+#
+# Tier: full
+# Areas: partitions, controllers
 . "$ROOT/e2e/lib/netns.sh"
 NET_OPTIONS=(--disable ingress --node-monitor-grace-period 2s)
 trap net_finish EXIT

@@ -1,5 +1,8 @@
 # Three nodes, each in its own network namespace, under writers and watchers: links are cut and healed, one way too,
 # nodes are killed and come back. No answered write may be lost, and no client may see a gap.
+#
+# Tier: full
+# Areas: partitions, consensus
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/history/history.sh"
 trap net_finish EXIT

@@ -1,6 +1,9 @@
 # Seven nodes, each in its own network namespace, under writers and watchers: two sides; three sides of which none has a
 # majority, and a node of one is killed; links that work one way; three nodes killed and back. No answered write may be
 # lost, no client see a gap, and nothing that was irreversible change.
+#
+# Tier: full
+# Areas: partitions, consensus
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/history/history.sh"
 trap net_finish EXIT

@@ -1,4 +1,7 @@
 # In a partition only the majority serves programs, and a merge does not weaken their conditions.
+#
+# Tier: full
+# Areas: partitions, consensus
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 net_begin 3

@@ -1,4 +1,7 @@
 # A merge brings results, not steps: finished Jobs do not come back, and a namespace that was created again keeps its data.
+#
+# Tier: full
+# Areas: partitions
 . "$ROOT/e2e/lib/suspicion.sh"
 cluster 3
 marks=$TEST_DIR/marks

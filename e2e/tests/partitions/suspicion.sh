@@ -1,4 +1,7 @@
 # A pod that still runs when its node is back keeps its containers, whichever side evicted it, and its replacement goes.
+#
+# Tier: full
+# Areas: partitions, controllers
 . "$ROOT/e2e/lib/suspicion.sh"
 cluster 3
 {

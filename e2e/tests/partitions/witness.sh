@@ -1,4 +1,7 @@
 # The partition policy and the majority of two nodes: the witness, a dead switch, and the out-of-service taint.
+#
+# Tier: full
+# Areas: partitions
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 net_begin 2

@@ -1,5 +1,8 @@
 # Pods on three nodes in network namespaces: they spread, reach each other through a Service, and go on running, the
 # same containers, while links are cut and nodes of the control plane are killed and come back.
+#
+# Tier: full
+# Areas: partitions, pods
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 NET_OPTIONS=(--cluster-cidr 10.152.0.0/16 --service-cidr 10.153.0.0/16)

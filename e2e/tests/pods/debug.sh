@@ -1,5 +1,8 @@
 # kubectl debug: a container is added to a running pod, sees its processes, and is attached to; the pod goes on.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: pods
+# Variants: agent
 k run box --image=katena.local/busybox:1 --command -- sh -c 'trap exit TERM; while :; do sleep 1; done'
 k wait --for=condition=Ready pod/box --timeout=60s
 id=$(k get pod box -o 'jsonpath={.status.containerStatuses[0].containerID}')

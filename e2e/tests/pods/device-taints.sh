@@ -1,5 +1,9 @@
 # Pods share a device once its driver has made it ready. A taint evicts the one that does not tolerate it, and keeps new ones off.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: pods
+# Tools: grpc
+# Variants: agent, tsan
 . "$ROOT/e2e/lib/dra.sh"
 wait_for 60 node_started
 node=$(k get nodes -o 'jsonpath={.items[0].metadata.name}')

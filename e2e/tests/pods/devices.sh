@@ -1,5 +1,9 @@
 # A device plugin's devices are a resource of the node, and no two containers get the same, also after a restart.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: pods
+# Tools: grpc
+# Variants: agent
 plugin=(/usr/bin/python3 -Bu "$ROOT/e2e/fakes/device_plugin.py" "$DATA_DIR/kubelet")
 counts() { k get nodes -o 'jsonpath={.items[0].status.capacity.test\.io/thing} {.items[0].status.allocatable.test\.io/thing}'; }
 plugin_start() {

@@ -1,6 +1,10 @@
 # A pod gets the device that its claim selects, and the next one gets it when the driver has it back. The kubelet refuses
 # a pod whose host port is taken.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: pods
+# Tools: grpc
+# Variants: agent
 . "$ROOT/e2e/lib/dra.sh"
 wait_for 60 node_started
 node=$(k get nodes -o 'jsonpath={.items[0].metadata.name}')

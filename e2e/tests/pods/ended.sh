@@ -1,5 +1,8 @@
 # Pods that their node ends: kubectl shows why, and no depth of directories hides what they have written.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: pods
+# Variants: agent
 wait_for 60 node_started
 node=$(k get nodes -o 'jsonpath={.items[0].metadata.name}')
 # pod NAME SPEC [CONTAINER]

@@ -1,4 +1,7 @@
 # A runtime that is there already is used as it is (--container-runtime-endpoint), and outlives the node.
+#
+# Tier: full
+# Areas: pods
 first=$(mktemp -d /tmp/katena-e2e.XXXXXX)
 second=$(mktemp -d /tmp/katena-e2e.XXXXXX)
 other=$((E2E_PORT + 2))

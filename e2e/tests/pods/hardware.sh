@@ -1,5 +1,8 @@
 # A node labels its real processor, and follows a GPU that is added and exchanged in a directory that stands in for the PCI bus.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: pods
+# Variants: agent
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 NET_OPTIONS=(--disable ingress)

@@ -1,6 +1,10 @@
 # Images are pulled from registries, with the credentials of the pod or of its service account; what cannot be pulled
 # says why.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: pods
+# Tools: registry
+# Variants: agent
 registry=127.0.0.1:$((E2E_PORT + 40))
 python3 "$ROOT/e2e/fakes/registry.py" "${registry#*:}" "$DATA_DIR/images/busybox.tar" ann secret &
 server=$!

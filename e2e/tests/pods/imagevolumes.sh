@@ -1,6 +1,10 @@
 # The files of an image as a volume: pulled as the pod says, never written to, the same for all of the pod's life, and
 # gone with it.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: pods
+# Tools: registry
+# Variants: agent
 wait_for 60 node_started
 socket=$(sed -n 's/^ *address = "\(.*\.sock\)"$/\1/p' "$DATA_DIR/containerd/config.toml" | head -1)
 runtime() { ctr --address "$socket" --namespace k8s.io "$@"; }

@@ -1,5 +1,9 @@
 # An image that is imported on one node, by the command or through images/, reaches the pods of another. registries.yaml
 # leads to a real registry with TLS and a login. An image that a pod has pulled with its own login stays private.
+#
+# Tier: full
+# Areas: pods
+# Tools: registry
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/hack/lib/image.sh"
 registries=()

@@ -1,4 +1,7 @@
 # What isolates a pod, as its containers see it.
+#
+# Tier: full
+# Areas: pods
 # shellcheck source=hack/lib/image.sh
 . "$ROOT/hack/lib/image.sh"
 import() {

@@ -1,4 +1,7 @@
 # What monitoring and log shippers need of a node: port 10250, its metrics, and the logs below /var/log.
+#
+# Tier: full
+# Areas: pods
 . "$ROOT/e2e/lib/netns.sh"
 mkdir log
 trap 'net_finish; umount -l log/pods 2>/dev/null || true' EXIT

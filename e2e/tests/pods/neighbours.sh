@@ -1,5 +1,9 @@
 # Nodes that want an image at once fetch it once, as counted by a real registry. One more starts it while the registry
 # is down. A private image is only for pods with its login, wherever it is.
+#
+# Tier: full
+# Areas: pods
+# Tools: registry
 . "$ROOT/e2e/lib/netns.sh"
 boxes=${BOXES:-2}
 late=$((boxes + 1))

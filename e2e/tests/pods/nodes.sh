@@ -1,6 +1,9 @@
 # Two nodes on this host, each with its own containerd, at 127.0.0.1 and 127.0.0.2: pods of one cluster spread over
 # both and reach each other, each node answers for the pods of the other, and what runs goes on whatever happens to
 # katena and to the link between the two.
+#
+# Tier: full
+# Areas: pods
 NODES_PORT=${NODES_PORT:-26443}
 PEER_PORT=$((NODES_PORT + 1))
 IMAGE=katena.local/busybox:1

@@ -1,5 +1,8 @@
 # Pods on a server and on an agent get a certificate for their own key, and trust bundles that follow the API.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: pods, security
+# Variants: agent, tsan
 . "$ROOT/e2e/lib/agents.sh"
 . "$ROOT/e2e/lib/pod_signer.sh"
 trap net_finish EXIT

@@ -1,5 +1,8 @@
 # Pods: init containers, environment, volumes, restart with back-off, logs, exec, describe, events.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: pods
+# Variants: agent
 printf 'a\0b' >nul.txt
 k create configmap conf --from-literal=key=from-config --from-file=nul.txt
 k create secret generic cred --from-literal=pass=hidden

@@ -1,5 +1,8 @@
 # The host goes down: pods end by their grace and in order, nothing of theirs stays mounted, and they are back after the
 # next start. An end of katena alone ends none.
+#
+# Tier: full
+# Areas: pods
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 NET_OPTIONS=()

@@ -1,5 +1,8 @@
 # A node that is short of memory, or of process ids, says so and evicts pods, but no critical ones.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: pods
+# Variants: agent
 wait_for 60 node_started
 node=$(k get nodes -o 'jsonpath={.items[0].metadata.name}')
 pod() { # NAME MEMORY [CLASS]

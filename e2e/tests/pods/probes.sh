@@ -1,5 +1,8 @@
 # Probes and hooks decide readiness and restarts; resources reach the cgroup; configuration is updated live.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: pods
+# Variants: agent
 k create configmap live --from-literal=word=old
 cat >p.yaml <<'Y'
 apiVersion: v1

@@ -1,5 +1,8 @@
 # A pod is resized while it runs, waits for room that another one has, and keeps its size over a restart of the node.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: pods
+# Variants: agent
 wait_for 60 node_started
 half=$(($(k get nodes -o 'jsonpath={.items[0].status.allocatable.cpu}') * 500 + 10))m
 k create -f - <<Y

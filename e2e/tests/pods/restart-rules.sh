@@ -1,6 +1,9 @@
 # A restart rule restarts all containers of a pod once, in their order, also if the node restarts meanwhile. A running init
 # container is resized.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: pods
+# Variants: agent
 wait_for 60 node_started
 k create -f - <<'YAML'
 apiVersion: v1

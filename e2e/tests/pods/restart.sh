@@ -1,5 +1,8 @@
 # A restart of katena, orderly or by kill -9, never restarts a pod, and loses no answered write.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: pods
+# Variants: agent
 k create deployment steady --image=katena.local/nginx:1 --replicas=2
 k rollout status deployment/steady --timeout=60s
 ids() { k get pods -l app=steady -o 'jsonpath={range .items[*]}{.metadata.name} {.status.containerStatuses[0].containerID} {.status.containerStatuses[0].restartCount}{"\n"}{end}' | sort; }

@@ -1,5 +1,8 @@
 # The node's own containerd: what it gives to containers, what it imports, and when it is restarted or ended.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: pods
+# Variants: agent
 . "$ROOT/hack/lib/image.sh"
 wait_for 60 node_started
 images=$DATA_DIR/images

@@ -1,5 +1,8 @@
 # A RuntimeClass gives its pods overhead, selector and tolerations, and its handler runs them.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: pods
+# Variants: agent
 mkdir -p "$DATA_DIR/runtimes"
 printf '#!/bin/sh\necho "$*" >>%s/calls\nexec runc "$@"\n' "$TEST_DIR" >"$DATA_DIR/runtimes/noting"
 chmod +x "$DATA_DIR/runtimes/noting"

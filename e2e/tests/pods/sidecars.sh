@@ -1,5 +1,8 @@
 # When a pod ends, the hooks of its sidecars begin at once. The sidecars stop after the application, in reverse order.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: pods
+# Variants: agent
 wait_for 60 node_started
 mkdir work
 cat >pod.yaml <<YAML

@@ -1,5 +1,8 @@
 # A file of the node is a pod: it follows the file, outlasts a mistake in it, comes back when deleted, and goes with it.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: pods
+# Variants: agent
 wait_for 60 node_started
 file=$DATA_DIR/pod-manifests/own.yaml
 pod=own-$(k get nodes -o 'jsonpath={.items[0].metadata.name}')

@@ -1,5 +1,8 @@
 # exec with a terminal, logs that follow, attach, port-forward.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: pods
+# Variants: agent, tsan
 k run box --image=katena.local/busybox:1 --restart=Never --command -- sh -c 'i=0; while true; do echo line $i; i=$((i+1)); sleep 0.2; done'
 k wait --for=condition=Ready pod/box --timeout=60s
 # Whoever reads slowly gets all, wherever the output's end waits meanwhile. The pause spans two of kubectl's pings.

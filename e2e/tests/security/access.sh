@@ -1,4 +1,7 @@
 # Authentication, RBAC, impersonation, the reviews, service account tokens.
+#
+# Tier: full
+# Areas: security, api
 check_contains "$(k auth whoami)" "system:admin"
 check_equal "$(k auth can-i create pods)" yes
 check_equal "$(k auth can-i create pods --as=nobody || true)" no

@@ -1,4 +1,7 @@
 # CertificateSigningRequests: a user gets a certificate by approval, a kubelet by a bootstrap token, and nobody more.
+#
+# Tier: full
+# Areas: security
 trap members_finish EXIT
 member_start 1
 openssl ecparam -name prime256v1 -genkey -noout -out key

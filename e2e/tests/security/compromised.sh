@@ -1,4 +1,8 @@
 # A planned rotation keeps old credentials valid. The removal of a compromised node refuses them.
+#
+# Tier: full
+# Areas: security
+# Variants: tsan
 . "$ROOT/e2e/lib/rotation.sh"
 trap net_finish EXIT
 net_begin 3

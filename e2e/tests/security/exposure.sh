@@ -1,4 +1,7 @@
 # The report on a stolen server, and the backup: it stops, and resumes only with a new key.
+#
+# Tier: full
+# Areas: security
 trap members_finish EXIT
 mkdir old new
 old=(--backup "$PWD/old" --backup-key "$("$KATENA" backup key)")

@@ -1,4 +1,7 @@
 # The flags of k3s' hardening guide take effect, and so do the other implemented ones and a KubeletConfiguration.
+#
+# Tier: full
+# Areas: security
 pod() { k run "$1" --image katena.local/busybox:1 --restart Never "${@:2}"; }
 admitted() { pod p --dry-run=server "$@"; }
 pod older --command -- sleep 3000

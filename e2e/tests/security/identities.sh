@@ -1,4 +1,7 @@
 # Users from a token file and from an OpenID Connect provider, and what the audit log says of them.
+#
+# Tier: full
+# Areas: security, api
 issuer=https://127.0.0.1:18444/moved/files # its configuration and its keys are behind a redirect
 url64() { basenc --base64url -w0 | tr -d =; }
 # As Go does, katena takes a certificate that is not for signatures, and whose issuer is not in the bundle.

@@ -1,4 +1,8 @@
 # Objects that are locked to users' keys change only with their signatures, on every node.
+#
+# Tier: full
+# Areas: security
+# Variants: tsan
 . "$ROOT/e2e/lib/locks.sh"
 trap members_finish EXIT
 member_start 1

@@ -1,4 +1,8 @@
 # A revoked client certificate opens nothing: no open connection, watch or session. The administrator's is replaced.
+#
+# Tier: full
+# Areas: security
+# Variants: tsan
 trap members_finish EXIT
 member_start 1 --write-kubeconfig "$PWD/copy"
 url=https://127.0.0.1:$MEMBER_PORT

@@ -1,4 +1,7 @@
 # A secret of the user's choice begins a cluster and admits nodes, until it is rotated or deleted.
+#
+# Tier: full
+# Areas: security
 trap members_finish EXIT
 url=https://127.0.0.1:$MEMBER_PORT
 logged() { wait_for 60 grep -q -e "$2" "$(member_log "$1")"; }

@@ -1,4 +1,7 @@
 # What the thief of a server has locked does not hold up its removal, and the remaining servers together can void it.
+#
+# Tier: full
+# Areas: security
 . "$ROOT/e2e/lib/rotation.sh"
 . "$ROOT/e2e/lib/locks.sh"
 trap net_finish EXIT

@@ -1,4 +1,7 @@
 # A cluster takes a new sealing key while Secrets are written and read. Then a new box replaces a lost node.
+#
+# Tier: full
+# Areas: security
 trap 'touch enough; members_finish' EXIT
 acting() { mkatena 1 node list -o json | jq -r '[.items[] | select(.phase == "Acting" and .live) | .name] | join(" ")'; }
 key() { mkatena 1 node list -o json | jq -r '.items[] | select(.name == "member-3") | .key'; }

@@ -1,5 +1,8 @@
 # An idle Deployment loses its pods, and 100 connections wake it. The other cases are in long/zero-*.sh.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: sleep
+# Variants: agent, tsan
 . "$ROOT/e2e/lib/zero.sh"
 wait_for 60 node_started
 k create deployment web --image=katena.local/nginx:1

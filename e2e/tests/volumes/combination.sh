@@ -1,4 +1,7 @@
 # One workload and one operation of combinations.sh, as SEED draws them. long/combinations-* have every pair.
+#
+# Tier: full
+# Areas: volumes, sleep, migration
 . "$ROOT/e2e/lib/combinations.sh"
 SEED=${SEED:-53}
 workload=${ALL_WORKLOADS[SEED % ${#ALL_WORKLOADS[@]}]}

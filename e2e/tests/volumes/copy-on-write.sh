@@ -1,5 +1,8 @@
 # Copy-on-write volumes: their disk space, a reboot, the trash, and the conversion of a directory.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: volumes
+# Variants: agent
 wait_for 60 node_started
 # use NAME CLASS: a claim, and a Deployment that has it.
 use() {

@@ -1,6 +1,10 @@
 # A volume of a CSI driver from its claim to its end, over a restart of the node; an inline volume; a raw device. The
 # driver is a gRPC server, and kubectl does what its provisioner, attacher and resizer would.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: volumes
+# Tools: grpc, nfs
+# Variants: agent
 plugins=$DATA_DIR/kubelet
 [ "$E2E_ROLE" = server ] || k label nodes --all test.io/rack=a # an agent sets no topology labels
 wait_for 60 [ -d "$plugins/plugins_registry" ]

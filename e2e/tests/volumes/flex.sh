@@ -1,5 +1,8 @@
 # FlexVolume: a driver that mounts a folder of the host, in a pod and behind a claim.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: volumes
+# Variants: agent
 drivers=$DATA_DIR/kubelet/volumeplugins
 mkdir -p "$drivers"/example.com~{folder,disk} folder
 trap 'rm -r "$drivers"' EXIT

@@ -1,4 +1,8 @@
 # A kept volume goes on from its copy when its node is lost. What only that node has becomes a claim when it is back.
+#
+# Tier: full
+# Areas: volumes
+# Variants: tsan
 . "$ROOT/e2e/lib/kept.sh"
 kept_begin 3 "$ROOT/build/images/busybox.tar"
 kept_set katena.local/busybox:1 70 "exec sleep 3000"

@@ -1,6 +1,9 @@
 # A local volume on a block device, for files: a blank device gets a file system once, which pods share and find again. One
 # that holds something else is left as it is.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: volumes
+# Variants: agent
 truncate -s 16M blank taken
 mkswap -q taken
 before=$(sha256sum <taken)

@@ -1,4 +1,7 @@
 # A node without DRBD says so on a mirrored claim, and starts no pod on a plain directory.
+#
+# Tier: full
+# Areas: volumes
 . "$ROOT/e2e/lib/kept.sh"
 if modprobe --dry-run drbd 2>/dev/null; then skip "this kernel has DRBD"; fi
 kept_begin 1 "$ROOT/build/images/busybox.tar"

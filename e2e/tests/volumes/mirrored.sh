@@ -1,6 +1,9 @@
 # A mirrored volume fails over when its node dies, moves in a drain, grows, and goes to the trash. DRBD is a stand-in
 # here: see drbd_stand_in.py.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: volumes
+# Variants: agent
 . "$ROOT/e2e/lib/kept.sh"
 . "$ROOT/e2e/lib/mirrored.sh"
 stand_in_begin 3

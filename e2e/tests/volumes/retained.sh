@@ -1,5 +1,8 @@
 # Both sides of a partition write a kept volume, and one deletes a claim that the other uses. The database that served keeps
 # its rows and its container, the rest is retained, and `katena volume` decides on it.
+#
+# Tier: full
+# Areas: volumes, partitions
 . "$ROOT/e2e/lib/kept.sh"
 NET_OPTIONS+=(--partition-policy Available)
 kept_begin 2 "$ROOT/build/images/busybox.tar"

@@ -1,6 +1,10 @@
 # A ReadWriteMany claim is exported to the nodes of its pods, and to nobody else. This kernel may lack NFS, so the client
 # is libnfs; vm/shared has the kernel's.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: volumes
+# Tools: nfs
+# Variants: agent
 . "$ROOT/e2e/lib/kept.sh"
 NET_OPTIONS=()
 net_begin 3

@@ -1,6 +1,9 @@
 # Local volumes hold no more than their claims say, grow, and go without a remainder: in an image, and on btrfs where the
 # kernel has it.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: volumes
+# Variants: agent
 mkdir image btrfs
 ways=(image)
 truncate -s 256M disk

@@ -1,6 +1,9 @@
 # A snapshot has a volume's data of one moment, outlives its claim, and begins another one.
 # use NAME CLASS SIZE [SOURCE]: a claim, and a pod that has it.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: volumes
+# Variants: agent
 use() {
     k create -f - <<EOF
 apiVersion: v1

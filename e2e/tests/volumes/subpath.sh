@@ -1,5 +1,8 @@
 # Parts of volumes: made when missing, files and directories, links within the volume; and no way out of it.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: volumes, pods
+# Variants: agent
 k create configmap conf --from-literal=one=1 --from-literal=two=2
 cat >pod.yaml <<'Y'
 apiVersion: v1

@@ -1,5 +1,8 @@
 # The volume trash on a disk of 100 MiB: large volumes, giving way to new volumes, and `katena volume trash`.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: volumes
+# Variants: agent, tsan
 wait_for 60 node_started
 node=$(k get nodes -o 'jsonpath={.items[0].metadata.name}')
 mkdir disk

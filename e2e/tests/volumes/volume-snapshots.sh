@@ -1,6 +1,10 @@
 # Kubernetes' own data sources on the built-in classes: a claim, and a VolumeSnapshot.
-# Roles: server, agent
 # use NAME CLASS [SOURCE]: a claim, and a pod that has it.
+#
+# Tier: full
+# Areas: volumes
+# Tools: volume-snapshots
+# Variants: agent
 use() {
     k create -f - <<Y
 ---

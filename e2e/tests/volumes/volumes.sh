@@ -1,6 +1,9 @@
 # A claim gets a directory of the node with its first pod; the next pod finds what the first one wrote, after a restart
 # of the node too; and the data goes with the claim, once no pod uses it.
-# Roles: server, agent
+#
+# Tier: full
+# Areas: volumes
+# Variants: agent, tsan
 check_equal 'local-path (default)' "$(k get storageclass local-path --no-headers | sed 's/ *rancher.*//')"
 cat >claim.yaml <<'Y'
 apiVersion: v1

@@ -17,3 +17,5 @@ foreach(run figure7 figure8 table3)
   add_test(NAME gossipsim_${run} COMMAND gossipsim ${run} 60)
   set_tests_properties(gossipsim_${run} PROPERTIES LABELS "sim;long" TIMEOUT ${long_timeout})
 endforeach()
+
+katena_label_tests(. area=consensus)

@@ -32,3 +32,5 @@ poolsim_mutation(insert "ensure_waiter(pool); /* this may be a new head */" "a d
 poolsim_mutation(retry "ensure_waiter(pool); /* a start has failed */" "the pool does not recover")
 poolsim_mutation(again "task->again_us = due_us;" "a due task waits")
 poolsim_mutation(cancel "task->cancelled = true;" "a call does not return")
+
+katena_label_tests(. area=node unsanitized)

@@ -49,3 +49,5 @@ workloadsim_mutation(start-anywhere 1 "sim;long")
 workloadsim_mutation(renew-anywhere 2 "sim;long")
 workloadsim_mutation(ignore-autonomy 10010 "sim;long")
 workloadsim_mutation(ignore-witness 1 "sim;long")
+
+katena_label_tests(. area=partitions area=controllers area=volumes area=pods unsanitized)

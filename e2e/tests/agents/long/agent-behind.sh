@@ -1,4 +1,7 @@
 # An agent that has fallen behind skips old versions, and returns to a minority that has deleted one of its pods.
+#
+# Tier: long
+# Areas: agents, consensus
 . "$ROOT/e2e/lib/agents.sh"
 trap net_finish EXIT
 NET_OPTIONS=(--control-plane-only)

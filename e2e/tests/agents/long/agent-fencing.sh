@@ -1,5 +1,8 @@
 # Under Strict, with stock timers: the stateful pod of an unreachable agent is replaced only if the agent has confirmed that it
 # fences it, and then never runs twice.
+#
+# Tier: long
+# Areas: agents, partitions
 . "$ROOT/e2e/lib/agents.sh"
 . "$ROOT/e2e/workloads/manifests.sh"
 trap net_finish EXIT

@@ -1,5 +1,8 @@
 # Three servers, of which the third runs no pods; an agent on their subnet, and two behind NAT with the same address.
 # Streams, metrics and pod traffic through any server; failover; a server in a minority; metered links; removal.
+#
+# Tier: long
+# Areas: agents, network
 . "$ROOT/e2e/lib/agents.sh"
 trap net_finish EXIT
 NET_OPTIONS=()

@@ -1,4 +1,8 @@
 # An agent behind NAT serves Gateways if it may serve Ingress, and gets only the Secrets that they may use.
+#
+# Tier: long
+# Areas: agents, ingress
+# Tools: gateway-api
 . "$ROOT/e2e/lib/agent_access.sh"
 . "$ROOT/e2e/lib/gateway.sh"
 trap net_finish EXIT

@@ -1,5 +1,9 @@
 # While only an agent serves Ingresses, servers with `--disable ingress` write their status and record the owners of hosts,
 # whichever server is down. When the agent stops serving, they clear the status.
+#
+# Tier: long
+# Areas: agents, ingress
+# Tools: gateway-api
 . "$ROOT/e2e/lib/agents.sh"
 trap net_finish EXIT
 NET_OPTIONS=(--disable ingress)

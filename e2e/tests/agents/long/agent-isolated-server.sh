@@ -1,4 +1,7 @@
 # A server whose idle metered links have failed unnoticed refuses an agent that has a pod which it does not know.
+#
+# Tier: long
+# Areas: agents, partitions
 . "$ROOT/e2e/lib/agents.sh"
 . "$ROOT/e2e/lib/metered.sh"
 trap net_finish EXIT

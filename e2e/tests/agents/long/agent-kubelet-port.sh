@@ -1,4 +1,7 @@
 # Scrapers reach an agent's kubelet API at its port 10250, or through a server if it is behind NAT.
+#
+# Tier: long
+# Areas: agents, pods
 . "$ROOT/e2e/lib/agents.sh"
 trap net_finish EXIT
 NET_OPTIONS=(--disable ingress)

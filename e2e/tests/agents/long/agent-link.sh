@@ -1,5 +1,8 @@
 # An agent behind NAT, 64 kbit/s and 600 ms, in a dual-stack cluster: it joins, runs a pod, and follows a reload, a new
 # address and a further pod range without restarting that.
+#
+# Tier: long
+# Areas: agents, network
 . "$ROOT/e2e/lib/agents.sh"
 trap net_finish EXIT
 NET_OPTIONS=()

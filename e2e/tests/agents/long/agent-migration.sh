@@ -1,4 +1,8 @@
 # Pods migrate to, from and between agents, one of them behind NAT, as far as the administrator has allowed that.
+#
+# Tier: long
+# Areas: agents, migration
+# Tools: criu
 . "$ROOT/e2e/lib/moving.sh"
 . "$ROOT/e2e/lib/agents.sh"
 require_criu

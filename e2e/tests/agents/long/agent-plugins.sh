@@ -1,4 +1,8 @@
 # On an agent: a CSI driver with an inline volume, a static pod, and a StatefulSet under Strict that outlasts a partition.
+#
+# Tier: long
+# Areas: agents, pods, volumes
+# Tools: grpc
 . "$ROOT/e2e/lib/agents.sh"
 trap 'kill ${driver:-} || true; net_finish' EXIT
 net_begin 2

@@ -1,4 +1,7 @@
 # With stock timings, a partition separates a volume's server 2 from server 1 and agent 3, which has the only replica.
+#
+# Tier: long
+# Areas: agents, volumes, partitions
 . "$ROOT/e2e/lib/agents.sh"
 . "$ROOT/e2e/lib/kept.sh"
 NET_OPTIONS=()

@@ -1,4 +1,7 @@
 # Agents 3 and 4 hold replicas of a volume of server 2, as far as they are allowed to. Server 1 has no storage until the end.
+#
+# Tier: long
+# Areas: agents, volumes
 . "$ROOT/e2e/lib/agents.sh"
 . "$ROOT/e2e/lib/kept.sh"
 net_begin 4

@@ -1,5 +1,9 @@
 # One agent, set up by a configuration file, in a cluster that 0.8.0 has made: local volumes, Ingress, NetworkPolicies,
 # a power failure without a server, a damaged cache, and an automatic upgrade.
+#
+# Tier: release
+# Areas: agents, install
+# Tools: katena-0.8.0
 . "$ROOT/e2e/lib/agents.sh"
 . "$ROOT/hack/lib/release.sh"
 trap net_finish EXIT

@@ -1,5 +1,8 @@
 # With stock timers and 300 MB: an agent behind NAT goes on with its replicated volume offline, while the servers fail it over.
 # The side that has written more keeps the volume, and the other's data is retained. Other agents get at none of it.
+#
+# Tier: long
+# Areas: agents, volumes, partitions
 . "$ROOT/e2e/lib/agent_access.sh"
 . "$ROOT/e2e/lib/kept.sh"
 NET_OPTIONS=(--disable ingress)

@@ -1,5 +1,9 @@
 # An agent in a cluster that 0.8.0 has made: labels from its token, the volume trash, what needs another node, eviction,
 # an expired certificate, both kinds of CA rotation, and a removal during a partition.
+#
+# Tier: release
+# Areas: agents, security
+# Tools: katena-0.8.0
 . "$ROOT/e2e/lib/agent_access.sh"
 . "$ROOT/hack/lib/release.sh"
 trap net_finish EXIT

@@ -1,5 +1,8 @@
 # A server that is not in the pod network reaches webhooks, aggregated APIs, proxied ports and the pods of an objective: on another
 # server, on an agent of its own, and on an agent of the other server.
+#
+# Tier: long
+# Areas: agents, api
 . "$ROOT/e2e/lib/agents.sh"
 . "$ROOT/e2e/lib/extension.sh"
 trap 'extension_stop; net_finish' EXIT

@@ -1,4 +1,8 @@
 # Scale to zero with an agent behind NAT: its connections wake workloads and keep them awake, and its absence does not.
+#
+# Tier: long
+# Areas: agents, sleep
+# Tools: criu
 . "$ROOT/e2e/lib/agents.sh"
 . "$ROOT/e2e/lib/zero.sh"
 . "$ROOT/hack/lib/criu.sh"

@@ -1,5 +1,8 @@
 # Definitions that are huge, contradict themselves, or have rules without an end: each is refused in clear words or
 # works, and the object that was there stays.
+#
+# Tier: long
+# Areas: api
 trap 'k delete crd things.bad.example.com' EXIT
 # definition SCHEMA-OF-SPEC, in jq's language
 definition() {

@@ -1,4 +1,7 @@
 # A chart as operators have them: a definition in crds/, an object of it, hooks that run, and tests that pass and fail.
+#
+# Tier: long
+# Areas: api, controllers
 export HELM_CACHE_HOME=$TEST_DIR/h HELM_CONFIG_HOME=$TEST_DIR/h HELM_DATA_HOME=$TEST_DIR/h
 trap 'k delete crd dials.chart.example.com --ignore-not-found' EXIT
 helm() { "$HELM" -n "$NS" "$@" --timeout 120s; }

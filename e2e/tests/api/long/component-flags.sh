@@ -1,4 +1,8 @@
 # Each flag that Kubernetes' own programs list in their help has a row in katena's table.
+#
+# Tier: release
+# Areas: api, node
+# Tools: kubernetes
 programs=${KUBERNETES:-$TOOLS/kubernetes/bin}
 [ -x "$programs/kubelet" ] || skip "it needs the programs of Kubernetes"
 for program in kube-apiserver kubelet kube-controller-manager kube-scheduler kube-proxy; do

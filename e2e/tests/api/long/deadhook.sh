@@ -1,4 +1,7 @@
 # A node starts although a webhook for everything is gone, and catches up once that is deleted.
+#
+# Tier: long
+# Areas: api
 trap 'k delete validatingwebhookconfiguration gone --ignore-not-found' EXIT
 wait_for 60 k wait nodes --all --for=condition=Ready --timeout=60s
 k delete clusterrole system:controller:job-controller

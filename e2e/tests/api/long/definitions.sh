@@ -1,4 +1,8 @@
 # Custom resources on two nodes beside one of the first release: over a cut, a merge and a restart.
+#
+# Tier: long
+# Areas: api, install
+# Tools: katena-0.1.0
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/hack/lib/release.sh"
 trap net_finish EXIT

@@ -1,5 +1,9 @@
 # katena and kube-apiserver, with the same flags and without controllers, judge the same requests alike: see
 # differential.py. COUNT and SEED choose others.
+#
+# Tier: release
+# Areas: api
+# Tools: kubernetes
 reference=${KUBERNETES:-$TOOLS/kubernetes/bin}
 [ -x "$reference/kube-apiserver" ] || skip "it needs kube-apiserver and etcd"
 finish() {

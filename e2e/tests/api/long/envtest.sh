@@ -1,5 +1,9 @@
 # controller-runtime's own suites, unchanged, and test/envtest, against the stand-ins of `katena envtest`.
 # PACKAGES names some of the suites; KEEP_LOGS a directory for their output.
+#
+# Tier: release
+# Areas: api
+# Tools: controller-runtime
 suites=$TOOLS/controller-runtime
 ln -s "$KUBECTL" kubectl
 KUBEBUILDER_ASSETS=$(PATH=$TEST_DIR:$PATH "$KATENA" envtest assets)

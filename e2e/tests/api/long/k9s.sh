@@ -1,4 +1,8 @@
 # k9s in a terminal: its views with metrics, what it follows live, and what it does to pods and Deployments.
+#
+# Tier: release
+# Areas: api
+# Tools: k9s
 k create deployment web --image=katena.local/busybox:1 -- sh -c 'printf "hello-%d\n" 42; exec sleep 1d'
 k rollout status deployment web --timeout=120s
 wait_for 120 k top pod

@@ -1,5 +1,9 @@
 # From the API of Kubernetes 1.35 to that of 1.37, by a rolling upgrade and back: stored objects stay whole, what the earlier
 # release would ignore is refused while it runs, and a storage migration waits for the other side of a partition.
+#
+# Tier: release
+# Areas: api, install
+# Tools: katena-0.9.0
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/lib/storage_migration.sh"
 . "$ROOT/hack/lib/release.sh"

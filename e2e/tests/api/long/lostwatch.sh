@@ -1,5 +1,8 @@
 # A chain switch tells more than the window of watches holds. The components of the node that lost cannot learn what was
 # deleted, so it starts again in place: a pod that the other side has deleted ends, and the others do not notice.
+#
+# Tier: long
+# Areas: api, partitions
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 net_begin 3

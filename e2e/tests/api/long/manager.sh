@@ -1,5 +1,9 @@
 # Two replicas of a controller-runtime manager (test/operator), as a service account: a definition with two versions,
 # its three webhooks behind a Service, the election, and a change of the storage version.
+#
+# Tier: release
+# Areas: api
+# Tools: manager
 address=$(k get endpoints kubernetes -n default -o 'jsonpath={.subsets[0].addresses[0].ip}')
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=banners \
     -addext "subjectAltName=DNS:banners.$NS.svc" -keyout tls.key -out tls.crt

@@ -1,5 +1,9 @@
 # An operator that knows nothing of katena, made with kopf: finalizers, status, children, and a definition that
 # changes and goes under it.
+#
+# Tier: release
+# Areas: api
+# Tools: kopf
 define() {
     k apply -f - <<YAML
 apiVersion: apiextensions.k8s.io/v1

@@ -1,5 +1,9 @@
 # Kubernetes' Python client, which refuses an answer that lacks a required field: each kind that it knows, watches,
 # streams over WebSockets, and its dynamic client.
+#
+# Tier: release
+# Areas: api
+# Tools: client-python
 k create deployment web --image=katena.local/nginx:1
 k expose deployment web --port=80
 k create job once --image=katena.local/busybox:1 -- echo hello

@@ -1,4 +1,7 @@
 # The backup goes by the wall clock, not by the chain's time, and warns about --at after that clock was set back.
+#
+# Tier: long
+# Areas: backup
 trap members_finish EXIT
 gcc -shared -fPIC -O2 -o clock.so "$ROOT/e2e/fakes/clock.c"
 python3 -c 'import struct; open("ahead", "wb").write(struct.pack("q", 8 * 3600 * 1000000))'

@@ -1,4 +1,7 @@
 # Changes that the chain has pruned are read from the backup: on their node, on one that joined later, and offline.
+#
+# Tier: long
+# Areas: backup, history
 trap members_finish EXIT
 
 mkdir disk

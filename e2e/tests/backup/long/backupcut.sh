@@ -1,5 +1,8 @@
 # Two nodes back up through a partition and its merge. Either backup gives the merged cluster, and what its own node saw
 # during the cut. A disk that takes the first one's place gets everything.
+#
+# Tier: long
+# Areas: backup, partitions
 . "$ROOT/e2e/lib/netns.sh"
 trap 'members_finish; net_finish' EXIT
 mkdir disk

@@ -1,4 +1,7 @@
 # The folder of the backup hangs, as on a NAS that is switched off: a FUSE mount that never answers.
+#
+# Tier: long
+# Areas: backup
 late() { mk 1 get node member-1 -o 'jsonpath={.status.conditions[?(@.type=="BackupLate")].status}'; }
 starts() { grep -c "server: ready" "$(member_log 1)"; }
 hang() {

@@ -1,4 +1,7 @@
 # A bucket that throttles, wants checksums and keeps versions (e2e/fakes/s3.py) holds a backup, and nothing beside it.
+#
+# Tier: long
+# Areas: backup
 /usr/bin/python3 "$ROOT/e2e/fakes/s3.py" 19000 2>s3.log &
 s3=$!
 trap 'members_finish; kill "$s3"' EXIT

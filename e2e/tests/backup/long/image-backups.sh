@@ -1,6 +1,10 @@
 # Pulled images that ctr cannot export and import by itself reach another node, and come back from a backup: one for
 # several platforms, and one whose base layer was not downloaded, since an archive had brought it. So does a volume in
 # default-local-storage-path, with its pathPattern, and the server token.
+#
+# Tier: long
+# Areas: backup, pods
+# Tools: registry
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/hack/lib/image.sh"
 trap 'kill "${registry:-}" 2>/dev/null || true; net_finish' EXIT

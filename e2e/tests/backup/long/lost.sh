@@ -1,4 +1,8 @@
 # A shop's only box is lost while its database writes. An empty one gets objects, data and images from a real S3 server.
+#
+# Tier: release
+# Areas: backup, volumes
+# Tools: rclone, smtp
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/hack/lib/image.sh"
 rclone=${RCLONE:-$TOOLS/rclone/bin/rclone}

@@ -1,4 +1,7 @@
 # A partial restore of a large namespace with a Helm release survives the death of its node; a stale plan overwrites nothing.
+#
+# Tier: long
+# Areas: backup
 . "$ROOT/e2e/lib/releases.sh"
 trap members_finish EXIT
 

@@ -1,4 +1,7 @@
 # Undo and the partial restore together, and a StatefulSet that outlived its claim in a terminating namespace.
+#
+# Tier: long
+# Areas: backup, history
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 NET_OPTIONS=()

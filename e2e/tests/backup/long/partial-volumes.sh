@@ -1,4 +1,8 @@
 # Claims and files come back from the backup into a running cluster of two nodes, each with a target of its own.
+#
+# Tier: long
+# Areas: backup, volumes
+# Tools: chromium
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 NET_OPTIONS=()

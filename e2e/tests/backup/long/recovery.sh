@@ -3,6 +3,9 @@
 #
 # A machine is a network namespace with a host name, and with its own directories in place of /etc/katena and
 # /var/lib/katena. Commands that a page has in a block are taken from the page.
+#
+# Tier: long
+# Areas: backup, volumes, consensus
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 

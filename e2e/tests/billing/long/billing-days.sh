@@ -1,4 +1,7 @@
 # With stock settings, every second is paid once, although the cluster is off or without a quorum for longer than the retention.
+#
+# Tier: long
+# Areas: billing
 . "$ROOT/e2e/lib/billing.sh"
 . "$ROOT/e2e/history/ages.sh"
 trap members_finish EXIT

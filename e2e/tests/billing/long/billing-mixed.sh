@@ -1,5 +1,9 @@
 # At feature level 7, a server of 0.10.1 and a current one agree on the bill, on an objective and on scores. What needs level 8
 # is refused until the upgrade is finished, and the earlier Statements still verify then.
+#
+# Tier: release
+# Areas: billing, install
+# Tools: katena-0.10.1
 . "$ROOT/hack/lib/release.sh"
 . "$ROOT/e2e/lib/billing.sh"
 trap members_finish EXIT

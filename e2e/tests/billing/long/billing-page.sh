@@ -1,4 +1,8 @@
 # Billing waits for a node of 0.7.0; the dashboard shows it; and a namespace's usage is hidden from the next tenant of its name.
+#
+# Tier: release
+# Areas: billing, dashboard
+# Tools: chromium, katena-0.7.0
 . "$ROOT/e2e/lib/billing.sh"
 . "$ROOT/hack/lib/release.sh"
 trap members_finish EXIT

@@ -1,4 +1,7 @@
 # Billing with containers: a resize, a volume that grows, a breached objective, the losing side of a partition, and a dead node.
+#
+# Tier: long
+# Areas: billing
 . "$ROOT/e2e/lib/billing.sh"
 . "$ROOT/e2e/lib/netns.sh"
 # shellcheck disable=SC2034 # netns.sh's

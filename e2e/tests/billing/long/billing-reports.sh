@@ -1,5 +1,8 @@
 # On two servers and an agent, billed usage agrees with the cgroups within 2%, through a partition and a crash. Then, with the
 # default interval: the price of a device, and a power failure of all nodes.
+#
+# Tier: long
+# Areas: billing, agents
 . "$ROOT/e2e/lib/metering.sh"
 metering_begin 3
 set_prices 'chargeUsage: true, resources: [{name: example.com/gpu, unitHour: 3600000000}]'

@@ -1,4 +1,8 @@
 # Paper 001's payment: the cases in which its algorithm 5 fails, random histories, and what a report costs.
+#
+# Tier: manual
+# Areas: billing
+# Tools: criu
 . "$ROOT/e2e/lib/paper.sh"
 . "$ROOT/e2e/lib/billing.sh"
 trap members_finish EXIT

@@ -1,6 +1,9 @@
 # One of two servers is dead while five operators renew their Leases, and objects change. The survivor's memory stays flat, its
 # disk grows only by the changes, and the other server catches up, also across a fork. Prints the figures of
 # docs/operations/capacity.md; CHANGES says how many, with four renewals for each.
+#
+# Tier: long
+# Areas: consensus
 . "$ROOT/e2e/lib/faults.sh"
 changes=${CHANGES:-5000}
 net_begin 2

@@ -1,6 +1,9 @@
 # One of two is left for a year, in which nothing becomes final and nothing is pruned: a change every hour (or
 # ALONE_A_DAY a day) leaves it far under 1 GB. The other can be taken out then. When it is back instead,
 # it gets all of that, and both forget the year.
+#
+# Tier: long
+# Areas: consensus
 . "$ROOT/e2e/history/ages.sh"
 trap members_finish EXIT
 a_day=${ALONE_A_DAY:-24}

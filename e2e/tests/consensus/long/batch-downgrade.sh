@@ -1,4 +1,8 @@
 # In a cluster that 0.8.0 has created, nodes crash while their newest blocks are only in the log. 0.8.0 recovers them.
+#
+# Tier: release
+# Areas: consensus, install
+# Tools: katena-0.8.0
 . "$ROOT/hack/lib/release.sh"
 trap members_finish EXIT
 old=$(release_build "$RELEASE_EIGHTH")

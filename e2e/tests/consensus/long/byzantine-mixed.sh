@@ -1,4 +1,8 @@
 # With --byzantine, this release and 0.8.0 accept each other's joins and removals, also when a node catches up on them.
+#
+# Tier: release
+# Areas: consensus, install
+# Tools: katena-0.8.0
 . "$ROOT/hack/lib/release.sh"
 trap members_finish EXIT
 old=$(release_build "$RELEASE_EIGHTH")

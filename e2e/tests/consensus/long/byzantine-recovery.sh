@@ -1,5 +1,9 @@
 # With --byzantine, this release follows a chain that 0.8.0 has reset, and in which it replaces a node key. Then a stolen node
 # is removed.
+#
+# Tier: release
+# Areas: consensus, install
+# Tools: katena-0.8.0
 . "$ROOT/hack/lib/release.sh"
 . "$ROOT/e2e/lib/rotation.sh"
 trap net_finish EXIT

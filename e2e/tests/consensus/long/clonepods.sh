@@ -1,4 +1,7 @@
 # A clone starts no pod beside the running node, and ends those that it has started while apart. The node's own go on.
+#
+# Tier: long
+# Areas: consensus, pods
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 NET_OPTIONS=(--disable ingress)

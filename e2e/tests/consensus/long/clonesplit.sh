@@ -1,5 +1,8 @@
 # A node and its clone run on two sides of a partition, each with peers. When it heals, the one on the larger side stays,
 # and is not expelled for the other's votes. Then an image that was taken under writes replaces the node's disk.
+#
+# Tier: long
+# Areas: consensus, partitions
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 net_begin 6

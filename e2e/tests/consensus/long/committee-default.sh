@@ -1,4 +1,7 @@
 # With stock settings, 15 servers all vote, the 16th brings a committee, and a dead voter is replaced.
+#
+# Tier: long
+# Areas: consensus
 trap members_finish EXIT
 status() { mkatena 1 committee status -o json | jq -c '[.enabled, .servers, (.voters | length, (map(select(.live and .seat == "Voter")) | length))]'; }
 member_start 1

@@ -1,4 +1,7 @@
 # A linked cluster keeps accepting proofs after most voters of the exporter have been exchanged.
+#
+# Tier: long
+# Areas: consensus, links
 . "$ROOT/e2e/lib/links.sh"
 voters() { mkatena 1 committee status -o json | jq -r '[.voters[].name[7:]] | join(" ")'; }
 cluster_start 1

@@ -1,4 +1,8 @@
 # A cluster that 0.8.0 has created switches to a committee, spreads it over zones, loses its quorum, and takes both ways out.
+#
+# Tier: release
+# Areas: consensus, install
+# Tools: katena-0.8.0
 . "$ROOT/e2e/lib/committee.sh"
 . "$ROOT/hack/lib/release.sh"
 trap net_finish EXIT

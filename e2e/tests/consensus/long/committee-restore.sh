@@ -1,4 +1,7 @@
 # A backup of a cluster with a committee restores to one voter, and the committee forms again.
+#
+# Tier: long
+# Areas: consensus, backup
 trap members_finish EXIT
 status() { mkatena 1 committee status -o json | jq -c '[.size, .servers, [.voters[] | .name[7:] + .seat]]'; }
 is_final() { mk 1 get --raw /katena/v1/status | jq -e '.head == .final'; }

@@ -1,5 +1,8 @@
 # Random damage to the state and the log of one of three running servers gives no wrong answer, and needs no command.
 # CORRUPTIONS says how often, and SEED where the draws begin.
+#
+# Tier: long
+# Areas: consensus
 . "$ROOT/e2e/lib/faults.sh"
 touch crashes-expected # damage can crash LMDB
 net_begin 3

@@ -1,5 +1,8 @@
 # A node behind a router and a satellite, 600 ms away in each direction. It joins and votes, its pod is reached, and
 # it comes back after a crash. Nothing becomes irreversible without it.
+#
+# Tier: long
+# Areas: consensus
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 net_begin 2

@@ -1,5 +1,9 @@
 # Nodes forget the headers of old blocks. One that was killed before it knew its last change to be final comes back, and
 # does not make that again. The chain verifies, and the first release goes on with such a store.
+#
+# Tier: long
+# Areas: consensus
+# Tools: katena-0.1.0
 . "$ROOT/e2e/history/ages.sh"
 . "$ROOT/hack/lib/release.sh"
 trap members_finish EXIT

@@ -1,5 +1,9 @@
 # Clients on an agent see one copy of the data. An agent has no API port: its endpoint is the Service "kubernetes", for
 # which its proxy picks a server for each connection. A service account also does while a server fails.
+#
+# Tier: long
+# Areas: consensus, api, agents
+# Tools: linearizability
 . "$ROOT/e2e/lib/linearizability_faults.sh"
 . "$ROOT/e2e/lib/agents.sh"
 trap net_finish EXIT

@@ -1,5 +1,9 @@
 # The checker itself: it accepts two kube-apiservers with etcd, also while one is killed, and it rejects a release whose
 # servers answer from their local state.
+#
+# Tier: release
+# Areas: consensus, api
+# Tools: katena-0.10.1, kubernetes, linearizability
 . "$ROOT/e2e/lib/linearizability.sh"
 . "$ROOT/hack/lib/release.sh"
 programs=${KUBERNETES:-$TOOLS/kubernetes/bin}

@@ -1,5 +1,9 @@
 # Five servers with a committee of three behave like one copy of the data, also through those that do not vote. For a service
 # account they also do while a voter fails.
+#
+# Tier: long
+# Areas: consensus, api
+# Tools: linearizability
 . "$ROOT/e2e/lib/committee.sh"
 . "$ROOT/e2e/lib/linearizability_faults.sh"
 trap net_finish EXIT

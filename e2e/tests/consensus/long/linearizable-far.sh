@@ -1,5 +1,9 @@
 # Three servers behave like one copy of the data although one is 50 ms away, so that the others are a quorum without it.
 # For a service account they also do while a near one fails.
+#
+# Tier: long
+# Areas: consensus, api
+# Tools: linearizability
 . "$ROOT/e2e/lib/linearizability_faults.sh"
 trap net_finish EXIT
 net_begin 3

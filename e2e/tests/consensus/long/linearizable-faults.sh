@@ -1,5 +1,9 @@
 # Clients see one copy of the data while one of three servers is cut off, loses its packets in one direction, pauses or
 # crashes: a service account through all servers, and a person through the other two.
+#
+# Tier: long
+# Areas: consensus, api
+# Tools: linearizability
 . "$ROOT/e2e/lib/linearizability_faults.sh"
 trap net_finish EXIT
 net_begin 3

@@ -1,4 +1,8 @@
 # A service account sees one copy of the data while the disk of one of three servers stalls or is damaged, or its clock jumps.
+#
+# Tier: long
+# Areas: consensus, api
+# Tools: linearizability
 . "$ROOT/e2e/lib/linearizability_faults.sh"
 . "$ROOT/e2e/lib/faults.sh"
 touch crashes-expected # damage can crash LMDB

@@ -1,5 +1,9 @@
 # Two connected servers behave like one copy of the data, and so do five, where a quorum is more than a writer and one peer.
 # For a service account they also do while one of the two fails, or two of the five.
+#
+# Tier: long
+# Areas: consensus, api
+# Tools: linearizability
 . "$ROOT/e2e/lib/linearizability_faults.sh"
 trap net_finish EXIT
 net_begin 5

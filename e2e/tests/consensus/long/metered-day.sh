@@ -1,5 +1,8 @@
 # Stock timers and retention, behind 64 kbit/s and 600 ms. An idle link fails, and both sides go on writing. The far node then
 # takes a snapshot, because the blocks would take half an hour. They fill a manifest with headers, as those of a day do.
+#
+# Tier: long
+# Areas: consensus
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/lib/metered.sh"
 trap net_finish EXIT

@@ -1,4 +1,7 @@
 # What a metered node with stock settings sends, counted at its interface: while idle, with a Lease, and while it is cut off.
+#
+# Tier: long
+# Areas: consensus
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/lib/metered.sh"
 trap net_finish EXIT

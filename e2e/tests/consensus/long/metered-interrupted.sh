@@ -1,4 +1,7 @@
 # The link fails while a node fetches a snapshot instead of blocks. It goes on with its own chain, and succeeds later.
+#
+# Tier: long
+# Areas: consensus
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/lib/metered.sh"
 trap net_finish EXIT

@@ -1,5 +1,8 @@
 # Pods on metered nodes: replicas keep the bandwidth limit, fencing is neither early nor late, and a node that is cut off
 # without knowing it fires no CronJob.
+#
+# Tier: long
+# Areas: consensus, pods
 . "$ROOT/e2e/lib/kept.sh"
 . "$ROOT/e2e/lib/metered.sh"
 NET_OPTIONS=(--node-label katena.io/metered=true)

@@ -1,5 +1,8 @@
 # Through a metered server, a program's requests cross the link and are current. The reads of a person, and of a program
 # with the label Available, send nothing over it, and neither does an idle watch.
+#
+# Tier: long
+# Areas: consensus, partitions
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/lib/metered.sh"
 trap net_finish EXIT

@@ -1,5 +1,8 @@
 # A metered node behind 64 kbit/s, with 600 ms in each direction. It joins, and catches up from blocks and, once those are
 # pruned, from a snapshot, while the others go on writing.
+#
+# Tier: long
+# Areas: consensus
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/lib/metered.sh"
 trap net_finish EXIT

@@ -1,4 +1,8 @@
 # In a cluster made by 0.8.0, a marked link is metered while both of its ends run a later release. Backups keep the limit.
+#
+# Tier: release
+# Areas: consensus, install
+# Tools: katena-0.8.0
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/lib/metered.sh"
 . "$ROOT/hack/lib/release.sh"

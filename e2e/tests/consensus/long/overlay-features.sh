@@ -1,4 +1,7 @@
 # Strict, an agent and both kinds of key rotation, between servers that have no connection to each other.
+#
+# Tier: long
+# Areas: consensus, security
 . "$ROOT/e2e/lib/gossip.sh"
 . "$ROOT/e2e/lib/agents.sh"
 . "$ROOT/e2e/lib/rotation.sh"

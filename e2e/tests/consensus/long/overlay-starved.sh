@@ -1,4 +1,7 @@
 # Servers that lose all links at once connect again, although they lack the CPU time for that many handshakes at once.
+#
+# Tier: long
+# Areas: consensus
 . "$ROOT/e2e/lib/gossip.sh"
 . "$ROOT/e2e/lib/cpu_limit.sh"
 cpu_limit_begin 25000 100000

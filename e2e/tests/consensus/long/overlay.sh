@@ -1,5 +1,9 @@
 # A cluster that 0.8.0 has created keeps its full mesh until it gets a committee. Everything that uses peers then works
 # between servers that have no connection, and the mesh returns when the cluster shrinks.
+#
+# Tier: release
+# Areas: consensus, install
+# Tools: katena-0.8.0
 . "$ROOT/e2e/lib/gossip.sh"
 . "$ROOT/hack/lib/release.sh"
 trap net_finish EXIT

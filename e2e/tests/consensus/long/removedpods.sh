@@ -1,5 +1,8 @@
 # A node that is removed stops its pods and its ingress and keeps the data of its volumes, whether it learns of that
 # while it runs or at its next start. The only copy of a volume is not dropped without a flag.
+#
+# Tier: long
+# Areas: consensus, pods
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 NET_OPTIONS=()

@@ -1,4 +1,7 @@
 # ../walk.sh for some ten minutes, with faults that are drawn.
+#
+# Tier: long
+# Areas: consensus, api
 . "$ROOT/e2e/history/walk.sh"
 trap net_finish EXIT
 RANDOM=${SEED:=$RANDOM}

@@ -1,5 +1,9 @@
 # A program's write every two seconds, which is final before it is acknowledged, sends no more to the block device of one
 # of three servers than with 0.10.1.
+#
+# Tier: release
+# Areas: consensus
+# Tools: katena-0.10.1
 . "$ROOT/hack/lib/release.sh"
 . "$ROOT/hack/lib/wear.sh"
 old=$(release_build "$RELEASE_LOCAL_READS")

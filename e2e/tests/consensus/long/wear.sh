@@ -1,5 +1,9 @@
 # A write every two seconds sends at most half as many bytes to the block device as with 0.2.0, on a single node and on
 # one of three. Blocks and votes are still synced, and the estimate of katena check is near the device's count.
+#
+# Tier: release
+# Areas: consensus
+# Tools: katena-0.2.0
 . "$ROOT/hack/lib/release.sh"
 . "$ROOT/hack/lib/wear.sh"
 old=$(release_build "$RELEASE_SECOND")

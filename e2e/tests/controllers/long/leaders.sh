@@ -1,5 +1,8 @@
 # Two networks on three nodes, through a cut, a node that hangs and ones that are killed: the available one has a leader
 # on each side, the strict one never two, and a checkpoint outlives its node.
+#
+# Tier: long
+# Areas: controllers, partitions
 . "$ROOT/e2e/lib/netns.sh"
 trap 'rm -f observing; net_finish; for i in 1 2 3; do umount "$(net_dir $i)/chain"; done' EXIT
 NET_OPTIONS=(--cluster-cidr 10.152.0.0/16 --service-cidr 10.153.0.0/16 --disable "dns,ingress,storage" --node-monitor-grace-period 10m)

@@ -1,4 +1,7 @@
 # The HelmCharts of a node without Helm, or with `--disable helm`, are installed, and removed, by a node that has it.
+#
+# Tier: long
+# Areas: controllers
 trap members_finish EXIT
 mkdir -p chart/templates bin-1 bin-2
 printf 'apiVersion: v2\nname: demo\nversion: 0.1.0\n' >chart/Chart.yaml

@@ -1,4 +1,7 @@
 # Workloads that want a million pods, without a quota, neither take the node's memory nor hold up another namespace.
+#
+# Tier: long
+# Areas: controllers
 memory() { awk '/^RssAnon/ {print int($2 / 1024)}' "/proc/$(control_of "$(node_pid)")/status"; }
 watch_memory() {
     while [ "$(memory)" -lt 400 ]; do sleep 0.1; done

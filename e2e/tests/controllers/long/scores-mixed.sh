@@ -1,4 +1,8 @@
 # Node reputation in a cluster that 0.7.0 has created, and that still has a node of it.
+#
+# Tier: release
+# Areas: controllers, install
+# Tools: katena-0.7.0
 . "$ROOT/hack/lib/release.sh"
 trap members_finish EXIT
 old=$(release_build "$RELEASE_SEVENTH")

@@ -1,4 +1,8 @@
 # Node reputation with real Jobs and witnesses, through partitions, in the dashboard, and through a key rotation.
+#
+# Tier: long
+# Areas: controllers
+# Tools: chromium
 . "$ROOT/e2e/lib/page.sh"
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT

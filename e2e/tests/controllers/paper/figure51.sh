@@ -1,5 +1,9 @@
 # Figure 5.1 of the paper on component networks: an orchestrator deploys a back end, stores a checkpoint and is killed.
 # Another, on another node, goes on with the front end.
+#
+# Tier: manual
+# Areas: controllers
+# Tools: criu
 . "$ROOT/e2e/lib/paper.sh"
 trap net_finish EXIT
 net_begin 3

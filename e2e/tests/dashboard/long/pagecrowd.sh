@@ -1,4 +1,8 @@
 # The page with 10,000 pods, which no scheduler looks at.
+#
+# Tier: long
+# Areas: dashboard
+# Tools: chromium
 . "$ROOT/e2e/lib/page.sh"
 trap members_finish EXIT
 member_start 1

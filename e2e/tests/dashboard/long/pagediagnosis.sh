@@ -1,4 +1,8 @@
 # The diagnosis in an alert, and on the dashboard with its undo.
+#
+# Tier: long
+# Areas: dashboard, diagnosis
+# Tools: chromium, smtp
 # shellcheck disable=SC2016 # the containers expand these
 . "$ROOT/e2e/lib/page.sh"
 . "$ROOT/e2e/lib/diagnose.sh"

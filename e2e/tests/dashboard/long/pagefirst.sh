@@ -1,5 +1,9 @@
 # Prints how soon the page has its first screen from a node with a quarter of a core. PAGE_PODS: how many
 # pods are added before each visit.
+#
+# Tier: long
+# Areas: dashboard
+# Tools: chromium
 . "$ROOT/e2e/lib/page.sh"
 . "$ROOT/e2e/lib/cpu_limit.sh"
 cpu_limit_begin 1000 4000 # a short period, or the whole visit would fit into one share

@@ -1,4 +1,8 @@
 # Graphs and sessions in a cluster with a node of 0.6.0, through a rollout, a partition and a restart.
+#
+# Tier: release
+# Areas: dashboard, diagnosis
+# Tools: chromium, katena-0.6.0
 . "$ROOT/e2e/lib/page.sh"
 . "$ROOT/e2e/lib/graphs.sh"
 . "$ROOT/e2e/lib/netns.sh"

@@ -1,4 +1,8 @@
 # The page after a cut in which both sides changed the same fields: the chain shows it, and the lost change is taken.
+#
+# Tier: long
+# Areas: dashboard, partitions
+# Tools: chromium
 . "$ROOT/e2e/lib/page.sh"
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT

@@ -1,4 +1,8 @@
 # From a bad change on the overview to its undo. With SCREENSHOTS=DIR, this makes docs/operations/dashboard.png.
+#
+# Tier: long
+# Areas: dashboard, history
+# Tools: chromium
 . "$ROOT/e2e/lib/page.sh"
 . "$ROOT/e2e/lib/netns.sh"
 NET_OPTIONS=(--disable ingress)

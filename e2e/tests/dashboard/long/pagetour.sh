@@ -1,4 +1,8 @@
 # Every screen of the page, with real pods: light and dark, wide and on a phone. SCREENSHOTS=DIR keeps pictures.
+#
+# Tier: long
+# Areas: dashboard
+# Tools: chromium
 . "$ROOT/e2e/lib/page.sh"
 NS=shop
 "$KUBECTL" create namespace $NS

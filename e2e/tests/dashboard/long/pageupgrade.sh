@@ -1,4 +1,8 @@
 # The dashboard shows an automatic upgrade, stops it, and raises the feature level.
+#
+# Tier: long
+# Areas: dashboard, install
+# Tools: chromium
 . "$ROOT/e2e/lib/page.sh"
 trap members_finish EXIT
 member_start 1 --release-key "$("$KATENA" release key ours)"

@@ -1,5 +1,9 @@
 # Manifests that never worked, on an agent and the second of two servers: a finding has to name the object or field.
 # What is healthy has none. FAULTS="verb subpath" runs only those.
+#
+# Tier: long
+# Areas: diagnosis
+# Tools: gateway-api
 # shellcheck disable=SC2016 # the containers expand these
 . "$ROOT/e2e/lib/agents.sh"
 . "$ROOT/e2e/lib/diagnose.sh"

@@ -3,6 +3,10 @@
 #   FAULTS="03 17"     only these
 #   SYMPTOMS_ONLY=1    stops before any diagnosis
 #   KEEP_LOGS=DIR      receives the outputs
+#
+# Tier: long
+# Areas: diagnosis
+# Tools: postgres, redis
 . "$ROOT/e2e/reports/lib.sh"
 read -ra faults <<<"${FAULTS:-$(basename -s .sh "$ROOT"/e2e/reports/[0-9]*.sh | xargs)}"
 

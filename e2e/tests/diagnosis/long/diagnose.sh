@@ -1,5 +1,8 @@
 # Injects faults into three real nodes, and counts for how many the first line of `katena diagnose` names the cause.
 # The change has to be Jane's, or none where nobody made one. FAULTS="image port" runs only those.
+#
+# Tier: long
+# Areas: diagnosis
 # shellcheck disable=SC2016 # the containers expand these
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/lib/diagnose.sh"

@@ -1,5 +1,9 @@
 # metrics-server, by its chart with its own arguments, takes the place of the built-in metrics on two running nodes: it
 # believes their certificates, and kubectl top and an autoscaler get what it has scraped. Then the built-in ones come back.
+#
+# Tier: release
+# Areas: diagnosis
+# Tools: replacements
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/lib/replacing.sh"
 replacing_begin 2 metrics-server

@@ -1,4 +1,8 @@
 # What does not finish in time is shown and alerted: the check of a kept volume, and the delivery of alerts.
+#
+# Tier: long
+# Areas: diagnosis, volumes, backup
+# Tools: smtp
 . "$ROOT/e2e/lib/kept.sh"
 trap 'net_finish; kill $(jobs -p)' EXIT
 kept_begin 2 "$ROOT/build/images/busybox.tar"

@@ -1,4 +1,8 @@
 # Debian's Prometheus with the files of deploy/monitoring: each panel has data, and a node that goes is noticed.
+#
+# Tier: release
+# Areas: diagnosis
+# Tools: prometheus
 trap 'kill $(jobs -p); members_finish' EXIT
 member_start 1
 member_join 2 1

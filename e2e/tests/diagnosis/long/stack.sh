@@ -1,5 +1,9 @@
 # The chart kube-prometheus-stack with the shipped values and its own intervals: all targets are up as nodes come and go, no alert
 # fires, and the dashboards have data. KUBE_PROMETHEUS_STACK is the absolute path of the chart, as `helm pull` fetches it.
+#
+# Tier: release
+# Areas: diagnosis, pods
+# Tools: monitoring
 [ -n "${KUBE_PROMETHEUS_STACK:-}" ] || skip "KUBE_PROMETHEUS_STACK does not name the chart"
 . "$ROOT/e2e/lib/agents.sh"
 . "$ROOT/e2e/lib/replacing.sh"

@@ -1,5 +1,8 @@
 # `katena diagnose` names nothing in a cluster with stock settings and ordinary activity. The default duration leaves
 # time for the start within the limit of e2e/run; for a full hour: HEALTHY_SECONDS=3600 E2E_LIMIT=4200
+#
+# Tier: release
+# Areas: diagnosis
 # shellcheck disable=SC2016 # the containers expand these
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/lib/diagnose.sh"

@@ -1,4 +1,8 @@
 # Reading the past beside a node of 0.6.0, with a diff that is too large to show whole, and after pruning.
+#
+# Tier: release
+# Areas: history
+# Tools: katena-0.6.0
 trap members_finish EXIT
 . "$ROOT/hack/lib/release.sh"
 earlier=$(release_build "$RELEASE_SIXTH")

@@ -1,5 +1,8 @@
 # `katena undo` at node 1 brings back volumes of every kind from the trash of node 2: with their files, their size limits and their
 # replication. It can be repeated after a node was unreachable, and binds nothing in place of data that is gone.
+#
+# Tier: long
+# Areas: history, volumes
 . "$ROOT/e2e/lib/trash.sh"
 kept_begin 3 "$ROOT/build/images/busybox.tar"
 classes=(image local-path quick)

@@ -1,4 +1,8 @@
 # katena undo: definitions, owners, volumes, admission, stale plans and bad input.
+#
+# Tier: long
+# Areas: history
+# Tools: postgres
 . "$ROOT/e2e/lib/undo.sh"
 wait_for 120 "$KATENA" image import --data-dir "$DATA_DIR" "$ROOT/build/images/apps/postgres.tar"
 apply() { { echo ---; cat; } | k apply -f -; }

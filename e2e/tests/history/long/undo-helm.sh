@@ -1,4 +1,7 @@
 # katena undo with Helm: claims, hooks, a revision that is not the latest, and a HelmChart.
+#
+# Tier: long
+# Areas: history
 . "$ROOT/e2e/lib/undo.sh"
 mkdir -p chart/templates bin
 printf 'apiVersion: v2\nname: notes\nversion: 0.1.0\n' >chart/Chart.yaml

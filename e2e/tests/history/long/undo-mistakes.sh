@@ -1,5 +1,8 @@
 # The property test of mistakes.sh, for each kind of workload or for those in KINDS.
-# Roles: server, agent
+#
+# Tier: long
+# Areas: history
+# Variants: agent
 . "$ROOT/e2e/lib/mistakes.sh"
 for kind in ${KINDS:-Deployment StatefulSet DaemonSet}; do
     try_each "$kind"

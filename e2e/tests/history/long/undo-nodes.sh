@@ -1,4 +1,7 @@
 # katena undo with several nodes: one dies in the middle of an undo, and a kubectl run stays one unit through a merge.
+#
+# Tier: long
+# Areas: history
 trap members_finish EXIT
 printf 'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: Metadata, verbs: [create], resources: [{resources: [secrets]}]}]\n' >audit.yaml
 member_start 1 --kube-apiserver-arg "audit-policy-file=$TEST_DIR/audit.yaml" --kube-apiserver-arg "audit-log-path=$TEST_DIR/audit.log"

@@ -1,4 +1,8 @@
 # katena undo: which pods it leaves alone, what it says when it cannot restore the application, permissions, and the dashboard.
+#
+# Tier: long
+# Areas: history
+# Tools: chromium
 # shellcheck disable=SC2016 # the containers expand these
 . "$ROOT/e2e/lib/mistakes.sh"
 . "$ROOT/e2e/lib/page.sh"

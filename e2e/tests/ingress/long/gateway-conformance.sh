@@ -1,6 +1,10 @@
 # The conformance suite of the Gateway API, unchanged, against two nodes with a pool of addresses. It runs the tests of
 # the features that the class lists. Arguments for it go into GATEWAY_OPTIONS, such as `--run-test HTTPRouteCORS`.
 # WRITE_PAGE=1 writes docs/results/gateway-api.md.
+#
+# Tier: release
+# Areas: ingress
+# Tools: gateway-api, gateway-conformance
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 suite=$TOOLS/gateway-api

@@ -1,5 +1,9 @@
 # A Gateway on two nodes with default timers, in a cluster that 0.8.0 has founded: a pool that is added later takes it over,
 # each side of a partition changes routes, and its address fails over.
+#
+# Tier: release
+# Areas: ingress
+# Tools: gateway-api, katena-0.8.0
 . "$ROOT/e2e/lib/vip.sh"
 # shellcheck source=e2e/lib/ingress.sh
 . "$ROOT/e2e/lib/ingress.sh"

@@ -1,6 +1,10 @@
 # Three servers and an agent: a certificate is ordered once, by a challenge at any node, and renewed after the node that ordered
 # it is lost. The agent serves Middlewares and TLSOptions, also after a restart without a server, and a
 # session stays with its pod on all nodes.
+#
+# Tier: long
+# Areas: ingress, agents
+# Tools: gateway-api, pebble
 . "$ROOT/e2e/lib/agents.sh"
 # shellcheck source=e2e/lib/acme.sh
 . "$ROOT/e2e/lib/acme.sh"

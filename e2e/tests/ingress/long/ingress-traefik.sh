@@ -1,5 +1,9 @@
 # The same generated IngressRoutes, Ingresses and requests go to the ingress and to a real Traefik, which reads katena's
 # definitions. See e2e/clients/traefik.py. SEED and ROUNDS choose others.
+#
+# Tier: release
+# Areas: ingress
+# Tools: traefik
 traefik=${TRAEFIK:-$TOOLS/others/bin/traefik}
 [ -x "$traefik" ] || skip "Traefik is not installed"
 wait_for 60 node_started

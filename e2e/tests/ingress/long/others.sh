@@ -1,5 +1,9 @@
 # Built-in parts are switched off while the node runs, and real programs take their places as pods: Traefik, also for the
 # Gateway API, CoreDNS, and Rancher's provisioner by its chart. Then the built-in ones come back.
+#
+# Tier: release
+# Areas: ingress, network, volumes
+# Tools: other-add-ons
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/hack/lib/image.sh"
 trap '[ $? = 0 ] || nk 1 logs -l run --prefix || true; net_finish' EXIT

@@ -1,5 +1,9 @@
 # What is in the package for arm64 is for arm64, and its node, under an emulator, is in one cluster with two of amd64.
 # `hack/lib/suite arm` makes the package.
+#
+# Tier: release
+# Areas: install, consensus
+# Tools: arm64
 . "$ROOT/hack/lib/debian.sh"
 trap members_finish EXIT
 

@@ -1,5 +1,9 @@
 # A board with pages of 16 KiB, as the Raspberry Pi 5 has, restores the backup of a server of amd64. It has Debian 13 and the
 # portable archive.
+#
+# Tier: release
+# Areas: install, backup
+# Tools: arm64
 # shellcheck disable=SC2016 # commands of the machine's shell
 . "$ROOT/e2e/lib/board.sh"
 BOARD_CPU=cortex-a76 BOARD_PODS=3 NET_OPTIONS=()

@@ -1,4 +1,8 @@
 # A board with a bare Debian 12 installs the portable archive, and is an agent of a server of amd64.
+#
+# Tier: release
+# Areas: install
+# Tools: arm64
 . "$ROOT/e2e/lib/board.sh"
 net_begin 1
 net_node_start 1

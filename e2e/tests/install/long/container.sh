@@ -1,4 +1,8 @@
 # The container image, run by containerd: a node with pods inside a container, which keeps its cluster when it is restarted.
+#
+# Tier: long
+# Areas: install
+# Tools: container-image
 # shellcheck disable=SC2016 # commands of the container's shell
 . "$ROOT/e2e/lib/portable.sh"
 archive=$(portable_for_tests image)

@@ -1,4 +1,8 @@
 # katena import from a real Kubernetes with its controllers, which has what k3s adds to it. The shop then runs here.
+#
+# Tier: release
+# Areas: install
+# Tools: kubernetes
 . "$ROOT/e2e/lib/netns.sh"
 programs=${KUBERNETES:-$TOOLS/kubernetes/bin}
 [ -x "$programs/kube-apiserver" ] || fail "name a folder with etcd, kube-apiserver and kube-controller-manager in KUBERNETES"

@@ -1,5 +1,9 @@
 # This package, or $PACKAGE, upgrades two servers and an agent that run the newest release's package under systemd.
 # No container restarts, and objects and volumes stay.
+#
+# Tier: long
+# Areas: install
+# Tools: package-newest, systemd, uacme
 . "$ROOT/e2e/lib/agents.sh"
 . "$ROOT/e2e/lib/systemd.sh"
 . "$ROOT/hack/lib/release.sh"

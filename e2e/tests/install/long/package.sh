@@ -1,4 +1,8 @@
 # The package is installed into a root of its own, what it brings works from there, and a purge leaves nothing.
+#
+# Tier: long
+# Areas: install
+# Tools: dpkg, gateway-api
 deb=$(DPKG_DEB_COMPRESSOR_TYPE=none "$ROOT/hack/package" --katena "$KATENA" --kubectl "$KUBECTL" --helm "$HELM" --criu /bin/true --output out)
 check_contains "$(dpkg-deb --field "$deb" Depends)" libnftables1
 

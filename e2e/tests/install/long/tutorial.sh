@@ -13,7 +13,11 @@
 # Two comments stand alone, and wait for what the page only describes: "voters COUNT" and "alert REASON STATUS".
 # Debian's PostgreSQL stands in for the published image, and pebble for Let's Encrypt. The upgrade installs the same build again.
 # With the role agent, the blocks are changed as the tutorial's section on agents says.
-# Roles: server, agent
+#
+# Tier: long
+# Areas: install
+# Tools: pebble, postgres, smtp
+# Variants: agent
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/lib/acme.sh"
 trap 'kill $(jobs -p); net_finish; acme_finish' EXIT

@@ -1,4 +1,7 @@
 # A signed program goes from node to node and restarts no pod. One that does not run, crashes or hangs is left again.
+#
+# Tier: long
+# Areas: install
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 cp "$KATENA" katena

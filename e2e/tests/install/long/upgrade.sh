@@ -1,5 +1,9 @@
 # A cluster of the first release is upgraded node by node, goes back, and is upgraded for good, each time with a cut in the
 # middle, while clients write at all nodes. No answered write is lost, and no container is started again.
+#
+# Tier: long
+# Areas: install
+# Tools: katena-0.1.0
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/hack/lib/release.sh"
 trap 'rm -f writing; tail -n 5 ./*.log || true; net_finish' EXIT

@@ -1,4 +1,8 @@
 # The portable archive under OpenRC, which busybox' init runs as on Alpine. The machine has no iptables, nftables or containerd.
+#
+# Tier: release
+# Areas: install
+# Tools: vm-debian12
 # shellcheck disable=SC2016 # commands of the machine's shell
 . "$ROOT/e2e/lib/box_portable.sh"
 VM_STARTED=true # its shell comes after the runlevel

@@ -1,5 +1,9 @@
 # The portable archive and the container image on Debian 13, with systemd, cgroup v2 and Docker. Its libraries, containerd and
 # iptables are other ones than the archive's.
+#
+# Tier: release
+# Areas: install
+# Tools: vm-debian13
 # shellcheck disable=SC2016 # commands of the machine's shell
 . "$ROOT/e2e/lib/box_portable.sh"
 

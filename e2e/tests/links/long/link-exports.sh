@@ -1,4 +1,8 @@
 # What crosses a cluster link and what does not; who may export and subscribe; a peer that hangs; the dashboard.
+#
+# Tier: release
+# Areas: links
+# Tools: chromium, katena-0.7.0
 . "$ROOT/e2e/lib/links.sh"
 . "$ROOT/e2e/lib/page.sh"
 . "$ROOT/hack/lib/release.sh"

@@ -1,4 +1,7 @@
 # Anchors and proofs through a rewrite by all nodes, a lost quorum, a reset, a restore, and weeks in which all nodes are replaced.
+#
+# Tier: long
+# Areas: links
 . "$ROOT/e2e/lib/links.sh"
 . "$ROOT/e2e/history/ages.sh"
 mk() { "$KUBECTL" --kubeconfig "$(member_dir "$1")/kubeconfig" --insecure-skip-tls-verify "${@:2}"; } # it has the real clock

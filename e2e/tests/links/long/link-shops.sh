@@ -1,4 +1,7 @@
 # One office and SHOPS shops with stock settings: all get a change, and then nobody writes.
+#
+# Tier: long
+# Areas: links
 . "$ROOT/e2e/lib/links.sh"
 # shellcheck disable=SC2034 # of links.sh
 LINK_OPTIONS=()

@@ -1,4 +1,8 @@
 # A hundred clusters anchor one office, which then rewrites its history with its own keys.
+#
+# Tier: manual
+# Areas: links
+# Tools: criu
 . "$ROOT/e2e/lib/paper.sh"
 SHOPS=${SHOPS:-100}
 . "$ROOT/e2e/tests/links/long/link-shops.sh"

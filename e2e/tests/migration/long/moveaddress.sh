@@ -1,4 +1,8 @@
 # A pod keeps its address and its connections: to a neighbour, on to a node behind a router, and home again.
+#
+# Tier: long
+# Areas: migration, network
+# Tools: criu
 . "$ROOT/e2e/lib/moving.sh"
 require_criu
 moving_begin 3 3

@@ -1,5 +1,9 @@
 # A pod moves with a volume that both nodes reach, and with a kept one, which follows it. No count is lost.
-# Roles: server, agent
+#
+# Tier: long
+# Areas: migration, volumes
+# Tools: criu, nfs
+# Variants: agent
 . "$ROOT/e2e/lib/moving.sh"
 moving_begin 2
 claim() { # NAME CLASS MODE

@@ -1,4 +1,8 @@
 # In each phase of a move, the link between the two nodes is cut.
+#
+# Tier: long
+# Areas: migration, partitions
+# Tools: criu
 . "$ROOT/e2e/lib/moving.sh"
 require_criu
 moving_begin 2

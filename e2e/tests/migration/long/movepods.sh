@@ -1,5 +1,9 @@
 # What else a pod may have that moves, and who is refused.
-# Roles: server, agent
+#
+# Tier: long
+# Areas: migration
+# Tools: criu
+# Variants: agent
 . "$ROOT/e2e/lib/moving.sh"
 require_criu
 moving_begin 2

@@ -1,4 +1,8 @@
 # In each phase of a move, both nodes' containerd is killed.
+#
+# Tier: long
+# Areas: migration
+# Tools: criu
 . "$ROOT/e2e/lib/moving.sh"
 require_criu
 moving_begin 2

@@ -1,4 +1,8 @@
 # In each phase of a move, the node that a pod leaves is killed.
+#
+# Tier: long
+# Areas: migration
+# Tools: criu
 . "$ROOT/e2e/lib/moving.sh"
 require_criu
 moving_begin 2

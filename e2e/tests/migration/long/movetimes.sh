@@ -1,4 +1,8 @@
 # Moves with the sizes of state of the paper on migration, and a drain. ./hack/paper measures both.
+#
+# Tier: long
+# Areas: migration
+# Tools: criu
 . "$ROOT/e2e/lib/moving.sh"
 require_criu
 

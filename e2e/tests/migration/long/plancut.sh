@@ -1,5 +1,9 @@
 # In a cut the larger side balances, the smaller one makes no plan, and every program on both goes on, also after the merge.
 # Then a policy has a drain move the pod that the plan has brought.
+#
+# Tier: long
+# Areas: migration, partitions
+# Tools: criu
 . "$ROOT/e2e/lib/moving.sh"
 require_criu
 moving_begin 3

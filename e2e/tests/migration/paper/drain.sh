@@ -1,4 +1,8 @@
 # kubectl drains a node of twenty pods, which all go on with their memory and files.
+#
+# Tier: manual
+# Areas: migration
+# Tools: criu
 . "$ROOT/e2e/lib/paper.sh"
 pair_begin
 pods=20 goal_ms=30000

@@ -1,4 +1,8 @@
 # One program is moved a thousand times, and loses or doubles no count. No move may fail.
+#
+# Tier: manual
+# Areas: migration
+# Tools: criu
 . "$ROOT/e2e/lib/paper.sh"
 pair_begin
 moves=${PAPER_MOVES:-1000}

@@ -1,4 +1,8 @@
 # Moves with the sizes of state of the paper on migration. Half of each state can be compressed.
+#
+# Tier: manual
+# Areas: migration
+# Tools: criu
 . "$ROOT/e2e/lib/paper.sh"
 pair_begin
 

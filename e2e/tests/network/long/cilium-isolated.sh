@@ -1,4 +1,8 @@
 # Cilium starts pods on an isolated node once its ServiceAccount has the label that `katena check` asks for.
+#
+# Tier: release
+# Areas: network, partitions
+# Tools: cilium
 . "$ROOT/e2e/lib/cilium.sh"
 AVAILABLE=katena.io/partition-policy=Available
 katena_at() { in_net "$1" "$KATENA" "${@:2}" --data-dir "$(net_dir "$1")"; }

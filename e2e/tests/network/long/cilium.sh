@@ -1,5 +1,9 @@
 # Cilium, by its own chart, takes the place of the built-in network and policies on two running nodes: first beside katena's
 # rules for Services, then with its replacement of kube-proxy, then without those rules. Then the built-in ones come back.
+#
+# Tier: release
+# Areas: network
+# Tools: cilium
 . "$ROOT/e2e/lib/cilium.sh"
 cilium_begin
 replacing_start

@@ -1,5 +1,9 @@
 # One connection from a pod to a Service on another node lasts while both go from the first release to this program, and
 # one goes back. A load balancer answers all along, and is on both nodes again after a cut.
+#
+# Tier: long
+# Areas: network, consensus
+# Tools: katena-0.1.0
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/hack/lib/release.sh"
 trap net_finish EXIT

@@ -1,4 +1,8 @@
 # External DNS on three nodes of a cluster that 0.7.0 has created: partitions, new addresses, and a node's removal.
+#
+# Tier: release
+# Areas: network
+# Tools: bind, katena-0.7.0, knot
 . "$ROOT/e2e/lib/extdns.sh"
 . "$ROOT/hack/lib/release.sh"
 NET_OPTIONS=(--control-plane-only --bind-address 0.0.0.0 --disable multicast)

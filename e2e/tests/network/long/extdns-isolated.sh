@@ -1,4 +1,8 @@
 # External DNS and isolated nodes that die or are removed.
+#
+# Tier: long
+# Areas: network, partitions
+# Tools: bind, knot
 . "$ROOT/e2e/lib/extdns.sh"
 NET_OPTIONS=(--control-plane-only --bind-address 0.0.0.0 --disable multicast)
 dns_begin 3

@@ -1,4 +1,8 @@
 # External DNS on one node: ownership, tenants, failures of the name server, and the dashboard. With BIND, then Knot.
+#
+# Tier: long
+# Areas: network
+# Tools: bind, chromium, knot
 . "$ROOT/e2e/lib/extdns.sh"
 dns_begin 1
 gcc -shared -fPIC -O2 -o clock.so "$ROOT/e2e/fakes/clock.c"

@@ -1,4 +1,7 @@
 # A host without any address of IPv4 but the loopback's: pods, names, ports of the host, ingress and load balancer.
+#
+# Tier: long
+# Areas: network
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 NET_OPTIONS=(--bind-address :: --node-ip fd00:99::1 --node-external-ip fd00:98::1)

@@ -1,5 +1,9 @@
 # MetalLB, by its own manifest, takes the place of the built-in load balancer on two running nodes, also for a Service that
 # was there before: definitions, webhooks, and an address that a speaker announces by ARP. Then the built-in one comes back.
+#
+# Tier: release
+# Areas: network
+# Tools: replacements
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/lib/replacing.sh"
 replacing_begin 2 controller speaker

@@ -1,5 +1,8 @@
 # Two nodes get other addresses at once where no multicast passes. They find each other by the name that one was given.
 # Without one, --join tells where the other is.
+#
+# Tier: long
+# Areas: network
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 NET_OPTIONS+=(--bind-address 0.0.0.0 --disable multicast)

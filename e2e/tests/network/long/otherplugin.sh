@@ -1,5 +1,9 @@
 # Another network plugin, CNI's ptp, takes the place of the built-in one on two running nodes. It comes as Cilium does: by a
 # DaemonSet in the hosts' network, with the Nodes' podCIDRs. Services and DNS stay. Then the built-in one comes back.
+#
+# Tier: release
+# Areas: network
+# Tools: replacements
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/lib/replacing.sh"
 . "$ROOT/e2e/lib/plugins.sh"

@@ -1,5 +1,9 @@
 # Further pod ranges in a dual-stack cluster that 0.8.0 has created: routes, the tunnel, a host's firewall, masquerading,
 # client addresses and NetworkPolicies. Each node has a range of its own, and node 3 is behind NAT.
+#
+# Tier: release
+# Areas: network
+# Tools: katena-0.8.0
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/hack/lib/release.sh"
 trap net_finish EXIT

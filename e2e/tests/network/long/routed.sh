@@ -2,6 +2,10 @@
 # meet through the tunnel, also after a restart and under a policy; then it comes back. Wherever it is, its pod sees
 # the address of a client that asks the other node; beside an older release it may see that node's, but it answers.
 # Between neighbours a pod in the host's network sees it, too, if its Service asks for that.
+#
+# Tier: release
+# Areas: network
+# Tools: katena-masquerading
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/hack/lib/release.sh"
 older=$(release_build "$RELEASE_MASQUERADING")

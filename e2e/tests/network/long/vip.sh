@@ -1,5 +1,8 @@
 # Virtual IPs under faults, with default timers: prints for how long a client gets no answer. Also a hung katena, a
 # partition, and an idle cluster.
+#
+# Tier: long
+# Areas: network
 . "$ROOT/e2e/lib/vip.sh"
 vip_begin 3
 NET_OPTIONS+=(--control-plane-only)

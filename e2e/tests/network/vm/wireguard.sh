@@ -1,5 +1,9 @@
 # flannel-backend: wireguard-native with Debian's kernel: two servers and an agent, each in a network namespace of one
 # machine. kubectl is costly there, so the pods ping each other by themselves.
+#
+# Tier: release
+# Areas: network
+# Tools: vm-debian12
 # shellcheck disable=SC2016 # commands of the machine's shell
 . "$ROOT/e2e/lib/box.sh"
 VM_LOG='tail -n 15 /node?.log; for i in 1 2 3; do ip netns exec n$i wg; ip -n n$i route; done'

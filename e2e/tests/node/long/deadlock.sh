@@ -1,4 +1,7 @@
 # With stock timers, a node whose ledger is stuck aborts, and a node with a stalled disk or without a quorum does not.
+#
+# Tier: long
+# Areas: node, consensus
 . "$ROOT/e2e/lib/watchdog.sh"
 finish() {
     fsfreeze --unfreeze "$(member_dir 2)" 2>/dev/null || true

@@ -1,5 +1,8 @@
 # What strict.sh, host.sh and clock.sh try apart, on one host at once: a firewall that drops and is loaded anew, a read-only
 # root, a strict umask, a clock that was ahead, no network and no resolv.conf at first, then systemd-resolved and two addresses.
+#
+# Tier: long
+# Areas: node, network
 dir=$TEST_DIR/data
 mkdir -p "$dir/images" etc
 cp "$ROOT"/build/images/busybox.tar "$dir/images/"

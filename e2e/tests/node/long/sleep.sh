@@ -1,4 +1,7 @@
 # A host wakes up hours later, and then its clock is set back: each time a pod that runs gets a token that the API takes.
+#
+# Tier: long
+# Areas: node, pods
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 gcc -shared -fPIC -o clock.so "$ROOT/e2e/fakes/clock.c"

@@ -1,5 +1,9 @@
 # Objectives for a Service and for its Ingress agree with Prometheus' blackbox exporter on the same outages. A third objective
 # has the default timers.
+#
+# Tier: release
+# Areas: observations
+# Tools: blackbox-exporter
 . "$ROOT/e2e/lib/observing.sh"
 exporter=$ROOT/build/tools/blackbox/usr/bin/prometheus-blackbox-exporter
 [ -x "$exporter" ] || skip "the blackbox exporter is missing: run ./hack/test long"

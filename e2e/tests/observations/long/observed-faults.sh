@@ -1,5 +1,9 @@
 # ServiceObjectives and Oracles on three nodes: the steady state, broken sensors, a partition, a dead witness, midnight,
 # and the dashboard.
+#
+# Tier: long
+# Areas: observations
+# Tools: chromium
 . "$ROOT/e2e/lib/page.sh"
 . "$ROOT/e2e/lib/observing.sh"
 gcc -shared -fPIC -O2 -o clock.so "$ROOT/e2e/fakes/clock.c"

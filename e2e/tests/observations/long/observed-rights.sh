@@ -1,4 +1,8 @@
 # ServiceObjectives and Oracles on one and two nodes: the upgrade, what is not probed, the author's rights, and onBreach.
+#
+# Tier: release
+# Areas: observations
+# Tools: katena-0.7.0
 . "$ROOT/e2e/lib/observing.sh"
 . "$ROOT/hack/lib/release.sh"
 net_begin 2

@@ -1,4 +1,7 @@
 # The probes of a ServiceObjective neither keep a workload awake nor report it as down while it is scaled to zero.
+#
+# Tier: long
+# Areas: observations, sleep
 . "$ROOT/e2e/lib/observing.sh"
 net_begin 1
 net_cluster_start

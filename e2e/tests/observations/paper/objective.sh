@@ -1,4 +1,8 @@
 # A Service is stopped for 90 s while one of its three witnesses lies. The record is compared with an outside prober.
+#
+# Tier: manual
+# Areas: observations
+# Tools: criu
 . "$ROOT/e2e/lib/paper.sh"
 . "$ROOT/e2e/lib/observing.sh"
 net_begin 3

@@ -1,4 +1,8 @@
 # The programs of apps.sh under each fault, in a cluster that begins with the newest release.
+#
+# Tier: long
+# Areas: partitions, pods, install
+# Tools: katena-newest, postgres, redis
 . "$ROOT/e2e/lib/apps.sh"
 . "$ROOT/hack/lib/release.sh"
 newest=$(release_build "$RELEASE_NEWEST")

@@ -3,6 +3,10 @@
 # expires, there are never two writable primaries, and no row is lost that was acknowledged with synchronous replication.
 #
 # Instances are numbered by their nodes.
+#
+# Tier: release
+# Areas: partitions, api
+# Tools: cloudnativepg
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/lib/replacing.sh"
 . "$ROOT/e2e/lib/failover.sh"

@@ -1,5 +1,8 @@
 # Two nodes never have two leaders: with a witness, when its side loses the fork choice, and with a dead switch
 # (docs/internals/leases.md).
+#
+# Tier: long
+# Areas: partitions
 . "$ROOT/e2e/lib/netns.sh"
 electors=()
 trap 'kill "${electors[@]}"; net_finish' EXIT

@@ -1,4 +1,8 @@
 # Flux, from its own manifests, deploys a commit on an isolated node once its ServiceAccounts have the label, and not before.
+#
+# Tier: release
+# Areas: partitions, api
+# Tools: flux
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/lib/replacing.sh"
 CONTROLLERS=(source-controller kustomize-controller)

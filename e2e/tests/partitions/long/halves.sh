@@ -1,4 +1,8 @@
 # The partition policy in a cluster with release 0.2.0, and the halves of four nodes.
+#
+# Tier: release
+# Areas: partitions
+# Tools: katena-0.2.0
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/hack/lib/release.sh"
 trap net_finish EXIT

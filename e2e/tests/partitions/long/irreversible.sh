@@ -1,5 +1,8 @@
 # A node without a quorum in a Strict cluster: an irreversible pod waits, the node starts again, and removing the other
 # node by force recovers (docs/concepts/partitions.md).
+#
+# Tier: long
+# Areas: partitions, consensus
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 NET_OPTIONS=(--cluster-cidr 10.152.0.0/16 --service-cidr 10.153.0.0/16 --disable "dns,ingress")

@@ -1,5 +1,8 @@
 # With stock timers: when a partition heals, no pod that serves leaves its Service on its own side. That holds for the
 # majority, the minority, and an agent of the minority. The minority is 50 ms away, so that the merge takes a while.
+#
+# Tier: long
+# Areas: partitions, network
 . "$ROOT/e2e/lib/agents.sh"
 watchers=()
 trap 'kill "${watchers[@]}" 2>/dev/null || true; net_finish' EXIT

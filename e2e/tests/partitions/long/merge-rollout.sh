@@ -1,5 +1,8 @@
 # Both sides of a partition get the same rollout, as from a GitOps controller on each. Only the minority can run the new
 # pod, and the heal leaves it running.
+#
+# Tier: long
+# Areas: partitions, controllers
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 NET_OPTIONS=()

@@ -1,4 +1,7 @@
 # Two nodes with containers, and both reach the witness: the report names what ran on both sides.
+#
+# Tier: long
+# Areas: partitions
 . "$ROOT/e2e/lib/netns.sh"
 NET_OPTIONS=(--disable ingress --node-monitor-grace-period 5s)
 trap net_finish EXIT

@@ -3,6 +3,10 @@
 # row is lost that was acknowledged with synchronous replication.
 #
 # Member I is a process in node I's network, and knows only that node's API. Its Pod only holds Patroni's annotations.
+#
+# Tier: release
+# Areas: partitions, api
+# Tools: patroni
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/lib/failover.sh"
 [ -x "$TOOLS/patroni/bin/patroni" ] || skip "Patroni is not installed"

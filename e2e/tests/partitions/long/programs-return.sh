@@ -1,5 +1,8 @@
 # One of two servers returns over a slow link. The other one serves programs all along, as the majority by the witness. The
 # one that is catching up does not become that majority when it is left alone.
+#
+# Tier: long
+# Areas: partitions, consensus
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 net_begin 2

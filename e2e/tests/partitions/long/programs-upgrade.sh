@@ -1,4 +1,8 @@
 # Consistency for programs beside 0.10.1: off in its clusters until it is turned on, and suspended when it joins.
+#
+# Tier: release
+# Areas: partitions, install
+# Tools: katena-0.10.1
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/hack/lib/release.sh"
 old=$(release_build "$RELEASE_LOCAL_READS")

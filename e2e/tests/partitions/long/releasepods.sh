@@ -1,4 +1,7 @@
 # A Helm upgrade that loses in a merge stops no pod of the majority, runs its hook once, and keeps the data that it wrote.
+#
+# Tier: long
+# Areas: partitions, pods
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/lib/releases.sh"
 NET_OPTIONS=(--disable ingress)

@@ -1,4 +1,7 @@
 # Helm commands on the sides of one partition, in many combinations; then three sides.
+#
+# Tier: long
+# Areas: partitions
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/lib/releases.sh"
 trap net_finish EXIT

@@ -1,4 +1,7 @@
 # Further ways in which a node is suspected and returns (see ../suspicion.sh).
+#
+# Tier: long
+# Areas: partitions, controllers
 . "$ROOT/e2e/lib/suspicion.sh"
 cluster 3 --partition-policy Available
 {

@@ -1,4 +1,7 @@
 # With stock probe times, the probes of running containers go on after a restart of a server and of an agent.
+#
+# Tier: long
+# Areas: pods, agents
 . "$ROOT/e2e/lib/agents.sh"
 trap net_finish EXIT
 NET_OPTIONS=(--disable ingress)

@@ -1,4 +1,7 @@
 # What a pod says has a bound: its log is rotated, and those of its earlier runs go.
+#
+# Tier: long
+# Areas: pods
 # shellcheck disable=SC2016 # the pod's shell expands it
 k run chatty --image=katena.local/busybox:1 -- sh -c '
     trap exit TERM

@@ -1,4 +1,7 @@
 # On a full disk, images that nobody uses go. Those of the node's archives stay, however short their names are there.
+#
+# Tier: long
+# Areas: pods
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/hack/lib/image.sh"
 dir=$(net_dir 1)

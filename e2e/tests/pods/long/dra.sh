@@ -1,5 +1,9 @@
 # Both sides of a cut allocate devices. Afterwards pods keep those of their own nodes, and of two that have the same, one is
 # evicted. A claim that pods share is unprepared after the last, also over a restart, and a driver's slices go with it.
+#
+# Tier: long
+# Areas: pods, partitions
+# Tools: grpc
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/lib/dra.sh"
 drivers=()

@@ -1,4 +1,7 @@
 # Probes that fail while a container is frozen, as for a copy of its volume, do not count.
+#
+# Tier: long
+# Areas: pods
 probed='{"spec": {"containers": [{"name": "web", "readinessProbe": {"httpGet": {"port": 80}, "periodSeconds": 1}}]}}'
 k run web --image=katena.local/nginx:1 --override-type=strategic --overrides="$probed"
 k wait --for=condition=Ready pod/web --timeout=120s

@@ -1,4 +1,7 @@
 # The thresholds and log sizes of kubelet-arg take effect, and the disk of default-local-storage-path is monitored.
+#
+# Tier: long
+# Areas: pods
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/hack/lib/image.sh"
 trap 'net_finish; umount volumes' EXIT

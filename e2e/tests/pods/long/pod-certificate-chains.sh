@@ -1,4 +1,7 @@
 # A pod gets as many certificates as it may name, each with a chain of nearly the largest size, and keeps them.
+#
+# Tier: long
+# Areas: pods, security
 . "$ROOT/e2e/lib/agents.sh"
 . "$ROOT/e2e/lib/pod_signer.sh"
 trap net_finish EXIT

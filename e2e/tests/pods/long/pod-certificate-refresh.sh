@@ -1,4 +1,7 @@
 # With stock times: a certificate outlasts a restart of the node, stays while its refresh is denied, and is then replaced.
+#
+# Tier: long
+# Areas: pods, security
 . "$ROOT/e2e/lib/agents.sh"
 . "$ROOT/e2e/lib/pod_signer.sh"
 trap net_finish EXIT

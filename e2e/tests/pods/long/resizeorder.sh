@@ -1,4 +1,7 @@
 # Of the pods that wait to grow, the one with the highest priority gets the room that another leaves, and then the next.
+#
+# Tier: long
+# Areas: pods
 wait_for 60 node_started
 half=$(($(k get nodes -o 'jsonpath={.items[0].status.allocatable.cpu}') * 500 + 10))m
 # pod NAME CPU [SPEC]

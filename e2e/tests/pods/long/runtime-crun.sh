@@ -1,4 +1,8 @@
 # Debian's crun runs the pods of its RuntimeClass, also under the containerd of the portable archive.
+#
+# Tier: release
+# Areas: pods
+# Tools: crun, runtime
 . "$ROOT/e2e/lib/runtime.sh"
 [ -n "${E2E_PRIVATE:-}" ] || skip "it changes the mounts of cgroups, which needs mounts of its own"
 # crun refuses a hybrid hierarchy.

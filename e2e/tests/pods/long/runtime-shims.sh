@@ -1,5 +1,9 @@
 # With the runtime of the portable archive, pods share shims.
-# Roles: server, agent
+#
+# Tier: long
+# Areas: pods
+# Tools: runtime
+# Variants: agent
 . "$ROOT/e2e/lib/runtime.sh"
 runtime_lay_out "$TEST_DIR/bundled" "$KATENA"
 KATENA=$TEST_DIR/bundled/bin/katena

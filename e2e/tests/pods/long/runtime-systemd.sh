@@ -1,5 +1,9 @@
 # An external containerd with the systemd cgroup driver, under a real systemd: Debian's, and that of the portable archive.
-# Roles: server, agent
+#
+# Tier: long
+# Areas: pods
+# Tools: runtime, systemd
+# Variants: agent
 . "$ROOT/e2e/lib/runtime.sh"
 . "$ROOT/e2e/lib/systemd.sh"
 finish() {

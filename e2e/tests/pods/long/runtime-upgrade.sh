@@ -1,4 +1,8 @@
 # From the portable archive of 0.10.1, which has Debian's containerd and runc, to this one, back, and forward again.
+#
+# Tier: release
+# Areas: pods, install
+# Tools: portable, portable-0.10.1
 # shellcheck disable=SC2016 # commands of that host's shell
 . "$ROOT/e2e/lib/portable.sh"
 . "$ROOT/hack/lib/release.sh"

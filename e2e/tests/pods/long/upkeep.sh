@@ -1,5 +1,8 @@
 # A node tells how full a volume is, brings an evicted static pod back, and leaves an administrator's disk mounted when it
 # is cleaned up.
+#
+# Tier: long
+# Areas: pods
 . "$ROOT/e2e/lib/netns.sh"
 data=$(net_dir 1)
 trap 'net_finish; umount "$data/storage"' EXIT

@@ -1,4 +1,8 @@
 # With containerd 2 and a runc that maps ids: pods with users of their own, read-only trees of mounts, and strict groups.
+#
+# Tier: long
+# Areas: pods
+# Tools: runtime
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/lib/portable.sh"
 trap 'net_finish; umount tree/below' EXIT

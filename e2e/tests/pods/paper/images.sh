@@ -1,4 +1,8 @@
 # The test of images from neighbours, with ten nodes and an eleventh, and what the registry has counted.
+#
+# Tier: manual
+# Areas: pods
+# Tools: criu, registry
 . "$ROOT/e2e/lib/paper.sh"
 # shellcheck disable=SC2034 # neighbours.sh's
 BOXES=10

@@ -1,5 +1,8 @@
 # Under steady churn of pods a node's memory levels off. Events live for an hour, so that takes as long. The default
 # duration fits the limit of e2e/run, and shows that the growth is bounded; to see it end: CHURN_MINUTES=100 E2E_LIMIT=6600
+#
+# Tier: release
+# Areas: pods
 MINUTES=${CHURN_MINUTES:-55}
 GROWTH_KIB_PER_HOUR=$((MINUTES > 80 ? 1024 : 6144))
 

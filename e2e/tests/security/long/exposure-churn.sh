@@ -1,4 +1,7 @@
 # More changes than the exposure report lists do not hide an earlier object that still exists.
+#
+# Tier: long
+# Areas: security
 trap members_finish EXIT
 echo 'churn,churn,churn,system:masters' >tokens
 member_start 1 --kube-apiserver-arg "token-auth-file=$PWD/tokens"

@@ -1,4 +1,7 @@
 # Locks against all the ways in which an object can be written, with tenants, custom resources and bad input.
+#
+# Tier: long
+# Areas: security
 . "$ROOT/e2e/lib/locks.sh"
 trap members_finish EXIT
 member_start 1

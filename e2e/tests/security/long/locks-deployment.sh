@@ -1,4 +1,8 @@
 # A locked Deployment rolls out and reports its status, and the dashboard shows its lock.
+#
+# Tier: long
+# Areas: security
+# Tools: chromium
 . "$ROOT/e2e/lib/locks.sh"
 . "$ROOT/e2e/lib/page.sh"
 web() { k create deployment web --image=katena.local/nginx:1 --replicas="$1" --port="$2" --dry-run=client -o yaml; }

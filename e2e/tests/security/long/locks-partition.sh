@@ -1,4 +1,8 @@
 # Locks during an upgrade from 0.7.0, and on both sides of a partition.
+#
+# Tier: release
+# Areas: security, partitions
+# Tools: katena-0.7.0
 . "$ROOT/hack/lib/release.sh"
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/lib/releases.sh"

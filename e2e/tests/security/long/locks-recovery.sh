@@ -1,4 +1,7 @@
 # Locks outlast a new encryption key, a snapshot, a cluster reset and a restore. Earlier signatures do not.
+#
+# Tier: long
+# Areas: security, backup
 . "$ROOT/e2e/lib/locks.sh"
 trap members_finish EXIT
 mkdir disk

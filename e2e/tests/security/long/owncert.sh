@@ -1,4 +1,7 @@
 # A certificate of one's own: who asks for its names gets it, pods and nodes get the cluster's, and a new one is taken.
+#
+# Tier: long
+# Areas: security
 trap members_finish EXIT
 # certify NAME ALTERNATIVE_NAMES
 certify() {

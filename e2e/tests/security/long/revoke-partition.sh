@@ -1,4 +1,8 @@
 # Revocations on both sides of a partition, in a cluster that 0.8.0 has created; the kubelet API; a cluster reset.
+#
+# Tier: release
+# Areas: security, partitions
+# Tools: katena-0.8.0
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/hack/lib/release.sh"
 trap net_finish EXIT

@@ -1,4 +1,8 @@
 # In a cluster that 0.8.0 has made, a rotation resumes after all nodes were killed at each step. A member misses all of them.
+#
+# Tier: release
+# Areas: security
+# Tools: katena-0.8.0
 . "$ROOT/hack/lib/release.sh"
 . "$ROOT/e2e/lib/rotation.sh"
 trap net_finish EXIT

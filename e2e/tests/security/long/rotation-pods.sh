@@ -1,4 +1,7 @@
 # Pods on servers and agents keep running through both kinds of rotation, and get new tokens and the new CA.
+#
+# Tier: long
+# Areas: security, pods
 . "$ROOT/e2e/lib/rotation.sh"
 . "$ROOT/e2e/lib/agents.sh"
 trap net_finish EXIT

@@ -1,4 +1,7 @@
 # With a committee: who may request a rotation, one that cannot store its keys, and a member that returns by a snapshot.
+#
+# Tier: long
+# Areas: security
 . "$ROOT/e2e/lib/rotation.sh"
 trap net_finish EXIT
 gcc -shared -fPIC -O2 -o clock.so "$ROOT/e2e/fakes/clock.c"

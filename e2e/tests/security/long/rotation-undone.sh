@@ -1,4 +1,7 @@
 # A server takes a request for new keys just after it was cut off. The merge drops the request, and the command says so.
+#
+# Tier: long
+# Areas: security, partitions
 . "$ROOT/e2e/lib/rotation.sh"
 trap net_finish EXIT
 net_begin 3

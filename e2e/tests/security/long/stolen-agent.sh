@@ -1,4 +1,7 @@
 # Agents in a further pod range, and the exposure report of an agent.
+#
+# Tier: long
+# Areas: security, agents
 . "$ROOT/e2e/lib/agents.sh"
 . "$ROOT/e2e/lib/ingress.sh"
 trap net_finish EXIT

@@ -1,4 +1,8 @@
 # Backups after a planned rotation and after compromises, in a cluster that 0.8.0 has created and backed up.
+#
+# Tier: release
+# Areas: security, backup
+# Tools: katena-0.8.0
 . "$ROOT/e2e/lib/rotation.sh"
 . "$ROOT/hack/lib/release.sh"
 trap net_finish EXIT

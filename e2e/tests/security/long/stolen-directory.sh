@@ -1,5 +1,8 @@
 # Nothing in a copy of a removed node's directory opens the API, joins, signs a block or decrypts later writes. A member
 # that is offline meanwhile accepts the old credentials, and its writes become Conflicts.
+#
+# Tier: long
+# Areas: security
 . "$ROOT/e2e/lib/rotation.sh"
 trap net_finish EXIT
 net_begin 7

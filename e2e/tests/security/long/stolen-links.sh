@@ -1,4 +1,7 @@
 # A compromise replaces the key of cluster links. The exposure report names the links, and says when its history is pruned.
+#
+# Tier: long
+# Areas: security, links
 . "$ROOT/e2e/lib/links.sh"
 cluster_start 1
 cluster_start 2

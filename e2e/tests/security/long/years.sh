@@ -1,5 +1,8 @@
 # Years pass. A node that runs renews its certificates, and in the end the CA, in the same process. One that was off
 # beyond the end of its own, and then beyond that of the CA, is a member again without a command.
+#
+# Tier: long
+# Areas: security
 trap members_finish EXIT
 gcc -shared -fPIC -O2 -o clock.so "$ROOT/e2e/fakes/clock.c"
 head -c 8 /dev/zero >ahead

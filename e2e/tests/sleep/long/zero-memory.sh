@@ -1,4 +1,8 @@
 # Scale to zero in mode Memory: no process runs during the sleep, and the same one answers afterwards.
+#
+# Tier: long
+# Areas: sleep
+# Tools: criu
 . "$ROOT/e2e/lib/moving.sh"
 . "$ROOT/e2e/lib/zero.sh"
 require_criu

@@ -1,4 +1,7 @@
 # Scale to zero on three dual-stack nodes: every path to a Service wakes it, no access rule is bypassed, and partitions.
+#
+# Tier: long
+# Areas: sleep, network
 . "$ROOT/e2e/lib/vip.sh"
 . "$ROOT/e2e/lib/zero.sh"
 vip_begin 3

@@ -1,4 +1,7 @@
 # Scale to zero with Services that lead to several containers or workloads, or that change.
+#
+# Tier: long
+# Areas: sleep
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/lib/zero.sh"
 trap net_finish EXIT

@@ -1,4 +1,8 @@
 # Scale to zero in a cluster that 0.7.0 has created, and with a node of that release.
+#
+# Tier: release
+# Areas: sleep, install
+# Tools: katena-0.7.0
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/lib/zero.sh"
 . "$ROOT/hack/lib/release.sh"

@@ -1,4 +1,8 @@
 # Scale to zero with Helm, rollouts, autoscalers, claims, alerts and the dashboard, and connections that race with it.
+#
+# Tier: long
+# Areas: sleep
+# Tools: chromium
 . "$ROOT/e2e/lib/zero.sh"
 . "$ROOT/e2e/lib/page.sh"
 wait_for 60 node_started

@@ -1,4 +1,8 @@
 # Scale to zero: the time to the first answer, next to a pod's own start, and the memory that the sleep saves.
+#
+# Tier: manual
+# Areas: sleep
+# Tools: criu
 . "$ROOT/e2e/lib/paper.sh"
 . "$ROOT/e2e/lib/zero.sh"
 trap net_finish EXIT

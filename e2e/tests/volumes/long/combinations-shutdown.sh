@@ -1,3 +1,6 @@
 # The operation "shutdown" of combinations.sh, with all workloads.
+#
+# Tier: long
+# Areas: volumes, sleep, migration
 . "$ROOT/e2e/lib/combinations.sh"
 combine shutdown "${ALL_WORKLOADS[@]}"

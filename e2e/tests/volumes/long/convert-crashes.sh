@@ -1,4 +1,7 @@
 # A conversion is interrupted at random by power cuts. The volume has its data at all times, and is converted in the end.
+#
+# Tier: long
+# Areas: volumes
 . "$ROOT/e2e/lib/kept.sh"
 RANDOM=${SEED:=$RANDOM}
 echo "seed $SEED"

@@ -1,5 +1,8 @@
 # A copy-on-write volume moves between a host with btrfs, one without its tools, and one with an image. Its pod also
 # creates a subvolume, which no snapshot has.
+#
+# Tier: long
+# Areas: volumes
 . "$ROOT/e2e/lib/kept.sh"
 mkdir -p "$(net_dir 1)/storage" tools
 truncate -s 2G btrfs.img

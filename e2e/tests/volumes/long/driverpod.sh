@@ -1,6 +1,10 @@
 # A CSI driver takes the place of the built-in storage in the way of Longhorn's: it runs in a privileged pod, from which
 # its mounts reach other pods by Bidirectional propagation, and its class is the default. kubectl does its provisioner's
 # and attacher's part. Then the built-in class comes back.
+#
+# Tier: release
+# Areas: volumes, pods
+# Tools: grpc, replacements
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/lib/replacing.sh"
 replacing_begin 1

@@ -1,5 +1,8 @@
 # Lowering failoverAfter alone makes a failover faster, with stock timers. A node that cannot restore the volume hands
 # over to the next at once.
+#
+# Tier: long
+# Areas: volumes
 . "$ROOT/e2e/lib/kept.sh"
 NET_OPTIONS=()
 kept_begin 4 "$ROOT/build/images/busybox.tar"

@@ -1,5 +1,8 @@
 # A volume is given to the fsGroup of each pod: all of it, or only when its root is not the group's yet. A walk that has
 # not got to its end does not count.
+#
+# Tier: long
+# Areas: volumes, pods
 k create -f - <<<'{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data},
   spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}}'
 # start NAME GROUP POLICY

@@ -1,4 +1,7 @@
 # A volume that lacks a replica gets it as soon as a node can store one, and not only after the period of its class.
+#
+# Tier: long
+# Areas: volumes
 . "$ROOT/e2e/lib/agents.sh"
 . "$ROOT/e2e/lib/kept.sh"
 net_begin 4

@@ -1,5 +1,8 @@
 # A kept volume through partitions. Under Safe a dead switch doubles nothing. Under Available the replica with more changes
 # stays, with its container, whichever branch prevails. A drain moves it with all its data, and deleting it leaves nothing.
+#
+# Tier: long
+# Areas: volumes, partitions
 . "$ROOT/e2e/lib/kept.sh"
 kept_begin 3 "$ROOT/build/images/busybox.tar"
 TOLERATED=5 kept_set katena.local/busybox:1 0 "exec sleep 3000"

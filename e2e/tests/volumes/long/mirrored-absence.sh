@@ -1,5 +1,8 @@
 # With stock timers, a secondary that stays away is replaced, and deletes its replica when it returns. DRBD is a stand-in
 # here: see drbd_stand_in.py.
+#
+# Tier: long
+# Areas: volumes
 . "$ROOT/e2e/lib/kept.sh"
 . "$ROOT/e2e/lib/mirrored.sh"
 stand_in_begin 3

@@ -1,5 +1,8 @@
 # A mirrored volume moves to a third node when both of its nodes are drained, and its data is on two nodes throughout.
 # DRBD is a stand-in here: see drbd_stand_in.py.
+#
+# Tier: long
+# Areas: volumes
 . "$ROOT/e2e/lib/kept.sh"
 . "$ROOT/e2e/lib/mirrored.sh"
 stand_in_begin 3

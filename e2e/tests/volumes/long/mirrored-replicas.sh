@@ -1,5 +1,8 @@
 # A mirrored volume whose replicas are lost, outdated or impossible, and copies of one. DRBD is a stand-in here: see
 # drbd_stand_in.py.
+#
+# Tier: long
+# Areas: volumes
 . "$ROOT/e2e/lib/kept.sh"
 . "$ROOT/e2e/lib/mirrored.sh"
 stand_in_begin 5

@@ -1,5 +1,8 @@
 # Both replicas of a mirrored volume are lost, and the primary's files are restored. The volume continues with them once the
 # secondary cannot come back, and no pod uses them before they are mirrored. DRBD is a stand-in here: see drbd_stand_in.py.
+#
+# Tier: long
+# Areas: volumes, backup
 . "$ROOT/e2e/lib/kept.sh"
 . "$ROOT/e2e/lib/mirrored.sh"
 stand_in_begin 3

@@ -1,5 +1,8 @@
 # Who decides about a mirrored volume where two servers have no quorum: the witness, or a taint. DRBD is a stand-in here:
 # see drbd_stand_in.py.
+#
+# Tier: long
+# Areas: volumes, partitions
 . "$ROOT/e2e/lib/kept.sh"
 . "$ROOT/e2e/lib/mirrored.sh"
 stand_in_begin 2

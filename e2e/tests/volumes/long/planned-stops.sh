@@ -1,5 +1,8 @@
 # A poweroff, a drain and a removal lose no write of a replicated volume, and back it up. A node that was dead during a failover
 # does not take the volume back.
+#
+# Tier: long
+# Areas: volumes
 . "$ROOT/e2e/lib/kept.sh"
 mkdir backup
 NET_OPTIONS=(--node-monitor-grace-period 5s --backup "$TEST_DIR/backup" --backup-key none)

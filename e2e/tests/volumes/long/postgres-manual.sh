@@ -1,5 +1,9 @@
 # The manifests and commands of "Run a database" and "Volume snapshots", as the pages have them. Only the image and the size are the
 # test's, and DRBD is the stand-in.
+#
+# Tier: long
+# Areas: volumes
+# Tools: postgres
 . "$ROOT/e2e/lib/kept.sh"
 . "$ROOT/e2e/lib/mirrored.sh"
 stand_in_install 2

@@ -1,5 +1,9 @@
 # PostgreSQL is copied while it moves money between accounts, and loses its node. It goes on elsewhere with what was
 # committed before the last copy, with sound pages and indexes, and with no transfer half done.
+#
+# Tier: long
+# Areas: volumes
+# Tools: postgres
 . "$ROOT/e2e/lib/kept.sh"
 kept_begin 3 "$ROOT/build/images/apps/postgres.tar"
 TOLERATED=10 kept_set katena.local/postgres:1 65534 "[ -e /data/pg ] || initdb -k -N /data/pg; exec postgres -D /data/pg -k /tmp"

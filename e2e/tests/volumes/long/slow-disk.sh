@@ -1,6 +1,10 @@
 # PostgreSQL on a disk of 20 MB/s is replicated and backed up while pgbench runs. Every round completes, the pod pauses
 # for less than 5 s, later rounds read about what has changed, and each copy recovers and passes pg_amcheck.
 # DATABASE_MB sets the size, and RATE the load of the last rounds. The figures go to the file $FIGURES.
+#
+# Tier: long
+# Areas: volumes, backup
+# Tools: postgres
 . "$ROOT/e2e/lib/kept.sh"
 NET_OPTIONS=()
 MEGABYTES=${DATABASE_MB:-1000}

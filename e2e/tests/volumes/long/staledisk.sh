@@ -1,5 +1,8 @@
 # The node of a kept volume comes back with older data than its copies. The volume continues from the newest copy, no pod
 # starts on the older data, and what only the stale directory has is set aside.
+#
+# Tier: long
+# Areas: volumes
 . "$ROOT/e2e/lib/kept.sh"
 kept_begin 3 "$ROOT/build/images/busybox.tar"
 # Each start of the container logs what it finds.

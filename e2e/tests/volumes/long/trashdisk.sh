@@ -1,5 +1,8 @@
 # The volume trash gives way before a pod is evicted, and on a disk that the kubelet does not watch. It stays out of backups, and
 # outlasts a cleanup, which also unmounts images outside the data directory.
+#
+# Tier: long
+# Areas: volumes
 . "$ROOT/e2e/lib/trash.sh"
 data=$(net_dir 1)
 trap 'net_finish; umount -l "$data" other' EXIT

@@ -1,6 +1,10 @@
 # Half an hour with stock settings: three nodes, a volume of the class `kept`, backup and alerts. The volume is idle for
 # longer than its period and its deadline, is written, is idle again, and loses its node. Shortened timers hide what only
 # fails after a pause, so time has to pass here.
+#
+# Tier: release
+# Areas: volumes, backup
+# Tools: smtp
 . "$ROOT/e2e/lib/kept.sh"
 NET_OPTIONS=()
 trap 'net_finish; kill $(jobs -p)' EXIT

@@ -1,5 +1,9 @@
 # Two servers with the real DRBD have no quorum after a failure. Each row of the manual's table for them, with the
 # witness and without one, and PostgreSQL's rows recorded outside. FAULTS chooses some.
+#
+# Tier: release
+# Areas: volumes, partitions
+# Tools: vm-storage
 . "$ROOT/e2e/lib/drbd.sh"
 drbd_begin_servers "$ROOT/build/images/apps/postgres.tar"
 database_begin

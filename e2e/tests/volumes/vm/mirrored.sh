@@ -1,5 +1,9 @@
 # PostgreSQL on a mirrored volume keeps every acknowledged row through each fault of drbd.sh. With CUTS=N, it gets so
 # many random power cuts and partitions instead; with FAULTS, those that it names.
+#
+# Tier: release
+# Areas: volumes
+# Tools: vm-storage
 . "$ROOT/e2e/lib/drbd.sh"
 drbd_begin "$ROOT/build/images/apps/postgres.tar"
 database_begin

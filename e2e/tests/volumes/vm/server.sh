@@ -1,5 +1,9 @@
 # A server with Debian 12: disks by iSCSI and by their WWID, and SELinux. The machine is its own target (tgt). kubectl is
 # costly there, so what pods say is read from their logs' files.
+#
+# Tier: release
+# Areas: volumes, pods
+# Tools: vm-debian12
 # shellcheck disable=SC2016 # commands of the machine's shell
 . "$ROOT/e2e/lib/box.sh"
 

@@ -1,5 +1,9 @@
 # ReadWriteMany with the kernel's NFS client: pods on two nodes share files and locks. On the class mirrored, what either has
 # synced survives the loss of the volume's node.
+#
+# Tier: release
+# Areas: volumes
+# Tools: vm-storage
 # shellcheck disable=SC2016 # commands of the pods' shell
 . "$ROOT/e2e/lib/drbd.sh"
 drbd_begin "$ROOT/build/images/busybox.tar"

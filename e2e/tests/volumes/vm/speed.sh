@@ -1,6 +1,10 @@
 # A benchmark, which no suite runs. It compares a mirrored volume with DRBD set up by hand, and the pods' WireGuard with
 # a device set up by hand, in alternating rounds on the same two machines. It also measures a volume's memory.
 # The machines are emulated and their disks do not wait, so the ratios are those of processor time.
+#
+# Tier: manual
+# Areas: volumes
+# Tools: vm-storage
 # shellcheck disable=SC2016 # commands of the machines' shell
 . "$ROOT/e2e/lib/drbd.sh"
 ROUNDS=5 ROUND_S=10 VOLUMES=6
