@@ -4,6 +4,7 @@
 
 A case takes a kind, fills one or two of its lists, maps and strings as far as the API accepts, and stores the
 object in a namespace where others refer to it. The real components then work on it until the node is at rest.
+Until then its memory may grow by 768 MiB; beyond that, the node is killed. Cluster-scoped objects get only a dry run.
 The environment names the node: KUBECTL, KUBECONFIG, NS, NODE_PID, DATA_DIR. fill.json has the objects that cases start from.
 """
 

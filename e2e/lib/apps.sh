@@ -1,5 +1,7 @@
 # Programs of Debian on three nodes, each with a containerd, a disk and a clock of its own (apps.yaml), and what may befall
-# them. After each fault all programs work again, and have all that they have confirmed.
+# them. After each fault all programs work again, and have all that they have confirmed. A node's clock applies only to
+# katena, not to containerd or the pods. No container restarts in an upgrade, a kill, a cut or a clock's jump, and no request
+# to nginx fails in a rolling update, an upgrade or a kill.
 #
 #   apps_begin PROGRAM      the nodes run that katena
 #   fault_roll              a rolling update of all

@@ -1,5 +1,5 @@
 # An emulated arm64 board with one core and 512 MB. It is machine 2 on the switch of netns.sh, and node 1 is on the host.
-# Sourced, not run, after `hack/lib/suite arm` has made the roots and the archives.
+# Sourced, not run, after `hack/lib/tool arm64` has made the roots and the archives.
 # shellcheck disable=SC2016 # commands of the machine's shell
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/lib/machines.sh"

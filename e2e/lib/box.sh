@@ -1,5 +1,5 @@
 # The life of a box that has never seen a network, in a virtual machine: installed from the archive, reloaded, switched
-# off by its button, switched on, purged. Sourced, not run: `box_life SUITE-KIND`, after `hack/lib/suite vm` has made
+# off by its button, switched on, purged. Sourced, not run: `box_life SUITE-KIND`, after hack/lib/tool has made
 # that root and the archive.
 # shellcheck disable=SC2016 # commands of the machine's shell
 . "$ROOT/hack/lib/debian.sh"

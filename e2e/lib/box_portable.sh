@@ -1,4 +1,4 @@
-# What the tests of the portable archive in virtual machines share. Sourced, not run, after `hack/lib/suite vm` has made the roots.
+# What the tests of the portable archive in virtual machines share. Sourced, not run, after hack/lib/tool has made the roots.
 # shellcheck disable=SC2016 # commands of the machine's shell
 . "$ROOT/e2e/lib/portable.sh"
 . "$ROOT/e2e/lib/vm.sh"

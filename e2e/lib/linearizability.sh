@@ -1,4 +1,4 @@
-# Histories of the nodes of netns.sh, checked by test/linearizability (docs/internals/testing.md#linearizability).
+# Histories of the nodes of netns.sh, checked by test/linearizability (test/linearizability/README.md).
 . "$ROOT/e2e/lib/netns.sh"
 
 LINEAR_CHECKER=$TOOLS/linearizability/linearizability
@@ -7,7 +7,7 @@ LINEAR_ADMIN=(-certificate admin.pem)
 LINEAR_PROGRAM=(-token program.token)
 LINEAR_ENTER=() # a command that enters the network of the clients
 LINEAR_ENDPOINTS=()
-[ -x "$LINEAR_CHECKER" ] || fail "the checker is missing: ./hack/test e2e builds it"
+[ -x "$LINEAR_CHECKER" ] || fail "the checker is missing: hack/lib/tool linearizability builds it"
 
 # linear_servers COUNT: starts servers until there are so many, and waits until all of them vote.
 linear_servers() {

@@ -7,6 +7,7 @@
 #   FAULTS=...    of dead-switch, power-cut, slow-link, wrong-clock, disk-stall and damage, those that may be
 #                 drawn; all by default
 #   OUTAGE=N      every heal has a power cut, of so many seconds; with 15 the other nodes take pods and volumes over
+#   KEEP_LOGS=DIR keeps the last cluster's logs, records, objects and rows
 #   ELECTOR=PATH  the program of test/elector, of which each node gets one
 . "$ROOT/e2e/lib/faults.sh"
 . "$ROOT/e2e/workloads/manifests.sh"

@@ -2,7 +2,12 @@
 
 An accessor returns an empty value for a name that is misspelled, so no compiler and often no test notices it. Each literal
 name in pkg/ and cmd/ has to be a field in api/, or be listed for its file in members.toml. Where the path to an object is
-known, the name has to be a field of that object.
+known, the name has to be a field of that object. Paths are followed through the arguments of one call, nested calls, loops
+over lists and maps, and variables that are assigned only once. Names are also found in calls of functions that pass a
+parameter on to an accessor. A name or a file pattern in members.toml that nothing needs is an error.
+
+It does not check label and annotation keys, names in tables or macros, or names that are only written. It does not know the
+kind of an object, so spec.replicas passes for a pod. The ctest lint_members tests the check itself.
 """
 
 import json

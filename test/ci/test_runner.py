@@ -227,7 +227,7 @@ class Resuming(Project):
         self.assertEqual(lines, [pod, restore])
 
     def test_an_edit_repeats_only_the_tests_of_its_area(self):
-        self.write("docs/page.md", "text")
+        self.write("README.md", "text")
         self.check_list(f"{self.first} passed on this code", f"{self.first} passed on this code")
         self.write("pkg/backup/backup.c", "edited")
         second = self.commit()

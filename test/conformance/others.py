@@ -28,7 +28,7 @@ CHOICE = tomllib.loads(Path(__file__).with_name("others.toml").read_text())
 MESSAGE_WIDTH = 100
 
 INTRODUCTION = """
-`./hack/conformance --others` generates this section, and is not part of `./hack/test long`. It runs the tests of
+`./hack/conformance --others` generates this section, and is not part of `./hack/test`. It runs the tests of
 Kubernetes 1.37 that are not conformance tests and have no `[Feature:…]` label, on the same two nodes.
 `test/conformance/others.toml` lists the tests that are left out, and the reason for each known failure. Any other failure
 fails the run.

@@ -1,5 +1,5 @@
 // linearizability [OPTION...] URL...: records a history of requests for ConfigMaps at these API endpoints, and checks that
-// one copy of the data explains it (docs/internals/testing.md#linearizability).
+// one copy of the data explains it (test/linearizability/README.md).
 //
 // The exit status is 0 if the history is accepted, 1 if it is rejected, and 2 if the run proves nothing.
 package main

@@ -1,5 +1,5 @@
 # What is in the package for arm64 is for arm64, and its node, under an emulator, is in one cluster with two of amd64.
-# `hack/lib/suite arm` makes the package.
+# `hack/lib/tool arm64` makes the package.
 #
 # Tier: release
 # Areas: install, consensus

@@ -1,4 +1,5 @@
 # katena import from a real Kubernetes with its controllers, which has what k3s adds to it. The shop then runs here.
+# The source has no kubelet, and k3s' objects are imitated there (e2e/data/k3s*.yaml).
 #
 # Tier: release
 # Areas: install

@@ -6,7 +6,7 @@
 # Tools: blackbox-exporter
 . "$ROOT/e2e/lib/observing.sh"
 exporter=$ROOT/build/tools/blackbox/usr/bin/prometheus-blackbox-exporter
-[ -x "$exporter" ] || skip "the blackbox exporter is missing: run ./hack/test long"
+[ -x "$exporter" ] || skip "the blackbox exporter is missing: run hack/lib/tool blackbox-exporter"
 # shellcheck disable=SC2034 # netns.sh's
 NET_OPTIONS=()
 net_begin 3
