@@ -63,6 +63,10 @@ target_link_options(integration_switch_reads PRIVATE -Wl,--wrap=api_handle)
 target_link_libraries(integration_switch_reads PRIVATE katena_manifest)
 target_link_libraries(integration_retention PRIVATE katena_replication katena_health)
 target_link_libraries(integration_replay_mirror PRIVATE katena_mirror)
+foreach(program integration_agent_feeds integration_agent_relay integration_agent_sessions) # see agents_fixture.h
+  target_link_options(${program} PRIVATE
+    -Wl,--wrap=api_partition_view,--wrap=api_majority_is_current,--wrap=api_partition_is_behind,--wrap=merge_gate_is_open)
+endforeach()
 target_link_options(integration_trash PRIVATE -Wl,--wrap=fsync) # for its crashes
 
 # What the thread sanitizer looks at.
