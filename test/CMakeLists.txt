@@ -67,6 +67,13 @@ foreach(program integration_agent_feeds integration_agent_relay integration_agen
   target_link_options(${program} PRIVATE
     -Wl,--wrap=api_partition_view,--wrap=api_majority_is_current,--wrap=api_partition_is_behind,--wrap=merge_gate_is_open)
 endforeach()
+foreach(program integration_link_anchors integration_link_exports) # see links_fixture.h
+  target_link_libraries(${program} PRIVATE katena_links)
+  target_link_options(${program} PRIVATE
+    -Wl,--wrap=anchor_is_due,--wrap=anchor_append,--wrap=anchor_add_receipt,--wrap=ledger_reach,--wrap=ledger_on_final
+    -Wl,--wrap=https_do,--wrap=links_link_pass,--wrap=links_subscription_pass)
+endforeach()
+target_link_options(integration_link_anchors PRIVATE -Wl,--wrap=links_sleep,--wrap=peer_rpc_ask_json)
 target_link_options(integration_trash PRIVATE -Wl,--wrap=fsync) # for its crashes
 
 # What the thread sanitizer looks at.
