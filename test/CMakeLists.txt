@@ -74,6 +74,11 @@ foreach(program integration_link_anchors integration_link_exports) # see links_f
     -Wl,--wrap=https_do,--wrap=links_link_pass,--wrap=links_subscription_pass)
 endforeach()
 target_link_options(integration_link_anchors PRIVATE -Wl,--wrap=links_sleep,--wrap=peer_rpc_ask_json)
+target_link_libraries(integration_migration PRIVATE katena_migration)
+file(STRINGS lib/migration_fixture.h wraps REGEX "^WRAP")
+list(TRANSFORM wraps REPLACE "^WRAP\\([^,]+, ([a-z0-9_]+),.*" "-Wl,--wrap=\\1")
+target_link_options(integration_migration PRIVATE ${wraps})
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS lib/migration_fixture.h)
 target_link_options(integration_trash PRIVATE -Wl,--wrap=fsync) # for its crashes
 
 # What the thread sanitizer looks at.
