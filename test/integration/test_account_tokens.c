@@ -121,13 +121,12 @@ static void test_the_token_of_a_pod_outlasts_the_node_of_a_server(void **state)
     assert_true(is_accepted(token, NULL, time(NULL)));
 }
 
-#define CASE(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 static const struct CMUnitTest tests[] = {
-    CASE(test_an_expired_token_is_refused),
-    CASE(test_a_token_from_the_future_is_refused),
-    CASE(test_a_token_is_valid_only_for_its_audience),
-    CASE(test_a_token_ends_with_the_object_that_it_is_bound_to),
-    CASE(test_a_token_is_not_valid_for_a_new_account_of_the_same_name),
-    CASE(test_the_token_of_a_pod_outlasts_the_node_of_a_server),
+    cmocka_unit_test(test_an_expired_token_is_refused),
+    cmocka_unit_test(test_a_token_from_the_future_is_refused),
+    cmocka_unit_test(test_a_token_is_valid_only_for_its_audience),
+    cmocka_unit_test(test_a_token_ends_with_the_object_that_it_is_bound_to),
+    cmocka_unit_test(test_a_token_is_not_valid_for_a_new_account_of_the_same_name),
+    cmocka_unit_test(test_the_token_of_a_pod_outlasts_the_node_of_a_server),
 };
-UNIT_MAIN(tests)
+SHARED_MAIN(tests, set_up, tear_down)

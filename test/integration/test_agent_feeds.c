@@ -334,4 +334,4 @@ static const struct CMUnitTest tests[] = {
     AGENTS_CASE(test_the_partition_policy_arrives_before_a_pod_or_a_replicated_volume),
     AGENTS_CASE(test_an_agent_gets_an_upgrade_order_without_the_progress_of_others),
 };
-UNIT_MAIN(tests)
+SHARED_MAIN(tests, agents_open_server, agents_close_server)

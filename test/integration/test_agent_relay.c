@@ -293,8 +293,11 @@ static void test_the_list_of_snapshots_has_all_of_the_agent_or_fails(void **stat
     assert_int_equal(agent_do(barn, list, &result), 0);
     assert_int_equal(json_array_size(json_at(result, "items")), 1);
     assert_string_equal(kube_name(json_array_get(json_at(result, "items"), 0)), "b");
-    admin_patch(&api, "clusterroles", "system:katena:snapshots:agents", "{'rules':[]}");
+    json_auto_t *role = admin_get(&api, "clusterroles", "system:katena:snapshots:agents");
+    admin_patch(&api, "clusterroles", kube_name(role), "{'rules':[]}");
     assert_int_equal(agent_do(barn, list, NULL), ERR_FORBIDDEN);
+    json_decref(admin_ask(&api, API_PATCH, "clusterroles", kube_name(role),
+                          json_pack("{sO}", "rules", json_at(role, "rules"))));
 }
 
 static int report(struct agent *a, enum client_patch type, const char *uid, const char *status)
@@ -382,4 +385,4 @@ static const struct CMUnitTest tests[] = {
     AGENTS_CASE(test_only_the_nodes_of_a_move_read_it_and_report_its_progress),
     AGENTS_CASE(test_an_agent_binds_only_a_pod_that_it_is_migrating),
 };
-UNIT_MAIN(tests)
+SHARED_MAIN(tests, agents_open_server, agents_close_server)

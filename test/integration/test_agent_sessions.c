@@ -287,6 +287,8 @@ static void test_the_audit_log_has_requests_and_the_secrets_of_feeds(void **stat
           agent_count(barn, "secrets/default/barn", "synced"));
     mem_auto char *summary = summarize_audit_log(path);
     assert_string_equal(summary, "get secrets/shed 403\ncreate events/e 201\nget secrets/barn 200\n");
+    audit_close(api.server->audit);
+    api.server->audit = NULL;
 }
 
 /* Takes the question. */
@@ -449,4 +451,4 @@ static const struct CMUnitTest tests[] = {
     AGENTS_CASE(test_contact_is_confirmed_only_while_the_majority_has_the_agent_as_reachable),
     AGENTS_CASE(test_packets_carry_the_name_of_the_agent_that_sent_them),
 };
-UNIT_MAIN(tests)
+SHARED_MAIN(tests, agents_open_server, agents_close_server)

@@ -589,4 +589,4 @@ static const struct CMUnitTest tests[] = {
     CASE(test_a_node_signs_only_what_its_final_state_confirms),
     CASE(test_a_quorum_signs_and_the_shop_follows_a_change_of_the_servers),
 };
-LINKS_MAIN(tests)
+SHARED_MAIN(tests, NULL, links_close_clusters)

@@ -529,4 +529,4 @@ static const struct CMUnitTest tests[] = {
     CASE(test_a_node_signs_only_the_export_that_it_has_itself),
     CASE(test_deleting_the_export_the_link_or_the_subscription_deletes_no_object),
 };
-LINKS_MAIN(tests)
+SHARED_MAIN(tests, NULL, links_close_clusters)

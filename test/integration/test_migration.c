@@ -780,10 +780,4 @@ static const struct CMUnitTest tests[] = {
     CASE(test_a_pod_keeps_only_the_address_that_it_has),
     CASE(test_an_address_is_taken_back_only_when_it_is_certain_to_be_free),
 };
-
-int main(int argc, char **argv)
-{
-    if (argc > 1)
-        cmocka_set_test_filter(argv[1]);
-    return cmocka_run_group_tests(tests, migration_open_cluster, migration_close_cluster);
-}
+SHARED_MAIN(tests, migration_open_cluster, migration_close_cluster)

@@ -18,7 +18,6 @@
 #include "mux/reply.h"
 #include "object/storage.h"
 
-#include <signal.h>
 #include <sys/socket.h>
 
 #define AGENT_ADDRESS "192.0.2.7"
@@ -375,14 +374,25 @@ static inline json_t *volume_on(const char *name, const char *provisioner, const
 }
 #define add_volume(...) admin_add(&api, "persistentvolumes", volume_on(__VA_ARGS__))
 
-static inline int agents_set_up(void **state)
+static inline int agents_open_server(void **state)
 {
     (void)state;
-    signal(SIGPIPE, SIG_IGN);
-    situation = (struct situation){0};
     admin_open(&api);
     peer_rpc_fall_back(api.server->neighbours, relay_to_node, NULL);
     admin_create(&api, "serviceaccounts", "{'metadata':{'name':'default'}}");
+    return 0;
+}
+
+static inline int agents_close_server(void **state)
+{
+    (void)state;
+    api_fixture_close(&api);
+    return 0;
+}
+
+static inline int agents_set_up(void **state)
+{
+    (void)state;
     add_agent("barn");
     add_agent("shed");
     add_pod("barn", "barn");
@@ -394,12 +404,19 @@ static inline int agents_set_up(void **state)
 
 static inline int agents_tear_down(void **state)
 {
+    static const char *const made[] = {"moves",
+                                       "pods",
+                                       "secrets",
+                                       "configmaps",
+                                       "ingresses",
+                                       "claimsnapshots",
+                                       "persistentvolumeclaims",
+                                       "persistentvolumes",
+                                       "nodes"};
     (void)state;
     agents_hold_start = false;
-    if (agents) {
-        agents_stop(agents);
-        agents_free(agents);
-    }
+    agents_stop(agents);
+    agents_free(agents);
     while (agent_connection_count) {
         struct agent *a = &agent_connections[--agent_connection_count];
         pthread_join(a->thread, NULL);
@@ -411,7 +428,9 @@ static inline int agents_tear_down(void **state)
     json_decref(relayed.last);
     relayed.last = NULL;
     api_local_client_free(agents_watcher);
-    api_fixture_close(&api);
+    situation = (struct situation){0};
+    for (size_t i = 0; i < sizeof(made) / sizeof(*made); i++)
+        admin_delete_all(&api, made[i], "");
     return 0;
 }
 

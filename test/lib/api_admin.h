@@ -14,6 +14,8 @@
 #include "request/local.h"
 #include "validator/registry.h"
 
+#include <signal.h>
+
 #define AWAIT_US INT64_C(60000000)
 
 /* Waits for something that another thread brings about. */
@@ -91,9 +93,23 @@ static inline void admin_add(struct api_fixture *f, const char *resource, json_t
 #define admin_delete(f, resource, key) \
     json_decref(admin_ask(f, API_DELETE, resource, key, jq("{'gracePeriodSeconds':0}")))
 
-/* scope: "NAMESPACE/", or "" as for a name. */
-#define admin_delete_all(f, resource, scope) \
-    json_decref(admin_ask(f, API_DELETE_COLLECTION, resource, scope, NULL))
+/* Removes all objects at once, whatever their finalizers. scope: "NAMESPACE/", or "" as for a name. */
+static inline void admin_delete_all(struct api_fixture *f, const char *resource, const char *scope)
+{
+    json_auto_t *list = admin_ask(f, API_LIST, resource, scope, NULL);
+    const json_t *object;
+    size_t i;
+    json_array_foreach(json_at(list, "items"), i, object)
+    {
+        char key[KUBE_KEY_MAX];
+        kube_key(key, object);
+        if (json_at(object, "metadata", "finalizers"))
+            admin_patch(f, resource, key, "{'metadata':{'finalizers':null}}");
+        json_auto_t *left = admin_get(f, resource, key);
+        if (left)
+            admin_delete(f, resource, key);
+    }
+}
 
 /* Takes the object. The text stays valid for the next few calls; it is "" for anything but a string. */
 static inline const char *admin_text(json_t *object, const char *const *path)
@@ -129,5 +145,15 @@ static inline void assert_contains(const char *text, const char *part)
     if (!strstr(text, part))
         fail_msg("\"%s\" lacks \"%s\"", text, part);
 }
+
+/* As UNIT_MAIN, for cases that share a server: to start one takes longer than most of them. */
+#define SHARED_MAIN(tests, open, close)                    \
+    int main(int argc, char **argv)                        \
+    {                                                      \
+        signal(SIGPIPE, SIG_IGN);                          \
+        if (argc > 1)                                      \
+            cmocka_set_test_filter(argv[1]);               \
+        return cmocka_run_group_tests(tests, open, close); \
+    }
 
 #endif

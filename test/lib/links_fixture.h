@@ -17,8 +17,6 @@
 #include "links/links_internal.h"
 #include "pack/pack.h"
 
-#include <signal.h>
-
 #define OFFICE_URL "https://office.invalid"
 #define HOUR_US (3600 * LINKS_SECOND_US)
 
@@ -389,14 +387,5 @@ static inline int links_tear_down(void **state)
     admin_delete_all(&office.api, "clusterlinks", "");
     return clusters_are_spent ? links_close_clusters(state) : 0;
 }
-
-#define LINKS_MAIN(tests)                                                 \
-    int main(int argc, char **argv)                                       \
-    {                                                                     \
-        signal(SIGPIPE, SIG_IGN);                                         \
-        if (argc > 1)                                                     \
-            cmocka_set_test_filter(argv[1]);                              \
-        return cmocka_run_group_tests(tests, NULL, links_close_clusters); \
-    }
 
 #endif

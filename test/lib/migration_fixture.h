@@ -693,7 +693,6 @@ static inline void host_open(struct host *h, const char *name, const char *cidr)
 static inline int migration_open_cluster(void **state)
 {
     (void)state;
-    signal(SIGPIPE, SIG_IGN);
     log_set_level(LOG_LEVEL_ERROR);
     admin_open(&api);
     admin_create(&api, "serviceaccounts",
@@ -744,8 +743,7 @@ static inline int migration_tear_down(void **state)
     host_kill(&shed);
     scratch_remove(&barn.dir);
     scratch_remove(&shed.dir);
-    if (admin_has(&api, "pods", "web"))
-        admin_delete(&api, "pods", "web");
+    admin_delete_all(&api, "pods", "");
     admin_delete_all(&api, "moves", "");
     json_decref(world.pod);
     buf_free(&world.synced);
