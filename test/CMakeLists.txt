@@ -61,6 +61,17 @@ endforeach()
 # It holds requests up until a chain switch has begun.
 target_link_options(integration_switch_reads PRIVATE -Wl,--wrap=api_handle)
 target_link_libraries(integration_switch_reads PRIVATE katena_manifest)
+# What test/lib/backup_files.h and backup_node.h replace.
+foreach(part targets rounds restore service)
+  target_link_libraries(integration_backup_${part} PRIVATE katena_backup)
+  target_link_options(integration_backup_${part} PRIVATE -Wl,--wrap=fsync,--wrap=fdatasync,--wrap=syncfs,--wrap=target_folder)
+endforeach()
+foreach(part rounds restore service)
+  target_link_options(integration_backup_${part} PRIVATE -Wl,--wrap=cri_connect,--wrap=cri_disconnect,--wrap=cri_abort
+    -Wl,--wrap=subprocess_find,--wrap=subprocess_run,--wrap=pod_freeze,--wrap=pod_thaw,--wrap=disk_reserve_lacking)
+endforeach()
+target_link_options(integration_backup_rounds PRIVATE -Wl,--wrap=rotation_compromised,--wrap=pki_compromised_generation)
+target_link_options(integration_backup_service PRIVATE -Wl,--wrap=http_peer_rpc_dial)
 target_link_libraries(integration_retention PRIVATE katena_replication katena_health)
 target_link_libraries(integration_replay_mirror PRIVATE katena_mirror)
 foreach(program integration_agent_feeds integration_agent_relay integration_agent_sessions) # see agents_fixture.h

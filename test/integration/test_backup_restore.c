@@ -1,0 +1,386 @@
+/* `katena restore` of a whole node, from the backup that a running server has made. The node's volumes are in
+ * "volumes", and it is restored into the data directory "new". */
+#include "backup_node.h"
+
+#include "backup/restore.h"
+#include "base/architecture.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+
+#define LATEST RESTORED_NEWEST
+#define MARKER "new/restoring.json"
+
+static char data_dir[128], printed[2000];
+
+struct command {
+    int64_t at_us;
+    const char *node; /* NULL: "node" */
+    bool data_only, any_moment;
+};
+
+static int restore_with(struct command command)
+{
+    struct repository source = vault;
+    uint8_t chain_id[HASH_SIZE];
+    source.node = command.node ?: "node";
+    struct restore r = {.vault = &source,
+                        .data_dir = data_dir,
+                        .at_us = command.at_us,
+                        .joins = command.data_only,
+                        .any_moment = command.any_moment,
+                        .report = fmemopen(printed, sizeof(printed), "w")};
+    *printed = '\0';
+    int rc = restore_data(&r, &error);
+    if (!rc && !r.joins)
+        rc = restore_cluster(&r, chain_id, &error);
+    rc = rc ?: restore_finish(&r, &error);
+    restore_free(&r);
+    fclose(r.report);
+    return rc;
+}
+
+static int restore(int64_t at_us)
+{
+    return restore_with((struct command){.at_us = at_us});
+}
+
+static int restore_data_only(int64_t at_us)
+{
+    return restore_with((struct command){at_us, .data_only = true});
+}
+
+static void put_in_data_dir(const char *name, const char *text)
+{
+    mem_auto char *path = mem_printf("%s/%s", n.api.dir, name);
+    put_file(path, text);
+}
+
+static void lose_disk(void)
+{
+    remove_files("volumes/*");
+    remove_files("new");
+}
+
+/* Two states are backed up, and the node is lost. */
+static int64_t first_us;
+
+static int set_up(void **state)
+{
+    int rc = backup_node_open(state);
+    snprintf(data_dir, sizeof(data_dir), "%s/new", scratch.path);
+    host.has_image = true;
+    patch(&kube_nodes, "node", jq("{'status':{'nodeInfo':{'architecture':'" ARCHITECTURE "'}}}"));
+    add_volume("db", "node", "first");
+    set_price("first");
+    put_in_data_dir("manifests/shop.yaml", "manifest");
+    put_in_data_dir("image-pulls.json", "pulls");
+    put_in_data_dir("node.json", "{\"chain\":\"aa\"}");
+    start_backup();
+    first_us = back_up_and_mark();
+    put_file(DB_DIR "/rows", "second");
+    set_price("second");
+    return rc;
+}
+
+static void back_up_and_lose_node(void)
+{
+    ok(back_up());
+    stop_backup();
+    lose_disk();
+}
+
+static json_t *read_restored(const char *resource, const char *name)
+{
+    struct api_fixture restored = {0};
+    snprintf(restored.dir, sizeof(restored.dir), "%.60s", data_dir);
+    api_fixture_start(&restored);
+    json_t *object = api_ok(&restored, 200, API_GET, resource, "shop", name, NULL);
+    assert_memory_equal(pki_seal_key(restored.pki), pki_seal_key(n.api.pki), PKI_SEAL_KEY_SIZE);
+    api_fixture_stop(&restored);
+    return object;
+}
+
+static void test_a_lost_node_comes_back_with_objects_keys_and_data(void **state)
+{
+    (void)state;
+    mem_auto char *table = mem_printf("%300000s", "large files are stored apart");
+    put_file(DB_DIR "/table", table);
+    create(&secrets, jq("{'metadata':{'name':'db'},'data':{'password':'dGVh'}}"));
+    json_auto_t *original = get(&secrets, "db");
+    back_up_and_lose_node();
+
+    ok(restore(LATEST));
+    ok(restore_check_finished(data_dir, &error));
+    assert_contains(printed, "volume of shop/db: restored to ");
+    assert_file(DB_DIR "/rows", "second");
+    assert_file(DB_DIR "/table", table);
+    assert_file("new/images/restored-*.tar", IMAGE);
+    assert_file("new/image-pulls.json", "pulls");
+    assert_file("new/manifests/shop.yaml", "manifest");
+    json_auto_t *secret = read_restored("secrets", "db");
+    assert_string_equal(json_str_or_empty(secret, "data", "password"), "dGVh");
+    assert_string_equal(kube_uid(secret), kube_uid(original));
+}
+
+static void test_an_earlier_time_has_the_objects_and_the_copy_of_then(void **state)
+{
+    (void)state;
+    add_volume("later", "node", "later");
+    back_up_and_lose_node();
+    refused(restore(1), "the oldest restore point");
+    refused(restore_with((struct command){.at_us = LATEST, .node = "shed"}), "there is no backup of shed");
+    assert_int_equal(count_files("new"), 0);
+
+    ok(restore(first_us));
+    assert_file("volumes/*/rows", "first");
+    json_auto_t *prices = read_restored("configmaps", "prices");
+    assert_string_equal(json_str_or_empty(prices, "data", "tea"), "first");
+}
+
+static void test_nothing_is_overwritten(void **state)
+{
+    static const char *const taken[] = {DB_DIR "/rows",  DB_DIR,          "new/pki/ca.key",
+                                        "new/chain/log", "new/node.json", "new/manifests/own.yaml"};
+    (void)state;
+    back_up_and_lose_node();
+    for (size_t i = 0; i < COUNT(taken); i++) {
+        put_file(taken[i], "mine");
+        refused(restore(LATEST), "a restore overwrites nothing");
+        assert_file(taken[i], "mine");
+        assert_int_equal(count_files(MARKER), 0);
+        lose_disk();
+    }
+
+    put_file("new/image-pulls.json", "mine");
+    put_file(DB_DIR "/lost+found/1", "mine");
+    int lock = open("new", O_RDONLY | O_CLOEXEC);
+    assert_int_equal(flock(lock, LOCK_EX), 0);
+    refused(restore(LATEST), "another katena process");
+    close(lock);
+    ok(restore_data_only(LATEST));
+    assert_file("new/image-pulls.json", "mine");
+    assert_file(DB_DIR "/lost+found/1", "mine");
+    assert_int_equal(count_files("new/pki") + count_files("new/chain"), 0);
+    refused(restore_data_only(LATEST), "a restore overwrites nothing");
+}
+
+/* ---- interruptions ---- */
+
+static bool has_failed_check;
+
+/* A power failure may come at any sync, and may leave any change that is not synced. */
+static void check_marker(void)
+{
+    buf_auto struct buf text = BUF_INIT;
+    const char *path;
+    json_t *stream;
+    if (file_read(&text, MARKER, NULL)) { /* a node would start */
+        has_failed_check |= count_files(DB_DIR "/rows") && !(is_durable("volumes") && is_durable("new"));
+        return;
+    }
+    json_auto_t *paths = json_parse(text.data, text.len, NULL);
+    json_object_foreach(paths, path, stream) /* a repeated restore would skip these */
+        has_failed_check |= json_is_string(stream) && !is_durable(path);
+    has_failed_check |= count_files(DB_DIR "/rows") && !has_durable_entry("new", "restoring.json");
+}
+
+static void test_a_restore_is_finished_only_when_all_is_durable(void **state)
+{
+    (void)state;
+    back_up_and_lose_node();
+    sync_watch(".");
+    syncs.before = check_marker;
+    has_failed_check = false;
+    ok(restore(LATEST));
+    assert_false(has_failed_check);
+    assert_true(is_durable("new") && is_durable("volumes"));
+    assert_false(has_durable_entry("new", "restoring.json"));
+}
+
+static void test_a_failed_sync_fails_the_restore_and_a_repetition_finishes_it(void **state)
+{
+    (void)state;
+    back_up_and_lose_node();
+    for (int nth = 1;; nth++) {
+        lose_disk();
+        sync_watch(".");
+        sync_fail(NULL, nth);
+        int rc = restore_data_only(LATEST);
+        if (!sync_has_failed()) {
+            ok(rc);
+            break;
+        }
+        refused(rc, strerror(EIO));
+        sync_watch(NULL);
+        if (count_files(MARKER) || !count_files(DB_DIR "/rows"))
+            ok(restore_data_only(LATEST));
+        assert_file(DB_DIR "/rows", "second");
+        assert_file("new/images/restored-*.tar", IMAGE);
+        assert_file("new/manifests/shop.yaml", "manifest");
+    }
+}
+
+/* It stops after the volume and the image. */
+static void interrupt_restore(int64_t at_us)
+{
+    sync_watch(".");
+    sync_fail("syncfs", 3);
+    refused(restore(at_us), "manifests");
+    sync_watch(NULL);
+    refused(restore_check_finished(data_dir, &error), "is not finished");
+}
+
+static void test_a_repeated_restore_fetches_only_what_is_missing(void **state)
+{
+    (void)state;
+    back_up_and_lose_node();
+    interrupt_restore(LATEST);
+    remove_files(DB_DIR "/rows");
+    interrupt_restore(LATEST);
+    assert_file(DB_DIR "/rows", "second");
+
+    put_file(DB_DIR "/rows", "not fetched again");
+    ok(restore(LATEST));
+    assert_file("volumes/*/rows", "not fetched again");
+}
+
+static void test_what_an_earlier_attempt_has_left_is_moved_aside_first(void **state)
+{
+    (void)state;
+    back_up_and_lose_node();
+    interrupt_restore(LATEST);
+    put_file(DB_DIR "/original", "put back by hand");
+
+    sync_watch(".");
+    sync_fail("syncfs", 1);
+    refused(restore(first_us), strerror(EIO));
+    assert_int_equal(count_files(DB_DIR "/*"), 0);
+    assert_contains(printed, "the previous contents of");
+    ok(restore(first_us));
+    assert_file(DB_DIR "/*", "first");
+    assert_file(DB_DIR ".before-restore-*/rows", "second");
+    assert_file(DB_DIR ".before-restore-*/original", "put back by hand");
+}
+
+static void remove_stream(const char *stream)
+{
+    mem_auto char *pattern = mem_printf("target/node/chunks/?/%.40s", stream);
+    remove_files(pattern);
+}
+
+static void test_a_lost_image_is_skipped_but_a_lost_volume_is_an_error(void **state)
+{
+    (void)state;
+    json_auto_t *point = NULL;
+    back_up_and_lose_node();
+    ok(point_load(&vault, LATEST, &point, &(int64_t){0}, &error));
+    remove_stream(json_str(point, "images", "sha256:1", "file"));
+    ok(restore_data_only(LATEST));
+    assert_contains(printed, "image " IMAGE ": SKIPPED");
+    assert_contains(printed, "is missing");
+    assert_int_equal(count_files("new/images/*"), 0);
+
+    lose_disk();
+    remove_stream(json_str(point, "volumes", "pv-db", "pack"));
+    refused(restore(LATEST), "volume pv-db");
+    refused(restore_check_finished(data_dir, &error), "is not finished");
+}
+
+static void test_a_backup_cannot_write_files_outside_of_pki(void **state)
+{
+    static const char *const names[] = {"pki/../escaped", "escaped"};
+    (void)state;
+    numbers_auto struct numbers runs = {0};
+    back_up_and_lose_node();
+    ok(repository_numbers(&vault, RUN_HEADS, &runs, &error));
+    for (size_t i = 0; i < COUNT(names); i++) {
+        json_auto_t *head = NULL;
+        ok(run_head_at(&vault, LATEST, &head, &error));
+        json_object_set_new(head, "files", jq("{'%s':'dGVh'}", names[i]));
+        ok(repository_put_json(&vault, repository_numbered(RUN_HEADS, runs.at[0]).text, head, &error));
+        refused(restore(LATEST), "unexpected file");
+        assert_int_equal(count_files("new/escaped"), 0);
+    }
+}
+
+/* ---- several nodes ---- */
+
+#define SHED_DIR "volumes/pv-logs_shop_logs"
+#define KEPT_DIR "volumes/pv-kept_shop_kept"
+
+/* A second server backs up the same cluster. Returns a time between its two copies. */
+static int64_t back_up_shed(void)
+{
+    stop_backup();
+    patch(&volumes, "pv-db", jq("{'metadata':{'annotations':{'katena.io/backup':'false'}}}"));
+    add_node("shed", "");
+    add_volume("logs", "shed", "early");
+    add_volume("kept", "shed", "replica");
+    patch(&volumes, "pv-kept", jq("{'metadata':{'annotations':{'" STORAGE_MADE_BY "':'" STORAGE_KEPT "'}}}"));
+    n.setup.node_name = "shed";
+    start_backup();
+    int64_t early_us = back_up_and_mark();
+    put_file(SHED_DIR "/rows", "late");
+    back_up_and_lose_node();
+    return early_us;
+}
+
+static int restore_shed(int64_t at_us, bool any_moment)
+{
+    return restore_with((struct command){at_us, "shed", .data_only = true, .any_moment = any_moment});
+}
+
+static void test_other_nodes_are_restored_to_the_time_of_the_cluster(void **state)
+{
+    (void)state;
+    int64_t early_us = back_up_shed();
+    ok(restore(early_us));
+    assert_int_equal(count_files(SHED_DIR), 0);
+    lose_disk();
+
+    refused(restore_shed(clock_wall_us(), false), "--at");
+    ok(restore_shed(LATEST, false));
+    assert_contains(printed, "uses the same restore point");
+    assert_file(SHED_DIR "/rows", "early");
+    assert_file(KEPT_DIR "/rows", "replica");
+
+    lose_disk();
+    ok(restore_shed(LATEST, true));
+    assert_file(SHED_DIR "/rows", "late");
+}
+
+static void test_a_node_that_rejoins_does_not_replace_newer_replicas(void **state)
+{
+    (void)state;
+    int64_t early_us = back_up_shed();
+    ok(restore_shed(LATEST, false));
+    assert_file(SHED_DIR "/rows", "late");
+    assert_file("new/storage/from-backup/pv-kept/rows", "replica");
+    assert_int_equal(count_files(KEPT_DIR), 0);
+
+    /* Until it has joined, it can be restored to another time. */
+    ok(restore_shed(early_us, false));
+    assert_file(SHED_DIR "/rows", "early");
+    assert_file(SHED_DIR ".before-restore-*/rows", "late");
+    put_file("new/node.json", "{}");
+    refused(restore_shed(LATEST, false), "a restore overwrites nothing");
+    assert_file(SHED_DIR "/rows", "early");
+}
+
+#define RESTORE_TEST(name) cmocka_unit_test_setup_teardown(name, set_up, backup_node_close)
+
+static const struct CMUnitTest tests[] = {
+    RESTORE_TEST(test_a_lost_node_comes_back_with_objects_keys_and_data),
+    RESTORE_TEST(test_an_earlier_time_has_the_objects_and_the_copy_of_then),
+    RESTORE_TEST(test_nothing_is_overwritten),
+    RESTORE_TEST(test_a_restore_is_finished_only_when_all_is_durable),
+    RESTORE_TEST(test_a_failed_sync_fails_the_restore_and_a_repetition_finishes_it),
+    RESTORE_TEST(test_a_repeated_restore_fetches_only_what_is_missing),
+    RESTORE_TEST(test_what_an_earlier_attempt_has_left_is_moved_aside_first),
+    RESTORE_TEST(test_a_lost_image_is_skipped_but_a_lost_volume_is_an_error),
+    RESTORE_TEST(test_a_backup_cannot_write_files_outside_of_pki),
+    RESTORE_TEST(test_other_nodes_are_restored_to_the_time_of_the_cluster),
+    RESTORE_TEST(test_a_node_that_rejoins_does_not_replace_newer_replicas),
+};
+UNIT_MAIN(tests)
