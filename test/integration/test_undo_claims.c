@@ -1,0 +1,298 @@
+/* A claim that an undo brings back gets its own data, and never another's or an empty volume. The
+ * controllers, the provisioner and the trash are real. */
+#include "undo_fixture.h"
+
+#include "base/file.h"
+#include "cluster/volume_trash.h"
+#include "object/storage.h"
+#include "volume/local/local_volume_plan.h"
+#include "volume/local/local_volumes.h"
+#include "volume/trash/trash.h"
+
+#define SPEC "'accessModes':['ReadWriteOnce'],'resources':{'requests':{'storage':'1Mi'}}"
+
+static const struct client_resource volumes = {"", "v1", "persistentvolumes"};
+static const struct client_resource quotas = {"", "v1", "resourcequotas"};
+
+static struct trash *trash;
+static struct local_volumes *provisioner;
+static char volume_name[128]; /* of the claim "data" */
+
+static void start_storage(void)
+{
+    trash =
+        trash_start(&(struct trash_options){c.client, c.client, c.api.server->neighbours, c.api.dir, "node"});
+    provisioner = local_volumes_start(&(struct local_volumes_options){
+        .client = c.client, .data_dir = c.api.dir, .node_name = "node", .trash = trash});
+}
+
+static void stop_storage(void)
+{
+    local_volumes_stop(provisioner);
+    trash_stop(trash);
+}
+
+static int open_all(void **state)
+{
+    int rc = cluster_open(state);
+    start_storage();
+    return rc;
+}
+
+static int close_all(void **state)
+{
+    stop_storage();
+    return cluster_close(state);
+}
+
+static bool has_phase(const struct client_resource *resource, const char *name, const char *phase)
+{
+    json_auto_t *object = get(resource, resource == &claims ? ns : NULL, name);
+    return !strcmp(json_str_or_empty(object, "status", "phase"), phase);
+}
+
+/* The file "rows" in the volume of the claim "data", once that is bound. */
+static char *rows_path(void)
+{
+    eventually(has_phase(&claims, "data", "Bound"));
+    json_auto_t *claim = get(&claims, ns, "data"),
+                *volume = get(&volumes, NULL, json_str(claim, "spec", "volumeName"));
+    snprintf(volume_name, sizeof(volume_name), "%s", kube_name(volume));
+    return mem_printf("%s/rows", local_volume_path(volume));
+}
+
+/* Its file has the name of the namespace. */
+static struct change provision(void)
+{
+    struct change change = user_creates(
+        &claims, jq("{'metadata':{'name':'data','annotations':{'" STORAGE_SELECTED_NODE "':'node'}},"
+                    "'spec':{'storageClassName':'local-path'," SPEC "}}"));
+    mem_auto char *rows = rows_path();
+    ok(file_replace(rows, ns, strlen(ns), &error));
+    return change;
+}
+
+static void assert_data_is_back(void)
+{
+    mem_auto char *rows = rows_path();
+    buf_auto struct buf text = BUF_INIT;
+    ok(file_read(&text, rows, &error));
+    assert_string_equal(buf_str(&text), ns);
+}
+
+static struct change delete_into_trash(void)
+{
+    struct change change = user_deletes(&claims, "data");
+    eventually(!exists(&claims, ns, "data") && !exists(&volumes, NULL, volume_name));
+    return change;
+}
+
+static struct change delete_and_retain(void)
+{
+    patch(&volumes, NULL, NULL, volume_name, jq("{'spec':{'persistentVolumeReclaimPolicy':'Retain'}}"));
+    struct change change = user_deletes(&claims, "data");
+    eventually(!exists(&claims, ns, "data") && has_phase(&volumes, volume_name, "Released"));
+    return change;
+}
+
+static void assert_volume(const char *state)
+{
+    assert_string_equal(item_text("steps", "data", "volume"), state);
+}
+
+static json_t *stateful_set(void)
+{
+    return jq(
+        "{'metadata':{'name':'db'},'spec':{'replicas':0,'selector':{'matchLabels':{'a':'b'}},"
+        "'template':{'metadata':{'labels':{'a':'b'}},'spec':{'containers':[{'name':'c','image':'i'}]}}}}");
+}
+
+static void test_a_deleted_namespace_comes_back_with_its_data(void **state)
+{
+    (void)state;
+    provision();
+    user_creates(&secrets, jq("{'metadata':{'name':'password'},'data':{'k':'dGVh'}}"));
+    user_creates(APPS("statefulsets"), stateful_set());
+    user_deletes(&kube_namespaces, ns);
+    eventually(!exists(&kube_namespaces, NULL, ns) && !exists(&volumes, NULL, volume_name));
+
+    undo(json_object());
+    mem_auto char *steps =
+                      mem_printf("create %s; create data; create password; create default; create db; ", ns),
+                  *shown = json_dumps(result, 0);
+    assert_steps(steps);
+    assert_volume("trash");
+    assert_true(is_complete());
+    assert_null(strstr(shown, "dGVh"));
+    assert_data_is_back();
+    json_auto_t *password = get(&secrets, ns, "password");
+    assert_string_equal(json_str_or_empty(password, "data", "k"), "dGVh");
+}
+
+static void test_the_plan_warns_before_it_deletes_a_claim_and_that_can_be_undone(void **state)
+{
+    (void)state;
+    undo(by_id(provision()));
+    assert_contains(item_text("steps", "data", "message"), "its volume and data are deleted too");
+    finish();
+    eventually(!exists(&claims, ns, "data") && !exists(&volumes, NULL, volume_name));
+    undo(json_object());
+    assert_data_is_back();
+}
+
+static void test_a_tenant_gets_a_retained_volume_back(void **state)
+{
+    (void)state;
+    provision();
+    grant(ALL_VERBS, "'persistentvolumeclaims'");
+    become_tenant();
+    undo(by_id(delete_and_retain()));
+    assert_volume("released");
+    assert_true(is_complete());
+    assert_data_is_back();
+}
+
+static void give_volume_away(void)
+{
+    patch(&volumes, NULL, NULL, volume_name,
+          jq("{'spec':{'claimRef':{'namespace':'default','name':'other','uid':'other'}}}"));
+}
+
+static void assert_volume_is_still_given_away(void)
+{
+    json_auto_t *volume = get(&volumes, NULL, volume_name);
+    assert_string_equal(json_str_or_empty(volume, "spec", "claimRef", "uid"), "other");
+    assert_false(is_complete());
+}
+
+static void test_a_volume_that_another_claim_has_got_is_not_taken(void **state)
+{
+    (void)state;
+    provision();
+    struct change change = delete_and_retain();
+    after_write = give_volume_away;
+    undo(by_id(change));
+    assert_steps("create data (failed); ");
+    assert_volume_is_still_given_away();
+
+    undo(by_id(change));
+    assert_volume("gone");
+    assert_volume_is_still_given_away();
+}
+
+static void test_a_claim_whose_data_is_gone_stays_pending(void **state)
+{
+    (void)state;
+    provision();
+    user_creates(APPS("statefulsets"), stateful_set());
+    struct change change = delete_into_trash();
+    json_t *request = plan(by_id(change));
+    json_decref(volume_trash_purge(c.api.server, NULL));
+    assert_int_equal(call(undo_apply, request), ERR_CONFLICT);
+
+    undo(by_id(change));
+    assert_volume("gone");
+    assert_false(is_complete() || json_bool_at(result, "recovering"));
+    json_auto_t *claim = get(&claims, ns, "data");
+    assert_string_equal(json_str_or_empty(claim, "spec", "volumeName"), volume_name);
+}
+
+static void test_an_undo_is_repeated_when_the_node_of_the_volume_is_back(void **state)
+{
+    (void)state;
+    provision();
+    user_creates(APPS("statefulsets"), stateful_set());
+    struct change change = delete_into_trash();
+    stop_storage();
+    waits = false;
+    undo(by_id(change));
+    start_storage();
+    assert_steps("create data (failed); ");
+    assert_volume("unknown");
+    assert_false(is_complete() || json_bool_at(result, "recovering"));
+
+    waits = true;
+    grant(READ, "'*'");
+    become_tenant();
+    assert_int_equal(call(undo_plan, by_id(change)), ERR_FORBIDDEN);
+    become_admin("admin");
+    undo(by_id(change));
+    assert_steps("bind data; ");
+    assert_data_is_back();
+}
+
+static void test_a_volume_that_is_about_to_be_deleted_is_not_bound_again(void **state)
+{
+    (void)state;
+    provision();
+    stop_storage();
+    struct change change = user_deletes(&claims, "data");
+    eventually(!exists(&claims, ns, "data") && has_phase(&volumes, volume_name, "Released"));
+    waits = false;
+    json_decref(plan(by_id(change)));
+    assert_volume("unknown");
+
+    patch(&volumes, NULL, NULL, volume_name, jq("{'spec':{'persistentVolumeReclaimPolicy':'Retain'}}"));
+    delete (&volumes, NULL, volume_name, NULL);
+    json_decref(plan(by_id(change)));
+    start_storage();
+    assert_volume("unknown");
+    assert_false(is_complete());
+}
+
+static bool has_quota_status(void)
+{
+    json_auto_t *quota = get(&quotas, ns, "none");
+    return json_at(quota, "status", "used");
+}
+
+static void test_no_workload_is_created_while_its_claim_is_refused(void **state)
+{
+    (void)state;
+    provision();
+    user_creates(APPS("statefulsets"), stateful_set());
+    session = ns;
+    user_deletes(APPS("statefulsets"), "db");
+    struct change change = delete_into_trash();
+    create(&quotas, ns, jq("{'metadata':{'name':'none'},'spec':{'hard':{'persistentvolumeclaims':'0'}}}"));
+    eventually(has_quota_status());
+    undo(by_id(change));
+    assert_steps("create data (failed); create db (failed); ");
+    assert_contains(item_text("steps", "data", "error"), "quota");
+    assert_false(exists(APPS("statefulsets"), ns, "db") || exists(&volumes, NULL, volume_name));
+
+    delete (&quotas, ns, "none", NULL);
+    undo(by_id(change));
+    assert_steps("create data; create db; ");
+    assert_data_is_back();
+}
+
+static void test_an_owned_claim_is_never_left_to_its_controller(void **state)
+{
+    (void)state;
+    provision();
+    user_creates(&configs, named("owner"));
+    patch(&claims, NULL, ns, "data", owned_by(&configs, "owner", named("data")));
+    grant(ALL_VERBS, "'configmaps'");
+    become_tenant();
+    struct change change = user_deletes(&configs, "owner");
+    eventually(!exists(&claims, ns, "data") && !exists(&volumes, NULL, volume_name));
+    assert_int_equal(call(undo_plan, by_id(change)), ERR_FORBIDDEN);
+
+    grant(ALL_VERBS, "'persistentvolumeclaims'");
+    undo(by_id(change));
+    assert_data_is_back();
+}
+
+static const struct CMUnitTest tests[] = {
+    UNDO_TEST(test_a_deleted_namespace_comes_back_with_its_data),
+    UNDO_TEST(test_the_plan_warns_before_it_deletes_a_claim_and_that_can_be_undone),
+    UNDO_TEST(test_a_tenant_gets_a_retained_volume_back),
+    UNDO_TEST(test_a_volume_that_another_claim_has_got_is_not_taken),
+    UNDO_TEST(test_a_claim_whose_data_is_gone_stays_pending),
+    UNDO_TEST(test_an_undo_is_repeated_when_the_node_of_the_volume_is_back),
+    UNDO_TEST(test_a_volume_that_is_about_to_be_deleted_is_not_bound_again),
+    UNDO_TEST(test_no_workload_is_created_while_its_claim_is_refused),
+    UNDO_TEST(test_an_owned_claim_is_never_left_to_its_controller),
+};
+UNDO_MAIN(tests, open_all, close_all)
