@@ -76,6 +76,9 @@ foreach(part objects claims pods)
   target_link_libraries(integration_undo_${part} PRIVATE katena_undo)
   target_link_options(integration_undo_${part} PRIVATE -Wl,--wrap=undo_pause)
 endforeach()
+target_link_libraries(integration_replica_removal PRIVATE katena_replication katena_mirror)
+target_link_options(integration_replica_removal PRIVATE
+  -Wl,--wrap=mirror_prepare_host,--wrap=mirror_update_network,--wrap=drbd_read,--wrap=drbd_down)
 target_link_libraries(integration_retention PRIVATE katena_replication katena_health)
 target_link_libraries(integration_replay_mirror PRIVATE katena_mirror)
 foreach(program integration_agent_feeds integration_agent_relay integration_agent_sessions) # see agents_fixture.h
