@@ -33,6 +33,12 @@ check_equal "$(import --volumes-from mounted --dry-run -o json | jq -r "$outcome
 check_fails NotFound mk 2 get namespace shop
 [ ! -e "$(member_dir 2)/storage" ] || fail "a dry run has copied data"
 
+echo "a volume never gets the directory that the source uses"
+ln -s "$PWD/mounted" "$(member_dir 2)/storage"
+check_fails "is the source cluster's own directory" import --volumes-from mounted
+check_fails NotFound mk 2 get pv pvc-0c1d
+rm "$(member_dir 2)/storage"
+
 import --volumes-from mounted
 check_equal "$(mk 2 get deployments,daemonsets,jobs,secrets -A -o name | xargs)" "deployment.apps/web job.batch/running secret/till"
 check_equal "$(got secret/till '{.data.pin} {.metadata.ownerReferences[0].uid} 7')" "NDcxMQ== $(got till/front '{.metadata.uid} {.status.serial}')"
@@ -63,6 +69,8 @@ mk 1 delete crd ipaddresspools.metallb.io
 
 echo "a second time, it replaces nothing"
 echo newer >"$data/db"
-check_contains "$(import --volumes-from mounted)" $'\n0 objects were imported'
+report=$(import --volumes-from mounted)
+check_contains "$report" $'\n0 objects were imported'
+check_contains "$report" "pvc-0c1d: its data is not copied, because $data already exists"
 check_equal "$(cat "$data/db")" newer
 check_equal "$(warned 2)" "local-path-config traefik"

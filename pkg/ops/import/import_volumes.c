@@ -4,6 +4,7 @@
  */
 #include "import/import_internal.h"
 
+#include "base/foreign_dir.h"
 #include "base/mem.h"
 #include "base/thread.h"
 #include "base/tree_remove.h"
@@ -164,6 +165,27 @@ static char *find_data(const struct import *im, const json_t *volume, const char
     return NULL;
 }
 
+/* The target exists, so nothing is copied. A new volume must not get the directory that the source cluster
+ * uses: deleting its claim here would delete the data there. */
+static int keep_existing(struct import *im, struct item *item, const char *to, const char *link,
+                         struct err *err)
+{
+    json_auto_t *here = NULL;
+    struct foreign_dir other;
+    int rc = import_request(im, "GET", item, item->wanted, "", &here, err);
+    if (rc && rc != ERR_NOT_FOUND)
+        return rc;
+    mem_auto char *from = find_data(im, item->object, link, &(struct err){0});
+    if (rc && ((from && path_is_within(to, from)) || foreign_dir_around(&other, to)))
+        return err_set(err, ERR_INVALID,
+                       "%s is the source cluster's own directory: give katena a data-dir that does not "
+                       "contain that cluster's volumes",
+                       to);
+    mem_auto char *text = mem_printf("its data is not copied, because %s already exists", to);
+    import_tell(im, "differs", item, text);
+    return 0;
+}
+
 /* A copy is noted in staged, with the path that it is to get. */
 static int bring(struct import *im, struct item *item, const char *node, json_t *staged, struct err *err)
 {
@@ -184,8 +206,10 @@ static int bring(struct import *im, struct item *item, const char *node, json_t 
         json_set_str(json_at(item->wanted, "metadata", "annotations"), PATH_LINK, link);
     if (elsewhere)
         import_tell(im, "differs", item, "its pods wait until the import is also run on its own node");
-    if (elsewhere || !access(to, F_OK))
+    if (elsewhere)
         return 0;
+    if (!access(to, F_OK))
+        return keep_existing(im, item, to, link, err);
     mem_auto char *from = find_data(im, item->object, link, err),
                   *beside = mem_printf("%s/storage/.import/%s", o->data_dir, name);
     if (!from)

@@ -17,6 +17,7 @@
 #include "volume/cow/cow.h"
 #include "volume/cow/cow_monitor.h"
 #include "volume/cow/subvolume.h"
+#include "volume/local/foreign_volume.h"
 #include "volume/local/image_mounts.h"
 #include "volume/local/kept_lineage.h"
 #include "volume/local/local_volume_plan.h"
@@ -265,6 +266,8 @@ static int check_removable(void *arg, const json_t *volume, struct err *err)
         return err_set(err, ERR_CONFLICT, "its deletion may come from another side of a partition");
     if (!local_volume_has_own_directory(volume))
         return err_set(err, ERR_INVALID, "%s is not a directory of this volume", path);
+    if (!is_absent(path) && foreign_volume_check(volume, err))
+        return err->code;
     if (!is_absent(path) && claim_volume_used(l->data_dir, path))
         return err_set(err, ERR_CONFLICT, "%s is still used by a pod", path);
     if (!merge_gate_is_open(l->client, GATE_DESTROY, GATE_ALL))

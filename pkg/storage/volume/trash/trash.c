@@ -13,6 +13,7 @@
 #include "object/storage.h"
 #include "object/storage_trash.h"
 #include "pack/disk_reserve.h"
+#include "volume/local/foreign_volume.h"
 #include "volume/local/kept_lineage.h"
 #include "volume/local/local_volume_plan.h"
 #include "volume/local/size_limit.h"
@@ -99,9 +100,11 @@ struct usage {
     size_t count;
 };
 
+/* Whether the trash may purge it by itself. An earlier release may have taken it from k3s. */
 static bool is_stored(const struct trash_entry *entry)
 {
-    return entry->state == TRASH_STORED && !trash_store_is_missing(entry);
+    return entry->state == TRASH_STORED && !trash_store_is_missing(entry) &&
+           !foreign_volume_check(entry->volume, NULL);
 }
 
 /* disk: that of the path. */

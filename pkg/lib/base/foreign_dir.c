@@ -1,0 +1,135 @@
+/* See foreign_dir.h. */
+#include "base/foreign_dir.h"
+
+#include "base/mem.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define FILES_NEEDED 2 /* one name alone may be a coincidence */
+#define ENTRIES_MAX 256
+
+/* RKE2 has the layout of k3s. */
+static const struct {
+    const char *owner, *files[12];
+} layouts[] = {
+    {"k3s",
+     {"server/db/state.db", "server/db/etcd", "server/tls", "server/cred", "server/token", "agent/containerd",
+      "agent/etc/containerd", "agent/client-kubelet.crt", "agent/kubelet.kubeconfig", "data/current"}},
+    {"k0s",
+     {"db/state.db", "pki/admin.conf", "manifests/bootstraprbac", "kubelet.conf", "worker-profile.yaml"}},
+    {"another kubelet", {"cpu_manager_state", "memory_manager_state", "kubeadm-flags.env", "pod-resources"}},
+    {"another containerd", {"io.containerd.metadata.v1.bolt", "io.containerd.content.v1.content"}},
+    {"etcd", {"member/wal", "member/snap"}},
+};
+
+/* ---- paths ---- */
+
+/* Of an absolute path. The root becomes "". */
+static void go_up(char *path)
+{
+    char *slash = strrchr(path, '/');
+    if (slash)
+        *slash = '\0';
+}
+
+/* As realpath, also where the last parts do not exist. The root is "". The caller frees it. */
+static char *resolve(const char *path)
+{
+    mem_auto char *parts = mem_strdup(path);
+    char *done = (*path == '/' ? NULL : realpath(".", NULL)) ?: mem_strdup(""), *rest = NULL;
+    for (const char *part = strtok_r(parts, "/", &rest); part; part = strtok_r(NULL, "/", &rest)) {
+        if (!strcmp(part, "..")) {
+            go_up(done);
+        } else if (strcmp(part, ".") != 0) {
+            mem_auto char *next = mem_printf("%s/%s", done, part);
+            free(done);
+            done = realpath(next, NULL) ?: mem_strdup(next);
+        }
+    }
+    if (!done[strspn(done, "/")])
+        *done = '\0';
+    return done;
+}
+
+/* A bind mount gives one directory two names. */
+static bool is_same(const char *a, const char *b)
+{
+    struct stat x, y;
+    return !strcmp(a, b) || (!stat(a, &x) && !stat(b, &y) && x.st_dev == y.st_dev && x.st_ino == y.st_ino);
+}
+
+bool path_is_within(const char *path, const char *dir)
+{
+    mem_auto char *inner = resolve(path), *outer = resolve(dir);
+    for (; *inner; go_up(inner))
+        if (is_same(inner, outer))
+            return true;
+    return !*outer;
+}
+
+/* ---- directories of others ---- */
+
+static size_t count_present(const char *dir, const char *const *files)
+{
+    size_t count = 0;
+    for (; *files; files++) {
+        mem_auto char *path = mem_printf("%s/%s", dir, *files);
+        count += !faccessat(AT_FDCWD, path, F_OK, AT_SYMLINK_NOFOLLOW);
+    }
+    return count;
+}
+
+static bool recognize(struct foreign_dir *out, const char *dir)
+{
+    for (size_t i = 0; i < sizeof(layouts) / sizeof(*layouts); i++) {
+        if (count_present(dir, layouts[i].files) < FILES_NEEDED)
+            continue;
+        out->owner = layouts[i].owner;
+        snprintf(out->path, sizeof(out->path), "%s", dir);
+        return true;
+    }
+    return false;
+}
+
+bool foreign_dir_around(struct foreign_dir *out, const char *path)
+{
+    mem_auto char *dir = resolve(path);
+    for (; *dir; go_up(dir))
+        if (recognize(out, dir))
+            return true;
+    return false;
+}
+
+/* A pod may keep anything in its volume, and containerd/root belongs to katena's own containerd. */
+static bool has_own_contents(const char *name)
+{
+    return !strcmp(name, "storage") || !strcmp(name, "containerd");
+}
+
+static bool search(struct foreign_dir *out, const char *path, bool goes_deeper)
+{
+    DIR *dir = opendir(path);
+    bool found = false;
+    const struct dirent *entry;
+    for (int seen = 0; dir && !found && seen < ENTRIES_MAX && (entry = readdir(dir)); seen++) {
+        if (*entry->d_name == '.' || (entry->d_type != DT_DIR && entry->d_type != DT_UNKNOWN))
+            continue;
+        mem_auto char *child = mem_printf("%s/%s", path, entry->d_name);
+        found = recognize(out, child) ||
+                (goes_deeper && !has_own_contents(entry->d_name) && search(out, child, false));
+    }
+    if (dir)
+        closedir(dir);
+    return found;
+}
+
+bool foreign_dir_below(struct foreign_dir *out, const char *data_dir)
+{
+    mem_auto char *dir = resolve(data_dir);
+    return search(out, *dir ? dir : "/", true);
+}
