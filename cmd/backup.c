@@ -312,6 +312,8 @@ static void print_result(const struct restore *r, const json_t *settings)
 
 static int restore(struct repository *vault, int64_t at_us, const json_t *settings, struct err *err)
 {
+    if (server_check_data_dir(data_dir_of(settings), err))
+        return err->code;
     struct restore r = {.vault = vault,
                         .data_dir = data_dir_of(settings),
                         .at_us = at_us,

@@ -49,6 +49,10 @@ struct server_result server_supervise(struct server_arguments *arguments, const 
 /* server.c. Reads the options as a node would, and has them used. Returns the exit status. */
 int server_with_options(int argc, char **argv, int (*use)(const struct node_options *options));
 
+/* server_unsafe.c. Refuses a directory that has no node of katena, and overlaps with the data of k3s or the
+ * like. */
+int server_check_data_dir(const char *data_dir, struct err *err);
+
 /* agent.c. Whether an option of katena server applies to agents. */
 bool agent_takes_option(const char *name);
 

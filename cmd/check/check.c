@@ -17,6 +17,7 @@
 #include "codec/json.h"
 #include "cri/external.h"
 #include "cri/registry_hosts.h"
+#include "health/unsafe_settings.h"
 #include "pack/flow.h"
 #include "peer/peer.h"
 
@@ -254,12 +255,22 @@ static void check_policy(struct check *c)
     }
 }
 
+/* A new node has refused them with its options. */
+static void check_unsafe_settings(struct check *c)
+{
+    const json_t *each;
+    size_t i;
+    json_array_foreach(unsafe_settings(), i, each)
+        tell(c, false, WANTED, json_str(each, "action"), "%s", json_str(each, "message"));
+}
+
 /* Returns false if it had to stop early. */
 static bool run_checks(struct check *c)
 {
     const struct node_options *node = c->node;
     struct err err;
     tell(c, !deferred_check(deferred_functions, &err), NEEDED, err.message, "shared libraries");
+    check_unsafe_settings(c);
     if (!node->control_plane_only) {
         tell(c, geteuid() == 0, NEEDED,
              "running pods requires root, and so does this check; or set --control-plane-only",

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "codec/json.h"
+#include "health/unsafe_settings.h"
 #include "kubelet/eviction/pressure_plan.h"
 #include "pki/own_cert.h"
 #include "pki/server_token.h"
@@ -226,8 +227,12 @@ static void parse_all(struct parsing *p)
             settings_mistake(p->mistakes, "%s", err.message);
         p->unreadable += rc == ERR_IO;
     }
-    if (p->runs_node)
+    if (p->runs_node) {
         server_take_registries(p->arguments, p->mistakes);
+        server_review_unsafe(p->arguments, p->mistakes);
+    } else if (server_check_data_dir(p->arguments->node.data_dir, &err)) {
+        settings_mistake(p->mistakes, "%s", err.message);
+    }
 }
 
 int server_arguments_parse(struct server_arguments *arguments, int argc, char **argv)
@@ -273,6 +278,7 @@ void server_arguments_warn(const struct server_arguments *arguments)
 void server_arguments_free(struct server_arguments *arguments)
 {
     api_profile_set(NULL);
+    unsafe_settings_set(NULL);
     json_decref(arguments->profile.admission);
     json_decref(arguments->texts);
     json_decref(arguments->warnings);

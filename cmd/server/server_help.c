@@ -119,7 +119,7 @@ static const struct help_entry options[] = {
     {"--selinux", "Confine containers with SELinux. Requires an SELinux policy for containers."},
 
     HELP_GROUP("Backup options"),
-    {"--backup-keep DURATION", "How long backups are kept (default 30d)."},
+    {"--backup-keep DURATION", "How long backups are kept, with a unit, such as 7d (default 30d)."},
     {"--backup-data-every DURATION", "Interval between backups of volumes and images (default 15m)."},
     HELP_BACKUP_ACCESS,
 

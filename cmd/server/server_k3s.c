@@ -32,7 +32,7 @@ struct rule {
 #define NO_VPN "set up the VPN on the host, and name its interface with flannel-iface"
 #define NO_FLANNEL "the pod network is built in; for another one, use `disable: network` and install a CNI plugin"
 #define USE_BACKUP "backups are continuous; use `backup: DIR` or `backup: s3://BUCKET/PREFIX`, and backup-key"
-#define USE_KEEP "backups are kept for a time; use backup-keep, such as 30d"
+#define USE_KEEP "backups are kept for a time, not by count; use backup-keep with a unit, such as 30d"
 #define COMPONENT(option) {option, WORKS, .note = "each flag is judged by itself"}
 
 static const struct rule rules[] = {

@@ -8,6 +8,7 @@
 
 #include "admission/allocate.h"
 #include "autoupgrade/release.h"
+#include "base/retention.h"
 #include "dns/resolver.h"
 #include "object/names.h"
 #include "base/buf.h"
@@ -66,6 +67,14 @@ static int parse_duration(const struct option_value *value, struct err *err)
     return err_set(err, ERR_INVALID,
                    "takes a duration of at least one second, such as 40s, 24h or 7d, not \"%s\"",
                    value->text);
+}
+
+static int parse_retention(const struct option_value *value, struct err *err)
+{
+    int rc = parse_duration(value, err);
+    if (!rc)
+        retention_parse(value->text, value->field);
+    return rc;
 }
 
 /* The list has space for max items and a NULL. */
@@ -379,7 +388,7 @@ const struct server_option server_options[] = {
     {"peer-address", parse_peer_address, .shape = SHAPE_REPEATED, .syntax = &syntax_host_and_port, PUBLIC},
 
     /* Consensus, partitions and lost nodes */
-    {"retention", DURATION(node.retention_us), PUBLIC},
+    {"retention", parse_retention, FIELD(int64_t, node.retention_us), PUBLIC},
     {"byzantine", FLAG(node.byzantine), PUBLIC},
     {"aggregate-votes", FLAG(node.aggregates), PUBLIC},
     {"partition-policy", parse_partition_policy, PUBLIC},

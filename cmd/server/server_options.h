@@ -131,6 +131,10 @@ int server_parse_node_taints(const struct option_value *value, struct err *err);
 /* server_registries.c. Reads registries.yaml into the arguments, and appends each of its mistakes. */
 void server_take_registries(struct server_arguments *arguments, json_t *mistakes);
 
+/* server_unsafe.c. Appends the settings that endanger data to the mistakes of a new node, or else to the
+ * warnings, and makes them harmless in the arguments. */
+void server_review_unsafe(struct server_arguments *arguments, json_t *mistakes);
+
 /* server_kubeconfig.c. A failure to copy is logged, and does not stop the node. */
 int server_parse_kubeconfig_mode(const struct option_value *value, struct err *err);
 int server_parse_kubeconfig_group(const struct option_value *value, struct err *err);

@@ -4,7 +4,7 @@
 . "$ROOT/hack/lib/version.sh"
 
 line=$("$1" version)
-newest=$(sed -n 's/^## \([0-9.]*\).*/\1/p;T;q' "$ROOT/CHANGELOG.md")
+newest=$(sed -n 's/^## \([0-9][0-9.]*\).*/\1/p;T;q' "$ROOT/CHANGELOG.md")
 [[ $line = "katena $newest (Kubernetes API v"* ]] || die "the changelog begins with $newest, but the binary says: $line"
 [ ! -e "$ROOT/.git" ] || [[ $(package_version "$line") =~ ^$newest\+git[0-9]{14}\.[0-9a-f]{8}$ ]] || die "no commit in: $line"
 

@@ -240,6 +240,121 @@ class Configuration(unittest.TestCase):
             self.assertEqual(katena("takes-port", "--join", "https://barn").stderr, "")
 
 
+class UnsafeSettings(unittest.TestCase):
+    """`takes-port` judges the options as a start and a reload do."""
+
+    def setUp(self) -> None:
+        self.root = Path(tempfile.mkdtemp(dir=".")).resolve()
+        self.k3s = self.make("ssd/k3s", "server/db/state.db", "server/token", "storage/pvc-1_a_b/rows")
+        self.new = str(self.root / "new")
+        self.old = str(self.make("old", "chain/node.key"))
+
+    def make(self, directory: str, *files: str) -> Path:
+        for name in files:
+            (self.root / directory / name).parent.mkdir(parents=True, exist_ok=True)
+            (self.root / directory / name).touch()
+        return self.root / directory
+
+    def assert_refused(self, text: str, *arguments: str) -> None:
+        result = katena(*arguments)
+        self.assertIn(text, result.stderr, arguments)
+        self.assertNotEqual(result.returncode, 0, arguments)
+
+    def assert_accepted(self, *options: str) -> None:
+        result = katena("takes-port", "--data-dir", self.new, *options)
+        self.assertEqual((result.returncode, result.stderr), (0, ""), options)
+
+    def assert_unsafe(self, text: str, *options: str) -> None:
+        """A new node refuses the options, and one that has run before warns of them. DATA is its directory."""
+        for directory in (self.new, self.old):
+            result = katena("takes-port", "--data-dir", directory, *(o.replace("DATA", directory) for o in options))
+            self.assertIn(text, result.stderr, options)
+            self.assertEqual(result.returncode == 0, directory == self.old, result.stderr)
+
+    def test_each_name_of_the_directory_of_k3s(self) -> None:
+        (self.root / "link").symlink_to(self.k3s)
+        self.make("linked", "README").joinpath("storage").symlink_to(self.k3s / "storage")
+        names = ("ssd/k3s", "ssd/k3s/", "link", "link/a/b", "ssd/absent/../k3s", "ssd", ".", "linked")
+        before = sorted(self.root.rglob("*"))
+        for name in names:
+            for role in ([], ["--agent"]):
+                path = f"{self.root.name}/{name}"
+                self.assert_refused(f"{self.k3s}, which has the files of k3s", "takes-port", "--data-dir", path, *role)
+        self.assertEqual(before, sorted(self.root.rglob("*")))
+        self.assert_accepted("--data-dir", f"{self.k3s}-not")
+
+    def test_each_source_of_the_setting(self) -> None:
+        drop_in = self.make("etc", "config.yaml", "config.yaml.d/a.yaml") / "config.yaml.d/a.yaml"
+        drop_in.write_text(f"data-dir: {self.k3s}\nretention: 7\n")
+        with mock.patch.dict(os.environ, KATENA_CONFIG=str(self.root / "etc/config.yaml")):
+            del os.environ["KATENA_DATA_DIR"]
+            self.assert_refused("a.yaml:1: cannot use the data directory", "check")
+            self.assert_refused("a.yaml:2: retention is 7", "check")
+        with mock.patch.dict(os.environ, KATENA_DATA_DIR=str(self.k3s), KATENA_BACKUP_KEEP="7"):
+            self.assert_refused("$KATENA_DATA_DIR: cannot use the data directory", "check")
+            self.assert_refused("$KATENA_BACKUP_KEEP: backup-keep is 7", "check")
+
+    def test_other_owners(self) -> None:
+        layouts = {
+            "k3s": ("agent/containerd/containerd.log", "agent/client-kubelet.crt"),
+            "k0s": ("db/state.db", "pki/admin.conf"),
+            "another kubelet": ("cpu_manager_state", "memory_manager_state"),
+        }
+        for owner, files in layouts.items():
+            self.assert_refused(f"files of {owner}", "takes-port", "--data-dir", str(self.make(owner, *files)))
+
+    def test_what_only_looks_foreign(self) -> None:
+        self.make("new", "storage/pvc-2_a_b/server/token", "storage/pvc-2_a_b/server/db/state.db")
+        self.make("new/containerd/root", "io.containerd.metadata.v1.bolt", "io.containerd.content.v1.content")
+        self.make("agent", "containerd/config.toml")
+        self.assert_accepted("--default-local-storage-path", str(self.root / "ssd"))
+        self.assert_accepted("--data-dir", str(self.make("var/lib/rancher/k3s", "README")))
+
+    def test_commands_that_change_a_data_directory(self) -> None:
+        backup = ("--backup", str(self.make("disk", "README")), "--backup-key", "none", "--node-name", "a")
+        for command in (("server", "--cleanup"), ("server", "--cluster-reset"), ("restore", *backup)):
+            self.assert_refused("which has the files of k3s", *command, "--data-dir", str(self.k3s))
+
+    def test_a_node_that_has_run_in_the_directory_of_k3s(self) -> None:
+        self.make("ssd/k3s", "chain/node.key")
+        result = katena("takes-port", "--data-dir", str(self.k3s))
+        self.assertEqual(result.returncode, 0, result.stderr)
+        self.assertIn("imported volumes in there are not deleted", result.stderr)
+
+    def test_directories_inside_others(self) -> None:
+        backup = ("--backup-key", "none", "--backup")
+        self.assert_unsafe("files of k3s", *backup, f"{self.k3s}/server/db/snapshots")
+        self.assert_unsafe("backup is in data-dir", *backup, "DATA/backup")
+        self.assert_unsafe("files of k3s", "--default-local-storage-path", f"{self.k3s}/storage")
+        self.assert_unsafe("that katena cleans up", "--default-local-storage-path", "DATA/pods-logs")
+        self.assert_unsafe("would hide the volumes", "--host-log-dir", "DATA")
+        self.assert_unsafe("would hide the volumes", "--host-log-dir", "DATA/k", "--kubelet-root-dir", "DATA/k")
+        self.assert_accepted(*backup, f"{self.new}-backup", "--default-local-storage-path", f"{self.new}/volumes")
+
+    def test_the_directory_of_another_kubelet(self) -> None:
+        kubelet = self.make("kubelet", "cpu_manager_state", "memory_manager_state", "device-plugins/checkpoint")
+        with socket.socket(socket.AF_UNIX) as listener:
+            listener.bind(str(kubelet / "device-plugins/kubelet.sock"))
+            listener.listen()
+            self.assert_unsafe("another kubelet is running", "--kubelet-arg", f"root-dir={kubelet}")
+        self.assert_accepted("--kubelet-root-dir", str(kubelet))
+
+    def test_amounts(self) -> None:
+        keep = ("--backup", str(self.root / "disk"), "--backup-key", "none", "--backup-keep")
+        self.assert_unsafe("Write 7d for days", *keep, "7")
+        self.assert_unsafe("Write 186d for months", *keep, "6m")
+        self.assert_unsafe("Write 30d for days", "--retention", "30")
+        for size in ("10", "10m"):
+            self.assert_unsafe("such as 10Mi", "--kubelet-arg", f"container-log-max-size={size}")
+        self.assert_accepted(*keep, "7s", "--retention", "5m", "--kubelet-arg", "container-log-max-size=10485760")
+
+    def test_what_a_node_that_has_run_keeps(self) -> None:
+        old = ("takes-port", "--data-dir", self.old, "--backup", str(self.root / "disk"), "--backup-key", "none")
+        for option in ("--retention=7", "--backup-keep=7", "--backup-keep=6m"):
+            self.assertIn("nothing is deleted for its age", katena(*old, option).stderr)
+        self.assertNotIn("nothing is deleted", katena(*old, "--retention=604800").stderr)
+
+
 class Completion(unittest.TestCase):
     CASES = (
         ("ser", "server"),

@@ -11,6 +11,7 @@
 #include "volume/local/size_limit.h"
 #include "volume/trash/trash.h"
 #include "volume/trash/trash_store.h"
+#include "volume/volume.h"
 
 #include <errno.h>
 
@@ -445,6 +446,93 @@ static void test_a_volume_retained_while_it_is_measured_stays(void **state)
     assert_rows(local_volume_path(volume), volume);
 }
 
+static void test_a_retention_needs_a_unit(void **state)
+{
+    (void)state;
+    json_auto_t *change = jq("{'metadata':{'annotations':{'katena.io/trash-retention':'7'}}}");
+    assert_int_equal(client_patch(c.client, &kube_namespaces, NULL, NULL, "kube-system", CLIENT_PATCH_MERGE,
+                                  change, NULL, &error),
+                     ERR_INVALID);
+    assert_non_null(strstr(error.message, "must have a unit"));
+}
+
+/* ---- a data directory that is also that of k3s ---- */
+
+static void set_k3s_files(bool present)
+{
+    static const char *const names[] = {"server", "server/tls", "server/cred"};
+    for (size_t i = 0; i < 3; i++) {
+        mem_auto char *path = mem_printf("%s/%s", c.api.dir, names[present ? i : 2 - i]);
+        assert_int_equal(present ? mkdir(path, 0700) : rmdir(path), 0);
+    }
+}
+
+/* As `katena import` of 0.11.0 has left it. */
+static json_t *import_volume(void)
+{
+    mem_auto char *path = mem_printf("%s/storage/pvc-0c1d_default_db", c.api.dir);
+    mem_auto char *rows = mem_printf("%s/rows", path);
+    assert_int_equal(volume_make_dirs(path, 0700, &error), 0);
+    assert_int_equal(file_replace(rows, "pvc-0c1d", strlen("pvc-0c1d"), &error), 0);
+    create(&volumes, NULL,
+           jq("{'metadata':{'name':'pvc-0c1d','annotations':{'" STORAGE_MADE_BY "':'" STORAGE_LOCAL "'},"
+              "'finalizers':['" STORAGE_DATA_FINALIZER "']},'spec':{'accessModes':['ReadWriteOnce'],"
+              "'capacity':{'storage':'1Gi'},'storageClassName':'local-path','local':{'path':'%s'},"
+              "'persistentVolumeReclaimPolicy':'Delete','nodeAffinity':{'required':{'nodeSelectorTerms':[{"
+              "'matchExpressions':[{'key':'kubernetes.io/hostname','operator':'In','values':['node']}]}]}}}}",
+              path));
+    create(&claims, "default", jq("{'metadata':{'name':'db'},'spec':{'volumeName':'pvc-0c1d'," SPEC "}}"));
+    return volume_of("db");
+}
+
+static void test_volumes_of_k3s_are_not_deleted(void **state)
+{
+    (void)state;
+    set_k3s_files(true);
+    json_auto_t *imported = import_volume(), *own = provision("own", "local-path");
+    delete_claim(own);
+    delete (&claims, "default", "db", NULL);
+    eventually(has_event("VolumeFailedDelete", "has the files of k3s") ||
+               !exists(&volumes, NULL, "pvc-0c1d"));
+    assert_rows(local_volume_path(imported), imported);
+
+    patch(&volumes, NULL, NULL, "pvc-0c1d", jq("{'spec':{'persistentVolumeReclaimPolicy':'Retain'}}"));
+    delete (&volumes, NULL, "pvc-0c1d", NULL);
+    eventually(!exists(&volumes, NULL, "pvc-0c1d"));
+    assert_rows(local_volume_path(imported), imported);
+}
+
+static bool is_purged(const json_t *volume)
+{
+    return check(volume) == ERR_GONE;
+}
+
+/* Entries expire in their order, so the second shows that the first was due. */
+static void test_volumes_of_k3s_do_not_expire(void **state)
+{
+    (void)state;
+    json_auto_t *imported = import_volume(), *own = provision("own", "local-path");
+    delete_claim(imported);
+    delete_claim(own);
+    stop_node();
+    for (struct trash_entry *entry = trash_store_load(records), *next; entry; entry = next) {
+        next = entry->next;
+        assert_int_equal(trash_store_revert(records, entry, &error), 0);
+        entry->retention_us = 1;
+        assert_int_equal(trash_store_add(records, entry, &error), 0);
+        trash_entry_free(entry);
+    }
+    set_k3s_files(true);
+    start_node();
+    eventually(is_purged(own));
+    assert_false(is_purged(imported));
+
+    stop_node();
+    set_k3s_files(false);
+    start_node();
+    eventually(is_purged(imported));
+}
+
 #define TRASH_TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 static const struct CMUnitTest tests[] = {
@@ -460,6 +548,9 @@ static const struct CMUnitTest tests[] = {
     TRASH_TEST(test_a_volume_that_is_created_late_gets_its_data),
     TRASH_TEST(test_a_blocked_restore_keeps_its_data_and_fails_alone),
     TRASH_TEST(test_an_unmounted_disk),
+    TRASH_TEST(test_a_retention_needs_a_unit),
+    TRASH_TEST(test_volumes_of_k3s_are_not_deleted),
+    TRASH_TEST(test_volumes_of_k3s_do_not_expire),
     TRASH_TEST(test_a_volume_retained_while_it_is_measured_stays),
 };
 UNIT_MAIN(tests)

@@ -2,10 +2,12 @@
 #include "health/problem.h"
 
 #include "base/mem.h"
+#include "base/retention.h"
 #include "base/timefmt.h"
 #include "client/kube.h"
 #include "codec/base64.h"
 #include "codec/json.h"
+#include "health/unsafe_settings.h"
 #include "helpers/node_features.h"
 #include "ingress/acme/record.h"
 #include "ingress/claims.h"
@@ -18,6 +20,7 @@
 #include "helpers/objective.h"
 #include "helpers/sleep.h"
 #include "object/storage.h"
+#include "object/storage_trash.h"
 #include "client/agent_node.h"
 
 #include <gnutls/x509.h>
@@ -45,6 +48,7 @@ static const char *const reason_names[PROBLEM_REASONS] = {
     [PROBLEM_DISK_FORGETS] = "DiskForgets",
     [PROBLEM_DISK_FAILING] = "DiskFailing",
     [PROBLEM_CLOCK_WRONG] = "ClockWrong",
+    [PROBLEM_UNSAFE_SETTING] = "UnsafeSetting",
     [PROBLEM_BACKUP_LATE] = "BackupLate",
     [PROBLEM_BACKUP_INCOMPLETE] = "BackupIncomplete",
     [PROBLEM_VOLUME_NOT_KEPT] = "VolumeNotKept",
@@ -198,6 +202,7 @@ static bool judge_node(json_t *problems, const json_t *node, int64_t now_us)
         {"PIDPressure", "True", "has too many processes", PROBLEM_NODE_PRESSURE},
         {"BackupLate", "True", "has an overdue backup", PROBLEM_BACKUP_LATE},
         {"BackupDamaged", "True", "has damaged restore points", PROBLEM_BACKUP_INCOMPLETE},
+        {UNSAFE_SETTINGS_CONDITION, "True", "has a setting that endangers data", PROBLEM_UNSAFE_SETTING},
         {NODE_HOST_DEFECT, "True", "runs on a host with a defect", PROBLEM_HOST_DEFECT},
     };
     (void)now_us;
@@ -228,6 +233,15 @@ static bool judge_update(json_t *problems, const json_t *map, int64_t now_us)
                       "The automatic upgrade of katena has failed"),
           map);
     return false;
+}
+
+/* Releases up to 0.11.0 have stored such values. */
+static bool judge_trash_retention(json_t *problems, const json_t *namespace, int64_t now_us)
+{
+    (void)now_us;
+    return !retention_lacks_unit(kube_annotation(namespace, TRASH_RETENTION) ?: "") ||
+           unwell(problems, PROBLEM_UNSAFE_SETTING, namespace, "has a " TRASH_RETENTION " without a unit",
+                  "Add d for days, h for hours, or s for seconds.");
 }
 
 /* ---- ServiceObjectives and Oracles ---- */
@@ -542,6 +556,7 @@ static bool judge_ingress_routes(json_t *problems, const json_t *record, int64_t
 
 const struct problem_judge problem_judges[] = {
     {"", "nodes", NULL, judge_node, true},
+    {"", "namespaces", TRASH_RETENTION_NAMESPACE, judge_trash_retention, false},
     {"", "configmaps", "katena-update", judge_update, false},
     {"", "configmaps", ACME_RECORD_NAME, judge_orders, false},
     {"", "configmaps", INGRESS_RECORD_NAME, judge_ingress_routes, false},

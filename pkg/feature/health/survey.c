@@ -18,6 +18,7 @@
 #include "context/partition_state.h"
 #include "health/ingresses.h"
 #include "health/late.h"
+#include "health/unsafe_settings.h"
 #include "ledger/quorum.h"
 #include "object/storage.h"
 #include "pki/own_cert.h"
@@ -454,6 +455,7 @@ void survey_node(struct api_server *server, json_t *problems)
     look_at_certificates(server, problems);
     look_at_key_rotation(server, problems);
     look_at_quarantine(server, problems);
+    unsafe_settings_judge_self(problems, api_node_name(server));
     late_judge_self(problems, api_node_name(server));
 }
 

@@ -2,9 +2,13 @@
 #include "backup/options.h"
 
 #include "base/hex.h"
+#include "base/retention.h"
 #include "base/timefmt.h"
 
+#include <stdlib.h>
 #include <string.h>
+
+#define MONTHS_MAX 24
 
 static bool begins(const char *text, const char *with)
 {
@@ -51,6 +55,23 @@ static int read_duration(int64_t *out, const char *name, const char *text, struc
                    "%s takes a duration of at least one second, such as 1h or 7d, not \"%s\"", name, text);
 }
 
+int backup_keep_months(const char *text)
+{
+    char *unit;
+    long count = strtol(text, &unit, 10);
+    return !strcmp(unit, "m") && count > 0 && count <= MONTHS_MAX ? (int)count : 0;
+}
+
+static int read_keep(int64_t *out, const char *text, struct err *err)
+{
+    int rc = read_duration(out, "backup-keep", text, err);
+    if (!rc && backup_keep_months(text))
+        *out = RETENTION_FOREVER_US;
+    else if (!rc)
+        retention_parse(text, out);
+    return rc;
+}
+
 int backup_options_check(struct backup_options *o, struct err *err)
 {
     if (!o->target)
@@ -66,6 +87,6 @@ int backup_options_check(struct backup_options *o, struct err *err)
     if (!rc)
         rc = read_key(o, err);
     if (!rc)
-        rc = read_duration(&o->keep_us, "backup-keep", o->keep ?: BACKUP_KEEP_DEFAULT, err);
+        rc = read_keep(&o->keep_us, o->keep ?: BACKUP_KEEP_DEFAULT, err);
     return rc ? rc : read_duration(&o->every_us, "backup-data-every", o->every ?: BACKUP_EVERY_DEFAULT, err);
 }

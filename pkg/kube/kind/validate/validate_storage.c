@@ -1,6 +1,7 @@
 /* See validate_storage.h. */
 #include "kind/validate/validate_storage.h"
 
+#include "base/retention.h"
 #include "base/timefmt.h"
 #include "codec/json.h"
 #include "object/quantity.h"
@@ -128,4 +129,6 @@ void check_trash_retention(struct field_errors *errors, const json_t *namespace,
                         "applies to the whole cluster: set it on the namespace " TRASH_RETENTION_NAMESPACE);
     else if (!timefmt_duration(value, &us))
         error_invalid_text(errors, at, value, "must be a duration such as 24h, or 0");
+    else if (retention_lacks_unit(value))
+        error_invalid_text(errors, at, value, "must have a unit: d for days, h for hours, as in 7d");
 }

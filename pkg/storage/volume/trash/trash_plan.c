@@ -2,6 +2,7 @@
 #include "volume/trash/trash_plan.h"
 
 #include "base/mem.h"
+#include "base/retention.h"
 #include "base/timefmt.h"
 #include "client/kube.h"
 #include "codec/json.h"
@@ -23,7 +24,7 @@ int64_t trash_retention_us(const json_t *volume, const json_t *class, const json
     int64_t us;
     if (opts_out(volume) || opts_out(class) || kube_label(volume, STORAGE_RETAINED))
         return 0;
-    return retention && timefmt_duration(retention, &us) ? us : 0;
+    return retention && retention_parse(retention, &us) ? us : 0;
 }
 
 /* Only the wall clock knows how long a host was off. If it is behind, the entry is still as old as this boot.

@@ -333,7 +333,23 @@ static void test_any_line_of_the_log_is_json(void **state)
     assert_int_equal(strncmp(json_str_or_empty(value, "msg"), wanted, strlen(wanted)), 0);
 }
 
+static void test_a_trash_retention_without_a_unit(void **state)
+{
+    (void)state;
+    const struct problem_judge *row = problem_judges;
+    json_auto_t *problems = json_object();
+    json_auto_t *namespace = json_pack("{ss s{ss s{ss}}}", "kind", "Namespace", "metadata", "name",
+                                       "kube-system", "annotations", "katena.io/trash-retention", "0");
+    while (strcmp(row->resource, "namespaces") != 0)
+        row++;
+    assert_true(row->judge(problems, namespace, 0));
+    json_set_str(json_at(namespace, "metadata", "annotations"), "katena.io/trash-retention", "7");
+    assert_false(row->judge(problems, namespace, 0));
+    assert_non_null(json_object_get(problems, "UnsafeSetting/Namespace//kube-system"));
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_a_trash_retention_without_a_unit),
     cmocka_unit_test(test_pods_fail_between_crashes_too),
     cmocka_unit_test(test_backups_and_updates),
     cmocka_unit_test(test_a_failed_order_of_a_certificate),

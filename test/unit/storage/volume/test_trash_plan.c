@@ -26,6 +26,10 @@ static void test_what_is_kept(void **state)
     json_auto_t *plain = json_object(), *retained = with("labels", STORAGE_RETAINED, "pvc-1");
     assert_int_equal(trash_retention_us(plain, NULL, day), 24 * HOUR);
     assert_int_equal(trash_retention_us(plain, plain, plain), 0);
+    json_auto_t *number = with("annotations", TRASH_RETENTION, "7"),
+                *seconds = with("annotations", TRASH_RETENTION, "86400");
+    assert_int_equal(trash_retention_us(plain, NULL, number), 100 * YEAR);
+    assert_int_equal(trash_retention_us(plain, NULL, seconds), 24 * HOUR);
     assert_int_equal(trash_retention_us(yes, yes, off), 0);
     assert_int_equal(trash_retention_us(no, yes, day), 0);
     assert_int_equal(trash_retention_us(yes, no, day), 0);

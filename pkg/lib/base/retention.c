@@ -1,0 +1,22 @@
+/* See retention.h. */
+#include "base/retention.h"
+
+#include "base/timefmt.h"
+
+#include <string.h>
+
+#define DAY_US (INT64_C(86400) * 1000000)
+
+bool retention_lacks_unit(const char *text)
+{
+    return !text[strspn(text, "0123456789")] && text[strspn(text, "0")];
+}
+
+bool retention_parse(const char *text, int64_t *us)
+{
+    if (!timefmt_duration(text, us))
+        return false;
+    if (retention_lacks_unit(text) && *us < DAY_US)
+        *us = RETENTION_FOREVER_US;
+    return true;
+}
