@@ -1,5 +1,8 @@
 # A server and an agent that have run before start with settings that endanger data, and raise an alert until those are gone.
-. "$ROOT/e2e/faults.sh"
+#
+# Tier: full
+# Areas: node, backup
+. "$ROOT/e2e/lib/faults.sh"
 NET_OPTIONS=(--disable "ingress,dns")
 net_begin 2
 mkdir backup
