@@ -9,5 +9,5 @@
 
 status=0
 python3 -B "$ROOT/hack/lib/runner" budgets || status=1
-python3 -B "$ROOT/hack/lib/lint.py" --since "${LINT_SINCE:-}" "$@" "$RELEASE_NEWEST" || status=1
+nice python3 -B "$ROOT/hack/lib/lint.py" --since "${LINT_SINCE:-}" "$@" "$RELEASE_NEWEST" || status=1
 exit $status

@@ -30,7 +30,6 @@ class Test:
     preset: str = "release"
     agent: bool = False  # an agent is its node
     alone: bool = False  # no other test runs beside it
-    background: bool = False  # it has no timers, so it runs at a low priority
     seed: str = ""
 
     def variant(self, name: str, tier: str) -> "Test":
@@ -72,8 +71,7 @@ def end_to_end_tests() -> Iterator[Test]:
 def scripts() -> Iterator[Test]:
     for path in sorted((ROOT / "test/scripts").rglob("*.sh")):
         source = str(path.relative_to(ROOT))
-        test = from_header(source.removeprefix("test/scripts/").removesuffix(".sh"), "script", source, read_header(source))
-        yield replace(test, background=test.name == "lint")
+        yield from_header(source.removeprefix("test/scripts/").removesuffix(".sh"), "script", source, read_header(source))
 
 
 def component_areas(source: str) -> list[str]:
@@ -94,14 +92,14 @@ def ctest_variants(name: str, ctest: CTest, costs: Costs) -> Iterator[Test]:
     for key, prefix in (("Areas", "area="), ("Tools", "tool=")):
         header.setdefault(key, []).extend(label.removeprefix(prefix) for label in labels if label.startswith(prefix))
     header["Areas"] += component_areas(source)
-    test = replace(from_header(name, "ctest", source, header), background="sim" in labels)
+    test = from_header(name, "ctest", source, header)
 
     if "bls" in labels:
         yield replace(test.variant("bls", "full"), tools=(*test.tools, "blst"))
     if "DISABLED" in ctest.properties:
         return
     if "fuzz" in labels:
-        yield replace(test.variant("fuzz", "long"), tools=(*test.tools, "libfuzzer"), background=True)
+        yield replace(test.variant("fuzz", "long"), tools=(*test.tools, "libfuzzer"))
     if "threads" in labels:
         yield test.variant("tsan", "long" if "slow-threads" in labels else "full")
     if test.tier not in ("ci", "full") or "unsanitized" in labels or not ctest.programs("release"):

@@ -90,8 +90,7 @@ def run_with_reports(test: Test, invocation: Invocation, log: Path) -> tuple[pro
         os.chmod(reports, 0o1777)  # for tests that change their user
         for name, options in (("ASAN", "detect_leaks=1"), ("UBSAN", "print_stacktrace=1"), ("TSAN", environment.get("TSAN_OPTIONS", ""))):
             environment[f"{name}_OPTIONS"] = f"{options}:log_path={reports}/report:log_exe_name=1"
-        command = ["nice", "-n", "19", *invocation.command] if test.background else invocation.command
-        ended = process.run(command, log, invocation.directory, environment, invocation.timeout)
+        ended = process.run(invocation.command, log, invocation.directory, environment, invocation.timeout)
         texts = (file.read_text(errors="replace") for file in sorted(Path(reports).iterdir()))
         return ended, "".join(text for text in texts if SANITIZER_REPORT.search(text))
 
