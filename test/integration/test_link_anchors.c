@@ -61,6 +61,16 @@ static json_t *compare_at_office(void)
     return links_compare(ledger_store(office.api.ledger), held);
 }
 
+/* Names the transaction that has last written the shop's record of the office. */
+static struct link_hex last_write_at_shop(void)
+{
+    link_peer_auto struct link_peer peer;
+    assert_int_equal(link_peer_open(&peer, shop.links, "office", "", &err), 0);
+    link_record_auto struct link_record record =
+        link_record_read(ledger_store(shop.api.ledger), LINKS_ANCHORS, peer.series);
+    return link_hex(record.tx_id);
+}
+
 /* ---- anchoring ---- */
 
 static void test_each_cluster_records_a_block_of_the_other_once_in_an_interval(void **state)
@@ -173,6 +183,10 @@ static void test_only_a_proof_for_this_cluster_and_its_newest_anchor_is_recorded
                      {drop_validators, "InvalidProof"},
                      {address_to_another, "InvalidProof"},
                      {state_another_type, "InvalidProof"}};
+    wire.alter = drop_proof;
+    shop_polls();
+    assert_int_equal(anchor_count(&shop), 0);
+    wire.alter = NULL;
     shop_polls();
     time_passes(HOUR_US);
     for (size_t i = 0; i < sizeof(forgeries) / sizeof(*forgeries); i++) {
@@ -188,10 +202,11 @@ static void test_only_a_proof_for_this_cluster_and_its_newest_anchor_is_recorded
 
     /* The proof that clears a condition before the next anchor is due adds none, whatever it claims. */
     admin_patch(&shop.api, "clusterlinks/status", "office", "{'status':{'conditions':null}}");
+    const struct link_hex written = last_write_at_shop();
     wire.alter = claim_due;
     shop_polls();
     assert_condition(&shop, "Anchored", "Anchored");
-    assert_int_equal(anchor_count(&shop), 2);
+    assert_string_equal(last_write_at_shop().text, written.text);
 }
 
 static void test_a_block_is_offered_only_with_a_quorum_and_a_final_receipt(void **state)
@@ -205,7 +220,9 @@ static void test_a_block_is_offered_only_with_a_quorum_and_a_final_receipt(void 
     office.lacks_quorum = false;
     office.never_final = true;
     shop_polls();
+    shop_polls();
     office.never_final = false;
+    assert_int_equal(anchor_count(&shop), 0);
     assert_condition(&shop, "Anchored", "Unavailable");
     an_hour_later();
     assert_condition(&shop, "Anchored", "Anchored");
@@ -236,11 +253,12 @@ static void test_a_rewritten_history_closes_the_series_until_it_is_accepted(void
     assert_true(json_equal(json_at(series, "firstDiffering", "hash"),
                            json_at(json_array_get(anchors_in(held, 0), 1), "hash")));
 
+    const struct link_hex evidence = last_write_at_shop();
     office_restart_from(&true_disk);
     admin_patch(&shop.api, "clusterlinks/status", "office", "{'status':{'conditions':null}}");
     an_hour_later();
     assert_condition(&shop, "Anchored", "HistoryRewritten");
-    assert_int_equal(anchor_count(&shop), 2);
+    assert_string_equal(last_write_at_shop().text, evidence.text);
 
     shop_accepts_office();
     an_hour_later();
@@ -527,6 +545,14 @@ int __wrap_peer_rpc_ask_json(struct peer_rpc *n, const char *node, const char *s
     return __real_peer_rpc_ask_json(n, "node", service, question, CALL_PATIENCE_S, out, why);
 }
 
+static int64_t set_trusted_at_shop(void)
+{
+    link_peer_auto struct link_peer peer;
+    assert_int_equal(link_peer_open(&peer, shop.links, "office", "", &err), 0);
+    json_auto_t *view = link_view(&peer);
+    return json_int_or(0, view, "trusted");
+}
+
 static bool has_two_members(struct cluster *cluster, void *arg)
 {
     (void)arg;
@@ -558,12 +584,10 @@ static void test_a_quorum_signs_and_the_shop_follows_a_change_of_the_servers(voi
 
     assert_int_equal(ledger_remove_validator(servers->api.ledger, "node-2", &err), 0);
     assert_true(cluster_wait(has_two_members, cluster, NULL));
+    await((shop_polls(), set_trusted_at_shop() == 2));
+    assert_int_equal(anchor_count(&shop), 1);
     time_passes(HOUR_US);
     await((shop_polls(), anchor_count(&shop) == 2));
-    link_peer_auto struct link_peer peer;
-    assert_int_equal(link_peer_open(&peer, shop.links, "office", "", &err), 0);
-    json_auto_t *view = link_view(&peer);
-    assert_json(json_at(view, "trusted"), "2");
     for (size_t i = 0; i < API_NODES; i++)
         links_stop(servers[i].links);
     for (size_t i = 0; i < API_NODES; i++) {

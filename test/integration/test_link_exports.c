@@ -360,6 +360,7 @@ static void test_an_export_has_only_its_objects_and_is_only_for_its_links(void *
 
 #define FOR_ALL \
     "{'metadata':{'namespace':'%s','name':'%s'},'spec':{'links':['*'],'resources':[" LABELLED "]}}"
+    admin_create(&office.api, "configmaps", "{'metadata':{'namespace':'shops','name':'till'}}");
     admin_create(&office.api, "linkexports", FOR_ALL, "default", "till");
     admin_create(&office.api, "linkexports", FOR_ALL, "shops", "other");
     set_export(jq("{'links':['other']}"));
@@ -467,8 +468,10 @@ static void test_an_export_is_applied_only_with_both_quorums_and_by_the_current_
     assert_fetch("Unavailable");
     office.lacks_quorum = false;
 
+    uint64_t height = site_height(&shop);
     wire.alter = lose_quorum;
     fetch();
+    assert_int_equal(site_height(&shop), height);
     shop.lacks_quorum = false;
     assert_string_equal(at_shop(), "a=1 b=1 ");
     wire.alter = stop_pruning;
@@ -484,6 +487,21 @@ static void test_an_export_is_applied_only_with_both_quorums_and_by_the_current_
     fetch();
     assert_string_equal(at_shop(), "a=2 b=1 ");
     admin_patch(&shop.api, "linksubscriptions", "till", "{'metadata':{'finalizers':null}}");
+}
+
+static void test_applying_stops_when_the_quorum_is_lost(void **state)
+{
+    (void)state;
+    publish("c", "1");
+    publish("d", "1");
+    admin_delete(&office.api, "configmaps", "shops/b");
+    shop_loses_quorum_with = "c";
+    fetch();
+    shop_loses_quorum_with = NULL;
+    assert_string_equal(at_shop(), "a=1 b=1 c=1 ");
+    admin_delete(&office.api, "configmaps", "shops/c"); /* the shop has recorded that it made this one */
+    assert_fetch("Synced");
+    assert_string_equal(at_shop(), "a=1 d=1 ");
 }
 
 static int sign(const json_t *statement)
@@ -526,6 +544,7 @@ static const struct CMUnitTest tests[] = {
     CASE(test_only_a_proven_and_current_export_is_applied),
     CASE(test_an_office_that_was_rolled_back_is_followed_only_after_it_is_accepted),
     CASE(test_an_export_is_applied_only_with_both_quorums_and_by_the_current_spec),
+    CASE(test_applying_stops_when_the_quorum_is_lost),
     CASE(test_a_node_signs_only_the_export_that_it_has_itself),
     CASE(test_deleting_the_export_the_link_or_the_subscription_deletes_no_object),
 };

@@ -281,6 +281,7 @@ static void test_containers_that_were_ended_start_again_with_their_files(void **
 {
     (void)state;
     shed.free_percent = 5;
+    barn.fails = "nft"; /* which this mode does not need */
     migrate("Files");
     assert_stays("Files", "not enough disk space");
     shed.free_percent = 50;
@@ -316,6 +317,15 @@ static void test_a_layer_that_does_not_fit_is_kept_until_there_is_space(void **s
     assert_string_equal(read_text(run_on(&barn, "app")->upper, "file"), "app");
     barn.free_percent = 6;
     assert_stays("Files", "pod_end_container has failed");
+
+    barn.free_percent = 50;
+    barn.fills_up = true;
+    migrate("Files");
+    run_on_both();
+    assert_string_equal(read_text(run_on(&barn, "app")->upper, "file"), "app");
+    barn.fills_up = false;
+    barn.free_percent = 50;
+    assert_stays("Files", "not enough disk space");
 }
 
 static void test_deleting_the_move_before_the_handover_cancels_it(void **state)
@@ -335,6 +345,18 @@ static void test_deleting_the_move_before_the_handover_cancels_it(void **state)
     admin_patch(&api, "moves/status", move_name,
                 "{'status':{'phase':'Failed','reason':'by its controller'}}");
     assert_stays("Memory", "by its controller");
+    migrate("Memory");
+    run_until(&barn, MOVE_SAVED);
+    admin_patch(&api, "moves", move_name, "{'metadata':{'finalizers':['example.com/stay']}}");
+    admin_delete(&api, "moves", move_name);
+    assert_stays("Memory", "was cancelled");
+    migrate("Memory");
+    run_until(&barn, MOVE_SAVED);
+    admin_delete(&api, "moves", move_name);
+    admin_create(&api, "moves", "{'metadata':{'name':'%s'},'spec':{'pod':'web'}}", move_name);
+    run_on_both();
+    assert_runs_on(&barn, "Memory");
+    admin_delete(&api, "moves", move_name);
 
     migrate("Memory");
     run_until(&barn, MOVE_GIVEN);
@@ -397,6 +419,26 @@ static void test_after_a_kill_in_any_state_the_pod_runs_on_one_node(void **state
     shed.fails = NULL;
     host_restart(&shed);
     assert_arrives(&shed, "Memory");
+}
+
+static void test_a_node_that_is_stopping_or_cannot_bind_the_pod_keeps_it(void **state)
+{
+    (void)state;
+    for (int host_halts = 0; host_halts < 2; host_halts++) {
+        migrate("Memory");
+        run_until(&barn, MOVE_SAVED);
+        barn.kubelet->stopping = !host_halts;
+        barn.kubelet->halt_us[HALT_ORDINARY] = host_halts;
+        assert_stays("Memory", "katena was stopped");
+        host_restart(&barn);
+    }
+    migrate("Memory");
+    run_until(&shed, MOVE_RESTORED);
+    struct client *client = barn.kubelet->moves->client;
+    barn.kubelet->moves->client = barn.kubelet->client; /* only MOVE_USER may give a pod another node */
+    run_on_both();
+    barn.kubelet->moves->client = client;
+    assert_stays("Memory", "already assigned");
 }
 
 static void test_a_state_that_is_not_on_the_disk_does_not_count(void **state)
@@ -765,6 +807,7 @@ static const struct CMUnitTest tests[] = {
     CASE(test_deleting_the_move_before_the_handover_cancels_it),
     CASE(test_a_frozen_pod_resumes_only_after_criu_and_with_its_network_policies),
     CASE(test_after_a_kill_in_any_state_the_pod_runs_on_one_node),
+    CASE(test_a_node_that_is_stopping_or_cannot_bind_the_pod_keeps_it),
     CASE(test_a_state_that_is_not_on_the_disk_does_not_count),
     CASE(test_in_a_partition_the_pod_stays_before_the_handover_and_waits_after_it),
     CASE(test_the_target_takes_the_pod_only_if_its_processes_still_exist),

@@ -30,6 +30,7 @@ struct site {
 };
 
 static struct site office, shop;
+static const char *_Atomic shop_loses_quorum_with; /* while it has the ConfigMap of this name; may be NULL */
 static struct err err;
 static bool clusters_are_spent; /* the next case gets new ones; else cases share them, which saves time */
 static int link_series;
@@ -93,6 +94,11 @@ struct ledger_reach __wrap_ledger_reach(struct ledger *ledger)
     if ((office.lacks_quorum && ledger == office.api.ledger) ||
         (shop.lacks_quorum && ledger == shop.api.ledger))
         reach.quorum = false;
+    const char *name = shop_loses_quorum_with;
+    json_auto_t *config = name && ledger == shop.api.ledger
+                              ? links_object(shop.links, &kube_configmaps, "default", name)
+                              : NULL;
+    reach.quorum &= !config;
     return reach;
 }
 
@@ -104,6 +110,15 @@ void __wrap_ledger_on_final(struct ledger *l, const uint8_t *id, int64_t us, led
         fn(arg, ERR_TIMEOUT, "not final");
     else
         __real_ledger_on_final(l, id, us, fn, arg);
+}
+
+void __real_ledger_tx_status(struct ledger *l, const uint8_t *id, struct ledger_tx_status *out);
+void __wrap_ledger_tx_status(struct ledger *l, const uint8_t *id, struct ledger_tx_status *out);
+void __wrap_ledger_tx_status(struct ledger *l, const uint8_t *id, struct ledger_tx_status *out)
+{
+    __real_ledger_tx_status(l, id, out);
+    if (office.never_final && l == office.api.ledger)
+        out->level = LEDGER_INCLUDED;
 }
 
 /* ---- requests ---- */
@@ -382,6 +397,7 @@ static inline int links_tear_down(void **state)
 {
     json_decref(wire.response);
     wire = (struct wire){0};
+    shop_loses_quorum_with = NULL;
     office.lacks_quorum = office.never_final = shop.lacks_quorum = false;
     admin_delete_all(&shop.api, "clusterlinks", "");
     admin_delete_all(&office.api, "clusterlinks", "");

@@ -52,6 +52,7 @@ struct host {
     const char *image;  /* the ID of the pod's image */
     const char *follow; /* the path of a replicated volume that is to follow the pod here */
     unsigned free_percent;
+    bool fills_up; /* its disk does when a container ends */
     int connections;
     bool unreachable;
 };
@@ -287,6 +288,8 @@ WRAP(int, pod_end_container, struct kubelet_container *c, const json_t *object, 
     (void)object;
     if (!strcmp(c->name, "app") && host_try(host_of(c->pod), "pod_end_container", why))
         return why->code;
+    if (host_of(c->pod)->fills_up)
+        host_of(c->pod)->free_percent = 5;
     run_by_id(id)->exited = true;
     return 0;
 }
