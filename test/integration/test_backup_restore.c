@@ -221,6 +221,17 @@ static void test_a_failed_sync_fails_the_restore_and_a_repetition_finishes_it(vo
     }
 }
 
+/* A repeated restore keeps the file that it finds, and without its records private images would be public. */
+static void test_the_records_of_image_pulls_are_durable_at_once(void **state)
+{
+    (void)state;
+    back_up_and_lose_node();
+    sync_watch(".");
+    sync_fail("syncfs", 2);
+    refused(restore(LATEST), "volume pv-db");
+    assert_true(is_durable("new/image-pulls.json"));
+}
+
 /* It stops after the volume and the image. */
 static void interrupt_restore(int64_t at_us)
 {
@@ -256,6 +267,7 @@ static void test_what_an_earlier_attempt_has_left_is_moved_aside_first(void **st
     sync_fail("syncfs", 1);
     refused(restore(first_us), strerror(EIO));
     assert_int_equal(count_files(DB_DIR "/*"), 0);
+    assert_true(is_durable(MARKER));
     assert_contains(printed, "the previous contents of");
     ok(restore(first_us));
     assert_file(DB_DIR "/*", "first");
@@ -366,6 +378,16 @@ static void test_a_node_that_rejoins_does_not_replace_newer_replicas(void **stat
     put_file("new/node.json", "{}");
     refused(restore_shed(LATEST, false), "a restore overwrites nothing");
     assert_file(SHED_DIR "/rows", "early");
+
+    /* In a lost cluster, only the first node takes the backup for the newest replica. */
+    lose_disk();
+    ok(restore(LATEST));
+    lose_disk();
+    ok(restore_shed(LATEST, false));
+    assert_int_equal(count_files(KEPT_DIR), 0);
+    lose_disk();
+    ok(restore_with((struct command){.at_us = LATEST, .node = "shed"}));
+    assert_file(KEPT_DIR "/rows", "replica");
 }
 
 #define RESTORE_TEST(name) cmocka_unit_test_setup_teardown(name, set_up, backup_node_close)
@@ -376,6 +398,7 @@ static const struct CMUnitTest tests[] = {
     RESTORE_TEST(test_nothing_is_overwritten),
     RESTORE_TEST(test_a_restore_is_finished_only_when_all_is_durable),
     RESTORE_TEST(test_a_failed_sync_fails_the_restore_and_a_repetition_finishes_it),
+    RESTORE_TEST(test_the_records_of_image_pulls_are_durable_at_once),
     RESTORE_TEST(test_a_repeated_restore_fetches_only_what_is_missing),
     RESTORE_TEST(test_what_an_earlier_attempt_has_left_is_moved_aside_first),
     RESTORE_TEST(test_a_lost_image_is_skipped_but_a_lost_volume_is_an_error),
@@ -383,4 +406,4 @@ static const struct CMUnitTest tests[] = {
     RESTORE_TEST(test_other_nodes_are_restored_to_the_time_of_the_cluster),
     RESTORE_TEST(test_a_node_that_rejoins_does_not_replace_newer_replicas),
 };
-UNIT_MAIN(tests)
+NODE_MAIN(tests)

@@ -61,11 +61,11 @@ static void test_each_backed_up_state_is_durable_and_can_be_read(void **state)
 
 static void test_a_failing_target_is_reported_and_loses_no_change(void **state)
 {
-    static const struct target_fault faults[] = {
-        {"get", "node/cluster"},   {"list", "node/points/"},  {"get", "node/points/*"},
-        {"list", "node/chunks/*"}, {"list", "node/damaged/"}, {"put", "node/chunks/*"},
-        {"put", "node/points/*"},  {"get", "node/runs/*"},    {"get", "node/damaged-runs/*"},
-        {"put", "node/objects/*"}, {"put", "node/changes/*"}};
+    static const struct target_fault faults[] = {{"get", "node/cluster"},        {"list", "node/points/"},
+                                                 {"get", "node/points/*"},       {"list", "node/chunks/*"},
+                                                 {"list", "node/damaged/"},      {"put", "node/chunks/*"},
+                                                 {"put", "node/points/*"},       {"get", "node/runs/*"},
+                                                 {"get", "node/damaged-runs/*"}, {"put", "node/objects/*"}};
     (void)state;
     start_with_volume();
     for (size_t i = 0; i < COUNT(faults); i++) {
@@ -81,6 +81,9 @@ static void test_a_failing_target_is_reported_and_loses_no_change(void **state)
         assert_false(is_late());
         assert_all(LATEST, text);
     }
+    target_fault = &faults[COUNT(faults) - 1];
+    set_price("not flushed");
+    assert_int_not_equal(backup_flush(n.backup, &error), 0);
 }
 
 static void test_an_incomplete_first_copy_of_the_objects_does_not_count(void **state)
@@ -381,9 +384,13 @@ static void test_volumes_without_a_copy_fail_the_backup(void **state)
 static void test_a_shutdown_makes_a_final_copy(void **state)
 {
     (void)state;
+    options.keep_us = 0;
     start_with_volume();
+    change_all("second");
+    ok(back_up());
     change_all("last");
     backup_finish(n.backup, clock_mono_us() + PATIENCE_US);
+    assert_int_equal(count_files(POINT_FILES), 3); /* it has no time for pruning */
     assert_all(LATEST, "last");
     refused(back_up(), "stopped before its backup was complete");
 }
@@ -418,17 +425,23 @@ static bool has_history(const char *expected)
 
 static void test_the_history_has_each_change_of_a_user_once_and_no_secret(void **state)
 {
-#define EARLIER "admin patch prices (); admin create prices (); admin create shop (); "
+#define EARLIER "anna patch prices (); anna create prices (); "
+    static const struct target_fault full = {"put", "node/changes/*"};
     (void)state;
+    n.writer = n.person;
     set_price("1");
+    target_fault = &full;
     start_backup();
+    eventually(back_up());
+    assert_contains(error.message, TARGET_FAILURE);
+    target_fault = NULL;
     eventually(has_history(EARLIER));
     stop_backup();
     set_price("2");
     create(&secrets, jq("{'metadata':{'name':'db'},'stringData':{'tea':'secret'}}"));
     destroy(&secrets, "db");
     start_backup();
-    eventually(has_history("admin delete db (); admin create db (); admin patch prices (1); " EARLIER));
+    eventually(has_history("anna delete db (); anna create db (); anna patch prices (1); " EARLIER));
 
     json_auto_t *answer = NULL, *question = jq("{'action':'changes','cluster':'another'}");
     ok(catalog_answer(&(struct catalog){.vault = &vault}, question, &answer, &error));
@@ -451,4 +464,4 @@ static const struct CMUnitTest tests[] = {
     NODE_TEST(test_a_shutdown_makes_a_final_copy),
     NODE_TEST(test_the_history_has_each_change_of_a_user_once_and_no_secret),
 };
-UNIT_MAIN(tests)
+NODE_MAIN(tests)

@@ -182,7 +182,7 @@ static void test_a_deleted_namespace_is_read_as_it_was_before(void **state)
     (void)state;
     create(&secrets, jq("{'metadata':{'name':'db'},'data':{'password':'dGVh'}}"));
     back_up_twice("node");
-    ok(client_delete(n.admin, &kube_namespaces, NULL, "shop", NULL, &error));
+    ok(client_delete(n.writer, &kube_namespaces, NULL, "shop", NULL, &error));
     destroy(&secrets, "db");
     destroy(&claims, "db");
     destroy(&volumes, "pv-db");
@@ -292,7 +292,7 @@ static void test_the_data_of_an_existing_claim_is_never_replaced(void **state)
     add_claim("unbound", "");
     refused(restore_claim("node", "unbound", first_us), "names no volume");
     add_claim("going", "restored");
-    ok(client_delete(n.admin, &claims, "shop", "going", NULL, &error));
+    ok(client_delete(n.writer, &claims, "shop", "going", NULL, &error));
     refused(restore_claim("node", "going", first_us), "is being deleted");
     refused(restore_claim("node", "missing", first_us), "not found");
     add_claim("old", "restored");
@@ -389,6 +389,12 @@ static void test_a_failure_on_an_agent_is_not_acknowledged(void **state)
     host.disk_is_full = true;
     refused(restore_claim("till", "old", LATEST), "less than 6%");
     host.disk_is_full = false;
+    json_t *of_replica = request("volume", "old", LATEST, NULL);
+    json_t *annotations = json_at(of_replica, "volume", "metadata", "annotations");
+    json_set_str(annotations, STORAGE_MADE_BY, STORAGE_KEPT);
+    refused(ask("till", json_incref(of_replica)), "cannot have replicated volumes");
+    json_set_str(annotations, STORAGE_MADE_BY, STORAGE_MIRRORED);
+    refused(ask("node", of_replica), "lacks DRBD");
     start_agent(false);
     refused(restore_claim("till", "old", LATEST), "storage disabled");
     assert_false(exists(&volumes, "restored"));
@@ -471,4 +477,4 @@ static const struct CMUnitTest tests[] = {
     AGENT_TEST(test_an_agent_without_a_connection_keeps_its_last_copy),
     AGENT_TEST(test_an_agent_learns_whether_its_requested_copy_is_stored),
 };
-UNIT_MAIN(tests)
+NODE_MAIN(tests)

@@ -332,6 +332,9 @@ static void test_a_bucket_with_versioning_keeps_only_current_files(void **state)
     bucket.status = 403;
     refused(put("points/2", "refused"), "403");
     assert_stored("points/2", "two");
+    bucket.status = 200; /* as a retry that the bucket answers with the same version */
+    ok(put("points/2", "two"));
+    assert_stored("points/2", "two");
     ok(repository_remove(&vault, "points/2", &error));
     assert_int_equal(count_versions("site/node/points/2"), 0);
     assert_stored("points/1", "new");

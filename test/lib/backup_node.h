@@ -24,7 +24,7 @@
 #include "pack/disk_reserve.h"
 
 #define PATIENCE_US INT64_C(60000000)
-#define RESTARTS_MAX 8
+#define RESTARTS_MAX 100
 #define IMAGE "registry.example/shop:1"
 #define CLAIM_SPEC "'accessModes':['ReadWriteOnce'],'resources':{'requests':{'storage':'1Mi'}}"
 #define DB_DIR "volumes/pv-db_shop_db" /* of add_volume("db", …) */
@@ -36,9 +36,10 @@ static const struct client_resource secrets = {"", "v1", "secrets"};
 
 static struct {
     struct api_fixture api;
-    struct client *admin, *system;
+    struct client *system, *person;
+    struct client *writer; /* of the functions below; the first of the two, unless a case changes it */
     struct backup_setup setup;
-    struct backup *backup, *stopped[RESTARTS_MAX];
+    struct backup *backup, *stopped[RESTARTS_MAX]; /* these can be freed only after the ledger */
     size_t stops;
     struct backup_service *service;
     char storage[128]; /* "storage" in the scratch directory, for restored volumes */
@@ -164,7 +165,7 @@ static inline const char *namespace_of(const struct client_resource *resource)
 static inline json_t *get(const struct client_resource *resource, const char *name)
 {
     json_t *object = NULL;
-    client_get(n.admin, resource, namespace_of(resource), name, &object, NULL);
+    client_get(n.writer, resource, namespace_of(resource), name, &object, NULL);
     return object;
 }
 
@@ -176,16 +177,14 @@ static inline bool exists(const struct client_resource *resource, const char *na
 
 static inline void create(const struct client_resource *resource, json_t *object)
 {
-    ok(client_create(resource == &kube_nodes ? n.system : n.admin, resource, namespace_of(resource), object,
-                     NULL, &error));
+    ok(client_create(n.writer, resource, namespace_of(resource), object, NULL, &error));
     json_decref(object);
 }
 
 static inline void patch(const struct client_resource *resource, const char *name, json_t *change)
 {
-    ok(client_patch(resource == &kube_nodes ? n.system : n.admin, resource,
-                    json_at(change, "status") ? "status" : NULL, namespace_of(resource), name,
-                    CLIENT_PATCH_MERGE, change, NULL, &error));
+    ok(client_patch(n.writer, resource, json_at(change, "status") ? "status" : NULL, namespace_of(resource),
+                    name, CLIENT_PATCH_MERGE, change, NULL, &error));
     json_decref(change);
 }
 
@@ -193,7 +192,7 @@ static inline void patch(const struct client_resource *resource, const char *nam
 static inline void destroy(const struct client_resource *resource, const char *name)
 {
     json_auto_t *at_once = jq("{'gracePeriodSeconds':0}");
-    ok(client_delete(n.admin, resource, namespace_of(resource), name, at_once, &error));
+    ok(client_delete(n.writer, resource, namespace_of(resource), name, at_once, &error));
     if (exists(resource, name))
         patch(resource, name, jq("{'metadata':{'finalizers':null}}"));
 }
@@ -308,17 +307,60 @@ static inline void stop_backup(void)
     n.backup = NULL;
 }
 
+/* ---- around the cases ---- */
+
+static inline void destroy_all(const struct client_resource *resource)
+{
+    json_auto_t *items = NULL;
+    ok(client_list(n.system, resource, namespace_of(resource), NULL, NULL, &items, &error));
+    for (size_t i = 0; i < json_array_size(items); i++)
+        destroy(resource, kube_name(json_array_get(items, i)));
+}
+
+static inline void finish_deletion_of_shop(void)
+{
+    json_auto_t *shop = get(&kube_namespaces, "shop");
+    json_object_del(json_at(shop, "spec"), "finalizers");
+    if (kube_deleting(shop))
+        ok(client_update(n.system, &kube_namespaces, "finalize", shop, NULL, &error));
+}
+
 /* The backup is not started yet. Rounds come only on request: the first regular one is due after a minute. */
 static inline int backup_node_open(void **state)
 {
     int rc = backup_files_open(state);
-    memset(&n, 0, sizeof(n));
     memset(&host, 0, sizeof(host));
-    log_set_level(LOG_LEVEL_ERROR);
     snprintf(n.storage, sizeof(n.storage), "%s/storage", scratch.path);
+    n.writer = n.system;
+    n.setup.node_name = "node";
+    add_node("node", "");
+    if (!exists(&kube_namespaces, "shop"))
+        create(&kube_namespaces, jq("{'metadata':{'name':'shop'}}"));
+    return rc;
+}
+
+static inline int backup_node_close(void **state)
+{
+    static const struct client_resource *const used[] = {&kube_pods, &claims,  &volumes,
+                                                         &configs,   &secrets, &kube_nodes};
+    target_fault = NULL;
+    sync_watch(NULL);
+    stop_backup();
+    n.writer = n.system;
+    for (size_t i = 0; i < COUNT(used); i++)
+        destroy_all(used[i]);
+    finish_deletion_of_shop();
+    return backup_files_close(state);
+}
+
+/* The cases share the server, whose start would be most of their time. */
+static inline int backup_server_open(void **state)
+{
+    (void)state;
+    log_set_level(LOG_LEVEL_ERROR);
     api_fixture_open(&n.api);
-    n.admin = api_local_client(n.api.server, "admin", api_masters, 2);
     n.system = api_local_client(n.api.server, "system:apiserver", api_masters, 2);
+    n.person = api_local_client(n.api.server, "anna", api_masters, 2);
     n.setup = (struct backup_setup){.options = &options,
                                     .server = n.api.server,
                                     .ledger = n.api.ledger,
@@ -326,27 +368,30 @@ static inline int backup_node_open(void **state)
                                     .rpc = n.api.server->neighbours,
                                     .relay = backup_relay_start(n.api.server->neighbours, "node"),
                                     .data_dir = n.api.dir,
-                                    .node_name = "node",
                                     .runtime = "containerd.sock"};
-    add_node("node", "");
-    create(&kube_namespaces, jq("{'metadata':{'name':'shop'}}"));
-    return rc;
+    return 0;
 }
 
-static inline int backup_node_close(void **state)
+static inline int backup_server_close(void **state)
 {
-    target_fault = NULL;
-    sync_watch(NULL);
-    stop_backup();
+    (void)state;
     backup_relay_stop(n.setup.relay);
-    api_local_client_free(n.admin);
+    api_local_client_free(n.person);
     api_local_client_free(n.system);
     api_fixture_close(&n.api);
     while (n.stops)
         backup_free(n.stopped[--n.stops]);
-    return backup_files_close(state);
+    return 0;
 }
 
 #define NODE_TEST(name) cmocka_unit_test_setup_teardown(name, backup_node_open, backup_node_close)
+
+#define NODE_MAIN(tests)                                                               \
+    int main(int argc, char **argv)                                                    \
+    {                                                                                  \
+        if (argc > 1)                                                                  \
+            cmocka_set_test_filter(argv[1]);                                           \
+        return cmocka_run_group_tests(tests, backup_server_open, backup_server_close); \
+    }
 
 #endif

@@ -172,6 +172,35 @@ static void a_copy_that_refers_to_other_data_is_refused(void **state)
     ok(system("test ! -e node/damaged"));
 }
 
+static json_t *last_copy;
+static const char *exchanged; /* "pack" or "index" */
+
+static json_t *exchange_one_stream(struct chunks *to)
+{
+    json_t *copy = json_deep_copy(last_copy);
+    (void)to;
+    json_set_str(copy, exchanged, json_str(others, exchanged));
+    return copy;
+}
+
+static void a_copy_is_checked_unless_both_streams_are_the_last_ones(void **state)
+{
+    (void)state;
+    json_auto_t *first = run(copy_data);
+    last_copy = json_at(first, "volumes", "v");
+    json_auto_t *stored = json_object(),
+                *order = json_pack("{s{s{ss}} s[{s{ss}}] s{sO}}", "node", "metadata", "name", "till",
+                                   "volumes", "metadata", "name", "v", "before", "v", last_copy);
+    ok(copy_folder_mark(&vault, last_copy, stored, &err));
+    behave = exchange_one_stream;
+    for (int i = 0; i < 2; i++) {
+        exchanged = i ? "index" : "pack";
+        json_auto_t *result = agent_copy(&setup, &(struct chunks){.vault = &vault, .stored = stored}, order);
+        assert_null(json_at(result, "volumes", "v"));
+        assert_non_null(strstr(json_str_or_empty(result, "problems", "v"), "data that it has not sent"));
+    }
+}
+
 static void an_agent_reads_only_what_is_granted_and_only_meanwhile(void **state)
 {
     (void)state;
@@ -186,6 +215,9 @@ static void an_agent_reads_only_what_is_granted_and_only_meanwhile(void **state)
     asker = "barn";
     assert_int_equal(backup_relay_get(agent, question, pack, &bytes, &err), ERR_FORBIDDEN);
     asker = "till";
+    json_auto_t *guessed = json_deep_copy(question);
+    json_set_int(guessed, "grant", grant.id ^ 1);
+    assert_int_equal(backup_relay_get(agent, guessed, pack, &bytes, &err), ERR_FORBIDDEN);
     backup_grant_close(setup.relay, &grant);
     assert_int_equal(backup_relay_get(agent, question, pack, &bytes, &err), ERR_FORBIDDEN);
 }
@@ -193,6 +225,7 @@ static void an_agent_reads_only_what_is_granted_and_only_meanwhile(void **state)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(a_copy_shares_no_chunk_with_others_and_can_be_restored, begin, end),
     cmocka_unit_test_setup_teardown(a_copy_that_refers_to_other_data_is_refused, begin, end),
+    cmocka_unit_test_setup_teardown(a_copy_is_checked_unless_both_streams_are_the_last_ones, begin, end),
     cmocka_unit_test_setup_teardown(an_agent_reads_only_what_is_granted_and_only_meanwhile, begin, end),
 };
 UNIT_MAIN(tests)
