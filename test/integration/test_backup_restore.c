@@ -138,6 +138,22 @@ static void test_an_earlier_time_has_the_objects_and_the_copy_of_then(void **sta
     assert_string_equal(json_str_or_empty(prices, "data", "tea"), "first");
 }
 
+static void test_volumes_without_a_copy_are_empty_or_left_alone(void **state)
+{
+    (void)state;
+    add_volume("cache", "node", "excluded");
+    patch(&volumes, "pv-cache", jq("{'metadata':{'annotations':{'katena.io/backup':'false'}}}"));
+    put_file("host/file", "of the host");
+    create(&volumes, jq("{'metadata':{'name':'host'},'spec':{'hostPath':{'path':'%s/host'},"
+                        "'capacity':{'storage':'1Mi'},'accessModes':['ReadWriteOnce']}}",
+                        scratch.path));
+    back_up_and_lose_node();
+    ok(restore_data_only(LATEST));
+    assert_contains(printed, "volume of shop/cache: EMPTY");
+    assert_int_equal(count_files("volumes/pv-cache_shop_cache"), 1);
+    assert_file("host/*", "of the host");
+}
+
 static void test_nothing_is_overwritten(void **state)
 {
     static const char *const taken[] = {DB_DIR "/rows",  DB_DIR,          "new/pki/ca.key",
@@ -264,6 +280,9 @@ static void test_what_an_earlier_attempt_has_left_is_moved_aside_first(void **st
     put_file(DB_DIR "/original", "put back by hand");
 
     sync_watch(".");
+    sync_fail("fsync", 1);
+    refused(restore(first_us), "restoring.json");
+    assert_file(DB_DIR "/original", "put back by hand");
     sync_fail("syncfs", 1);
     refused(restore(first_us), strerror(EIO));
     assert_int_equal(count_files(DB_DIR "/*"), 0);
@@ -273,6 +292,7 @@ static void test_what_an_earlier_attempt_has_left_is_moved_aside_first(void **st
     assert_file(DB_DIR "/*", "first");
     assert_file(DB_DIR ".before-restore-*/rows", "second");
     assert_file(DB_DIR ".before-restore-*/original", "put back by hand");
+    assert_file("new/manifests.before-restore-*/shop.yaml", "manifest");
 }
 
 static void remove_stream(const char *stream)
@@ -395,6 +415,7 @@ static void test_a_node_that_rejoins_does_not_replace_newer_replicas(void **stat
 static const struct CMUnitTest tests[] = {
     RESTORE_TEST(test_a_lost_node_comes_back_with_objects_keys_and_data),
     RESTORE_TEST(test_an_earlier_time_has_the_objects_and_the_copy_of_then),
+    RESTORE_TEST(test_volumes_without_a_copy_are_empty_or_left_alone),
     RESTORE_TEST(test_nothing_is_overwritten),
     RESTORE_TEST(test_a_restore_is_finished_only_when_all_is_durable),
     RESTORE_TEST(test_a_failed_sync_fails_the_restore_and_a_repetition_finishes_it),

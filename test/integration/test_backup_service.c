@@ -18,6 +18,7 @@ static struct {
     struct backup_service *service;
     char storage[128];
     atomic_bool was_sent_key; /* that of the backup */
+    json_t *readable;         /* not NULL: gets the chunks that it may read while it copies */
 } agent;
 
 /* Takes the question. */
@@ -93,6 +94,8 @@ int __wrap_http_peer_rpc_dial(void *server, const char *node, const char *servic
     json_dump_buf(&text, question);
     if (strstr(buf_str(&text), BACKUP_TEST_KEY))
         agent.was_sent_key = true;
+    if (agent.readable && backup_relay_list(agent.rpc, question, agent.readable, err))
+        return err->code;
     return !strcmp(node, "till") ? peer_rpc_answer(agent.rpc, service, question, fd, err)
                                  : err_set(err, ERR_UNAVAILABLE, "node %s is unreachable", node);
 }
@@ -380,6 +383,24 @@ static void test_the_volume_of_an_agent_is_restored_there_without_the_key(void *
     assert_false(agent.was_sent_key);
 }
 
+static void test_an_agent_may_read_only_its_own_chunks_and_replaces_lost_ones(void **state)
+{
+    (void)state;
+    json_auto_t *point = NULL, *readable = json_object();
+    add_volume("private", "node", "of the server");
+    back_up_twice("till");
+    agent.readable = readable;
+    ok(back_up());
+    agent.readable = NULL;
+    ok(point_load(&vault, LATEST, &point, &(int64_t){0}, &error));
+    assert_non_null(json_at(readable, json_str(point, "volumes", "pv-db", "pack")));
+    assert_null(json_at(readable, json_str(point, "volumes", "pv-private", "pack")));
+
+    remove_files("target/node/chunks");
+    ok(back_up());
+    assert_copy("pv-db", LATEST, "second");
+}
+
 static void test_a_failure_on_an_agent_is_not_acknowledged(void **state)
 {
     (void)state;
@@ -436,7 +457,8 @@ static void test_an_agent_learns_whether_its_requested_copy_is_stored(void **sta
 {
     static const struct target_fault faults[] = {{"put", "node/points/*"}, {"put", "node/chunks/*"}};
     (void)state;
-    back_up_twice("till");
+    options.keep_us = 0;
+    int64_t first_us = back_up_twice("till");
     put_file(DB_DIR "/rows", "drained");
     target_fault = &faults[0];
     refused(ask_for_copy(), TARGET_FAILURE);
@@ -452,6 +474,8 @@ static void test_an_agent_learns_whether_its_requested_copy_is_stored(void **sta
     put_file(DB_DIR "/rows", "shut down");
     backup_service_finish(agent.service, clock_mono_us() + PATIENCE_US);
     assert_copy("pv-db", LATEST, "shut down");
+
+    assert_copy("pv-db", first_us, "first"); /* its requests prune nothing */
 
     int more = 0;
     while (more < 10 && !ask_for_copy())
@@ -473,6 +497,7 @@ static const struct CMUnitTest tests[] = {
     SERVER_TEST(test_a_file_is_restored_durably_and_the_old_one_is_kept),
     SERVER_TEST(test_a_file_that_a_pod_creates_meanwhile_is_not_replaced),
     AGENT_TEST(test_the_volume_of_an_agent_is_restored_there_without_the_key),
+    AGENT_TEST(test_an_agent_may_read_only_its_own_chunks_and_replaces_lost_ones),
     AGENT_TEST(test_a_failure_on_an_agent_is_not_acknowledged),
     AGENT_TEST(test_an_agent_without_a_connection_keeps_its_last_copy),
     AGENT_TEST(test_an_agent_learns_whether_its_requested_copy_is_stored),

@@ -267,6 +267,36 @@ static void test_no_workload_is_created_while_its_claim_is_refused(void **state)
     assert_data_is_back();
 }
 
+static void test_a_refused_secret_stops_the_workloads_only_if_an_operator_owns_it(void **state)
+{
+    for (int owned = 0; owned <= 1; owned++) {
+        undo_begin(state);
+        user_creates(&configs, named("operator"));
+        user_creates(&secrets, owned ? owned_by(&configs, "operator", named("password")) : named("password"));
+        user_creates(APPS("statefulsets"), stateful_set());
+        session = ns;
+        user_deletes(APPS("statefulsets"), "db");
+        struct change change = user_deletes(&secrets, "password");
+        create(&quotas, ns, jq("{'metadata':{'name':'none'},'spec':{'hard':{'secrets':'0'}}}"));
+        eventually(has_quota_status());
+        undo(by_id(change));
+        assert_contains(item_text("steps", "password", "error"), "quota");
+        assert_int_equal(exists(APPS("statefulsets"), ns, "db"), !owned);
+        assert_false(json_bool_at(result, "recovering"));
+    }
+}
+
+static void test_a_claim_that_was_never_bound_lacks_no_data(void **state)
+{
+    (void)state;
+    user_creates(&claims, jq("{'metadata':{'name':'data'},'spec':{'volumeName':'none'," SPEC "}}"));
+    struct change change = user_deletes(&claims, "data");
+    eventually(!exists(&claims, ns, "data"));
+    undo(by_id(change));
+    assert_steps("create data; ");
+    assert_true(is_complete());
+}
+
 static void test_an_owned_claim_is_never_left_to_its_controller(void **state)
 {
     (void)state;
@@ -293,6 +323,8 @@ static const struct CMUnitTest tests[] = {
     UNDO_TEST(test_an_undo_is_repeated_when_the_node_of_the_volume_is_back),
     UNDO_TEST(test_a_volume_that_is_about_to_be_deleted_is_not_bound_again),
     UNDO_TEST(test_no_workload_is_created_while_its_claim_is_refused),
+    UNDO_TEST(test_a_refused_secret_stops_the_workloads_only_if_an_operator_owns_it),
+    UNDO_TEST(test_a_claim_that_was_never_bound_lacks_no_data),
     UNDO_TEST(test_an_owned_claim_is_never_left_to_its_controller),
 };
 UNDO_MAIN(tests, open_all, close_all)

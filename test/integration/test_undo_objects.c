@@ -1,13 +1,8 @@
-/* What an undo takes back, what it leaves alone, and who may ask for it. The controllers run. */
+/* What an undo takes back, and what it leaves alone. The controllers run. */
 #include "undo_fixture.h"
 
 static const struct client_resource services = {"", "v1", "services"};
 static const struct client_resource definitions = {"apiextensions.k8s.io", "v1", "customresourcedefinitions"};
-
-static json_t *of_object(const char *resource, const char *name)
-{
-    return jq("{'object':{'resource':'%s','namespace':'%s','name':'%s'}}", resource, ns, name);
-}
 
 static bool is_gone(const struct client_resource *resource, const char *namespace, const char *name)
 {
@@ -48,6 +43,7 @@ static void test_one_run_of_one_user_is_undone_together(void **state)
     become_admin("colleague");
     user_creates(&configs, config("by-colleague", "stays"));
     become_admin("admin");
+    patch(&configs, NULL, ns, "added", jq("{'data':{'by-controller':'yes'}}"));
     session = "another run";
     user_creates(&configs, config("by-another-run", "stays"));
 
@@ -72,6 +68,8 @@ static void test_the_last_change_is_an_undo_only_when_that_has_finished(void **s
     json_auto_t *receipt = json_pack("{sO}", "session", json_at(result, "session"));
 
     become_admin("colleague");
+    ok(call(undo_plan, json_deep_copy(json_at(result, "request"))));
+    assert_false(json_bool_at(result, "resumed"));
     ok(call(undo_finish, json_incref(receipt)));
     become_admin("admin");
     assert_int_equal(call(undo_finish, jq("{'session':'run'}")), ERR_BAD_REQUEST);
@@ -100,17 +98,37 @@ static void test_a_namespace_goes_back_to_a_time(void **state)
     user_creates(RBAC("clusterroles"), named(ns));
     assert_int_equal(call(undo_plan, before_creation), ERR_BAD_REQUEST);
 
+    /* "1h" is a later time when the command is repeated. */
+    json_auto_t *repeated = from_now();
+    json_object_set_new(repeated, "relative", json_true());
     undo(json_incref(target));
     assert_steps("delete added; revert edited; ");
     assert_config("edited", "old");
 
-    /* "1h" is a later time when the command is repeated. */
-    json_t *repeated = from_now();
-    json_object_set_new(repeated, "relative", json_true());
-    json_set_str(repeated, "to", json_str(target, "to"));
-    undo(repeated);
+    undo(json_incref(repeated));
     assert_true(json_bool_at(result, "resumed"));
     assert_steps("");
+    finish();
+    undo(json_incref(repeated));
+    assert_steps("create added; revert edited; ");
+}
+
+static void test_what_an_operator_owns_follows_its_owner_back_in_time(void **state)
+{
+    (void)state;
+    user_creates(&configs, named("owner"));
+    user_creates(&configs, owned_by(&configs, "owner", named("deleted")));
+    json_t *target = from_now();
+    user_creates(&configs, owned_by(&configs, "owner", named("by-person")));
+    become_admin("system:serviceaccount:operators:db");
+    struct change change = user_creates(&configs, owned_by(&configs, "owner", named("owned")));
+    user_creates(&configs, named("not-owned"));
+    user_deletes(&configs, "deleted");
+    become_admin("admin");
+    undo(target);
+    assert_steps("delete by-person; create deleted; delete not-owned; ");
+    undo(by_id(change));
+    assert_steps("delete owned; ");
 }
 
 static void test_input_that_is_not_understood_undoes_nothing(void **state)
@@ -226,6 +244,38 @@ static void test_what_is_written_during_an_undo_is_not_overwritten(void **state)
     assert_config("extended", "old");
 }
 
+static void test_an_object_that_an_undo_has_brought_back_counts_as_the_original(void **state)
+{
+    (void)state;
+    struct change first = user_creates(&configs, config("a", "same"));
+    user_deletes(&configs, "a");
+    struct change second = user_creates(&configs, config("a", "same"));
+    undo(by_id(user_deletes(&configs, "a")));
+    undo(by_id(first));
+    assert_config("a", "same");
+    undo(by_id(second));
+    assert_config("a", NULL);
+}
+
+static void test_a_replacement_by_the_same_run_is_reverted_except_for_a_job(void **state)
+{
+#define JOB                                                                                    \
+    "{'metadata':{'name':'job'},'spec':{'suspend':true,'backoffLimit':%d,'template':{'spec':{" \
+    "'restartPolicy':'Never','containers':[{'name':'c','image':'i'}]}}}}"
+    static const struct client_resource jobs = {"batch", "v1", "jobs"};
+    (void)state;
+    user_creates(&configs, config("a", "old"));
+    user_creates(&jobs, jq(JOB, 1));
+    session = ns;
+    user_deletes(&configs, "a");
+    user_creates(&configs, config("a", "new"));
+    user_writes(API_DELETE, &jobs, "job", jq("{'propagationPolicy':'Background'}"));
+    undo(by_id(user_creates(&jobs, jq(JOB, 2))));
+    assert_steps("revert a; conflict job; ");
+    assert_contains(item_text("steps", "job", "message"), "another object has its name");
+    assert_config("a", "old");
+}
+
 static void test_a_deletion_is_awaited(void **state)
 {
     (void)state;
@@ -258,6 +308,21 @@ static void test_a_change_that_the_api_cannot_reverse_stays(void **state)
 }
 
 /* ---- namespaces, definitions and owners ---- */
+
+static void test_a_created_namespace_goes_with_its_own_objects_in_one_write(void **state)
+{
+    (void)state;
+    choose_namespace();
+    session = ns;
+    struct change change = user_creates(&kube_namespaces, named(ns));
+    user_creates(&configs, config("own", "new"));
+    session = NULL;
+    user_sets("own", "changed");
+    user_sets("own", "new");
+    undo(by_id(change));
+    assert_true(is_gone(&kube_namespaces, NULL, ns));
+    assert_int_equal(audited, 1);
+}
 
 static void test_a_created_namespace_is_deleted_unless_it_has_later_objects(void **state)
 {
@@ -304,6 +369,12 @@ static void test_a_definition_comes_back_with_its_objects_and_stays_for_them(voi
                          "'name':'v1','served':true,'storage':true,'schema':{'openAPIV3Schema':{"
                          "'type':'object','x-kubernetes-preserve-unknown-fields':true}}}]}}"));
     eventually(is_served(&teas));
+    user_creates(&configs, named("owner"));
+    user_creates(&teas,
+                 owned_by(&configs, "owner",
+                          jq("{'apiVersion':'example.com/v1','kind':'Tea','metadata':{'name':'owned'}}")));
+    undo(by_id(creation));
+    assert_steps("conflict teas.example.com; ");
     user_creates(&teas, jq("{'apiVersion':'example.com/v1','kind':'Tea','metadata':{'name':'green'}}"));
     undo(by_id(user_creates(&teas, jq("{'apiVersion':'example.com/v1','kind':'Tea',"
                                       "'metadata':{'name':'black'}}"))));
@@ -434,6 +505,19 @@ static void test_one_helm_revision_is_undone(void **state)
     assert_config("settings", "1");
 }
 
+static void test_the_records_of_a_release_with_a_later_revision_stay(void **state)
+{
+    (void)state;
+    helm_install();
+    struct change upgrade = user_creates(&secrets, record(RECORD(2), "deployed"));
+    user_patches(&secrets, RECORD(1), record(RECORD(1), "superseded"));
+    user_creates(&secrets, record(RECORD(3), "deployed"));
+    user_patches(&secrets, RECORD(2), record(RECORD(2), "superseded"));
+    undo(by_id(upgrade));
+    assert_steps("conflict " RECORD(1) "; conflict " RECORD(2) "; ");
+    assert_int_equal(audited, 0);
+}
+
 static void test_a_helm_uninstall_is_undone_with_its_records(void **state)
 {
     (void)state;
@@ -447,136 +531,28 @@ static void test_a_helm_uninstall_is_undone_with_its_records(void **state)
     assert_string_equal(kube_label(restored, "status"), "deployed");
 }
 
-/* ---- permissions ---- */
-
-static void test_a_change_that_one_may_not_read_cannot_be_found(void **state)
-{
-    (void)state;
-    json_auto_t *since = from_now();
-    session = ns;
-    struct change of_config = user_creates(&configs, config("a", "stays"));
-    struct change of_secret = user_creates(&secrets, named("password"));
-    become_tenant();
-    assert_int_equal(call(undo_plan, json_incref(since)), ERR_NOT_FOUND);
-    grant(ALL_VERBS, "'configmaps'");
-    grant("'delete'", "'secrets'");
-    assert_int_equal(call(undo_plan, by_id(of_secret)), ERR_NOT_FOUND);
-    assert_int_equal(call(undo_plan, of_object("secrets", "password")), ERR_NOT_FOUND);
-    assert_int_equal(call(undo_plan, of_object("configmaps", "never")), ERR_NOT_FOUND);
-    assert_int_equal(call(undo_plan, by_id(of_config)), ERR_FORBIDDEN);
-    assert_null(strstr(error.message, "password"));
-}
-
-static void test_each_write_of_a_plan_needs_its_permission(void **state)
-{
-    static const char *const two_of_three[] = {"'create','update'", "'create','delete'", "'update','delete'",
-                                               "'create','update','delete'"};
-    (void)state;
-    for (size_t i = 0; i < 4; i++) {
-        undo_begin(state);
-        user_creates(&configs, config("edited", "old"));
-        user_creates(&configs, config("deleted", "old"));
-        session = ns;
-        user_creates(&configs, config("added", "new"));
-        user_sets("edited", "new");
-        struct change change = user_deletes(&configs, "deleted");
-        json_t *request = plan(by_id(change));
-        assert_string_equal(json_str(result, "change", "user"), "admin");
-        grant(READ, "'configmaps'");
-        grant(two_of_three[i], "'configmaps'");
-        become_tenant();
-        assert_int_equal(call(undo_apply, request), i < 3 ? ERR_FORBIDDEN : 0);
-        assert_int_equal(audited, i < 3 ? 0 : 3);
-    }
-    assert_null(json_at(result, "change", "user"));
-    assert_config("edited", "old");
-}
-
-static void test_what_a_controller_owns_is_left_to_it_without_a_permission(void **state)
-{
-    (void)state;
-    user_creates(&configs, config("owner", "old"));
-    user_creates(&secrets, owned_by(&configs, "owner", named("password")));
-    grant(ALL_VERBS, "'configmaps'");
-    become_tenant();
-    user_deletes(&configs, "owner");
-    eventually(!exists(&secrets, ns, "password"));
-    undo(json_object());
-    assert_steps("create owner; ");
-    assert_string_equal(json_str(result, "change", "user"), "tenant");
-    assert_contains(json_str_or_empty(result, "warning"), "left to their controllers");
-    assert_false(exists(&secrets, ns, "password"));
-}
-
-static void test_a_new_tenant_of_a_name_gets_nothing_of_the_old_namespace(void **state)
-{
-    (void)state;
-    user_creates(&secrets, named("password"));
-    json_auto_t *since = from_now();
-    struct change change = user_deletes(&secrets, "password");
-    user_deletes(&kube_namespaces, ns);
-    eventually(!exists(&kube_namespaces, NULL, ns));
-    undo(by_id(change));
-    assert_steps("conflict password; ");
-
-    user_creates(&kube_namespaces, named(ns));
-    json_decref(plan(by_id(change)));
-    assert_contains(json_str_or_empty(result, "warning"), "its present users will get these objects");
-    grant(ALL_VERBS, "'*'");
-    become_tenant();
-    user_creates(&configs, config("own", "new"));
-    assert_int_equal(call(undo_plan, by_id(change)), ERR_NOT_FOUND);
-    assert_int_equal(call(undo_plan, json_incref(since)), ERR_BAD_REQUEST);
-}
-
-static void test_lists_have_only_what_one_may_read(void **state)
-{
-    (void)state;
-    user_creates(&configs, config("elsewhere", ""));
-    grant(READ, "'configmaps'");
-    enter_namespace();
-    grant(READ, "'configmaps'");
-    session = ns;
-    user_creates(&configs, config("back", ""));
-    user_creates(&configs, config("missing", ""));
-    session = NULL;
-    user_deletes(&configs, "back");
-    user_deletes(&configs, "missing");
-    create(&configs, ns, config("back", ""));
-    user_creates(&secrets, named("password"));
-    user_deletes(&secrets, "password");
-
-    ok(call(undo_list_deleted, jq("{'namespace':'%s'}", ns)));
-    assert_listed("items", "user", "admin password; admin missing; ");
-    become_tenant();
-    ok(call(undo_list_deleted, jq("{'namespace':'%s'}", ns)));
-    assert_listed("items", "user", " missing; ");
-    ok(call(undo_list_changes, jq("{'namespace':'%s'}", ns)));
-    assert_listed("items", "verb", "delete missing; delete back; create missing; ");
-}
-
 static const struct CMUnitTest tests[] = {
     UNDO_TEST(test_an_edit_is_reverted_except_for_fields_that_were_changed_again),
     UNDO_TEST(test_one_run_of_one_user_is_undone_together),
     UNDO_TEST(test_the_last_change_is_an_undo_only_when_that_has_finished),
     UNDO_TEST(test_a_namespace_goes_back_to_a_time),
+    UNDO_TEST(test_what_an_operator_owns_follows_its_owner_back_in_time),
     UNDO_TEST(test_input_that_is_not_understood_undoes_nothing),
     UNDO_TEST(test_nothing_is_written_if_the_plan_is_out_of_date),
     UNDO_TEST(test_objects_that_were_changed_or_replaced_later_stay),
     UNDO_TEST(test_what_is_written_during_an_undo_is_not_overwritten),
+    UNDO_TEST(test_an_object_that_an_undo_has_brought_back_counts_as_the_original),
+    UNDO_TEST(test_a_replacement_by_the_same_run_is_reverted_except_for_a_job),
     UNDO_TEST(test_a_deletion_is_awaited),
     UNDO_TEST(test_a_change_that_the_api_cannot_reverse_stays),
+    UNDO_TEST(test_a_created_namespace_goes_with_its_own_objects_in_one_write),
     UNDO_TEST(test_a_created_namespace_is_deleted_unless_it_has_later_objects),
     UNDO_TEST(test_a_definition_comes_back_with_its_objects_and_stays_for_them),
     UNDO_TEST(test_dependents_come_back_with_their_owner),
     UNDO_TEST(test_an_object_comes_back_without_an_owner_that_is_gone),
     UNDO_TEST(test_a_service_keeps_its_address_unless_another_has_got_it),
     UNDO_TEST(test_one_helm_revision_is_undone),
+    UNDO_TEST(test_the_records_of_a_release_with_a_later_revision_stay),
     UNDO_TEST(test_a_helm_uninstall_is_undone_with_its_records),
-    UNDO_TEST(test_a_change_that_one_may_not_read_cannot_be_found),
-    UNDO_TEST(test_each_write_of_a_plan_needs_its_permission),
-    UNDO_TEST(test_what_a_controller_owns_is_left_to_it_without_a_permission),
-    UNDO_TEST(test_a_new_tenant_of_a_name_gets_nothing_of_the_old_namespace),
-    UNDO_TEST(test_lists_have_only_what_one_may_read),
 };
 UNDO_MAIN(tests, cluster_open, cluster_close)

@@ -3,6 +3,8 @@
  * be checked. */
 #include "undo_fixture.h"
 
+#include "helm/helm.h"
+
 #define READS_CONFIG "'envFrom':[{'configMapRef':{'name':'settings'}}]"
 #define EMPTY_DIR "{'name':'scratch','emptyDir':{}}"
 #define TEMPLATE \
@@ -258,6 +260,33 @@ static void test_replacing_a_pod_takes_the_permissions_to_list_and_delete_it(voi
     assert_pods("");
 }
 
+#define ADMISSION(plural) (&(struct client_resource){"admissionregistration.k8s.io", "v1", plural})
+
+static bool may_delete(const char *name)
+{
+    json_auto_t *dry_run = jq("{'dryRun':['All']}");
+    return !client_delete(c.client, &kube_pods, ns, name, dry_run, NULL);
+}
+
+static void test_a_deletion_that_admission_refuses_fails_the_recovery(void **state)
+{
+    (void)state;
+    create(ADMISSION("validatingadmissionpolicies"), NULL,
+           jq("{'metadata':{'name':'keep'},'spec':{'validations':[{'expression':'false'}],"
+              "'matchConstraints':{'resourceRules':[{'apiGroups':[''],'apiVersions':['v1'],"
+              "'operations':['DELETE'],'resources':['pods'],'resourceNames':['protected']}]}}}"));
+    create(ADMISSION("validatingadmissionpolicybindings"), NULL,
+           jq("{'metadata':{'name':'keep'},'spec':{'policyName':'keep','validationActions':['Deny']}}"));
+    add_web(1);
+    struct change change = user_sets("settings", "wrong");
+    add_pod("protected", RUNNING);
+    eventually(!may_delete("protected"));
+    agree(change);
+    apply();
+    recover("failed");
+    assert_pods("protected ");
+}
+
 static void test_a_pod_with_the_token_of_a_deleted_account_is_replaced(void **state)
 {
     (void)state;
@@ -269,9 +298,10 @@ static void test_a_pod_with_the_token_of_a_deleted_account_is_replaced(void **st
     assert_planned("replace a; ");
     apply();
     recover("recovering");
-    add_pod("b", RUNNING);
+    assert_pods("");
+    add_pod("a", RUNNING);
     recover("recovered");
-    assert_pods("b ");
+    assert_pods("a ");
 }
 
 static void test_a_pod_that_was_created_under_a_wrong_limit_range_is_replaced(void **state)
@@ -343,6 +373,32 @@ static void test_pods_that_began_to_fail_after_the_change_are_replaced(void **st
     recover("recovering");
     assert_pods("bare failing-with-data later starting ");
     assert_contains(item_text("workloads", "web", "message"), "CrashLoopBackOff");
+}
+
+static void add_member(const char *name, const char *revision, const char *state)
+{
+    json_t *member = owned_by(&stateful_sets, "db", pod(name, ""));
+    json_object_set_new(json_at(member, "metadata"), "labels",
+                        jq("{'controller-revision-hash':'%s'}", revision));
+    create(&kube_pods, ns, member);
+    set_state(name, state);
+}
+
+static void test_only_a_failing_pod_of_an_abandoned_revision_blocks_a_rollout(void **state)
+{
+    (void)state;
+    user_creates(&stateful_sets, workload("db", 4));
+    report_ready(&stateful_sets, "db", 4, 4);
+    struct change change = user_creates(&configs, named("read-by-an-operator"));
+    patch(&stateful_sets, "status", ns, "db", jq("{'status':{'currentRevision':'1','updateRevision':'3'}}"));
+    add_member("db-0", "1", STARTING);
+    add_member("db-1", "2", STARTING);
+    add_member("db-2", "2", RUNNING);
+    add_member("db-3", "3", STARTING);
+    agree(change);
+    apply();
+    recover("recovering");
+    assert_pods("db-0 db-2 db-3 ");
 }
 
 static void test_a_failure_with_another_cause_is_left_alone(void **state)
@@ -510,6 +566,42 @@ static void test_the_claims_of_a_scaled_down_stateful_set_come_back(void **state
     assert_steps("create data-db-0; revert db; ");
 }
 
+static void test_the_release_of_a_helm_chart_comes_back_with_it(void **state)
+{
+#define OF_RELEASE "{'metadata':{'name':'%s','annotations':{'meta.helm.sh/release-name':'%s'}}}"
+    static const struct client_resource charts = {"helm.cattle.io", "v1", "helmcharts"};
+    (void)state;
+    user_creates(&charts, jq("{'metadata':{'name':'app','finalizers':['example.com/"
+                             "x']},'spec':{'chart':'oci://charts.example/app'}}"));
+    user_creates(&configs, jq(OF_RELEASE, "own", "app"));
+    user_creates(&configs, jq(OF_RELEASE, "by-person", "app"));
+    user_creates(&configs, jq(OF_RELEASE, "other", "other"));
+    struct change change = user_deletes(&charts, "app");
+    user_deletes(&configs, "by-person");
+    become_admin(HELM_USER);
+    user_deletes(&configs, "own");
+    user_deletes(&configs, "other");
+    user_patches(&charts, "app", jq("{'metadata':{'finalizers':null}}"));
+    become_admin("admin");
+    undo(by_id(change));
+    assert_steps("create own; create app; ");
+}
+
+static void test_what_a_controller_creates_again_takes_no_permission(void **state)
+{
+    (void)state;
+    user_creates(&secrets, named("password"));
+    create(&configs, ns, named("kube-root-ca.crt"));
+    session = ns;
+    user_deletes(&configs, "kube-root-ca.crt");
+    struct change change = user_deletes(&secrets, "password");
+    grant(ALL_VERBS, "'secrets'");
+    become_tenant();
+    undo(by_id(change));
+    assert_steps("create password; ");
+    assert_true(is_complete());
+}
+
 static void test_the_plan_waits_for_dependents_that_are_yet_to_be_deleted(void **state)
 {
     (void)state;
@@ -528,16 +620,20 @@ static const struct CMUnitTest tests[] = {
     UNDO_TEST(test_the_data_of_an_empty_dir_is_deleted_only_after_a_warning),
     UNDO_TEST(test_a_pod_that_no_workload_would_create_again_stays),
     UNDO_TEST(test_replacing_a_pod_takes_the_permissions_to_list_and_delete_it),
+    UNDO_TEST(test_a_deletion_that_admission_refuses_fails_the_recovery),
     UNDO_TEST(test_a_pod_with_the_token_of_a_deleted_account_is_replaced),
     UNDO_TEST(test_a_pod_that_was_created_under_a_wrong_limit_range_is_replaced),
     UNDO_TEST(test_a_pod_of_a_wrong_template_is_replaced_unless_a_rollout_does_that),
     UNDO_TEST(test_pods_that_began_to_fail_after_the_change_are_replaced),
+    UNDO_TEST(test_only_a_failing_pod_of_an_abandoned_revision_blocks_a_rollout),
     UNDO_TEST(test_a_failure_with_another_cause_is_left_alone),
     UNDO_TEST(test_a_workload_has_recovered_only_if_it_stays_ready),
     UNDO_TEST(test_the_target_of_an_autoscaler_gets_its_replicas_back),
     UNDO_TEST(test_only_stuck_jobs_of_a_wrong_template_are_deleted),
     UNDO_TEST(test_bare_pods_that_a_taint_has_evicted_come_back),
     UNDO_TEST(test_the_claims_of_a_scaled_down_stateful_set_come_back),
+    UNDO_TEST(test_the_release_of_a_helm_chart_comes_back_with_it),
+    UNDO_TEST(test_what_a_controller_creates_again_takes_no_permission),
     UNDO_TEST(test_the_plan_waits_for_dependents_that_are_yet_to_be_deleted),
 };
 UNDO_MAIN(tests, open_api, close_api)

@@ -201,6 +201,11 @@ static inline json_t *by_id(struct change change)
     return jq("{'transaction':'%s'}", change.id);
 }
 
+static inline json_t *of_object(const char *resource, const char *name)
+{
+    return jq("{'object':{'resource':'%s','namespace':'%s','name':'%s'}}", resource, ns, name);
+}
+
 /* All changes in `ns` from now on. */
 static inline json_t *from_now(void)
 {
