@@ -156,8 +156,8 @@ static void test_volumes_without_a_copy_are_empty_or_left_alone(void **state)
 
 static void test_nothing_is_overwritten(void **state)
 {
-    static const char *const taken[] = {DB_DIR "/rows",  DB_DIR,          "new/pki/ca.key",
-                                        "new/chain/log", "new/node.json", "new/manifests/own.yaml"};
+    static const char *const taken[] = {(DB_DIR "/rows"), DB_DIR,          "new/pki/ca.key",
+                                        "new/chain/log",  "new/node.json", "new/manifests/own.yaml"};
     (void)state;
     back_up_and_lose_node();
     for (size_t i = 0; i < COUNT(taken); i++) {

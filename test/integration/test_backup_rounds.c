@@ -4,6 +4,7 @@
 #include "backup/changes.h"
 #include "backup/key.h"
 #include "codec/base64.h"
+#include "ledger/restored.h"
 #include "pki/rotation.h"
 #include "validator/rotation.h"
 
@@ -125,6 +126,23 @@ static void test_another_disk_gets_a_complete_backup(void **state)
     host.on_thaw = NULL;
     ok(back_up());
     assert_all(LATEST, "second");
+}
+
+static void test_a_restored_node_makes_its_data_the_newest_copy(void **state)
+{
+    (void)state;
+    start_with_volume();
+    int64_t first_us = clock_wall_us();
+    add_volume("later", "node", "second");
+    int64_t second_us = back_up_and_mark();
+    destroy(&volumes, "pv-later");
+    json_auto_t *restored = jq("{'data':{'at':%jd,'time':%jd}}", (intmax_t)first_us, (intmax_t)second_us);
+    mem_auto char *record = mem_printf("%s/restored.json", n.api.dir);
+    ok(restored_save(restored, n.api.dir, &error) ?: back_up());
+    remove_files(record);
+    assert_copy("pv-db", LATEST, "first");
+    assert_copy("pv-later", LATEST, NULL);
+    assert_copy("pv-later", second_us, "second");
 }
 
 static void test_damage_is_repaired_or_reported(void **state)
@@ -453,6 +471,7 @@ static const struct CMUnitTest tests[] = {
     NODE_TEST(test_a_failing_target_is_reported_and_loses_no_change),
     NODE_TEST(test_an_incomplete_first_copy_of_the_objects_does_not_count),
     NODE_TEST(test_another_disk_gets_a_complete_backup),
+    NODE_TEST(test_a_restored_node_makes_its_data_the_newest_copy),
     NODE_TEST(test_damage_is_repaired_or_reported),
     NODE_TEST(test_copies_stay_for_backup_keep_and_the_newest_two_always),
     NODE_TEST(test_the_backup_of_another_cluster_is_neither_written_nor_pruned),
