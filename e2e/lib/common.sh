@@ -89,6 +89,19 @@ signal_all() {
     processes_of "$2" | xargs kill "-$1"
 }
 
+# kill_at_once COMMAND...: kills the processes whose IDs the command prints, as a power cut does. All are stopped first,
+# also those that they fork meanwhile, so that none sees another one end.
+kill_at_once() {
+    local stopped="" found
+    while found=$("$@" | sort -u); [ -n "$(comm -13 <(echo "$stopped") <(echo "$found"))" ]; do
+        # shellcheck disable=SC2086 # numbers
+        kill -STOP $found 2>/dev/null || true
+        stopped=$(printf '%s\n' "$stopped" "$found" | sort -u)
+    done
+    # shellcheck disable=SC2086
+    kill -KILL $stopped 2>/dev/null || true
+}
+
 # end_processes SIGNAL PID: signals the first, and waits for all of them.
 end_processes() {
     local all pid tries=0

@@ -5,19 +5,23 @@
 # Areas: pods
 [ -n "${E2E_PRIVATE:-}" ] || { echo "only in namespaces of its own"; exit 0; }
 
-# Ends whatever is not the test's own: the node, its containerd, the shims and the containers.
-cut_power() {
+# Whatever is not the test's own: the node, its containerd, the shims and the containers.
+host_processes() {
     local process program own
     own=$(readlink /proc/self/ns/mnt)
-    signal_all KILL "$(node_pid)"
+    processes_of "$(node_pid)"
     for process in /proc/[0-9]*; do
         program=$(readlink "$process/exe" || true)
         case $program in
         *containerd* | *runc*) ;;
         *) [ "$(readlink "$process/ns/mnt" || echo "$own")" != "$own" ] || continue ;;
         esac
-        kill -KILL "${process#/proc/}" 2>/dev/null || true
+        echo "${process#/proc/}"
     done
+}
+
+cut_power() {
+    kill_at_once host_processes
     wait_for 10 eval '! node_running'
     awk -v dir="$DATA_DIR/" 'index($5, dir) == 1 {print $5}' /proc/self/mountinfo | tac | while read -r mount; do
         umount -l "$mount" 2>/dev/null || true

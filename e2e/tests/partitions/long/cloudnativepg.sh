@@ -70,13 +70,19 @@ instance() { nk "$1" get pods -l cnpg.io/podRole=instance --field-selector "spec
 restarts() { instance "$1" '.status.containerStatuses[0].restartCount'; }
 restarted() { [ "$(restarts "$1")" -gt "$2" ]; }
 
-# kill_all I: kills what runs in node I's network, and the containers, which are its children. Succeeds if there was nothing.
-kill_all() {
+# host_processes I: what runs in node I's network, and the containers, which are its children.
+host_processes() {
     local pids
     mapfile -t pids < <(ip netns pids "$NET_SWITCH-$1")
     [ ${#pids[@]} != 0 ] || return 0
-    mapfile -t -O ${#pids[@]} pids < <(IFS=, && pgrep --parent "${pids[*]}")
-    kill -KILL "${pids[@]}"
+    printf '%s\n' "${pids[@]}"
+    (IFS=, && pgrep --parent "${pids[*]}") || true
+}
+
+# kill_all I: kills those, and succeeds if there was nothing.
+kill_all() {
+    [ -n "$(host_processes "$1")" ] || return 0
+    kill_at_once host_processes "$1"
     return 1
 }
 

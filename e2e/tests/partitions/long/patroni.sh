@@ -76,10 +76,8 @@ annotation() { nk "$1" get endpoints "$2" -o "jsonpath={.metadata.annotations.$3
 
 # kill_all I: kills what runs in node I's network, and succeeds if there was nothing.
 kill_all() {
-    local pids
-    mapfile -t pids < <(ip netns pids "$NET_SWITCH-$1")
-    [ ${#pids[@]} != 0 ] || return 0
-    kill -KILL "${pids[@]}"
+    [ -n "$(ip netns pids "$NET_SWITCH-$1")" ] || return 0
+    kill_at_once ip netns pids "$NET_SWITCH-$1"
     return 1
 }
 
