@@ -51,10 +51,13 @@ echo "the link is idle again, also while a program watches"
 as program "?watch=1" --no-buffer >events 2>&1 &
 wait_for 60 grep '"for2"' events
 wait_for 60 is_silent true
-nk 1 create configmap watched
+# A program's write is shown only when it is final. Node 3 may show a person's write from a block that then loses a short
+# fork, which ends the watch with 410.
+in_net 1 curl -ksS --fail-with-body -H "Authorization: Bearer $(<program.token)" "${MAPS/10.99.0.3/10.99.0.1}" \
+    --json '{"metadata": {"name": "watched"}}' >/dev/null
 wait_for 60 grep '"watched"' events
 wait_for 60 is_silent true
-pid_running $! || fail "the watch has ended"
+pid_running $! || fail "the watch has ended: $(tail -c 500 events)"
 
 echo "with the label, a program works while the link is down"
 net_cut "1 2" 3
