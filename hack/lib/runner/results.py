@@ -8,7 +8,16 @@ import hashlib
 from collections.abc import Iterable
 
 from catalog import Test
-from project import PRODUCT, ROOT, areas, git, head, product_files, read_table, write_table
+from project import (
+    PRODUCT,
+    ROOT,
+    areas,
+    git,
+    head,
+    product_files,
+    read_table,
+    write_table,
+)
 
 TABLE = ROOT / "test/passed.tsv"
 RECORDED_TIERS = ("long", "release")
