@@ -103,6 +103,9 @@ static void test_an_agent_loses_a_secret_with_the_pod_that_needed_it(void **stat
     await(agent_count(barn, SECRET, "refused"));
     assert_int_equal(agent_count(barn, SECRET, "object"), 1);
 
+    touch("secrets", "barn");
+    touch("secrets", "second");
+    await(agent_count(barn, "secrets/default/second", "object") == 2);
     agent_send(barn, "{'recheck':true}");
     await(agent_count(barn, "configmaps/default/barn", "refused"));
     agent_ping(barn);

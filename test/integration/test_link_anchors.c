@@ -136,6 +136,12 @@ static void drop_validators(json_t *response)
     json_object_del(json_at(response, "offer"), "validators");
 }
 
+/* Such a proof is of a block for which the office keeps no receipt. */
+static void deny_due(json_t *response)
+{
+    json_object_del(json_at(response, "offer"), "due");
+}
+
 static void drop_proof(json_t *response)
 {
     json_object_del(json_at(response, "offer"), "proof");
@@ -177,6 +183,7 @@ static void test_only_a_proof_for_this_cluster_and_its_newest_anchor_is_recorded
         void (*alter)(json_t *response);
         const char *reason;
     } forgeries[] = {{drop_proof, "Anchored"},
+                     {deny_due, "Anchored"},
                      {ignore_the_held_anchor, "Anchored"},
                      {name_an_earlier_block, "Anchored"},
                      {drop_signatures, "InvalidProof"},
@@ -197,6 +204,11 @@ static void test_only_a_proof_for_this_cluster_and_its_newest_anchor_is_recorded
     }
     assert_condition(&office, "AnchoredByPeer", "InvalidProof");
     wire.alter = NULL;
+    struct link_entry *entry = site_entry(&shop, "clusterlinks", "office");
+    entry->offer_us = clock_mono_us() + HOUR_US; /* the pause after an offer has not ended */
+    shop_polls();
+    assert_int_equal(anchor_count(&shop), 1);
+    entry->offer_us = 0;
     shop_polls();
     assert_int_equal(anchor_count(&shop), 2);
 
@@ -365,8 +377,8 @@ static json_t *call_office(struct site *from, json_t *message)
 
 static json_t *message_at(int64_t offset_s, const char *operation)
 {
-    return json_pack("{sI ss}", "now", (json_int_t)(clock_wall_us() + offset_s * LINKS_SECOND_US),
-                     "operation", operation);
+    json_int_t now_us = clock_wall_us() + offset_s * LINKS_SECOND_US;
+    return json_pack("{sI ss}", "now", now_us, "operation", operation);
 }
 
 static void test_only_a_linked_cluster_is_served(void **state)

@@ -415,7 +415,8 @@ static void test_only_a_proven_and_current_export_is_applied(void **state)
                                                   claim_unchanged};
     time_passes(HOUR_US);
     assert_fetch("Synced");
-    json_auto_t *earlier = earlier_response = json_incref(wire.response);
+    json_auto_t *earlier = json_incref(wire.response);
+    earlier_response = earlier;
     change_a("2");
     for (size_t i = 0; i < sizeof(forgeries) / sizeof(*forgeries); i++) {
         wire.alter = forgeries[i];

@@ -301,6 +301,23 @@ static void test_containers_that_were_ended_start_again_with_their_files(void **
     assert_stays("Files", MOVE_LATE);
 }
 
+/* Its disk may still say that it is saving, since the return is not among the states that have to last. */
+static void test_a_source_that_returns_twice_leaves_the_new_containers_alone(void **state)
+{
+    (void)state;
+    migrate("Files");
+    run_until(&barn, MOVE_SAVED);
+    barn.fails = "fsync";
+    let_time_out(&barn);
+    assert_stays("Files", MOVE_LATE);
+    const struct run *app = run_on(&barn, "app");
+    barn.fails = NULL;
+    host_restart(&barn);
+    assert_int_equal(host_state(&barn), MOVE_SAVING);
+    assert_stays("Files", MOVE_LATE);
+    assert_ptr_equal(run_on(&barn, "app"), app);
+}
+
 /* The old container has the only copy of its layer until that is packed. */
 static void test_a_layer_that_does_not_fit_is_kept_until_there_is_space(void **state)
 {
@@ -592,7 +609,8 @@ static void test_a_node_acts_only_on_a_move_that_names_it(void **state)
     assert_int_equal(offer(&shed, uid, "missing", 1), ERR_UNAVAILABLE);
     shed.kubelet->synced = false;
     assert_int_equal(offer(&shed, uid, move_name, 1), ERR_UNAVAILABLE);
-    shed.kubelet->synced = shed.kubelet->stopping = true;
+    shed.kubelet->synced = true;
+    shed.kubelet->stopping = true;
     assert_int_equal(offer(&shed, uid, move_name, 1), ERR_UNAVAILABLE);
     shed.kubelet->stopping = false;
     assert_false(exists(&shed, "moves", ""));
@@ -622,12 +640,15 @@ static void test_the_saved_state_is_served_only_during_its_attempt(void **state)
 static const char *sent_name;
 static uint64_t sent_part, sent_number;
 
-/* Stands in for a source that sends one part, and then a record of another attempt. */
+/* Stands in for a source that sends one part, and then a record: of another attempt, or with sent_number of
+ * this one, before the save has ended. */
 static int send_wrong_stream(void *arg, const json_t *question, struct sink answer, struct err *why)
 {
     buf_auto struct buf head = BUF_INIT;
-    json_auto_t *record = json_pack("{ss si}", "state", "Saved", "attempt", 99);
-    (void)arg, (void)question;
+    json_auto_t *record =
+        sent_number ? json_pack("{ss sO}", "state", "Saving", "attempt", json_at(question, "attempt"))
+                    : json_pack("{ss si}", "state", "Saved", "attempt", 99);
+    (void)arg;
     flow_put_number(&head, sent_part);
     if (sent_part == MOVE_PART_GROWTH) {
         flow_put_text(&head, sent_name, strlen(sent_name));
@@ -645,7 +666,8 @@ static void test_the_target_refuses_data_that_does_not_belong_to_the_pod(void **
     } cases[] = {{MOVE_PART_GROWTH, 0, "../../../../outside", "does not belong to the pod"},
                  {MOVE_PART_GROWTH, 1, "app", "does not belong to the pod"},
                  {99, 0, "", "does not understand"},
-                 {MOVE_PART_REST, 0, "", "has not saved the pod"}};
+                 {MOVE_PART_REST, 0, "", "has not saved the pod"},
+                 {MOVE_PART_REST, 1, "", "has not saved the pod"}};
     peer_rpc_withdraw(barn.rpc, MOVE_SERVICE_STREAM);
     peer_rpc_serve(barn.rpc, MOVE_SERVICE_STREAM, send_wrong_stream, NULL);
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
@@ -803,6 +825,7 @@ static const struct CMUnitTest tests[] = {
     CASE(test_after_a_failure_the_pod_goes_on_at_the_source),
     CASE(test_a_pod_that_cannot_migrate_is_not_stopped),
     CASE(test_containers_that_were_ended_start_again_with_their_files),
+    CASE(test_a_source_that_returns_twice_leaves_the_new_containers_alone),
     CASE(test_a_layer_that_does_not_fit_is_kept_until_there_is_space),
     CASE(test_deleting_the_move_before_the_handover_cancels_it),
     CASE(test_a_frozen_pod_resumes_only_after_criu_and_with_its_network_policies),

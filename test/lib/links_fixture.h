@@ -349,10 +349,11 @@ static inline void shop_accepts_office(void)
 
 static inline struct scratch office_copy_disk(void)
 {
+    static const atomic_bool stopping;
     struct scratch copy;
     scratch_make_in_memory(&copy);
     site_stop(&office);
-    assert_int_equal(pack_copy_folder(office.api.dir, copy.path, &(atomic_bool){false}, &err), 0);
+    assert_int_equal(pack_copy_folder(office.api.dir, copy.path, &stopping, &err), 0);
     site_start(&office);
     return copy;
 }
@@ -398,7 +399,9 @@ static inline int links_tear_down(void **state)
     json_decref(wire.response);
     wire = (struct wire){0};
     shop_loses_quorum_with = NULL;
-    office.lacks_quorum = office.never_final = shop.lacks_quorum = false;
+    office.lacks_quorum = false;
+    office.never_final = false;
+    shop.lacks_quorum = false;
     admin_delete_all(&shop.api, "clusterlinks", "");
     admin_delete_all(&office.api, "clusterlinks", "");
     return clusters_are_spent ? links_close_clusters(state) : 0;
