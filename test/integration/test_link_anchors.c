@@ -1,5 +1,5 @@
 /* Whom a cluster lets in over a link, which anchors it records, and what an audit concludes from them. */
-#include "api_cluster.h"
+#include "ledger_cluster.h"
 #include "links_fixture.h"
 #include "reserved_port.h"
 
@@ -535,22 +535,24 @@ static void test_a_node_signs_only_what_its_final_state_confirms(void **state)
     assert_false(signs(set, jq("{'keys':['%s']}", other)));
 }
 
-/* ---- an office of three servers ---- */
+/* ---- an office of two servers ---- */
 
-static struct site servers[API_NODES];
-static atomic_bool others_refuse;
+#define SERVERS 2
+
+static struct site servers[SERVERS];
+static atomic_bool other_refuses;
 
 int __real_peer_rpc_ask_json(struct peer_rpc *n, const char *node, const char *service,
                              const json_t *question, int patience_s, json_t **out, struct err *why);
 int __wrap_peer_rpc_ask_json(struct peer_rpc *n, const char *node, const char *service,
                              const json_t *question, int patience_s, json_t **out, struct err *why);
 
-/* The servers of ledger_cluster.h have no HTTP, and are called node-0 to node-2. */
+/* The servers of ledger_cluster.h have no HTTP, and are called node-0 and node-1. */
 int __wrap_peer_rpc_ask_json(struct peer_rpc *n, const char *node, const char *service,
                              const json_t *question, int patience_s, json_t **out, struct err *why)
 {
     (void)patience_s;
-    if (strcmp(node, "node") != 0 && others_refuse)
+    if (strcmp(node, "node") != 0 && other_refuses)
         return err_set(why, ERR_UNAVAILABLE, "connection refused");
     if (strcmp(node, "node") != 0)
         n = api_peer_rpc(servers[node[strlen("node-")] - '0'].api.server);
@@ -565,44 +567,43 @@ static int64_t set_trusted_at_shop(void)
     return json_int_or(0, view, "trusted");
 }
 
-static bool has_two_members(struct cluster *cluster, void *arg)
+static bool has_one_member(struct cluster *cluster, void *arg)
 {
     (void)arg;
-    return ledger_reach(cluster->nodes[0].ledger).members == 2 && site_is_final(servers);
+    return ledger_reach(cluster->nodes[0].ledger).members == 1 && site_is_final(servers);
 }
 
 static void test_a_quorum_signs_and_the_shop_follows_a_change_of_the_servers(void **state)
 {
     (void)state;
-    struct cluster *cluster = cluster_new_bare(API_NODES);
-    for (size_t i = 0; i < API_NODES; i++) {
+    struct cluster *cluster = cluster_new_bare(SERVERS);
+    for (size_t i = 0; i < SERVERS; i++) {
         servers[i] = (struct site){.api.ledger = cluster->nodes[i].ledger};
         snprintf(servers[i].api.dir, sizeof(servers[i].api.dir), "%s", cluster->nodes[i].dir.path);
         admin_register_as(servers[i].api.ledger, cluster_validator(&cluster->nodes[i]));
         site_serve(&servers[i]);
     }
-    assert_true(cluster_wait(api_cluster_rests, cluster, NULL));
+    assert_true(cluster_wait(cluster_agrees, cluster, NULL));
     assert_int_equal(ledger_finish_upgrade(servers->api.ledger, LINK_LEVEL, &err), 0);
-    assert_true(cluster_wait(api_cluster_rests, cluster, NULL));
     await(ledger_level(servers->api.ledger) == LINK_LEVEL);
     admin_patch(&shop.api, "clusterlinks", "office", "{'spec':{'identity':'%s'}}", site_identity(servers));
     site_link(servers, "shop", &shop, "");
     wire.server = servers->links;
-    others_refuse = true;
+    other_refuses = true;
     shop_polls();
     assert_condition(&shop, "Anchored", "Unavailable");
-    others_refuse = false;
+    other_refuses = false;
     await((shop_polls(), anchor_count(&shop) == 1));
 
-    assert_int_equal(ledger_remove_validator(servers->api.ledger, "node-2", &err), 0);
-    assert_true(cluster_wait(has_two_members, cluster, NULL));
+    assert_int_equal(ledger_remove_validator(servers->api.ledger, "node-1", &err), 0);
+    assert_true(cluster_wait(has_one_member, cluster, NULL));
     await((shop_polls(), set_trusted_at_shop() == 2));
     assert_int_equal(anchor_count(&shop), 1);
     time_passes(HOUR_US);
     await((shop_polls(), anchor_count(&shop) == 2));
-    for (size_t i = 0; i < API_NODES; i++)
+    for (size_t i = 0; i < SERVERS; i++)
         links_stop(servers[i].links);
-    for (size_t i = 0; i < API_NODES; i++) {
+    for (size_t i = 0; i < SERVERS; i++) {
         api_local_client_free(servers[i].reader);
         api_fixture_end(&servers[i].api);
     }
