@@ -219,6 +219,21 @@ static void review_kubelet_dir(struct review *r)
     node->plugin_dir = NULL;
 }
 
+static bool is_same_dir(const char *a, const char *b)
+{
+    return path_is_within(a, b) && path_is_within(b, a);
+}
+
+/* The mount outlives a reload or a restart. It then looks like pods-logs itself, whatever it hides. */
+static bool logs_hide_managed_part(const struct review *r, const char *mount)
+{
+    const char *dir = r->node->host_log_dir, *data_dir = r->node->data_dir;
+    mem_auto char *logs = mem_printf("%s/pods-logs", data_dir);
+    if (is_same_dir(mount, logs))
+        return is_same_dir(dir, data_dir) || is_in_managed_part(r, dir);
+    return is_in_managed_part(r, mount);
+}
+
 /* The logs are mounted over its subdirectory pods. */
 static void review_log_dir(struct review *r)
 {
@@ -227,7 +242,7 @@ static void review_log_dir(struct review *r)
         return;
     mem_auto char *mount = mem_printf("%s/pods", node->host_log_dir);
     mem_auto char *of_drivers = node->plugin_dir ? mem_printf("%s/pods", node->plugin_dir) : NULL;
-    if (!is_in_managed_part(r, mount) && !(of_drivers && path_is_within(of_drivers, mount)))
+    if (!logs_hide_managed_part(r, mount) && !(of_drivers && path_is_within(of_drivers, mount)))
         return;
     report(r, "host-log-dir", "Choose another directory, such as /var/log.", "Until then, it counts as none.",
            "host-log-dir would hide the volumes of pods in %s", mount);

@@ -28,6 +28,15 @@ def katena(*arguments: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run([KATENA, *arguments], capture_output=True, text=True, check=False)
 
 
+def with_bind_mount(source: Path, target: Path, *command: str | Path) -> subprocess.CompletedProcess[str]:
+    """Runs the command in a mount namespace of its own."""
+    unshare = ["unshare", "--mount", *(["--map-root-user"] if os.geteuid() else [])]
+    if subprocess.run([*unshare, "true"], capture_output=True, check=False).returncode:
+        raise unittest.SkipTest("there are no mount namespaces")
+    script = 'mount --bind "$1" "$2" && shift 2 && exec "$@"'
+    return subprocess.run([*unshare, "sh", "-c", script, "sh", source, target, *command], capture_output=True, text=True, check=False)
+
+
 def as_json(*arguments: str) -> Any:
     return json.loads(katena(*arguments, "-o", "json").stdout)
 
@@ -330,6 +339,15 @@ class UnsafeSettings(unittest.TestCase):
         self.assert_unsafe("would hide the volumes", "--host-log-dir", "DATA")
         self.assert_unsafe("would hide the volumes", "--host-log-dir", "DATA/k", "--kubelet-root-dir", "DATA/k")
         self.assert_accepted(*backup, f"{self.new}-backup", "--default-local-storage-path", f"{self.new}/volumes")
+
+    def test_the_mount_of_the_nodes_own_logs(self) -> None:
+        logs = self.make("old", "pods-logs/a_b_c/0.log", "pods/c/etc-hosts") / "pods-logs"
+        kubelet = self.make("kubelet", "pods/README")
+        options = ("--data-dir", self.old, "--kubelet-root-dir", kubelet, "--default-local-storage-path", f"{self.old}/storage")
+        for directory, hides in ((self.make("log", "pods/README"), False), (Path(self.old), True), (kubelet, True)):
+            result = with_bind_mount(logs, directory / "pods", KATENA, "takes-port", *options, "--host-log-dir", directory)
+            self.assertEqual((result.returncode, result.stderr.count("\n")), (0, hides), result.stderr)
+            self.assertEqual("would hide the volumes" in result.stderr, hides)
 
     def test_the_directory_of_another_kubelet(self) -> None:
         kubelet = self.make("kubelet", "cpu_manager_state", "memory_manager_state", "device-plugins/checkpoint")
