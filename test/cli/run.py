@@ -254,7 +254,7 @@ class UnsafeSettings(unittest.TestCase):
 
     def setUp(self) -> None:
         self.root = Path(tempfile.mkdtemp(dir=".")).resolve()
-        self.k3s = self.make("ssd/k3s", "server/db/state.db", "server/token", "storage/pvc-1_a_b/rows")
+        self.k3s = self.make("ssd/k3s", "server/db/state.db", "server/token", "data/current", "storage/pvc-1_a_b/rows")
         self.new = str(self.root / "new")
         self.old = str(self.make("old", "chain/node.key"))
 
@@ -318,6 +318,19 @@ class UnsafeSettings(unittest.TestCase):
         self.make("agent", "containerd/config.toml")
         self.assert_accepted("--default-local-storage-path", str(self.root / "ssd"))
         self.assert_accepted("--data-dir", str(self.make("var/lib/rancher/k3s", "README")))
+
+    def test_a_disk_with_a_backup_of_another_cluster(self) -> None:
+        copies = {
+            "k3s": (("server/db/state.db", "server/token", "server/tls/ca.crt"), "agent/client-kubelet.crt"),
+            "k0s": (("db/state.db", "pki/admin.conf"), "bin/kube-apiserver"),
+        }
+        for owner, (files, installed) in copies.items():
+            disk = self.make(owner, *files)
+            for options in (("--backup-key=none", "--backup"), ("--default-local-storage-path",), ("--data-dir",)):
+                self.assert_accepted(*options, f"{disk}/katena")
+            self.assert_refused(f"files of {owner}", "takes-port", "--data-dir", str(disk))
+            self.make(owner, installed)
+            self.assert_unsafe(f"files of {owner}", "--backup-key=none", "--backup", f"{disk}/katena")
 
     def test_commands_that_change_a_data_directory(self) -> None:
         backup = ("--backup", str(self.make("disk", "README")), "--backup-key", "none", "--node-name", "a")

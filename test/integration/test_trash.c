@@ -460,9 +460,9 @@ static void test_a_retention_needs_a_unit(void **state)
 
 static void set_k3s_files(bool present)
 {
-    static const char *const names[] = {"server", "server/tls", "server/cred"};
-    for (size_t i = 0; i < 3; i++) {
-        mem_auto char *path = mem_printf("%s/%s", c.api.dir, names[present ? i : 2 - i]);
+    static const char *const names[] = {"server", "server/tls", "agent", "agent/containerd"};
+    for (size_t i = 0; i < 4; i++) {
+        mem_auto char *path = mem_printf("%s/%s", c.api.dir, names[present ? i : 3 - i]);
         assert_int_equal(present ? mkdir(path, 0700) : rmdir(path), 0);
     }
 }

@@ -16,16 +16,24 @@
 /* RKE2 has the layout of k3s. */
 static const struct {
     const char *owner, *files[12];
+    const char *installed[8]; /* one of them shows that this is more than a backup; empty: nothing can */
 } layouts[] = {
     {"k3s",
      {"server/db/state.db", "server/db/etcd", "server/tls", "server/cred", "server/token", "agent/containerd",
-      "agent/etc/containerd", "agent/client-kubelet.crt", "agent/kubelet.kubeconfig", "data/current"}},
+      "agent/etc/containerd", "agent/client-kubelet.crt", "agent/kubelet.kubeconfig", "data/current"},
+     {"agent/containerd", "agent/etc/containerd", "agent/client-kubelet.crt", "agent/kubelet.kubeconfig",
+      "data/current", "data/.lock"}},
     {"k0s",
-     {"db/state.db", "pki/admin.conf", "manifests/bootstraprbac", "kubelet.conf", "worker-profile.yaml"}},
-    {"another kubelet", {"cpu_manager_state", "memory_manager_state", "kubeadm-flags.env", "pod-resources"}},
-    {"another containerd", {"io.containerd.metadata.v1.bolt", "io.containerd.content.v1.content"}},
-    {"etcd", {"member/wal", "member/snap"}},
+     {"db/state.db", "pki/admin.conf", "manifests/bootstraprbac", "kubelet.conf", "worker-profile.yaml"},
+     {"bin/kube-apiserver", "bin/kubelet", "kubelet.conf", "worker-profile.yaml"}},
+    {"another kubelet",
+     {"cpu_manager_state", "memory_manager_state", "kubeadm-flags.env", "pod-resources"},
+     {NULL}},
+    {"another containerd", {"io.containerd.metadata.v1.bolt", "io.containerd.content.v1.content"}, {NULL}},
+    {"etcd", {"member/wal", "member/snap"}, {NULL}},
 };
+
+enum evidence { ANY_COPY, INSTALLATION };
 
 /* ---- paths ---- */
 
@@ -84,10 +92,12 @@ static size_t count_present(const char *dir, const char *const *files)
     return count;
 }
 
-static bool recognize(struct foreign_dir *out, const char *dir)
+static bool recognize(struct foreign_dir *out, const char *dir, enum evidence needed)
 {
     for (size_t i = 0; i < sizeof(layouts) / sizeof(*layouts); i++) {
         if (count_present(dir, layouts[i].files) < FILES_NEEDED)
+            continue;
+        if (needed == INSTALLATION && *layouts[i].installed && !count_present(dir, layouts[i].installed))
             continue;
         out->owner = layouts[i].owner;
         snprintf(out->path, sizeof(out->path), "%s", dir);
@@ -100,7 +110,7 @@ bool foreign_dir_around(struct foreign_dir *out, const char *path)
 {
     mem_auto char *dir = resolve(path);
     for (; *dir; go_up(dir))
-        if (recognize(out, dir))
+        if (recognize(out, dir, INSTALLATION))
             return true;
     return false;
 }
@@ -120,7 +130,7 @@ static bool search(struct foreign_dir *out, const char *path, bool goes_deeper)
         if (*entry->d_name == '.' || (entry->d_type != DT_DIR && entry->d_type != DT_UNKNOWN))
             continue;
         mem_auto char *child = mem_printf("%s/%s", path, entry->d_name);
-        found = recognize(out, child) ||
+        found = recognize(out, child, ANY_COPY) ||
                 (goes_deeper && !has_own_contents(entry->d_name) && search(out, child, false));
     }
     if (dir)
@@ -131,5 +141,5 @@ static bool search(struct foreign_dir *out, const char *path, bool goes_deeper)
 bool foreign_dir_below(struct foreign_dir *out, const char *data_dir)
 {
     mem_auto char *dir = resolve(data_dir);
-    return search(out, *dir ? dir : "/", true);
+    return recognize(out, dir, ANY_COPY) || search(out, *dir ? dir : "/", true);
 }

@@ -14,9 +14,11 @@ struct foreign_dir {
     char path[PATH_MAX];
 };
 
-/* Finds one that is the path itself, or contains it. */
+/* Finds one that is the path itself, or contains it. A backup of the datastore and the keys does not count.
+ */
 bool foreign_dir_around(struct foreign_dir *out, const char *path);
-/* Finds one that is one or two levels below a data directory of katena. Volumes are not searched. */
+/* Finds one, or a backup of one, in a data directory of katena or up to two levels below it. Volumes are not
+ * searched. */
 bool foreign_dir_below(struct foreign_dir *out, const char *data_dir);
 
 /* Whether the path is that directory or inside it, or would be once it is created. */
