@@ -20,6 +20,7 @@ from typing import Any
 from unittest import mock
 
 KATENA, MAKE_CHAIN = (Path(argument).resolve() for argument in sys.argv[1:3])
+DEPLOY = Path(__file__).resolve().parents[2] / "deploy"
 TIMEOUT_S = 60
 ESCAPE = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
 
@@ -384,6 +385,48 @@ class UnsafeSettings(unittest.TestCase):
         for option in ("--retention=7", "--backup-keep=7", "--backup-keep=6m"):
             self.assertIn("nothing is deleted for its age", katena(*old, option).stderr)
         self.assertNotIn("nothing is deleted", katena(*old, "--retention=604800").stderr)
+
+
+class Uninstall(unittest.TestCase):
+    """The package's purge, in a root of its own."""
+
+    OWN = ("node.json", "pki/ca.key", "containerd/root/io.containerd.metadata.v1.bolt/meta.db", "pods/a/volumes/cluster")
+
+    def make(self, *files: str) -> tuple[Path, list[str]]:
+        """Returns the data directory, and the command that purges it."""
+        root = Path(tempfile.mkdtemp(dir=".")).resolve()
+        data = root / "var/lib/katena"
+        for name in (*self.OWN, *files):
+            (data / name).parent.mkdir(parents=True, exist_ok=True)
+            (data / name).touch()
+        (root / "deb-systemd-helper").symlink_to("/bin/true")
+        return data, ["env", f"DPKG_ROOT={root}", f"PATH={root}:{os.environ['PATH']}", "sh", f"{DEPLOY}/debian/postrm", "purge"]
+
+    def test_own_files_go(self) -> None:
+        data, purge = self.make("storage/pvc-1_a_b/server/tls/ca.crt", "storage/.trash/1/member/snap/db")
+        subprocess.run(purge, check=True)
+        self.assertFalse(data.exists())
+
+    def test_files_of_others_and_backups_stay(self) -> None:
+        others = ("server/tls/a", "k3s/agent/containerd/a", "old/k3s/server/db/a", "pki/admin.conf", "etcd/member/snap/db")
+        for name in (*others, "barn/cluster", "backup/barn/cluster", "storage/backup/barn/cluster"):
+            with self.subTest(name):
+                data, purge = self.make(name)
+                self.assertIn("was not removed", subprocess.run(purge, capture_output=True, text=True, check=True).stderr)
+                self.assertTrue((data / name).exists())
+
+    def test_a_mounted_disk_stays(self) -> None:
+        for place in (".", "pki"):
+            disk, _ = self.make("photos/a.jpg")
+            data, purge = self.make()
+            self.assertIn("mounted", with_bind_mount(disk, data / place, *purge).stderr)
+            self.assertTrue((disk / "photos/a.jpg").exists())
+
+    def test_the_portable_archive_decides_alike(self) -> None:
+        package, portable = (
+            re.findall(r"(?ms)^reason_to_keep\(\).*?^\)$", (DEPLOY / name).read_text()) for name in ("debian/postrm", "portable/uninstall")
+        )
+        self.assertEqual((len(package), package), (1, portable))
 
 
 class Completion(unittest.TestCase):
