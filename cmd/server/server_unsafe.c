@@ -65,16 +65,15 @@ static void review_unit(struct review *r, const char *option, int64_t used_us)
            "%s is %s, which has no unit: it takes a duration, not a count", option, text);
 }
 
-static void review_backup_keep(struct review *r)
+static void review_retention(struct review *r, const char *option, int64_t used_us)
 {
-    const struct backup_options *backup = &r->node->backup;
-    int months = backup->keep ? backup_keep_months(backup->keep) : 0;
-    review_unit(r, "backup-keep", backup->keep_us);
+    const char *text = settings_last(r->arguments->settings, option);
+    int months = text ? retention_months(text) : 0;
+    review_unit(r, option, used_us);
     if (!months)
         return;
     mem_auto char *remedy = mem_printf("Write %dd for months, or %ds for minutes.", months * 31, months * 60);
-    report(r, "backup-keep", remedy, KEEPS_ALL, "backup-keep is %s, which means minutes and not months",
-           backup->keep);
+    report(r, option, remedy, KEEPS_ALL, "%s is %s, which means minutes and not months", option, text);
 }
 
 /* Docker's "10m" is a hundredth of a byte here. */
@@ -259,8 +258,8 @@ void server_review_unsafe(struct server_arguments *arguments, json_t *mistakes)
     review_log_size(&r);
     if (!arguments->is_agent) {
         review_backup_dir(&r);
-        review_backup_keep(&r);
-        review_unit(&r, HISTORY_OPTION, arguments->node.retention_us);
+        review_retention(&r, "backup-keep", arguments->node.backup.keep_us);
+        review_retention(&r, HISTORY_OPTION, arguments->node.retention_us);
     }
     const json_t *each;
     size_t i;

@@ -376,13 +376,14 @@ class UnsafeSettings(unittest.TestCase):
         self.assert_unsafe("Write 7d for days", *keep, "7")
         self.assert_unsafe("Write 186d for months", *keep, "6m")
         self.assert_unsafe("Write 30d for days", "--retention", "30")
+        self.assert_unsafe("Write 93d for months, or 180s for minutes", "--retention", "3m")
         for size in ("10", "10m"):
             self.assert_unsafe("such as 10Mi", "--kubelet-arg", f"container-log-max-size={size}")
-        self.assert_accepted(*keep, "7s", "--retention", "5m", "--kubelet-arg", "container-log-max-size=10485760")
+        self.assert_accepted(*keep, "7s", "--retention", "30m", "--kubelet-arg", "container-log-max-size=10485760")
 
     def test_what_a_node_that_has_run_keeps(self) -> None:
         old = ("takes-port", "--data-dir", self.old, "--backup", str(self.root / "disk"), "--backup-key", "none")
-        for option in ("--retention=7", "--backup-keep=7", "--backup-keep=6m"):
+        for option in ("--retention=7", "--retention=3m", "--backup-keep=7", "--backup-keep=6m"):
             self.assertIn("nothing is deleted for its age", katena(*old, option).stderr)
         self.assertNotIn("nothing is deleted", katena(*old, "--retention=604800").stderr)
 

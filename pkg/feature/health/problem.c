@@ -239,7 +239,12 @@ static bool judge_update(json_t *problems, const json_t *map, int64_t now_us)
 static bool judge_trash_retention(json_t *problems, const json_t *namespace, int64_t now_us)
 {
     (void)now_us;
-    return !retention_lacks_unit(kube_annotation(namespace, TRASH_RETENTION) ?: "") ||
+    const char *text = kube_annotation(namespace, TRASH_RETENTION) ?: "";
+    if (retention_months(text))
+        return unwell(problems, PROBLEM_UNSAFE_SETTING, namespace,
+                      "has a " TRASH_RETENTION " in m, which means minutes and not months",
+                      "Write it in days, such as 31d, or in seconds, such as 60s.");
+    return !retention_lacks_unit(text) ||
            unwell(problems, PROBLEM_UNSAFE_SETTING, namespace, "has a " TRASH_RETENTION " without a unit",
                   "Add d for days, h for hours, or s for seconds.");
 }

@@ -10,8 +10,11 @@
 /* Whether the text is a number above 0 without a unit. Its writer may mean days, hours or a count. */
 bool retention_lacks_unit(const char *text);
 
-/* As timefmt_duration, but a number without a unit gives RETENTION_FOREVER_US, unless it is so large (a day
- * in seconds) that it can only mean seconds. */
+/* The number of a text from "1m" to "24m", which means minutes, but whose writer may mean months; else 0. */
+int retention_months(const char *text);
+
+/* As timefmt_duration, but those two give RETENTION_FOREVER_US, unless a number without a unit is so large (a
+ * day in seconds) that it can only mean seconds. */
 bool retention_parse(const char *text, int64_t *us);
 
 #endif

@@ -8,8 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define MONTHS_MAX 24
-
 static bool begins(const char *text, const char *with)
 {
     return text && !strncmp(text, with, strlen(with));
@@ -55,19 +53,10 @@ static int read_duration(int64_t *out, const char *name, const char *text, struc
                    "%s takes a duration of at least one second, such as 1h or 7d, not \"%s\"", name, text);
 }
 
-int backup_keep_months(const char *text)
-{
-    char *unit;
-    long count = strtol(text, &unit, 10);
-    return !strcmp(unit, "m") && count > 0 && count <= MONTHS_MAX ? (int)count : 0;
-}
-
 static int read_keep(int64_t *out, const char *text, struct err *err)
 {
     int rc = read_duration(out, "backup-keep", text, err);
-    if (!rc && backup_keep_months(text))
-        *out = RETENTION_FOREVER_US;
-    else if (!rc)
+    if (!rc)
         retention_parse(text, out);
     return rc;
 }

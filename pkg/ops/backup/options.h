@@ -39,9 +39,6 @@ struct backup_options {
     X("backup-s3-secret-key", secret_key) \
     X("backup-s3-ca", ca_file)
 
-/* The number of a backup-keep such as "6m", whose writer may mean months; else 0. */
-int backup_keep_months(const char *text);
-
 /* ERR_INVALID names the option, and never repeats a key. With a backup-keep that is easily misread, keep_us
  * is RETENTION_FOREVER_US. */
 int backup_options_check(struct backup_options *options, struct err *err);

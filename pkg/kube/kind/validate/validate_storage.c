@@ -129,6 +129,9 @@ void check_trash_retention(struct field_errors *errors, const json_t *namespace,
                         "applies to the whole cluster: set it on the namespace " TRASH_RETENTION_NAMESPACE);
     else if (!timefmt_duration(value, &us))
         error_invalid_text(errors, at, value, "must be a duration such as 24h, or 0");
+    else if (retention_months(value))
+        error_invalid_text(errors, at, value,
+                           "means minutes and not months: write days or seconds, as in 31d or 60s");
     else if (retention_lacks_unit(value))
         error_invalid_text(errors, at, value, "must have a unit: d for days, h for hours, as in 7d");
 }

@@ -195,6 +195,15 @@ static void test_validate_metadata(void **state)
         {"ConfigMap", "{'metadata':{'name':'b','namespace':'default'}}",
          "{'metadata':{'name':'a','namespace':'default'}}",
          "metadata.name: Invalid value: \"b\": field is immutable"},
+        /* A retention that is easily misread is refused, unless an earlier release has stored it. */
+        {"Namespace", "{'metadata':{'name':'kube-system','annotations':{'katena.io/trash-retention':'3m'}}}",
+         "{'metadata':{'name':'kube-system'}}",
+         "metadata.annotations[katena.io/trash-retention]: Invalid value: \"3m\": means minutes and not "
+         "months: write days or seconds, as in 31d or 60s"},
+        {"Namespace", "{'metadata':{'name':'kube-system','annotations':{'katena.io/trash-retention':'3m'}}}",
+         "{'metadata':{'name':'kube-system','annotations':{'katena.io/trash-retention':'3m'}}}", ""},
+        {"Namespace", "{'metadata':{'name':'kube-system','annotations':{'katena.io/trash-retention':'7'}}}",
+         "{'metadata':{'name':'kube-system','annotations':{'katena.io/trash-retention':'7'}}}", ""},
     };
     CHECK_ALL(cases);
 }

@@ -30,6 +30,10 @@ static void test_what_is_kept(void **state)
                 *seconds = with("annotations", TRASH_RETENTION, "86400");
     assert_int_equal(trash_retention_us(plain, NULL, number), 100 * YEAR);
     assert_int_equal(trash_retention_us(plain, NULL, seconds), 24 * HOUR);
+    json_auto_t *months = with("annotations", TRASH_RETENTION, "24m"),
+                *minutes = with("annotations", TRASH_RETENTION, "60m");
+    assert_int_equal(trash_retention_us(plain, NULL, months), 100 * YEAR);
+    assert_int_equal(trash_retention_us(plain, NULL, minutes), HOUR);
     assert_int_equal(trash_retention_us(yes, yes, off), 0);
     assert_int_equal(trash_retention_us(no, yes, day), 0);
     assert_int_equal(trash_retention_us(yes, no, day), 0);
