@@ -12,6 +12,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#define CA_LINE "    certificate-authority-data:"
+
 int server_parse_kubeconfig_mode(const struct option_value *value, struct err *err)
 {
     const char *digits = value->text + (strncmp(value->text, "0o", 2) != 0 ? 0 : 2);
@@ -43,6 +45,48 @@ static bool has_content(const char *path, const struct buf *text)
     return !file_read(&old, path, NULL) && !strcmp(buf_str(&old), buf_str(text));
 }
 
+/* Whether old is an earlier version of the node's kubeconfig: it has the same keys in the same lines, and the
+ * same CA. kubectl reorders the keys whenever it changes a file. */
+static bool is_earlier_version(const char *old, const char *own)
+{
+    while (*old && *own) {
+        size_t old_len = strcspn(old, "\n"), own_len = strcspn(own, "\n");
+        size_t same = strncmp(own, CA_LINE, strlen(CA_LINE)) != 0 ? strcspn(own, ":\n") : own_len;
+        if (strncmp(old, own, same + 1) != 0)
+            return false;
+        old += old_len + (old[old_len] != '\0');
+        own += own_len + (own[own_len] != '\0');
+    }
+    return !*old && !*own;
+}
+
+/* Any other file may hold the only copy of its owner's credentials. No backup is ever overwritten. */
+static int back_up_foreign(const char *path, const struct buf *own, struct err *err)
+{
+    buf_auto struct buf old = BUF_INIT;
+    struct stat st;
+    if (stat(path, &st) || !st.st_size)
+        return 0;
+    if (file_read(&old, path, err))
+        return err->code;
+    if (is_earlier_version(buf_str(&old), buf_str(own)))
+        return 0;
+    for (unsigned number = 1;; number++) {
+        mem_auto char *backup = mem_printf("%s.backup-%u", path, number);
+        if (has_content(backup, &old))
+            return 0;
+        if (!access(backup, F_OK))
+            continue;
+        if (file_replace_durably(backup, old.data, old.len, err))
+            return err_wrap(err, "cannot save its present contents");
+        if (lchown(backup, st.st_uid, st.st_gid))
+            log_warn("server", "cannot set the owner of %s: %s", backup, strerror(errno));
+        log_warn("server", "%s had other contents than this cluster's kubeconfig; they are saved in %s", path,
+                 backup);
+        return 0;
+    }
+}
+
 static int set_access(const char *path, const struct kubeconfig_copy *copy, struct err *err)
 {
     struct stat st;
@@ -68,7 +112,8 @@ static int write_copy(const char *source, const char *named, const struct kubeco
     const char *dir = dirname(parent);
     if (!mkdir(dir, 0700) && copy->mode & (S_IRGRP | S_IROTH))
         chmod(dir, 0755);
-    if (!has_content(path, &text) && file_replace(path, buf_str(&text), text.len, err))
+    if (!has_content(path, &text) &&
+        (back_up_foreign(path, &text, err) || file_replace(path, buf_str(&text), text.len, err)))
         return err->code;
     return set_access(path, copy, err);
 }

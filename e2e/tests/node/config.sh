@@ -32,12 +32,31 @@ mkdir one.yaml.d
 printf '%s\n' "data-dir: $(member_dir 1)" 'node-name: other' 'write-kubeconfig-name: file' 'tls-san: a.example' >one.yaml
 echo 'tls-san: [b.example]' >one.yaml.d/1.yaml
 echo 'tls-san+: c.example' >one.yaml.d/2.yaml
+mkdir kube
+echo 'users: [{name: prod, user: {token: only-copy}}]' | tee kube/config >own-kubeconfig
 KATENA_WRITE_KUBECONFIG_NAME=variable member_start 1 --config one.yaml --write-kubeconfig kube/config
 names() { openssl x509 -noout -ext subjectAltName -in "$(member_dir 1)/pki/serving.crt" | grep -Eo '.\.example|member-1(.local)?|other' | sort | xargs; }
 check_equal "$(names)" "b.example c.example member-1 member-1.local"
 check_contains "$(KATENA_CONFIG=one.yaml "$KATENA" kubeconfig | grep current-context)" variable
 wait_for 30 cmp kube/config "$(member_dir 1)/kubeconfig"
 check_equal "$(stat -c %a kube/config)" 600
+cmp own-kubeconfig kube/config.backup-1
+check_contains "$(<"$(member_log 1)")" "kube/config.backup-1"
+
+echo "only a kubeconfig that katena has not written is saved, and only once"
+copies() { grep -c "the kubeconfig is also in" "$(member_log 1)"; }
+rewrite() {
+    local before
+    before=$(copies)
+    kill -USR2 "$(member_pid 1)"
+    wait_equal 30 $((before + 1)) copies
+}
+cp own-kubeconfig kube/config && rewrite
+sed -i 's/server: .*/server: https:\/\/before.example/' kube/config && rewrite
+check_equal "$(echo kube/config.*)" kube/config.backup-1
+"$KUBECTL" --kubeconfig kube/config config set-credentials added --token later && rewrite
+grep -q later kube/config.backup-2
+cmp own-kubeconfig kube/config.backup-1
 
 echo "changes"
 change() { echo "$1" >one.yaml.d/3.yaml && kill -USR2 "$(member_pid 1)"; }
