@@ -127,8 +127,10 @@ static int read_policy(struct audit *a, const char *path, struct err *err)
 
 static int read_options(struct audit *a, const struct audit_options *options, struct err *err)
 {
+    /* Whoever names an age expects the files to last that long, so Kubernetes' higher default applies. */
+    const char *usual_count = options->max_age ? "100" : "10";
     if (read_number(&a->max_mib, "maxsize", options->max_size ?: "0", err) ||
-        read_number(&a->max_backup, "maxbackup", options->max_backup ?: "10", err) ||
+        read_number(&a->max_backup, "maxbackup", options->max_backup ?: usual_count, err) ||
         read_number(&a->max_days, "maxage", options->max_age ?: "0", err))
         return err->code;
     a->max_mib = a->max_mib ?: 100;

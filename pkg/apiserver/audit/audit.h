@@ -14,7 +14,7 @@ struct audit_options {
     const char *policy_file;
     const char *path;       /* "-": standard output */
     const char *max_size;   /* of a file, in MiB; 100 */
-    const char *max_backup; /* files beside it; 10. 0: any number */
+    const char *max_backup; /* files beside it; 10, or 100 with max_age. 0: any number */
     const char *max_age;    /* of those, in days; 0: any */
 };
 

@@ -6,6 +6,7 @@
 #include "audit/policy.h"
 
 #include <glob.h>
+#include <limits.h>
 
 #define POLICY "{'apiVersion':'audit.k8s.io/v1','kind':'Policy','rules':[{%s}]}"
 
@@ -79,7 +80,44 @@ static void test_a_full_file_makes_the_oldest_go(void **state)
     scratch_remove(&dir);
 }
 
+/* Writes more than 1 MiB next to 100 rotated files, and returns how many of those are left. */
+static size_t old_files_left(const char *max_age)
+{
+    struct scratch dir;
+    scratch_make(&dir);
+    struct audit_options options = {scratch_file(&dir, "policy"), scratch_file(&dir, "a.log"), "1", NULL,
+                                    max_age};
+    json_auto_t *policy = jq(POLICY, "'level':'Metadata'"), *event = json_sprintf("%600000s", "");
+    struct audit *audit = NULL;
+    struct err err;
+    glob_t found = {0};
+    char name[PATH_MAX];
+    json_dump_file(policy, options.policy_file, 0);
+    for (int i = 0; i < 100; i++) {
+        snprintf(name, sizeof(name), "%.*s-2001-01-01T00-00-00.%03d.log", (int)strlen(options.path) - 4,
+                 options.path, i);
+        json_dump_file(policy, name, 0);
+    }
+    assert_int_equal(audit_open(&audit, &options, &err), 0);
+    audit_write(audit, event);
+    audit_write(audit, event);
+    audit_close(audit);
+    glob(scratch_file(&dir, "a-2001-*"), 0, NULL, &found);
+    size_t count = found.gl_pathc;
+    globfree(&found);
+    scratch_remove(&dir);
+    return count;
+}
+
+static void test_more_files_stay_if_an_age_is_named(void **state)
+{
+    (void)state;
+    assert_int_equal(old_files_left(NULL), 9);
+    assert_int_equal(old_files_left("60"), 99);
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_more_files_stay_if_an_age_is_named),
     cmocka_unit_test(test_what_a_rule_matches),
     cmocka_unit_test(test_a_misspelt_policy_is_refused),
     cmocka_unit_test(test_a_full_file_makes_the_oldest_go),
