@@ -12,7 +12,9 @@
 #include "base/mem.h"
 #include "base/retention.h"
 #include "codec/json.h"
+#include "cri/external.h"
 #include "health/unsafe_settings.h"
+#include "kubelet/pod_origin.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -248,6 +250,21 @@ static void review_log_dir(struct review *r)
     node->host_log_dir = "none";
 }
 
+/* ---- the container runtime ---- */
+
+/* A kubelet removes the pods that it does not know, so the other one would remove this node's. */
+static void review_runtime(struct review *r)
+{
+    const char *endpoint = r->node->container_runtime_endpoint;
+    if (!endpoint || r->node->control_plane_only ||
+        !pod_origin_has_others(r->node->data_dir, cri_endpoint_path(endpoint)))
+        return;
+    report(r, "container-runtime-endpoint",
+           "Choose another runtime, or stop that kubelet and remove its pods with crictl.",
+           "Until then, katena leaves those pods alone.",
+           "the runtime at %s has running pods of another kubelet", endpoint);
+}
+
 void server_review_unsafe(struct server_arguments *arguments, json_t *mistakes)
 {
     struct review r = {arguments, &arguments->node, json_array(), has_run(arguments->node.data_dir)};
@@ -256,6 +273,7 @@ void server_review_unsafe(struct server_arguments *arguments, json_t *mistakes)
     review_kubelet_dir(&r);
     review_log_dir(&r);
     review_log_size(&r);
+    review_runtime(&r);
     if (!arguments->is_agent) {
         review_backup_dir(&r);
         review_retention(&r, "backup-keep", arguments->node.backup.keep_us);

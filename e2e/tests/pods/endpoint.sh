@@ -30,7 +30,33 @@ o run visitor --image=katena.local/busybox:1 --restart=Never --command -- sh -c 
 o wait --for=condition=Ready pod/visitor --timeout=60s
 check_equal "$(o logs visitor)" here
 check_equal "$(o get pod visitor -o 'jsonpath={.spec.nodeName}')" guest
-o delete pod visitor --grace-period=1
+
+echo "a new node refuses a runtime in which another kubelet runs pods"
+check_fails "has running pods of another kubelet" "$KATENA" takes-port --data-dir new --container-runtime-endpoint "$socket"
+check_no_output "$KATENA" takes-port --data-dir "$second" --container-runtime-endpoint "$socket"
+
+echo "an existing node removes its own sandboxes, and no others"
+visitor=$(o get pod visitor -o 'jsonpath={.metadata.uid}')
+o run own --image=katena.local/busybox:1 --command -- sleep 300
+o wait --for=condition=Ready pod/own --timeout=60s
+containers() { "$KATENA" ctr --address "$socket" --namespace k8s.io containers list -q "labels.\"io.kubernetes.pod.name\"==$1" | wc -l; }
+end_other $pid
+start_other --data-dir "$second" --node-name guest --control-plane-only
+pid=$!
+o delete pod visitor own --force
+end_other $pid
+mv "$second/pods/$visitor" "$second/aside" # the visitor is now somebody else's
+start_other --data-dir "$second" --node-name guest --container-runtime-endpoint "unix://$socket"
+pid=$!
+wait_for 60 grep -q "removed pod default/own" other.log
+wait_for 60 grep -q "pod default/visitor" other.log
+check_equal "$(containers own) $(containers visitor)" "0 2"
+check_contains "$(o get node guest -o 'jsonpath={.status.conditions[?(@.type=="UnsafeSetting")].message}')" "another kubelet"
+end_other $pid
+mv "$second/aside" "$second/pods/$visitor"
+start_other --data-dir "$second" --node-name guest --container-runtime-endpoint "unix://$socket"
+pid=$!
+wait_equal 60 0 containers visitor
 end_other $pid
 "$KATENA" server --cleanup --data-dir "$second"
 "$KATENA" server --cleanup --data-dir "$first"

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "kubelet/kubelet_internal.h"
+#include "kubelet/pod_origin.h"
 
 #include <stddef.h>
 #include <string.h>
@@ -22,12 +23,13 @@ void kubelet_sweep_later(struct kubelet *k)
     pool_schedule(k->pool, &k->sweep_task, clock_mono_us() + PAUSE_US);
 }
 
-/* What makes runs those of one container, or sandboxes those of one pod; the caller's. NULL: it is no pod's.
- */
-static char *owner_of(Cri__Pair *const *labels, size_t count, const char *name)
+/* What makes runs those of one container, or sandboxes those of one pod; the caller's. NULL: it belongs to
+ * no pod of this node. */
+static char *owner_of(const struct kubelet *k, Cri__Pair *const *labels, size_t count, const char *name)
 {
     const char *uid = cri_pair_get(labels, count, LABEL_POD_UID);
-    return uid ? mem_printf("%s/%s", uid, name) : NULL;
+    bool is_own = uid && (k->own_containerd || pod_origin_is_node(k->data_dir, uid));
+    return is_own ? mem_printf("%s/%s", uid, name) : NULL;
 }
 
 static void note_attempt(json_t *attempts, const char *owner, uint32_t attempt)
@@ -45,14 +47,14 @@ static size_t count_newer(const json_t *attempts, const char *owner, uint32_t at
     return count;
 }
 
-static char *container_owner(const Cri__Container *c)
+static char *container_owner(const struct kubelet *k, const Cri__Container *c)
 {
-    return c->metadata ? owner_of(c->labels, c->n_labels, c->metadata->name) : NULL;
+    return c->metadata ? owner_of(k, c->labels, c->n_labels, c->metadata->name) : NULL;
 }
 
-static char *sandbox_owner(const Cri__PodSandbox *s)
+static char *sandbox_owner(const struct kubelet *k, const Cri__PodSandbox *s)
 {
-    return s->metadata ? owner_of(s->labels, s->n_labels, "") : NULL;
+    return s->metadata ? owner_of(k, s->labels, s->n_labels, "") : NULL;
 }
 
 /* One that the runtime will not let go of keeps no other. */
@@ -70,12 +72,12 @@ static bool sweep_containers(struct kubelet *k, const Cri__ListContainersRespons
     struct err err;
     bool all = true;
     for (size_t i = 0; i < list->n_containers; i++) {
-        mem_auto char *owner = container_owner(list->containers[i]);
+        mem_auto char *owner = container_owner(k, list->containers[i]);
         note_attempt(attempts, owner, owner ? list->containers[i]->metadata->attempt : 0);
     }
     for (size_t i = 0; i < list->n_containers; i++) {
         const Cri__Container *c = list->containers[i];
-        mem_auto char *owner = container_owner(c);
+        mem_auto char *owner = container_owner(k, c);
         if (owner && c->state != CRI__CONTAINER_STATE__CONTAINER_RUNNING &&
             count_newer(attempts, owner, c->metadata->attempt) >= RUNS_KEPT)
             all = is_removed(k->rt->ops->remove_container(k->rt, c->id, &err), &err) && all;
@@ -91,12 +93,12 @@ static bool sweep_sandboxes(struct kubelet *k, const Cri__ListPodSandboxResponse
     struct err err;
     bool all = true;
     for (size_t i = 0; i < list->n_items; i++) {
-        mem_auto char *owner = sandbox_owner(list->items[i]);
+        mem_auto char *owner = sandbox_owner(k, list->items[i]);
         note_attempt(attempts, owner, owner ? list->items[i]->metadata->attempt : 0);
     }
     for (size_t i = 0; i < list->n_items; i++) {
         const Cri__PodSandbox *s = list->items[i];
-        mem_auto char *owner = sandbox_owner(s);
+        mem_auto char *owner = sandbox_owner(k, s);
         if (owner && s->state != CRI__POD_SANDBOX_STATE__SANDBOX_READY && !json_object_get(used, s->id) &&
             count_newer(attempts, owner, s->metadata->attempt) > 0)
             all = is_removed(k->rt->ops->remove_sandbox(k->rt, s->id, &err), &err) && all;
