@@ -160,6 +160,15 @@ class Preparation(Project):
         self.assertEqual(listed(output, "failed"), {"broken"})
         self.assertEqual(self.take("ran"), ["browser"])
 
+    def test_a_failed_build_lets_a_tool_finish(self):
+        self.e2e("plain", "ci")
+        os.mkfifo(self.root / "begun")
+        self.script("hack/build", '[ "$3" != katena ] || { echo $$ >build.pid; cat begun; exit 1; }')
+        wait_for_build = 'echo >begun; tail --pid "$(<build.pid)" -s 0.05 -f /dev/null; seq 1000000 >/dev/null'
+        self.script("hack/lib/tool", f'[ "$1" != e2e ] || {{ {wait_for_build}; echo "$1" >installed; }}')
+        self.assertIn("build/release has failed", self.runner("plain", status=1))
+        self.assertEqual(self.take("installed"), ["e2e"])
+
     def test_a_test_that_runs_alone_comes_after_the_others(self):
         self.e2e("first", "full", "echo first ended >>ran")
         self.e2e("alone", "full", header="# Alone: yes")

@@ -15,9 +15,9 @@ EARLY_TOOLS = ("linters", "libfuzzer", "blst")
 
 
 def run_step(name: str, command: list[str]) -> tuple[int, str]:
-    """Returns the exit status, and the end of the output."""
+    """Returns the exit status, and the end of the output. A tool always finishes: half of one would look installed."""
     log = RUN / f"{name.replace('/', '-')}.log"
-    ended = process.run(command, log)
+    ended = process.run(command, log, stoppable=not name.startswith("tool/"))
     if ended.status == 0:
         note_measured(name, ended.cost)
     if ended.cost.wall >= 5:

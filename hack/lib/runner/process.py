@@ -30,7 +30,7 @@ def kill(group: int) -> None:
 
 
 def stop_all() -> None:
-    """Ends the running commands. None starts afterwards."""
+    """Ends the running commands that are stoppable. None starts afterwards."""
     global stopping
     with lock:
         stopping = True
@@ -38,7 +38,14 @@ def stop_all() -> None:
             kill(group)
 
 
-def run(command: list[str], log: Path, directory: Path = ROOT, environment: Mapping[str, str] | None = None, timeout: float = 86400) -> Exit:
+def run(
+    command: list[str],
+    log: Path,
+    directory: Path = ROOT,
+    environment: Mapping[str, str] | None = None,
+    timeout: float = 86400,
+    stoppable: bool = True,
+) -> Exit:
     """Writes the command's output to `log`. What it leaves running in its group is ended. Raises OSError if it cannot start."""
     started = time.monotonic()
     with lock, log.open("wb") as output:
@@ -47,7 +54,8 @@ def run(command: list[str], log: Path, directory: Path = ROOT, environment: Mapp
         child = subprocess.Popen(
             command, cwd=directory, env=environment, stdin=subprocess.DEVNULL, stdout=output, stderr=output, process_group=0
         )
-        groups.add(child.pid)
+        if stoppable:
+            groups.add(child.pid)
     timer = threading.Timer(timeout, kill, [child.pid])
     timer.start()
     os.waitid(os.P_PID, child.pid, os.WEXITED | os.WNOWAIT)  # the group's id stays reserved until the child is reaped
@@ -55,7 +63,7 @@ def run(command: list[str], log: Path, directory: Path = ROOT, environment: Mapp
     timer.cancel()
     with lock:
         kill(child.pid)
-        groups.remove(child.pid)
+        groups.discard(child.pid)
     _, status, usage = os.wait4(child.pid, 0)
     child.returncode = os.waitstatus_to_exitcode(status)
     return Exit(child.returncode, wall >= timeout, Cost(usage.ru_utime + usage.ru_stime, wall))
