@@ -25,6 +25,9 @@ target_link_libraries(unit_https_client PRIVATE katena_pki PkgConfig::MICROHTTPD
 # It says itself which names are generated.
 target_link_options(unit_server_generated PRIVATE -Wl,--wrap=rand_suffix)
 
+# It lets a write end without the confirmation of a quorum.
+target_link_options(unit_server_verbs PRIVATE -Wl,--wrap=ledger_submit)
+
 # It lets single kinds of writes fail.
 target_link_options(unit_ledger_failing_disk PRIVATE -Wl,--wrap=blockstore_rewind,--wrap=blockstore_put_staged)
 

@@ -14,6 +14,7 @@
 #include "object/storage.h"
 #include "request/authn.h"
 #include "request/local.h"
+#include "request/verbs.h"
 #include "validator/registry.h"
 #include "volume/local/local_volume_plan.h"
 
@@ -415,6 +416,19 @@ static void test_the_chain_refuses_a_write_after_the_removal(void **state)
     assert_int_equal(s.as_is, 0);
 }
 
+/* The request was authorized just before the removal. */
+static void test_a_write_in_progress_is_refused_after_the_removal(void **state)
+{
+    (void)state;
+    struct api_request request = {.user = barn};
+    struct api_call call = {.server = side->server, .request = &request};
+    deletes(&admin, 200, "nodes", "barn");
+    int rc = commit_end(&call, tx_new());
+    ledger_store_ops(side->ledger)->snapshot_end(call.snapshot);
+    assert_int_equal(rc, ERR_FORBIDDEN);
+    assert_non_null(strstr(call.err.message, "was removed from the cluster"));
+}
+
 static void write_and_merge(bool removed)
 {
     struct api_identity pod;
@@ -503,6 +517,7 @@ static const struct CMUnitTest tests[] = {
     CASE(test_controllers_know_that_it_is_no_member),
     CASE(test_removal_ends_certificate_and_tokens),
     CASE(test_the_chain_refuses_a_write_after_the_removal),
+    CASE(test_a_write_in_progress_is_refused_after_the_removal),
     CASE(test_a_merge_keeps_its_writes),
     CASE(test_a_merge_drops_them_after_its_removal),
     CASE(test_a_removal_on_the_losing_side_stays),

@@ -3,6 +3,7 @@
 
 #include "agents/feed_plan.h"
 #include "codec/json.h"
+#include "json_text.h"
 
 static void secrets_are_fed_only_by_name(void **state)
 {
@@ -39,6 +40,19 @@ static void other_pods_are_reduced(void **state)
     assert_true(shows(AGENT_OWN_PODS, "private"));
 }
 
+static void only_the_claims_of_other_pods_are_shown_of_their_volumes(void **state)
+{
+    (void)state;
+#define CLAIM "{'name':'a','persistentVolumeClaim':{'claimName':'data'}}"
+    json_auto_t *pod = jq("{'spec':{'volumes':[" CLAIM ",{'name':'b','secret':{'secretName':'private'}},"
+                          "{'name':'c','ephemeral':{'volumeClaimTemplate':{}}}]}}");
+    json_auto_t *expected = jq("[" CLAIM ",{'name':'c','ephemeral':{}}]");
+    struct agent_feed feed;
+    assert_true(agent_feed_parse(&feed, "pods"));
+    json_auto_t *content = feed_content(&feed, pod);
+    assert_true(json_equal(json_at(content, "spec", "volumes"), expected));
+}
+
 static int decode(struct client_request request)
 {
     request.resource = kube_nodes;
@@ -61,6 +75,7 @@ static void requests_are_those_that_http_could_express(void **state)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(secrets_are_fed_only_by_name),
     cmocka_unit_test(other_pods_are_reduced),
+    cmocka_unit_test(only_the_claims_of_other_pods_are_shown_of_their_volumes),
     cmocka_unit_test(requests_are_those_that_http_could_express),
 };
 UNIT_MAIN(tests)

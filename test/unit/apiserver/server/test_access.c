@@ -1,5 +1,9 @@
-/* Who may do what; Secrets at rest; reviews; tokens. */
-#include "api_fixture.h"
+/* Who may do what; Secrets at rest; reviews; tokens; external kubelets. */
+#include "api_admin.h"
+
+#include "base/file.h"
+#include "pki/pod_key.h"
+#include "request/authn_options.h"
 
 #include <sys/stat.h>
 
@@ -337,6 +341,142 @@ static void test_audiences(void **state)
     api_fixture_close(&f);
 }
 
+/* If only the field were left out, the next one would become the user's name. */
+static void test_a_token_file_must_be_utf8(void **state)
+{
+    (void)state;
+    static const char *const lines[] = {"secret,ren\xc3\xa9,1,dev\n", "secret,ren\xe9,1,dev\n"};
+    struct scratch dir;
+    struct err err;
+    scratch_make_in_memory(&dir);
+    const struct authn_options options = {.token_file = scratch_file(&dir, "tokens.csv")};
+    for (size_t i = 0; i < 2; i++) {
+        assert_int_equal(file_replace(options.token_file, lines[i], strlen(lines[i]), &err), 0);
+        assert_int_equal(authn_options_check(&options, &err), i ? ERR_BAD_REQUEST : 0);
+    }
+    assert_contains(err.message, "line 1");
+    scratch_remove(&dir);
+}
+
+/* ---- external kubelets ---- */
+
+#define POD_ON_BARN "'nodeName':'barn','containers':[{'name':'c','image':'i'}]"
+
+/* The group of kubelets is bound to cluster-admin, so only node authorization and admission refuse. */
+static void open_with_kubelet(struct api_fixture *f)
+{
+    admin_open(f);
+    admin_create(f, "nodes", "{'metadata':{'name':'barn'}}");
+    admin_create(f, "serviceaccounts",
+                 "{'metadata':{'name':'default'},'automountServiceAccountToken':false}");
+    admin_create(f, "clusterrolebindings",
+                 "{'metadata':{'name':'wide'},'roleRef':{'kind':'ClusterRole','name':'cluster-admin'},"
+                 "'subjects':[{'kind':'Group','name':'system:nodes'}]}");
+}
+
+/* Takes the body, which may be NULL. A refusal must have the reason in its message. */
+static void kubelet_asks(struct api_fixture *f, int status, const char *reason, enum api_verb verb,
+                         const char *resource, const char *namespace, const char *name, json_t *body)
+{
+    static const char *const groups[] = {"system:nodes", "system:authenticated"};
+    mem_auto char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
+    json_decref(body);
+    f->user = (struct api_user){.name = "system:node:barn", .uid = "", .groups = groups, .group_count = 2};
+    f->extra.content_type = verb == API_PATCH ? "application/merge-patch+json" : NULL;
+    json_auto_t *answer = api_ok(f, status, verb, resource, namespace, name, text);
+    assert_contains(json_str_or_empty(answer, "message"), reason);
+    become_admin(f);
+}
+
+/* The object does not exist, so a kubelet that may read it gets 404. */
+static void assert_kubelet_reaches(struct api_fixture *f, bool reaches, const char *resource,
+                                   const char *namespace, const char *name)
+{
+    kubelet_asks(f, reaches ? 404 : 403, reaches ? "not found" : "no relationship found between node 'barn'",
+                 API_GET, resource, namespace, name, NULL);
+}
+
+static void test_a_kubelet_reads_what_its_pods_need_and_what_is_bound_to_its_user(void **state)
+{
+    (void)state;
+    struct api_fixture f;
+    open_with_kubelet(&f);
+#define SIZE "'accessModes':['ReadWriteOnce'],'resources':{'requests':{'storage':'1Gi'}}"
+    admin_create(&f, "persistentvolumes",
+                 "{'metadata':{'name':'disk'},'spec':{'capacity':{'storage':'1Gi'},'accessModes':"
+                 "['ReadWriteOnce'],'claimRef':{'namespace':'default','name':'data'},'csi':{'driver':'d',"
+                 "'volumeHandle':'h','nodeStageSecretRef':{'namespace':'kube-system','name':'login'}}}}");
+    admin_create(&f, "persistentvolumeclaims",
+                 "{'metadata':{'name':'data'},'spec':{'volumeName':'disk'," SIZE "}}");
+    admin_create(
+        &f, "pods",
+        "{'metadata':{'name':'web'},'spec':{" POD_ON_BARN ",'volumes':["
+        "{'name':'data','persistentVolumeClaim':{'claimName':'data'}},{'name':'empty','emptyDir':{}},"
+        "{'name':'scratch','ephemeral':{'volumeClaimTemplate':{'spec':{" SIZE "}}}}]}}");
+    assert_kubelet_reaches(&f, true, "persistentvolumeclaims", "default", "web-scratch");
+    assert_kubelet_reaches(&f, false, "persistentvolumeclaims", "default", "web-empty");
+    assert_kubelet_reaches(&f, true, "secrets", "kube-system", "login");
+    assert_kubelet_reaches(&f, false, "secrets", "kube-system", "other");
+    assert_kubelet_reaches(&f, false, "secrets", "default", "login");
+
+    admin_create(&f, "rolebindings",
+                 "{'metadata':{'name':'more'},'roleRef':{'kind':'ClusterRole','name':'edit'},"
+                 "'subjects':[{'kind':'User','name':'system:node:barn'}]}");
+    assert_kubelet_reaches(&f, true, "secrets", "default", "login");
+    assert_kubelet_reaches(&f, false, "secrets", "kube-system", "other");
+    api_fixture_close(&f);
+}
+
+static json_t *mirror_pod(struct api_fixture *f, const char *volume)
+{
+    return jq(
+        "{'metadata':{'name':'static','annotations':{'kubernetes.io/config.mirror':'x'},"
+        "'ownerReferences':[{'apiVersion':'v1','kind':'Node','name':'barn','uid':'%s','controller':true}]},"
+        "'spec':{" POD_ON_BARN ",'volumes':[{'name':'v',%s}]}}",
+        admin_uid(f, "nodes", "barn"), volume);
+}
+
+static void test_a_kubelet_takes_no_pod_cidr_and_its_mirror_pods_reference_nothing(void **state)
+{
+    (void)state;
+    struct api_fixture f;
+    open_with_kubelet(&f);
+    kubelet_asks(&f, 200, "", API_PATCH, "nodes", "", "barn", jq("{'metadata':{'labels':{'a':'b'}}}"));
+    kubelet_asks(&f, 403, "modify podCIDR", API_PATCH, "nodes", "", "barn",
+                 jq("{'spec':{'podCIDR':'10.42.7.0/24','podCIDRs':['10.42.7.0/24']}}"));
+    kubelet_asks(&f, 403, "reference endpoints", API_CREATE, "pods", "default", "",
+                 mirror_pod(&f, "'glusterfs':{'endpoints':'e','path':'p'}"));
+    kubelet_asks(&f, 403, "reference csidrivers", API_CREATE, "pods", "default", "",
+                 mirror_pod(&f, "'csi':{'driver':'d'}"));
+    kubelet_asks(&f, 201, "", API_CREATE, "pods", "default", "", mirror_pod(&f, "'emptyDir':{}"));
+    api_fixture_close(&f);
+}
+
+static void test_a_kubelet_cannot_change_its_request_for_a_pod_certificate(void **state)
+{
+    (void)state;
+    struct api_fixture f;
+    buf_auto struct buf key = BUF_INIT, stub = BUF_INIT;
+    open_with_kubelet(&f);
+    admin_create(&f, "pods",
+                 "{'metadata':{'name':'web'},'spec':{" POD_ON_BARN ",'volumes':[{'name':'v','projected':"
+                 "{'sources':[{'podCertificate':{'signerName':'a.io/s','keyType':'ED25519',"
+                 "'credentialBundlePath':'bundle'}}]}}]}}");
+    assert_int_equal(pod_key_make("ED25519", &key, &stub, &(struct err){0}), 0);
+    kubelet_asks(
+        &f, 201, "", API_CREATE, "podcertificaterequests", "default", "",
+        jq("{'metadata':{'name':'r'},'spec':{'signerName':'a.io/s','podName':'web','podUID':'%s',"
+           "'serviceAccountName':'default','serviceAccountUID':'%s','nodeName':'barn','nodeUID':'%s',"
+           "'stubPKCS10Request':'%s'}}",
+           admin_uid(&f, "pods", "web"), admin_uid(&f, "serviceaccounts", "default"),
+           admin_uid(&f, "nodes", "barn"), buf_str(&stub)));
+    kubelet_asks(&f, 403, "not allowed to modify", API_PATCH, "podcertificaterequests", "default", "r",
+                 jq("{'metadata':{'labels':{'a':'b'}}}"));
+    kubelet_asks(&f, 403, "not allowed to modify", API_DELETE, "podcertificaterequests", "default", "r",
+                 NULL);
+    api_fixture_close(&f);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_one_name_by_selector),
     cmocka_unit_test(test_forbidden_texts),
@@ -348,6 +488,10 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_reviews_have_bounds),
     cmocka_unit_test(test_tokens),
     cmocka_unit_test(test_audiences),
+    cmocka_unit_test(test_a_token_file_must_be_utf8),
+    cmocka_unit_test(test_a_kubelet_reads_what_its_pods_need_and_what_is_bound_to_its_user),
+    cmocka_unit_test(test_a_kubelet_takes_no_pod_cidr_and_its_mirror_pods_reference_nothing),
+    cmocka_unit_test(test_a_kubelet_cannot_change_its_request_for_a_pod_certificate),
 };
 
 UNIT_MAIN(tests)

@@ -1,8 +1,12 @@
 /* The API over HTTPS: who may ask what, representations, streams, and clients that misbehave. */
 #include "unit.h"
 
+#include "api_admin.h"
 #include "base/clock.h"
+#include "base/hex.h"
 #include "http_fixture.h"
+#include "json_text.h"
+#include "pki/pki_internal.h"
 
 #include <zlib.h>
 
@@ -190,6 +194,136 @@ static void test_tokens(void **state)
     assert_int_equal(status_of(f.anonymous, "GET", "/api", "Authorization: Basic eDp5\r\n"), 401);
     json_decref(http_json(&f, 200, "DELETE", path, NULL, NULL));
     assert_int_equal(status_of(f.anonymous, "GET", "/api", good), 401); /* its account is gone */
+}
+
+/* The userInfo of a SelfSubjectReview, which the caller owns. */
+static json_t *user_of(gnutls_certificate_credentials_t credentials, const char *headers)
+{
+    struct http_client c;
+    http_connect(&c, &f, credentials);
+    http_ask(&c, "POST", "/apis/authentication.k8s.io/v1/selfsubjectreviews", headers, "{}");
+    assert_int_equal(c.status, 201);
+    json_auto_t *review = json_loadb(c.body.data, c.body.len, 0, NULL);
+    http_disconnect(&c);
+    return json_incref(json_at(review, "status", "userInfo"));
+}
+
+static void test_user_gets_the_groups_of_a_service_account_only_if_none_are_asked_for(void **state)
+{
+    (void)state;
+#define AS_ROBOT "Impersonate-User: system:serviceaccount:a:robot\r\n"
+    json_auto_t *plain = user_of(f.admin, AS_ROBOT),
+                *grouped = user_of(f.admin, AS_ROBOT "Impersonate-Group: x\r\n");
+    json_auto_t *implied = jq("['system:serviceaccounts','system:serviceaccounts:a','system:authenticated']");
+    json_auto_t *asked = jq("['x','system:authenticated']");
+    assert_true(json_equal(json_at(plain, "groups"), implied));
+    assert_true(json_equal(json_at(grouped, "groups"), asked));
+}
+
+/* Of the certificate in the credentials; they keep owning it. */
+static gnutls_datum_t der_of(gnutls_certificate_credentials_t credentials)
+{
+    gnutls_datum_t der;
+    assert_int_equal(gnutls_certificate_get_crt_raw(credentials, 0, 0, &der), 0);
+    return der;
+}
+
+static void test_user_has_the_fingerprint_of_the_certificate_as_credential_id(void **state)
+{
+    (void)state;
+    uint8_t digest[32];
+    char hex[2 * sizeof(digest) + 1];
+    gnutls_datum_t der = der_of(f.stranger);
+    assert_int_equal(gnutls_fingerprint(GNUTLS_DIG_SHA256, &der, digest, &(size_t){sizeof(digest)}), 0);
+    hex_encode(hex, digest, sizeof(digest));
+    json_auto_t *user = user_of(f.stranger, NULL), *expected = jq("['X509SHA256=%s']", hex);
+    assert_true(json_equal(json_at(user, "extra", "authentication.kubernetes.io/credential-id"), expected));
+}
+
+/* A certificate of the cluster's CA for jane. Each character of uids is one UID in its subject. */
+static gnutls_certificate_credentials_t credentials_with_uids(const char *uids)
+{
+    gnutls_certificate_credentials_t credentials = http_credentials(f.pki, NULL, NULL, 0);
+    gnutls_x509_privkey_t key;
+    gnutls_x509_crt_t cert;
+    struct err err;
+    assert_int_equal(pki_key_make(&key, &err), 0);
+    assert_int_equal(pki_cert_make(f.pki, &cert, key, PKI_CLIENT,
+                                   &(struct pki_subject){.common_name = "jane"}, clock_wall_us() / 1000000,
+                                   3600, &err),
+                     0);
+    for (; *uids; uids++) {
+        const char utf8_string[] = {0x0c, 1, *uids};
+        assert_int_equal(gnutls_x509_crt_set_dn_by_oid(cert, "1.3.6.1.4.1.57683.2", 1, utf8_string, 3), 0);
+    }
+    assert_int_equal(gnutls_x509_crt_sign2(cert, f.pki->ca, f.pki->ca_key, GNUTLS_DIG_SHA256, 0), 0);
+    assert_int_equal(gnutls_certificate_set_x509_key(credentials, &cert, 1, key), 0);
+    gnutls_x509_crt_deinit(cert);
+    gnutls_x509_privkey_deinit(key);
+    return credentials;
+}
+
+static void test_user_of_a_certificate_has_at_most_one_uid(void **state)
+{
+    (void)state;
+    gnutls_certificate_credentials_t one = credentials_with_uids("1"), two = credentials_with_uids("12");
+    json_auto_t *user = user_of(one, NULL);
+    assert_string_equal(json_str_or_empty(user, "uid"), "1");
+    assert_int_equal(status_of(two, "GET", "/api", NULL), 401);
+    gnutls_certificate_free_credentials(one);
+    gnutls_certificate_free_credentials(two);
+}
+
+/* The body that revokes the certificate by its serial number. The caller frees it. */
+static char *revocation_of(gnutls_certificate_credentials_t credentials)
+{
+    gnutls_datum_t der = der_of(credentials);
+    gnutls_x509_crt_t cert;
+    uint8_t serial[20];
+    char hex[2 * sizeof(serial) + 1];
+    size_t size = sizeof(serial);
+    assert_int_equal(gnutls_x509_crt_init(&cert), 0);
+    assert_int_equal(gnutls_x509_crt_import(cert, &der, GNUTLS_X509_FMT_DER), 0);
+    assert_int_equal(gnutls_x509_crt_get_serial(cert, serial, &size), 0);
+    gnutls_x509_crt_deinit(cert);
+    hex_encode(hex, serial, size);
+    return mem_printf("{\"serial\":\"%s\"}", hex);
+}
+
+static void test_user_loses_only_the_certificate_whose_serial_number_is_revoked(void **state)
+{
+    (void)state;
+    gnutls_certificate_credentials_t leaked = http_credentials(f.pki, "stranger", NULL, 0);
+    mem_auto char *body = revocation_of(leaked);
+    admin_register(f.ledger); /* for the feature level */
+    assert_int_equal(status_of(leaked, "GET", "/api", NULL), 200);
+    json_decref(http_json(&f, 422, "POST", "/katena/v1/revocations", NULL, "{\"serial\":\"12\"}"));
+    json_decref(http_json(&f, 200, "POST", "/katena/v1/revocations", NULL, body));
+    assert_int_equal(status_of(leaked, "GET", "/api", NULL), 401);
+    assert_int_equal(status_of(f.stranger, "GET", "/api", NULL), 200);
+    gnutls_certificate_free_credentials(leaked);
+}
+
+static void revoke_pem(int status, const char *pem)
+{
+    json_auto_t *request = json_pack("{ss}", "certificate", pem);
+    mem_auto char *body = json_dumps(request, 0);
+    json_decref(http_json(&f, status, "POST", "/katena/v1/revocations", NULL, body));
+}
+
+static void test_user_certificates_are_revoked_by_their_pem_but_the_ca_is_not(void **state)
+{
+    (void)state;
+    gnutls_certificate_credentials_t leaked = http_credentials(f.pki, "stranger", NULL, 0);
+    gnutls_datum_t der = der_of(leaked), pem;
+    assert_int_equal(gnutls_pem_base64_encode2("CERTIFICATE", &der, &pem), 0);
+    mem_auto char *text = mem_strndup((const char *)pem.data, pem.size);
+    gnutls_free(pem.data);
+    admin_register(f.ledger); /* for the feature level */
+    revoke_pem(422, pki_ca_cert(f.pki));
+    revoke_pem(200, text);
+    assert_int_equal(status_of(leaked, "GET", "/api", NULL), 401);
+    gnutls_certificate_free_credentials(leaked);
 }
 
 /* ---- TLS ---- */
@@ -724,6 +858,11 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_a_server_certificate_is_no_client),
         cmocka_unit_test(test_impersonation),
         cmocka_unit_test(test_tokens),
+        cmocka_unit_test(test_user_gets_the_groups_of_a_service_account_only_if_none_are_asked_for),
+        cmocka_unit_test(test_user_has_the_fingerprint_of_the_certificate_as_credential_id),
+        cmocka_unit_test(test_user_of_a_certificate_has_at_most_one_uid),
+        cmocka_unit_test(test_user_loses_only_the_certificate_whose_serial_number_is_revoked),
+        cmocka_unit_test(test_user_certificates_are_revoked_by_their_pem_but_the_ca_is_not),
         cmocka_unit_test(test_tls_versions_and_ciphers),
         cmocka_unit_test(test_unknown_paths_and_methods),
         cmocka_unit_test(test_discovery),

@@ -1,6 +1,8 @@
 /* Create, get, update, patch: what is kept, what is refused, in which words. */
 #include "api_fixture.h"
 
+#include "consensus/consensus.h"
+
 static void test_create_get(void **state)
 {
     (void)state;
@@ -442,6 +444,34 @@ static void test_restart_writes_nothing(void **state)
     api_fixture_close(&f);
 }
 
+static _Atomic bool no_quorum_confirms; /* the next transaction */
+
+void __real_ledger_submit(struct ledger *ledger, struct tx *tx, ledger_done_fn done, void *arg);
+void __wrap_ledger_submit(struct ledger *ledger, struct tx *tx, ledger_done_fn done, void *arg);
+
+void __wrap_ledger_submit(struct ledger *ledger, struct tx *tx, ledger_done_fn done, void *arg)
+{
+    if (strcmp(tx->user, "admin") != 0 || !no_quorum_confirms) {
+        __real_ledger_submit(ledger, tx, done, arg);
+        return;
+    }
+    no_quorum_confirms = false;
+    tx_free(tx);
+    done(arg, &(struct ledger_result){.code = ERR_UNAVAILABLE, .message = CONSENSUS_UNCONFIRMED});
+}
+
+static void test_an_unconfirmed_write_says_that_it_may_take_effect(void **state)
+{
+    (void)state;
+    struct api_fixture f;
+    api_fixture_open(&f);
+    no_quorum_confirms = true;
+    json_auto_t *status =
+        api_ok(&f, 503, API_CREATE, "configmaps", "default", "", "{\"metadata\":{\"name\":\"a\"}}");
+    assert_non_null(strstr(json_str_or_empty(status, "message"), "It may or may not take effect"));
+    api_fixture_close(&f);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_create_get),
     cmocka_unit_test(test_create_checks_body),
@@ -458,6 +488,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_status_and_generation),
     cmocka_unit_test(test_apply_gives_up),
     cmocka_unit_test(test_restart_writes_nothing),
+    cmocka_unit_test(test_an_unconfirmed_write_says_that_it_may_take_effect),
 };
 
 UNIT_MAIN(tests)

@@ -86,10 +86,23 @@ static void test_migration(void **state)
     assert_false(lock_is_migration(v1, v2, definition));
 }
 
+static void test_only_known_actions_are_decoded(void **state)
+{
+    (void)state;
+    for (int action = 0; action <= LOCK_REENCRYPT + 1; action++) {
+        buf_auto struct buf bytes = BUF_INIT;
+        struct lock_authorization authorization = {.action = (uint8_t)action,
+                                                   .policy = {1, 1, {{7}}, 0, {0}}};
+        lock_authorization_encode(&bytes, &authorization);
+        assert_int_equal(lock_authorization_decode(&authorization, bytes.data, bytes.len),
+                         action >= LOCK_CREATE && action <= LOCK_REENCRYPT);
+    }
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_known_answers),    cmocka_unit_test(test_did),
     cmocka_unit_test(test_invalid_policies), cmocka_unit_test(test_free_fields),
-    cmocka_unit_test(test_migration),
+    cmocka_unit_test(test_migration),        cmocka_unit_test(test_only_known_actions_are_decoded),
 };
 
 UNIT_MAIN(tests)

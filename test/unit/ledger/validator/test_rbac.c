@@ -235,6 +235,35 @@ static void test_rules_for(void **state)
                         "\"resourceNames\":[\"settings\"]}\n");
 }
 
+/* As when one block creates a binding and deletes it again, or the other way round. */
+static void test_only_the_last_change_of_an_object_counts(void **state)
+{
+    (void)state;
+    static const char binding[] = "{\"roleRef\":{\"kind\":\"ClusterRole\",\"name\":\"all\"},"
+                                  "\"subjects\":[{\"kind\":\"User\",\"name\":\"eve\"}]}";
+    const struct rbac_change changes[] = {
+        change("rolebindings", "a", "b", binding), change("rolebindings", "b", "b", NULL),
+        change("rolebindings", "a", "b", NULL), change("rolebindings", "b", "b", binding)};
+    struct rbac_policy *before = policy;
+    policy = rbac_policy_change(before, changes, sizeof(changes) / sizeof(*changes));
+    rbac_policy_release(before);
+    assert_false(allows("eve", NULL, "get", "", "secrets", "", "a", "s"));
+    assert_true(allows("eve", NULL, "get", "", "secrets", "", "b", "s"));
+}
+
+static void test_an_empty_url_grants_no_path(void **state)
+{
+    (void)state;
+    const struct rbac_change empty =
+        change("clusterroles", "", "view",
+               "{\"rules\":[{\"verbs\":[\"get\"],\"nonResourceURLs\":[\"\",\"/a*\",\"\"]}]}");
+    struct rbac_policy *before = policy;
+    policy = rbac_policy_change(before, &empty, 1);
+    rbac_policy_release(before);
+    assert_true(allows_path("x", "staff", "/apis"));
+    assert_false(allows_path("x", "staff", "/metrics"));
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_groups_and_resources, setup, teardown),
     cmocka_unit_test_setup_teardown(test_masters, setup, teardown),
@@ -247,6 +276,8 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_changes_make_new_policies, setup, teardown),
     cmocka_unit_test_setup_teardown(test_odd_objects_grant_nothing, setup, teardown),
     cmocka_unit_test_setup_teardown(test_rules_for, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_only_the_last_change_of_an_object_counts, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_an_empty_url_grants_no_path, setup, teardown),
 };
 
 UNIT_MAIN(tests)

@@ -2,6 +2,7 @@
 #include "unit.h"
 
 #include "base/mem.h"
+#include "pki/jwt.h"
 #include "pki/pki_internal.h"
 
 static struct pki *test_pki;
@@ -126,6 +127,28 @@ static void test_jwks_names_the_key(void **state)
     buf_free(&out);
 }
 
+static void test_other_issuers_may_use_only_known_algorithms(void **state)
+{
+    (void)state;
+    assert_true(jwt_knows("RS256"));
+    assert_true(jwt_knows("RS256,PS384,ES512"));
+    assert_false(jwt_knows("RS256,none"));
+    assert_false(jwt_knows("HS256,RS256"));
+    assert_false(jwt_knows("RS256,"));
+}
+
+static void test_other_issuers_must_sign_their_tokens(void **state)
+{
+    (void)state;
+#define RS256_HEADER "eyJhbGciOiJSUzI1NiJ9"
+    static const char *const tokens[] = {RS256_HEADER, RS256_HEADER ".e30."};
+    struct err err;
+    for (size_t i = 0; i < sizeof(tokens) / sizeof(*tokens); i++) {
+        assert_int_equal(jwt_verify(tokens[i], NULL, "RS256", &err), ERR_UNAUTHORIZED);
+        assert_string_equal(err.message, "the token has no signature");
+    }
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
@@ -135,6 +158,8 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_a_long_token_is_refused),
         cmocka_unit_test(test_base64url),
         cmocka_unit_test(test_jwks_names_the_key),
+        cmocka_unit_test(test_other_issuers_may_use_only_known_algorithms),
+        cmocka_unit_test(test_other_issuers_must_sign_their_tokens),
     };
     if (argc > 1)
         cmocka_set_test_filter(argv[1]);
