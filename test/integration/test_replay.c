@@ -42,6 +42,39 @@ static void test_disjoint_fields_are_merged(void **state)
     end();
 }
 
+/* The caller owns it; NULL: it is not JSON. */
+static json_t *newest_intent(struct api_fixture *f)
+{
+    struct block *block;
+    assert_int_equal(blockstore_block_at(ledger_store(f->ledger), head_of(f), &block, &(struct err){0}), 0);
+    json_t *intent = json_loadb((const char *)block->txs[0]->intent, block->txs[0]->intent_len, 0, NULL);
+    block_free(block);
+    return intent;
+}
+
+static void test_a_field_manager_with_quotes_keeps_its_fields(void **state)
+{
+    (void)state;
+    static const char manager[] = "the \"best\" tool\\1";
+    cut(make_config);
+    patch(&s.winner, "configmaps", "c", "{'data':{'a':'w'}}");
+    s.loser.extra.field_manager = manager;
+    patch(&s.loser, "configmaps", "c", "{'data':{'b':'l'}}");
+    json_auto_t *intent = newest_intent(&s.loser);
+    assert_string_equal(json_str_or_empty(intent, "fieldManager"), manager);
+    bring();
+    json_auto_t *c = get("configmaps", "c");
+    assert_text("w", c, "data", "a");
+    assert_text("l", c, "data", "b");
+    const json_t *entries = json_at(c, "metadata", "managedFields");
+    const char *owner = "";
+    for (size_t i = 0; i < json_array_size(entries); i++)
+        if (json_at(json_array_get(entries, i), "fieldsV1", "f:data", "f:b"))
+            owner = json_str(json_array_get(entries, i), "manager");
+    assert_string_equal(owner, manager);
+    end();
+}
+
 static void test_the_same_field_is_a_conflict(void **state)
 {
     (void)state;
@@ -706,6 +739,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_many_orphans),
     cmocka_unit_test(test_what_still_holds_comes_back_as_it_is),
     cmocka_unit_test(test_disjoint_fields_are_merged),
+    cmocka_unit_test(test_a_field_manager_with_quotes_keeps_its_fields),
     cmocka_unit_test(test_the_same_field_is_a_conflict),
     cmocka_unit_test(test_conflicts_are_told_once),
     cmocka_unit_test(test_what_was_replaced_on_its_own_side),

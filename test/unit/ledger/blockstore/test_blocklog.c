@@ -145,6 +145,23 @@ static void test_recover_from_a_place(void **state)
     scratch_remove(&dir);
 }
 
+static void test_recover_from_a_missing_segment_reports_damage(void **state)
+{
+    (void)state;
+    struct scratch dir;
+    scratch_make_in_memory(&dir);
+    write_log(dir.path, 160);
+    struct blocklog *log;
+    struct seen seen;
+    struct err err;
+    assert_int_equal(open_and_recover(&log, dir.path, &seen, &err), 0);
+    assert_int_equal(unlink(scratch_file(&dir, "log-00000001.seg")), 0);
+    assert_int_equal(blocklog_recover(log, seen.at[1], 1, NULL, NULL, &err), ERR_CORRUPT);
+    assert_non_null(strstr(err.message, "restore this data directory from a backup"));
+    blocklog_close(log);
+    scratch_remove(&dir);
+}
+
 static void test_undo(void **state)
 {
     (void)state;
@@ -492,6 +509,7 @@ static void test_no_room_for_a_segment(void **state)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_append_and_recover),
     cmocka_unit_test(test_recover_from_a_place),
+    cmocka_unit_test(test_recover_from_a_missing_segment_reports_damage),
     cmocka_unit_test(test_undo),
     cmocka_unit_test(test_large_record),
     cmocka_unit_test(test_cut_at_every_byte),

@@ -5,6 +5,19 @@
 #include "blockstore/snapshot.h"
 
 #include <fcntl.h>
+#include <stdatomic.h>
+#include <sys/syscall.h>
+
+static atomic_bool synced_whole; /* a directory was synced while its "ready" had all files of an import */
+
+/* Replaces the C library's, to see what a sync makes durable. */
+int fsync(int fd)
+{
+    if (!faccessat(fd, "ready/checkpoint", F_OK, 0) && !faccessat(fd, "ready/data.mdb", F_OK, 0) &&
+        !faccessat(fd, "ready/log-00000001.seg", F_OK, 0))
+        synced_whole = true;
+    return (int)syscall(SYS_fsync, fd);
+}
 
 static void put(const char *name, const char *value, bool tentative, uint8_t *id)
 {
@@ -297,6 +310,19 @@ static void test_ends_while_moving(void **state)
     carried_free(&c);
 }
 
+/* After a power failure, the next start finds the files that were not moved yet only in "ready". */
+static void test_an_import_is_durable_before_its_files_are_moved(void **state)
+{
+    (void)state;
+    struct carried c;
+    put("a", "1", false, NULL);
+    carry(&c);
+    synced_whole = false;
+    import_all(&c);
+    assert_true(synced_whole);
+    carried_free(&c);
+}
+
 /* What cannot be made again from the log is not taken for a chain that has not begun, nor thrown away. */
 static void test_lost_state(void **state)
 {
@@ -440,6 +466,8 @@ static void test_wrong_state(void **state)
         if (rc) {
             assert_int_equal(rc, ERR_CORRUPT);
             assert_int_not_equal(access(scratch_file(&other, "data.mdb"), F_OK), 0);
+            /* Its chunks are not kept for the next attempt. */
+            assert_int_not_equal(access(scratch_file(&other, "import"), F_OK), 0);
         } else {
             /* A hash that was made anew. */
             taken++;
@@ -666,12 +694,26 @@ static void test_what_is_not_final_is_saved(void **state)
     carried_free(&c);
 }
 
+static void test_a_damaged_file_of_saved_writes_does_not_prevent_the_start(void **state)
+{
+    (void)state;
+    blockstore_close(store);
+    int fd = open(scratch_file(&dir, "orphans.saved"), O_WRONLY | O_CREAT, 0600);
+    assert_int_equal(ftruncate(fd, 100), 0);
+    close(fd);
+    store = NULL;
+    store = open_at(dir.path);
+    assert_orphans(NULL, 0);
+    assert_int_not_equal(access(scratch_file(&dir, "orphans.saved"), F_OK), 0);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_there, setup, teardown),
     cmocka_unit_test_setup_teardown(test_of_the_final_block, setup, teardown),
     cmocka_unit_test_setup_teardown(test_all_or_nothing_laid_over, setup, teardown),
     cmocka_unit_test_setup_teardown(test_goes_on_after_a_restart, setup, teardown),
     cmocka_unit_test_setup_teardown(test_ends_while_moving, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_an_import_is_durable_before_its_files_are_moved, setup, teardown),
     cmocka_unit_test_setup_teardown(test_lost_state, setup, teardown),
     cmocka_unit_test_setup_teardown(test_ids, setup, teardown),
     cmocka_unit_test_setup_teardown(test_second_hand, setup, teardown),
@@ -679,6 +721,8 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_wrong_manifest, setup, teardown),
     cmocka_unit_test_setup_teardown(test_set_aside, setup, teardown),
     cmocka_unit_test_setup_teardown(test_what_is_not_final_is_saved, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_a_damaged_file_of_saved_writes_does_not_prevent_the_start, setup,
+                                    teardown),
 };
 
 UNIT_MAIN(tests)

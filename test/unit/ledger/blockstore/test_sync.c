@@ -10,14 +10,17 @@
 #include "base/mem.h"
 #include "blockstore/blocklog_segment.h"
 #include "blockstore/blockstore_internal.h"
+#include "blockstore/checkpoint.h"
 
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <signal.h>
 #include <stdatomic.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -432,6 +435,31 @@ static void test_refused_log(void **state)
     tx_fixture_end(&f);
 }
 
+/* Otherwise LMDB would open a state of which only some pages are on the disk. */
+static void test_restoring_a_checkpoint_fails_if_it_cannot_be_written(void **state)
+{
+    (void)state;
+    struct scratch dir;
+    struct checkpoint checkpoint = {0};
+    struct rlimit usual;
+    struct err err;
+    scratch_make_in_memory(&dir);
+    blockstore_close(open_at(dir.path));
+    int dir_fd = open(dir.path, O_RDONLY | O_DIRECTORY);
+    assert_int_equal(checkpoint_load(&checkpoint, dir_fd, &err), 0);
+    /* With a file size limit of zero, each write fails and each sync succeeds. */
+    signal(SIGXFSZ, SIG_IGN);
+    assert_int_equal(getrlimit(RLIMIT_FSIZE, &usual), 0);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &(struct rlimit){0, usual.rlim_max}), 0);
+    int rc = checkpoint_restore(&checkpoint, dir_fd, &err);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &usual), 0);
+    assert_true(rc < 0);
+    assert_int_equal(checkpoint_restore(&checkpoint, dir_fd, &err), 0);
+    checkpoint_free(&checkpoint);
+    close(dir_fd);
+    scratch_remove(&dir);
+}
+
 /* A commit's sync would wait behind all that the disk is given at once. */
 static void test_segment_in_pieces(void **state)
 {
@@ -461,6 +489,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_refused_state),
     cmocka_unit_test(test_refused_before),
     cmocka_unit_test(test_refused_log),
+    cmocka_unit_test(test_restoring_a_checkpoint_fails_if_it_cannot_be_written),
     cmocka_unit_test(test_no_room_for_a_checkpoint),
 };
 

@@ -28,6 +28,8 @@ static void on_block(void *arg, uint64_t height, uint64_t head_rv, const struct 
     struct scene *s = arg;
     (void)height;
     (void)head_rv;
+    if (!count)
+        buf_puts(&s->seen, "nothing ");
     for (size_t i = 0; i < count; i++)
         buf_printf(&s->seen, "%c%s ", types[changes[i].type], changes[i].object.key.name);
 }
@@ -196,10 +198,50 @@ static void test_orphaned_a_second_time(void **state)
     expect(*state, orphan_again, "+a +b | held | held | +d *b +c *a | ");
 }
 
+static void on_answer(void *arg, const struct ledger_result *result)
+{
+    struct scene *s = arg;
+    (void)result;
+    buf_puts(&s->seen, "answer ");
+}
+
+/* The core reports that a client's write is in a block. */
+static void answer_a_client(struct scene *s)
+{
+    struct work *work =
+        mem_dup(&(struct work){.type = WORK_SUBMIT, .done = on_answer, .arg = s}, sizeof(*work));
+    s->ledger->unanswered = work;
+    ledger_answer(s->ledger, &(struct consensus_answer){.token = work, .message = "", .height = 1});
+}
+
+static void answer_meanwhile(struct scene *s)
+{
+    begin(s);
+    answer_a_client(s);
+    come_back(s, "a");
+    come_back(s, "b");
+    look(s, 0);
+}
+
+static void test_a_response_waits_until_the_reorg_is_published(void **state)
+{
+    expect(*state, answer_meanwhile, "+a +b | held | +c *a *b answer | ");
+}
+
+/* Otherwise watches that need ascending versions would have to list again after each reorg. */
+static void test_a_complete_replay_keeps_the_order_of_versions(void **state)
+{
+    struct scene *s = *state;
+    expect(s, come_back_one_by_one, "+a +b | held | held | +c *a *b | ");
+    assert_int_equal(ledger_unordered_branch(s->ledger), 0);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_told_when_all_are_back, setup, teardown),
     cmocka_unit_test_setup_teardown(test_told_without_what_stays_away, setup, teardown),
     cmocka_unit_test_setup_teardown(test_orphaned_a_second_time, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_a_response_waits_until_the_reorg_is_published, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_a_complete_replay_keeps_the_order_of_versions, setup, teardown),
 };
 
 UNIT_MAIN(tests)
