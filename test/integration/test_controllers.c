@@ -3,7 +3,9 @@
 #include "controller/manager_internal.h"
 #include "controller/removals.h"
 #include "controller/auth/role_plan.h"
+#include "helpers/dra.h"
 #include "ledger/merging.h"
+#include "object/dra.h"
 
 #include <stdatomic.h>
 
@@ -919,6 +921,36 @@ static void test_idle_writes_nothing(void **state)
     assert_true(is_quiet());
 }
 
+extern const struct controller_type resource_claim_controller;
+
+/* Creates a ResourceClaim that the pod controls, and returns whether a sync of its controller keeps it. */
+static bool claim_is_kept(const json_t *pod, const char *name, const char *annotations)
+{
+    mem_auto char *key = mem_printf("default/%s", name);
+    create(
+        &kube_resourceclaims, "default",
+        jq("{'metadata':{'name':'%s','annotations':{%s},'ownerReferences':[{'apiVersion':'v1','kind':'Pod',"
+           "'name':'%s','uid':'%s','controller':true}]},'spec':{}}",
+           name, annotations, kube_name(pod), kube_uid(pod)));
+    assert_int_equal(resource_claim_controller.sync(&(struct controller){.client = c.client},
+                                                    &(struct sync_in){.key = key}, &(int64_t){0},
+                                                    &(struct err){0}),
+                     0);
+    return exists(&kube_resourceclaims, "default", name);
+}
+
+static void test_a_finished_pod_loses_only_the_claims_from_its_templates(void **state)
+{
+    (void)state;
+    create(&kube_pods, "default",
+           jq("{'metadata':{'name':'done'},'spec':{'nodeName':'node','containers':[{'name':'c','image':'i'}]}"
+              "}"));
+    patch(&kube_pods, "status", "default", "done", jq("{'status':{'phase':'Succeeded'}}"));
+    json_auto_t *pod = get(&kube_pods, "default", "done");
+    assert_true(claim_is_kept(pod, "by-hand", ""));
+    assert_false(claim_is_kept(pod, "generated", "'" DRA_ENTRY "':'gpu'"));
+}
+
 static const struct CMUnitTest tests[] = {
     CLUSTER_TEST(test_deployment_lives),
     CLUSTER_TEST(test_broken_rollout_keeps_the_old_pods),
@@ -945,6 +977,7 @@ static const struct CMUnitTest tests[] = {
     CLUSTER_TEST(test_one_owner_of_two_is_enough),
     CLUSTER_TEST(test_owners_of_other_namespaces),
     CLUSTER_TEST(test_roles_aggregate),
+    CLUSTER_TEST(test_a_finished_pod_loses_only_the_claims_from_its_templates),
     CLUSTER_TEST(test_equal_events_are_one),
     CLUSTER_TEST(test_many_events_at_once),
     CLUSTER_TEST(test_silent_node_loses_its_pods),

@@ -277,6 +277,52 @@ static void test_a_pod_that_cannot_migrate_is_not_stopped(void **state)
     assert_true(run_executes(run_on(&barn, "side")));
 }
 
+static void test_a_pod_whose_sandbox_is_not_ready_is_not_saved(void **state)
+{
+    (void)state;
+    migrate("Files");
+    run_until(&shed, MOVE_READY);
+    pod_on(&barn)->sandbox = POD_SANDBOX_NOT_READY;
+    barn.has_sandbox = false;
+    barn.fails = "pod_prepare";
+    run_on_both();
+    barn.has_sandbox = true;
+    barn.fails = NULL;
+    assert_stays("Memory", "the pod is not running");
+}
+
+/* The runtime may still be starting it, and without the order it would start the processes anew. */
+static void test_a_restore_that_fails_keeps_its_order_for_the_runtime(void **state)
+{
+    (void)state;
+    migrate("Memory");
+    run_until(&shed, MOVE_RESTORED);
+    struct kubelet_container *app = pod_on(&shed)->containers[2];
+    mem_auto char *orders = mem_printf("%s/containerd/" CRIU_ORDERS, shed.dir.path);
+    json_set_str(app->pod->move->record, "state", move_state_name(MOVE_RECEIVED));
+    write_text(orders, app->now.id, "order");
+    shed.fails = "start_container";
+    assert_int_equal(migrator_start_container(app, &err), ERR_IO);
+    assert_string_equal(read_text(orders, app->now.id), "order");
+}
+
+static void test_a_container_is_not_ended_while_its_layer_has_no_directory(void **state)
+{
+    (void)state;
+    migrate("Files");
+    run_until(&shed, MOVE_READY);
+    barn.fails = "pod_end_container";
+    run_until(&barn, MOVE_RETURNING);
+    barn.fails = NULL;
+    mem_auto char *dir = kubelet_pod_dir(pod_on(&barn)), *in_the_way = mem_printf("%s/move", dir);
+    tree_remove(in_the_way);
+    write_text(dir, "move", "");
+    run_on_both();
+    assert_true(run_executes(run_on(&barn, "app")));
+    assert_int_equal(unlink(in_the_way), 0);
+    assert_stays("Files", "pod_end_container has failed");
+}
+
 static void test_containers_that_were_ended_start_again_with_their_files(void **state)
 {
     (void)state;
@@ -529,6 +575,16 @@ static void test_a_merge_that_binds_the_pod_to_its_old_node_is_undone(void **sta
     host_sync(&shed);
     assert_int_equal(move_bind(pod_on(&shed), "barn", &err), 0);
     assert_arrives(&shed, "Memory");
+}
+
+/* As in Kubernetes, a binding does not need the Node. */
+static void test_a_pod_can_be_bound_anew_to_a_node_that_is_not_registered(void **state)
+{
+    (void)state;
+    migrate("Files");
+    run_until(&barn, MOVE_OFFERED);
+    assert_int_equal(move_bind(pod_on(&barn), "silo", &err), 0);
+    assert_string_equal(admin_read(&api, "pods", "web", "spec", "nodeName"), "silo");
 }
 
 static void test_a_pod_that_is_deleted_meanwhile_leaves_nothing(void **state)
@@ -815,6 +871,19 @@ static void test_an_address_is_taken_back_only_when_it_is_certain_to_be_free(voi
     assert_false(is_lent());
 }
 
+static void test_a_restart_removes_an_address_that_the_node_still_lists(void **state)
+{
+    (void)state;
+#define LISTED admin_read(&api, "nodes", "barn", "metadata", "annotations", NETWORK_LENT)
+    lend(kube_uid(world.pod));
+    set_pod_status("Succeeded", POD_ADDRESS);
+    barn.kubelet->node_name[0] = 'y'; /* there is no such Node, so the update fails */
+    assert_int_equal(lent_ips_grant(barn.kubelet->moves->lent_ips, pod_on(&barn), &err), ERR_NOT_FOUND);
+    assert_contains(LISTED, POD_ADDRESS);
+    host_restart(&barn);
+    await(!*LISTED);
+}
+
 #define CASE(test) cmocka_unit_test_setup_teardown(test, migration_set_up, migration_tear_down)
 static const struct CMUnitTest tests[] = {
     CASE(test_memory_moves_the_processes_there_and_back),
@@ -824,6 +893,9 @@ static const struct CMUnitTest tests[] = {
     CASE(test_the_target_fetches_while_the_source_saves),
     CASE(test_after_a_failure_the_pod_goes_on_at_the_source),
     CASE(test_a_pod_that_cannot_migrate_is_not_stopped),
+    CASE(test_a_pod_whose_sandbox_is_not_ready_is_not_saved),
+    CASE(test_a_restore_that_fails_keeps_its_order_for_the_runtime),
+    CASE(test_a_container_is_not_ended_while_its_layer_has_no_directory),
     CASE(test_containers_that_were_ended_start_again_with_their_files),
     CASE(test_a_source_that_returns_twice_leaves_the_new_containers_alone),
     CASE(test_a_layer_that_does_not_fit_is_kept_until_there_is_space),
@@ -835,6 +907,7 @@ static const struct CMUnitTest tests[] = {
     CASE(test_in_a_partition_the_pod_stays_before_the_handover_and_waits_after_it),
     CASE(test_the_target_takes_the_pod_only_if_its_processes_still_exist),
     CASE(test_a_merge_that_binds_the_pod_to_its_old_node_is_undone),
+    CASE(test_a_pod_can_be_bound_anew_to_a_node_that_is_not_registered),
     CASE(test_a_pod_that_is_deleted_meanwhile_leaves_nothing),
     CASE(test_a_layer_is_kept_until_its_container_has_started),
     CASE(test_a_move_ends_only_when_its_replicated_volume_has_followed),
@@ -845,5 +918,6 @@ static const struct CMUnitTest tests[] = {
     CASE(test_a_node_does_not_start_with_a_damaged_record),
     CASE(test_a_pod_keeps_only_the_address_that_it_has),
     CASE(test_an_address_is_taken_back_only_when_it_is_certain_to_be_free),
+    CASE(test_a_restart_removes_an_address_that_the_node_still_lists),
 };
 SHARED_MAIN(tests, migration_open_cluster, migration_close_cluster)

@@ -343,6 +343,16 @@ static void test_a_deletion_on_this_side_frees_the_disk(void **state)
     await_removal();
 }
 
+static void test_a_volume_released_on_this_side_is_not_guarded_any_more(void **state)
+{
+    (void)state;
+    use_claim("");
+    patch(&keep_volumes, NULL, NULL, t.volume, jq("{'spec':{'persistentVolumeReclaimPolicy':'Retain'}}"));
+    delete (&keep_claims, "shop", "data-db-0", NULL);
+    eventually(!is_recorded());
+    assert_int_equal(access(t.rows, F_OK), 0);
+}
+
 static void test_a_volume_unused_since_the_fork_is_removed_after_the_merge(void **state)
 {
     (void)state;
@@ -399,6 +409,7 @@ static const struct CMUnitTest tests[] = {
     TEST(test_the_pod_of_an_ephemeral_volume_is_deleted),
     TEST(test_a_drivers_volume_is_never_released_to_be_deleted),
     TEST(test_a_deletion_on_this_side_frees_the_disk),
+    TEST(test_a_volume_released_on_this_side_is_not_guarded_any_more),
     TEST(test_a_volume_unused_since_the_fork_is_removed_after_the_merge),
     TEST(test_a_deletion_after_a_relayed_merge_frees_the_disk),
     TEST(test_odd_owners_do_not_prolong_a_merge),

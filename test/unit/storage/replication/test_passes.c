@@ -1,13 +1,17 @@
-/* What makes a node look at a kept volume again although no object has changed. Node a holds it. */
+/* The passes of node a over a replicated volume that it holds: what starts one, and what it does. */
 #include "unit.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "client/agent_node.h"
 #include "helpers/node_features.h"
 #include "fake_client.h"
 #include "json_text.h"
+#include "replication/replica_records.h"
 #include "replication/replication_internal.h"
 #include "scratch.h"
+#include "base/file.h"
+#include "volume/local/kept_lineage.h"
 
 #define PATIENCE_US (20 * REPLICATION_SECOND)
 
@@ -25,7 +29,8 @@ static struct {
 static enum client_liveness liveness(struct client *client, const char *node)
 {
     (void)client;
-    (void)node;
+    if (!strcmp(node, "removed"))
+        return CLIENT_LIVENESS_UNKNOWN;
     return t.reached ? CLIENT_LIVE : CLIENT_DOWN;
 }
 
@@ -194,9 +199,132 @@ static void a_check_that_hangs_is_shown_by_another_thread(void **state)
     deadline_monitor_stop(monitor);
 }
 
+/* ---- single steps of a pass ---- */
+
+/* The node has not heard of this volume, so only the test works on it. */
+static struct kept kept;
+static struct kept_pass pass;
+static struct err err;
+
+/* The volume has one copy, on that node. */
+static void begin_pass(const char *node)
+{
+    json_auto_t *claim = jq("{'metadata':{'namespace':'n','name':'c','uid':'u'},"
+                            "'spec':{'resources':{'requests':{'storage':'1Gi'}}}}");
+    json_auto_t *class = jq("{'provisioner':'" STORAGE_KEPT "'}");
+    json_auto_t *volume = local_volume_new(claim, class, t.keep->root, "a", NULL);
+    kept = (struct kept){.keep = t.keep, .name = mem_strdup(kube_name(volume)), .agents = json_object()};
+    pass = (struct kept_pass){.keep = t.keep, .kept = &kept, .due_us = INT64_MAX};
+    pass.view.state = jq("{'on':{'%s':{'id':'new','number':1,'run':'r','serial':2,'of':'%s'}}}", node,
+                         local_volume_path(volume));
+    pass.view.nodes = jq("{'barn':{'metadata':{'annotations':{'" AGENT_KEY "':'00'}}}}");
+    pass.view.live = jq("{'a':true}");
+    assert_int_equal(mkdir(t.keep->root, 0700), 0);
+    assert_int_equal(mkdir(local_volume_path(volume), 0700), 0);
+    assert_int_equal(client_create(&t.api->base, &keep_volumes, NULL, volume, &pass.view.volume, NULL), 0);
+}
+
+static void end_pass(void)
+{
+    json_t *const owned[] = {pass.view.volume, pass.view.state, pass.view.nodes, pass.view.live, kept.agents};
+    for (size_t i = 0; i < sizeof(owned) / sizeof(*owned); i++)
+        json_decref(owned[i]);
+    free(kept.name);
+}
+
+static void an_agent_without_the_label_loses_its_replica_after_one_round_of_copying(void **state)
+{
+    (void)state;
+    begin_pass("barn");
+    kept.copied_us = 1;
+    assert_int_equal(kept_reconcile_agents(&pass, &err), 0);
+    assert_non_null(json_at(pass.view.state, "on", "barn"));
+    assert_int_equal(kept.copied_us, 0);
+    assert_int_equal(kept_reconcile_agents(&pass, &err), 0);
+    assert_null(json_at(pass.view.state, "on", "barn"));
+    end_pass();
+}
+
+/* The directory's note says that it has an earlier copy than the volume lists. */
+static int replace_stale(void)
+{
+    json_auto_t *note = kept_note(pass.view.volume, NULL, true),
+                *earlier = jq("{'on':{'b':{'run':'r','serial':1}}}");
+    kept_lineage_adopt(note, earlier);
+    assert_int_equal(kept_note_write(local_volume_path(pass.view.volume), note, &err), 0);
+    return kept_replace_stale(&pass, &err);
+}
+
+static bool is_stale(void)
+{
+    json_auto_t *note = kept_note_read(local_volume_path(pass.view.volume));
+    return kept_lineage_is_stale(note, local_volume_path(pass.view.volume), pass.view.state);
+}
+
+static void a_stale_directory_is_reported_at_once_and_waits_for_the_newest_copy(void **state)
+{
+    (void)state;
+    begin_pass("b");
+    assert_int_equal(replace_stale(), ERR_UNAVAILABLE);
+    assert_non_null(json_at(pass.view.state, "stale", "path"));
+    assert_true(is_stale());
+    end_pass();
+}
+
+static void a_stale_directory_is_used_if_the_node_with_the_newest_copy_was_removed(void **state)
+{
+    (void)state;
+    begin_pass("removed");
+    assert_int_equal(replace_stale(), 0);
+    assert_false(is_stale());
+    end_pass();
+}
+
+/* Without its note nobody would look at the directory again. No merge has undone the failover that the Event
+ * reports. */
+static void a_stray_that_cannot_be_set_aside_keeps_its_note_and_the_events(void **state)
+{
+    (void)state;
+    begin_pass("b");
+    mem_auto char *stray = kept_new_path(&pass);
+    json_auto_t *note = kept_note(pass.view.volume, NULL, false),
+                *event = jq("{'metadata':{'namespace':'n','name':'e'},'reason':'VolumeRestored',"
+                            "'involvedObject':{'uid':'u'},'source':{'host':'a'}}");
+    assert_int_equal(client_create(&t.api->base, &kube_events, "n", event, NULL, NULL), 0);
+    assert_int_equal(mkdir(stray, 0700), 0);
+    assert_int_equal(kept_note_write(stray, note, &err), 0);
+    assert_int_equal(client_delete(&t.api->base, &keep_volumes, NULL, kept.name, NULL, NULL), 0);
+    kept.stray_since_us = clock_mono_us() - PATIENCE_US;
+    assert_int_equal(kept_mind_strays(&pass, &err), ERR_CONFLICT);
+    json_auto_t *left = kept_note_read(stray), *stored = NULL;
+    assert_non_null(left);
+    assert_int_equal(client_get(&t.api->base, &kube_events, "n", "e", &stored, NULL), 0);
+    end_pass();
+}
+
+/* A failure removes the directory, so it must not be one of the user's. */
+static void a_replica_is_not_extracted_into_an_existing_directory(void **state)
+{
+    (void)state;
+    mem_auto char *record = mem_printf("{\"id\":\"%064d-1\"}", 0);
+    assert_int_equal(mkdir(scratch_file(&t.dir, "replicas"), 0700), 0);
+    assert_int_equal(
+        file_replace(scratch_file(&t.dir, "replicas/" KEPT_SHELF "v"), record, strlen(record), &err), 0);
+    assert_int_equal(mkdir(scratch_file(&t.dir, "home"), 0700), 0);
+    assert_int_equal(mkdir(scratch_file(&t.dir, "home/mine"), 0700), 0);
+    assert_int_not_equal(replica_records_extract(t.dir.path, "v", scratch_file(&t.dir, "home"), &err), 0);
+    assert_non_null(strstr(err.message, "File exists"));
+    assert_int_equal(access(scratch_file(&t.dir, "home/mine"), F_OK), 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 static const struct CMUnitTest tests[] = {
     TEST(a_node_that_is_back_gets_its_copy),
     TEST(a_check_that_hangs_is_shown_by_another_thread),
+    TEST(an_agent_without_the_label_loses_its_replica_after_one_round_of_copying),
+    TEST(a_stale_directory_is_reported_at_once_and_waits_for_the_newest_copy),
+    TEST(a_stale_directory_is_used_if_the_node_with_the_newest_copy_was_removed),
+    TEST(a_stray_that_cannot_be_set_aside_keeps_its_note_and_the_events),
+    TEST(a_replica_is_not_extracted_into_an_existing_directory),
 };
 UNIT_MAIN(tests)

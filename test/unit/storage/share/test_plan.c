@@ -4,6 +4,7 @@
 
 #include "codec/json.h"
 #include "object/storage.h"
+#include "share/ganesha.h"
 #include "share/share_plan.h"
 #include "volume/local/local_volume_plan.h"
 
@@ -128,12 +129,24 @@ static void test_only_addresses_get_into_the_rules(void **state)
     assert_int_equal(other.len, 0);
 }
 
+/* Nothing can be created below these data directories, so no server starts. */
+static void test_only_plain_addresses_and_paths_get_into_the_configuration(void **state)
+{
+    (void)state;
+    json_auto_t *plain = jq("{'address':'192.0.2.1'}"), *odd = jq("{'address':'192.0.2.1; }'}");
+    struct err err;
+    assert_int_equal(ganesha_serve("/dev/null", "v", odd, &err), ERR_INVALID);
+    assert_int_equal(ganesha_serve("/dev/null/\"", "v", plain, &err), ERR_INVALID);
+    assert_int_not_equal(ganesha_serve("/dev/null", "v", plain, &err), ERR_INVALID);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_it_lists_remote_pods_at_a_free_port, begin, end),
     cmocka_unit_test_setup_teardown(test_it_stops_only_for_a_volume_that_can_move, begin, end),
     cmocka_unit_test_setup_teardown(test_it_goes_on_if_no_node_can_take_the_volume, begin, end),
     cmocka_unit_test_setup_teardown(test_it_says_when_the_ports_are_taken, begin, end),
     cmocka_unit_test_setup_teardown(test_only_addresses_get_into_the_rules, begin, end),
+    cmocka_unit_test(test_only_plain_addresses_and_paths_get_into_the_configuration),
 };
 
 UNIT_MAIN(tests)

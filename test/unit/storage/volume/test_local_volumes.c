@@ -1,17 +1,27 @@
 /* Volumes that a node makes: how they look, when their data goes, and whose group they have. */
+#include "fake_client.h"
 #include "json_text.h"
+#include "scratch.h"
 
+#include "base/clock.h"
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/tree_remove.h"
 #include "codec/json.h"
+#include "object/storage.h"
 #include "volume/claim_volume.h"
+#include "volume/cow/cow.h"
+#include "volume/cow/subvolume.h"
 #include "volume/fs_group.h"
 #include "volume/local/local_volume_plan.h"
+#include "volume/local/local_volumes.h"
+#include "volume/local/size_limit.h"
 #include "volume/drivers/nfs_volume.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -204,11 +214,148 @@ static void test_which_volumes_a_node_enlarges(void **state)
     assert_null(make(CLAIM(""), "{'parameters':{'sizeLimit':'1Gi'}}", &err));
 }
 
+/* An image with its final name would be mounted, and never be formatted again. */
+static void test_an_image_that_cannot_be_formatted_does_not_get_its_name(void **state)
+{
+    (void)state;
+    static const char script[] = "#!/bin/sh\necho no luck >&2; exit 1";
+    struct scratch dir;
+    struct err err = {0};
+    scratch_make(&dir);
+    mem_auto char *program = mem_printf("%s/mkfs.btrfs", dir.path), *path = mem_printf("%s/volume", dir.path);
+    mem_auto char *point = mem_printf("%s/" COW_IMAGES "/%0*d", dir.path, COW_ID_LEN, 0);
+    mem_auto char *data = cow_subvolume_in(point);
+    assert_int_equal(file_replace(program, script, strlen(script), &err), 0);
+    assert_int_equal(chmod(program, 0700), 0);
+    setenv("PATH", dir.path, 1);
+    assert_int_equal(symlink(data, path), 0);
+    assert_int_not_equal(cow_make(path, 1 << 20, &err), 0);
+    assert_non_null(strstr(err.message, "no luck"));
+    mem_auto char *image = cow_image_of(path);
+    assert_int_not_equal(access(image, F_OK), 0);
+    scratch_remove(&dir);
+}
+
+static void test_a_subvolume_without_a_parent_reports_the_cause(void **state)
+{
+    (void)state;
+    struct err err = {0};
+    assert_int_not_equal(subvolume_create("/dev/null/parent/volume", &err), 0);
+    assert_non_null(strstr(err.message, strerror(ENOTDIR)));
+}
+
+static int fill_with_rows(void *arg, const json_t *claim, const char *folder, struct err *err)
+{
+    (void)arg, (void)claim;
+    mem_auto char *rows = mem_printf("%s/rows", folder);
+    return file_replace(rows, "1", 1, err);
+}
+
+/* The caller owns the list. */
+static json_t *await_volumes(struct client *client)
+{
+    for (int64_t until_us = clock_mono_us() + INT64_C(60000000);; usleep(1000)) {
+        json_auto_t *items = NULL;
+        client_list(client, &(struct client_resource){"", "v1", "persistentvolumes"}, NULL, NULL, NULL,
+                    &items, NULL);
+        if (json_array_size(items))
+            return json_incref(items);
+        assert_true(clock_mono_us() < until_us);
+    }
+}
+
+static void test_a_volume_from_a_snapshot_has_its_data_when_it_appears(void **state)
+{
+    (void)state;
+    static const struct client_resource classes = {"storage.k8s.io", "v1", "storageclasses"},
+                                        claims = {"", "v1", "persistentvolumeclaims"};
+    struct scratch dir;
+    struct fake_client *api = fake_client_new();
+    json_auto_t *class =
+        jq("{'metadata':{'name':'s'},'provisioner':'" STORAGE_LOCAL "','parameters':{'sizeLimit':'Never'}}");
+    json_auto_t *claim =
+        jq(CLAIM(",'storageClassName':'s','dataSourceRef':{'apiGroup':'" STORAGE_SNAPSHOT_GROUP
+                 "','kind':'ClaimSnapshot','name':'before'}"));
+    json_object_set_new(
+        json_at(claim, "metadata"), "annotations",
+        jq("{'" STORAGE_SELECTED_NODE "':'node','" STORAGE_PROVISIONER "':'" STORAGE_LOCAL "'}"));
+    scratch_make_in_memory(&dir);
+    assert_int_equal(client_create(&api->base, &classes, NULL, class, NULL, NULL), 0);
+    assert_int_equal(client_create(&api->base, &claims, "n", claim, NULL, NULL), 0);
+    struct local_volumes *provisioner = local_volumes_start(&(struct local_volumes_options){
+        .client = &api->base, .data_dir = dir.path, .node_name = "node", .copies.fill = fill_with_rows});
+    json_auto_t *volumes = await_volumes(&api->base);
+    local_volumes_stop(provisioner);
+    mem_auto char *rows = mem_printf("%s/rows", local_volume_path(json_array_get(volumes, 0)));
+    assert_int_equal(access(rows, F_OK), 0);
+    fake_client_free(api);
+    scratch_remove(&dir);
+}
+
+static void test_an_image_is_not_deleted_while_its_mount_is_busy(void **state)
+{
+    (void)state;
+    struct scratch dir;
+    struct err err = {0};
+    scratch_make_in_memory(&dir);
+    json_auto_t *claim = jq(CLAIM("")), *class = json_object();
+    json_auto_t *volume = local_volume_new(claim, class, dir.path, "node", &err);
+    json_set_str(json_at(volume, "metadata", "annotations"), STORAGE_LIMITED_BY, "image");
+    mem_auto char *image = size_limit_image_file(volume),
+                  *point = mem_strndup(image, strlen(image) - strlen(".img"));
+    assert_int_equal(file_replace(image, "data", 4, &err), 0);
+    assert_int_equal(mkdir(point, 0700), 0);
+    if (mount("tmpfs", point, "tmpfs", 0, "size=4k") == 0) {
+        int user = open(point, O_RDONLY | O_CLOEXEC);
+        bool kept = size_limit_end(volume, &err) && access(image, F_OK) == 0;
+        close(user);
+        umount2(point, MNT_DETACH);
+        assert_true(kept);
+    } else {
+        fprintf(stderr, "SKIPPED: mounting is not allowed here\n");
+    }
+    assert_int_equal(size_limit_end(volume, &err), 0);
+    assert_int_not_equal(access(image, F_OK), 0);
+    scratch_remove(&dir);
+}
+
+/* The Event NotCopyOnWrite refers to the log for the cause. */
+static void test_the_log_says_why_a_volume_is_a_plain_directory(void **state)
+{
+    (void)state;
+    struct scratch dir;
+    struct err err = {0};
+    buf_auto struct buf text = BUF_INIT;
+    json_auto_t *volume = jq("{'metadata':{'name':'v','annotations':{'" LOCAL_COPY_ON_WRITE "':'true'}}}");
+    scratch_make_in_memory(&dir);
+    mem_auto char *log = mem_printf("%s/log", dir.path), *path = mem_printf("%s/v", dir.path);
+    int usual = dup(STDERR_FILENO), file = open(log, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    dup2(file, STDERR_FILENO);
+    int rc = cow_make_directory(volume, path, UINT64_C(1) << 60, &err);
+    dup2(usual, STDERR_FILENO);
+    close(usual);
+    close(file);
+    assert_int_equal(rc, 0);
+    assert_int_equal(rmdir(path), 0);
+    assert_int_equal(file_read(&text, log, &err), 0);
+    assert_non_null(strstr(buf_str(&text), "volume v is not copy-on-write: "));
+    scratch_remove(&dir);
+}
+
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(test_what_is_asked_of_nfs),   cmocka_unit_test(test_which_volumes_a_node_enlarges),
-    cmocka_unit_test(test_only_its_own_directory), cmocka_unit_test(test_a_new_volume),
-    cmocka_unit_test(test_what_cannot_be_made),    cmocka_unit_test(test_when_data_goes),
-    cmocka_unit_test(test_group_of_a_volume),      cmocka_unit_test(test_group_of_a_deep_volume),
+    cmocka_unit_test(test_what_is_asked_of_nfs),
+    cmocka_unit_test(test_which_volumes_a_node_enlarges),
+    cmocka_unit_test(test_only_its_own_directory),
+    cmocka_unit_test(test_a_new_volume),
+    cmocka_unit_test(test_what_cannot_be_made),
+    cmocka_unit_test(test_when_data_goes),
+    cmocka_unit_test(test_group_of_a_volume),
+    cmocka_unit_test(test_group_of_a_deep_volume),
     cmocka_unit_test(test_who_uses_a_directory),
+    cmocka_unit_test(test_an_image_that_cannot_be_formatted_does_not_get_its_name),
+    cmocka_unit_test(test_a_subvolume_without_a_parent_reports_the_cause),
+    cmocka_unit_test(test_a_volume_from_a_snapshot_has_its_data_when_it_appears),
+    cmocka_unit_test(test_an_image_is_not_deleted_while_its_mount_is_busy),
+    cmocka_unit_test(test_the_log_says_why_a_volume_is_a_plain_directory),
 };
 UNIT_MAIN(tests)
