@@ -50,7 +50,7 @@ PYTHON
 }
 
 # disk_damage I SEED: a bit or a sector, somewhere in its state or its log.
-disk_damage() { python3 -B "$ROOT/e2e/history/corrupt.py" - "$(net_dir "$1")" damage "$2"; }
+disk_damage() { python3 -B "$ROOT/e2e/clients/history/corrupt.py" - "$(net_dir "$1")" damage "$2"; }
 
 # clock_attach I: before node I starts, gives it a wall clock of its own.
 clock_attach() {

@@ -4,7 +4,7 @@
 #
 # Tier: full
 # Areas: consensus, api
-. "$ROOT/e2e/history/walk.sh"
+. "$ROOT/e2e/clients/history/walk.sh"
 trap net_finish EXIT
 walk_begin --pause 0.05
 killed_alone 3

@@ -4,7 +4,7 @@
 # Tier: full
 # Areas: partitions, consensus
 . "$ROOT/e2e/lib/netns.sh"
-. "$ROOT/e2e/history/history.sh"
+. "$ROOT/e2e/clients/history/history.sh"
 trap net_finish EXIT
 NET_OPTIONS+=(--disable tunnel) # a link that is cut is not bypassed
 net_begin 3
@@ -66,4 +66,4 @@ for e in lines:
         e["cache"].pop(made)
 open("doctored", "w").write("\n".join(map(json.dumps, lines)) + "\n")
 PYTHON
-check_fails "lost: made-" python3 "$ROOT/e2e/history/check.py" doctored --conflicts conflicts.json
+check_fails "lost: made-" python3 "$ROOT/e2e/clients/history/check.py" doctored --conflicts conflicts.json

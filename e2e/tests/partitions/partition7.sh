@@ -5,7 +5,7 @@
 # Tier: full
 # Areas: partitions, consensus
 . "$ROOT/e2e/lib/netns.sh"
-. "$ROOT/e2e/history/history.sh"
+. "$ROOT/e2e/clients/history/history.sh"
 trap net_finish EXIT
 NET_OPTIONS+=(--disable tunnel) # a link that is cut is not bypassed
 net_begin 7

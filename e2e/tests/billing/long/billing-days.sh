@@ -3,7 +3,7 @@
 # Tier: long
 # Areas: billing
 . "$ROOT/e2e/lib/billing.sh"
-. "$ROOT/e2e/history/ages.sh"
+. "$ROOT/e2e/clients/history/ages.sh"
 trap members_finish EXIT
 ages_begin
 member_start 1

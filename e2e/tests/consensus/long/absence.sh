@@ -16,7 +16,7 @@ nk 1 create serviceaccount client
 nk 1 create clusterrolebinding client --clusterrole cluster-admin --serviceaccount default:client
 TOKEN=$(nk 1 create token client --duration 24h)
 export TOKEN
-client() { python3 -B "$ROOT/e2e/history/absence.py" https://10.99.0.1:6443 "$(net_dir 1)" "$@"; }
+client() { python3 -B "$ROOT/e2e/clients/history/absence.py" https://10.99.0.1:6443 "$(net_dir 1)" "$@"; }
 chain() { nk "$1" get --raw /metrics | awk -v name="katena_chain_$2_height" '$1 == name {print $2}'; }
 memory_kib() { awk '/^RssAnon/ {print $2}' "/proc/$(net_pid 1)/status"; }
 disk_kib() { du -sk "$(net_dir 1)" | cut -f1; }

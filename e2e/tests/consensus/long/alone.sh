@@ -4,7 +4,7 @@
 #
 # Tier: long
 # Areas: consensus
-. "$ROOT/e2e/history/ages.sh"
+. "$ROOT/e2e/clients/history/ages.sh"
 trap members_finish EXIT
 a_day=${ALONE_A_DAY:-24}
 ages_begin

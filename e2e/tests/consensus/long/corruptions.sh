@@ -12,7 +12,7 @@ nk 1 create serviceaccount client
 nk 1 create clusterrolebinding client --clusterrole cluster-admin --serviceaccount default:client
 TOKEN=$(nk 1 create token client --duration 24h)
 export TOKEN
-client() { python3 -B "$ROOT/e2e/history/corrupt.py" "https://10.99.0.$1:6443" "$(net_dir "$1")" "${@:2}"; }
+client() { python3 -B "$ROOT/e2e/clients/history/corrupt.py" "https://10.99.0.$1:6443" "$(net_dir "$1")" "${@:2}"; }
 client 1 fill
 net_end 3 TERM # which writes the objects to data.mdb
 net_node_start 3

@@ -4,7 +4,7 @@
 # Tier: long
 # Areas: consensus
 # Tools: katena-0.1.0
-. "$ROOT/e2e/history/ages.sh"
+. "$ROOT/e2e/clients/history/ages.sh"
 . "$ROOT/hack/lib/release.sh"
 trap members_finish EXIT
 first_release=$(release_build)

@@ -2,7 +2,7 @@
 #
 # Tier: long
 # Areas: consensus, api
-. "$ROOT/e2e/history/walk.sh"
+. "$ROOT/e2e/clients/history/walk.sh"
 trap net_finish EXIT
 RANDOM=${SEED:=$RANDOM}
 echo "seed $SEED"

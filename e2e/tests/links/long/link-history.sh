@@ -3,7 +3,7 @@
 # Tier: long
 # Areas: links
 . "$ROOT/e2e/lib/links.sh"
-. "$ROOT/e2e/history/ages.sh"
+. "$ROOT/e2e/clients/history/ages.sh"
 mk() { "$KUBECTL" --kubeconfig "$(member_dir "$1")/kubeconfig" --insecure-skip-tls-verify "${@:2}"; } # it has the real clock
 accept() { mkatena 9 link accept office --identity "$(mkatena "$1" link identity)"; }
 ages_begin

@@ -9,7 +9,7 @@
 # Each ends with all nodes up and at rest, which the record says for check.py.
 
 . "$ROOT/e2e/lib/netns.sh"
-. "$ROOT/e2e/history/history.sh"
+. "$ROOT/e2e/clients/history/history.sh"
 
 walk_begin() {
     local i

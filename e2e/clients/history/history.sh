@@ -13,7 +13,7 @@ history_begin() {
     for i in $(seq "$NET_COUNT"); do configs+=(--config "node$i=$(net_config "$i")"); done
     export KUBECTL
     touch record
-    python3 "$ROOT/e2e/history/client.py" "${configs[@]}" --namespace history --out record --stop-file stop \
+    python3 "$ROOT/e2e/clients/history/client.py" "${configs[@]}" --namespace history --out record --stop-file stop \
         --settled-file settled "$@" >client.log 2>&1 &
     HISTORY_CLIENT=$!
     wait_for 60 test -s record # their first write has to come before any fault
@@ -53,7 +53,7 @@ history_end() {
     touch settled
     wait "$HISTORY_CLIENT" || fail "the clients ended badly: $(cat client.log)"
     if grep -l "publishing a reorg before the replay has finished" node*.log; then options+=(--late); fi
-    python3 "$ROOT/e2e/history/check.py" record "${options[@]}" || fail "the history does not hold"
+    python3 "$ROOT/e2e/clients/history/check.py" record "${options[@]}" || fail "the history does not hold"
     for i in $(seq "$NET_COUNT"); do
         "$KATENA" chain verify --data-dir "$(net_dir "$i")" >/dev/null || fail "the chain of node $i does not verify"
     done
