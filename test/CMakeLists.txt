@@ -410,3 +410,7 @@ target_link_libraries(bench_scheduler PRIVATE katena_server katena_scheduler Pkg
 katena_label_tests("^(netsim|clustersim_|paper_table3|finality_model|ci_|crash_|unit_ledger_damaged_start$)" unsanitized)
 katena_label_tests("^(simulator|netsim|clustersim|finality_model|paper_(table|figure)|crash_)" area=consensus)
 katena_label_tests("^paper_plans" area=migration)
+
+# These take too long for every run of CI.
+katena_label_tests("^(command_line|ci_runner|finality_model|netsim|paper_(figure12|table3))$" full)
+katena_label_tests("^clustersim(_(back|committee|lost|mixed_[a-z]+|programs|random|witness))?$" full)

@@ -1,4 +1,8 @@
-/* The controllers and the scheduler over the real API and a real ledger. */
+/*
+ * The controllers and the scheduler over the real API and a real ledger.
+ *
+ * Tier: full
+ */
 #include "controllers_fixture.h"
 #include "controller/manager_internal.h"
 #include "controller/removals.h"

@@ -1,4 +1,8 @@
-/* Helm releases and merge reports, over three real ledgers. The requests are those that Helm makes. */
+/*
+ * Helm releases and merge reports, over three real ledgers. The requests are those that Helm makes.
+ *
+ * Tier: full
+ */
 #include "api_cluster.h"
 #include "json_text.h"
 

@@ -1,6 +1,8 @@
 /*
  * Jobs, CronJobs and StatefulSets in and after a partition: three ledgers, each with its API, controllers and
  * scheduler. The test plays the kubelets. node-2 is the minority, and its branch is abandoned.
+ *
+ * Tier: full
  */
 #include "api_cluster.h"
 #include "json_text.h"

@@ -1,4 +1,8 @@
-/* The partition policy on three real ledgers: what counts on which side, and from when. */
+/*
+ * The partition policy on three real ledgers: what counts on which side, and from when.
+ *
+ * Tier: full
+ */
 #include "api_partition.h"
 
 #include "cluster/partition_agent.h"

@@ -1,4 +1,8 @@
-/* What becomes of changes whose blocks were abandoned. */
+/*
+ * What becomes of changes whose blocks were abandoned.
+ *
+ * Tier: full
+ */
 #include "replay_sides.h"
 
 /* ---- changes of users ---- */

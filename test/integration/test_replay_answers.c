@@ -1,6 +1,8 @@
 /*
  * Who waits for an answer while histories are merged: the answer is true of the chain that stays, and whoever
  * is refused is told nothing else.
+ *
+ * Tier: full
  */
 #include "api_fixture.h"
 #include "json_text.h"

@@ -1,5 +1,9 @@
-/* What goes with a namespace, an owner or a definition that the other side deleted: told, where that side did
- * not know. */
+/*
+ * What goes with a namespace, an owner or a definition that the other side deleted: told, where that side did
+ * not know.
+ *
+ * Tier: full
+ */
 #include "helpers/namespace_deletion.h"
 #include "client/kube.h"
 #include "crates.h"

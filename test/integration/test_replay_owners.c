@@ -1,4 +1,8 @@
-/* Both sides create an owner of one name. The dependents of the abandoned one go to the one that stays. */
+/*
+ * Both sides create an owner of one name. The dependents of the abandoned one go to the one that stays.
+ *
+ * Tier: full
+ */
 #include "replay_sides.h"
 
 #include "base/clock.h"

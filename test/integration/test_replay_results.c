@@ -1,6 +1,8 @@
 /*
  * A merge brings results, not steps: what watches on the prevailing side see, and what stays. Five real
  * ledgers, of which two lose and have the same orphans.
+ *
+ * Tier: full
  */
 #include "api_fixture.h"
 #include "crates.h"

@@ -1,6 +1,8 @@
 /*
  * Requests of outside clients in the middle of a chain switch, while what was to judge them is undone and has
  * not come back.
+ *
+ * Tier: full
  */
 #include "api_switch.h"
 

@@ -1,4 +1,8 @@
-/* What the API accepts on each side of a partition, by policy. Node 0 is the minority. */
+/*
+ * What the API accepts on each side of a partition, by policy. Node 0 is the minority.
+ *
+ * Tier: full
+ */
 #include "api_partition.h"
 #include "api_switch.h"
 #include "json_text.h"

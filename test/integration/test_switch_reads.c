@@ -1,6 +1,8 @@
 /*
  * What the node's own components are shown during a chain switch. The ConfigMap "passing" is there only in
  * the middle of one, so no watch ever tells of it: who saw it would be wrong for good.
+ *
+ * Tier: full
  */
 #include "api_switch.h"
 

@@ -1,4 +1,8 @@
-/* Evictions from unreachable nodes: what the API makes of them, and what a merge does. */
+/*
+ * Evictions from unreachable nodes: what the API makes of them, and what a merge does.
+ *
+ * Tier: full
+ */
 #include "replay_sides.h"
 
 #include "base/mem.h"

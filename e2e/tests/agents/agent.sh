@@ -1,6 +1,6 @@
 # An agent behind NAT runs a pod with an image from its server, reboots offline, and forgets a Secret with its pod.
 #
-# Tier: full
+# Tier: ci
 # Areas: agents
 # Variants: tsan
 . "$ROOT/e2e/lib/agents.sh"

@@ -1,6 +1,6 @@
 # Client-side and server-side apply, diff, conflicts and force.
 #
-# Tier: full
+# Tier: ci
 # Areas: api
 cat >d.yaml <<'Y'
 apiVersion: apps/v1

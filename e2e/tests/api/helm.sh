@@ -1,6 +1,6 @@
 # Helm 4, with a chart of its own: install, upgrade, history, rollback, uninstall.
 #
-# Tier: full
+# Tier: ci
 # Areas: api
 # Variants: tsan
 mkdir -p chart/templates

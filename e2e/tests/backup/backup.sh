@@ -1,6 +1,6 @@
 # A node backs its objects up to a folder by itself, is lost, and comes back as it was at any moment.
 #
-# Tier: full
+# Tier: ci
 # Areas: backup
 trap members_finish EXIT
 

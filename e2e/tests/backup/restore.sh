@@ -1,6 +1,6 @@
 # A cluster of two goes back to an earlier moment. The second node takes that moment, or is refused.
 #
-# Tier: full
+# Tier: ci
 # Areas: backup
 trap members_finish EXIT
 

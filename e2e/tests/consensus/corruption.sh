@@ -1,7 +1,7 @@
 # The store of a running server is damaged. It serves nothing wrong, and repairs itself from its log or its peers. With
 # neither, it names what is lost. long/corruptions.sh has random damage.
 #
-# Tier: full
+# Tier: ci
 # Areas: consensus
 . "$ROOT/e2e/lib/faults.sh"
 net_begin 2

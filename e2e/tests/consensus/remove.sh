@@ -1,7 +1,7 @@
 # Nodes are removed until one is left, while they run and while they are off. Who was removed stays out; the others go on
 # whatever it tells them, and the last one starts again with everything.
 #
-# Tier: full
+# Tier: ci
 # Areas: consensus
 trap members_finish EXIT
 MEMBER_PORTS[2]=$((MEMBER_PORT + 2))

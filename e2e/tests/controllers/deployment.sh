@@ -1,6 +1,6 @@
 # A Deployment's whole life: pods run, scale, rolling update, history, undo, restart, pause, delete.
 #
-# Tier: full
+# Tier: ci
 # Areas: controllers, pods
 # Variants: tsan
 k create deployment web --image=katena.local/nginx:1 --replicas=2 --port=80

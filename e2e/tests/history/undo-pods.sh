@@ -1,6 +1,6 @@
 # katena undo replaces the pods that keep a mistake. long/undo-mistakes has all mistakes.
 #
-# Tier: full
+# Tier: ci
 # Areas: history
 . "$ROOT/e2e/lib/mistakes.sh"
 RANDOM=1

@@ -1,6 +1,6 @@
 # Ingresses are carried by haproxy: hosts, paths, TLS, gRPC and WebSocket; no request is lost by changes or a new katena.
 #
-# Tier: full
+# Tier: ci
 # Areas: ingress
 # Variants: agent
 wait_for 60 node_started

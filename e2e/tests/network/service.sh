@@ -1,6 +1,6 @@
 # A Service is reached by its cluster IP from the host and from a pod; endpoints follow the pods.
 #
-# Tier: full
+# Tier: ci
 # Areas: network
 # Variants: agent, tsan
 k create deployment web --image=katena.local/nginx:1 --replicas=2 --port=80

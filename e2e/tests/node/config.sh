@@ -1,7 +1,7 @@
 # Options come from a file, its drop-ins, the environment and the command line. Mistakes are told with their place, and
 # a node that runs takes changes over, or goes on as it is.
 #
-# Tier: full
+# Tier: ci
 # Areas: node
 trap 'members_finish; node_configure' EXIT
 

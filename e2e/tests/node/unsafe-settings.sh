@@ -1,6 +1,6 @@
 # A server and an agent that have run before start with settings that endanger data, and raise an alert until those are gone.
 #
-# Tier: full
+# Tier: ci
 # Areas: node, backup
 . "$ROOT/e2e/lib/faults.sh"
 NET_OPTIONS=(--disable "ingress,dns")

@@ -1,6 +1,6 @@
 # After a partition a Helm release is what one side had, and one report tells what the merge did.
 #
-# Tier: full
+# Tier: ci
 # Areas: partitions
 . "$ROOT/e2e/lib/netns.sh"
 . "$ROOT/e2e/lib/releases.sh"

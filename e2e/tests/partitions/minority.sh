@@ -1,6 +1,6 @@
 # What users see of a node without a quorum: warnings, Leases, and a namespace under Strict (docs/concepts/partitions.md).
 #
-# Tier: full
+# Tier: ci
 # Areas: partitions
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT

@@ -1,6 +1,6 @@
 # Pods: init containers, environment, volumes, restart with back-off, logs, exec, describe, events.
 #
-# Tier: full
+# Tier: ci
 # Areas: pods
 # Variants: agent
 printf 'a\0b' >nul.txt

@@ -1,7 +1,7 @@
 # The power goes: no process, mount, interface or rule is left, only what is on the disk. After the next start all pods
 # that are to run do so again, with their data.
 #
-# Tier: full
+# Tier: ci
 # Areas: pods
 [ -n "${E2E_PRIVATE:-}" ] || { echo "only in namespaces of its own"; exit 0; }
 

@@ -1,6 +1,6 @@
 # A restart of katena, orderly or by kill -9, never restarts a pod, and loses no answered write.
 #
-# Tier: full
+# Tier: ci
 # Areas: pods
 # Variants: agent
 k create deployment steady --image=katena.local/nginx:1 --replicas=2

@@ -1,6 +1,6 @@
 # Authentication, RBAC, impersonation, the reviews, service account tokens.
 #
-# Tier: full
+# Tier: ci
 # Areas: security, api
 check_contains "$(k auth whoami)" "system:admin"
 check_equal "$(k auth can-i create pods)" yes

@@ -1,6 +1,6 @@
 # A revoked client certificate opens nothing: no open connection, watch or session. The administrator's is replaced.
 #
-# Tier: full
+# Tier: ci
 # Areas: security
 # Variants: tsan
 trap members_finish EXIT

@@ -1,6 +1,6 @@
 # An idle Deployment loses its pods, and 100 connections wake it. The other cases are in long/zero-*.sh.
 #
-# Tier: full
+# Tier: ci
 # Areas: sleep
 # Variants: agent, tsan
 . "$ROOT/e2e/lib/zero.sh"

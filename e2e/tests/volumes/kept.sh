@@ -1,6 +1,6 @@
 # A kept volume goes on from its copy when its node is lost. What only that node has becomes a claim when it is back.
 #
-# Tier: full
+# Tier: ci
 # Areas: volumes
 # Variants: tsan
 . "$ROOT/e2e/lib/kept.sh"

@@ -1,6 +1,6 @@
 # The volume trash on a disk of 100 MiB: large volumes, giving way to new volumes, and `katena volume trash`.
 #
-# Tier: full
+# Tier: ci
 # Areas: volumes
 # Variants: agent, tsan
 wait_for 60 node_started

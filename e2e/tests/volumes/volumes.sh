@@ -1,7 +1,7 @@
 # A claim gets a directory of the node with its first pod; the next pod finds what the first one wrote, after a restart
 # of the node too; and the data goes with the claim, once no pod uses it.
 #
-# Tier: full
+# Tier: ci
 # Areas: volumes
 # Variants: agent, tsan
 check_equal 'local-path (default)' "$(k get storageclass local-path --no-headers | sed 's/ *rancher.*//')"

@@ -51,3 +51,4 @@ workloadsim_mutation(ignore-autonomy 10010 "sim;long")
 workloadsim_mutation(ignore-witness 1 "sim;long")
 
 katena_label_tests(. area=partitions area=controllers area=volumes area=pods unsanitized)
+katena_label_tests(no-fencing full)

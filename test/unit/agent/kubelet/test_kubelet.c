@@ -1,4 +1,8 @@
-/* The kubelet with a real containerd and an API in memory. */
+/*
+ * The kubelet with a real containerd and an API in memory.
+ *
+ * Tier: full
+ */
 #include "unit.h"
 
 #include "server/server.h"

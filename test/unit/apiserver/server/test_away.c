@@ -1,6 +1,8 @@
 /*
  * A server that begins on a chain that the others have left behind, as a node does that was away for too long
  * and does not know it yet.
+ *
+ * Tier: full
  */
 #include "api_fixture.h"
 #include "ledger_cluster.h"

@@ -1,4 +1,8 @@
-/* The API over HTTPS: who may ask what, representations, streams, and clients that misbehave. */
+/*
+ * The API over HTTPS: who may ask what, representations, streams, and clients that misbehave.
+ *
+ * Tier: full
+ */
 #include "unit.h"
 
 #include "api_admin.h"

@@ -1,4 +1,8 @@
-/* The usage ring under a virtual clock: rates, gaps, workloads, and its size. */
+/*
+ * The usage ring under a virtual clock: rates, gaps, workloads, and its size.
+ *
+ * Tier: full
+ */
 #include "json_text.h"
 
 #include "base/mem.h"

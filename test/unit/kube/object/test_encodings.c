@@ -1,6 +1,8 @@
 /*
  * Whatever one encoding can carry, the others give back: random objects of all kinds, full of odd texts,
  * through protobuf, JSON and YAML.
+ *
+ * Tier: full
  */
 #include "unit.h"
 #include "protobuf_reference.h"

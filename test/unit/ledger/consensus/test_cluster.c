@@ -1,4 +1,8 @@
-/* Several real cores: joining, producing in turns, answers, take-over, switching, finality. */
+/*
+ * Several real cores: joining, producing in turns, answers, take-over, switching, finality.
+ *
+ * Tier: full
+ */
 #include "unit.h"
 
 #include "cluster_fixture.h"

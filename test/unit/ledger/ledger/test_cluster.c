@@ -1,4 +1,8 @@
-/* Ledgers of several nodes that talk to each other: what is written on one is there on all. */
+/*
+ * Ledgers of several nodes that talk to each other: what is written on one is there on all.
+ *
+ * Tier: full
+ */
 #include "ledger_cluster.h"
 
 #include "ledger/marks.h"

@@ -1,5 +1,9 @@
-/* The whole of it on real sockets, in a network of the test's own, with servers of the world that the test
- * plays. */
+/*
+ * The whole of it on real sockets, in a network of the test's own, with servers of the world that the test
+ * plays.
+ *
+ * Tier: full
+ */
 #include "dns_fixture.h"
 #include "fake_client.h"
 #include "net_fixture.h"

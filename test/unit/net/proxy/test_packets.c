@@ -1,4 +1,8 @@
-/* Policies, load balancers and affinity, by real packets between hosts. Each case runs for both families. */
+/*
+ * Policies, load balancers and affinity, by real packets between hosts. Each case runs for both families.
+ *
+ * Tier: full
+ */
 #include "fake_client.h"
 #include "hosts_fixture.h"
 

@@ -4,6 +4,8 @@
  *
  * Safety: whoever acknowledges a write has all earlier ones. Liveness: from each of these states, with the
  * faults repaired, the volume is in sync and has a writer again.
+ *
+ * Tier: full
  */
 #include "unit.h"
 

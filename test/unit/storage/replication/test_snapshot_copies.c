@@ -1,4 +1,8 @@
-/* Copies of snapshots, on a real btrfs. */
+/*
+ * Copies of snapshots, on a real btrfs.
+ *
+ * Tier: full
+ */
 #include "unit.h"
 
 #include "random_edits.h"
