@@ -1,9 +1,10 @@
 /*
- * The switches of `./hack/test mutations`, which includes this in each file that it mutates. Any thread may call them.
+ * The switches of `./hack/test mutations`, which includes this in each file that it mutates. Any thread may
+ * call them.
  *
- * The variable MUTANT has the number of the mutant that is on. MUTANTS_REACHED names a file with a byte for each mutant,
- * which becomes 1 where that mutant would change a value. The file is mapped at the start and with raw system calls, so
- * that sandboxes and the tests' wrappers of C library functions notice nothing.
+ * The variable MUTANT has the number of the mutant that is on. MUTANTS_REACHED names a file with a byte for
+ * each mutant, which becomes 1 where that mutant would change a value. The file is mapped at the start and
+ * with raw system calls, so that sandboxes and the tests' wrappers of C library functions notice nothing.
  */
 #pragma once
 

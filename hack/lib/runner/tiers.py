@@ -9,7 +9,7 @@ from costs import Costs
 from project import changed_since, head, recent_base
 
 # Seconds of CPU time for the tests, without their tools and builds. `full` includes `ci`.
-BUDGETS = {"ci": 420, "full": 3600, "long": 15300}
+BUDGETS = {"ci": 720, "full": 6000, "long": 15300}
 # What CI adds from `full`. Here a tool or a build counts too, if CI would not need it otherwise.
 CHANGED_SECONDS = 180
 ROTATION_SECONDS = 120

@@ -6,7 +6,8 @@
 
 #include <sys/param.h>
 
-/* As on ext4 with its defaults; e2e/tests/consensus/long/wear.sh compares the result with a device's counter. */
+/* As on ext4 with its defaults; e2e/tests/consensus/long/wear.sh compares the result with a device's counter.
+ */
 #define SYNC_COST 4096          /* the page that a record shares with the previous one */
 #define BATCH_COST (160 << 10)  /* LMDB's inner pages, and a checkpoint */
 #define JOURNAL_COST (16 << 10) /* a commit of the file system's journal, for the time of modification */

@@ -1,4 +1,5 @@
-/* The kernel's parameters, in a directory that stands for /proc/sys. The real one is for e2e/lib/box_kernel.sh.
+/* The kernel's parameters, in a directory that stands for /proc/sys. The real one is for
+ * e2e/lib/box_kernel.sh.
  */
 #include "unit.h"
 #include "scratch.h"

@@ -273,7 +273,7 @@ static void adding_up(void **state)
     struct err err = {0};
     assert_int_equal(bls_require(&err), ERR_INVALID);
     assert_non_null(strstr(err.message, "./hack/build bls"));
-    print_message("built without blst: `./hack/test bls` adds up signatures\n");
+    print_message("built without blst: the test bls/unit_chain_vote_aggregate adds up signatures\n");
 }
 
 #endif

@@ -1,4 +1,5 @@
-/* From annotations and Middlewares to filters. e2e/tests/ingress/ingress-filters.sh sees what haproxy does with them.
+/* From annotations and Middlewares to filters. e2e/tests/ingress/ingress-filters.sh sees what haproxy does
+ * with them.
  */
 #include "world.h"
 

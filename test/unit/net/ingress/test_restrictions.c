@@ -1,5 +1,5 @@
-/* Restrictions that reach beyond the object that declares them. e2e/tests/ingress/ingress-clients.sh has haproxy
- * enforce them. */
+/* Restrictions that reach beyond the object that declares them. e2e/tests/ingress/ingress-clients.sh has
+ * haproxy enforce them. */
 #include "world.h"
 
 #include "ingress/filter/filter.h"

@@ -1,5 +1,5 @@
-/* IngressRoutes in the plan: what is blocked, and what namespaces can do to each other. e2e/clients/traefik.py
- * compares the meaning of rules with Traefik. */
+/* IngressRoutes in the plan: what is blocked, and what namespaces can do to each other.
+ * e2e/clients/traefik.py compares the meaning of rules with Traefik. */
 #include "world.h"
 
 #include "ingress/filter/filter.h"

@@ -1,4 +1,5 @@
-/* What volumes of the kinds iscsi and fc mean for a node. Real disks are in e2e/tests/volumes/vm/server.sh. */
+/* What volumes of the kinds iscsi and fc mean for a node. Real disks are in e2e/tests/volumes/vm/server.sh.
+ */
 #include "json_text.h"
 
 #include "base/mem.h"
