@@ -45,14 +45,17 @@ start_other --data-dir "$second" --node-name guest --control-plane-only
 pid=$!
 o delete pod visitor own --force
 end_other $pid
-mv "$second/pods/$visitor" "$second/aside" # the visitor is now somebody else's
-start_other --data-dir "$second" --node-name guest --container-runtime-endpoint "unix://$socket"
+# For a node with another data directory, and without the pod's, the visitor is somebody else's.
+mv "$second/pods/$visitor" "$second/aside"
+mv "$second" "$second.moved"
+start_other --data-dir "$second.moved" --node-name guest --container-runtime-endpoint "unix://$socket"
 pid=$!
 wait_for 60 grep -q "removed pod default/own" other.log
 wait_for 60 grep -q "pod default/visitor" other.log
 check_equal "$(containers own) $(containers visitor)" "0 2"
-check_contains "$(o get node guest -o 'jsonpath={.status.conditions[?(@.type=="UnsafeSetting")].message}')" "another kubelet"
+check_contains "$(second=$second.moved o get node guest -o 'jsonpath={.status.conditions[?(@.type=="UnsafeSetting")].message}')" "another kubelet"
 end_other $pid
+mv "$second.moved" "$second"
 mv "$second/aside" "$second/pods/$visitor"
 start_other --data-dir "$second" --node-name guest --container-runtime-endpoint "unix://$socket"
 pid=$!

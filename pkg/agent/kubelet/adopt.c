@@ -9,6 +9,7 @@
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/partition/pod_suspicion.h"
 #include "kubelet/host_logs.h"
+#include "kubelet/pod_origin.h"
 
 #include <dirent.h>
 #include <stdlib.h>
@@ -24,7 +25,11 @@ static struct kubelet_pod *pod_for(struct kubelet *k, Cri__Pair *const *labels, 
     if (!uid || !name || !namespace)
         return NULL;
     struct kubelet_pod *pod = kubelet_pod_find(k, uid);
-    return pod ? pod : kubelet_pod_add(k, uid, namespace, name);
+    if (pod)
+        return pod;
+    pod = kubelet_pod_add(k, uid, namespace, name);
+    pod->is_foreign = !k->own_containerd && !pod_origin_is_node(k->data_dir, labels, count);
+    return pod;
 }
 
 /* The newest sandbox of each pod counts. */

@@ -28,7 +28,7 @@ void kubelet_sweep_later(struct kubelet *k)
 static char *owner_of(const struct kubelet *k, Cri__Pair *const *labels, size_t count, const char *name)
 {
     const char *uid = cri_pair_get(labels, count, LABEL_POD_UID);
-    bool is_own = uid && (k->own_containerd || pod_origin_is_node(k->data_dir, uid));
+    bool is_own = uid && (k->own_containerd || pod_origin_is_node(k->data_dir, labels, count));
     return is_own ? mem_printf("%s/%s", uid, name) : NULL;
 }
 

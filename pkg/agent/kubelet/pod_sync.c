@@ -20,7 +20,6 @@
 #include "kubelet/partition/pod_commit.h"
 #include "kubelet/partition/pod_suspicion.h"
 #include "kubelet/partition/suspicion_plan.h"
-#include "kubelet/pod_origin.h"
 #include "kubelet/pod_sync_internal.h"
 #include "kubelet/restart_policy.h"
 #include "kubelet/sleep/hibernate.h"
@@ -759,17 +758,10 @@ static void look_for_vanished(struct kubelet_pod *pod, int64_t due_us, int64_t *
     pthread_mutex_unlock(&pod->lock);
 }
 
-static bool is_of_other_kubelet(const struct kubelet_pod *pod)
-{
-    const struct kubelet *k = pod->kubelet;
-    bool is_in_runtime = pod->sandbox_id || pod->adopted_count;
-    return is_in_runtime && !k->own_containerd && !pod_origin_is_node(k->data_dir, pod->uid);
-}
-
 /* A pod that only the runtime knows: its object was deleted while no kubelet watched. */
 static int64_t remove_orphan(struct kubelet_pod *pod)
 {
-    if (is_of_other_kubelet(pod))
+    if (pod->is_foreign)
         log_info("kubelet", "leaving pod %s/%s alone, because this node has not created it", pod->namespace,
                  pod->name);
     else if (pod_remove_all(pod, NULL))

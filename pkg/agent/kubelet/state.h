@@ -33,6 +33,7 @@
 #define LABEL_POD_NAMESPACE "io.kubernetes.pod.namespace"
 #define LABEL_POD_UID "io.kubernetes.pod.uid"
 #define LABEL_CONTAINER_NAME "io.kubernetes.container.name"
+#define LABEL_DATA_DIR "io.katena.data-dir" /* of the node that has created a sandbox */
 #define ANNOTATION_HASH "io.kubernetes.container.hash"
 #define VANISH_US INT64_C(2000000) /* an object that vanished is looked for once more after so long */
 #define ANNOTATION_RESTARTS "io.kubernetes.container.restartCount"
@@ -209,6 +210,7 @@ struct kubelet_pod {
     struct pod_move *move;           /* NULL: it has never moved */
     struct kubelet_adopted *adopted; /* runs found in the runtime, until the object says what they are */
     size_t adopted_count;
+    bool is_foreign; /* found in an external runtime, where another kubelet has created it */
 };
 
 struct kubelet_adopted {

@@ -9,6 +9,7 @@
 #define SERVICE "/runtime.v1.RuntimeService/"
 #define SCHEME "unix://"
 #define TIMEOUT_MS 30000
+#define PEEK_TIMEOUT_MS 3000
 
 const char *cri_endpoint_path(const char *endpoint)
 {
@@ -65,4 +66,16 @@ int cri_check_cgroup_driver(const char *socket_path, bool *systemd, struct err *
     cri_free(version);
     grpc_close(channel);
     return rc;
+}
+
+Cri__ListPodSandboxResponse *cri_peek_sandboxes(const char *socket_path)
+{
+    const Cri__ListPodSandboxRequest request = CRI__LIST_POD_SANDBOX_REQUEST__INIT;
+    Cri__ListPodSandboxResponse *list = NULL;
+    struct grpc_channel *channel = grpc_open(socket_path);
+    int rc = grpc_call(channel, SERVICE "ListPodSandbox", &request.base,
+                       &cri__list_pod_sandbox_response__descriptor, PEEK_TIMEOUT_MS,
+                       (ProtobufCMessage **)&list, NULL);
+    grpc_close(channel);
+    return rc ? NULL : list;
 }

@@ -98,6 +98,7 @@ Cri__PodSandboxConfig *pod_config_sandbox(const struct pod_config_context *conte
     ADD_LABEL(config, LABEL_POD_NAME, kube_name(pod));
     ADD_LABEL(config, LABEL_POD_NAMESPACE, kube_namespace(pod));
     ADD_LABEL(config, LABEL_POD_UID, kube_uid(pod));
+    ADD_LABEL(config, LABEL_DATA_DIR, context->data_dir ?: "");
     config->linux_config = pod_config__sandbox(context);
     return config;
 }
