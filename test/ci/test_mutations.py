@@ -56,6 +56,20 @@ OUTPUTS = {
     "is_expired: limit > 0 -> true": "101 2 30",
     "is_expired: age > limit -> true": "110 2 30",
 }
+REPEATS = """static bool first(int a, int b)
+{
+    if (b)
+        return a && b;
+    if (a)
+        return true;
+}
+
+static int second(int a)
+{
+    if (a)
+        return 1;
+}
+"""
 
 
 class Mutants(unittest.TestCase):
@@ -63,6 +77,21 @@ class Mutants(unittest.TestCase):
         self.assertEqual({mutant.key for mutant in find_mutants("a.c", PROGRAM, ["fsync"])}, OUTPUTS.keys())
         self.assertEqual(list(find_mutants("a.c", PROGRAM, ["unlink"])), [])
         self.assertIn("a.c:20: unrelated: a -> false", map(str, find_mutants("a.c", PROGRAM, [])))
+
+    def test_equal_mutants_of_a_function_are_numbered_in_the_order_of_the_text(self):
+        self.assertCountEqual(
+            [(mutant.line, mutant.key) for mutant in find_mutants("a.c", REPEATS, [])],
+            [
+                (3, "first: b -> true #1"),
+                (3, "first: b -> false"),
+                (4, "first: a -> true #1"),
+                (4, "first: b -> true #2"),
+                (5, "first: a -> true #2"),
+                (5, "first: a -> false"),
+                (11, "second: a -> true"),
+                (11, "second: a -> false"),
+            ],
+        )
 
     def test_each_mutant_changes_the_program_only_while_it_is_on(self):
         mutants = dict(enumerate(find_mutants("a.c", PROGRAM, ["fsync"])))

@@ -5,7 +5,7 @@ It reads the text, and relies on clang-format's layout: a function's braces stan
 
 import re
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 NOT_CODE = re.compile(r"""/\*.*?\*/|//[^\n]*|"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|^#(?:[^\n\\]|\\.)*""", re.DOTALL | re.MULTILINE)
 FUNCTION = re.compile(r"^(\w[^;{}()=]*?)\b(\w+)\([^;{}]*\)\n\{\n.*?^\}", re.DOTALL | re.MULTILINE)
@@ -21,11 +21,12 @@ class Mutant:
     end: int
     code: str
     effect: str  # "true" or "false" replaces the expression's value; "skipped" leaves a call out
+    ordinal: int = 0  # from 1, among those that would otherwise have the same key; 0 if there is no other
 
     @property
     def key(self) -> str:
         """Names it without its line, which changes with every edit above it."""
-        return f"{self.function}: {self.code} -> {self.effect}"
+        return f"{self.function}: {self.code} -> {self.effect}" + (f" #{self.ordinal}" if self.ordinal else "")
 
     def __str__(self) -> str:
         return f"{self.file}:{self.line}: {self.key}"
@@ -94,6 +95,13 @@ def functions_around(code: str, functions: list[Function], calls: Iterable[str])
     return list(dict.fromkeys(found + asked))
 
 
+def with_ordinals(mutants: list[Mutant]) -> Iterator[Mutant]:
+    """The first of several gets a number too, so that a key stops matching when an equal expression is added."""
+    for mutant in mutants:
+        starts = sorted(other.start for other in mutants if other.key == mutant.key)
+        yield replace(mutant, ordinal=starts.index(mutant.start) + 1) if len(starts) > 1 else mutant
+
+
 def find_mutants(file: str, text: str, calls: list[str]) -> Iterator[Mutant]:
     """Those in the functions around the calls. Without calls, those of the whole file."""
     if calls and not any(f"{call}(" in text for call in calls):
@@ -101,8 +109,11 @@ def find_mutants(file: str, text: str, calls: list[str]) -> Iterator[Mutant]:
     code = hide_all_but_code(text)
     functions = [Function(match[2], "bool" in match[1].split(), match.start(), match.end()) for match in FUNCTION.finditer(code)]
     for function in functions_around(code, functions, calls) if calls else functions:
-        for start, end, effect in expressions(code, function):
-            yield Mutant(file, function.name, text.count("\n", 0, start) + 1, start, end, " ".join(text[start:end].split()), effect)
+        mutants = [
+            Mutant(file, function.name, text.count("\n", 0, start) + 1, start, end, " ".join(text[start:end].split()), effect)
+            for start, end, effect in expressions(code, function)
+        ]
+        yield from with_ordinals(mutants)
 
 
 def with_mutants(text: str, mutants: dict[int, Mutant]) -> str:
