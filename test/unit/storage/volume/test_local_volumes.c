@@ -342,6 +342,128 @@ static void test_the_log_says_why_a_volume_is_a_plain_directory(void **state)
     scratch_remove(&dir);
 }
 
+/* ---- a released volume whose claim was deleted ---- */
+
+static struct {
+    struct scratch dir;
+    struct fake_client *api;
+    struct client_ops ops;
+    json_t *claim, *volume;
+    const char *unreadable; /* the resource whose next read fails; may be NULL */
+    atomic_bool was_read;   /* the volume */
+} released;
+
+static const struct client_resource volume_resource = {"", "v1", "persistentvolumes"},
+                                    claim_resource = {"", "v1", "persistentvolumeclaims"};
+
+static int request_of_provisioner(struct client *client, const struct client_request *r, json_t **out,
+                                  struct err *err)
+{
+    const char *read = r->verb == CLIENT_GET ? r->resource.resource : "";
+    if (!strcmp(read, volume_resource.resource))
+        released.was_read = true;
+    if (!*read || !released.unreadable || strcmp(read, released.unreadable) != 0)
+        return fake_request(client, r, out, err);
+    released.unreadable = NULL;
+    return err_set(err, ERR_UNAVAILABLE, "the server does not respond");
+}
+
+static int release_volume(void **state)
+{
+    (void)state;
+    json_auto_t *class = jq("{'reclaimPolicy':'Delete'}");
+    memset(&released, 0, sizeof(released));
+    scratch_make_in_memory(&released.dir);
+    released.api = fake_client_new();
+    released.ops = fake_ops;
+    released.ops.request = request_of_provisioner;
+    released.api->base.ops = &released.ops;
+    released.claim = jq(CLAIM(""));
+    json_t *volume = released.volume =
+        local_volume_new(released.claim, class, released.dir.path, "node", NULL);
+    json_object_set_new(volume, "status", jq("{'phase':'Released'}"));
+    json_set_str(json_at(volume, "metadata", "annotations"), STORAGE_GIVEN_UP, "u");
+    return mkdir(local_volume_path(volume), 0700) ||
+           client_create(&released.api->base, &volume_resource, NULL, volume, NULL, NULL);
+}
+
+static int forget_volume(void **state)
+{
+    (void)state;
+    json_decref(released.claim);
+    json_decref(released.volume);
+    fake_client_free(released.api);
+    scratch_remove(&released.dir);
+    return 0;
+}
+
+static bool volume_was_read(void)
+{
+    return released.was_read;
+}
+
+static bool data_is_gone(void)
+{
+    return access(local_volume_path(released.volume), F_OK) != 0;
+}
+
+static bool volume_exists(void)
+{
+    json_auto_t *volume = NULL;
+    return !client_get(&released.api->base, &volume_resource, NULL, kube_name(released.volume), &volume,
+                       NULL);
+}
+
+/* The pass in which the condition becomes true is finished. */
+static void run_provisioner_until(bool (*condition)(void))
+{
+    struct local_volumes *provisioner = local_volumes_start(&(struct local_volumes_options){
+        .client = &released.api->base, .data_dir = released.dir.path, .node_name = "node"});
+    for (int64_t until_us = clock_mono_us() + INT64_C(20000000); !condition() && clock_mono_us() < until_us;)
+        usleep(1000);
+    local_volumes_stop(provisioner);
+    assert_true(condition());
+}
+
+static void test_a_removal_is_retried_if_the_volume_cannot_be_read(void **state)
+{
+    (void)state;
+    released.unreadable = volume_resource.resource;
+    run_provisioner_until(data_is_gone);
+    assert_false(volume_exists());
+}
+
+static void test_a_removal_is_retried_if_the_claim_cannot_be_read(void **state)
+{
+    (void)state;
+    released.unreadable = claim_resource.resource;
+    run_provisioner_until(data_is_gone);
+    assert_false(volume_exists());
+}
+
+/* A merge has undone the deletion. */
+static void test_data_stays_if_its_claim_is_back(void **state)
+{
+    (void)state;
+    assert_int_equal(client_create(&released.api->base, &claim_resource, "n", released.claim, NULL, NULL), 0);
+    run_provisioner_until(volume_was_read);
+    assert_false(data_is_gone());
+}
+
+static void test_a_volume_stays_while_a_pod_uses_its_data(void **state)
+{
+    (void)state;
+    const char *link = scratch_file(&released.dir, "pods/uid/volumes/" CLAIM_VOLUME_DIR "/data");
+    assert_int_equal(
+        volume_make_dirs(scratch_file(&released.dir, "pods/uid/volumes/" CLAIM_VOLUME_DIR), 0700, NULL), 0);
+    assert_int_equal(symlink(local_volume_path(released.volume), link), 0);
+    run_provisioner_until(volume_was_read);
+    assert_false(data_is_gone());
+    assert_true(volume_exists());
+}
+
+#define RELEASED_TEST(name) cmocka_unit_test_setup_teardown(name, release_volume, forget_volume)
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_what_is_asked_of_nfs),
     cmocka_unit_test(test_which_volumes_a_node_enlarges),
@@ -357,5 +479,9 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_a_volume_from_a_snapshot_has_its_data_when_it_appears),
     cmocka_unit_test(test_an_image_is_not_deleted_while_its_mount_is_busy),
     cmocka_unit_test(test_the_log_says_why_a_volume_is_a_plain_directory),
+    RELEASED_TEST(test_a_removal_is_retried_if_the_volume_cannot_be_read),
+    RELEASED_TEST(test_a_removal_is_retried_if_the_claim_cannot_be_read),
+    RELEASED_TEST(test_data_stays_if_its_claim_is_back),
+    RELEASED_TEST(test_a_volume_stays_while_a_pod_uses_its_data),
 };
 UNIT_MAIN(tests)
