@@ -417,16 +417,23 @@ static void test_the_chain_refuses_a_write_after_the_removal(void **state)
 }
 
 /* The request was authorized just before the removal. */
-static void test_a_write_in_progress_is_refused_after_the_removal(void **state)
+static void assert_commit_is_refused(void)
 {
-    (void)state;
     struct api_request request = {.user = barn};
     struct api_call call = {.server = side->server, .request = &request};
-    deletes(&admin, 200, "nodes", "barn");
     int rc = commit_end(&call, tx_new());
     ledger_store_ops(side->ledger)->snapshot_end(call.snapshot);
     assert_int_equal(rc, ERR_FORBIDDEN);
     assert_non_null(strstr(call.err.message, "was removed from the cluster"));
+}
+
+static void test_a_write_in_progress_is_refused_after_the_removal(void **state)
+{
+    (void)state;
+    deletes(&admin, 200, "nodes", "barn");
+    assert_commit_is_refused();
+    add_agent("barn", 1); /* another machine joins under the name */
+    assert_commit_is_refused();
 }
 
 static void write_and_merge(bool removed)

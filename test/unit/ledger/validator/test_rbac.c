@@ -1,7 +1,11 @@
 /* RBAC: Kubernetes' semantics on compiled policies, and how policies follow their objects. */
 #include "unit.h"
 
+#include "validator/rbac_internal.h"
 #include "validator/rbac_policy.h"
+
+#include <sys/mman.h>
+#include <unistd.h>
 
 #define G "rbac.authorization.k8s.io"
 
@@ -264,6 +268,19 @@ static void test_an_empty_url_grants_no_path(void **state)
     assert_false(allows_path("x", "staff", "/metrics"));
 }
 
+/* Whoever may write a role could otherwise crash the server. Here the URL follows a guard page. */
+static void test_nothing_before_an_empty_url_is_read(void **state)
+{
+    (void)state;
+    size_t page = (size_t)sysconf(_SC_PAGESIZE);
+    char *pages = mmap(NULL, 2 * page, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    assert_int_equal(mprotect(pages + page, page, PROT_READ), 0);
+    const struct rbac_entry *view = policy->grants[rbac__grants_of(policy, 'g', "staff")].role;
+    view->rules[1].urls.items[0] = pages + page; /* instead of /healthz */
+    assert_false(allows_path("x", "staff", "/healthz"));
+    munmap(pages, 2 * page);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_groups_and_resources, setup, teardown),
     cmocka_unit_test_setup_teardown(test_masters, setup, teardown),
@@ -278,6 +295,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_rules_for, setup, teardown),
     cmocka_unit_test_setup_teardown(test_only_the_last_change_of_an_object_counts, setup, teardown),
     cmocka_unit_test_setup_teardown(test_an_empty_url_grants_no_path, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_nothing_before_an_empty_url_is_read, setup, teardown),
 };
 
 UNIT_MAIN(tests)
