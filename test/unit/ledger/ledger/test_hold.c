@@ -99,8 +99,8 @@ static void switch_to(struct scene *s, const char *name)
     write_block(s, &tx, 1);
 }
 
-/* The newest orphan that made this pod comes back as it is, in a block of its own. */
-static void come_back(struct scene *s, const char *name)
+/* The newest orphan that made this pod, which the caller frees. */
+static struct tx *orphan_of(struct scene *s, const char *name)
 {
     struct err err;
     struct tx *tx, *found = NULL;
@@ -110,9 +110,16 @@ static void come_back(struct scene *s, const char *name)
         tx_free(wanted ? found : tx);
         found = wanted ? tx : found;
     }
-    if (found)
-        write_block(s, &found, 1);
-    s->failed |= !found;
+    if (!found)
+        abort(); /* cmocka cannot fail a case from the ledger's thread */
+    return found;
+}
+
+/* That orphan comes back as it is, in a block of its own. */
+static void come_back(struct scene *s, const char *name)
+{
+    struct tx *orphan = orphan_of(s, name);
+    write_block(s, &orphan, 1);
 }
 
 /* Subscribers are told what is to be told so long after the beginning. */
@@ -228,6 +235,68 @@ static void test_a_response_waits_until_the_reorg_is_published(void **state)
     expect(*state, answer_meanwhile, "+a +b | held | +c *a *b answer | ");
 }
 
+/* The core answers for an orphan that was submitted again. */
+static void answer_for_orphan(struct scene *s, const struct tx *orphan, int code)
+{
+    struct work *work = mem_dup(&(struct work){.type = WORK_SUBMIT, .again = true}, sizeof(*work));
+    struct consensus_answer answer = {.token = work, .code = code, .message = ""};
+    memcpy(work->id, orphan->id, TX_ID_SIZE);
+    memcpy(answer.tx_id, orphan->id, TX_ID_SIZE);
+    s->ledger->unanswered = work;
+    ledger_answer(s->ledger, &answer);
+}
+
+static void refuse_an_orphan(struct scene *s)
+{
+    begin(s);
+    come_back(s, "a");
+    struct tx *orphan = orphan_of(s, "b");
+    answer_for_orphan(s, orphan, ERR_STALE);
+    look(s, 0);
+    write_block(s, &orphan, 1);
+    look(s, 0);
+}
+
+/* It may still come back, and watches must not see its object deleted meanwhile. */
+static void test_a_refused_orphan_is_still_waited_for(void **state)
+{
+    expect(*state, refuse_an_orphan, "+a +b | held | held | +c *a *b | ");
+}
+
+/* A clone hands over an orphan that the new branch has already, so no further block will bring it. */
+static void hand_over_late(struct scene *s, int code)
+{
+    begin(s);
+    struct tx *orphan = orphan_of(s, "b");
+    come_back(s, "b");
+    ledger_mark_orphan(s->ledger, orphan);
+    come_back(s, "a");
+    look(s, 0);
+    answer_for_orphan(s, orphan, code);
+    look(s, 0);
+    tx_free(orphan);
+}
+
+static void accept_a_late_orphan(struct scene *s)
+{
+    hand_over_late(s, 0);
+}
+
+static void refuse_a_late_orphan_as_included(struct scene *s)
+{
+    hand_over_late(s, ERR_INCLUDED);
+}
+
+static void test_an_orphan_that_is_found_in_a_block_is_not_waited_for(void **state)
+{
+    expect(*state, accept_a_late_orphan, "+a +b | held | held | +c *b *a | ");
+}
+
+static void test_an_orphan_that_is_refused_as_included_is_not_waited_for(void **state)
+{
+    expect(*state, refuse_a_late_orphan_as_included, "+a +b | held | held | +c *b *a | ");
+}
+
 /* Otherwise watches that need ascending versions would have to list again after each reorg. */
 static void test_a_complete_replay_keeps_the_order_of_versions(void **state)
 {
@@ -241,6 +310,11 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_told_without_what_stays_away, setup, teardown),
     cmocka_unit_test_setup_teardown(test_orphaned_a_second_time, setup, teardown),
     cmocka_unit_test_setup_teardown(test_a_response_waits_until_the_reorg_is_published, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_a_refused_orphan_is_still_waited_for, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_an_orphan_that_is_found_in_a_block_is_not_waited_for, setup,
+                                    teardown),
+    cmocka_unit_test_setup_teardown(test_an_orphan_that_is_refused_as_included_is_not_waited_for, setup,
+                                    teardown),
     cmocka_unit_test_setup_teardown(test_a_complete_replay_keeps_the_order_of_versions, setup, teardown),
 };
 
