@@ -391,6 +391,13 @@ static void test_a_volume_that_is_created_late_gets_its_data(void **state)
     assert_rows(local_volume_path(late), volume);
 }
 
+static void assert_purge_fails(const char *words)
+{
+    json_auto_t *answer = volume_trash_purge(c.api.server, NULL);
+    const json_t *failure = json_array_get(json_at(answer, "failures"), 0);
+    assert_non_null(strstr(json_str_or_empty(failure, "message"), words));
+}
+
 static void test_a_blocked_restore_keeps_its_data_and_fails_alone(void **state)
 {
     (void)state;
@@ -408,8 +415,29 @@ static void test_a_blocked_restore_keeps_its_data_and_fails_alone(void **state)
     json_auto_t *listed = volume_trash_list(c.api.server, NULL);
     assert_int_equal(json_array_size(json_at(listed, "items")), 1);
     assert_restores(other);
+    assert_purge_fails("is not finished");
     assert_int_equal(rmdir(obstacle), 0);
     assert_restores(volume);
+}
+
+/* What is left of the volume cannot be restored, so it is not listed. */
+static void test_a_purge_fails_until_all_data_is_deleted(void **state)
+{
+    (void)state;
+    json_auto_t *volume = provision_in_two_parts(1);
+    struct trash_entry *entry = stop_with_entry(volume);
+    json_auto_t *stored = trash_stored_volume(entry);
+    mem_auto char *image = size_limit_image_file(stored);
+    trash_entry_free(entry);
+    assert_int_equal(unlink(image) || mkdir(image, 0700), 0);
+    start_node();
+    assert_purge_fails(strerror(EISDIR));
+    json_auto_t *listed = volume_trash_list(c.api.server, NULL);
+    assert_int_equal(json_array_size(json_at(listed, "items")), 0);
+    assert_purge_fails(strerror(EISDIR));
+    assert_int_equal(rmdir(image), 0);
+    json_decref(volume_trash_purge(c.api.server, NULL));
+    assert_true(is_empty());
 }
 
 static void test_an_unmounted_disk(void **state)
@@ -547,6 +575,7 @@ static const struct CMUnitTest tests[] = {
     TRASH_TEST(test_a_crash_while_purging),
     TRASH_TEST(test_a_volume_that_is_created_late_gets_its_data),
     TRASH_TEST(test_a_blocked_restore_keeps_its_data_and_fails_alone),
+    TRASH_TEST(test_a_purge_fails_until_all_data_is_deleted),
     TRASH_TEST(test_an_unmounted_disk),
     TRASH_TEST(test_a_retention_needs_a_unit),
     TRASH_TEST(test_volumes_of_k3s_are_not_deleted),
