@@ -6,6 +6,9 @@
 #include "cluster/backups.h"
 #include "helpers/agent_protocol.h"
 #include "http/paths/http_peer_rpc.h"
+#include "volume/cow/cow.h"
+
+#include <sys/mount.h>
 
 #define LATEST INT64_MAX
 #define SOURCE "'source':{'backup':'%s','backup-key':'%s'}"
@@ -320,6 +323,50 @@ static void test_a_restore_that_would_fill_the_disk_leaves_nothing(void **state)
     assert_file(DB_DIR "/*", "second");
 }
 
+/* Leaves the marker of an interrupted restore of the claim "old". Returns the path of its directory, which
+ * the caller frees. */
+static char *interrupt_restore(void)
+{
+    back_up_twice("node");
+    add_claim("old", "restored");
+    json_auto_t *claim = get(&claims, "old");
+    char *dir = mem_printf("storage/restored_%s", kube_uid(claim));
+    mem_auto char *marker = mem_printf("%s.restoring", dir);
+    put_file(marker, "");
+    return dir;
+}
+
+/* Without its marker, the next attempt would take the directory for complete. */
+static void test_a_directory_that_a_failed_restore_cannot_remove_stays_unfinished(void **state)
+{
+    (void)state;
+    mem_auto char *dir = interrupt_restore(), *busy = mem_printf("%s/busy", dir);
+    ok(volume_make_dirs(busy, 0700, &error));
+    if (mount("tmpfs", busy, "tmpfs", 0, "size=4k") != 0) {
+        fprintf(stderr, "SKIPPED: mounting is not allowed here\n");
+        return;
+    }
+    int rc = restore_claim("node", "old", LATEST);
+    umount2(busy, MNT_DETACH);
+    refused(rc, strerror(EBUSY));
+    ok(restore_claim("node", "old", LATEST));
+    assert_file(RESTORED_DIR "/*", "second");
+}
+
+/* Nothing but the link leads to the image, which would take its space for ever. */
+static void test_an_image_that_a_failed_restore_cannot_remove_keeps_its_link(void **state)
+{
+    (void)state;
+    mem_auto char *dir = interrupt_restore(),
+                  *point = mem_printf("%s/" COW_IMAGES "/%0*d", n.storage, COW_ID_LEN, 0),
+                  *data = cow_subvolume_in(point);
+    assert_int_equal(symlink(data, dir), 0);
+    put_file("storage/" COW_IMAGES, "no path leads through a file");
+    refused(restore_claim("node", "old", LATEST), strerror(ENOTDIR));
+    assert_int_equal(lstat(dir, &(struct stat){0}), 0);
+    assert_file(RESTORED_DIR ".restoring", "");
+}
+
 /* ---- files ---- */
 
 static void test_a_file_is_restored_durably_and_the_old_one_is_kept(void **state)
@@ -494,6 +541,8 @@ static const struct CMUnitTest tests[] = {
     SERVER_TEST(test_only_an_unfinished_directory_is_emptied),
     SERVER_TEST(test_the_data_of_an_existing_claim_is_never_replaced),
     SERVER_TEST(test_a_restore_that_would_fill_the_disk_leaves_nothing),
+    SERVER_TEST(test_a_directory_that_a_failed_restore_cannot_remove_stays_unfinished),
+    SERVER_TEST(test_an_image_that_a_failed_restore_cannot_remove_keeps_its_link),
     SERVER_TEST(test_a_file_is_restored_durably_and_the_old_one_is_kept),
     SERVER_TEST(test_a_file_that_a_pod_creates_meanwhile_is_not_replaced),
     AGENT_TEST(test_the_volume_of_an_agent_is_restored_there_without_the_key),
