@@ -31,6 +31,9 @@ target_link_options(unit_server_verbs PRIVATE -Wl,--wrap=ledger_submit)
 # It lets single kinds of writes fail.
 target_link_options(unit_ledger_failing_disk PRIVATE -Wl,--wrap=blockstore_rewind,--wrap=blockstore_put_staged)
 
+# It lets single syncs fail; see sync_record.h.
+target_link_options(unit_replication_passes PRIVATE -Wl,--wrap=fsync,--wrap=fdatasync,--wrap=syncfs)
+
 # It counts what lists read.
 target_link_options(unit_server_watch PRIVATE -Wl,--wrap=ledger_store_ops)
 

@@ -10,8 +10,14 @@
 #include "replication/replica_records.h"
 #include "replication/replication_internal.h"
 #include "scratch.h"
+#include "sync_record.h"
 #include "base/file.h"
+#include "base/tree_remove.h"
 #include "volume/local/kept_lineage.h"
+#include "volume/claim_volume.h"
+#include "volume/volume.h"
+
+#include <sys/mount.h>
 
 #define PATIENCE_US (20 * REPLICATION_SECOND)
 
@@ -246,13 +252,12 @@ static void an_agent_without_the_label_loses_its_replica_after_one_round_of_copy
 }
 
 /* The directory's note says that it has an earlier copy than the volume lists. */
-static int replace_stale(void)
+static void make_stale(void)
 {
     json_auto_t *note = kept_note(pass.view.volume, NULL, true),
                 *earlier = jq("{'on':{'b':{'run':'r','serial':1}}}");
     kept_lineage_adopt(note, earlier);
     assert_int_equal(kept_note_write(local_volume_path(pass.view.volume), note, &err), 0);
-    return kept_replace_stale(&pass, &err);
 }
 
 static bool is_stale(void)
@@ -265,7 +270,8 @@ static void a_stale_directory_is_reported_at_once_and_waits_for_the_newest_copy(
 {
     (void)state;
     begin_pass("b");
-    assert_int_equal(replace_stale(), ERR_UNAVAILABLE);
+    make_stale();
+    assert_int_equal(kept_replace_stale(&pass, &err), ERR_UNAVAILABLE);
     assert_non_null(json_at(pass.view.state, "stale", "path"));
     assert_true(is_stale());
     end_pass();
@@ -275,8 +281,117 @@ static void a_stale_directory_is_used_if_the_node_with_the_newest_copy_was_remov
 {
     (void)state;
     begin_pass("removed");
-    assert_int_equal(replace_stale(), 0);
+    make_stale();
+    assert_int_equal(kept_replace_stale(&pass, &err), 0);
     assert_false(is_stale());
+    end_pass();
+}
+
+static void put_rows(const char *dir, const char *text)
+{
+    mem_auto char *rows = mem_printf("%s/rows", dir);
+    assert_int_equal(file_replace(rows, text, strlen(text), &err), 0);
+}
+
+static bool has_rows(const char *dir, const char *text)
+{
+    mem_auto char *rows = mem_printf("%s/rows", dir);
+    buf_auto struct buf bytes = BUF_INIT;
+    return !file_read(&bytes, rows, NULL) && !strcmp(buf_str(&bytes), text);
+}
+
+/* The directory becomes the copy on node b. Its blobs are here already, so nothing is fetched. */
+static void copy_to_b(const char *dir)
+{
+    struct copy_memory memory = {0};
+    struct blob index;
+    pass.place = (struct copy_place){.blobs = t.options.blobs, .shelf = "s", .stopping = &t.keep->stopping};
+    assert_int_equal(copy_make(&pass.place, dir, &memory, 0, &index, &err), 0);
+    assert_int_equal(copy_commit(&pass.place, &memory, &err), 0);
+    copy_forget(&memory);
+    mem_auto char *id = copy_id(&index);
+    json_set_str(json_at(pass.view.state, "on", "b"), "id", id);
+    json_object_set_new(pass.view.live, "b", json_true());
+}
+
+/* A stray is found by its note, and then gets a claim. */
+static bool has_stale_stray_with(const char *text)
+{
+    json_auto_t *notes = kept_notes(t.keep->root, kept.name);
+    const char *path;
+    json_t *note;
+    json_object_foreach(notes, path, note)
+    {
+        if (json_bool_at(note, "stale") && has_rows(path, text))
+            return true;
+    }
+    return false;
+}
+
+static void a_stale_directory_is_restored_and_its_data_retained_whichever_sync_fails(void **state)
+{
+    (void)state;
+    begin_pass("b");
+    mem_auto char *path = mem_strdup(local_volume_path(pass.view.volume));
+    put_rows(path, "newer");
+    copy_to_b(path);
+    for (int nth = 1, failed = true; failed; nth++) {
+        assert_int_equal(tree_remove(t.keep->root) || mkdir(t.keep->root, 0700) || mkdir(path, 0700), 0);
+        put_rows(path, "older");
+        make_stale();
+        sync_watch(t.keep->root);
+        sync_fail(NULL, nth);
+        int rc = kept_replace_stale(&pass, &err);
+        failed = sync_has_failed();
+        assert_int_equal(rc != 0, failed);
+        if (failed)
+            assert_non_null(strstr(err.message, strerror(EIO)));
+        if (failed && is_stale())
+            assert_int_equal(kept_replace_stale(&pass, &err), 0);
+        assert_false(is_stale());
+        assert_true(has_rows(path, "newer"));
+        assert_true(has_stale_stray_with("older"));
+    }
+    assert_true(is_durable(t.keep->root));
+    sync_watch(NULL);
+    end_pass();
+}
+
+static bool is_mounted;
+
+static void start_container(void)
+{
+    const char *path = local_volume_path(pass.view.volume);
+    is_mounted = !mount(path, scratch_file(&t.dir, "container"), NULL, MS_BIND, NULL);
+    syncs.before = NULL;
+}
+
+/* The container would go on writing to a directory that is no longer the volume. */
+static void a_stale_directory_stays_if_a_container_mounts_it_during_the_restore(void **state)
+{
+    (void)state;
+    begin_pass("b");
+    mem_auto char *path = mem_strdup(local_volume_path(pass.view.volume));
+    put_rows(path, "newer");
+    copy_to_b(path);
+    put_rows(path, "older");
+    make_stale();
+    assert_int_equal(volume_make_dirs(scratch_file(&t.dir, "pods/uid/volumes/" CLAIM_VOLUME_DIR), 0700, &err),
+                     0);
+    assert_int_equal(symlink(path, scratch_file(&t.dir, "pods/uid/volumes/" CLAIM_VOLUME_DIR "/data")), 0);
+    assert_int_equal(mkdir(scratch_file(&t.dir, "container"), 0700), 0);
+    sync_watch(t.keep->root);
+    syncs.before = start_container;
+    int rc = kept_replace_stale(&pass, &err);
+    assert_null(syncs.before);
+    sync_watch(NULL);
+    if (is_mounted) {
+        umount2(scratch_file(&t.dir, "container"), MNT_DETACH);
+        assert_int_equal(rc, ERR_CONFLICT);
+        assert_true(has_rows(path, "older"));
+    } else {
+        fprintf(stderr, "SKIPPED: mounting is not allowed here\n");
+    }
     end_pass();
 }
 
@@ -324,6 +439,8 @@ static const struct CMUnitTest tests[] = {
     TEST(an_agent_without_the_label_loses_its_replica_after_one_round_of_copying),
     TEST(a_stale_directory_is_reported_at_once_and_waits_for_the_newest_copy),
     TEST(a_stale_directory_is_used_if_the_node_with_the_newest_copy_was_removed),
+    TEST(a_stale_directory_is_restored_and_its_data_retained_whichever_sync_fails),
+    TEST(a_stale_directory_stays_if_a_container_mounts_it_during_the_restore),
     TEST(a_stray_that_cannot_be_set_aside_keeps_its_note_and_the_events),
     TEST(a_replica_is_not_extracted_into_an_existing_directory),
 };
