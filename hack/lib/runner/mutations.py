@@ -95,19 +95,19 @@ def find_reaching(tests: list[Test], costs: Costs, count: int) -> list[list[Outc
     return [sorted(passes, key=lambda outcome: outcome.cost.wall) for passes in reaching]
 
 
-def failure_with(number: int, before: Outcome) -> str:
+def failure_with(number: int, before: Outcome, is_on: bool = True) -> str:
     """Why the test fails with this mutant; nothing if it passes."""
-    outcome = run_confined(before.test, f".mutant-{number}", {"MUTANT": str(number)}, 30 + 5 * before.cost.wall)
+    outcome = run_confined(before.test, f".mutant-{number}", {"MUTANT": str(number)} if is_on else {}, 30 + 5 * before.cost.wall)
     if outcome.logs:
         shutil.rmtree(outcome.logs)
     return "" if outcome.verdict in (Verdict.PASSED, Verdict.SKIPPED) else outcome.reason
 
 
 def try_mutant(number: int, mutant: Mutant, passes: list[Outcome]) -> bool:
-    """Whether a test fails with it twice in a row, which a flaky one would not. The tests of its own component come first."""
+    """Whether a test fails with it, passes without it, and fails with it again. The tests of its own component come first."""
     own = f"unit_{mutant.file.split('/')[2]}_"
     for before in sorted(passes, key=lambda outcome: not outcome.test.name.startswith(own)):
-        if reason := failure_with(number, before) and failure_with(number, before):
+        if failure_with(number, before) and not failure_with(number, before, is_on=False) and (reason := failure_with(number, before)):
             print(f"caught    {mutant}\n              by {before.test.name}: {reason}", flush=True)
             return True
     print(f"survived  {mutant}", flush=True)
