@@ -1,8 +1,10 @@
 """The runner of ./hack/test, run in a small project whose tests are shell commands."""
 
+import fcntl
 import os
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -177,6 +179,42 @@ class Preparation(Project):
         self.assertEqual(self.take("ran"), ["first", "first ended", "alone"])
 
 
+class Leftovers(Project):
+    HOLDS_LOCK = "exec 9>lock; flock 9"
+
+    def await_end_of_holders(self):
+        with (self.root / "lock").open() as lock:
+            signal.alarm(60)
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            signal.alarm(0)
+
+    def end_with(self, number, *arguments):
+        """Sends the signal once something has written to the pipe `begun`."""
+        os.mkfifo(self.root / "begun")
+        runner = subprocess.Popen([sys.executable, "-B", self.root / "hack/lib/runner", *arguments], stdout=subprocess.DEVNULL)
+        self.addCleanup(runner.kill)
+        (self.root / "begun").read_text()
+        runner.send_signal(number)
+        return runner.wait(60)
+
+    def test_a_signal_during_a_build_ends_the_run(self):
+        self.e2e("plain", "ci")
+        self.script("hack/build", f"{self.HOLDS_LOCK}; echo >begun; sleep 100")
+        self.assertEqual(self.end_with(signal.SIGTERM, "plain"), 130)
+        self.await_end_of_holders()
+
+    def test_a_test_ends_with_a_runner_that_is_killed(self):
+        self.e2e("plain", "ci", f"{self.HOLDS_LOCK}; echo >begun; exec sleep 100")
+        self.end_with(signal.SIGKILL, "plain")
+        self.await_end_of_holders()
+
+    @unittest.skipUnless(os.geteuid() == 0, "needs root")
+    def test_a_daemon_ends_with_its_script(self):
+        self.script("test/scripts/daemon.sh", f"# Tier: ci\n{self.HOLDS_LOCK}; setsid --wait setsid --fork sleep 100")
+        self.runner("daemon")
+        self.await_end_of_holders()
+
+
 class Tiers(Project):
     def selected(self, rotation):
         return set(re.findall(r"^(\S+) +(?:ci|full) ", self.runner("--list", ROTATION=rotation), re.MULTILINE))
@@ -247,6 +285,17 @@ class Resuming(Project):
         self.assertEqual(self.take("ran"), ["long/pod"])
         self.e2e("long/pod", "long", "true # edited")
         self.check_list(f"{second} changed: test", f"{second} passed on this code")
+
+    def test_a_merge_of_the_table_hides_no_failure(self):
+        table = (self.root / "test/passed.tsv").read_text()
+        self.write("test/passed.tsv", f"<<<<<<< HEAD\n{table}")
+        self.assertIn("passed.tsv: this line does not have 3 fields", self.runner("long", status=1))
+        self.write("test/passed.tsv", f"long/restore\t{self.first}\tfailed\n{table}")
+        self.check_list(f"{self.first} passed on this code", f"{self.first} has failed since")
+
+    def test_a_long_script_needs_an_area(self):
+        self.script("test/scripts/stray.sh", "# Tier: long\n# Area: pods\ntrue")
+        self.assertIn("stray.sh: its header needs a line `Areas:`", self.runner("long", "pods", status=1))
 
     def test_a_failure_a_skip_and_a_retry_are_no_pass(self):
         self.write("broken", "")

@@ -71,7 +71,10 @@ def end_to_end_tests() -> Iterator[Test]:
 def scripts() -> Iterator[Test]:
     for path in sorted((ROOT / "test/scripts").rglob("*.sh")):
         source = str(path.relative_to(ROOT))
-        yield from_header(source.removeprefix("test/scripts/").removesuffix(".sh"), "script", source, read_header(source))
+        test = from_header(source.removeprefix("test/scripts/").removesuffix(".sh"), "script", source, read_header(source))
+        if test.tier in ("long", "release") and not test.areas:
+            raise RunError(f"{source}: its header needs a line `Areas:`")
+        yield test
 
 
 def component_areas(source: str) -> list[str]:
@@ -117,7 +120,7 @@ def all_tests(costs: Costs) -> dict[str, Test]:
     for test in (*compiled, *end_to_end_tests(), *scripts()):
         if tests.setdefault(test.name, test) is not test:
             raise RunError(f"two tests have the name {test.name}")
-    for name, seed in read_table(FAILED_SEEDS):
+    for name, seed in read_table(FAILED_SEEDS, 2):
         if name not in tests:
             raise RunError(f"{FAILED_SEEDS.relative_to(ROOT)} names {name}, which is no test")
         tests[f"{name}@{seed}"] = replace(tests[name], name=f"{name}@{seed}", seed=seed)
@@ -127,6 +130,6 @@ def all_tests(costs: Costs) -> dict[str, Test]:
 def keep_seed(test: Test, seed: str) -> None:
     """From now on, the test also runs with this seed."""
     row = [test.name.partition("@")[0], seed]
-    if row not in read_table(FAILED_SEEDS):
+    if row not in read_table(FAILED_SEEDS, 2):
         with FAILED_SEEDS.open("a") as file:
             print(*row, sep="\t", file=file)

@@ -33,7 +33,7 @@ UNRECORDED = {
 
 class Costs:
     def __init__(self) -> None:
-        self.recorded = {name: Cost(float(cpu), float(wall)) for name, cpu, wall in read_table(TABLE)}
+        self.recorded = {name: Cost(float(cpu), float(wall)) for name, cpu, wall in read_table(TABLE, 3)}
 
     def get(self, name: str, tier: str) -> Cost:
         """A run with a kept seed costs what the test does."""
@@ -44,7 +44,7 @@ class Costs:
 
     def record_measured(self, tests: Container[str]) -> None:
         """Takes the last measurement of each test into the table, and drops the tests that are gone."""
-        for name, cpu, wall in read_table(MEASURED):
+        for name, cpu, wall in read_table(MEASURED, 3):
             cost = Cost(float(cpu), float(wall))
             # A tool that is already there costs nothing, so the highest figure is the one of a new machine.
             self.recorded[name] = max(cost, self.recorded.get(name, cost)) if name.startswith(SETUP) else cost

@@ -27,6 +27,9 @@ VIOLATION_OR_CRASH = re.compile(
 SKIPPED_CASE = re.compile(r"^\[  SKIPPED \] (\w+)$|^SKIPPED: (.*)", re.MULTILINE)
 DRAWN_SEED = re.compile(r"^seed (\d+)$", re.MULTILINE)
 DRAWN_SEED_E2E = re.compile(r"^seed (\d+)", re.MULTILINE)
+ENDS_WITH_RUNNER = ["setpriv", "--pdeathsig", "KILL"]
+# Also a daemon ends with its PID namespace; e2e/run makes its own. The shell is the first process, which ignores most signals.
+OWN_PROCESSES = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc", "bash", "-c", '"$0"; exit']
 SKIP_STATUS = 77
 SCRIPT_SECONDS_MAX = 4 * 3600  # e2e/run has shorter limits of its own
 
@@ -75,12 +78,12 @@ def invocation_of(test: Test, logs: Path) -> Invocation:
     if test.kind == "ctest":
         return ctest_invocation(test)
     if test.kind == "script":
-        return Invocation([str(ROOT / test.source)], {})
+        return Invocation([*ENDS_WITH_RUNNER, *(OWN_PROCESSES if os.geteuid() == 0 else []), str(ROOT / test.source)], {})
     environment = {"FAILURE_LOGS": str(logs)}
     if test.preset == "tsan":  # a node goes on after a report
         environment["KATENA"] = str(build_directory(test.preset) / "katena")
         environment["TSAN_OPTIONS"] = f"exitcode=0:suppressions={ROOT}/test/tsan-jansson.supp"
-    return Invocation([str(ROOT / "e2e/run"), f"agent/{test.program}" if test.agent else test.program], environment)
+    return Invocation([*ENDS_WITH_RUNNER, str(ROOT / "e2e/run"), f"agent/{test.program}" if test.agent else test.program], environment)
 
 
 def run_with_reports(test: Test, invocation: Invocation, log: Path) -> tuple[process.Exit, str]:

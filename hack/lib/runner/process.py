@@ -57,6 +57,7 @@ def run(
         if stoppable:
             groups.add(child.pid)
     timer = threading.Timer(timeout, kill, [child.pid])
+    timer.daemon = True  # an interrupted run does not wait for it
     timer.start()
     os.waitid(os.P_PID, child.pid, os.WEXITED | os.WNOWAIT)  # the group's id stays reserved until the child is reaped
     wall = time.monotonic() - started

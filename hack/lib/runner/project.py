@@ -67,10 +67,14 @@ def areas_of(path: str) -> tuple[str, ...]:
     return tuple(area for area, prefixes in areas().items() if path.startswith(prefixes))
 
 
-def read_table(path: Path) -> list[list[str]]:
+def read_table(path: Path, fields: int) -> list[list[str]]:
     """The rows of a file with tabs between its fields, without the comments. A missing file has none."""
     lines = path.read_text().splitlines() if path.exists() else []
-    return [line.split("\t") for line in lines if line and not line.startswith("#")]
+    rows = [line.split("\t") for line in lines if line and not line.startswith("#")]
+    for row in rows:
+        if len(row) != fields:
+            raise RunError(f"{path}: this line does not have {fields} fields with tabs between them: {' '.join(row)}")
+    return rows
 
 
 def write_table(path: Path, rows: list[list[str]]) -> None:

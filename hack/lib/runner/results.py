@@ -35,6 +35,11 @@ def product_digests() -> dict[str, str]:
     return {name: digest(value for file, value in files.items() if file.startswith(prefixes)) for name, prefixes in groups.items()}
 
 
+def read_rows() -> dict[str, list[str]]:
+    """By the names of the tests. A merge can leave two rows for one; then a failure counts."""
+    return {row[0]: row for row in sorted(read_table(TABLE, 3), key=lambda row: row[2] == "failed")}
+
+
 class Results:
     """Compares with, and records for, the code as it was when this was created."""
 
@@ -42,7 +47,7 @@ class Results:
         self.commit = head() + ("+" if git("status", "--porcelain", "--", *PRODUCT) else "")
         self.digests = product_digests()
         self.sources = {test.source: self.source_digest(test) for test in tests}
-        self.rows = {row[0]: row for row in read_table(TABLE)}
+        self.rows = read_rows()
 
     @staticmethod
     def source_digest(test: Test) -> str:
@@ -67,7 +72,7 @@ class Results:
         """Writes the table at once, so that an interrupted run loses only the tests that were running."""
         if test.tier not in RECORDED_TIERS:
             return
-        self.rows = {row[0]: row for row in read_table(TABLE)}  # another run may have added to it
+        self.rows = read_rows()  # another run may have added to it
         if passed and self.source_digest(test) == self.sources[test.source]:
             self.rows[test.name] = [test.name, self.commit, " ".join(self.fingerprint(test))]
         elif not passed and test.name in self.rows:
