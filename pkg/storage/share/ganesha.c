@@ -210,9 +210,12 @@ json_t *ganesha_volumes(const char *data_dir)
     mem_auto char *path = mem_printf("%s/" CLAIM_VOLUME_SHARES, data_dir);
     json_t *volumes = json_object();
     DIR *dir = opendir(path);
-    for (const struct dirent *entry; dir && (entry = readdir(dir));)
-        if (*entry->d_name != '.')
+    for (const struct dirent *entry; dir && (entry = readdir(dir));) {
+        instance_auto struct instance g = instance_of(data_dir, entry->d_name);
+        if (*entry->d_name != '.' &&
+            access(g.config, F_OK) == 0) /* the data directory may have a user's files */
             json_object_set_new(volumes, entry->d_name, json_true());
+    }
     if (dir)
         closedir(dir);
     return volumes;

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #define RETRY_US INT64_C(5000000)
+#define DIGEST_LEN 64
 
 static char *records_dir(const struct volume_records *r)
 {
@@ -52,7 +53,7 @@ static void load_all(struct volume_records *r)
     if (!d)
         return;
     for (struct dirent *entry; (entry = readdir(d));)
-        if (*entry->d_name != '.')
+        if (strspn(entry->d_name, "0123456789abcdef") == DIGEST_LEN) /* others are a user's files */
             load(r, dir, entry->d_name);
     closedir(d);
 }
