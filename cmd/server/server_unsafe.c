@@ -18,6 +18,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -25,6 +26,7 @@
 
 #define HISTORY_OPTION "retention"
 #define LOG_BYTES_MIN 1000
+#define THRESHOLD_PERCENT_MAX 50
 #define KEEPS_ALL "Until then, nothing is deleted for its age."
 
 struct review {
@@ -89,17 +91,41 @@ static void review_log_size(struct review *r)
     *bytes = INT64_MAX;
 }
 
+/* Whoever writes nodefs.available<85% means the share that is used. Takes such thresholds out of the list. */
+static void review_thresholds(struct review *r, const char *option, const char **thresholds)
+{
+    mem_auto char *items = mem_strdup(*thresholds ?: "");
+    buf_auto struct buf kept = BUF_INIT;
+    char *rest = NULL, *unit = NULL;
+    for (const char *item = strtok_r(items, ", ", &rest); item; item = strtok_r(NULL, ", ", &rest)) {
+        double percent = strchr(item, '<') ? strtod(strchr(item, '<') + 1, &unit) : 0;
+        if (percent <= THRESHOLD_PERCENT_MAX || *unit != '%') {
+            buf_printf(&kept, "%s,", item);
+            continue;
+        }
+        mem_auto char *remedy =
+            mem_printf("Write the share that has to stay free, such as %g%%.", 100 - percent);
+        report(r, option, remedy, "Until then, that threshold is ignored.",
+               "%s evicts pods, and deletes their ephemeral data, while more than half is free", item);
+    }
+    json_t *text = json_string_nocheck(buf_str(&kept));
+    json_array_append_new(r->arguments->texts, text);
+    *thresholds = *thresholds ? json_string_value(text) : NULL;
+}
+
 /* ---- directories ---- */
 
+static bool has_file(const char *data_dir, const char *name)
+{
+    mem_auto char *path = mem_printf("%s/%s", data_dir, name);
+    return !access(path, F_OK);
+}
+
+/* A join that has failed leaves only the node's key in chain. */
 static bool has_run(const char *data_dir)
 {
-    static const char *const files[] = {"node.json", "chain", "agent-credentials.json"};
-    for (size_t i = 0; i < sizeof(files) / sizeof(*files); i++) {
-        mem_auto char *path = mem_printf("%s/%s", data_dir, files[i]);
-        if (!access(path, F_OK))
-            return true;
-    }
-    return false;
+    return has_file(data_dir, "node.json") || has_file(data_dir, "agent-credentials.json") ||
+           (has_file(data_dir, "chain") && has_file(data_dir, "pki"));
 }
 
 /* Its storage directory may be a link to another's. */
@@ -273,6 +299,8 @@ void server_review_unsafe(struct server_arguments *arguments, json_t *mistakes)
     review_kubelet_dir(&r);
     review_log_dir(&r);
     review_log_size(&r);
+    review_thresholds(&r, "eviction-hard", &arguments->node.eviction);
+    review_thresholds(&r, "kubelet-arg", &arguments->node.kubelet.soft_thresholds);
     review_runtime(&r);
     if (!arguments->is_agent) {
         review_backup_dir(&r);

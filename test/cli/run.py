@@ -257,7 +257,7 @@ class UnsafeSettings(unittest.TestCase):
         self.root = Path(tempfile.mkdtemp(dir=".")).resolve()
         self.k3s = self.make("ssd/k3s", "server/db/state.db", "server/token", "data/current", "storage/pvc-1_a_b/rows")
         self.new = str(self.root / "new")
-        self.old = str(self.make("old", "chain/node.key"))
+        self.old = str(self.make("old", "chain/node.key", "pki/ca.key"))
 
     def make(self, directory: str, *files: str) -> Path:
         for name in files:
@@ -339,7 +339,7 @@ class UnsafeSettings(unittest.TestCase):
             self.assert_refused("which has the files of k3s", *command, "--data-dir", str(self.k3s))
 
     def test_a_node_that_has_run_in_the_directory_of_k3s(self) -> None:
-        self.make("ssd/k3s", "chain/node.key")
+        self.make("ssd/k3s", "chain/node.key", "pki/ca.key")
         result = katena("takes-port", "--data-dir", str(self.k3s))
         self.assertEqual(result.returncode, 0, result.stderr)
         self.assertIn("imported volumes in there are not deleted", result.stderr)
@@ -377,9 +377,17 @@ class UnsafeSettings(unittest.TestCase):
         self.assert_unsafe("Write 186d for months", *keep, "6m")
         self.assert_unsafe("Write 30d for days", "--retention", "30")
         self.assert_unsafe("Write 93d for months, or 180s for minutes", "--retention", "3m")
+        self.assert_unsafe("Write 1116d for months", *keep, "36m")
+        self.assert_unsafe("such as 15%", "--eviction-hard", "memory.available<100Mi,nodefs.available<85%")
+        soft = ("eviction-soft=memory.available<90.5%", "eviction-soft-grace-period=memory.available=1m")
+        self.assert_unsafe("such as 9.5%", *(f"--kubelet-arg={text}" for text in soft))
+        self.assert_accepted("--eviction-hard", "memory.available<500Mi,nodefs.available<50%")
         for size in ("10", "10m"):
             self.assert_unsafe("such as 10Mi", "--kubelet-arg", f"container-log-max-size={size}")
         self.assert_accepted(*keep, "7s", "--retention", "30m", "--kubelet-arg", "container-log-max-size=10485760")
+
+    def test_a_node_that_has_failed_to_join_is_new(self) -> None:
+        self.assert_refused("has no unit", "takes-port", "--data-dir", str(self.make("new", "chain/node.key")), "--retention=7")
 
     def test_what_a_node_that_has_run_keeps(self) -> None:
         old = ("takes-port", "--data-dir", self.old, "--backup", str(self.root / "disk"), "--backup-key", "none")

@@ -18,7 +18,8 @@ int retention_months(const char *text)
 {
     char *unit;
     long count = strtol(text, &unit, 10);
-    return !strcmp(unit, "m") && count > 0 && count <= MONTHS_MAX ? (int)count : 0;
+    bool is_usual = (count > 0 && count <= MONTHS_MAX) || count == 36 || count == 48;
+    return !strcmp(unit, "m") && is_usual ? (int)count : 0;
 }
 
 bool retention_parse(const char *text, int64_t *us)
