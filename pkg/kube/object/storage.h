@@ -55,6 +55,10 @@
 #define STORAGE_MIRRORED_CLASS "mirrored"
 #define STORAGE_MIRROR "katena.io/mirror"
 #define STORAGE_MIRRORED_CONDITION "Mirrored"
+/* Its reasons while the volume cannot move yet, but will be able to. */
+#define STORAGE_MIRROR_RESYNCING "Resyncing"
+#define STORAGE_MIRROR_VERIFYING "Verifying"
+#define STORAGE_MIRROR_DEVICE "katenam" /* the network interface of the replicas */
 /* On a volume that was made for pods on several nodes; its export (share/share_plan.h), and the TCP ports
  * of exports. */
 #define STORAGE_SHARED "katena.io/shared"

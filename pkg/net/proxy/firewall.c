@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "object/pod_ranges.h"
+#include "object/storage.h"
 #include "proxy/nft.h"
 #include "proxy/nft_foreign.h"
 
@@ -56,6 +57,8 @@ static void put_chain(struct buf *out, const char *table_family, const char *tab
     buf_printf(out, "add chain %s %s\nflush chain %s %s\n", table, name, table, name);
     for (size_t i = 0; i < ranges.count; i++)
         put_range(out, &ranges.items[i], table_family, table, name, hook, options);
+    if (!strcmp(hook->hook, "input") && strcmp(table_family, "ip6") != 0)
+        buf_printf(out, "add rule %s %s iifname " STORAGE_MIRROR_DEVICE " accept\n", table, name);
 }
 
 /* firewalld refuses by interface, too, so there the jump comes first of all, as its zone for trusted sources

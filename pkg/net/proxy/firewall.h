@@ -5,7 +5,8 @@
  * its own right before it:
  *
  *     katena-HASH       forward: accepts what comes from pods, or goes to them
- *     katena-HASH-in    input: accepts what pods send to this node's API and DNS
+ *     katena-HASH-in    input: accepts what pods send to this node's API and DNS, and the traffic of
+ *                       mirrored volumes, which a table of their own filters
  *
  * Whatever an earlier, conditional rule refuses is still refused. Both kinds of tables are supported:
  * nftables (including those of iptables-nft) and the older ip_tables (iptables-legacy).

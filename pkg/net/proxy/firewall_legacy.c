@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "codec/json.h"
 #include "object/pod_ranges.h"
+#include "object/storage.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -132,6 +133,8 @@ static void put_chain(struct buf *out, const char *own, enum ip_family family,
     for (size_t i = 0; i < ranges.count; i++)
         if (pod_range_print(cidr, &ranges.items[i], family))
             put_range(out, own, cidr, hook, options);
+    if (!strcmp(hook->hook, "input") && family == IP_V4)
+        buf_printf(out, "-A %s -i " STORAGE_MIRROR_DEVICE " -j ACCEPT\n", own);
 }
 
 static int open_family(enum ip_family family, const struct firewall_options *options, struct err *err)

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "codec/json.h"
+#include "object/storage.h"
 #include "proxy/netlink_request.h"
 #include "proxy/nft_table.h"
 #include "proxy/wireguard.h"
@@ -14,7 +15,7 @@
 #include <sodium.h>
 #include <string.h>
 
-#define DEVICE "katenam"
+#define DEVICE STORAGE_MIRROR_DEVICE
 #define TABLE "inet katena-mirror"
 #define MTU 1420
 #define KEEPALIVE_S 5 /* a peer behind NAT is reachable only after it has sent something */
