@@ -17,6 +17,7 @@
 #include "helpers/sleep.h"
 #include "object/registry.h"
 #include "request/eviction_move.h"
+#include "request/eviction_volumes.h"
 
 #include <stdio.h>
 
@@ -197,7 +198,7 @@ int verbs_eviction(struct api_call *call)
     if (!rc)
         rc = eviction_move_plan(call, &move);
     if (!rc && !goes_freely(call->live))
-        rc = ask_budget(call, &taken);
+        rc = eviction_check_volumes(call) ?: ask_budget(call, &taken);
     if (!rc && !taken && move && !call->dry_run)
         return eviction_move_create(call, move);
     return rc || taken ? rc : delete_live(call, &options, "create", "eviction", call_success(201));

@@ -217,7 +217,55 @@ static void test_the_last_disruption_goes_once(void **state)
     api_fixture_close(&f);
 }
 
+static void merge(struct api_fixture *f, const char *resource, const char *namespace, const char *name,
+                  json_t *patch)
+{
+    mem_auto char *text = json_dumps(patch, 0);
+    json_decref(patch);
+    f->extra.content_type = "application/merge-patch+json";
+    api_do(f, 200, API_PATCH, resource, namespace, name, text);
+}
+
+static void create(struct api_fixture *f, const char *resource, const char *namespace, json_t *object)
+{
+    mem_auto char *text = json_dumps(object, 0);
+    json_decref(object);
+    api_do(f, 201, API_CREATE, resource, namespace, "", text);
+}
+
+static void assert_eviction(struct api_fixture *f, bool cordoned, const char *reason, int status)
+{
+    merge(f, "nodes", "", "n", jq("{'spec':{'unschedulable':%s}}", cordoned ? "true" : "false"));
+    merge(f, "persistentvolumeclaims/status", "default", "data",
+          jq("{'status':{'conditions':[{'type':'Mirrored','status':'True','reason':'%s'}]}}", reason));
+    api_do(f, status, API_CREATE, "pods/eviction", "default", "db",
+           "{\"deleteOptions\":{\"dryRun\":[\"All\"]}}");
+}
+
+static void test_a_drain_waits_until_a_mirrored_volume_can_move(void **state)
+{
+    (void)state;
+    struct api_fixture f;
+    api_fixture_open(&f);
+    create(&f, "nodes", "", jq("{'metadata':{'name':'n'}}"));
+    create(&f, "persistentvolumeclaims", "default",
+           jq("{'metadata':{'name':'data'},'spec':{'accessModes':['ReadWriteOnce'],"
+              "'resources':{'requests':{'storage':'1Gi'}}}}"));
+    create(&f, "pods", "default",
+           jq("{'metadata':{'name':'db'},'spec':{'nodeName':'n','containers':[{'name':'c','image':'i'}],"
+              "'volumes':[{'name':'v','persistentVolumeClaim':{'claimName':'data'}}]}}"));
+    assert_eviction(&f, true, "Verifying", 201);
+    merge(&f, "pods/status", "default", "db", jq("{'status':{'phase':'Running'}}"));
+    assert_eviction(&f, true, "Verifying", 429);
+    assert_eviction(&f, true, "Resyncing", 429);
+    assert_eviction(&f, false, "Verifying", 201);
+    assert_eviction(&f, true, "NoReplica", 201);
+    assert_eviction(&f, true, "InSync", 201);
+    api_fixture_close(&f);
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_a_drain_waits_until_a_mirrored_volume_can_move),
     cmocka_unit_test(test_a_budget_is_used_up),
     cmocka_unit_test(test_what_costs_nothing),
     cmocka_unit_test(test_unhealthy_pods_may_always_go),
