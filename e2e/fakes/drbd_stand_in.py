@@ -3,10 +3,11 @@
 
 It has DRBD's states and its time to notice a loss, so it tests who decides what, and when. It replicates nothing: a
 replica gets a copy of the last primary's image when it is promoted, or when that one connects after a boot. So it
-proves nothing about data; tests/vm/mirrored.sh does.
+proves nothing about data; the test vm/mirrored does.
 
 A node is a network namespace. All share one file, $DRBD_STATE. Run as "drbd-test", it takes the test's commands:
-"off" (the power of this node is cut), "cut" and "heal" (its link), and "finish".
+"off" (the power of this node is cut), "cut" and "heal" (its link), and "finish". "slow" and "fast" hold and release this
+node's verifications; after "differ" the next one finds unequal blocks; and after "damage" its next takeover cannot mount.
 """
 
 import contextlib
@@ -33,7 +34,7 @@ def locked_state():
         fcntl.flock(file, fcntl.LOCK_EX)
         file.seek(0)
         text = file.read()
-        state = json.loads(text or '{"resources": [], "away": {}, "cut": {}, "fresh": [], "last": {}}')
+        state = json.loads(text or '{"resources": [], "away": {}, "cut": {}, "fresh": [], "last": {}, "faults": {}}')
         settle(state)
         yield state
         settle(state)
@@ -46,12 +47,22 @@ def peer_of(state, r):
     return next((p for p in state["resources"] if r["ends"] and p["ends"] == r["ends"][::-1]), None)
 
 
+def faults_of(state, node):
+    return state["faults"].setdefault(node, {})
+
+
+def take_fault(state, node, name):
+    return faults_of(state, node).pop(name, False)
+
+
 def settle(state):
     for r in state["resources"]:
         peer = peer_of(state, r)
         away = [state["away"][n] for n in (r["node"], r["peer_node"]) if n in state["away"]]
         if r["peer"] and (time.monotonic() - min(away) > NOTICE_S if away else not peer):
-            r["peer"], r["suspended"] = None, r["role"] == "Primary"
+            r.update(peer=None, suspended=r["role"] == "Primary", slice=0)
+        if r["slice"] and "slow" not in faults_of(state, r["node"]):
+            r.update(read=r["read"] + r["slice"], slice=0, differs=take_fault(state, r["node"], "differ"))
         if not peer or {r["node"], peer["node"]} & set(state["away"]) or r["role"] == peer["role"] == "Primary":
             continue
         if "Primary" in (r["role"], peer["role"]):
@@ -70,11 +81,13 @@ def describe(state):
     for r in (r for r in state["resources"] if r["node"] == NODE):
         link = "Connected" if r["peer"] else "Connecting" if r["ends"] else "StandAlone"
         name = f"name:{r['name']}"
+        size = Path(r["image"]).stat().st_size >> 10 if "image" in r and Path(r["image"]).exists() else 0
+        replication = "VerifyS" if r["slice"] else "Established"
         lines += [
             f"exists resource {name} role:{r['role']} suspended:{'fencing' if r['suspended'] else 'no'}",
             f"exists connection {name} connection:{link} role:{r['peer'] or 'Unknown'}",
-            f"exists device {name} minor:{r['minor']} disk:{r['disk']}",
-            f"exists peer-device {name} replication:Established peer-disk:UpToDate",
+            f"exists device {name} minor:{r['minor']} disk:{r['disk']} size:{size} read:{r['read']}",
+            f"exists peer-device {name} replication:{replication} peer-disk:UpToDate out-of-sync:{4 if r['differs'] else 0}",
         ]
     return "\n".join([*lines, "exists -"])
 
@@ -107,7 +120,10 @@ def resynchronize(state, r):
 
 def promote(state, r):
     resynchronize(state, r)
-    state["last"][r["name"]] = r["image"]
+    if take_fault(state, NODE, "damage"):
+        run("dd", "if=/dev/zero", f"of={r['image']}", "bs=1M", "count=1", "conv=notrunc,nocreat")
+    else:
+        state["last"][r["name"]] = r["image"]
     state["fresh"] = [m for m in state["fresh"] if m != r["minor"]]
     Path(f"/dev/drbd{r['minor']}").symlink_to(run("losetup", "--find", "--show", r["image"]))
     r.update(role="Primary", disk="UpToDate")
@@ -117,7 +133,7 @@ def drbdsetup(state, command, key, *rest):
     if command == "new-resource":
         if not state["cut"].get(NODE):
             state["away"].pop(NODE, None)
-        empty = dict.fromkeys(("minor", "ends", "peer", "peer_node", "suspended"))
+        empty = dict.fromkeys(("minor", "ends", "peer", "peer_node", "suspended", "differs")) | {"read": 0, "slice": 0}
         state["resources"].append({**empty, "node": NODE, "name": key, "role": "Secondary", "disk": "Diskless"})
         return
     (r,) = (r for r in state["resources"] if r["node"] == NODE and key in (r["name"], r["minor"], *(r["ends"] or ())))
@@ -129,7 +145,7 @@ def drbdsetup(state, command, key, *rest):
     elif command == "connect":
         r["ends"] = list(rest[:2])
     elif command == "disconnect":
-        r.update(ends=None, suspended=r["suspended"] or (r["peer"] and r["role"] == "Primary"), peer=None)
+        r.update(ends=None, suspended=r["suspended"] or (r["peer"] and r["role"] == "Primary"), peer=None, slice=0)
     elif command == "primary":
         promote(state, r)
     elif command == "secondary":
@@ -141,11 +157,20 @@ def drbdsetup(state, command, key, *rest):
         r["disk"] = "Diskless"
     elif command == "down":
         state["resources"].remove(r)
-    elif command != "resize":
+    elif command == "verify":
+        start, stop = (int(option.partition("=")[2]) for option in rest)
+        r["slice"] = (stop - start) // 2
+    elif command == "invalidate":
+        r["differs"] = False
+    elif command not in ("resize", "net-options"):
         sys.exit(f"unknown command {command}")
 
 
 def test_command(state, command):
+    if command in ("slow", "fast", "differ", "damage"):
+        take_fault(state, NODE, "slow")
+        faults_of(state, NODE)[command] = True
+        return
     state["cut"][NODE] = command == "cut"
     if command == "heal":
         state["away"].pop(NODE, None)

@@ -340,10 +340,57 @@ primary_shuts_down() {
     power_on "$active"
 }
 
+# The secondary stays usable throughout.
 volume_grows() {
+    local epoch
+    epoch=$(record .epoch)
     nk 1 patch pvc data-db-0 -p '{"spec": {"resources": {"requests": {"storage": "500Mi"}}}}'
     wait_equal "$PATIENCE" 500Mi nk 1 get pvc data-db-0 -o 'jsonpath={.status.capacity.storage}'
     in_db 1 "fallocate -l 320M /data/large && rm /data/large"
+    check_equal "$(record .epoch)" "$epoch"
+}
+
+# As after a hypervisor's rollback. DRBD resynchronizes only what was written since the power cut.
+secondary_boots_from_an_old_disk() {
+    local sum
+    on "$passive" vm 'fsfreeze -f /var/lib/katena/storage && fsfreeze -u /var/lib/katena/storage'
+    cp --sparse=always "machine$passive/data" yesterday
+    sum=$(in_db 1 "head -c 5000000 /dev/urandom >/data/invoices && sync -f /data && md5sum /data/invoices")
+    power_cut "$passive"
+    mv yesterday "machine$passive/data"
+    continues_alone
+    power_on "$passive"
+    settle
+    told 1 ReplicaDiffers
+    primary_is_drained
+    check_equal "$(in_db 1 "md5sum /data/invoices && rm /data/invoices")" "$sum"
+}
+
+# A container with a hostPath has a private copy of the host's mounts.
+drain_with_a_copy_of_the_mount() {
+    on "$active" vm 'systemd-run --unit=holder unshare --mount --propagation private sleep 3000'
+    on "$active" vm_wait 'test "$(cat /proc/$(systemctl show --value --property=MainPID holder)/comm)" = sleep'
+    primary_is_drained
+    wait_for "$PATIENCE" is_in_sync
+    on "$active" vm systemctl stop holder
+}
+
+# The node cannot be the secondary until that process ends.
+drain_with_an_open_file() {
+    on "$active" vm 'systemd-run --unit=reader --working-directory="$(echo /var/lib/katena/storage/.images/*/data-*)" sleep 3000'
+    primary_is_drained
+    on "$active" vm systemctl stop reader
+}
+
+firewall_denies_by_default() {
+    local i
+    for i in 2 3; do
+        on $i vm "nft 'table inet host { chain input { type filter hook input priority 0; policy drop; iif lo accept
+            ct state established,related accept; tcp dport { 5432, 10250 } accept; udp dport 51822 accept; }; }'"
+    done
+    replicas_lose_their_link
+    wait_for "$PATIENCE" is_in_sync
+    for i in 2 3; do on $i vm nft delete table inet host; done
 }
 
 run_faults() {

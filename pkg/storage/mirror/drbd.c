@@ -11,12 +11,16 @@
 #include <endian.h>
 #include <fcntl.h>
 #include <glob.h>
+#include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
 
 #define MODULE "/sys/module/drbd/"
 /* The kernel runs this for its handlers. Status 0 permits a resync, and leaves a fenced primary suspended. */
 #define HELPER "/bin/true"
+
+#define VERIFY_OPTION "--verify-alg=sha256"
+#define SECTOR 512
 
 #define RUN(err, ...) host_program_run((const char *[]){__VA_ARGS__, NULL}, 0, err)
 
@@ -32,7 +36,7 @@ struct superblock {
 bool drbd_is_installed(void)
 {
     mem_auto char *program = subprocess_find("drbdsetup");
-    return program && !RUN(&(struct err){0}, "modprobe", "--dry-run", "--all", "drbd", "wireguard");
+    return program && !RUN(&(struct err){0}, "modprobe", "--dry-run", "--all", "drbd", "wireguard", "btrfs");
 }
 
 static bool has_other_value(const char *path, const char *beginning)
@@ -70,7 +74,8 @@ int drbd_load(struct err *err)
 int drbd_read(const struct drbd_resource *r, struct drbd_status *out, struct err *err)
 {
     buf_auto struct buf text = BUF_INIT;
-    int rc = host_program_read((const char *[]){"drbdsetup", "events2", "all", "--now", NULL}, 0, &text, err);
+    int rc = host_program_read((const char *[]){"drbdsetup", "events2", "all", "--now", "--statistics", NULL},
+                               0, &text, err);
     *out = drbd_status_parse(buf_str(&text), r->name);
     return rc;
 }
@@ -122,13 +127,13 @@ int drbd_has_written_alone(const char *metadata, bool *out, struct err *err)
  * of a second. With checksums, a resync sends and writes only blocks that differ. A new pair of sockets
  * would by default be watched for a whole ping-timeout, in which the peer has begun its next attempt. */
 int drbd_connect(const struct drbd_resource *r, const char *local, const char *remote, const char *secret,
-                 bool discards, struct err *err)
+                 bool discards, bool verifies, struct err *err)
 {
     mem_auto char *secret_option = mem_printf("--shared-secret=%s", secret);
     return RUN(err, "drbdsetup", "connect", r->name, local, remote, "--protocol=C", "--ping-int=2",
                "--ping-timeout=30", "--connect-int=2", "--socket-check-timeout=5", "--timeout=50",
                "--ko-count=2", "--csums-alg=sha256", "--cram-hmac-alg=sha256", secret_option,
-               discards ? "--discard-my-data=yes" : "--discard-my-data=no");
+               discards ? "--discard-my-data=yes" : "--discard-my-data=no", verifies ? VERIFY_OPTION : NULL);
 }
 
 int drbd_disconnect(const char *local, const char *remote, struct err *err)
@@ -156,8 +161,24 @@ int drbd_detach(const struct drbd_resource *r, struct err *err)
     return RUN(err, "drbdsetup", "detach", r->minor, "--force=yes");
 }
 
+/* The peer adopts the algorithm, if the connection began without one. */
+int drbd_verify(const struct drbd_resource *r, const char *local, const char *remote, uint64_t start,
+                uint64_t end, struct err *err)
+{
+    mem_auto char *first = mem_printf("--start=%" PRIu64, start / SECTOR),
+                  *last = mem_printf("--stop=%" PRIu64, end / SECTOR);
+    return RUN(err, "drbdsetup", "net-options", local, remote, VERIFY_OPTION)
+               ?: RUN(err, "drbdsetup", "verify", r->minor, first, last);
+}
+
+int drbd_invalidate(const struct drbd_resource *r, struct err *err)
+{
+    return RUN(err, "drbdsetup", "invalidate", r->minor);
+}
+
+/* The new space is zeros on both nodes. A resync of it would make the secondary inconsistent meanwhile. */
 int drbd_resize(const struct drbd_resource *r, bool is_alone, struct err *err)
 {
-    return RUN(err, "drbdsetup", "resize", r->minor,
+    return RUN(err, "drbdsetup", "resize", r->minor, "--assume-clean=yes",
                is_alone ? "--assume-peer-has-space=yes" : "--assume-peer-has-space=no");
 }

@@ -28,9 +28,9 @@ int drbd_down(const struct drbd_resource *r, struct err *err);
  * With damaged metadata it may have, so *out is true. */
 int drbd_has_written_alone(const char *metadata, bool *out, struct err *err);
 
-/* The ends are "ADDRESS:PORT". Only peers with the same secret connect. */
+/* The ends are "ADDRESS:PORT". Only peers with the same secret, and the same value of verifies, connect. */
 int drbd_connect(const struct drbd_resource *r, const char *local, const char *remote, const char *secret,
-                 bool discards, struct err *err);
+                 bool discards, bool verifies, struct err *err);
 /* Without telling the peer, which would otherwise go on writing alone. */
 int drbd_disconnect(const char *local, const char *remote, struct err *err);
 
@@ -38,6 +38,12 @@ int drbd_promote(const struct drbd_resource *r, struct err *err); /* whatever th
 int drbd_demote(const struct drbd_resource *r, struct err *err);  /* fails while the device is open */
 int drbd_resume(const struct drbd_resource *r, struct err *err);
 int drbd_detach(const struct drbd_resource *r, struct err *err); /* later I/O fails */
+/* Begins to compare a range of bytes with the connected peer. The status shows the progress and the result.
+ */
+int drbd_verify(const struct drbd_resource *r, const char *local, const char *remote, uint64_t start,
+                uint64_t end, struct err *err);
+/* On the secondary: it is inconsistent until all of it has been resynchronized. */
+int drbd_invalidate(const struct drbd_resource *r, struct err *err);
 /* On the primary, after the files have grown. */
 int drbd_resize(const struct drbd_resource *r, bool is_alone, struct err *err);
 

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 static bool has(const char *line, const char *word)
@@ -18,6 +19,18 @@ static bool has_value(const char *line, const char *key, const char *value)
 {
     mem_auto char *word = mem_printf("%s:%s", key, value);
     return has(line, word);
+}
+
+/* key: with the space before it and the colon after it. The numbers are in KiB. */
+static uint64_t bytes_of(const char *line, const char *key)
+{
+    const char *at = strstr(line, key);
+    return at ? strtoull(at + strlen(key), NULL, 10) << 10 : 0;
+}
+
+static bool is_verifying(const char *line)
+{
+    return has(line, "replication:VerifyS") || has(line, "replication:VerifyT");
 }
 
 /* A state that is not listed is transient, and its data must not be relied on. */
@@ -42,6 +55,8 @@ static void parse_line(struct drbd_status *out, const char *line)
         out->suspended = !has(line, "suspended:no");
     } else if (has(line, "device")) {
         out->disk = disk_of(line, "disk");
+        out->size = bytes_of(line, " size:");
+        out->read = bytes_of(line, " read:");
     } else if (has(line, "connection")) {
         out->link = has(line, "connection:StandAlone")  ? DRBD_STANDALONE
                     : has(line, "connection:Connected") ? DRBD_CONNECTED
@@ -49,7 +64,10 @@ static void parse_line(struct drbd_status *out, const char *line)
         out->peer_primary = has(line, "role:Primary");
     } else if (has(line, "peer-device")) {
         out->peer_disk = disk_of(line, "peer-disk");
-        out->replicated = has(line, "replication:Established") && has(line, "peer-disk:UpToDate");
+        out->verifying = is_verifying(line);
+        out->replicated =
+            (has(line, "replication:Established") || out->verifying) && has(line, "peer-disk:UpToDate");
+        out->differs = out->replicated && bytes_of(line, " out-of-sync:") > 0;
     }
 }
 
@@ -57,12 +75,14 @@ struct drbd_status drbd_status_parse(const char *text, const char *resource)
 {
     struct drbd_status status = {0};
     mem_auto char *lines = mem_strdup(text);
-    for (char *rest = lines, *line; (line = strsep(&rest, "\n"));)
+    for (char *rest = lines, *line; (line = strsep(&rest, "\n"));) {
+        status.host_is_verifying |= is_verifying(line);
         if (has_value(line, "name", resource))
             parse_line(&status, line);
+    }
     if (status.link != DRBD_CONNECTED) {
         status.peer_disk = DRBD_NO_DISK;
-        status.peer_primary = status.replicated = false;
+        status.peer_primary = status.replicated = status.differs = false;
     }
     return status;
 }

@@ -38,12 +38,22 @@ static enum fencing_step become_primary(const struct fencing_view *v)
     return v->drbd.link == DRBD_STANDALONE ? FENCING_PROMOTE : FENCING_DISCONNECT;
 }
 
+/* Proposing the return ends the grant, so no mount can succeed while that is pending. */
+static enum fencing_step mount_first(const struct fencing_view *v)
+{
+    if (!v->granted)
+        return propose(v, FENCING_PROPOSE_ALONE);
+    return v->mount_has_failed && v->peer_is_intact ? propose(v, FENCING_PROPOSE_RETURN) : FENCING_MOUNT;
+}
+
 /* Connecting comes before the changes of the record: without a quorum, only the peer's return resumes I/O. */
 static enum fencing_step stay_primary(const struct fencing_view *v)
 {
     const struct drbd_status *d = &v->drbd;
     if (!has_data(v) && !d->replicated)
         return FENCING_DEPOSE;
+    if (v->never_mounted && !d->suspended && !v->halting)
+        return mount_first(v);
     if (d->link != DRBD_STANDALONE && !v->same_peer)
         return FENCING_DISCONNECT;
     bool needs_grant = !d->replicated && (v->in_sync || d->suspended) && !v->granted;

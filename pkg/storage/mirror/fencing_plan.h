@@ -12,6 +12,9 @@
  * DRBD does not suspend for a failed disk, and that disk may return after a boot with no trace of its
  * failure. So a replica that was attached anew does not trust "in sync" until DRBD has compared it with the
  * other one, or that is gone, which is a second failure.
+ *
+ * A replica that has taken over does not connect until it has been mounted. Until then it has acknowledged
+ * nothing and overwritten nothing, so it can return the volume to the former primary.
  */
 #ifndef KATENA_MIRROR_FENCING_PLAN_H
 #define KATENA_MIRROR_FENCING_PLAN_H
@@ -37,8 +40,11 @@ struct fencing_view {
     bool peer_is_gone;  /* nor for the time that a boot may take */
     bool has_last_data; /* nothing better than this replica is to be had, whatever its state */
     bool mounted;
-    bool leaving; /* no container has the volume, and it is to move or the host shuts down */
-    bool halting; /* the host shuts down */
+    bool never_mounted;    /* since it has taken over */
+    bool mount_has_failed; /* repeatedly */
+    bool peer_is_intact;   /* it is the former primary, and reports that it still has its replica */
+    bool leaving;          /* no container has the volume, and it is to move or the host shuts down */
+    bool halting;          /* the host shuts down */
 };
 
 enum fencing_step {
@@ -49,6 +55,7 @@ enum fencing_step {
     FENCING_PROPOSE_ALONE,    /* by the primary: not in sync */
     FENCING_PROPOSE_IN_SYNC,  /* by the primary */
     FENCING_PROPOSE_TAKEOVER, /* by the secondary: it is the primary, not in sync */
+    FENCING_PROPOSE_RETURN,   /* by the primary: the former one is the primary again, not in sync */
     FENCING_PROPOSE_WITHDRAW, /* by the secondary: not in sync */
 
     FENCING_ATTACH,

@@ -4,6 +4,7 @@
  *     mirror_node.c       the watch, and a key for each volume
  *     mirror_lifecycle.c  when a replica is created and ended
  *     mirror_steps.c      the steps of the state machine
+ *     mirror_verify.c     comparing the replicas
  *     mirror_report.c     what the node writes to the record
  */
 #ifndef KATENA_MIRROR_MIRROR_INTERNAL_H
@@ -17,6 +18,7 @@
 #include "mirror/mirror_network.h"
 #include "mirror/mirror_record.h"
 #include "mirror/replica.h"
+#include "mirror/verification_plan.h"
 #include "reconcile/reconciler.h"
 
 #include <sys/queue.h>
@@ -40,10 +42,13 @@ struct mirror_volume {
     int64_t majority_us;   /* since when this node has been in it */
     int64_t quorum_us;     /* and has had a quorum */
     int64_t unattached_us; /* when it last had no resource */
+    int64_t busy_us;       /* since when open files have kept it from releasing the volume */
     int64_t connect_due_us, reset_due_us;
     int64_t create_due_us;
     struct err create_error; /* until then */
     int failures;            /* in a row */
+    int failed_mounts;       /* in a row, since its promotion */
+    struct verification verification;
 };
 
 struct mirror_node {
@@ -100,6 +105,21 @@ int mirror_remove_source(struct mirror_pass *p, struct err *err);
 int mirror_step(struct mirror_pass *p, struct err *err);
 /* False while a write of the record could displace, in a merge, a commit that this node has not seen. */
 bool mirror_may_write(const struct mirror_pass *p);
+
+/* ---- mirror_verify.c ---- */
+
+/* Before the replica is attached: notes that it has to be verified. */
+int mirror_note_attachment(struct mirror_pass *p, struct err *err);
+/* For a replica that takes over: changes the note, and does not save it. */
+void mirror_note_takeover(struct mirror_pass *p);
+/* For a former primary: whether the replica that has taken over may lack some of this one's data. */
+bool mirror_doubts_successor(const struct mirror_pass *p);
+/* For a secondary: whether it differs from a primary that may be the damaged one of the two. */
+bool mirror_doubts_primary(const struct mirror_pass *p);
+/* For a secondary that is idle: takes the next step of verification_plan.h. */
+int mirror_verify(struct mirror_pass *p, struct err *err);
+/* Adds those members of a note to an entry of the record. */
+void mirror_report_verification(json_t *entry, const json_t *note);
 
 /* ---- mirror_report.c ---- */
 

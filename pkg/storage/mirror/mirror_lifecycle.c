@@ -39,6 +39,9 @@ static int create(struct mirror_pass *p, const char *id, const json_t *size, con
     int rc = mirror_prepare_host(n, err) ?: mirror_update_network(n, true, err)
                  ?: replica_create(&p->replica, id, replica_size(storage_size(size)), source,
                                    reconciler_stopping(n->reconciler), err);
+    mem_auto char *retained = rc == ERR_TOO_LARGE ? replica_retained(&p->replica) : NULL;
+    if (retained)
+        err_wrap(err, "beside the retained image %s, which you can delete after inspecting it", retained);
     if (rc) {
         m->create_error = *err;
         m->create_due_us =
@@ -138,10 +141,21 @@ static int dissolve(struct mirror_pass *p, struct err *err)
     return mirror_remove_source(p, err) ?: end(p, replica_dissolve, err);
 }
 
+/* For a replica that is probably damaged. This can recur, so it is not retained beside another. */
+static int discard(struct mirror_pass *p, struct err *err)
+{
+    mem_auto char *retained = replica_retained(&p->replica);
+    return end(p, retained ? replica_delete : replica_retain, err);
+}
+
 /* Another node is the primary now, and this one was the last time that it knew. */
 static int yield(struct mirror_pass *p, struct err *err)
 {
     json_t *note = p->replica.note;
+    bool in_sync = json_bool_at(p->record, "inSync");
+    if (json_bool_at(note, "unmounted") && !json_bool_at(p->record, "stale") &&
+        mirror_primary_writes(p->record))
+        return discard(p, err);
     if (json_bool_at(note, "unconfirmed") || json_bool_at(p->record, "stale") ||
         json_int_or(0, p->record, "epoch") <= json_int_or(0, note, "epoch"))
         return end(p, replica_retain, err);
@@ -149,6 +163,10 @@ static int yield(struct mirror_pass *p, struct err *err)
         mirror_poll(p);
         return 0;
     }
+    if (!in_sync && !mirror_primary_writes(p->record) && mirror_is_member(p->record, p->node->name))
+        return mirror_step(p, err); /* the volume may yet be returned */
+    if (!in_sync && mirror_doubts_successor(p))
+        return end(p, replica_retain, err);
     json_object_del(note, "epoch");
     p->repeats = true;
     return replica_save(&p->replica, err);
@@ -228,5 +246,8 @@ int mirror_reconcile(struct mirror_pass *p, struct err *err)
         return end(p, replica_retain, err);
     if (was_replaced(p))
         return end(p, replica_delete, err);
+    mem_auto char *retained = mirror_doubts_primary(p) ? replica_retained(&p->replica) : NULL;
+    if (mirror_doubts_primary(p) && !retained)
+        return end(p, replica_retain, err);
     return is_member ? mirror_step(p, err) : 0;
 }

@@ -158,7 +158,7 @@ static void end_pass(struct mirror_pass *p, int rc)
 {
     struct mirror_node *n = p->node;
     bool is_over = !rc && !p->replica.note && !mirror_involves(p->volume, n->name);
-    if (p->repeats || !p->again_us)
+    if (p->repeats || !p->again_us || p->again_us > POLL_MAX_US)
         p->memory->awaiting_us = 0;
     pthread_mutex_lock(&n->lock);
     p->memory->released = p->released || !p->replica.note;

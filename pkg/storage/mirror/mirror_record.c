@@ -68,6 +68,26 @@ bool mirror_primary_writes(const json_t *record)
            mirror_has_state(record, primary, MIRROR_REPLICATING);
 }
 
+bool mirror_is_verified(const json_t *record, const char *attachment)
+{
+    const char *node;
+    json_t *entry;
+    json_object_foreach(json_at(record, "replicas"), node, entry)
+    {
+        if (attachment && strstr(json_str_or_empty(entry, "verified"), attachment))
+            return true;
+    }
+    return !attachment || !*attachment;
+}
+
+bool mirror_awaits_verification(const json_t *record)
+{
+    const char *primary = json_str_or_empty(record, "primary");
+    return json_at(record, "replicas", primary, "attachment") &&
+           !mirror_is_verified(record,
+                               json_str(record, "replicas", mirror_peer_of(record, primary), "attachment"));
+}
+
 bool mirror_involves(const json_t *volume, const char *node)
 {
     json_auto_t *record = storage_is_mirrored(volume) ? mirror_record_of(volume) : NULL;
@@ -112,14 +132,23 @@ void mirror_record_switch(json_t *record, const char *time)
     set_in_sync(record, false);
 }
 
+bool mirror_may_return(const json_t *record)
+{
+    const char *secondary = json_str(record, "secondary");
+    return secondary && !json_bool_at(record, "inSync") && !json_bool_at(record, "stale") &&
+           !mirror_primary_writes(record) && !strcmp(json_str_or_empty(record, "former"), secondary) &&
+           mirror_has_state(record, secondary, MIRROR_CONSISTENT);
+}
+
 bool mirror_record_apply(json_t *record, enum fencing_step change, const char *node, const char *time)
 {
-    bool by_primary = change == FENCING_PROPOSE_ALONE || change == FENCING_PROPOSE_IN_SYNC;
+    bool by_primary = change != FENCING_PROPOSE_TAKEOVER && change != FENCING_PROPOSE_WITHDRAW;
     if (!mirror_is_member(record, node) || mirror_is_primary(record, node) != by_primary ||
         (!by_primary && !json_bool_at(record, "inSync")) ||
-        (change == FENCING_PROPOSE_IN_SYNC && !json_at(record, "secondary")))
+        (change == FENCING_PROPOSE_IN_SYNC && !json_at(record, "secondary")) ||
+        (change == FENCING_PROPOSE_RETURN && !mirror_may_return(record)))
         return false;
-    if (change == FENCING_PROPOSE_TAKEOVER)
+    if (change == FENCING_PROPOSE_TAKEOVER || change == FENCING_PROPOSE_RETURN)
         mirror_record_switch(record, time);
     else
         set_in_sync(record, change == FENCING_PROPOSE_IN_SYNC);

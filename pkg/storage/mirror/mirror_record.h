@@ -11,7 +11,15 @@
  *     "former"     the previous primary, and "time": when it was replaced
  *     "stale"      it was replaced by a replica that was not in sync (`katena volume promote`)
  *     "replicas"   {NODE: {"key", "address", "port": how to reach it, "token": of its last proposal, "state",
- *                  "problem", "unable": it cannot have a replica, "retained": the path of a diverged image}}
+ *                  "problem", "unable": it cannot have a replica, "retained": the path of a diverged image,
+ *                  "busy": it is synced and is to move, but cannot be unmounted}}
+ *
+ * A replica's entry also tells whether it has been compared with the other (mirror_verify.c):
+ *
+ *     "attachment"  random for each time that it is attached anew; "" until the second time. Releases that
+ *                   cannot verify lack it
+ *     "verified"    the attachments of both when it last found them equal, and "verifiedAt": when, in Unix
+ * time "unverifiedTakeover"  it has taken over before that: its fingerprint (replica.h), or ""
  *
  * and the servers these (pairing_plan.h):
  *
@@ -51,11 +59,17 @@ const char *mirror_peer_of(const json_t *record, const char *node);
 bool mirror_has_state(const json_t *record, const char *node, const char *state);
 /* Whether the primary has reported that it writes. */
 bool mirror_primary_writes(const json_t *record);
+/* Whether a replica has been found equal to the other since it got that attachment, which may be NULL. */
+bool mirror_is_verified(const json_t *record, const char *attachment);
+/* Whether the secondary has not been, and can be. */
+bool mirror_awaits_verification(const json_t *record);
 /* Whether the volume is mirrored, and on that node or its record names it. */
 bool mirror_involves(const json_t *volume, const char *node);
 
 /* For a volume whose only replica the node has just made. */
 json_t *mirror_record_first(const json_t *volume, const char *node, const char *id);
+/* Whether the primary has not written since its takeover, and the former one reports its replica. */
+bool mirror_may_return(const json_t *record);
 /* Applies one of the FENCING_PROPOSE steps. False: the node may not propose that. time: as in RFC 3339. */
 bool mirror_record_apply(json_t *record, enum fencing_step change, const char *node, const char *time);
 /* Begins a new pair, which is not in sync. node NULL: there is no secondary. */

@@ -1,6 +1,7 @@
 /* This node's entry in the record of a volume, and its Events. */
 #include "mirror/mirror_internal.h"
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/printable.h"
@@ -10,6 +11,7 @@
 
 #define FAILURES_REPORTED 4 /* fewer are usual: a device is busy until its pod is gone */
 #define PROBLEM_MAX 400
+#define BUSY_US (20 * MIRROR_SECOND)
 #define RETAINED_LOOK_US (30 * MIRROR_SECOND)
 
 static json_t *printable(const char *text)
@@ -35,6 +37,9 @@ static json_t *entry_of(struct mirror_pass *p, const char *token, const struct e
         reports ? printable(failure->message) : NULL, "unable", reports && p->unable ? json_true() : NULL,
         "retained", retained ? printable(retained) : NULL);
     pthread_mutex_unlock(&n->host_lock);
+    if (p->memory->busy_us && clock_mono_us() - p->memory->busy_us >= BUSY_US)
+        json_object_set_new(entry, "busy", json_true());
+    mirror_report_verification(entry, p->replica.note);
     return entry;
 }
 

@@ -20,6 +20,8 @@
 #define WITNESS_FAILOVER_US (12 * MIRROR_SECOND)
 #define BOOT_US (60 * MIRROR_SECOND)   /* how long a node that has booted waits for its peer to boot */
 #define MERGE_US (180 * MIRROR_SECOND) /* and, after a partition, for the peer's commits or its replica */
+#define MAINTENANCE_US (3600 * MIRROR_SECOND)
+#define MOUNT_TRIES 3
 #define CONNECT_PAUSE_US (2 * MIRROR_SECOND)
 #define RESET_PAUSE_US (10 * MIRROR_SECOND)
 
@@ -87,6 +89,7 @@ static struct fencing_view view_of(struct mirror_pass *p, const json_t *connecti
     const struct partition_view *side = &p->partition;
     int64_t alone_us = update_memory(p);
     bool in_sync = json_bool_at(record, "inSync"), halting = p->node->halting;
+    bool mounted = mounts_has(p->replica.point);
     bool is_target = !strcmp(json_str_or_empty(record, "target"), p->node->name);
     bool is_to_leave = halting || (in_sync && json_at(record, "target") && !is_target);
     return (struct fencing_view){
@@ -96,7 +99,9 @@ static struct fencing_view view_of(struct mirror_pass *p, const json_t *connecti
         .promoted = mirror_primary_writes(record),
         .needs_resync = mirror_has_state(record, json_str_or_empty(record, "primary"), MIRROR_INCONSISTENT),
         .started = json_bool_at(record, "started"),
-        .forced = is_target && json_bool_at(record, "forced"),
+        .forced =
+            is_target && (json_bool_at(record, "forced") ||
+                          json_bool_at(record, "replicas", json_str_or_empty(record, "primary"), "busy")),
         .may_propose = mirror_may_write(p) && !(has_own_token(p) && !p->committed),
         .granted = p->memory->granted,
         .drbd = p->drbd,
@@ -107,7 +112,10 @@ static struct fencing_view view_of(struct mirror_pass *p, const json_t *connecti
         .peer_is_gone = alone_us >= BOOT_US && clock_mono_us() - p->memory->unattached_us >= BOOT_US,
         .has_last_data = json_at(note, "epoch") || json_at(note, "source") ||
                          (json_bool_at(record, "stale") && p->drbd.disk == DRBD_OUTDATED),
-        .mounted = mounts_has(p->replica.point),
+        .mounted = mounted,
+        .never_mounted = json_bool_at(note, "unmounted") && !mounted,
+        .mount_has_failed = p->memory->failed_mounts >= MOUNT_TRIES,
+        .peer_is_intact = mirror_may_return(record),
         .leaving = is_to_leave && !kept_directory_is_mounted(p->replica.link),
         .halting = halting,
     };
@@ -120,7 +128,7 @@ static const char *state_of(const struct fencing_view *v)
         return d->disk >= DRBD_OUTDATED ? MIRROR_CONSISTENT : MIRROR_INCONSISTENT;
     if (!d->primary && d->disk == DRBD_INCONSISTENT && !v->has_last_data)
         return MIRROR_INCONSISTENT;
-    if (!d->primary || d->suspended)
+    if (!d->primary || d->suspended || v->never_mounted)
         return MIRROR_WAITING;
     return d->replicated ? MIRROR_REPLICATING : d->link == DRBD_CONNECTED ? MIRROR_RESYNCING : MIRROR_ALONE;
 }
@@ -179,17 +187,35 @@ static int connect_to(struct mirror_pass *p, json_t *connection, bool discards, 
         if (replica_save(&p->replica, err))
             return err->code;
     }
+    bool verifies = json_str(p->record, "replicas", mirror_peer_of(p->record, p->node->name), "attachment");
     return mirror_update_network(p->node, true, err)
                ?: drbd_connect(&p->replica.resource, json_str(connection, "local"),
-                               json_str(connection, "remote"), json_str(connection, "secret"), discards, err);
+                               json_str(connection, "remote"), json_str(connection, "secret"), discards,
+                               verifies, err);
 }
 
 /* Before it writes alone. */
 static int note_grant(struct mirror_pass *p, struct err *err)
 {
+    if (!json_at(p->replica.note, "epoch") && json_bool_at(p->record, "started"))
+        mirror_note_takeover(p);
     json_set_int(p->replica.note, "epoch", json_int_or(0, p->record, "epoch"));
     json_object_set_new(p->replica.note, "unconfirmed", json_boolean(!p->final));
     return replica_save(&p->replica, err);
+}
+
+static int mount_replica(struct mirror_pass *p, struct err *err)
+{
+    int rc = replica_mount(&p->replica, err);
+    p->memory->failed_mounts = rc == ERR_CORRUPT ? p->memory->failed_mounts + 1 : 0;
+    return rc;
+}
+
+static int release(struct mirror_pass *p, struct err *err)
+{
+    int rc = replica_release(&p->replica, err);
+    p->memory->busy_us = rc == ERR_EXISTS ? p->memory->busy_us ?: clock_mono_us() : 0;
+    return rc;
 }
 
 static int take(struct mirror_pass *p, enum fencing_step step, json_t *connection, struct err *err)
@@ -197,7 +223,7 @@ static int take(struct mirror_pass *p, enum fencing_step step, json_t *connectio
     const struct replica *r = &p->replica;
     switch (step) {
     case FENCING_ATTACH:
-        return drbd_attach(&r->resource, r->image, r->metadata, err);
+        return mirror_note_attachment(p, err) ?: drbd_attach(&r->resource, r->image, r->metadata, err);
     case FENCING_RESET:
         return is_due(p, &p->memory->reset_due_us, RESET_PAUSE_US) ? replica_down(r, err) : 0;
     case FENCING_CONNECT:
@@ -206,13 +232,14 @@ static int take(struct mirror_pass *p, enum fencing_step step, json_t *connectio
     case FENCING_DISCONNECT:
         return replica_disconnect(r, err);
     case FENCING_PROMOTE:
+        p->memory->failed_mounts = 0;
         return note_grant(p, err) ?: drbd_promote(&r->resource, err);
     case FENCING_RESUME:
         return note_grant(p, err) ?: drbd_resume(&r->resource, err);
     case FENCING_MOUNT:
-        return replica_mount(r, err);
+        return mount_replica(p, err);
     case FENCING_RELEASE:
-        return replica_release(r, err);
+        return release(p, err);
     case FENCING_DEPOSE:
         return replica_depose(r, &p->drbd, err);
     default:
@@ -230,6 +257,10 @@ static int update_note(struct mirror_pass *p, const struct fencing_view *v, stru
         json_object_set(note, "pair", json_at(p->record, "pair"));
     if (v->is_primary && p->final && (v->granted || (v->in_sync && v->drbd.replicated)))
         json_object_del(note, "unconfirmed");
+    if (v->mounted) /* by a release that does not know that member */
+        json_object_del(note, "unmounted");
+    if (v->in_sync)
+        json_object_del(note, "unverifiedTakeover");
     return json_equal(before, note) ? 0 : replica_save(&p->replica, err);
 }
 
@@ -245,7 +276,7 @@ static int grow(struct mirror_pass *p, const struct fencing_view *v, struct err 
         return 0;
     mirror_poll(p);
     bool is_alone = v->drbd.link != DRBD_CONNECTED;
-    if (!v->mounted || !mirror_may_write(p) || (!is_alone && !v->drbd.replicated))
+    if (!v->mounted || !mirror_may_write(p) || (!is_alone && !v->drbd.replicated) || v->drbd.verifying)
         return 0;
     int rc = replica_expand(&p->replica, bytes, is_alone, &done, err);
     if (rc || !done)
@@ -254,11 +285,22 @@ static int grow(struct mirror_pass *p, const struct fencing_view *v, struct err 
     return mirror_write(p, NULL, err);
 }
 
+/* A failure of one of these does not hold up the next. */
+static int maintain(struct mirror_pass *p, const struct fencing_view *v, struct err *err)
+{
+    mirror_again(p, MAINTENANCE_US);
+    int rc = v->drbd.primary && p->final ? mirror_remove_source(p, err) : 0;
+    rc = (v->is_primary || v->halting ? 0 : mirror_verify(p, err)) ?: rc;
+    rc = replica_reserve(&p->replica, err) ?: rc;
+    return grow(p, v, err) ?: rc;
+}
+
 int mirror_step(struct mirror_pass *p, struct err *err)
 {
     json_auto_t *connection = wanted_connection(p);
     const struct fencing_view v = view_of(p, connection);
     enum fencing_step step = fencing_next(&v);
+    p->memory->busy_us = step == FENCING_RELEASE ? p->memory->busy_us : 0;
     p->state = state_of(&v);
     p->released = is_released(p, &v);
     if (update_note(p, &v, err))
@@ -269,7 +311,7 @@ int mirror_step(struct mirror_pass *p, struct err *err)
     if (step == FENCING_AWAIT || awaits_time || v.halting)
         mirror_poll(p);
     if (step == FENCING_IDLE)
-        return (v.drbd.primary && p->final ? mirror_remove_source(p, err) : 0) ?: grow(p, &v, err);
+        return maintain(p, &v, err);
     if (step == FENCING_AWAIT)
         return 0;
     bool has_pause = step == FENCING_RESET || step == FENCING_CONNECT || step == FENCING_CONNECT_DISCARDING;

@@ -257,7 +257,7 @@ static void update_target(const struct pairing_view *v)
     json_object_del(v->record, "target");
     json_object_del(v->record, "forced");
     if (!json_bool_at(v->record, "inSync") || !is_ready(v, secondary_of(v)) || !is_free ||
-        !is_wanted_on_secondary(v))
+        !is_wanted_on_secondary(v) || (!is_down && mirror_awaits_verification(v->record)))
         return;
     json_set_str(v->record, "target", secondary_of(v));
     if (is_down)
@@ -345,7 +345,7 @@ static struct pairing_condition out_of_sync(const struct pairing_view *v)
         return without_secondary(v);
     bool resyncs = mirror_has_state(v->record, primary, MIRROR_RESYNCING) ||
                    mirror_has_state(v->record, primary, MIRROR_REPLICATING);
-    return (struct pairing_condition){false, resyncs ? "Resyncing" : "Degraded",
+    return (struct pairing_condition){false, resyncs ? STORAGE_MIRROR_RESYNCING : "Degraded",
                                       mem_printf("Only on node %s. The replica on node %s is %s", primary,
                                                  secondary, resyncs ? "catching up" : "not connected")};
 }
@@ -362,6 +362,13 @@ struct pairing_condition pairing_condition(const struct pairing_view *v)
                                           mem_strdup("The first replica is being created")};
     if (!json_bool_at(v->record, "inSync"))
         return out_of_sync(v);
+    if (mirror_awaits_verification(v->record))
+        return (struct pairing_condition){
+            true, STORAGE_MIRROR_VERIFYING,
+            mem_printf(
+                "On node %s, mirrored to %s. That replica is being compared after a restart, and a drain "
+                "waits for the result",
+                primary_of(v), secondary_of(v))};
     if (retaining)
         return (struct pairing_condition){
             false, "ImageRetained",

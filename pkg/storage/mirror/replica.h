@@ -6,6 +6,7 @@
  *     .images/ID.drbd      DRBD's metadata
  *     VOLUME_ID            the link into the image, which dangles unless this is the primary
  *     .mirrors/VOLUME      the note, which is written first and removed last
+ *     .mirrors/.ID.spare   the space for its next version
  *
  * The note has "volume", "id", "minor", "port", and
  *
@@ -13,8 +14,13 @@
  *     "pair"         of the record, when this node last was in it
  *     "epoch"        of the record, while no other node is known to have been the primary since this one
  *     "unconfirmed"  it has written alone by a grant that is not final
+ *     "unmounted"    it has taken over from a replica with all of its data, and has not been mounted since
+ *     "new"          it has never been attached
+ *     "fingerprint"  replica_fingerprint when it was attached, if it had been verified before
  *     "source"       the directory from which it was filled, until that is removed
  *     "connection"   {"key", "address", "local", "remote", "secret"}: what DRBD was last given
+ *
+ * and "attachment", "verified", "verifiedAt" and "unverifiedTakeover" as in its entry of mirror_record.h.
  *
  * One thread for each replica; the calls block.
  */
@@ -36,12 +42,19 @@ struct replica {
     char *point, *link, *image, *metadata;
 };
 
+/* ---- replica_note.c ---- */
+
 /* The notes of all, by their volumes' names; the caller's. */
 json_t *replica_notes(const char *root);
 
 int replica_open(struct replica *r, const char *root, const char *volume, struct err *err);
 void replica_close(struct replica *r);
+/* Needs no free disk space after replica_reserve_note. */
 int replica_save(const struct replica *r, struct err *err);
+int replica_reserve_note(const struct replica *r, struct err *err);
+/* The first step of creating a replica, and the last of ending it. ERR_EXISTS: the id is another image's. */
+int replica_begin_note(struct replica *r, const char *id, const char *source, struct err *err);
+int replica_remove_note(struct replica *r, struct err *err);
 
 /* ---- its files; the resource is down, except for replica_grow ---- */
 
@@ -53,8 +66,12 @@ int replica_create(struct replica *r, const char *id, uint64_t bytes, const char
                    const atomic_bool *stop, struct err *err);
 /* Whether its files exist. */
 bool replica_is_whole(const struct replica *r);
-/* Does nothing if it is that large. */
+/* Does nothing if it is that large, and has no holes. */
 int replica_grow(const struct replica *r, uint64_t bytes, struct err *err);
+/* Creates what a takeover would otherwise need disk space for, if that is missing. */
+int replica_reserve(const struct replica *r, struct err *err);
+/* A text that changes with each write that the file system has synced, the caller's; NULL: unreadable. */
+char *replica_fingerprint(const struct replica *r);
 
 /* Three ways to end it. The second leaves a copy-on-write volume at the link. The third leaves the image
  * under a name that replica_retained finds. */
@@ -66,8 +83,10 @@ char *replica_retained(const struct replica *r);
 
 /* ---- replica_mount.c: its file system ---- */
 
+/* Clears "unmounted" in the note before anything can write to it. ERR_CORRUPT: the kernel has refused the
+ * file system. */
 int replica_mount(const struct replica *r, struct err *err);
-/* Unmounts and demotes it. Fails while a container has it. */
+/* Syncs, unmounts and demotes it. ERR_EXISTS: it is synced, but a process has a file in it open. */
 int replica_release(const struct replica *r, struct err *err);
 /* Disconnects it from the peer in its note. */
 int replica_disconnect(const struct replica *r, struct err *err);

@@ -12,6 +12,7 @@
 #include "volume/volume.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <fnmatch.h>
 #include <linux/btrfs.h>
@@ -19,31 +20,57 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #define POD_DIRECTORY "*/pods/*-*-*-*-*/*"
 
+/* A mount that is not attached anywhere yet; -1: errno tells why not. */
+static int open_file_system(const char *device)
+{
+    flow_auto_fd int context = fsopen("btrfs", FSOPEN_CLOEXEC);
+    if (context < 0 || fsconfig(context, FSCONFIG_SET_STRING, "source", device, 0) != 0 ||
+        fsconfig(context, FSCONFIG_SET_FLAG, "nodiscard", NULL, 0) != 0 ||
+        fsconfig(context, FSCONFIG_CMD_CREATE, NULL, NULL, 0) != 0)
+        return -1;
+    return fsmount(context, FSMOUNT_CLOEXEC, MOUNT_ATTR_NOATIME);
+}
+
 int replica_mount(const struct replica *r, struct err *err)
 {
+    mem_auto char *data = cow_subvolume_in(r->point);
     if (volume_make_dirs(r->point, 0755, err))
         return err->code;
-    if (mount(r->resource.device, r->point, "btrfs", MS_NOATIME, "nodiscard") != 0)
+    flow_auto_fd int root = open_file_system(r->resource.device);
+    if (root < 0 || faccessat(root, strrchr(data, '/') + 1, F_OK, 0) != 0)
+        return err_set(err, ERR_CORRUPT, "mount %s: %s", r->resource.device, strerror(errno));
+    if (json_object_del(r->note, "unmounted") == 0 && replica_save(r, err))
+        return err->code;
+    if (move_mount(root, "", AT_FDCWD, r->point, MOVE_MOUNT_F_EMPTY_PATH) != 0)
         return err_set_errno(err, "mount %s", r->resource.device);
     subvolume_snapshots_delete_left(r->point);
     return 0;
 }
 
+/* A container with a hostPath above the mount point has a copy of the mount. Removing the directory detaches
+ * those in all mount namespaces. */
 static int unmount_and_demote(const struct replica *r, int flags, struct err *err)
 {
-    if (mounts_has(r->point) && umount2(r->point, UMOUNT_NOFOLLOW | flags) != 0)
-        return err_set_errno(err, "unmount %s", r->point);
+    if (loop_image_unmount(r->point, flags, err))
+        return err->code;
+    mkdir(r->point, 0755);
     return drbd_demote(&r->resource, err);
 }
 
 int replica_release(const struct replica *r, struct err *err)
 {
-    return unmount_and_demote(r, 0, err);
+    if (mounts_has(r->point)) {
+        flow_auto_fd int fd = open(r->point, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        if (fd < 0 || (syncfs(fd) != 0 && errno != EROFS))
+            return err_set_errno(err, "sync %s", r->point);
+    }
+    return unmount_and_demote(r, 0, err) ? err->code = ERR_EXISTS : 0;
 }
 
 int replica_disconnect(const struct replica *r, struct err *err)

@@ -31,6 +31,7 @@ enum mutation {
     TAKEOVER_OUT_OF_SYNC,
     NO_COMPARISON_AFTER_BOOT,
     DEPOSE_WITHOUT_KILL,
+    RETURN_AFTER_MOUNT,
     NO_COMPARE_AND_SWAP,
     NO_DISCARD,
     NO_RESYNC_BEFORE_PROMOTION,
@@ -43,9 +44,10 @@ struct record {
 };
 
 struct host {
-    struct record view;      /* committed, perhaps outdated */
-    struct record proposal;  /* while pending */
-    uint8_t step : 7;        /* decided, and not yet taken */
+    struct record view;     /* committed, perhaps outdated */
+    struct record proposal; /* while pending */
+    uint8_t step : 6;       /* decided, and not yet taken */
+    uint8_t never_mounted : 1;
     uint8_t has_crashed : 1; /* as the primary, by its metadata */
     uint8_t disk : 3, link : 2, primary : 1, suspended : 1, discards : 1;
     uint8_t pending : 1, granted : 1, was_primary : 1, mounted : 1;
@@ -183,10 +185,10 @@ static void propose(struct world *w, int i, enum fencing_step change)
         return;
     h->pending = true;
     h->proposal = h->view;
-    h->proposal.primary = change == FENCING_PROPOSE_WITHDRAW ? !i : i;
+    h->proposal.primary = change == FENCING_PROPOSE_WITHDRAW || change == FENCING_PROPOSE_RETURN ? !i : i;
     h->proposal.in_sync = change == FENCING_PROPOSE_IN_SYNC;
     h->proposal.promoted &= !asks_for_grant;
-    h->proposal.lacks_data &= !asks_for_grant;
+    h->proposal.lacks_data &= !asks_for_grant && change != FENCING_PROPOSE_RETURN;
     h->proposal.tokens |= (unsigned)asks_for_grant << i;
 }
 
@@ -206,7 +208,7 @@ static void report(struct world *w, int i)
 {
     struct host *h = &w->hosts[i];
     struct record wanted = h->view;
-    wanted.promoted |= h->primary;
+    wanted.promoted |= h->primary && (h->mounted || !h->never_mounted);
     wanted.lacks_data = h->disk == DRBD_INCONSISTENT;
     if (h->is_current && !h->pending && !h->step && h->view.primary == i &&
         memcmp(&wanted, &h->view, sizeof(wanted)) != 0) {
@@ -237,7 +239,7 @@ static struct drbd_status status_of(const struct world *w, int i)
 
 /* sees_own: its own server shows its pending proposal. The peer may be late at once, and also gone, unless a
  * disk has failed: then its absence would be a second failure. */
-static void decide(struct world *w, int i, bool sees_own, bool is_late, bool moves)
+static void decide(struct world *w, int i, bool sees_own, bool is_late, bool moves, bool mount_fails)
 {
     struct host *h = &w->hosts[i];
     if (h->step || (sees_own && !h->pending))
@@ -246,7 +248,8 @@ static void decide(struct world *w, int i, bool sees_own, bool is_late, bool mov
     bool has_token = r->tokens >> i & 1 || mutation == GRANT_WITHOUT_TOKEN;
     h->granted = r->primary == i && !r->in_sync &&
                  (h->granted || (has_token && (!sees_own || mutation == GRANT_BEFORE_COMMIT)));
-    h->was_primary &= r->primary == i || sees_own || h->primary;
+    h->was_primary &= r->primary == i || sees_own || h->primary || (!r->in_sync && !r->promoted);
+    h->never_mounted &= h->was_primary;
     const struct fencing_view view = {
         .is_primary = r->primary == i,
         .in_sync = r->in_sync || (mutation == TAKEOVER_OUT_OF_SYNC && r->primary != i),
@@ -264,6 +267,9 @@ static void decide(struct world *w, int i, bool sees_own, bool is_late, bool mov
         .peer_is_gone = is_late && (!w->disk_has_failed || mutation == NO_COMPARISON_AFTER_BOOT),
         .has_last_data = h->was_primary,
         .mounted = h->mounted,
+        .never_mounted = h->never_mounted && !h->mounted,
+        .mount_has_failed = mount_fails,
+        .peer_is_intact = !r->in_sync && !r->promoted && w->hosts[!i].disk >= DRBD_OUTDATED,
         .leaving = moves && r->in_sync};
     enum fencing_step step = fencing_next(&view);
     h->step = step == FENCING_AWAIT ? FENCING_IDLE : step;
@@ -299,6 +305,7 @@ static void change_drbd(struct world *w, int i, enum fencing_step step)
         h->link = DRBD_CONNECTING;
         h->discards = step == FENCING_CONNECT_DISCARDING && mutation != NO_DISCARD;
     } else if (step == FENCING_PROMOTE && h->disk != DRBD_DISKLESS) {
+        h->never_mounted |= !h->was_primary && !h->has_diverged;
         h->primary = h->has_diverged = h->was_primary = true;
         h->is_inconsistent = false;
         h->disk = DRBD_UP_TO_DATE;
@@ -307,6 +314,7 @@ static void change_drbd(struct world *w, int i, enum fencing_step step)
         h->suspended = false;
     } else if (step == FENCING_MOUNT) {
         h->mounted = true;
+        h->never_mounted &= mutation == RETURN_AFTER_MOUNT;
     } else if (step == FENCING_RELEASE && !h->suspended) {
         h->mounted = h->primary = false;
     } else if (step == FENCING_DEPOSE) {
@@ -434,12 +442,14 @@ static void expand(struct search *s, const struct world *from)
         if (step < FENCING_PROPOSE_ALONE || step > FENCING_PROPOSE_WITHDRAW)
             TRY(learn(w, i));
         for (int choice = 0; choice < 8; choice++)
-            TRY(decide(w, i, choice & 1, choice & 2, choice & 4));
+            TRY(decide(w, i, choice & 1, choice & 2, choice & 4, false));
         if (from->faults == FAULTS_MAX)
             continue;
         TRY((w->faults++, crash_katena(w, i)));
         TRY((w->faults++, cut_power(w, i)));
         TRY((w->faults++, cut_link(w)));
+        if (from->hosts[i].never_mounted)
+            TRY((w->faults++, decide(w, i, false, false, false, true)));
         TRY((w->faults++, fail_disk(w, i, true)));
         TRY((w->faults++, fail_disk(w, i, false)));
     }
@@ -461,7 +471,7 @@ static bool recovers(struct world w)
             report(&w, i);
             commit(&w, i);
             learn(&w, i);
-            decide(&w, i, false, round > ROUNDS_MAX / 2, false);
+            decide(&w, i, false, round > ROUNDS_MAX / 2, false, false);
         }
         handshake(&w);
         finish_resync(&w);

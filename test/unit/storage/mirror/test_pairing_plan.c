@@ -71,7 +71,7 @@ static void assert_condition(const char *reason, const char *text)
     struct pairing_condition condition = pairing_condition(&v);
     mem_auto char *message = condition.message;
     assert_string_equal(condition.reason, reason);
-    assert_int_equal(condition.holds, !strcmp(reason, "InSync"));
+    assert_int_equal(condition.holds, !strcmp(reason, "InSync") || !strcmp(reason, "Verifying"));
     assert_non_null(strstr(message, text));
 }
 
@@ -258,6 +258,45 @@ static void test_a_volume_leaves_a_cordoned_node_after_its_pod(void **state)
     assert_string_equal(after_update("target"), "");
 }
 
+static void test_only_a_failover_goes_to_a_replica_that_is_not_verified(void **state)
+{
+    (void)state;
+    json_object_set_new(json_at(v.nodes, "a", "spec"), "unschedulable", json_true());
+    change(jq("{'replicas':{'b':{'attachment':'second','verified':'first '}}}"));
+    assert_string_equal(after_update("target"), "b"); /* the primary's release cannot verify */
+    change(jq("{'replicas':{'a':{'attachment':''}}}"));
+    assert_string_equal(after_update("target"), "");
+    assert_condition("Verifying", "a drain waits");
+    change(jq("{'replicas':{'b':{'verified':'second '}}}"));
+    assert_string_equal(after_update("target"), "b");
+    assert_condition("InSync", "Any one node");
+
+    change(jq("{'replicas':{'b':{'attachment':'third'}}}"));
+    add_node("a", "Unknown");
+    json_array_append_new(pods, jq("{'metadata':{},'spec':{}}"));
+    assert_string_equal(after_update("target"), "b");
+}
+
+static void test_a_volume_returns_only_to_an_intact_former_primary(void **state)
+{
+    (void)state;
+    static const char *const obstacles[] = {"{'inSync':true}",
+                                            "{'stale':true}",
+                                            "{'former':'c'}",
+                                            "{'replicas':{'a':{'state':'Alone'}}}",
+                                            "{'replicas':{'b':{'state':'Inconsistent'}}}",
+                                            "{'replicas':{'b':{'state':'Replicating'}}}"};
+    change(jq("{'inSync':false,'former':'b','replicas':{'a':{'state':'Waiting'}}}"));
+    for (size_t i = 0; i < sizeof(obstacles) / sizeof(*obstacles); i++) {
+        json_auto_t *record = json_deep_copy(v.record), *obstacle = jq("%s", obstacles[i]);
+        json_object_update_recursive(record, obstacle);
+        assert_false(mirror_record_apply(record, FENCING_PROPOSE_RETURN, "a", "t"));
+    }
+    assert_false(mirror_record_apply(v.record, FENCING_PROPOSE_RETURN, "b", "t"));
+    assert_true(mirror_record_apply(v.record, FENCING_PROPOSE_RETURN, "a", "t"));
+    assert_true(mirror_is_primary(v.record, "b") && !json_bool_at(v.record, "inSync"));
+}
+
 static void test_a_node_that_is_not_ready_loses_it_with_the_eviction(void **state)
 {
     (void)state;
@@ -442,6 +481,8 @@ static const struct CMUnitTest tests[] = {
     TEST(test_a_primary_that_writes_alone_gets_a_secondary_without_a_quorum),
     TEST(test_a_volume_leaves_a_cordoned_node_after_its_pod),
     TEST(test_a_node_that_is_not_ready_loses_it_with_the_eviction),
+    TEST(test_only_a_failover_goes_to_a_replica_that_is_not_verified),
+    TEST(test_a_volume_returns_only_to_an_intact_former_primary),
     TEST(test_the_volumes_of_a_pod_stay_together),
     TEST(test_a_volume_leaves_two_cordoned_nodes_for_a_pending_pod),
     TEST(test_a_replaced_secondary_keeps_its_replica_if_the_new_one_fails),
