@@ -90,7 +90,7 @@ target_link_options(integration_replica_removal PRIVATE
   -Wl,--wrap=mirror_prepare_host,--wrap=mirror_update_network,--wrap=drbd_read,--wrap=drbd_down)
 target_link_libraries(integration_retention PRIVATE katena_replication katena_health)
 target_link_libraries(integration_replay_mirror PRIVATE katena_mirror)
-foreach(program integration_agent_feeds integration_agent_relay integration_agent_sessions) # see agents_fixture.h
+foreach(program integration_agent_feeds integration_agent_relay integration_agent_sessions integration_agent_values) # see agents_fixture.h
   target_link_options(${program} PRIVATE
     -Wl,--wrap=api_partition_view,--wrap=api_majority_is_current,--wrap=api_partition_is_behind,--wrap=merge_gate_is_open)
 endforeach()

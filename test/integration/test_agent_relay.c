@@ -322,6 +322,8 @@ static void test_only_the_nodes_of_a_move_read_it_and_report_its_progress(void *
     assert_int_equal(report(source, CLIENT_PATCH_MERGE, "earlier", "{'phase':'Failed'}"), ERR_CONFLICT);
     assert_int_equal(report(source, CLIENT_PATCH_STRATEGIC, uid, "{'phase':'Failed'}"), ERR_CONFLICT);
     assert_int_equal(report(source, CLIENT_PATCH_MERGE, uid, "null"), ERR_CONFLICT);
+    mem_auto char *oversized = mem_printf("{'reason':'%40000s'}", "");
+    assert_int_equal(report(source, CLIENT_PATCH_MERGE, uid, oversized), ERR_FORBIDDEN);
 
     assert_int_equal(report(target, CLIENT_PATCH_MERGE, uid,
                             "{'phase':'Succeeded','podUID':'x','from':'silo','to':'silo','mode':'Memory'}"),

@@ -320,7 +320,6 @@ static void test_it_provisions_only_what_waits_for_it(void **state)
         volume = local_volume_new(claim, class, "/data", "barn", &err);
         json_decref(ask(&barn, own ? 201 : 403, API_CREATE, "persistentvolumes", "", json_incref(volume)));
     }
-    patches(&barn, 200, "persistentvolumes", kube_name(volume), "{'spec':{'capacity':{'storage':'2Gi'}}}");
     patches(&barn, 403, "persistentvolumes", kube_name(volume), "{'spec':{'claimRef':null}}");
     patches(&barn, 403, "persistentvolumes", kube_name(volume),
             "{'metadata':{'finalizers':['example.com/stay']}}");
@@ -329,7 +328,7 @@ static void test_it_provisions_only_what_waits_for_it(void **state)
     json_decref(ask(&barn, 403, API_CREATE, "persistentvolumes", "", second));
     json_decref(ask(&barn, 200, API_UPDATE, "persistentvolumes", kube_name(volume),
                     stored("persistentvolumes", kube_name(volume))));
-    deletes(&barn, 200, "persistentvolumes", kube_name(volume));
+    deletes(&admin, 200, "persistentvolumes", kube_name(volume));
     json_object_set_new(json_at(volume, "spec"), "csi", jq("{'driver':'d','volumeHandle':'h'}"));
     json_decref(ask(&barn, 403, API_CREATE, "persistentvolumes", "", json_incref(volume)));
     json_auto_t *refusal = ask(&admin, 403, API_CREATE, "claimsnapshots", "",

@@ -38,6 +38,7 @@ static const struct step {
 } steps[] = {
     {FILL, CREATE, "", "*", admission_namespace},
     {FILL, CREATE, "", "*", admission_custom},
+    {FILL, CREATE | UPDATE, "", "*/*", admission_agent_size},
     {FILL, ALL, "", "pods/*", admission_kubelet_pod},
     {FILL, ALL, "", "persistentvolumeclaims/*", admission_kubelet_claim},
     {FILL, CREATE | UPDATE, "", "nodes/*", admission_kubelet_node},
@@ -56,6 +57,7 @@ static const struct step {
     {FILL, CREATE | UPDATE, "", "events", admission_agent_event},
     {FILL, CREATE | UPDATE, "", "nodes/*", admission_agent_node},
     {FILL, ALL, "", "persistentvolumes", admission_agent_volume},
+    {FILL, UPDATE, "", "persistentvolumeclaims/status", admission_agent_claim_status},
     {FILL, UPDATE, "katena.io", "claimsnapshots/*", admission_agent_snapshot_status},
     {FILL, CREATE | UPDATE, "", "pods/*", admission_agent_pod},
     {FILL, CREATE, "", "pods", admission_limits},

@@ -244,7 +244,9 @@ static bool is_claim_of_replicated_volume(const struct access *a)
            (agent_owns_volume(volume, kube_name(a->node)) || agent_may_take_volume(VIEW(a), volume));
 }
 
-/* Any agent may still have a directory or a copy of a replicated volume. Admission checks its updates. */
+/* Any agent may still have a directory or a replica of a volume that no longer names it, and must read that
+ * to retain or delete them. Admission refuses its updates, so that an outdated one gets a conflict instead.
+ */
 static bool is_needed_volume(const struct access *a)
 {
     json_auto_t *volume = read_requested(a);

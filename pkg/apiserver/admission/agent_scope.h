@@ -15,10 +15,12 @@ int agent_authorize(struct api_server *server, const struct api_user *user,
                     const struct rbac_attributes *attributes, const char *field_selector, struct err *err);
 
 /* Steps of admission for the writes of agents. */
+int admission_agent_claim_status(struct api_call *call, json_t *claim);
 int admission_agent_event(struct api_call *call, json_t *event);
 int admission_agent_finalizers(struct api_call *call, json_t *object);
 int admission_agent_node(struct api_call *call, json_t *node);
 int admission_agent_pod(struct api_call *call, json_t *pod);
+int admission_agent_size(struct api_call *call, json_t *object);
 int admission_agent_snapshot_status(struct api_call *call, json_t *snapshot);
 int admission_agent_volume(struct api_call *call, json_t *volume);
 

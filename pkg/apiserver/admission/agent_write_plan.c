@@ -22,8 +22,7 @@
 #include <string.h>
 
 #define ADDRESSES_MAX 8
-#define SHARED_ANNOTATION_MAX 1024 /* of those that all agents are sent */
-#define EVENT_MAX_KIB 16           /* the output of a probe may have 10 */
+#define EVENT_MAX_KIB 16 /* the output of a probe may have 10 */
 #define LIST(...) ((const char *const[]){__VA_ARGS__, NULL})
 
 static bool has_prefix(const char *text, const char *prefix)
@@ -60,14 +59,30 @@ static int check_part(const json_t *object, const json_t *old, const char *part,
     return key ? err_set(err, ERR_FORBIDDEN, "modify %s.%s", part, key) : 0;
 }
 
+static bool has_duplicate(const json_t *texts)
+{
+    json_auto_t *distinct = json_object();
+    for (size_t i = 0; i < json_array_size(texts); i++)
+        json_object_set_new(distinct, json_or_empty_(json_array_get(texts, i)), json_true());
+    return json_object_size(distinct) < json_array_size(texts);
+}
+
 int agent_check_finalizers(const json_t *object, const json_t *old, bool is_volume, struct err *err)
 {
     const json_t *finalizers = json_at(object, "metadata", "finalizers");
+    const json_t *before = json_at(old, "metadata", "finalizers");
     for (size_t i = 0; i < json_array_size(finalizers); i++) {
         const char *name = json_or_empty_(json_array_get(finalizers, i));
         if (!kube_has_finalizer(old, name) &&
             !(is_volume && is_listed(name, LIST(STORAGE_DATA_FINALIZER, STORAGE_VOLUME_FINALIZER))))
             return err_set(err, ERR_FORBIDDEN, "add to metadata.finalizers");
+    }
+    if (json_array_size(finalizers) > json_array_size(before) && has_duplicate(finalizers))
+        return err_set(err, ERR_FORBIDDEN, "repeat an entry of metadata.finalizers");
+    for (size_t i = 0; i < json_array_size(before); i++) {
+        const char *name = json_or_empty_(json_array_get(before, i));
+        if (!kube_has_finalizer(object, name) && !(is_volume && !strcmp(name, STORAGE_DATA_FINALIZER)))
+            return err_set(err, ERR_FORBIDDEN, "remove the finalizer %s", name);
     }
     return 0;
 }
@@ -113,8 +128,6 @@ static bool may_annotate(const char *key, const void *node)
     size_t len = json_string_length(json_at(node, "metadata", "annotations", key));
     if (!strcmp(key, NETWORK_BALANCER)) /* the ports of a server, which Services cannot have */
         return !len;
-    if (len > SHARED_ANNOTATION_MAX && is_listed(key, LIST(NETWORK_LINK, NETWORK_INGRESS_PORTS)))
-        return false;
     if (is_listed(key, LIST(NETWORK_INGRESS_PORTS, NETWORK_GATEWAY_PORTS)))
         return node_is_allowed(node, AGENT_ALLOW_INGRESS) || !kube_annotation(node, key);
     return is_listed(key, LIST(NEEDS_OWN_NODE, NEEDS_SYSCTLS, NETWORK_LINK, PARTITION_PROBE,

@@ -11,7 +11,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Of any object; old may be NULL. A finalizer would outlast the agent, and keep a namespace from ending. */
+/* Of any object; old may be NULL. A finalizer would outlast the agent, and keep a namespace from ending. It
+ * removes only that of a volume's data. */
 int agent_check_finalizers(const json_t *object, const json_t *old, bool is_volume, struct err *err);
 
 int agent_check_event(const json_t *event, const char *node, struct err *err);

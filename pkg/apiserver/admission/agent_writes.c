@@ -1,8 +1,10 @@
-/* The admission steps of agent_scope.h. They read what agent_write_plan.h needs to decide. */
+/* The admission steps of agent_scope.h. They read what agent_write_plan.h and agent_value_plan.h need to
+ * decide. */
 #include "admission/agent_scope.h"
 
 #include "admission/admission.h"
 #include "admission/agent_relations.h"
+#include "admission/agent_value_plan.h"
 #include "admission/agent_write_plan.h"
 #include "base/mem.h"
 #include "client/agent_node.h"
@@ -39,6 +41,22 @@ static json_t *find(struct api_call *call, const char *resource, const char *nam
     return !*name || call_find(call, registry_by_resource("", "v1", resource), namespace, name, &state)
                ? NULL
                : object_parse(call->server, &state, NULL);
+}
+
+static json_t *claim_of(struct api_call *call, const json_t *volume)
+{
+    const json_t *ref = json_at(volume, "spec", "claimRef");
+    return find(call, "persistentvolumeclaims", json_str_or_empty(ref, "namespace"),
+                json_str_or_empty(ref, "name"));
+}
+
+int admission_agent_size(struct api_call *call, json_t *object)
+{
+    struct err why;
+    if (!writer(call))
+        return 0;
+    return agent_check_size(call->kind->plural, object, call->live, &why) ? refuse(call, object, why.message)
+                                                                          : 0;
 }
 
 int admission_agent_finalizers(struct api_call *call, json_t *object)
@@ -118,16 +136,26 @@ static int check_addresses(struct api_call *call, const json_t *node)
     return agent_check_addresses(node, call->live, &taken, &why) ? refuse(call, node, why.message) : 0;
 }
 
+static int check_key(struct api_call *call, const json_t *node)
+{
+    json_auto_t *nodes = NULL;
+    struct err why;
+    if (!strcmp(kube_annotation(node, NETWORK_LINK) ?: "", kube_annotation(call->live, NETWORK_LINK) ?: ""))
+        return 0;
+    return call_find_all(call, call->kind, &nodes)
+               ?: (agent_check_node_key(node, nodes, &why) ? refuse(call, node, why.message) : 0);
+}
+
 int admission_agent_node(struct api_call *call, json_t *node)
 {
     struct err why;
     if (!writer(call))
         return 0;
-    if (agent_check_node(node, call->live, &why))
+    if (agent_check_node(node, call->live, &why) || agent_check_node_annotations(node, call->live, &why))
         return refuse(call, node, why.message);
-    return kube_equal(json_at(node, "status", "addresses"), json_at(call->live, "status", "addresses"))
-               ? 0
-               : check_addresses(call, node);
+    bool has_same_addresses =
+        kube_equal(json_at(node, "status", "addresses"), json_at(call->live, "status", "addresses"));
+    return check_key(call, node) ?: (has_same_addresses ? 0 : check_addresses(call, node));
 }
 
 int admission_agent_pod(struct api_call *call, json_t *pod)
@@ -152,17 +180,24 @@ static int check_update(struct api_call *call, const json_t *volume, struct err 
         return agent_check_volume(volume, old, why);
     json_auto_t *node = find(call, "nodes", "", writer(call));
     const struct agent_view view = {call->server, call_snapshot(call), node};
-    return kept_check_update(volume, old, writer(call), node && agent_may_take_volume(&view, call->live),
-                             why);
+    bool may_take = node && agent_may_take_volume(&view, call->live);
+    /* Each node that could take a volume over reports whether it has the disk space. */
+    bool is_candidate = storage_is_kept(old) && node_is_allowed(node, AGENT_ALLOW_REPLICAS);
+    if (!kept_involves(old, writer(call)) && !may_take && !is_candidate)
+        return err_set(why, ERR_FORBIDDEN, "modify volumes of other nodes");
+    return kept_check_update(volume, old, writer(call), may_take, why);
 }
 
-/* Unless the replicated volume bears out that the agent may have had it, the tenant gets no claim for it. */
+/* Unless the replicated volume bears out that the agent may have had it, and of that size, the tenant gets no
+ * claim for it. */
 static void verify_origin(struct api_call *call, json_t *retained)
 {
     json_auto_t *origin = find(call, "persistentvolumes", "", kube_label(retained, STORAGE_RETAINED));
     json_auto_t *node = find(call, "nodes", "", writer(call)), *record = retained_record(retained);
     static const char *const identity[] = {"namespace", "name", "uid"};
     bool verified = kept_is_managed(origin) &&
+                    storage_size(json_at(retained, "spec", "capacity")) <=
+                        storage_size(json_at(origin, "spec", "capacity")) &&
                     (kept_involves(origin, writer(call)) || node_is_allowed(node, AGENT_ALLOW_REPLICAS));
     for (size_t i = 0; i < sizeof(identity) / sizeof(*identity); i++)
         verified &= json_equal(json_at(origin, "spec", "claimRef", identity[i]),
@@ -173,16 +208,28 @@ static void verify_origin(struct api_call *call, json_t *retained)
     retained_set_record(retained, record);
 }
 
-static int check_creation(struct api_call *call, json_t *volume, struct err *why)
+static int check_creation(struct api_call *call, const json_t *volume, const json_t *claim, struct err *why)
 {
-    const json_t *ref = json_at(volume, "spec", "claimRef");
-    json_auto_t *claim = find(call, "persistentvolumeclaims", json_str_or_empty(ref, "namespace"),
-                              json_str_or_empty(ref, "name"));
-    if (!retained_is(volume))
-        return agent_check_new_volume(volume, claim, writer(call), why);
-    int rc = agent_check_retained_volume(volume, claim, writer(call), why);
-    if (!rc)
-        verify_origin(call, volume);
+    if (retained_is(volume))
+        return agent_check_retained_volume(volume, claim, writer(call), why);
+    json_auto_t *class =
+        agent_read(&(struct agent_view){call->server, call_snapshot(call), NULL},
+                   (struct resource_key){"storage.k8s.io", "storageclasses", "", storage_class(claim)});
+    return agent_check_new_volume(volume, claim, writer(call), why)
+               ?: agent_check_provisioned(volume, claim, class, why);
+}
+
+/* Only the first report of a replica reads all volumes. */
+static int check_mirror_identity(struct api_call *call, const json_t *volume)
+{
+    json_auto_t *volumes = NULL, *nodes = NULL;
+    struct err why;
+    if (!storage_is_mirrored(call->live) || !agent_changes_mirror_identity(volume, call->live, writer(call)))
+        return 0;
+    int rc = call_find_all(call, call->kind, &volumes)
+                 ?: call_find_all(call, registry_by_resource("", "v1", "nodes"), &nodes);
+    if (!rc && agent_check_mirror_identity(volume, call->live, writer(call), volumes, nodes, &why))
+        return refuse(call, volume, why.message);
     return rc;
 }
 
@@ -194,17 +241,34 @@ int admission_agent_volume(struct api_call *call, json_t *volume)
     if (call->live && !agent_owns_volume(call->live, writer(call)) &&
         !(volume && (kept_is_managed(call->live) || mirror_involves(call->live, writer(call)))))
         return refuse(call, call->live, "write volumes of other nodes");
+    json_auto_t *claim = claim_of(call, call->live ?: volume);
     if (!volume)
+        return agent_check_volume_deletion(call->live, claim, &why) ? refuse(call, call->live, why.message)
+                                                                    : 0;
+    if (agent_check_finalizers(volume, call->live, true, &why) ||
+        (call->live ? check_update(call, volume, &why) : check_creation(call, volume, claim, &why)) ||
+        agent_check_volume_values(volume, call->live, claim, &why))
+        return refuse(call, volume, why.message);
+    if (!call->live && retained_is(volume))
+        verify_origin(call, volume);
+    return check_mirror_identity(call, volume);
+}
+
+int admission_agent_claim_status(struct api_call *call, json_t *claim)
+{
+    struct err why;
+    if (!writer(call))
         return 0;
-    int rc = agent_check_finalizers(volume, call->live, true, &why)
-                 ?: (call->live ? check_update(call, volume, &why) : check_creation(call, volume, &why));
-    return rc ? refuse(call, volume, why.message) : 0;
+    json_auto_t *volume =
+        agent_volume_of(&(struct agent_view){call->server, call_snapshot(call), NULL}, call->live);
+    return agent_check_claim_status(claim, call->live, volume, &why) ? refuse(call, claim, why.message) : 0;
 }
 
 /* Whoever restores the snapshot fetches from the node and the volume that it names. */
 int admission_agent_snapshot_status(struct api_call *call, json_t *snapshot)
 {
     const json_t *status = json_at(snapshot, "status");
+    struct err why;
     if (!writer(call))
         return 0;
     json_auto_t *claim = find(call, "persistentvolumeclaims", call->request->namespace,
@@ -215,6 +279,9 @@ int admission_agent_snapshot_status(struct api_call *call, json_t *snapshot)
     if (made && (strcmp(json_str_or_empty(status, "node"), writer(call)) != 0 ||
                  strcmp(json_str_or_empty(status, "volume"), volume) != 0))
         return refuse(call, snapshot, "name another node or volume in a snapshot");
+    json_auto_t *source = find(call, "persistentvolumes", "", volume);
+    if (agent_check_snapshot_status(snapshot, call->live, source, &why))
+        return refuse(call, snapshot, why.message);
     return admission_agent_finalizers(call, snapshot);
 }
 

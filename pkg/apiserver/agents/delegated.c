@@ -6,9 +6,13 @@
 #include "admission/agent_scope.h"
 #include "agents/upgrade_plan.h"
 #include "codec/json.h"
+#include "codec/json_shape.h"
 #include "helpers/move.h"
 #include "object/storage.h"
 #include "request/local.h"
+
+#define MOVE_REPORT_MAX_KIB \
+    32 /* of a status, or a binding: others have to write to the Move and the pod, too */
 
 static bool is(const struct client_request *r, enum client_verb verb, const char *group, const char *resource,
                const char *subresource)
@@ -60,6 +64,10 @@ static int as_move_user(const struct agent_session *s, struct client_request req
                         json_t **out, struct err *err)
 {
     static const char *const groups[] = {"system:authenticated"};
+    if (json_compact_length(body) > (size_t)MOVE_REPORT_MAX_KIB * 1024)
+        return err_set(err, ERR_FORBIDDEN,
+                       "agent \"%s\" is not allowed to write more than %d KiB about a Move", s->name,
+                       MOVE_REPORT_MAX_KIB);
     struct client *client = api_local_client(s->agents->server, MOVE_USER, groups, 1);
     request.body = body;
     request.field_manager = NULL;

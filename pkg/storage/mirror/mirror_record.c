@@ -3,13 +3,12 @@
 
 #include "client/kube.h"
 #include "codec/json.h"
+#include "codec/json_shape.h"
 #include "object/storage.h"
 #include "volume/cow/cow.h"
 #include "volume/local/local_volume_plan.h"
 
 #include <string.h>
-
-#define REPORT_MAX 2048 /* bytes of an agent's entry */
 
 /* The id becomes a part of paths. */
 static bool is_valid(const json_t *record)
@@ -163,6 +162,42 @@ bool mirror_record_apply(json_t *record, enum fencing_step change, const char *n
 
 /* ---- the rights of agents ---- */
 
+/* Of an agent's entry in "replicas". */
+static const struct json_shape entry_members[] = {
+    {"key", JSON_SHAPE_HEX, .max = 64},
+    {"address", .type = JSON_SHAPE_IP},
+    {"port", JSON_SHAPE_COUNT, .max = UINT16_MAX},
+    {"token", JSON_SHAPE_NAME, .max = 32},
+    {"state", JSON_SHAPE_NAME, .max = 32},
+    {"problem", JSON_SHAPE_TEXT, .max = 512},
+    {"unable", .type = JSON_SHAPE_BOOL},
+    {"retained", JSON_SHAPE_TEXT, .max = 512},
+    {"busy", .type = JSON_SHAPE_BOOL},
+    {"attachment", JSON_SHAPE_NAME, .max = 32},
+    {"verified", JSON_SHAPE_TEXT, .max = 65},
+    {"verifiedAt", JSON_SHAPE_COUNT, .max = INT64_MAX},
+    {"unverifiedTakeover", JSON_SHAPE_NAME, .max = 32},
+    {0},
+};
+
+static int check_values(const json_t *volume, const json_t *old, const char *agent, struct err *err)
+{
+    static const struct json_shape entry = {.type = JSON_SHAPE_OBJECT, .inner = entry_members};
+    static const struct json_shape time = {.type = JSON_SHAPE_TIME};
+    const char *text = kube_annotation(volume, STORAGE_MIRROR) ?: "";
+    json_auto_t *record = mirror_record_of(volume), *before = mirror_record_of(old);
+    struct err why;
+    if (strcmp(text, kube_annotation(old, STORAGE_MIRROR) ?: "") != 0 &&
+        !json_is_compact_text_of(text, record))
+        return err_set(err, ERR_FORBIDDEN, "write anything but a record in compact JSON to " STORAGE_MIRROR);
+    if (json_shape_check(json_at(record, "replicas", agent), json_at(before, "replicas", agent), &entry,
+                         &why))
+        return err_set(err, ERR_FORBIDDEN, "write this entry to " STORAGE_MIRROR ": %s", why.message);
+    if (json_shape_check(json_at(record, "time"), json_at(before, "time"), &time, &why))
+        return err_set(err, ERR_FORBIDDEN, "write this time to " STORAGE_MIRROR ": %s", why.message);
+    return 0;
+}
+
 /* Gives `to` what `from` has as a member, or lacks. */
 static void adopt(json_t *to, const json_t *from, const char *member)
 {
@@ -184,10 +219,6 @@ static bool is_result(const json_t *record, json_t *expected, const char *agent)
 static bool is_allowed(const json_t *record, const json_t *old, const char *agent)
 {
     json_auto_t *before = mirror_record_of(old);
-    buf_auto struct buf report = BUF_INIT;
-    json_dump_buf(&report, json_at(record, "replicas", agent) ?: json_null());
-    if (report.len > REPORT_MAX)
-        return false;
     if (is_result(record, json_deep_copy(before), agent))
         return true;
     for (enum fencing_step change = FENCING_PROPOSE_ALONE; change <= FENCING_PROPOSE_WITHDRAW; change++) {
@@ -197,7 +228,14 @@ static bool is_allowed(const json_t *record, const json_t *old, const char *agen
             return true;
     }
     return local_volume_is_here(old, agent) && !json_bool_at(before, "inSync") &&
+           (!json_at(before, "id") || mirror_is_primary(before, agent)) &&
            is_result(record, mirror_record_first(old, agent, json_str_or_empty(record, "id")), agent);
+}
+
+/* The servers set "storage" from the claim, and never below the capacity. The secondary allocates that. */
+static bool has_grown_as_ordered(const json_t *volume, const json_t *record)
+{
+    return storage_size(json_at(volume, "spec", "capacity")) == storage_size(record);
 }
 
 int mirror_check_update(const json_t *volume, const json_t *old, const char *agent, struct err *err)
@@ -205,6 +243,8 @@ int mirror_check_update(const json_t *volume, const json_t *old, const char *age
     json_auto_t *record = mirror_record_of(volume), *allowed = json_deep_copy(old);
     if (!mirror_involves(old, agent) || !is_allowed(record, old, agent))
         return err_set(err, ERR_FORBIDDEN, "make this change of " STORAGE_MIRROR);
+    if (check_values(volume, old, agent, err))
+        return err->code;
     json_t *metadata = json_at(allowed, "metadata");
     adopt(json_at(metadata, "annotations"), json_at(volume, "metadata", "annotations"), STORAGE_MIRROR);
     adopt(metadata, json_at(volume, "metadata"), "managedFields");
@@ -213,7 +253,8 @@ int mirror_check_update(const json_t *volume, const json_t *old, const char *age
         adopt(metadata, json_at(volume, "metadata"), "finalizers");
     if (mirror_is_primary(record, agent) && local_volume_has_own_directory(volume)) {
         local_volume_place(allowed, agent, local_volume_path(volume));
-        adopt(json_at(allowed, "spec"), json_at(volume, "spec"), "capacity");
+        if (has_grown_as_ordered(volume, record))
+            adopt(json_at(allowed, "spec"), json_at(volume, "spec"), "capacity");
     }
     if (!json_equal(json_at(allowed, "spec"), json_at(volume, "spec")))
         return err_set(err, ERR_FORBIDDEN, "modify spec, except as the primary of a mirrored volume");

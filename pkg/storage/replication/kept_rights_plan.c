@@ -3,12 +3,19 @@
 
 #include "client/kube.h"
 #include "codec/json.h"
+#include "codec/json_shape.h"
 #include "object/storage.h"
 #include "replication/kept_plan.h"
 #include "replication/retained_plan.h"
 #include "volume/local/local_volume_plan.h"
 
 #include <string.h>
+
+#define STATE_MAX_KIB 64 /* of the 256 that all annotations may have */
+#define NODES_MAX 1024
+#define NODE_NAME_MAX 253
+#define ID_MAX 96
+#define NUMBER_MAX (INT64_C(1) << 53) /* the next primary counts on from there */
 
 static bool is_of(const json_t *entry, const char *node)
 {
@@ -38,7 +45,88 @@ bool kept_awaits_comparison(const json_t *state, const char *agent)
     return path && !json_at(state, "displaced", path);
 }
 
-/* ---- the state ---- */
+/* ---- the types and bounds of the state, which kept_plan.h describes ---- */
+
+#define NODE_NAME                                     \
+    {                                                 \
+        .type = JSON_SHAPE_NAME, .max = NODE_NAME_MAX \
+    }
+
+static const struct json_shape copy_members[] = {
+    {"id", JSON_SHAPE_NAME, .max = ID_MAX},
+    {"number", JSON_SHAPE_COUNT, .max = NUMBER_MAX},
+    {"time", .type = JSON_SHAPE_TIME},
+    {"of", JSON_SHAPE_PATH, .max = PATH_MAX},
+    {"bytes", JSON_SHAPE_COUNT, .max = INT64_MAX},
+    {"storedBytes", JSON_SHAPE_COUNT, .max = INT64_MAX},
+    {"run", JSON_SHAPE_NAME, .max = 32},
+    {"serial", JSON_SHAPE_COUNT, .max = NUMBER_MAX},
+    {0},
+};
+static const struct json_shape from_members[] = {
+    {"node", JSON_SHAPE_NAME, .max = NODE_NAME_MAX},
+    {"path", JSON_SHAPE_PATH, .max = PATH_MAX},
+    {"id", JSON_SHAPE_NAME, .max = ID_MAX},
+    {"lost", .type = JSON_SHAPE_BOOL},
+    {0},
+};
+static const struct json_shape stale_members[] = {
+    {"node", JSON_SHAPE_NAME, .max = NODE_NAME_MAX},
+    {"time", .type = JSON_SHAPE_TIME},
+    {"path", JSON_SHAPE_PATH, .max = PATH_MAX},
+    {0},
+};
+static const struct json_shape verdict_members[] = {
+    {"node", JSON_SHAPE_NAME, .max = NODE_NAME_MAX},
+    {"changedBytes", JSON_SHAPE_COUNT, .max = INT64_MAX},
+    {"volumeChangedBytes", JSON_SHAPE_COUNT, .max = INT64_MAX},
+    {"common", JSON_SHAPE_NAME, .max = ID_MAX},
+    {0},
+};
+
+static const struct json_shape copies[] = {NODE_NAME, {.type = JSON_SHAPE_OBJECT, .inner = copy_members}};
+static const struct json_shape former_paths[] = {NODE_NAME, {.type = JSON_SHAPE_PATH, .max = PATH_MAX}};
+static const struct json_shape shortages[] = {NODE_NAME, {.type = JSON_SHAPE_COUNT, .max = INT64_MAX}};
+static const struct json_shape failures[] = {NODE_NAME, {.type = JSON_SHAPE_BOOL}};
+static const struct json_shape verdicts[] = {{.type = JSON_SHAPE_PATH, .max = PATH_MAX},
+                                             {.type = JSON_SHAPE_OBJECT, .inner = verdict_members}};
+static const struct json_shape copy_id = {.type = JSON_SHAPE_NAME, .max = ID_MAX};
+static const struct json_shape pod_constraints = {.type = JSON_SHAPE_OPAQUE, .max = 16384};
+
+static const struct json_shape state_members[] = {
+    {"on", JSON_SHAPE_MAP, 32, copies},
+    {"last", JSON_SHAPE_NAME, .max = ID_MAX},
+    {"from", JSON_SHAPE_OBJECT, .inner = from_members},
+    {"had", JSON_SHAPE_LIST, 8, &copy_id},
+    {"former", JSON_SHAPE_MAP, NODES_MAX, former_paths},
+    {"stale", JSON_SHAPE_OBJECT, .inner = stale_members},
+    {"displaced", JSON_SHAPE_MAP, 32, verdicts},
+    {"placement", JSON_SHAPE_LIST, 8, &pod_constraints},
+    {"lacking", JSON_SHAPE_MAP, NODES_MAX, shortages},
+    {"failed", JSON_SHAPE_MAP, NODES_MAX, failures},
+    {"number", JSON_SHAPE_COUNT, .max = NUMBER_MAX},
+    {0},
+};
+
+static int check_shape(const json_t *volume, const json_t *old, struct err *err)
+{
+    static const struct json_shape shape = {.type = JSON_SHAPE_OBJECT, .inner = state_members};
+    const char *text = kube_annotation(volume, STORAGE_COPIES);
+    const char *old_text = kube_annotation(old, STORAGE_COPIES) ?: "";
+    if (!text || !strcmp(text, old_text))
+        return 0;
+    json_auto_t *state = kept_state(volume), *before = kept_state(old);
+    struct err why;
+    if (!json_is_compact_text_of(text, state))
+        return err_set(err, ERR_FORBIDDEN, "write anything but a state in compact JSON to " STORAGE_COPIES);
+    if (strlen(text) > (size_t)STATE_MAX_KIB * 1024 && strlen(text) > strlen(old_text))
+        return err_set(err, ERR_FORBIDDEN, "make " STORAGE_COPIES " larger than %d KiB", STATE_MAX_KIB);
+    return json_shape_check(state, before, &shape, &why)
+               ? err_set(err, ERR_FORBIDDEN, "write this value to " STORAGE_COPIES ": %s", why.message)
+               : 0;
+}
+
+/* ---- whose entries it changes ---- */
 
 /* Removes the agent's entries from a state, and returns them in a new object. */
 static json_t *take_entries(json_t *state, const char *agent)
@@ -74,35 +162,64 @@ static bool is_subset(json_t *part, const json_t *whole)
     return true;
 }
 
-/* It may report its disk space and its failures, and withdraw its entries. Both states are changed. */
-static bool changes_only_own_entries(json_t *state, json_t *before, const char *agent)
+/* It may report its disk space and that a takeover has failed, and withdraw its entries. Any change but of
+ * "lacking" makes the primary's next write fail. Both states are changed. */
+static bool changes_only_own_entries(json_t *state, json_t *before, const char *agent, bool may_take)
 {
     int64_t number = json_int_or(0, state, "number");
+    bool withdraws = json_at(before, "on", agent) && !json_at(state, "on", agent);
     if (number != json_int_or(0, before, "number") &&
-        number != kept_last_number(&(struct kept_view){.state = before}))
+        (!withdraws || number != kept_last_number(&(struct kept_view){.state = before})))
         return false;
     json_object_del(state, "number");
     json_object_del(before, "number");
     json_auto_t *own = take_entries(state, agent), *had = take_entries(before, agent);
     return json_equal(state, before) && is_subset(json_at(own, "on"), json_at(had, "on")) &&
            is_subset(json_at(own, "former"), json_at(had, "former")) &&
-           is_subset(json_at(own, "displaced"), json_at(had, "displaced"));
+           is_subset(json_at(own, "displaced"), json_at(had, "displaced")) &&
+           (may_take || is_subset(json_at(own, "failed"), json_at(had, "failed")));
+}
+
+static bool is_directory_of(const json_t *entry, const json_t *volume)
+{
+    return is_of(entry, local_volume_node(volume)) &&
+           !strcmp(json_str_or_empty(entry, "path"), local_volume_path(volume));
+}
+
+/* The member in which a primary, or one that takes over, makes a statement about another node that it cannot
+ * make; NULL: none. The state is changed. */
+static const char *foreign_statement(json_t *state, const json_t *old, const char *agent)
+{
+    static const char *const maps[] = {"former", "lacking", "failed"};
+    const char *holder = local_volume_node(old), *path = local_volume_path(old);
+    json_auto_t *before = kept_state(old);
+    json_t *from = json_at(state, "from"), *stale = json_at(state, "stale");
+    if (from && !json_equal(from, json_at(before, "from")) && !is_directory_of(from, old))
+        return "from";
+    if (!is_of(stale, agent) && !is_subset(stale, json_at(before, "stale")))
+        return "stale";
+    if (strcmp(holder, agent) != 0 && !strcmp(json_str_or_empty(state, "former", holder), path))
+        json_object_del(json_at(state, "former"), holder);
+    json_object_del(json_at(state, "lacking"), agent);
+    json_object_del(json_at(state, "failed"), agent);
+    for (size_t i = 0; i < sizeof(maps) / sizeof(*maps); i++)
+        if (!is_subset(json_at(state, maps[i]), json_at(before, maps[i])))
+            return maps[i];
+    return NULL;
 }
 
 static int check_state(const json_t *volume, const json_t *old, const char *agent, bool decides,
-                       struct err *err)
+                       bool may_take, struct err *err)
 {
     json_auto_t *state = kept_state(volume), *before = kept_state(old);
     if (!decides)
-        return changes_only_own_entries(state, before, agent)
+        return changes_only_own_entries(state, before, agent, may_take)
                    ? 0
                    : err_set(err, ERR_FORBIDDEN, "modify the entries of other nodes in " STORAGE_COPIES);
-    json_t *former = json_at(state, "former");
-    if (!local_volume_is_here(old, agent))
-        json_object_del(former, local_volume_node(old));
-    return is_subset(former, json_at(before, "former"))
-               ? 0
-               : err_set(err, ERR_FORBIDDEN, "add former primaries to " STORAGE_COPIES);
+    const char *member = foreign_statement(state, old, agent);
+    return member
+               ? err_set(err, ERR_FORBIDDEN, "name another node or path in \"%s\" of " STORAGE_COPIES, member)
+               : 0;
 }
 
 /* ---- the rest ---- */
@@ -166,5 +283,6 @@ int kept_check_update(const json_t *volume, const json_t *old, const char *agent
         return err_set(err, ERR_FORBIDDEN, "modify spec, except to take over a volume that needs a new node");
     if (!json_equal(json_at(allowed, "metadata"), json_at(volume, "metadata")))
         return err_set(err, ERR_FORBIDDEN, "modify metadata, except for the state of replication");
-    return check_state(volume, old, agent, holds || compares || local_volume_is_here(allowed, agent), err);
+    bool decides = holds || compares || local_volume_is_here(allowed, agent);
+    return check_shape(volume, old, err) ?: check_state(volume, old, agent, decides, may_take, err);
 }

@@ -410,7 +410,8 @@ static bool may(const char *agent, json_t *members, const char *node, const char
 static void test_an_agent_makes_only_the_changes_of_a_replica(void **state)
 {
     (void)state;
-    const char *takeover = "{'epoch':4,'primary':'b','secondary':'a','former':'a','time':'t','inSync':false}";
+    const char *takeover = "{'epoch':4,'primary':'b','secondary':'a','former':'a','inSync':false,"
+                           "'time':'2027-01-01T00:00:00Z'}";
     assert_true(may("b", jq("%s", takeover), "b", "/t/pv_1"));
     assert_false(may("b", jq("%s", takeover), "b", "/etc"));
     assert_false(may("a", jq("%s", takeover), "b", "/t/pv_1"));

@@ -15,7 +15,7 @@ static json_t *volume_at(const char *node, const char *path, const char *state)
     json_object_ensure(members, "on");
     json_t *volume = jq("{'metadata': {'name': 'pv', 'annotations': {'" STORAGE_MADE_BY "': '" STORAGE_KEPT
                         "'}}, 'spec': {'claimRef': {'name': 'data'}}}");
-    char *text = json_dumps(members, 0);
+    char *text = json_dumps(members, JSON_COMPACT);
     json_set_str(json_at(volume, "metadata", "annotations"), STORAGE_COPIES, text);
     free(text);
     local_volume_place(volume, node, path);
