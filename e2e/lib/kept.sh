@@ -1,4 +1,5 @@
-# What the tests of kept volumes share: a cluster, a class that is quick, and a StatefulSet "db" with the claim data-db-0.
+# What the tests of kept volumes share: a cluster, a class that is quick and copy-on-write, and a StatefulSet "db" with the
+# claim data-db-0.
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
 NET_OPTIONS=(--node-monitor-grace-period 2s)
@@ -23,7 +24,7 @@ kind: StorageClass
 metadata: {name: quick}
 provisioner: katena.io/kept
 volumeBindingMode: WaitForFirstConsumer
-parameters: {every: 2s, failoverAfter: 1s}
+parameters: {every: 2s, failoverAfter: 1s, copyOnWrite: "true"}
 EOF
 }
 

@@ -2,6 +2,7 @@
 #include "controllers_fixture.h"
 
 #include "helpers/csi.h"
+#include "object/storage.h"
 #include "volume/claim_volume.h"
 #include "volume/local/local_volumes.h"
 
@@ -334,6 +335,23 @@ static void test_a_claim_without_a_class_gets_a_later_default(void **state)
     assert_string_equal(json_str_or_empty(claim, "spec", "storageClassName"), "mine");
 }
 
+static bool class_makes_images(const char *name)
+{
+    json_auto_t *class = get(&classes, NULL, name);
+    return kube_annotation(class, STORAGE_COW_DEFAULT);
+}
+
+static void test_only_replicated_classes_of_an_earlier_release_make_images(void **state)
+{
+    (void)state;
+    create(&classes, NULL, jq("{'metadata':{'name':'own'},'provisioner':'" STORAGE_KEPT "'}"));
+    assert_false(class_makes_images("own"));
+    assert_false(class_makes_images(STORAGE_KEPT_CLASS));
+    patch(&classes, NULL, NULL, "own", jq("{'metadata':{'annotations':{'" STORAGE_COW_DEFAULT "':'true'}}}"));
+    patch(&classes, NULL, NULL, "own", jq("{'metadata':{'annotations':null}}"));
+    assert_true(class_makes_images("own"));
+}
+
 static void test_a_claim_that_a_pod_brings(void **state)
 {
     (void)state;
@@ -476,6 +494,7 @@ static const struct CMUnitTest tests[] = {
     STORAGE_TEST(test_data_that_is_not_there),
     STORAGE_TEST(test_data_of_a_claim_that_vanished),
     STORAGE_TEST(test_volumes_of_users),
+    STORAGE_TEST(test_only_replicated_classes_of_an_earlier_release_make_images),
     STORAGE_TEST(test_a_claim_that_a_pod_brings),
     STORAGE_TEST(test_a_claim_of_a_pod_that_names_its_node),
     STORAGE_TEST(test_a_claim_without_a_class_gets_a_later_default),

@@ -33,13 +33,16 @@ truncate -s 900M small.img
 mkfs.ext4 -q -m0 small.img
 mount -o loop small.img small
 trap 'umount -l small' EXIT
-class declines katena.io/kept 'copyOnWrite: "false"'
+class plain katena.io/kept ""
+class images katena.io/kept 'copyOnWrite: "true"'
 class small rancher.io/local-path "copyOnWrite: \"true\", nodePath: $TEST_DIR/small"
-use db kept
-use old declines
+use db images
+use old kept
+use new plain
 use tight small
 wait_equal 90 btrfs file_system db
 wait_equal 60 "$host" file_system old
+wait_equal 60 "$host" file_system new
 wait_equal 60 btrfs file_system tight
 
 echo "the size is not enforced, and a full disk gives ENOSPC, and no I/O error"
@@ -85,8 +88,8 @@ echo "the trash returns the free space at once, and the rest when it is purged"
 file=$(image tight)
 k delete deployment,pvc --all
 trashed() { "$KATENA" volume trash list -n "$NS" -o json | jq '.items | length'; }
-wait_equal 90 4 trashed
+wait_equal 90 5 trashed
 (($(du -m "$file" | cut -f1) < 40)) || fail "the image still takes $(du -m "$file")"
 "$KATENA" volume trash purge --all -n "$NS"
 check_no_output find "$DATA_DIR/storage" small -name '*.img'
-k delete storageclass declines small
+k delete storageclass plain images small

@@ -46,15 +46,14 @@ int admission_volume_cow(struct api_call *call, json_t *volume)
                           STORAGE_COW_LEVEL);
 }
 
-/* So a class from before the upgrade keeps making plain directories. */
+/* A class that 0.11.0 has annotated keeps making images when its manifest replaces it. */
 int admission_storage_class(struct api_call *call, json_t *class)
 {
     const char *before = kube_annotation(call->live, STORAGE_COW_DEFAULT);
-    bool is_new = !call->live && ledger_available_level(call->server->ledger) >= STORAGE_COW_LEVEL;
-    if ((is_new || before) && !kube_annotation(class, STORAGE_COW_DEFAULT) &&
+    if (before && !kube_annotation(class, STORAGE_COW_DEFAULT) &&
         !strcmp(json_str_or_empty(class, "provisioner"), STORAGE_KEPT))
         json_set_str(json_object_ensure(json_object_ensure(class, "metadata"), "annotations"),
-                     STORAGE_COW_DEFAULT, before ?: "true");
+                     STORAGE_COW_DEFAULT, before);
     return 0;
 }
 

@@ -153,10 +153,9 @@ static void create_kept_class(struct batch *batch)
     if (has_role(batch, "system:controller:volume-copies"))
         return;
     create_missing(batch, "storage.k8s.io", "storageclasses",
-                   json_pack("{s{ss s{ss}} ss ss ss sb}", "metadata", "name", STORAGE_KEPT_CLASS,
-                             "annotations", STORAGE_COW_DEFAULT, "true", "provisioner", STORAGE_KEPT,
-                             "reclaimPolicy", "Delete", "volumeBindingMode", "WaitForFirstConsumer",
-                             "allowVolumeExpansion", true));
+                   json_pack("{s{ss} ss ss ss sb}", "metadata", "name", STORAGE_KEPT_CLASS, "provisioner",
+                             STORAGE_KEPT, "reclaimPolicy", "Delete", "volumeBindingMode",
+                             "WaitForFirstConsumer", "allowVolumeExpansion", true));
 }
 
 static void create_mirrored_class(struct batch *batch)

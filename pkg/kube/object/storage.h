@@ -26,7 +26,7 @@
 #define STORAGE_SOURCE_SNAPSHOT "katena.io/source-snapshot"
 /* On a local volume: what keeps it to its size. Without it, nothing does. */
 #define STORAGE_LIMITED_BY "katena.io/size-limit"
-/* On a class of replicated volumes: the default of its parameter copyOnWrite. Older classes lack it. */
+/* On a class of replicated volumes: the default of its parameter copyOnWrite. Only 0.11.0 has set it. */
 #define STORAGE_COW_DEFAULT "katena.io/copy-on-write"
 #define STORAGE_COW_LEVEL 8
 /* On a local volume: its node is to make it copy-on-write; and why it could not. */

@@ -26,9 +26,11 @@ written_mb() { megabytes 7; }
 
 kept_begin 2 "$ROOT/build/images/apps/postgres.tar"
 nk 1 cordon node2
+nk 1 create -f - <<<'{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: images}, provisioner: katena.io/kept,
+    volumeBindingMode: WaitForFirstConsumer, parameters: {copyOnWrite: "true"}}'
 start="exec postgres -D /data/pg -k /tmp -c max_wal_size=128MB"
 # shellcheck disable=SC2016 # the container expands it
-CLASS=kept kept_set katena.local/postgres:1 65534 "(while cat /proc/uptime; do sleep 0.05; done >/tmp/ticks &); [ -e /data/pg ] || initdb -k -N /data/pg; $start"
+CLASS=images kept_set katena.local/postgres:1 65534 "(while cat /proc/uptime; do sleep 0.05; done >/tmp/ticks &); [ -e /data/pg ] || initdb -k -N /data/pg; $start"
 sql() { db_exec 1 psql -h /tmp -qAtc "$1" postgres; }
 wait_for 240 sql "select 1"
 nk 1 uncordon node2

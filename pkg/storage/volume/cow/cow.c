@@ -219,7 +219,15 @@ static int complete_image(const char *path, struct err *err)
     return rc ?: cow_space_adjust(image, point, &(uint64_t){0}, err);
 }
 
-static int make(const char *path, uint64_t bytes, bool needs_image, struct err *err)
+static int make_subvolume(const char *path, struct err *err)
+{
+    mem_auto char *held = mem_strdup(path);
+    if (access(path, F_OK) == 0)
+        return 0;
+    return volume_make_dirs(dirname(held), 0755, err) ?: subvolume_create(path, err);
+}
+
+static int make_image(const char *path, uint64_t bytes, struct err *err)
 {
     mem_auto char *held = mem_strdup(path), *image = cow_image_of(path);
     const char *parent = dirname(held);
@@ -227,9 +235,8 @@ static int make(const char *path, uint64_t bytes, bool needs_image, struct err *
         return complete_image(path, err);
     if (access(path, F_OK) == 0)
         return 0;
-    int rc = volume_make_dirs(parent, 0755, err) ?: needs_image ? ERR_METHOD : subvolume_create(path, err);
-    if (rc != ERR_METHOD)
-        return rc;
+    if (volume_make_dirs(parent, 0755, err))
+        return err->code;
     if (!make_link(path, parent, bytes, err) && !complete_image(path, err))
         return 0;
     struct err why = *err;
@@ -238,15 +245,19 @@ static int make(const char *path, uint64_t bytes, bool needs_image, struct err *
 
 int cow_make(const char *path, uint64_t bytes, struct err *err)
 {
-    return make(path, bytes, false, err);
+    mem_auto char *image = cow_image_of(path);
+    int rc = image ? ERR_METHOD : make_subvolume(path, err);
+    return rc == ERR_METHOD ? make_image(path, bytes, err) : rc;
 }
 
 int cow_make_directory(const json_t *volume, const char *path, uint64_t bytes, struct err *err)
 {
     if (storage_is_shared(volume) && !storage_is_mirrored(volume))
-        return make(path, bytes, true, err) ? err_wrap(err, "a shared volume needs a btrfs image") : 0;
+        return make_image(path, bytes, err) ? err_wrap(err, "a shared volume needs a btrfs image") : 0;
     bool wanted = local_volume_wants_cow(volume);
-    int rc = wanted ? cow_make(path, bytes, err) : ERR_METHOD;
+    int rc = wanted                                 ? cow_make(path, bytes, err)
+             : local_volume_wants_subvolume(volume) ? make_subvolume(path, err)
+                                                    : ERR_METHOD;
     if (wanted && rc == ERR_METHOD)
         log_warn("storage", "volume %s is not copy-on-write: %s", kube_name(volume), err->message);
     return rc == ERR_METHOD ? volume_make_dirs(path, 0777, err) : rc;

@@ -27,8 +27,8 @@
  * reason: this node cannot, and nothing is left at the path. */
 int cow_make(const char *path, uint64_t bytes, struct err *err);
 
-/* That, if the PersistentVolume asks for it and the node can. Otherwise it logs why, and creates a plain
- * directory. A shared volume always gets an image, since NFS gives access to a whole file system. */
+/* What the PersistentVolume asks for (LOCAL_COPY_ON_WRITE), or a plain directory if the node cannot. A shared
+ * volume always gets an image, since NFS gives access to a whole file system. */
 int cow_make_directory(const json_t *volume, const char *path, uint64_t bytes, struct err *err);
 
 /* The image that a path leads into, the caller's; NULL: it is not such a link. */

@@ -95,14 +95,28 @@ bool local_volume_wants_cow(const json_t *volume)
     return !strcmp(kube_annotation(volume, LOCAL_COPY_ON_WRITE) ?: "", "true");
 }
 
+bool local_volume_wants_subvolume(const json_t *volume)
+{
+    return local_volume_wants_cow(volume) ||
+           !strcmp(kube_annotation(volume, LOCAL_COPY_ON_WRITE) ?: "", LOCAL_COW_ON_BTRFS);
+}
+
+/* NULL: the class does not say. */
 static const char *cow_of(const json_t *class)
 {
-    return json_str(class, "parameters", "copyOnWrite") ?: kube_annotation(class, STORAGE_COW_DEFAULT) ?: "false";
+    return json_str(class, "parameters", "copyOnWrite") ?: kube_annotation(class, STORAGE_COW_DEFAULT);
+}
+
+static void set_cow(json_t *volume, const json_t *class)
+{
+    const char *wish = cow_of(class) ?: keeps(class) ? LOCAL_COW_ON_BTRFS : "false";
+    if (strcmp(wish, "false") != 0)
+        json_set_str(json_at(volume, "metadata", "annotations"), LOCAL_COPY_ON_WRITE, wish);
 }
 
 static int check_cow(const json_t *class, struct err *err)
 {
-    const char *wish = cow_of(class);
+    const char *wish = cow_of(class) ?: "false";
     if (strcmp(wish, "true") != 0 && strcmp(wish, "false") != 0)
         return err_set(err, ERR_INVALID, "copyOnWrite \"%s\" is neither true nor false", wish);
     return !strcmp(wish, "true") && strcmp(local_volume_limit(class), LOCAL_LIMIT_NEVER) != 0
@@ -221,8 +235,7 @@ json_t *local_volume_new(const json_t *claim, const json_t *class, const char *r
         json_set_str(json_at(volume, "metadata", "annotations"), TRASH_ANNOTATION, trash);
     if (storage_is_for_many(claim))
         local_volume_set_shared(volume);
-    if (!strcmp(cow_of(class), "true"))
-        json_set_str(json_at(volume, "metadata", "annotations"), LOCAL_COPY_ON_WRITE, "true");
+    set_cow(volume, class);
     return (keeps(class) || mirrors(class)) && make_replicated(volume, class, root, node, err)
                ? NULL
                : json_incref(volume);

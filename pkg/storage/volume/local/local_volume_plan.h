@@ -18,9 +18,13 @@
 #define LOCAL_LIMIT_NEVER "Never"
 const char *local_volume_limit(const json_t *class);
 
-/* An annotation of a volume, from the parameter copyOnWrite: its directories are to be those of cow/cow.h. */
+/* An annotation of a volume, from the parameter copyOnWrite. "true": its directories are to be those of
+ * cow/cow.h. The other value is for a replicated volume whose class does not say: they are subvolumes on a
+ * host with btrfs, and never images. */
 #define LOCAL_COPY_ON_WRITE "kept.katena.io/copyOnWrite"
+#define LOCAL_COW_ON_BTRFS "OnBtrfs"
 bool local_volume_wants_cow(const json_t *volume);
+bool local_volume_wants_subvolume(const json_t *volume); /* with either value */
 
 /* Whether volumes can be created with the parameters of a class. */
 int local_volume_check_class(const json_t *class, struct err *err);

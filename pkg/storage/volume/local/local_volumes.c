@@ -169,7 +169,7 @@ static int make(struct local_volumes *l, const json_t *claim, const json_t *clas
 /* An earlier release would find no directory after a reboot. Only a parameter makes that an error. */
 static int check_level(struct local_volumes *l, const json_t *class, json_t *volume, struct err *err)
 {
-    if (!local_volume_wants_cow(volume) || (l->has_level && l->has_level(l->level_arg)))
+    if (!local_volume_wants_subvolume(volume) || (l->has_level && l->has_level(l->level_arg)))
         return 0;
     json_object_del(json_at(volume, "metadata", "annotations"), LOCAL_COPY_ON_WRITE);
     return json_at(class, "parameters", "copyOnWrite")
