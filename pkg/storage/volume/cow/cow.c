@@ -7,6 +7,7 @@
  */
 #include "volume/cow/cow.h"
 
+#include "base/disk_space.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mounts.h"
@@ -33,6 +34,7 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
@@ -40,7 +42,8 @@
 #include <unistd.h>
 
 #define FORMAT_BYTES (64 << 20)
-#define METADATA_SHARE 32 /* checksums and extents, generously */
+#define METADATA_SHARE 32   /* checksums and extents, generously */
+#define FREE_MIN_PERCENT 15 /* as for Kubernetes' alert KubePersistentVolumeFillingUp */
 
 /* COW_IMAGES goes with its last image, and must not while another is created. */
 static pthread_mutex_t images_lock = PTHREAD_MUTEX_INITIALIZER;
@@ -84,6 +87,16 @@ bool cow_is_replica(const char *path)
     return point && has_replica(point);
 }
 
+bool cow_is_almost_full(const char *path, uint64_t *free_bytes)
+{
+    mem_auto char *point = mount_point_of(path);
+    struct statvfs fs;
+    if (!point || statvfs(point, &fs) != 0)
+        return false;
+    *free_bytes = disk_space_free(&fs);
+    return *free_bytes < disk_space_share(&fs, FREE_MIN_PERCENT) && mounts_has(point);
+}
+
 /* ---- mounting ---- */
 
 static int mount_at(const char *point, struct err *err)
@@ -105,11 +118,21 @@ int cow_open(const char *path, struct err *err)
     return point ? mount_at(point, err) : 0;
 }
 
+/* So that cow_maintain does not preallocate what cow_close has just freed. Mounting takes this lock, too. */
+static int lock_image(const char *image)
+{
+    int fd = open(image, O_RDONLY | O_CLOEXEC);
+    if (fd >= 0)
+        flock(fd, LOCK_EX);
+    return fd;
+}
+
 void cow_close(const char *path)
 {
-    mem_auto char *point = mount_point_of(path);
+    mem_auto char *point = mount_point_of(path), *image = cow_image_of(path);
     if (!point || mount_at(point, &(struct err){0}))
         return;
+    flow_auto_fd int lock = lock_image(image);
     loop_image_trim(point);
     loop_image_unmount(point, MNT_DETACH, NULL);
 }
@@ -137,6 +160,7 @@ int cow_maintain(const char *image, uint64_t *allocation, struct err *err)
 {
     mem_auto char *point = mem_strndup(image, strlen(image) - strlen(COW_IMAGE)),
                   *data = cow_subvolume_in(point);
+    flow_auto_fd int lock = lock_image(image);
     struct statvfs fs;
     if (!subvolume_is(data) || statvfs(point, &fs) != 0) {
         *allocation = 0;
@@ -144,6 +168,7 @@ int cow_maintain(const char *image, uint64_t *allocation, struct err *err)
     }
     if (!(fs.f_flag & ST_RDONLY))
         return cow_space_adjust(image, point, allocation, err);
+    flock(lock, LOCK_UN);
     if (kept_directory_is_mounted(data))
         return err_set(err, ERR_IO, "%s is read-only after an I/O error: restart its pods", image);
     return loop_image_unmount(point, 0, err) ?: mount_at(point, err);

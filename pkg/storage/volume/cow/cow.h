@@ -37,6 +37,14 @@ char *cow_image_of(const char *path);
 /* Whether it leads into a replica of a mirrored volume. */
 bool cow_is_replica(const char *path);
 
+/* Whether it leads into a mounted image or replica that is about to run out of space. It reads nothing from
+ * that, so it does not wait for a replica whose I/O is suspended. */
+bool cow_is_almost_full(const char *path, uint64_t *free_bytes);
+/* For the warnings about that. */
+#define COW_SPACE_ADVICE                                                                              \
+    "Scattered updates can take twice the size of the files. Delete data, expand the claim if it is " \
+    "mirrored, or else free space on the node's disk"
+
 /* The parts of cow_make: the subvolume in a mount point, the caller's; an empty file in COW_IMAGES; and a
  * file system of that file's size. */
 char *cow_subvolume_in(const char *point);

@@ -27,15 +27,10 @@
 #define SPARE_PERCENT 2      /* of the host's disk. Pods are evicted below 5 */
 #define DEVICE 1
 
-struct range {
-    uint64_t offset, len;
-};
-
 struct image {
     const char *path, *point;
     int file, mounted;
-    struct buf ranges; /* that btrfs has allocated: an array */
-    uint64_t allocated, end;
+    uint64_t least; /* SIZE_MIN, or the offset behind the last block group */
 };
 
 void cow_space_set_step(const char *point)
@@ -54,24 +49,19 @@ void cow_space_set_step(const char *point)
 }
 
 /* The host's free space changes all the time, and each resize is a write. */
-uint64_t cow_space_plan(uint64_t size, uint64_t allocated, uint64_t end, uint64_t available)
+uint64_t cow_space_plan(uint64_t size, uint64_t least, uint64_t available)
 {
-    uint64_t promised = size > allocated ? size - allocated : 0;
-    if (promised <= available && promised + MIB >= available / 8 * 7)
+    if (size >= least && size - least <= available && size - least + MIB >= available / 8 * 7)
         return size;
-    uint64_t wanted = MAX((allocated + available / 16 * 15) / MIB * MIB, end);
-    return MAX(wanted, SIZE_MIN);
+    return MAX((least + available / 16 * 15) / MIB * MIB, least);
 }
 
-static void add_range(void *arg, uint64_t offset, const void *bytes, size_t len)
+static void note_block_group(void *arg, uint64_t offset, const void *bytes, size_t len)
 {
     struct image *image = arg;
     struct btrfs_dev_extent item = {0};
     memcpy(&item, bytes, MIN(len, sizeof(item)));
-    const struct range range = {offset, le64toh(item.length)};
-    buf_append(&image->ranges, &range, sizeof(range));
-    image->allocated += range.len;
-    image->end = offset + range.len;
+    image->least = MAX(image->least, offset + le64toh(item.length));
 }
 
 static uint64_t backed_bytes(const struct image *image)
@@ -80,7 +70,7 @@ static uint64_t backed_bytes(const struct image *image)
     return fstat(image->file, &st) == 0 ? (uint64_t)st.st_blocks * S_BLKSIZE : 0;
 }
 
-/* It could be negative by what is allocated and not backed yet. */
+/* It could be negative by what is not preallocated yet. */
 static int64_t available_bytes(const struct image *image)
 {
     struct statvfs fs;
@@ -88,27 +78,32 @@ static int64_t available_bytes(const struct image *image)
     if (fstatvfs(image->file, &fs) != 0)
         return 0;
     return (int64_t)disk_space_free(&fs) - (int64_t)disk_space_share(&fs, SPARE_PERCENT) -
-           (int64_t)(image->allocated > backed ? image->allocated - backed : 0);
+           (int64_t)(image->least > backed ? image->least - backed : 0);
 }
 
 /* Whatever its range, FITRIM discards what btrfs has not allocated. This range has nothing else. */
 static void free_unallocated(const struct image *image)
 {
-    if (backed_bytes(image) > image->allocated + COW_SPACE_STEP / 8)
+    if (backed_bytes(image) > image->least + COW_SPACE_STEP / 8)
         ioctl(image->mounted, FITRIM, &(struct fstrim_range){.len = MIB / 2});
 }
 
 static int preallocate(const struct image *image, struct err *err)
 {
-    const struct range *ranges = (const void *)image->ranges.data;
     struct statvfs fs;
     if (fstatvfs(image->file, &fs) == 0 &&
         available_bytes(image) + (int64_t)disk_space_share(&fs, SPARE_PERCENT) < 0)
         return err_set(err, ERR_TOO_LARGE, "the disk has no space to preallocate %s", image->path);
-    for (size_t i = 0; i < image->ranges.len / sizeof(*ranges); i++)
-        if (fallocate(image->file, 0, (off_t)ranges[i].offset, (off_t)ranges[i].len) != 0)
-            return err_set_errno(err, "preallocate %s", image->path);
-    return 0;
+    return fallocate(image->file, 0, 0, (off_t)image->least) == 0
+               ? 0
+               : err_set_errno(err, "preallocate %s", image->path);
+}
+
+/* It changes with a new block group, and when fstrim has made holes. */
+static uint64_t allocation_of(const struct image *image)
+{
+    const uint64_t sizes[] = {image->least, backed_bytes(image)};
+    return fnv64(FNV64_START, sizes, sizeof(sizes));
 }
 
 /* The file never shrinks: its end is a hole anyway. */
@@ -130,34 +125,31 @@ static int resize(const struct image *image, struct err *err)
     if (ioctl(image->mounted, BTRFS_IOC_DEV_INFO, &device) != 0)
         return err_set_errno(err, "examine %s", image->point);
     int64_t available = available_bytes(image);
-    uint64_t size =
-        cow_space_plan(device.total_bytes, image->allocated, image->end, (uint64_t)MAX(available, 0));
+    uint64_t size = cow_space_plan(device.total_bytes, image->least, (uint64_t)MAX(available, 0));
     if (size == device.total_bytes)
         return 0;
     if (size > device.total_bytes && extend_file(image, size, err))
         return err->code;
     snprintf(args.name, sizeof(args.name), "%d:%" PRIu64, DEVICE, size);
-    return ioctl(image->mounted, BTRFS_IOC_RESIZE, &args) == 0
-               ? 0
-               : err_set_errno(err, "resize %s", image->point);
+    if (ioctl(image->mounted, BTRFS_IOC_RESIZE, &args) != 0)
+        return err_set_errno(err, "resize %s", image->point);
+    cow_space_set_step(image->point); /* it may have been too small for that */
+    return 0;
 }
 
 int cow_space_adjust(const char *path, const char *point, uint64_t *allocation, struct err *err)
 {
     flow_auto_fd int file = open(path, O_WRONLY | O_CLOEXEC);
     flow_auto_fd int mounted = open(point, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    struct image image = {path, point, file, mounted, .ranges = BUF_INIT};
+    struct image image = {path, point, file, mounted, SIZE_MIN};
     int rc = file < 0 || mounted < 0 ? err_set_errno(err, "open %s", path)
                                      : btrfs_search(mounted, BTRFS_DEV_TREE_OBJECTID, DEVICE,
-                                                    BTRFS_DEV_EXTENT_KEY, add_range, &image, err);
-    uint64_t now = fnv64(FNV64_START, buf_str(&image.ranges), image.ranges.len);
+                                                    BTRFS_DEV_EXTENT_KEY, note_block_group, &image, err);
     int of_allocation = 0;
-    if (!rc && now != *allocation) {
+    if (!rc && allocation_of(&image) != *allocation) {
         free_unallocated(&image);
         of_allocation = preallocate(&image, err);
-        *allocation = of_allocation ? 0 : now;
+        *allocation = of_allocation ? 0 : allocation_of(&image);
     }
-    rc = rc ?: resize(&image, err);
-    buf_free(&image.ranges);
-    return rc ?: of_allocation;
+    return rc ?: resize(&image, err) ?: of_allocation;
 }

@@ -5,27 +5,27 @@
 
 #define MIB (UINT64_C(1) << 20)
 
-static uint64_t plan(uint64_t size, uint64_t allocated, uint64_t end, uint64_t available)
+static uint64_t plan(uint64_t size, uint64_t least, uint64_t available)
 {
-    return cow_space_plan(size * MIB, allocated * MIB, end * MIB, available * MIB) / MIB;
+    return cow_space_plan(size * MIB, least * MIB, available * MIB) / MIB;
 }
 
 static void it_follows_the_free_space_of_the_host(void **state)
 {
     (void)state;
-    assert_int_equal(plan(64, 12, 13, 16000), 15012);
-    assert_int_equal(plan(15012, 12, 13, 15500), 15012);
-    assert_int_equal(plan(15012, 12, 13, 17000), 15012);
-    assert_int_equal(plan(15012, 12, 13, 8000), 7512);
-    assert_int_equal(plan(7512, 12, 13, 16000), 15012);
+    assert_int_equal(plan(64, 256, 16000), 15256);
+    assert_int_equal(plan(15256, 256, 15500), 15256);
+    assert_int_equal(plan(15256, 256, 17000), 15256);
+    assert_int_equal(plan(15256, 256, 8000), 7756);
+    assert_int_equal(plan(7756, 256, 16000), 15256);
 }
 
 static void it_never_moves_data(void **state)
 {
     (void)state;
-    assert_int_equal(plan(9000, 1000, 3000, 0), 3000);
-    assert_int_equal(plan(3000, 1000, 3000, 0), 3000);
-    assert_int_equal(plan(9000, 12, 13, 0), 256);
+    assert_int_equal(plan(9000, 3000, 0), 3000);
+    assert_int_equal(plan(3000, 3000, 0), 3000);
+    assert_int_equal(plan(64, 256, 0), 256);
 }
 
 static const struct CMUnitTest tests[] = {
