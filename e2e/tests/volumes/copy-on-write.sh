@@ -1,4 +1,4 @@
-# Copy-on-write volumes: their disk space, a reboot, the trash, and the conversion of a directory.
+# Copy-on-write volumes: their disk space and its warning, a reboot, the trash, and the conversion of a directory.
 #
 # Tier: full
 # Areas: volumes
@@ -55,6 +55,16 @@ free_mib() { inside tight "df -m /data" | awk 'END { print $4 }'; }
 has_shrunk() { (($(free_mib) < 300)); }
 wait_for 30 has_shrunk
 inside tight "dd if=/dev/urandom of=/data/table bs=1M count=20 conv=notrunc,fsync"
+
+echo "a volume that is almost full is reported"
+alerts() { k get --raw '/metrics?troubles=true' | awk '/^katena_troubles.reason="DiskFills"/ { n = $2 } END { print n + 0 }'; }
+check_output_lacks VolumeAlmostFull k events --for pvc/tight
+others=$(alerts)
+inside tight "sync -f /data"
+inside tight "fallocate -l $(($(free_mib) - 25))M /data/large && sync -f /data"
+wait_contains 60 "VolumeAlmostFull" k events --for pvc/tight
+[ "$E2E_ROLE" = agent ] || wait_equal 60 $((others + 1)) alerts
+inside tight "rm /data/large"
 
 echo "a volume that has no room for an image is a directory, and its claim says so"
 use crowded small

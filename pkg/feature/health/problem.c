@@ -141,8 +141,8 @@ static void refer(json_t *problem, const json_t *object)
                                       "name", kube_name(object)));
 }
 
-void problem_of_object(json_t *problems, enum problem_reason reason, const json_t *object, const char *what,
-                       const char *detail)
+json_t *problem_of_object(json_t *problems, enum problem_reason reason, const json_t *object,
+                          const char *what, const char *detail)
 {
     const json_t *owner = reason == PROBLEM_WORKLOAD_SHORT ? NULL : kube_controller(object);
     mem_auto char *subject =
@@ -150,9 +150,10 @@ void problem_of_object(json_t *problems, enum problem_reason reason, const json_
                    owner ? json_str_or_empty(owner, "name") : kube_name(object));
     char key[KUBE_KEY_MAX];
     kube_key(key, object);
-    refer(problem_add(problems, reason, subject, detail, "%s %s %s", json_str_or_empty(object, "kind"), key,
-                      what),
-          object);
+    json_t *problem = problem_add(problems, reason, subject, detail, "%s %s %s",
+                                  json_str_or_empty(object, "kind"), key, what);
+    refer(problem, object);
+    return problem;
 }
 
 /* Returns false, for a judge to pass on. */

@@ -75,8 +75,8 @@ json_t *problem_add(json_t *problems, enum problem_reason reason, const char *su
                     const char *title_format, ...) __attribute__((format(printf, 5, 6)));
 
 /* The same with the title "KIND NAMESPACE/NAME what", and a reference to the object. */
-void problem_of_object(json_t *problems, enum problem_reason reason, const json_t *object, const char *what,
-                       const char *detail);
+json_t *problem_of_object(json_t *problems, enum problem_reason reason, const json_t *object,
+                          const char *what, const char *detail);
 
 /* Adds PROBLEM_DISK_FAILING, once however many signs there are. Returns it, borrowed. */
 json_t *problem_of_disk(json_t *problems, const char *node, const char *detail);

@@ -23,6 +23,7 @@
 #include "object/storage.h"
 #include "pki/own_cert.h"
 #include "quarantine/quarantine.h"
+#include "volume/cow/cow.h"
 
 #include <glob.h>
 #include <sys/stat.h>
@@ -293,10 +294,26 @@ static bool is_almost_full(const char *path, struct statvfs *fs)
 struct volume_round {
     struct api_server *server;
     json_t *dirs; /* as members */
+    json_t *problems;
 };
 
-/* The directory in which this node has provisioned a volume. */
-static void note_volume_dir(void *arg, const struct state_object *state)
+static void look_at_image(const struct volume_round *round, const json_t *volume, const char *path)
+{
+    const json_t *ref = json_at(volume, "spec", "claimRef");
+    uint64_t free_bytes;
+    if (!ref || !cow_is_almost_full(path, &free_bytes))
+        return;
+    json_auto_t *claim =
+        json_pack("{ss ss s{ss ss}}", "apiVersion", "v1", "kind", "PersistentVolumeClaim", "metadata",
+                  "namespace", json_str_or_empty(ref, "namespace"), "name", json_str_or_empty(ref, "name"));
+    mem_auto char *detail =
+        mem_printf("%ju MiB are free in its volume. " COW_SPACE_ADVICE ".", (uintmax_t)(free_bytes >> 20));
+    json_set_str(problem_of_object(round->problems, PROBLEM_DISK_FILLS, claim, "is almost full", detail),
+                 "node", api_node_name(round->server));
+}
+
+/* Notes the directory in which this node has provisioned a volume. */
+static void look_at_volume(void *arg, const struct state_object *state)
 {
     const struct volume_round *round = arg;
     json_auto_t *volume = object_parse(round->server, state, NULL);
@@ -306,9 +323,11 @@ static void note_volume_dir(void *arg, const struct state_object *state)
     const char *path =
         json_str(volume, "spec", "hostPath", "path") ?: json_str_or_empty(volume, "spec", "local", "path");
     const char *slash = strrchr(path, '/');
-    if (slash && storage_is_built_in(kube_annotation(volume, STORAGE_MADE_BY)) &&
-        !strcmp(json_or_empty_(json_array_get(nodes, 0)), api_node_name(round->server)))
-        json_object_setn_new(round->dirs, path, (size_t)(slash - path), json_true());
+    if (!slash || !storage_is_built_in(kube_annotation(volume, STORAGE_MADE_BY)) ||
+        strcmp(json_or_empty_(json_array_get(nodes, 0)), api_node_name(round->server)) != 0)
+        return;
+    json_object_setn_new(round->dirs, path, (size_t)(slash - path), json_true());
+    look_at_image(round, volume, path);
 }
 
 /* --default-local-storage-path and the nodePath of a class may be on other disks. */
@@ -319,8 +338,8 @@ static void look_at_volume_disks(struct api_server *server, json_t *problems)
     struct statvfs fs;
     const char *dir;
     json_t *unused;
-    visible_objects_each(&(struct visible_objects){server, NULL}, "", "persistentvolumes", note_volume_dir,
-                         &(struct volume_round){server, dirs});
+    visible_objects_each(&(struct visible_objects){server, NULL}, "", "persistentvolumes", look_at_volume,
+                         &(struct volume_round){server, dirs, problems});
     stat(api_data_dir(server), &own);
     json_object_foreach(dirs, dir, unused)
     {

@@ -3,13 +3,14 @@
 
 #include "health/problem.h"
 
+/* One of the node itself, and not of a claim that it has. */
 static const json_t *problem_of(const struct graph *g, const json_t *node, enum problem_reason reason)
 {
     const json_t *problem;
     const char *key;
     json_object_foreach(json_at(graph_observed(g, node), "problems"), key, problem)
     {
-        if (json_is(problem_reason_name(reason), problem, "reason"))
+        if (json_is(problem_reason_name(reason), problem, "reason") && !json_at(problem, "object"))
             return problem;
     }
     return NULL;

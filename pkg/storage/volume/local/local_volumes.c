@@ -70,6 +70,8 @@ static void on_volume(void *arg, enum client_event event, const json_t *volume)
     bool needs_setup = (kube_annotation(volume, STORAGE_LIMITED_BY) ||
                         kube_annotation(volume, TRASH_RESTORED_FROM) || image) &&
                        local_volume_is_here(volume, l->node);
+    if (event != CLIENT_SYNCED)
+        cow_monitor_note(l->monitor, volume, image && event != CLIENT_DELETED);
     if (event != CLIENT_SYNCED && event != CLIENT_DELETED &&
         (needs_setup || local_volume_end(volume, NULL, l->node) != LOCAL_VOLUME_STAYS))
         reconciler_add_object(l->reconciler, volume);
@@ -363,7 +365,7 @@ struct local_volumes *local_volumes_start(const struct local_volumes_options *op
     l->has_level = options->has_level;
     l->level_arg = options->level_arg;
     l->check_host = options->check_host;
-    l->monitor = cow_monitor_new(l->data_dir);
+    l->monitor = cow_monitor_new(l->data_dir, l->events);
     l->reconciler = reconciler_new(&(struct reconciler_options){
         "local-volumes", l->client, .arg = l, .sync = sync_key, .gate = GATE_LOCAL,
         .backoff_min_us = RETRY_MIN_US, .backoff_max_us = RETRY_MAX_US, .resident = true});
