@@ -14,6 +14,7 @@
 #include "volume_snapshot/snapshotter.h"
 #include "mirror/mirror.h"
 #include "mirror/drbd.h"
+#include "mirror/replica.h"
 #include "base/mem.h"
 #include "share/share.h"
 #include "share/ganesha.h"
@@ -145,6 +146,13 @@ static int check_host(const json_t *volume, struct err *err)
                                             : 0;
 }
 
+/* With DRBD's metadata, generously. */
+static uint64_t replica_space(int64_t capacity)
+{
+    uint64_t image = replica_size(capacity);
+    return image + image / 1024 + (2 << 20);
+}
+
 void node_start_local_volumes(struct node *node)
 {
     const struct local_volumes_options options = {.copies = node->keep ? replication_hooks(node->keep)
@@ -152,6 +160,7 @@ void node_start_local_volumes(struct node *node)
                                                   .has_level = has_level,
                                                   .level_arg = node,
                                                   .check_host = check_host,
+                                                  .replica_space = replica_space,
                                                   .trash = node->trash,
                                                   .client = node->storage_client,
                                                   .path = node->options.storage_path,

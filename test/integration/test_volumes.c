@@ -1,7 +1,9 @@
 /* Claims and volumes: from the first pod to the end of the data, with a node's directory. */
 #include "controllers_fixture.h"
 
+#include "base/disk_space.h"
 #include "helpers/csi.h"
+#include "helpers/node_features.h"
 #include "object/storage.h"
 #include "volume/claim_volume.h"
 #include "volume/local/local_volumes.h"
@@ -335,6 +337,97 @@ static void test_a_claim_without_a_class_gets_a_later_default(void **state)
     assert_string_equal(json_str_or_empty(claim, "spec", "storageClassName"), "mine");
 }
 
+/* ---- claims that do not fit ---- */
+
+static atomic_bool lacks_drbd;
+
+static bool has_level(void *arg)
+{
+    (void)arg;
+    return true;
+}
+
+static int check_drbd(const json_t *volume, struct err *err)
+{
+    (void)volume;
+    return lacks_drbd ? err_set(err, ERR_UNAVAILABLE, "no DRBD") : 0;
+}
+
+/* No replica is ever made. */
+static void restart_for_mirrored(void)
+{
+    patch(&kube_nodes, "status", NULL, "node", jq("{'status':{'declaredFeatures':['" NEEDS_COPIES "']}}"));
+    local_volumes_stop(provisioner);
+    provisioner = local_volumes_start(&(struct local_volumes_options){.client = c.client,
+                                                                      .data_dir = c.api.dir,
+                                                                      .node_name = "node",
+                                                                      .has_level = has_level,
+                                                                      .check_host = check_drbd});
+}
+
+/* With a pod of the same name, which tolerates a node that is silent. */
+static void create_of_free_space(const char *name, const char *class, unsigned percent)
+{
+    struct statvfs fs;
+    assert_int_equal(statvfs(c.api.dir, &fs), 0);
+    create(&claims, "default",
+           jq("{'metadata':{'name':'%s'},'spec':{'accessModes':['ReadWriteOnce'],'storageClassName':'%s',"
+              "'resources':{'requests':{'storage':'%ju'}}}}",
+              name, class, (uintmax_t)((disk_space_free(&fs) - disk_space_share(&fs, 6)) / 100 * percent)));
+    create(&kube_pods, "default",
+           jq("{'metadata':{'name':'%s'},'spec':{'containers':[{'name':'c','image':'i'}],'tolerations':[{"
+              "'operator':'Exists'}],'volumes':[{'name':'v','persistentVolumeClaim':{'claimName':'%s'}}]}}",
+              name, name));
+}
+
+static bool is_selected(const char *claim, const char *node)
+{
+    json_auto_t *object = get(&claims, "default", claim);
+    return !strcmp(kube_annotation(object, STORAGE_SELECTED_NODE) ?: "", node);
+}
+
+static void test_a_claim_whose_image_does_not_fit_goes_to_another_node(void **state)
+{
+    (void)state;
+    create(&classes, NULL,
+           jq("{'metadata':{'name':'fixed'},'provisioner':'" STORAGE_LOCAL
+              "','parameters':{'sizeLimit':'Always'},"
+              "'volumeBindingMode':'WaitForFirstConsumer'}"));
+    create_of_free_space("data", "fixed", 300);
+    eventually(has_event("FailedScheduling", "1 node(s) could not provision a volume"));
+    eventually(has_event("ProvisioningFailed", "node node: the disk of"));
+    assert_true(is_selected("data", ""));
+    add_node("other");
+    eventually(is_selected("data", "other"));
+}
+
+static void test_a_node_takes_a_claim_once_it_has_what_the_class_needs(void **state)
+{
+    (void)state;
+    lacks_drbd = true;
+    restart_for_mirrored();
+    create_of_free_space("data", STORAGE_MIRRORED_CLASS, 1);
+    eventually(has_event("FailedScheduling", "could not provision a volume"));
+    eventually(has_event("ProvisioningFailed", "node node: no DRBD"));
+    lacks_drbd = false;
+    eventually(in_phase(&claims, "data", "Bound"));
+}
+
+static void test_the_space_of_a_replica_is_promised_once(void **state)
+{
+    (void)state;
+    restart_for_mirrored();
+    create_of_free_space("one", STORAGE_MIRRORED_CLASS, 70);
+    create_of_free_space("two", STORAGE_MIRRORED_CLASS, 70);
+    eventually(has_event("FailedScheduling", "could not provision a volume"));
+    eventually(in_phase(&claims, "one", "Bound") || in_phase(&claims, "two", "Bound"));
+    assert_int_equal(count(&volumes, NULL), 1);
+    bool is_first = in_phase(&claims, "one", "Bound");
+    delete (&kube_pods, "default", is_first ? "one" : "two", NULL);
+    delete (&claims, "default", is_first ? "one" : "two", NULL);
+    eventually(in_phase(&claims, is_first ? "two" : "one", "Bound"));
+}
+
 static bool class_makes_images(const char *name)
 {
     json_auto_t *class = get(&classes, NULL, name);
@@ -494,6 +587,9 @@ static const struct CMUnitTest tests[] = {
     STORAGE_TEST(test_data_that_is_not_there),
     STORAGE_TEST(test_data_of_a_claim_that_vanished),
     STORAGE_TEST(test_volumes_of_users),
+    STORAGE_TEST(test_a_claim_whose_image_does_not_fit_goes_to_another_node),
+    STORAGE_TEST(test_a_node_takes_a_claim_once_it_has_what_the_class_needs),
+    STORAGE_TEST(test_the_space_of_a_replica_is_promised_once),
     STORAGE_TEST(test_only_replicated_classes_of_an_earlier_release_make_images),
     STORAGE_TEST(test_a_claim_that_a_pod_brings),
     STORAGE_TEST(test_a_claim_of_a_pod_that_names_its_node),

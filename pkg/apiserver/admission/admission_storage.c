@@ -9,6 +9,7 @@
 #include "client/kube.h"
 #include "context/feature_level.h"
 #include "context/profile.h"
+#include "helpers/claim_refusals.h"
 #include "object/registry.h"
 #include "object/storage.h"
 #include "volume/local/local_volume_plan.h"
@@ -67,8 +68,9 @@ int admission_attributes_class(struct api_call *call, json_t *class)
 int admission_claim(struct api_call *call, json_t *claim)
 {
     hold(claim, STORAGE_CLAIM_FINALIZER);
-    json_object_del(json_at(claim, "metadata", "annotations"),
-                    STORAGE_SOURCE_SNAPSHOT); /* of a copied manifest */
+    json_t *annotations = json_at(claim, "metadata", "annotations"); /* may be those of a copied manifest */
+    json_object_del(annotations, STORAGE_SOURCE_SNAPSHOT);
+    json_object_del(annotations, CLAIM_REFUSED_BY);
     if (storage_names_class(claim) || !api_plugin_is_on(PLUGIN_STORAGE_CLASS))
         return 0;
     json_auto_t *classes = NULL;

@@ -5,6 +5,7 @@
 #include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/claim_refusals.h"
 #include "helpers/node_features.h"
 #include "object/storage.h"
 #include "scheduler/decide_internal.h"
@@ -18,6 +19,7 @@
     "another pod"
 #define CANNOT_MOUNT "node(s) didn't support the kind of the PersistentVolume"
 #define NO_ROOM "node(s) did not have enough free storage"
+#define REFUSED "node(s) could not provision a volume (see the Events of the claim)"
 #define TOO_MANY "node(s) exceed max volume count"
 #define NO_VOLUME "node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)"
 
@@ -219,13 +221,15 @@ static bool can_make(const json_t *claim, const json_t *class, const struct sche
     return !json_array_size(terms);
 }
 
-/* A volume is being made for another node, which the pod could still have. */
+/* A volume is being made for another node, which the pod could still have. A scheduler of 0.11.0 also selects
+ * a node that has refused the claim. */
 static bool is_promised_elsewhere(const json_t *claim, const struct sched_model *model, const json_t *pod,
                                   const struct sched_node *node)
 {
     const char *name = kube_annotation(claim, STORAGE_SELECTED_NODE);
     const struct sched_node *selected = name && *name ? sched_model_node(model, name) : NULL;
-    return selected && strcmp(name, node->name) != 0 && sched_tolerates(selected, pod);
+    return selected && strcmp(name, node->name) != 0 && sched_tolerates(selected, pod) &&
+           !claim_is_refused_by(claim, name);
 }
 
 const json_t *sched_claims_choice(const struct sched_claims *claims, size_t index,
@@ -299,6 +303,8 @@ const char *sched_claims_refuse(const struct sched_claims *claims, const struct 
             return CANNOT_BIND;
         } else if (!sched_claim_has_room(item, node) && !sched_claims_choice(claims, i, node)) {
             return NO_ROOM;
+        } else if (claim_is_refused_by(item->claim, node->name) && !sched_claims_choice(claims, i, node)) {
+            return REFUSED;
         }
     }
     for (size_t i = 0; claims && i < claims->count; i++)

@@ -10,5 +10,7 @@
 int host_program_run(const char **argv, int cancel_fd, struct err *err);
 /* The same; appends what it printed to out. */
 int host_program_read(const char **argv, int cancel_fd, struct buf *out, struct err *err);
+/* Fails as those two would if there is no such program. */
+int host_program_check(const char *name, struct err *err);
 
 #endif

@@ -5,6 +5,7 @@
 #include "base/timefmt.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/claim_refusals.h"
 #include "helpers/local_volume_name.h"
 #include "object/storage.h"
 #include "object/storage_trash.h"
@@ -25,6 +26,12 @@ bool local_volume_wanted(const json_t *claim, const char *node)
     return selected && !strcmp(selected, node) && storage_is_built_in(provisioner) &&
            !*json_str_or_empty(claim, "spec", "volumeName") && !kube_deleting(claim) &&
            (!storage_source_of(claim) || storage_snapshot_of(claim));
+}
+
+bool local_volume_refused(const json_t *claim, const char *node)
+{
+    return claim_is_refused_by(claim, node) && !kube_annotation(claim, STORAGE_SELECTED_NODE) &&
+           !*json_str_or_empty(claim, "spec", "volumeName") && !kube_deleting(claim);
 }
 
 /* ---- replicated ones ---- */

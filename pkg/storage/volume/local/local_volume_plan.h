@@ -49,6 +49,8 @@ void local_volume_set_keeping(json_t *volume, const json_t *class);
 
 /* Whether the claim wants a volume that is this node's to make. */
 bool local_volume_wanted(const json_t *claim, const char *node);
+/* Whether this node has refused the claim, which still waits for a node. */
+bool local_volume_refused(const json_t *claim, const char *node);
 
 /* The PersistentVolume for a claim, with the path of its directory, which is below root unless the class says
  * where. The caller owns it. NULL: such a volume cannot be made; err says why. */

@@ -8,6 +8,7 @@
 #include "client/event.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/claim_refusals.h"
 #include "object/storage.h"
 #include "object/storage_trash.h"
 #include "pack/disk_reserve.h"
@@ -23,6 +24,7 @@
 #include "volume/local/local_volume_plan.h"
 #include "volume/local/path_link.h"
 #include "volume/local/size_limit.h"
+#include "volume/local/volume_fit.h"
 #include "volume/trash/trash.h"
 #include "volume/volume.h"
 
@@ -49,6 +51,7 @@ struct local_volumes {
     bool (*has_level)(void *arg);
     void *level_arg;
     int (*check_host)(const json_t *volume, struct err *err);
+    struct volume_fit *fit;
     struct cow_monitor *monitor;
     struct reconciler *reconciler;
 };
@@ -57,7 +60,8 @@ static void on_claim(void *arg, enum client_event event, const json_t *claim)
 {
     struct local_volumes *l = arg;
     if (event != CLIENT_SYNCED && event != CLIENT_DELETED &&
-        (local_volume_wanted(claim, l->node) || local_volume_outgrown(claim)))
+        (local_volume_wanted(claim, l->node) || local_volume_refused(claim, l->node) ||
+         local_volume_outgrown(claim)))
         reconciler_add_object(l->reconciler, claim);
 }
 
@@ -70,8 +74,10 @@ static void on_volume(void *arg, enum client_event event, const json_t *volume)
     bool needs_setup = (kube_annotation(volume, STORAGE_LIMITED_BY) ||
                         kube_annotation(volume, TRASH_RESTORED_FROM) || image) &&
                        local_volume_is_here(volume, l->node);
-    if (event != CLIENT_SYNCED)
+    if (event != CLIENT_SYNCED) {
         cow_monitor_note(l->monitor, volume, image && event != CLIENT_DELETED);
+        volume_fit_note(l->fit, volume, event != CLIENT_DELETED && local_volume_is_here(volume, l->node));
+    }
     if (event != CLIENT_SYNCED && event != CLIENT_DELETED &&
         (needs_setup || local_volume_end(volume, NULL, l->node) != LOCAL_VOLUME_STAYS))
         reconciler_add_object(l->reconciler, volume);
@@ -128,22 +134,28 @@ static int make_filled(struct local_volumes *l, const json_t *claim, const json_
     return (unlink(mark) == 0 && flow_sync(parent)) || rc ? rc : err_set_errno(err, "remove %s", mark);
 }
 
+/* The next claim may come before the watch has told of this volume. */
+static int create(struct local_volumes *l, const json_t *volume, struct err *err)
+{
+    volume_fit_note(l->fit, volume, true);
+    int rc = client_create(l->client, &volumes, NULL, volume, NULL, err);
+    if (rc && rc != ERR_EXISTS)
+        volume_fit_note(l->fit, volume, false);
+    return rc;
+}
+
 /* The directory comes first: a volume always leads to one. Whoever runs in the pod may write to it. */
 static int make(struct local_volumes *l, const json_t *claim, const json_t *class, json_t *volume,
                 struct err *err)
 {
-    json_auto_t *made = NULL;
-    int rc = client_get(l->client, &volumes, NULL, kube_name(volume), &made, err);
-    if (rc != ERR_NOT_FOUND)
-        return rc;
     mem_auto char *parent = local_volume_parent(volume);
     disk_reserve_reclaim(parent);
-    rc = path_link_make(volume, err);
+    int rc = path_link_make(volume, err);
     if (!rc)
         rc = storage_snapshot_of(claim) ? make_filled(l, claim, class, volume, err)
                                         : size_limit_make(volume, local_volume_limit(class), err);
     if (!rc)
-        rc = client_create(l->client, &volumes, NULL, volume, NULL, err);
+        rc = create(l, volume, err);
     if (rc == ERR_EXISTS)
         return 0;
     if (rc) {
@@ -168,25 +180,81 @@ static int make(struct local_volumes *l, const json_t *claim, const json_t *clas
     return check_claim(l, claim, volume, err);
 }
 
-/* An earlier release would find no directory after a reboot. Only a parameter makes that an error. */
+/* An earlier release would find no directory after a reboot. Of copy-on-write, only a parameter makes that an
+ * error. */
 static int check_level(struct local_volumes *l, const json_t *class, json_t *volume, struct err *err)
 {
-    if (!local_volume_wants_subvolume(volume) || (l->has_level && l->has_level(l->level_arg)))
+    if (l->has_level && l->has_level(l->level_arg))
         return 0;
-    json_object_del(json_at(volume, "metadata", "annotations"), LOCAL_COPY_ON_WRITE);
-    return json_at(class, "parameters", "copyOnWrite")
-               ? err_set(err, ERR_UNAVAILABLE, "copyOnWrite requires `katena upgrade finish`")
-               : 0;
+    if (local_volume_wants_subvolume(volume) && json_at(class, "parameters", "copyOnWrite"))
+        return err_set(err, ERR_UNAVAILABLE, "copyOnWrite requires `katena upgrade finish`");
+    if (storage_is_mirrored(volume) || storage_is_shared(volume))
+        return err_set(err, ERR_UNAVAILABLE, "mirrored and shared volumes require `katena upgrade finish`");
+    if (local_volume_wants_subvolume(volume))
+        json_object_del(json_at(volume, "metadata", "annotations"), LOCAL_COPY_ON_WRITE);
+    return 0;
 }
 
-static int check_host(struct local_volumes *l, const json_t *volume, struct err *err)
+/* ---- claims that do not fit ---- */
+
+/* This alone decides on a refusal and on its withdrawal, so that the two do not alternate. */
+static int check_node(struct local_volumes *l, const json_t *class, const json_t *volume, struct err *err)
 {
-    if (!storage_is_mirrored(volume) && !storage_is_shared(volume))
-        return 0;
-    if (!l->has_level || !l->has_level(l->level_arg))
-        return err_set(err, ERR_UNAVAILABLE, "mirrored and shared volumes require `katena upgrade finish`");
-    return l->check_host && l->check_host(volume, err) ? err_wrap(err, "node %s", l->node) : 0;
+    bool needs_programs = storage_is_mirrored(volume) || storage_is_shared(volume);
+    int rc = needs_programs && l->check_host ? l->check_host(volume, err) : 0;
+    rc = rc ?: volume_fit_check(l->fit, volume, local_volume_limit(class), err);
+    return rc ? err_wrap(err, "node %s", l->node) : 0;
 }
+
+/* Takes the patch. */
+static int patch_claim(struct local_volumes *l, const json_t *claim, json_t *patch, struct err *err)
+{
+    int rc = client_patch(l->client, &claims, NULL, kube_namespace(claim), kube_name(claim),
+                          CLIENT_PATCH_MERGE, patch, NULL, err);
+    json_decref(patch);
+    return rc;
+}
+
+/* A scheduler of 0.11.0 selects this node again, which then keeps the claim. So does an agent, which may not
+ * change claims. */
+static void refuse(struct local_volumes *l, const json_t *claim)
+{
+    if (!claim_is_refused_by(claim, l->node))
+        patch_claim(l, claim, claim_refusal_patch(claim, l->node), &(struct err){0});
+}
+
+/* Each failure is retried, which is how the node finds out that the volume fits after all. */
+static int reconsider(struct local_volumes *l, const json_t *claim, const json_t *class, const json_t *volume,
+                      struct err *err)
+{
+    if (!check_node(l, class, volume, err))
+        return patch_claim(l, claim, claim_withdrawal_patch(claim, l->node), err);
+    tell_failure(l, claim, err);
+    return err->code;
+}
+
+/* Only the attempt shows whether a size limit needs an image. */
+static int make_or_refuse(struct local_volumes *l, const json_t *claim, const json_t *class, json_t *volume,
+                          struct err *err)
+{
+    json_auto_t *made = NULL;
+    int rc = client_get(l->client, &volumes, NULL, kube_name(volume), &made, err);
+    if (rc != ERR_NOT_FOUND)
+        return rc;
+    if (!strcmp(local_volume_limit(class), LOCAL_LIMIT_ALWAYS)) {
+        rc = make(l, claim, class, volume, err);
+        if (rc && check_node(l, class, volume, &(struct err){0}))
+            refuse(l, claim);
+        return rc;
+    }
+    if (!check_node(l, class, volume, err))
+        return make(l, claim, class, volume, err);
+    tell_failure(l, claim, err);
+    refuse(l, claim);
+    return err->code;
+}
+
+/* ---- a claim ---- */
 
 /* The binder tells the claim once the volume says so. */
 static int grow(struct local_volumes *l, const json_t *claim, struct err *err)
@@ -214,7 +282,8 @@ static int provision(struct local_volumes *l, const char *namespace, const char 
     int rc = client_get(l->client, &claims, namespace, name, &claim, err);
     if (*json_str_or_empty(claim, "spec", "volumeName"))
         return grow(l, claim, err);
-    if (rc || !local_volume_wanted(claim, l->node))
+    bool is_refused = local_volume_refused(claim, l->node);
+    if (rc || !(is_refused || local_volume_wanted(claim, l->node)))
         return rc == ERR_NOT_FOUND ? 0 : rc;
     rc = client_get(l->client, &classes, NULL, storage_class(claim), &class, err);
     if (rc)
@@ -225,8 +294,9 @@ static int provision(struct local_volumes *l, const char *namespace, const char 
         return err->code;
     }
     json_auto_t *volume = local_volume_new(claim, class, at_path ? l->path : l->root, l->node, err);
-    if (volume && !check_level(l, class, volume, err) && !check_host(l, volume, err))
-        return make(l, claim, class, volume, err);
+    if (volume && !check_level(l, class, volume, err))
+        return is_refused ? reconsider(l, claim, class, volume, err)
+                          : make_or_refuse(l, claim, class, volume, err);
     tell_failure(l, claim, err);
     return volume ? err->code : 0; /* else until its user changes something */
 }
@@ -365,6 +435,7 @@ struct local_volumes *local_volumes_start(const struct local_volumes_options *op
     l->has_level = options->has_level;
     l->level_arg = options->level_arg;
     l->check_host = options->check_host;
+    l->fit = volume_fit_new(options->replica_space);
     l->monitor = cow_monitor_new(l->data_dir, l->events);
     l->reconciler = reconciler_new(&(struct reconciler_options){
         "local-volumes", l->client, .arg = l, .sync = sync_key, .gate = GATE_LOCAL,
@@ -379,6 +450,7 @@ void local_volumes_stop(struct local_volumes *l)
         return;
     reconciler_free(l->reconciler);
     cow_monitor_free(l->monitor);
+    volume_fit_free(l->fit);
     event_recorder_free(l->events);
     free(l->data_dir);
     free(l->root);

@@ -2,7 +2,8 @@
  * The provisioner of local volumes of all built-in classes. For each claim that the
  * scheduler has assigned to this node, it creates a directory and a PersistentVolume that points to it,
  * raises its size limit (size_limit.h), and removes it with the volume. Each node does this for itself, and
- * catches up after it was down or unreachable.
+ * catches up after it was down or unreachable. A claim whose volume does not fit goes back to the scheduler
+ * (helpers/claim_refusals.h).
  *
  * It is driven by watches of claims and volumes, and sleeps while there is nothing to do.
  */
@@ -30,6 +31,7 @@ struct local_volumes_options {
     bool (*has_level)(void *arg); /* whether no node can go back to a release before 0.11.0; NULL: no */
     void *level_arg;
     int (*check_host)(const json_t *volume, struct err *err); /* for a mirrored or shared one; may be NULL */
+    uint64_t (*replica_space)(int64_t capacity);              /* see volume_fit.h; may be NULL */
     struct trash *trash; /* volume/trash/trash.h; outlives it. NULL: data is deleted at once */
 };
 

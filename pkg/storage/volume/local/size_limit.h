@@ -17,6 +17,9 @@
 /* Makes the directory of a new volume, and annotates that. wish: the parameter sizeLimit of its class. */
 int size_limit_make(json_t *volume, const char *wish, struct err *err);
 
+/* Whether this node has the program and the disk space for the volume's ext4 image. It changes nothing. */
+int size_limit_check_image(const json_t *volume, struct err *err);
+
 int size_limit_open(const json_t *volume, struct err *err); /* before a pod gets it */
 int size_limit_grow(const json_t *volume, int64_t bytes, struct err *err);
 int size_limit_end(const json_t *volume, struct err *err); /* before its directory is removed */

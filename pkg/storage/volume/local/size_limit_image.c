@@ -8,8 +8,12 @@
 
 #include "base/disk_space.h"
 #include "base/mem.h"
+#include "codec/json.h"
+#include "object/storage.h"
+#include "pack/disk_reclaim.h"
 #include "pack/disk_reserve.h"
 #include "volume/drivers/host_program.h"
+#include "volume/local/local_volume_plan.h"
 #include "volume/local/loop_image.h"
 #include "volume/volume.h"
 
@@ -17,6 +21,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -37,6 +42,16 @@ static bool fits(const char *dir, uint64_t bytes, enum space space)
         return !disk_reserve_lacking_urgently(dir, bytes, SPARE_PERCENT);
     return statvfs(dir, &fs) != 0 || !fs.f_blocks ||
            bytes + disk_space_share(&fs, SPARE_PERCENT) <= disk_space_free(&fs);
+}
+
+int size_limit_check_image(const json_t *volume, struct err *err)
+{
+    mem_auto char *parent = local_volume_parent(volume);
+    uint64_t bytes = (uint64_t)MAX(storage_size(json_at(volume, "spec", "capacity")), IMAGE_MIN);
+    if (!fits(parent, bytes - MIN(bytes, disk_reclaimable(parent)), FREE_SPACE_ONLY))
+        return err_set(err, ERR_TOO_LARGE, "the disk of %s has no space for %ju bytes", parent,
+                       (uintmax_t)bytes);
+    return host_program_check("mkfs.ext4", err);
 }
 
 /* In an image with holes, a full disk would show as I/O errors. */

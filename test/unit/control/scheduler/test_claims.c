@@ -85,6 +85,17 @@ static void test_claims_that_wait_for_the_pod(void **state)
     expect("'volume.kubernetes.io/selected-node':'n2'", "'storageClassName':'wait'", "", "n2");
 }
 
+static void test_nodes_that_have_refused_a_claim(void **state)
+{
+    (void)state;
+    expect("'katena.io/refused-by':'n1,n22'", "'storageClassName':'wait'", "", "n2");
+    expect("'katena.io/refused-by':'n11,n2'", "'storageClassName':'wait'", "", "n1");
+    expect("'katena.io/refused-by':'n1','volume.kubernetes.io/selected-node':'n1'",
+           "'storageClassName':'wait'", "", "n2");
+    expect("'katena.io/refused-by':'n2,n1'", "'storageClassName':'wait'", "",
+           NOWHERE("could not provision a volume (see the Events of the claim)"));
+}
+
 #define OF_DRIVER(name)          \
     "{'metadata':{'name':'" name \
     "'},'spec':{'csi':{'driver':'a.io'},'claimRef':{'namespace':'default','name':'" name "'}}}"
@@ -155,5 +166,6 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_claims_that_no_node_helps),
     cmocka_unit_test(test_volumes_that_are_on_a_node),
     cmocka_unit_test(test_claims_that_wait_for_the_pod),
+    cmocka_unit_test(test_nodes_that_have_refused_a_claim),
 };
 UNIT_MAIN(tests)
