@@ -2,6 +2,7 @@
  * kernel can is tried in network namespaces that go away at once. */
 #include "check_partition.h"
 #include "check_room.h"
+#include "check_storage.h"
 #include "commands.h"
 #include "output.h"
 #include "progress.h"
@@ -48,7 +49,7 @@ const struct help check_help = {
              "exit status is 1 if the node cannot run on this host, and 2 if the configuration is invalid.",
 };
 
-enum weight { WANTED, NEEDED };
+enum weight { OPTIONAL, WANTED, NEEDED };
 
 struct check {
     const struct node_options *node;
@@ -66,7 +67,7 @@ __attribute__((format(printf, 5, 6))) static void tell(struct check *c, bool goo
     if (vasprintf(&message, format, args) < 0)
         abort();
     va_end(args);
-    const char *status = good ? "ok" : weight == NEEDED ? "failed" : "warning";
+    const char *status = good ? "ok" : weight == NEEDED ? "failed" : weight == WANTED ? "warning" : "note";
     json_array_append_new(c->results,
                           json_pack("{ss so so*}", "status", status, "message", output_string(message),
                                     "remedy", good ? NULL : output_string(remedy)));
@@ -97,8 +98,6 @@ static void check_programs(struct check *c)
         mem_auto char *bridge = mem_printf("%s/bridge", portable_cni_dir());
         tell(c, access(bridge, X_OK) == 0, NEEDED, "apt install containernetworking-plugins", "CNI plugins");
     }
-    check_program(c, "mkfs.btrfs", WANTED, "for copy-on-write volumes: install btrfs-progs");
-    check_program(c, "mkfs.ext4", WANTED, "for volumes of a fixed size: install e2fsprogs");
     if (!(c->node->disabled & NODE_INGRESS))
         check_program(c, "haproxy", WANTED, "for Ingresses: apt install haproxy");
 }
@@ -245,14 +244,15 @@ static void check_disk(struct check *c)
          "%lld MiB of free disk space", room);
 }
 
-static void check_policy(struct check *c)
+/* Takes the array. */
+static void tell_findings(struct check *c, json_t *findings, enum weight weight)
 {
-    json_auto_t *findings = check_partition(c->node);
     for (size_t i = 0; i < json_array_size(findings); i++) {
         const json_t *finding = json_array_get(findings, i);
         const char *remedy = json_str(finding, "remedy");
-        tell(c, !remedy, WANTED, remedy, "%s", json_str(finding, "message"));
+        tell(c, !remedy, weight, remedy, "%s", json_str(finding, "message"));
     }
+    json_decref(findings);
 }
 
 /* A new node has refused them with its options. */
@@ -281,6 +281,8 @@ static bool run_checks(struct check *c)
         check_runtime(c);
         check_cgroups(c);
         check_network(c);
+        if (!(node->disabled & NODE_STORAGE))
+            tell_findings(c, check_storage(), OPTIONAL);
     }
     if (!(node->disabled & NODE_HELM))
         check_program(c, "helm", WANTED, "for HelmCharts: install katena's package, or put Helm on the PATH");
@@ -292,7 +294,7 @@ static bool run_checks(struct check *c)
     int clock_state = adjtimex(&(struct timex){.modes = 0});
     tell(c, clock_state >= 0 && clock_state != TIME_ERROR, WANTED,
          "pods go by the host's clock: install systemd-timesyncd or chrony", "clock synchronization");
-    check_policy(c);
+    tell_findings(c, check_partition(node), WANTED);
     return true;
 }
 

@@ -10,6 +10,17 @@ report=$("$KATENA" check --https-listen-port "$E2E_PORT") || fail "$report"
 check_contains "$report" "ok       port $E2E_PORT is in use by katena (process $(node_pid))"
 check_fails "apt install containerd" env PATH=/nowhere "$KATENA" check
 
+echo "what a storage class lacks is a note"
+check_contains "$report" "ok       volumes for the classes local-path and kept"
+check_contains "$report" "ok       volumes for classes with copyOnWrite"
+mkdir modules
+printf '#!/bin/sh\n[ "$*" = "--dry-run wireguard" ]\n' >modules/modprobe
+chmod +x modules/modprobe
+if [ ! -e /sys/module/drbd ]; then
+    report=$(PATH=$PWD/modules:$PATH "$KATENA" check --https-listen-port "$E2E_PORT") || fail "$report"
+    check_contains "$(grep -A1 '^note  *volumes for the class mirrored: .*module drbd$' <<<"$report")" linux-modules-extra
+fi
+
 # shellcheck source=/dev/null
 . <("$KATENA" completion bash)
 completed() {
