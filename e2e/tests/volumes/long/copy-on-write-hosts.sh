@@ -1,5 +1,5 @@
 # A copy-on-write volume moves between a host with btrfs, one without its tools, and one with an image. Its pod also
-# creates a subvolume, which no snapshot has.
+# creates a subvolume, which no snapshot has. With the default of new classes, it gets no image.
 #
 # Tier: long
 # Areas: volumes
@@ -43,3 +43,9 @@ in_db 1 "echo layer >/data/nested/file"
 move 3 1
 btrfs subvolume show "$(path)" >/dev/null
 check_output_lacks "plain directory" message
+
+nk 1 annotate pv --all --overwrite kept.katena.io/copyOnWrite=OnBtrfs
+move 1 3
+check_equal "$(stat -c %F "$(path)")" directory
+move 3 1
+btrfs subvolume show "$(path)" >/dev/null
