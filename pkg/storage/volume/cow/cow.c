@@ -133,7 +133,8 @@ void cow_close(const char *path)
     if (!point || mount_at(point, &(struct err){0}))
         return;
     flow_auto_fd int lock = lock_image(image);
-    loop_image_trim(point);
+    if (lock >= 0)
+        loop_image_trim(point);
     loop_image_unmount(point, MNT_DETACH, NULL);
 }
 

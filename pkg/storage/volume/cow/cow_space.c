@@ -102,8 +102,7 @@ static int preallocate(const struct image *image, struct err *err)
 /* It changes with a new block group, and when fstrim has made holes. */
 static uint64_t allocation_of(const struct image *image)
 {
-    const uint64_t sizes[] = {image->least, backed_bytes(image)};
-    return fnv64(FNV64_START, sizes, sizeof(sizes));
+    return fnv64_step(fnv64_step(FNV64_START, image->least), backed_bytes(image));
 }
 
 /* The file never shrinks: its end is a hole anyway. */
