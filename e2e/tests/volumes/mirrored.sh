@@ -42,6 +42,12 @@ request 400Mi
 wait_equal 60 "400Mi 400Mi" nk "$ASKED" get pvc data-db-0 -o 'jsonpath={.status.capacity.storage} {.status.allocatedResources.storage}'
 in_db "$ASKED" "fallocate -l 300M /data/large && rm /data/large && echo two >>/data/rows"
 
+echo "it is almost full"
+in_db "$ASKED" "sync -f /data && fallocate -l 380M /data/large && sync -f /data"
+wait_for 60 told "$ASKED" VolumeAlmostFull
+wait_contains 60 'katena_troubles{reason="DiskFills"} 1' nk "$active" get --raw '/metrics?troubles=true'
+in_db "$ASKED" "rm /data/large"
+
 echo "a drain"
 nk "$ASKED" drain "node$active" --ignore-daemonsets
 wait_equal 120 "$passive" runs_on "$ASKED"
