@@ -89,6 +89,7 @@ static void test_groups_and_resources(void **state)
     assert_true(allows("x", "staff", "get", "", "pods", "", "any", "p"));
     assert_true(allows("x", "staff", "list", "apps", "deployments", "", "", ""));
     assert_true(allows("x", "staff", "get", "", "pods", "log", "any", "p"));
+    assert_false(allows("x", "staff", "get", "", "podsets", "log", "any", "p"));
     assert_false(allows("x", "staff", "get", "", "pods", "exec", "any", "p"));
     assert_false(allows("x", "staff", "delete", "", "pods", "", "any", "p"));
     assert_false(allows("x", "staff", "get", "batch", "pods", "", "any", "p"));
