@@ -7,6 +7,7 @@
 #include "cluster/agent_list.h"
 #include "context/feature_level.h"
 #include "context/agent_identity.h"
+#include "helpers/claim_refusals.h"
 #include "helpers/move.h"
 #include "helpers/node_features.h"
 #include "helpers/partition/eviction.h"
@@ -336,6 +337,42 @@ static void test_it_provisions_only_what_waits_for_it(void **state)
     assert_non_null(strstr(json_str(refusal, "message"), "on the agent barn"));
 }
 
+#define annotates(status, name, members) \
+    patches(&barn, status, "persistentvolumeclaims", name, "{'metadata':{'annotations':{" members "}}}")
+#define UNSELECTED "'" STORAGE_SELECTED_NODE "':null,"
+#define REFUSED_BY(names) "'" CLAIM_REFUSED_BY "':" names
+
+static void test_it_gives_back_only_a_claim_that_waits_for_it(void **state)
+{
+    (void)state;
+    for (int own = 0; own < 2; own++)
+        creates(&admin, 201, "persistentvolumeclaims",
+                "{'metadata':{'name':'%s','annotations':{'" STORAGE_SELECTED_NODE
+                "':'%s','" STORAGE_PROVISIONER "':'" STORAGE_LOCAL
+                "'}},'spec':{'accessModes':['ReadWriteOnce'],"
+                "'resources':{'requests':{'storage':'1Gi'}}}}",
+                own ? "barn" : "shed", own ? "barn" : "shed");
+    annotates(403, "shed", UNSELECTED REFUSED_BY("'barn'"));
+    annotates(403, "barn", UNSELECTED REFUSED_BY("'shed,barn'"));
+    annotates(403, "barn", UNSELECTED REFUSED_BY("'barn'") ",'other':'x'");
+    annotates(403, "barn", "'" STORAGE_SELECTED_NODE "':'shed'");
+    annotates(200, "barn", UNSELECTED REFUSED_BY("'barn'"));
+    reads(200, "persistentvolumeclaims", "barn");
+    annotates(403, "barn", "'" STORAGE_SELECTED_NODE "':'barn'," REFUSED_BY("null"));
+    annotates(200, "barn", REFUSED_BY("null"));
+    reads(403, "persistentvolumeclaims", "barn");
+}
+
+static void test_a_pod_gives_it_no_secret_of_another_namespace(void **state)
+{
+    (void)state;
+    json_decref(
+        api_ok(side, 201, API_CREATE, "secrets", "kube-system", "", "{\"metadata\":{\"name\":\"barn\"}}"));
+    side->user = barn;
+    side->extra.in_process = true;
+    json_decref(api_ok(side, 403, API_GET, "secrets", "kube-system", "barn", NULL));
+}
+
 static void test_it_restores_only_recorded_pods(void **state)
 {
     (void)state;
@@ -520,6 +557,8 @@ static const struct CMUnitTest tests[] = {
     CASE(test_it_writes_only_its_own_pods_and_events),
     CASE(test_it_provisions_only_what_waits_for_it),
     CASE(test_it_restores_only_recorded_pods),
+    CASE(test_it_gives_back_only_a_claim_that_waits_for_it),
+    CASE(test_a_pod_gives_it_no_secret_of_another_namespace),
     CASE(test_controllers_know_that_it_is_no_member),
     CASE(test_removal_ends_certificate_and_tokens),
     CASE(test_the_chain_refuses_a_write_after_the_removal),

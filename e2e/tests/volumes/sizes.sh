@@ -74,3 +74,13 @@ k delete -f all.yaml --timeout 60s
 wait_equal 60 '' k get pv -o 'jsonpath={.items[?(@.metadata.annotations.katena\.io/size-limit)].metadata.name}'
 check_contains "$("$KATENA" volume trash purge --all -n "$NS")" "is purged"
 check_equal "$(find image btrfs -mindepth 1)" ''
+
+echo "a claim that does not fit goes back to the scheduler, until it does"
+mount -t tmpfs -o size=8M none image
+trap 'umount -l image btrfs || true' EXIT
+k create -f all.yaml
+wait_contains 60 "could not provision a volume" k get pod image -o 'jsonpath={.status.conditions[*].message}'
+mount -o remount,size=64M image
+k wait --for condition=Ready --timeout 90s pod/image
+k delete -f all.yaml --timeout 60s
+wait_equal 60 '' k get pv -o 'jsonpath={.items[?(@.metadata.annotations.katena\.io/size-limit)].metadata.name}'

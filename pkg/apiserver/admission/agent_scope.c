@@ -18,6 +18,7 @@
 #include "ingress/settings.h"
 #include "ingress/traefik/values.h"
 #include "object/storage.h"
+#include "volume/local/local_volume_plan.h"
 #include "replication/kept_rights_plan.h"
 
 struct access {
@@ -225,6 +226,15 @@ static bool own_volume_refers(const struct access *a, const json_t *volume)
            !strcmp(json_str_or_empty(volume, "spec", "claimRef", "namespace"), a->what->namespace);
 }
 
+/* The provisioner gives back a claim that does not fit, and takes that back when it does. */
+static bool is_claim_to_provision(const struct access *a)
+{
+    if (!(verb_is(a, "get") || verb_is(a, "patch")) || *a->what->subresource)
+        return false;
+    json_auto_t *claim = read_requested(a);
+    return local_volume_wanted(claim, kube_name(a->node)) || local_volume_refused(claim, kube_name(a->node));
+}
+
 /* The provisioner reads a claim before its pod is bound, and after that is gone. */
 static bool is_needed_claim(const struct access *a)
 {
@@ -284,6 +294,7 @@ static const struct {
     {"", "namespaces", reads},
     {"", "nodes", is_own_node},
     {"", "persistentvolumeclaims", is_needed_claim},
+    {"", "persistentvolumeclaims", is_claim_to_provision},
     {"", "persistentvolumeclaims", is_claim_of_replicated_volume},
     {"", "persistentvolumes", is_needed_volume},
     {"", "pods", is_own_pod},

@@ -7,10 +7,12 @@
 #include "client/partition.h"
 #include "codec/json.h"
 #include "codec/json_shape.h"
+#include "helpers/claim_refusals.h"
 #include "helpers/network.h"
 #include "helpers/node_features.h"
 #include "mirror/mirror_network.h"
 #include "mirror/mirror_record.h"
+#include "object/patch/patch.h"
 #include "object/storage.h"
 #include "replication/copy.h"
 #include "replication/retained_plan.h"
@@ -144,6 +146,24 @@ static json_t *conditions_of_others(const json_t *claim)
 static bool changes(const json_t *object, const json_t *old, const char *part, const char *member)
 {
     return !kube_equal(json_at(object, part, member), json_at(old, part, member));
+}
+
+bool agent_only_refuses(const json_t *claim, const json_t *old, const char *agent)
+{
+    static const char *const of_server[] = {"managedFields", "resourceVersion"};
+    bool refuses = local_volume_wanted(old, agent);
+    if (!claim || (!refuses && !local_volume_refused(old, agent)))
+        return false;
+    json_auto_t *patch = refuses ? claim_refusal_patch(old, agent) : claim_withdrawal_patch(old, agent);
+    json_auto_t *patched = NULL;
+    if (patch_merge(old, patch, &patched, &(struct err){0}))
+        return false;
+    json_auto_t *expected = json_deep_copy(patched), *actual = json_deep_copy(claim);
+    for (size_t i = 0; i < COUNT(of_server); i++) {
+        json_object_del(json_at(expected, "metadata"), of_server[i]);
+        json_object_del(json_at(actual, "metadata"), of_server[i]);
+    }
+    return json_equal(actual, expected);
 }
 
 /* A ResourceQuota counts allocatedResources, and a request cannot be lowered to the capacity or below. */

@@ -18,6 +18,8 @@ int agent_check_size(const char *resource, const json_t *object, const json_t *o
 int agent_check_node_annotations(const json_t *node, const json_t *old, struct err *err);
 int agent_check_node_key(const json_t *node, const json_t *nodes, struct err *err);
 
+/* Whether an update of a claim is one of the two patches of helpers/claim_refusals.h. Both may be NULL. */
+bool agent_only_refuses(const json_t *claim, const json_t *old, const char *agent);
 int agent_check_claim_status(const json_t *claim, const json_t *old, const json_t *volume, struct err *err);
 int agent_check_snapshot_status(const json_t *snapshot, const json_t *old, const json_t *volume,
                                 struct err *err);

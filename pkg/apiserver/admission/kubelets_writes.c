@@ -1,6 +1,7 @@
 /* See kubelets.h. */
 #include "admission/kubelets.h"
 
+#include "admission/agent_value_plan.h"
 #include "admission/agent_relations.h"
 #include "client/kube.h"
 #include "helpers/certificates.h"
@@ -156,7 +157,8 @@ static json_t *without_growth(const json_t *claim)
 
 int admission_kubelet_claim(struct api_call *call, json_t *claim)
 {
-    if (!writer(call))
+    if (!writer(call) ||
+        (agent_name(&call->request->user) && agent_only_refuses(claim, call->live, writer(call))))
         return 0;
     if (!claim || strcmp(call->admission.subresource, "status") != 0)
         return refuse(call, claim ?: call->live, "write claims", "except for their status");

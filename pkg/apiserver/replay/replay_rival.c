@@ -7,6 +7,7 @@
 
 #include "codec/json.h"
 #include "helpers/partition/eviction.h"
+#include "helpers/claim_refusals.h"
 #include "object/storage.h"
 
 #include <string.h>
@@ -20,6 +21,7 @@ static const char *const controller_annotations[] = {"deployment.kubernetes.io/"
                                                      "pv.kubernetes.io/",
                                                      "volume.kubernetes.io/",
                                                      "volume.beta.kubernetes.io/storage-provisioner",
+                                                     CLAIM_REFUSED_BY,
                                                      STORAGE_COPIES,
                                                      STORAGE_MIRROR,
                                                      STORAGE_SHARE,

@@ -215,8 +215,7 @@ static int patch_claim(struct local_volumes *l, const json_t *claim, json_t *pat
     return rc;
 }
 
-/* A scheduler of 0.11.0 selects this node again, which then keeps the claim. So does an agent, which may not
- * change claims. */
+/* A scheduler of 0.11.0 selects this node again, which then keeps the claim. */
 static void refuse(struct local_volumes *l, const json_t *claim)
 {
     if (!claim_is_refused_by(claim, l->node))
