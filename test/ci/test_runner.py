@@ -95,6 +95,7 @@ class Failures(Project):
             "shaky": "exit 1",
             "slow": "exec sleep 600",
             "violation": "echo 'seed 7, 3 nodes: violated: two blocks are final' && exit 1",
+            "ignored": "echo 'violated: a row is lost'",
             "crash": "kill -SEGV $$",
             "caught": "echo '[  ERROR   ] --- Test failed with exception: Segmentation fault(11)' && exit 1",
             "fuzzed": "echo 'Test unit written to found/crash-1' && exit 1",
@@ -115,12 +116,12 @@ class Failures(Project):
         self.e2e("broke", "ci", "[ -e broke.ran ] || { touch broke.ran; echo 'VIOLATED: a row is lost'; exit 1; }")
         output = self.runner(status=1)
         self.assertEqual(listed(output, "flaky"), {"shaky", "slow"})
-        failed = {"bad", "missing", "unnoticed", "violation", "crash", "caught", "fuzzed", "undefined", "child", "broke"}
+        failed = {"bad", "missing", "unnoticed", "violation", "ignored", "crash", "caught", "fuzzed", "undefined", "child", "broke"}
         self.assertEqual(listed(output, "failed"), failed)
         self.assertIn("    in_part: test_mounts\n", output)
         self.assertIn("    left_out: needs root\n", output)
         self.assertRegex(output, r"the sanitizer's report on child\n(?s:.*)LeakSanitizer: detected memory leaks")
-        self.assertTrue(output.endswith("4 passed, 10 failed, 2 skipped\n"), output)
+        self.assertTrue(output.endswith("4 passed, 11 failed, 2 skipped\n"), output)
         self.assertIn("a row is lost", (self.root / "build/test-run/broke/output").read_text())
         self.assertFalse((self.root / "build/test-run/good").exists())
 

@@ -24,6 +24,8 @@ VIOLATION_OR_CRASH = re.compile(
     r"|\*\*\* .* \*\*\*: terminated|Test unit written to \S*/(?:crash|leak|oom)-).*",
     re.MULTILINE,
 )
+# This one counts whatever the exit status.
+VIOLATION = re.compile(r"^.*(?:violated: |^VIOLATED:).*", re.MULTILINE)
 SKIPPED_CASE = re.compile(r"^\[  SKIPPED \] (\w+)$|^SKIPPED: (.*)", re.MULTILINE)
 DRAWN_SEED = re.compile(r"^seed (\d+)$", re.MULTILINE)
 DRAWN_SEED_E2E = re.compile(r"^seed (\d+)", re.MULTILINE)
@@ -103,6 +105,8 @@ def judge(invocation: Invocation, ended: process.Exit, output: str) -> tuple[Ver
         return Verdict.FAILED, report[0]
     if ended.status < 0 and not ended.timed_out:
         return Verdict.FAILED, f"ended by signal {-ended.status}"
+    if not invocation.expected_output and (violation := VIOLATION.search(output)):
+        return Verdict.FAILED, violation[0].strip()[:200]
     if ended.status == invocation.skip_status:
         return Verdict.SKIPPED, output.strip().rpartition("\n")[2] or "it gave no reason"
     expected = invocation.expected_output
