@@ -164,6 +164,7 @@ void node_start_local_volumes(struct node *node)
                                                   .trash = node->trash,
                                                   .client = node->storage_client,
                                                   .path = node->options.storage_path,
+                                                  .backup = node->options.backup.target,
                                                   .data_dir = node->data_dir,
                                                   .node_name = node->name};
     node->local_volumes = local_volumes_start(&options);

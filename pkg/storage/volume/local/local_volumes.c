@@ -22,6 +22,7 @@
 #include "volume/local/image_mounts.h"
 #include "volume/local/kept_lineage.h"
 #include "volume/local/local_volume_plan.h"
+#include "volume/local/nested_data.h"
 #include "volume/local/path_link.h"
 #include "volume/local/size_limit.h"
 #include "volume/local/volume_fit.h"
@@ -52,6 +53,7 @@ struct local_volumes {
     void *level_arg;
     int (*check_host)(const json_t *volume, struct err *err);
     struct volume_fit *fit;
+    struct nested_data *nested;
     struct cow_monitor *monitor;
     struct reconciler *reconciler;
 };
@@ -77,6 +79,8 @@ static void on_volume(void *arg, enum client_event event, const json_t *volume)
     if (event != CLIENT_SYNCED) {
         cow_monitor_note(l->monitor, volume, image && event != CLIENT_DELETED);
         volume_fit_note(l->fit, volume, event != CLIENT_DELETED && local_volume_is_here(volume, l->node));
+        nested_data_note(l->nested, volume,
+                         event != CLIENT_DELETED && !strcmp(local_volume_node(volume), l->node));
     }
     if (event != CLIENT_SYNCED && event != CLIENT_DELETED &&
         (needs_setup || local_volume_end(volume, NULL, l->node) != LOCAL_VOLUME_STAYS))
@@ -337,7 +341,7 @@ static int check_removable(void *arg, const json_t *volume, struct err *err)
         return err_set(err, ERR_CONFLICT, "its deletion may come from another side of a partition");
     if (!local_volume_has_own_directory(volume))
         return err_set(err, ERR_INVALID, "%s is not a directory of this volume", path);
-    if (!is_absent(path) && foreign_volume_check(volume, err))
+    if (!is_absent(path) && (foreign_volume_check(volume, err) || nested_data_check(l->nested, volume, err)))
         return err->code;
     if (!is_absent(path) && claim_volume_used(l->data_dir, path))
         return err_set(err, ERR_CONFLICT, "%s is still used by a pod", path);
@@ -435,6 +439,7 @@ struct local_volumes *local_volumes_start(const struct local_volumes_options *op
     l->level_arg = options->level_arg;
     l->check_host = options->check_host;
     l->fit = volume_fit_new(options->replica_space);
+    l->nested = nested_data_new(options->backup);
     l->monitor = cow_monitor_new(l->data_dir, l->events);
     l->reconciler = reconciler_new(&(struct reconciler_options){
         "local-volumes", l->client, .arg = l, .sync = sync_key, .gate = GATE_LOCAL,
@@ -450,6 +455,7 @@ void local_volumes_stop(struct local_volumes *l)
     reconciler_free(l->reconciler);
     cow_monitor_free(l->monitor);
     volume_fit_free(l->fit);
+    nested_data_free(l->nested);
     event_recorder_free(l->events);
     free(l->data_dir);
     free(l->root);

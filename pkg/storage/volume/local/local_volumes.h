@@ -26,6 +26,7 @@ struct local_volumes_options {
     struct client *client; /* acts as system:kube-local-volumes; outlives it */
     const char *data_dir;  /* absolute; the volumes lie in "storage" there, unless their class says where */
     const char *path;      /* instead, for new volumes that are not replicated; may be NULL */
+    const char *backup;    /* the node's backup target; may be NULL */
     const char *node_name;
     struct local_volumes_copies copies;
     bool (*has_level)(void *arg); /* whether no node can go back to a release before 0.11.0; NULL: no */

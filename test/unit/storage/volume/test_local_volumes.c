@@ -350,6 +350,7 @@ static struct {
     struct client_ops ops;
     json_t *claim, *volume;
     const char *unreadable; /* the resource whose next read fails; may be NULL */
+    const char *backup;     /* may be NULL */
     atomic_bool was_read;   /* the volume */
 } released;
 
@@ -417,8 +418,11 @@ static bool volume_exists(void)
 /* The pass in which the condition becomes true is finished. */
 static void run_provisioner_until(bool (*condition)(void))
 {
-    struct local_volumes *provisioner = local_volumes_start(&(struct local_volumes_options){
-        .client = &released.api->base, .data_dir = released.dir.path, .node_name = "node"});
+    struct local_volumes *provisioner =
+        local_volumes_start(&(struct local_volumes_options){.client = &released.api->base,
+                                                            .data_dir = released.dir.path,
+                                                            .backup = released.backup,
+                                                            .node_name = "node"});
     for (int64_t until_us = clock_mono_us() + INT64_C(20000000); !condition() && clock_mono_us() < until_us;)
         usleep(1000);
     local_volumes_stop(provisioner);
@@ -448,6 +452,26 @@ static void test_data_stays_if_its_claim_is_back(void **state)
     assert_int_equal(client_create(&released.api->base, &claim_resource, "n", released.claim, NULL, NULL), 0);
     run_provisioner_until(volume_was_read);
     assert_false(data_is_gone());
+}
+
+static void test_data_stays_while_the_backup_or_another_volume_is_in_it(void **state)
+{
+    (void)state;
+    mem_auto char *inside = mem_printf("%s/inside", local_volume_path(released.volume));
+    released.backup = inside;
+    run_provisioner_until(volume_was_read);
+    assert_false(data_is_gone());
+
+    json_auto_t *inner = jq("{'metadata':{'name':'inner'},'spec':{}}");
+    local_volume_place(inner, "node", inside);
+    assert_int_equal(client_create(&released.api->base, &volume_resource, NULL, inner, NULL, NULL), 0);
+    released.backup = NULL;
+    released.was_read = false;
+    run_provisioner_until(volume_was_read);
+    assert_false(data_is_gone());
+
+    assert_int_equal(client_delete(&released.api->base, &volume_resource, NULL, "inner", NULL, NULL), 0);
+    run_provisioner_until(data_is_gone);
 }
 
 static void test_a_volume_stays_while_a_pod_uses_its_data(void **state)
@@ -482,6 +506,7 @@ static const struct CMUnitTest tests[] = {
     RELEASED_TEST(test_a_removal_is_retried_if_the_volume_cannot_be_read),
     RELEASED_TEST(test_a_removal_is_retried_if_the_claim_cannot_be_read),
     RELEASED_TEST(test_data_stays_if_its_claim_is_back),
+    RELEASED_TEST(test_data_stays_while_the_backup_or_another_volume_is_in_it),
     RELEASED_TEST(test_a_volume_stays_while_a_pod_uses_its_data),
 };
 UNIT_MAIN(tests)
