@@ -231,6 +231,14 @@ static void check_storage_path(struct check *c)
          "%lld MiB of free disk space at %s", room, path);
 }
 
+static void check_backup_dir(struct check *c, const char *dir)
+{
+    struct statfs fs;
+    if (dir && *dir == '/' && statfs(dir, &fs) == 0)
+        tell(c, fs.f_type != TMPFS_MAGIC, WANTED, "choose a --backup on a disk",
+             "persistent file system at %s", dir);
+}
+
 static void check_disk(struct check *c)
 {
     static const char elsewhere[] = "choose a --data-dir on a writable local disk";
@@ -289,6 +297,7 @@ static bool run_checks(struct check *c)
     if (!c->node->agent)
         check_ports(c);
     check_disk(c);
+    check_backup_dir(c, node->backup.target);
     if (node->storage_path && !node->control_plane_only)
         check_storage_path(c);
     int clock_state = adjtimex(&(struct timex){.modes = 0});

@@ -84,8 +84,9 @@ static const struct help_entry options[] = {
     {"--ingress-exclusive-hosts", "Reserve each host name for the namespace whose Ingress used it first."},
 
     HELP_GROUP("Kubelet options"),
-    {"--node-label KEY=VALUE", "Label with which the node registers. Can be repeated."},
-    {"--node-taint KEY[=VALUE]:EFFECT", "Taint with which the node registers. Can be repeated."},
+    {"--node-label KEY=VALUE", "Label that the node gets once, also an existing node. Can be repeated."},
+    {"--node-taint KEY[=VALUE]:EFFECT",
+     "Taint that the node gets once, also an existing node. Can be repeated."},
     {"--hardware-labels", "Label the Node with its hardware, as Node Feature Discovery does."},
     {"--default-local-storage-path DIR", "Directory for new local-path volumes (default: storage in the data "
                                          "directory). Existing and replicated volumes stay where they are."},

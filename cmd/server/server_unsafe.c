@@ -16,6 +16,7 @@
 #include "health/unsafe_settings.h"
 #include "kubelet/pod_origin.h"
 
+#include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -78,6 +79,27 @@ static void review_retention(struct review *r, const char *option, int64_t used_
         return;
     mem_auto char *remedy = mem_printf("Write %dd for months, or %ds for minutes.", months * 31, months * 60);
     report(r, option, remedy, KEEPS_ALL, "%s is %s, which means minutes and not months", option, text);
+}
+
+/* With a misspelt KATENA_BACKUP_KEEP, the default would prune the backup. */
+static void warn_of_unknown_variables(struct review *r)
+{
+    static const char prefix[] = "KATENA_BACKUP_";
+    for (char **variable = environ; *variable; variable++) {
+        if (strncmp(*variable, prefix, strlen(prefix)) != 0)
+            continue;
+        int len = (int)strcspn(*variable, "=");
+        mem_auto char *name =
+            mem_printf("backup-%.*s", len - (int)strlen(prefix), *variable + strlen(prefix));
+        for (char *c = name; *c; c++)
+            *c = (char)(*c == '_' ? '-' : tolower((unsigned char)*c));
+        const struct server_option *option = server_options;
+        while (option->name && strcmp(option->name, name) != 0)
+            option++;
+        if (!option->name)
+            settings_mistake(r->arguments->warnings, "$%.*s is ignored: there is no option %s", len,
+                             *variable, name);
+    }
 }
 
 /* Docker's "10m" is a hundredth of a byte here. */
@@ -303,6 +325,7 @@ void server_review_unsafe(struct server_arguments *arguments, json_t *mistakes)
     review_thresholds(&r, "kubelet-arg", &arguments->node.kubelet.soft_thresholds);
     review_runtime(&r);
     if (!arguments->is_agent) {
+        warn_of_unknown_variables(&r);
         review_backup_dir(&r);
         review_retention(&r, "backup-keep", arguments->node.backup.keep_us);
         review_retention(&r, HISTORY_OPTION, arguments->node.retention_us);

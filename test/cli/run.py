@@ -386,6 +386,12 @@ class UnsafeSettings(unittest.TestCase):
             self.assert_unsafe("such as 10Mi", "--kubelet-arg", f"container-log-max-size={size}")
         self.assert_accepted(*keep, "7s", "--retention", "30m", "--kubelet-arg", "container-log-max-size=10485760")
 
+    def test_a_misspelt_variable_of_the_backup(self) -> None:
+        with mock.patch.dict(os.environ, KATENA_BACKUP_KEPP="365d", KATENA_BACKUP_KEY="none"):
+            result = katena("takes-port", "--data-dir", self.new, "--backup", str(self.root / "disk"))
+        self.assertEqual((result.returncode, result.stderr.count("is ignored")), (0, 1), result.stderr)
+        self.assertIn("$KATENA_BACKUP_KEPP is ignored", result.stderr)
+
     def test_a_node_that_has_failed_to_join_is_new(self) -> None:
         self.assert_refused("has no unit", "takes-port", "--data-dir", str(self.make("new", "chain/node.key")), "--retention=7")
 
