@@ -1,0 +1,11 @@
+# PostgreSQL on a mirrored volume keeps its rows, and can move, whatever the hosts do: a disk that is rolled back, mounts and
+# open files of other processes, and a firewall. An expansion leaves the replicas in sync.
+#
+# Tier: release
+# Areas: volumes
+# Tools: vm-storage
+. "$ROOT/e2e/lib/drbd.sh"
+drbd_begin "$ROOT/build/images/apps/postgres.tar"
+database_begin
+run_faults secondary_boots_from_an_old_disk volume_grows drain_with_a_copy_of_the_mount drain_with_an_open_file \
+    firewall_denies_by_default
