@@ -118,10 +118,11 @@ static void review_thresholds(struct review *r, const char *option, const char *
 {
     mem_auto char *items = mem_strdup(*thresholds ?: "");
     buf_auto struct buf kept = BUF_INIT;
-    char *rest = NULL, *unit = NULL;
+    char *rest = NULL;
     for (const char *item = strtok_r(items, ", ", &rest); item; item = strtok_r(NULL, ", ", &rest)) {
+        char *unit = NULL;
         double percent = strchr(item, '<') ? strtod(strchr(item, '<') + 1, &unit) : 0;
-        if (percent <= THRESHOLD_PERCENT_MAX || *unit != '%') {
+        if (!unit || *unit != '%' || percent <= THRESHOLD_PERCENT_MAX) {
             buf_printf(&kept, "%s,", item);
             continue;
         }
