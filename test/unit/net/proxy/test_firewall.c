@@ -54,7 +54,9 @@ static void check(const char *list, const char *expected)
 #define FORWARD_CHAIN                                \
     "-A katena-0123abcd -s 10.42.0.0/16 -j ACCEPT\n" \
     "-A katena-0123abcd -d 10.42.0.0/16 -j ACCEPT\n"
-#define INPUT_CHAIN "-A katena-0123abcd-in -s 10.42.0.0/16 -p tcp -m tcp --dport 6443 -j ACCEPT\n"
+#define INPUT_CHAIN                                                                \
+    "-A katena-0123abcd-in -s 10.42.0.0/16 -p tcp -m tcp --dport 6443 -j ACCEPT\n" \
+    "-A katena-0123abcd-in -i katenam -j ACCEPT\n"
 
 /* Docker: the policy, and chains that give the packet back. */
 static void test_policy_drops(void **state)
@@ -161,7 +163,8 @@ static void test_chains_are_renewed(void **state)
                   "-N katena-0123abcd-in\n"
                   "-A katena-0123abcd-in -s 10.42.0.0/16 -p tcp -m tcp --dport 7443 -j ACCEPT\n"
                   "-A katena-0123abcd-in -s 10.42.0.0/16 -p udp -m udp --dport 20053 -j ACCEPT\n"
-                  "-A katena-0123abcd-in -s 10.42.0.0/16 -p tcp -m tcp --dport 20053 -j ACCEPT\n");
+                  "-A katena-0123abcd-in -s 10.42.0.0/16 -p tcp -m tcp --dport 20053 -j ACCEPT\n"
+                  "-A katena-0123abcd-in -i katenam -j ACCEPT\n");
 }
 
 static void test_second_family(void **state)
