@@ -84,6 +84,7 @@ struct packing {
     struct chunks *to;
     json_t *before, *index;
     json_t *files_before, *files; /* of a snapshot, by inode: see copy_changes.h */
+    int64_t synced_us;            /* of a snapshot */
 };
 
 static int read_large(struct packing *p, const char *inode, int fd, const struct stat *st, struct buf *note,
@@ -103,7 +104,7 @@ static int put_large(void *arg, int fd, const struct stat *st, struct buf *note,
     struct packing *p = arg;
     mem_auto char *stamp = mem_printf("%ju %jd %jd.%ld", (uintmax_t)st->st_ino, (intmax_t)st->st_size,
                                       (intmax_t)st->st_ctime, st->st_ctim.tv_nsec);
-    bool settled = clock_wall_us() / 1000000 - st->st_ctime > SETTLED_S;
+    bool settled = (p->synced_us ?: clock_wall_us()) / 1000000 - st->st_ctime > SETTLED_S;
     mem_auto char *inode = mem_printf("%ju", (uintmax_t)st->st_ino);
     const char *known = json_at(p->files_before, inode) ? NULL : json_str(p->before, stamp);
     if (known)
@@ -149,13 +150,15 @@ int copy_folder(struct chunks *to, const char *path, json_t **index, json_t **co
 }
 
 /* A file that was not reached keeps its entry, for the next attempt. */
-int copy_snapshot(struct chunks *to, const char *path, json_t **files, json_t **index, json_t **copy,
-                  struct err *err)
+int copy_snapshot(struct chunks *to, const struct volume_snapshot *snapshot, json_t **files, json_t **index,
+                  json_t **copy, struct err *err)
 {
-    json_auto_t *before = *files;
+    json_auto_t *before = *files, *made = NULL;
     *files = json_object();
-    int rc = put_folder((struct packing){.to = to, .files_before = before, .files = *files}, path, index,
-                        copy, err);
+    const struct packing packing = {
+        .to = to, .files_before = before, .files = *files, .synced_us = snapshot->synced_us};
+    int rc = volume_snapshot_check(snapshot, put_folder(packing, snapshot->path, index, &made, err), err);
+    *copy = rc ? NULL : json_incref(made);
     if (rc && before)
         json_object_update_missing(*files, before);
     return rc;

@@ -12,6 +12,7 @@
 
 #include "backup/chunks.h"
 #include "pack/pack.h"
+#include "volume/cow/volume_snapshot.h"
 
 int copy_file(struct chunks *to, int fd, uint64_t size, struct buf *text, struct err *err);
 /* Into a new file that has its size. */
@@ -20,10 +21,10 @@ int copy_file_mark(struct repository *vault, const char *text, json_t *used, str
 
 /* *index is that of an earlier copy, or NULL, and becomes this one's. */
 int copy_folder(struct chunks *to, const char *path, json_t **index, json_t **copy, struct err *err);
-/* The same for a snapshot of a subvolume. *files is what an earlier call has left for it, or NULL, and spares
- * reading what has not changed since. */
-int copy_snapshot(struct chunks *to, const char *path, json_t **files, json_t **index, json_t **copy,
-                  struct err *err);
+/* The same for an open snapshot, which it checks afterwards. *files is what an earlier call has left for it,
+ * or NULL. On btrfs that spares reading the parts of a file that have not changed since. */
+int copy_snapshot(struct chunks *to, const struct volume_snapshot *snapshot, json_t **files, json_t **index,
+                  json_t **copy, struct err *err);
 int copy_folder_index(struct repository *vault, const json_t *copy, json_t **index, struct err *err);
 /* Into a folder that is there; durable. */
 int copy_folder_back(struct repository *vault, const json_t *copy, const char *path, struct err *err);

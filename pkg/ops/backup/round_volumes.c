@@ -2,9 +2,9 @@
  * Backs up the volumes of a group of pods as they are at one moment. The pods are frozen for it only if
  * something has changed, and never wait for the target.
  *
- * Of a subvolume, a snapshot is taken in the freeze, and read afterwards. A plain directory takes two passes.
- * The first, while the pods run, sends nearly everything to the target. The second reads the files that are
- * being written again, in the freeze, and their new data goes to a spool.
+ * Of a copy-on-write volume, a snapshot is taken in the freeze, and read afterwards. A plain directory takes
+ * two passes. The first, while the pods run, sends nearly everything to the target. The second reads the
+ * files that are being written again, in the freeze, and their new data goes to a spool.
  */
 #include "backup/round_internal.h"
 
@@ -30,9 +30,9 @@ static const struct client_resource persistent_volumes = {"", "v1", "persistentv
 
 /* The volumes of a group. */
 struct group {
-    json_t *directories, *subvolumes;     /* arrays */
-    struct subvolume_snapshot *snapshots; /* one for each of the second */
-    json_t *indexes, *copies;             /* by volume */
+    json_t *directories, *subvolumes;  /* arrays */
+    struct volume_snapshot *snapshots; /* one for each of the second */
+    json_t *indexes, *copies;          /* by volume */
 };
 
 static int run_command(struct round *r, const char *container, const char *command, struct err *err)
@@ -115,8 +115,8 @@ static int flush_subvolumes(struct round *r, struct group *g, bool *changed, str
     {
         const json_t *last = json_at(r->memory->subvolumes, kube_name(volume));
         json_t *before = json_at(r->point, "volumes", kube_name(volume));
-        struct subvolume_version version;
-        if (subvolume_flush(local_volume_path(volume), r->chunks.vault->give_up, &version, err))
+        struct volume_version version;
+        if (volume_flush(local_volume_path(volume), r->chunks.vault->give_up, &version, err))
             return err_wrap(err, "volume %s", kube_name(volume));
         if (!r->suspects && !strcmp(version.text, json_str_or_empty(last, "version")) &&
             json_equal(json_at(last, "pack"), json_at(before, "pack")))
@@ -127,12 +127,21 @@ static int flush_subvolumes(struct round *r, struct group *g, bool *changed, str
     return 0;
 }
 
+static int prepare_snapshots(struct group *g, struct err *err)
+{
+    for (size_t i = 0; i < json_array_size(g->subvolumes); i++) {
+        const json_t *volume = json_array_get(g->subvolumes, i);
+        if (volume_snapshot_prepare(&g->snapshots[i], local_volume_path(volume), "backup", err))
+            return err_wrap(err, "volume %s", kube_name(volume));
+    }
+    return 0;
+}
+
 static int take_snapshots(struct group *g, struct err *err)
 {
     int rc = 0;
     for (size_t i = 0; !rc && i < json_array_size(g->subvolumes); i++)
-        rc = subvolume_snapshot_take(&g->snapshots[i], local_volume_path(json_array_get(g->subvolumes, i)),
-                                     "backup", err);
+        rc = volume_snapshot_take(&g->snapshots[i], err);
     return rc;
 }
 
@@ -141,12 +150,13 @@ static int copy_subvolume(struct round *r, struct group *g, size_t i, int64_t ti
     const json_t *volume = json_array_get(g->subvolumes, i);
     const char *name = kube_name(volume);
     const json_t *before = json_at(r->point, "volumes", name);
-    json_t *files = json_incref(json_at(r->memory->subvolumes, name, "files")), *copy;
+    json_t *files = json_incref(json_at(r->memory->subvolumes, name, "files")), *copy = NULL;
     json_auto_t *index = json_incref(json_object_get(g->indexes, name));
-    int rc = copy_snapshot(&r->chunks, g->snapshots[i].path, &files, &index, &copy, err);
+    int rc = volume_snapshot_open(&g->snapshots[i], err)
+                 ?: copy_snapshot(&r->chunks, &g->snapshots[i], &files, &index, &copy, err);
     json_object_set_new(r->memory->subvolumes, name,
                         json_pack("{ss sO* so}", "version", rc ? "" : g->snapshots[i].version.text, "pack",
-                                  json_at(copy, "pack"), "files", files));
+                                  json_at(copy, "pack"), "files", files ?: json_object()));
     if (rc)
         return err_wrap(err, "volume %s", name);
     bool same = json_equal(json_at(copy, "pack"), json_at(before, "pack"));
@@ -172,7 +182,7 @@ static int copy_frozen(struct round *r, struct group *g, const json_t *pods, str
     struct repository vault = *r->chunks.vault;
     vault.on_access = NULL; /* it may wait for another node */
     json_t *held = NULL;
-    int rc = pods ? pod_freeze(r->setup->data_dir, pods, &held, err) ?: take_snapshots(g, err) : 0;
+    int rc = pods ? prepare_snapshots(g, err) ?: pod_freeze(r->setup->data_dir, pods, &held, err) ?: take_snapshots(g, err) : 0;
     int64_t time_us = clock_wall_us();
     struct chunks to = {&vault, r->chunks.stored, &spool, clock_mono_us() + FROZEN_MAX_S * INT64_C(1000000)};
     rc = rc ?: copy_directories(&to, g, err);
@@ -308,8 +318,7 @@ static int copy_group(struct round *r, const json_t *group, json_t *copies, stru
 {
     const json_t *volumes = json_at(group, "volumes");
     json_auto_t *directories = json_array(), *subvolumes = json_array(), *indexes = json_object();
-    mem_auto struct subvolume_snapshot *snapshots =
-        mem_calloc(json_array_size(volumes) + 1, sizeof(*snapshots));
+    mem_auto struct volume_snapshot *snapshots = mem_calloc(json_array_size(volumes) + 1, sizeof(*snapshots));
     json_t *each;
     size_t i;
     json_array_foreach(volumes, i, each)
@@ -319,12 +328,12 @@ static int copy_group(struct round *r, const json_t *group, json_t *copies, stru
         json_object_set_new(indexes, kube_name(each),
                             load_index(r, json_at(r->point, "volumes", kube_name(each))));
         bool snapshots_it =
-            local_volume_has_own_directory(each) && subvolume_can_snapshot(local_volume_path(each));
+            local_volume_has_own_directory(each) && volume_can_snapshot(local_volume_path(each));
         json_array_append(snapshots_it ? subvolumes : directories, each);
     }
     int rc = copy_moment(r, group, &(struct group){directories, subvolumes, snapshots, indexes, copies}, err);
     for (i = 0; i < json_array_size(subvolumes); i++)
-        subvolume_snapshot_delete(&snapshots[i]);
+        volume_snapshot_delete(&snapshots[i]);
     return rc;
 }
 

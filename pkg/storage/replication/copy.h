@@ -10,7 +10,7 @@
 #define KATENA_REPLICATION_COPY_H
 
 #include "blob/blob.h"
-#include "volume/cow/subvolume.h"
+#include "volume/cow/volume_snapshot.h"
 
 #include <stdatomic.h>
 
@@ -27,9 +27,9 @@ struct copy_place {
  * is to be forgotten when blobs of the last copy are removed. */
 struct copy_memory {
     json_t *files;
-    struct buf blobs;             /* an array of struct blob: those of the last copy */
-    uint64_t bytes, stored_bytes; /* about the disk space that it takes when it is restored, and as blobs */
-    struct subvolume_version version; /* if it was made of a snapshot */
+    struct buf blobs;              /* an array of struct blob: those of the last copy */
+    uint64_t bytes, stored_bytes;  /* about the disk space that it takes when it is restored, and as blobs */
+    struct volume_version version; /* if it was made of a snapshot */
 };
 void copy_forget(struct copy_memory *memory);
 
@@ -37,11 +37,12 @@ void copy_forget(struct copy_memory *memory);
  * unchanged, and after other errors it is forgotten. */
 int copy_make(const struct copy_place *at, const char *folder, struct copy_memory *memory,
               int64_t still_since_us, struct blob *index, struct err *err);
-/* Reads only the chunks of large files that have changed since the last snapshot in the memory. */
-int copy_make_of_snapshot(const struct copy_place *at, const struct subvolume_snapshot *snapshot,
+/* Of an open snapshot, which it checks afterwards. It reads only the large files that have changed since the
+ * last snapshot in the memory, and on btrfs only their changed chunks. */
+int copy_make_of_snapshot(const struct copy_place *at, const struct volume_snapshot *snapshot,
                           struct copy_memory *memory, struct blob *index, struct err *err);
 /* Whether the last copy was made of that version; *index is then set. */
-bool copy_is_current(const struct copy_memory *memory, const struct subvolume_version *version,
+bool copy_is_current(const struct copy_memory *memory, const struct volume_version *version,
                      struct blob *index);
 int copy_commit(const struct copy_place *at, const struct copy_memory *memory, struct err *err);
 

@@ -5,6 +5,7 @@
 #include "base/hex.h"
 #include "base/mem.h"
 #include "codec/json.h"
+#include "volume/cow/subvolume.h"
 
 #include <endian.h>
 #include <fcntl.h>
@@ -21,8 +22,9 @@
 struct making {
     const struct copy_place *at;
     const json_t *before;
-    json_t *files; /* by inode: {"stamp", "note"}; in a snapshot {"pieces": their fingerprints, "note"} */
-    bool still, of_snapshot;
+    json_t *files; /* by inode: {"stamp", "note"}; on btrfs {"pieces": their fingerprints, "note"} */
+    bool still;
+    const struct volume_snapshot *snapshot; /* NULL: the directory is the volume's own */
     ZSTD_CCtx *zstd;
     char *squeezed;
     struct buf uncut; /* of the pack */
@@ -91,6 +93,8 @@ static int add_file_piece(void *arg, uint64_t offset, const char *data, size_t l
 static bool will_show_changes(const struct making *m, int fd, const struct stat *st)
 {
     struct statfs fs;
+    if (m->snapshot)
+        return st->st_ctime + SETTLED_S < m->snapshot->synced_us / 1000000;
     return !m->still && st->st_ctime + SETTLED_S < clock_wall_us() / 1000000 && fstatfs(fd, &fs) == 0 &&
            fs.f_type != TMPFS_MAGIC && sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WRITE_AND_WAIT) == 0;
 }
@@ -106,9 +110,11 @@ static void set_old_pieces(struct making *m, const json_t *known)
     m->old_count = json_string_length(json_object_get(known, "note")) / sizeof(*m->old);
 }
 
-static int put_live_file(struct making *m, int fd, const struct stat *st, struct err *err)
+/* Each snapshot has another device number. */
+static int put_file_by_time(struct making *m, int fd, const struct stat *st, struct err *err)
 {
-    mem_auto char *inode = mem_printf("%jx.%jx", (uintmax_t)st->st_dev, (uintmax_t)st->st_ino);
+    mem_auto char *inode =
+        mem_printf("%jx.%jx", m->snapshot ? 0 : (uintmax_t)st->st_dev, (uintmax_t)st->st_ino);
     mem_auto char *stamp =
         mem_printf("%jd %jd.%ld", (intmax_t)st->st_size, (intmax_t)st->st_ctime, st->st_ctim.tv_nsec);
     json_t *known = json_object_get(m->before, inode);
@@ -161,11 +167,10 @@ static int put_snapshot_file(struct making *m, int fd, const struct stat *st, st
     const json_t *known = json_object_get(m->before, inode);
     buf_auto struct buf pieces = BUF_INIT;
     size_t first = m->file_pieces.len;
+    if (subvolume_list_pieces(fd, &pieces, err))
+        return put_file_by_time(m, fd, st, err);
     set_old_pieces(m, known);
-    int rc = subvolume_list_pieces(fd, &pieces, err)
-                 ? pack_read_pieces(fd, (uint64_t)st->st_size, add_file_piece, m, err)
-                 : put_changed_pieces(m, fd, (uint64_t)st->st_size, &pieces, json_object_get(known, "pieces"),
-                                      err);
+    int rc = put_changed_pieces(m, fd, (uint64_t)st->st_size, &pieces, json_object_get(known, "pieces"), err);
     json_object_set_new(m->files, inode,
                         json_pack("{so so}", "pieces", json_stringn_nocheck(buf_str(&pieces), pieces.len),
                                   "note", new_note(m, first)));
@@ -176,7 +181,7 @@ static int put_file(void *arg, int fd, const struct stat *st, struct buf *note, 
 {
     struct making *m = arg;
     size_t first = m->file_pieces.len;
-    int rc = (m->of_snapshot ? put_snapshot_file : put_live_file)(m, fd, st, err);
+    int rc = (m->snapshot ? put_snapshot_file : put_file_by_time)(m, fd, st, err);
     buf_append(note, buf_str(&m->file_pieces) + first, m->file_pieces.len - first);
     m->bytes +=
         MIN((uint64_t)st->st_size, (m->file_pieces.len - first) / sizeof(struct copy_piece) * PACK_PIECE);
@@ -274,16 +279,19 @@ int copy_make(const struct copy_place *at, const char *folder, struct copy_memor
                 err);
 }
 
-int copy_make_of_snapshot(const struct copy_place *at, const struct subvolume_snapshot *snapshot,
+int copy_make_of_snapshot(const struct copy_place *at, const struct volume_snapshot *snapshot,
                           struct copy_memory *memory, struct blob *index, struct err *err)
 {
-    int rc = make(&(struct making){.at = at, .of_snapshot = true}, snapshot->path, memory, 0, index, err);
-    if (!rc)
+    int rc = make(&(struct making){.at = at, .snapshot = snapshot}, snapshot->path, memory, 0, index, err);
+    rc = volume_snapshot_check(snapshot, rc, err);
+    if (rc)
+        copy_forget(memory);
+    else
         memory->version = snapshot->version;
     return rc;
 }
 
-bool copy_is_current(const struct copy_memory *memory, const struct subvolume_version *version,
+bool copy_is_current(const struct copy_memory *memory, const struct volume_version *version,
                      struct blob *index)
 {
     if (!memory->files || strcmp(memory->version.text, version->text) != 0)

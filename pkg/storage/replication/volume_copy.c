@@ -1,7 +1,7 @@
 /*
- * Copies a volume of this node as it is at one moment. The pods of a subvolume are frozen for a snapshot,
- * which is read afterwards. Those of a plain directory are frozen while the files that they write to are
- * read.
+ * Copies a volume of this node as it is at one moment. The pods of a copy-on-write volume are frozen for a
+ * snapshot, which is read afterwards. Those of a plain directory are frozen while the files that they write
+ * to are read.
  *
  * One volume is read at a time, so that a frozen pod has the disk to itself. Long copies take turns.
  */
@@ -82,25 +82,26 @@ static int find_pods(const struct copying *c, json_t **pods, struct err *err)
     return rc;
 }
 
-static int copy_subvolume(struct copying *c, struct err *err)
+static int copy_from_snapshot(struct copying *c, struct err *err)
 {
-    struct subvolume_snapshot snapshot = {0};
-    struct subvolume_version version;
+    struct volume_snapshot snapshot = {0};
+    struct volume_version version;
     json_auto_t *pods = NULL;
     json_t *held = NULL;
-    if (subvolume_flush(c->path, c->place.stopping, &version, err))
+    if (volume_flush(c->path, c->place.stopping, &version, err))
         return err->code;
     if (copy_is_current(c->memory, &version, c->index))
         return 0;
-    int rc = find_pods(c, &pods, err) ?: pod_freeze(c->keep->data_dir, pods, &held, err);
-    rc = rc ?: subvolume_snapshot_take(&snapshot, c->path, c->place.shelf, err);
+    int rc = volume_snapshot_prepare(&snapshot, c->path, c->place.shelf, err) ?: find_pods(c, &pods, err);
+    rc = rc ?: pod_freeze(c->keep->data_dir, pods, &held, err) ?: volume_snapshot_take(&snapshot, err);
     pod_thaw(c->keep->data_dir, held);
+    rc = rc ?: volume_snapshot_open(&snapshot, err);
     if (!rc) {
         begin_turn(c);
         rc = copy_make_of_snapshot(&c->place, &snapshot, c->memory, c->index, err);
         end_turn(c);
     }
-    subvolume_snapshot_delete(&snapshot);
+    volume_snapshot_delete(&snapshot);
     return rc;
 }
 
@@ -174,7 +175,7 @@ int replication_copy(struct replication *k, const struct copy_place *at, const j
     c.place.yield_arg = &c;
     int rc =
         size_limit_open(volume, err)
-            ?: (subvolume_can_snapshot(c.path) ? copy_subvolume(&c, err) : copy_directory(&c, known, err));
+            ?: (volume_can_snapshot(c.path) ? copy_from_snapshot(&c, err) : copy_directory(&c, known, err));
     if (rc && !replication_was_too_slow(err->message))
         return rc;
     struct err why;

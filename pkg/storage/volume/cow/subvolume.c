@@ -1,7 +1,6 @@
 /* See subvolume.h; subvolume_pieces.c has the fingerprints. */
 #include "volume/cow/subvolume.h"
 
-#include "base/clock.h"
 #include "base/fnv.h"
 #include "base/hex.h"
 #include "base/mem.h"
@@ -24,8 +23,6 @@
 #include <unistd.h>
 
 #define SNAPSHOT_PREFIX ".katena-snapshot-"
-#define FLUSHED_US 100000 /* a sync that is quicker has found little to write */
-#define FLUSHES_MAX 10
 
 static int open_dir(const char *path)
 {
@@ -105,7 +102,7 @@ bool subvolume_has_identity(const char *path, const char *identity)
     return now && identity && !strcmp(now, identity);
 }
 
-static int read_version(const char *path, bool of_source, struct subvolume_version *out, struct err *err)
+static int read_version(const char *path, bool of_source, struct volume_version *out, struct err *err)
 {
     struct btrfs_ioctl_get_subvol_info_args info;
     char uuid[2 * BTRFS_UUID_SIZE + 1];
@@ -116,21 +113,8 @@ static int read_version(const char *path, bool of_source, struct subvolume_versi
     return 0;
 }
 
-/* Each sync writes what came during the one before. That gets less, unless the pods write as fast as the
- * disk. */
-int subvolume_flush(const char *path, const atomic_bool *stop, struct subvolume_version *out, struct err *err)
+int subvolume_version(const char *path, struct volume_version *out, struct err *err)
 {
-    flow_auto_fd int fd = open_dir(path);
-    int64_t before_us = INT64_MAX;
-    for (int i = 0; i < FLUSHES_MAX; i++) {
-        int64_t began_us = clock_mono_us();
-        if (fd < 0 || syncfs(fd) != 0)
-            return err_set_errno(err, "sync %s", path);
-        int64_t took_us = clock_mono_us() - began_us;
-        if (took_us < FLUSHED_US || took_us > before_us || (stop && *stop))
-            break;
-        before_us = took_us;
-    }
     return read_version(path, false, out, err);
 }
 
@@ -143,34 +127,28 @@ static void destroy(int parent, const char *name)
     ioctl(parent, BTRFS_IOC_SNAP_DESTROY, &args);
 }
 
-int subvolume_snapshot_take(struct subvolume_snapshot *out, const char *path, const char *purpose,
-                            struct err *err)
+int subvolume_snapshot_take(const char *path, const char *purpose, char **snapshot,
+                            struct volume_version *version, struct err *err)
 {
-    mem_auto char *real = realpath(path, NULL);
-    if (!real)
-        return err_set_errno(err, "open %s", path);
-    flow_auto_fd int source = open_dir(real), parent = open_parent(real);
+    flow_auto_fd int source = open_dir(path), parent = open_parent(path);
     struct btrfs_ioctl_vol_args_v2 args = {.fd = source, .flags = BTRFS_SUBVOL_RDONLY};
     snprintf(args.name, sizeof(args.name), SNAPSHOT_PREFIX "%016" PRIx64,
-             fnv64_text(fnv64_text(FNV64_START, real), purpose));
+             fnv64_text(fnv64_text(FNV64_START, path), purpose));
     if (source >= 0 && parent >= 0)
         destroy(parent, args.name);
     if (source < 0 || parent < 0 || ioctl(parent, BTRFS_IOC_SNAP_CREATE_V2, &args) != 0)
         return err_set_errno(err, "create a snapshot of %s", path);
-    out->path = mem_printf("%s/%s", dirname(real), args.name);
+    mem_auto char *held = mem_strdup(path);
+    *snapshot = mem_printf("%s/%s", dirname(held), args.name);
     if (!subvolume_can_snapshot(path))
         return err_set(err, ERR_CONFLICT, "a subvolume was created in %s", path);
-    return read_version(out->path, true, &out->version, err);
+    return read_version(*snapshot, true, version, err);
 }
 
-void subvolume_snapshot_delete(struct subvolume_snapshot *snapshot)
+void subvolume_snapshot_delete(const char *snapshot)
 {
-    if (!snapshot->path)
-        return;
-    flow_auto_fd int parent = open_parent(snapshot->path);
-    destroy(parent, strrchr(snapshot->path, '/') + 1);
-    free(snapshot->path);
-    snapshot->path = NULL;
+    flow_auto_fd int parent = open_parent(snapshot);
+    destroy(parent, strrchr(snapshot, '/') + 1);
 }
 
 void subvolume_snapshots_delete_left(const char *dir)

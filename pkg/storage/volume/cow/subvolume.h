@@ -9,8 +9,8 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "volume/cow/volume_snapshot.h"
 
-#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -25,25 +25,14 @@ int subvolume_create(const char *path, struct err *err);
 char *subvolume_identity(const char *path);
 bool subvolume_has_identity(const char *path, const char *identity);
 
-/* Differs between two subvolumes, and after any change that has been synced. A snapshot has that of its
- * source. */
-struct subvolume_version {
-    char text[56];
-};
+int subvolume_version(const char *path, struct volume_version *out, struct err *err);
 
-/* Syncs until little is left to write, so that a snapshot right afterwards is quick. */
-int subvolume_flush(const char *path, const atomic_bool *stop, struct subvolume_version *out,
-                    struct err *err);
-
-/* A read-only snapshot beside its subvolume. Begins as zeros. */
-struct subvolume_snapshot {
-    char *path;
-    struct subvolume_version version;
-};
-/* A subvolume has one for each purpose, which is any text; an earlier one is deleted. */
-int subvolume_snapshot_take(struct subvolume_snapshot *out, const char *path, const char *purpose,
-                            struct err *err);
-void subvolume_snapshot_delete(struct subvolume_snapshot *snapshot);
+/* Makes a read-only snapshot beside a subvolume, whose path has no links. There is one for each purpose,
+ * which is any text; an earlier one is deleted. *snapshot, its path, is the caller's, also after a failure.
+ */
+int subvolume_snapshot_take(const char *path, const char *purpose, char **snapshot,
+                            struct volume_version *version, struct err *err);
+void subvolume_snapshot_delete(const char *snapshot);
 /* Those in a directory, which a process that was killed has left. */
 void subvolume_snapshots_delete_left(const char *dir);
 

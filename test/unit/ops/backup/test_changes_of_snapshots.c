@@ -13,17 +13,19 @@ static struct err err;
 /* Returns how many bytes it has read. */
 static long long copy_and_compare(struct chunks *to, json_t **files)
 {
-    struct subvolume_snapshot snapshot = {0};
+    struct volume_snapshot snapshot = {0};
     json_auto_t *index = NULL, *changed = NULL, *no_index = NULL, *whole = NULL;
-    assert_int_equal(subvolume_snapshot_take(&snapshot, "v", "test", &err), 0);
+    assert_int_equal(volume_snapshot_prepare(&snapshot, "v", "test", &err), 0);
+    assert_int_equal(volume_snapshot_take(&snapshot, &err), 0);
+    assert_int_equal(volume_snapshot_open(&snapshot, &err), 0);
     long long before = bytes_read();
-    assert_int_equal(copy_snapshot(to, snapshot.path, files, &index, &changed, &err), 0);
+    assert_int_equal(copy_snapshot(to, &snapshot, files, &index, &changed, &err), 0);
     long long read = bytes_read() - before;
     size_t stored = json_object_size(to->stored);
     assert_int_equal(copy_folder(to, "v", &no_index, &whole, &err), 0);
     assert_string_equal(json_str(changed, "pack"), json_str(whole, "pack"));
     assert_int_equal(json_object_size(to->stored), stored);
-    subvolume_snapshot_delete(&snapshot);
+    volume_snapshot_delete(&snapshot);
     return read;
 }
 

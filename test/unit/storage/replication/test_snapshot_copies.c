@@ -17,25 +17,27 @@ static struct err err;
 /* Returns how many bytes it has read. */
 static long long copy_and_compare(struct copy_memory *memory)
 {
-    struct subvolume_snapshot snapshot = {0};
+    struct volume_snapshot snapshot = {0};
     struct copy_memory none = {0};
     struct blob changed, whole;
-    assert_int_equal(subvolume_snapshot_take(&snapshot, "v", "test", &err), 0);
+    assert_int_equal(volume_snapshot_prepare(&snapshot, "v", "test", &err), 0);
+    assert_int_equal(volume_snapshot_take(&snapshot, &err), 0);
+    assert_int_equal(volume_snapshot_open(&snapshot, &err), 0);
     long long before = bytes_read();
     assert_int_equal(copy_make_of_snapshot(&place, &snapshot, memory, &changed, &err), 0);
     long long read = bytes_read() - before;
     assert_int_equal(copy_make(&place, "v", &none, 0, &whole, &err), 0);
     assert_string_equal(changed.digest, whole.digest);
     copy_forget(&none);
-    subvolume_snapshot_delete(&snapshot);
+    volume_snapshot_delete(&snapshot);
     return read;
 }
 
 static bool is_current(const struct copy_memory *memory)
 {
-    struct subvolume_version version;
+    struct volume_version version;
     struct blob index;
-    assert_int_equal(subvolume_flush("v", NULL, &version, &err), 0);
+    assert_int_equal(volume_flush("v", NULL, &version, &err), 0);
     return copy_is_current(memory, &version, &index);
 }
 
