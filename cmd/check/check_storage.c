@@ -8,14 +8,13 @@
 
 #define COUNT(array) (sizeof(array) / sizeof(*(array)))
 
-enum { EXT4 = 1, BTRFS = 2, DRBD = 4, NFS = 8 };
+enum { EXT4 = 1, SNAPSHOTS = 2, DRBD = 4, NFS = 8 };
 
 static const struct {
     unsigned users;
     const char *name, *package;
 } programs[] = {
     {EXT4, "mkfs.ext4", "e2fsprogs"},
-    {BTRFS, "mkfs.btrfs", "btrfs-progs"},
     {DRBD, "drbdsetup", "drbd-utils"},
     {NFS, "ganesha.nfsd", "nfs-ganesha-vfs"},
 };
@@ -25,8 +24,11 @@ static const struct {
     const char *name;
     const char *sign; /* exists if it is loaded or built in */
 } modules[] = {
-    {EXT4 | BTRFS, "loop", "/sys/module/loop"}, {BTRFS, "btrfs", "/sys/fs/btrfs"},
-    {DRBD, "drbd", "/sys/module/drbd"},         {DRBD, "wireguard", "/sys/module/wireguard"},
+    {EXT4, "loop", "/sys/module/loop"},
+    {SNAPSHOTS, "dm-snapshot", "/sys/module/dm_snapshot"},
+    {DRBD, "btrfs", "/sys/fs/btrfs"},
+    {DRBD, "drbd", "/sys/module/drbd"},
+    {DRBD, "wireguard", "/sys/module/wireguard"},
     {NFS, "nfsv4", "/sys/module/nfsv4"},
 };
 
@@ -34,9 +36,9 @@ static const struct {
     const char *name;
     unsigned needs;
 } kinds[] = {
-    {"the classes local-path and kept", 0}, {"classes with sizeLimit: Always", EXT4},
-    {"classes with copyOnWrite", BTRFS},    {"the class mirrored", BTRFS | DRBD},
-    {"ReadWriteMany claims", BTRFS | NFS},
+    {"the classes local-path and kept", 0},         {"classes with sizeLimit: Always", EXT4},
+    {"classes with copyOnWrite", EXT4 | SNAPSHOTS}, {"the class mirrored", EXT4 | DRBD},
+    {"ReadWriteMany claims", EXT4 | NFS},
 };
 
 static void list_item(struct buf *list, const char *prefix, const char *name)

@@ -201,6 +201,7 @@ both_lose_power() {
     power_cut "$passive"
     power_on_both
     wait_for 600 sql "select 1"
+    check_equal "$(primary)" "$active"
 }
 
 # The one that returns waits a minute for the other.
@@ -375,11 +376,36 @@ drain_with_a_copy_of_the_mount() {
     on "$active" vm systemctl stop holder
 }
 
-# The node cannot be the secondary until that process ends.
 drain_with_an_open_file() {
     on "$active" vm 'systemd-run --unit=reader --working-directory="$(echo /var/lib/katena/storage/.images/*/data-*)" sleep 3000'
     primary_is_drained
+    wait_for "$PATIENCE" is_in_sync
     on "$active" vm systemctl stop reader
+}
+
+# A clone is made from a snapshot of the replica. Its class gives it an image, which is replicated from snapshots in turn.
+database_is_cloned() {
+    sort acknowledged >before-clone
+    nk 1 create -f - <<Y
+{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: images}, provisioner: katena.io/kept,
+ volumeBindingMode: WaitForFirstConsumer, parameters: {every: 10s, copyOnWrite: "true"}}
+---
+{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: clone}, spec: {storageClassName: images, accessModes: [ReadWriteOnce],
+ resources: {requests: {storage: 500Mi}}, dataSource: {kind: PersistentVolumeClaim, name: data-db-0}}}
+---
+{apiVersion: v1, kind: Pod, metadata: {name: clone}, spec: {nodeSelector: {kubernetes.io/hostname: node$active}, hostNetwork: true,
+ securityContext: {runAsUser: 65534}, volumes: [{name: d, persistentVolumeClaim: {claimName: clone}}], terminationGracePeriodSeconds: 1,
+ containers: [{name: c, image: "katena.local/postgres:1", volumeMounts: [{name: d, mountPath: /data}],
+  command: [sh, -c, "rm -f /data/pg/postmaster.pid; exec postgres -D /data/pg -k /tmp -h 0.0.0.0 -p 5433"]}]}}
+Y
+    PGPORT=5433 wait_for "$PATIENCE" sql_at "$active" "select 1"
+    PGPORT=5433 sql_at "$active" "select id from rows" | sort >found
+    check_no_output comm -23 before-clone found
+    check_equal "$(PGPORT=5433 sql_at "$active" "create extension amcheck; select count(*) from verify_heapam('rows')")" 0
+    nk 1 wait --for=condition=Kept pvc/clone --timeout="${PATIENCE}s"
+    check_output_lacks NotCopyOnWrite nk 1 events --for pvc/clone
+    check_equal "$(on "$active" vm 'grep -c "^/dev/dm-.*/.images/" /proc/mounts')" 2
+    nk 1 delete pod/clone pvc/clone storageclass/images
 }
 
 firewall_denies_by_default() {

@@ -1,4 +1,4 @@
-# What the tests of replicated volumes share: a cluster, a class that is quick and copy-on-write, and a StatefulSet "db" with the
+# What the tests of replicated volumes share: a cluster, a class that is quick, and a StatefulSet "db" with the
 # claim data-db-0.
 . "$ROOT/e2e/lib/netns.sh"
 trap net_finish EXIT
@@ -24,7 +24,7 @@ kind: StorageClass
 metadata: {name: quick}
 provisioner: katena.io/kept
 volumeBindingMode: WaitForFirstConsumer
-parameters: {every: 2s, failoverAfter: 1s, copyOnWrite: "true"}
+parameters: {every: 2s, failoverAfter: 1s}
 EOF
 }
 

@@ -242,10 +242,10 @@ static int await_cluster(struct node *node, struct err *err)
     }
 }
 
-bool node_agent_has_level(const struct node *node)
+uint32_t node_agent_level(const struct node *node)
 {
     json_auto_t *state = uplink_state(node->agent->uplink);
-    return json_int_or(0, state, "level") >= AGENT_FEATURES_LEVEL;
+    return (uint32_t)json_int_or(0, state, "level");
 }
 
 static int learn_cluster(struct node *node, struct err *err)
@@ -265,7 +265,7 @@ static int learn_cluster(struct node *node, struct err *err)
     node->options.wireguard |= a->server_encrypts;
     node->pod_ranges = mem_strdup(json_str_or_empty(state, "podRanges"));
     node_follow_start(node);
-    a->has_features = node_agent_has_level(node);
+    a->has_features = node_agent_level(node) >= AGENT_FEATURES_LEVEL;
     a->allows_ingress = node_is_allowed(own, AGENT_ALLOW_INGRESS);
     a->allows_hardware_labels = node_is_allowed(own, AGENT_ALLOW_HARDWARE_LABELS);
     if (node->options.hardware_labels && !a->allows_hardware_labels)

@@ -61,8 +61,8 @@ static inline bool node_has_all_features(const struct node *node)
 {
     return !node->agent || node->agent->has_features;
 }
-/* Whether that holds for an agent by the latest state of its server. Any thread. */
-bool node_agent_has_level(const struct node *node);
+/* The cluster's feature level, by the latest state of an agent's server. Any thread. */
+uint32_t node_agent_level(const struct node *node);
 
 /* Replaces the options that only a server can provide. */
 void node_agent_adapt_proxy(struct proxy_options *options);

@@ -10,6 +10,7 @@
 #include "codec/json.h"
 #include "context/pod_range_settings.h"
 #include "context/internal_object.h"
+#include "helpers/agent_protocol.h"
 #include "node/node_agent.h"
 #include "pki/client_cert.h"
 #include "request/revocations.h"
@@ -139,7 +140,7 @@ bool node_follow_is_outdated(struct node *node)
 {
     uint64_t expirations;
     (void)!read(node->follow_fd, &expirations, sizeof(expirations));
-    if (!node_has_all_features(node) && node_agent_has_level(node)) {
+    if (!node_has_all_features(node) && node_agent_level(node) >= AGENT_FEATURES_LEVEL) {
         log_info("node", "restarting with the features of the cluster's new level");
         return true;
     }

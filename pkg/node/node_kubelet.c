@@ -51,8 +51,9 @@ static json_t *network_annotations(const struct node *node)
 static json_t *declared_features(const struct node *node)
 {
     bool copies = !(node->options.disabled & NODE_STORAGE);
-    return json_pack("[s* s* s*]", copies ? NEEDS_COPIES : NULL,
-                     copies && drbd_is_installed() ? NEEDS_MIRRORS : NULL,
+    bool mirrors = copies && drbd_is_installed();
+    return json_pack("[s* s* s* s*]", copies ? NEEDS_COPIES : NULL, mirrors ? NEEDS_MIRRORS : NULL,
+                     mirrors ? NEEDS_EXT4_MIRRORS : NULL,
                      copies && node->agent && node->agent->has_features ? NEEDS_OWN_COPIES : NULL);
 }
 

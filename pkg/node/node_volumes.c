@@ -132,11 +132,10 @@ void node_stop_snapshotter(struct node *node)
     snapshotter_stop(node->snapshotter);
 }
 
-static bool has_level(void *arg)
+static uint32_t level_of(void *arg)
 {
     const struct node *node = arg;
-    return node->agent ? node_agent_has_level(node)
-                       : ledger_available_level(node->ledger) >= STORAGE_COW_LEVEL;
+    return node->agent ? node_agent_level(node) : ledger_available_level(node->ledger);
 }
 
 static int check_host(const json_t *volume, struct err *err)
@@ -157,7 +156,7 @@ void node_start_local_volumes(struct node *node)
 {
     const struct local_volumes_options options = {.copies = node->keep ? replication_hooks(node->keep)
                                                                        : (struct local_volumes_copies){0},
-                                                  .has_level = has_level,
+                                                  .level = level_of,
                                                   .level_arg = node,
                                                   .check_host = check_host,
                                                   .replica_space = replica_space,

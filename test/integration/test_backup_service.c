@@ -359,7 +359,7 @@ static void test_an_image_that_a_failed_restore_cannot_remove_keeps_its_link(voi
     (void)state;
     mem_auto char *dir = interrupt_restore(),
                   *point = mem_printf("%s/" COW_IMAGES "/%0*d", n.storage, COW_ID_LEN, 0),
-                  *data = cow_subvolume_in(point);
+                  *data = cow_data_in(point);
     assert_int_equal(symlink(data, dir), 0);
     put_file("storage/" COW_IMAGES, "no path leads through a file");
     refused(restore_claim("node", "old", LATEST), strerror(ENOTDIR));

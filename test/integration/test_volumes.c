@@ -341,10 +341,10 @@ static void test_a_claim_without_a_class_gets_a_later_default(void **state)
 
 static atomic_bool lacks_drbd;
 
-static bool has_level(void *arg)
+static uint32_t level_of(void *arg)
 {
     (void)arg;
-    return true;
+    return STORAGE_COW_LEVEL;
 }
 
 static int check_drbd(const json_t *volume, struct err *err)
@@ -361,7 +361,7 @@ static void restart_for_mirrored(void)
     provisioner = local_volumes_start(&(struct local_volumes_options){.client = c.client,
                                                                       .data_dir = c.api.dir,
                                                                       .node_name = "node",
-                                                                      .has_level = has_level,
+                                                                      .level = level_of,
                                                                       .check_host = check_drbd});
 }
 

@@ -27,7 +27,7 @@ static inline void edited_volume_make(struct scratch *scratch)
     if (unshare(CLONE_NEWNS) || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL))
         skip();
     scratch_make(scratch);
-    if (cow_make(scratch_file(scratch, "v"), 0, &err))
+    if (cow_make(scratch_file(scratch, "v"), COW_BTRFS, 0, &err))
         fail_msg("%s", err.message);
     assert_int_equal(chdir(scratch->path), 0);
 }

@@ -21,5 +21,5 @@ wait_for 120 nk 1 get serviceaccount default
 nk 1 run hello --image katena.local/busybox:1 --restart Never --overrides '{"spec": {"nodeSelector": {"disk": "ssd"}}}' -- echo "it runs"
 wait_equal 120 "node2 Succeeded" nk 1 get pod hello -o 'jsonpath={.spec.nodeName} {.status.phase}'
 wait_equal 60 "it runs" nk 1 logs hello
-check_equal "$(level)" 8
+check_equal "$(level)" 9
 "$KATENA" upgrade finish --data-dir "$(net_dir 1)" # as scripts for earlier releases do

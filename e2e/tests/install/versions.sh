@@ -106,7 +106,7 @@ done
 upgrade finish
 wait_equal 30 "${after/0/8}" programs
 check_contains "$(upgrade status)" "The upgrade is finished."
-check_fails "the cluster already has feature level 8" upgrade finish
+check_fails "the cluster already has feature level 9" upgrade finish
 change_program 2 "$first_release"
 wait_for 30 grep "the upgrade of the cluster is finished, and it runs 0.1.0" "$TEST_DIR/node2.log"
 nk 2 create configmap alone >/dev/null

@@ -12,7 +12,7 @@ check_fails "apt install containerd" env PATH=/nowhere "$KATENA" check
 
 echo "what a storage class lacks is a note"
 check_contains "$report" "ok       volumes for the classes local-path and kept"
-check_contains "$report" "ok       volumes for classes with copyOnWrite"
+check_contains "$report" "ok       volumes for classes with sizeLimit: Always"
 mkdir modules
 printf '#!/bin/sh\n[ "$*" = "--dry-run wireguard" ]\n' >modules/modprobe
 chmod +x modules/modprobe

@@ -44,7 +44,7 @@ echo "a program's first write raises the feature level"
 level() { nk 1 get --raw /katena/v1/upgrade | jq .level; }
 check_equal "$(level)" 0
 as program 1 create configmap lock --from-literal holder=nobody -o json >lock.json
-check_equal "$(level)" 8
+check_equal "$(level)" 9
 LEASE='{apiVersion: coordination.k8s.io/v1, kind: Lease, metadata: {name: flux}, spec: {holderIdentity: a, leaseDurationSeconds: 15}}'
 as flux 1 create -f - <<<"$LEASE"
 wait_for 60 net_agree

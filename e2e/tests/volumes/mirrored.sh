@@ -39,11 +39,19 @@ request() { nk "$ASKED" patch pvc data-db-0 -p "spec: {resources: {requests: {st
 request 10Ti
 wait_contains 60 "more free disk space" mirrored message
 request 400Mi
-wait_equal 60 "400Mi 400Mi" nk "$ASKED" get pvc data-db-0 -o 'jsonpath={.status.capacity.storage} {.status.allocatedResources.storage}'
-in_db "$ASKED" "fallocate -l 300M /data/large && rm /data/large && echo two >>/data/rows"
+if setpriv --dump | grep -q 'bounding.*sys_resource'; then
+    wait_equal 60 "400Mi 400Mi" nk "$ASKED" get pvc data-db-0 -o 'jsonpath={.status.capacity.storage} {.status.allocatedResources.storage}'
+    in_db "$ASKED" "fallocate -l 300M /data/large && rm /data/large"
+else
+    wait_contains 60 "needs CAP_SYS_RESOURCE" mirrored message
+    request 200Mi # a replica has that much from the start
+    wait_equal 60 200Mi nk "$ASKED" get pvc data-db-0 -o 'jsonpath={.status.capacity.storage}'
+fi
+in_db "$ASKED" "echo two >>/data/rows"
 
 echo "it is almost full"
-in_db "$ASKED" "sync -f /data && fallocate -l 380M /data/large && sync -f /data"
+free_mib=$(in_db "$ASKED" "df -m /data" | awk 'END { print $4 }')
+in_db "$ASKED" "fallocate -l $((free_mib - 10))M /data/large"
 wait_for 60 told "$ASKED" VolumeAlmostFull
 wait_contains 60 'katena_troubles{reason="DiskFills"} 1' nk "$active" get --raw '/metrics?troubles=true'
 in_db "$ASKED" "rm /data/large"

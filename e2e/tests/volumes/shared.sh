@@ -21,11 +21,13 @@ read_from() { in_net "$1" timeout 10 nfs-cat "$(url "$2")"; }
 servers() { pgrep -fc "ganesha.nfsd -f $TEST_DIR/" || true; }
 
 nk 1 create -f - <<<'{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: files},
-    spec: {storageClassName: kept, accessModes: [ReadWriteMany], resources: {requests: {storage: 1Gi}}}}'
+    spec: {storageClassName: kept, accessModes: [ReadWriteMany], resources: {requests: {storage: 32Mi}}}}'
 pod near 2
 nk 1 wait --for=condition=Ready pod/near --timeout=120s
 nk 1 exec near -- sh -c 'echo one >/v/a'
 check_equal "$(servers)" 0
+check_fails "No space left" nk 1 exec near -- fallocate -l 40M /v/large
+nk 1 exec near -- rm /v/large
 
 echo "a pod on another node"
 pod far 3

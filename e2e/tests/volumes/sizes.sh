@@ -57,7 +57,7 @@ for way in "${ways[@]}"; do
     check_fails "${full[$way]}" write "$way" 20
     ask "$way" 64Mi
     if [ "$way" = image ] && ! may_resize; then
-        wait_for 60 told 'Permission denied to resize'
+        wait_for 60 told 'needs CAP_SYS_RESOURCE'
         check_equal "$(blockdev --getsize64 "$(losetup -nO NAME -j image/*.img)")" $((64 << 20))
         continue
     fi

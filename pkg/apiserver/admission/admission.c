@@ -66,6 +66,7 @@ static const struct step {
     {FILL, UPDATE, "", "pods", admission_pod_update},
     {FILL, CREATE, "", "nodes", admission_node},
     {FILL, CREATE, "", "persistentvolumes", admission_volume},
+    {FILL, UPDATE, "", "persistentvolumes", admission_volume_conversion},
     {FILL, UPDATE, "storage.k8s.io", "storageclasses", admission_storage_class},
     {FILL, CREATE, "storage.k8s.io", "volumeattributesclasses", admission_attributes_class},
     {FILL, CREATE, "", "persistentvolumeclaims", admission_claim},

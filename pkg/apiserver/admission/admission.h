@@ -47,6 +47,7 @@ int admission_definition_scope(struct api_call *call, json_t *definition);
 int admission_custom(struct api_call *call, json_t *object);
 int admission_node(struct api_call *call, json_t *node);
 int admission_volume(struct api_call *call, json_t *volume);
+int admission_volume_conversion(struct api_call *call, json_t *volume);
 int admission_volume_cow(struct api_call *call, json_t *volume);
 int admission_storage_class(struct api_call *call, json_t *class);
 int admission_attributes_class(struct api_call *call, json_t *class);

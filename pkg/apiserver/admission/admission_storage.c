@@ -37,8 +37,22 @@ int admission_volume(struct api_call *call, json_t *volume)
     return 0;
 }
 
+/* The server chooses the format of a conversion, since it knows the level. */
+int admission_volume_conversion(struct api_call *call, json_t *volume)
+{
+    if (kube_annotation(volume, STORAGE_CONVERT) && !kube_annotation(call->live, STORAGE_CONVERT))
+        json_set_str(json_at(volume, "metadata", "annotations"), STORAGE_CONVERT,
+                     call_require_level(call, STORAGE_EXT4_LEVEL) ? STORAGE_EXT4 : "true");
+    return 0;
+}
+
 int admission_volume_cow(struct api_call *call, json_t *volume)
 {
+    if (storage_has_ext4(volume) && !storage_has_ext4(call->live) &&
+        !call_require_level(call, STORAGE_EXT4_LEVEL))
+        return call_forbidden(call, admission_name(volume),
+                              "ext4 images require feature level %d, and " FEATURE_LEVEL_ADVICE,
+                              STORAGE_EXT4_LEVEL);
     bool begins = local_volume_wants_cow(volume) && !local_volume_wants_cow(call->live);
     if ((!begins && !kube_annotation(volume, STORAGE_CONVERT)) || call_require_level(call, STORAGE_COW_LEVEL))
         return 0;

@@ -220,6 +220,7 @@ static const struct json_shape volume_annotations[] = {
     {RETAINED_SWAP_ERROR, JSON_SHAPE_TEXT, .max = ERR_MESSAGE_MAX},
     {STORAGE_CONVERT_ERROR, JSON_SHAPE_TEXT, .max = ERR_MESSAGE_MAX},
     {LOCAL_COPY_ON_WRITE, JSON_SHAPE_NAME, .max = 16},
+    {STORAGE_IMAGE_FORMAT, JSON_SHAPE_NAME, .max = 16},
 };
 
 static int check_retained_record(const json_t *volume, const json_t *old, struct err *err)

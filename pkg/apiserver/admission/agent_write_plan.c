@@ -314,8 +314,8 @@ static bool is_harmless_on_volume(const char *key, const void *arg)
 {
     (void)arg;
     return !strstr(key, "katena.io/") || has_prefix(key, "kept.katena.io/") ||
-           is_listed(key, LIST(STORAGE_LIMITED_BY, STORAGE_SHARED, TRASH_ANNOTATION, TRASH_RESTORED_FROM,
-                               "katena.io/backup", "katena.io/path-link"));
+           is_listed(key, LIST(STORAGE_LIMITED_BY, STORAGE_IMAGE_FORMAT, STORAGE_SHARED, TRASH_ANNOTATION,
+                               TRASH_RESTORED_FROM, "katena.io/backup", "katena.io/path-link"));
 }
 
 /* A claim that is restored from the trash names its volume. */

@@ -279,6 +279,11 @@ bool needs_mirrors_met(const json_t *node)
     return declares(node, NEEDS_MIRRORS) && needs_copies_met(node);
 }
 
+bool needs_ext4_mirrors_met(const json_t *node)
+{
+    return needs_mirrors_met(node) && declares(node, NEEDS_EXT4_MIRRORS);
+}
+
 bool needs_replicas_met(const json_t *node)
 {
     return declares(node, NEEDS_COPIES) && node_is_allowed(node, AGENT_ALLOW_REPLICAS);

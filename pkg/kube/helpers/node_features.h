@@ -29,6 +29,7 @@
 #define NEEDS_FLEX "FlexVolumes"
 #define NEEDS_COPIES "VolumeCopies"          /* replicated volumes, and snapshots */
 #define NEEDS_MIRRORS "MirroredVolumes"      /* it has DRBD and WireGuard */
+#define NEEDS_EXT4_MIRRORS "Ext4Replicas"    /* an agent of 0.11.0 can mount only those of btrfs */
 #define NEEDS_OWN_COPIES "AgentVolumeCopies" /* without it, an agent has only the replicas of others */
 /* On a Node that katena runs, of whatever release. */
 #define NEEDS_OWN_NODE "katena.io/api-endpoint"
@@ -53,6 +54,7 @@ bool needs_source_met(const json_t *source, const json_t *node);
 
 bool needs_copies_met(const json_t *node);
 bool needs_mirrors_met(const json_t *node);
+bool needs_ext4_mirrors_met(const json_t *node);
 /* Whether it can and may hold replicas of other nodes' volumes. */
 bool needs_replicas_met(const json_t *node);
 

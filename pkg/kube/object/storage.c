@@ -66,6 +66,11 @@ bool storage_replicates(const char *provisioner)
     return !strcmp(provisioner, STORAGE_KEPT) || !strcmp(provisioner, STORAGE_MIRRORED);
 }
 
+bool storage_has_ext4(const json_t *volume)
+{
+    return !strcmp(json_str_or_empty(volume, "metadata", "annotations", STORAGE_IMAGE_FORMAT), STORAGE_EXT4);
+}
+
 bool storage_is_mirrored(const json_t *volume)
 {
     return !strcmp(json_str_or_empty(volume, "metadata", "annotations", STORAGE_MADE_BY), STORAGE_MIRRORED);

@@ -29,7 +29,12 @@
 /* On a class of replicated volumes: the default of its parameter copyOnWrite. Only 0.11.0 has set it. */
 #define STORAGE_COW_DEFAULT "katena.io/copy-on-write"
 #define STORAGE_COW_LEVEL 8
-/* On a local volume: its node is to make it copy-on-write; and why it could not. */
+/* On a local volume: its images and replicas are made with ext4, and have its capacity. Otherwise btrfs. */
+#define STORAGE_IMAGE_FORMAT "katena.io/image-format"
+#define STORAGE_EXT4 "ext4"
+#define STORAGE_EXT4_LEVEL 9
+/* On a local volume: its node is to make it copy-on-write, with the value STORAGE_EXT4 in that format; and
+ * why it could not. */
 #define STORAGE_CONVERT "katena.io/convert"
 #define STORAGE_CONVERT_ERROR "katena.io/convert-error"
 
@@ -84,6 +89,7 @@ bool storage_names_class(const json_t *claim);
 bool storage_is_built_in(const char *provisioner);
 bool storage_is_kept(const json_t *volume);
 bool storage_is_mirrored(const json_t *volume);
+bool storage_has_ext4(const json_t *volume); /* see STORAGE_IMAGE_FORMAT */
 /* Whether it is either: the volumes of that provisioner change their node, and are in the data directory. */
 bool storage_replicates(const char *provisioner);
 bool storage_is_replicated(const json_t *volume);

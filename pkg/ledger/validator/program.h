@@ -20,7 +20,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define PROGRAM_LEVEL 8           /* of this program */
+#define PROGRAM_LEVEL 9           /* of this program */
 #define PROGRAM_LEVEL_COUNTERS 2  /* limits of counters bind blocks, and rebased claims need not fit */
 #define PROGRAM_LEVEL_SEALING 3   /* Secrets may be sealed with later keys */
 #define PROGRAM_LEVEL_LOST 4      /* a validator may be Lost */

@@ -157,6 +157,8 @@ json_t *backup_restored_volume(const json_t *original, const json_t *claim, cons
         return NULL;
     if (local_volume_wants_cow(original))
         json_set_str(json_at(volume, "metadata", "annotations"), LOCAL_COPY_ON_WRITE, "true");
+    if (storage_has_ext4(original))
+        json_set_str(json_at(volume, "metadata", "annotations"), STORAGE_IMAGE_FORMAT, STORAGE_EXT4);
     if (storage_is_shared(original))
         local_volume_set_shared(volume);
     json_t *spec = json_at(volume, "spec");

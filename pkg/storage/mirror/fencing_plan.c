@@ -74,11 +74,12 @@ static enum fencing_step stay_primary(const struct fencing_view *v)
     return needs_grant || d->replicated != v->in_sync ? FENCING_AWAIT : FENCING_IDLE;
 }
 
+/* When both nodes have booted, a takeover would make the other replica be retained. */
 static bool needs_takeover(const struct fencing_view *v)
 {
     if (v->drbd.link != DRBD_CONNECTED)
         return v->peer_is_late && !may_be_outdated(v);
-    return !v->drbd.peer_primary || v->drbd.peer_disk == DRBD_DISKLESS || v->forced;
+    return (!v->drbd.peer_primary && !v->defers) || v->drbd.peer_disk == DRBD_DISKLESS || v->forced;
 }
 
 static enum fencing_step stay_secondary(const struct fencing_view *v)

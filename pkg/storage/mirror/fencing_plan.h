@@ -34,10 +34,11 @@ struct fencing_view {
     bool granted;
 
     struct drbd_status drbd;
-    bool has_peer;      /* the record says how to reach it */
-    bool same_peer;     /* DRBD is set up for that one */
-    bool peer_is_late;  /* there has been no connection for the failover time */
-    bool peer_is_gone;  /* nor for the time that a boot may take */
+    bool has_peer;     /* the record says how to reach it */
+    bool same_peer;    /* DRBD is set up for that one */
+    bool peer_is_late; /* there has been no connection for the failover time */
+    bool peer_is_gone; /* nor for the time that a boot may take */
+    bool defers; /* it is unverified, and its peer has had little time to be promoted since they connected */
     bool has_last_data; /* nothing better than this replica is to be had, whatever its state */
     bool mounted;
     bool never_mounted;    /* since it has taken over */

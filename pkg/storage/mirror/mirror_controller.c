@@ -209,6 +209,7 @@ static int reconcile(struct pass *p, int64_t *again_us, struct err *err)
                                 .leader = p->leader,
                                 .resyncs = p->controller->resyncs,
                                 .servers = p->partition.members,
+                                .is_ext4 = storage_has_ext4(p->volume),
                                 .lacks_quorum = !p->partition.quorum};
     view.unpaired_us = time_of(
         p, "alone", mirror_has_state(p->record, json_str_or_empty(p->record, "primary"), MIRROR_ALONE));

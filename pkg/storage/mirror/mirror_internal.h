@@ -38,7 +38,7 @@ struct mirror_volume {
     bool granted;
     bool has_witness;      /* since it was last connected, it has not been without the majority for long */
     bool may_lack_commits; /* it has lost that while half of the servers could have been the majority */
-    int64_t disconnected_us, awaiting_us, outdated_us;
+    int64_t connected_us, disconnected_us, awaiting_us, outdated_us;
     int64_t majority_us;   /* since when this node has been in it */
     int64_t quorum_us;     /* and has had a quorum */
     int64_t unattached_us; /* when it last had no resource */
@@ -108,6 +108,7 @@ bool mirror_may_write(const struct mirror_pass *p);
 
 /* ---- mirror_verify.c ---- */
 
+bool mirror_is_own_replica_verified(const struct mirror_pass *p);
 /* Before the replica is attached: notes that it has to be verified. */
 int mirror_note_attachment(struct mirror_pass *p, struct err *err);
 /* For a replica that takes over: changes the note, and does not save it. */

@@ -36,9 +36,10 @@ static int create(struct mirror_pass *p, const char *id, const json_t *size, con
     p->unable = began_us < m->create_due_us;
     if (p->unable)
         return (*err = m->create_error).code;
+    const struct replica_source filling = {source, cow_format_of(p->volume),
+                                           reconciler_stopping(n->reconciler)};
     int rc = mirror_prepare_host(n, err) ?: mirror_update_network(n, true, err)
-                 ?: replica_create(&p->replica, id, replica_size(storage_size(size)), source,
-                                   reconciler_stopping(n->reconciler), err);
+                 ?: replica_create(&p->replica, id, replica_size(storage_size(size)), source ? &filling : NULL, err);
     mem_auto char *retained = rc == ERR_TOO_LARGE ? replica_retained(&p->replica) : NULL;
     if (retained)
         err_wrap(err, "beside the retained image %s, which you can delete after inspecting it", retained);
@@ -122,7 +123,7 @@ static int end(struct mirror_pass *p, replica_end_fn *how, struct err *err)
     p->repeats = true;
     mem_auto char *path = how == replica_retain ? replica_retained(&p->replica) : NULL;
     mem_auto char *message = mem_printf("Node %s may have had writes that the volume lacks. Its replica is "
-                                        "retained as the btrfs image %s",
+                                        "retained as the image %s",
                                         n->name, path ?: "");
     if (path)
         mirror_event(p, EVENT_WARNING, "ImageRetained", message);
@@ -141,13 +142,6 @@ static int dissolve(struct mirror_pass *p, struct err *err)
     return mirror_remove_source(p, err) ?: end(p, replica_dissolve, err);
 }
 
-/* For a replica that is probably damaged. This can recur, so it is not retained beside another. */
-static int discard(struct mirror_pass *p, struct err *err)
-{
-    mem_auto char *retained = replica_retained(&p->replica);
-    return end(p, retained ? replica_delete : replica_retain, err);
-}
-
 /* Another node is the primary now, and this one was the last time that it knew. */
 static int yield(struct mirror_pass *p, struct err *err)
 {
@@ -155,7 +149,7 @@ static int yield(struct mirror_pass *p, struct err *err)
     bool in_sync = json_bool_at(p->record, "inSync");
     if (json_bool_at(note, "unmounted") && !json_bool_at(p->record, "stale") &&
         mirror_primary_writes(p->record))
-        return discard(p, err);
+        return end(p, replica_retain, err);
     if (json_bool_at(note, "unconfirmed") || json_bool_at(p->record, "stale") ||
         json_int_or(0, p->record, "epoch") <= json_int_or(0, note, "epoch"))
         return end(p, replica_retain, err);

@@ -20,6 +20,7 @@
 #define WITNESS_FAILOVER_US (12 * MIRROR_SECOND)
 #define BOOT_US (60 * MIRROR_SECOND)   /* how long a node that has booted waits for its peer to boot */
 #define MERGE_US (180 * MIRROR_SECOND) /* and, after a partition, for the peer's commits or its replica */
+#define DEFER_US (15 * MIRROR_SECOND)
 #define MAINTENANCE_US (3600 * MIRROR_SECOND)
 #define MOUNT_TRIES 3
 #define CONNECT_PAUSE_US (2 * MIRROR_SECOND)
@@ -57,6 +58,7 @@ static int64_t update_memory(struct mirror_pass *p)
     struct mirror_volume *m = p->memory;
     bool connected = p->drbd.link == DRBD_CONNECTED;
     m->disconnected_us = connected ? 0 : m->disconnected_us ?: clock_mono_us();
+    m->connected_us = connected ? m->connected_us ?: clock_mono_us() : 0;
     m->unattached_us = p->drbd.disk == DRBD_NO_DISK ? clock_mono_us() : m->unattached_us;
     int64_t alone_us = connected ? 0 : clock_mono_us() - m->disconnected_us;
     m->has_witness = connected || (m->has_witness && (p->partition.majority || alone_us < WITNESS_US));
@@ -110,6 +112,7 @@ static struct fencing_view view_of(struct mirror_pass *p, const json_t *connecti
         .peer_is_late = alone_us >= (side->quorum ? FAILOVER_US : WITNESS_FAILOVER_US) &&
                         clock_mono_us() - p->memory->majority_us >= FAILOVER_US,
         .peer_is_gone = alone_us >= BOOT_US && clock_mono_us() - p->memory->unattached_us >= BOOT_US,
+        .defers = !mirror_is_own_replica_verified(p) && clock_mono_us() - p->memory->connected_us < DEFER_US,
         .has_last_data = json_at(note, "epoch") || json_at(note, "source") ||
                          (json_bool_at(record, "stale") && p->drbd.disk == DRBD_OUTDATED),
         .mounted = mounted,
@@ -307,7 +310,7 @@ int mirror_step(struct mirror_pass *p, struct err *err)
         return err->code;
     bool awaits_time = v.is_primary
                            ? json_at(p->record, "target") || json_bool_at(p->replica.note, "unconfirmed")
-                           : v.in_sync && v.drbd.link != DRBD_CONNECTED;
+                           : v.in_sync && (v.drbd.link != DRBD_CONNECTED || !v.drbd.peer_primary);
     if (step == FENCING_AWAIT || awaits_time || v.halting)
         mirror_poll(p);
     if (step == FENCING_IDLE)

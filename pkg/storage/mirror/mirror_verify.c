@@ -29,6 +29,11 @@ static bool is_verified(const struct mirror_pass *p, const json_t *holder)
            mirror_is_verified(p->record, attachment);
 }
 
+bool mirror_is_own_replica_verified(const struct mirror_pass *p)
+{
+    return is_verified(p, p->replica.note);
+}
+
 /* ---- the note ---- */
 
 int mirror_note_attachment(struct mirror_pass *p, struct err *err)
@@ -67,7 +72,8 @@ void mirror_report_verification(json_t *entry, const json_t *note)
 
 /* ---- which replica is retained ---- */
 
-/* After a power cut of both nodes, equal fingerprints show that the successor has had the last write. */
+/* After a shutdown of both nodes, and for btrfs after a power cut, equal fingerprints show that the successor
+ * has had the last write. */
 bool mirror_doubts_successor(const struct mirror_pass *p)
 {
     const char *of_successor = json_str(peer_entry(p), "unverifiedTakeover");

@@ -115,8 +115,8 @@ static const char *best_candidate(const struct pairing_view *v)
     json_object_foreach(v->nodes, name, node)
     {
         if (mirror_is_member(v->record, name) || json_at(v->record, "refused", name) || !is_ready(v, name) ||
-            !needs_mirrors_met(node) || !needs_replicas_met(node) || (must_fit && !fits_pods(v, name)) ||
-            score_of(v, name, node) <= best_score)
+            !(v->is_ext4 ? needs_ext4_mirrors_met : needs_mirrors_met)(node) || !needs_replicas_met(node) ||
+            (must_fit && !fits_pods(v, name)) || score_of(v, name, node) <= best_score)
             continue;
         best = name;
         best_score = score_of(v, name, node);
@@ -372,7 +372,7 @@ struct pairing_condition pairing_condition(const struct pairing_view *v)
     if (retaining)
         return (struct pairing_condition){
             false, "ImageRetained",
-            mem_printf("Node %s may have had writes that the volume lacks. Inspect the btrfs image %s there, "
+            mem_printf("Node %s may have had writes that the volume lacks. Inspect the image %s there, "
                        "and delete it",
                        retaining, json_str(v->record, "replicas", retaining, "retained"))};
     const json_t *secondary = json_at(v->nodes, secondary_of(v));

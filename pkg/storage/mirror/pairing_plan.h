@@ -25,6 +25,7 @@ struct pairing_view {
     int64_t unpaired_us; /* since this pair was made, or was last connected */
     int64_t awaited_us;  /* for so long pairing_awaits_connection has held for this pair */
     uint32_t servers;
+    bool is_ext4;
     bool lacks_quorum; /* the other servers may have a later record */
 };
 

@@ -5,11 +5,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "codec/json.h"
-#include "pack/disk_reserve.h"
 #include "pack/flow.h"
 #include "pack/pack.h"
-#include "volume/cow/cow.h"
-#include "volume/cow/subvolume.h"
+#include "volume/block/ext4.h"
 #include "volume/local/loop_image.h"
 #include "volume/volume.h"
 
@@ -20,48 +18,26 @@
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/param.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #define MIB (UINT64_C(1) << 20)
 #define SIZE_MIN (256 * MIB)        /* btrfs resizes to no less */
-#define METADATA_SHARE 16           /* of btrfs */
 #define BYTES_PER_BITMAP_BYTE 32768 /* of DRBD */
-#define SUPERBLOCK_OFFSET 65536     /* btrfs rewrites it at each commit and each fsync */
-#define SUPERBLOCK_SIZE 4096
+#define BTRFS_SUPERBLOCK_OFFSET 65536
+#define BTRFS_SUPERBLOCK_SIZE 4096
 
 /* ---- creating ---- */
 
+/* Both nodes compute it, and may run different releases. */
 uint64_t replica_size(int64_t capacity)
 {
-    uint64_t bytes = (uint64_t)MAX(capacity, 0);
-    return MAX(roundup(bytes + bytes / METADATA_SHARE, MIB), SIZE_MIN);
-}
-
-/* A copy of the data directory, or a discard, leaves holes. */
-static int allocate(const char *path, uint64_t bytes, struct err *err)
-{
-    struct stat st;
-    flow_auto_fd int fd = open(path, O_RDWR | O_CLOEXEC);
-    if (fd < 0 || fstat(fd, &st) != 0)
-        return err_set_errno(err, "open %s", path);
-    uint64_t backed = MIN((uint64_t)st.st_size, (uint64_t)st.st_blocks * S_BLKSIZE);
-    if (backed >= bytes)
-        return 0;
-    uint64_t lacking = disk_reserve_lacking(path, bytes - backed);
-    if (lacking)
-        return err_set(err, ERR_TOO_LARGE, "the replica needs %ju MiB more free disk space",
-                       (uintmax_t)(lacking / MIB + 1));
-    if (fallocate(fd, 0, 0, (off_t)bytes) != 0 || fsync(fd) != 0)
-        return err_set_errno(err, "allocate %s", path);
-    loop_image_refresh_all(path);
-    return 0;
+    return MAX(ext4_image_size(capacity), SIZE_MIN);
 }
 
 int replica_grow(const struct replica *r, uint64_t bytes, struct err *err)
 {
-    return allocate(r->metadata, roundup(bytes / BYTES_PER_BITMAP_BYTE, MIB) + MIB, err)
-               ?: allocate(r->image, bytes, err);
+    return loop_image_allocate(r->metadata, roundup(bytes / BYTES_PER_BITMAP_BYTE, MIB) + MIB, err)
+               ?: loop_image_allocate(r->image, bytes, err);
 }
 
 int replica_reserve(const struct replica *r, struct err *err)
@@ -69,33 +45,36 @@ int replica_reserve(const struct replica *r, struct err *err)
     return replica_reserve_note(r, err) ?: volume_make_dirs(r->point, 0755, err);
 }
 
-static int fill(const struct replica *r, const char *source, const atomic_bool *stop, struct err *err)
+static int fill(const struct replica *r, const struct replica_source *source, struct err *err)
 {
-    mem_auto char *data = cow_subvolume_in(r->point);
-    if (cow_open(source, err) || cow_format(r->image, err) ||
-        loop_image_mount(r->image, r->point, "btrfs", "loop," COW_MOUNT_OPTIONS, err))
+    mem_auto char *data = cow_data_in(r->point);
+    if (cow_open(source->path, err) || cow_format(r->image, source->format, err))
         return err->code;
-    int rc = subvolume_create(data, err) ?: pack_copy_folder(source, data, stop, err);
+    if (source->format == COW_EXT4
+            ? loop_image_mount(r->image, r->point, "ext4", "loop," EXT4_MOUNT_OPTION, err)
+            : loop_image_mount(r->image, r->point, "btrfs", "loop," COW_MOUNT_OPTIONS, err))
+        return err->code;
+    int rc = cow_make_data(r->point, err) ?: pack_copy_folder(source->path, data, source->stop, err);
     return loop_image_unmount(r->point, 0, rc ? NULL : err) ?: rc;
 }
 
 /* A restore from a backup may have put a directory there. */
 static int make_link(const struct replica *r, struct err *err)
 {
-    mem_auto char *data = cow_subvolume_in(r->point), *aside = mem_printf("%s.restored", r->link);
+    mem_auto char *data = cow_data_in(r->point), *aside = mem_printf("%s.restored", r->link);
     if (rename(r->link, aside) == 0)
         log_warn("storage", "volume %s has newer data on another node: remove %s unless you need it",
                  r->volume, aside);
     return symlink(data, r->link) == 0 && flow_sync(r->root) ? 0 : err_set_errno(err, "link %s", r->link);
 }
 
-int replica_create(struct replica *r, const char *id, uint64_t bytes, const char *source,
-                   const atomic_bool *stop, struct err *err)
+int replica_create(struct replica *r, const char *id, uint64_t bytes, const struct replica_source *source,
+                   struct err *err)
 {
-    int rc = replica_begin_note(r, id, source, err) ?: cow_create_file(r->image, err) ?: cow_create_file(r->metadata, err);
+    int rc = replica_begin_note(r, id, source ? source->path : NULL, err) ?: cow_create_file(r->image, err) ?: cow_create_file(r->metadata, err);
     rc = rc ?: replica_grow(r, bytes, err);
     if (!rc && source)
-        rc = fill(r, source, stop, err);
+        rc = fill(r, source, err) ?: replica_grow(r, bytes, err); /* which may have punched holes */
     rc = rc ?: drbd_create_metadata(&r->resource, r->metadata, err) ?: make_link(r, err);
     json_object_set_new(r->note, "whole", json_true());
     rc = rc ?: replica_save(r, err) ?: replica_reserve(r, err);
@@ -109,15 +88,20 @@ bool replica_is_whole(const struct replica *r)
     return json_bool_at(r->note, "whole") && access(r->image, F_OK) == 0 && access(r->metadata, F_OK) == 0;
 }
 
-/* The loop device writes past the page cache. */
+/* btrfs rewrites its superblock at each commit and each fsync, and ext4 at each mount and unmount. The loop
+ * device writes past the page cache. */
 char *replica_fingerprint(const struct replica *r)
 {
-    char block[SUPERBLOCK_SIZE], text[FINGERPRINT_MAX];
+    unsigned char block[BTRFS_SUPERBLOCK_SIZE];
+    char text[FINGERPRINT_MAX];
     flow_auto_fd int fd = open(r->image, O_RDONLY | O_CLOEXEC);
     posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
-    if (pread(fd, block, sizeof(block), SUPERBLOCK_OFFSET) != sizeof(block))
+    bool is_ext4 = ext4_is_in(r->image);
+    off_t offset = is_ext4 ? EXT4_SUPERBLOCK_OFFSET : BTRFS_SUPERBLOCK_OFFSET;
+    ssize_t size = is_ext4 ? EXT4_SUPERBLOCK_SIZE : BTRFS_SUPERBLOCK_SIZE;
+    if (pread(fd, block, (size_t)size, offset) != size || (is_ext4 && !ext4_is_clean(block)))
         return NULL;
-    fingerprint(text, block, sizeof(block));
+    fingerprint(text, block, (size_t)size);
     return mem_strdup(text);
 }
 

@@ -28,6 +28,7 @@
 #define KATENA_MIRROR_REPLICA_H
 
 #include "mirror/drbd.h"
+#include "volume/cow/cow.h"
 
 #include <jansson.h>
 #include <stdatomic.h>
@@ -61,16 +62,22 @@ int replica_remove_note(struct replica *r, struct err *err);
 /* The size of the image of a volume with that capacity. */
 uint64_t replica_size(int64_t capacity);
 
-/* With a source directory it gets a file system with its contents. Otherwise it is empty. */
-int replica_create(struct replica *r, const char *id, uint64_t bytes, const char *source,
-                   const atomic_bool *stop, struct err *err);
+struct replica_source {
+    const char *path; /* a directory */
+    enum cow_format format;
+    const atomic_bool *stop;
+};
+/* With a source it gets a file system with its contents. With NULL it is empty. */
+int replica_create(struct replica *r, const char *id, uint64_t bytes, const struct replica_source *source,
+                   struct err *err);
 /* Whether its files exist. */
 bool replica_is_whole(const struct replica *r);
 /* Does nothing if it is that large, and has no holes. */
 int replica_grow(const struct replica *r, uint64_t bytes, struct err *err);
 /* Creates what a takeover would otherwise need disk space for, if that is missing. */
 int replica_reserve(const struct replica *r, struct err *err);
-/* A text that changes with each write that the file system has synced, the caller's; NULL: unreadable. */
+/* A text that changes with each write that the file system has synced, the caller's. NULL: there is none, as
+ * for an ext4 that was not unmounted. */
 char *replica_fingerprint(const struct replica *r);
 
 /* Three ways to end it. The second leaves a copy-on-write volume at the link. The third leaves the image

@@ -6,7 +6,9 @@
 #include "base/mounts.h"
 #include "codec/json.h"
 #include "pack/flow.h"
-#include "volume/cow/cow.h"
+#include "volume/block/block_snapshot.h"
+#include "volume/block/detached_mount.h"
+#include "volume/block/ext4.h"
 #include "volume/cow/subvolume.h"
 #include "volume/local/loop_image.h"
 #include "volume/volume.h"
@@ -27,19 +29,18 @@
 #define POD_DIRECTORY "*/pods/*-*-*-*-*/*"
 
 /* A mount that is not attached anywhere yet; -1: errno tells why not. */
-static int open_file_system(const char *device)
+static int open_file_system(const char *backing)
 {
-    flow_auto_fd int context = fsopen("btrfs", FSOPEN_CLOEXEC);
-    if (context < 0 || fsconfig(context, FSCONFIG_SET_STRING, "source", device, 0) != 0 ||
-        fsconfig(context, FSCONFIG_SET_FLAG, "nodiscard", NULL, 0) != 0 ||
-        fsconfig(context, FSCONFIG_CMD_CREATE, NULL, NULL, 0) != 0)
-        return -1;
-    return fsmount(context, FSMOUNT_CLOEXEC, MOUNT_ATTR_NOATIME);
+    if (!ext4_is_in(backing))
+        return detached_mount_open("btrfs", backing, "nodiscard");
+    mem_auto char *device = NULL;
+    flow_auto_fd int held = ext4_open_device(backing, &device);
+    return detached_mount_open("ext4", device, EXT4_MOUNT_OPTION);
 }
 
 int replica_mount(const struct replica *r, struct err *err)
 {
-    mem_auto char *data = cow_subvolume_in(r->point);
+    mem_auto char *data = cow_data_in(r->point);
     if (volume_make_dirs(r->point, 0755, err))
         return err->code;
     flow_auto_fd int root = open_file_system(r->resource.device);
@@ -55,11 +56,12 @@ int replica_mount(const struct replica *r, struct err *err)
 
 /* A container with a hostPath above the mount point has a copy of the mount. Removing the directory detaches
  * those in all mount namespaces. */
-static int unmount_and_demote(const struct replica *r, int flags, struct err *err)
+static int unmount_and_demote(const struct replica *r, bool force, struct err *err)
 {
-    if (loop_image_unmount(r->point, flags, err))
+    if (loop_image_unmount(r->point, force ? MNT_DETACH : 0, err))
         return err->code;
     mkdir(r->point, 0755);
+    block_release(r->resource.device, force);
     return drbd_demote(&r->resource, err);
 }
 
@@ -70,7 +72,7 @@ int replica_release(const struct replica *r, struct err *err)
         if (fd < 0 || (syncfs(fd) != 0 && errno != EROFS))
             return err_set_errno(err, "sync %s", r->point);
     }
-    return unmount_and_demote(r, 0, err) ? err->code = ERR_EXISTS : 0;
+    return unmount_and_demote(r, false, err) ? err->code = ERR_EXISTS : 0;
 }
 
 int replica_disconnect(const struct replica *r, struct err *err)
@@ -81,27 +83,27 @@ int replica_disconnect(const struct replica *r, struct err *err)
 
 /* ---- deposing ---- */
 
-/* A container has the subvolume, or a part of it, as the root of a mount. The host has such mounts too, for
- * subPaths, but only in the directories of pods. */
-static bool is_user(const char *pid, const char *subvolume)
+/* A container has the volume's directory, or a part of it, as the root of a mount. The host has such mounts
+ * too, for subPaths, but only in the directories of pods. */
+static bool is_user(const char *pid, const char *directory)
 {
     mem_auto char *path = mem_printf("/proc/%s/mountinfo", pid);
     buf_auto struct buf text = BUF_INIT;
-    if (file_read(&text, path, NULL) || !strstr(buf_str(&text), subvolume))
+    if (file_read(&text, path, NULL) || !strstr(buf_str(&text), directory))
         return false;
     for (char *rest = (char *)text.data, *line; (line = strsep(&rest, "\n"));) {
         const char *root = NULL;
         for (int field = 0; field < 4; field++)
             root = strsep(&line, " ");
         const char *point = strsep(&line, " ");
-        if (point && !strncmp(root, subvolume, strlen(subvolume)) && fnmatch(POD_DIRECTORY, point, 0) != 0)
+        if (point && !strncmp(root, directory, strlen(directory)) && fnmatch(POD_DIRECTORY, point, 0) != 0)
             return true;
     }
     return false;
 }
 
 /* Adds those that it kills to an object, by their ids. */
-static int kill_new_users(const char *subvolume, json_t *killed, struct err *err)
+static int kill_new_users(const char *directory, json_t *killed, struct err *err)
 {
     DIR *processes = opendir("/proc");
     if (!processes)
@@ -111,7 +113,7 @@ static int kill_new_users(const char *subvolume, json_t *killed, struct err *err
         if (pid <= 1 || pid == getpid() || json_at(killed, entry->d_name))
             continue;
         flow_auto_fd int process = (int)syscall(SYS_pidfd_open, pid, 0);
-        if (!is_user(entry->d_name, subvolume))
+        if (!is_user(entry->d_name, directory))
             continue;
         if (process < 0 || syscall(SYS_pidfd_send_signal, process, SIGKILL, NULL, 0) != 0)
             kill(pid, SIGKILL);
@@ -125,7 +127,7 @@ static int kill_new_users(const char *subvolume, json_t *killed, struct err *err
  * SIGKILL never sees that. One may have forked meanwhile, so the search is repeated. */
 static int kill_users(const struct replica *r, struct err *err)
 {
-    mem_auto char *data = cow_subvolume_in(r->point);
+    mem_auto char *data = cow_data_in(r->point);
     json_auto_t *killed = json_object();
     for (size_t before = SIZE_MAX; before != json_object_size(killed);) {
         before = json_object_size(killed);
@@ -140,7 +142,7 @@ int replica_depose(const struct replica *r, const struct drbd_status *status, st
     if (kill_users(r, err) || (status->link != DRBD_STANDALONE && replica_disconnect(r, err)) ||
         (status->disk != DRBD_DISKLESS && drbd_detach(&r->resource, err)) || drbd_resume(&r->resource, err))
         return err->code;
-    return unmount_and_demote(r, MNT_DETACH, err);
+    return unmount_and_demote(r, true, err);
 }
 
 int replica_down(const struct replica *r, struct err *err)
@@ -175,20 +177,33 @@ static int trim_image(const struct replica *r, uint64_t bytes, struct err *err)
     return 0;
 }
 
+static int grow_btrfs(const char *point, struct err *err)
+{
+    flow_auto_fd int fd = open(point, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return fd >= 0 && ioctl(fd, BTRFS_IOC_RESIZE, &(struct btrfs_ioctl_vol_args){.name = "max"}) == 0 &&
+                   syncfs(fd) == 0
+               ? 0
+               : err_set_errno(err, "resize %s", point);
+}
+
 int replica_expand(const struct replica *r, uint64_t bytes, bool is_alone, bool *done, struct err *err)
 {
     *done = false;
     uint64_t before = device_size(r);
     if (!before)
         return err_set(err, ERR_IO, "cannot read the size of %s", r->resource.device);
+    bool is_ext4 = ext4_is_in(r->resource.device);
+    *done = is_ext4 && ext4_size_in(r->image) >= bytes; /* a small claim has more than it asks for */
+    if (*done)
+        return 0;
+    if (is_ext4 && ext4_check_growable(err))
+        return err->code;
     if (before < bytes && (trim_image(r, bytes, err) || drbd_resize(&r->resource, is_alone, err)))
         return err->code;
-    if (device_size(r) < bytes) /* the peer's image has not grown yet */
+    uint64_t after = device_size(r);
+    if (after < bytes) /* the peer's image has not grown yet */
         return 0;
-    flow_auto_fd int fd = open(r->point, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0 || ioctl(fd, BTRFS_IOC_RESIZE, &(struct btrfs_ioctl_vol_args){.name = "max"}) != 0 ||
-        syncfs(fd) != 0)
-        return err_set_errno(err, "resize %s", r->point);
-    *done = true;
-    return 0;
+    int rc = is_ext4 ? ext4_grow(r->point, after, err) : grow_btrfs(r->point, err);
+    *done = !rc;
+    return rc;
 }

@@ -22,6 +22,35 @@ static char *other_path(const json_t *volume)
     return mem_printf("%s" LOCAL_CONVERTING, local_volume_path(volume));
 }
 
+static enum cow_format wanted_format(const json_t *volume)
+{
+    return !strcmp(kube_annotation(volume, STORAGE_CONVERT), STORAGE_EXT4) ? COW_EXT4 : COW_BTRFS;
+}
+
+/* A subvolume of the host is as good as an image. */
+static bool is_converted(const json_t *volume)
+{
+    const char *path = local_volume_path(volume);
+    mem_auto char *image = cow_image_of(path);
+    return cow_is_ext4(path) || (subvolume_is(path) && (!image || wanted_format(volume) == COW_BTRFS));
+}
+
+static int make_fresh(const json_t *volume, const char *fresh, int64_t bytes, struct err *err)
+{
+    int64_t capacity = storage_size(json_at(volume, "spec", "capacity"));
+    mem_auto char *parent = local_volume_parent(volume);
+    if (storage_is_shared(volume)) /* pods on other nodes would keep stale handles */
+        return err_set(err, ERR_INVALID, "a shared volume is converted with --class");
+    if (wanted_format(volume) == COW_BTRFS || subvolume_can_create(parent))
+        return cow_make(fresh, COW_BTRFS, (uint64_t)bytes, err);
+    if (bytes > capacity)
+        return err_set(
+            err, ERR_INVALID,
+            "its files take %jd MiB, and an image holds only what the claim requests: raise that first",
+            (intmax_t)(bytes >> 20) + 1);
+    return cow_make_image(fresh, COW_EXT4, (uint64_t)capacity, err);
+}
+
 /* Before any pod is stopped, so that a node that cannot convert costs no downtime. */
 static int prepare(struct kept_pass *p, const char *fresh, struct err *err)
 {
@@ -32,7 +61,7 @@ static int prepare(struct kept_pass *p, const char *fresh, struct err *err)
         return err_set(err, ERR_INVALID, "it has a size limit, which is tied to its directory");
     int rc = baseline_size(local_volume_path(p->view.volume),
                            &(struct progress){.stopping = &p->keep->stopping}, &bytes, err);
-    return rc ?: cow_remove(fresh, err) ?: cow_make(fresh, (uint64_t)bytes, err);
+    return rc ?: cow_remove(fresh, err) ?: make_fresh(p->view.volume, fresh, bytes, err);
 }
 
 /* No copy for replication is made meanwhile: those are part of the same passes. */
@@ -53,6 +82,7 @@ static int exchange(struct kept_pass *p, const char *fresh, struct err *err)
 static int finish(struct kept_pass *p, char *failure, struct err *err)
 {
     json_t *annotations = json_at(p->view.volume, "metadata", "annotations");
+    bool is_ext4 = wanted_format(p->view.volume) == COW_EXT4;
     json_object_del(annotations, STORAGE_CONVERT);
     if (failure) {
         make_printable(failure);
@@ -60,10 +90,15 @@ static int finish(struct kept_pass *p, char *failure, struct err *err)
     } else {
         json_set_str(annotations, LOCAL_COPY_ON_WRITE, "true");
     }
+    if (!failure && is_ext4)
+        json_set_str(annotations, STORAGE_IMAGE_FORMAT, STORAGE_EXT4);
     int rc = replication_write(p, err);
     if (!rc)
         kept_tell(p, failure ? EVENT_WARNING : EVENT_NORMAL, failure ? "ConversionFailed" : "VolumeConverted",
                   failure ?: "The volume is copy-on-write now");
+    const char *why = rc || failure ? NULL : cow_why_no_snapshots(local_volume_path(p->view.volume));
+    if (why)
+        kept_tell(p, EVENT_WARNING, "NotCopyOnWrite", why);
     return rc;
 }
 
@@ -89,7 +124,7 @@ int kept_convert(struct kept_pass *p, struct err *err)
         return 0;
     p->kept->converts = wanted;
     int rc = wanted ? cow_open(local_volume_path(volume), err) : 0;
-    if (wanted && !rc && !subvolume_is(local_volume_path(volume)))
+    if (wanted && !rc && !is_converted(volume))
         rc = convert(p, other, &waits, err);
     if (waits)
         return 0;

@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "base/printable.h"
 #include "object/condition.h"
-#include "volume/cow/subvolume.h"
+#include "volume/cow/cow.h"
 
 #include <sys/param.h>
 
@@ -68,11 +68,11 @@ int kept_show(struct kept_pass *p, struct err *err)
     json_auto_t *wanted = kept_condition(&p->view, *kept->problem ? kept->problem : NULL);
     if (deadline_missed(kept->deadline) && !is_false(wanted))
         return 0;
-    if (local_volume_wants_cow(p->view.volume) && !subvolume_is(local_volume_path(p->view.volume)))
-        json_object_set_new(
-            wanted, "message",
-            json_sprintf("%s. It is a plain directory: the node could not make it copy-on-write",
-                         json_str(wanted, "message")));
+    const char *why = local_volume_wants_cow(p->view.volume)
+                          ? cow_why_no_snapshots(local_volume_path(p->view.volume))
+                          : NULL;
+    if (why)
+        json_object_set_new(wanted, "message", json_sprintf("%s. %s", json_str(wanted, "message"), why));
     return write_condition(p->keep, p->view.volume, wanted, kept->copied_us && !kept->copy_retry_us, err);
 }
 

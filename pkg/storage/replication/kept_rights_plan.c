@@ -251,7 +251,8 @@ static void adopt_swap(json_t *allowed, const json_t *volume)
 
 void kept_end_conversion(json_t *old, const json_t *volume)
 {
-    static const char *const names[] = {STORAGE_CONVERT, STORAGE_CONVERT_ERROR, LOCAL_COPY_ON_WRITE};
+    static const char *const names[] = {STORAGE_CONVERT, STORAGE_CONVERT_ERROR, LOCAL_COPY_ON_WRITE,
+                                        STORAGE_IMAGE_FORMAT};
     if (!kube_annotation(old, STORAGE_CONVERT) || kube_annotation(volume, STORAGE_CONVERT))
         return;
     for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)

@@ -15,10 +15,10 @@ echo "the server of amd64"
 net_begin 1
 net_node_prepare 1
 net_node_start 1 --backup "$PWD/root/backup" --backup-key "$key"
-nk 1 create -f - <<<'{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: btrfs}, provisioner: rancher.io/local-path,
+nk 1 create -f - <<<'{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: images}, provisioner: rancher.io/local-path,
     volumeBindingMode: WaitForFirstConsumer, parameters: {copyOnWrite: "true"}}'
 nk 1 create secret generic word --from-literal word='Grüße, 鎖'
-board_workload btrfs
+board_workload images
 wait_equal 300 $BOARD_PODS ready_pods true
 in_db "seq 100000 >/data/rows; sync"
 "$KATENA" backup now --data-dir "$(net_dir 1)"
@@ -42,7 +42,7 @@ sed 's|//10.99.0.1:|//10.99.0.2:|' "$(net_config 1)" >"$(net_config 2)"
 board_serves ".containerID | inside(\"$(<containers)\") | not"
 check_equal "$(nk 2 get secret word -o 'jsonpath={.data.word}' | base64 -d)" 'Grüße, 鎖'
 check_equal "$(in_db "md5sum </data/rows")" "$(seq 100000 | md5sum)"
-check_equal "$(in_db "stat -f -c '%t %s' /data")" "9123683e 4096" # btrfs, with the sectors that amd64 can mount
+check_equal "$(in_db "stat -f -c '%t %s' /data")" "ef53 4096" # ext4, with the blocks that amd64 can mount
 
 echo "its own backups, from snapshots of that volume"
 board_katena backup now

@@ -22,5 +22,5 @@ for pause in 0 0.$((RANDOM % 10)) 1.$((RANDOM % 10)) 2.$((RANDOM % 10)) 3.$((RAN
     net_node_start 1
 done
 volume 1 convert data-db-0
-wait_for 120 in_db 1 "grep ' /data btrfs ' /proc/mounts && cd /data && md5sum -c sums"
+wait_for 120 in_db 1 "grep ' /data-.* /data ' /proc/self/mountinfo && cd /data && md5sum -c sums"
 check_equal "$(find "${path%/*}" -maxdepth 2 -name '*.img' -o -name '*.converting' -o -name '*.new' | wc -l)" 1

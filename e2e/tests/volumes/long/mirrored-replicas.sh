@@ -59,6 +59,6 @@ echo "the former primary retains its replica"
 net_node_start "$active"
 wait_equal 120 ImageRetained mirrored reason
 image=$(record '.replicas[].retained // empty')
-check_contains "$(btrfs inspect-internal dump-super "$image")" "[match]"
+dumpe2fs -h "$image" >/dev/null
 rm "$image"
 stand_in_settle

@@ -1,6 +1,7 @@
 # PostgreSQL on a disk of 20 MB/s is replicated and backed up while pgbench runs. Every round completes, the pod pauses
 # for less than 5 s, later rounds read about what has changed, and each copy recovers and passes pg_amcheck.
-# DATABASE_MB sets the size, and RATE the load of the last rounds. The figures go to the file $FIGURES.
+# DATABASE_MB sets the size, and RATE the load of the last rounds. The figures go to the file $FIGURES. The volume is a
+# subvolume of btrfs, since the host may lack the device mapper.
 #
 # Tier: long
 # Areas: volumes, backup
@@ -15,11 +16,16 @@ printf 'backup: %s\nbackup-key: "%s"\n' "$TEST_DIR/backup" "$("$KATENA" backup k
 export KATENA_CONFIG=$TEST_DIR/config.yaml
 truncate -s $((MEGABYTES * 4 + 2000))M disk.img
 mkfs.ext4 -q -m0 disk.img
-mount -o loop disk.img "$(net_dir 1)/storage"
-device=$(mountpoint -d "$(net_dir 1)/storage")
-# The loop device of a volume's image does its I/O in the root cgroup.
+mkdir disk
+mount -o loop disk.img disk
+truncate -s $((MEGABYTES * 4 + 1500))M disk/btrfs.img
+mkfs.btrfs -q --mixed disk/btrfs.img
+mount -o loop,noatime disk/btrfs.img "$(net_dir 1)/storage"
+losetup --direct-io=on "$(findmnt -no SOURCE "$(net_dir 1)/storage")"
+device=$(mountpoint -d disk)
+# The loop device on that disk does its I/O in the root cgroup.
 throttle() { for way in read write; do echo "$device $1" >"/sys/fs/cgroup/blkio/blkio.throttle.${way}_bps_device"; done; }
-trap 'throttle 0; net_finish; umount -l "$(net_dir 1)/storage"' EXIT
+trap 'throttle 0; net_finish; umount -l "$(net_dir 1)/storage" disk' EXIT
 megabytes() { awk -v field="$1" '{ print int($field * 512 / 1e6) }' "/sys/dev/block/$device/stat"; }
 read_mb() { megabytes 3; }
 written_mb() { megabytes 7; }
@@ -30,7 +36,7 @@ nk 1 create -f - <<<'{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadat
     volumeBindingMode: WaitForFirstConsumer, parameters: {copyOnWrite: "true"}}'
 start="exec postgres -D /data/pg -k /tmp -c max_wal_size=128MB"
 # shellcheck disable=SC2016 # the container expands it
-CLASS=images kept_set katena.local/postgres:1 65534 "(while cat /proc/uptime; do sleep 0.05; done >/tmp/ticks &); [ -e /data/pg ] || initdb -k -N /data/pg; $start"
+CLASS=images SIZE=$((MEGABYTES * 2))M kept_set katena.local/postgres:1 65534 "(while cat /proc/uptime; do sleep 0.05; done >/tmp/ticks &); [ -e /data/pg ] || initdb -k -N /data/pg; $start"
 sql() { db_exec 1 psql -h /tmp -qAtc "$1" postgres; }
 wait_for 240 sql "select 1"
 nk 1 uncordon node2

@@ -29,14 +29,6 @@ use_image() {
     rm -rf --one-file-system "$(net_dir "$holder")"
     cp -a image "$(net_dir "$holder")"
 }
-# offline COMMAND...: runs it on the volume of a node that is off, whose image is then not mounted.
-offline() {
-    local point
-    point=$(dirname "$(readlink "$path")")
-    mount -o loop "$point.img" "$point"
-    "$@"
-    umount "$point"
-}
 found() { nk "$holder" logs db-0 --tail 1; }
 restored_with() { wait_equal 120 "found $1" found; }
 set_aside() { cat "$(net_dir "$holder")"/storage/left-*/orders; }
@@ -78,7 +70,7 @@ wait_for 120 nk "$other" get configmap apart
 echo "the directory is emptied"
 order april
 power_off
-offline rm "$path/orders"
+rm "$path/orders"
 net_node_start "$holder"
 restored_with "january february march april"
 
@@ -86,7 +78,7 @@ echo "the directory is restored"
 cp -a "$path/." backup
 order may
 power_off
-offline cp -a backup/. "$path"
+cp -a backup/. "$path"
 net_node_start "$holder"
 restored_with "january february march april may"
 

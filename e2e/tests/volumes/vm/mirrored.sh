@@ -23,4 +23,4 @@ check_equal "$(sql "select count(*) from verify_heapam('rows')")" 0
 
 echo "--cleanup leaves nothing in the kernel"
 on "$active" vm 'systemctl stop katena; katena agent --cleanup'
-check_no_output on "$active" vm 'losetup --all; ls /sys/class/net /sys/block | grep -e drbd -e katenam || true; nft list tables'
+check_no_output on "$active" vm 'losetup --all; ls /sys/class/net /sys/block | grep -e drbd -e katenam -e dm- || true; nft list tables'

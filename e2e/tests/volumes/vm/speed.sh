@@ -55,7 +55,7 @@ drbd_by_hand() {
             for step in create-md up; do __DRBD_NODE__=node$i drbdadm -c /etc/hand.conf \$step hand; done"
     done
     on "$active" vm "drbdsetup wait-connect 0; drbdsetup new-current-uuid 0 --clear-bitmap; drbdsetup primary 0
-        mkfs.btrfs -q --mixed /dev/drbd0; mkdir /hand; mount -o noatime /dev/drbd0 /hand; chmod 777 /hand"
+        mkfs.ext4 -q -Elazy_itable_init=0 /dev/drbd0; mkdir /hand; mount -o noatime /dev/drbd0 /hand; chmod 777 /hand"
 }
 
 declare -A port=([katena]=5432 [hand]=5433)

@@ -110,15 +110,16 @@ static int reserve(struct volume_binder *b, const json_t *claim, const json_t *f
     return client_update(b->base.client, &kube_volumes, NULL, volume, NULL, err);
 }
 
-/* A folder holds as much as its file system does, so a local volume grows by saying so. One with a limit, or
- * a mirrored one, is its node's to enlarge. */
+/* A folder holds as much as its file system does, so a local volume grows by saying so. One with a limit or
+ * an ext4 image, or a mirrored one, is its node's to enlarge. */
 static int grow(struct volume_binder *b, const json_t *claim, json_t *volume, struct err *err)
 {
     const char *maker = kube_annotation(volume, STORAGE_MADE_BY);
     json_t *wanted = json_at(claim, "spec", "resources", "requests");
     json_t *capacity = json_at(volume, "spec", "capacity");
     if (!storage_is_built_in(maker) || kube_annotation(volume, STORAGE_LIMITED_BY) ||
-        storage_is_mirrored(volume) || storage_size(wanted) <= storage_size(capacity))
+        storage_has_ext4(volume) || storage_is_mirrored(volume) ||
+        storage_size(wanted) <= storage_size(capacity))
         return 0;
     json_object_set(capacity, "storage", json_object_get(wanted, "storage"));
     json_auto_t *patch = json_pack("{s{sO}}", "spec", "capacity", capacity);

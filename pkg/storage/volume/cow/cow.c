@@ -1,29 +1,18 @@
-/*
- * See cow.h. With the link PARENT/NAME go
- *
- *     PARENT/.images/ID.img       the image; ID.new while it is formatted
- *     PARENT/.images/ID           its mount point
- *     PARENT/.images/ID/data-ID   the subvolume, whose name tells its mounts from those of other volumes
- */
-#include "volume/cow/cow.h"
+/* Mounts, maintains and removes images. See cow.h. */
+#include "volume/cow/cow_internal.h"
 
 #include "base/disk_space.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mounts.h"
-#include "base/rand.h"
 #include "base/tree_remove.h"
-#include "client/kube.h"
 #include "pack/disk_reserve.h"
 #include "pack/flow.h"
+#include "volume/block/ext4.h"
 #include "volume/cow/cow_space.h"
 #include "volume/cow/subvolume.h"
-#include "volume/drivers/host_program.h"
 #include "volume/local/kept_lineage.h"
-#include "volume/local/local_volume_plan.h"
 #include "volume/local/loop_image.h"
-#include "volume/volume.h"
-#include "object/storage.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -31,6 +20,7 @@
 #include <libgen.h>
 #include <limits.h>
 #include <linux/fs.h>
+#include <linux/magic.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
@@ -39,22 +29,20 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
-#define FORMAT_BYTES (64 << 20)
-#define METADATA_SHARE 32   /* checksums and extents, generously */
 #define FREE_MIN_PERCENT 15 /* as for Kubernetes' alert KubePersistentVolumeFillingUp */
 
 /* COW_IMAGES goes with its last image, and must not while another is created. */
 static pthread_mutex_t images_lock = PTHREAD_MUTEX_INITIALIZER;
 
-char *cow_subvolume_in(const char *point)
+char *cow_data_in(const char *point)
 {
     return mem_printf("%s/data-%s", point, strrchr(point, '/') + 1);
 }
 
-/* The caller's; NULL: the path is not a link into an image. */
-static char *mount_point_of(const char *path)
+char *cow__mount_point_of(const char *path)
 {
     char target[PATH_MAX] = "";
     if (readlink(path, target, sizeof(target) - 1) <= 0 || *target != '/')
@@ -65,13 +53,13 @@ static char *mount_point_of(const char *path)
                              : "";
     if (strncmp(images, "/" COW_IMAGES "/", strlen("/" COW_IMAGES "/")) != 0)
         return NULL;
-    mem_auto char *expected = cow_subvolume_in(point);
+    mem_auto char *expected = cow_data_in(point);
     return strcmp(expected, target) != 0 ? NULL : mem_strdup(point);
 }
 
 char *cow_image_of(const char *path)
 {
-    mem_auto char *point = mount_point_of(path);
+    mem_auto char *point = cow__mount_point_of(path);
     return point ? mem_printf("%s" COW_IMAGE, point) : NULL;
 }
 
@@ -83,13 +71,35 @@ static bool has_replica(const char *point)
 
 bool cow_is_replica(const char *path)
 {
-    mem_auto char *point = mount_point_of(path);
+    mem_auto char *point = cow__mount_point_of(path);
     return point && has_replica(point);
+}
+
+bool cow_is_ext4(const char *path)
+{
+    mem_auto char *image = cow_image_of(path);
+    return image && ext4_is_in(image);
+}
+
+bool cow_is_smaller(const char *path, int64_t capacity)
+{
+    mem_auto char *image = cow_image_of(path);
+    struct stat st;
+    return cow_is_ext4(path) && stat(image, &st) == 0 && (uint64_t)st.st_size < ext4_image_size(capacity);
+}
+
+const char *cow_why_no_snapshots(const char *path)
+{
+    mem_auto char *point = cow__mount_point_of(path);
+    if (subvolume_is(path) || volume_can_snapshot(path))
+        return NULL;
+    return point ? "Its image is mounted without the kernel's module dm-snapshot"
+                 : "It is a plain directory: the node could not make it copy-on-write, and its log says why";
 }
 
 bool cow_is_almost_full(const char *path, uint64_t *free_bytes)
 {
-    mem_auto char *point = mount_point_of(path);
+    mem_auto char *point = cow__mount_point_of(path);
     struct statvfs fs;
     if (!point || statvfs(point, &fs) != 0)
         return false;
@@ -99,13 +109,15 @@ bool cow_is_almost_full(const char *path, uint64_t *free_bytes)
 
 /* ---- mounting ---- */
 
-static int mount_at(const char *point, struct err *err)
+int cow__mount_at(const char *point, struct err *err)
 {
     mem_auto char *image = mem_printf("%s" COW_IMAGE, point);
     if (mounts_has(point))
         return 0;
     if (has_replica(point))
         return err_set(err, ERR_UNAVAILABLE, "the mirrored volume is not active on this node yet");
+    if (ext4_is_in(image))
+        return ext4_mount_image(image, point, true, err);
     int rc = loop_image_mount(image, point, "btrfs", "loop," COW_MOUNT_OPTIONS, err);
     if (!rc)
         cow_space_set_step(point);
@@ -114,8 +126,8 @@ static int mount_at(const char *point, struct err *err)
 
 int cow_open(const char *path, struct err *err)
 {
-    mem_auto char *point = mount_point_of(path);
-    return point ? mount_at(point, err) : 0;
+    mem_auto char *point = cow__mount_point_of(path);
+    return point ? cow__mount_at(point, err) : 0;
 }
 
 /* So that cow_maintain does not preallocate what cow_close has just freed. Mounting takes this lock, too. */
@@ -129,13 +141,50 @@ static int lock_image(const char *image)
 
 void cow_close(const char *path)
 {
-    mem_auto char *point = mount_point_of(path), *image = cow_image_of(path);
-    if (!point || mount_at(point, &(struct err){0}))
+    mem_auto char *point = cow__mount_point_of(path), *image = cow_image_of(path);
+    if (!point || cow__mount_at(point, &(struct err){0}))
         return;
     flow_auto_fd int lock = lock_image(image);
     if (lock >= 0)
         loop_image_trim(point);
     loop_image_unmount(point, MNT_DETACH, NULL);
+}
+
+/* The trash is not purged for it: that may hold the volume itself. */
+static int fill_holes(const char *image, unsigned spare_percent, struct err *err)
+{
+    struct statvfs fs;
+    struct stat st;
+    flow_auto_fd int fd = open(image, O_WRONLY | O_CLOEXEC);
+    if (fd < 0 || fstat(fd, &st) != 0 || fstatvfs(fd, &fs) != 0)
+        return err_set_errno(err, "open %s", image);
+    int64_t holes = st.st_size - st.st_blocks * S_BLKSIZE;
+    if (holes > 0 && (uint64_t)holes + disk_space_share(&fs, spare_percent) > disk_space_free(&fs))
+        return err_set(err, ERR_TOO_LARGE, "the disk has no space for the %jd MiB that %s lacks",
+                       (intmax_t)(holes >> 20) + 1, image);
+    return fallocate(fd, 0, 0, st.st_size) == 0 && fsync(fd) == 0 ? 0
+                                                                  : err_set_errno(err, "allocate %s", image);
+}
+
+int cow_reopen(const char *path, struct err *err)
+{
+    mem_auto char *image = cow_image_of(path);
+    return (cow_is_ext4(path) ? fill_holes(image, DISK_RESERVE_SPARE_PERCENT, err) : 0)
+               ?: cow_open(path, err);
+}
+
+/* The image is never made smaller, and an attempt that has failed may have left it larger. */
+int cow_grow(const char *path, int64_t capacity, struct err *err)
+{
+    mem_auto char *point = cow__mount_point_of(path), *image = cow_image_of(path);
+    struct stat st;
+    if (!cow_is_ext4(path) || ext4_size_in(image) >= ext4_image_size(capacity))
+        return 0;
+    if (cow__mount_at(point, err) || ext4_check_growable(err) ||
+        loop_image_allocate(image, ext4_image_size(capacity), err))
+        return err->code;
+    return stat(image, &st) == 0 ? ext4_grow(point, (uint64_t)st.st_size, err)
+                                 : err_set_errno(err, "stat %s", image);
 }
 
 void cow_open_all(const char *dir)
@@ -145,11 +194,11 @@ void cow_open_all(const char *dir)
         return;
     subvolume_snapshots_delete_left(dir);
     for (const struct dirent *entry; (entry = readdir(entries));) {
-        mem_auto char *path = mem_printf("%s/%s", dir, entry->d_name), *point = mount_point_of(path);
+        mem_auto char *path = mem_printf("%s/%s", dir, entry->d_name), *point = cow__mount_point_of(path);
         struct err err;
         if (!point || has_replica(point))
             continue;
-        if (mount_at(point, &err))
+        if (cow__mount_at(point, &err))
             log_error("storage", "cannot mount the image of %s: %s", path, err.message);
         else
             subvolume_snapshots_delete_left(point);
@@ -157,25 +206,36 @@ void cow_open_all(const char *dir)
     closedir(entries);
 }
 
+/* A copy of the data directory can have holes. Without the device mapper, fstrim makes some too. */
+static int keep_allocated(const char *image, uint64_t *allocation, struct err *err)
+{
+    struct stat st;
+    if (stat(image, &st) == 0 && (uint64_t)st.st_blocks == *allocation)
+        return 0;
+    int rc = fill_holes(image, 0, err);
+    *allocation = !rc && stat(image, &st) == 0 ? (uint64_t)st.st_blocks : 0;
+    return rc;
+}
+
 int cow_maintain(const char *image, uint64_t *allocation, struct err *err)
 {
-    mem_auto char *point = mem_strndup(image, strlen(image) - strlen(COW_IMAGE)),
-                  *data = cow_subvolume_in(point);
+    mem_auto char *point = mem_strndup(image, strlen(image) - strlen(COW_IMAGE)), *data = cow_data_in(point);
     flow_auto_fd int lock = lock_image(image);
-    struct statvfs fs;
-    if (!subvolume_is(data) || statvfs(point, &fs) != 0) {
+    struct statfs fs;
+    if (access(data, F_OK) != 0 || !mounts_has(point) || statfs(point, &fs) != 0) {
         *allocation = 0;
         return 0;
     }
-    if (!(fs.f_flag & ST_RDONLY))
-        return cow_space_adjust(image, point, allocation, err);
+    if (!(fs.f_flags & ST_RDONLY))
+        return fs.f_type == EXT4_SUPER_MAGIC ? keep_allocated(image, allocation, err)
+                                             : cow_space_adjust(image, point, allocation, err);
     flock(lock, LOCK_UN);
     if (kept_directory_is_mounted(data))
         return err_set(err, ERR_IO, "%s is read-only after an I/O error: restart its pods", image);
-    return loop_image_unmount(point, 0, err) ?: mount_at(point, err);
+    return loop_image_unmount(point, 0, err) ?: cow__mount_at(point, err);
 }
 
-/* ---- creating ---- */
+/* ---- the directory of images ---- */
 
 int cow_create_file(const char *path, struct err *err)
 {
@@ -191,110 +251,12 @@ int cow_create_file(const char *path, struct err *err)
     return rc ?: flow_sync(images) ? 0 : err_set_errno(err, "create %s", path);
 }
 
-/* With mixed block groups, a node of metadata is one sector instead of 16 KiB, and is not stored twice. That
- * divides the cost of an fsync by more than three. A sector is by default a page of this host, and a node
- * with smaller pages could not mount its replica. */
-int cow_format(const char *path, struct err *err)
-{
-    return host_program_run(
-        (const char *[]){"mkfs.btrfs", "--quiet", "--mixed", "--sectorsize=4096", "--nodiscard", path, NULL},
-        0, err);
-}
-
-/* An image that has its name is whole. */
-static int format(const char *point, struct err *err)
-{
-    mem_auto char *image = mem_printf("%s" COW_IMAGE, point), *fresh = mem_printf("%s.new", point);
-    mem_auto char *held = mem_strdup(point);
-    char *images = dirname(held);
-    if (access(image, F_OK) == 0)
-        return 0;
-    if (cow_create_file(fresh, err))
-        return err->code;
-    flow_auto_fd int fd = open(fresh, O_WRONLY | O_CLOEXEC);
-    if (fd < 0 || ftruncate(fd, FORMAT_BYTES) != 0)
-        return err_set_errno(err, "create %s", fresh);
-    if (cow_format(fresh, err))
-        return err->code;
-    return fsync(fd) == 0 && rename(fresh, image) == 0 && flow_sync(images) && flow_sync(dirname(images))
-               ? 0
-               : err_set_errno(err, "create %s", image);
-}
-
-static int make_link(const char *path, const char *parent, uint64_t bytes, struct err *err)
-{
-    char id[COW_ID_LEN + 1];
-    uint64_t needed = bytes + bytes / METADATA_SHARE + COW_SPACE_STEP;
-    if (disk_reserve_available(parent) < needed)
-        return err_set(err, ERR_TOO_LARGE, "its image would need %ju MiB of free disk space",
-                       (uintmax_t)(needed >> 20));
-    rand_suffix(id, COW_ID_LEN);
-    mem_auto char *point = mem_printf("%s/" COW_IMAGES "/%s", parent, id), *data = cow_subvolume_in(point);
-    return symlink(data, path) == 0 && flow_sync(parent) ? 0 : err_set_errno(err, "link %s", path);
-}
-
-static int complete_image(const char *path, struct err *err)
-{
-    mem_auto char *point = mount_point_of(path), *image = cow_image_of(path);
-    if (!point)
-        return err_set(err, ERR_INVALID, "%s is not an absolute path", path);
-    mem_auto char *data = cow_subvolume_in(point);
-    int rc = format(point, err) ?: mount_at(point, err);
-    if (!rc && access(data, F_OK) != 0)
-        rc = subvolume_create(data, err);
-    return rc ?: cow_space_adjust(image, point, &(uint64_t){0}, err);
-}
-
-static int make_subvolume(const char *path, struct err *err)
-{
-    mem_auto char *held = mem_strdup(path);
-    if (access(path, F_OK) == 0)
-        return 0;
-    return volume_make_dirs(dirname(held), 0755, err) ?: subvolume_create(path, err);
-}
-
-static int make_image(const char *path, uint64_t bytes, struct err *err)
-{
-    mem_auto char *held = mem_strdup(path), *image = cow_image_of(path);
-    const char *parent = dirname(held);
-    if (image) /* it may have data, so a failure removes nothing */
-        return complete_image(path, err);
-    if (access(path, F_OK) == 0)
-        return 0;
-    if (volume_make_dirs(parent, 0755, err))
-        return err->code;
-    if (!make_link(path, parent, bytes, err) && !complete_image(path, err))
-        return 0;
-    struct err why = *err;
-    return cow_remove(path, err) ?: err_set(err, ERR_METHOD, "%s", why.message);
-}
-
-int cow_make(const char *path, uint64_t bytes, struct err *err)
-{
-    mem_auto char *image = cow_image_of(path);
-    int rc = image ? ERR_METHOD : make_subvolume(path, err);
-    return rc == ERR_METHOD ? make_image(path, bytes, err) : rc;
-}
-
-int cow_make_directory(const json_t *volume, const char *path, uint64_t bytes, struct err *err)
-{
-    if (storage_is_shared(volume) && !storage_is_mirrored(volume))
-        return make_image(path, bytes, err) ? err_wrap(err, "a shared volume needs a btrfs image") : 0;
-    bool wanted = local_volume_wants_cow(volume);
-    int rc = wanted                                 ? cow_make(path, bytes, err)
-             : local_volume_wants_subvolume(volume) ? make_subvolume(path, err)
-                                                    : ERR_METHOD;
-    if (wanted && rc == ERR_METHOD)
-        log_warn("storage", "volume %s is not copy-on-write: %s", kube_name(volume), err->message);
-    return rc == ERR_METHOD ? volume_make_dirs(path, 0777, err) : rc;
-}
-
 /* ---- removing ---- */
 
 /* A copy may still be reading a snapshot in it. */
 int cow_delete_image(const char *path, struct err *err)
 {
-    mem_auto char *point = mount_point_of(path);
+    mem_auto char *point = cow__mount_point_of(path);
     if (!point)
         return 0;
     mem_auto char *image = cow_image_of(path), *fresh = mem_printf("%s.new", point);
@@ -320,6 +282,6 @@ int cow_remove(const char *path, struct err *err)
 
 bool cow_remove_if_empty(const char *path)
 {
-    mem_auto char *point = mount_point_of(path), *data = point ? cow_subvolume_in(point) : NULL;
+    mem_auto char *point = cow__mount_point_of(path), *data = point ? cow_data_in(point) : NULL;
     return point ? rmdir(data) == 0 && !cow_remove(path, &(struct err){0}) : rmdir(path) == 0;
 }

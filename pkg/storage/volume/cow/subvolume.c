@@ -6,10 +6,12 @@
 #include "base/mem.h"
 #include "base/mounts.h"
 #include "pack/flow.h"
+#include "volume/cow/cow.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <libgen.h>
 #include <linux/btrfs.h>
@@ -39,6 +41,11 @@ static bool is_btrfs(const char *path)
 {
     struct statfs fs;
     return statfs(path, &fs) == 0 && (uint32_t)fs.f_type == BTRFS_SUPER_MAGIC;
+}
+
+bool subvolume_can_create(const char *dir)
+{
+    return is_btrfs(dir);
 }
 
 bool subvolume_is(const char *path)
@@ -82,12 +89,15 @@ static bool describe(const char *path, struct btrfs_ioctl_get_subvol_info_args *
     return fd >= 0 && ioctl(fd, BTRFS_IOC_GET_SUBVOL_INFO, out) >= 0;
 }
 
-/* All subvolumes have the same inode number. */
+/* All subvolumes have the same inode number, and so may the directories in two ext4 images. */
 char *subvolume_identity(const char *path)
 {
     struct btrfs_ioctl_get_subvol_info_args info;
     char uuid[2 * BTRFS_UUID_SIZE + 1];
     struct stat st;
+    mem_auto char *real = realpath(path, NULL);
+    if (!subvolume_is(path) && real && fnmatch("*/" COW_IMAGES "/*/data-*", real, 0) == 0)
+        return mem_strdup(strrchr(real, '/'));
     if (!subvolume_is(path))
         return stat(path, &st) == 0 ? mem_printf("%ju", (uintmax_t)st.st_ino) : NULL;
     if (!describe(path, &info))

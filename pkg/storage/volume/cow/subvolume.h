@@ -17,6 +17,8 @@
 bool subvolume_is(const char *path);
 /* Whether it is one, and a snapshot would have all of it: it has no subvolumes, and is no mount. */
 bool subvolume_can_snapshot(const char *path);
+/* Whether a directory is on btrfs. */
+bool subvolume_can_create(const char *dir);
 /* Writable by all, and on the disk. ERR_METHOD: its parent is not on btrfs, or this process may not. */
 int subvolume_create(const char *path, struct err *err);
 

@@ -174,10 +174,6 @@ static int check_claim(const json_t *claim, const json_t *class, struct err *err
         return err_set(
             err, ERR_INVALID,
             "a data source has to be a claim, a VolumeSnapshot or a ClaimSnapshot in the claim's namespace");
-    if (storage_is_for_many(claim) && json_at(class, "parameters", "sizeLimit") &&
-        strcmp(local_volume_limit(class), LOCAL_LIMIT_NEVER) != 0)
-        return err_set(err, ERR_INVALID,
-                       "a volume for several nodes does not go with a sizeLimit other than Never");
     return local_volume_check_class(class, err);
 }
 
@@ -248,6 +244,32 @@ json_t *local_volume_new(const json_t *claim, const json_t *class, const char *r
                : json_incref(volume);
 }
 
+/* An earlier release would find no directory after a reboot. Of copy-on-write, only a parameter makes that an
+ * error. An image of btrfs has no size limit. */
+int local_volume_fit_level(json_t *volume, const json_t *class, uint32_t level, struct err *err)
+{
+    json_t *annotations = json_at(volume, "metadata", "annotations");
+    bool needs_image = storage_is_mirrored(volume) || storage_is_shared(volume);
+    if (level >= STORAGE_EXT4_LEVEL) {
+        if (needs_image || local_volume_wants_cow(volume))
+            json_set_str(annotations, STORAGE_IMAGE_FORMAT, STORAGE_EXT4);
+        return 0;
+    }
+    if (storage_is_shared(volume) && json_at(class, "parameters", "sizeLimit") &&
+        strcmp(local_volume_limit(class), LOCAL_LIMIT_NEVER) != 0)
+        return err_set(err, ERR_UNAVAILABLE,
+                       "a sizeLimit for a volume for several nodes requires `katena upgrade finish`");
+    if (level >= STORAGE_COW_LEVEL)
+        return 0;
+    if (local_volume_wants_subvolume(volume) && json_at(class, "parameters", "copyOnWrite"))
+        return err_set(err, ERR_UNAVAILABLE, "copyOnWrite requires `katena upgrade finish`");
+    if (needs_image)
+        return err_set(err, ERR_UNAVAILABLE, "mirrored and shared volumes require `katena upgrade finish`");
+    if (local_volume_wants_subvolume(volume))
+        json_object_del(annotations, LOCAL_COPY_ON_WRITE);
+    return 0;
+}
+
 /* A hostPath that is not there would be made, outside the image. */
 void local_volume_set_shared(json_t *volume)
 {
@@ -310,8 +332,9 @@ bool local_volume_outgrown(const json_t *claim)
 /* Also where the volume says so much already: the binder of an older release writes that by itself. */
 bool local_volume_grows(const json_t *volume, const json_t *claim, const char *node)
 {
-    return claim && local_volume_is_here(volume, node) && kube_annotation(volume, STORAGE_LIMITED_BY) &&
-           storage_is_for(volume, claim) &&
+    bool has_limit = kube_annotation(volume, STORAGE_LIMITED_BY) ||
+                     (storage_has_ext4(volume) && !storage_is_mirrored(volume));
+    return claim && local_volume_is_here(volume, node) && has_limit && storage_is_for(volume, claim) &&
            storage_size(json_at(claim, "spec", "resources", "requests")) >=
                storage_size(json_at(volume, "spec", "capacity"));
 }

@@ -56,6 +56,8 @@ bool local_volume_refused(const json_t *claim, const char *node);
  * where. The caller owns it. NULL: such a volume cannot be made; err says why. */
 json_t *local_volume_new(const json_t *claim, const json_t *class, const char *root, const char *node,
                          struct err *err);
+/* Gives a new volume the formats that the cluster's feature level allows. ERR_UNAVAILABLE: there are none. */
+int local_volume_fit_level(json_t *volume, const json_t *class, uint32_t level, struct err *err);
 /* Makes a new volume one for pods on several nodes. */
 void local_volume_set_shared(json_t *volume);
 /* Where the data of a volume lies; "": elsewhere than in a directory. Borrowed. */

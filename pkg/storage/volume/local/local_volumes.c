@@ -17,7 +17,6 @@
 #include "volume/claim_volume.h"
 #include "volume/cow/cow.h"
 #include "volume/cow/cow_monitor.h"
-#include "volume/cow/subvolume.h"
 #include "volume/local/foreign_volume.h"
 #include "volume/local/image_mounts.h"
 #include "volume/local/kept_lineage.h"
@@ -49,7 +48,7 @@ struct local_volumes {
     char *data_dir, *root, *path, *node;
     struct local_volumes_copies copies;
     struct trash *trash;
-    bool (*has_level)(void *arg);
+    uint32_t (*level)(void *arg);
     void *level_arg;
     int (*check_host)(const json_t *volume, struct err *err);
     struct volume_fit *fit;
@@ -175,28 +174,11 @@ static int make(struct local_volumes *l, const json_t *claim, const json_t *clas
             "The size of the claim is not enforced: the file system on node %s has no quotas. A StorageClass "
             "with the parameter sizeLimit: Always enforces sizes on any file system",
             l->node);
-    if (local_volume_wants_cow(volume) && !subvolume_is(local_volume_path(volume)))
-        event_record_kind(
-            l->events, "v1", "PersistentVolumeClaim", claim, EVENT_WARNING, "NotCopyOnWrite",
-            "The volume is a plain directory, so its pods are frozen while it is copied. Node %s "
-            "lacks btrfs, btrfs-progs, loop devices or disk space: see its log",
-            l->node);
+    const char *why = local_volume_wants_cow(volume) ? cow_why_no_snapshots(local_volume_path(volume)) : NULL;
+    if (why)
+        event_record_kind(l->events, "v1", "PersistentVolumeClaim", claim, EVENT_WARNING, "NotCopyOnWrite",
+                          "The pods are frozen while the volume is copied on node %s. %s", l->node, why);
     return check_claim(l, claim, volume, err);
-}
-
-/* An earlier release would find no directory after a reboot. Of copy-on-write, only a parameter makes that an
- * error. */
-static int check_level(struct local_volumes *l, const json_t *class, json_t *volume, struct err *err)
-{
-    if (l->has_level && l->has_level(l->level_arg))
-        return 0;
-    if (local_volume_wants_subvolume(volume) && json_at(class, "parameters", "copyOnWrite"))
-        return err_set(err, ERR_UNAVAILABLE, "copyOnWrite requires `katena upgrade finish`");
-    if (storage_is_mirrored(volume) || storage_is_shared(volume))
-        return err_set(err, ERR_UNAVAILABLE, "mirrored and shared volumes require `katena upgrade finish`");
-    if (local_volume_wants_subvolume(volume))
-        json_object_del(json_at(volume, "metadata", "annotations"), LOCAL_COPY_ON_WRITE);
-    return 0;
 }
 
 /* ---- claims that do not fit ---- */
@@ -206,7 +188,7 @@ static int check_node(struct local_volumes *l, const json_t *class, const json_t
 {
     bool needs_programs = storage_is_mirrored(volume) || storage_is_shared(volume);
     int rc = needs_programs && l->check_host ? l->check_host(volume, err) : 0;
-    rc = rc ?: volume_fit_check(l->fit, volume, local_volume_limit(class), err);
+    rc = rc ?: volume_fit_check(l->fit, volume, class, err);
     return rc ? err_wrap(err, "node %s", l->node) : 0;
 }
 
@@ -244,7 +226,7 @@ static int make_or_refuse(struct local_volumes *l, const json_t *claim, const js
     int rc = client_get(l->client, &volumes, NULL, kube_name(volume), &made, err);
     if (rc != ERR_NOT_FOUND)
         return rc;
-    if (!strcmp(local_volume_limit(class), LOCAL_LIMIT_ALWAYS)) {
+    if (!strcmp(local_volume_limit(class), LOCAL_LIMIT_ALWAYS) && !storage_is_shared(volume)) {
         rc = make(l, claim, class, volume, err);
         if (rc && check_node(l, class, volume, &(struct err){0}))
             refuse(l, claim);
@@ -297,7 +279,7 @@ static int provision(struct local_volumes *l, const char *namespace, const char 
         return err->code;
     }
     json_auto_t *volume = local_volume_new(claim, class, at_path ? l->path : l->root, l->node, err);
-    if (volume && !check_level(l, class, volume, err))
+    if (volume && !local_volume_fit_level(volume, class, l->level ? l->level(l->level_arg) : 0, err))
         return is_refused ? reconsider(l, claim, class, volume, err)
                           : make_or_refuse(l, claim, class, volume, err);
     tell_failure(l, claim, err);
@@ -367,6 +349,9 @@ static int keep_data(struct local_volumes *l, const json_t *volume, struct err *
     mem_auto char *image = cow_image_of(local_volume_path(volume));
     if (image)
         cow_monitor_wake(l->monitor);
+    int64_t capacity = storage_size(json_at(volume, "spec", "capacity"));
+    if (!rc && cow_is_smaller(local_volume_path(volume), capacity)) /* after a swap */
+        rc = cow_grow(local_volume_path(volume), capacity, err);
     return rc;
 }
 
@@ -435,7 +420,7 @@ struct local_volumes *local_volumes_start(const struct local_volumes_options *op
     l->node = mem_strdup(options->node_name);
     l->copies = options->copies;
     l->trash = options->trash;
-    l->has_level = options->has_level;
+    l->level = options->level;
     l->level_arg = options->level_arg;
     l->check_host = options->check_host;
     l->fit = volume_fit_new(options->replica_space);

@@ -29,7 +29,7 @@ struct local_volumes_options {
     const char *backup;    /* the node's backup target; may be NULL */
     const char *node_name;
     struct local_volumes_copies copies;
-    bool (*has_level)(void *arg); /* whether no node can go back to a release before 0.11.0; NULL: no */
+    uint32_t (*level)(void *arg); /* the feature level below which no node can go back; NULL: 0 */
     void *level_arg;
     int (*check_host)(const json_t *volume, struct err *err); /* for a mirrored or shared one; may be NULL */
     uint64_t (*replica_space)(int64_t capacity);              /* see volume_fit.h; may be NULL */

@@ -3,7 +3,9 @@
 
 #include "base/mem.h"
 #include "base/mounts.h"
+#include "pack/disk_reserve.h"
 #include "pack/flow.h"
+#include "volume/block/block_snapshot.h"
 #include "volume/drivers/host_program.h"
 #include "volume/volume.h"
 
@@ -16,6 +18,7 @@
 #include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
@@ -79,20 +82,66 @@ int loop_image_refresh_size(const char *point, char **device, struct err *err)
     return control(point, LOOP_SET_CAPACITY, device, err);
 }
 
-void loop_image_refresh_all(const char *image)
+static glob_t all_devices(void)
 {
     glob_t found = {0};
+    glob("/dev/loop[0-9]*", GLOB_NOSORT, NULL, &found);
+    return found;
+}
+
+/* -1: the device is not one of that image. */
+static int open_if_of(const char *device, const char *image)
+{
+    struct loop_info64 info;
     struct stat st;
-    if (stat(image, &st) == 0)
-        glob("/dev/loop[0-9]*", GLOB_NOSORT, NULL, &found);
+    int fd = open(device, O_RDONLY | O_CLOEXEC);
+    if (fd >= 0 && ioctl(fd, LOOP_GET_STATUS64, &info) == 0 && stat(image, &st) == 0 &&
+        info.lo_device == st.st_dev && info.lo_inode == st.st_ino)
+        return fd;
+    flow_close(&fd);
+    return -1;
+}
+
+void loop_image_refresh_all(const char *image)
+{
+    glob_t found = all_devices();
     for (size_t i = 0; i < found.gl_pathc; i++) {
-        struct loop_info64 info;
-        flow_auto_fd int fd = open(found.gl_pathv[i], O_RDONLY | O_CLOEXEC);
-        if (ioctl(fd, LOOP_GET_STATUS64, &info) == 0 && info.lo_device == st.st_dev &&
-            info.lo_inode == st.st_ino)
+        flow_auto_fd int fd = open_if_of(found.gl_pathv[i], image);
+        if (fd >= 0)
             ioctl(fd, LOOP_SET_CAPACITY, 0UL);
     }
     globfree(&found);
+}
+
+int loop_image_open(const char *image, char **device, struct err *err)
+{
+    glob_t found = all_devices();
+    int fd = -1;
+    for (size_t i = 0; fd < 0 && i < found.gl_pathc; i++)
+        if ((fd = open_if_of(found.gl_pathv[i], image)) >= 0)
+            *device = mem_strdup(found.gl_pathv[i]);
+    globfree(&found);
+    return fd >= 0 ? fd : loop_image_attach(image, device, err);
+}
+
+/* A copy of the data directory, or a discard, leaves holes. */
+int loop_image_allocate(const char *image, uint64_t bytes, struct err *err)
+{
+    struct stat st;
+    flow_auto_fd int fd = open(image, O_RDWR | O_CLOEXEC);
+    if (fd < 0 || fstat(fd, &st) != 0)
+        return err_set_errno(err, "open %s", image);
+    uint64_t backed = MIN((uint64_t)st.st_size, (uint64_t)st.st_blocks * S_BLKSIZE);
+    if (backed >= bytes)
+        return 0;
+    uint64_t lacking = disk_reserve_lacking(image, bytes - backed);
+    if (lacking)
+        return err_set(err, ERR_TOO_LARGE, "the volume needs %ju MiB more free disk space",
+                       (uintmax_t)(lacking >> 20) + 1);
+    if (fallocate(fd, 0, 0, (off_t)bytes) != 0 || fsync(fd) != 0)
+        return err_set_errno(err, "allocate %s", image);
+    loop_image_refresh_all(image);
+    return 0;
 }
 
 /* Another process may take the free device first. */
@@ -123,6 +172,10 @@ void loop_image_trim(const char *point)
 {
     struct fstrim_range all = {.len = UINT64_MAX};
     flow_auto_fd int fd = open(point, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd >= 0 && syncfs(fd) == 0)
-        ioctl(fd, FITRIM, &all);
+    struct stat st;
+    struct err err;
+    if (fd < 0 || fstat(fd, &st) != 0 || syncfs(fd) != 0 || block_origin_allow_discards(st.st_dev, &err))
+        return;
+    ioctl(fd, FITRIM, &all);
+    block_origin_refresh(st.st_dev, &err);
 }

@@ -72,7 +72,7 @@ int size_limit_grow(const json_t *volume, int64_t bytes, struct err *err)
     mem_auto char *held = NULL;
     struct size_limit_place place = place_of(volume, &held);
     const struct size_limit_way *way = way_of(volume);
-    return way ? way->grow(&place, bytes, err) : 0;
+    return way ? way->grow(&place, bytes, err) : cow_grow(place.path, bytes, err);
 }
 
 int size_limit_end(const json_t *volume, struct err *err)
@@ -104,5 +104,5 @@ int size_limit_reallocate(const json_t *volume, struct err *err)
     mem_auto char *held = NULL;
     struct size_limit_place place = place_of(volume, &held);
     const struct size_limit_way *way = way_of(volume);
-    return way && way->reallocate ? way->reallocate(&place, err) : cow_open(place.path, err);
+    return way && way->reallocate ? way->reallocate(&place, err) : cow_reopen(place.path, err);
 }

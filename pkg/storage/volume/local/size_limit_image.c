@@ -12,6 +12,7 @@
 #include "object/storage.h"
 #include "pack/disk_reclaim.h"
 #include "pack/disk_reserve.h"
+#include "volume/block/ext4.h"
 #include "volume/drivers/host_program.h"
 #include "volume/local/local_volume_plan.h"
 #include "volume/local/loop_image.h"
@@ -78,7 +79,7 @@ static int allocate(const struct size_limit_place *place, const char *image, int
 static int image_open(const struct size_limit_place *place, struct err *err)
 {
     mem_auto char *image = beside(place, ".img"), *point = beside(place, "");
-    return loop_image_mount(image, point, "ext4", "loop,noinit_itable", err);
+    return ext4_mount_image(image, point, false, err);
 }
 
 /* An image that has its name is whole, and is never formatted again. */
@@ -125,14 +126,14 @@ static int image_make(const struct size_limit_place *place, int64_t bytes, struc
 
 static int image_grow(const struct size_limit_place *place, int64_t bytes, struct err *err)
 {
-    mem_auto char *image = beside(place, ".img"), *point = beside(place, ""), *device = NULL;
-    int rc = image_open(place, err);
-    if (!rc)
-        rc = allocate(place, image, bytes, MAY_PURGE_TRASH, err);
-    if (!rc)
-        rc = loop_image_refresh_size(point, &device, err);
-    const char *argv[] = {"resize2fs", device, NULL};
-    return rc ? rc : host_program_run(argv, 0, err);
+    mem_auto char *image = beside(place, ".img"), *point = beside(place, "");
+    struct stat st;
+    if (image_open(place, err) || allocate(place, image, bytes, MAY_PURGE_TRASH, err) ||
+        ext4_check_growable(err))
+        return err->code;
+    loop_image_refresh_all(image);
+    return stat(image, &st) == 0 ? ext4_grow(point, (uint64_t)st.st_size, err)
+                                 : err_set_errno(err, "stat %s", image);
 }
 
 static int image_shrink(const struct size_limit_place *place, struct err *err)

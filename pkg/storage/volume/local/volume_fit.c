@@ -7,7 +7,7 @@
 #include "object/storage.h"
 #include "pack/disk_reserve.h"
 #include "volume/cow/cow.h"
-#include "volume/cow/cow_space.h"
+#include "volume/cow/subvolume.h"
 #include "volume/drivers/host_program.h"
 #include "volume/local/local_volume_plan.h"
 #include "volume/local/size_limit.h"
@@ -76,27 +76,35 @@ static uint64_t space_left(struct volume_fit *fit, const char *dir)
     return left;
 }
 
-static int check_btrfs(uint64_t needed, uint64_t left, struct err *err)
+static int check_image(enum cow_format format, uint64_t needed, uint64_t left, struct err *err)
 {
     if (needed > left)
         return err_set(err, ERR_TOO_LARGE,
                        "the volume needs %ju MiB of disk space, and %ju MiB are available",
                        (uintmax_t)(needed >> 20), (uintmax_t)(left >> 20));
-    return host_program_check("mkfs.btrfs", err);
+    return host_program_check(format == COW_EXT4 ? "mkfs.ext4" : "mkfs.btrfs", err);
 }
 
-int volume_fit_check(struct volume_fit *fit, const json_t *volume, const char *limit, struct err *err)
+/* Where an image is only the default of a class of 0.11.0, a plain directory will do. */
+int volume_fit_check(struct volume_fit *fit, const json_t *volume, const json_t *class, struct err *err)
 {
     mem_auto char *parent = local_volume_parent(volume);
-    bool has_image = storage_is_shared(volume) || !strcmp(limit, LOCAL_LIMIT_ALWAYS);
-    if (!has_image && !storage_is_mirrored(volume))
+    enum cow_format format = cow_format_of(volume);
+    bool is_shared = storage_is_shared(volume),
+         is_limited = !strcmp(local_volume_limit(class), LOCAL_LIMIT_ALWAYS);
+    bool asks_for_image = format == COW_EXT4 && json_at(class, "parameters", "copyOnWrite");
+    if (!is_shared && !is_limited && !asks_for_image && !storage_is_mirrored(volume))
         return 0;
     if (volume_make_dirs(parent, 0755, err))
         return err->code;
     if (storage_is_mirrored(volume))
-        return check_btrfs(replica_space(fit, capacity_of(volume)), space_left(fit, parent), err);
+        return check_image(format, replica_space(fit, capacity_of(volume)), space_left(fit, parent), err);
     if (lstat(local_volume_path(volume), &(struct stat){0}) == 0)
         return 0; /* an earlier attempt has taken the space */
-    return storage_is_shared(volume) ? check_btrfs(COW_SPACE_STEP, disk_reserve_available(parent), err)
-                                     : size_limit_check_image(volume, err);
+    if (!is_shared && is_limited)
+        return size_limit_check_image(volume, err);
+    if (!is_shared && subvolume_can_create(parent))
+        return 0;
+    uint64_t needed = cow_space_needed(format, format == COW_EXT4 ? (uint64_t)capacity_of(volume) : 0);
+    return check_image(format, needed, space_left(fit, parent), err);
 }

@@ -22,9 +22,8 @@ void volume_fit_free(struct volume_fit *fit);
 /* Whenever a volume changes, and before a new one is created. is_here: it exists, and is on this node. */
 void volume_fit_note(struct volume_fit *fit, const json_t *volume, bool is_here);
 
-/* For a volume that does not exist yet. limit: the parameter sizeLimit of its class; with Always, this
- * assumes that the file system has no quotas. It creates nothing but the directory that would contain the
- * volume. */
-int volume_fit_check(struct volume_fit *fit, const json_t *volume, const char *limit, struct err *err);
+/* For a volume that does not exist yet. With a sizeLimit of Always, this assumes that the file system has no
+ * quotas. It creates nothing but the directory that would contain the volume. */
+int volume_fit_check(struct volume_fit *fit, const json_t *volume, const json_t *class, struct err *err);
 
 #endif

@@ -55,7 +55,8 @@ static int tear_down(void **state)
 static int create(uint64_t bytes, const char *source)
 {
     atomic_bool stop = false;
-    return replica_create(&replica, "0123456789ab", bytes, source, &stop, &error);
+    const struct replica_source filling = {source, COW_EXT4, &stop};
+    return replica_create(&replica, "0123456789ab", bytes, source ? &filling : NULL, &error);
 }
 
 /* Whether a node that starts now would find it. */
@@ -69,7 +70,7 @@ static bool is_known(void)
 static void test_no_replica_is_made_of_a_source_that_cannot_be_read(void **state)
 {
     (void)state;
-    mem_auto char *lost = cow_subvolume_in(scratch_file(&dir, COW_IMAGES "/withoutimage"));
+    mem_auto char *lost = cow_data_in(scratch_file(&dir, COW_IMAGES "/withoutimage"));
     ok(symlink(lost, "source"));
     assert_int_not_equal(create(MIB, "source"), 0);
     assert_non_null(strstr(error.message, "withoutimage"));

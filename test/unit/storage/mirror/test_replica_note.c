@@ -67,7 +67,7 @@ static void assert_refused_beside(const char *file)
 {
     buf_auto struct buf text = BUF_INIT;
     ok(cow_create_file(file, &err) ?: file_replace(file, "rows", 4, &err));
-    assert_int_equal(replica_create(&replica, ID, replica_size(0), NULL, NULL, &err), ERR_EXISTS);
+    assert_int_equal(replica_create(&replica, ID, replica_size(0), NULL, &err), ERR_EXISTS);
     ok(file_read(&text, file, &err));
     assert_string_equal(buf_str(&text), "rows");
     ok(unlink(file));

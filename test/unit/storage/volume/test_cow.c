@@ -3,19 +3,13 @@
  *
  * Tier: full
  */
+#include "image_host.h"
 #include "json_text.h"
 #include "random_edits.h"
 
-#include "base/disk_space.h"
 #include "object/storage.h"
 #include "volume/cow/cow_space.h"
-#include "volume/drivers/host_program.h"
 #include "volume/local/local_volume_plan.h"
-#include "volume/local/loop_image.h"
-
-#include <errno.h>
-
-#define MIB (1 << 20)
 
 /* What a volume of a replicated class gets in a directory, at first and in a failover. */
 static const char *kind_made_in(const char *dir, const char *annotations, const char *parameters)
@@ -53,76 +47,7 @@ static void test_a_replicated_volume_gets_an_image_only_if_its_class_asks(void *
     edited_volume_remove(&dir);
 }
 
-/* ---- an image on an ext4 of its own ---- */
-
-struct host {
-    struct scratch dir;
-    char *disk, *volume, *image;
-    uint64_t allocation;
-};
-
-static void host_make(struct host *h, off_t bytes)
-{
-    struct err err = {0};
-    if (unshare(CLONE_NEWNS) || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL))
-        skip();
-    *h = (struct host){0};
-    scratch_make(&h->dir);
-    mem_auto char *file = mem_printf("%s/disk.img", h->dir.path);
-    h->disk = mem_printf("%s/disk", h->dir.path);
-    h->volume = mem_printf("%s/v", h->disk);
-    flow_auto_fd int fd = open(file, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-    assert_int_equal(ftruncate(fd, bytes), 0);
-    if (host_program_run((const char *[]){"mkfs.ext4", "-q", "-m0", "-b4096", file, NULL}, 0, &err) ||
-        loop_image_mount(file, h->disk, "ext4", "loop,noinit_itable", &err) || cow_make(h->volume, 0, &err))
-        fail_msg("%s", err.message);
-    h->image = cow_image_of(h->volume);
-}
-
-static void host_remove(struct host *h)
-{
-    assert_int_equal(cow_remove(h->volume, &(struct err){0}), 0);
-    assert_int_equal(loop_image_unmount(h->disk, MNT_DETACH, &(struct err){0}), 0);
-    scratch_remove(&h->dir);
-    free(h->disk);
-    free(h->volume);
-    free(h->image);
-}
-
-static void maintain(struct host *h)
-{
-    struct err err = {0};
-    if (cow_maintain(h->image, &h->allocation, &err))
-        fail_msg("%s", err.message);
-}
-
-static int open_in(const char *dir, const char *name)
-{
-    mem_auto char *path = mem_printf("%s/%s", dir, name);
-    return open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
-}
-
-/* Allocates all that is free but so many bytes. */
-static void fill(const char *dir, uint64_t left)
-{
-    struct statvfs fs;
-    flow_auto_fd int fd = open_in(dir, "filler");
-    assert_int_equal(syncfs(fd), 0); /* btrfs counts writes only when it commits them */
-    assert_int_equal(statvfs(dir, &fs), 0);
-    assert_int_equal(fallocate(fd, 0, lseek(fd, 0, SEEK_END), (off_t)(disk_space_free(&fs) - left)), 0);
-    assert_int_equal(syncfs(fd), 0);
-}
-
-/* Syncs after each MiB. Returns errno, or 0. */
-static int append(const struct host *h, int mib)
-{
-    static char data[MIB];
-    flow_auto_fd int fd = open_in(h->volume, "rows");
-    for (int i = 0; i < mib; i++)
-        if (write(fd, data, sizeof(data)) < 0 || fsync(fd) != 0)
-            return errno;
-    return 0;
-}
+/* ---- an image of btrfs ---- */
 
 /* btrfs accepts the step only in a file system that is ten times as large. */
 static void test_a_new_image_grows_by_one_step(void **state)
@@ -130,7 +55,7 @@ static void test_a_new_image_grows_by_one_step(void **state)
     (void)state;
     struct host h;
     struct stat st;
-    host_make(&h, (off_t)16 << 30);
+    host_make(&h, (off_t)16 << 30, COW_BTRFS, 0);
     assert_int_equal(append(&h, 12), 0);
     maintain(&h);
     assert_int_equal(stat(h.image, &st), 0);
@@ -143,7 +68,7 @@ static void test_a_small_volume_on_a_full_host_warns_and_then_has_no_space(void 
     (void)state;
     struct host h;
     uint64_t free_bytes;
-    host_make(&h, (off_t)1 << 30);
+    host_make(&h, (off_t)1 << 30, COW_BTRFS, 0);
     fill(h.disk, MIB);
     maintain(&h);
     assert_int_equal(append(&h, 20), 0);
@@ -161,7 +86,7 @@ static void test_what_fstrim_has_freed_is_allocated_again(void **state)
 {
     (void)state;
     struct host h;
-    host_make(&h, (off_t)1 << 30);
+    host_make(&h, (off_t)1 << 30, COW_BTRFS, 0);
     assert_int_equal(append(&h, 20), 0);
     maintain(&h);
     loop_image_trim(h.volume);
@@ -177,7 +102,7 @@ static void test_an_idle_image_is_not_written_to(void **state)
     (void)state;
     struct host h;
     struct stat st;
-    host_make(&h, (off_t)1 << 30);
+    host_make(&h, (off_t)1 << 30, COW_BTRFS, 0);
     assert_int_equal(append(&h, 1), 0);
     maintain(&h);
     assert_int_equal(utimensat(AT_FDCWD, h.image, (struct timespec[2]){0}, 0), 0);

@@ -224,12 +224,12 @@ static void test_an_image_that_cannot_be_formatted_does_not_get_its_name(void **
     scratch_make(&dir);
     mem_auto char *program = mem_printf("%s/mkfs.btrfs", dir.path), *path = mem_printf("%s/volume", dir.path);
     mem_auto char *point = mem_printf("%s/" COW_IMAGES "/%0*d", dir.path, COW_ID_LEN, 0);
-    mem_auto char *data = cow_subvolume_in(point);
+    mem_auto char *data = cow_data_in(point);
     assert_int_equal(file_replace(program, script, strlen(script), &err), 0);
     assert_int_equal(chmod(program, 0700), 0);
     setenv("PATH", dir.path, 1);
     assert_int_equal(symlink(data, path), 0);
-    assert_int_not_equal(cow_make(path, 1 << 20, &err), 0);
+    assert_int_not_equal(cow_make(path, COW_BTRFS, 1 << 20, &err), 0);
     assert_non_null(strstr(err.message, "no luck"));
     mem_auto char *image = cow_image_of(path);
     assert_int_not_equal(access(image, F_OK), 0);

@@ -1,0 +1,183 @@
+/*
+ * Images of ext4 hold their claim's size, whatever the host's disk does. vm/block-snapshots runs this again
+ * with the device mapper.
+ *
+ * Tier: full
+ */
+#include "image_host.h"
+
+#include "volume/block/ext4.h"
+#include "volume/cow/subvolume.h"
+
+#include <linux/fs.h>
+#include <sys/ioctl.h>
+
+#define CAPACITY_MIB 200
+#define CAPACITY ((uint64_t)CAPACITY_MIB * MIB)
+#define PAGE 8192
+
+static struct host h;
+static struct err error;
+
+static int set_up(void **state)
+{
+    (void)state;
+    h = (struct host){0};
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    if (h.volume)
+        host_remove(&h);
+    return 0;
+}
+
+static void make(void)
+{
+    host_make(&h, (off_t)1 << 30, COW_EXT4, CAPACITY);
+}
+
+static void test_a_table_takes_updates_on_a_full_host(void **state)
+{
+    (void)state;
+    static const char page[PAGE] = {1};
+    const int table_mib = CAPACITY_MIB * 9 / 10, pages = table_mib * (MIB / PAGE);
+    make();
+    fill(h.disk, MIB / 4);
+    assert_int_equal(append(&h, table_mib), 0);
+    mem_auto char *table = mem_printf("%s/rows", h.volume);
+    flow_auto_fd int fd = open(table, O_WRONLY | O_CLOEXEC);
+    for (int i = 0; i < pages / 4; i++) {
+        assert_int_equal(pwrite(fd, page, PAGE, (off_t)(i * 7919 % pages) * PAGE), PAGE);
+        assert_true(i % 1000 || fsync(fd) == 0);
+    }
+    assert_int_equal(append(&h, CAPACITY_MIB / 4), ENOSPC);
+    assert_int_equal(fsync(fd), 0);
+    assert_int_equal(access(h.volume, W_OK), 0);
+}
+
+/* Of a new file system in a sparse file: that of katena, or of mkfs' defaults. */
+static struct statvfs measure(uint64_t bytes, bool is_own)
+{
+    mem_auto char *file = mem_printf("%s/measured.img", h.dir.path),
+                  *point = mem_printf("%s/measured", h.dir.path);
+    struct statvfs fs;
+    flow_auto_fd int fd = open(file, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    assert_int_equal(ftruncate(fd, (off_t)bytes), 0);
+    const char *defaults[] = {"mkfs.ext4", "-q", "-Elazy_itable_init,lazy_journal_init", file, NULL};
+    assert_int_equal(is_own ? ext4_format(file, &error) : host_program_run(defaults, 0, &error), 0);
+    assert_int_equal(ext4_mount_image(file, point, true, &error), 0);
+    assert_int_equal(statvfs(point, &fs) || loop_image_unmount(point, 0, &error) || unlink(file), 0);
+    return fs;
+}
+
+static void test_it_holds_what_an_ext4_of_the_claims_size_holds(void **state)
+{
+    (void)state;
+    static const int64_t sizes_mib[] = {8, 100, 500, 1024, 8192};
+    make();
+    for (size_t i = 0; i < sizeof(sizes_mib) / sizeof(*sizes_mib); i++) {
+        struct statvfs own = measure(ext4_image_size(sizes_mib[i] * MIB), true),
+                       plain = measure((uint64_t)sizes_mib[i] * MIB, false);
+        assert_in_range(disk_space_free(&own), disk_space_free(&plain), UINT64_MAX);
+        assert_in_range(own.f_ffree, plain.f_ffree, UINT64_MAX);
+    }
+}
+
+static void test_fstrim_leaves_no_holes(void **state)
+{
+    (void)state;
+    make();
+    flow_auto_fd int fd = open(h.volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    ioctl(fd, FITRIM, &(struct fstrim_range){.len = UINT64_MAX});
+    maintain(&h);
+    assert_true(allocated(&h) >= ext4_image_size(CAPACITY));
+}
+
+static void test_the_trash_frees_the_space_and_a_restore_needs_it_again(void **state)
+{
+    (void)state;
+    make();
+    assert_int_equal(append(&h, 10), 0);
+    cow_close(h.volume);
+    assert_in_range(allocated(&h), 10 * MIB, CAPACITY / 4);
+    fill(h.disk, CAPACITY / 2);
+    assert_int_equal(cow_reopen(h.volume, &error), ERR_TOO_LARGE);
+    assert_int_not_equal(access(h.volume, F_OK), 0);
+    mem_auto char *filler = mem_printf("%s/filler", h.disk);
+    assert_int_equal(unlink(filler), 0);
+    assert_int_equal(cow_reopen(h.volume, &error), 0);
+    assert_true(allocated(&h) >= ext4_image_size(CAPACITY));
+    flow_auto_fd int fd = open_in(h.volume, "rows");
+    assert_int_equal(lseek(fd, 0, SEEK_END), 10 * MIB);
+}
+
+static void test_an_image_that_does_not_fit_leaves_nothing(void **state)
+{
+    (void)state;
+    make();
+    mem_auto char *other = mem_printf("%s/other", h.disk);
+    assert_int_equal(cow_make(other, COW_EXT4, UINT64_C(1) << 30, &error), ERR_METHOD);
+    assert_int_not_equal(lstat(other, &(struct stat){0}), 0);
+}
+
+/* A swap finds out by that whether it has exchanged two volumes. */
+static void test_two_images_have_different_identities(void **state)
+{
+    (void)state;
+    make();
+    mem_auto char *other = mem_printf("%s/other", h.disk), *identity = subvolume_identity(h.volume);
+    assert_int_equal(cow_make(other, COW_EXT4, CAPACITY, &error), 0);
+    assert_true(subvolume_has_identity(h.volume, identity));
+    assert_false(subvolume_has_identity(other, identity));
+    assert_int_equal(cow_remove(other, &error), 0);
+}
+
+static void test_it_grows_or_stays_as_it_is(void **state)
+{
+    (void)state;
+    make();
+    bool may_grow = !ext4_check_growable(&error);
+    assert_true(cow_is_smaller(h.volume, 2 * CAPACITY));
+    assert_int_not_equal(cow_grow(h.volume, INT64_C(1) << 40, &error), 0);
+    assert_int_equal(cow_grow(h.volume, 2 * CAPACITY, &error), may_grow ? 0 : ERR_FORBIDDEN);
+    assert_int_equal(cow_is_smaller(h.volume, 2 * CAPACITY), !may_grow);
+    flow_auto_fd int fd = open_in(h.volume, "large");
+    assert_int_equal(fallocate(fd, 0, 0, 2 * CAPACITY * 9 / 10) == 0, may_grow);
+}
+
+static bool is_clean(void)
+{
+    unsigned char superblock[EXT4_SUPERBLOCK_SIZE];
+    flow_auto_fd int fd = open(h.image, O_RDONLY | O_CLOEXEC);
+    posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+    assert_int_equal(pread(fd, superblock, sizeof(superblock), EXT4_SUPERBLOCK_OFFSET), sizeof(superblock));
+    return ext4_is_clean(superblock);
+}
+
+static void test_the_superblock_is_clean_only_while_it_is_not_mounted(void **state)
+{
+    (void)state;
+    make();
+    assert_false(is_clean());
+    cow_close(h.volume);
+    assert_true(is_clean());
+    assert_int_equal(cow_open(h.volume, &error), 0);
+    assert_false(is_clean());
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+static const struct CMUnitTest tests[] = {
+    TEST(test_a_table_takes_updates_on_a_full_host),
+    TEST(test_it_holds_what_an_ext4_of_the_claims_size_holds),
+    TEST(test_fstrim_leaves_no_holes),
+    TEST(test_the_trash_frees_the_space_and_a_restore_needs_it_again),
+    TEST(test_an_image_that_does_not_fit_leaves_nothing),
+    TEST(test_two_images_have_different_identities),
+    TEST(test_it_grows_or_stays_as_it_is),
+    TEST(test_the_superblock_is_clean_only_while_it_is_not_mounted),
+};
+UNIT_MAIN(tests)
