@@ -272,6 +272,23 @@ disk_fails() {
 primary_loses_its_disk() { disk_fails "$active"; }
 secondary_loses_its_disk() { disk_fails "$passive"; }
 
+# The disk completes its requests in the end, which must not crash the kernel.
+primary_disk_hangs() {
+    echo block_set_io_throttle data 1 0 0 0 0 0 >"machine$active/monitor.in"
+    began=$SECONDS
+    fails_over_to "$passive"
+    echo block_set_io_throttle data 0 0 0 0 0 0 >"machine$active/monitor.in"
+}
+
+# The replicas stay connected, and the pod would tolerate that for five minutes.
+primary_katena_is_dead() {
+    on "$active" vm systemctl stop katena
+    began=$SECONDS
+    wait_equal 240 "$passive" primary
+    fails_over_to "$passive"
+    on "$active" vm systemctl start katena
+}
+
 # Nothing records the failure, so the disk returns as if it were in sync.
 disk_fails_without_katena() {
     local i

@@ -57,6 +57,7 @@ static void parse_line(struct drbd_status *out, const char *line)
         out->disk = disk_of(line, "disk");
         out->size = bytes_of(line, " size:");
         out->read = bytes_of(line, " read:");
+        out->disk_is_busy = strstr(line, " lower-pending:") && !has(line, "lower-pending:0");
     } else if (has(line, "connection")) {
         out->link = has(line, "connection:StandAlone")  ? DRBD_STANDALONE
                     : has(line, "connection:Connected") ? DRBD_CONNECTED

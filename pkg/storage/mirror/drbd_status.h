@@ -23,8 +23,9 @@ struct drbd_status {
     enum drbd_disk disk, peer_disk;
     enum drbd_link link;
     bool primary, peer_primary;
-    bool suspended;  /* I/O waits */
-    bool replicated; /* the peer is connected and up to date, so it has each write before that completes */
+    bool suspended;    /* I/O waits */
+    bool replicated;   /* the peer is connected and up to date, so it has each write before that completes */
+    bool disk_is_busy; /* the local disk has requests */
     bool verifying, host_is_verifying; /* this resource; any */
     bool differs;                      /* it is replicated, but a verification has found unequal blocks */
     uint64_t size, read;               /* in bytes; the second is what has been read from the local disk */

@@ -208,6 +208,7 @@ static int reconcile(struct pass *p, int64_t *again_us, struct err *err)
                                 .placement = p->placement,
                                 .leader = p->leader,
                                 .resyncs = p->controller->resyncs,
+                                .now_us = clock_wall_us(),
                                 .servers = p->partition.members,
                                 .is_ext4 = storage_has_ext4(p->volume),
                                 .lacks_quorum = !p->partition.quorum};

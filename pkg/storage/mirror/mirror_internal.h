@@ -6,10 +6,12 @@
  *     mirror_steps.c      the steps of the state machine
  *     mirror_verify.c     comparing the replicas
  *     mirror_report.c     what the node writes to the record
+ *     mirror_stalls.c     a disk that hangs
  */
 #ifndef KATENA_MIRROR_MIRROR_INTERNAL_H
 #define KATENA_MIRROR_MIRROR_INTERNAL_H
 
+#include "base/worker.h"
 #include "client/event.h"
 #include "client/kube.h"
 #include "client/partition.h"
@@ -18,6 +20,7 @@
 #include "mirror/mirror_network.h"
 #include "mirror/mirror_record.h"
 #include "mirror/replica.h"
+#include "mirror/stall_plan.h"
 #include "mirror/verification_plan.h"
 #include "reconcile/reconciler.h"
 
@@ -31,8 +34,11 @@ extern const struct client_resource mirror_volumes;
 /* What the process remembers of a volume. Its passes own it. Times are monotonic; 0: not so. */
 struct mirror_volume {
     char *name;
-    LIST_ENTRY(mirror_volume) entry; /* under the node's lock, as is the next */
+    LIST_ENTRY(mirror_volume) entry; /* under the node's lock, as are the next three */
     bool released;                   /* a shutdown need not wait for it */
+    int minor;                       /* of its replica's device; 0: there is none */
+    struct stall stall;
+    atomic_bool hung;
 
     char token[MIRROR_TOKEN_LEN + 1]; /* of its last proposal, if that asked for a grant */
     bool granted;
@@ -61,6 +67,8 @@ struct mirror_node {
     pthread_mutex_t lock;
     pthread_cond_t released;
     LIST_HEAD(, mirror_volume) volumes;
+    struct worker stalls; /* it starts with the first replica */
+    bool watches_stalls;
 
     pthread_mutex_t host_lock; /* for the next two; taken before the other */
     struct mirror_network *network;
@@ -121,6 +129,11 @@ bool mirror_doubts_primary(const struct mirror_pass *p);
 int mirror_verify(struct mirror_pass *p, struct err *err);
 /* Adds those members of a note to an entry of the record. */
 void mirror_report_verification(json_t *entry, const json_t *note);
+
+/* ---- mirror_stalls.c ---- */
+
+/* The pass of the node's worker. */
+int64_t mirror_watch_stalls(void *node);
 
 /* ---- mirror_report.c ---- */
 

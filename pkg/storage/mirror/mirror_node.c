@@ -154,6 +154,20 @@ static int read_volume(struct mirror_pass *p, struct err *err)
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
+/* The lock is held. */
+static void watch_disk(struct mirror_pass *p)
+{
+    struct mirror_node *n = p->node;
+    int before = p->memory->minor;
+    p->memory->minor = (int)json_int_or(0, p->replica.note, "minor");
+    if (before || !p->memory->minor)
+        return;
+    if (!n->watches_stalls)
+        worker_start(&n->stalls, "mirror-stalls");
+    n->watches_stalls = true;
+    worker_wake(&n->stalls);
+}
+
 static void end_pass(struct mirror_pass *p, int rc)
 {
     struct mirror_node *n = p->node;
@@ -162,6 +176,7 @@ static void end_pass(struct mirror_pass *p, int rc)
         p->memory->awaiting_us = 0;
     pthread_mutex_lock(&n->lock);
     p->memory->released = p->released || !p->replica.note;
+    watch_disk(p);
     if (is_over)
         forget(p->memory);
     pthread_cond_broadcast(&n->released);
@@ -202,6 +217,7 @@ struct mirror_node *mirror_node_start(struct client *client, const char *data_di
     pthread_mutex_init(&n->lock, NULL);
     pthread_mutex_init(&n->host_lock, NULL);
     pthread_cond_init(&n->released, NULL);
+    worker_init(&n->stalls, mirror_watch_stalls, n);
     /* During a merge the record may be older than what a replica has done. */
     n->reconciler = reconciler_new(&(struct reconciler_options){
         "mirrors", client, .arg = n, .sync = sync_volume, .gate = GATE_ALL, .backoff_min_us = RETRY_MIN_US,
@@ -246,6 +262,9 @@ void mirror_node_stop(struct mirror_node *n)
         return;
     reconciler_stop(n->reconciler);
     drbd_events_stop(n->drbd_events);
+    if (n->watches_stalls)
+        worker_stop(&n->stalls);
+    worker_free(&n->stalls);
     reconciler_free(n->reconciler);
     for (struct mirror_volume *v = LIST_FIRST(&n->volumes), *next; v; v = next) {
         next = LIST_NEXT(v, entry);

@@ -172,6 +172,7 @@ static const struct json_shape entry_members[] = {
     {"problem", JSON_SHAPE_TEXT, .max = 512},
     {"unable", .type = JSON_SHAPE_BOOL},
     {"retained", JSON_SHAPE_TEXT, .max = 512},
+    {"hung", .type = JSON_SHAPE_BOOL},
     {"busy", .type = JSON_SHAPE_BOOL},
     {"attachment", JSON_SHAPE_NAME, .max = 32},
     {"verified", JSON_SHAPE_TEXT, .max = 65},

@@ -12,7 +12,8 @@
  *     "stale"      it was replaced by a replica that was not in sync (`katena volume promote`)
  *     "replicas"   {NODE: {"key", "address", "port": how to reach it, "token": of its last proposal, "state",
  *                  "problem", "unable": it cannot have a replica, "retained": the path of a diverged image,
- *                  "busy": it is synced and is to move, but cannot be unmounted}}
+ *                  "busy": it is synced and is to move, but cannot be unmounted, "hung": its disk completes
+ * no requests}}
  *
  * A replica's entry also tells whether it has been compared with the other (mirror_verify.c):
  *

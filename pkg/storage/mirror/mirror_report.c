@@ -39,6 +39,8 @@ static json_t *entry_of(struct mirror_pass *p, const char *token, const struct e
     pthread_mutex_unlock(&n->host_lock);
     if (p->memory->busy_us && clock_mono_us() - p->memory->busy_us >= BUSY_US)
         json_object_set_new(entry, "busy", json_true());
+    if (p->memory->hung)
+        json_object_set_new(entry, "hung", json_true());
     mirror_report_verification(entry, p->replica.note);
     return entry;
 }

@@ -248,19 +248,39 @@ static void replace_unfit_secondary(const struct pairing_view *v)
     mirror_record_set_secondary(v->record, next);
 }
 
-/* A primary that is not ready, but still connected, keeps the volume until its pods are evicted. */
+static int64_t ready_changed_us(const struct pairing_view *v, const char *name)
+{
+    return kube_time(
+        json_str_or_empty(kube_condition(json_at(v->nodes, name), "Ready"), "lastTransitionTime"));
+}
+
+/* In how long a primary that is not ready loses the volume whatever its pods tolerate; -1: never. Nodes that
+ * were away together are given the same time to return. */
+static int64_t time_until_lost(const struct pairing_view *v)
+{
+    if (!json_bool_at(v->record, "inSync") || is_ready(v, primary_of(v)) || !runs_pods(v, secondary_of(v)))
+        return -1;
+    int64_t since_us = MAX(ready_changed_us(v, primary_of(v)), ready_changed_us(v, secondary_of(v)));
+    return MAX(since_us + PAIRING_DOWN_US - v->now_us, 0);
+}
+
+/* This is for a primary that is still connected. A verification that fails is not waited for: the takeover
+ * then retains the other replica. */
 static void update_target(const struct pairing_view *v)
 {
     size_t staying, count = pods_on(v, primary_of(v), &staying);
     bool is_down = !is_ready(v, primary_of(v));
+    bool is_lost = !time_until_lost(v) || (json_bool_at(v->record, "replicas", primary_of(v), "hung") &&
+                                           !json_bool_at(v->record, "replicas", secondary_of(v), "hung"));
     bool is_free = is_down ? !staying && json_array_size(v->pods) : !count;
+    bool waits = !is_down && mirror_awaits_verification(v->record) && !reporter_of(v->record, "problem");
     json_object_del(v->record, "target");
     json_object_del(v->record, "forced");
-    if (!json_bool_at(v->record, "inSync") || !is_ready(v, secondary_of(v)) || !is_free ||
-        !is_wanted_on_secondary(v) || (!is_down && mirror_awaits_verification(v->record)))
+    if (!json_bool_at(v->record, "inSync") || !is_ready(v, secondary_of(v)) ||
+        !(is_lost || (is_free && !waits && is_wanted_on_secondary(v))))
         return;
     json_set_str(v->record, "target", secondary_of(v));
-    if (is_down)
+    if (is_down || is_lost)
         json_object_set_new(v->record, "forced", json_true());
 }
 
@@ -286,7 +306,7 @@ int64_t pairing_update(const struct pairing_view *v)
     update_target(v);
     replace_unfit_secondary(v);
     if (json_bool_at(v->record, "inSync"))
-        return 0;
+        return MAX(time_until_lost(v), 0);
     int64_t replace_us = MAX(PAIRING_REPLACE_US - v->unpaired_us, 0),
             refuse_us = PAIRING_CONNECT_US - v->awaited_us;
     return pairing_awaits_connection(v) && refuse_us > 0 ? MIN(refuse_us, replace_us ?: refuse_us)
@@ -353,6 +373,9 @@ static struct pairing_condition out_of_sync(const struct pairing_view *v)
 struct pairing_condition pairing_condition(const struct pairing_view *v)
 {
     const char *failing = reporter_of(v->record, "problem"), *retaining = reporter_of(v->record, "retained");
+    if (json_bool_at(v->record, "replicas", primary_of(v), "hung"))
+        return (struct pairing_condition){false, "ReplicaFailed",
+                                          mem_printf("On node %s: its disk hangs", primary_of(v))};
     if (failing)
         return (struct pairing_condition){
             false, "ReplicaFailed",

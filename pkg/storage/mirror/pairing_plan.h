@@ -11,6 +11,7 @@
 
 #define PAIRING_REPLACE_US (600 * INT64_C(1000000)) /* a secondary that has been away is replaced */
 #define PAIRING_CONNECT_US (90 * INT64_C(1000000))  /* and one that does not connect */
+#define PAIRING_DOWN_US (60 * INT64_C(1000000))     /* a primary that is not ready loses the volume */
 
 struct pairing_view {
     json_t *record;
@@ -24,6 +25,7 @@ struct pairing_view {
     json_t *resyncs; /* the records of other volumes for which pairing_resyncs holds, by name; may be NULL */
     int64_t unpaired_us; /* since this pair was made, or was last connected */
     int64_t awaited_us;  /* for so long pairing_awaits_connection has held for this pair */
+    int64_t now_us;      /* by the wall clock */
     uint32_t servers;
     bool is_ext4;
     bool lacks_quorum; /* the other servers may have a later record */

@@ -137,10 +137,17 @@ static int kill_users(const struct replica *r, struct err *err)
     return 0;
 }
 
+/* The kernel panics if a disk completes a request after it has been detached by force. */
 int replica_depose(const struct replica *r, const struct drbd_status *status, struct err *err)
 {
+    struct drbd_status now;
     if (kill_users(r, err) || (status->link != DRBD_STANDALONE && replica_disconnect(r, err)) ||
-        (status->disk != DRBD_DISKLESS && drbd_detach(&r->resource, err)) || drbd_resume(&r->resource, err))
+        drbd_read(&r->resource, &now, err))
+        return err->code;
+    if (now.disk != DRBD_DISKLESS && now.disk_is_busy)
+        return err_set(err, ERR_UNAVAILABLE,
+                       "the disk of the replica has requests that it has not completed");
+    if ((status->disk != DRBD_DISKLESS && drbd_detach(&r->resource, err)) || drbd_resume(&r->resource, err))
         return err->code;
     return unmount_and_demote(r, true, err);
 }

@@ -1,5 +1,5 @@
-# PostgreSQL on a mirrored volume keeps its rows, and can move, whatever the hosts do: a disk that is rolled back, mounts and
-# open files of other processes, and a firewall. An expansion leaves the replicas in sync, and a clone has the rows.
+# PostgreSQL on a mirrored volume keeps its rows, and can move, whatever the hosts do: a disk that hangs or is rolled back, a dead
+# katena, mounts and open files of other processes, and a firewall. An expansion leaves the replicas in sync, and a clone has the rows.
 #
 # Tier: release
 # Areas: volumes
@@ -8,4 +8,4 @@
 drbd_begin "$ROOT/build/images/apps/postgres.tar"
 database_begin
 run_faults database_is_cloned secondary_boots_from_an_old_disk volume_grows drain_with_a_copy_of_the_mount drain_with_an_open_file \
-    firewall_denies_by_default
+    primary_disk_hangs primary_katena_is_dead firewall_denies_by_default

@@ -3,6 +3,7 @@
 #include "unit.h"
 
 #include "base/mem.h"
+#include "client/kube.h"
 #include "codec/json.h"
 #include "mirror/mirror_record.h"
 #include "mirror/pairing_plan.h"
@@ -308,6 +309,63 @@ static void test_a_node_that_is_not_ready_loses_it_with_the_eviction(void **stat
     assert_true(json_bool_at(v.record, "forced"));
 }
 
+static void set_ready(const char *name, const char *ready, const char *time)
+{
+    add_node(name, ready);
+    json_set_str(json_array_get(json_at(v.nodes, name, "status", "conditions"), 0), "lastTransitionTime",
+                 time);
+}
+
+static void test_a_node_that_is_not_ready_loses_it_whatever_its_pods_tolerate(void **state)
+{
+    (void)state;
+    json_array_append_new(pods, jq("{'metadata':{},'spec':{'nodeName':'a'}}"));
+    set_ready("a", "Unknown", "2026-01-01T00:00:00Z");
+    set_ready("b", "True", "2026-01-01T00:10:00Z"); /* it was away too */
+    v.now_us = kube_time("2026-01-01T00:10:00Z") + 1;
+    assert_int_equal(pairing_update(&v), PAIRING_DOWN_US - 1);
+    assert_null(json_at(v.record, "target"));
+    v.now_us += PAIRING_DOWN_US;
+    assert_string_equal(after_update("target"), "b");
+    assert_true(json_bool_at(v.record, "forced"));
+    json_object_set_new(json_at(v.nodes, "b", "spec"), "unschedulable",
+                        json_true()); /* the pod may still serve */
+    assert_string_equal(after_update("target"), "");
+}
+
+static void test_a_primary_whose_disk_hangs_loses_it_to_a_current_replica(void **state)
+{
+    (void)state;
+    json_array_append_new(pods, jq("{'metadata':{},'spec':{'nodeName':'a'}}"));
+    change(jq("{'replicas':{'a':{'hung':true}}}"));
+    assert_condition("ReplicaFailed", "its disk hangs");
+    assert_string_equal(after_update("target"), "b");
+    assert_true(json_bool_at(v.record, "forced"));
+    change(jq("{'inSync':false}"));
+    assert_string_equal(after_update("target"), "");
+}
+
+/* The pod has been evicted, since the condition no longer says that it is verifying. */
+static void test_a_move_does_not_wait_for_a_verification_that_fails(void **state)
+{
+    (void)state;
+    json_object_set_new(json_at(v.nodes, "a", "spec"), "unschedulable", json_true());
+    change(jq("{'replicas':{'a':{'attachment':''},'b':{'attachment':'booted'}}}"));
+    assert_string_equal(after_update("target"), "");
+    change(jq("{'replicas':{'b':{'problem':'drbdsetup has failed'}}}"));
+    assert_string_equal(after_update("target"), "b");
+}
+
+static void test_an_agent_of_an_earlier_release_gets_no_replica_with_ext4(void **state)
+{
+    (void)state;
+    v.is_ext4 = true;
+    mirror_record_set_secondary(v.record, NULL);
+    assert_string_equal(after_update("secondary"), "");
+    json_array_append_new(json_at(v.nodes, "c", "status", "declaredFeatures"), json_string("Ext4Replicas"));
+    assert_string_equal(after_update("secondary"), "c");
+}
+
 static void test_the_volumes_of_a_pod_stay_together(void **state)
 {
     (void)state;
@@ -482,6 +540,10 @@ static const struct CMUnitTest tests[] = {
     TEST(test_a_primary_that_writes_alone_gets_a_secondary_without_a_quorum),
     TEST(test_a_volume_leaves_a_cordoned_node_after_its_pod),
     TEST(test_a_node_that_is_not_ready_loses_it_with_the_eviction),
+    TEST(test_a_node_that_is_not_ready_loses_it_whatever_its_pods_tolerate),
+    TEST(test_a_primary_whose_disk_hangs_loses_it_to_a_current_replica),
+    TEST(test_a_move_does_not_wait_for_a_verification_that_fails),
+    TEST(test_an_agent_of_an_earlier_release_gets_no_replica_with_ext4),
     TEST(test_only_a_failover_goes_to_a_replica_that_is_not_verified),
     TEST(test_a_volume_returns_only_to_an_intact_former_primary),
     TEST(test_the_volumes_of_a_pod_stay_together),
