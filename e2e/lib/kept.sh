@@ -46,7 +46,7 @@ spec:
       containers: [{name: db, image: "$1", command: [sh, -c, "$3"], volumeMounts: [{name: data, mountPath: /data}]}]
   volumeClaimTemplates:
   - metadata: {name: data}
-    spec: {storageClassName: ${CLASS:-quick}, accessModes: [ReadWriteOnce], resources: {requests: {storage: ${SIZE:-1Gi}}}}
+    spec: {storageClassName: ${CLASS:-quick}, accessModes: [${MODE:-ReadWriteOnce}], resources: {requests: {storage: ${SIZE:-1Gi}}}}
 EOF
 }
 
