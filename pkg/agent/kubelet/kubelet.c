@@ -23,6 +23,7 @@
 #include "kubelet/node/usage.h"
 #include "kubelet/partition/fence.h"
 #include "kubelet/shim_groups.h"
+#include "volume/drivers/nfs_volume.h"
 #include "kubelet/slots.h"
 #include "kubelet/static_pods.h"
 #include "volume/csi/csi.h"
@@ -164,6 +165,13 @@ static void displace_namesakes(struct kubelet *k, const struct kubelet_pod *pod)
     }
 }
 
+/* Not on the pod's task, which may itself be waiting for the NFS server. */
+static void note_stopping(const struct kubelet_pod *pod)
+{
+    mem_auto char *dir = kubelet_pod_dir(pod);
+    nfs_volume_note_stopping(dir);
+}
+
 /* Under k->lock. */
 static void pod_changed(struct kubelet *k, const json_t *object, bool deleted)
 {
@@ -184,6 +192,8 @@ static void pod_changed(struct kubelet *k, const json_t *object, bool deleted)
     else
         pod->gone = false;
     pthread_mutex_unlock(&pod->lock);
+    if (!deleted && deletion_is_irrevocable(object))
+        note_stopping(pod);
     if (appears)
         displace_namesakes(k, pod);
     pool_schedule(k->pool, &pod->task, 0);

@@ -13,6 +13,7 @@
 #include "kubelet/image_volume.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/shim_groups.h"
+#include "volume/drivers/nfs_volume.h"
 #include "volume/volume.h"
 #include "volume/volume_records.h"
 #include "kubelet/host_logs.h"
@@ -191,6 +192,7 @@ int pod_remove_all(struct kubelet_pod *pod, const json_t *object)
 {
     struct err err;
     char *dir mem_auto = kubelet_pod_dir(pod);
+    nfs_volume_note_stopping(dir);
     int rc = remove_from_runtime(pod, &err);
     if (rc == 0)
         devices_release(pod->kubelet->devices, pod->uid);

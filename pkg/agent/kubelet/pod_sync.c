@@ -26,6 +26,7 @@
 #include "kubelet/sleep/listening.h"
 #include "kubelet/static_pod_plan.h"
 #include "quarantine/quarantine.h"
+#include "volume/drivers/nfs_volume.h"
 #include "volume/volume.h"
 #include "volume/volume_records.h"
 #include "kubelet/metrics/metrics.h"
@@ -618,6 +619,8 @@ static void release_volumes(struct turn *turn)
     if (!(pod->ended || halting) || pod->sandbox == POD_SANDBOX_READY || pod_any_running(pod))
         return;
     char *dir mem_auto = kubelet_pod_dir(pod);
+    if (pod->ended)
+        nfs_volume_note_stopped(dir);
     if (!volume_records_release(pod->kubelet->volume_records, pod->kubelet->csi, pod->uid, dir, &err)) {
         pod->halted = halting;
         return;
@@ -684,10 +687,19 @@ static bool carry_out(struct turn *turn, const struct pod_plan *plan)
     return go_on;
 }
 
+/* For a pod that is deleted without a deletion timestamp, or ends here. */
+static void note_stopping(const struct turn *turn)
+{
+    mem_auto char *dir = turn_deleting(turn) || turn->pod->ended ? kubelet_pod_dir(turn->pod) : NULL;
+    if (dir)
+        nfs_volume_note_stopping(dir);
+}
+
 static void run_rounds(struct turn *turn)
 {
     struct kubelet_pod *pod = turn->pod;
     struct pod_plan plan;
+    note_stopping(turn);
     if (turn_deleting(turn))
         hurry_kills(turn);
     else if (is_done(turn, suspicion_blocks(pod, turn->object) ? clock_wall_us() + SECOND / 4
@@ -699,6 +711,7 @@ static void run_rounds(struct turn *turn)
         refresh(turn);
         turn_wake(turn, pod_resize_apply(pod, turn->object));
         decide(turn, &plan);
+        note_stopping(turn);
         if (plan.over && !pod_any_running(pod)) /* before the status lets the scheduler give them away */
             release_devices(turn);
         if (!plan.over && grant_resize(turn, &plan))

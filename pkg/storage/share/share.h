@@ -12,7 +12,7 @@
 
 #define SHARE_ACCOUNT "volume-shares"
 
-/* ---- on each node that runs pods: its exports, and the firewall ---- */
+/* ---- on each node that runs pods: its exports, the firewall, and stale_mounts.h ---- */
 
 struct share_node;
 

@@ -11,6 +11,7 @@
 #include "reconcile/reconciler.h"
 #include "share/ganesha.h"
 #include "share/share_plan.h"
+#include "share/stale_mounts.h"
 #include "volume/claim_volume.h"
 #include "volume/cow/cow.h"
 #include "volume/local/local_volume_plan.h"
@@ -25,6 +26,7 @@
 static const struct client_resource persistent_volumes = {"", "v1", "persistentvolumes"};
 
 struct share_node {
+    struct client *client;
     struct event_recorder *events;
     struct reconciler *reconciler;
     char *data_dir, *name;
@@ -140,14 +142,18 @@ static int64_t pass(void *arg)
     pthread_mutex_lock(&n->work_lock);
     int64_t due_us = volumes && !n->halting ? reconcile(n, volumes) : RECONCILE_NEVER;
     pthread_mutex_unlock(&n->work_lock);
-    return due_us;
+    int64_t abort_us =
+        volumes ? stale_mounts_abort(n->client, n->data_dir, "/proc/self/mounts", volumes) : RECONCILE_NEVER;
+    return abort_us != RECONCILE_NEVER && (due_us == RECONCILE_FAILED || abort_us < due_us) ? abort_us
+                                                                                            : due_us;
 }
 
 struct share_node *share_node_start(struct client *client, const char *data_dir, const char *node_name)
 {
     static const struct reconcile_source sources[] = {{&persistent_volumes, .fn = on_volume}, {0}};
     struct share_node *n = mem_zalloc(sizeof(*n));
-    n->events = event_recorder_new(client_as(client, SHARE_ACCOUNT), SHARE_ACCOUNT, node_name);
+    n->client = client_as(client, SHARE_ACCOUNT);
+    n->events = event_recorder_new(n->client, SHARE_ACCOUNT, node_name);
     n->data_dir = mem_strdup(data_dir);
     n->name = mem_strdup(node_name);
     n->volumes = json_object();

@@ -91,6 +91,38 @@ json_t *share_wanted(const struct share_view *v, bool *lacks_port)
                      local_volume_path(v->volume), "address", address, "port", port, "pods", pods);
 }
 
+/* ---- the mounts of a client ---- */
+
+static bool is_same_server(const json_t *a, const json_t *b)
+{
+    char first[IP_TEXT_MAX], second[IP_TEXT_MAX];
+    struct ip x, y;
+    if (!ip_parse(&x, json_str_or_empty(a, "address")) || !ip_parse(&y, json_str_or_empty(b, "address")) ||
+        !json_int_or(0, a, "port") || !json_int_or(0, b, "port"))
+        return true; /* in doubt, nothing is aborted */
+    return !strcmp(ip_print(first, &x), ip_print(second, &y)) &&
+           json_equal(json_at(a, "port"), json_at(b, "port"));
+}
+
+/* The export on a volume's new node lists the old pods, too, until they are gone. */
+bool share_serves_mount(const json_t *volume, const json_t *mount)
+{
+    json_auto_t *export = storage_share_of(volume);
+    return json_at(export, "pods", json_str_or_empty(mount, "pod")) && share_is_current(export, volume) &&
+           is_same_server(export, mount);
+}
+
+bool share_may_abort(const json_t *mounts, const json_t *mount)
+{
+    for (size_t i = 0; i < json_array_size(mounts); i++) {
+        const json_t *other = json_array_get(mounts, i);
+        if (is_same_server(other, mount) &&
+            (json_bool_at(other, "served") || !json_bool_at(other, "stopping")))
+            return false;
+    }
+    return true;
+}
+
 /* ---- the firewall ---- */
 
 /* "ip saddr 10.0.0.1 "; false: that is no address. */

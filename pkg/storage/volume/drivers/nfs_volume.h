@@ -14,4 +14,20 @@ int nfs_volume_setup(const struct volume_context *context, const char *name, con
 int nfs_volume_setup_shared(const struct volume_context *context, const char *name, const json_t *volume,
                             char **path, struct err *err);
 
+/* ---- mounts of shared volumes whose server has gone for good; any thread ---- */
+
+/* Record in a pod's directory that the pod will not run again, and that none of its containers is left. Both
+ * do nothing for a pod without such a mount. */
+void nfs_volume_note_stopping(const char *pod_dir);
+void nfs_volume_note_stopped(const char *pod_dir);
+
+/* The mounts of shared volumes in a table like /proc/self/mounts, except those of pods that have stopped. The
+ * result, the caller's, is [{"point", "pod": its UID, "volume", "address", "port", "stopping"}]. No NFS
+ * server is asked. */
+json_t *nfs_volume_shared_mounts(const char *data_dir, const char *table);
+
+/* Fails the requests that now wait for the server of a mount, also those from other mounts of the same
+ * export. Their data is lost. Later requests wait again, so the mount stays, and the caller repeats this. */
+int nfs_volume_abort(const char *point, struct err *err);
+
 #endif
