@@ -40,12 +40,12 @@ static void count_servers(void *node, struct replication_members *out)
     struct uplink *uplink = ((struct node *)node)->agent->uplink;
     json_auto_t *state = uplink_state(uplink);
     size_t servers = json_object_size(json_at(state, "live"));
-    int64_t online_us = uplink_online_us(uplink);
-    *out = (struct replication_members){servers, online_us ? 0 : servers, online_us, !online_us};
+    int64_t return_us = uplink_return_us(uplink);
+    *out = (struct replication_members){servers, return_us ? 0 : servers, return_us, !return_us};
     const char *name;
     json_t *live;
     json_object_foreach(json_at(state, "live"), name, live) out->unreachable +=
-        online_us && !json_is_true(live);
+        return_us && !json_is_true(live);
 }
 
 static void start_replica_store(struct node *node)

@@ -398,6 +398,38 @@ static void test_a_retained_volume(void **state)
     assert_int_equal(wrong_rows, 0);
 }
 
+static json_t *marked_as_retained(const char *name)
+{
+    json_t *volume = admin_get(&api, "persistentvolumes", name);
+    json_auto_t *why = jq("{'reason':'ClaimDeleted','node':'barn','time':" TIME ",'namespaceUID':'1-2'}");
+    retained_mark(volume, why, name);
+    return volume;
+}
+
+#define retentions(name, ...) \
+    try_rows(CLIENT_UPDATE, "persistentvolumes", marked_as_retained(name), RETAINED_RECORD, ROWS(__VA_ARGS__))
+
+static void test_it_retains_its_own_volume_only_without_a_claim(void **state)
+{
+    (void)state;
+    static const char *const own[][2] = {{"a", STORAGE_LOCAL}, {"b", STORAGE_KEPT}};
+    for (size_t i = 0; i < COUNT(own); i++) {
+        add_bound(own[i][0], own[i][1], "barn", NULL);
+        retentions(own[i][0], {"modify"});
+        admin_delete(&api, "persistentvolumeclaims", own[i][0]);
+        retentions(own[i][0], {NULL}, {"modify", NULL, "{'claim':'w'}"}, {"modify", NULL, "{'node':'shed'}"},
+                   {"modify", NULL, "{'reason':'Diverged'}"}, {"modify", NULL, "{'keptClass':'kept'}"},
+                   {"modify", NULL, "{'reclaimPolicy':'Recycle'}"}, {RETAINED_RECORD, NULL, "{'time':'now'}"},
+                   {RETAINED_RECORD, NULL, "{'namespaceUID':'*1000'}"},
+                   {"modify", "{'metadata':{'labels':{'" STORAGE_RETAINED "':'other'}}}"},
+                   {"modify", "{'spec':{'claimRef':{'namespace':'other'}}}"});
+    }
+    add_bound("c", STORAGE_KEPT, "house", NULL);
+    admin_delete(&api, "persistentvolumeclaims", "c");
+    retentions("c", {"volumes of other nodes"});
+    assert_int_equal(wrong_rows, 0);
+}
+
 static void test_a_retained_volume_that_is_too_large_gets_no_claim(void **state)
 {
     (void)state;
@@ -568,6 +600,7 @@ static const struct CMUnitTest tests[] = {
     CASE(test_it_deletes_a_volume_only_after_its_claim),
     CASE(test_a_new_volume),
     CASE(test_a_retained_volume),
+    CASE(test_it_retains_its_own_volume_only_without_a_claim),
     CASE(test_a_retained_volume_that_is_too_large_gets_no_claim),
     CASE(test_the_entry_of_a_replica),
     CASE(test_the_record_of_a_primary),

@@ -229,6 +229,35 @@ static void test_a_lost_object_is_created_again(void **state)
     assert_false(is_alerted());
 }
 
+/* The policy refuses what the admission of an agent's writes would. */
+static void test_an_agent_retains_a_lost_object_under_a_new_name(void **state)
+{
+    (void)state;
+    stop_storage();
+    t.options.role = REPLICATION_AGENT;
+    start_storage();
+    use_claim("");
+    create(&(struct client_resource){"admissionregistration.k8s.io", "v1", "validatingadmissionpolicies"},
+           NULL,
+           jq("{'metadata':{'name':'p'},'spec':{'matchConstraints':{'resourceRules':[{'apiGroups':[''],"
+              "'apiVersions':['v1'],'operations':['CREATE'],'resources':['persistentvolumes']}]},"
+              "'validations':[{'expression':'object.metadata.name.startsWith(\\\"left-\\\")','reason':'"
+              "Forbidden'}]}}"));
+    create(
+        &(struct client_resource){"admissionregistration.k8s.io", "v1", "validatingadmissionpolicybindings"},
+        NULL, jq("{'metadata':{'name':'p'},'spec':{'policyName':'p','validationActions':['Deny']}}"));
+    begin_merge();
+    delete (&keep_claims, "shop", "data-db-0", NULL);
+    eventually(volume_is("Released", "Delete"));
+    delete (&keep_volumes, NULL, t.volume, NULL);
+    patch(&keep_volumes, NULL, NULL, t.volume, jq("{'metadata':{'finalizers':null}}"));
+    t.merging = false;
+    eventually(!is_recorded());
+    assert_true(find_volume() && is_alerted());
+    assert_int_equal(strncmp(t.volume, "left-", strlen("left-")), 0);
+    assert_int_equal(access(t.rows, F_OK), 0);
+}
+
 static void test_a_namespace_of_the_same_name_gets_no_claim(void **state)
 {
     (void)state;
@@ -403,6 +432,7 @@ static const struct CMUnitTest tests[] = {
     TEST(test_the_volume_is_deleted_too),
     TEST(test_the_claim_is_made_anew),
     TEST(test_a_lost_object_is_created_again),
+    TEST(test_an_agent_retains_a_lost_object_under_a_new_name),
     TEST(test_a_namespace_of_the_same_name_gets_no_claim),
     TEST(test_the_statefulset_is_deleted),
     TEST(test_the_statefulset_is_scaled_down),

@@ -83,10 +83,24 @@ static void ping(const struct connection *c)
     mux_send(c->mux, message);
 }
 
+static bool has_returned_server(const json_t *state, const json_t *before)
+{
+    const char *name;
+    json_t *live;
+    json_object_foreach(json_at(state, "live"), name, live)
+    {
+        if (json_is_true(live) && !json_bool_at(before, "live", name))
+            return true;
+    }
+    return false;
+}
+
 static void on_state(struct connection *c, json_t *state)
 {
     struct uplink *u = c->uplink;
     u->starts_over |= json_bool_at(u->state, "majority") && !json_bool_at(state, "majority");
+    if (!u->mux || has_returned_server(state, u->state))
+        u->return_us = clock_mono_us();
     json_decref(u->state);
     u->state = json_copy(state);
     json_set_str(u->state, "url", c->url);

@@ -167,10 +167,10 @@ json_t *uplink_state(struct uplink *u)
     return state;
 }
 
-int64_t uplink_online_us(struct uplink *u)
+int64_t uplink_return_us(struct uplink *u)
 {
     pthread_mutex_lock(&u->lock);
-    int64_t since_us = u->mux ? u->online_us : 0;
+    int64_t since_us = u->mux ? u->return_us : 0;
     pthread_mutex_unlock(&u->lock);
     return since_us;
 }

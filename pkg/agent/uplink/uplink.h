@@ -52,8 +52,9 @@ enum uplink_readiness uplink_readiness(struct uplink *uplink);
 /* The last state that a server has sent, and this agent's Node; NULL: there is none yet. */
 json_t *uplink_state(struct uplink *uplink);
 json_t *uplink_node(struct uplink *uplink);
-/* Since when it has its present connection, by clock_mono_us; 0: it has none. */
-int64_t uplink_online_us(struct uplink *uplink);
+/* When it has connected, or since then has last learnt that a server is back, by clock_mono_us. 0: it has no
+ * connection. */
+int64_t uplink_return_us(struct uplink *uplink);
 /* When the host's clock may have been set. */
 void uplink_check_clock(struct uplink *uplink);
 /* An array of some servers' URLs, the most promising first. */

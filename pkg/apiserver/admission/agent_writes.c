@@ -169,11 +169,13 @@ int admission_agent_pod(struct api_call *call, json_t *pod)
     return agent_check_pod(pod, call->live, node, &why) ? refuse(call, pod, why.message) : 0;
 }
 
-static int check_update(struct api_call *call, const json_t *volume, struct err *why)
+static int check_update(struct api_call *call, const json_t *volume, const json_t *claim, struct err *why)
 {
-    if (storage_is_mirrored(call->live))
-        return mirror_check_update(volume, call->live, writer(call), why);
     json_auto_t *old = json_deep_copy(call->live);
+    if (agent_owns_volume(old, writer(call)))
+        kept_begin_retention(old, volume, claim);
+    if (storage_is_mirrored(old))
+        return mirror_check_update(volume, old, writer(call), why);
     if (agent_owns_volume(old, writer(call)))
         kept_end_conversion(old, volume);
     if (!kept_is_managed(old))
@@ -246,7 +248,7 @@ int admission_agent_volume(struct api_call *call, json_t *volume)
         return agent_check_volume_deletion(call->live, claim, &why) ? refuse(call, call->live, why.message)
                                                                     : 0;
     if (agent_check_finalizers(volume, call->live, true, &why) ||
-        (call->live ? check_update(call, volume, &why) : check_creation(call, volume, claim, &why)) ||
+        (call->live ? check_update(call, volume, claim, &why) : check_creation(call, volume, claim, &why)) ||
         agent_check_volume_values(volume, call->live, claim, &why))
         return refuse(call, volume, why.message);
     if (!call->live && retained_is(volume))

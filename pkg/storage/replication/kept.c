@@ -11,6 +11,7 @@
 #include "helpers/partition/eviction.h"
 #include "replication/kept_placement_plan.h"
 #include "replication/kept_toleration_plan.h"
+#include "replication/retained_plan.h"
 #include "volume/claim_volume.h"
 #include "volume/cow/cow.h"
 
@@ -175,7 +176,8 @@ static int act_for_agent(struct kept_pass *p, struct err *err)
     if (!node_is_agent(json_object_get(p->view.nodes, local_volume_node(volume))) ||
         !client_owns(p->keep->watcher, &keep_volumes, p->kept->name, strlen(p->kept->name)))
         return 0;
-    return storage_is_kept(volume) ? kept_end_lost_pods(p, err) : retained_mind_objects(p, err);
+    int rc = storage_is_kept(volume) ? kept_end_lost_pods(p, err) : 0;
+    return rc || !retained_is(volume) ? rc : retained_mind_objects(p, err);
 }
 
 static int64_t longest_failover_us(struct kept_pass *p, const json_t *pod)

@@ -6,6 +6,7 @@
 #include "codec/json_shape.h"
 #include "object/storage.h"
 #include "replication/kept_plan.h"
+#include "replication/mount_guard_plan.h"
 #include "replication/retained_plan.h"
 #include "volume/local/local_volume_plan.h"
 
@@ -257,6 +258,22 @@ void kept_end_conversion(json_t *old, const json_t *volume)
         return;
     for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
         adopt(json_at(old, "metadata", "annotations"), json_at(volume, "metadata", "annotations"), names[i]);
+}
+
+void kept_begin_retention(json_t *old, const json_t *volume, const json_t *claim)
+{
+    json_auto_t *record = retained_record(volume), *marked = json_deep_copy(old);
+    const char *reason = json_str_or_empty(record, "reason");
+    if (!retained_is(volume) || !json_str(old, "spec", "claimRef", "uid") ||
+        mount_guard_claim_is_intact(&(struct mount_guard_view){.recorded = old, .claim = claim}) ||
+        (strcmp(reason, RETAINED_CLAIM_DELETED) != 0 && strcmp(reason, RETAINED_CLAIM_REBOUND) != 0))
+        return;
+    json_auto_t *why = json_pack("{ss ss sO* sO*}", "reason", reason, "node", local_volume_node(old), "time",
+                                 json_at(record, "time"), "namespaceUID", json_at(record, "namespaceUID"));
+    retained_mark(marked, why, kube_name(old));
+    if (json_equal(json_at(marked, "metadata", "annotations", RETAINED_RECORD),
+                   json_at(volume, "metadata", "annotations", RETAINED_RECORD)))
+        json_object_update(old, marked);
 }
 
 /* A path on another node could lead through a link in the volume to that host's files. So an agent points the

@@ -21,6 +21,10 @@ bool kept_awaits_comparison(const json_t *state, const char *agent);
  * old. */
 void kept_end_conversion(json_t *old, const json_t *volume);
 
+/* Likewise if its node retains it because it has lost its claim (mount_guard_plan.h). claim is the one that
+ * old names, or NULL. */
+void kept_begin_retention(json_t *old, const json_t *volume, const json_t *claim);
+
 /* Checks an update of such a volume, except for which finalizers it adds. may_take: the volume may fail
  * over or move to it now. ERR_FORBIDDEN, with a text that continues "the agent is not allowed to". */
 int kept_check_update(const json_t *volume, const json_t *old, const char *agent, bool may_take,

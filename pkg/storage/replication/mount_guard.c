@@ -1,7 +1,7 @@
 /*
  * Protects mounted volumes from deletion by a merge, as mount_guard_plan.h decides. One task maintains the
- * records, in <data-dir>/mounted-volumes, and retains volumes. A single-node cluster records nothing, and
- * neither does an agent.
+ * records, in <data-dir>/mounted-volumes, and retains volumes. A single-node cluster records nothing. An
+ * agent records only its local volumes, and judges them by what its server says.
  */
 #include "replication/replication_internal.h"
 
@@ -177,9 +177,9 @@ static int note_claim(struct round *r, const char *key, bool running, struct err
         return 0;
     if (running)
         json_object_set_new(r->used, bound, json_true());
-    if (kube_deleting(claim) || (is_local(volume) && !local_volume_is_here(volume, r->keep->node)))
-        return 0;
-    return record_use(r, volume, err);
+    bool guarded =
+        is_local(volume) ? local_volume_is_here(volume, r->keep->node) : r->keep->role != REPLICATION_AGENT;
+    return guarded && !kube_deleting(claim) ? record_use(r, volume, err) : 0;
 }
 
 /* A pod may have come and gone while a pass waited for another node. */
@@ -199,7 +199,13 @@ static int note_pods(struct round *r, struct err *err)
     pthread_mutex_unlock(&g->lock);
     json_array_foreach(pods, i, pod) add_claims(claims, pod, true);
     int rc = 0;
-    json_object_foreach(claims, key, running) rc = note_claim(r, key, json_is_true(running), err) ?: rc;
+    json_object_foreach(claims, key, running)
+    {
+        struct err why;
+        int failed = note_claim(r, key, json_is_true(running), &why);
+        if (failed && failed != ERR_FORBIDDEN) /* an agent reads only the claims that it needs */
+            rc = (*err = why).code;
+    }
     return rc;
 }
 
@@ -212,6 +218,29 @@ static json_t *reason_to_retain(const struct round *r, const struct mount_guard_
     if (json_at(record, "namespaceUID"))
         json_object_set_new(why, "namespaceUID", json_deep_copy(json_at(record, "namespaceUID")));
     return why;
+}
+
+/* An agent may not choose the name of a volume, so the directory becomes one like a replica that is set
+ * aside. The record goes with the old path. */
+static int retain_under_new_name(struct round *r, const struct mount_guard_view *v, const json_t *record,
+                                 struct err *err)
+{
+    const char *path = local_volume_path(v->recorded);
+    json_auto_t *why = reason_to_retain(r, v, record), *note = kept_note(v->recorded, NULL, true);
+    json_auto_t *volume = retained_replica(path, note, why);
+    r->again = true;
+    if (replication_in_use(r->keep, v->recorded, path))
+        return 0;
+    int rc = retained_check_movable(v->recorded, err)
+                 ?: client_create(r->keep->client, &keep_volumes, NULL, volume, NULL, err);
+    if (rc && rc != ERR_EXISTS)
+        return rc;
+    if (rename(path, local_volume_path(volume)) != 0)
+        return err_set_errno(err, "rename %s", path);
+    mem_auto char *parent = local_volume_parent(volume);
+    flow_sync(parent);
+    retained_announce(r->keep, volume);
+    return 0;
 }
 
 /* An object that is being deleted goes without its data, and is then created again. */
@@ -230,6 +259,8 @@ static int retain(struct round *r, const struct mount_guard_view *v, const json_
     }
     int rc = v->volume ? client_update(k->client, &keep_volumes, NULL, volume, &written, err)
                        : client_create(k->client, &keep_volumes, NULL, volume, &written, err);
+    if (rc == ERR_FORBIDDEN && !v->volume && k->role == REPLICATION_AGENT)
+        return retain_under_new_name(r, v, record, err);
     if (rc)
         return rc;
     if (!kube_deleting(written))
@@ -319,10 +350,18 @@ static int judge(struct round *r, const json_t *record, struct err *err)
             drop_record(r->guard, kube_name(recorded));
         return 0;
     }
-    if (replication_get(k, &keep_volumes, NULL, kube_name(recorded), &volume, err) ||
-        replication_get(k, &keep_claims, json_str_or_empty(ref, "namespace"), json_str_or_empty(ref, "name"),
-                        &claim, err))
-        return err->code;
+    int rc = replication_get(k, &keep_volumes, NULL, kube_name(recorded), &volume, err);
+    if (k->role == REPLICATION_AGENT &&
+        (rc == ERR_FORBIDDEN || (volume && !local_volume_is_here(volume, k->node)))) {
+        drop_record(r->guard, kube_name(recorded)); /* it has moved, and kept_stray.c has the directory */
+        return 0;
+    }
+    if (rc)
+        return rc;
+    rc = replication_get(k, &keep_claims, json_str_or_empty(ref, "namespace"), json_str_or_empty(ref, "name"),
+                         &claim, err);
+    if (rc && rc != ERR_FORBIDDEN) /* then no volume of this agent refers to the claim */
+        return rc;
     v.volume = volume;
     v.claim = claim;
     if (claim && (v.after_merge || v.state == GUARD_SUSPECT) &&
@@ -359,7 +398,7 @@ static int judge_all(struct round *r, struct err *err)
 void mount_guard_wake(struct mount_guard *g)
 {
     atomic_store(&g->woken, true);
-    if (g->keep->role == REPLICATION_SERVER)
+    if (g->keep->role != REPLICATION_DISKLESS_SERVER)
         reconciler_wake(g->reconciler);
 }
 
@@ -386,7 +425,8 @@ static void on_claim(void *arg, enum client_event event, const json_t *claim)
 /* No event announces that the changes of an unreachable member have come through a third node. */
 static int64_t next_poll(const struct round *r)
 {
-    return r->members.unreachable && json_object_size(r->guard->records) ? POLL_US : RECONCILE_NEVER;
+    bool polls = r->keep->role == REPLICATION_SERVER && r->members.unreachable;
+    return polls && json_object_size(r->guard->records) ? POLL_US : RECONCILE_NEVER;
 }
 
 static int64_t run(void *arg)
@@ -400,7 +440,7 @@ static int64_t run(void *arg)
     json_auto_t *used = json_object();
     struct round r = {.guard = g, .keep = k, .members = replication_members(k), .used = used};
     struct err err = {0};
-    if (k->stopping || (!r.members.others && !json_object_size(g->records)))
+    if (k->stopping || r.members.offline || (!r.members.others && !json_object_size(g->records)))
         return RECONCILE_NEVER;
     reconciler_watch(g->reconciler, sources);
     r.after_merge = g->judged_us != r.members.last_return_us;

@@ -55,8 +55,10 @@ int mount_guard_cascades(struct replication *k, const json_t *claim, bool *goes,
     json_auto_t *namespace = NULL, *sets = NULL;
     json_t *set;
     size_t i;
+    bool reads_sets =
+        k->role != REPLICATION_AGENT; /* it sees the pod that a scaled-down set makes the owner */
     if (replication_get(k, &kube_namespaces, NULL, kube_namespace(claim), &namespace, err) ||
-        client_list(k->client, &statefulsets, kube_namespace(claim), NULL, NULL, &sets, err))
+        (reads_sets && client_list(k->client, &statefulsets, kube_namespace(claim), NULL, NULL, &sets, err)))
         return err->code;
     *goes = kube_deleting(namespace);
     json_array_foreach(sets, i, set) *goes |= mount_guard_is_scaled_away(claim, set);
