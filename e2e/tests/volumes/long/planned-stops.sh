@@ -38,7 +38,6 @@ echo "a power cut, and a boot without the other nodes"
 a=$(runs_on "$b")
 b=$((a % 3 + 1))
 c=$((b % 3 + 1))
-directory=$(nk "$a" get pv -l '!katena.io/left-by' -o 'jsonpath={..local.path}')
 in_db "$a" "seq 10000 >/data/uncopied"
 net_cut "$b $c"
 net_end "$a" KILL
@@ -47,7 +46,7 @@ wait_for 120 runs_elsewhere "$b" "$a"
 in_db "$b" "echo order >/data/orders"
 container=$(db_container "$b")
 net_node_start "$a"
-wait_for 120 jq -e '.service | .outages and (.stopped | not)' "$directory.kept" # its pod runs again
+wait_equal 120 WaitingForMajority nk "$a" get pod db-0 -o 'jsonpath={..state.waiting.reason}'
 net_heal
 wait_for 120 left_file "$b" "$a" uncopied
 check_equal "$(db_container "$b")" "$container"

@@ -51,6 +51,7 @@ wait_equal 120 january set_aside
 check_equal "$(net_acting "$other")" 3
 
 echo "an older image that runs by itself first"
+nk "$holder" annotate node "node$holder" katena.io/autonomous=true # or its pod would wait for the majority
 power_off
 rm -rf --one-file-system image
 cp -a "$(net_dir "$holder")" image

@@ -13,6 +13,7 @@
 #include "kubelet/partition/fence_watchdog.h"
 #include "kubelet/restart_policy.h"
 #include "object/condition.h"
+#include "volume/local/local_volume_plan.h"
 
 #include <string.h>
 
@@ -20,14 +21,18 @@
 #define PROBE_POLL_US 100000
 #define PROBE_LIMIT_US 10000000 /* one that is not final by then is written anew */
 #define RESUME_US 5000000       /* for another node to find its pod gone after a merge, and to restore it */
+#define FAILOVER_MESSAGE                                                                                     \
+    "The node has not reached the majority since its start, so the pod's replicated volume may have failed " \
+    "over. If the other nodes are off, see `katena partition status`"
 
 struct fence {
     struct task task;
     struct kubelet *kubelet;
     atomic_bool view_changed, node_tainted, node_autonomous;
-    atomic_bool node_exempt; /* it is autonomous, or an agent that is not to fence */
-    int64_t probe_us;        /* task: when the write was made that is to confirm the contact; 0: none */
-    pthread_mutex_t lock;    /* after the kubelet's; for the rest, and the file */
+    atomic_bool had_majority; /* at some time since the start */
+    atomic_bool node_exempt;  /* it is autonomous, or an agent that is not to fence */
+    int64_t probe_us;         /* task: when the write was made that is to confirm the contact; 0: none */
+    pthread_mutex_t lock;     /* after the kubelet's; for the rest, and the file */
     struct fence_contact contact;
     struct fence_deferral deferral;
     int64_t confirmed_us; /* when the contact was last confirmed */
@@ -98,6 +103,8 @@ static bool poll_contact(struct fence *f)
 {
     struct partition_view view;
     client_partition(f->kubelet->client, NULL, &view);
+    if (view.majority)
+        f->had_majority = true;
     bool connected = view.majority && !view.by_witness && !f->node_tainted;
     int64_t now_us = fence_clock_us(), heard_us = now_us - (clock_mono_us() - view.heard_us);
     pthread_mutex_lock(&f->lock);
@@ -224,7 +231,7 @@ void fence_note_node(struct fence *f, const json_t *node)
         f->exempt = true;
         f->view_changed = true;
     }
-    changed |= !f->node_known && f->resumed;
+    changed |= !f->node_known; /* no change of the view may follow */
     f->node_known = true;
     pthread_mutex_unlock(&f->lock);
     if (changed)
@@ -429,31 +436,53 @@ int fence_admit_container(struct kubelet_pod *pod, const json_t *object, struct 
     return rc ?: late ? err_set(err, ERR_UNAVAILABLE, FENCE_MESSAGE) : 0;
 }
 
-/* ---- on an agent ---- */
+/* ---- pods that are not fenced, and may have been replaced while the node was off ---- */
 
-static bool majority_confirms(const struct kubelet_pod *pod)
+static bool majority_confirms(const struct kubelet_pod *pod, const struct partition_view *view)
 {
     struct client *client = pod->kubelet->client;
-    struct partition_view view;
-    client_partition(client, pod->namespace, &view);
-    /* The last question fails if the connection was lost and the cache has answered the others. */
-    return view.majority && !view.by_witness && merge_gate_is_open(client, GATE_ACT, pod->namespace) &&
-           is_still_wanted(pod) && client_majority_is_current(client, PARTITION_CURRENT_US);
+    /* The last question fails if an agent has lost its connection and the cache has answered the others. */
+    return view->majority && !(view->by_witness && view->policy == PARTITION_STRICT) &&
+           merge_gate_is_open(client, GATE_ACT, pod->namespace) && is_still_wanted(pod) &&
+           client_majority_is_current(client, PARTITION_CURRENT_US);
 }
 
-bool fence_delays_agent(struct kubelet_pod *pod, const json_t *object)
+static bool has_replicated_volume_here(const struct kubelet_pod *pod, const json_t *object)
+{
+    json_auto_t *kept = json_array();
+    pod_kept_volumes(pod->kubelet->client, object, kept, NULL);
+    for (size_t i = 0; i < json_array_size(kept); i++)
+        if (local_volume_is_here(json_array_get(kept, i), pod->kubelet->node_name))
+            return true;
+    return false;
+}
+
+/* Under Safe, a node that has been in the majority since its start goes on in a partition. */
+static bool needs_confirmation(const struct kubelet_pod *pod, const json_t *object,
+                               const struct partition_view *view, bool waited)
+{
+    struct fence *f = pod->kubelet->fence;
+    if (view->majority)
+        f->had_majority = true;
+    if (pod->fence.enlisted || f->node_autonomous || fence_toleration_us(object) == FENCE_NEVER)
+        return false;
+    if (view->policy == PARTITION_STRICT)
+        return pod->kubelet->agent && is_stateful(pod, object);
+    return view->policy == PARTITION_SAFE && (waited || !f->had_majority) &&
+           has_replicated_volume_here(pod, object);
+}
+
+bool fence_delays_start(struct kubelet_pod *pod, const json_t *object)
 {
     if (pod->fence.enlisted && pod->fence.held)
         return false;
     bool waited = pod->container_count && !strcmp(pod->containers[0]->wait_reason ?: "", FENCE_WAIT_REASON);
     struct partition_view view;
     client_partition(pod->kubelet->client, pod->namespace, &view);
-    bool waits = !pod->fence.enlisted && view.policy == PARTITION_STRICT && is_stateful(pod, object) &&
-                 !pod->kubelet->fence->node_autonomous && fence_toleration_us(object) != FENCE_NEVER &&
-                 !majority_confirms(pod);
+    bool waits = needs_confirmation(pod, object, &view, waited) && !majority_confirms(pod, &view);
+    const char *message = view.policy == PARTITION_STRICT ? FENCE_MESSAGE : FAILOVER_MESSAGE;
     for (size_t i = 0; waits != waited && i < pod->container_count; i++)
-        container_set_wait(pod->containers[i], waits ? FENCE_WAIT_REASON : NULL,
-                           waits ? FENCE_MESSAGE : NULL);
+        container_set_wait(pod->containers[i], waits ? FENCE_WAIT_REASON : NULL, waits ? message : NULL);
     if (waits && !waited)
         log_info("fencing", "pod %s/%s starts once the majority confirms it", pod->namespace, pod->name);
     return waits;

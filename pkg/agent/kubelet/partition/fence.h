@@ -27,8 +27,9 @@ bool fence_holds(struct turn *turn);
  * fenced. After an error it must not start. */
 int fence_admit_container(struct kubelet_pod *pod, const json_t *object, struct err *err);
 
-/* An agent that does not fence may have a pod in its cache that was replaced while it was off. Before a
- * sandbox is made: whether it has to wait for the majority to confirm the pod. Blocks. */
-bool fence_delays_agent(struct kubelet_pod *pod, const json_t *object);
+/* Before a sandbox is made: whether the pod has to wait for the majority to confirm it, because it may have
+ * been replaced while the node was off. Under Strict that applies to the stateful pods of an agent that does
+ * not fence, and under Safe to pods with a replicated volume. Blocks. */
+bool fence_delays_start(struct kubelet_pod *pod, const json_t *object);
 
 #endif

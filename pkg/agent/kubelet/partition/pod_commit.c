@@ -42,7 +42,7 @@ static void report(struct kubelet_pod *pod, const json_t *object, bool waits)
 
 int64_t pod_commit_wait(struct kubelet_pod *pod, const json_t *object)
 {
-    if (pod->kubelet->agent && fence_delays_agent(pod, object))
+    if (fence_delays_start(pod, object))
         return clock_wall_us() + NO_QUORUM_US;
     struct partition_view view;
     client_partition(pod->kubelet->client, pod->namespace, &view);
