@@ -117,7 +117,8 @@ static const char *need_of(const struct cluster *c, const json_t *volume)
     bool copied = false;
     json_object_foreach(json_at(state, "on"), node, copy)
     {
-        copied |= json_at(c->running, node) && json_equal(json_at(copy, "id"), newest);
+        copied |= json_at(c->running, node) && json_equal(json_at(copy, "id"), newest) &&
+                  !(here && kept_copy_is_displaced(volume, state, copy));
     }
     if (here && !copied)
         return "replicated volume whose latest replica is on no other running node";

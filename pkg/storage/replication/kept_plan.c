@@ -111,6 +111,13 @@ json_t *kept_newest_copy(const struct kept_view *v)
     return json_at(v->state, "on", json_or_empty_(json_array_get(order, 0)));
 }
 
+/* A failover sets "from", and a verdict that changes the primary removes it. */
+bool kept_copy_is_displaced(const json_t *volume, const json_t *state, const json_t *copy)
+{
+    const char *of = json_str(copy, "of");
+    return of && !json_at(state, "from") && strcmp(of, local_volume_path(volume)) != 0;
+}
+
 int64_t kept_last_number(const struct kept_view *v)
 {
     int64_t listed = json_int_or(0, kept_newest_copy(v), "number") & (INT64_MAX >> 1);
@@ -142,7 +149,8 @@ void kept_note_copies(struct kept_view *v, const json_t *nodes, const json_t *co
     const json_t *old = json_object_get(v->state, "on");
     json_auto_t *order = newest_first(v);
     const json_t *newest = kept_newest_copy(v);
-    bool known = says(newest, "id", json_str_or_empty(copy, "id"));
+    bool known = says(newest, "id", json_str_or_empty(copy, "id")) &&
+                 !kept_copy_is_displaced(v->volume, v->state, newest);
     json_auto_t *made = json_deep_copy(known ? newest : copy);
     json_t *on = json_object();
     if (!known)
@@ -157,7 +165,9 @@ void kept_note_copies(struct kept_view *v, const json_t *nodes, const json_t *co
         const char *name = json_or_empty_(json_array_get(order, i));
         const json_t *node = json_object_get(v->nodes, name);
         size_t *before = node_is_agent(node) ? &before_agent : &before_server;
-        if (*before >= wanted || !node || json_object_get(on, name) ||
+        bool replaced =
+            json_array_size(nodes) && kept_copy_is_displaced(v->volume, v->state, json_at(old, name));
+        if (*before >= wanted || !node || replaced || json_object_get(on, name) ||
             !strcmp(name, local_volume_node(v->volume)))
             continue;
         json_object_set(on, name, json_object_get(old, name));
@@ -419,7 +429,8 @@ json_t *kept_condition(const struct kept_view *v, const char *problem)
     buf_printf(&text, "On node %s", local_volume_node(v->volume));
     for (size_t i = 0; i < json_array_size(order); i++) {
         const char *name = json_or_empty_(json_array_get(order, i));
-        if (kept_node_lost(v, name) || !strcmp(name, local_volume_node(v->volume)))
+        if (kept_node_lost(v, name) || !strcmp(name, local_volume_node(v->volume)) ||
+            kept_copy_is_displaced(v->volume, v->state, json_at(v->state, "on", name)))
             continue;
         buf_printf(&text, "%s %s (%s)", reached++ ? "," : ", copied to", name,
                    json_str_or_empty(v->state, "on", name, "time"));

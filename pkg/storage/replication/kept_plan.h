@@ -55,6 +55,9 @@ bool kept_is_barred(const struct kept_view *v, const char *node);
 json_t *kept_keepers(const struct kept_view *v);
 /* Borrowed; NULL: there is none. */
 json_t *kept_newest_copy(const struct kept_view *v);
+/* Whether it is of a replica that has lost a comparison. It serves a failover, but has none of the volume's
+ * own changes. */
+bool kept_copy_is_displaced(const json_t *volume, const json_t *state, const json_t *copy);
 int64_t kept_last_number(const struct kept_view *v); /* of a copy; 0: there has been none */
 /* Replaces "on", which it takes. */
 void kept_set_copies(struct kept_view *v, json_t *on);

@@ -234,7 +234,12 @@ static bool can_add_replica(const struct kept_pass *p, const json_t *keepers)
     json_t *on = json_at(p->view.state, "on"), *copy;
     const char *node;
     size_t replicas = 0;
-    json_object_foreach(on, node, copy) replicas += json_object_get(p->view.nodes, node) != NULL;
+    json_object_foreach(on, node, copy)
+    {
+        if (kept_copy_is_displaced(p->view.volume, p->view.state, copy))
+            return true;
+        replicas += json_object_get(p->view.nodes, node) != NULL;
+    }
     for (size_t i = 0; i < json_array_size(keepers) && replicas < p->keeping.copies; i++)
         if (!json_object_get(on, json_string_value(json_array_get(keepers, i))))
             return true;

@@ -50,7 +50,8 @@ int kept_record_copy(struct kept_pass *p, json_t *copy, json_t *newest_file, str
     kept_lineage_adopt(note, p->view.state); /* the directory was found to have had them */
     if (!*p->kept->run)
         rand_suffix(p->kept->run, RUN_LEN);
-    if (!json_equal(json_at(latest, "id"), json_at(copy, "id")))
+    if (!json_equal(json_at(latest, "id"), json_at(copy, "id")) ||
+        kept_copy_is_displaced(p->view.volume, p->view.state, latest))
         kept_lineage_extend(note, p->kept->run, copy);
     if (newest_file)
         json_object_set(json_object_get(note, "lineage"), "newest", newest_file);

@@ -135,10 +135,14 @@ const json_t *split_brain_winner(const json_t *replicas, const json_t *holder, c
     return best;
 }
 
-/* The copies are of the loser's data: no failover is to use them, and no directory is spare by them. */
-static void change_holder(struct kept_view *v, const json_t *winner)
+/* The copies are of the loser's data, and all that a failover has until the winner has made its own. Without
+ * a common copy they are dropped, because kept_is_spare would remove the loser's directory for being equal to
+ * one. */
+static void change_holder(struct kept_view *v, const json_t *winner, const json_t *base)
 {
-    kept_set_copies(v, json_object());
+    json_t *on = json_at(base, "note", "origin", "id") ? json_copy(json_at(v->state, "on")) : json_object();
+    json_object_del(on, json_str_or_empty(winner, "node"));
+    kept_set_copies(v, on);
     json_object_del(v->state, "from");
     json_object_del(v->state, "last");
     json_object_del(json_object_get(v->state, "stale"), "path");
@@ -150,7 +154,7 @@ void split_brain_record(struct kept_view *v, const json_t *replicas, const json_
     json_t *displaced = json_object_ensure(v->state, "displaced"), *replica;
     size_t i;
     if (winner && strcmp(json_str_or_empty(winner, "path"), local_volume_path(v->volume)) != 0)
-        change_holder(v, winner);
+        change_holder(v, winner, base);
     json_array_foreach(replicas, i, replica)
     {
         if (replica == winner)

@@ -244,10 +244,40 @@ static void the_verdict_is_in_the_volume(void **state)
     assert_int_equal(replica_verdict(volume, "a"), REPLICA_STAYS);
     assert_int_equal(replica_verdict(volume, "b"), REPLICA_SET_ASIDE);
     assert_false(kept_is_undecided(&v, "/b/v_x", json_at(twin, "note")));
-    assert_null(kept_newest_copy(&v));
     assert_int_equal(kept_last_number(&v), 9);
     assert_false(kept_is_spare(&v, "/b/v_x", json_at(twin, "note"), "of-b"));
     assert_true(kept_is_spare(&v, "/b/v_x", json_at(twin, "note"), "five"));
+}
+
+static void the_losers_copies_serve_a_failover_until_the_winner_has_its_own(void **state)
+{
+    (void)state;
+    json_auto_t *replicas = three_replicas(), *nodes = jq("{'a':{},'d':{},'e':{}}"),
+                *volume = jq("{'metadata':{'name':'v','annotations':{}},'spec':{}}");
+    json_auto_t *copy = jq("{'id':'of-b','number':9,'of':'/b/v_x'}"), *live = jq("{'d':true,'e':true}");
+    json_auto_t *copies = json_pack("{s{sO sO sO} s{}}", "on", "a", copy, "d", copy, "e", copy, "from");
+    json_auto_t *uncompared = json_deep_copy(copies);
+    json_t *original = json_array_get(replicas, 0), *twin = json_array_get(replicas, 1);
+    struct kept_view v = {.volume = volume, .state = copies, .nodes = nodes, .live = live};
+    local_volume_place(volume, "b", "/b/v_x");
+    split_brain_record(&v, replicas, original, twin);
+    kept_note_copies(&v, NULL, copy, 2); /* the winner has reached no node */
+    json_auto_t *sources = kept_sources(&v), *before = kept_condition(&v, NULL);
+    assert_int_equal(json_array_size(sources), 2);
+    assert_string_equal(json_str(before, "reason"), "NoCopy");
+    assert_false(kept_is_spare(&v, "/b/v_x", json_at(twin, "note"), "of-b"));
+
+    json_auto_t *own = jq("{'id':'of-a','of':'/a/v_0'}"), *one = jq("['d']");
+    kept_note_copies(&v, one, own, 2);
+    json_auto_t *after = kept_condition(&v, NULL);
+    assert_string_equal(json_str(after, "status"), "True");
+    assert_int_equal(json_object_size(json_at(copies, "on")), 1);
+    assert_int_equal(kept_last_number(&v), 10);
+
+    v.state = uncompared;
+    local_volume_place(volume, "b", "/b/v_x");
+    split_brain_record(&v, replicas, original, NULL);
+    assert_false(kept_is_spare(&v, "/b/v_x", json_at(twin, "note"), "of-b"));
 }
 
 static const struct CMUnitTest tests[] = {
@@ -260,5 +290,6 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_replica_that_was_never_used_gives_way_to_uncopied_writes),
     cmocka_unit_test(an_outage_outlasts_a_clock_that_stood_still_and_many_restarts),
     cmocka_unit_test(the_verdict_is_in_the_volume),
+    cmocka_unit_test(the_losers_copies_serve_a_failover_until_the_winner_has_its_own),
 };
 UNIT_MAIN(tests)
