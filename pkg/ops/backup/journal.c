@@ -47,6 +47,7 @@ struct journal {
 
     pthread_mutex_t lock; /* for what follows */
     pthread_cond_t answered;
+    bool is_hurried;
     struct deadline *deadline; /* NULL: it has stopped */
     struct buf waiting;
     bool follows; /* no change since the base was dropped */
@@ -339,13 +340,22 @@ int journal_sync(struct journal *j, int timeout_s, struct err *err)
     pthread_mutex_lock(&j->lock);
     uint64_t mine = ++j->asked;
     worker_wake(&j->worker);
-    while (j->done < mine && j->deadline && !pthread_cond_timedwait(&j->answered, &j->lock, &deadline))
+    while (j->done < mine && j->deadline && (timeout_s || !j->is_hurried) &&
+           !pthread_cond_timedwait(&j->answered, &j->lock, &deadline))
         ;
     *err = j->result;
     if (j->done < mine)
         err_set(err, ERR_TIMEOUT, "%s did not respond in time", j->setup->options->target);
     pthread_mutex_unlock(&j->lock);
     return err->code;
+}
+
+void journal_hurry(struct journal *j)
+{
+    pthread_mutex_lock(&j->lock);
+    j->is_hurried = true;
+    pthread_cond_broadcast(&j->answered);
+    pthread_mutex_unlock(&j->lock);
 }
 
 struct journal *journal_start(const struct backup_setup *setup, const atomic_bool *give_up,

@@ -24,6 +24,8 @@ struct journal *journal_start(const struct backup_setup *setup, const atomic_boo
 
 /* Waits until the target has all changes so far. timeout_s 0: however long, or until journal_stop. */
 int journal_sync(struct journal *journal, int timeout_s, struct err *err);
+/* For a shutdown: from now on, calls without a timeout do not wait. */
+void journal_hurry(struct journal *journal);
 
 /* What repository_claim takes for the node's cluster, the caller's; NULL: ERR_UNAVAILABLE. */
 char *journal_cluster(const struct backup_setup *setup, struct err *err);
