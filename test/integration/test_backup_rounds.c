@@ -413,6 +413,30 @@ static void test_a_shutdown_makes_a_final_copy(void **state)
     refused(back_up(), "stopped before its backup was complete");
 }
 
+static void test_a_shutdown_does_not_wait_for_pruning(void **state)
+{
+    static const struct target_fault slow = {"remove", "node/chunks/*"};
+    (void)state;
+    json_auto_t *stored = json_object();
+    pthread_t thread;
+    int rc;
+    options.keep_us = 0;
+    start_with_volume();
+    for (int64_t i = 0; i < 2 * PATIENCE_US / 1000000; i++)
+        ok(chunks_put(&(struct chunks){.vault = &vault, .stored = stored}, &i, sizeof(i), &error));
+    target_is_slow = true;
+    target_fault = &slow;
+    assert_int_equal(pthread_create(&thread, NULL, back_up_in_thread, &rc), 0);
+    eventually(slow_calls);
+    change_all("last");
+    backup_finish(n.backup, clock_mono_us() + PATIENCE_US);
+    target_fault = NULL;
+    assert_all(LATEST, "last");
+    pthread_join(thread, NULL);
+    assert_int_not_equal(rc, 0);
+    assert_false(is_late());
+}
+
 /* ---- the history ---- */
 
 static bool add_change(void *text, const struct history_entry *entry)
@@ -481,6 +505,7 @@ static const struct CMUnitTest tests[] = {
     NODE_TEST(test_an_image_is_exported_once_and_only_whole),
     NODE_TEST(test_volumes_without_a_copy_fail_the_backup),
     NODE_TEST(test_a_shutdown_makes_a_final_copy),
+    NODE_TEST(test_a_shutdown_does_not_wait_for_pruning),
     NODE_TEST(test_the_history_has_each_change_of_a_user_once_and_no_secret),
 };
 NODE_MAIN(tests)

@@ -100,6 +100,8 @@ struct target_fault {
     const char *call, *pattern; /* "put" and "node/points/?*" */
 };
 static const struct target_fault *_Atomic target_fault;
+static atomic_bool target_is_slow; /* those calls take a second instead */
+static atomic_int slow_calls;
 
 #define TARGET_FAILURE "the target does not respond"
 
@@ -112,7 +114,11 @@ static inline struct target *faulty_pass(struct target *target, const char *call
                                          struct err *err)
 {
     const struct target_fault *fault = target_fault;
-    if (fault && !strcmp(fault->call, call) && !fnmatch(fault->pattern, name, 0)) {
+    bool matches = fault && !strcmp(fault->call, call) && !fnmatch(fault->pattern, name, 0);
+    if (matches && target_is_slow) {
+        slow_calls++;
+        sleep(1);
+    } else if (matches) {
         err_set(err, ERR_UNAVAILABLE, TARGET_FAILURE);
         return NULL;
     }

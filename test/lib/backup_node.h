@@ -250,6 +250,13 @@ static inline int back_up(void)
     return backup_now(n.api.dir, NULL, NULL, NULL, &error);
 }
 
+/* The same for pthread_create. */
+static inline void *back_up_in_thread(void *result)
+{
+    *(int *)result = backup_now(n.api.dir, NULL, NULL, NULL, &(struct err){0});
+    return NULL;
+}
+
 /* Returns a time at which the backup has all that was done before, and nothing that is done afterwards. */
 static inline int64_t back_up_and_mark(void)
 {
@@ -344,6 +351,7 @@ static inline int backup_node_close(void **state)
     static const struct client_resource *const used[] = {&kube_pods, &claims,  &volumes,
                                                          &configs,   &secrets, &kube_nodes};
     target_fault = NULL;
+    target_is_slow = false;
     sync_watch(NULL);
     stop_backup();
     n.writer = n.system;

@@ -96,6 +96,21 @@ json_t *agent_requests_take(struct agent_requests *q)
     return taken;
 }
 
+void agent_requests_put_back(struct agent_requests *q, const json_t *taken)
+{
+    const char *agent;
+    json_t *shared;
+    pthread_mutex_lock(&q->lock);
+    json_object_foreach((json_t *)taken, agent, shared)
+    {
+        if (json_object_get(q->waiting, agent)) /* it has asked again since */
+            json_set_str(shared, "outcome", "the server is stopping");
+        else
+            json_object_set(q->waiting, agent, shared);
+    }
+    pthread_mutex_unlock(&q->lock);
+}
+
 void agent_requests_answer(struct agent_requests *q, const json_t *taken, const json_t *outcomes,
                            const char *failure)
 {

@@ -19,6 +19,8 @@ void agent_requests_free(struct agent_requests *requests);
 bool agent_requests_waiting(struct agent_requests *requests);
 /* The agents that a round which begins now has to answer, as members of a new object. */
 json_t *agent_requests_take(struct agent_requests *requests);
+/* For a round that was interrupted: the next one takes them again. */
+void agent_requests_put_back(struct agent_requests *requests, const json_t *taken);
 /* outcomes has the responses by agent. failure, unless NULL, is why no restore point was written. */
 void agent_requests_answer(struct agent_requests *requests, const json_t *taken, const json_t *outcomes,
                            const char *failure);

@@ -34,6 +34,7 @@
 
 #define CONDITION BACKUP_NODE_CONDITION
 #define DAMAGED_CONDITION "BackupDamaged"
+#define SECOND_US INT64_C(1000000)
 #define MINUTE_US INT64_C(60000000)
 #define PRUNE_US (1440 * MINUTE_US)
 #define LAST_CHANGES_S 3
@@ -54,7 +55,8 @@ struct backup {
     int request_fd; /* of `katena backup now`; -1: none */
     struct cri_runtime *runtime;
     atomic_bool give_up;
-    bool abandoned; /* a round has not ended in time */
+    atomic_bool interrupted; /* ends the round at hand: with give_up, or for the final round */
+    bool abandoned;          /* a round has not ended in time */
     struct backup_triggers *triggers;
     atomic_bool triggered;
     _Atomic int64_t final_us; /* when the final round has to give up on the volumes; 0: none is wanted */
@@ -66,6 +68,7 @@ struct backup {
     /* The rounds'. */
     struct repository vault;
     struct round_memory memory;
+    json_t *agent_copies; /* of struct round */
     int64_t round_us, prune_us, retry_us;
 
     pthread_mutex_t lock; /* for what follows, for the condition, and for round_hold_node */
@@ -269,9 +272,10 @@ static void prune(struct backup *b, struct round *round)
     if (runs_prune(&b->vault, keep_us, &err) || changes_prune(&b->vault, keep_us, &err) ||
         points_prune(&b->vault, keep_us, in_use, &err)) {
         err_wrap(&err, "cannot remove backups that are older than backup-keep");
-        log_warn("backup", "%s", err.message);
+        if (!b->interrupted)
+            log_warn("backup", "%s", err.message);
         round_failed(round, &err);
-    } else if (repository_purge(&b->vault, clock_wall_us() - keep_us, &err)) {
+    } else if (repository_purge(&b->vault, clock_wall_us() - keep_us, &err) && !b->interrupted) {
         log_warn("backup", "old versions stay in the bucket, so give it a lifecycle rule: %s", err.message);
     }
 }
@@ -293,7 +297,8 @@ static void fill_round(struct backup *b, struct round *round, json_t *gaps)
     bool claimed = !rc;
     if ((rc = rc ?: make_intact_point(b, round, &err)))
         round_failed_for_all(round, &err);
-    if (claimed && journal_sync(b->journal, 0, &err))
+    int left_s = round->final ? (int)MAX((*round->final_us - clock_mono_us()) / SECOND_US, 1) : 0;
+    if (claimed && journal_sync(b->journal, left_s, &err))
         round_failed(round, &err);
     if (!claimed || round->final || round->only_agents)
         return;
@@ -302,13 +307,16 @@ static void fill_round(struct backup *b, struct round *round, json_t *gaps)
     prune(b, round);
 }
 
-/* Unless it is due, it copies only the agents that have asked. */
+/* Unless it is due, it copies only the agents that have asked. If a shutdown interrupts it, it leaves them
+ * and the copies that it has taken to the final round. */
 static int make_round(struct backup *b, bool due, bool requested, json_t *gaps, struct err *err)
 {
-    json_auto_t *askers = agent_requests_take(b->requests), *agent_copies = json_object(),
-                *outcomes = json_object();
+    json_auto_t *askers = agent_requests_take(b->requests), *outcomes = json_object();
     json_auto_t *stored = json_object(), *damaged = json_object(), *problems = json_object();
+    pthread_mutex_lock(&b->lock);
     int64_t final_us = b->final_us;
+    b->interrupted = b->give_up;
+    pthread_mutex_unlock(&b->lock);
     struct round round = {.setup = &b->setup,
                           .runtime = b->runtime,
                           .stop_fd = reconciler_stop_fd(b->rounds),
@@ -320,12 +328,17 @@ static int make_round(struct backup *b, bool due, bool requested, json_t *gaps, 
                           .final_us = &b->final_us,
                           .agents = b->agents,
                           .only_agents = due && !final_us ? NULL : askers,
-                          .agent_copies = agent_copies,
+                          .agent_copies = b->agent_copies,
                           .agent_outcomes = outcomes,
                           .memory = &b->memory,
                           .damaged = damaged};
     fill_round(b, &round, gaps);
-    agent_requests_answer(b->requests, askers, outcomes, json_str(problems, ROUND_ALL_VOLUMES));
+    if (b->interrupted && !b->give_up) {
+        agent_requests_put_back(b->requests, askers);
+    } else {
+        agent_requests_answer(b->requests, askers, outcomes, json_str(problems, ROUND_ALL_VOLUMES));
+        json_object_clear(b->agent_copies);
+    }
     json_decref(round.point);
     if (round.final) {
         b->unsaved = json_incref(problems);
@@ -360,7 +373,8 @@ static int64_t pass(void *arg)
     }
     json_auto_t *gaps = json_array();
     int rc = make_round(b, true, asker >= 0, gaps, &err);
-    note(b, DATA, rc ? &err : NULL, asker >= 0);
+    if (!b->interrupted)
+        note(b, DATA, rc ? &err : NULL, asker >= 0);
     show_damage(b);
     if (asker >= 0)
         backup_request_answer(asker, rc ? &err : NULL, gaps);
@@ -429,7 +443,8 @@ void round_log_final(const char *claim, const char *problem)
         log_info("backup", "the volume of %s has its final backup", claim);
 }
 
-/* The round gives up on the volumes early enough to write a point with those that it has. */
+/* A round that is uploading or pruning ends at once, and its chunks stay for the final one. That gives up on
+ * the volumes early enough to write a point with those that it has. */
 void backup_finish(struct backup *b, int64_t until_us)
 {
     json_auto_t *claims = own_volumes(b);
@@ -437,7 +452,11 @@ void backup_finish(struct backup *b, int64_t until_us)
     json_t *claim;
     if (!json_object_size(claims))
         return;
+    pthread_mutex_lock(&b->lock);
     b->final_us = until_us - MIN((until_us - clock_mono_us()) / 4, POINT_US);
+    b->interrupted = true;
+    pthread_mutex_unlock(&b->lock);
+    journal_hurry(b->journal);
     reconciler_wake(b->rounds);
     while (!b->finished && clock_mono_us() < until_us)
         usleep(LOOK_US);
@@ -492,8 +511,9 @@ struct backup *backup_start(const struct backup_setup *setup)
     for (enum part which = OBJECTS; which < PARTS; which++)
         b->parts[which].deadline = deadline_new("Backup", part_names[which], on_deadline, b);
     expect_round(b, first_us);
-    repository_open(&b->vault, &b->options, b->node_name, &b->give_up);
+    repository_open(&b->vault, &b->options, b->node_name, &b->interrupted);
     b->journal = journal_start(&b->setup, &b->give_up, b->parts[OBJECTS].deadline, on_journal, b);
+    b->agent_copies = json_object();
     b->agents = round_agents_new(&b->setup, &b->give_up);
     b->rounds = reconciler_new(&(struct reconciler_options){
         "backup-data", setup->client, .node_name = b->node_name, .arg = b, .pass = pass, .resident = true});
@@ -528,7 +548,7 @@ void backup_stop(struct backup *b)
     if (backup_flush(b, &err))
         log_warn("backup", "the last changes are not backed up: %s", err.message);
     pthread_mutex_lock(&b->lock);
-    b->give_up = true;
+    b->give_up = b->interrupted = true;
     pthread_mutex_unlock(&b->lock);
     if (b->runtime)
         cri_abort(b->runtime);
@@ -550,6 +570,7 @@ static void *release(void *backup)
     repository_close(&b->vault);
     round_memory_free(&b->memory);
     json_decref(b->unsaved);
+    json_decref(b->agent_copies);
     if (b->runtime)
         cri_disconnect(b->runtime);
     pthread_mutex_destroy(&b->lock);

@@ -227,6 +227,8 @@ json_t *round_agents_begin(struct round *r)
             json_object_del(orders, agent);
         else if (!take_result(r, agent))
             begin_copy(r, order);
+        else if (r->requested || r->only_agents)
+            json_object_set_new(order, "outdated", json_true());
     }
     return orders;
 }
@@ -251,6 +253,21 @@ static void note_outcome(struct round *r, const char *agent, const json_t *order
     }
 }
 
+/* Returns whether it is still running. A copy that began before somebody asked for one lacks the latest
+ * writes, so another follows it, which finds its chunks stored. */
+static bool await_copy(struct round *r, const char *agent, json_t *order, int64_t until_us)
+{
+    for (;; usleep(LOOK_US)) {
+        bool runs = take_result(r, agent);
+        if (!runs && json_object_del(order, "outdated") != 0)
+            return false;
+        if (!runs)
+            begin_copy(r, order);
+        if (!may_wait(r, until_us))
+            return true;
+    }
+}
+
 void round_agents_end(struct round *r, json_t *orders)
 {
     int64_t until_us = clock_mono_us() + (r->requested ? REQUESTED_WAIT_US : WAIT_US);
@@ -259,10 +276,7 @@ void round_agents_end(struct round *r, json_t *orders)
     void *next;
     json_object_foreach(orders, name, each)
     {
-        bool runs;
-        while ((runs = take_result(r, name)) && may_wait(r, until_us))
-            usleep(LOOK_US);
-        if (runs)
+        if (await_copy(r, name, each, until_us))
             skip(r, each, "has not finished its copy yet");
         note_outcome(r, name, each);
     }
