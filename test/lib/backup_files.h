@@ -163,8 +163,9 @@ typeof(target_folder) __real_target_folder, __wrap_target_folder;
 struct target *__wrap_target_folder(const char *path, void (*progress)(void))
 {
     struct faulty_target *faulty = mem_alloc(sizeof(*faulty));
-    *faulty = (struct faulty_target){{faulty_put, faulty_get, faulty_remove, faulty_list, faulty_close, NULL},
-                                     __real_target_folder(path, progress)};
+    *faulty =
+        (struct faulty_target){{faulty_put, faulty_get, faulty_remove, faulty_list, faulty_close, NULL, NULL},
+                               __real_target_folder(path, progress)};
     return &faulty->target;
 }
 /* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */

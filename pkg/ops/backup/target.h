@@ -28,6 +28,9 @@ struct target {
     /* Frees what the place still keeps of files below a folder that were replaced or removed before a time.
      * NULL: it keeps nothing. */
     int (*purge)(struct target *target, const char *folder, int64_t before_us, struct err *err);
+    /* ERR_TOO_LARGE: only the space is left that agents may not use: a tenth of the disk, and 10 GiB at most.
+     * NULL: it has no size. */
+    int (*check_reserve)(struct target *target, struct err *err);
 };
 
 /* Nothing is asked yet. What is passed in outlives the target; give_up as in https.h. */

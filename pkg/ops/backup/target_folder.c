@@ -22,6 +22,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <time.h>
@@ -34,6 +35,8 @@
 #define TEMPORARY_LETTERS 8
 #define TEMPORARY_MAX_S 86400 /* an older file is left from a crash */
 #define PUT_ATTEMPTS 5
+#define RESERVE_SHARE 10
+#define RESERVE_MAX (UINT64_C(10) << 30)
 
 struct folder {
     struct target target;
@@ -249,6 +252,17 @@ static int list(struct target *target, const char *folder, json_t *names, struct
     return rc;
 }
 
+static int check_reserve(struct target *target, struct err *err)
+{
+    const char *path = ((const struct folder *)target)->path;
+    struct statvfs st;
+    if (statvfs(path, &st) != 0 || (uint64_t)st.f_bavail * st.f_frsize >=
+                                       MIN((uint64_t)st.f_blocks * st.f_frsize / RESERVE_SHARE, RESERVE_MAX))
+        return 0;
+    return err_set(err, ERR_TOO_LARGE, "the disk of %s is nearly full, and the rest is reserved for servers",
+                   path);
+}
+
 static void close_folder(struct target *target)
 {
     free(target);
@@ -257,6 +271,7 @@ static void close_folder(struct target *target)
 struct target *target_folder(const char *path, void (*progress)(void))
 {
     struct folder *folder = mem_alloc(sizeof(*folder));
-    *folder = (struct folder){{put, get, remove_file, list, close_folder, NULL}, path, progress};
+    *folder =
+        (struct folder){{put, get, remove_file, list, close_folder, NULL, check_reserve}, path, progress};
     return &folder->target;
 }

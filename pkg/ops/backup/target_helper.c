@@ -32,7 +32,7 @@
 #define EXIT_POLL_US 5000
 #define PROGRESS UINT64_MAX
 
-enum operation { PUT, GET, REMOVE, LIST };
+enum operation { PUT, GET, REMOVE, LIST, CHECK_RESERVE };
 
 /* ---- the helper ---- */
 
@@ -63,6 +63,8 @@ static int carry_out(struct target *folder, uint64_t operation, const char *name
         return folder->get(folder, name, out, err);
     case REMOVE:
         return folder->remove(folder, name, err);
+    case CHECK_RESERVE:
+        return folder->check_reserve(folder, err);
     default:
         return list_as_text(folder, name, out, err);
     }
@@ -246,6 +248,12 @@ static int list(struct target *target, const char *folder, json_t *names, struct
     return rc;
 }
 
+static int check_reserve(struct target *target, struct err *err)
+{
+    buf_auto struct buf out = BUF_INIT;
+    return ask(target, CHECK_RESERVE, "", NULL, &out, err);
+}
+
 static void close_helper(struct target *target)
 {
     end_process((struct helper *)target);
@@ -255,7 +263,7 @@ static void close_helper(struct target *target)
 struct target *target_helper(const char *path, const atomic_bool *give_up)
 {
     struct helper *h = mem_alloc(sizeof(*h));
-    *h = (struct helper){.target = {put, get, remove_file, list, close_helper, NULL},
+    *h = (struct helper){.target = {put, get, remove_file, list, close_helper, NULL, check_reserve},
                          .path = path,
                          .give_up = give_up,
                          .fd = -1};

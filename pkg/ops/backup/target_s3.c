@@ -325,7 +325,7 @@ struct target *target_s3(const struct backup_options *options, const atomic_bool
     const char *bucket = options->target + strlen(BACKUP_S3), *end = strchrnul(bucket, '/');
     const char *prefix = *end ? end + 1 : end;
     struct s3 *s3 = mem_alloc(sizeof(*s3));
-    *s3 = (struct s3){.target = {put, get, remove_file, list, close_s3, purge},
+    *s3 = (struct s3){.target = {put, get, remove_file, list, close_s3, purge, NULL},
                       .options = options,
                       .give_up = give_up,
                       .last_puts = json_object(),
