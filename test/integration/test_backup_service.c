@@ -9,6 +9,7 @@
 #include "volume/cow/cow.h"
 
 #include <sys/mount.h>
+#include <sys/socket.h>
 
 #define LATEST INT64_MAX
 #define SOURCE "'source':{'backup':'%s','backup-key':'%s'}"
@@ -23,6 +24,10 @@ static struct {
     atomic_bool was_sent_key; /* that of the backup */
     json_t *readable;         /* not NULL: gets the chunks that it may read while it copies */
 } agent;
+
+/* The agents "stalls-N" accept a request, and send nothing. These are their ends of the connections. */
+#define STALLING 4
+static atomic_int stalled[STALLING], stalled_count;
 
 /* Takes the question. */
 static int ask(const char *node, json_t *question)
@@ -97,6 +102,14 @@ int __wrap_http_peer_rpc_dial(void *server, const char *node, const char *servic
     json_dump_buf(&text, question);
     if (strstr(buf_str(&text), BACKUP_TEST_KEY))
         agent.was_sent_key = true;
+    int ends[2];
+    if (!strncmp(node, "stalls-", strlen("stalls-")) &&
+        !socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends)) {
+        stalled[node[strlen("stalls-")] - '0'] = ends[1];
+        stalled_count++;
+        *fd = ends[0];
+        return 0;
+    }
     if (agent.readable && backup_relay_list(agent.rpc, question, agent.readable, err))
         return err->code;
     return !strcmp(node, "till") ? peer_rpc_answer(agent.rpc, service, question, fd, err)
@@ -530,6 +543,30 @@ static void test_an_agent_learns_whether_its_requested_copy_is_stored(void **sta
     assert_contains(error.message, "too many backups");
 }
 
+static void test_agents_that_stall_hold_up_no_other(void **state)
+{
+    (void)state;
+    json_auto_t *till = get(&kube_nodes, "till");
+    pthread_t thread;
+    int rc;
+    for (int i = 0; i < STALLING; i++) {
+        mem_auto char *name = mem_printf("stalls-%d", i), *claim = mem_printf("a%d", i);
+        create(&kube_nodes,
+               json_pack("{s{ss s{ss} sO}}", "metadata", "name", name, "labels", "kubernetes.io/hostname",
+                         name, "annotations", json_at(till, "metadata", "annotations")));
+        add_volume(claim, name, "never sent");
+    }
+    add_volume("db", "till", "first");
+    start_backup();
+    assert_int_equal(pthread_create(&thread, NULL, back_up_in_thread, &rc), 0);
+    eventually(stalled_count == STALLING && count_files("target/node/chunks/*"));
+    for (int i = 0; i < STALLING; i++)
+        close(stalled[i]);
+    pthread_join(thread, NULL);
+    assert_int_not_equal(rc, 0);
+    assert_copy("pv-db", LATEST, "first");
+}
+
 #define SERVER_TEST(name) cmocka_unit_test_setup_teardown(name, backup_node_open, tear_down)
 #define AGENT_TEST(name) cmocka_unit_test_setup_teardown(name, set_up_agent, tear_down)
 
@@ -550,5 +587,6 @@ static const struct CMUnitTest tests[] = {
     AGENT_TEST(test_a_failure_on_an_agent_is_not_acknowledged),
     AGENT_TEST(test_an_agent_without_a_connection_keeps_its_last_copy),
     AGENT_TEST(test_an_agent_learns_whether_its_requested_copy_is_stored),
+    AGENT_TEST(test_agents_that_stall_hold_up_no_other),
 };
 NODE_MAIN(tests)

@@ -9,7 +9,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 
-#define DURATION_MAX_US (24 * INT64_C(3600000000))
+#define FILE_BYTES 4096 /* what a target may take for a chunk, beyond its length */
 #define CHUNK_BYTES_MAX \
     ((size_t)16 << 20) /* the largest is the list of a file's chunks: this is for 400 GB */
 #define INDEX_BYTES_MAX ((size_t)16 << 20) /* 150,000 large files */
@@ -17,8 +17,21 @@
 
 /* ---- receiving ---- */
 
-static int receive(struct peer_rpc_call *call, struct backup_grant *grant, struct chunks *to, json_t **result,
-                   struct err *err)
+static int store(struct chunks *to, const struct buf *chunk, int64_t *allowance, struct err *err)
+{
+    struct target *target = to->vault->target;
+    if (target->check_reserve && target->check_reserve(target, err))
+        return err->code;
+    *allowance -= (int64_t)chunk->len + FILE_BYTES;
+    if (*allowance < 0)
+        return err_set(err, ERR_TOO_MANY,
+                       "it has sent more than its volumes' sizes allow for a day. Raise the sizes of its "
+                       "claims, or check whether it was stolen");
+    return chunks_put(to, buf_str(chunk), chunk->len, err);
+}
+
+static int receive(struct peer_rpc_call *call, struct backup_grant *grant, struct chunks *to,
+                   int64_t *allowance, json_t **result, struct err *err)
 {
     const struct source from = peer_rpc_source(call);
     buf_auto struct buf text = BUF_INIT;
@@ -28,7 +41,7 @@ static int receive(struct peer_rpc_call *call, struct backup_grant *grant, struc
         if (flow_read_text(from, &text, CHUNK_BYTES_MAX, err))
             return err->code;
         pthread_mutex_lock(&grant->lock);
-        rc = chunks_put(to, buf_str(&text), text.len, err);
+        rc = store(to, &text, allowance, err);
         pthread_mutex_unlock(&grant->lock);
         if (rc)
             return rc;
@@ -39,8 +52,8 @@ static int receive(struct peer_rpc_call *call, struct backup_grant *grant, struc
     return *result ? 0 : err->code;
 }
 
-static int ask(const struct backup_setup *setup, struct chunks *to, const json_t *order, json_t **result,
-               struct err *err)
+static int ask(const struct backup_setup *setup, struct chunks *to, const json_t *order, int64_t *allowance,
+               json_t **result, struct err *err)
 {
     struct backup_grant grant = {
         .agent = kube_name(json_at(order, "node")), .vault = to->vault, .chunks = to->stored};
@@ -50,12 +63,11 @@ static int ask(const struct backup_setup *setup, struct chunks *to, const json_t
     hex_encode(key, to->vault->chunk_key, BACKUP_KEY_SIZE);
     json_set_str(question, "key", key);
     json_object_update(question, (json_t *)order);
-    to->deadline_us = clock_mono_us() + DURATION_MAX_US;
     backup_grant_open(setup->relay, &grant, question);
     int rc = backup_ask_agent(setup->rpc, grant.agent, question, &call, err);
     if (!rc) {
         peer_rpc_set_deadline(call, to->deadline_us);
-        rc = receive(call, &grant, to, result, err);
+        rc = receive(call, &grant, to, allowance, result, err);
     }
     peer_rpc_hang_up(call);
     backup_grant_close(setup->relay, &grant);
@@ -74,6 +86,8 @@ static int check_stream(const struct chunks *own, const char *stream, struct buf
 {
     chunk_reader_auto struct chunk_reader reader = {0};
     char name[CHUNK_NAME_MAX];
+    if (clock_mono_us() > own->deadline_us)
+        return err_set(err, ERR_TIMEOUT, "it timed out");
     int rc =
         json_object_get(own->stored, stream) ? chunks_open(&reader, own->vault, stream, err) : foreign(err);
     for (size_t at = 0; !rc && at + CHUNK_ID_SIZE <= reader.ids.len; at += CHUNK_ID_SIZE) {
@@ -150,14 +164,15 @@ static json_t *problem_text(const char *agent, const char *text)
     return json_string(plain);
 }
 
-json_t *agent_copy(const struct backup_setup *setup, struct chunks *to, const json_t *order)
+json_t *agent_copy(const struct backup_setup *setup, struct chunks *to, const json_t *order,
+                   int64_t *allowance)
 {
     struct err err;
     const char *agent = kube_name(json_at(order, "node"));
     json_auto_t *sent = NULL, *copies = json_object(), *problems = json_object();
     const json_t *volume;
     size_t i;
-    int rc = ask(setup, to, order, &sent, &err);
+    int rc = ask(setup, to, order, allowance, &sent, &err);
     const char *failure = rc ? err.message : json_str(sent, "failure");
     json_t *first = failure ? problem_text(agent, failure) : NULL;
     json_array_foreach(json_at(order, "volumes"), i, volume)

@@ -5,6 +5,7 @@
 #include "backup/round_internal.h"
 
 #include "backup/agent_copy.h"
+#include "backup/agent_limits_plan.h"
 #include "backup/volumes_plan.h"
 #include "base/clock.h"
 #include "base/mem.h"
@@ -16,7 +17,6 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-#define AT_ONCE 4
 #define WAIT_US INT64_C(60000000)
 #define REQUESTED_WAIT_US (10 * WAIT_US)
 #define LOOK_US 20000
@@ -27,10 +27,41 @@ struct round_agents {
     struct reconciler *copies;
     json_t *checked; /* the rounds': the agents that have looked for lost chunks since the last suspicion */
     pthread_mutex_t lock;
-    json_t *jobs; /* by agent: {"tag", "order", "stored"}, and its "result" when it has ended */
+    pthread_cond_t ended;
+    json_t *jobs;  /* by agent: {"tag", "order", "stored"}, then when it "began", and last its "result" */
+    json_t *usage; /* by tag: {"bytes" that count as sent at a "time", "cut": a limit has ended that copy} */
 };
 
 static const struct client_resource persistent_volumes = {"", "v1", "persistentvolumes"};
+
+/* Under the lock. */
+static int64_t duration_for_next(const struct round_agents *a)
+{
+    size_t running = 0, young = 0;
+    const char *agent;
+    json_t *job;
+    json_object_foreach(a->jobs, agent, job)
+    {
+        bool runs = json_at(job, "began") && !json_at(job, "result");
+        running += runs;
+        young += runs && clock_mono_us() < json_int_or(0, job, "began") + AGENT_COPY_YOUNG_US;
+    }
+    return agent_copy_duration_us(running, young);
+}
+
+/* Under the lock. Returns the deadline of the job. */
+static int64_t await_turn(struct round_agents *a, json_t *job)
+{
+    int64_t duration_us;
+    while (!(duration_us = duration_for_next(a)) && !*a->give_up) {
+        struct timespec until;
+        clock_gettime(CLOCK_MONOTONIC, &until);
+        until.tv_sec++;
+        pthread_cond_clockwait(&a->ended, &a->lock, CLOCK_MONOTONIC, &until);
+    }
+    json_set_int(job, "began", clock_mono_us());
+    return clock_mono_us() + duration_us;
+}
 
 static int copy(void *arg, const char *agent, int64_t *again_us, struct err *err)
 {
@@ -38,14 +69,24 @@ static int copy(void *arg, const char *agent, int64_t *again_us, struct err *err
     struct repository vault;
     (void)again_us, (void)err;
     pthread_mutex_lock(&a->lock);
-    json_t *job = json_at(a->jobs, agent), *order = json_at(job, "order"), *stored = json_at(job, "stored");
+    json_t *job = json_at(a->jobs, agent), *order = json_at(job, "order");
+    struct chunks to = {.vault = &vault, .stored = json_at(job, "stored"), .deadline_us = await_turn(a, job)};
+    const json_t *usage = json_at(a->usage, json_str_or_empty(job, "tag"));
+    int64_t daily = agent_daily_bytes(json_at(order, "volumes")), now_us = clock_mono_us();
+    int64_t allowance = daily - agent_sent_bytes(json_int_or(0, usage, "bytes"), daily,
+                                                 now_us - json_int_or(0, usage, "time"));
     pthread_mutex_unlock(&a->lock);
     repository_open(&vault, a->setup->options, a->setup->node_name, a->give_up);
     chunks_tag_as(&vault, kube_uid(json_at(order, "node")));
-    json_t *result = agent_copy(a->setup, &(struct chunks){.vault = &vault, .stored = stored}, order);
+    json_t *result = agent_copy(a->setup, &to, order, &allowance);
     repository_close(&vault);
     pthread_mutex_lock(&a->lock);
+    json_object_set_new(a->usage, json_str_or_empty(job, "tag"),
+                        json_pack("{sI sI sb}", "bytes", (json_int_t)(daily - MAX(allowance, 0)), "time",
+                                  (json_int_t)now_us, "cut",
+                                  allowance < 0 || clock_mono_us() >= to.deadline_us));
     json_object_set_new(job, "result", result);
+    pthread_cond_broadcast(&a->ended);
     pthread_mutex_unlock(&a->lock);
     return 0;
 }
@@ -53,10 +94,15 @@ static int copy(void *arg, const char *agent, int64_t *again_us, struct err *err
 struct round_agents *round_agents_new(const struct backup_setup *setup, const atomic_bool *give_up)
 {
     struct round_agents *a = mem_alloc(sizeof(*a));
-    *a = (struct round_agents){setup, give_up, .lock = PTHREAD_MUTEX_INITIALIZER, .checked = json_object(),
-                               .jobs = json_object()};
+    *a = (struct round_agents){setup,
+                               give_up,
+                               .lock = PTHREAD_MUTEX_INITIALIZER,
+                               .checked = json_object(),
+                               .ended = PTHREAD_COND_INITIALIZER,
+                               .jobs = json_object(),
+                               .usage = json_object()};
     a->copies = reconciler_new(&(struct reconciler_options){"backup-agents", setup->client, .arg = a,
-                                                            .sync = copy, .keys_max = AT_ONCE});
+                                                            .sync = copy, .keys_max = AGENT_COPIES_MAX});
     return a;
 }
 
@@ -70,14 +116,24 @@ void round_agents_free(struct round_agents *a)
     reconciler_free(a->copies);
     json_decref(a->checked);
     json_decref(a->jobs);
+    json_decref(a->usage);
     free(a);
 }
 
+/* A copy that a limit has ended continues with its chunks. */
 json_t *round_agents_tags(struct round_agents *a)
 {
-    json_t *tags = json_object(), *job;
-    const char *agent;
+    json_t *tags = json_object(), *job, *usage;
+    const char *agent, *tag;
+    void *next;
     pthread_mutex_lock(&a->lock);
+    json_object_foreach_safe(a->usage, next, tag, usage)
+    {
+        if (clock_mono_us() > json_int_or(0, usage, "time") + 2 * AGENT_DAY_US)
+            json_object_del(a->usage, tag);
+        else if (json_bool_at(usage, "cut"))
+            json_object_set_new(tags, tag, json_true());
+    }
     json_object_foreach(a->jobs, agent, job)
         json_object_set_new(tags, json_str_or_empty(job, "tag"), json_true());
     pthread_mutex_unlock(&a->lock);

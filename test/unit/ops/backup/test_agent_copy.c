@@ -3,13 +3,17 @@
 #include "unit.h"
 
 #include "backup/agent_copy.h"
+#include "backup/agent_limits_plan.h"
 #include "backup/copy.h"
 #include "backup/relay.h"
 #include "base/hex.h"
+#include "base/rand.h"
 #include "cluster/backups.h"
 #include "codec/json.h"
 #include "json_text.h"
 #include "scratch.h"
+
+#include <sys/mount.h>
 
 #define ok(call) assert_int_equal(call, 0)
 
@@ -21,6 +25,7 @@ static struct backup_setup setup;
 static json_t *others;    /* a copy of the server's own */
 static const char *asker; /* the name that the agent's server sets */
 static json_t *(*behave)(struct chunks *to);
+static int64_t allowance;
 static struct err err;
 
 static int dial(void *to_server, const char *node, const char *service, const json_t *question, int *fd,
@@ -79,6 +84,7 @@ static int begin(void **state)
     peer_rpc_serve(agent, BACKUPS_SERVICE, serve, NULL);
     setup = (struct backup_setup){.rpc = server, .relay = backup_relay_start(server, "node")};
     asker = "till";
+    allowance = INT64_MAX;
     return 0;
 }
 
@@ -101,7 +107,8 @@ static json_t *run(json_t *(*behaviour)(struct chunks *to))
     json_auto_t *order = jq("{'node':{'metadata':{'name':'till'}},'volumes':[{'metadata':{'name':'v'},"
                             "'spec':{'claimRef':{'namespace':'shop','name':'db'}}}]}");
     behave = behaviour;
-    return agent_copy(&setup, &(struct chunks){.vault = &vault, .stored = stored}, order);
+    return agent_copy(&setup, &(struct chunks){.vault = &vault, .stored = stored, .deadline_us = INT64_MAX},
+                      order, &allowance);
 }
 
 static void a_copy_shares_no_chunk_with_others_and_can_be_restored(void **state)
@@ -195,7 +202,9 @@ static void a_copy_is_checked_unless_both_streams_are_the_last_ones(void **state
     behave = exchange_one_stream;
     for (int i = 0; i < 2; i++) {
         exchanged = i ? "index" : "pack";
-        json_auto_t *result = agent_copy(&setup, &(struct chunks){.vault = &vault, .stored = stored}, order);
+        json_auto_t *result =
+            agent_copy(&setup, &(struct chunks){.vault = &vault, .stored = stored, .deadline_us = INT64_MAX},
+                       order, &allowance);
         assert_null(json_at(result, "volumes", "v"));
         assert_non_null(strstr(json_str_or_empty(result, "problems", "v"), "data that it has not sent"));
     }
@@ -222,10 +231,68 @@ static void an_agent_reads_only_what_is_granted_and_only_meanwhile(void **state)
     assert_int_equal(backup_relay_get(agent, question, pack, &bytes, &err), ERR_FORBIDDEN);
 }
 
+static json_t *send_until_refused(struct chunks *to)
+{
+    static uint8_t bytes[64 << 10];
+    do
+        rand_bytes(bytes, sizeof(bytes));
+    while (json_object_size(to->stored) < 1000 && !chunks_put(to, bytes, sizeof(bytes), &(struct err){0}));
+    return json_object();
+}
+
+static void an_agent_stores_no_more_than_its_allowance(void **state)
+{
+    (void)state;
+    json_auto_t *before = json_object(), *after = json_object();
+    ok(chunks_list(&vault, before, &err));
+    allowance = 10 * (64 << 10);
+    json_auto_t *result = run(send_until_refused);
+    assert_non_null(strstr(json_str_or_empty(result, "failure"), "Raise the sizes of its claims"));
+    ok(chunks_list(&vault, after, &err));
+    assert_int_equal(json_object_size(after) - json_object_size(before), 9);
+}
+
+static void an_agent_leaves_space_for_the_servers(void **state)
+{
+    (void)state;
+    static uint8_t bytes[128 << 10];
+    if (mount("tmpfs", scratch.path, "tmpfs", 0, "size=4m") != 0) {
+        fprintf(stderr, "SKIPPED: mounting is not allowed here\n");
+        return;
+    }
+    json_auto_t *result = run(send_until_refused);
+    rand_bytes(bytes, sizeof(bytes));
+    int rc = repository_put(&vault, "own", bytes, sizeof(bytes), &err);
+    ok(umount2(scratch.path, MNT_DETACH));
+    ok(rc);
+    assert_non_null(strstr(json_str_or_empty(result, "failure"), "reserved for servers"));
+}
+
+static void the_limits_follow_the_claims_and_leave_places_for_others(void **state)
+{
+    (void)state;
+    const int64_t gib = INT64_C(1) << 30;
+    json_auto_t *volumes =
+        jq("[{'spec':{'capacity':{'storage':'1Gi'}}},{'spec':{'capacity':{'storage':'2Gi'}}},{}]");
+    json_auto_t *huge =
+        jq("[{'spec':{'capacity':{'storage':'7Ei'}}},{'spec':{'capacity':{'storage':'7Ei'}}}]");
+    assert_int_equal(agent_daily_bytes(volumes), 40 * gib);
+    assert_true(agent_daily_bytes(huge) > 0);
+    assert_int_equal(agent_sent_bytes(30 * gib, 40 * gib, AGENT_DAY_US / 2), 10 * gib);
+    assert_int_equal(agent_sent_bytes(30 * gib, 40 * gib, AGENT_DAY_US), 0);
+
+    assert_int_equal(agent_copy_duration_us(4, 4), 0);
+    assert_int_equal(agent_copy_duration_us(4, 0), AGENT_DAY_US);
+    assert_in_range(agent_copy_duration_us(AGENT_COPIES_MAX - 4, 0), 1, AGENT_DAY_US / 100);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(a_copy_shares_no_chunk_with_others_and_can_be_restored, begin, end),
     cmocka_unit_test_setup_teardown(a_copy_that_refers_to_other_data_is_refused, begin, end),
     cmocka_unit_test_setup_teardown(a_copy_is_checked_unless_both_streams_are_the_last_ones, begin, end),
     cmocka_unit_test_setup_teardown(an_agent_reads_only_what_is_granted_and_only_meanwhile, begin, end),
+    cmocka_unit_test_setup_teardown(an_agent_stores_no_more_than_its_allowance, begin, end),
+    cmocka_unit_test_setup_teardown(an_agent_leaves_space_for_the_servers, begin, end),
+    cmocka_unit_test(the_limits_follow_the_claims_and_leave_places_for_others),
 };
 UNIT_MAIN(tests)
