@@ -543,6 +543,50 @@ static void test_an_agent_learns_whether_its_requested_copy_is_stored(void **sta
     assert_contains(error.message, "too many backups");
 }
 
+static atomic_bool is_paused;
+
+static void pause_copy(void)
+{
+    host.on_thaw = NULL;
+    is_paused = true;
+    while (is_paused)
+        usleep(2000);
+}
+
+static void resume_copy(void)
+{
+    is_paused = false;
+}
+
+static void *ask_in_thread(void *result)
+{
+    *(int *)result = ask_for_copy();
+    return NULL;
+}
+
+/* The final round freezes the server's own volume after it has found the agent's copy running. */
+static void test_a_request_passes_to_the_final_round_and_gets_a_new_copy(void **state)
+{
+    (void)state;
+    pthread_t thread;
+    int rc;
+    add_volume("own", "node", "first");
+    back_up_twice("till");
+    put_file(DB_DIR "/rows", "third");
+    host.on_thaw = pause_copy;
+    assert_int_equal(pthread_create(&thread, NULL, ask_in_thread, &rc), 0);
+    eventually(is_paused);
+    put_file(DB_DIR "/rows", "the last");
+    put_file("volumes/pv-own_shop_own/rows", "the last");
+    host.on_freeze = resume_copy;
+    backup_finish(n.backup, clock_mono_us() + PATIENCE_US);
+    resume_copy();
+    pthread_join(thread, NULL);
+    ok(rc);
+    assert_string_equal(json_str(answer, "shop/db"), "");
+    assert_copy("pv-db", LATEST, "the last");
+}
+
 static void test_agents_that_stall_hold_up_no_other(void **state)
 {
     (void)state;
@@ -587,6 +631,7 @@ static const struct CMUnitTest tests[] = {
     AGENT_TEST(test_a_failure_on_an_agent_is_not_acknowledged),
     AGENT_TEST(test_an_agent_without_a_connection_keeps_its_last_copy),
     AGENT_TEST(test_an_agent_learns_whether_its_requested_copy_is_stored),
+    AGENT_TEST(test_a_request_passes_to_the_final_round_and_gets_a_new_copy),
     AGENT_TEST(test_agents_that_stall_hold_up_no_other),
 };
 NODE_MAIN(tests)
