@@ -29,8 +29,8 @@ struct subcommand {
 
 struct subcommands {
     struct command_options options;
-    int words_max; /* behind the name */
-    struct subcommand list[8];
+    int words_max;              /* behind the name */
+    struct subcommand list[12]; /* with an empty one at the end */
 };
 
 /* Reads the command line, runs the one that it names, and says what went wrong. remote is part of arguments.
