@@ -4,6 +4,7 @@
  */
 #include "admission/admission.h"
 #include "admission/admission_links.h"
+#include "admission/admission_rebind.h"
 #include "admission/agent_scope.h"
 #include "admission/allocate.h"
 #include "admission/jobs.h"
@@ -106,6 +107,7 @@ static const struct step {
     {VALIDATE, CREATE | UPDATE, "", "persistentvolumeclaims", admission_limits_claim},
     {VALIDATE, CREATE | UPDATE, "", "persistentvolumes", admission_volume_cow},
     {VALIDATE, CREATE, "", "persistentvolumeclaims", admission_claim_source},
+    {VALIDATE, CREATE | UPDATE, "katena.io", "claimsnapshots", admission_source_finalizer},
     {VALIDATE, CREATE, "katena.io", "claimsnapshots", admission_snapshot},
     {VALIDATE, CREATE, "katena.io", "claimsnapshots", admission_agent_snapshot},
     {VALIDATE, CREATE | UPDATE, CERTIFICATES, "clustertrustbundles", admission_trust_bundle_attest},

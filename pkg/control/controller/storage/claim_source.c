@@ -15,7 +15,6 @@
 
 #define LOOK_US INT64_C(2000000) /* for a source that is not there yet */
 
-static const struct client_resource claim_snapshots = {STORAGE_SNAPSHOT_GROUP, "v1alpha1", "claimsnapshots"};
 static const struct client_resource snapshots = {VOLUME_SNAPSHOT_GROUP, "v1", VOLUME_SNAPSHOTS};
 static const struct client_resource contents = {VOLUME_SNAPSHOT_GROUP, "v1", VOLUME_SNAPSHOT_CONTENTS};
 
@@ -65,7 +64,7 @@ static int snapshot_claim(struct controller *self, const json_t *claim, const ch
     *out = clone_name(claim);
     json_auto_t *snapshot = json_pack("{s{ss s[o]} s{ss}}", "metadata", "name", *out, "ownerReferences",
                                       controller_reference(self, claim), "spec", "claim", name);
-    int rc = client_create(self->client, &claim_snapshots, kube_namespace(claim), snapshot, NULL, err);
+    int rc = client_create(self->client, &kube_claim_snapshots, kube_namespace(claim), snapshot, NULL, err);
     return rc == ERR_EXISTS ? 0 : rc;
 }
 
@@ -121,7 +120,7 @@ static int source_sync(struct controller *self, const struct sync_in *in, int64_
     if (!is_bound(claim))
         return storage_snapshot_of(claim) ? 0 : resolve(self, claim, again_us, err);
     mem_auto char *snapshot = clone_name(claim);
-    rc = client_delete(self->client, &claim_snapshots, namespace, snapshot, NULL, err);
+    rc = client_delete(self->client, &kube_claim_snapshots, namespace, snapshot, NULL, err);
     return rc && rc != ERR_NOT_FOUND ? rc : annotate(self, claim, NULL, err);
 }
 

@@ -13,6 +13,13 @@
 const struct client_resource kube_claims = {"", "v1", "persistentvolumeclaims"};
 const struct client_resource kube_volumes = {"", "v1", "persistentvolumes"};
 const struct client_resource kube_classes = {"storage.k8s.io", "v1", "storageclasses"};
+const struct client_resource kube_claim_snapshots = {STORAGE_SNAPSHOT_GROUP, "v1alpha1", "claimsnapshots"};
+
+bool volume_is_kind(const struct watched *kind, const struct client_resource *resource)
+{
+    return !strcmp(kind->resource.resource, resource->resource) &&
+           !strcmp(kind->resource.group, resource->group);
+}
 
 static void binder_start(struct controller *self)
 {
@@ -67,6 +74,11 @@ static void claim_event(struct volume_binder *b, const json_t *claim)
     controller_add_object(&b->base, claim);
     if (*volume)
         controller_add(&b->base, volume);
+    if (storage_source_of(claim) != STORAGE_FROM_CLAIM)
+        return;
+    mem_auto char *source =
+        mem_printf("%s/%.253s", kube_namespace(claim), json_str(claim, "spec", "dataSourceRef", "name"));
+    controller_add(&b->base, source); /* its deletion may wait for this clone */
 }
 
 static void volume_event(struct volume_binder *b, const json_t *volume)
@@ -105,7 +117,7 @@ static void binder_event(struct controller *self, const struct watched *kind, en
         claim_event(b, object);
     else if (kind->id == KIND_PERSISTENTVOLUME)
         volume_event(b, object);
-    else if (kind->id == KIND_STORAGECLASS)
+    else if (kind->id == KIND_STORAGECLASS || volume_is_kind(kind, &kube_claim_snapshots))
         look_at_waiting(b);
     else if (kind->id == KIND_POD && (event == CLIENT_DELETED ||
                                       json_int_or(-1, object, "metadata", "deletionGracePeriodSeconds") == 0))

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "codec/json.h"
+#include "controller/storage/source_plan.h"
 #include "helpers/csi.h"
 #include "helpers/revive.h"
 #include "object/storage.h"
@@ -80,12 +81,43 @@ static int give_up(struct volume_binder *b, const json_t *claim, struct err *err
     return rc;
 }
 
-static int end_claim(struct volume_binder *b, json_t *claim, struct err *err)
+/* The claims are read before the snapshots, because a clone gets its snapshot before it names it. */
+static int is_source(struct volume_binder *b, const char *key, const json_t *claim, bool *awaited,
+                     struct err *err)
+{
+    struct client *client = b->base.client;
+    json_auto_t *volumes = NULL, *claims = NULL, *snapshots = NULL, *classes = NULL;
+    if (!*json_str_or_empty(claim, "spec", "volumeName"))
+        return 0;
+    volume_binder_expect(b, key);
+    int rc = find_volumes(b, claim, &volumes, err);
+    const json_t *volume = json_array_get(volumes, 0);
+    if (rc || !storage_is_built_in(kube_annotation(volume, STORAGE_MADE_BY)))
+        return rc;
+    if (client_list(client, &kube_claims, kube_namespace(claim), NULL, NULL, &claims, err) ||
+        client_list(client, &kube_claim_snapshots, kube_namespace(claim), NULL, NULL, &snapshots, err) ||
+        client_list(client, &kube_classes, NULL, NULL, NULL, &classes, err))
+        return err->code;
+    const json_t *waiter = source_claim_awaited_by(claim, volume, snapshots, claims, classes);
+    *awaited = waiter;
+    if (!waiter)
+        return 0;
+    mem_auto char *message =
+        mem_printf("The claim is deleted when the %s %s has its data, or is deleted",
+                   storage_source_of(waiter) ? "clone" : "ClaimSnapshot", kube_name(waiter));
+    if (volume_binder_note(b, key, &(struct volume_news){.message = message}))
+        controller_record(&b->base, claim, EVENT_NORMAL, "WaitForSnapshot", "%s", message);
+    return 0;
+}
+
+static int end_claim(struct volume_binder *b, const char *key, json_t *claim, struct err *err)
 {
     bool used = false;
     if (!kube_has_finalizer(claim, STORAGE_CLAIM_FINALIZER))
         return 0;
     int rc = is_used(b, claim, &used, err);
+    if (!rc && !used)
+        rc = is_source(b, key, claim, &used, err);
     if (!rc && !used)
         rc = give_up(b, claim, err);
     return rc || used ? rc : volume_let_go(&b->base, &kube_claims, claim, STORAGE_CLAIM_FINALIZER, err);
@@ -229,7 +261,7 @@ int volume_sync_claim(struct volume_binder *b, const char *key, json_t *object, 
 {
     json_auto_t *claim = json_incref(object), *volumes = NULL, *classes = NULL;
     if (kube_deleting(claim))
-        return end_claim(b, claim, err);
+        return end_claim(b, key, claim, err);
     volume_binder_expect(b, key);
     int rc = find_volumes(b, claim, &volumes, err);
     if (!rc)

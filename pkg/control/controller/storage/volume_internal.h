@@ -8,13 +8,14 @@
 #include "controller/manager_internal.h"
 #include "controller/storage/volume_plan.h"
 
-extern const struct client_resource kube_claims, kube_volumes, kube_classes;
+extern const struct client_resource kube_claims, kube_volumes, kube_classes, kube_claim_snapshots;
+
+bool volume_is_kind(const struct watched *kind, const struct client_resource *resource);
 
 struct volume_binder {
     struct controller base;
     pthread_mutex_t lock;
-    /* Claims that have no volume, by key, with what was told of that last: another volume or class may help.
-     */
+    /* Claims that have no volume, or whose deletion waits for a snapshot, by key, with their last message. */
     json_t *waiting;
 };
 

@@ -2,6 +2,7 @@
 #include "kind/validate/validate_internal.h"
 
 #include "codec/json.h"
+#include "object/storage_source.h"
 
 /* It stands until the node that has the volume says something else. */
 static void create(json_t *object, int64_t now_us)
@@ -9,7 +10,8 @@ static void create(json_t *object, int64_t now_us)
     (void)now_us;
     json_object_set_new(object, "status",
                         json_pack("{sb ss}", "readyToUse", false, "message",
-                                  "not taken yet: the claim has to be bound to a local or replicated volume "
+                                  SOURCE_NOT_TAKEN
+                                  ": the claim has to be bound to a local or replicated volume "
                                   "whose node is reachable"));
 }
 

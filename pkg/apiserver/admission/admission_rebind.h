@@ -1,0 +1,9 @@
+/* Steps of admission for what object/storage_rebind.h and object/storage_source.h name. */
+#ifndef KATENA_ADMISSION_REBIND_H
+#define KATENA_ADMISSION_REBIND_H
+
+#include "context/call.h"
+
+int admission_source_finalizer(struct api_call *call, json_t *snapshot);
+
+#endif
