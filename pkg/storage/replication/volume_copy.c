@@ -10,12 +10,13 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "cgroup/pod_freeze.h"
+#include "object/storage_source.h"
 #include "volume/claim_volume.h"
 #include "volume/cow/subvolume.h"
 #include "volume/local/size_limit.h"
 
 #define TURN_US (2 * REPLICATION_SECOND)
-#define TOO_SLOW "the copy takes longer than the pods may stand still" /* stored in ClaimSnapshots */
+#define TOO_SLOW SOURCE_TOO_SLOW /* stored in ClaimSnapshots */
 
 struct copying {
     struct replication *keep;
