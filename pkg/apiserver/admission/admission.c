@@ -106,6 +106,8 @@ static const struct step {
     {VALIDATE, CREATE | UPDATE, "", "pods+", admission_limits_valid},
     {VALIDATE, CREATE | UPDATE, "", "persistentvolumeclaims", admission_limits_claim},
     {VALIDATE, CREATE | UPDATE, "", "persistentvolumes", admission_volume_cow},
+    {VALIDATE, CREATE | UPDATE, "", "persistentvolumes", admission_rebind_request},
+    {VALIDATE, UPDATE, "", "persistentvolumeclaims", admission_rebind_claim},
     {VALIDATE, CREATE, "", "persistentvolumeclaims", admission_claim_source},
     {VALIDATE, CREATE | UPDATE, "katena.io", "claimsnapshots", admission_source_finalizer},
     {VALIDATE, CREATE, "katena.io", "claimsnapshots", admission_snapshot},

@@ -4,6 +4,8 @@
 
 #include "context/call.h"
 
+int admission_rebind_request(struct api_call *call, json_t *volume);
+int admission_rebind_claim(struct api_call *call, json_t *claim);
 int admission_source_finalizer(struct api_call *call, json_t *snapshot);
 
 #endif

@@ -8,6 +8,7 @@
 #include "helpers/claim_refusals.h"
 #include "helpers/node_features.h"
 #include "object/storage.h"
+#include "object/storage_rebind.h"
 #include "scheduler/decide_internal.h"
 
 #include <string.h>
@@ -58,6 +59,9 @@ static void add(struct sched_claims *claims, const json_t *claim)
     *item = (struct sched_claim){.claim = json_incref((json_t *)claim)};
     if (kube_annotation(claim, STORAGE_BOUND)) {
         item->volume = named(claims->volumes, volume);
+        if (kube_annotation(item->volume, REBIND_RECORD))
+            claims->refusal =
+                mem_printf("persistentvolumeclaim \"%s\" is being converted or swapped", kube_name(claim));
         return;
     }
     item->class = *volume ? NULL : named(claims->classes, storage_class(claim));

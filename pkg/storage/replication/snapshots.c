@@ -10,6 +10,8 @@
 #include "base/timefmt.h"
 #include "base/worker.h"
 #include "client/merge_gate.h"
+#include "object/storage_rebind.h"
+#include "volume/local/kept_lineage.h"
 
 #include <sys/param.h>
 
@@ -45,6 +47,8 @@ static int copy_volume(struct replication *k, const json_t *volume, json_t **sta
     struct copy_memory memory = {0};
     struct blob index;
     char now[TIMEFMT_MAX];
+    if (kept_volume_is_stale(volume))
+        return err_set(err, ERR_UNAVAILABLE, "the directory is older than the volume's copies");
     if (!replication_take_shelf(k, shelf))
         return err_set(err, ERR_CONFLICT, "another snapshot of the volume is being restored");
     int rc =
@@ -68,6 +72,9 @@ static int make(struct replication *k, json_t *snapshot, struct err *err)
     int rc = find_volume(k, snapshot, &volume, err);
     if (!volume)
         return rc;
+    /* A conversion needs the last write, and a container can outlive its pod. */
+    if (kube_annotation(volume, REBIND_RECORD) && replication_in_use(k, volume, local_volume_path(volume)))
+        return err_set(err, ERR_CONFLICT, "a container still has the volume");
     k->snapshots_littered = true;
     rc = copy_volume(k, volume, &status, err);
     if (rc) {

@@ -7,6 +7,7 @@
 #include "codec/json.h"
 #include "helpers/placement.h"
 #include "object/storage.h"
+#include "object/storage_rebind.h"
 #include "volume/cow/cow.h"
 #include "volume/csi/csi.h"
 #include "volume/drivers/device_volume.h"
@@ -283,6 +284,14 @@ static int check_unlocked(const json_t *volume, struct err *err)
     return locked ? err_set(err, ERR_UNAVAILABLE, "PV \"%s\" is being swapped", kube_name(volume)) : 0;
 }
 
+/* Not for an export, through which the pods that are stopping still write. */
+static int check_not_rebinding(const json_t *volume, struct err *err)
+{
+    return kube_annotation(volume, REBIND_RECORD)
+               ? err_set(err, ERR_UNAVAILABLE, "PV \"%s\" is being converted or swapped", kube_name(volume))
+               : 0;
+}
+
 int claim_volume_check_ready(const json_t *volume, struct err *err)
 {
     return check_unlocked(volume, err)
@@ -327,7 +336,7 @@ int claim_volume_setup(const struct volume_context *context, const json_t *volum
         return 0;
     int rc = claimed ? read_claim(context, volume, made, &claim, err) : 0;
     if (!rc && claimed)
-        rc = read_volume(context, claim, &found, err);
+        rc = read_volume(context, claim, &found, err) ?: check_not_rebinding(found, err);
     if (!rc && context->follow && storage_is_kept(found)) {
         json_array_append_new(context->follow, json_string(local_volume_path(found)));
         return 0;

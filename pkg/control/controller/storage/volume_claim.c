@@ -7,6 +7,7 @@
 #include "helpers/csi.h"
 #include "helpers/revive.h"
 #include "object/storage.h"
+#include "object/storage_rebind.h"
 #include "object/storage_trash.h"
 
 #include <string.h>
@@ -183,6 +184,20 @@ static int name_volume(struct volume_binder *b, json_t **claim, const json_t *vo
     return write_claim(b, NULL, claim, err);
 }
 
+/* The conditions of an earlier volume, which nothing would update any more. */
+static void drop_conditions(json_t *status, const json_t *volume)
+{
+    json_t *conditions = json_object_get(status, "conditions");
+    for (size_t i = json_array_size(conditions); i-- > 0;) {
+        const char *type = json_str_or_empty(json_array_get(conditions, i), "type");
+        if ((!strcmp(type, "Kept") && !storage_is_kept(volume)) ||
+            (!strcmp(type, STORAGE_MIRRORED_CONDITION) && !storage_is_mirrored(volume)))
+            json_array_remove(conditions, i);
+    }
+    if (!json_array_size(conditions))
+        json_object_del(status, "conditions");
+}
+
 /* What a CSI driver changes later, its resizer and the kubelet tell when it is done. */
 static void show_volume(json_t *status, const json_t *volume, bool first)
 {
@@ -206,6 +221,8 @@ static int write_status(struct volume_binder *b, json_t **claim, const char *pha
     json_set_str(status, "phase", phase);
     if (volume)
         show_volume(status, volume, strcmp(json_str_or_empty(old, "phase"), "Bound") != 0);
+    if (volume && kube_annotation(*claim, REBIND_FORMER_VOLUME))
+        drop_conditions(status, volume);
     if (kube_equal(old, status))
         return 0;
     json_object_set(*claim, "status", status);
@@ -257,6 +274,13 @@ static int carry_out(struct volume_binder *b, const char *key, json_t **claim, c
     return rc ? rc : write_status(b, claim, plan->phase, NULL, err);
 }
 
+/* Claim and volume do not name each other for some steps, and a temporary claim is about to be deleted. */
+static bool is_being_rebound(const json_t *claim, const json_t *volume)
+{
+    return volume && kube_annotation(claim, STORAGE_BOUND) && !storage_is_for(volume, claim) &&
+           (kube_annotation(volume, REBIND_RECORD) || kube_annotation(claim, REBIND_CONVERTS));
+}
+
 int volume_sync_claim(struct volume_binder *b, const char *key, json_t *object, struct err *err)
 {
     json_auto_t *claim = json_incref(object), *volumes = NULL, *classes = NULL;
@@ -268,7 +292,7 @@ int volume_sync_claim(struct volume_binder *b, const char *key, json_t *object, 
         rc = client_list(b->base.client, &kube_classes, NULL, NULL, NULL, &classes, err);
     if (!rc)
         rc = name_class(b, &claim, classes, err);
-    if (rc)
+    if (rc || is_being_rebound(claim, json_array_get(volumes, 0)))
         return rc;
     struct claim_plan plan;
     claim_decide(&plan, claim, volumes, classes);

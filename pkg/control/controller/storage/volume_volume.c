@@ -5,6 +5,7 @@
 #include "base/timefmt.h"
 #include "codec/json.h"
 #include "object/storage.h"
+#include "object/storage_rebind.h"
 
 #include <string.h>
 
@@ -80,6 +81,8 @@ int volume_sync_volume(struct volume_binder *b, json_t *object, struct err *err)
 {
     json_auto_t *volume = json_incref(object), *claim = NULL;
     struct volume_plan plan;
+    if (kube_annotation(volume, REBIND_RECORD)) /* see rebind_plan.h */
+        return 0;
     int rc = find_claim(b, volume, &claim, err);
     if (rc)
         return rc;

@@ -6,6 +6,7 @@
 #include "kind/claim.h"
 #include "object/quantity.h"
 #include "object/storage.h"
+#include "object/storage_rebind.h"
 
 #include <string.h>
 
@@ -114,6 +115,14 @@ static void mirror_data_source(json_t *spec)
 
 /* ---- updates ---- */
 
+/* Admission allows it only to katena's controller. */
+static bool is_rebound(const json_t *claim, const json_t *old)
+{
+    const json_t *former = json_at(old, "spec", "volumeName");
+    return json_equal(json_at(claim, "metadata", "annotations", REBIND_FORMER_VOLUME), former) &&
+           !json_equal(json_at(claim, "spec", "volumeName"), former);
+}
+
 /* What an update may not change: a claim gets its volume and, where it named none, its class once, and asks
  * for another size once it is bound. */
 static json_t *fixed_part(const json_t *claim, const json_t *old)
@@ -158,9 +167,16 @@ static void check_update(struct field_errors *errors, const json_t *claim, const
 {
     json_auto_t *now = fixed_part(claim, old), *before = fixed_part(old, old);
     const struct where *annotations = AT(AT(NULL, "metadata"), "annotations");
-    check_immutable(errors, AT(annotations, BETA_CLASS),
-                    json_at(claim, "metadata", "annotations", BETA_CLASS),
-                    json_at(old, "metadata", "annotations", BETA_CLASS), "field is immutable");
+    if (is_rebound(claim, old)) {
+        json_object_del(now, "volumeName");
+        json_object_del(before, "volumeName");
+        json_object_del(now, "storageClassName");
+        json_object_del(before, "storageClassName");
+    } else {
+        check_immutable(errors, AT(annotations, BETA_CLASS),
+                        json_at(claim, "metadata", "annotations", BETA_CLASS),
+                        json_at(old, "metadata", "annotations", BETA_CLASS), "field is immutable");
+    }
     if (!json_equal(now, before))
         error_changed(errors, AT(NULL, "spec"),
                       "spec is immutable after creation except resources.requests and "
