@@ -21,6 +21,9 @@
 #define READ_PATIENCE_S 30
 #define CHANGE_PATIENCE_S 600 /* millions of files, on an SD card */
 
+static const char *const administrators[] = {"system:masters"};
+static const struct client_resource claims = {"", "v1", "persistentvolumeclaims"};
+
 static const json_t *member_named(const json_t *members, const char *name)
 {
     const json_t *member;
@@ -93,8 +96,6 @@ int volume_trash_check(struct api_server *server, const json_t *old_volume, stru
 static int assign_to_agent(struct api_server *server, const json_t *claim, const json_t *volume,
                            struct err *err)
 {
-    static const char *const administrators[] = {"system:masters"};
-    static const struct client_resource claims = {"", "v1", "persistentvolumeclaims"};
     const char *node = local_volume_node(volume);
     json_auto_t *agent = agent_find(server, node);
     if (!agent)
@@ -116,6 +117,40 @@ int volume_trash_restore(struct api_server *server, const json_t *old_volume, co
         json_pack("{ss sO sO}", "action", "restore", "volume", old_volume, "claim", new_claim);
     return assign_to_agent(server, new_claim, old_volume, err)
                ?: ask_holder(server, old_volume, question, CHANGE_PATIENCE_S, err);
+}
+
+/* As much of the deleted PersistentVolume as identifies its data and its node. */
+static json_t *volume_of_entry(const json_t *entry, const char *node, const json_t *claim)
+{
+    json_t *volume = json_pack(
+        "{s{ss ss s{ss}} s{s{ss}}}", "metadata", "name", json_str_or_empty(claim, "spec", "volumeName"),
+        "uid", json_str_or_empty(entry, "uid"), "annotations", STORAGE_MADE_BY,
+        json_str_or_empty(entry, "provisioner"), "spec", "claimRef", "namespace", kube_namespace(claim));
+    local_volume_place(volume, node, "");
+    return volume;
+}
+
+int volume_trash_restore_claim(struct api_server *server, const char *node, const char *namespace,
+                               const char *name, struct err *err)
+{
+    json_auto_t *claim = NULL, *entries = NULL, *members = members_and_agents(server);
+    const json_t *member = member_named(members, node);
+    struct client *client = api_local_client(server, AGENT_REGISTRAR, administrators, 1);
+    int rc = client_get(client, &claims, namespace, name, &claim, err);
+    api_local_client_free(client);
+    if (rc || !member)
+        return rc ?: err_set(err, ERR_GONE, "there is no node %s", node);
+    const char *wanted = json_str_or_empty(claim, "spec", "volumeName");
+    json_auto_t *question = json_pack("{ss s{ss ss}}", "action", "list", "filter", "namespace",
+                                      kube_namespace(claim), "volume", wanted);
+    if (ask(server, member, question, READ_PATIENCE_S, &entries, err))
+        return err->code;
+    const json_t *newest = json_array_get(entries, json_array_size(entries) - 1);
+    if (!newest)
+        return err_set(err, ERR_GONE, "the trash of node %s has no volume \"%s\" of the namespace %s", node,
+                       wanted, namespace);
+    json_auto_t *volume = volume_of_entry(newest, node, claim);
+    return volume_trash_restore(server, volume, claim, err);
 }
 
 struct survey {

@@ -33,6 +33,13 @@ int volume_trash_check(struct api_server *server, const json_t *old_volume, stru
 int volume_trash_restore(struct api_server *server, const json_t *old_volume, const json_t *new_claim,
                          struct err *err);
 
+/*
+ * The same without the history: for the entry of the claim's namespace, in the trash of that node, whose
+ * volume the claim names. ERR_NOT_FOUND: there is no such claim. ERR_GONE: there is no such entry.
+ */
+int volume_trash_restore_claim(struct api_server *server, const char *node, const char *namespace,
+                               const char *name, struct err *err);
+
 /* These ask all nodes, and return a new {"items": [entry], "failures": [{"node", "message"}]}.
  * volume/trash/trash_plan.h describes the entries and the filter, which may be NULL. */
 json_t *volume_trash_list(struct api_server *server, const json_t *filter);

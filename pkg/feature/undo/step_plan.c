@@ -138,6 +138,15 @@ static bool can_overwrite(const struct step_facts *facts, const json_t *wanted)
            has_live_version(facts, wanted);
 }
 
+/* A StatefulSet would create a claim again as soon as it is deleted. */
+static const char *advice_for_taken_name(const struct step_facts *facts)
+{
+    return !strcmp(facts->resource, "persistentvolumeclaims")
+               ? "another object has its name; `katena volume trash restore` gets the data back if it is in "
+                 "the trash, and `katena volume swap` puts it into that claim"
+               : "another object has its name; delete that one first";
+}
+
 /* Another object has the name. It is overwritten only if the unit itself or a controller has made it. */
 static void undo_replacement(struct step_decision *out, const struct step_facts *facts, json_t *wanted)
 {
@@ -149,7 +158,7 @@ static void undo_replacement(struct step_decision *out, const struct step_facts 
         return;
     if (facts->changed_later || !can_overwrite(facts, wanted)) {
         if (!kube_annotation(wanted, "helm.sh/hook"))
-            conclude(out, STEP_CONFLICT, "another object has its name; delete that one first");
+            conclude(out, STEP_CONFLICT, advice_for_taken_name(facts));
         return;
     }
     json_auto_t *present = revive_object(facts->resource, facts->live, NULL);

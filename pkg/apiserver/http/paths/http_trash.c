@@ -1,6 +1,8 @@
 /*
  * /katena/v1/trash: GET lists the volume trash of all nodes, and DELETE purges it (cluster/volume_trash.h).
  * ?namespace=, ?claim= and ?volume= select entries; a DELETE without a claim or volume needs ?all=true.
+ * POST with ?namespace=, ?claim= and ?node= gives an existing claim the volume that it names, from that
+ * node's trash.
  */
 #include "http/http_internal.h"
 
@@ -47,8 +49,24 @@ static int trash_purge(struct api_exchange *x)
     return exchange_reply(x, volume_trash_purge(x->server, filter));
 }
 
+static int trash_restore(struct api_exchange *x)
+{
+    json_auto_t *filter = json_object();
+    json_auto_t *node = json_string(exchange_argument(x, "node", ""));
+    if (authorize(x, "create") || authorize(x, "list") || read_filter(x, filter))
+        return x->err.code;
+    if (exchange_argument(x, "dryRun", NULL))
+        return err_set(&x->err, ERR_BAD_REQUEST, "dryRun is not supported: GET lists the entries");
+    if (!json_at(filter, "claim") || !json_string_length(node))
+        return err_set(&x->err, ERR_BAD_REQUEST, "specify the claim, and the node that has its volume");
+    return volume_trash_restore_claim(x->server, json_string_value(node), json_str(filter, "namespace"),
+                                      json_str(filter, "claim"), &x->err)
+               ?: exchange_success(x);
+}
+
 const struct api_endpoint http_trash_endpoints[] = {
     {"GET", "trash", "", trash_list, .flags = ENDPOINT_ON_THREAD},
+    {"POST", "trash", "", trash_restore, .flags = ENDPOINT_ON_THREAD},
     {"DELETE", "trash", "", trash_purge, .flags = ENDPOINT_ON_THREAD},
     {0},
 };

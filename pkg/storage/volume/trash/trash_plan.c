@@ -7,6 +7,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "object/storage.h"
+#include "object/storage_rebind.h"
 #include "object/storage_trash.h"
 #include "volume/local/local_volume_plan.h"
 
@@ -108,14 +109,19 @@ json_t *trash_stored_volume(const struct trash_entry *entry)
     return with_path(entry->volume, relative);
 }
 
+/* Requests for the old volume are void, and an agent may not create a volume with their annotations. */
 json_t *trash_restored_volume(const struct trash_entry *entry, const json_t *claim)
 {
+    static const char *const requests[] = {STORAGE_CONVERT, STORAGE_CONVERT_ERROR, REBIND_RECORD,
+                                           REBIND_ERROR};
     const json_t *old = entry->volume;
     mem_auto char *whole = mem_printf("%s_%s_%s_%s", kube_name(old), entry->id, claim_field(old, "namespace"),
                                       claim_field(old, "name"));
     mem_auto char *name = mem_printf("%.*s", LOCAL_DIRECTORY_NAME_MAX, whole);
     json_t *volume = with_path(old, name);
     json_t *host_path = json_at(volume, "spec", "hostPath");
+    for (size_t i = 0; i < sizeof(requests) / sizeof(*requests); i++)
+        json_object_del(json_at(volume, "metadata", "annotations"), requests[i]);
     if (host_path) /* a pod must wait for the data, not create an empty directory */
         json_set_str(host_path, "type", "Directory");
     json_object_set_new(json_object_get(volume, "metadata"), "finalizers",
@@ -145,8 +151,11 @@ json_t *trash_describe(const struct trash_entry *entry, const struct trash_time 
     char deleted[TIMEFMT_MAX], expires[TIMEFMT_MAX];
     timefmt_seconds(deleted, entry->deleted.wall_us / 1000000);
     timefmt_seconds(expires, (now->wall_us + trash_remaining_us(entry, now)) / 1000000);
-    return json_pack("{ss ss ss ss ss sI ss ss ss}", "namespace", claim_field(volume, "namespace"), "claim",
-                     claim_field(volume, "name"), "volume", kube_name(volume), "class", storage_class(volume),
-                     "node", local_volume_node(volume), "bytes", (json_int_t)entry->bytes, "deleted", deleted,
-                     "expires", expires, "path", local_volume_path(stored));
+    return json_pack(
+        "{ss ss ss ss ss sI ss ss ss ss ss sO* sO*}", "namespace", claim_field(volume, "namespace"), "claim",
+        claim_field(volume, "name"), "volume", kube_name(volume), "class", storage_class(volume), "node",
+        local_volume_node(volume), "bytes", (json_int_t)entry->bytes, "deleted", deleted, "expires", expires,
+        "path", local_volume_path(stored), "uid", first_uid(volume), "provisioner",
+        storage_provisioner_for(volume), "capacity", json_at(volume, "spec", "capacity", "storage"),
+        "accessModes", json_at(volume, "spec", "accessModes"));
 }

@@ -75,6 +75,8 @@ static void test_a_restored_volume(void **state)
     json_auto_t *old = deleted_volume("1", "shop"), *record = trash_volume_record(old);
     json_auto_t *claim =
         json_pack("{s{ss ss ss}}", "metadata", "namespace", "shop", "name", "db", "uid", "new");
+    json_set_str(json_at(record, "metadata", "annotations"), STORAGE_CONVERT_ERROR,
+                 "an agent may not set it");
     const struct trash_entry entry = {.id = "id", .volume = record};
     json_auto_t *stored = trash_stored_volume(&entry), *restored = trash_restored_volume(&entry, claim);
     assert_string_equal(local_volume_path(stored), "/disk/.trash/id/pv_0");
@@ -82,6 +84,7 @@ static void test_a_restored_volume(void **state)
     assert_true(storage_is_for(restored, claim) && kube_has_finalizer(restored, STORAGE_DATA_FINALIZER));
     assert_string_equal(json_str_or_empty(restored, "spec", "hostPath", "type"), "Directory");
     assert_false(kube_deleting(restored));
+    assert_null(kube_annotation(restored, STORAGE_CONVERT_ERROR));
     assert_null(kube_annotation(restored, STORAGE_COPIES));
     assert_null(kube_annotation(restored, STORAGE_GIVEN_UP));
 
