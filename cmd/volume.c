@@ -15,45 +15,54 @@
 
 const struct help volume_help = {
     .name = "volume",
-    .summary = "List volumes; manage the trash and data retained after a partition",
-    .description = "List local volumes and the trash of deleted ones, and decide what happens to data that "
+    .summary = "List and convert volumes; manage the trash and data retained after a partition",
+    .description = "List local volumes, change their class, restore deleted ones from the trash, and decide "
+                   "what happens to data that "
                    "was retained after a network partition.",
     .usage = HELP_LIST(
         {"list",
          "List the claims: their volumes, what they would lose with their node, and their retained volumes."},
         {"diff NAME",
          "List the files that differ between a retained volume and the current volume of its claim."},
-        {"swap NAME", "Exchange the retained and the current data, and restart their pods. If the claim was "
+        {"swap NAME", "Exchange the retained or restored data with the current data, and restart their pods. "
+                      "If the claim was "
                       "deleted, create it again with the retained data."},
         {"discard NAME", "Delete a retained volume and its data."},
         {"convert CLAIM",
-         "Make a volume copy-on-write, so that copies hardly pause its pods. They are stopped "
+         "Move a claim's data to a new volume of the class given by --class. Without that option, make its "
+         "volume copy-on-write, so that copies hardly pause its pods. The pods are stopped "
          "while the data is copied."},
         {"promote CLAIM", "Continue a mirrored volume with its outdated replica, after its node is lost for "
                           "good. The writes that this replica lacks are lost."},
-        {"trash list", "List the deleted volumes whose data `katena undo` can still restore."},
+        {"trash list", "List the deleted volumes whose data can still be restored."},
+        {"trash restore NAME",
+         "Create a claim with the data of a deleted claim or PersistentVolume. If the claim exists again, "
+         "the new one is named CLAIM-restored-..., and swap exchanges the two."},
         {"trash purge NAME", "Delete the data of a claim or PersistentVolume from the trash, for good."}),
     .options = HELP_LIST(
         {"-n, --namespace NAMESPACE", "Namespace of the claim (default: the namespace of the "
                                       "current context; for list and --all, all namespaces)."},
         {"--all", "For trash purge: all volumes, in place of NAME."},
+        {"--class NAME", "For convert: the StorageClass of the new volume. It may be the present one."},
+        {"--as CLAIM",
+         "For trash restore: the claim that is to get the data (default: the one that had it)."},
         {"--timeout DURATION",
          "For swap, convert and promote: how long to wait (default 10m). They continue after a timeout."},
         HELP_JSON, HELP_CONNECTION),
     .notes = "For diff, swap and discard, NAME is a retained claim (CLAIM-left-...) or its PersistentVolume, "
              "and may start with "
-             "NAMESPACE/. diff and swap also accept the original claim if it has only one retained volume.",
+             "NAMESPACE/. diff and swap also accept the original claim if it has only one retained volume. "
+             "swap also accepts a claim that trash restore has created.",
 };
 
 #define SWAP_TIMEOUT_US INT64_C(600000000)
 
-enum { OPT_TIMEOUT = 256, OPT_ALL };
+enum { OPT_TIMEOUT = 256, OPT_ALL, OPT_CLASS, OPT_AS };
 
 static const struct option own_options[] = {
-    {"namespace", required_argument, NULL, 'n'},
-    {"all", no_argument, NULL, OPT_ALL},
-    {"timeout", required_argument, NULL, OPT_TIMEOUT},
-    {0},
+    {"namespace", required_argument, NULL, 'n'},       {"all", no_argument, NULL, OPT_ALL},
+    {"class", required_argument, NULL, OPT_CLASS},     {"as", required_argument, NULL, OPT_AS},
+    {"timeout", required_argument, NULL, OPT_TIMEOUT}, {0},
 };
 
 static int take_option(void *arguments, int option)
@@ -63,6 +72,10 @@ static int take_option(void *arguments, int option)
         a->namespace = optarg;
     } else if (option == OPT_ALL) {
         a->all = true;
+    } else if (option == OPT_CLASS) {
+        a->class = optarg;
+    } else if (option == OPT_AS) {
+        a->as = optarg;
     } else if (!timefmt_duration(optarg, &a->timeout_us)) {
         output_error("--timeout takes a duration such as 10m, not \"%s\"", optarg);
         return 2;
@@ -137,6 +150,8 @@ int volume_find(struct remote *remote, const struct volume_arguments *a, const c
     json_auto_t *all = NULL;
     if (a->all)
         return err_set(err, ERR_INVALID, "--all is only for trash purge");
+    if (a->class || a->as)
+        return err_set(err, ERR_INVALID, "--class is only for convert, and --as for trash restore");
     if (!word)
         return err_set(err, ERR_INVALID, "specify a retained volume: see `katena volume list`");
     const char *slash = strchr(word, '/');
@@ -159,6 +174,7 @@ int cmd_volume(int argc, char **argv)
                  {"convert", volume_convert},
                  {"promote", volume_promote},
                  {"trash list", volume_trash_list_run},
+                 {"trash restore", volume_trash_restore_run},
                  {"trash purge", volume_trash_purge_run}},
     };
     struct volume_arguments a = {.timeout_us = SWAP_TIMEOUT_US};

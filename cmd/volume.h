@@ -8,10 +8,13 @@
 
 #define VOLUME_ASK_TIMEOUT_S 60L
 #define VOLUME_UPDATE_TRIES 10
+/* On a claim from the trash: the claim of its namespace that `katena volume swap` exchanges it with. */
+#define VOLUME_RESTORED_FOR "katena.io/restored-for"
 
 struct volume_arguments {
     struct remote_options remote;
-    const char *namespace; /* NULL: not given */
+    const char *namespace;  /* NULL: not given */
+    const char *class, *as; /* likewise */
     int64_t timeout_us;
     bool all;
 };
@@ -31,6 +34,16 @@ int volume_compare(struct remote *remote, const json_t *retained, bool probe, js
 /* Whether a pod runs on a node, and nothing would create it again. */
 bool volume_pod_is_unowned(const json_t *pod);
 
+/* Fails if such a pod uses the claim. purpose: "conversion" or "swap". */
+int volume_check_pods(struct remote *remote, const json_t *claim, const char *purpose, struct err *err);
+
+/* These give the claim another volume, and wait for that (controller/storage/rebind_plan.h). */
+int volume_convert_class(struct remote *remote, const struct volume_arguments *a, const json_t *claim,
+                         struct err *err);
+/* Exchanges the volumes of the claim of that name and of `other`. */
+int volume_exchange(struct remote *remote, const struct volume_arguments *a, const char *name,
+                    const json_t *other, struct err *err);
+
 /* rows: arrays of strings. The last column is not padded. */
 void volume_print_table(const json_t *rows);
 /* A new string that is safe for a terminal; "-" for NULL or "". */
@@ -47,6 +60,7 @@ int volume_discard(struct remote *remote, const void *arguments, const char *wor
 int volume_convert(struct remote *remote, const void *arguments, const char *word, struct err *err);
 int volume_promote(struct remote *remote, const void *arguments, const char *word, struct err *err);
 int volume_trash_list_run(struct remote *remote, const void *arguments, const char *word, struct err *err);
+int volume_trash_restore_run(struct remote *remote, const void *arguments, const char *word, struct err *err);
 int volume_trash_purge_run(struct remote *remote, const void *arguments, const char *word, struct err *err);
 
 #endif

@@ -18,6 +18,8 @@
 int volume_find_claim(struct remote *remote, const struct volume_arguments *a, const char *word,
                       json_t **claim, struct err *err)
 {
+    if (a->as)
+        return err_set(err, ERR_INVALID, "--as is only for trash restore");
     if (!word || a->all)
         return err_set(err, ERR_INVALID, "specify one claim: see `katena volume list`");
     const char *slash = strchr(word, '/');
@@ -33,7 +35,7 @@ int volume_find_claim(struct remote *remote, const struct volume_arguments *a, c
                : err_set(err, ERR_CONFLICT, "the claim %s has no volume yet", name);
 }
 
-static int check_pods(struct remote *remote, const json_t *claim, struct err *err)
+int volume_check_pods(struct remote *remote, const json_t *claim, const char *purpose, struct err *err)
 {
     mem_auto char *path = mem_printf("/api/v1/namespaces/%s/pods", kube_namespace(claim));
     json_auto_t *pods = NULL;
@@ -44,11 +46,10 @@ static int check_pods(struct remote *remote, const json_t *claim, struct err *er
     json_array_foreach(json_at(pods, "items"), i, pod)
     {
         if (storage_pod_uses(pod, kube_name(claim)) && volume_pod_is_unowned(pod))
-            return err_set(
-                err, ERR_CONFLICT,
-                "the pod %s/%s has to stop for the conversion, and has no controller that would start "
-                "it again: delete it first",
-                kube_namespace(pod), kube_name(pod));
+            return err_set(err, ERR_CONFLICT,
+                           "the pod %s/%s has to stop for the %s, and has no controller that would start "
+                           "it again: delete it first",
+                           kube_namespace(pod), kube_name(pod), purpose);
     }
     return 0;
 }
@@ -64,11 +65,10 @@ static int request(struct remote *remote, const char *path, const json_t *claim,
         if (kube_annotation(volume, STORAGE_CONVERT))
             return 0;
         if (storage_is_mirrored(volume))
-            return err_set(err, ERR_INVALID, "%s is mirrored, and so is copy-on-write already",
-                           kube_name(claim));
+            return err_set(err, ERR_INVALID, "%s is mirrored: convert it with --class", kube_name(claim));
         if (retained_is(volume))
             return err_set(err, ERR_INVALID, "%s is retained: swap or discard it", kube_name(claim));
-        if (retained_check_movable(volume, err) || check_pods(remote, claim, err))
+        if (retained_check_movable(volume, err) || volume_check_pods(remote, claim, "conversion", err))
             return err->code;
         json_t *annotations = json_at(volume, "metadata", "annotations");
         json_object_del(annotations, STORAGE_CONVERT_ERROR);
@@ -105,6 +105,8 @@ int volume_convert(struct remote *remote, const void *arguments, const char *wor
     json_auto_t *claim = NULL;
     if (volume_find_claim(remote, a, word, &claim, err))
         return err->code;
+    if (a->class)
+        return volume_convert_class(remote, a, claim, err);
     mem_auto char *name = remote_segment(json_str(claim, "spec", "volumeName"));
     mem_auto char *path = mem_printf("/api/v1/persistentvolumes/%s", name);
     if (request(remote, path, claim, err) || await(remote, path, a->timeout_us, err))

@@ -9,6 +9,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "object/storage.h"
+#include "object/storage_rebind.h"
 #include "replication/retained_plan.h"
 #include "volume/local/local_volume_plan.h"
 
@@ -241,14 +242,20 @@ static void set_swap(json_t *volume, const json_t *request)
         json_object_set(annotations, RETAINED_SWAP, (json_t *)request);
 }
 
-static int request_swap(struct remote *remote, const json_t *retained, const json_t *claim, struct err *err)
+/* The directory of a mirrored volume is a link into a replica, which has to stay where it is. */
+static int check_movable(const json_t *volume, struct err *err)
 {
-    mem_auto char *path = mem_printf(VOLUMES "%s", json_str_or_empty(claim, "spec", "volumeName"));
-    json_auto_t *volume = NULL;
+    return storage_is_mirrored(volume) ? err_set(err, ERR_INVALID, "%s is mirrored", kube_name(volume))
+                                       : retained_check_movable(volume, err);
+}
+
+static int request_swap(struct remote *remote, const json_t *retained, const json_t *volume,
+                        const json_t *claim, struct err *err)
+{
     char text[REQUEST_LEN + 1];
-    if (remote_ask(remote, "GET", path, NULL, VOLUME_ASK_TIMEOUT_S, &volume, err))
-        return err_wrap(err, "cannot get the volume of the claim %s", kube_name(claim));
-    if (retained_check_movable(retained, err) || retained_check_movable(volume, err))
+    if (kube_annotation(volume, REBIND_RECORD))
+        return err_set(err, ERR_CONFLICT, "the claim %s is being converted or swapped", kube_name(claim));
+    if (check_movable(retained, err) || check_movable(volume, err))
         return err_wrap(err,
                         "cannot exchange the data. Delete the claim %s and repeat this command to create it "
                         "again with the retained volume, or copy the files in a pod that mounts both",
@@ -279,12 +286,76 @@ static int await_swap(struct remote *remote, const json_t *retained, int64_t tim
     }
 }
 
+static void set_ordinary(json_t *volume, const json_t *with)
+{
+    (void)with;
+    retained_unmark(volume);
+}
+
+/* The retained volume becomes an ordinary one first, whose claim is like one from the trash. */
+static int swap_volumes(struct remote *remote, const struct volume_arguments *a, const json_t *retained,
+                        const json_t *claim, struct err *err)
+{
+    mem_auto char *path = claim_path(retained, json_str_or_empty(retained, "spec", "claimRef", "name"));
+    json_auto_t *found = NULL, *own = NULL;
+    if (check_pods(remote, retained, true, err) ||
+        remote_ask(remote, "GET", path, NULL, VOLUME_ASK_TIMEOUT_S, &found, err))
+        return err->code;
+    json_t *metadata = json_object_get(found, "metadata");
+    json_object_del(json_object_get(metadata, "labels"), STORAGE_RETAINED);
+    json_set_str(json_object_ensure(metadata, "annotations"), VOLUME_RESTORED_FOR, kube_name(claim));
+    return remote_ask(remote, "PUT", path, found, VOLUME_ASK_TIMEOUT_S, &own, err)
+               ?: update_volume(remote, retained, set_ordinary, NULL, err)
+               ?: delete_conflict(remote, retained, err) ?: volume_exchange(remote, a, kube_name(claim), own, err);
+}
+
+/* A replica has no class, which the claim would then lack too. */
+static bool swaps_volumes(const json_t *retained, const json_t *volume)
+{
+    struct err err;
+    return (check_movable(retained, &err) || check_movable(volume, &err)) && is_local(retained) &&
+           is_local(volume) && retained_has_claim(retained) && *storage_class(retained) &&
+           kube_equal(json_at(retained, "spec", "accessModes"), json_at(volume, "spec", "accessModes"));
+}
+
+static int swap_bound(struct remote *remote, const struct volume_arguments *a, const json_t *retained,
+                      const json_t *claim, struct err *err)
+{
+    mem_auto char *path = mem_printf(VOLUMES "%s", json_str_or_empty(claim, "spec", "volumeName"));
+    bool is_requested = kube_annotation(retained, RETAINED_SWAP);
+    json_auto_t *volume = NULL;
+    if (remote_ask(remote, "GET", path, NULL, VOLUME_ASK_TIMEOUT_S, &volume, err))
+        return err_wrap(err, "cannot get the volume of the claim %s", kube_name(claim));
+    if (!is_requested && swaps_volumes(retained, volume))
+        return swap_volumes(remote, a, retained, claim, err);
+    if ((!is_requested && request_swap(remote, retained, volume, claim, err)) ||
+        await_swap(remote, retained, a->timeout_us, err))
+        return err->code;
+    output_result(swap_result("Swapped", retained, claim),
+                  "the claim %s/%s has the retained data; its previous data is retained in %s",
+                  kube_namespace(claim), kube_name(claim),
+                  retained_has_claim(retained) ? json_str_or_empty(retained, "spec", "claimRef", "name")
+                                               : kube_name(retained));
+    return 0;
+}
+
+/* err says that the word names no retained volume, and stays unless it names a claim from the trash. */
+static int swap_restored(struct remote *remote, const struct volume_arguments *a, const char *word,
+                         struct err *err)
+{
+    json_auto_t *restored = NULL;
+    struct err why;
+    int rc = volume_find_claim(remote, a, word, &restored, &why);
+    const char *name = rc ? NULL : kube_annotation(restored, VOLUME_RESTORED_FOR);
+    return name ? volume_exchange(remote, a, name, restored, err) : err->code;
+}
+
 int volume_swap(struct remote *remote, const void *arguments, const char *word, struct err *err)
 {
     const struct volume_arguments *a = arguments;
     json_auto_t *volume = NULL, *claim = NULL;
     if (volume_find(remote, a, word, true, &volume, err))
-        return err->code;
+        return err->code == ERR_NOT_FOUND ? swap_restored(remote, a, word, err) : err->code;
     json_auto_t *record = retained_record(volume);
     mem_auto char *path = claim_path(volume, json_str_or_empty(record, "claim"));
     if (!*json_str_or_empty(record, "claim") || !storage_awaits_decision(volume))
@@ -300,13 +371,5 @@ int volume_swap(struct remote *remote, const void *arguments, const char *word, 
     const char *bound = json_str_or_empty(claim, "spec", "volumeName");
     if (!*bound || !strcmp(bound, kube_name(volume)))
         return give_back(remote, volume, claim, err);
-    if ((!kube_annotation(volume, RETAINED_SWAP) && request_swap(remote, volume, claim, err)) ||
-        await_swap(remote, volume, a->timeout_us, err))
-        return err->code;
-    output_result(swap_result("Swapped", volume, claim),
-                  "the claim %s/%s has the retained data; its previous data is retained in %s",
-                  kube_namespace(claim), kube_name(claim),
-                  retained_has_claim(volume) ? json_str_or_empty(volume, "spec", "claimRef", "name")
-                                             : kube_name(volume));
-    return 0;
+    return swap_bound(remote, a, volume, claim, err);
 }

@@ -1,0 +1,187 @@
+/*
+ * katena volume convert --class, and swap for a claim from the trash. Both give a claim another volume. A
+ * controller does the work (controller/storage/rebind_plan.h), so the command may be interrupted.
+ */
+#include "output.h"
+#include "progress.h"
+#include "volume.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "base/rand.h"
+#include "client/kube.h"
+#include "codec/json.h"
+#include "controller/storage/rebind_plan.h"
+#include "object/storage.h"
+#include "object/storage_rebind.h"
+#include "volume/local/local_volume_plan.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#define LOOK_US 200000
+#define REQUEST_LEN 10
+
+static int get_claim(struct remote *remote, const char *namespace, const char *name, json_t **claim,
+                     struct err *err)
+{
+    mem_auto char *segment = remote_segment(name);
+    mem_auto char *path = mem_printf("/api/v1/namespaces/%s/persistentvolumeclaims/%s", namespace, segment);
+    return remote_ask(remote, "GET", path, NULL, VOLUME_ASK_TIMEOUT_S, claim, err);
+}
+
+static char *volume_path(const char *name)
+{
+    mem_auto char *segment = remote_segment(name);
+    return mem_printf("/api/v1/persistentvolumes/%s", segment);
+}
+
+/* What is asked for: member is "class" or "claim". */
+struct request {
+    const json_t *claim;
+    const char *member, *value;
+};
+
+/* *old becomes the caller's name of the volume that has the request, which may be an earlier equal one. */
+static int submit_once(struct remote *remote, const struct request *r, char **old, struct err *err)
+{
+    mem_auto char *path = volume_path(json_str(r->claim, "spec", "volumeName"));
+    buf_auto struct buf text = BUF_INIT;
+    json_auto_t *volume = NULL;
+    char id[REQUEST_LEN + 1];
+    if (remote_ask(remote, "GET", path, NULL, VOLUME_ASK_TIMEOUT_S, &volume, err))
+        return err->code;
+    json_auto_t *running = rebind_record(volume);
+    if (running && strcmp(json_str_or_empty(running, r->member), r->value) != 0)
+        return err_set(err, ERR_INVALID, "the claim %s is being converted or swapped already",
+                       kube_name(r->claim));
+    if (!storage_is_for(volume, r->claim) || !local_volume_is_here(volume, local_volume_node(volume)))
+        return err_set(err, ERR_INVALID, "the claim %s has no volume of a built-in class",
+                       kube_name(r->claim));
+    rand_suffix(id, REQUEST_LEN);
+    json_auto_t *record = json_pack("{ss ss}", "id", id, r->member, r->value);
+    json_dump_buf(&text, record);
+    json_t *annotations = json_at(volume, "metadata", "annotations");
+    json_object_del(annotations, REBIND_ERROR);
+    json_set_str(annotations, REBIND_RECORD, buf_str(&text));
+    int rc = running ? 0 : remote_ask(remote, "PUT", path, volume, VOLUME_ASK_TIMEOUT_S, NULL, err);
+    *old = rc ? NULL : mem_strdup(kube_name(volume));
+    return rc;
+}
+
+/* The state of replication changes the volume at any time. */
+static int submit(struct remote *remote, const struct request *r, char **old, struct err *err)
+{
+    int rc = ERR_CONFLICT;
+    for (int tries = 0; rc == ERR_CONFLICT && tries < VOLUME_UPDATE_TRIES; tries++)
+        rc = submit_once(remote, r, old, err);
+    return rc;
+}
+
+/* *volume stays NULL if it is gone. */
+static int await_end(struct remote *remote, const char *name, int64_t timeout_us, json_t **volume,
+                     struct err *err)
+{
+    mem_auto char *path = volume_path(name);
+    for (int64_t until_us = clock_mono_us() + timeout_us;; usleep(LOOK_US)) {
+        json_auto_t *now = NULL;
+        if (volume_get(remote, path, &now, err))
+            return err_wrap(err, "the change continues, but its status cannot be read");
+        if (!kube_annotation(now, REBIND_RECORD)) {
+            *volume = json_incref(now);
+            return 0;
+        }
+        if (clock_mono_us() > until_us)
+            return err_set(
+                err, ERR_TIMEOUT,
+                "timed out, but the change continues: see the Events of the claim. To cancel it, run: "
+                "kubectl annotate pv %s " REBIND_RECORD "-",
+                name);
+    }
+}
+
+/* *changed becomes the claim with its new volume. */
+static int rebind(struct remote *remote, const struct volume_arguments *a, const struct request *r,
+                  json_t **changed, struct err *err)
+{
+    mem_auto char *old = NULL;
+    json_auto_t *volume = NULL;
+    if (submit(remote, r, &old, err) || await_end(remote, old, a->timeout_us, &volume, err) ||
+        get_claim(remote, kube_namespace(r->claim), kube_name(r->claim), changed, err))
+        return err->code;
+    if (strcmp(kube_uid(*changed), kube_uid(r->claim)) != 0)
+        return err_set(err, ERR_CONFLICT, "the claim %s was deleted meanwhile", kube_name(r->claim));
+    if (!strcmp(json_str_or_empty(*changed, "spec", "volumeName"), old))
+        return err_set(err, ERR_CONFLICT, "the claim keeps its volume: %s",
+                       kube_annotation(volume, REBIND_ERROR) ?: "the request was withdrawn");
+    return 0;
+}
+
+static json_t *result_of(const char *outcome, const json_t *claim)
+{
+    return json_pack("{ss ss ss ss ss}", "outcome", outcome, "namespace", kube_namespace(claim), "claim",
+                     kube_name(claim), "class", storage_class(claim), "volume",
+                     json_str_or_empty(claim, "spec", "volumeName"));
+}
+
+/* What the provisioner would refuse costs no downtime this way. */
+static int check_class(struct remote *remote, const json_t *claim, const char *name, struct err *err)
+{
+    mem_auto char *segment = remote_segment(name);
+    mem_auto char *path = mem_printf("/apis/storage.k8s.io/v1/storageclasses/%s", segment);
+    json_auto_t *class = NULL;
+    json_auto_t *plain =
+        json_pack("{s{ss ss} s{sO* sO*}}", "metadata", "name", kube_name(claim), "namespace",
+                  kube_namespace(claim), "spec", "accessModes", json_at(claim, "spec", "accessModes"),
+                  "resources", json_at(claim, "spec", "resources"));
+    if (!*name)
+        return err_set(err, ERR_INVALID, "--class takes the name of a StorageClass");
+    if (remote_ask(remote, "GET", path, NULL, VOLUME_ASK_TIMEOUT_S, &class, err))
+        return err->code;
+    if (!storage_is_built_in(json_str(class, "provisioner")))
+        return err_set(err, ERR_INVALID, "the StorageClass %s has no built-in provisioner", name);
+    json_auto_t *trial = local_volume_new(plain, class, "", "", err);
+    return trial ? 0 : err_wrap(err, "the StorageClass %s", name);
+}
+
+int volume_convert_class(struct remote *remote, const struct volume_arguments *a, const json_t *claim,
+                         struct err *err)
+{
+    json_auto_t *changed = NULL;
+    if (check_class(remote, claim, a->class, err) || volume_check_pods(remote, claim, "conversion", err))
+        return err->code;
+    progress_show("Waiting for the pods to stop and the data to be copied");
+    if (rebind(remote, a, &(struct request){claim, "class", a->class}, &changed, err))
+        return err->code;
+    output_result(result_of("Converted", changed), "the claim %s/%s has a new volume of the class %s",
+                  kube_namespace(changed), kube_name(changed), storage_class(changed));
+    return 0;
+}
+
+int volume_exchange(struct remote *remote, const struct volume_arguments *a, const char *name,
+                    const json_t *other, struct err *err)
+{
+    const char *namespace = kube_namespace(other);
+    json_auto_t *claim = NULL, *changed = NULL;
+    int rc = get_claim(remote, namespace, name, &claim, err);
+    if (rc && rc != ERR_NOT_FOUND)
+        return rc;
+    if (!*json_str_or_empty(claim, "spec", "volumeName"))
+        return err_set(
+            err, ERR_CONFLICT,
+            "the claim %s %s. Delete %s%s, which moves the data to the trash again, and run: katena "
+            "volume trash restore %s/%s --as %s",
+            name, claim ? "has no volume" : "is gone", claim ? "it and " : "", kube_name(other), namespace,
+            kube_name(other), name);
+    if (volume_check_pods(remote, claim, "swap", err) || volume_check_pods(remote, other, "swap", err))
+        return err->code;
+    progress_show("Waiting for the pods to stop and the volumes to be swapped");
+    if (rebind(remote, a, &(struct request){claim, "claim", kube_name(other)}, &changed, err))
+        return err->code;
+    output_result(
+        result_of("Swapped", changed),
+        "the claim %s/%s has the data of %s, in a volume of the class %s. Its previous data is in %s: "
+        "delete that claim when you no longer need it",
+        namespace, name, kube_name(other), storage_class(changed), kube_name(other));
+    return 0;
+}
