@@ -89,6 +89,8 @@ target_link_libraries(integration_replica_removal PRIVATE katena_replication kat
 target_link_options(integration_replica_removal PRIVATE
   -Wl,--wrap=mirror_prepare_host,--wrap=mirror_update_network,--wrap=drbd_read,--wrap=drbd_down)
 target_link_libraries(integration_retention PRIVATE katena_replication katena_health)
+target_link_libraries(integration_rebind PRIVATE katena_replication)
+target_link_options(integration_rebind PRIVATE -Wl,--wrap=rebind_decide) # for its crashes
 target_link_libraries(integration_replay_mirror PRIVATE katena_mirror)
 foreach(program integration_agent_feeds integration_agent_relay integration_agent_sessions integration_agent_values) # see agents_fixture.h
   target_link_options(${program} PRIVATE
