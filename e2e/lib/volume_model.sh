@@ -136,6 +136,11 @@ undo_deletion() {
     nk 1 scale statefulset db --replicas 1
 }
 
+# Into its own class, which gives it a new volume.
+convert_claim() {
+    volume 1 convert data-db-0 --class "$(nk 1 get pvc data-db-0 -o 'jsonpath={.spec.storageClassName}')"
+}
+
 # model_run CLASS MODE STEPS. The pod of a shared volume stays on one node, since the host may lack an NFS client.
 model_run() {
     local SIZE=100Mi operation operations holder _
@@ -146,7 +151,7 @@ model_run() {
     wait_for 180 runs_on 1
     for _ in $(seq "$3"); do
         holder=$(runs_on 1)
-        operations=(replace_pod kill_katena reboot_node clone_claim restore_backup undo_deletion)
+        operations=(replace_pod kill_katena reboot_node clone_claim restore_backup undo_deletion convert_claim)
         [[ $NET_COUNT = 1 || $2 = ReadWriteMany || $1 = @(local-path|limited) ]] || operations+=(drain_node drain_node)
         [[ $1 != mirrored || $2 != ReadWriteMany ]] || operations=(replace_pod kill_katena clone_claim restore_backup)
         model_write
