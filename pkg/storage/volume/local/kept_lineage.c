@@ -3,15 +3,18 @@
 
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/tree_walk.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "object/storage.h"
+#include "pack/flow.h"
 #include "volume/claim_volume.h"
 #include "volume/cow/cow.h"
 #include "volume/local/local_volume_plan.h"
 
-#include <fts.h>
+#include <fcntl.h>
 #include <glob.h>
+#include <limits.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -133,29 +136,49 @@ static json_int_t modified_s(const struct stat *st)
     return st->st_mtime < st->st_ctime ? st->st_mtime : st->st_ctime;
 }
 
+struct newest {
+    dev_t device;
+    json_int_t modified, changed;
+    char *path; /* absolute; empty if it is too long. NULL: there is no entry */
+};
+
+/* The caller's; empty if it is too long. */
+static char *path_of(int fd)
+{
+    mem_auto char *link = mem_printf("/proc/self/fd/%d", fd);
+    char path[PATH_MAX];
+    ssize_t len = readlink(link, path, sizeof(path));
+    return len > 0 ? mem_strndup(path, (size_t)len) : mem_strdup("");
+}
+
+static enum tree_step note_newest(void *arg, int dir, const char *name, const struct stat *st)
+{
+    struct newest *n = arg;
+    if (!n->path || modified_s(st) > n->modified) {
+        mem_auto char *above = path_of(dir);
+        free(n->path);
+        n->path = *above ? mem_printf("%s/%s", above, name) : mem_strdup("");
+    }
+    n->modified = modified_s(st) > n->modified ? modified_s(st) : n->modified;
+    n->changed = st->st_ctime > n->changed ? st->st_ctime : n->changed;
+    return st->st_dev == n->device ? TREE_GO_ON : TREE_SKIP;
+}
+
+/* The walk lists no directory as a whole, so its memory does not grow with the number of files. */
 json_t *kept_lineage_newest(const char *path)
 {
-    mem_auto char *root = mem_strdup(path), *newest = NULL;
-    json_int_t modified = 0, changed = 0;
-    FTS *walk = fts_open((char *[]){root, NULL}, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR | FTS_XDEV, NULL);
-    for (const FTSENT *entry; walk && (entry = fts_read(walk));) {
-        if (entry->fts_info == FTS_NS || entry->fts_info == FTS_ERR || entry->fts_info == FTS_DP)
-            continue;
-        const struct stat *st = entry->fts_statp;
-        changed = st->st_ctime > changed ? st->st_ctime : changed;
-        bool later = modified_s(st) > modified;
-        modified = later ? modified_s(st) : modified;
-        if (entry->fts_level > FTS_ROOTLEVEL && (later || !newest)) {
-            free(newest);
-            newest = mem_strdup(entry->fts_path + strlen(root));
-        }
-    }
-    if (walk)
-        fts_close(walk);
+    flow_auto_fd int top = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct stat st;
+    if (top < 0 || fstat(top, &st) != 0)
+        return NULL;
+    struct newest n = {.device = st.st_dev, .modified = modified_s(&st), .changed = st.st_ctime};
+    tree_walk(top, note_newest, &n);
+    mem_auto char *root = path_of(top), *newest = n.path;
     if (!newest)
         return NULL;
-    /* A name that is no UTF-8 is left out, which costs the next start a walk. */
-    return json_pack("{so* sI sI}", "path", json_string(newest), "modified", modified, "changed", changed);
+    /* A path that is no UTF-8, or too long, is left out, which costs the next start a walk. */
+    json_t *below = *root && !strncmp(newest, root, strlen(root)) ? json_string(newest + strlen(root)) : NULL;
+    return json_pack("{so* sI sI}", "path", below, "modified", n.modified, "changed", n.changed);
 }
 
 /* Writing moves modification times forward. Restoring changes inodes and sets those times back. Under a clock
