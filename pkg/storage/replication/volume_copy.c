@@ -14,6 +14,7 @@
 #include "volume/claim_volume.h"
 #include "volume/cow/subvolume.h"
 #include "volume/local/size_limit.h"
+#include "volume/local/unrestored.h"
 
 #define TURN_US (2 * REPLICATION_SECOND)
 #define TOO_SLOW SOURCE_TOO_SLOW /* stored in ClaimSnapshots */
@@ -175,7 +176,7 @@ int replication_copy(struct replication *k, const struct copy_place *at, const j
     c.place.yield = yield_turn;
     c.place.yield_arg = &c;
     int rc =
-        size_limit_open(volume, err)
+        unrestored_check(c.path, err) ?: size_limit_open(volume, err)
             ?: (volume_can_snapshot(c.path) ? copy_from_snapshot(&c, err) : copy_directory(&c, known, err));
     if (rc && !replication_was_too_slow(err->message))
         return rc;

@@ -18,6 +18,7 @@
 #include "volume/local/kept_lineage.h"
 #include "volume/local/local_volume_plan.h"
 #include "volume/local/size_limit.h"
+#include "volume/local/unrestored.h"
 #include "volume/projection.h"
 #include "volume/selinux.h"
 
@@ -191,6 +192,8 @@ static int setup_source(const struct volume_context *context, const struct volum
         strcmp(json_str_or_empty(holder, "volumeMode"), "Block") != 0)
         return setup_device(context, source, path, err);
     *path = mem_strdup(local ? local : host ? host : "");
+    if (source->volume && **path && unrestored_check(*path, err))
+        return err_wrap(err, "PV \"%s\"", kube_name(source->volume));
     if (local)
         return setup_local(context, source, local, err);
     if (host)
