@@ -96,7 +96,7 @@ static inline void edit_randomly(void)
     }
 }
 
-/* What this process has read so far. */
+/* What this process and its ended children have read so far. */
 static inline long long bytes_read(void)
 {
     char line[64] = "";

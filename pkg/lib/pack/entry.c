@@ -10,10 +10,19 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+const char *pack__descriptors = "/proc/self/fd/";
+void (*pack__on_progress)(void);
+
+void pack__progress(void)
+{
+    if (pack__on_progress)
+        pack__on_progress();
+}
+
 struct fd_path pack__path(int fd)
 {
     struct fd_path path;
-    snprintf(path.text, sizeof(path.text), "/proc/self/fd/%d", fd);
+    snprintf(path.text, sizeof(path.text), "%s%d", pack__descriptors, fd);
     return path;
 }
 
@@ -34,6 +43,7 @@ static bool is_mount(int dir, int fd, const struct stat *st)
 
 int pack__step(int dir, const char *name, struct stat *st)
 {
+    pack__progress();
     errno = EINVAL;
     int fd = pack__is_step(name) ? openat(dir, name, O_PATH | O_NOFOLLOW | O_CLOEXEC) : -1;
     if (fd >= 0 && fstat(fd, st) == 0) {
@@ -43,6 +53,22 @@ int pack__step(int dir, const char *name, struct stat *st)
     }
     flow_close(&fd);
     return -1;
+}
+
+static int is_listed(const struct dirent *entry)
+{
+    pack__progress();
+    return pack__is_step(entry->d_name);
+}
+
+static int by_name(const struct dirent **a, const struct dirent **b)
+{
+    return strcmp((*a)->d_name, (*b)->d_name);
+}
+
+int pack__list(int dir, struct dirent ***names)
+{
+    return scandirat(dir, ".", names, is_listed, by_name);
 }
 
 /* ---- in the stream ---- */

@@ -135,20 +135,15 @@ static int put_named(struct packing *p, int dir, const char *name, int depth, st
     return rc;
 }
 
-int pack__by_name(const struct dirent **a, const struct dirent **b)
-{
-    return strcmp((*a)->d_name, (*b)->d_name);
-}
-
 static int put_directory(struct packing *p, int dir, int depth, struct err *err)
 {
     if (depth > PACK_DEPTH_MAX)
         return err_set(err, ERR_TOO_LARGE, "more than %d nested directories", PACK_DEPTH_MAX);
     struct dirent **names = NULL;
-    int count = scandirat(dir, ".", &names, NULL, pack__by_name);
+    int count = pack__list(dir, &names);
     int rc = count < 0 && errno != ENOENT ? err_set_errno(err, "list") : 0;
     for (int i = 0; i < count; i++) {
-        if (!rc && pack__is_step(names[i]->d_name))
+        if (!rc)
             rc = put_named(p, dir, names[i]->d_name, depth + 1, err);
         free(names[i]);
     }
@@ -190,18 +185,24 @@ int pack_range(int fd, uint64_t from, uint64_t to, struct sink sink, struct err 
     return rc;
 }
 
-int pack_folder(const char *folder, struct sink to, const struct pack_options *options, struct err *err)
+int pack__folder(int top, const char *folder, struct sink to, const struct pack_options *options,
+                 struct err *err)
 {
     struct stat st;
-    flow_auto_fd int fd = open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0 || fstat(fd, &st) != 0)
+    if (fstat(top, &st) != 0)
         return err_set_errno(err, "pack %s", folder);
     struct packing p = packing_begin(to, options);
     buf_puts(&p.out, PACK_MAGIC);
-    int rc = put_entry(&p, "", fd, &st, 0, err) ?: check_still(&p, fd, err);
+    int rc = put_entry(&p, "", top, &st, 0, err) ?: check_still(&p, top, err);
     rc = rc ?: flush(&p, 1, err);
     if (rc && err)
         err_wrap(err, "pack %s%.200s", folder, buf_str(&p.path));
     packing_end(&p);
     return rc;
+}
+
+int pack_folder(const char *folder, struct sink to, const struct pack_options *options, struct err *err)
+{
+    flow_auto_fd int top = open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    return top < 0 ? err_set_errno(err, "pack %s", folder) : pack__folder(top, folder, to, options, err);
 }

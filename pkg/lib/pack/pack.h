@@ -9,7 +9,7 @@
  *
  * The same directory gives the same bytes. A pack marks its own end, and nothing beyond it is read, so
  * several can be concatenated. It has no checksum, because blobs and TLS have one. Any thread; the calls
- * block.
+ * block. For volumes, use isolated.h.
  */
 #ifndef KATENA_PACK_PACK_H
 #define KATENA_PACK_PACK_H
@@ -25,7 +25,6 @@
 struct pack_elsewhere {
     uint64_t from_size;
     int (*put)(void *arg, int fd, const struct stat *st, struct buf *note, struct err *err);
-    int (*get)(void *arg, int fd, const struct buf *note, struct err *err); /* the file has its size */
     void *arg;
 };
 
@@ -38,13 +37,9 @@ struct pack_options {
     uint64_t max_bytes;     /* unpacking: of contents, and 512 for each entry; 0: what the disk takes */
     int64_t still_since_us; /* packing: ERR_CONFLICT if a file was changed since then, by the wall clock; 0:
                                never */
-    const struct pack_elsewhere *elsewhere;               /* may be NULL */
+    const struct pack_elsewhere *elsewhere;               /* packing; may be NULL */
     bool (*leaves_out)(void *arg, const struct stat *st); /* packing: which plain files; may be NULL */
     void *leaves_out_arg;
-    /* Unpacking: which entries, by their paths; may be NULL. It must include the directories above each, and
-     * the first name of each hard link. */
-    bool (*selects)(void *arg, const char *path);
-    void *selects_arg;
 };
 
 /* What changes meanwhile is packed as it is met: freeze the pod for the state of one moment. A mount point is
@@ -56,7 +51,7 @@ int pack_folder(const char *folder, struct sink to, const struct pack_options *o
  * is ERR_CONFLICT. After a failure a part is there. ERR_CORRUPT: it is no pack. ERR_TOO_LARGE: max_bytes. */
 int pack_unpack(const char *folder, struct source from, const struct pack_options *options, struct err *err);
 
-/* Both at once, durably. It fails once *stopping is set. */
+/* Both at once, durably, and as in isolated.h. It fails once *stopping is set. */
 int pack_copy_folder(const char *from, const char *to, const atomic_bool *stopping, struct err *err);
 
 /* An entry of a pack, borrowed for one call. Paths have no leading "/", and may have any bytes. */

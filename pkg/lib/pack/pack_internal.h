@@ -63,6 +63,20 @@ struct fd_path {
 struct fd_path pack__path(int fd);
 /* Opens the regular file at a descriptor of O_PATH for reading; -1 with errno. */
 int pack__open(int place);
-int pack__by_name(const struct dirent **a, const struct dirent **b);
+/* As scandirat, sorted by name, and without "." and "..". */
+int pack__list(int dir, struct dirent ***names);
+
+/* pack_folder and pack_unpack for a directory that is open. folder is its name in errors. */
+int pack__folder(int top, const char *folder, struct sink to, const struct pack_options *options,
+                 struct err *err);
+int pack__unpack(int top, struct source from, const struct pack_options *options, struct err *err);
+/* What pack_walk does in its child process. place is of O_PATH. */
+typedef int (*pack__visit_fn)(const char *path, int place, const struct stat *st, struct err *err);
+int pack__walk(int top, pack__visit_fn fn, struct err *err);
+
+/* Only the child process changes these. */
+extern const char *pack__descriptors;   /* what pack__path begins with */
+extern void (*pack__on_progress)(void); /* called for each name, entry and piece; may be NULL */
+void pack__progress(void);
 
 #endif

@@ -36,6 +36,7 @@ int pack_read_range(int fd, uint64_t from, uint64_t size, pack_piece_fn fn, void
     mem_auto char *piece = mem_alloc(at_most(PACK_PIECE, size + 1));
     int rc = 0;
     for (uint64_t at = from; !rc && at < size; at += PACK_PIECE) {
+        pack__progress();
         off_t data = lseek(fd, (off_t)at, SEEK_DATA);
         if (data < 0 ? errno == ENXIO : (uint64_t)data >= size)
             break;

@@ -18,7 +18,6 @@ struct unpacking {
     struct pack_options options;
     struct source from;
     int top;
-    const char *path; /* of the entry at hand, if entries are selected; NULL at the top */
     uint64_t bytes;
     struct buf stored;
     char *piece;
@@ -66,21 +65,14 @@ static int take_pieces(struct unpacking *u, int fd, uint64_t size, struct err *e
     }
 }
 
-static int take_contents(struct unpacking *u, int fd, const struct entry *e, struct err *err)
-{
-    const struct pack_elsewhere *elsewhere = u->options.elsewhere;
-    if (e->kind == ENTRY_NOTED)
-        return elsewhere ? elsewhere->get(elsewhere->arg, fd, &e->text, err)
-                         : err_set(err, ERR_CORRUPT, "its contents are not in the archive");
-    return take_pieces(u, fd, e->size, err);
-}
-
 static int make_file(struct unpacking *u, int dir, const struct entry *e, struct err *err)
 {
+    if (e->kind == ENTRY_NOTED)
+        return err_set(err, ERR_CORRUPT, "its contents are not in the archive");
     flow_auto_fd int fd = openat(dir, buf_str(&e->name), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0 || ftruncate(fd, (off_t)e->size) != 0)
         return err_set_errno(err, "create");
-    return take_contents(u, fd, e, err) ?: entry_apply(e, fd, err);
+    return take_pieces(u, fd, e->size, err) ?: entry_apply(e, fd, err);
 }
 
 /* Step by step: a symbolic link on the way is no directory. */
@@ -147,18 +139,6 @@ static int take_entry(struct unpacking *u, int dir, const struct entry *e, int d
     return S_ISDIR(e->mode) ? fill_directory(u, fd, e, depth + 1, err) : entry_apply(e, fd, err);
 }
 
-static int take_if_selected(struct unpacking *u, int dir, const struct entry *e, int depth, struct err *err)
-{
-    const char *above = u->path;
-    mem_auto char *path = mem_printf("%s%s%s", above ?: "", above ? "/" : "", buf_str(&e->name));
-    if (!u->options.selects(u->options.selects_arg, path))
-        return pack__skip(e, u->from, depth + 1, err);
-    u->path = path;
-    int rc = take_entry(u, dir, e, depth, err);
-    u->path = above;
-    return rc;
-}
-
 /* What is its own comes last: new entries would change its time, and inherit its ACL. */
 static int fill_directory(struct unpacking *u, int dir, const struct entry *own, int depth, struct err *err)
 {
@@ -169,8 +149,7 @@ static int fill_directory(struct unpacking *u, int dir, const struct entry *own,
         int rc = entry_read(&e, u->from, err);
         if (rc || e.kind == ENTRY_END)
             return rc ?: entry_apply(own, dir, err);
-        rc = u->options.selects ? take_if_selected(u, dir, &e, depth, err)
-                                : take_entry(u, dir, &e, depth, err);
+        rc = take_entry(u, dir, &e, depth, err);
         if (!rc)
             continue;
         if (err && !u->named)
@@ -223,17 +202,23 @@ int pack_unpack_range(int fd, struct source from, const struct pack_options *opt
     return rc;
 }
 
-int pack_unpack(const char *folder, struct source from, const struct pack_options *options, struct err *err)
+int pack__unpack(int top, struct source from, const struct pack_options *options, struct err *err)
 {
-    flow_auto_fd int top = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     struct unpacking u = {.from = from, .top = top};
     if (options)
         u.options = *options;
-    int rc = top < 0 ? err_set_errno(err, "open") : take_top(&u, err);
-    if (!rc && u.options.durable && syncfs(top) != 0)
+    int rc = take_top(&u, err);
+    unpacking_end(&u);
+    return rc;
+}
+
+int pack_unpack(const char *folder, struct source from, const struct pack_options *options, struct err *err)
+{
+    flow_auto_fd int top = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int rc = top < 0 ? err_set_errno(err, "open") : pack__unpack(top, from, options, err);
+    if (!rc && options && options->durable && syncfs(top) != 0)
         rc = err_set_errno(err, "sync");
     if (rc && err)
         err_wrap(err, "unpack into %s", folder);
-    unpacking_end(&u);
     return rc;
 }

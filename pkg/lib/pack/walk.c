@@ -1,4 +1,4 @@
-/* See walk.h. */
+/* The order of a walk, and the part of it that the child process does. See walk.h. */
 #include "pack/walk.h"
 
 #include "base/mem.h"
@@ -6,16 +6,10 @@
 
 #include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 
-struct walk {
-    pack_visit_fn fn;
-    void *arg;
-};
+static int walk_directory(pack__visit_fn fn, int dir, const char *above, int depth, struct err *err);
 
-static int walk_directory(const struct walk *w, int dir, const char *above, int depth, struct err *err);
-
-static int walk_entry(const struct walk *w, int dir, const char *above, const char *name, int depth,
+static int walk_entry(pack__visit_fn fn, int dir, const char *above, const char *name, int depth,
                       struct err *err)
 {
     struct stat st;
@@ -23,38 +17,29 @@ static int walk_entry(const struct walk *w, int dir, const char *above, const ch
     if (fd < 0)
         return errno == ENOENT || errno == EXDEV ? 0 : err_set_errno(err, "open a file");
     mem_auto char *path = mem_printf("%s%s%s", above, *above ? "/" : "", name);
-    int rc = w->fn(w->arg, &(struct pack_visit){path, &st, fd}, err);
-    return rc || !S_ISDIR(st.st_mode) ? rc : walk_directory(w, fd, path, depth + 1, err);
+    int rc = fn(path, fd, &st, err);
+    return rc || !S_ISDIR(st.st_mode) ? rc : walk_directory(fn, fd, path, depth + 1, err);
 }
 
-static int walk_directory(const struct walk *w, int dir, const char *above, int depth, struct err *err)
+static int walk_directory(pack__visit_fn fn, int dir, const char *above, int depth, struct err *err)
 {
     if (depth > PACK_DEPTH_MAX)
         return err_set(err, ERR_TOO_LARGE, "more than %d nested directories", PACK_DEPTH_MAX);
     struct dirent **names = NULL;
-    int count = scandirat(dir, ".", &names, NULL, pack__by_name);
+    int count = pack__list(dir, &names);
     int rc = count < 0 && errno != ENOENT ? err_set_errno(err, "list a directory") : 0;
     for (int i = 0; i < count; i++) {
-        if (!rc && pack__is_step(names[i]->d_name))
-            rc = walk_entry(w, dir, above, names[i]->d_name, depth, err);
+        if (!rc)
+            rc = walk_entry(fn, dir, above, names[i]->d_name, depth, err);
         free(names[i]);
     }
     free(names);
     return rc;
 }
 
-int pack_walk(const char *folder, pack_visit_fn fn, void *arg, struct err *err)
+int pack__walk(int top, pack__visit_fn fn, struct err *err)
 {
-    flow_auto_fd int fd = open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    return fd < 0 ? err_set_errno(err, "open %s", folder)
-                  : walk_directory(&(struct walk){fn, arg}, fd, "", 0, err);
-}
-
-int pack_visit_pieces(const struct pack_visit *entry, pack_piece_fn fn, void *arg, struct err *err)
-{
-    flow_auto_fd int fd = pack__open(entry->place);
-    return fd < 0 ? err_set_errno(err, "open a file")
-                  : pack_read_pieces(fd, (uint64_t)entry->st->st_size, fn, arg, err);
+    return walk_directory(fn, top, "", 0, err);
 }
 
 static int rank(char c)

@@ -128,6 +128,17 @@ void chunk_writer_free(struct chunk_writer *w)
     buf_free(&w->ids);
 }
 
+static int check_deadline(const struct chunks *to, struct err *err)
+{
+    return to->deadline_us && clock_mono_us() > to->deadline_us ? err_set(err, ERR_TIMEOUT, "it timed out")
+                                                                : 0;
+}
+
+int chunks_may_go_on(const struct chunks *to, struct err *err)
+{
+    return check_deadline(to, err) ?: repository_may_go_on(to->vault, err);
+}
+
 static int store(struct chunks *to, const void *bytes, size_t len, uint8_t id[CHUNK_ID_SIZE], struct err *err)
 {
     char name[CHUNK_NAME_MAX];
@@ -135,8 +146,8 @@ static int store(struct chunks *to, const void *bytes, size_t len, uint8_t id[CH
     if (to->vault->tags_chunks)
         put_tag(id + CHUNK_ID_SIZE - CHUNK_TAG_SIZE, to->vault);
     hex_encode(name, id, CHUNK_ID_SIZE);
-    if (to->deadline_us && clock_mono_us() > to->deadline_us)
-        return err_set(err, ERR_TIMEOUT, "it timed out");
+    if (check_deadline(to, err))
+        return ERR_TIMEOUT;
     if (json_object_get(to->stored, name))
         return repository_may_go_on(to->vault, err);
     if (to->spool)

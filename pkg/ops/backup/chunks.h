@@ -38,6 +38,8 @@ struct chunks {
     struct spool *spool; /* where new chunks wait; NULL: they are stored at once */
     int64_t deadline_us; /* monotonic, after which writing is ERR_TIMEOUT; 0: none */
 };
+/* ERR_TIMEOUT after the deadline; otherwise as repository_may_go_on. */
+int chunks_may_go_on(const struct chunks *chunks, struct err *err);
 /* Stores one in a struct chunks. */
 int chunks_put(void *chunks, const void *bytes, size_t len, struct err *err);
 /* Stores what waits in a spool, which is not that of chunks. */

@@ -5,7 +5,8 @@
  * directory is {"pack": STREAM, "index": STREAM}. The pack (pack/pack.h) has such texts in place of large
  * files; the index has them by inode, size and change time, so that an unchanged file is read only once.
  *
- * One thread. The caller owns the results.
+ * Directories are read and written by a child process (pack/isolated.h). One thread. The caller owns the
+ * results.
  */
 #ifndef KATENA_BACKUP_COPY_H
 #define KATENA_BACKUP_COPY_H
@@ -26,9 +27,11 @@ int copy_folder(struct chunks *to, const char *path, json_t **index, json_t **co
 int copy_snapshot(struct chunks *to, const struct volume_snapshot *snapshot, json_t **files, json_t **index,
                   json_t **copy, struct err *err);
 int copy_folder_index(struct repository *vault, const json_t *copy, json_t **index, struct err *err);
+/* A rough estimate of the disk space that it takes when it is restored. */
+int copy_folder_size(struct repository *vault, const json_t *copy, uint64_t *bytes, struct err *err);
 /* Into a folder that is there; durable. */
 int copy_folder_back(struct repository *vault, const json_t *copy, const char *path, struct err *err);
-/* The same for the entries that are selected, as in struct pack_options. */
+/* The same for the entries that are selected, as in struct pack_writing. */
 int copy_part_back(struct repository *vault, const json_t *copy, const char *path,
                    bool (*selects)(void *arg, const char *path), void *arg, struct err *err);
 int copy_folder_list(struct repository *vault, const json_t *copy, pack_list_fn fn, void *arg,

@@ -6,7 +6,6 @@
 
 #include "base/mem.h"
 #include "codec/json.h"
-#include "pack/pack.h"
 #include "volume/cow/subvolume.h"
 
 #include <fcntl.h>
@@ -26,7 +25,7 @@ struct __attribute__((packed, may_alias)) chunk {
 };
 
 struct file {
-    int fd;
+    const struct pack_file *from;
     uint64_t size;
     struct piece *pieces;
     size_t count;
@@ -109,14 +108,14 @@ static int write_piece(void *arg, uint64_t offset, const char *data, size_t len,
 
 static int write_all(struct file *f, struct err *err)
 {
-    posix_fadvise(f->fd, 0, 0, POSIX_FADV_RANDOM);
+    posix_fadvise(f->from->fd, 0, 0, POSIX_FADV_RANDOM);
     for (advance(f, 0); f->next < f->count;) {
         struct piece *piece = &f->pieces[f->next];
         if (reuse_chunk(f))
             continue;
         piece->is_zeros = true;
         bool known = is_same(f, 0) && f->old_pieces->is_zeros;
-        if (!known && pack_read_range(f->fd, piece->offset, end_of(f, piece), write_piece, f, err))
+        if (!known && pack_file_read(f->from, piece->offset, end_of(f, piece), write_piece, f, err))
             return err->code;
         if (piece->is_zeros)
             advance(f, end_of(f, piece));
@@ -151,15 +150,17 @@ static int finish(struct file *f, json_t **after, struct buf *text, struct err *
     return 0;
 }
 
-int copy_changes(struct chunks *to, int fd, uint64_t size, const json_t *before, json_t **after,
-                 struct buf *text, struct err *err)
+int copy_changes(struct chunks *to, const struct pack_file *file, uint64_t *memory, const json_t *before,
+                 json_t **after, struct buf *text, struct err *err)
 {
     buf_auto struct buf listed = BUF_INIT;
-    if (subvolume_list_pieces(fd, &listed, err))
-        return ERR_METHOD;
+    int rc = subvolume_list_pieces(file, memory, &listed, err)
+                 ?: pack_charge(memory, listed.len / sizeof(struct subvolume_piece) * COPY_PIECE_COST, err);
+    if (rc)
+        return rc;
     const struct subvolume_piece *found = (const void *)listed.data;
     const json_t *old_pieces = json_array_get(before, 0), *old_chunks = json_array_get(before, 1);
-    struct file f = {.fd = fd, .size = size, .count = listed.len / sizeof(*found)};
+    struct file f = {.from = file, .size = (uint64_t)file->st.st_size, .count = listed.len / sizeof(*found)};
     f.pieces = mem_calloc(f.count + 1, sizeof(*f.pieces));
     for (size_t i = 0; i < f.count; i++)
         f.pieces[i] = (struct piece){found[i].offset, found[i].fingerprint, false};
@@ -168,7 +169,7 @@ int copy_changes(struct chunks *to, int fd, uint64_t size, const json_t *before,
     f.old_chunks = (const void *)json_or_empty_(old_chunks);
     f.old_chunks_end = f.old_chunks + json_string_length(old_chunks) / sizeof(struct chunk);
     chunks_begin(&f.writer, to);
-    int rc = write_all(&f, err) ?: finish(&f, after, text, err);
+    rc = write_all(&f, err) ?: finish(&f, after, text, err);
     chunk_writer_free(&f.writer);
     buf_free(&f.chunks);
     free(f.pieces);

@@ -17,7 +17,6 @@ struct __attribute__((packed, may_alias)) pair {
 };
 
 struct scan {
-    struct progress *progress;
     struct buf *made;       /* while a baseline is made; NULL while changes are counted */
     const struct buf *base; /* the other way round */
     uint64_t path, size;    /* of the file at hand: its hash, and its size in the baseline */
@@ -32,6 +31,16 @@ int progress_check(struct progress *progress, struct err *err)
         return 0;
     progress->signalled_us = clock_mono_us();
     return progress->waiting->write(progress->waiting->arg, "", 0, err);
+}
+
+static int check_progress(void *progress, struct err *err)
+{
+    return progress_check(progress, err);
+}
+
+struct pack_heartbeat progress_heartbeat(struct progress *progress)
+{
+    return (struct pack_heartbeat){check_progress, progress};
 }
 
 static int by_key(const void *a, const void *b)
@@ -72,6 +81,7 @@ static size_t block_size(uint64_t file_size)
 static int scan_piece(void *arg, uint64_t offset, const char *data, size_t len, struct err *err)
 {
     struct scan *s = arg;
+    (void)err;
     size_t step = block_size(s->size);
     len = offset < s->size ? MIN(len, s->size - offset) : 0;
     for (size_t at = 0; at < len; at += step) {
@@ -84,7 +94,7 @@ static int scan_piece(void *arg, uint64_t offset, const char *data, size_t len, 
         else if (!find(s->base, key))
             s->changed += (int64_t)n;
     }
-    return progress_check(s->progress, err);
+    return 0;
 }
 
 static int64_t bytes_in(const struct stat *st)
@@ -98,11 +108,11 @@ static int record_file(void *arg, const struct pack_visit *entry, struct err *er
 {
     struct scan *s = arg;
     s->path = fnv64_text(FNV64_START, entry->path);
-    s->size = (uint64_t)entry->st->st_size;
-    if (!S_ISDIR(entry->st->st_mode))
-        add(s->made, stamp_of(entry->st), 0);
-    if (!S_ISREG(entry->st->st_mode))
-        return progress_check(s->progress, err);
+    s->size = (uint64_t)entry->file.st.st_size;
+    if (!S_ISDIR(entry->file.st.st_mode))
+        add(s->made, stamp_of(&entry->file.st), 0);
+    if (!S_ISREG(entry->file.st.st_mode))
+        return 0;
     add(s->made, s->path, s->size);
     return pack_visit_pieces(entry, scan_piece, s, err);
 }
@@ -111,7 +121,7 @@ int baseline_make(const char *folder, struct progress *progress, struct buf *out
 {
     buf_clear(out);
     buf_puts(out, BASELINE_MAGIC);
-    int rc = pack_walk(folder, record_file, &(struct scan){.progress = progress, .made = out}, err);
+    int rc = pack_walk(folder, progress_heartbeat(progress), record_file, &(struct scan){.made = out}, err);
     qsort(out->data + MAGIC_LEN, (out->len - MAGIC_LEN) / sizeof(struct pair), sizeof(struct pair), by_key);
     return rc;
 }
@@ -119,23 +129,23 @@ int baseline_make(const char *folder, struct progress *progress, struct buf *out
 static int count_file(void *arg, const struct pack_visit *entry, struct err *err)
 {
     struct scan *s = arg;
-    if (S_ISDIR(entry->st->st_mode) || find(s->base, stamp_of(entry->st)))
-        return progress_check(s->progress, err);
+    if (S_ISDIR(entry->file.st.st_mode) || find(s->base, stamp_of(&entry->file.st)))
+        return 0;
     s->path = fnv64_text(FNV64_START, entry->path);
-    const struct pair *before = S_ISREG(entry->st->st_mode) ? find(s->base, s->path) : NULL;
+    const struct pair *before = S_ISREG(entry->file.st.st_mode) ? find(s->base, s->path) : NULL;
     s->size = before ? le64toh(before->value) : 0;
-    if ((uint64_t)entry->st->st_size > s->size)
-        s->changed += MIN(entry->st->st_size - (int64_t)s->size, bytes_in(entry->st));
-    return s->size ? pack_visit_pieces(entry, scan_piece, s, err) : progress_check(s->progress, err);
+    if ((uint64_t)entry->file.st.st_size > s->size)
+        s->changed += MIN(entry->file.st.st_size - (int64_t)s->size, bytes_in(&entry->file.st));
+    return s->size ? pack_visit_pieces(entry, scan_piece, s, err) : 0;
 }
 
 int baseline_count(const struct buf *baseline, const char *folder, struct progress *progress,
                    int64_t *changed, struct err *err)
 {
-    struct scan s = {.progress = progress, .base = baseline};
+    struct scan s = {.base = baseline};
     if (baseline->len < MAGIC_LEN || memcmp(baseline->data, BASELINE_MAGIC, MAGIC_LEN) != 0)
         return err_set(err, ERR_CORRUPT, "the checksums of the common copy are damaged");
-    int rc = pack_walk(folder, count_file, &s, err);
+    int rc = pack_walk(folder, progress_heartbeat(progress), count_file, &s, err);
     *changed = s.changed;
     return rc;
 }
@@ -143,14 +153,15 @@ int baseline_count(const struct buf *baseline, const char *folder, struct progre
 static int add_size(void *arg, const struct pack_visit *entry, struct err *err)
 {
     struct scan *s = arg;
-    s->changed += bytes_in(entry->st);
-    return progress_check(s->progress, err);
+    (void)err;
+    s->changed += bytes_in(&entry->file.st);
+    return 0;
 }
 
 int baseline_size(const char *folder, struct progress *progress, int64_t *bytes, struct err *err)
 {
-    struct scan s = {.progress = progress};
-    int rc = pack_walk(folder, add_size, &s, err);
+    struct scan s = {0};
+    int rc = pack_walk(folder, progress_heartbeat(progress), add_size, &s, err);
     *bytes = s.changed;
     return rc;
 }

@@ -12,7 +12,7 @@
 #ifndef KATENA_REPLICATION_BASELINE_H
 #define KATENA_REPLICATION_BASELINE_H
 
-#include "pack/flow.h"
+#include "pack/isolated.h"
 
 #include <stdatomic.h>
 
@@ -26,6 +26,7 @@ struct progress {
     int64_t signalled_us;
 };
 int progress_check(struct progress *progress, struct err *err);
+struct pack_heartbeat progress_heartbeat(struct progress *progress);
 
 int baseline_make(const char *folder, struct progress *progress, struct buf *out, struct err *err);
 /* The bytes that were appended, overwritten or are in new files. Removing and renaming count nothing. */

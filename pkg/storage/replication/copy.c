@@ -128,14 +128,14 @@ static int load(const struct copy_place *at, const struct copy_piece *piece, cha
                : rc;
 }
 
-static int get_file(void *arg, int fd, const struct buf *note, struct err *err)
+static int get_file(void *arg, const struct buf *note, pack_piece_fn fn, void *fn_arg, struct err *err)
 {
     struct restoring *r = arg;
     const struct copy_piece *pieces = (const void *)note->data;
     int rc = 0;
     for (size_t i = 0, len; !rc && i < note->len / sizeof(*pieces); i++) {
         rc = check_room(r, err) ?: load(r->at, &pieces[i], r->file_piece, &len, err);
-        rc = rc ?: pack_write_piece(fd, le64toh(pieces[i].offset), r->file_piece, len, err);
+        rc = rc ?: fn(fn_arg, le64toh(pieces[i].offset), r->file_piece, len, err);
     }
     return rc;
 }
@@ -173,8 +173,8 @@ int copy_restore(const struct copy_place *at, const struct blob *index, const ch
                           .index = source_of_bytes(&bytes),
                           .pack_piece = room,
                           .file_piece = room + PACK_PIECE};
-    const struct pack_elsewhere elsewhere = {.get = get_file, .arg = &r};
-    const struct pack_options options = {.elsewhere = &elsewhere, .durable = true};
+    const struct pack_writing how = {
+        .heartbeat = pack_heartbeat_of_flag(at->stopping), .get = get_file, .arg = &r};
     rc = rc ?: flow_read_number(r.index, &r.pieces_left, err);
-    return rc ?: pack_unpack(folder, (struct source){read_pack, &r}, &options, err);
+    return rc ?: pack_unpack_isolated(folder, (struct source){read_pack, &r}, &how, err);
 }

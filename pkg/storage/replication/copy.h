@@ -4,7 +4,8 @@
  * the pack (archive) of everything else uses content-defined chunking. One more blob, the index, lists the
  * chunks and identifies the copy: equal directories have equal indexes.
  *
- * Any thread, as blob/blob.h; the calls block.
+ * The directory is read and written by a child process (pack/isolated.h). Any thread, as blob/blob.h; the
+ * calls block.
  */
 #ifndef KATENA_REPLICATION_COPY_H
 #define KATENA_REPLICATION_COPY_H
@@ -19,7 +20,7 @@ struct copy_place {
     const char *shelf;           /* NULL for copy_make: the copy is only named */
     const atomic_bool *stopping; /* ends the work */
     int64_t deadline_us;         /* monotonic: copy_make ends then, with ERR_TIMEOUT; 0: never */
-    void (*yield)(void *arg);    /* called by copy_make between chunks, and may wait; may be NULL */
+    void (*yield)(void *arg);    /* called by copy_make several times a second, and may wait; may be NULL */
     void *yield_arg;
 };
 

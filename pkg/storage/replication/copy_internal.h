@@ -6,7 +6,7 @@
 #ifndef KATENA_REPLICATION_COPY_INTERNAL_H
 #define KATENA_REPLICATION_COPY_INTERNAL_H
 
-#include "pack/pack.h"
+#include "pack/isolated.h"
 #include "replication/copy.h"
 
 struct __attribute__((packed, may_alias)) copy_piece {

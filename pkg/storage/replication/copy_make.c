@@ -9,13 +9,12 @@
 
 #include <endian.h>
 #include <fcntl.h>
-#include <linux/magic.h>
 #include <sys/param.h>
-#include <sys/vfs.h>
 #include <zstd.h>
 
 #define LARGE ((size_t)32 * 1024)
-#define BLOCK 4096
+#define PIECE_COST \
+    512 /* of memory: a piece is in the notes, the index and the blobs, of this copy and the last */
 #define CUT_BITS 16 /* the pack is cut every 64 KiB on average */
 #define SETTLED_S 2 /* a file that is younger may change again without getting another time */
 
@@ -32,11 +31,13 @@ struct making {
     struct buf pack_pieces, file_pieces;
     const struct copy_piece *old; /* of the file at hand, from the place that is read on */
     size_t old_count;
-    uint64_t bytes; /* that a restore writes */
+    uint64_t bytes;  /* that a restore writes */
+    uint64_t memory; /* see pack_charge */
 };
 
-static int check_time(const struct copy_place *at, struct err *err)
+static int check_time(void *arg, struct err *err)
 {
+    const struct copy_place *at = ((struct making *)arg)->at;
     if (at->yield)
         at->yield(at->yield_arg);
     if (*at->stopping)
@@ -50,7 +51,7 @@ static int check_time(const struct copy_place *at, struct err *err)
 static int add_piece(struct making *m, struct buf *to, uint64_t offset, const char *data, size_t len,
                      const struct copy_piece *old, struct err *err)
 {
-    int rc = check_time(m->at, err);
+    int rc = check_time(m, err) ?: pack_charge(&m->memory, PIECE_COST, err);
     if (rc)
         return rc;
     struct copy_piece piece = {.offset = htole64(offset)};
@@ -90,13 +91,12 @@ static int add_file_piece(void *arg, uint64_t offset, const char *data, size_t l
 
 /* Whether any later write will change the file's time. One to mapped memory does so only if the page is
  * clean, and no pod is to stand still while the disk sees to that. */
-static bool will_show_changes(const struct making *m, int fd, const struct stat *st)
+static int will_show_changes(const struct making *m, const struct pack_file *file, bool *will,
+                             struct err *err)
 {
-    struct statfs fs;
-    if (m->snapshot)
-        return st->st_ctime + SETTLED_S < m->snapshot->synced_us / 1000000;
-    return !m->still && st->st_ctime + SETTLED_S < clock_wall_us() / 1000000 && fstatfs(fd, &fs) == 0 &&
-           fs.f_type != TMPFS_MAGIC && sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WRITE_AND_WAIT) == 0;
+    int64_t now_s = (m->snapshot ? m->snapshot->synced_us : clock_wall_us()) / 1000000;
+    *will = !m->still && file->st.st_ctime < now_s - SETTLED_S;
+    return *will && !m->snapshot ? pack_file_write_back(file, will, err) : 0;
 }
 
 static json_t *new_note(const struct making *m, size_t first)
@@ -111,8 +111,9 @@ static void set_old_pieces(struct making *m, const json_t *known)
 }
 
 /* Each snapshot has another device number. */
-static int put_file_by_time(struct making *m, int fd, const struct stat *st, struct err *err)
+static int put_file_by_time(struct making *m, const struct pack_file *file, struct err *err)
 {
+    const struct stat *st = &file->st;
     mem_auto char *inode =
         mem_printf("%jx.%jx", m->snapshot ? 0 : (uintmax_t)st->st_dev, (uintmax_t)st->st_ino);
     mem_auto char *stamp =
@@ -123,77 +124,75 @@ static int put_file_by_time(struct making *m, int fd, const struct stat *st, str
     if (!strcmp(json_str_or_empty(known, "stamp"), stamp)) {
         buf_append(&m->file_pieces, m->old, m->old_count * sizeof(*m->old));
         json_object_set(m->files, inode, known);
-        return 0;
+        return pack_charge(&m->memory, m->old_count * PIECE_COST, err);
     }
-    bool sure = will_show_changes(m, fd, st);
-    int rc = pack_read_pieces(fd, (uint64_t)st->st_size, add_file_piece, m, err);
+    bool sure;
+    int rc = will_show_changes(m, file, &sure, err)
+                 ?: pack_file_read(file, 0, (uint64_t)st->st_size, add_file_piece, m, err);
     json_object_set_new(m->files, inode,
                         json_pack("{ss so}", "stamp", sure ? stamp : "", "note", new_note(m, first)));
     return rc;
 }
 
 /* There is none if the piece is all zeros. */
-static void reuse_piece(struct making *m, uint64_t offset)
+static int reuse_piece(struct making *m, uint64_t offset, struct err *err)
 {
     skip_old_pieces(m, offset);
-    if (m->old_count && le64toh(m->old->offset) == offset)
-        buf_append(&m->file_pieces, m->old, sizeof(*m->old));
+    if (!m->old_count || le64toh(m->old->offset) != offset)
+        return 0;
+    buf_append(&m->file_pieces, m->old, sizeof(*m->old));
+    return pack_charge(&m->memory, PIECE_COST, err);
 }
 
-static int put_changed_pieces(struct making *m, int fd, uint64_t size, const struct buf *pieces,
+static int put_changed_pieces(struct making *m, const struct pack_file *file, const struct buf *pieces,
                               const json_t *before, struct err *err)
 {
+    uint64_t size = (uint64_t)file->st.st_size;
     const struct subvolume_piece *now = (const void *)pieces->data,
                                  *old = (const void *)json_or_empty_(before);
     const struct subvolume_piece *old_end = old + json_string_length(before) / sizeof(*old);
     int rc = 0;
     if (before)
-        posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM);
+        posix_fadvise(file->fd, 0, 0, POSIX_FADV_RANDOM);
     for (size_t i = 0; !rc && i < pieces->len / sizeof(*now); i++) {
         while (old < old_end && old->offset < now[i].offset)
             old++;
         if (old < old_end && !memcmp(old, &now[i], sizeof(*old)))
-            reuse_piece(m, now[i].offset);
+            rc = reuse_piece(m, now[i].offset, err);
         else
-            rc = pack_read_range(fd, now[i].offset, MIN(now[i].offset + PACK_PIECE, size), add_file_piece, m,
-                                 err);
+            rc = pack_file_read(file, now[i].offset, MIN(now[i].offset + PACK_PIECE, size), add_file_piece, m,
+                                err);
     }
     return rc;
 }
 
-static int put_snapshot_file(struct making *m, int fd, const struct stat *st, struct err *err)
+static int put_snapshot_file(struct making *m, const struct pack_file *file, struct err *err)
 {
-    mem_auto char *inode = mem_printf("%jx", (uintmax_t)st->st_ino);
+    mem_auto char *inode = mem_printf("%jx", (uintmax_t)file->st.st_ino);
     const json_t *known = json_object_get(m->before, inode);
     buf_auto struct buf pieces = BUF_INIT;
     size_t first = m->file_pieces.len;
-    if (subvolume_list_pieces(fd, &pieces, err))
-        return put_file_by_time(m, fd, st, err);
+    int rc = subvolume_list_pieces(file, &m->memory, &pieces, err);
+    if (rc)
+        return rc == ERR_METHOD ? put_file_by_time(m, file, err) : rc;
     set_old_pieces(m, known);
-    int rc = put_changed_pieces(m, fd, (uint64_t)st->st_size, &pieces, json_object_get(known, "pieces"), err);
+    rc = put_changed_pieces(m, file, &pieces, json_object_get(known, "pieces"), err);
     json_object_set_new(m->files, inode,
                         json_pack("{so so}", "pieces", json_stringn_nocheck(buf_str(&pieces), pieces.len),
                                   "note", new_note(m, first)));
     return rc;
 }
 
-static int put_file(void *arg, int fd, const struct stat *st, struct buf *note, struct err *err)
+static int put_file(void *arg, const struct pack_file *file, struct buf *note, struct err *err)
 {
     struct making *m = arg;
     size_t first = m->file_pieces.len;
-    int rc = (m->snapshot ? put_snapshot_file : put_file_by_time)(m, fd, st, err);
+    int rc = pack_charge(&m->memory, PACK_FILE_COST, err)
+                 ?: (m->snapshot ? put_snapshot_file : put_file_by_time)(m, file, err);
     buf_append(note, buf_str(&m->file_pieces) + first, m->file_pieces.len - first);
-    m->bytes +=
-        MIN((uint64_t)st->st_size, (m->file_pieces.len - first) / sizeof(struct copy_piece) * PACK_PIECE);
+    m->bytes += MIN((uint64_t)file->st.st_size,
+                    (m->file_pieces.len - first) / sizeof(struct copy_piece) * PACK_PIECE);
     return rc;
-}
-
-/* Leaves out none, but sees each file: its last block is not full. */
-static bool count_slack(void *arg, const struct stat *st)
-{
-    struct making *m = arg;
-    m->bytes += (uint64_t)-st->st_size % BLOCK;
-    return false;
 }
 
 /* ---- the pack ---- */
@@ -245,18 +244,21 @@ static int make(struct making *m, const char *folder, struct copy_memory *memory
 {
     mem_auto char *squeezed = mem_alloc(ZSTD_compressBound(PACK_PIECE));
     struct copy_memory made = {.files = m->files = json_object()};
-    const struct pack_elsewhere elsewhere = {.from_size = LARGE, .put = put_file, .arg = m};
-    const struct pack_options options = {.elsewhere = &elsewhere,
-                                         .still_since_us = still_since_us,
-                                         .leaves_out = count_slack,
-                                         .leaves_out_arg = m};
+    uint64_t slack = 0;
+    const struct pack_reading how = {.heartbeat = {check_time, m},
+                                     .still_since_us = still_since_us,
+                                     .large_from = LARGE,
+                                     .put = put_file,
+                                     .arg = m,
+                                     .wants_descriptors = m->snapshot != NULL,
+                                     .slack = &slack};
     m->squeezed = squeezed;
     m->before = memory->files;
     m->zstd = ZSTD_createCCtx();
-    int rc = m->zstd ? pack_folder(folder, (struct sink){write_pack, m}, &options, err)
+    int rc = m->zstd ? pack_isolated(folder, (struct sink){write_pack, m}, &how, err)
                      : err_set(err, ERR_INTERNAL, "no memory to compress");
     rc = rc ?: cut(m, err) ?: write_index(m, &made.blobs, index, err);
-    made.bytes = m->bytes;
+    made.bytes = m->bytes + slack;
     for (size_t i = 0; i < copy_blob_count(&made.blobs); i++)
         made.stored_bytes += copy_blobs(&made.blobs)[i].size;
     if (rc != ERR_TIMEOUT)

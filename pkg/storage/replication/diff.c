@@ -8,7 +8,6 @@
 #include "pack/walk.h"
 
 #include <limits.h>
-#include <unistd.h>
 
 #define FLUSH_AT ((size_t)32 << 10)
 #define PATH_LEN_MAX ((size_t)(PACK_DEPTH_MAX + 1) * (NAME_MAX + 1))
@@ -17,7 +16,6 @@
 /* ---- listing ---- */
 
 struct listing {
-    struct progress *progress;
     struct sink to;
     struct buf out;
     uint64_t sum;
@@ -26,18 +24,17 @@ struct listing {
 static int add_piece(void *arg, uint64_t offset, const char *data, size_t len, struct err *err)
 {
     struct listing *l = arg;
+    (void)err;
     l->sum = fnv64(fnv64_step(l->sum, offset), data, len);
-    return progress_check(l->progress, err);
+    return 0;
 }
 
 static int sum_up(struct listing *l, const struct pack_visit *entry, struct err *err)
 {
-    const struct stat *st = entry->st;
-    char target[PATH_MAX];
+    const struct stat *st = &entry->file.st;
     l->sum = FNV64_START;
     if (S_ISLNK(st->st_mode)) {
-        ssize_t len = readlinkat(entry->place, "", target, sizeof(target));
-        l->sum = fnv64(l->sum, target, len < 0 ? 0 : (size_t)len);
+        l->sum = fnv64(l->sum, entry->target, strlen(entry->target));
     } else if (S_ISREG(st->st_mode) && st->st_size > DIFF_READ_MAX) {
         l->sum = fnv64_step(fnv64_step(l->sum, (uint64_t)st->st_mtim.tv_sec), (uint64_t)st->st_mtim.tv_nsec);
     } else if (S_ISREG(st->st_mode)) {
@@ -56,8 +53,8 @@ static int flush(struct listing *l, struct err *err)
 static int list_entry(void *arg, const struct pack_visit *entry, struct err *err)
 {
     struct listing *l = arg;
-    const struct stat *st = entry->st;
-    if (sum_up(l, entry, err) || progress_check(l->progress, err))
+    const struct stat *st = &entry->file.st;
+    if (sum_up(l, entry, err))
         return err->code;
     flow_put_text(&l->out, entry->path, strlen(entry->path));
     flow_put_number(&l->out, st->st_mode);
@@ -70,8 +67,8 @@ static int list_entry(void *arg, const struct pack_visit *entry, struct err *err
 
 int diff_list(const char *folder, struct progress *progress, struct sink to, struct err *err)
 {
-    struct listing l = {.progress = progress, .to = to};
-    int rc = pack_walk(folder, list_entry, &l, err);
+    struct listing l = {.to = to};
+    int rc = pack_walk(folder, progress_heartbeat(progress), list_entry, &l, err);
     flow_put_text(&l.out, "", 0);
     rc = rc ?: flush(&l, err);
     buf_free(&l.out);

@@ -12,6 +12,12 @@
 int btrfs_search(int fd, uint64_t tree, uint64_t object, uint32_t type, btrfs_item_fn *fn, void *arg,
                  struct err *err)
 {
+    return btrfs_search_until(fd, tree, object, type, fn, arg, &(bool){false}, err);
+}
+
+int btrfs_search_until(int fd, uint64_t tree, uint64_t object, uint32_t type, btrfs_item_fn *fn, void *arg,
+                       const bool *done, struct err *err)
+{
     mem_auto struct btrfs_ioctl_search_args_v2 *search = mem_alloc(sizeof(*search) + RESULT_BYTES);
     for (uint64_t next = 0;;) {
         search->buf_size = RESULT_BYTES;
@@ -33,6 +39,8 @@ int btrfs_search(int fd, uint64_t tree, uint64_t object, uint32_t type, btrfs_it
             struct btrfs_ioctl_search_header header;
             memcpy(&header, at, sizeof(header));
             fn(arg, header.offset, at + sizeof(header), header.len);
+            if (*done)
+                return 0;
             at += sizeof(header) + header.len;
             next = header.offset + 1;
         }

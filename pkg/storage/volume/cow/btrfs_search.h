@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -15,5 +16,8 @@ typedef void btrfs_item_fn(void *arg, uint64_t offset, const void *item, size_t 
 /* Calls fn for all items of one object and type, in the order of their offsets. */
 int btrfs_search(int fd, uint64_t tree, uint64_t object, uint32_t type, btrfs_item_fn *fn, void *arg,
                  struct err *err);
+/* The same, until fn sets *done. */
+int btrfs_search_until(int fd, uint64_t tree, uint64_t object, uint32_t type, btrfs_item_fn *fn, void *arg,
+                       const bool *done, struct err *err);
 
 #endif

@@ -43,8 +43,14 @@ void subvolume_snapshots_delete_left(const char *dir);
 struct subvolume_piece {
     uint64_t offset, fingerprint;
 };
-/* Appends those of a file in a snapshot to an array, in order, and reads none of its data. ERR_METHOD: the
- * file is overwritten in place (chattr +C), or this process may not ask. */
-int subvolume_list_pieces(int fd, struct buf *pieces, struct err *err);
+/* Appends those of a file in a snapshot to an array, in order, and reads none of its data. It uses the file's
+ * descriptor, and counts them with pack_charge. ERR_METHOD: the file is not on btrfs, or is overwritten in
+ * place (chattr +C), or this process may not ask.
+ *
+ * The child process of pack/isolated.h must not do this: the same ioctl reads any small file of the file
+ * system. */
+struct pack_file;
+int subvolume_list_pieces(const struct pack_file *file, uint64_t *memory, struct buf *pieces,
+                          struct err *err);
 
 #endif

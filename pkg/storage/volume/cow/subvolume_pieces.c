@@ -7,7 +7,7 @@
 #include "volume/cow/subvolume.h"
 
 #include "base/rand.h"
-#include "pack/pack.h"
+#include "pack/isolated.h"
 #include "volume/cow/btrfs_search.h"
 
 #include <endian.h>
@@ -20,7 +20,13 @@
 #include <sys/ioctl.h>
 #include <sys/param.h>
 
+#define PIECE_COST 64 /* of memory: callers keep this list and the last, and convert them */
+
 struct listing {
+    const struct pack_file *file;
+    uint64_t *memory;
+    bool ended; /* by the heartbeat or the memory limit, with this error */
+    struct err *err;
     struct buf *pieces;
     size_t first; /* the length of pieces before this file */
     uint64_t size;
@@ -56,9 +62,8 @@ static struct subvolume_piece *piece_at(struct listing *l, uint64_t offset)
 }
 
 /* An inline extent has its data in place of the fields from disk_bytenr on. */
-static void add_extent(void *arg, uint64_t start, const void *bytes, size_t len)
+static void add_extent(struct listing *l, uint64_t start, const void *bytes, size_t len)
 {
-    struct listing *l = arg;
     struct btrfs_file_extent_item item = {0};
     memcpy(&item, bytes, MIN(len, sizeof(item)));
     bool is_inline = item.type == BTRFS_FILE_EXTENT_INLINE;
@@ -78,21 +83,36 @@ static void add_extent(void *arg, uint64_t start, const void *bytes, size_t len)
     }
 }
 
-int subvolume_list_pieces(int fd, struct buf *pieces, struct err *err)
+/* An extent has at most 128 MiB. */
+static void take_extent(void *arg, uint64_t start, const void *bytes, size_t len)
+{
+    struct listing *l = arg;
+    size_t before = l->pieces->len;
+    add_extent(l, start, bytes, len);
+    size_t added = (l->pieces->len - before) / sizeof(struct subvolume_piece);
+    l->ended = pack_charge(l->memory, added * PIECE_COST, l->err) || pack_file_check(l->file, l->err);
+}
+
+int subvolume_list_pieces(const struct pack_file *file, uint64_t *memory, struct buf *pieces, struct err *err)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     struct btrfs_ioctl_fs_info_args fs = {0};
     struct stat st;
-    int flags = 0;
+    int fd = file->fd, flags = 0;
     pthread_once(&once, make_key);
-    if (fstat(fd, &st) != 0 || ioctl(fd, BTRFS_IOC_FS_INFO, &fs) != 0 ||
-        ioctl(fd, FS_IOC_GETFLAGS, &flags) != 0 || flags & FS_NOCOW_FL)
+    if (fstat(fd, &st) != 0 || !S_ISREG(st.st_mode) || st.st_size != file->st.st_size ||
+        ioctl(fd, BTRFS_IOC_FS_INFO, &fs) != 0 || ioctl(fd, FS_IOC_GETFLAGS, &flags) != 0 ||
+        flags & FS_NOCOW_FL)
         return err_set(err, ERR_METHOD, "the file is not copy-on-write");
     buf_reserve(pieces, sizeof(struct subvolume_piece));
-    struct listing l = {.pieces = pieces, .first = pieces->len, .size = (uint64_t)st.st_size};
+    struct listing l = {
+        .file = file, .err = err, .pieces = pieces, .first = pieces->len, .size = (uint64_t)st.st_size};
+    l.memory = memory;
     memcpy(l.file_system, fs.fsid, sizeof(l.file_system));
-    if (!btrfs_search(fd, BTRFS_SEARCH_OWN_TREE, st.st_ino, BTRFS_EXTENT_DATA_KEY, add_extent, &l, err))
+    if (!btrfs_search_until(fd, BTRFS_SEARCH_OWN_TREE, st.st_ino, BTRFS_EXTENT_DATA_KEY, take_extent, &l,
+                            &l.ended, err) &&
+        !l.ended)
         return 0;
     pieces->len = l.first;
-    return ERR_METHOD;
+    return l.ended ? err->code : ERR_METHOD;
 }

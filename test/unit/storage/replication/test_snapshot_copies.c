@@ -52,7 +52,8 @@ static void only_changes_are_read_and_none_is_missed(void **state)
     assert_true(is_current(&memory));
     edit_mapped(fd, 1000000);
     assert_false(is_current(&memory));
-    assert_in_range(copy_and_compare(&memory), PACK_PIECE, PACK_PIECE + 4096);
+    assert_in_range(copy_and_compare(&memory), PACK_PIECE,
+                    2 * PACK_PIECE - 1); /* the child reads its libraries */
 
     srandom((unsigned)seed_draw());
     for (int round = 0; round < 40; round++) {
