@@ -9,7 +9,7 @@
 #include "base/tree_remove.h"
 #include "blob/bandwidth.h"
 #include "pack/disk_reserve.h"
-#include "pack/pack.h"
+#include "pack/isolated.h"
 #include "replication/baseline.h"
 #include "replication/retained_plan.h"
 #include "volume/volume.h"
@@ -40,6 +40,7 @@ int retained_serve_pack(void *arg, const json_t *question, struct sink answer, s
     struct replication *k = arg;
     json_auto_t *volume = NULL;
     buf_auto struct buf head = BUF_INIT;
+    struct progress progress = {.stopping = &k->stopping, .waiting = &answer};
     int64_t bytes;
     if (client_get(k->client, &keep_volumes, NULL, json_str_or_empty(question, "volume"), &volume, err) ||
         check_sendable(k, volume, err))
@@ -47,11 +48,11 @@ int retained_serve_pack(void *arg, const json_t *question, struct sink answer, s
     const char *path = local_volume_path(volume);
     json_auto_t *before = kept_note_read(path), *note = kept_note(volume, NULL, true);
     if ((!json_bool_at(before, "held") && kept_note_write(path, note, err)) ||
-        baseline_size(path, &(struct progress){.stopping = &k->stopping, .waiting = &answer}, &bytes, err))
+        baseline_size(path, &progress, &bytes, err))
         return err->code;
     flow_put_number(&head, (uint64_t)bytes);
-    return answer.write(answer.arg, head.data, head.len, err)
-               ?: pack_folder(path, answer, &(struct pack_options){.compress = true}, err);
+    const struct pack_reading how = {.heartbeat = progress_heartbeat(&progress), .compress = true};
+    return answer.write(answer.arg, head.data, head.len, err) ?: pack_isolated(path, answer, &how, err);
 }
 
 /* ---- fetching ---- */
@@ -67,7 +68,8 @@ static int download(struct kept_pass *p, const char *folder, struct err *err)
     rc = rc ?: flow_read_number(peer_rpc_source(call), &bytes, err);
     if (!rc && disk_reserve_lacking(folder, bytes))
         rc = err_set(err, ERR_TOO_LARGE, "the disk of node %s has not enough space for it", p->keep->node);
-    rc = rc ?: pack_unpack(folder, peer_rpc_source(call), &(struct pack_options){.durable = true}, err);
+    const struct pack_writing how = {.heartbeat = pack_heartbeat_of_flag(&p->keep->stopping)};
+    rc = rc ?: pack_unpack_isolated(folder, peer_rpc_source(call), &how, err);
     rc = rc ?: peer_rpc_finish(call, err);
     peer_rpc_hang_up(call);
     return rc;
