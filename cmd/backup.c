@@ -285,10 +285,23 @@ static json_t *other_nodes(const struct restore *r, const json_t *settings)
     return others;
 }
 
+static void print_left_out(const struct restore *r)
+{
+    if (output_is_json() || !json_array_size(r->left_out))
+        return;
+    puts("Some volumes are not restored. Their pods will not start, and their copies stay in the backup. "
+         "When the "
+         "cluster runs, delete each claim and its pods, and run its command: for lack of space after making "
+         "some or with --to-node, and for a damaged copy with an earlier --at.");
+    for (size_t i = 0; i < json_array_size(r->left_out); i++)
+        printf("    %s\n", json_str_or_empty(json_array_get(r->left_out, i), "command"));
+}
+
 static void print_result(const struct restore *r, const json_t *settings)
 {
     const char *node = r->vault->node;
-    json_t *result = json_pack("{so sb}", "node", output_string(node), "dataOnly", r->joins);
+    json_t *result = json_pack("{so sb sO}", "node", output_string(node), "dataOnly", r->joins, "notRestored",
+                               r->left_out);
     if (r->joins) {
         output_result(result,
                       "The data of %s is restored. Start the node with --join, a token and --replace %s.",
@@ -328,8 +341,11 @@ static int restore(struct repository *vault, int64_t at_us, const json_t *settin
         rc = restore_cluster(&r, chain_id, err) ?: node_reset_record(r.data_dir, chain_id, err);
     if (!rc)
         rc = restore_finish(&r, err);
-    if (!rc)
+    if (!rc) {
         print_result(&r, settings);
+        print_left_out(&r);
+        rc = restore_check_complete(&r, err);
+    }
     restore_free(&r);
     vault->patient = NULL;
     fclose(r.report);

@@ -4,9 +4,13 @@
 
 #include "backup/restore.h"
 #include "base/architecture.h"
+#include "base/rand.h"
+#include "volume/local/unrestored.h"
 
 #include <fcntl.h>
+#include <sched.h>
 #include <sys/file.h>
+#include <sys/mount.h>
 
 #define LATEST RESTORED_NEWEST
 #define MARKER "new/restoring.json"
@@ -34,7 +38,7 @@ static int restore_with(struct command command)
     int rc = restore_data(&r, &error);
     if (!rc && !r.joins)
         rc = restore_cluster(&r, chain_id, &error);
-    rc = rc ?: restore_finish(&r, &error);
+    rc = rc ?: restore_finish(&r, &error) ?: restore_check_complete(&r, &error);
     restore_free(&r);
     fclose(r.report);
     return rc;
@@ -181,6 +185,16 @@ static void test_nothing_is_overwritten(void **state)
     refused(restore_data_only(LATEST), "a restore overwrites nothing");
 }
 
+static void assert_left_out(int rc, const char *dir, const char *claim)
+{
+    mem_auto char *line = mem_printf("volume of %s: NOT RESTORED", claim);
+    refused(rc, claim);
+    assert_contains(printed, line);
+    assert_int_equal(count_files(dir), 0);
+    refused(unrestored_check(dir, &error), "has left out");
+    ok(restore_check_finished(data_dir, &error));
+}
+
 /* ---- interruptions ---- */
 
 static bool has_failed_check;
@@ -227,14 +241,24 @@ static void test_a_failed_sync_fails_the_restore_and_a_repetition_finishes_it(vo
             ok(rc);
             break;
         }
-        refused(rc, strerror(EIO));
         sync_watch(NULL);
+        if (strstr(printed, "NOT RESTORED")) {
+            assert_contains(printed, strerror(EIO));
+            assert_left_out(rc, DB_DIR, "shop/db");
+            continue;
+        }
+        refused(rc, strerror(EIO));
         if (count_files(MARKER) || !count_files(DB_DIR "/rows"))
             ok(restore_data_only(LATEST));
         assert_file(DB_DIR "/rows", "second");
         assert_file("new/images/restored-*.tar", IMAGE);
         assert_file("new/manifests/shop.yaml", "manifest");
     }
+}
+
+static void check_pulls(void)
+{
+    has_failed_check |= count_files(DB_DIR "/rows") && !is_durable("new/image-pulls.json");
 }
 
 /* A repeated restore keeps the file that it finds, and without its records private images would be public. */
@@ -244,8 +268,10 @@ static void test_the_records_of_image_pulls_are_durable_at_once(void **state)
     back_up_and_lose_node();
     sync_watch(".");
     sync_fail("syncfs", 2);
-    refused(restore(LATEST), "volume pv-db");
-    assert_true(is_durable("new/image-pulls.json"));
+    syncs.before = check_pulls;
+    has_failed_check = false;
+    refused(restore(LATEST), "shop/db");
+    assert_false(has_failed_check);
 }
 
 /* It stops after the volume and the image. */
@@ -301,7 +327,7 @@ static void remove_stream(const char *stream)
     remove_files(pattern);
 }
 
-static void test_a_lost_image_is_skipped_but_a_lost_volume_is_an_error(void **state)
+static void test_a_lost_image_is_skipped_and_a_lost_volume_is_left_out(void **state)
 {
     (void)state;
     json_auto_t *point = NULL;
@@ -315,8 +341,50 @@ static void test_a_lost_image_is_skipped_but_a_lost_volume_is_an_error(void **st
 
     lose_disk();
     remove_stream(json_str(point, "volumes", "pv-db", "pack"));
-    refused(restore(LATEST), "volume pv-db");
-    refused(restore_check_finished(data_dir, &error), "is not finished");
+    assert_left_out(restore(LATEST), DB_DIR, "shop/db");
+    assert_file("new/manifests/shop.yaml", "manifest");
+    json_decref(read_restored("configmaps", "prices"));
+}
+
+static void put_noise(const char *path, size_t len)
+{
+    mem_auto char *noise = mem_alloc(len);
+    rand_bytes(noise, len);
+    ok(file_replace(path, noise, len, &error));
+}
+
+/* The archive fits only by itself, and would come first by its name. */
+static void test_a_volume_that_does_not_fit_is_left_out_and_the_others_come_back(void **state)
+{
+    (void)state;
+    add_volume("archive", "node", "large");
+    add_volume("logs", "node", "small");
+    put_noise("volumes/pv-archive_shop_archive/table", 3500 << 10);
+    put_noise(DB_DIR "/table", 1 << 20);
+    back_up_and_lose_node();
+    if (unshare(CLONE_NEWNS) || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) ||
+        mount("tmpfs", "volumes", "tmpfs", 0, "size=4m"))
+        skip();
+    assert_left_out(restore(LATEST), "volumes/pv-archive_shop_archive", "shop/archive");
+    assert_contains(printed, strerror(ENOSPC));
+    assert_file(DB_DIR "/rows", "second");
+    assert_file("volumes/pv-logs_shop_logs/rows", "small");
+    json_decref(read_restored("configmaps", "prices"));
+    assert_int_equal(umount("volumes"), 0);
+}
+
+/* The directory of a static volume stays, and so does one that somebody creates. */
+static void test_the_copy_of_a_volume_that_was_left_out_is_not_replaced(void **state)
+{
+    (void)state;
+    add_volume("logs", "node", "early");
+    ok(back_up());
+    remove_files(DB_DIR "/rows");
+    ok(unrestored_mark(DB_DIR "/", "it is damaged", &error));
+    put_file("volumes/pv-logs_shop_logs/rows", "late");
+    back_up();
+    assert_copy("pv-db", LATEST, "second");
+    assert_copy("pv-logs", LATEST, "late");
 }
 
 static void test_a_backup_cannot_write_files_outside_of_pki(void **state)
@@ -422,7 +490,9 @@ static const struct CMUnitTest tests[] = {
     RESTORE_TEST(test_the_records_of_image_pulls_are_durable_at_once),
     RESTORE_TEST(test_a_repeated_restore_fetches_only_what_is_missing),
     RESTORE_TEST(test_what_an_earlier_attempt_has_left_is_moved_aside_first),
-    RESTORE_TEST(test_a_lost_image_is_skipped_but_a_lost_volume_is_an_error),
+    RESTORE_TEST(test_a_lost_image_is_skipped_and_a_lost_volume_is_left_out),
+    RESTORE_TEST(test_a_volume_that_does_not_fit_is_left_out_and_the_others_come_back),
+    RESTORE_TEST(test_the_copy_of_a_volume_that_was_left_out_is_not_replaced),
     RESTORE_TEST(test_a_backup_cannot_write_files_outside_of_pki),
     RESTORE_TEST(test_other_nodes_are_restored_to_the_time_of_the_cluster),
     RESTORE_TEST(test_a_node_that_rejoins_does_not_replace_newer_replicas),

@@ -12,14 +12,12 @@
 #include "base/file.h"
 #include "base/fingerprint.h"
 #include "base/mem.h"
-#include "base/timefmt.h"
 #include "client/kube.h"
 #include "codec/base64.h"
 #include "codec/json.h"
 #include "object/storage.h"
 #include "pack/flow.h"
 #include "volume/local/local_volume_plan.h"
-#include "volume/local/path_link.h"
 #include "volume/local/size_limit.h"
 #include "volume/volume.h"
 
@@ -30,6 +28,8 @@
 #include <unistd.h>
 
 #define MARK "%s/restoring.json"
+#define RESERVED_BYTES (64 << 20)
+#define OBJECT_COPIES 4 /* in the snapshot, the database and its indexes */
 
 static const char *const of_a_node[] = {"chain", "pki", "node.json", NULL};
 
@@ -69,21 +69,19 @@ static json_t *find_volumes(const struct restore *r, const json_t *point, json_t
 
 /* ---- making room ---- */
 
-static bool is_content(const struct dirent *entry)
+bool restore_is_content(const char *name)
 {
-    const char *name = entry->d_name;
     return strcmp(name, ".") != 0 && strcmp(name, "..") != 0 && strcmp(name, "lost+found") != 0;
 }
 
-/* Whether a path has nothing, or an empty folder. */
-static bool is_free(const char *path)
+bool restore_is_free(const char *path)
 {
     DIR *dir = opendir(path);
     if (!dir)
         return errno == ENOENT;
     bool empty = true;
     for (const struct dirent *entry; empty && (entry = readdir(dir));)
-        empty = !is_content(entry);
+        empty = !restore_is_content(entry->d_name);
     closedir(dir);
     return empty;
 }
@@ -96,7 +94,7 @@ static bool move_contents(const char *path, int to)
         return errno == ENOTDIR && !renameat(AT_FDCWD, path, to, strrchr(path, '/') + 1);
     bool moved = true;
     for (const struct dirent *entry; moved && (entry = readdir(dir));)
-        moved = !is_content(entry) || !renameat(dirfd(dir), entry->d_name, to, entry->d_name);
+        moved = !restore_is_content(entry->d_name) || !renameat(dirfd(dir), entry->d_name, to, entry->d_name);
     closedir(dir);
     return moved;
 }
@@ -186,12 +184,13 @@ static json_t *find_earlier(const struct restore *r)
     return paths;
 }
 
-static bool has_arrived(const struct restore *r, const char *path, const json_t *stream)
+bool restore_has_arrived(const struct restore *r, const char *path, const json_t *stream)
 {
-    return json_is_string(stream) && json_equal(json_object_get(r->paths, path), stream) && !is_free(path);
+    return json_is_string(stream) && json_equal(json_object_get(r->paths, path), stream) &&
+           !restore_is_free(path);
 }
 
-static int note_arrival(struct restore *r, const char *path, const char *stream, struct err *err)
+int restore_note_arrival(struct restore *r, const char *path, const char *stream, struct err *err)
 {
     json_set_str(r->paths, path, stream);
     return save_mark(r, err);
@@ -205,7 +204,7 @@ static int take_places(struct restore *r, const json_t *volumes, const json_t *p
     r->paths = find_earlier(r) ?: json_object();
     json_object_foreach(paths, path, stream)
     {
-        if (!json_object_get(r->paths, path) && !is_free(path))
+        if (!json_object_get(r->paths, path) && !restore_is_free(path))
             return err_set(err, ERR_EXISTS,
                            "%s is not empty, and a restore overwrites nothing: stop katena, run `katena "
                            "server --cleanup`, and move it away, or the whole data directory",
@@ -213,50 +212,19 @@ static int take_places(struct restore *r, const json_t *volumes, const json_t *p
     }
     json_object_foreach(paths, path, stream)
     {
-        if (!has_arrived(r, path, stream))
+        if (!restore_has_arrived(r, path, stream))
             json_object_set_new(r->paths, path, json_true());
     }
     int rc = save_mark(r, err);
     json_object_foreach(paths, path, stream)
     {
-        if (!rc && !has_arrived(r, path, stream) && !is_free(path))
+        if (!rc && !restore_has_arrived(r, path, stream) && !restore_is_free(path))
             rc = set_aside(r, path, err);
     }
     return rc ? rc : sync_all(r->data_dir, err);
 }
 
 /* ---- data ---- */
-
-static int make_volume(json_t *volume, struct err *err)
-{
-    const char *way = kube_annotation(volume, STORAGE_LIMITED_BY);
-    const char *wish = !way                        ? LOCAL_LIMIT_NEVER
-                       : strcmp(way, "image") != 0 ? LOCAL_LIMIT_IF_POSSIBLE
-                                                   : LOCAL_LIMIT_ALWAYS;
-    if (!local_volume_has_own_directory(volume))
-        return volume_make_dirs(local_volume_path(volume), 0755, err);
-    path_link_make(volume, &(struct err){0}); /* the volume works without it */
-    return size_limit_make(volume, wish, err) ?: size_limit_open(volume, err);
-}
-
-static int bring_volume(struct restore *r, json_t *volume, const json_t *copy, struct err *err)
-{
-    const json_t *claim = json_at(volume, "spec", "claimRef");
-    char time[TIMEFMT_MAX];
-    int rc = make_volume(volume, err);
-    mem_auto char *path = realpath(local_volume_path(volume), NULL);
-    if (!rc && copy && !has_arrived(r, local_volume_path(volume), json_at(copy, "pack")))
-        rc = copy_folder_back(r->vault, copy, path ?: local_volume_path(volume), err)
-                 ?: note_arrival(r, local_volume_path(volume), json_str_or_empty(copy, "pack"), err);
-    if (rc)
-        return err_wrap(err, "volume %s", kube_name(volume));
-    timefmt_seconds(time, json_int_or(0, copy, "time") / 1000000);
-    fprintf(r->report, "volume of %s/%s: %s%s\n", json_str_or_empty(claim, "namespace"),
-            json_str_or_empty(claim, "name"),
-            copy ? "restored to " : "EMPTY, the backup has no copy of it from before that time",
-            copy ? time : "");
-    return 0;
-}
 
 static int write_image(const struct restore *r, const char *path, const json_t *image, struct err *err)
 {
@@ -280,9 +248,11 @@ static int bring_image(struct restore *r, const char *id, const json_t *image, s
     mem_auto char *dir = mem_printf("%s/images", r->data_dir),
                   *path = mem_printf("%s/restored-%.16s.tar", dir, name);
     int rc = volume_make_dirs(dir, 0700, err);
-    if (!rc && !has_arrived(r, path, json_at(image, "file")))
-        rc = write_image(r, path, image, err) ?: note_arrival(r, path, json_str_or_empty(image, "file"), err);
-    bool lost = rc == ERR_CORRUPT || rc == ERR_NOT_FOUND; /* a registry may have it */
+    if (!rc && !restore_has_arrived(r, path, json_at(image, "file")))
+        rc = write_image(r, path, image, err)
+                 ?: restore_note_arrival(r, path, json_str_or_empty(image, "file"), err);
+    bool is_full = rc == ERR_IO && strstr(err->message, strerror(ENOSPC));
+    bool lost = rc == ERR_CORRUPT || rc == ERR_NOT_FOUND || is_full; /* a registry may have it */
     if (rc)
         unlink(path);
     fprintf(r->report, "image %s%s%s\n", image_label(id, image), rc ? ": SKIPPED, " : "",
@@ -324,11 +294,35 @@ static int bring_folder(const struct restore *r, const char *name, const json_t 
     return copy ? volume_make_dirs(path, 0700, err) ?: copy_folder_back(r->vault, copy, path, err) : 0;
 }
 
+/* Until the descriptor is closed, volumes and images cannot take the space that the node needs to start. */
+static int reserve_space(const struct restore *r)
+{
+    size_t count;
+    mem_auto struct state_object *all = moment_objects(&r->moment, &count);
+    off_t bytes = RESERVED_BYTES;
+    for (size_t i = 0; i < count; i++)
+        bytes += OBJECT_COPIES * (off_t)all[i].content_len;
+    int fd = open(r->data_dir, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+    if (fd < 0 || fallocate(fd, 0, 0, bytes) == 0)
+        return fd;
+    close(fd);
+    return -1;
+}
+
+static int bring_large_data(struct restore *r, const json_t *volumes, const json_t *point, const json_t *node,
+                            struct err *err)
+{
+    flow_auto_fd int reserved = reserve_space(r);
+    return restore_volumes(r, volumes, json_at(point, "volumes"), err)
+               ?: bring_images(r, json_at(point, "images"), node, err);
+}
+
 int restore_data(struct restore *r, struct err *err)
 {
     json_auto_t *point = NULL;
     int64_t point_us;
     r->lock = -1;
+    r->left_out = json_array();
     if (restore_choose_moment(r, err) || moment_load(&r->moment, r->vault, r->at_us, err) ||
         point_load_restored(r->vault, r->at_us, json_at(r->moment.head, "restored"), &point, &point_us,
                             err) ||
@@ -336,12 +330,8 @@ int restore_data(struct restore *r, struct err *err)
         return err->code;
     r->vault->patient = r->report;
     json_auto_t *node = NULL, *volumes = find_volumes(r, point, &node);
-    json_t *each;
-    size_t i;
     int rc = take_data_dir(r, err) ?: take_places(r, volumes, point, err) ?: bring_pulls(r, err);
-    json_array_foreach(volumes, i, each) rc =
-        rc ?: bring_volume(r, each, json_at(point, "volumes", kube_name(each)), err);
-    rc = rc ?: bring_images(r, json_at(point, "images"), node, err);
+    rc = rc ?: bring_large_data(r, volumes, point, node, err);
     for (const char *const *name = point_folders; *name && !rc; name++)
         rc = bring_folder(r, *name, json_at(point, "folders", *name), err);
     return rc;
@@ -361,6 +351,7 @@ void restore_free(struct restore *r)
     moment_free(&r->moment);
     json_decref(r->cluster);
     json_decref(r->paths);
+    json_decref(r->left_out);
     flow_close(&r->lock);
 }
 

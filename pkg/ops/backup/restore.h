@@ -27,14 +27,17 @@ struct restore {
         *cluster;  /* its restore (ledger/restored.h): this one, or that which a node that joins has missed */
     json_t *paths; /* the mark of an unfinished restore */
     int lock;      /* of the data directory */
+    json_t *left_out; /* volumes: [{"volume", "claim", "reason", "command": which restores it later}] */
 };
 
-/* Volumes, images and the folders of the data directory. */
+/* Volumes, images and the folders of the data directory. A volume that fails is left out. */
 int restore_data(struct restore *restore, struct err *err);
 /* Then, unless it joins: the keys, node.json as it was, and a new chain that
  * begins with the objects, and has no member yet. */
 int restore_cluster(struct restore *restore, uint8_t chain_id[HASH_SIZE], struct err *err);
 int restore_finish(struct restore *restore, struct err *err);
+/* Afterwards: an error that names the volumes that were left out, if there are any. */
+int restore_check_complete(const struct restore *restore, struct err *err);
 void restore_free(struct restore *restore);
 
 /* For a node that starts. ERR_CONFLICT: a restore has begun there, and is not finished. */

@@ -20,6 +20,7 @@
 #include "volume/local/kept_lineage.h"
 #include "volume/local/local_volume_plan.h"
 #include "volume/local/size_limit.h"
+#include "volume/local/unrestored.h"
 
 #include <errno.h>
 
@@ -323,6 +324,8 @@ static int copy_group(struct round *r, const json_t *group, json_t *copies, stru
     size_t i;
     json_array_foreach(volumes, i, each)
     {
+        if (unrestored_check(local_volume_path(each), NULL))
+            continue;
         if (size_limit_open(each, err))
             return err_wrap(err, "volume %s", kube_name(each));
         json_object_set_new(indexes, kube_name(each),
@@ -372,9 +375,11 @@ void round_copy_volumes(struct round *r, const json_t *volumes, const json_t *no
             json_object_update(all, copies);
         json_array_foreach(json_at(group, "volumes"), k, volume)
         {
-            if (rc || !json_at(copies, kube_name(volume)))
-                json_object_set_new(r->problems, kube_name(volume),
-                                    catalog_text(rc ? err.message : "its directory does not exist"));
+            if (!rc && json_at(copies, kube_name(volume)))
+                continue;
+            bool has_reason = rc || unrestored_check(local_volume_path(volume), &err);
+            json_object_set_new(r->problems, kube_name(volume),
+                                catalog_text(has_reason ? err.message : "its directory does not exist"));
         }
     }
     json_object_set(r->point, "volumes", all);
