@@ -13,6 +13,7 @@
 #include <fcntl.h>
 #include <libgen.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -98,7 +99,7 @@ int volume_snapshot_open(struct volume_snapshot *s, struct err *err)
     mem_auto char *device = dm_path(s->device);
     if (block_origin_refresh(s->origin, err))
         return err->code;
-    s->root_fd = detached_mount_open("ext4", device, "ro");
+    s->root_fd = detached_mount_open("ext4", device, "ro", MOUNT_ATTR_NODEV | MOUNT_ATTR_NOSUID);
     if (s->root_fd < 0)
         return volume_snapshot_check(s, err_set_errno(err, "mount the snapshot of %s", s->source), err);
     s->path = mem_printf("/proc/self/fd/%d%s", s->root_fd, strrchr(s->source, '/'));
