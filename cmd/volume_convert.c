@@ -113,6 +113,7 @@ int volume_convert(struct remote *remote, const void *arguments, const char *wor
         return err->code;
     output_result(json_pack("{ss ss ss}", "outcome", "Converted", "namespace", kube_namespace(claim), "claim",
                             kube_name(claim)),
-                  "the volume of the claim %s/%s is copy-on-write", kube_namespace(claim), kube_name(claim));
+                  "the volume of the claim %s/%s has been converted", kube_namespace(claim),
+                  kube_name(claim));
     return 0;
 }

@@ -1,5 +1,5 @@
 # A server comes back from its backup although one volume does not fit. No pod starts on that volume, its copy stays, and the
-# command that the restore prints brings it back.
+# command that the restore prints brings it back. A volume that has outgrown its claim is restored too.
 #
 # Tier: full
 # Areas: backup, volumes
@@ -68,3 +68,11 @@ nk 1 delete pvc large
 read -ra command <<<"$(grep -o "restore pvc/large .*" <<<"$printed")"
 katena "${command[@]}" -y
 check_equal "$(cat volumes/*/table | md5sum)" "$sum"
+
+echo "a directory that has more than an image of its claim would hold"
+mount -o remount,size=200M volumes
+nk 1 annotate pv "$(nk 1 get pvc small -o 'jsonpath={.spec.volumeName}')" kept.katena.io/copyOnWrite=true katena.io/image-format=ext4
+sum=$(nk 1 exec small -- sh -c 'head -c 20000000 /dev/urandom >/v/grown; md5sum </v/grown')
+katena backup now
+katena restore pvc/small -n default --as again -y
+check_equal "$(md5sum <"$(nk 1 get pv "$(nk 1 get pvc again -o 'jsonpath={.spec.volumeName}')" -o 'jsonpath={..path}')/grown")" "$sum"

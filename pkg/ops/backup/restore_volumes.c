@@ -12,6 +12,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "object/storage.h"
+#include "volume/cow/cow.h"
 #include "volume/local/local_volume_plan.h"
 #include "volume/local/path_link.h"
 #include "volume/local/size_limit.h"
@@ -67,8 +68,10 @@ static int fill_volume(struct restore *r, const json_t *volume, const json_t *co
         return 0;
     if (!restore_is_free(path))
         return err_set(err, ERR_EXISTS, "%s is not empty, and a restore overwrites nothing", path);
-    int rc = copy_folder_back(r->vault, copy, real ?: path, err)
-                 ?: restore_note_arrival(r, path, json_str_or_empty(copy, "pack"), err);
+    int rc = copy_folder_back(r->vault, copy, real ?: path, err);
+    if (rc && cow_replace_full_image(volume, err))
+        rc = copy_folder_back(r->vault, copy, path, err);
+    rc = rc ?: restore_note_arrival(r, path, json_str_or_empty(copy, "pack"), err);
     if (rc && !is_about_target(rc)) {
         json_object_set_new(r->paths, path, json_true());
         remove_partial_data(volume);

@@ -17,6 +17,7 @@
 #include "helpers/node_features.h"
 #include "object/storage.h"
 #include "volume/claim_volume.h"
+#include "volume/cow/cow.h"
 #include "volume/local/local_volume_plan.h"
 #include "volume/local/path_link.h"
 #include "volume/local/size_limit.h"
@@ -134,6 +135,8 @@ static int fill(struct service_request *r, json_t *volume, const char *limit, st
     rc = rc ?: file_replace_durably(marker, "", 0, err);
     rc = rc ?: size_limit_make(volume, limit, err) ?: size_limit_open(volume, err);
     rc = rc ?: remove_contents(path, err) ?: copy_folder_back(&r->vault, json_at(r->question, "copy"), path, err);
+    if (rc && cow_replace_full_image(volume, err))
+        rc = copy_folder_back(&r->vault, json_at(r->question, "copy"), path, err);
     if (rc && (size_limit_end(volume, &(struct err){0}) || tree_remove(path) != 0))
         return rc;
     return (!unlink(marker) && flow_sync(r->destination)) || rc
