@@ -3,6 +3,7 @@
  * sources. The API, the controllers and the node's storage are real; the test plays the pod, which writes for
  * as long as it exists.
  *
+ * Tier: full
  * Areas: volumes
  */
 #include "controllers_fixture.h"

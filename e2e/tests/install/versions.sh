@@ -78,8 +78,8 @@ programs() {
 }
 
 echo "no node of the first release is left, then there is one again"
-before='[0,8,["node2"],[["node1",8,false],["node2",0,true],["node3",8,true]]]'
-after='[0,8,[],[["node1",8,false],["node2",8,true],["node3",8,true]]]'
+before='[0,9,["node2"],[["node1",9,false],["node2",0,true],["node3",9,true]]]'
+after='[0,9,[],[["node1",9,false],["node2",9,true],["node3",9,true]]]'
 wait_equal 30 "$before" programs
 check_fails "an earlier release runs on node2 (0.1.0)" upgrade finish
 change_program() { # NODE PROGRAM
@@ -104,7 +104,7 @@ for command in "token create --agent" "certificate rotate-ca" "committee enable"
     check_fails "an earlier release has run in this cluster" "$KATENA" $command --data-dir "$(net_dir 3)"
 done
 upgrade finish
-wait_equal 30 "${after/0/8}" programs
+wait_equal 30 "${after/0/9}" programs
 check_contains "$(upgrade status)" "The upgrade is finished."
 check_fails "the cluster already has feature level 9" upgrade finish
 change_program 2 "$first_release"

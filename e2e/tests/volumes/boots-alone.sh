@@ -23,9 +23,9 @@ wait_equal 120 2 runs_on 1
 nk 1 uncordon node1
 path_of() { nk 1 get pv "$(nk 1 get pvc "$1" -o 'jsonpath={.spec.volumeName}')" -o 'jsonpath={.spec.local.path}{.spec.hostPath.path}'; }
 nk 1 wait --for=condition=Ready pod/writer --timeout 60s
-before=$(wait_for 60 copied 1 1 0 >/dev/null && newest_copy 1)
-in_db 1 "echo order >/data/orders"
-wait_for 60 copied 1 1 "$before"
+in_db 1 "until [ -s /data/starts ]; do sleep 0.1; done; dd if=/dev/urandom of=/data/orders bs=1M count=1"
+has_last_write() { nk 1 get pv -o json | jq -e '.items[].metadata.annotations["katena.io/copies"] // empty | fromjson | any(.on[]?; .bytes >= 1048576)'; }
+wait_for 60 has_last_write
 old=$(path_of data-db-0) files=$(path_of files)
 
 net_agent_power_off 2 TERM

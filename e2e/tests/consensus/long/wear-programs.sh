@@ -14,7 +14,7 @@ runs+=($!)
 for run in "${runs[@]}"; do wait "$run"; done
 grep . new.txt old.txt
 # Only a program's write raises the level.
-check_equal "$(jq .level new/upgrade.json)" 8
+check_equal "$(jq .level new/upgrade.json)" 9
 
 is_true() { awk "BEGIN {exit !($1)}" || fail "not true: $1"; }
 read -r kib flushes _ <new.txt

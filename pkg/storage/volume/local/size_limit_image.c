@@ -128,10 +128,11 @@ static int image_grow(const struct size_limit_place *place, int64_t bytes, struc
 {
     mem_auto char *image = beside(place, ".img"), *point = beside(place, "");
     struct stat st;
-    if (image_open(place, err) || allocate(place, image, bytes, MAY_PURGE_TRASH, err) ||
-        ext4_check_growable(err))
+    if (image_open(place, err) || allocate(place, image, bytes, MAY_PURGE_TRASH, err))
         return err->code;
     loop_image_refresh_all(image);
+    if (ext4_check_growable(err))
+        return err->code;
     return stat(image, &st) == 0 ? ext4_grow(point, (uint64_t)st.st_size, err)
                                  : err_set_errno(err, "stat %s", image);
 }

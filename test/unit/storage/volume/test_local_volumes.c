@@ -70,15 +70,42 @@ static void test_only_its_own_directory(void **state)
     assert_false(local_volume_has_own_directory(nameless));
 }
 
+/* "ext4", "btrfs", or "refused". */
+static const char *format_at(uint32_t level, const char *mode, const char *class_text)
+{
+    struct err err = {0};
+    json_auto_t *claim =
+        jq("{'spec':{'accessModes':['%s'],'resources':{'requests':{'storage':'1Gi'}}}}", mode);
+    json_auto_t *class = jq("%s", class_text),
+                *volume = local_volume_new(claim, class, "/storage", "node", &err);
+    assert_non_null(volume);
+    return local_volume_fit_level(volume, class, level, &err) ? "refused"
+           : storage_has_ext4(volume)                         ? "ext4"
+                                                              : "btrfs";
+}
+
+static void test_ext4_waits_for_its_feature_level(void **state)
+{
+    (void)state;
+    static const char *const cases[][3] = {
+        {"ReadWriteOnce", "{'parameters':{'copyOnWrite':'true'}}", "btrfs"},
+        {"ReadWriteOnce", "{'provisioner':'" STORAGE_MIRRORED "'}", "btrfs"},
+        {"ReadWriteMany", "{}", "btrfs"},
+        {"ReadWriteMany", "{'parameters':{'sizeLimit':'Always'}}", "refused"},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        assert_string_equal(format_at(STORAGE_COW_LEVEL - 1, cases[i][0], cases[i][1]), "refused");
+        assert_string_equal(format_at(STORAGE_COW_LEVEL, cases[i][0], cases[i][1]), cases[i][2]);
+        assert_string_equal(format_at(STORAGE_EXT4_LEVEL, cases[i][0], cases[i][1]), "ext4");
+    }
+}
+
 static void test_what_cannot_be_made(void **state)
 {
     (void)state;
     struct err err = {0};
     assert_null(make(CLAIM(",'volumeMode':'Block'"), "{}", &err));
     assert_string_equal(err.message, "rancher.io/local-path does not support block volume provisioning");
-    assert_null(
-        make("{'spec':{'accessModes':['ReadWriteMany']}}", "{'parameters':{'sizeLimit':'Always'}}", &err));
-    assert_non_null(strstr(err.message, "several nodes"));
     assert_null(make(CLAIM(""), "{'parameters':{'nodePath':'here'}}", &err));
     assert_null(make(CLAIM(""), "{'parameters':{'nodeAffinityKey':'x'}}", &err));
     assert_string_equal(err.message,
@@ -494,6 +521,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_only_its_own_directory),
     cmocka_unit_test(test_a_new_volume),
     cmocka_unit_test(test_what_cannot_be_made),
+    cmocka_unit_test(test_ext4_waits_for_its_feature_level),
     cmocka_unit_test(test_when_data_goes),
     cmocka_unit_test(test_group_of_a_volume),
     cmocka_unit_test(test_group_of_a_deep_volume),
