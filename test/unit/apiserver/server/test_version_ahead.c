@@ -24,6 +24,15 @@ static void serve(struct api_fixture *f, struct cluster_node *node)
     api_fixture_serve(f);
 }
 
+static bool near_is_final(struct cluster *cluster, void *arg)
+{
+    struct ledger_state state;
+    (void)arg;
+    ledger_state(cluster->nodes[0].ledger, &state);
+    return !state.pending && state.final_height == state.head_height;
+}
+
+/* The version is final, so no block that far has made meanwhile can replace it. */
 static void sides_open(struct sides *s, int64_t patience_us)
 {
     *s = (struct sides){.cluster = cluster_new_bare(3)};
@@ -36,6 +45,7 @@ static void sides_open(struct sides *s, int64_t patience_us)
         api_ok(&s->near, 201, API_CREATE, "configmaps", "default", "", "{\"metadata\":{\"name\":\"new\"}}");
     s->version = mem_strdup(json_str(made, "metadata", "resourceVersion"));
     json_decref(made);
+    assert_true(cluster_wait(near_is_final, s->cluster, NULL));
 }
 
 static void sides_close(struct sides *s)
