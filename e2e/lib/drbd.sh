@@ -272,12 +272,15 @@ disk_fails() {
 primary_loses_its_disk() { disk_fails "$active"; }
 secondary_loses_its_disk() { disk_fails "$passive"; }
 
-# The disk completes its requests in the end, which must not crash the kernel.
+# The disk completes its requests in the end, which must not crash the kernel. DRBD loses a flush among them, so the node is rebooted.
 primary_disk_hangs() {
     echo block_set_io_throttle data 1 0 0 0 0 0 >"machine$active/monitor.in"
     began=$SECONDS
     fails_over_to "$passive"
     echo block_set_io_throttle data 0 0 0 0 0 0 >"machine$active/monitor.in"
+    on "$active" vm_wait '! grep " ro:Primary/.* ds:UpToDate" /proc/drbd'
+    power_cut "$active"
+    power_on "$active"
 }
 
 # The replicas stay connected, and the pod would tolerate that for five minutes.

@@ -25,7 +25,7 @@ static void report(struct mirror_node *n, const char *name)
     json_object_set_new(entry, "hung", json_true());
     mirror_record_set(volume, record);
     if (!client_update(n->client, &mirror_volumes, NULL, volume, NULL, &err))
-        log_warn("storage", "volume %s: the disk of its replica hangs", name);
+        log_warn("storage", "volume %s: the I/O of its replica hangs", name);
 }
 
 int64_t mirror_watch_stalls(void *node)

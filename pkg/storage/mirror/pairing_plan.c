@@ -373,9 +373,14 @@ static struct pairing_condition out_of_sync(const struct pairing_view *v)
 struct pairing_condition pairing_condition(const struct pairing_view *v)
 {
     const char *failing = reporter_of(v->record, "problem"), *retaining = reporter_of(v->record, "retained");
-    if (json_bool_at(v->record, "replicas", primary_of(v), "hung"))
-        return (struct pairing_condition){false, "ReplicaFailed",
-                                          mem_printf("On node %s: its disk hangs", primary_of(v))};
+    const char *hung =
+        json_bool_at(v->record, "replicas", primary_of(v), "hung") ? primary_of(v) : secondary_of(v);
+    if (json_bool_at(v->record, "replicas", hung, "hung"))
+        return (struct pairing_condition){
+            false, "ReplicaFailed",
+            mem_printf(
+                "On node %s: the replica's I/O hangs. Check its disk, and reboot the node if that works",
+                hung)};
     if (failing)
         return (struct pairing_condition){
             false, "ReplicaFailed",

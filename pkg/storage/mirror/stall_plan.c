@@ -1,4 +1,5 @@
-/* See stall_plan.h. A device has a line that begins "MINOR: cs:", and its counters in the next one. */
+/* See stall_plan.h. A device has a line that begins "MINOR: cs:" and ends with six flags, of which the first
+ * is "r" unless it is suspended. The next line has its counters. */
 #include "mirror/stall_plan.h"
 
 #include "base/mem.h"
@@ -6,14 +7,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The caller's; "": it has none. */
+#define FLAGS 6
+
+/* From the flags on, the caller's; "": it has none. */
 static char *counters_of(const char *status, int minor)
 {
     mem_auto char *head = mem_printf("\n%2d: cs:", minor);
     const char *line = strstr(status, head);
     line = line ? strchr(line + 1, '\n') : NULL;
     bool has_counters = line && !strncmp(line, "\n    ns:", strlen("\n    ns:"));
-    return has_counters ? mem_strndup(line, strcspn(line + 1, "\n") + 1) : mem_strdup("");
+    return has_counters ? mem_strndup(line - FLAGS, FLAGS + strcspn(line + 1, "\n") + 1) : mem_strdup("");
 }
 
 static uint64_t counter(const char *counters, const char *key)
@@ -27,7 +30,8 @@ bool stall_update(struct stall *stall, const char *status, int minor, int64_t no
     mem_auto char *counters = counters_of(status, minor);
     uint64_t completed = counter(counters, " dw:") + counter(counters, " dr:") + counter(counters, " al:") +
                          counter(counters, " bm:");
-    if (!counter(counters, " lo:"))
+    bool has_lost_request = *counters == 'r' && counter(counters, " ap:") && !counter(counters, " pe:");
+    if (!counter(counters, " lo:") && !has_lost_request)
         *stall = (struct stall){0};
     else if (!stall->since_us || completed != stall->completed)
         *stall = (struct stall){completed, now_us};

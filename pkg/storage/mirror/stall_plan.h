@@ -1,5 +1,7 @@
 /*
- * Whether the local disk of a DRBD device hangs: it has requests, and has completed none for some time. Pure.
+ * Whether the I/O of a DRBD device hangs: it has requests that do not wait for the peer, and has completed
+ * none for some time. Either its disk hangs, or DRBD 8.4 has lost a flush that the disk completed while I/O
+ * was suspended. Pure.
  */
 #ifndef KATENA_MIRROR_STALL_PLAN_H
 #define KATENA_MIRROR_STALL_PLAN_H

@@ -33,6 +33,28 @@ static void test_it_hangs_only_with_requests_and_without_progress(void **state)
     assert_false(look(&stall, 16, 8, 6 * STALL_US));
 }
 
+static bool hangs_with(const char *flags, int awaiting_peer)
+{
+    mem_auto char *status =
+        mem_printf("version: 8.4.11 (api:1/proto:86-101)\n"
+                   "1001: cs:StandAlone ro:Primary/Unknown ds:Diskless/DUnknown   %s\n"
+                   "    ns:56464 nr:0 dw:53392 dr:366926 al:21 bm:0 lo:0 pe:%d ua:0 ap:1 ep:1 wo:f oos:0\n",
+                   flags, awaiting_peer);
+    struct stall stall = {0};
+    assert_false(stall_update(&stall, status, 1001, 1));
+    return stall_update(&stall, status, 1001, 1 + STALL_US);
+}
+
+static void test_a_request_that_waits_for_nothing_hangs(void **state)
+{
+    (void)state;
+    assert_true(hangs_with("r-----", 0));
+    assert_false(hangs_with("r-----", 1));
+    assert_false(hangs_with("s-----", 0));
+}
+
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(test_it_hangs_only_with_requests_and_without_progress)};
+    cmocka_unit_test(test_it_hangs_only_with_requests_and_without_progress),
+    cmocka_unit_test(test_a_request_that_waits_for_nothing_hangs),
+};
 UNIT_MAIN(tests)
