@@ -111,7 +111,7 @@ static int rebind(struct remote *remote, const struct volume_arguments *a, const
         return err->code;
     if (strcmp(kube_uid(*changed), kube_uid(r->claim)) != 0)
         return err_set(err, ERR_CONFLICT, "the claim %s was deleted meanwhile", kube_name(r->claim));
-    if (!strcmp(json_str_or_empty(*changed, "spec", "volumeName"), old))
+    if (!strcmp(json_str_or_empty(*changed, "spec", "volumeName"), old ?: ""))
         return err_set(err, ERR_CONFLICT, "the claim keeps its volume: %s",
                        kube_annotation(volume, REBIND_ERROR) ?: "the request was withdrawn");
     return 0;

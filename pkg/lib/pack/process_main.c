@@ -111,7 +111,11 @@ static int serve_file(int fd, int place, struct buf *note, struct err *err)
 {
     flow_auto_fd int opened = -1;
     for (struct message request; (request = receive_message(note)).kind != MESSAGE_NEXT;) {
-        if (fd < 0 && (fd = opened = pack__open(place)) < 0)
+        if (fd < 0) {
+            opened = pack__open(place);
+            fd = opened;
+        }
+        if (fd < 0)
             return err_set_errno(err, "open a file");
         if (request.kind == MESSAGE_READ && pack_read_range(fd, request.a, request.b, send_piece, NULL, err))
             return err->code;

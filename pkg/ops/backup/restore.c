@@ -312,7 +312,7 @@ static int reserve_space(const struct restore *r)
 static int bring_large_data(struct restore *r, const json_t *volumes, const json_t *point, const json_t *node,
                             struct err *err)
 {
-    flow_auto_fd int reserved = reserve_space(r);
+    flow_auto_fd int reserved __attribute__((unused)) = reserve_space(r);
     return restore_volumes(r, volumes, json_at(point, "volumes"), err)
                ?: bring_images(r, json_at(point, "images"), node, err);
 }

@@ -34,7 +34,7 @@ static int open_file_system(const char *backing)
     if (!ext4_is_in(backing))
         return detached_mount_open("btrfs", backing, "nodiscard", 0);
     mem_auto char *device = NULL;
-    flow_auto_fd int held = ext4_open_device(backing, &device);
+    flow_auto_fd int held __attribute__((unused)) = ext4_open_device(backing, &device);
     return detached_mount_open("ext4", device, EXT4_MOUNT_OPTION, 0);
 }
 

@@ -268,8 +268,12 @@ int block_snapshot_create(dev_t origin, const char *dir, dev_t *out, struct err 
     while (table.sectors / chunk > CHUNKS_MAX)
         chunk *= 2;
     flow_auto_fd int store = open_store(dir, (table.sectors + chunk) * SECTOR, err);
-    if (store < 0 || (fstat(store, &st) != 0 && err_set_errno(err, "examine a loop device")))
+    if (store < 0)
         return -1;
+    if (fstat(store, &st) != 0) {
+        err_set_errno(err, "examine a loop device");
+        return -1;
+    }
     snprintf(table.parameters, sizeof(table.parameters), "%u:%u %u:%u N %" PRIu64, major(backing),
              minor(backing), major(st.st_rdev), minor(st.st_rdev), chunk);
     int fd = create(SNAPSHOT_PREFIX, &table, out, err);

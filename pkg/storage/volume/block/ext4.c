@@ -121,7 +121,7 @@ static int mount_through_origin(const char *image, const char *point, bool noati
     flow_auto_fd int held_loop = loop_image_open(image, &loop, err);
     if (held_loop < 0)
         return ERR_METHOD;
-    flow_auto_fd int held_origin = ext4_open_device(loop, &device);
+    flow_auto_fd int held_origin __attribute__((unused)) = ext4_open_device(loop, &device);
     if (volume_make_dirs(point, 0755, err))
         return err->code;
     return mount(device, point, "ext4", noatime ? MS_NOATIME : 0, EXT4_MOUNT_OPTION) == 0

@@ -94,7 +94,7 @@ int nfs_volume_setup_shared(const struct volume_context *context, const char *na
 static void note(const char *pod_dir, const char *name)
 {
     mem_auto char *path = mem_printf("%s/nfs/%s", pod_dir, name);
-    flow_auto_fd int fd = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
+    flow_close(&(int){open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0600)});
 }
 
 static bool has_note(const char *pods, const char *uid, const char *name)

@@ -270,7 +270,7 @@ static void test_the_volume_grows_while_a_snapshot_is_read(void **state)
 static void test_a_mount_that_is_still_in_use_is_shared_by_the_next(void **state)
 {
     (void)state;
-    struct stat old, new;
+    struct stat old = {0}, new = {0};
     make();
     write_table('a');
     int held = open_table(h.volume, O_RDONLY);
