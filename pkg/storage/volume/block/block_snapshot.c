@@ -223,7 +223,7 @@ int block_origin_allow_discards(dev_t origin, struct err *err)
 int block_origin_version(dev_t origin, char *text, size_t size, struct err *err)
 {
     struct dm_device device;
-    uint64_t written;
+    uint64_t written = 0;
     if (!dm_read_table(origin, &device))
         return err_set_errno(err, "examine dm-%u", minor(origin));
     if (read_number(origin, "stat", STAT_WRITTEN_SECTORS, &written, err))
