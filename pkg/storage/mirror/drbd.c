@@ -19,7 +19,8 @@
 /* The kernel runs this for its handlers. Status 0 permits a resync, and leaves a fenced primary suspended. */
 #define HELPER "/bin/true"
 
-#define VERIFY_OPTION "--verify-alg=sha256"
+/* Every block is read after each boot, so this has to be cheap on a small board. */
+#define VERIFY_OPTION "--verify-alg=crc32c"
 #define SECTOR 512
 
 #define RUN(err, ...) host_program_run((const char *[]){__VA_ARGS__, NULL}, 0, err)
