@@ -24,11 +24,9 @@ static const struct {
     const char *name;
     const char *sign; /* exists if it is loaded or built in */
 } modules[] = {
-    {EXT4, "loop", "/sys/module/loop"},
-    {SNAPSHOTS, "dm-snapshot", "/sys/module/dm_snapshot"},
-    {DRBD, "btrfs", "/sys/fs/btrfs"},
-    {DRBD, "drbd", "/sys/module/drbd"},
-    {DRBD, "wireguard", "/sys/module/wireguard"},
+    {EXT4, "loop", "/sys/module/loop"},         {SNAPSHOTS, "dm-snapshot", "/sys/module/dm_snapshot"},
+    {DRBD, "dm-delay", "/sys/module/dm_delay"}, {DRBD, "btrfs", "/sys/fs/btrfs"},
+    {DRBD, "drbd", "/sys/module/drbd"},         {DRBD, "wireguard", "/sys/module/wireguard"},
     {NFS, "nfsv4", "/sys/module/nfsv4"},
 };
 

@@ -6,7 +6,7 @@
  *     mirror_steps.c      the steps of the state machine
  *     mirror_verify.c     comparing the replicas
  *     mirror_report.c     what the node writes to the record
- *     mirror_stalls.c     a disk that hangs
+ *     mirror_stalls.c     a disk that hangs, or a file system that has failed
  */
 #ifndef KATENA_MIRROR_MIRROR_INTERNAL_H
 #define KATENA_MIRROR_MIRROR_INTERNAL_H
@@ -34,9 +34,10 @@ extern const struct client_resource mirror_volumes;
 /* What the process remembers of a volume. Its passes own it. Times are monotonic; 0: not so. */
 struct mirror_volume {
     char *name;
-    LIST_ENTRY(mirror_volume) entry; /* under the node's lock, as are the next three */
+    LIST_ENTRY(mirror_volume) entry; /* under the node's lock, as are the next four */
     bool released;                   /* a shutdown need not wait for it */
     int minor;                       /* of its replica's device; 0: there is none */
+    char id[COW_ID_LEN + 1];         /* of its replica; "": that is not promoted */
     struct stall stall;
     atomic_bool hung;
 

@@ -6,6 +6,7 @@
 #include "object/storage.h"
 #include "volume/volume.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
 #include <unistd.h>
@@ -160,6 +161,8 @@ static void watch_disk(struct mirror_pass *p)
     struct mirror_node *n = p->node;
     int before = p->memory->minor;
     p->memory->minor = (int)json_int_or(0, p->replica.note, "minor");
+    snprintf(p->memory->id, sizeof(p->memory->id), "%s",
+             p->drbd.primary ? json_str_or_empty(p->replica.note, "id") : "");
     if (before || !p->memory->minor)
         return;
     if (!n->watches_stalls)

@@ -12,15 +12,16 @@
  *     "stale"      it was replaced by a replica that was not in sync (`katena volume promote`)
  *     "replicas"   {NODE: {"key", "address", "port": how to reach it, "token": of its last proposal, "state",
  *                  "problem", "unable": it cannot have a replica, "retained": the path of a diverged image,
- *                  "busy": it is synced and is to move, but cannot be unmounted, "hung": its disk completes
- * no requests}}
+ *                  "busy": it is synced and is to move, but cannot be unmounted, "hung": see
+ * mirror_stalls.c}}
  *
  * A replica's entry also tells whether it has been compared with the other (mirror_verify.c):
  *
- *     "attachment"  random for each time that it is attached anew; "" until the second time. Releases that
- *                   cannot verify lack it
- *     "verified"    the attachments of both when it last found them equal, and "verifiedAt": when, in Unix
- * time "unverifiedTakeover"  it has taken over before that: its fingerprint (replica.h), or ""
+ *     "attachment"          random for each time that it is attached anew; "" until the second time.
+ *                           Releases that cannot verify lack it
+ *     "verified"            the attachments of both when it last found them equal
+ *     "verifiedAt"          when that was, in Unix time
+ *     "unverifiedTakeover"  it has taken over before that: its fingerprint (replica.h), or ""
  *
  * and the servers these (pairing_plan.h):
  *

@@ -376,11 +376,10 @@ struct pairing_condition pairing_condition(const struct pairing_view *v)
     const char *hung =
         json_bool_at(v->record, "replicas", primary_of(v), "hung") ? primary_of(v) : secondary_of(v);
     if (json_bool_at(v->record, "replicas", hung, "hung"))
-        return (struct pairing_condition){
-            false, "ReplicaFailed",
-            mem_printf(
-                "On node %s: the replica's I/O hangs. Check its disk, and reboot the node if that works",
-                hung)};
+        return (struct pairing_condition){false, "ReplicaFailed",
+                                          mem_printf("On node %s: the replica's I/O hangs or fails. Check "
+                                                     "its disk, and reboot the node if that works",
+                                                     hung)};
     if (failing)
         return (struct pairing_condition){
             false, "ReplicaFailed",

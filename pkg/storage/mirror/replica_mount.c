@@ -5,8 +5,8 @@
 #include "base/mem.h"
 #include "base/mounts.h"
 #include "codec/json.h"
+#include "mirror/flush_bypass.h"
 #include "pack/flow.h"
-#include "volume/block/block_snapshot.h"
 #include "volume/block/detached_mount.h"
 #include "volume/block/ext4.h"
 #include "volume/cow/subvolume.h"
@@ -29,13 +29,12 @@
 #define POD_DIRECTORY "*/pods/*-*-*-*-*/*"
 
 /* A mount that is not attached anywhere yet; -1: errno tells why not. */
-static int open_file_system(const char *backing)
+static int open_file_system(const struct replica *r)
 {
-    if (!ext4_is_in(backing))
-        return detached_mount_open("btrfs", backing, "nodiscard", 0);
     mem_auto char *device = NULL;
-    flow_auto_fd int held __attribute__((unused)) = ext4_open_device(backing, &device);
-    return detached_mount_open("ext4", device, EXT4_MOUNT_OPTION, 0);
+    flow_auto_fd int held __attribute__((unused)) = flush_bypass_open(r->resource.device, r->image, &device);
+    return ext4_is_in(device) ? ext4_open(device, true)
+                              : detached_mount_open("btrfs", device, "nodiscard", MOUNT_ATTR_NOATIME);
 }
 
 int replica_mount(const struct replica *r, struct err *err)
@@ -43,7 +42,7 @@ int replica_mount(const struct replica *r, struct err *err)
     mem_auto char *data = cow_data_in(r->point);
     if (volume_make_dirs(r->point, 0755, err))
         return err->code;
-    flow_auto_fd int root = open_file_system(r->resource.device);
+    flow_auto_fd int root = open_file_system(r);
     if (root < 0 || faccessat(root, strrchr(data, '/') + 1, F_OK, 0) != 0)
         return err_set(err, ERR_CORRUPT, "mount %s: %s", r->resource.device, strerror(errno));
     if (json_object_del(r->note, "unmounted") == 0 && replica_save(r, err))
@@ -61,7 +60,7 @@ static int unmount_and_demote(const struct replica *r, bool force, struct err *e
     if (loop_image_unmount(r->point, force ? MNT_DETACH : 0, err))
         return err->code;
     mkdir(r->point, 0755);
-    block_release(r->resource.device, force);
+    flush_bypass_release(r->resource.device, force);
     return drbd_demote(&r->resource, err);
 }
 
@@ -210,6 +209,8 @@ int replica_expand(const struct replica *r, uint64_t bytes, bool is_alone, bool 
     uint64_t after = device_size(r);
     if (after < bytes) /* the peer's image has not grown yet */
         return 0;
+    if (flush_bypass_refresh(r->resource.device, err))
+        return err->code;
     int rc = is_ext4 ? ext4_grow(r->point, after, err) : grow_btrfs(r->point, err);
     *done = !rc;
     return rc;

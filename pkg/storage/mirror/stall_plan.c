@@ -9,31 +9,39 @@
 
 #define FLAGS 6
 
-/* From the flags on, the caller's; "": it has none. */
-static char *counters_of(const char *status, int minor)
+/* Both lines, the caller's; "": it has no counters. */
+static char *lines_of(const char *status, int minor)
 {
     mem_auto char *head = mem_printf("\n%2d: cs:", minor);
-    const char *line = strstr(status, head);
-    line = line ? strchr(line + 1, '\n') : NULL;
-    bool has_counters = line && !strncmp(line, "\n    ns:", strlen("\n    ns:"));
-    return has_counters ? mem_strndup(line - FLAGS, FLAGS + strcspn(line + 1, "\n") + 1) : mem_strdup("");
+    const char *first = strstr(status, head), *second = first ? strchr(first + 1, '\n') : NULL;
+    bool has_counters = second && !strncmp(second, "\n    ns:", strlen("\n    ns:"));
+    return has_counters ? mem_strndup(first + 1, (size_t)(second - first) + strcspn(second + 1, "\n"))
+                        : mem_strdup("");
 }
 
-static uint64_t counter(const char *counters, const char *key)
+static uint64_t counter(const char *lines, const char *key)
 {
-    const char *at = strstr(counters, key);
+    const char *at = strstr(lines, key);
     return at ? strtoull(at + strlen(key), NULL, 10) : 0;
 }
 
-bool stall_update(struct stall *stall, const char *status, int minor, int64_t now_us)
+/* New requests also wait while the two exchange their bitmaps. */
+static bool waits_for_peer(const char *lines)
 {
-    mem_auto char *counters = counters_of(status, minor);
-    uint64_t completed = counter(counters, " dw:") + counter(counters, " dr:") + counter(counters, " al:") +
-                         counter(counters, " bm:");
-    bool has_lost_request = *counters == 'r' && counter(counters, " ap:") && !counter(counters, " pe:");
-    if (!counter(counters, " lo:") && !has_lost_request)
+    const char *end = strchr(lines, '\n');
+    return !end || end[-FLAGS] != 'r' || counter(lines, " pe:") || strstr(lines, " cs:WFBitMap");
+}
+
+/* Without flush_bypass.h, "ap" counts a flush that DRBD has lost. */
+bool stall_update(struct stall *stall, const struct stall_view *view)
+{
+    mem_auto char *lines = lines_of(view->status, view->minor);
+    uint64_t completed = view->completed + counter(lines, " dw:") + counter(lines, " dr:") +
+                         counter(lines, " al:") + counter(lines, " bm:");
+    bool has_other_requests = (view->in_flight || counter(lines, " ap:")) && !waits_for_peer(lines);
+    if (!counter(lines, " lo:") && !has_other_requests)
         *stall = (struct stall){0};
     else if (!stall->since_us || completed != stall->completed)
-        *stall = (struct stall){completed, now_us};
-    return stall->since_us && now_us - stall->since_us >= STALL_US;
+        *stall = (struct stall){completed, view->now_us};
+    return stall->since_us && view->now_us - stall->since_us >= STALL_US;
 }

@@ -1,8 +1,4 @@
-/*
- * Whether the I/O of a DRBD device hangs: it has requests that do not wait for the peer, and has completed
- * none for some time. Either its disk hangs, or DRBD 8.4 has lost a flush that the disk completed while I/O
- * was suspended. Pure.
- */
+/* Whether the I/O of a replica has stopped without DRBD's noticing. Pure. */
 #ifndef KATENA_MIRROR_STALL_PLAN_H
 #define KATENA_MIRROR_STALL_PLAN_H
 
@@ -17,7 +13,15 @@ struct stall {
     int64_t since_us;   /* monotonic; 0: it had no requests */
 };
 
-/* status: the text of /proc/drbd. Also updates the stall. */
-bool stall_update(struct stall *stall, const char *status, int minor, int64_t now_us);
+struct stall_view {
+    const char *status; /* the text of /proc/drbd */
+    int minor;
+    uint64_t in_flight, completed; /* requests of the device above DRBD, which also has the flushes */
+    int64_t now_us;
+};
+
+/* Whether it has requests that do not wait for the peer, and has completed none for some time. Also updates
+ * the stall. */
+bool stall_update(struct stall *stall, const struct stall_view *view);
 
 #endif

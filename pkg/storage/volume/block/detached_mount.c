@@ -12,5 +12,5 @@ int detached_mount_open(const char *type, const char *device, const char *option
         fsconfig(context, FSCONFIG_SET_FLAG, option, NULL, 0) != 0 ||
         fsconfig(context, FSCONFIG_CMD_CREATE, NULL, NULL, 0) != 0)
         return -1;
-    return fsmount(context, FSMOUNT_CLOEXEC, MOUNT_ATTR_NOATIME | attributes);
+    return fsmount(context, FSMOUNT_CLOEXEC, attributes);
 }

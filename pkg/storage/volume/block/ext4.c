@@ -1,17 +1,19 @@
 /* See ext4.h. */
 #include "volume/block/ext4.h"
 
+#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mounts.h"
 #include "pack/flow.h"
 #include "volume/block/block_snapshot.h"
-#include "volume/block/device_mapper.h"
+#include "volume/block/detached_mount.h"
 #include "volume/drivers/host_program.h"
 #include "volume/local/loop_image.h"
 #include "volume/volume.h"
 
 #include <endian.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <linux/capability.h>
 #include <string.h>
@@ -21,6 +23,8 @@
 #include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #define MIB (UINT64_C(1) << 20)
@@ -36,6 +40,8 @@
 #define BLOCKS_LOW_AT 0x04
 #define BLOCKS_HIGH_AT 0x150
 #define MAGIC_AT 0x38
+#define STATE_AT 0x3a
+#define HAS_ERRORS 0x02
 #define INCOMPATIBLE_FEATURES_AT 0x60
 #define NEEDS_RECOVERY 0x04
 
@@ -57,12 +63,17 @@ static uint64_t number_at(const unsigned char *bytes)
     return le32toh(number);
 }
 
+static bool read_superblock(const char *path, unsigned char out[EXT4_SUPERBLOCK_SIZE])
+{
+    flow_auto_fd int fd = open(path, O_RDONLY | O_CLOEXEC);
+    return fd >= 0 && pread(fd, out, EXT4_SUPERBLOCK_SIZE, EXT4_SUPERBLOCK_OFFSET) == EXT4_SUPERBLOCK_SIZE &&
+           has_magic(out);
+}
+
 uint64_t ext4_size_in(const char *path)
 {
     unsigned char superblock[EXT4_SUPERBLOCK_SIZE];
-    flow_auto_fd int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0 || pread(fd, superblock, sizeof(superblock), EXT4_SUPERBLOCK_OFFSET) != sizeof(superblock) ||
-        !has_magic(superblock))
+    if (!read_superblock(path, superblock))
         return 0;
     return (number_at(superblock + BLOCKS_HIGH_AT) << 32 | number_at(superblock + BLOCKS_LOW_AT)) * BLOCK;
 }
@@ -99,44 +110,85 @@ int ext4_format(const char *file, struct err *err)
 
 /* ---- mounting ---- */
 
-int ext4_open_device(const char *backing, char **device)
+/* The kernel notes them in the superblock, at the latest when it is next mounted. */
+static bool has_errors(const char *device)
 {
-    struct err why;
-    int fd = block_origin_open(backing, device, &why);
-    if (fd < 0 && why.code != ERR_METHOD)
-        log_warn("storage", "%s is mounted without snapshots: %s", backing, why.message);
-    if (fd < 0)
-        *device = mem_strdup(backing);
-    return fd;
+    unsigned char superblock[EXT4_SUPERBLOCK_SIZE];
+    return read_superblock(device, superblock) && superblock[STATE_AT] & HAS_ERRORS;
 }
 
-static int mount_through_origin(const char *image, const char *point, bool noatime, struct err *err)
+/* e2fsck also has a status other than 0 when it has repaired something. */
+static void repair(const char *device)
 {
-    mem_auto char *loop = NULL, *device = NULL;
+    struct err why = {0};
+    host_program_run((const char *[]){"e2fsck", "-p", device, NULL}, 0, &why);
+    if (has_errors(device))
+        log_warn("storage", "the file system on %s has errors that are not repaired: %s", device,
+                 why.message);
+}
+
+/* It is mounted before it is repaired, so that e2fsck leaves one alone that is damaged beyond that. */
+int ext4_open(const char *backing, bool noatime)
+{
+    struct err why;
+    mem_auto char *origin = NULL;
+    flow_auto_fd int held = block_origin_open(backing, &origin, &why);
+    if (held < 0 && why.code != ERR_METHOD)
+        log_warn("storage", "%s is mounted without snapshots: %s", backing, why.message);
+    unsigned attributes = noatime ? MOUNT_ATTR_NOATIME : 0;
+    const char *device = origin ?: backing;
+    int root = detached_mount_open("ext4", device, EXT4_MOUNT_OPTION, attributes);
+    if (root < 0 || !has_errors(device))
+        return root;
+    close(root);
+    repair(device);
+    return detached_mount_open("ext4", device, EXT4_MOUNT_OPTION, attributes);
+}
+
+/* ERR_METHOD: the kernel is too old for it. */
+static int open_and_attach(const char *image, const char *point, bool noatime, struct err *err)
+{
+    mem_auto char *loop = NULL;
     flow_auto_fd int lock = open(image, O_RDONLY | O_CLOEXEC);
     if (lock < 0 || flock(lock, LOCK_EX) != 0)
         return err_set_errno(err, "open %s", image);
     if (mounts_has(point))
         return 0;
-    flow_auto_fd int held_loop = loop_image_open(image, &loop, err);
-    if (held_loop < 0)
+    flow_auto_fd int held = loop_image_open(image, &loop, err);
+    if (held < 0)
         return ERR_METHOD;
-    flow_auto_fd int held_origin __attribute__((unused)) = ext4_open_device(loop, &device);
     if (volume_make_dirs(point, 0755, err))
         return err->code;
-    return mount(device, point, "ext4", noatime ? MS_NOATIME : 0, EXT4_MOUNT_OPTION) == 0
+    flow_auto_fd int root = ext4_open(loop, noatime);
+    if (root < 0 && errno == ENOSYS)
+        return ERR_METHOD;
+    return root >= 0 && move_mount(root, "", AT_FDCWD, point, MOVE_MOUNT_F_EMPTY_PATH) == 0
                ? 0
                : err_set_errno(err, "mount %s", image);
 }
 
-/* mount(8) also sets up loop devices on kernels that are too old for loop_image_open. */
 int ext4_mount_image(const char *image, const char *point, bool noatime, struct err *err)
 {
-    if (mounts_has(point))
-        return 0;
-    int rc = dm_is_available() ? mount_through_origin(image, point, noatime, err) : ERR_METHOD;
+    int rc = mounts_has(point) ? 0 : open_and_attach(image, point, noatime, err);
     const char *options = noatime ? "loop,noatime," EXT4_MOUNT_OPTION : "loop," EXT4_MOUNT_OPTION;
     return rc == ERR_METHOD ? loop_image_mount(image, point, "ext4", options, err) : rc;
+}
+
+/* Only older kernels show an ext4 with an aborted journal as read-only. */
+bool ext4_has_failed(const char *point)
+{
+    struct statvfs fs;
+    struct stat st;
+    if (statvfs(point, &fs) != 0 || stat(point, &st) != 0)
+        return false;
+    mem_auto char *number = mem_printf("/sys/dev/block/%u:%u", major(st.st_dev), minor(st.st_dev)),
+                  *device = realpath(number, NULL),
+                  *path = mem_printf("/sys/fs/ext4%s/errors_count", device ? strrchr(device, '/') : "");
+    buf_auto struct buf errors = BUF_INIT;
+    if (file_read(&errors, path, NULL) || *buf_str(&errors) == '0')
+        return fs.f_flag & ST_RDONLY;
+    flow_auto_fd int fd = open(point, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+    return fd < 0 && (errno == EROFS || errno == EIO);
 }
 
 /* ---- growing ---- */

@@ -27,11 +27,15 @@ bool ext4_is_clean(const unsigned char superblock[EXT4_SUPERBLOCK_SIZE]);
 /* The file is new, and has its size. */
 int ext4_format(const char *file, struct err *err);
 
-/* Returns a descriptor that keeps *device, the caller's, from being removed until it is mounted. That is the
- * origin of a backing device; or that device itself, and the descriptor is -1. */
-int ext4_open_device(const char *backing, char **device);
+/* As detached_mount_open, for the one on a backing device. If the kernel has noted errors in it, e2fsck first
+ * makes the repairs that are safe, for two minutes at most. */
+int ext4_open(const char *backing, bool noatime);
 /* Creates the mount point, and mounts the image there unless one is mounted. */
 int ext4_mount_image(const char *image, const char *point, bool noatime, struct err *err);
+
+/* Whether the file system at a mount point, of any type, refuses writes, as after an I/O error. It tries one
+ * only if the kernel has noted errors. */
+bool ext4_has_failed(const char *point);
 
 /* Whether this process may grow one that is mounted. */
 int ext4_check_growable(struct err *err);

@@ -338,7 +338,7 @@ static void test_a_primary_whose_disk_hangs_loses_it_to_a_current_replica(void *
     (void)state;
     json_array_append_new(pods, jq("{'metadata':{},'spec':{'nodeName':'a'}}"));
     change(jq("{'replicas':{'a':{'hung':true}}}"));
-    assert_condition("ReplicaFailed", "On node a: the replica's I/O hangs");
+    assert_condition("ReplicaFailed", "On node a: the replica's I/O hangs or fails");
     assert_string_equal(after_update("target"), "b");
     assert_true(json_bool_at(v.record, "forced"));
     change(jq("{'inSync':false}"));

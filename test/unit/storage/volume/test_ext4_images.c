@@ -168,6 +168,37 @@ static void test_the_superblock_is_clean_only_while_it_is_not_mounted(void **sta
     assert_false(is_clean());
 }
 
+static bool has_errors(void)
+{
+    unsigned char state = 0;
+    flow_auto_fd int fd = open(h.image, O_RDONLY | O_CLOEXEC);
+    posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+    assert_int_equal(pread(fd, &state, 1, EXT4_SUPERBLOCK_OFFSET + 0x3a), 1);
+    return state & 2;
+}
+
+/* The kernel does not let a file system with errors grow. */
+static void test_one_that_has_failed_is_repaired_at_its_next_mount(void **state)
+{
+    (void)state;
+    make();
+    mem_auto char *point = mem_strndup(h.image, strlen(h.image) - strlen(COW_IMAGE));
+    assert_int_equal(append(&h, 1), 0);
+    assert_false(ext4_has_failed(point));
+    mount(NULL, point, NULL, MS_REMOUNT, "abort");
+    assert_int_not_equal(append(&h, 1), 0);
+    for (int tries = 0; tries < 3000 && !ext4_has_failed(point);
+         tries++) /* a kernel thread counts the error */
+        usleep(10000);
+    assert_true(ext4_has_failed(point));
+    cow_close(h.volume);
+    assert_true(has_errors());
+    assert_int_equal(cow_open(h.volume, &error), 0);
+    flow_auto_fd int fd = open_in(h.volume, "rows");
+    assert_int_equal(lseek(fd, 0, SEEK_END), MIB);
+    assert_false(has_errors() || ext4_has_failed(point));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 static const struct CMUnitTest tests[] = {
@@ -179,5 +210,6 @@ static const struct CMUnitTest tests[] = {
     TEST(test_two_images_have_different_identities),
     TEST(test_it_grows_or_stays_as_it_is),
     TEST(test_the_superblock_is_clean_only_while_it_is_not_mounted),
+    TEST(test_one_that_has_failed_is_repaired_at_its_next_mount),
 };
 UNIT_MAIN(tests)
