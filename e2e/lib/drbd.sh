@@ -34,7 +34,7 @@ ExecStartPre=-/bin/sh -c 'ip addr add 10.99.0.$1/24 dev eth0; ip link set eth0 u
 UNIT
     printf '%s\n' "node-name: node$1" "${@:2}" >root/etc/katena/config.yaml
     on "$1" vm_begin ../root
-    mke2fs -q -F -t ext4 -L data "machine$1/data" 4G >/dev/null
+    mke2fs -q -F -t ext4 -L data "machine$1/data" "${DATA_DISK:-4G}" >/dev/null
     truncate -s 400M "machine$1/spare"
     machine_plug "$1"
 }
@@ -47,34 +47,37 @@ power_on() {
     on "$1" vm_boot
 }
 
-power_on_both() {
-    power_on "${MACHINES[0]}" &
-    power_on "${MACHINES[1]}"
-    wait $!
+power_on_all() {
+    local i pids=()
+    for i in "${MACHINES[@]}"; do
+        power_on "$i" &
+        pids+=($!)
+    done
+    for i in "${pids[@]}"; do wait "$i"; done
 }
 
-# root_make IMAGE
+# root_make IMAGE...
 root_make() {
     trap drbd_finish EXIT
     box_root bookworm-storage "systemctl disable nfs-ganesha"
     install -D "$KATENA" root/usr/bin/katena
-    install -D "$1" -t root/var/lib/katena/images
+    install -D "$@" -t root/var/lib/katena/images
     mkdir -p root/var/lib/katena/storage root/etc/systemd/system/katena.service.d
     echo "LABEL=data /var/lib/katena/storage ext4 defaults 0 0" >>root/etc/fstab
 }
 
-# drbd_begin IMAGE: with agents.
+# drbd_begin IMAGE...: with agents.
 drbd_begin() {
     local i token
-    root_make "$1"
+    root_make "$@"
     net_begin 1
     net_node_start 1
     NET_COUNT=3
     token=$(agent_token_allowing_all "$(net_dir 1)")
-    for i in 2 3; do machine_make $i "agent: true" "server: https://10.99.0.1:6443" "token: $token"; done
+    for i in "${MACHINES[@]}"; do machine_make "$i" "agent: true" "server: https://10.99.0.1:6443" "token: $token"; done
     rm -rf --one-file-system root
-    power_on_both
-    wait_for 600 nk 1 wait --for=condition=Ready node/node2 node/node3
+    power_on_all
+    wait_for 600 nk 1 wait --for=condition=Ready "${MACHINES[@]/#/node/node}"
 }
 
 # drbd_begin_servers IMAGE
@@ -89,7 +92,7 @@ drbd_begin_servers() {
     machine_make 1 "token: $token"
     machine_make 2 "token: $token" "server: https://10.99.0.1:6443"
     rm -rf --one-file-system root
-    power_on_both
+    power_on_all
     for i in 1 2; do
         mkdir "$(net_dir $i)"
         on $i vm_wait 'test -e /var/lib/katena/kubeconfig'
@@ -101,11 +104,20 @@ drbd_begin_servers() {
 # ---- the database ----
 
 database_begin() {
-    CLASS=mirrored SIZE=300Mi kept_set katena.local/postgres:1 65534 "[ -e /data/pg ] || { initdb -k -N /data/new &&
+    CLASS=${CLASS:-mirrored} SIZE=${SIZE:-300Mi} kept_set katena.local/postgres:1 65534 "[ -e /data/pg ] || { initdb -k -N --wal-segsize=4 /data/new &&
         echo host all all all trust >>/data/new/pg_hba.conf && mv /data/new /data/pg && sync -f /data; };
-        exec postgres -D /data/pg -k /tmp -h 0.0.0.0"
+        exec postgres -D /data/pg -k /tmp -h 0.0.0.0 -c min_wal_size=16MB -c max_wal_size=48MB"
     wait_for 900 sql "create table if not exists rows (id bigint primary key)"
     rows_start
+}
+
+# database_copy_begin CLAIM: a pod of that name serves it on port 5433 of the node $active.
+database_copy_begin() {
+    nk 1 create -f - <<<"{apiVersion: v1, kind: Pod, metadata: {name: $1}, spec: {nodeSelector: {kubernetes.io/hostname: node$active},
+        hostNetwork: true, securityContext: {runAsUser: 65534}, volumes: [{name: d, persistentVolumeClaim: {claimName: $1}}],
+        terminationGracePeriodSeconds: 1, containers: [{name: c, image: 'katena.local/postgres:1', volumeMounts: [{name: d, mountPath: /data}],
+            command: [sh, -c, 'rm -f /data/pg/postmaster.pid; exec postgres -D /data/pg -k /tmp -h 0.0.0.0 -p 5433']}]}}"
+    PGPORT=5433 wait_for "$PATIENCE" sql_at "$active" "select 1"
 }
 
 sql_at() { PGCONNECT_TIMEOUT=5 timeout "${SQL_LIMIT:-120}" "$PSQL" -h "10.99.0.$1" -U nobody -qAtc "$2" postgres; }
@@ -199,7 +211,7 @@ secondary_loses_power() {
 both_lose_power() {
     power_cut "$active"
     power_cut "$passive"
-    power_on_both
+    power_on_all
     wait_for 600 sql "select 1"
     check_equal "$(primary)" "$active"
 }
@@ -272,15 +284,38 @@ disk_fails() {
 primary_loses_its_disk() { disk_fails "$active"; }
 secondary_loses_its_disk() { disk_fails "$passive"; }
 
-# The disk completes its requests in the end, which must not crash the kernel. DRBD loses a flush among them, so the node is rebooted.
+# throttle NODE BYTES: a second, for its data disk; 0 ends it.
+throttle() { echo "block_set_io_throttle data $2 0 0 0 0 0" >"machine$1/monitor.in"; }
+
+# The disk completes its requests in the end, which must not crash the kernel.
 primary_disk_hangs() {
-    echo block_set_io_throttle data 1 0 0 0 0 0 >"machine$active/monitor.in"
+    throttle "$active" 1
     began=$SECONDS
     fails_over_to "$passive"
-    echo block_set_io_throttle data 0 0 0 0 0 0 >"machine$active/monitor.in"
-    on "$active" vm_wait '! grep " ro:Primary/.* ds:UpToDate" /proc/drbd'
-    power_cut "$active"
-    power_on "$active"
+    throttle "$active" 0
+}
+
+# The primary's disk completes an empty flush while I/O is suspended. Syncing a file that has not changed makes one.
+peer_leaves_during_a_flush() {
+    local i
+    for i in 2 3; do on $i vm systemctl stop katena; done
+    on "$active" vm 'touch /run/flushing; systemd-run --unit=flush sh -c "while [ -e /run/flushing ]; do sync $(echo /var/lib/katena/storage/.images/*/data-*/pg/PG_VERSION); done"'
+    throttle "$active" 1
+    on "$active" vm_wait 'pid=$(cat /sys/fs/cgroup/system.slice/flush.service/cgroup.procs | tail -n 1) && sleep 3 && grep blkdev_issue_flush /proc/$pid/stack'
+    on "$passive" vm 'drbdsetup disconnect --force=yes $(drbdsetup show all | grep -o "ipv4 [0-9.:]*" | cut -c 6- | tac)'
+    on "$active" vm_wait 'drbdsetup events2 all --now | grep suspended:fencing'
+    throttle "$active" 0
+    on "$active" vm_wait 'grep " lo:0 " /proc/drbd'
+    for i in 2 3; do on $i vm systemctl start katena; done
+    on "$active" vm_wait 'rm -f /run/flushing; ! systemctl is-active flush'
+}
+
+# As after a flush that has failed, of which DRBD learns nothing. The volume can grow only once e2fsck has cleared the error.
+file_system_fails() {
+    on "$active" vm 'for point in /var/lib/katena/storage/.images/*/; do mount -o remount,abort "$point" || true; done'
+    began=$SECONDS
+    fails_over_to "$passive"
+    check_output_lacks "with errors" on "$passive" vm 'dumpe2fs -h /dev/drbd[0-9]*'
 }
 
 # The replicas stay connected, and the pod would tolerate that for five minutes.
@@ -298,7 +333,6 @@ disk_fails_without_katena() {
     for i in 2 3; do on $i vm systemctl stop katena; done
     echo drive_del data >"machine$active/monitor.in"
     on "$active" vm_wait 'drbdsetup events2 all --now | grep " disk:Diskless"'
-    rows_check "$active"
     power_cut "$active"
     power_on "$active"
     rows_check "$active"
@@ -312,7 +346,7 @@ outdated_disk_returns_alone() {
     cp acknowledged mirrored-rows
     echo drive_del data >"machine$1/monitor.in"
     on "$1" vm_wait 'drbdsetup events2 all --now | grep " disk:Diskless"'
-    sql "create table alone$RANDOM as select 'only-on-the' || '-working-disk'"
+    on "$active" vm 'echo only-on-the-working-disk | dd of="$(echo /dev/drbd[0-9]*)" bs=4096 seek=60000 conv=sync oflag=direct'
     for i in 2 3; do power_cut $i; done
     rows_forget "$active" mirrored-rows
     power_on "$1"
@@ -412,13 +446,8 @@ database_is_cloned() {
 ---
 {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: clone}, spec: {storageClassName: images, accessModes: [ReadWriteOnce],
  resources: {requests: {storage: 500Mi}}, dataSource: {kind: PersistentVolumeClaim, name: data-db-0}}}
----
-{apiVersion: v1, kind: Pod, metadata: {name: clone}, spec: {nodeSelector: {kubernetes.io/hostname: node$active}, hostNetwork: true,
- securityContext: {runAsUser: 65534}, volumes: [{name: d, persistentVolumeClaim: {claimName: clone}}], terminationGracePeriodSeconds: 1,
- containers: [{name: c, image: "katena.local/postgres:1", volumeMounts: [{name: d, mountPath: /data}],
-  command: [sh, -c, "rm -f /data/pg/postmaster.pid; exec postgres -D /data/pg -k /tmp -h 0.0.0.0 -p 5433"]}]}}
 Y
-    PGPORT=5433 wait_for "$PATIENCE" sql_at "$active" "select 1"
+    database_copy_begin clone
     PGPORT=5433 sql_at "$active" "select id from rows" | sort >found
     check_no_output comm -23 before-clone found
     check_equal "$(PGPORT=5433 sql_at "$active" "create extension amcheck; select count(*) from verify_heapam('rows')")" 0

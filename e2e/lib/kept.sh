@@ -17,6 +17,13 @@ kept_begin() {
     kept_class
 }
 
+# Before the servers start: they make backups into ./backup.
+backups_configure() {
+    mkdir backup
+    printf 'backup: %s\nbackup-key: "%s"\n' "$TEST_DIR/backup" "$("$KATENA" backup key)" >config.yaml
+    export KATENA_CONFIG=$TEST_DIR/config.yaml
+}
+
 kept_class() {
     nk 1 create -f - <<EOF
 apiVersion: storage.k8s.io/v1

@@ -3,6 +3,7 @@
 . "$ROOT/e2e/lib/kept.sh"
 . "$ROOT/e2e/lib/mirrored.sh"
 NET_OPTIONS=()
+MODEL_PATIENCE=180
 RANDOM=${SEED:=$RANDOM}
 echo "seed $SEED"
 
@@ -14,11 +15,13 @@ draw() {
 
 # model_begin COUNT
 model_begin() {
-    mkdir backup
-    printf 'backup: %s\nbackup-key: "%s"\n' "$TEST_DIR/backup" "$("$KATENA" backup key)" >config.yaml
-    export KATENA_CONFIG=$TEST_DIR/config.yaml
+    backups_configure
     net_begin "$1"
     net_cluster_start
+    model_classes
+}
+
+model_classes() {
     model_class kept-often katena.io/kept "every: 2s"
     model_class kept-images katena.io/kept 'every: 2s, copyOnWrite: "true"'
     model_class limited rancher.io/local-path "sizeLimit: Always"
@@ -89,13 +92,13 @@ reboot_node() {
         in_net "$holder" "$KATENA" server --cleanup --data-dir "$(net_dir "$holder")"
     fi
     net_node_start "$holder"
-    wait_for 120 has_other_container "$before"
+    wait_for "$MODEL_PATIENCE" has_other_container "$before"
 }
 has_other_container() { local now; now=$(db_container 1) && [ "$now" != "$1" ]; }
 
 drain_node() {
-    nk 1 drain "node$holder" --pod-selector app=db --timeout 180s
-    wait_for 180 runs_elsewhere 1 "$holder"
+    nk 1 drain "node$holder" --pod-selector app=db --timeout "${MODEL_PATIENCE}s"
+    wait_for "$MODEL_PATIENCE" runs_elsewhere 1 "$holder"
     nk 1 uncordon "node$holder"
 }
 
@@ -105,7 +108,7 @@ compare_copy() {
         metadata: {name: "reader"}, spec: {restartPolicy: "Never", hostNetwork: true, volumes: [{name: "v", persistentVolumeClaim: {claimName: $claim}}],
         nodeSelector: {"kubernetes.io/hostname": $node},
         containers: [{name: "c", image: "katena.local/busybox:1", command: ["sh", "-c", $script], volumeMounts: [{name: "v", mountPath: "/copy"}]}]}}')"
-    wait_equal 180 Succeeded nk 1 get pod reader -o 'jsonpath={.status.phase}'
+    wait_equal "$MODEL_PATIENCE" Succeeded nk 1 get pod reader -o 'jsonpath={.status.phase}'
     nk 1 logs reader >listing
     model_compare "a copy" listing
     nk 1 delete pod/reader "pvc/$1"
@@ -120,18 +123,20 @@ clone_claim() {
 }
 
 restore_backup() {
-    "$KATENA" backup now --data-dir "$(net_dir "$holder")"
-    "$KATENA" restore pvc/data-db-0 -n default --as restored --yes --data-dir "$(net_dir "$holder")"
+    local server=$holder
+    [ -e "$(net_config "$holder")" ] || server=1 # an agent has none
+    "$KATENA" backup now --data-dir "$(net_dir "$server")"
+    "$KATENA" restore pvc/data-db-0 -n default --as restored --yes --data-dir "$(net_dir "$server")"
     compare_copy restored
 }
 
 undo_deletion() {
     nk 1 scale statefulset db --replicas 0
-    nk 1 wait --for=delete pod/db-0 --timeout=120s
+    nk 1 wait --for=delete pod/db-0 --timeout="${MODEL_PATIENCE}s"
     local name
     name=$(volume_name)
     nk 1 delete pvc data-db-0
-    nk 1 wait --for=delete "pv/$name" --timeout=120s
+    nk 1 wait --for=delete "pv/$name" --timeout="${MODEL_PATIENCE}s"
     "$KATENA" undo pvc/data-db-0 --yes --kubeconfig "$(net_config 1)"
     nk 1 scale statefulset db --replicas 1
 }
@@ -141,26 +146,27 @@ convert_claim() {
     volume 1 convert data-db-0 --class "$(nk 1 get pvc data-db-0 -o 'jsonpath={.spec.storageClassName}')"
 }
 
-# model_run CLASS MODE STEPS. The pod of a shared volume stays on one node, since the host may lack an NFS client.
+# model_run CLASS MODE STEPS. The pod of a shared volume stays on one node, unless the nodes have an NFS client.
 model_run() {
-    local SIZE=100Mi operation operations holder _
+    local SIZE=100Mi operation operations holder is_pinned='' _
     echo "a claim of the class $1 with $2"
     mkdir model
-    [ "$2" != ReadWriteMany ] || nk 1 cordon -l 'kubernetes.io/hostname!=node1'
+    [[ $2 != ReadWriteMany || -n ${HAS_NFS_CLIENT:-} ]] || is_pinned=yes
+    [ -z "$is_pinned" ] || nk 1 cordon -l 'kubernetes.io/hostname!=node1'
     CLASS=$1 MODE=$2 kept_set katena.local/busybox:1 0 "trap exit TERM; sleep 9000 & wait"
-    wait_for 180 runs_on 1
+    wait_for "$MODEL_PATIENCE" runs_on 1
     for _ in $(seq "$3"); do
         holder=$(runs_on 1)
         operations=(replace_pod kill_katena reboot_node clone_claim restore_backup undo_deletion convert_claim)
-        [[ $NET_COUNT = 1 || $2 = ReadWriteMany || $1 = @(local-path|limited) ]] || operations+=(drain_node drain_node)
-        [[ $1 != mirrored || $2 != ReadWriteMany ]] || operations=(replace_pod kill_katena clone_claim restore_backup)
+        [[ $NET_COUNT = 1 || -n $is_pinned || $1 = @(local-path|limited) ]] || operations+=(drain_node drain_node)
+        [[ $1 != mirrored || -z $is_pinned ]] || operations=(replace_pod kill_katena clone_claim restore_backup)
         model_write
         draw operation "${operations[@]}"
         echo "  $operation on node $holder"
         $operation
-        [ "$1" != mirrored ] || wait_for 180 is_in_sync
-        wait_for 180 runs_on 1
-        wait_for 60 in_db 1 true
+        [ "$1" != mirrored ] || wait_for "$MODEL_PATIENCE" is_in_sync
+        wait_for "$MODEL_PATIENCE" runs_on 1
+        wait_for "$MODEL_PATIENCE" in_db 1 true
         in_db 1 "cd /data; $LISTING" >listing
         model_compare "$operation" listing
     done

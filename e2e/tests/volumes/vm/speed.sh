@@ -1,5 +1,6 @@
 # A benchmark, which no suite runs. It compares a mirrored volume with DRBD set up by hand, and the pods' WireGuard with
-# a device set up by hand, in alternating rounds on the same two machines. It also measures a volume's memory.
+# a device set up by hand, in alternating rounds on the same two machines. It also measures a volume's memory, and
+# what it writes to the disk.
 # The machines are emulated and their disks do not wait, so the ratios are those of processor time.
 #
 # Tier: manual
@@ -7,7 +8,7 @@
 # Tools: vm-storage
 # shellcheck disable=SC2016 # commands of the machines' shell
 . "$ROOT/e2e/lib/drbd.sh"
-ROUNDS=5 ROUND_S=10 VOLUMES=6
+ROUNDS=5 ROUND_S=10 VOLUMES=6 COMMITS=1000
 NET_OPTIONS+=(--flannel-backend wireguard-native)
 MACHINE_OPTIONS=(-drive "file=spare,format=raw,if=none,id=spare,cache=unsafe" -device "virtio-blk-pci,drive=spare")
 drbd_begin "$ROOT/build/images/apps/postgres.tar"
@@ -63,11 +64,39 @@ pgbench_at() { "$(dirname "$PSQL")/pgbench" -h "10.99.0.$active" -p "${port[$1]}
 transactions() { pgbench_at "$1" -n -c 4 -T $ROUND_S | awk '$1 == "tps" { print $3 }'; }
 wireguard_by_hand
 drbd_by_hand
-pod hand "$active" "initdb -k -N /data/pg && echo host all all all trust >>/data/pg/pg_hba.conf &&
-    exec postgres -D /data/pg -k /tmp -h 0.0.0.0 -p 5433" "{name: d, hostPath: {path: /hand}}" "{name: d, mountPath: /data}" true
+pod hand "$active" "initdb -k -N --wal-segsize=4 /data/pg && echo host all all all trust >>/data/pg/pg_hba.conf &&
+    exec postgres -D /data/pg -k /tmp -h 0.0.0.0 -p 5433 -c min_wal_size=16MB -c max_wal_size=48MB" "{name: d, hostPath: {path: /hand}}" "{name: d, mountPath: /data}" true
 for kind in katena hand; do wait_for "$PATIENCE" pgbench_at $kind -iq -s 4; done
 compare pgbench transactions
 nk 1 delete pod hand
+
+# written COMMAND...: the KiB that it has caused on the disk of the primary's volumes.
+written() {
+    local before
+    sectors() { on "$active" vm 'sync; cat /sys/block/vda/stat' | awk '{ print $7 }'; }
+    before=$(sectors)
+    "$@" >/dev/null
+    echo $((($(sectors) - before) / 2))
+}
+# wear NAME PARAMETERS: of pgbench on a local volume.
+wear() {
+    nk 1 create -f - <<<"{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: $1}, provisioner: rancher.io/local-path,
+        volumeBindingMode: WaitForFirstConsumer, parameters: {$2}}"
+    nk 1 create -f - <<<"{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: $1},
+        spec: {storageClassName: $1, accessModes: [ReadWriteOnce], resources: {requests: {storage: 300Mi}}}}"
+    pod "$1" "$active" "initdb -k -N --wal-segsize=4 /data/pg && echo host all all all trust >>/data/pg/pg_hba.conf &&
+        exec postgres -D /data/pg -k /tmp -h 0.0.0.0 -p 5433 -c min_wal_size=16MB -c max_wal_size=48MB" \
+        "{name: d, persistentVolumeClaim: {claimName: $1}}" "{name: d, mountPath: /data}" true
+    wait_for "$PATIENCE" pgbench_at hand -iq -s 4
+    echo "$1: $(commits hand) KiB for $COMMITS transactions"
+    nk 1 delete "pod/$1" "pvc/$1"
+}
+checkpoint() { PGPORT=${port[$1]} sql_at "$active" checkpoint; }
+commit_and_checkpoint() { pgbench_at "$1" -n -t $COMMITS && checkpoint "$1"; }
+commits() { checkpoint "$1" && written commit_and_checkpoint "$1"; }
+echo "mirrored: $(commits katena) KiB for $COMMITS transactions"
+wear directory ''
+wear image 'copyOnWrite: "true"'
 
 for i in 2 3; do
     pod "pod$i" $i "exec sleep 9000"
