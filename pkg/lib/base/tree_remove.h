@@ -6,6 +6,7 @@
 
 /* Removes a file, or a directory with all that is below it; nothing there is fine. No other file system is
  * entered: a mount point is EBUSY. However deep the directories are, it takes neither stack nor descriptors.
+ * Subvolumes of btrfs go too, also read-only ones, and so do immutable and append-only files.
  * Returns -1 with errno set when something stays. */
 int tree_remove(const char *path);
 
