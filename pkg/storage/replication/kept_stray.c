@@ -162,8 +162,11 @@ static int mind_stray(struct kept_pass *p, const char *path, const json_t *note,
     }
     if (json_at(p->view.state, "displaced", path) && json_at(note, "origin"))
         withdraw_events(p);
+    mem_auto char *doomed = kept_unfinished_path(p);
     if (faccessat(AT_FDCWD, path, F_OK, AT_SYMLINK_NOFOLLOW) == 0 || errno != ENOENT)
         rc = settle(p, path, note, err);
+    else /* its removal may have failed, or been interrupted */
+        rc = cow_remove(doomed, err);
     if (!rc)
         kept_note_remove(path);
     p->due_us = rc ? p->due_us : clock_mono_us();

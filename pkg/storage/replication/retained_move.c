@@ -6,12 +6,12 @@
 #include "replication/replication_internal.h"
 
 #include "base/mem.h"
-#include "base/tree_remove.h"
 #include "blob/bandwidth.h"
 #include "pack/disk_reserve.h"
 #include "pack/isolated.h"
 #include "replication/baseline.h"
 #include "replication/retained_plan.h"
+#include "volume/cow/cow.h"
 #include "volume/volume.h"
 
 #include <unistd.h>
@@ -97,14 +97,13 @@ int retained_fetch(struct kept_pass *p, struct err *err)
 {
     mem_auto char *from = mem_strdup(local_volume_node(p->view.volume)), *path = kept_new_path(p);
     mem_auto char *unfinished = kept_unfinished_path(p);
-    tree_remove(unfinished);
-    int rc = download(p, unfinished, err);
+    int rc = cow_remove(unfinished, err) ?: download(p, unfinished, err);
     mem_auto char *id = rc ? NULL : kept_id_of(p, unfinished);
     json_auto_t *note = kept_note(p->view.volume, id, false);
     if (!rc && !id)
         rc = err_set(err, ERR_IO, "cannot read %s", unfinished);
     rc = rc ?: kept_put_in_place(p, unfinished, path, note, err);
-    tree_remove(unfinished);
+    cow_remove(unfinished, &(struct err){0});
     rc = rc ?: name_directory(p, path, id, err);
     if (rc)
         return err_wrap(err, "fetch the volume from node %s", from);

@@ -417,6 +417,22 @@ static void a_stray_that_cannot_be_set_aside_keeps_its_note_and_the_events(void 
     end_pass();
 }
 
+static void an_interrupted_removal_of_a_stray_is_completed(void **state)
+{
+    (void)state;
+    begin_pass("b");
+    mem_auto char *stray = kept_new_path(&pass), *doomed = kept_unfinished_path(&pass);
+    json_auto_t *note = kept_note(pass.view.volume, NULL, false);
+    assert_int_equal(mkdir(doomed, 0700), 0);
+    put_rows(doomed, "left");
+    assert_int_equal(kept_note_write(stray, note, &err), 0);
+    kept.stray_since_us = clock_mono_us() - PATIENCE_US;
+    assert_int_equal(kept_mind_strays(&pass, &err), 0);
+    assert_null(kept_note_read(stray));
+    assert_int_equal(access(doomed, F_OK), -1);
+    end_pass();
+}
+
 /* A failure removes the directory, so it must not be one of the user's. */
 static void a_replica_is_not_extracted_into_an_existing_directory(void **state)
 {
@@ -442,6 +458,7 @@ static const struct CMUnitTest tests[] = {
     TEST(a_stale_directory_is_restored_and_its_data_retained_whichever_sync_fails),
     TEST(a_stale_directory_stays_if_a_container_mounts_it_during_the_restore),
     TEST(a_stray_that_cannot_be_set_aside_keeps_its_note_and_the_events),
+    TEST(an_interrupted_removal_of_a_stray_is_completed),
     TEST(a_replica_is_not_extracted_into_an_existing_directory),
 };
 UNIT_MAIN(tests)
