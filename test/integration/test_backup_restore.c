@@ -373,6 +373,22 @@ static void test_a_volume_that_does_not_fit_is_left_out_and_the_others_come_back
     assert_int_equal(umount("volumes"), 0);
 }
 
+static void test_an_image_that_does_not_fit_is_skipped(void **state)
+{
+    (void)state;
+    back_up_and_lose_node();
+    assert_int_equal(mkdir("new", 0700) || mkdir("new/images", 0700), 0);
+    if (unshare(CLONE_NEWNS) || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) ||
+        mount("tmpfs", "new/images", "tmpfs", 0, "nr_blocks=1"))
+        skip();
+    put_file("new/images/filler", "takes the block");
+    ok(restore(LATEST));
+    assert_contains(printed, "image " IMAGE ": SKIPPED");
+    assert_int_equal(count_files("new/images/*.tar"), 0);
+    assert_file(DB_DIR "/rows", "second");
+    assert_int_equal(umount("new/images"), 0);
+}
+
 /* The directory of a static volume stays, and so does one that somebody creates. */
 static void test_the_copy_of_a_volume_that_was_left_out_is_not_replaced(void **state)
 {
@@ -492,6 +508,7 @@ static const struct CMUnitTest tests[] = {
     RESTORE_TEST(test_what_an_earlier_attempt_has_left_is_moved_aside_first),
     RESTORE_TEST(test_a_lost_image_is_skipped_and_a_lost_volume_is_left_out),
     RESTORE_TEST(test_a_volume_that_does_not_fit_is_left_out_and_the_others_come_back),
+    RESTORE_TEST(test_an_image_that_does_not_fit_is_skipped),
     RESTORE_TEST(test_the_copy_of_a_volume_that_was_left_out_is_not_replaced),
     RESTORE_TEST(test_a_backup_cannot_write_files_outside_of_pki),
     RESTORE_TEST(test_other_nodes_are_restored_to_the_time_of_the_cluster),

@@ -2,6 +2,7 @@
 #include "pack/pack_internal.h"
 
 #include "base/mem.h"
+#include "pack/write_error.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -184,7 +185,7 @@ static int write_attributes(const struct entry *e, const char *path, struct err 
         rc = flow_read_text(source_of_bytes(&left), &name, XATTR_NAME_MAX, err);
         rc = rc ?: flow_read_text(source_of_bytes(&left), &value, XATTR_SIZE_MAX, err);
         if (!rc && setxattr(path, buf_str(&name), buf_str(&value), value.len, 0) != 0)
-            rc = err_set_errno(err, "set attribute %s", buf_str(&name));
+            rc = write_error_set(err, "set attribute %s", buf_str(&name));
     }
     return rc;
 }
@@ -195,7 +196,7 @@ int entry_apply(const struct entry *e, int fd, struct err *err)
     struct fd_path path = pack__path(fd);
     const struct timespec times[] = {{.tv_nsec = UTIME_OMIT}, {(time_t)e->seconds, (long)e->nanoseconds}};
     if (fchownat(fd, "", (uid_t)e->owner, (gid_t)e->group, AT_EMPTY_PATH) != 0)
-        return err_set_errno(err, "set owner");
+        return write_error_set(err, "set owner");
     int rc = write_attributes(e, path.text, err);
     if (!rc && !S_ISLNK(e->mode) && chmod(path.text, e->mode & ALLPERMS) != 0)
         rc = err_set_errno(err, "set mode");

@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "pack/pack_internal.h"
+#include "pack/write_error.h"
 
 #include <unistd.h>
 
@@ -124,7 +125,7 @@ int pack_unpack_isolated(const char *folder, struct source from, const struct pa
     rc = relay_pack(&r, err);
     buf_free(&r.out);
     if (!rc && syncfs(p.dir) != 0)
-        rc = err_set_errno(err, "sync");
+        rc = write_error_set(err, "sync");
     if (rc && err)
         err_wrap(err, "unpack into %s", folder);
     return rc;

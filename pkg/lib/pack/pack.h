@@ -48,7 +48,8 @@ struct pack_options {
 int pack_folder(const char *folder, struct sink to, const struct pack_options *options, struct err *err);
 
 /* Into a folder that exists. What is there stays, unless the pack has its name; a mount point of such a name
- * is ERR_CONFLICT. After a failure a part is there. ERR_CORRUPT: it is no pack. ERR_TOO_LARGE: max_bytes. */
+ * is ERR_CONFLICT. After a failure a part is there. ERR_CORRUPT: it is no pack. ERR_TOO_LARGE: max_bytes, or
+ * the file system is full. */
 int pack_unpack(const char *folder, struct source from, const struct pack_options *options, struct err *err);
 
 /* Both at once, durably, and as in isolated.h. It fails once *stopping is set. */
@@ -79,7 +80,8 @@ typedef int (*pack_piece_fn)(void *arg, uint64_t offset, const char *data, size_
 int pack_read_pieces(int fd, uint64_t size, pack_piece_fn fn, void *arg, struct err *err);
 /* The same from a multiple of PACK_PIECE on. */
 int pack_read_range(int fd, uint64_t from, uint64_t size, pack_piece_fn fn, void *arg, struct err *err);
-/* Writes one into a new file that has its size, leaving holes for blocks of zeros. */
+/* Writes one into a new file that has its size, leaving holes for blocks of zeros. ERR_TOO_LARGE: the file
+ * system is full. */
 int pack_write_piece(int fd, uint64_t offset, const char *data, size_t len, struct err *err);
 /* Appends to a file whose offset is at its end, leaving such holes. fd is borrowed. */
 struct sink pack_sparse_sink(int *fd);

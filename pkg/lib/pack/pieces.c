@@ -2,6 +2,7 @@
 #include "pack/pack_internal.h"
 
 #include "base/mem.h"
+#include "pack/write_error.h"
 
 #include <errno.h>
 #include <unistd.h>
@@ -55,16 +56,26 @@ int pack_read_pieces(int fd, uint64_t size, pack_piece_fn fn, void *arg, struct 
     return pack_read_range(fd, 0, size, fn, arg, err);
 }
 
+static int write_all(int fd, const char *data, size_t len, struct err *err)
+{
+    for (size_t done = 0; done < len;) {
+        ssize_t n = write(fd, data + done, len - done);
+        if (n < 0 && errno != EINTR)
+            return write_error_set(err, "write");
+        done += n > 0 ? (size_t)n : 0;
+    }
+    return 0;
+}
+
 int pack_write_piece(int fd, uint64_t offset, const char *data, size_t len, struct err *err)
 {
-    struct sink file = sink_of_fd(&fd);
     int rc = 0;
     for (size_t from = 0, to; !rc && from < len; from = to + HOLE) {
         for (to = from; to < len && !is_zeros(data + to, at_most(HOLE, len - to));)
             to += at_most(HOLE, len - to);
         if (to > from && lseek(fd, (off_t)(offset + from), SEEK_SET) < 0)
             return err_set_errno(err, "seek");
-        rc = file.write(file.arg, data + from, to - from, err);
+        rc = write_all(fd, data + from, to - from, err);
     }
     return rc;
 }

@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "base/tree_remove.h"
+#include "pack/write_error.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -71,7 +72,7 @@ static int make_file(struct unpacking *u, int dir, const struct entry *e, struct
         return err_set(err, ERR_CORRUPT, "its contents are not in the archive");
     flow_auto_fd int fd = openat(dir, buf_str(&e->name), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0 || ftruncate(fd, (off_t)e->size) != 0)
-        return err_set_errno(err, "create");
+        return write_error_set(err, "create");
     return take_pieces(u, fd, e->size, err) ?: entry_apply(e, fd, err);
 }
 
@@ -88,7 +89,7 @@ static int make_further_name(struct unpacking *u, int dir, const struct entry *e
         at = below;
     }
     if (at < 0 || linkat(at, step, dir, buf_str(&e->name), 0) != 0)
-        return err_set_errno(err, "link to %.200s", buf_str(&e->text));
+        return write_error_set(err, "link to %.200s", buf_str(&e->text));
     return 0;
 }
 
@@ -133,7 +134,7 @@ static int take_entry(struct unpacking *u, int dir, const struct entry *e, int d
     struct stat st;
     flow_auto_fd int fd = make_node(dir, e) ? pack__step(dir, buf_str(&e->name), &st) : -1;
     if (fd < 0)
-        return err_set_errno(err, "create");
+        return write_error_set(err, "create");
     if ((st.st_mode & S_IFMT) != (e->mode & S_IFMT))
         return err_set(err, ERR_CONFLICT, "it was replaced by another file");
     return S_ISDIR(e->mode) ? fill_directory(u, fd, e, depth + 1, err) : entry_apply(e, fd, err);
@@ -217,7 +218,7 @@ int pack_unpack(const char *folder, struct source from, const struct pack_option
     flow_auto_fd int top = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     int rc = top < 0 ? err_set_errno(err, "open") : pack__unpack(top, from, options, err);
     if (!rc && options && options->durable && syncfs(top) != 0)
-        rc = err_set_errno(err, "sync");
+        rc = write_error_set(err, "sync");
     if (rc && err)
         err_wrap(err, "unpack into %s", folder);
     return rc;

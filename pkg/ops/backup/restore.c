@@ -17,6 +17,7 @@
 #include "codec/json.h"
 #include "object/storage.h"
 #include "pack/flow.h"
+#include "pack/write_error.h"
 #include "volume/local/local_volume_plan.h"
 #include "volume/local/size_limit.h"
 #include "volume/volume.h"
@@ -25,6 +26,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define MARK "%s/restoring.json"
@@ -163,7 +165,9 @@ static int save_mark(const struct restore *r, struct err *err)
     mem_auto char *mark = mem_printf(MARK, r->data_dir);
     buf_auto struct buf text = BUF_INIT;
     json_dump_buf(&text, r->paths);
-    return file_replace_durably(mark, text.data, text.len, err);
+    return file_replace_durably(mark, text.data, text.len, NULL)
+               ? write_error_set(err, "cannot write %s", mark)
+               : 0;
 }
 
 /* What an earlier restore has written: one that is unfinished, or one of another moment for a node that has
@@ -230,9 +234,9 @@ static int write_image(const struct restore *r, const char *path, const json_t *
 {
     flow_auto_fd int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd < 0 || ftruncate(fd, json_int_or(0, image, "size")) != 0)
-        return err_set_errno(err, "cannot write %s", path);
+        return write_error_set(err, "cannot write %s", path);
     int rc = copy_file_back(r->vault, json_str_or_empty(image, "file"), fd, err);
-    return rc || !fsync(fd) ? rc : err_set_errno(err, "cannot write %s", path);
+    return rc || !fsync(fd) ? rc : write_error_set(err, "cannot write %s", path);
 }
 
 static const char *image_label(const char *id, const json_t *image)
@@ -247,12 +251,11 @@ static int bring_image(struct restore *r, const char *id, const json_t *image, s
     fingerprint(name, id, strlen(id));
     mem_auto char *dir = mem_printf("%s/images", r->data_dir),
                   *path = mem_printf("%s/restored-%.16s.tar", dir, name);
-    int rc = volume_make_dirs(dir, 0700, err);
+    int rc = !mkdir(dir, 0700) || errno == EEXIST ? 0 : write_error_set(err, "cannot create %s", dir);
     if (!rc && !restore_has_arrived(r, path, json_at(image, "file")))
         rc = write_image(r, path, image, err)
                  ?: restore_note_arrival(r, path, json_str_or_empty(image, "file"), err);
-    bool is_full = rc == ERR_IO && strstr(err->message, strerror(ENOSPC));
-    bool lost = rc == ERR_CORRUPT || rc == ERR_NOT_FOUND || is_full; /* a registry may have it */
+    bool lost = rc == ERR_CORRUPT || rc == ERR_NOT_FOUND || rc == ERR_TOO_LARGE; /* a registry may have it */
     if (rc)
         unlink(path);
     fprintf(r->report, "image %s%s%s\n", image_label(id, image), rc ? ": SKIPPED, " : "",

@@ -69,7 +69,7 @@ static int fill_volume(struct restore *r, const json_t *volume, const json_t *co
     if (!restore_is_free(path))
         return err_set(err, ERR_EXISTS, "%s is not empty, and a restore overwrites nothing", path);
     int rc = copy_folder_back(r->vault, copy, real ?: path, err);
-    if (rc && cow_replace_full_image(volume, err))
+    if (rc == ERR_TOO_LARGE && cow_replace_full_image(volume))
         rc = copy_folder_back(r->vault, copy, path, err);
     rc = rc ?: restore_note_arrival(r, path, json_str_or_empty(copy, "pack"), err);
     if (rc && !is_about_target(rc)) {

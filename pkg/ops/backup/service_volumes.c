@@ -135,7 +135,8 @@ static int fill(struct service_request *r, json_t *volume, const char *limit, st
     rc = rc ?: file_replace_durably(marker, "", 0, err);
     rc = rc ?: size_limit_make(volume, limit, err) ?: size_limit_open(volume, err);
     rc = rc ?: remove_contents(path, err) ?: copy_folder_back(&r->vault, json_at(r->question, "copy"), path, err);
-    if (rc && cow_replace_full_image(volume, err))
+    /* The code is the same if the node's disk is nearly full. */
+    if (rc == ERR_TOO_LARGE && !service_keep_going(r, err) && cow_replace_full_image(volume))
         rc = copy_folder_back(&r->vault, json_at(r->question, "copy"), path, err);
     if (rc && (size_limit_end(volume, &(struct err){0}) || tree_remove(path) != 0))
         return rc;

@@ -41,10 +41,9 @@ int cow_make_image(const char *path, enum cow_format format, uint64_t bytes, str
  * NFS gives access to a whole file system. */
 int cow_make_directory(const json_t *volume, const char *path, uint64_t bytes, struct err *err);
 
-/* After a restore into that has failed. A volume that was a directory or a subvolume may have more than its
- * capacity. So if its ext4 image was too small, that is replaced by an empty plain directory, and the result
- * is true. */
-bool cow_replace_full_image(const json_t *volume, const struct err *why);
+/* After a restore has filled that. A volume that was a directory or a subvolume may have more than its
+ * capacity. So an ext4 image is replaced by an empty plain directory, and the result is true. */
+bool cow_replace_full_image(const json_t *volume);
 
 /* The image that a path leads into, the caller's; NULL: it is not such a link. */
 char *cow_image_of(const char *path);

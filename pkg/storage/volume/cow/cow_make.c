@@ -17,7 +17,6 @@
 #include "volume/local/loop_image.h"
 #include "volume/volume.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
 #include <stdio.h>
@@ -161,11 +160,11 @@ int cow_make_directory(const json_t *volume, const char *path, uint64_t bytes, s
     return rc == ERR_METHOD ? volume_make_dirs(path, 0777, err) : rc;
 }
 
-bool cow_replace_full_image(const json_t *volume, const struct err *why)
+bool cow_replace_full_image(const json_t *volume)
 {
     const char *path = local_volume_path(volume);
     struct err err;
-    if (storage_is_shared(volume) || !cow_is_ext4(path) || !strstr(why->message, strerror(ENOSPC)))
+    if (storage_is_shared(volume) || !cow_is_ext4(path))
         return false;
     log_warn("storage", "volume %s is not copy-on-write: its files exceed its capacity", kube_name(volume));
     return !cow_remove(path, &err) && !volume_make_dirs(path, 0777, &err);
