@@ -92,6 +92,7 @@ target_link_libraries(integration_retention PRIVATE katena_replication katena_he
 target_link_libraries(integration_rebind PRIVATE katena_replication)
 target_link_options(integration_rebind PRIVATE -Wl,--wrap=rebind_decide) # for its crashes
 target_link_libraries(integration_replay_mirror PRIVATE katena_mirror)
+target_link_libraries(integration_mirroring PRIVATE katena_mirror)
 foreach(program integration_agent_feeds integration_agent_relay integration_agent_sessions integration_agent_values) # see agents_fixture.h
   target_link_options(${program} PRIVATE
     -Wl,--wrap=api_partition_view,--wrap=api_majority_is_current,--wrap=api_partition_is_behind,--wrap=merge_gate_is_open)
