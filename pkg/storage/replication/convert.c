@@ -135,6 +135,5 @@ int kept_convert(struct kept_pass *p, struct err *err)
     if (!wanted)
         return 0;
     replication_copy_soon(p->keep, p->kept->name);
-    *p->kept->problem = '\0';
     return finish(p, failure, err);
 }
