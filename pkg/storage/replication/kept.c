@@ -93,15 +93,17 @@ static int find_placement(struct kept_pass *p, struct err *err)
     int rc = replication_siblings(p->keep, v->volume, v->pods, siblings, err);
     if (!json_array_size(v->pods) || rc == ERR_FORBIDDEN || storage_is_shared(v->volume)) {
         v->placement = json_incref(json_object_get(v->state, "placement")) ?: kept_placement_default();
+        v->siblings = json_incref(json_object_get(v->state, "siblings"));
         return 0;
     }
+    v->siblings = kept_sibling_names(siblings);
     v->placement = json_array();
     json_array_foreach(v->pods, i, each) kept_placement_add_pod(v->placement, each);
     json_object_foreach(siblings, name, each) kept_placement_add_volume(v->placement, each);
     return rc;
 }
 
-static int look(struct kept_pass *p, struct err *err)
+int kept_look(struct kept_pass *p, struct err *err)
 {
     struct replication *k = p->keep;
     struct kept_view *v = &p->view;
@@ -139,15 +141,27 @@ static bool has_directory(const json_t *volume)
            (!cow_open(path, &(struct err){0}) && access(path, F_OK) == 0);
 }
 
+static bool goes_on(const json_t *volume)
+{
+    return storage_is_kept(volume) && local_volume_has_own_directory(volume) && !kept_is_over(volume);
+}
+
+bool kept_is_primary(const struct kept_pass *p)
+{
+    const json_t *volume = p->view.volume;
+    return goes_on(volume) && local_volume_is_here(volume, p->keep->node) && has_directory(volume);
+}
+
 static int play_part(struct kept_pass *p, struct err *err)
 {
     struct kept *kept = p->kept;
     const json_t *volume = p->view.volume;
     bool over = volume ? kept_is_over(volume) : kept->over;
-    bool goes_on = storage_is_kept(volume) && local_volume_has_own_directory(volume) && !over;
-    if (atomic_exchange(&kept->replaced, false))
+    if (atomic_exchange(&kept->replaced, false)) {
         kept->copied_us = kept->copy_retry_us = 0;
-    if (goes_on && local_volume_is_here(volume, p->keep->node) && has_directory(volume)) {
+        *kept->problem = '\0';
+    }
+    if (kept_is_primary(p)) {
         kept->lost_since_us = kept->spare_since_us = 0;
         kept_release_space(kept);
         return kept_hold(p, err);
@@ -157,7 +171,7 @@ static int play_part(struct kept_pass *p, struct err *err)
     kept->at_rest = false;
     deadline_set(kept->deadline, DEADLINE_NONE);
     kept_flush_skip(p);
-    if (goes_on)
+    if (goes_on(volume))
         return kept_mind_copy(p, err) ?: kept_check_space(p, err) ?: kept_take_over(p, err);
     kept_release_space(kept);
     if (!over)
@@ -248,6 +262,26 @@ static void note_outcome(struct kept_pass *p, int rc, struct err *err)
         kept_tell(p, EVENT_WARNING, "VolumeNotKept", err->message);
 }
 
+void kept_pass_init(struct kept_pass *p, struct kept *kept)
+{
+    struct replication *k = kept->keep;
+    *p = (struct kept_pass){.keep = k,
+                            .kept = kept,
+                            .place = {.blobs = k->blobs, .shelf = kept->shelf, .stopping = &k->stopping},
+                            .view = {.nodes = json_object(), .live = json_object()},
+                            .flush = kept_flush_is_wanted(kept),
+                            .due_us = RECONCILE_NEVER};
+}
+
+void kept_pass_clear(struct kept_pass *p)
+{
+    const struct kept_view *v = &p->view;
+    json_t *const held[] = {v->volume,   v->state,    v->pods,  v->placement,
+                            v->siblings, v->matching, v->nodes, v->live};
+    for (size_t i = 0; i < sizeof(held) / sizeof(*held); i++)
+        json_decref(held[i]);
+}
+
 int64_t kept_pass(struct kept *kept)
 {
     struct replication *k = kept->keep;
@@ -255,18 +289,14 @@ int64_t kept_pass(struct kept *kept)
         kept->spare_since_us = 0;
         return clock_mono_us() + REPLICATION_SECOND;
     }
-    struct kept_pass p = {.keep = k,
-                          .kept = kept,
-                          .place = {.blobs = k->blobs, .shelf = kept->shelf, .stopping = &k->stopping},
-                          .view = {.nodes = json_object(), .live = json_object()},
-                          .flush = kept_flush_is_wanted(kept),
-                          .due_us = RECONCILE_NEVER};
+    struct kept_pass p;
+    kept_pass_init(&p, kept);
     if (atomic_exchange(&kept->touched, false)) /* a pod may have come and gone between two passes */
         kept->at_rest = false;
     struct err err = {0};
     bool offline = replication_members(k).offline;
     bool stores = !offline && k->role != REPLICATION_DISKLESS_SERVER;
-    int rc = offline ? observe_offline(&p, &err) : look(&p, &err);
+    int rc = offline ? observe_offline(&p, &err) : kept_look(&p, &err);
     if (!rc && !offline)
         adjust_tolerations(&p);
     if (!rc && stores)
@@ -277,11 +307,6 @@ int64_t kept_pass(struct kept *kept)
         rc = kept_convert(&p, &err) ?: retained_mind(&p, &err) ?: kept_mind_strays(&p, &err);
     note_outcome(&p, rc, &err);
     bool gone = !offline && !p.view.volume && p.due_us == RECONCILE_NEVER;
-    json_decref(p.view.volume);
-    json_decref(p.view.state);
-    json_decref(p.view.pods);
-    json_decref(p.view.placement);
-    json_decref(p.view.nodes);
-    json_decref(p.view.live);
+    kept_pass_clear(&p);
     return gone ? KEPT_GONE : p.due_us;
 }

@@ -143,6 +143,28 @@ static int note_takeover(const char *path, struct err *err)
     return kept_note_write(path, note, err);
 }
 
+static int follow_group(struct kept_pass *p, struct err *err)
+{
+    json_auto_t *group = json_object();
+    if (kept_find_group(p, group, err))
+        return err->code;
+    kept_complete_round(&p->view, group);
+    p->view.matching = kept_matching_sources(&p->view, group);
+    return 0;
+}
+
+/* The siblings take their copies from the same node, even if one with newer copies returns meanwhile. */
+static void note_source(struct kept_view *v, const json_t *copy)
+{
+    json_t *from = json_object_get(v->state, "from"), *listed;
+    const char *node;
+    json_object_foreach(json_object_get(v->state, "on"), node, listed)
+    {
+        if (listed == copy && json_array_size(v->siblings) && json_bool_at(from, "lost"))
+            json_set_str(from, "source", node);
+    }
+}
+
 static int go_on(struct kept_pass *p, struct err *err)
 {
     struct kept_view *v = &p->view;
@@ -162,6 +184,7 @@ static int go_on(struct kept_pass *p, struct err *err)
     bool whole = json_equal(json_at(copy, "id"), json_at(v->state, "last"));
     mem_auto char *text = event_text(p, copy, whole);
     kept_note_leaving(v, json_str_or_empty(copy, "id"));
+    note_source(v, copy);
     json_object_del(json_object_get(v->state, "stale"), "path");
     json_object_del(json_object_get(v->state, "displaced"), path);
     local_volume_place(v->volume, p->keep->node, path);
@@ -225,7 +248,7 @@ int kept_take_over(struct kept_pass *p, struct err *err)
     }
     if (!kept_waited(p, &kept->wanted_since_us, rank * RANK_US) || holder_may_follow(p))
         return 0;
-    int rc = go_on(p, err);
+    int rc = follow_group(p, err) ?: go_on(p, err);
     if (!rc || rc == ERR_CONFLICT || p->keep->stopping)
         return rc;
     kept_show_failed_failover(p, err->message);

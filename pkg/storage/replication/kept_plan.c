@@ -301,13 +301,15 @@ bool kept_has_successor(const json_t *volume, const json_t *nodes)
 json_t *kept_sources(const struct kept_view *v)
 {
     const char *last = kept_node_lost(v, local_volume_node(v->volume)) ? NULL : json_str(v->state, "last");
-    json_t *names = newest_first(v);
-    for (size_t i = json_array_size(names); i-- > 0;) {
+    json_auto_t *names = newest_first(v);
+    json_t *sources = json_array();
+    for (size_t i = 0, matching = 0; i < json_array_size(names); i++) {
         const char *name = json_or_empty_(json_array_get(names, i));
-        if (!json_object_get(v->live, name) || (last && !says(json_at(v->state, "on", name), "id", last)))
-            json_array_remove(names, i);
+        if (json_object_get(v->live, name) && (!last || says(json_at(v->state, "on", name), "id", last)))
+            json_array_insert(sources, json_at(v->matching, name) ? matching++ : json_array_size(sources),
+                              json_array_get(names, i));
     }
-    return names;
+    return sources;
 }
 
 /* Only these agents take part in a comparison: any other could claim the most changes. */

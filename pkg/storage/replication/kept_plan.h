@@ -9,14 +9,16 @@
  *                  "bytes" and "storedBytes": its size when restored, and as blobs}
  *     "last"       the id of the final copy, with which a drained primary hands the volume over
  *     "from"       {"node", "path", "id", "lost"}: the previous primary, and the copy that the failover
- *                  restored ("": none)
+ *                  restored ("": none). For a volume with siblings also "source", the node that had it
  *     "had"        the ids of the copies that the most recent failovers before that restored
  *     "former"     {NODE: path}: agents that were lost as the primary, until they have no such directory
  *     "stale"      {"node", "time", "path": until that is replaced}: the last directory that was found stale
  *     "displaced"  {PATH: {"node", "changedBytes", "volumeChangedBytes", "common": an id}}: replicas that
  *                  lost a comparison (split_brain_plan.h), until their nodes have set them aside
  *     "placement"  the constraints of the pods that used it last (kept_placement_plan.h)
- *     "lacking"    {NODE: bytes}: the free disk space that a node lacks to restore the newest copy; 0: it
+ *     "siblings"   the names of the other replicated volumes of those pods (kept_group_plan.h)
+ *     "round"      {VOLUME: {"node", "on"}}: what that primary was about to write to other volumes of the
+ * group "lacking"    {NODE: bytes}: the free disk space that a node lacks to restore the newest copy; 0: it
  *                  lacks space only for another volume of the same primary
  *     "failed"     {NODE: true}: nodes that have tried in vain to take the volume over from this primary
  *     "number"     that of the newest copy that was dropped from "on"
@@ -39,6 +41,8 @@ struct kept_view {
     json_t *state;
     json_t *pods;                    /* of its claim, that have not ended */
     json_t *placement;               /* of those pods, or else of the last ones; may be NULL */
+    json_t *siblings;                /* likewise */
+    json_t *matching;                /* in a failover: kept_matching_sources; may be NULL */
     json_t *nodes;                   /* by their names */
     json_t *live;                    /* a member for each node that can be reached, with a Node or without */
     struct partition_view partition; /* with the policy of the claim's namespace */
@@ -79,7 +83,7 @@ bool kept_drained(const struct kept_view *v);
 int kept_rank(const struct kept_view *v, const char *node);
 /* Whether another ready node could go on with a shared volume. nodes: by their names. */
 bool kept_has_successor(const json_t *volume, const json_t *nodes);
-/* The nodes in reach that have a copy to go on with, the newest first. */
+/* The nodes in reach that have a copy to go on with: the matching ones first, and then the newest. */
 json_t *kept_sources(const struct kept_view *v);
 /* Notes that it goes on elsewhere with this copy, before the volume names the new directory. */
 void kept_note_leaving(struct kept_view *v, const char *id);

@@ -1,26 +1,19 @@
-/*
- * The primary of a replicated volume: it makes a copy, has the secondaries fetch it, and then records which
- * node has which copy.
- */
+/* The primary of a replicated volume: it keeps the volume's state current, and decides when a round of
+ * copying (kept_round.c) is due. */
 #include "replication/replication_internal.h"
 
 #include "base/clock.h"
-#include "base/mem.h"
 #include "base/printable.h"
-#include "base/timefmt.h"
 #include "base/worker.h"
-#include "client/agent_node.h"
 #include "helpers/partition/eviction.h"
 #include "replication/kept_placement_plan.h"
-#include "replication/replica_records.h"
 
 #include <sys/param.h>
 
-#define PATIENCE_S 120
-#define FLUSH_PATIENCE_S 10 /* a node that is silent must not use up the time of a shutdown */
 #define PLACEMENT_MAX 16384
 #define RETRY_MIN_US REPLICATION_SECOND
 #define REPAIR_US (10 * REPLICATION_SECOND) /* from the last copy, when a replica is missing */
+#define BUSY_US (REPLICATION_SECOND / 5)    /* another volume of the group was */
 #define LOOK_US REPLICATION_SECOND          /* whether the kubelet has cleared away a pod that is gone */
 
 static int note_held(struct kept_pass *p, struct err *err)
@@ -46,6 +39,21 @@ static int remember_placement(struct kept_pass *p, struct err *err)
     return kept_write(p, err);
 }
 
+/* This comes before any new copy, which would make the secondaries drop those of an incomplete round. */
+static int follow_group(struct kept_pass *p, struct err *err)
+{
+    struct kept_view *v = &p->view;
+    json_auto_t *group = json_object(), *before = json_deep_copy(v->state);
+    if (kept_find_group(p, group, err))
+        return err->code;
+    kept_complete_round(v, group);
+    if (json_array_size(v->siblings))
+        json_object_set(v->state, "siblings", v->siblings);
+    else
+        json_object_del(v->state, "siblings");
+    return json_equal(before, v->state) ? 0 : kept_write(p, err);
+}
+
 /* Nobody else ends them, and a StatefulSet makes no other pod before. */
 int kept_end_lost_pods(struct kept_pass *p, struct err *err)
 {
@@ -60,155 +68,7 @@ int kept_end_lost_pods(struct kept_pass *p, struct err *err)
     return rc;
 }
 
-/* ---- one round ---- */
-
-static int send_copy(struct kept_pass *p, const char *node, const json_t *question, struct err *err)
-{
-    if (node_is_agent(json_object_get(p->view.nodes, node)))
-        return kept_send_to_agent(p, node, question, err);
-    return peer_rpc_ask_json(p->keep->neighbours, node, KEPT_SERVICE, question,
-                             p->keep->halting ? FLUSH_PATIENCE_S : PATIENCE_S, NULL, err);
-}
-
-/* Sends to the agents or to the servers among the keepers, and adds those who have it to `have`. An error:
- * they are fewer than they could be. */
-static int spread(struct kept_pass *p, const json_t *keepers, bool agents, const char *id, json_t *have,
-                  struct err *err)
-{
-    json_auto_t *question =
-        json_pack("{ss ss ss sO so*}", "volume", p->kept->name, "holder", p->keep->node, "id", id, "state",
-                  p->view.state, "note", kept_note_read(local_volume_path(p->view.volume)));
-    int rc = 0;
-    for (size_t i = 0; i < json_array_size(keepers) && json_array_size(have) < p->keeping.copies; i++) {
-        const char *node = json_string_value(json_array_get(keepers, i));
-        if (node_is_agent(json_object_get(p->view.nodes, node)) != agents)
-            continue;
-        if (!strcmp(json_str_or_empty(p->view.state, "on", node, "id"), id) ||
-            !send_copy(p, node, question, err))
-            json_array_append_new(have, json_string(node));
-        else
-            rc = err_wrap(err, "copy to node %s", node);
-    }
-    return json_array_size(have) < p->keeping.copies ? rc : 0;
-}
-
-/* After a failure nothing is believed of what is on the shelf, which may also have filled the disk. */
-static void clear_shelf(struct kept_pass *p, const json_t *but)
-{
-    copy_forget(&p->kept->memory);
-    copy_keep_only(&p->place, but);
-}
-
-/* A round may take long, and must not fail because of a new annotation or a report of disk space. */
-static void follow_harmless_changes(struct kept_pass *p)
-{
-    struct kept_view *v = &p->view;
-    json_auto_t *now = NULL;
-    client_get(p->keep->client, &keep_volumes, NULL, p->kept->name, &now, &(struct err){0});
-    json_auto_t *state = kept_state(now), *ours = json_copy(v->state), *theirs = json_copy(state);
-    json_object_del(ours, "lacking");
-    json_object_del(theirs, "lacking");
-    if (!storage_is_kept(now) || strcmp(kube_uid(now), kube_uid(v->volume)) != 0 ||
-        !json_equal(ours, theirs) || !local_volume_is_here(now, p->keep->node) ||
-        strcmp(local_volume_path(now), local_volume_path(v->volume)) != 0)
-        return;
-    json_decref(v->volume);
-    json_decref(v->state);
-    v->volume = json_incref(now);
-    v->state = json_incref(state);
-}
-
-static int publish(struct kept_pass *p, const json_t *have, const json_t *copy, bool last, struct err *err)
-{
-    follow_harmless_changes(p);
-    json_auto_t *before = json_deep_copy(p->view.state);
-    kept_note_copies(&p->view, have, copy, p->keeping.copies);
-    if (last && json_array_size(have))
-        json_set_str(p->view.state, "last", json_str(copy, "id"));
-    return json_equal(before, p->view.state) ? 0 : kept_write(p, err);
-}
-
-/* The servers' copies are published first, so that neither a failover nor a drain waits for an agent. */
-static int distribute(struct kept_pass *p, const json_t *keepers, const json_t *copy, bool last,
-                      struct err *err)
-{
-    json_auto_t *have = json_array();
-    int rc = spread(p, keepers, false, json_str(copy, "id"), have, err);
-    size_t servers = json_array_size(have);
-    if (rc == ERR_CORRUPT)
-        clear_shelf(p, NULL);
-    if (publish(p, have, copy, last, err))
-        return err->code;
-    if (rc == ERR_CORRUPT || (last && servers))
-        return rc;
-    rc = spread(p, keepers, true, json_str(copy, "id"), have, err) ?: rc;
-    if (rc == ERR_CORRUPT)
-        clear_shelf(p, NULL);
-    if (json_array_size(have) > servers && publish(p, have, copy, last, err))
-        return err->code;
-    return json_array_size(have) < p->keeping.copies ? rc : 0;
-}
-
-static bool is_on_another_node(const struct kept_pass *p, const json_t *keepers, const json_t *copy)
-{
-    for (size_t i = 0; i < json_array_size(keepers); i++)
-        if (json_equal(json_at(p->view.state, "on", json_string_value(json_array_get(keepers, i)), "id"),
-                       json_at(copy, "id")))
-            return true;
-    return false;
-}
-
-/* The power may go at any moment, so the first node that has the copy is published before the next is asked.
- */
-static int secure_first(struct kept_pass *p, const json_t *keepers, const json_t *copy, bool last,
-                        struct err *err)
-{
-    int rc = 0;
-    for (size_t i = 0; i < json_array_size(keepers) && !is_on_another_node(p, keepers, copy); i++) {
-        json_auto_t *one = json_pack("[O]", json_array_get(keepers, i)), *have = json_array();
-        bool agent =
-            node_is_agent(json_object_get(p->view.nodes, json_string_value(json_array_get(keepers, i))));
-        rc = spread(p, one, agent, json_str(copy, "id"), have, err);
-        if (rc == ERR_CORRUPT)
-            clear_shelf(p, NULL);
-        if (rc == ERR_CORRUPT || (!rc && publish(p, have, copy, last, err)))
-            return err->code;
-    }
-    if (!rc)
-        kept_flush_secured(p);
-    return rc;
-}
-
-static int copy_round(struct kept_pass *p, const json_t *keepers, bool last, struct err *err)
-{
-    struct kept_view *v = &p->view;
-    json_auto_t *known = kept_ids(v->state);
-    json_auto_t *newest_file = kept_lineage_newest(local_volume_path(v->volume));
-    struct blob index;
-    char now[TIMEFMT_MAX];
-    int rc = replication_copy(p->keep, &p->place, v->volume, &p->kept->memory, known, &index, err);
-    if (rc && replication_was_too_slow(err->message)) {
-        mem_auto char *start = copy_id(&index);
-        json_array_append_new(known, json_string(start));
-        copy_keep_only(&p->place, known);
-    } else if (rc) {
-        clear_shelf(p, known);
-    }
-    if (rc)
-        return rc;
-    timefmt_seconds(now, clock_wall_us() / REPLICATION_SECOND);
-    mem_auto char *id = copy_id(&index);
-    json_auto_t *copy =
-        json_pack("{ss ss ss sI sI}", "id", id, "time", now, "of", local_volume_path(v->volume), "bytes",
-                  (json_int_t)p->kept->memory.bytes, "storedBytes", (json_int_t)p->kept->memory.stored_bytes);
-    json_auto_t *only = json_pack("[s]", id);
-    replica_records_remove(p->keep->data_dir, p->place.shelf);
-    copy_keep_only(&p->place, only);
-    rc = kept_record_copy(p, copy, newest_file, err);
-    if (!rc && p->flush)
-        rc = secure_first(p, keepers, copy, last, err);
-    return rc ?: distribute(p, keepers, copy, last, err);
-}
+/* ---- rounds ---- */
 
 /* Whether a node that should have the newest copy has not. */
 static bool is_short(const struct kept_pass *p, const json_t *keepers)
@@ -263,31 +123,45 @@ static bool is_due(struct kept_pass *p, const json_t *keepers, bool unused, bool
     return needs_checks(p, keepers) && kept_waited(p, &kept->copied_us, p->keeping.every_us);
 }
 
-static void copy_when_due(struct kept_pass *p, const json_t *keepers, bool used, bool last)
+static void note_result(struct kept_pass *p, int rc, const struct err *err)
 {
     struct kept *kept = p->kept;
-    struct err err = {0};
-    bool unused = !used && !json_array_size(p->view.pods);
-    kept->at_rest &= unused;
-    if (p->flush && !json_array_size(keepers))
-        kept_flush_end(p, "no other node that can store a copy is reachable", false);
-    if (!json_array_size(keepers) || (!p->flush && !is_due(p, keepers, unused, last)))
-        return;
-    int rc = copy_round(p, keepers, last, &err);
     if (p->flush)
-        kept_flush_end(p, rc ? err.message : NULL, true);
+        kept_flush_end(p, rc ? err->message : NULL, true);
     kept->copies_listed = json_object_size(json_at(p->view.state, "on"));
-    kept->at_rest = !rc && !used;
+    kept->at_rest = !rc && !p->used;
     kept->copied_us = clock_mono_us();
     kept->copy_retry_us = rc ? worker_backoff(kept->copy_retry_us, RETRY_MIN_US, p->keeping.every_us) : 0;
-    if (rc && replication_was_too_slow(err.message))
+    if (rc && replication_was_too_slow(err->message))
         kept->copy_retry_us = p->keeping.every_us;
     bool lasts = kept->copy_retry_us > 2 * RETRY_MIN_US || kept->copy_retry_us == p->keeping.every_us;
-    snprintf(kept->problem, sizeof(kept->problem), "%.500s", lasts && !p->keep->stopping ? err.message : "");
+    snprintf(kept->problem, sizeof(kept->problem), "%.500s", lasts && !p->keep->stopping ? err->message : "");
     make_printable(kept->problem);
     if (*kept->problem)
         kept_tell(p, EVENT_WARNING, "VolumeNotKept", kept->problem);
     p->due_us = kept->copied_us; /* with a new view: this may have taken long */
+}
+
+/* False: it is due, and has to wait for another volume of the group. The failure of a volume that has no copy
+ * at all is only its own, since the others go on without it. */
+static bool copy_when_due(struct kept_pass *p, const json_t *keepers)
+{
+    struct kept_group group;
+    struct err err = {0};
+    bool unused = !p->used && !json_array_size(p->view.pods);
+    bool has_copy = json_object_size(json_at(p->view.state, "on"));
+    p->kept->at_rest &= unused;
+    if (p->flush && !json_array_size(keepers))
+        kept_flush_end(p, "no other node that can store a copy is reachable", false);
+    if (!json_array_size(keepers) || (!p->flush && !is_due(p, keepers, unused, p->last)))
+        return true;
+    int rc = kept_group_take(&group, p, &err) ?: kept_round(&group, keepers, &err);
+    if (group.is_busy)
+        kept_waited(p, &(int64_t){0}, BUSY_US);
+    for (size_t i = 0; !group.is_busy && i < (rc && !has_copy ? 1 : group.count); i++)
+        note_result(group.members[i], rc, &err);
+    kept_group_leave(&group);
+    return !group.is_busy;
 }
 
 /* A check that has failed does not count. */
@@ -314,35 +188,43 @@ static int replace_stale(struct kept_pass *p, struct err *err)
 }
 
 /* A pod that has run to its end keeps its link to the directory. */
-static bool is_used(const struct kept_pass *p)
+static void find_use(struct kept_pass *p)
 {
     const char *path = local_volume_path(p->view.volume);
-    return claim_volume_used(p->keep->data_dir, path) &&
-           (json_array_size(p->view.pods) || kept_directory_is_mounted(path));
+    p->used = claim_volume_used(p->keep->data_dir, path) &&
+              (json_array_size(p->view.pods) || kept_directory_is_mounted(path));
+    p->last = kept_drained(&p->view) && !p->used;
+}
+
+int kept_prepare_copy(struct kept_pass *p, struct err *err)
+{
+    find_use(p);
+    return follow_group(p, err) ?: note_held(p, err);
 }
 
 int kept_hold(struct kept_pass *p, struct err *err)
 {
+    if (follow_group(p, err))
+        return err->code;
     if (kept_volume_is_stale(p->view.volume))
         return replace_stale(p, err);
     p->kept->stale_since_us = 0;
     if (json_object_del(json_object_get(p->view.state, "stale"), "path") == 0) /* it is stale no longer */
         return kept_write(p, err);
-    bool used = is_used(p);
-    bool drained = kept_drained(&p->view), last = drained && !used;
-    if (used && (drained || !json_array_size(p->view.pods)))
+    find_use(p);
+    if (p->used && (kept_drained(&p->view) || !json_array_size(p->view.pods)))
         kept_waited(p, &(int64_t){0}, LOOK_US);
-    if (!last &&
+    if (!p->last &&
         (json_object_del(p->view.state, "last") == 0 || json_object_del(p->view.state, "failed") == 0))
         return kept_write(p, err);
     if (kept_reconcile_agents(p, err))
         return err->code;
-    int rc = note_held(p, err) ?: kept_record_service(p, used, err);
+    int rc = note_held(p, err) ?: kept_record_service(p, p->used, err);
     if (!rc && p->keep->role != REPLICATION_AGENT)
         rc = kept_end_lost_pods(p, err);
     rc = rc ?: remember_placement(p, err) ?: kept_show(p, err);
     json_auto_t *keepers = kept_keepers(&p->view);
-    copy_when_due(p, keepers, used, last);
-    renew_deadline(p, keepers);
+    if (copy_when_due(p, keepers))
+        renew_deadline(p, keepers);
     return rc;
 }

@@ -5,7 +5,7 @@
 #include "codec/json.h"
 #include "codec/json_shape.h"
 #include "object/storage.h"
-#include "replication/kept_plan.h"
+#include "replication/kept_group_plan.h"
 #include "replication/mount_guard_plan.h"
 #include "replication/retained_plan.h"
 #include "volume/local/local_volume_plan.h"
@@ -68,6 +68,7 @@ static const struct json_shape from_members[] = {
     {"node", JSON_SHAPE_NAME, .max = NODE_NAME_MAX},
     {"path", JSON_SHAPE_PATH, .max = PATH_MAX},
     {"id", JSON_SHAPE_NAME, .max = ID_MAX},
+    {"source", JSON_SHAPE_NAME, .max = NODE_NAME_MAX},
     {"lost", .type = JSON_SHAPE_BOOL},
     {0},
 };
@@ -91,6 +92,14 @@ static const struct json_shape shortages[] = {NODE_NAME, {.type = JSON_SHAPE_COU
 static const struct json_shape failures[] = {NODE_NAME, {.type = JSON_SHAPE_BOOL}};
 static const struct json_shape verdicts[] = {{.type = JSON_SHAPE_PATH, .max = PATH_MAX},
                                              {.type = JSON_SHAPE_OBJECT, .inner = verdict_members}};
+static const struct json_shape round_members[] = {
+    {"node", JSON_SHAPE_NAME, .max = NODE_NAME_MAX},
+    {"on", JSON_SHAPE_MAP, 32, copies},
+    {0},
+};
+static const struct json_shape volume_name = {.type = JSON_SHAPE_NAME, .max = NODE_NAME_MAX};
+static const struct json_shape rounds[] = {{.type = JSON_SHAPE_NAME, .max = NODE_NAME_MAX},
+                                           {.type = JSON_SHAPE_OBJECT, .inner = round_members}};
 static const struct json_shape copy_id = {.type = JSON_SHAPE_NAME, .max = ID_MAX};
 static const struct json_shape pod_constraints = {.type = JSON_SHAPE_OPAQUE, .max = 16384};
 
@@ -103,6 +112,8 @@ static const struct json_shape state_members[] = {
     {"stale", JSON_SHAPE_OBJECT, .inner = stale_members},
     {"displaced", JSON_SHAPE_MAP, 32, verdicts},
     {"placement", JSON_SHAPE_LIST, 8, &pod_constraints},
+    {"siblings", JSON_SHAPE_LIST, KEPT_GROUP_MAX, &volume_name},
+    {"round", JSON_SHAPE_MAP, KEPT_GROUP_MAX, rounds},
     {"lacking", JSON_SHAPE_MAP, NODES_MAX, shortages},
     {"failed", JSON_SHAPE_MAP, NODES_MAX, failures},
     {"number", JSON_SHAPE_COUNT, .max = NUMBER_MAX},
@@ -187,6 +198,19 @@ static bool is_directory_of(const json_t *entry, const json_t *volume)
            !strcmp(json_str_or_empty(entry, "path"), local_volume_path(volume));
 }
 
+/* The entries of its own name count only for volumes of which it is the primary. */
+static bool has_foreign_round(const json_t *state, const json_t *before, const char *agent)
+{
+    const char *volume;
+    json_t *entry;
+    json_object_foreach(json_at(state, "round"), volume, entry)
+    {
+        if (!is_of(entry, agent) && !json_equal(entry, json_at(before, "round", volume)))
+            return true;
+    }
+    return false;
+}
+
 /* The member in which a primary, or one that takes over, makes a statement about another node that it cannot
  * make; NULL: none. The state is changed. */
 static const char *foreign_statement(json_t *state, const json_t *old, const char *agent)
@@ -199,6 +223,8 @@ static const char *foreign_statement(json_t *state, const json_t *old, const cha
         return "from";
     if (!is_of(stale, agent) && !is_subset(stale, json_at(before, "stale")))
         return "stale";
+    if (has_foreign_round(state, before, agent))
+        return "round";
     if (strcmp(holder, agent) != 0 && !strcmp(json_str_or_empty(state, "former", holder), path))
         json_object_del(json_at(state, "former"), holder);
     json_object_del(json_at(state, "lacking"), agent);

@@ -107,6 +107,26 @@ static struct kept **place_of(struct replication *k, const char *name)
     return place;
 }
 
+struct kept *replication_take_volume(struct replication *k, const char *name)
+{
+    pthread_mutex_lock(&k->lock);
+    struct kept *kept = *place_of(k, name);
+    bool taken = kept && !json_object_get(k->busy, kept->shelf);
+    if (taken)
+        json_object_set_new(k->busy, kept->shelf, json_true());
+    pthread_mutex_unlock(&k->lock);
+    return taken ? kept : NULL;
+}
+
+void replication_leave_volume(struct kept *kept)
+{
+    struct replication *k = kept->keep;
+    pthread_mutex_lock(&k->lock);
+    json_object_del(k->busy, kept->shelf);
+    wake_locked(kept);
+    pthread_mutex_unlock(&k->lock);
+}
+
 void replication_copy_soon(struct replication *k, const char *volume)
 {
     pthread_mutex_lock(&k->lock);
@@ -150,7 +170,7 @@ static int sync_volume(void *arg, const char *name, int64_t *again_us, struct er
         return 0;
     int64_t due_us = kept_pass(kept);
     pthread_mutex_lock(&k->lock);
-    bool gone = due_us == KEPT_GONE && !kept->woken;
+    bool gone = due_us == KEPT_GONE && !kept->woken && !json_object_get(k->busy, kept->shelf);
     if (kept->woken)
         expect_pass(kept);
     if (gone)

@@ -7,7 +7,8 @@
  *     convert.c             a directory becomes copy-on-write
  *     kept_plan.c           which node acts, and what happens to a directory
  *     kept.c                one reconcile pass over a replicated volume
- *     kept_primary.c        the primary makes copies
+ *     kept_primary.c        the primary decides when to copy; kept_round.c makes and sends the copies
+ *     kept_group*.c         the volumes of one pod are copied together
  *     kept_flush.c          the final copies of a shutdown
  *     kept_outages.c        when no pod ran on a replica
  *     kept_condition.c      the claim's condition, which shows whether the copies are on time
@@ -38,7 +39,7 @@
 #include "reconcile/reconciler.h"
 #include "replication/baseline.h"
 #include "replication/copy.h"
-#include "replication/kept_plan.h"
+#include "replication/kept_group_plan.h"
 #include "replication/replication.h"
 #include "volume/claim_volume.h"
 #include "volume/local/local_volume_plan.h"
@@ -135,7 +136,24 @@ struct kept_pass {
     struct kept_view view;
     struct local_keeping keeping;
     bool flush;     /* it is to make the final copy of a shutdown */
+    bool used;      /* on the primary: a pod has the directory */
+    bool last;      /* and its copy is the one with which it hands the volume over */
     int64_t due_us; /* of the next one */
+};
+
+struct kept_group {
+    struct kept_pass *members[KEPT_GROUP_MAX]; /* of the round; the first is the pass that makes it */
+    size_t count;
+    json_t *volumes; /* the whole group, by their names */
+    bool is_busy;    /* one of them could not be taken */
+};
+
+struct volume_copy {
+    const json_t *volume;
+    struct copy_place place;
+    struct copy_memory *memory;
+    const char *known; /* the id of a copy, or NULL. If all volumes are like theirs, no pod is frozen */
+    struct blob index; /* the result */
 };
 
 /* ---- replication.c ---- */
@@ -143,18 +161,20 @@ struct kept_pass {
 bool replication_take_shelf(struct replication *k, const char *shelf); /* false: somebody has it */
 void replication_leave_shelf(struct replication *k, const char *shelf);
 
+/* Takes a volume's shelf, and with it what its passes know about its copies. NULL: somebody has it. */
+struct kept *replication_take_volume(struct replication *k, const char *name);
+void replication_leave_volume(struct kept *kept); /* and asks for a pass */
+
 void replication_wake_all(struct replication *k);
 void replication_copy_soon(struct replication *k, const char *volume);
 void replication_follow_members(struct replication *k);
 
 /* ---- volume_copy.c and convert.c ---- */
 
-/* Copies a volume of this node as it is at one moment. known (may be NULL): ids of copies; if it is like one
- * of them, no pod is stopped. */
-int replication_copy(struct replication *k, const struct copy_place *at, const json_t *volume,
-                     struct copy_memory *memory, const json_t *known, struct blob *index, struct err *err);
-/* Whether its failure says that the pods would be frozen for too long. *index and the memory are then those
- * of a copy that is not of one moment, from which the next attempt can start. */
+/* Copies up to KEPT_GROUP_MAX volumes of this node as they are at one moment. After a failure, a memory that
+ * is not empty is that of a copy of any moment, from which the next attempt can start. */
+int replication_copy(struct replication *k, struct volume_copy *copies, size_t count, struct err *err);
+/* Whether its failure says that the pods would be frozen for too long. */
 bool replication_was_too_slow(const char *problem);
 /* For its chunks alone: it is not of one moment. */
 int replication_copy_unfrozen(struct replication *k, const struct copy_place *at, const json_t *volume,
@@ -190,6 +210,10 @@ struct replication_members replication_members(struct replication *k);
 
 /* When the next is due; KEPT_GONE: nothing is left of the volume. */
 int64_t kept_pass(struct kept *kept);
+void kept_pass_init(struct kept_pass *p, struct kept *kept);
+void kept_pass_clear(struct kept_pass *p);
+int kept_look(struct kept_pass *p, struct err *err); /* fills the view */
+bool kept_is_primary(const struct kept_pass *p);     /* this node is, and has the directory */
 /* Whether its copies are to go. The provisioner of its holder removes the directory. */
 bool kept_is_over(const json_t *volume);
 /* Whether so much time has passed since *since_us, which is now at first; else sees to a pass then. */
@@ -205,6 +229,7 @@ void kept_tell(struct kept_pass *p, const char *type, const char *reason, const 
 int kept_delete_pod(struct replication *k, const json_t *pod, struct err *err);
 
 int kept_hold(struct kept_pass *p, struct err *err);
+int kept_prepare_copy(struct kept_pass *p, struct err *err); /* for the round of another volume */
 int kept_end_lost_pods(struct kept_pass *p, struct err *err);
 int kept_mind_copy(struct kept_pass *p, struct err *err);
 void kept_drop_copies(struct kept_pass *p);
@@ -221,6 +246,15 @@ int kept_put_in_place(struct kept_pass *p, const char *unfinished, const char *p
 /* Makes that directory, with its note, from the first of these nodes that has its copy. *copy is borrowed. */
 int kept_restore(struct kept_pass *p, const json_t *sources, const char *path, const json_t **copy,
                  struct err *err);
+
+/* ---- kept_group.c and kept_round.c ---- */
+
+/* Adds the volumes of the group to an object. */
+int kept_find_group(struct kept_pass *p, json_t *group, struct err *err);
+/* The group has to be left also after a failure. */
+int kept_group_take(struct kept_group *g, struct kept_pass *p, struct err *err);
+void kept_group_leave(struct kept_group *g);
+int kept_round(const struct kept_group *g, const json_t *keepers, struct err *err);
 
 /* ---- kept_flush.c ---- */
 

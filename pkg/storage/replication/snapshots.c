@@ -45,20 +45,19 @@ static int copy_volume(struct replication *k, const json_t *volume, json_t **sta
 {
     mem_auto char *shelf = mem_printf(SNAPSHOT_SHELF "%s", kube_name(volume));
     struct copy_memory memory = {0};
-    struct blob index;
+    struct volume_copy copy = {
+        volume, {.blobs = k->blobs, .shelf = shelf, .stopping = &k->stopping}, .memory = &memory};
     char now[TIMEFMT_MAX];
     if (kept_volume_is_stale(volume))
         return err_set(err, ERR_UNAVAILABLE, "the directory is older than the volume's copies");
     if (!replication_take_shelf(k, shelf))
         return err_set(err, ERR_CONFLICT, "another snapshot of the volume is being restored");
-    int rc =
-        replication_copy(k, &(struct copy_place){.blobs = k->blobs, .shelf = shelf, .stopping = &k->stopping},
-                         volume, &memory, NULL, &index, err);
+    int rc = replication_copy(k, &copy, 1, err);
     replication_leave_shelf(k, shelf);
     copy_forget(&memory);
     if (rc)
         return rc;
-    mem_auto char *id = copy_id(&index);
+    mem_auto char *id = copy_id(&copy.index);
     timefmt_seconds(now, clock_wall_us() / REPLICATION_SECOND);
     *status = json_pack("{sb ss ss ss ss sO*}", "readyToUse", true, "node", k->node, "volume",
                         kube_name(volume), "copy", id, "creationTime", now, "restoreSize",

@@ -1,5 +1,5 @@
 /* Three nodes with real directories and copies. A volume leaves node a and fails over twice before a is back.
- * Planned stops and damaged copies follow. In the last tests, node c is an agent. */
+ * Planned stops, damaged copies and a pod with two volumes follow. In the last tests, node c is an agent. */
 #include "unit.h"
 
 #include "base/clock.h"
@@ -38,6 +38,9 @@ static struct {
     _Atomic int64_t last_return_us;
     struct agent_store *store;
     atomic_int checks, stalls, comparisons_with_c;
+    atomic_bool loses_updates; /* of volumes, after the next one */
+    atomic_int updates;        /* since then */
+    atomic_bool b_refuses_wal;
 } t;
 
 #define await(condition)                                                                \
@@ -62,6 +65,8 @@ static int dial(void *arg, const char *node, const char *service, const json_t *
     *fd = -1;
     t.checks += !strcmp(service, AGENT_REPLICAS_CHECK);
     t.comparisons_with_c += *node == 'c' && !strcmp(service, REPLICATION_REPLICAS_SERVICE);
+    if (t.b_refuses_wal && *node == 'b' && !strcmp(json_str_or_empty(question, "volume"), t.volume))
+        return err_set(err, ERR_TOO_LARGE, "its disk is full");
     json_auto_t *named = json_deep_copy(question);
     if (!strcmp(service, AGENT_REPLICAS_CHECK)) /* as the agent's server does */
         json_set_str(named, "agent", "c");
@@ -80,6 +85,9 @@ static void members(void *arg, struct replication_members *out)
 static int request(struct client *client, const struct client_request *r, json_t **out, struct err *err)
 {
     char key[512];
+    if (t.loses_updates && r->verb == CLIENT_UPDATE && !strcmp(r->resource.resource, "persistentvolumes") &&
+        t.updates++)
+        return err_set(err, ERR_UNAVAILABLE, "the power is gone");
     fake_key(key, sizeof(key), r->resource.resource, r->namespace, r->name);
     pthread_mutex_lock(&fake_of(client)->lock);
     const json_t *version = json_at(fake_of(client)->objects, key, "metadata", "resourceVersion");
@@ -735,6 +743,96 @@ static void the_cleanup_spares_an_unlisted_replica_while_the_primary_is_lost(voi
     await(!replicas_on_agent());
 }
 
+/* ---- two volumes of one pod ---- */
+
+static char pair[2][64]; /* their names */
+
+static json_t *get_volume(const char *name)
+{
+    json_t *volume = NULL;
+    assert_int_equal(client_get(&t.api->base, &keep_volumes, NULL, name, &volume, NULL), 0);
+    return volume;
+}
+
+static int set_up_pair(void **state)
+{
+    (void)state;
+    json_t *pod = NULL;
+    make_cluster();
+    snprintf(pair[0], sizeof(pair[0]), "%s", t.volume);
+    free(t.volume);
+    make_volume("wal", "wal");
+    snprintf(pair[1], sizeof(pair[1]), "%s", t.volume);
+    assert_int_equal(client_get(&t.api->base, &kube_pods, "n", "p", &pod, NULL), 0);
+    json_array_append_new(json_at(pod, "spec", "volumes"),
+                          jq("{'persistentVolumeClaim':{'claimName':'wal'}}"));
+    fake_put_back(t.api, "pods", pod);
+    for (size_t i = 0; i < NODES; i++)
+        start(&t.nodes[i]);
+    return 0;
+}
+
+static int64_t number_of(const char *name, const char *node)
+{
+    json_auto_t *volume = get_volume(name), *state = kept_state(volume);
+    return json_int_or(0, state, "on", node, "number");
+}
+
+/* Nothing freezes the test, so it writes between two rounds. fault is set before the next. */
+static void write_both(atomic_bool *fault)
+{
+    struct kept *kept[2];
+    await(number_of(pair[0], "b") && number_of(pair[0], "c") && number_of(pair[1], "b") &&
+          number_of(pair[1], "c"));
+    for (size_t i = 0; i < 2; i++) {
+        json_auto_t *volume = get_volume(pair[i]);
+        await((kept[i] = replication_take_volume(node_named("a")->keep, pair[i])));
+        append(local_volume_path(volume), 'x', 100);
+    }
+    *fault = true;
+    for (size_t i = 0; i < 2; i++)
+        replication_leave_volume(kept[i]);
+}
+
+static bool has_left_a(const char *name)
+{
+    json_auto_t *volume = get_volume(name);
+    return !local_volume_is_here(volume, "a");
+}
+
+static void assert_both_fail_over_with(size_t bytes)
+{
+    await(has_left_a(pair[0]) && has_left_a(pair[1]));
+    json_auto_t *data = get_volume(pair[0]), *wal = get_volume(pair[1]);
+    assert_string_equal(local_volume_node(data), local_volume_node(wal));
+    assert_int_equal(bytes_in(data), bytes);
+    assert_int_equal(bytes_in(wal), bytes);
+}
+
+static void a_failover_completes_a_round_of_which_one_update_was_made(void **state)
+{
+    (void)state;
+    write_both(&t.loses_updates);
+    await(t.updates > 1);
+    for (size_t i = NODES; i-- > 0;)
+        stop(&t.nodes[i]);
+    assert_int_equal(number_of(pair[0], "b") + number_of(pair[1], "b"), 3);
+    t.loses_updates = false;
+    start(node_named("b"));
+    assert_both_fail_over_with(100);
+}
+
+static void a_node_that_takes_one_copy_of_a_round_is_listed_for_none(void **state)
+{
+    (void)state;
+    write_both(&t.b_refuses_wal);
+    await(number_of(pair[0], "c") == 2 && number_of(pair[1], "c") == 2);
+    stop(node_named("c"));
+    stop(node_named("a"));
+    assert_both_fail_over_with(0);
+}
+
+#define PAIR_TEST(name) cmocka_unit_test_setup_teardown(name, set_up_pair, tear_down)
 #define AGENT_TEST(name) cmocka_unit_test_setup_teardown(name, set_up_agent, tear_down_agent)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 static const struct CMUnitTest tests[] = {
@@ -751,6 +849,8 @@ static const struct CMUnitTest tests[] = {
     TEST(nodes_report_that_the_volume_would_not_fit),
     TEST(a_small_volume_avoids_the_nodes_on_which_a_large_one_would_not_fit),
     TEST(a_damaged_snapshot_is_repaired_while_the_volume_has_its_data),
+    PAIR_TEST(a_failover_completes_a_round_of_which_one_update_was_made),
+    PAIR_TEST(a_node_that_takes_one_copy_of_a_round_is_listed_for_none),
     AGENT_TEST(an_agent_that_never_finishes_does_not_stop_copies_to_servers),
     AGENT_TEST(an_agent_is_not_asked_in_a_comparison),
     AGENT_TEST(an_agent_retains_a_copy_that_the_primary_does_not_know),

@@ -65,6 +65,21 @@ static void the_primary_lists_copies_but_no_former_primaries(void **state)
     assert_false(may_change_state("barn", "", "'former': {'shed': '/v/pv_0'}"));
 }
 
+static void the_primary_records_a_round_only_in_its_own_name(void **state)
+{
+    (void)state;
+    const char *of_house = "'round': {'wal': {'node': 'house', " ON "}}";
+    assert_true(
+        may_change_state("barn", "", "'siblings': ['wal'], 'round': {'wal': {'node': 'barn', " ON "}}"));
+    assert_true(
+        may_change_state("barn", "'last': 'b', 'round': {'wal': {'node': 'house', " ON "}}", of_house));
+    assert_false(may_change_state("barn", "", of_house));
+    assert_false(may_change_state("barn", "'round': {'wal': {'node': 'house'}}", of_house));
+    assert_false(
+        may_change_state("barn", "", "'round': {'wal': {'node': 'barn', 'on': {'shed': {'id': 1}}}}"));
+    assert_false(may_change_state("house", "", "'round': {'wal': {'node': 'barn'}}"));
+}
+
 static void it_takes_over_only_a_volume_that_needs_a_node(void **state)
 {
     (void)state;
@@ -98,6 +113,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_secondary_changes_only_its_own_entries),
     cmocka_unit_test(a_secondary_cannot_claim_a_newer_copy_or_a_past_as_the_primary),
     cmocka_unit_test(the_primary_lists_copies_but_no_former_primaries),
+    cmocka_unit_test(the_primary_records_a_round_only_in_its_own_name),
     cmocka_unit_test(it_takes_over_only_a_volume_that_needs_a_node),
     cmocka_unit_test(a_former_primary_may_win_the_comparison_once),
     cmocka_unit_test(the_primary_cannot_point_the_volume_to_another_node_or_claim),
