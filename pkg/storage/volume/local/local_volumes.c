@@ -10,6 +10,7 @@
 #include "codec/json.h"
 #include "helpers/claim_refusals.h"
 #include "object/storage.h"
+#include "object/storage_rebind.h"
 #include "object/storage_trash.h"
 #include "pack/disk_reserve.h"
 #include "pack/flow.h"
@@ -283,7 +284,9 @@ static int provision(struct local_volumes *l, const char *namespace, const char 
         return is_refused ? reconsider(l, claim, class, volume, err)
                           : make_or_refuse(l, claim, class, volume, err);
     tell_failure(l, claim, err);
-    return volume ? err->code : 0; /* else until its user changes something */
+    /* An invalid claim waits for its user to change something. A conversion ends only by repeated failures.
+     */
+    return volume || kube_annotation(claim, REBIND_CONVERTS) ? err->code : 0;
 }
 
 /* ---- removing ---- */
