@@ -333,7 +333,8 @@ static void test_a_crash_after_each_step_of_a_swap(void **state)
     assert_int_equal(restore(first, "default"), 0);
     await_service(2);
     assert_true(rows_of("restored") > 0);
-    for (int steps = 0, crashed = true; crashed; steps++) {
+    int steps = 0;
+    for (bool crashed = true; crashed; steps++) {
         json_auto_t *incoming = volume_of("restored");
         int aside = rows_of("restored");
         json_auto_t *old = request("claim", "restored", steps);
@@ -348,6 +349,7 @@ static void test_a_crash_after_each_step_of_a_swap(void **state)
         assert_string_equal(json_str(claim, "spec", "volumeName"), kube_name(incoming));
         assert_string_equal(storage_class(claim), storage_class(incoming));
     }
+    assert_true(steps > 5);
     assert_false(has_event("ClaimMisbound", "") || has_event("VolumeKept", ""));
 }
 

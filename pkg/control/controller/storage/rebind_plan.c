@@ -13,9 +13,12 @@
 #include "object/storage_trash.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #define TEMPORARY_PREFIX "convert-"
 #define POLICY "persistentVolumeReclaimPolicy"
+#define FAILING_US INT64_C(5000000)
+#define FAILURES_MAX 20 /* the recorder of Events drops most of those after 25 */
 #define BACKUP_ANNOTATION "katena.io/backup"
 
 static const struct rebind_step no_step = {.verb = REBIND_WAIT};
@@ -175,6 +178,26 @@ static char *check_swap(const struct rebind_view *v, const json_t *record)
     return check_new_volume(v);
 }
 
+/* The provisioner's last message, once it has refused the claim or has failed for some time; else NULL. An
+ * attempt that is still copying adds no time. */
+static const char *lasting_failure(const struct rebind_view *v)
+{
+    int64_t first_us = INT64_MAX, last_us = 0, count = 0;
+    const char *message = NULL;
+    const json_t *event;
+    size_t i;
+    json_array_foreach(v->failures, i, event)
+    {
+        int64_t time_us = kube_time(json_str_or_empty(event, "lastTimestamp"));
+        message = time_us >= last_us ? json_str_or_empty(event, "message") : message;
+        first_us = MIN(first_us, kube_time(json_str_or_empty(event, "firstTimestamp")));
+        last_us = MAX(last_us, time_us);
+        count += json_int_or(1, event, "count");
+    }
+    bool lasts = last_us - first_us >= FAILING_US || count >= FAILURES_MAX;
+    return lasts || kube_annotation(v->other, CLAIM_REFUSED_BY) ? message : NULL;
+}
+
 /* The provisioner would try again for ever, and the pods would wait as long. */
 static char *check_provisioning(const struct rebind_view *v)
 {
@@ -186,8 +209,8 @@ static char *check_provisioning(const struct rebind_view *v)
         return mem_printf("its snapshot has failed: %s", message);
     if (node && strcmp(node, node_of(v->volume)) != 0)
         return mem_printf("it has moved from node %s to node %s meanwhile", node, node_of(v->volume));
-    if (!v->new_volume && json_array_size(v->failures))
-        return mem_strdup(json_str_or_empty(json_array_get(v->failures, 0), "message"));
+    if (!v->new_volume && lasting_failure(v))
+        return mem_strdup(lasting_failure(v));
     return problem ? mem_printf("node %s cannot mirror it: %s", node_of(v->new_volume), problem) : NULL;
 }
 

@@ -4,6 +4,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "controller/storage/rebind_plan.h"
+#include "helpers/claim_refusals.h"
 #include "object/storage.h"
 #include "object/storage_rebind.h"
 #include "object/storage_source.h"
@@ -151,14 +152,34 @@ static void test_failures_of_the_copy(void **state)
     assert_string_equal(kube_annotation(t.step.object, STORAGE_SELECTED_NODE), "a");
     annotate(t.other, STORAGE_SELECTED_NODE, json_string("a"));
     expect(REBIND_WAIT, "");
-    t.failures = jq("[{'message':'No space left on device'}]");
-    expect_failure("No space left");
     annotate(t.other, STORAGE_SELECTED_NODE, json_string("b"));
     expect_failure("has moved");
     replace(&t.snapshot, jq("{'status':{'readyToUse':false,'message':'Input/output error'}}"));
     expect_failure("Input/output error");
     json_set_str(json_at(t.volume, "spec", "local"), "path", "/srv/old");
     expect_failure("its directory");
+}
+
+#define FAILURE(message, first, last, count)                             \
+    "{'message':'" message "','firstTimestamp':'2026-01-01T00:00:" first \
+    "Z','lastTimestamp':'2026-01-01T00:00:" last "Z','count':" #count "}"
+
+static void test_only_a_lasting_failure_of_the_provisioner_ends_it(void **state)
+{
+    (void)state;
+    before_provisioning();
+    annotate(t.other, STORAGE_SELECTED_NODE, json_string("a"));
+    replace(&t.failures, jq("[" FAILURE("busy", "10", "13", 6) "]"));
+    expect(REBIND_WAIT, "");
+    replace(&t.failures, jq("[" FAILURE("No space", "40", "40", 1) "," FAILURE("busy", "10", "10", 1) "]"));
+    expect_failure("No space");
+    replace(&t.failures, jq("[" FAILURE("busy", "10", "10", 20) "]"));
+    expect_failure("busy");
+    annotate(t.other, CLAIM_REFUSED_BY, json_string("a"));
+    replace(&t.failures, jq("[]"));
+    expect(REBIND_WAIT, "");
+    replace(&t.failures, jq("[" FAILURE("no DRBD", "10", "10", 1) "]"));
+    expect_failure("no DRBD");
 }
 
 static void test_a_mirrored_volume_needs_its_replica(void **state)
@@ -237,6 +258,7 @@ static const struct CMUnitTest tests[] = {
     PLAN_TEST(test_the_claim_changes_in_one_update),
     PLAN_TEST(test_the_snapshot_waits_for_the_pods),
     PLAN_TEST(test_failures_of_the_copy),
+    PLAN_TEST(test_only_a_lasting_failure_of_the_provisioner_ends_it),
     PLAN_TEST(test_a_mirrored_volume_needs_its_replica),
     PLAN_TEST(test_objects_that_go_meanwhile),
     PLAN_TEST(test_a_minority_neither_begins_nor_gives_up),
