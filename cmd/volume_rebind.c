@@ -12,8 +12,10 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "controller/storage/rebind_plan.h"
+#include "helpers/node_features.h"
 #include "object/storage.h"
 #include "object/storage_rebind.h"
+#include "volume/local/kept_lineage.h"
 #include "volume/local/local_volume_plan.h"
 
 #include <string.h>
@@ -144,17 +146,63 @@ static int check_class(struct remote *remote, const json_t *claim, const char *n
     return trial ? 0 : err_wrap(err, "the StorageClass %s", name);
 }
 
+static bool has_other_keeper(const json_t *volume, const json_t *nodes)
+{
+    const json_t *node;
+    size_t i;
+    json_array_foreach(json_at(nodes, "items"), i, node)
+    {
+        if (strcmp(kube_name(node), local_volume_node(volume)) != 0 && needs_replicas_met(node) &&
+            !strcmp(kube_condition_status(node, "Ready"), "True"))
+            return true;
+    }
+    return false;
+}
+
+/* *is_alone: the claim's volume is replicated, and no other node could take a copy. The claim's condition may
+ * still be that of the old volume. */
+static int await_first_copy(struct remote *remote, const json_t *claim, int64_t until_us, bool *is_alone,
+                            struct err *err)
+{
+    mem_auto char *path = volume_path(json_str_or_empty(claim, "spec", "volumeName"));
+    json_auto_t *nodes = NULL;
+    for (;; usleep(LOOK_US)) {
+        json_auto_t *volume = NULL;
+        if (remote_ask(remote, "GET", path, NULL, VOLUME_ASK_TIMEOUT_S, &volume, err))
+            return err->code;
+        json_auto_t *state = kept_state(volume);
+        if (!storage_is_kept(volume) || json_object_size(json_at(state, "on")))
+            return 0;
+        if (!nodes && remote_ask(remote, "GET", "/api/v1/nodes", NULL, VOLUME_ASK_TIMEOUT_S, &nodes, err))
+            return err->code;
+        *is_alone = !has_other_keeper(volume, nodes);
+        if (*is_alone)
+            return 0;
+        if (clock_mono_us() > until_us)
+            return err_set(err, ERR_TIMEOUT, "timed out");
+        progress_show("Waiting for the first copy on another node");
+    }
+}
+
 int volume_convert_class(struct remote *remote, const struct volume_arguments *a, const json_t *claim,
                          struct err *err)
 {
     json_auto_t *changed = NULL;
+    int64_t until_us = clock_mono_us() + a->timeout_us;
+    bool is_alone = false;
     if (check_class(remote, claim, a->class, err) || volume_check_pods(remote, claim, "conversion", err))
         return err->code;
     progress_show("Waiting for the pods to stop and the data to be copied");
     if (rebind(remote, a, &(struct request){claim, "class", a->class}, &changed, err))
         return err->code;
-    output_result(result_of("Converted", changed), "the claim %s/%s has a new volume of the class %s",
-                  kube_namespace(changed), kube_name(changed), storage_class(changed));
+    if (await_first_copy(remote, changed, until_us, &is_alone, err))
+        return err_wrap(err,
+                        "the claim %s/%s has its new volume, so do not repeat this command. Its condition "
+                        "Kept shows when another node has a copy. Waiting for that",
+                        kube_namespace(changed), kube_name(changed));
+    output_result(result_of("Converted", changed), "the claim %s/%s has a new volume of the class %s%s",
+                  kube_namespace(changed), kube_name(changed), storage_class(changed),
+                  is_alone ? ". It has no copy yet, because no other node that can store one is ready" : "");
     return 0;
 }
 
