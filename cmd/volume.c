@@ -144,14 +144,21 @@ static int choose(const json_t *volumes, const char *namespace, const char *name
     return 0;
 }
 
+int volume_refuse_class_and_as(const struct volume_arguments *a, struct err *err)
+{
+    return a->class || a->as
+               ? err_set(err, ERR_INVALID, "--class is only for convert, and --as for trash restore")
+               : 0;
+}
+
 int volume_find(struct remote *remote, const struct volume_arguments *a, const char *word, bool by_origin,
                 json_t **volume, struct err *err)
 {
     json_auto_t *all = NULL;
     if (a->all)
         return err_set(err, ERR_INVALID, "--all is only for trash purge");
-    if (a->class || a->as)
-        return err_set(err, ERR_INVALID, "--class is only for convert, and --as for trash restore");
+    if (volume_refuse_class_and_as(a, err))
+        return err->code;
     if (!word)
         return err_set(err, ERR_INVALID, "specify a retained volume: see `katena volume list`");
     const char *slash = strchr(word, '/');

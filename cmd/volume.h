@@ -31,6 +31,8 @@ int volume_get(struct remote *remote, const char *path, json_t **out, struct err
 /* The answer of /katena/v1/volumes (http/paths/http_volumes.h). out may be NULL. */
 int volume_compare(struct remote *remote, const json_t *retained, bool probe, json_t **out, struct err *err);
 
+int volume_refuse_class_and_as(const struct volume_arguments *a, struct err *err);
+
 /* Whether a pod runs on a node, and nothing would create it again. */
 bool volume_pod_is_unowned(const json_t *pod);
 

@@ -253,8 +253,6 @@ static int request_swap(struct remote *remote, const json_t *retained, const jso
                         const json_t *claim, struct err *err)
 {
     char text[REQUEST_LEN + 1];
-    if (kube_annotation(volume, REBIND_RECORD))
-        return err_set(err, ERR_CONFLICT, "the claim %s is being converted or swapped", kube_name(claim));
     if (check_movable(retained, err) || check_movable(volume, err))
         return err_wrap(err,
                         "cannot exchange the data. Delete the claim %s and repeat this command to create it "
@@ -304,9 +302,13 @@ static int swap_volumes(struct remote *remote, const struct volume_arguments *a,
     json_t *metadata = json_object_get(found, "metadata");
     json_object_del(json_object_get(metadata, "labels"), STORAGE_RETAINED);
     json_set_str(json_object_ensure(metadata, "annotations"), VOLUME_RESTORED_FOR, kube_name(claim));
-    return remote_ask(remote, "PUT", path, found, VOLUME_ASK_TIMEOUT_S, &own, err)
-               ?: update_volume(remote, retained, set_ordinary, NULL, err)
-               ?: delete_conflict(remote, retained, err) ?: volume_exchange(remote, a, kube_name(claim), own, err);
+    if (remote_ask(remote, "PUT", path, found, VOLUME_ASK_TIMEOUT_S, &own, err) ||
+        update_volume(remote, retained, set_ordinary, NULL, err))
+        return err->code;
+    if (delete_conflict(remote, retained, err) || volume_exchange(remote, a, kube_name(claim), own, err))
+        return err_wrap(err, "%s/%s is an ordinary claim now, which swap accepts only by that name",
+                        kube_namespace(own), kube_name(own));
+    return 0;
 }
 
 /* A replica has no class, which the claim would then lack too. */
@@ -326,6 +328,8 @@ static int swap_bound(struct remote *remote, const struct volume_arguments *a, c
     json_auto_t *volume = NULL;
     if (remote_ask(remote, "GET", path, NULL, VOLUME_ASK_TIMEOUT_S, &volume, err))
         return err_wrap(err, "cannot get the volume of the claim %s", kube_name(claim));
+    if (!is_requested && kube_annotation(volume, REBIND_RECORD))
+        return err_set(err, ERR_CONFLICT, "the claim %s is being converted or swapped", kube_name(claim));
     if (!is_requested && swaps_volumes(retained, volume))
         return swap_volumes(remote, a, retained, claim, err);
     if ((!is_requested && request_swap(remote, retained, volume, claim, err)) ||

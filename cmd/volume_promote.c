@@ -97,7 +97,7 @@ int volume_promote(struct remote *remote, const void *arguments, const char *wor
 {
     const struct volume_arguments *a = arguments;
     json_auto_t *claim = NULL;
-    if (volume_find_claim(remote, a, word, &claim, err))
+    if (volume_refuse_class_and_as(a, err) || volume_find_claim(remote, a, word, &claim, err))
         return err->code;
     mem_auto char *name = remote_segment(json_str(claim, "spec", "volumeName")), *node = NULL;
     mem_auto char *path = mem_printf("/api/v1/persistentvolumes/%s", name);

@@ -165,6 +165,8 @@ int volume_list(struct remote *remote, const void *arguments, const char *word, 
     size_t i, k;
     if (word)
         return err_set(err, ERR_INVALID, "unexpected argument \"%s\"", word);
+    if (volume_refuse_class_and_as(a, err))
+        return err->code;
     if (remote_ask(remote, "GET", "/api/v1/persistentvolumes", NULL, VOLUME_ASK_TIMEOUT_S, &all, err))
         return err->code;
     int rc = remote_ask(remote, "GET", path, NULL, VOLUME_ASK_TIMEOUT_S, &claims, err);

@@ -97,6 +97,8 @@ int volume_trash_list_run(struct remote *remote, const void *arguments, const ch
     json_auto_t *result = NULL;
     if (word)
         return err_set(err, ERR_INVALID, "unexpected argument \"%s\"", word);
+    if (volume_refuse_class_and_as(a, err))
+        return err->code;
     buf_puts(&path, TRASH_PATH);
     add_argument(&path, "namespace", a->namespace);
     return ask(remote, "GET", &path, &result, err) ?: report(result, print_entries, err);
@@ -127,8 +129,8 @@ int volume_trash_purge_run(struct remote *remote, const void *arguments, const c
     const struct volume_arguments *a = arguments;
     buf_auto struct buf path = BUF_INIT;
     json_auto_t *result = NULL;
-    if (a->class || a->as)
-        return err_set(err, ERR_INVALID, "--class is only for convert, and --as for trash restore");
+    if (volume_refuse_class_and_as(a, err))
+        return err->code;
     if (a->all == (word != NULL))
         return err_set(err, ERR_INVALID,
                        "specify either a claim or volume, or --all: see `katena volume trash list`");

@@ -37,6 +37,7 @@ uid=$(claim .metadata.uid)
 
 echo "a failure leaves the old volume"
 check_fails "not found" volume convert "$NS/data-db-0" --class missing
+check_fails "only for convert" volume promote "$NS/data-db-0" --class kept
 k exec db-0 -- dd if=/dev/urandom of=/data/large bs=1M count=20
 check_fails "No space left" volume convert "$NS/data-db-0" --class convert-image
 wait_equal 90 "start stop start" log
@@ -44,7 +45,9 @@ check_equal "$(claim .spec.storageClassName)" local-path
 k exec db-0 -- rm /data/large
 
 echo "the last write of a pod is in the new volume"
-volume convert "$NS/data-db-0" --class kept
+printed=$(volume convert "$NS/data-db-0" --class kept)
+k get pv "$(claim .spec.volumeName)" -o json | jq -e '.metadata.annotations["katena.io/copies"] // "{}" | fromjson | .on | length > 0' ||
+    check_contains "$printed" "It has no copy yet"
 wait_equal 90 "start stop start stop start" log
 volume convert "$NS/data-db-0" --class convert-image
 wait_equal 90 "start stop start stop start stop start" log
