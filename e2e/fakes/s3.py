@@ -1,4 +1,4 @@
-"""s3.py PORT: a bucket with versioning that wants checksums, as with Object Lock, and throttles some requests.
+"""s3.py PORT [PERIOD]: a bucket with versioning that wants checksums, as with Object Lock, and throttles some requests.
 
 GET /stale tells how many versions and delete markers it has beside the current objects. Signatures are not checked.
 """
@@ -10,7 +10,8 @@ import sys
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from urllib.parse import parse_qsl, unquote, urlsplit
 
-THROTTLED = {3: 503, 4: 429, 5: 503, 6: 503}  # of each hundred requests
+THROTTLED = {3: 503, 4: 429, 5: 503, 6: 503}  # of each PERIOD requests
+PERIOD = int(sys.argv[2]) if sys.argv[2:] else 100
 bucket: dict[str, list[tuple[str, bytes | None]]] = {}  # the newest first; None is a delete marker
 requests = itertools.count()
 
@@ -52,8 +53,8 @@ class Handler(BaseHTTPRequestHandler):
         number = next(requests)
         if url.path == "/stale":
             self.answer(200, b"%d" % sum(len(bucket[key]) - (current(key) is not None) for key in bucket))
-        elif number % 100 in THROTTLED:
-            self.answer(THROTTLED[number % 100], b"<Code>SlowDown</Code>")
+        elif number % PERIOD in THROTTLED:
+            self.answer(THROTTLED[number % PERIOD], b"<Code>SlowDown</Code>")
         elif self.command == "PUT" and self.headers.get("Content-MD5") != checksum:
             self.answer(400, b"<Code>InvalidRequest</Code>")
         elif "versionId" in query:
