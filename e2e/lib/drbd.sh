@@ -125,12 +125,17 @@ sql() { sql_at "$(primary)" "$1"; }
 
 # A client for each node, which tries without regard to where the volume is. A deposed primary that acknowledged a row
 # would be noticed. The clients wait long for an answer, so that they get those of writes that were suspended.
+# A session has many rows, since a new one keeps an emulated machine busy for a second.
 rows_client() {
-    local id=$(($1 * 1000000000))
+    local first id
     while [ -e writing ]; do
-        if SQL_LIMIT=60 sql_at "$1" "insert into rows values ($((++id)))" 2>/dev/null; then echo $id >>acknowledged; fi
-        sleep 0.3
-    done
+        first=$(($1 * 1000000000 + EPOCHSECONDS % 10000000 * 100))
+        for ((id = first; id < first + 50; id++)); do
+            printf 'insert into rows values (%d);\n\\echo %d\n' $id $id
+            sleep 0.3
+        done | PGCONNECT_TIMEOUT=5 timeout 75 "$PSQL" -h "10.99.0.$1" -U nobody -q -v ON_ERROR_STOP=1 postgres >>acknowledged || true
+        sleep 1
+    done 2>/dev/null
 }
 
 rows_start() {
