@@ -11,6 +11,8 @@
 #include "replication/copy_internal.h"
 #include "replication/replica_records.h"
 
+#include <assert.h>
+
 #define PATIENCE_S 120
 #define FLUSH_PATIENCE_S 10 /* a node that is silent must not use up the time of a shutdown */
 
@@ -286,9 +288,11 @@ static int secure_first(struct round *r, struct err *err)
 
 int kept_round(const struct kept_group *g, const json_t *keepers, struct err *err)
 {
+    assert(g->count);
     struct round r = {.group = g->volumes, .keepers = keepers, .nodes = g->members[0]->view.nodes};
-    for (r.end = r.members; r.end < r.members + g->count; r.end++)
-        *r.end = (struct member){g->members[r.end - r.members], .have = json_array()};
+    for (size_t i = 0; i < g->count; i++)
+        r.members[i] = (struct member){g->members[i], .have = json_array()};
+    r.end = r.members + g->count;
     int rc = make_copies(&r, err);
     if (!rc && g->members[0]->flush)
         rc = secure_first(&r, err);

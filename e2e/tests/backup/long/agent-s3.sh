@@ -22,7 +22,10 @@ net_agent_start 2
 server() { in_net 1 "$KATENA" "$@" --data-dir "$(net_dir 1)" </dev/null; }
 stored_chunks() { grep -c 'PUT [^ ]*/chunks/.* 200 ' s3.log; }
 # peak_kib I: of the largest of that node's processes.
-peak_kib() { pgrep -f -- "--data-dir $(net_dir "$1") " | xargs -I PID awk '/^VmHWM/ {print $2}' /proc/PID/status | sort -n | tail -1; }
+peak_kib() {
+    local pid
+    for pid in $(pgrep -f -- "--data-dir $(net_dir "$1") "); do awk '/^VmHWM/ {print $2}' "/proc/$pid/status"; done | sort -n | tail -1
+}
 table_of() { echo "$(nk 1 get pv "$(nk 1 get pvc "$1" -o 'jsonpath={.spec.volumeName}')" -o 'jsonpath={.spec.local.path}')/table"; }
 
 nk 1 create -f - <<'YAML'

@@ -31,7 +31,9 @@ static void assert_sources(const char *data, const char *wal_node, const char *w
     struct kept_view v = {.volume = json_at(group, "data"), .state = state, .live = live};
     buf_auto struct buf text = BUF_INIT;
     kept_complete_round(&v, group);
-    json_auto_t *matching = v.matching = kept_matching_sources(&v, group), *sources = kept_sources(&v);
+    v.matching = kept_matching_sources(&v, group);
+    json_auto_t *sources = kept_sources(&v);
+    json_decref(v.matching);
     for (size_t i = 0; i < json_array_size(sources); i++) {
         const char *node = json_string_value(json_array_get(sources, i));
         buf_printf(&text, "%s:%s ", node, json_str(state, "on", node, "id"));
