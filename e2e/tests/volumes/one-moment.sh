@@ -4,12 +4,13 @@
 #
 # Tier: full
 # Areas: volumes, backup
-# Variants: tsan
+# Variants: agent, tsan
 . "$ROOT/e2e/lib/kept.sh"
 mkdir backup
 backup=(--backup "$TEST_DIR/backup" --backup-key none)
 NET_OPTIONS+=("${backup[@]}")
 kept_begin 3 "$ROOT/build/images/busybox.tar"
+nk 1 cordon node1
 nk 1 create -f - <<EOF
 {apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: slow}, provisioner: katena.io/kept,
   volumeBindingMode: WaitForFirstConsumer, parameters: {every: 5s, failoverAfter: 1s, copyOnWrite: "true"}}
@@ -44,27 +45,29 @@ one_moment() {
 }
 wait_for 120 runs_on 1
 old=$(runs_on 1)
-other=$((old % 3 + 1))
 wait_for 90 copied 1 4 2
 
 echo "a backup"
-"$KATENA" backup now --data-dir "$(net_dir "$old")"
+server=$old
+! net_is_agent "$old" || server=1
+"$KATENA" backup now --data-dir "$(net_dir "$server")"
 for claim in log data; do
     mkdir "$claim"
-    "$KATENA" restore "pvc/$claim-db-0" --file rows --to-dir "$TEST_DIR/$claim" --data-dir "$(net_dir "$old")" "${backup[@]}" --yes
+    "$KATENA" restore "pvc/$claim-db-0" --file rows --to-dir "$TEST_DIR/$claim" --data-dir "$(net_dir "$server")" "${backup[@]}" --yes
 done
 one_moment "$(wc -l <log/rows)" "$(wc -l <data/rows)"
 
 echo "a failover"
 net_end "$old" KILL
-nk "$other" delete pod db-0 --wait=false # as its toleration would in five minutes
-wait_for 120 runs_elsewhere "$other" "$old"
-one_moment "$(in_db "$other" "wc -l </log/rows")" "$(in_db "$other" "wc -l </data/rows")"
-wait_for 60 nk "$other" wait --for=condition=Kept pvc --all
+nk 1 delete pod db-0 --wait=false # as its toleration would in five minutes
+wait_for 120 runs_elsewhere 1 "$old"
+one_moment "$(in_db 1 "wc -l </log/rows")" "$(in_db 1 "wc -l </data/rows")"
+nk 1 uncordon node1
+wait_for 60 nk 1 wait --for=condition=Kept pvc --all
 
 echo "a drain"
-second=$(runs_on "$other")
-in_db "$other" "echo last | tee /log/word >/data/word"
-nk "$other" drain "node$second" --force --timeout 120s
-wait_for 120 runs_elsewhere "$other" "$second"
-check_equal "$(in_db "$other" "cat /log/word /data/word" | xargs)" "last last"
+second=$(runs_on 1)
+in_db 1 "echo last | tee /log/word >/data/word"
+nk 1 drain "node$second" --force --timeout 120s
+wait_for 120 runs_elsewhere 1 "$second"
+check_equal "$(in_db 1 "cat /log/word /data/word" | xargs)" "last last"

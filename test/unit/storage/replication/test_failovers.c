@@ -767,8 +767,6 @@ static int set_up_pair(void **state)
     json_array_append_new(json_at(pod, "spec", "volumes"),
                           jq("{'persistentVolumeClaim':{'claimName':'wal'}}"));
     fake_put_back(t.api, "pods", pod);
-    for (size_t i = 0; i < NODES; i++)
-        start(&t.nodes[i]);
     return 0;
 }
 
@@ -778,10 +776,13 @@ static int64_t number_of(const char *name, const char *node)
     return json_int_or(0, state, "on", node, "number");
 }
 
-/* Nothing freezes the test, so it writes between two rounds. fault is set before the next. */
+/* Nothing freezes the test, so it writes between two rounds. fault (may be NULL) is set before
+ * the next. */
 static void write_both(atomic_bool *fault)
 {
     struct kept *kept[2];
+    for (size_t i = NODES; i-- > 0;)
+        start(&t.nodes[i]);
     await(number_of(pair[0], "b") && number_of(pair[0], "c") && number_of(pair[1], "b") &&
           number_of(pair[1], "c"));
     for (size_t i = 0; i < 2; i++) {
@@ -789,7 +790,8 @@ static void write_both(atomic_bool *fault)
         await((kept[i] = replication_take_volume(node_named("a")->keep, pair[i])));
         append(local_volume_path(volume), 'x', 100);
     }
-    *fault = true;
+    if (fault)
+        *fault = true;
     for (size_t i = 0; i < 2; i++)
         replication_leave_volume(kept[i]);
 }
@@ -832,6 +834,35 @@ static void a_node_that_takes_one_copy_of_a_round_is_listed_for_none(void **stat
     assert_both_fail_over_with(0);
 }
 
+static void a_shutdown_copies_both(void **state)
+{
+    (void)state;
+    struct node *a = node_named("a");
+    for (size_t i = 0; i < 2; i++) {
+        json_t *volume = get_volume(pair[i]);
+        json_set_str(json_at(volume, "metadata", "annotations"), "kept.katena.io/every", "1h");
+        fake_put_back(t.api, "persistentvolumes", volume);
+    }
+    write_both(NULL);
+    replication_flush_begin(a->keep);
+    replication_flush_await(a->keep, clock_mono_us() + PATIENCE_US);
+    assert_int_equal(replication_flush_report(a->keep), 0);
+    stop(a);
+    assert_both_fail_over_with(100);
+}
+
+static void a_volume_that_is_never_copied_does_not_hold_up_its_sibling(void **state)
+{
+    (void)state;
+    t.b_refuses_wal = true;
+    start(node_named("b"));
+    start(node_named("a"));
+    await(number_of(pair[0], "b"));
+    assert_int_equal(number_of(pair[1], "b"), 0);
+    t.b_refuses_wal = false;
+    await(number_of(pair[1], "b"));
+}
+
 #define PAIR_TEST(name) cmocka_unit_test_setup_teardown(name, set_up_pair, tear_down)
 #define AGENT_TEST(name) cmocka_unit_test_setup_teardown(name, set_up_agent, tear_down_agent)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -851,6 +882,8 @@ static const struct CMUnitTest tests[] = {
     TEST(a_damaged_snapshot_is_repaired_while_the_volume_has_its_data),
     PAIR_TEST(a_failover_completes_a_round_of_which_one_update_was_made),
     PAIR_TEST(a_node_that_takes_one_copy_of_a_round_is_listed_for_none),
+    PAIR_TEST(a_shutdown_copies_both),
+    PAIR_TEST(a_volume_that_is_never_copied_does_not_hold_up_its_sibling),
     AGENT_TEST(an_agent_that_never_finishes_does_not_stop_copies_to_servers),
     AGENT_TEST(an_agent_is_not_asked_in_a_comparison),
     AGENT_TEST(an_agent_retains_a_copy_that_the_primary_does_not_know),
