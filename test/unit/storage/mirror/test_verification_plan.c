@@ -4,7 +4,7 @@
 #include "mirror/verification_plan.h"
 
 #define SECOND INT64_C(1000000)
-#define SIZE (VERIFICATION_SLICE * 5 / 2)
+#define SIZE (VERIFICATION_SLICE_FIRST * 5 / 2)
 
 static struct verification progress;
 static struct verification_view v;
@@ -52,13 +52,35 @@ static void test_all_slices_are_compared_with_pauses(void **state)
     v.drbd.read = DRBD_READ_MODULUS - 4096;
     run_slice(0, 0);
     await_pause();
-    run_slice(VERIFICATION_SLICE, 0);
+    run_slice(VERIFICATION_SLICE_FIRST, 0);
     await_pause();
-    run_slice(2 * VERIFICATION_SLICE, 0);
+    run_slice(2 * VERIFICATION_SLICE_FIRST, 0);
     assert_int_equal(progress.end, SIZE);
     assert_int_equal(next(), VERIFICATION_EQUAL);
     v.now_us += 10 * SECOND;
     run_slice(0, 0);
+}
+
+/* Of the slice after a first one that has taken so long. */
+static uint64_t size_after(int64_t took_us)
+{
+    begin(NULL);
+    v.drbd.size = 4 * VERIFICATION_SLICE_MAX;
+    run_slice(0, 0);
+    v.now_us += took_us - 10 * SECOND;
+    assert_int_equal(next(), VERIFICATION_PAUSE);
+    v.now_us = progress.pause_end_us;
+    assert_int_equal(next(), VERIFICATION_START);
+    return progress.end - progress.start;
+}
+
+static void test_a_slice_lasts_about_ten_seconds(void **state)
+{
+    (void)state;
+    assert_int_equal(size_after(0), VERIFICATION_SLICE_MAX);
+    assert_int_equal(size_after(2 * SECOND), 320 << 20);
+    assert_int_equal(size_after(19 * SECOND), 32 << 20);
+    assert_int_equal(size_after(600 * SECOND), VERIFICATION_SLICE_MIN);
 }
 
 static void test_an_aborted_slice_is_repeated(void **state)
@@ -66,17 +88,17 @@ static void test_an_aborted_slice_is_repeated(void **state)
     (void)state;
     run_slice(0, 0);
     await_pause();
-    run_slice(VERIFICATION_SLICE, 4096);
+    run_slice(VERIFICATION_SLICE_FIRST, 4096);
     await_pause();
-    run_slice(VERIFICATION_SLICE, 0);
+    run_slice(VERIFICATION_SLICE_FIRST, 0);
     v.epoch++; /* a resync has read those bytes */
     await_pause();
-    run_slice(VERIFICATION_SLICE, 0);
+    run_slice(VERIFICATION_SLICE_FIRST, 0);
     v.drbd.replicated = false;
     assert_int_equal(next(), VERIFICATION_IDLE);
     v.drbd.replicated = true;
     await_pause();
-    run_slice(VERIFICATION_SLICE, 0);
+    run_slice(VERIFICATION_SLICE_FIRST, 0);
 }
 
 static void test_it_starts_over_when_a_replica_is_attached_anew(void **state)
@@ -90,7 +112,7 @@ static void test_it_starts_over_when_a_replica_is_attached_anew(void **state)
 static void test_a_difference_ends_it(void **state)
 {
     (void)state;
-    v.drbd.size = VERIFICATION_SLICE;
+    v.drbd.size = VERIFICATION_SLICE_FIRST;
     run_slice(0, 0);
     v.drbd.differs = true;
     assert_int_equal(next(), VERIFICATION_UNEQUAL);
@@ -135,6 +157,7 @@ static void test_a_verification_is_no_resync(void **state)
 
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup(test_all_slices_are_compared_with_pauses, begin),
+    cmocka_unit_test(test_a_slice_lasts_about_ten_seconds),
     cmocka_unit_test_setup(test_an_aborted_slice_is_repeated, begin),
     cmocka_unit_test_setup(test_it_starts_over_when_a_replica_is_attached_anew, begin),
     cmocka_unit_test_setup(test_a_difference_ends_it, begin),
