@@ -17,8 +17,8 @@
  *                  lost a comparison (split_brain_plan.h), until their nodes have set them aside
  *     "placement"  the constraints of the pods that used it last (kept_placement_plan.h)
  *     "siblings"   the names of the other replicated volumes of those pods (kept_group_plan.h)
- *     "round"      {VOLUME: {"node", "on"}}: what that primary was about to write to other volumes of the
- * group "lacking"    {NODE: bytes}: the free disk space that a node lacks to restore the newest copy; 0: it
+ *     "round"      {VOLUME: {"node", "on"}}: what that primary was about to write to the group's others
+ *     "lacking"    {NODE: bytes}: the free disk space that a node lacks to restore the newest copy; 0: it
  *                  lacks space only for another volume of the same primary
  *     "failed"     {NODE: true}: nodes that have tried in vain to take the volume over from this primary
  *     "number"     that of the newest copy that was dropped from "on"
