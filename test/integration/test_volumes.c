@@ -6,6 +6,7 @@
 #include "helpers/node_features.h"
 #include "object/storage.h"
 #include "volume/claim_volume.h"
+#include "volume/local/local_volume_plan.h"
 #include "volume/local/local_volumes.h"
 
 #include <stdatomic.h>
@@ -90,7 +91,7 @@ static void volume_of(const char *claim, char **name, char **path)
     json_auto_t *object = get(&claims, "default", claim);
     *name = mem_strdup(json_str_or_empty(object, "spec", "volumeName"));
     json_auto_t *volume = get(&volumes, NULL, *name);
-    *path = mem_strdup(json_str_or_empty(volume, "spec", "local", "path"));
+    *path = mem_strdup(local_volume_path(volume));
 }
 
 static void test_a_claim_and_its_pods(void **state)
@@ -262,15 +263,17 @@ static void test_a_volume_that_is_refused(void **state)
 }
 
 /* After the node has started again without the disk, say: a container would begin with an empty folder. */
-static void test_data_that_is_not_there(void **state)
+static void assert_waits_for_its_data(const char *type)
 {
-    (void)state;
     struct err err = {0};
     mem_auto char *name = NULL, *path = NULL, *link = mem_printf("%s/links/v", c.api.dir);
     create_claim("data", "");
+    patch(&claims, NULL, "default", "data", jq("{'metadata':{'annotations':{'volumeType':'%s'}}}", type));
     create_pod("one", "data");
     eventually(has_node("one"));
     volume_of("data", &name, &path);
+    json_auto_t *made = get(&volumes, NULL, name);
+    assert_non_null(json_at(made, "spec", type));
     json_auto_t *pod = get(&kube_pods, "default", "one");
     struct fields_context fields = {.pod = pod};
     struct volume_context context = {.client = c.client, .fields = &fields, .node = "node"};
@@ -278,9 +281,21 @@ static void test_data_that_is_not_there(void **state)
     assert_int_equal(claim_volume_setup(&context, volume, link, &err), 0);
     assert_int_equal(rmdir(path), 0);
     assert_int_not_equal(claim_volume_setup(&context, volume, link, &err), 0);
-    assert_non_null(strstr(err.message, "does not exist"));
+    assert_non_null(strstr(err.message, "does not exist: mount its disk"));
     assert_int_equal(mkdir(path, 0777), 0);
     assert_int_equal(claim_volume_setup(&context, volume, link, &err), 0);
+}
+
+static void test_data_that_is_not_there(void **state)
+{
+    (void)state;
+    assert_waits_for_its_data("local");
+}
+
+static void test_a_provisioned_host_path_is_not_created_again(void **state)
+{
+    (void)state;
+    assert_waits_for_its_data("hostPath");
 }
 
 /* While histories are merged, a claim may be away for a moment. */
@@ -585,6 +600,7 @@ static const struct CMUnitTest tests[] = {
     STORAGE_TEST(test_a_volume_that_comes_too_late),
     STORAGE_TEST(test_a_volume_that_is_refused),
     STORAGE_TEST(test_data_that_is_not_there),
+    STORAGE_TEST(test_a_provisioned_host_path_is_not_created_again),
     STORAGE_TEST(test_data_of_a_claim_that_vanished),
     STORAGE_TEST(test_volumes_of_users),
     STORAGE_TEST(test_a_claim_whose_image_does_not_fit_goes_to_another_node),

@@ -119,14 +119,22 @@ bool claim_volume_is_read_only(const char *path)
     return statvfs(path, &fs) == 0 && fs.f_flag & ST_RDONLY && mounts_has(path);
 }
 
+static int missing(const json_t *volume, const char *path, struct err *err)
+{
+    return err_set(err, ERR_INVALID,
+                   "path \"%s\" does not exist: mount its disk. If the data is lost%s, delete the claim, and "
+                   "then restore it from a backup or create it again",
+                   path, storage_is_replicated(volume) ? " and no other node has a replica" : "");
+}
+
 static int open_local(const json_t *volume, const char *path, struct stat *st, struct err *err)
 {
     if (storage_is_mirrored(volume) && !cow_is_replica(path))
         return err_set(err, ERR_UNAVAILABLE, "PV \"%s\" is not mirrored yet", kube_name(volume));
-    if (size_limit_open(volume, err))
+    if (lstat(path, st) == 0 && size_limit_open(volume, err))
         return err->code;
     if (stat(path, st) != 0)
-        return err_set(err, ERR_INVALID, "path \"%s\" does not exist", path);
+        return missing(volume, path, err);
     if (kept_volume_is_stale(volume))
         return err_set(err, ERR_UNAVAILABLE,
                        "PV \"%s\": %s is older than the volume's copies, and is being restored",
@@ -196,6 +204,9 @@ static int setup_source(const struct volume_context *context, const struct volum
         return err_wrap(err, "PV \"%s\"", kube_name(source->volume));
     if (local)
         return setup_local(context, source, local, err);
+    /* The provisioner has made the directory, so whatever the type says, a new one would lack the data. */
+    if (host && storage_is_built_in(kube_annotation(source->volume, STORAGE_MADE_BY)))
+        return open_local(source->volume, host, &(struct stat){0}, err);
     if (host)
         return cow_open(host, err) ?: volume_setup_host_path(holder, host, err);
     return err_set(err, ERR_INVALID, "PV \"%s\": this kind of volume is not supported",

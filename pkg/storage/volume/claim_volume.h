@@ -15,8 +15,9 @@
 
 extern const struct client_resource claim_volume_claims;
 
-/* Makes the link, once the claim has a volume that is on this node. Fails also later when a local volume's
- * directory is not there: the runtime would make an empty one, which a disk that comes later hides. */
+/* Makes the link, once the claim has a volume that is on this node. Fails also later when the directory of a
+ * local or provisioned volume is not there: the runtime would make an empty one, which a disk that comes
+ * later hides. */
 int claim_volume_setup(const struct volume_context *context, const json_t *volume, const char *link,
                        struct err *err);
 

@@ -185,7 +185,8 @@ static char *directory_of(const json_t *claim, const json_t *class, const char *
     return mem_printf("%s/%.*s", own ? own : root, LOCAL_DIRECTORY_NAME_MAX, last);
 }
 
-/* The claim may say it, or its class. A hostPath that is not there would be made, without its limit. */
+/* The claim may say it, or its class. Before 0.12.0, a node makes a hostPath that is not there, without its
+ * limit. */
 static json_t *source_of(const json_t *claim, const json_t *class, const char *path)
 {
     const char *type = kube_annotation(claim, "volumeType");
