@@ -21,6 +21,7 @@
 #include "volume/local/local_volume_plan.h"
 #include "volume/local/path_link.h"
 #include "volume/local/size_limit.h"
+#include "volume/local/storage_disk.h"
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -147,7 +148,8 @@ static int fill(struct service_request *r, json_t *volume, const char *limit, st
 
 int service_fill_volume(struct service_request *r, json_t *volume, const char *limit, struct err *err)
 {
-    int rc = fill(r, volume, limit, err);
+    mem_auto char *parent = local_volume_parent(volume);
+    int rc = storage_disk_check(r->service->setup.data_dir, parent, err) ?: fill(r, volume, limit, err);
     if (!rc && path_link_make(volume, &(struct err){0})) /* a retained original may still have that path */
         json_object_del(json_at(volume, "metadata", "annotations"), PATH_LINK);
     return rc;

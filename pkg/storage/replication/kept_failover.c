@@ -10,6 +10,7 @@
 #include "base/rand.h"
 #include "base/timefmt.h"
 #include "volume/cow/cow.h"
+#include "volume/local/storage_disk.h"
 
 #include <unistd.h>
 
@@ -62,6 +63,8 @@ char *kept_new_path(const struct kept_pass *p)
 int kept_restore(struct kept_pass *p, const json_t *sources, const char *path, const json_t **copy,
                  struct err *err)
 {
+    if (storage_disk_check(p->keep->data_dir, p->keep->root, err))
+        return err->code;
     int rc = err_set(err, ERR_NOT_FOUND, "no reachable node has a replica to fail over to");
     for (size_t i = 0; (rc == ERR_NOT_FOUND || rc == ERR_CORRUPT) && i < json_array_size(sources); i++) {
         const char *node = json_string_value(json_array_get(sources, i));

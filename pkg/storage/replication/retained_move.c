@@ -12,6 +12,7 @@
 #include "replication/baseline.h"
 #include "replication/retained_plan.h"
 #include "volume/cow/cow.h"
+#include "volume/local/storage_disk.h"
 #include "volume/volume.h"
 
 #include <unistd.h>
@@ -97,7 +98,7 @@ int retained_fetch(struct kept_pass *p, struct err *err)
 {
     mem_auto char *from = mem_strdup(local_volume_node(p->view.volume)), *path = kept_new_path(p);
     mem_auto char *unfinished = kept_unfinished_path(p);
-    int rc = cow_remove(unfinished, err) ?: download(p, unfinished, err);
+    int rc = storage_disk_check(p->keep->data_dir, p->keep->root, err) ?: cow_remove(unfinished, err) ?: download(p, unfinished, err);
     mem_auto char *id = rc ? NULL : kept_id_of(p, unfinished);
     json_auto_t *note = kept_note(p->view.volume, id, false);
     if (!rc && !id)

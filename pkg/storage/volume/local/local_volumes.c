@@ -25,6 +25,7 @@
 #include "volume/local/nested_data.h"
 #include "volume/local/path_link.h"
 #include "volume/local/size_limit.h"
+#include "volume/local/storage_disk.h"
 #include "volume/local/volume_fit.h"
 #include "volume/trash/trash.h"
 #include "volume/volume.h"
@@ -67,6 +68,11 @@ static void on_claim(void *arg, enum client_event event, const json_t *claim)
         reconciler_add_object(l->reconciler, claim);
 }
 
+static bool is_absent(const char *path)
+{
+    return faccessat(AT_FDCWD, path, F_OK, AT_SYMLINK_NOFOLLOW) != 0 && errno == ENOENT;
+}
+
 /* Whatever it is bound to: who has it is looked at then. */
 static void on_volume(void *arg, enum client_event event, const json_t *volume)
 {
@@ -76,6 +82,10 @@ static void on_volume(void *arg, enum client_event event, const json_t *volume)
     bool needs_setup = (kube_annotation(volume, STORAGE_LIMITED_BY) ||
                         kube_annotation(volume, TRASH_RESTORED_FROM) || image) &&
                        local_volume_is_here(volume, l->node);
+    if (event == CLIENT_ADDED && local_volume_is_here(volume, l->node)) {
+        mem_auto char *parent = local_volume_parent(volume);
+        storage_disk_note(l->data_dir, parent, !is_absent(local_volume_path(volume)));
+    }
     if (event != CLIENT_SYNCED) {
         cow_monitor_note(l->monitor, volume, image && event != CLIENT_DELETED);
         volume_fit_note(l->fit, volume, event != CLIENT_DELETED && local_volume_is_here(volume, l->node));
@@ -154,7 +164,7 @@ static int make(struct local_volumes *l, const json_t *claim, const json_t *clas
 {
     mem_auto char *parent = local_volume_parent(volume);
     disk_reserve_reclaim(parent);
-    int rc = path_link_make(volume, err);
+    int rc = storage_disk_check(l->data_dir, parent, err) ?: path_link_make(volume, err);
     if (!rc)
         rc = storage_snapshot_of(claim) ? make_filled(l, claim, class, volume, err)
                                         : size_limit_make(volume, local_volume_limit(class), err);
@@ -189,7 +199,8 @@ static int check_node(struct local_volumes *l, const json_t *class, const json_t
 {
     bool needs_programs = storage_is_mirrored(volume) || storage_is_shared(volume);
     int rc = needs_programs && l->check_host ? l->check_host(volume, err) : 0;
-    rc = rc ?: volume_fit_check(l->fit, volume, class, err);
+    mem_auto char *parent = local_volume_parent(volume);
+    rc = rc ?: storage_disk_check(l->data_dir, parent, err) ?: volume_fit_check(l->fit, volume, class, err);
     return rc ? err_wrap(err, "node %s", l->node) : 0;
 }
 
@@ -290,11 +301,6 @@ static int provision(struct local_volumes *l, const char *namespace, const char 
 }
 
 /* ---- removing ---- */
-
-static bool is_absent(const char *path)
-{
-    return faccessat(AT_FDCWD, path, F_OK, AT_SYMLINK_NOFOLLOW) != 0 && errno == ENOENT;
-}
 
 /* The directory is renamed first, so that what a crash leaves of it cannot get into the trash as the volume's
  * data. */
@@ -429,6 +435,7 @@ struct local_volumes *local_volumes_start(const struct local_volumes_options *op
     l->fit = volume_fit_new(options->replica_space);
     l->nested = nested_data_new(options->backup);
     l->monitor = cow_monitor_new(l->data_dir, l->events);
+    storage_disk_note(l->data_dir, l->root, false); /* the first volume may come with a failover */
     l->reconciler = reconciler_new(&(struct reconciler_options){
         "local-volumes", l->client, .arg = l, .sync = sync_key, .gate = GATE_LOCAL,
         .backoff_min_us = RETRY_MIN_US, .backoff_max_us = RETRY_MAX_US, .resident = true});
