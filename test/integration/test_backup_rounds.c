@@ -399,6 +399,18 @@ static void test_volumes_without_a_copy_fail_the_backup(void **state)
     assert_gap("lost", "");
 }
 
+static void test_a_volume_that_has_disappeared_fails_the_backup(void **state)
+{
+    (void)state;
+    start_with_volume();
+    remove_files(DB_DIR);
+    refused(back_up(), "shop/db keeps its last copy");
+    assert_true(is_late());
+    assert_copy("pv-db", LATEST, "first");
+    patch(&volumes, "pv-db", jq("{'status':{'phase':'Released'}}"));
+    ok(back_up());
+}
+
 static void test_a_shutdown_makes_a_final_copy(void **state)
 {
     (void)state;
@@ -504,6 +516,7 @@ static const struct CMUnitTest tests[] = {
     NODE_TEST(test_a_backup_command_replaces_the_freeze_unless_it_fails),
     NODE_TEST(test_an_image_is_exported_once_and_only_whole),
     NODE_TEST(test_volumes_without_a_copy_fail_the_backup),
+    NODE_TEST(test_a_volume_that_has_disappeared_fails_the_backup),
     NODE_TEST(test_a_shutdown_makes_a_final_copy),
     NODE_TEST(test_a_shutdown_does_not_wait_for_pruning),
     NODE_TEST(test_the_history_has_each_change_of_a_user_once_and_no_secret),

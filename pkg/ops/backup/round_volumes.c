@@ -351,6 +351,37 @@ static void renew_memory(struct round_memory *memory, const json_t *volumes)
         json_object_set(memory->subvolumes, kube_name(volume), json_at(before, kube_name(volume)));
 }
 
+/* Whether a claim still has the volume at that path. It may have been deleted or moved during the round. */
+static bool is_still_bound(struct round *r, const json_t *volume)
+{
+    json_auto_t *now = NULL;
+    struct err err;
+    if (round_hold_node(r, &err))
+        return false;
+    client_get(r->setup->client, &persistent_volumes, NULL, kube_name(volume), &now, &err);
+    round_release_node(r);
+    return !strcmp(json_str_or_empty(now, "status", "phase"), "Bound") &&
+           !strcmp(local_volume_path(now), local_volume_path(volume));
+}
+
+/* One that has never had a copy is reported as a gap (gaps_plan.h). */
+static void note_absence(struct round *r, const json_t *volume)
+{
+    struct err err;
+    bool is_left_out = unrestored_check(local_volume_path(volume), &err);
+    json_object_set_new(r->problems, kube_name(volume),
+                        catalog_text(is_left_out ? err.message : "its directory does not exist"));
+    if (is_left_out || !json_at(r->point, "volumes", kube_name(volume)) || !is_still_bound(r, volume))
+        return;
+    const json_t *claim = json_at(volume, "spec", "claimRef");
+    err_set(
+        &err, ERR_UNAVAILABLE,
+        "the volume of %s/%s keeps its last copy, because %s does not exist: mount its disk, or delete the "
+        "claim and restore it",
+        json_str_or_empty(claim, "namespace"), json_str_or_empty(claim, "name"), local_volume_path(volume));
+    round_failed(r, &err);
+}
+
 void round_copy_volumes(struct round *r, const json_t *volumes, const json_t *node)
 {
     json_auto_t *pods = NULL;
@@ -375,11 +406,10 @@ void round_copy_volumes(struct round *r, const json_t *volumes, const json_t *no
             json_object_update(all, copies);
         json_array_foreach(json_at(group, "volumes"), k, volume)
         {
-            if (!rc && json_at(copies, kube_name(volume)))
-                continue;
-            bool has_reason = rc || unrestored_check(local_volume_path(volume), &err);
-            json_object_set_new(r->problems, kube_name(volume),
-                                catalog_text(has_reason ? err.message : "its directory does not exist"));
+            if (rc)
+                json_object_set_new(r->problems, kube_name(volume), catalog_text(err.message));
+            else if (!json_at(copies, kube_name(volume)))
+                note_absence(r, volume);
         }
     }
     json_object_set(r->point, "volumes", all);
