@@ -10,6 +10,7 @@
 #include "pack/flow.h"
 #include "volume/cow/cow.h"
 #include "volume/drivers/host_program.h"
+#include "volume/local/image_health.h"
 #include "volume/local/loop_image.h"
 
 #include <errno.h>
@@ -52,6 +53,14 @@ static inline void host_remove(struct host *h)
     free(h->disk);
     free(h->volume);
     free(h->image);
+}
+
+/* words: a part of the message. */
+static inline void assert_health(const struct host *h, enum image_health health, const char *words)
+{
+    mem_auto char *message = NULL;
+    assert_int_equal(image_health_of(NULL, h->image, &message), health);
+    assert_non_null(strstr(message ?: "", words));
 }
 
 static inline void maintain(struct host *h)

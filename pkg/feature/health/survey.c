@@ -23,7 +23,7 @@
 #include "object/storage.h"
 #include "pki/own_cert.h"
 #include "quarantine/quarantine.h"
-#include "volume/cow/cow.h"
+#include "volume/local/image_health.h"
 
 #include <glob.h>
 #include <sys/stat.h>
@@ -297,19 +297,22 @@ struct volume_round {
     json_t *problems;
 };
 
-static void look_at_image(const struct volume_round *round, const json_t *volume, const char *path)
+static void look_at_image(const struct volume_round *round, const json_t *volume)
 {
     const json_t *ref = json_at(volume, "spec", "claimRef");
-    uint64_t free_bytes;
-    if (!ref || !cow_is_almost_full(path, &free_bytes))
+    mem_auto char *image = image_health_file(volume), *message = NULL;
+    enum image_health health = ref && image ? image_health_of(volume, image, &message) : IMAGE_WELL;
+    if (health == IMAGE_WELL)
         return;
     json_auto_t *claim =
         json_pack("{ss ss s{ss ss}}", "apiVersion", "v1", "kind", "PersistentVolumeClaim", "metadata",
                   "namespace", json_str_or_empty(ref, "namespace"), "name", json_str_or_empty(ref, "name"));
-    mem_auto char *detail =
-        mem_printf("%ju MiB are free in its volume. " COW_SPACE_ADVICE ".", (uintmax_t)(free_bytes >> 20));
-    json_set_str(problem_of_object(round->problems, PROBLEM_DISK_FILLS, claim, "is almost full", detail),
-                 "node", api_node_name(round->server));
+    mem_auto char *detail = mem_printf("%s.", message);
+    json_t *problem =
+        health == IMAGE_DAMAGED
+            ? problem_of_object(round->problems, PROBLEM_VOLUME_LOST, claim, "is damaged", detail)
+            : problem_of_object(round->problems, PROBLEM_DISK_FILLS, claim, "is almost full", detail);
+    json_set_str(problem, "node", api_node_name(round->server));
 }
 
 /* Notes the directory in which this node has provisioned a volume. */
@@ -327,7 +330,7 @@ static void look_at_volume(void *arg, const struct state_object *state)
         strcmp(json_or_empty_(json_array_get(nodes, 0)), api_node_name(round->server)) != 0)
         return;
     json_object_setn_new(round->dirs, path, (size_t)(slash - path), json_true());
-    look_at_image(round, volume, path);
+    look_at_image(round, volume);
 }
 
 /* --default-local-storage-path and the nodePath of a class may be on other disks. */

@@ -9,6 +9,7 @@
 #include "volume/block/block_snapshot.h"
 #include "volume/block/detached_mount.h"
 #include "volume/drivers/host_program.h"
+#include "volume/local/image_health.h"
 #include "volume/local/loop_image.h"
 #include "volume/volume.h"
 
@@ -162,7 +163,10 @@ static int open_and_attach(const char *image, const char *point, bool noatime, s
     flow_auto_fd int root = ext4_open(loop, noatime);
     if (root < 0 && errno == ENOSYS)
         return ERR_METHOD;
-    return root >= 0 && move_mount(root, "", AT_FDCWD, point, MOVE_MOUNT_F_EMPTY_PATH) == 0
+    if (root < 0)
+        return image_health_mount_failed(image, err);
+    image_health_mounted(image);
+    return move_mount(root, "", AT_FDCWD, point, MOVE_MOUNT_F_EMPTY_PATH) == 0
                ? 0
                : err_set_errno(err, "mount %s", image);
 }
@@ -174,18 +178,25 @@ int ext4_mount_image(const char *image, const char *point, bool noatime, struct 
     return rc == ERR_METHOD ? loop_image_mount(image, point, "ext4", options, err) : rc;
 }
 
-/* Only older kernels show an ext4 with an aborted journal as read-only. */
-bool ext4_has_failed(const char *point)
+bool ext4_has_errors(const char *point)
 {
-    struct statvfs fs;
     struct stat st;
-    if (statvfs(point, &fs) != 0 || stat(point, &st) != 0)
+    if (stat(point, &st) != 0)
         return false;
     mem_auto char *number = mem_printf("/sys/dev/block/%u:%u", major(st.st_dev), minor(st.st_dev)),
                   *device = realpath(number, NULL),
                   *path = mem_printf("/sys/fs/ext4%s/errors_count", device ? strrchr(device, '/') : "");
     buf_auto struct buf errors = BUF_INIT;
-    if (file_read(&errors, path, NULL) || *buf_str(&errors) == '0')
+    return !file_read(&errors, path, NULL) && *buf_str(&errors) != '0';
+}
+
+/* Only older kernels show an ext4 with an aborted journal as read-only. */
+bool ext4_has_failed(const char *point)
+{
+    struct statvfs fs;
+    if (statvfs(point, &fs) != 0)
+        return false;
+    if (!ext4_has_errors(point))
         return fs.f_flag & ST_RDONLY;
     flow_auto_fd int fd = open(point, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
     return fd < 0 && (errno == EROFS || errno == EIO);

@@ -33,6 +33,8 @@ int ext4_open(const char *backing, bool noatime);
 /* Creates the mount point, and mounts the image there unless one is mounted. */
 int ext4_mount_image(const char *image, const char *point, bool noatime, struct err *err);
 
+/* Whether the kernel has noted errors in the one at a mount point, which e2fsck has not repaired since. */
+bool ext4_has_errors(const char *point);
 /* Whether the file system at a mount point, of any type, refuses writes, as after an I/O error. It tries one
  * only if the kernel has noted errors. */
 bool ext4_has_failed(const char *point);

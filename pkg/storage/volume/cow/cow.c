@@ -32,7 +32,8 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#define FREE_MIN_PERCENT 15 /* as for Kubernetes' alert KubePersistentVolumeFillingUp */
+#define BTRFS_MAGIC_TEXT "_BHRfS_M"
+#define BTRFS_MAGIC_AT 0x10040
 
 /* COW_IMAGES goes with its last image, and must not while another is created. */
 static pthread_mutex_t images_lock = PTHREAD_MUTEX_INITIALIZER;
@@ -97,18 +98,17 @@ const char *cow_why_no_snapshots(const char *path)
                  : "It is a plain directory: the node could not make it copy-on-write, and its log says why";
 }
 
-bool cow_is_almost_full(const char *path, uint64_t *free_bytes)
-{
-    mem_auto char *point = cow__mount_point_of(path);
-    struct statvfs fs;
-    if (!point || statvfs(point, &fs) != 0)
-        return false;
-    *free_bytes = disk_space_free(&fs);
-    return *free_bytes < disk_space_share(&fs, FREE_MIN_PERCENT) && mounts_has(point);
-}
-
 /* ---- mounting ---- */
 
+static bool has_btrfs(const char *image)
+{
+    char magic[sizeof(BTRFS_MAGIC_TEXT)] = "";
+    flow_auto_fd int fd = open(image, O_RDONLY | O_CLOEXEC);
+    return fd >= 0 && pread(fd, magic, sizeof(magic) - 1, BTRFS_MAGIC_AT) > 0 &&
+           !strcmp(magic, BTRFS_MAGIC_TEXT);
+}
+
+/* An image with neither superblock is reported as a damaged ext4. */
 int cow__mount_at(const char *point, struct err *err)
 {
     mem_auto char *image = mem_printf("%s" COW_IMAGE, point);
@@ -116,7 +116,7 @@ int cow__mount_at(const char *point, struct err *err)
         return 0;
     if (has_replica(point))
         return err_set(err, ERR_UNAVAILABLE, "the mirrored volume is not active on this node yet");
-    if (ext4_is_in(image))
+    if (ext4_is_in(image) || !has_btrfs(image))
         return ext4_mount_image(image, point, true, err);
     int rc = loop_image_mount(image, point, "btrfs", "loop," COW_MOUNT_OPTIONS, err);
     if (!rc)

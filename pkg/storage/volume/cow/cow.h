@@ -57,15 +57,6 @@ bool cow_is_smaller(const char *path, int64_t capacity);
 /* A static sentence for users; NULL: its node can take snapshots of it. */
 const char *cow_why_no_snapshots(const char *path);
 
-/* Whether it leads into a mounted image or replica that is about to run out of space. It reads nothing from
- * that, so it does not wait for a replica whose I/O is suspended. */
-bool cow_is_almost_full(const char *path, uint64_t *free_bytes);
-/* For the warnings about that. */
-#define COW_SPACE_ADVICE                                                                                   \
-    "Delete data, or expand the claim. If the volume is btrfs, scattered updates can take twice the size " \
-    "of "                                                                                                  \
-    "the files, and an image needs free space on the node's disk: `katena volume convert` ends both"
-
 /* The parts of cow_make: the path of the volume's directory in a mount point, the caller's; an empty file in
  * COW_IMAGES; a file system of that file's size; and that directory. */
 char *cow_data_in(const char *point);

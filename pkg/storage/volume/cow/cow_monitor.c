@@ -7,9 +7,10 @@
 #include "base/worker.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "object/storage.h"
 #include "volume/cow/cow.h"
+#include "volume/local/image_health.h"
 #include "volume/local/image_mounts.h"
-#include "volume/local/local_volume_plan.h"
 
 #include <string.h>
 
@@ -22,9 +23,9 @@ struct cow_monitor {
     struct worker worker;
     atomic_bool started;
     json_t *images; /* by path: {"allocation", "problem": the last one that was logged} */
-    json_t *warned; /* by the name of a volume: when */
+    json_t *warned; /* by the name of a volume, and the reason of an Event: when */
     pthread_mutex_t lock;
-    json_t *volumes; /* under lock; by name: {"path", "metadata": that of its claim} */
+    json_t *volumes; /* under lock; by name: {"path" of its image, "spec": its class and its claimRef} */
 };
 
 static json_t *maintain(const char *image, const json_t *before)
@@ -38,16 +39,20 @@ static json_t *maintain(const char *image, const json_t *before)
                      json_string_nocheck(problem));
 }
 
-/* Returns the time of the last warning; 0: there was none. */
-static int64_t warn_if_almost_full(struct cow_monitor *m, const json_t *claim, int64_t warned_us)
+/* before: the member `warned` of the last pass. */
+static void warn(struct cow_monitor *m, const char *name, const json_t *volume, const json_t *before)
 {
-    uint64_t free_bytes;
-    if ((warned_us && clock_mono_us() - warned_us < WARN_AGAIN_US) ||
-        !cow_is_almost_full(json_str(claim, "path"), &free_bytes))
-        return warned_us;
-    event_record_kind(m->events, "v1", "PersistentVolumeClaim", claim, EVENT_WARNING, "VolumeAlmostFull",
-                      "%ju MiB are free in the volume. " COW_SPACE_ADVICE, (uintmax_t)(free_bytes >> 20));
-    return clock_mono_us();
+    mem_auto char *message = NULL;
+    enum image_health health = image_health_of(volume, json_str(volume, "path"), &message);
+    json_t *times = json_object_get(before, name);
+    const char *reason = health == IMAGE_DAMAGED ? "VolumeDamaged" : "VolumeAlmostFull";
+    int64_t warned_us = json_integer_value(json_object_get(times, reason));
+    json_object_set_new(m->warned, name, json_incref(times) ?: json_object());
+    if (health == IMAGE_WELL || (warned_us && clock_mono_us() - warned_us < WARN_AGAIN_US))
+        return;
+    json_auto_t *claim = json_pack("{sO}", "metadata", json_at(volume, "spec", "claimRef"));
+    event_record_kind(m->events, "v1", "PersistentVolumeClaim", claim, EVENT_WARNING, reason, "%s", message);
+    json_set_int(json_object_get(m->warned, name), reason, clock_mono_us());
 }
 
 static void check_volumes(struct cow_monitor *m)
@@ -57,12 +62,9 @@ static void check_volumes(struct cow_monitor *m)
     pthread_mutex_unlock(&m->lock);
     json_auto_t *before = m->warned;
     const char *name;
-    json_t *claim;
+    json_t *volume;
     m->warned = json_object();
-    json_object_foreach(volumes, name, claim)
-    {
-        json_set_int(m->warned, name, warn_if_almost_full(m, claim, json_int_or(0, before, name)));
-    }
+    json_object_foreach(volumes, name, volume) warn(m, name, volume, before);
 }
 
 static int64_t pass(void *arg)
@@ -90,16 +92,16 @@ struct cow_monitor *cow_monitor_new(const char *data_dir, struct event_recorder 
     return m;
 }
 
-void cow_monitor_note(struct cow_monitor *m, const json_t *volume, bool has_image)
+void cow_monitor_note(struct cow_monitor *m, const json_t *volume, const char *image)
 {
     const json_t *claim = json_at(volume, "spec", "claimRef");
     pthread_mutex_lock(&m->lock);
-    if (has_image && claim)
-        json_object_set_new(m->volumes, kube_name(volume),
-                            json_pack("{ss s{ss ss ss}}", "path", local_volume_path(volume), "metadata",
-                                      "namespace", json_str_or_empty(claim, "namespace"), "name",
-                                      json_str_or_empty(claim, "name"), "uid",
-                                      json_str_or_empty(claim, "uid")));
+    if (image && claim)
+        json_object_set_new(
+            m->volumes, kube_name(volume),
+            json_pack("{ss s{ss s{ss ss ss}}}", "path", image, "spec", "storageClassName",
+                      storage_class(volume), "claimRef", "namespace", json_str_or_empty(claim, "namespace"),
+                      "name", json_str_or_empty(claim, "name"), "uid", json_str_or_empty(claim, "uid")));
     else
         json_object_del(m->volumes, kube_name(volume));
     pthread_mutex_unlock(&m->lock);

@@ -19,6 +19,7 @@
 #include "volume/cow/cow.h"
 #include "volume/cow/cow_monitor.h"
 #include "volume/local/foreign_volume.h"
+#include "volume/local/image_health.h"
 #include "volume/local/image_mounts.h"
 #include "volume/local/kept_lineage.h"
 #include "volume/local/local_volume_plan.h"
@@ -77,8 +78,7 @@ static bool is_absent(const char *path)
 static void on_volume(void *arg, enum client_event event, const json_t *volume)
 {
     struct local_volumes *l = arg;
-    mem_auto char *image =
-        local_volume_is_here(volume, l->node) ? cow_image_of(local_volume_path(volume)) : NULL;
+    mem_auto char *image = local_volume_is_here(volume, l->node) ? image_health_file(volume) : NULL;
     bool needs_setup = (kube_annotation(volume, STORAGE_LIMITED_BY) ||
                         kube_annotation(volume, TRASH_RESTORED_FROM) || image) &&
                        local_volume_is_here(volume, l->node);
@@ -87,7 +87,7 @@ static void on_volume(void *arg, enum client_event event, const json_t *volume)
         storage_disk_note(l->data_dir, parent, !is_absent(local_volume_path(volume)));
     }
     if (event != CLIENT_SYNCED) {
-        cow_monitor_note(l->monitor, volume, image && event != CLIENT_DELETED);
+        cow_monitor_note(l->monitor, volume, event == CLIENT_DELETED ? NULL : image);
         volume_fit_note(l->fit, volume, event != CLIENT_DELETED && local_volume_is_here(volume, l->node));
         nested_data_note(l->nested, volume,
                          event != CLIENT_DELETED && !strcmp(local_volume_node(volume), l->node));
@@ -355,7 +355,7 @@ static int keep_data(struct local_volumes *l, const json_t *volume, struct err *
 {
     int rc = l->trash ? trash_finish_late_restore(l->trash, volume, err) : 0;
     rc = image_mounts_add(l->data_dir, volume, err) ?: rc;
-    mem_auto char *image = cow_image_of(local_volume_path(volume));
+    mem_auto char *image = image_health_file(volume);
     if (image)
         cow_monitor_wake(l->monitor);
     int64_t capacity = storage_size(json_at(volume, "spec", "capacity"));

@@ -67,15 +67,14 @@ static void test_a_small_volume_on_a_full_host_warns_and_then_has_no_space(void 
 {
     (void)state;
     struct host h;
-    uint64_t free_bytes;
     host_make(&h, (off_t)1 << 30, COW_BTRFS, 0);
     fill(h.disk, MIB);
     maintain(&h);
     assert_int_equal(append(&h, 20), 0);
     fill(h.volume, (uint64_t)50 * MIB);
-    assert_false(cow_is_almost_full(h.volume, &free_bytes));
+    assert_health(&h, IMAGE_WELL, "");
     fill(h.volume, (uint64_t)30 * MIB);
-    assert_true(cow_is_almost_full(h.volume, &free_bytes));
+    assert_health(&h, IMAGE_ALMOST_FULL, "MiB are free");
     assert_int_equal(append(&h, 20), 0);
     assert_int_equal(append(&h, 100), ENOSPC);
     assert_int_equal(access(h.volume, W_OK), 0);

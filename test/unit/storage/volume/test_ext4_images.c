@@ -191,12 +191,48 @@ static void test_one_that_has_failed_is_repaired_at_its_next_mount(void **state)
          tries++) /* a kernel thread counts the error */
         usleep(10000);
     assert_true(ext4_has_failed(point));
+    assert_health(&h, IMAGE_DAMAGED, "volume convert");
     cow_close(h.volume);
     assert_true(has_errors());
     assert_int_equal(cow_open(h.volume, &error), 0);
     flow_auto_fd int fd = open_in(h.volume, "rows");
     assert_int_equal(lseek(fd, 0, SEEK_END), MIB);
     assert_false(has_errors() || ext4_has_failed(point));
+    assert_health(&h, IMAGE_WELL, "");
+}
+
+static void test_one_that_cannot_be_mounted_names_its_repair(void **state)
+{
+    (void)state;
+    static const char zeros[EXT4_SUPERBLOCK_SIZE];
+    make();
+    assert_int_equal(append(&h, 1), 0);
+    cow_close(h.volume);
+    flow_auto_fd int fd = open(h.image, O_WRONLY | O_CLOEXEC);
+    assert_int_equal(pwrite(fd, zeros, sizeof(zeros), EXT4_SUPERBLOCK_OFFSET), sizeof(zeros));
+    assert_int_equal(fsync(fd), 0);
+    assert_int_equal(cow_open(h.volume, &error), ERR_IO);
+    mem_auto char *command = mem_printf("flock %s e2fsck -fy %s", h.image, h.image);
+    assert_non_null(strstr(error.message, command));
+    assert_health(&h, IMAGE_DAMAGED, command);
+    host_program_run((const char *[]){"sh", "-c", command, NULL}, 0, &error); /* 1: it has made repairs */
+    assert_int_equal(cow_open(h.volume, &error), 0);
+    flow_auto_fd int rows = open_in(h.volume, "rows");
+    assert_int_equal(lseek(rows, 0, SEEK_END), MIB);
+    cow_close(h.volume);
+    assert_health(&h, IMAGE_WELL, "");
+}
+
+static void test_it_warns_when_inodes_run_out(void **state)
+{
+    (void)state;
+    host_make(&h, (off_t)1 << 30, COW_EXT4, MIB);
+    assert_health(&h, IMAGE_WELL, "");
+    for (int i = 0; i < 3600; i++) {
+        mem_auto char *name = mem_printf("%d", i);
+        close(open_in(h.volume, name));
+    }
+    assert_health(&h, IMAGE_ALMOST_FULL, "4096 inodes are free");
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -211,5 +247,7 @@ static const struct CMUnitTest tests[] = {
     TEST(test_it_grows_or_stays_as_it_is),
     TEST(test_the_superblock_is_clean_only_while_it_is_not_mounted),
     TEST(test_one_that_has_failed_is_repaired_at_its_next_mount),
+    TEST(test_one_that_cannot_be_mounted_names_its_repair),
+    TEST(test_it_warns_when_inodes_run_out),
 };
 UNIT_MAIN(tests)
