@@ -15,10 +15,12 @@
 #include "helpers/node_features.h"
 #include "object/storage.h"
 #include "object/storage_rebind.h"
+#include "volume/local/image_demand.h"
 #include "volume/local/kept_lineage.h"
 #include "volume/local/local_volume_plan.h"
 
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #define LOOK_US 200000
@@ -126,6 +128,31 @@ static json_t *result_of(const char *outcome, const json_t *claim)
                      json_str_or_empty(claim, "spec", "volumeName"));
 }
 
+/* trial: a volume as the class makes them. If the files cannot be measured, as on a node of an earlier
+ * release, the provisioner finds out later. */
+static int check_size(struct remote *remote, const json_t *claim, const json_t *class, const json_t *trial,
+                      struct err *err)
+{
+    bool is_image = storage_is_mirrored(trial) || storage_is_shared(trial);
+    bool is_limited = !is_image && !strcmp(local_volume_limit(class), LOCAL_LIMIT_ALWAYS);
+    mem_auto char *name = remote_segment(json_str(claim, "spec", "volumeName")),
+                  *path = mem_printf("/katena/v1/volumes/%s?measure=true", name);
+    json_auto_t *files = NULL;
+    if (!is_image && !is_limited && !local_volume_wants_cow(trial))
+        return 0;
+    progress_show("Measuring the files");
+    if (remote_ask(remote, "GET", path, NULL, 0, &files, &(struct err){0}) ||
+        (!is_image && !is_limited && json_bool_at(files, "onBtrfs")))
+        return 0;
+    const struct image_demand demand = {(double)json_int_or(0, files, "bytes"),
+                                        (double)json_int_or(0, files, "inodes")};
+    int64_t capacity = MAX(storage_size(json_at(claim, "spec", "resources", "requests")),
+                           storage_size(json_at(claim, "status", "capacity")));
+    return image_demand_check(&demand, is_limited ? IMAGE_SIZE_LIMIT : IMAGE_COPY_ON_WRITE, capacity, err)
+               ? err_wrap(err, "the claim keeps its volume")
+               : 0;
+}
+
 /* What the provisioner would refuse costs no downtime this way. */
 static int check_class(struct remote *remote, const json_t *claim, const char *name, struct err *err)
 {
@@ -143,7 +170,7 @@ static int check_class(struct remote *remote, const json_t *claim, const char *n
     if (!storage_is_built_in(json_str(class, "provisioner")))
         return err_set(err, ERR_INVALID, "the StorageClass %s has no built-in provisioner", name);
     json_auto_t *trial = local_volume_new(plain, class, "", "", err);
-    return trial ? 0 : err_wrap(err, "the StorageClass %s", name);
+    return trial ? check_size(remote, claim, class, trial, err) : err_wrap(err, "the StorageClass %s", name);
 }
 
 static bool has_other_keeper(const json_t *volume, const json_t *nodes)

@@ -39,7 +39,11 @@ echo "a failure leaves the old volume"
 check_fails "not found" volume convert "$NS/data-db-0" --class missing
 check_fails "only for convert" volume promote "$NS/data-db-0" --class kept
 k exec db-0 -- dd if=/dev/urandom of=/data/large bs=1M count=20
-check_fails "No space left" volume convert "$NS/data-db-0" --class convert-image
+check_fails "the claim has to request" volume convert "$NS/data-db-0" --class convert-image
+check_equal "$(log)" start
+k annotate pv "$(claim .spec.volumeName)" 'katena.io/rebind={"id":"unchecked","class":"convert-image"}'
+is_refused() { k events --for pvc/data-db-0 | grep "RebindFailed.*has to request.*No space left"; }
+wait_for 90 is_refused
 wait_equal 90 "start stop start" log
 check_equal "$(claim .spec.storageClassName)" local-path
 k exec db-0 -- rm /data/large

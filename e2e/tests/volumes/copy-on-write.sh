@@ -66,7 +66,7 @@ wait_contains 60 "the volume needs 107 MiB of disk space" k events --for pvc/cro
 rm small/filler
 
 echo "a directory that has more than its claim is not converted"
-inside new "dd if=/dev/urandom of=/data/table bs=1M count=2"
+inside new "dd if=/dev/urandom of=/data/table bs=1M count=20"
 check_fails "the volume is unchanged: its files take" "$KATENA" volume convert "$NS/new"
 
 echo "a conversion keeps the data and the path"

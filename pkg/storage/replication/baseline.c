@@ -165,3 +165,17 @@ int baseline_size(const char *folder, struct progress *progress, int64_t *bytes,
     *bytes = s.changed;
     return rc;
 }
+
+static int add_demand(void *demand, const struct pack_visit *entry, struct err *err)
+{
+    const struct stat *st = &entry->file.st;
+    (void)err;
+    image_demand_add(demand, entry->path, st->st_mode, (uint64_t)bytes_in(st), st->st_nlink);
+    return 0;
+}
+
+int baseline_demand(const char *folder, struct progress *progress, struct image_demand *demand,
+                    struct err *err)
+{
+    return pack_walk(folder, progress_heartbeat(progress), add_demand, demand, err);
+}

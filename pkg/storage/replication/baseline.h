@@ -13,6 +13,7 @@
 #define KATENA_REPLICATION_BASELINE_H
 
 #include "pack/isolated.h"
+#include "volume/local/image_demand.h"
 
 #include <stdatomic.h>
 
@@ -34,5 +35,8 @@ int baseline_count(const struct buf *baseline, const char *folder, struct progre
                    int64_t *changed, struct err *err);
 /* The bytes in a folder's files, without holes. */
 int baseline_size(const char *folder, struct progress *progress, int64_t *bytes, struct err *err);
+/* Adds what they would take in an image. */
+int baseline_demand(const char *folder, struct progress *progress, struct image_demand *demand,
+                    struct err *err);
 
 #endif

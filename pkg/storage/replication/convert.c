@@ -35,33 +35,30 @@ static bool is_converted(const json_t *volume)
     return cow_is_ext4(path) || (subvolume_is(path) && (!image || wanted_format(volume) == COW_BTRFS));
 }
 
-static int make_fresh(const json_t *volume, const char *fresh, int64_t bytes, struct err *err)
+static int make_fresh(const json_t *volume, const char *fresh, const struct image_demand *demand,
+                      struct err *err)
 {
     int64_t capacity = storage_size(json_at(volume, "spec", "capacity"));
     mem_auto char *parent = local_volume_parent(volume);
     if (storage_is_shared(volume)) /* pods on other nodes would keep stale handles */
         return err_set(err, ERR_INVALID, "a shared volume is converted with --class");
     if (wanted_format(volume) == COW_BTRFS || subvolume_can_create(parent))
-        return cow_make(fresh, COW_BTRFS, (uint64_t)bytes, err);
-    if (bytes > capacity)
-        return err_set(
-            err, ERR_INVALID,
-            "its files take %jd MiB, and an image holds only what the claim requests: raise that first",
-            (intmax_t)(bytes >> 20) + 1);
-    return cow_make_image(fresh, COW_EXT4, (uint64_t)capacity, err);
+        return cow_make(fresh, COW_BTRFS, (uint64_t)demand->bytes, err);
+    return image_demand_check(demand, IMAGE_COPY_ON_WRITE, capacity, err)
+               ?: cow_make_image(fresh, COW_EXT4, (uint64_t)capacity, err);
 }
 
 /* Before any pod is stopped, so that a node that cannot convert costs no downtime. */
 static int prepare(struct kept_pass *p, const char *fresh, struct err *err)
 {
-    int64_t bytes;
+    struct image_demand demand = {0};
     if (p->kept->conversion_lock.file)
         return 0;
     if (kube_annotation(p->view.volume, STORAGE_LIMITED_BY))
         return err_set(err, ERR_INVALID, "it has a size limit, which is tied to its directory");
-    int rc = baseline_size(local_volume_path(p->view.volume),
-                           &(struct progress){.stopping = &p->keep->stopping}, &bytes, err);
-    return rc ?: cow_remove(fresh, err) ?: make_fresh(p->view.volume, fresh, bytes, err);
+    int rc = baseline_demand(local_volume_path(p->view.volume),
+                             &(struct progress){.stopping = &p->keep->stopping}, &demand, err);
+    return rc ?: cow_remove(fresh, err) ?: make_fresh(p->view.volume, fresh, &demand, err);
 }
 
 /* No copy for replication is made meanwhile: those are part of the same passes. */

@@ -108,6 +108,8 @@ struct restoring {
 /* Not for a snapshot, whose folder may have a size of its own, and may fill that. */
 static int check_room(const struct restoring *r, struct err *err)
 {
+    if (!r->folder)
+        return 0;
     mem_auto char *folder = mem_strdup(r->folder);
     disk_reserve_reclaim(dirname(folder));
     if (strncmp(r->at->shelf, KEPT_SHELF, strlen(KEPT_SHELF)) != 0 || !disk_reserve_lacking(r->folder, 0))
@@ -162,7 +164,14 @@ static int read_pack(void *arg, void *out, size_t len, struct err *err)
     return rc;
 }
 
-int copy_restore(const struct copy_place *at, const struct blob *index, const char *folder, struct err *err)
+static void add_demand(void *demand, const struct pack_listed *entry)
+{
+    image_demand_add(demand, entry->path, entry->mode, entry->size, !entry->first_name);
+}
+
+/* With a demand, nothing is written. */
+static int read_copy(const struct copy_place *at, const struct blob *index, const char *folder,
+                     struct image_demand *demand, struct err *err)
 {
     buf_auto struct buf text = BUF_INIT;
     mem_auto char *room = mem_alloc(2 * PACK_PIECE);
@@ -176,5 +185,19 @@ int copy_restore(const struct copy_place *at, const struct blob *index, const ch
     const struct pack_writing how = {
         .heartbeat = pack_heartbeat_of_flag(at->stopping), .get = get_file, .arg = &r};
     rc = rc ?: flow_read_number(r.index, &r.pieces_left, err);
-    return rc ?: pack_unpack_isolated(folder, (struct source){read_pack, &r}, &how, err);
+    const struct source pack = {read_pack, &r};
+    return rc
+               ?: demand ? pack_list(pack, add_demand, demand, err)
+                         : pack_unpack_isolated(folder, pack, &how, err);
+}
+
+int copy_restore(const struct copy_place *at, const struct blob *index, const char *folder, struct err *err)
+{
+    return read_copy(at, index, folder, NULL, err);
+}
+
+int copy_demand(const struct copy_place *at, const struct blob *index, struct image_demand *demand,
+                struct err *err)
+{
+    return read_copy(at, index, NULL, demand, err);
 }

@@ -12,6 +12,7 @@
 
 #include "blob/blob.h"
 #include "volume/cow/volume_snapshot.h"
+#include "volume/local/image_demand.h"
 
 #include <stdatomic.h>
 
@@ -54,6 +55,9 @@ bool copy_is_whole(const struct copy_place *at, const struct blob *index);
 
 /* Into a folder that exists, and onto the disk. */
 int copy_restore(const struct copy_place *at, const struct blob *index, const char *folder, struct err *err);
+/* Adds what its files would take in an image, holes included. */
+int copy_demand(const struct copy_place *at, const struct blob *index, struct image_demand *demand,
+                struct err *err);
 
 /* In objects a copy is a text, "DIGEST-SIZE" of its index. The caller frees it; id may be NULL. */
 char *copy_id(const struct blob *index);

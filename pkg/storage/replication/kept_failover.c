@@ -14,6 +14,7 @@
 
 #include <unistd.h>
 
+#define BYTES_PER_INODE 4096 /* see ext4_format */
 #define PROBE_MAX_US 20000000
 #define RANK_US (300 * REPLICATION_SECOND) /* for each node that comes first, and has not failed */
 
@@ -32,6 +33,22 @@ int kept_put_in_place(struct kept_pass *p, const char *unfinished, const char *p
                : err_set_errno(err, "rename %s", unfinished);
 }
 
+/* The size of a copy leaves out the inodes, so an image that runs out of them is made again. */
+static int unpack(struct kept_pass *p, const struct blob *index, const char *path, uint64_t bytes,
+                  struct err *err)
+{
+    struct image_demand demand = {0};
+    int rc =
+        cow_make_directory(p->view.volume, path, bytes, err) ?: copy_restore(&p->place, index, path, err);
+    if (rc != ERR_TOO_LARGE || !cow_is_ext4(path) || copy_demand(&p->place, index, &demand, NULL))
+        return rc;
+    uint64_t for_inodes = (uint64_t)demand.inodes * BYTES_PER_INODE;
+    if (for_inodes <= bytes)
+        return rc;
+    rc = cow_remove(path, err) ?: cow_make_directory(p->view.volume, path, for_inodes, err);
+    return rc ?: copy_restore(&p->place, index, path, err);
+}
+
 /* Damage is found while a copy is read; what it has hit is fetched from the next node that has the same. */
 static int restore_from(struct kept_pass *p, const char *node, const char *path, struct err *err)
 {
@@ -45,8 +62,7 @@ static int restore_from(struct kept_pass *p, const char *node, const char *path,
     json_set_int(json_object_get(note, "origin"), "restored", clock_wall_us());
     uint64_t bytes = (uint64_t)json_int_or(0, p->view.state, "on", node, "bytes") & (INT64_MAX >> 8);
     int rc = cow_remove(unfinished, err) ?: copy_fetch(&p->place, node, &index, NULL, err);
-    rc = rc ?: cow_make_directory(p->view.volume, unfinished, bytes, err);
-    rc = rc ?: copy_restore(&p->place, &index, unfinished, err);
+    rc = rc ?: unpack(p, &index, unfinished, bytes, err);
     rc = rc ?: kept_put_in_place(p, unfinished, path, note, err);
     cow_remove(unfinished, &(struct err){0});
     return rc;

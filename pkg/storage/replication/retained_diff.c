@@ -1,11 +1,27 @@
-/* `katena volume diff`: the node of the retained volume compares it with the one that its claim has now. */
+/*
+ * `katena volume diff`: the node of the retained volume compares it with the one that its claim has now. The
+ * same services measure the files of any volume, before a conversion.
+ */
 #include "replication/replication_internal.h"
 
+#include "base/mem.h"
 #include "replication/diff.h"
 #include "replication/retained_plan.h"
+#include "volume/cow/subvolume.h"
 #include "volume/local/size_limit.h"
 
 #define PATIENCE_S 60
+
+static int measure(const json_t *volume, struct progress *progress, struct sink answer, struct err *err)
+{
+    struct image_demand demand = {0};
+    mem_auto char *parent = local_volume_parent(volume);
+    if (size_limit_open(volume, err) || baseline_demand(local_volume_path(volume), progress, &demand, err))
+        return err->code;
+    json_auto_t *result = json_pack("{sI sI sb}", "bytes", (json_int_t)demand.bytes, "inodes",
+                                    (json_int_t)demand.inodes, "onBtrfs", subvolume_can_create(parent));
+    return peer_rpc_write_json(answer, result, err);
+}
 
 /* Only katena's own directories are read: who writes a volume by hand could name any. With "probe" the
  * listing is empty. */
@@ -21,6 +37,8 @@ int retained_serve_listing(void *arg, const json_t *question, struct sink answer
     if (json_bool_at(question, "probe"))
         return answer.write(answer.arg, &(uint64_t){0}, sizeof(uint64_t), err);
     struct progress progress = {.stopping = &k->stopping, .waiting = &answer};
+    if (json_bool_at(question, "measure"))
+        return measure(volume, &progress, answer, err);
     return size_limit_open(volume, err) ?: diff_list(local_volume_path(volume), &progress, answer, err);
 }
 
@@ -58,6 +76,15 @@ static int compare(struct replication *k, const json_t *retained, const json_t *
     return rc ?: peer_rpc_write_json(answer, result, err);
 }
 
+static int forward(struct replication *k, const json_t *volume, const json_t *question, struct sink answer,
+                   struct err *err)
+{
+    json_auto_t *result = NULL;
+    return peer_rpc_ask_json(k->neighbours, local_volume_node(volume), REPLICATION_LISTING_SERVICE, question,
+                             PATIENCE_S, &result, err)
+               ?: peer_rpc_write_json(answer, result, err);
+}
+
 int retained_serve_diff(void *arg, const json_t *question, struct sink answer, struct err *err)
 {
     struct replication *k = arg;
@@ -65,6 +92,8 @@ int retained_serve_diff(void *arg, const json_t *question, struct sink answer, s
     json_auto_t *retained = NULL, *volume = NULL;
     if (client_get(k->client, &keep_volumes, NULL, name, &retained, err))
         return err->code;
+    if (json_bool_at(question, "measure"))
+        return forward(k, retained, question, answer, err);
     if (!retained_is(retained))
         return err_set(err, ERR_BAD_REQUEST, "%s is not retained", name);
     json_auto_t *record = retained_record(retained);

@@ -11,6 +11,7 @@
 #include "base/worker.h"
 #include "client/merge_gate.h"
 #include "object/storage_rebind.h"
+#include "volume/cow/cow.h"
 #include "volume/local/kept_lineage.h"
 
 #include <sys/param.h>
@@ -199,6 +200,19 @@ int64_t snapshots_run(void *replication)
 
 /* ---- restoring ---- */
 
+/* The folder is full. If it is an image, which the path is a link into, adds the size that would do. */
+static void advise_size(const struct copy_place *at, const struct blob *index, const json_t *claim,
+                        const char *folder, struct err *err)
+{
+    mem_auto char *link = claim_volume_path(folder), *image = cow_image_of(folder);
+    int64_t capacity = storage_size(json_at(claim, "spec", "resources", "requests"));
+    struct image_demand demand = {0};
+    struct err why;
+    if (link && (!image || cow_is_ext4(folder)) && !copy_demand(at, index, &demand, &why) &&
+        image_demand_check(&demand, image ? IMAGE_COPY_ON_WRITE : IMAGE_SIZE_LIMIT, capacity, &why))
+        err_wrap(err, "%s", why.message);
+}
+
 int snapshots_fill(void *arg, const json_t *claim, const char *folder, struct err *err)
 {
     struct replication *k = arg;
@@ -218,6 +232,8 @@ int snapshots_fill(void *arg, const json_t *claim, const char *folder, struct er
         return err_set(err, ERR_CONFLICT, "another snapshot of its volume is being created");
     rc = copy_fetch(&at, json_str_or_empty(snapshot, "status", "node"), &index, NULL, err);
     rc = rc ?: copy_restore(&at, &index, folder, err);
+    if (rc == ERR_TOO_LARGE)
+        advise_size(&at, &index, claim, folder, err);
     replication_leave_shelf(k, shelf);
     if (rc)
         k->snapshots_suspect = true;

@@ -1,7 +1,8 @@
 /*
  * GET /katena/v1/volumes/NAME: the files in which a retained volume differs from its claim's
  * (replication/diff.h). ?node= names the node that compares them; the default is this node. With ?probe=true
- * no file is read, and it fails only if a node cannot take part.
+ * no file is read, and it fails only if a node cannot take part. With ?measure=true, for any volume of a
+ * built-in class: the "bytes" and "inodes" that its files take in an image, and whether it is "onBtrfs".
  */
 #include "http/http_internal.h"
 
@@ -18,7 +19,9 @@ static int volumes_diff(struct api_exchange *x)
     struct api_server *server = x->server;
     const char *node = exchange_argument(x, "node", server->node_name);
     bool probe = !strcmp(exchange_argument(x, "probe", ""), "true");
-    json_auto_t *question = json_pack("{ss sb}", "volume", x->name, "probe", probe), *answer = NULL;
+    bool measure = !strcmp(exchange_argument(x, "measure", ""), "true");
+    json_auto_t *question = json_pack("{ss sb sb}", "volume", x->name, "probe", probe, "measure", measure),
+                *answer = NULL;
     if (exchange_require(x, "create", "", "pods"))
         return x->err.code;
     if (!question || !*x->name || !server->neighbours)

@@ -5,9 +5,13 @@
  * Tier: full
  */
 #include "image_host.h"
+#include "json_text.h"
 
 #include "volume/block/ext4.h"
 #include "volume/cow/subvolume.h"
+#include "volume/local/image_demand.h"
+#include "volume/local/local_volume_plan.h"
+#include "volume/local/size_limit.h"
 
 #include <linux/fs.h>
 #include <sys/ioctl.h>
@@ -83,6 +87,35 @@ static void test_it_holds_what_an_ext4_of_the_claims_size_holds(void **state)
                        plain = measure((uint64_t)sizes_mib[i] * MIB, false);
         assert_in_range(disk_space_free(&own), disk_space_free(&plain), UINT64_MAX);
         assert_in_range(own.f_ffree, plain.f_ffree, UINT64_MAX);
+    }
+}
+
+static void assert_limit(enum image_kind kind, int64_t capacity, const struct statvfs *real)
+{
+    struct image_demand limit = image_demand_limit(kind, capacity);
+    assert_in_range((uint64_t)limit.bytes, disk_space_free(real) / 100 * 92, disk_space_free(real));
+    assert_in_range((uint64_t)limit.inodes, real->f_ffree / 100 * 92, real->f_ffree);
+}
+
+static void test_what_fits_is_known_in_advance(void **state)
+{
+    (void)state;
+    static const int64_t sizes_mib[] = {16, 100, 128, 511, 512, 1024, 8192};
+    make();
+    for (size_t i = 0; i < sizeof(sizes_mib) / sizeof(*sizes_mib); i++) {
+        int64_t capacity = sizes_mib[i] * MIB;
+        struct statvfs real = measure(ext4_image_size(capacity), true);
+        assert_limit(IMAGE_COPY_ON_WRITE, capacity, &real);
+        json_auto_t *volume =
+            jq("{'metadata':{'name':'l','annotations':{}},'spec':{'local':{'path':'%s/l_0'},"
+               "'capacity':{'storage':'%jd'}}}",
+               h.disk, (intmax_t)capacity);
+        if (sizes_mib[i] > 512)
+            continue; /* it would be allocated */
+        assert_int_equal(size_limit_make(volume, LOCAL_LIMIT_ALWAYS, &error), 0);
+        assert_int_equal(statvfs(local_volume_path(volume), &real), 0);
+        assert_limit(IMAGE_SIZE_LIMIT, capacity, &real);
+        assert_int_equal(size_limit_end(volume, &error) || unlink(local_volume_path(volume)), 0);
     }
 }
 
@@ -240,6 +273,7 @@ static void test_it_warns_when_inodes_run_out(void **state)
 static const struct CMUnitTest tests[] = {
     TEST(test_a_table_takes_updates_on_a_full_host),
     TEST(test_it_holds_what_an_ext4_of_the_claims_size_holds),
+    TEST(test_what_fits_is_known_in_advance),
     TEST(test_fstrim_leaves_no_holes),
     TEST(test_the_trash_frees_the_space_and_a_restore_needs_it_again),
     TEST(test_an_image_that_does_not_fit_leaves_nothing),
