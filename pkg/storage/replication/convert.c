@@ -111,6 +111,17 @@ static int convert(struct kept_pass *p, const char *fresh, bool *waits, struct e
     return rc || *waits ? rc : exchange(p, fresh, err);
 }
 
+/* What cannot be removed takes space, and does no other harm. */
+static void remove_other(struct kept_pass *p, const char *other)
+{
+    struct err err;
+    if (!cow_remove(other, &err))
+        return;
+    mem_auto char *text = mem_printf("The conversion has left %s on node %s, which you have to remove: %s",
+                                     other, p->keep->node, err.message);
+    kept_tell(p, EVENT_WARNING, "VolumeFailedDelete", make_printable(text));
+}
+
 int kept_convert(struct kept_pass *p, struct err *err)
 {
     const json_t *volume = p->view.volume;
@@ -127,8 +138,10 @@ int kept_convert(struct kept_pass *p, struct err *err)
         return 0;
     claim_volume_unlock(&p->kept->conversion_lock);
     mem_auto char *failure = retained_failure_lasts(rc) ? mem_strdup(err->message) : NULL;
-    if ((is_here && cow_remove(other, err)) || (rc && !failure))
-        return err->code;
+    if (is_here)
+        remove_other(p, other);
+    if (rc && !failure)
+        return rc;
     if (!wanted)
         return 0;
     replication_copy_soon(p->keep, p->kept->name);
