@@ -38,13 +38,13 @@ static void print_entries(const json_t *items)
     size_t i;
     json_array_foreach(items, i, item)
     {
-        json_array_append_new(rows, json_pack("[ooooooo]", volume_text_cell(json_str(item, "namespace")),
-                                              volume_text_cell(json_str(item, "claim")),
-                                              volume_text_cell(json_str(item, "node")),
-                                              size_cell(json_int_or(0, item, "bytes")),
-                                              volume_text_cell(json_str(item, "deleted")),
-                                              volume_text_cell(json_str(item, "expires")),
-                                              volume_text_cell(json_str(item, "volume"))));
+        const char *expires = json_bool_at(item, "purging") ? "partly purged" : json_str(item, "expires");
+        json_array_append_new(
+            rows,
+            json_pack("[ooooooo]", volume_text_cell(json_str(item, "namespace")),
+                      volume_text_cell(json_str(item, "claim")), volume_text_cell(json_str(item, "node")),
+                      size_cell(json_int_or(0, item, "bytes")), volume_text_cell(json_str(item, "deleted")),
+                      volume_text_cell(expires), volume_text_cell(json_str(item, "volume"))));
     }
     volume_print_table(rows);
 }
@@ -173,6 +173,9 @@ static int find_entry(struct remote *remote, const struct volume_arguments *a, c
         return err_set(err, ERR_INVALID, "the trash has several volumes of \"%s\": specify one by its name",
                        word);
     }
+    if (json_bool_at(newest, "purging"))
+        return err_set(err, ERR_GONE, "\"%s\" is partly purged. What is left is in %s on node %s", word,
+                       json_str_or_empty(newest, "path"), json_str_or_empty(newest, "node"));
     if (!json_at(newest, "uid"))
         return err_set(err, ERR_UNAVAILABLE,
                        "node %s has the data, and runs a release before 0.12.0: upgrade it",

@@ -420,7 +420,7 @@ static void test_a_blocked_restore_keeps_its_data_and_fails_alone(void **state)
     assert_restores(volume);
 }
 
-/* What is left of the volume cannot be restored, so it is not listed. */
+/* What is left of the volume cannot be restored, but takes space. */
 static void test_a_purge_fails_until_all_data_is_deleted(void **state)
 {
     (void)state;
@@ -433,7 +433,8 @@ static void test_a_purge_fails_until_all_data_is_deleted(void **state)
     start_node();
     assert_purge_fails(strerror(EISDIR));
     json_auto_t *listed = volume_trash_list(c.api.server, NULL);
-    assert_int_equal(json_array_size(json_at(listed, "items")), 0);
+    assert_true(json_bool_at(json_array_get(json_at(listed, "items"), 0), "purging"));
+    assert_int_equal(check(volume), ERR_GONE);
     assert_purge_fails(strerror(EISDIR));
     assert_int_equal(rmdir(image), 0);
     json_decref(volume_trash_purge(c.api.server, NULL));

@@ -152,10 +152,11 @@ json_t *trash_describe(const struct trash_entry *entry, const struct trash_time 
     timefmt_seconds(deleted, entry->deleted.wall_us / 1000000);
     timefmt_seconds(expires, (now->wall_us + trash_remaining_us(entry, now)) / 1000000);
     return json_pack(
-        "{ss ss ss ss ss sI ss ss ss ss ss sO* sO*}", "namespace", claim_field(volume, "namespace"), "claim",
-        claim_field(volume, "name"), "volume", kube_name(volume), "class", storage_class(volume), "node",
-        local_volume_node(volume), "bytes", (json_int_t)entry->bytes, "deleted", deleted, "expires", expires,
-        "path", local_volume_path(stored), "uid", first_uid(volume), "provisioner",
+        "{ss ss ss ss ss sI ss ss ss ss ss sO* sO* so*}", "namespace", claim_field(volume, "namespace"),
+        "claim", claim_field(volume, "name"), "volume", kube_name(volume), "class", storage_class(volume),
+        "node", local_volume_node(volume), "bytes", (json_int_t)entry->bytes, "deleted", deleted, "expires",
+        expires, "path", local_volume_path(stored), "uid", first_uid(volume), "provisioner",
         storage_provisioner_for(volume), "capacity", json_at(volume, "spec", "capacity", "storage"),
-        "accessModes", json_at(volume, "spec", "accessModes"));
+        "accessModes", json_at(volume, "spec", "accessModes"), "purging",
+        entry->state == TRASH_PURGING ? json_true() : NULL);
 }

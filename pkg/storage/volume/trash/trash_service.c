@@ -242,7 +242,7 @@ static int list(struct trash *t, const json_t *filter, bool purges, struct sink 
         next = entry->next;
         if (!trash_matches(entry, filter))
             continue;
-        if (has_data(entry) || is_missing(entry) || (purges && entry->state == TRASH_PURGING)) {
+        if (has_data(entry) || is_missing(entry) || entry->state == TRASH_PURGING) {
             json_array_append_new(items, trash_describe(entry, &now));
             if (purges)
                 rc = trash_purge(t, entry, EVENT_NORMAL, "on request", err) ?: rc;
