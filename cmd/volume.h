@@ -33,10 +33,9 @@ int volume_compare(struct remote *remote, const json_t *retained, bool probe, js
 
 int volume_refuse_class_and_as(const struct volume_arguments *a, struct err *err);
 
-/* Whether a pod runs on a node, and nothing would create it again. */
-bool volume_pod_is_unowned(const json_t *pod);
-
-/* Fails if such a pod uses the claim. purpose: "conversion" or "swap". */
+/* Fail if the pod, or one of the claim, runs on a node, and would not simply be created again. purpose:
+ * "conversion" or "swap". */
+int volume_check_pod(const json_t *pod, const char *purpose, struct err *err);
 int volume_check_pods(struct remote *remote, const json_t *claim, const char *purpose, struct err *err);
 
 /* These give the claim another volume, and wait for that (controller/storage/rebind_plan.h). */

@@ -45,11 +45,8 @@ int volume_check_pods(struct remote *remote, const json_t *claim, const char *pu
         return err->code;
     json_array_foreach(json_at(pods, "items"), i, pod)
     {
-        if (storage_pod_uses(pod, kube_name(claim)) && volume_pod_is_unowned(pod))
-            return err_set(err, ERR_CONFLICT,
-                           "the pod %s/%s has to stop for the %s, and has no controller that would start "
-                           "it again: delete it first",
-                           kube_namespace(pod), kube_name(pod), purpose);
+        if (storage_pod_uses(pod, kube_name(claim)) && volume_check_pod(pod, purpose, err))
+            return err->code;
     }
     return 0;
 }

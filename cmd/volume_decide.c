@@ -82,10 +82,23 @@ static int update_volume(struct remote *remote, const json_t *known,
 
 /* ---- pods ---- */
 
-bool volume_pod_is_unowned(const json_t *pod)
+int volume_check_pod(const json_t *pod, const char *purpose, struct err *err)
 {
-    return !kube_controller(pod) && !kube_deleting(pod) && !kube_pod_terminal(pod) &&
-           json_str(pod, "spec", "nodeName");
+    const json_t *owner = kube_controller(pod);
+    if (kube_deleting(pod) || kube_pod_terminal(pod) || !json_str(pod, "spec", "nodeName"))
+        return 0;
+    if (!owner)
+        return err_set(err, ERR_CONFLICT,
+                       "the pod %s/%s has to stop for the %s, and has no controller that would start it "
+                       "again: delete it first",
+                       kube_namespace(pod), kube_name(pod), purpose);
+    if (!strcmp(json_str_or_empty(owner, "kind"), "Job"))
+        return err_set(
+            err, ERR_CONFLICT,
+            "the pod %s/%s has to stop for the %s, which the Job %s would count as a failure: wait "
+            "until it has finished, or suspend it",
+            kube_namespace(pod), kube_name(pod), purpose, json_str_or_empty(owner, "name"));
+    return 0;
 }
 
 /* A pod that ran before its claim was lost still has the volume. */
@@ -121,11 +134,8 @@ static int check_pods(struct remote *remote, const json_t *volume, bool for_swap
             return err_set(err, ERR_CONFLICT,
                            "the retained volume is in use by the pod %s/%s: stop that pod first",
                            kube_namespace(pod), kube_name(pod));
-        if (volume_pod_is_unowned(pod))
-            return err_set(err, ERR_CONFLICT,
-                           "the pod %s/%s has to stop for the swap, and has no controller that would "
-                           "start it again: delete it first",
-                           kube_namespace(pod), kube_name(pod));
+        if (volume_check_pod(pod, "swap", err))
+            return err->code;
     }
     return 0;
 }
