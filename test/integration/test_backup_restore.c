@@ -5,6 +5,8 @@
 #include "backup/restore.h"
 #include "base/architecture.h"
 #include "base/rand.h"
+#include "object/storage_rebind.h"
+#include "object/storage_trash.h"
 #include "volume/local/unrestored.h"
 
 #include <fcntl.h>
@@ -125,6 +127,53 @@ static void test_a_lost_node_comes_back_with_objects_keys_and_data(void **state)
     json_auto_t *secret = read_restored("secrets", "db");
     assert_string_equal(json_str_or_empty(secret, "data", "password"), "dGVh");
     assert_string_equal(kube_uid(secret), kube_uid(original));
+}
+
+static void add_annotated_volume(const char *name, const char *annotation, const char *value)
+{
+    mem_auto char *volume = mem_printf("pv-%s", name);
+    add_volume(name, "node", "never copied");
+    patch(&volumes, volume, jq("{'metadata':{'annotations':{'%s':'%s'}}}", annotation, value));
+}
+
+/* The number of copies that `katena backup list` shows for a claim. */
+static size_t count_copies(const char *claim)
+{
+    json_auto_t *answer = NULL,
+                *question = jq("{'action':'list','namespace':'shop','kind':'pvc','name':'%s'}", claim);
+    ok(catalog_answer(&(struct catalog){.vault = &vault}, question, &answer, &error));
+    return json_array_size(json_at(answer, "copies"));
+}
+
+static void test_copies_follow_the_data_through_conversions_and_the_trash(void **state)
+{
+    (void)state;
+    add_volume("trashed", "node", "deleted");
+    ok(back_up());
+    destroy(&volumes, "pv-trashed");
+    ok(back_up());
+    stop_backup();
+    destroy_all(&volumes);
+    destroy_all(&claims);
+    add_annotated_volume("converted", REBIND_CONVERTED_FROM, "pv-between,pv-db");
+    add_annotated_volume("trashed", TRASH_RESTORED_FROM, "uid");
+    add_annotated_volume("foreign", REBIND_CONVERTED_FROM, "pv-db");
+    patch(&volumes, "pv-foreign", jq("{'spec':{'claimRef':{'namespace':'other'}}}"));
+    add_volume("namesake", "node", "never copied");
+    add_claim("db", "pv-namesake");
+    patch(&volumes, "pv-namesake", jq("{'spec':{'claimRef':{'name':'db','uid':null}}}"));
+    lose_disk();
+    start_backup();
+    refused(back_up(), "no copy of 4 volumes");
+    stop_backup();
+
+    assert_int_equal(count_copies("converted"), 2);
+    assert_int_equal(count_copies("trashed"), 1);
+    assert_int_equal(count_copies("db"), 0);
+    ok(restore(LATEST));
+    assert_file("volumes/pv-converted_*/rows", "second");
+    assert_file("volumes/pv-trashed_*/rows", "deleted");
+    assert_int_equal(count_files("volumes/*/rows"), 2);
 }
 
 static void test_an_earlier_time_has_the_objects_and_the_copy_of_then(void **state)
@@ -498,6 +547,7 @@ static void test_a_node_that_rejoins_does_not_replace_newer_replicas(void **stat
 
 static const struct CMUnitTest tests[] = {
     RESTORE_TEST(test_a_lost_node_comes_back_with_objects_keys_and_data),
+    RESTORE_TEST(test_copies_follow_the_data_through_conversions_and_the_trash),
     RESTORE_TEST(test_an_earlier_time_has_the_objects_and_the_copy_of_then),
     RESTORE_TEST(test_volumes_without_a_copy_are_empty_or_left_alone),
     RESTORE_TEST(test_nothing_is_overwritten),

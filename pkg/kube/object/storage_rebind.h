@@ -11,6 +11,8 @@
 #define REBIND_ERROR "katena.io/rebind-error"
 /* On the temporary claim and the snapshot of a conversion: the volume that is converted. */
 #define REBIND_CONVERTS "katena.io/converts"
+/* On a volume: the volumes that had its data before conversions, the latest first, separated by commas. */
+#define REBIND_CONVERTED_FROM "katena.io/converted-from"
 /* On a claim: the volume that it had before. The update that sets it may change the volume and the class, and
  * is allowed only to that account. */
 #define REBIND_FORMER_VOLUME "katena.io/former-volume"

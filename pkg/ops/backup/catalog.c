@@ -1,6 +1,7 @@
 /* See catalog.h. */
 #include "backup/catalog_internal.h"
 
+#include "backup/volumes_plan.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/timefmt.h"
@@ -86,9 +87,10 @@ static int list_files(const struct selection *s, const char *path, json_t *answe
     if (!json_at(volume, "copy"))
         return 0;
     json_auto_t *files = NULL,
-                *question = json_pack("{ss ss sO sI ss*}", "action", "files", "volume",
+                *question = json_pack("{ss ss sO sI ss* so*}", "action", "files", "volume",
                                       kube_name(json_at(volume, "volume")), "copy", json_at(volume, "copy"),
-                                      "until", (json_int_t)s->at_us, "path", path);
+                                      "until", (json_int_t)s->at_us, "path", path, "names",
+                                      backup_names_of(json_at(volume, "volume")));
     int rc = catalog_ask(s->catalog, json_str_or_empty(volume, "node"), question, &files, err);
     json_object_update(answer, files);
     return rc;

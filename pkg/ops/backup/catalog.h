@@ -13,8 +13,9 @@
  *
  * The other actions take a time "until" in microseconds:
  *
- *   point    the volumes of this node's restore point
- *   files    the "copies" of a "volume", and the "files" of its "copy"
+ *   point    the volumes of this node's restore point. With the "names" of backup_names_of, only that volume,
+ *            with its newest copy in that point or an earlier one
+ *   files    the "copies" of a "volume" or its "names", and the "files" of its "copy"
  *   changes  the "time" and the base64 of a "file" of changes.h, from any node of the "cluster"; or nothing
  *
  * Threads and errors: as in repository.h. The caller owns the results.

@@ -9,61 +9,95 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "object/storage.h"
+#include "object/storage_rebind.h"
 #include "volume/local/local_volume_plan.h"
 
 #include <sys/param.h>
 
 #define COPIES_MAX 10
+#define GAP_MAX 200 /* points between two copies in a list: two days in the trash, by default */
 #define FILES_MAX 10000
 #define YEAR_9999_S INT64_C(253370764800)
 
 /* ---- in the backup of one node ---- */
 
-/* The volumes of the point that held at a time, the caller's. The "time" of each becomes that of the first
- * point that has this copy, which is the earliest time that selects it. */
-static int load_volumes(struct repository *vault, int64_t at_us, json_t **volumes, struct err *err)
+/* *head stays NULL if the backup has no objects of that time. */
+static int load_times(struct repository *vault, int64_t at_us, json_t **head, struct numbers *times,
+                      struct err *err)
+{
+    int rc = run_head_at(vault, at_us, head, err);
+    return rc && rc != ERR_NOT_FOUND ? rc : repository_numbers(vault, POINTS, times, err);
+}
+
+/* The "time" of a copy becomes that of the first point that has it, which is the earliest time that selects
+ * it. */
+static void set_first_time(const struct numbers *times, json_t *copy, int64_t point_us)
+{
+    for (size_t i = times->count; i-- > 0 && times->at[i] >= json_int_or(0, copy, "time");)
+        point_us = MIN(point_us, times->at[i]);
+    json_set_int(copy, "time", point_us);
+}
+
+/* As point_find_copy. */
+static int load_copy(struct repository *vault, int64_t at_us, const json_t *names, size_t points_max,
+                     json_t **copy, struct err *err)
+{
+    json_auto_t *head = NULL;
+    numbers_auto struct numbers times = {0};
+    int64_t point_us = 0;
+    int rc = load_times(vault, at_us, &head, &times, err);
+    rc = rc
+             ?: point_find_copy(vault, at_us, json_at(head, "restored"), names, points_max, copy, &point_us,
+                                err);
+    if (*copy)
+        set_first_time(&times, *copy, point_us);
+    return rc;
+}
+
+static int load_volumes(struct repository *vault, int64_t at_us, json_t *volumes, struct err *err)
 {
     json_auto_t *head = NULL, *point = NULL;
     numbers_auto struct numbers times = {0};
     int64_t point_us;
     const char *name;
     json_t *copy;
-    int rc = run_head_at(vault, at_us, &head, err);
-    if ((rc && rc != ERR_NOT_FOUND) || repository_numbers(vault, POINTS, &times, err) ||
+    if (load_times(vault, at_us, &head, &times, err) ||
         point_load_restored(vault, at_us, json_at(head, "restored"), &point, &point_us, err))
         return err->code;
     if (!point)
         return err_set(err, ERR_NOT_FOUND, "the backup of %s has no copy from before that time", vault->node);
-    *volumes = json_incref(json_object_ensure(point, "volumes"));
-    json_object_foreach(*volumes, name, copy)
+    json_object_foreach(json_at(point, "volumes"), name, copy)
     {
-        int64_t first_us = point_us;
-        for (size_t i = times.count; i-- > 0 && times.at[i] >= json_int_or(0, copy, "time");)
-            first_us = MIN(first_us, times.at[i]);
-        json_set_int(copy, "time", first_us);
+        set_first_time(&times, copy, point_us);
+        json_object_set(volumes, name, copy);
     }
     return 0;
 }
 
 int catalog_point(const struct catalog *catalog, const json_t *question, json_t *answer, struct err *err)
 {
-    json_auto_t *volumes = NULL;
-    int rc = load_volumes(catalog->vault, json_int_or(INT64_MAX, question, "until"), &volumes, err);
-    json_object_update(answer, volumes);
+    int64_t at_us = json_int_or(INT64_MAX, question, "until");
+    const json_t *names = json_at(question, "names");
+    json_auto_t *copy = NULL;
+    if (!names)
+        return load_volumes(catalog->vault, at_us, answer, err);
+    int rc = load_copy(catalog->vault, at_us, names, POINTS_SEARCHED, &copy, err);
+    json_object_set(answer, json_or_empty_(json_array_get(names, 0)), copy);
     return rc;
 }
 
-static int list_copies(struct repository *vault, const char *volume, int64_t at_us, json_t *copies,
-                       struct err *err)
+static int list_copies(struct repository *vault, const json_t *question, json_t *copies, struct err *err)
 {
+    json_t *names = json_at(question, "names");
+    json_auto_t *own = json_pack("[s]", json_str_or_empty(question, "volume"));
+    int64_t at_us = json_int_or(INT64_MAX, question, "until");
     while (json_array_size(copies) < COPIES_MAX) {
-        json_auto_t *volumes = NULL;
-        int rc = load_volumes(vault, at_us, &volumes, err);
-        int64_t time_us = json_int_or(0, volumes, volume, "time");
-        if (!time_us)
-            return rc == ERR_NOT_FOUND ? 0 : rc;
-        json_array_append_new(copies, catalog_time(time_us));
-        at_us = time_us - 1;
+        json_auto_t *copy = NULL;
+        int rc = load_copy(vault, at_us, names ?: own, names ? GAP_MAX : 1, &copy, err);
+        if (!copy)
+            return rc;
+        json_array_append_new(copies, catalog_time(json_int_or(0, copy, "time")));
+        at_us = json_int_or(0, copy, "time") - 1;
     }
     return 0;
 }
@@ -106,8 +140,7 @@ int catalog_files(const struct catalog *catalog, const json_t *question, json_t 
     if (*path && !d.found)
         return err_set(err, ERR_NOT_FOUND, BACKUP_NO_SUCH_FILE, path);
     json_set_int(answer, "omittedFiles", d.omitted);
-    return list_copies(catalog->vault, json_str_or_empty(question, "volume"),
-                       json_int_or(INT64_MAX, question, "until"), json_array_ensure(answer, "copies"), err);
+    return list_copies(catalog->vault, question, json_array_ensure(answer, "copies"), err);
 }
 
 /* ---- in those of all nodes ---- */
@@ -124,16 +157,44 @@ static const json_t *point_of(const struct selection *s, const char *node)
     return json_at(s->points, node);
 }
 
-/* Takes a node's copy if it is the newest so far. A volume may have belonged to another claim before. */
+/* Takes a node's copy if it is the newest so far. */
+static void take(json_t *item, const char *node, json_t *copy)
+{
+    int64_t time_us = json_int_or(0, copy, "time");
+    if (time_us > json_int_or(0, item, "copy", "time"))
+        json_object_update_new(
+            item, json_pack("{ss so sO}", "node", node, "time", catalog_time(time_us), "copy", copy));
+}
+
+/* A volume may have belonged to another claim before. */
 static void consider(const struct selection *s, const char *node, json_t *item)
 {
     mem_auto char *claim =
         mem_printf("%s/%s", json_str_or_empty(item, "namespace"), json_str_or_empty(item, "claim"));
     json_t *copy = json_at(point_of(s, node), kube_name(json_at(item, "volume")));
-    int64_t time_us = json_int_or(0, copy, "time");
-    if (!strcmp(json_str_or_empty(copy, "claim"), claim) && time_us > json_int_or(0, item, "copy", "time"))
-        json_object_update_new(
-            item, json_pack("{ss so sO}", "node", node, "time", catalog_time(time_us), "copy", copy));
+    if (!strcmp(json_str_or_empty(copy, "claim"), claim))
+        take(item, node, copy);
+}
+
+/* For a claim that has got its volume in a conversion or a swap, or from the trash: the copies of that data,
+ * whichever claim of the namespace had it. It asks the nodes that find_copy has reached. */
+static void find_earlier_copy(const struct selection *s, const json_t *claim, json_t *item)
+{
+    const json_t *volume = json_at(item, "volume");
+    json_auto_t *names = backup_names_of(volume), *own = json_pack("[s]", kube_name(volume));
+    const char *node;
+    json_t *point;
+    if (!names && !(kube_annotation(claim, REBIND_FORMER_VOLUME) && backup_includes_volume(volume)))
+        return;
+    json_auto_t *question =
+        json_pack("{ss sI sO}", "action", "point", "until", (json_int_t)s->at_us, "names", names ?: own);
+    json_object_foreach(s->points, node, point)
+    {
+        json_auto_t *found = NULL;
+        if (json_is_object(point) && !catalog_ask(s->catalog, node, question, &found, &(struct err){0}) &&
+            backup_copy_shares_namespace(json_at(found, kube_name(volume)), volume))
+            take(item, node, json_at(found, kube_name(volume)));
+    }
 }
 
 /* Shortly after a failover, only the previous node has a copy of a replicated volume. That of an agent, which
@@ -186,7 +247,9 @@ json_t *catalog_volume(const struct selection *s, const struct resource_key *key
                              bound ? volume : NULL);
     const char *missing = bound ? find_copy(s, item)
                                 : "the claim was not bound to its volume at that time: try an earlier --at";
-    if (missing)
+    if (missing && bound)
+        find_earlier_copy(s, claim, item);
+    if (missing && !json_at(item, "copy"))
         json_set_str(item, "missing", missing);
     return item;
 }

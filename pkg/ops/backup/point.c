@@ -10,15 +10,22 @@
 
 const char *const point_folders[] = {"manifests", "registries", "pod-manifests", NULL};
 
+/* The time of the point that held at at_us; 0: none. */
+static int64_t time_at(const struct numbers *times, int64_t at_us, const json_t *restored)
+{
+    int64_t time_us = numbers_until(times, at_us);
+    return time_us < json_int_or(0, restored, "data", "time")
+               ? numbers_until(times, MIN(at_us, json_int_or(at_us, restored, "data", "at")))
+               : time_us;
+}
+
 int point_load_restored(struct repository *vault, int64_t at_us, const json_t *restored, json_t **point,
                         int64_t *time_us, struct err *err)
 {
     numbers_auto struct numbers times = {0};
     int rc = repository_numbers(vault, POINTS, &times, err);
     *point = NULL;
-    *time_us = numbers_until(&times, at_us);
-    if (*time_us < json_int_or(0, restored, "data", "time"))
-        *time_us = numbers_until(&times, MIN(at_us, json_int_or(at_us, restored, "data", "at")));
+    *time_us = time_at(&times, at_us, restored);
     return rc || !*time_us
                ? rc
                : repository_get_json(vault, repository_numbered(POINTS, *time_us).text, point, err);
@@ -27,6 +34,24 @@ int point_load_restored(struct repository *vault, int64_t at_us, const json_t *r
 int point_load(struct repository *vault, int64_t at_us, json_t **point, int64_t *time_us, struct err *err)
 {
     return point_load_restored(vault, at_us, NULL, point, time_us, err);
+}
+
+int point_find_copy(struct repository *vault, int64_t at_us, const json_t *restored, const json_t *names,
+                    size_t points_max, json_t **copy, int64_t *time_us, struct err *err)
+{
+    numbers_auto struct numbers times = {0};
+    *copy = NULL;
+    if (repository_numbers(vault, POINTS, &times, err))
+        return err->code;
+    for (; !*copy && points_max-- && (*time_us = time_at(&times, at_us, restored)); at_us = *time_us - 1) {
+        json_auto_t *point = NULL;
+        int rc = repository_get_json(vault, repository_numbered(POINTS, *time_us).text, &point, err);
+        if (rc && rc != ERR_CORRUPT && rc != ERR_NOT_FOUND)
+            return rc;
+        for (size_t i = 0; !*copy && i < json_array_size(names); i++)
+            *copy = json_incref(json_at(point, "volumes", json_or_empty_(json_array_get(names, i))));
+    }
+    return 0;
 }
 
 static char *label_of(const char *member, const char *name, const json_t *copy)

@@ -25,6 +25,13 @@ int point_load(struct repository *vault, int64_t at_us, json_t **point, int64_t 
 int point_load_restored(struct repository *vault, int64_t at_us, const json_t *restored, json_t **point,
                         int64_t *time_us, struct err *err);
 
+/* The newest copy of a volume that has had the names in an array, the latest first. It searches so many
+ * points at most, backwards from the one of point_load_restored, and skips those that are damaged. *copy is
+ * the caller's, or NULL; *time_us is that of its point. */
+int point_find_copy(struct repository *vault, int64_t at_us, const json_t *restored, const json_t *names,
+                    size_t points_max, json_t **copy, int64_t *time_us, struct err *err);
+#define POINTS_SEARCHED 4000 /* more than the default options keep */
+
 /* A volume, folder or image of a point, borrowed for one call. */
 struct point_item {
     const char *label; /* "volume of shop/data" */

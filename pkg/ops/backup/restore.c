@@ -45,10 +45,23 @@ static void put_beside(const struct restore *r, json_t *volume)
     json_set_str(json_object_ensure(json_at(volume, "spec"), "local"), "path", path);
 }
 
-/* The node's volumes as they were at the moment, and its Node, if it had one; the caller's. */
-static json_t *find_volumes(const struct restore *r, const json_t *point, json_t **node)
+/* Gives the point the last copy of the data of a volume that has had none since a conversion or the trash. */
+static int add_earlier_copy(const struct restore *r, json_t *point, const json_t *volume, struct err *err)
 {
-    json_t *volumes = json_array();
+    json_auto_t *names = backup_names_of(volume), *copy = NULL;
+    if (!names || json_at(point, "volumes", kube_name(volume)))
+        return 0;
+    int rc = point_find_copy(r->vault, r->at_us, json_at(r->moment.head, "restored"), names, POINTS_SEARCHED,
+                             &copy, &(int64_t){0}, err);
+    if (backup_copy_shares_namespace(copy, volume))
+        json_object_set(json_object_ensure(point, "volumes"), kube_name(volume), copy);
+    return rc;
+}
+
+/* Adds the node's volumes as they were at the moment to an array. *node is the caller's, if it had one. */
+static int find_volumes(const struct restore *r, json_t *point, json_t *volumes, json_t **node,
+                        struct err *err)
+{
     size_t count;
     mem_auto struct state_object *all = moment_objects(&r->moment, &count);
     for (const struct state_object *o = all; o < all + count && !*o->key.group; o++) { /* nodes come first */
@@ -60,13 +73,15 @@ static json_t *find_volumes(const struct restore *r, const json_t *point, json_t
         bool ours = json_at(point, "volumes", o->key.name) || local_volume_has_own_directory(volume);
         if (!ours || !backup_volume_is_on(volume, *node))
             continue;
+        if (point && add_earlier_copy(r, point, volume, err))
+            return err->code;
         bool only_copy =
             *r->data.follows && r->at_us != RESTORED_NEWEST && json_at(point, "volumes", o->key.name);
         if (r->joins && storage_is_kept(volume) && !only_copy)
             put_beside(r, volume);
         json_array_append(volumes, volume);
     }
-    return volumes;
+    return 0;
 }
 
 /* ---- making room ---- */
@@ -332,8 +347,9 @@ int restore_data(struct restore *r, struct err *err)
         restore_check_moment(r, point_us, err))
         return err->code;
     r->vault->patient = r->report;
-    json_auto_t *node = NULL, *volumes = find_volumes(r, point, &node);
-    int rc = take_data_dir(r, err) ?: take_places(r, volumes, point, err) ?: bring_pulls(r, err);
+    json_auto_t *node = NULL, *volumes = json_array();
+    int rc = find_volumes(r, point, volumes, &node, err) ?: take_data_dir(r, err);
+    rc = rc ?: take_places(r, volumes, point, err) ?: bring_pulls(r, err);
     rc = rc ?: bring_large_data(r, volumes, point, node, err);
     for (const char *const *name = point_folders; *name && !rc; name++)
         rc = bring_folder(r, *name, json_at(point, "folders", *name), err);

@@ -7,6 +7,8 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "object/storage.h"
+#include "object/storage_rebind.h"
+#include "object/storage_trash.h"
 #include "volume/local/local_volume_plan.h"
 #include "volume/local/path_link.h"
 
@@ -110,6 +112,25 @@ json_t *backup_commands(const json_t *pod)
             json_set_str(commands, slash + 1, command);
     }
     return commands;
+}
+
+/* ---- finding the copies of a volume ---- */
+
+json_t *backup_names_of(const json_t *volume)
+{
+    mem_auto char *earlier = mem_strdup(kube_annotation(volume, REBIND_CONVERTED_FROM));
+    if ((!earlier && !kube_annotation(volume, TRASH_RESTORED_FROM)) || !backup_includes_volume(volume))
+        return NULL;
+    json_t *names = json_pack("[s]", kube_name(volume));
+    for (char *rest = earlier, *name; (name = strsep(&rest, ","));)
+        json_array_append_new(names, json_string(name));
+    return names;
+}
+
+bool backup_copy_shares_namespace(const json_t *copy, const json_t *volume)
+{
+    mem_auto char *prefix = mem_printf("%s/", json_str_or_empty(volume, "spec", "claimRef", "namespace"));
+    return !strncmp(json_str_or_empty(copy, "claim"), prefix, strlen(prefix));
 }
 
 /* ---- restoring into a running cluster ---- */

@@ -26,6 +26,15 @@ json_t *backup_groups(const json_t *volumes, const json_t *pods, const json_t *n
 /* {CONTAINER ID: command} of a pod's running containers, the caller's. */
 json_t *backup_commands(const json_t *pod);
 
+/* ---- finding the copies of a volume ---- */
+
+/* Copies follow the data: a conversion gives it a volume with a new name, and the trash takes it out of the
+ * backup for some time. For a volume with such a past, these are the names that its copies may have, the
+ * latest first; the caller's. NULL: it has none. */
+json_t *backup_names_of(const json_t *volume);
+/* Whether a copy was made for a claim in the namespace that the volume is bound to. */
+bool backup_copy_shares_namespace(const json_t *copy, const json_t *volume);
+
 /* ---- restoring into a running cluster ---- */
 
 /* The name of the StatefulSet's template that a claim is named after, borrowed; NULL: none. */

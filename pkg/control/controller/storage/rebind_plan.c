@@ -19,6 +19,7 @@
 #define POLICY "persistentVolumeReclaimPolicy"
 #define FAILING_US INT64_C(5000000)
 #define FAILURES_MAX 20 /* the recorder of Events drops most of those after 25 */
+#define ORIGINS_MAX 512 /* bytes, for about ten names */
 #define BACKUP_ANNOTATION "katena.io/backup"
 
 static const struct rebind_step no_step = {.verb = REBIND_WAIT};
@@ -381,6 +382,18 @@ static bool is_complete(const json_t *volume)
     return !storage_is_mirrored(volume) || json_bool_at(mirror, "started");
 }
 
+/* A restore finds the copies of the data by these names, also one of a moment during the conversion. */
+static struct rebind_step note_origin(const struct rebind_view *v)
+{
+    struct rebind_step step = update_of(REBIND_VOLUME, v->new_volume);
+    const char *earlier = kube_annotation(v->volume, REBIND_CONVERTED_FROM);
+    mem_auto char *all = mem_printf("%s%s%s", kube_name(v->volume), earlier ? "," : "", earlier ?: "");
+    while (strlen(all) > ORIGINS_MAX && strrchr(all, ','))
+        *strrchr(all, ',') = '\0';
+    json_set_str(annotations_of(step.object), REBIND_CONVERTED_FROM, all);
+    return step;
+}
+
 static struct rebind_step convert(const struct rebind_view *v, const json_t *record)
 {
     struct rebind_step step;
@@ -388,6 +401,8 @@ static struct rebind_step convert(const struct rebind_view *v, const json_t *rec
         return step;
     if (!names(v->other, v->new_volume))
         return fill(v);
+    if (!kube_annotation(v->new_volume, REBIND_CONVERTED_FROM))
+        return note_origin(v);
     if (!is_complete(v->new_volume))
         return no_step;
     return reserve_new_volume(v, record, &step) ? rebind(v->claim, v->new_volume) : step;

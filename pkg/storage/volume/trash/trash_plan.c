@@ -113,7 +113,7 @@ json_t *trash_stored_volume(const struct trash_entry *entry)
 json_t *trash_restored_volume(const struct trash_entry *entry, const json_t *claim)
 {
     static const char *const requests[] = {STORAGE_CONVERT, STORAGE_CONVERT_ERROR, REBIND_RECORD,
-                                           REBIND_ERROR};
+                                           REBIND_ERROR, REBIND_CONVERTED_FROM};
     const json_t *old = entry->volume;
     mem_auto char *whole = mem_printf("%s_%s_%s_%s", kube_name(old), entry->id, claim_field(old, "namespace"),
                                       claim_field(old, "name"));

@@ -67,6 +67,7 @@ static int set_up(void **state)
     annotate(t.volume, REBIND_RECORD, jq("{'id':'i','class':'kept'," STOPPED ",'volume':'new'}"));
     t.new_volume = volume("new", STORAGE_KEPT, "kept", "convert-i");
     annotate(t.new_volume, REBIND_RECORD, jq("{'id':'i','replaces':'old','claim':'db','uid':'db-uid'}"));
+    annotate(t.new_volume, REBIND_CONVERTED_FROM, json_string("old"));
     t.claim = claim("db", "old");
     t.other = claim("convert-i", "new");
     t.class = jq("{'metadata':{'name':'kept'},'provisioner':'" STORAGE_KEPT "'}");
@@ -119,6 +120,15 @@ static void test_the_claim_changes_in_one_update(void **state)
     assert_string_equal(storage_class(t.step.object), "kept");
     assert_string_equal(kube_annotation(t.step.object, STORAGE_PROVISIONER), STORAGE_KEPT);
     assert_null(kube_annotation(t.step.object, STORAGE_SELECTED_NODE));
+}
+
+static void test_the_new_volume_names_the_earlier_ones_first(void **state)
+{
+    (void)state;
+    json_object_del(json_at(t.new_volume, "metadata", "annotations"), REBIND_CONVERTED_FROM);
+    annotate(t.volume, REBIND_CONVERTED_FROM, json_sprintf("older,%600s", "oldest"));
+    expect(REBIND_UPDATE, "new");
+    assert_string_equal(kube_annotation(t.step.object, REBIND_CONVERTED_FROM), "old,older");
 }
 
 static void test_the_snapshot_waits_for_the_pods(void **state)
@@ -256,6 +266,7 @@ static void test_what_a_swap_refuses(void **state)
 
 static const struct CMUnitTest tests[] = {
     PLAN_TEST(test_the_claim_changes_in_one_update),
+    PLAN_TEST(test_the_new_volume_names_the_earlier_ones_first),
     PLAN_TEST(test_the_snapshot_waits_for_the_pods),
     PLAN_TEST(test_failures_of_the_copy),
     PLAN_TEST(test_only_a_lasting_failure_of_the_provisioner_ends_it),
