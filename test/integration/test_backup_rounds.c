@@ -399,6 +399,24 @@ static void test_volumes_without_a_copy_fail_the_backup(void **state)
     assert_gap("lost", "");
 }
 
+static bool has_copy_for(const char *claim)
+{
+    json_auto_t *point = NULL;
+    point_load(&vault, LATEST, &point, &(int64_t){0}, &error);
+    return !strcmp(json_str_or_empty(point, "volumes", "pv-clone", "claim"), claim);
+}
+
+/* After a first round, the next regular one is not due within the test's patience. */
+static void test_a_claim_that_gets_data_starts_a_round(void **state)
+{
+    (void)state;
+    start_with_volume();
+    add_volume("clone", "node", "cloned");
+    eventually(has_copy_for("shop/clone"));
+    patch(&volumes, "pv-clone", jq("{'spec':{'claimRef':{'name':'swapped','uid':'another'}}}"));
+    eventually(has_copy_for("shop/swapped"));
+}
+
 static void test_a_volume_that_has_disappeared_fails_the_backup(void **state)
 {
     (void)state;
@@ -517,6 +535,7 @@ static const struct CMUnitTest tests[] = {
     NODE_TEST(test_an_image_is_exported_once_and_only_whole),
     NODE_TEST(test_volumes_without_a_copy_fail_the_backup),
     NODE_TEST(test_a_volume_that_has_disappeared_fails_the_backup),
+    NODE_TEST(test_a_claim_that_gets_data_starts_a_round),
     NODE_TEST(test_a_shutdown_makes_a_final_copy),
     NODE_TEST(test_a_shutdown_does_not_wait_for_pruning),
     NODE_TEST(test_the_history_has_each_change_of_a_user_once_and_no_secret),

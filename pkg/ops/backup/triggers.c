@@ -1,13 +1,17 @@
 /* See triggers.h. */
 #include "backup/triggers.h"
 
+#include "backup/restore_internal.h"
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "object/storage.h"
+#include "volume/cow/cow.h"
 #include "volume/local/local_volume_plan.h"
 
 #include <pthread.h>
+
+#define SWAP_REQUEST "katena.io/swap" /* replication/retained_plan.h */
 
 static const struct client_resource volumes = {"", "v1", "persistentvolumes"};
 
@@ -22,6 +26,9 @@ struct backup_triggers {
     bool cordoned;
     json_t *users;     /* the UIDs of this node's pods with claims, as members */
     json_t *elsewhere; /* the replicated volumes of other nodes, as members */
+    json_t *swapping;  /* the retained volumes of this node that are being swapped, as members */
+    json_t *claims;    /* by volume of this node: the UID of its claim */
+    bool has_volumes;  /* the first list of them is complete */
 };
 
 /* Returns whether it was a member, and is none now. */
@@ -72,18 +79,36 @@ static void on_pod(void *arg, enum client_event event, const json_t *pod)
         t->fn(t->arg);
 }
 
+/* Under the lock. Returns whether a volume of this node is new, or has gone to another claim. */
+static bool note_claim(struct backup_triggers *t, const json_t *volume, bool is_here)
+{
+    const char *uid = json_str_or_empty(volume, "spec", "claimRef", "uid");
+    bool differs = strcmp(uid, json_str_or_empty(t->claims, kube_name(volume))) != 0;
+    if (is_here)
+        json_set_str(t->claims, kube_name(volume), uid);
+    else
+        json_object_del(t->claims, kube_name(volume));
+    return t->has_volumes && is_here && differs && *uid;
+}
+
+/* Reading a replica may block. */
+static bool has_data(const json_t *volume)
+{
+    return cow_is_replica(local_volume_path(volume)) || !restore_is_free(local_volume_path(volume));
+}
+
 static void on_volume(void *arg, enum client_event event, const json_t *volume)
 {
     struct backup_triggers *t = arg;
-    if (event == CLIENT_SYNCED || !storage_is_replicated(volume))
-        return;
-    bool exists = event != CLIENT_DELETED;
+    const char *name = kube_name(volume);
+    bool exists = event != CLIENT_DELETED, is_here = exists && local_volume_is_here(volume, t->node);
     pthread_mutex_lock(&t->lock);
-    bool fires =
-        set_member(t->elsewhere, kube_name(volume), exists && !local_volume_is_here(volume, t->node)) &&
-        exists;
+    t->has_volumes |= event == CLIENT_SYNCED;
+    bool has_moved = set_member(t->elsewhere, name, exists && !is_here && storage_is_replicated(volume));
+    bool is_swapped = set_member(t->swapping, name, is_here && kube_annotation(volume, SWAP_REQUEST));
+    bool is_claimed = note_claim(t, volume, is_here);
     pthread_mutex_unlock(&t->lock);
-    if (fires)
+    if (is_here && (has_moved || is_swapped || (is_claimed && has_data(volume))))
         t->fn(t->arg);
 }
 
@@ -100,7 +125,9 @@ struct backup_triggers *backup_triggers_start(struct reconciler *reconciler, con
                                               {&volumes, on_volume, .arg = t}},
                                   .lock = PTHREAD_MUTEX_INITIALIZER,
                                   .users = json_object(),
-                                  .elsewhere = json_object()};
+                                  .elsewhere = json_object(),
+                                  .swapping = json_object(),
+                                  .claims = json_object()};
     reconciler_watch(reconciler, t->sources);
     return t;
 }
@@ -112,5 +139,7 @@ void backup_triggers_stop(struct backup_triggers *t)
     reconciler_unwatch(t->reconciler, t->sources);
     json_decref(t->users);
     json_decref(t->elsewhere);
+    json_decref(t->swapping);
+    json_decref(t->claims);
     free(t);
 }

@@ -1,6 +1,6 @@
 /*
  * The events after which a node backs up its volumes before the next round is due: a drain has stopped the
- * pods of its claims, or a replicated volume has moved to it.
+ * pods of its claims, a replicated volume has moved to it, or a claim has got other data there.
  */
 #ifndef KATENA_BACKUP_TRIGGERS_H
 #define KATENA_BACKUP_TRIGGERS_H
