@@ -61,7 +61,7 @@ struct mirror_volume {
 struct mirror_node {
     struct client *watcher, *client;
     struct event_recorder *events;
-    char *root, *name, *address;
+    char *data_dir, *root, *name, *address;
     struct reconciler *reconciler; /* its keys are the names of volumes */
     atomic_bool halting;
 

@@ -8,6 +8,7 @@
 #include "volume/cow/cow.h"
 #include "volume/local/kept_lineage.h"
 #include "volume/local/local_volume_plan.h"
+#include "volume/local/storage_disk.h"
 
 #include <string.h>
 #include <sys/param.h>
@@ -38,7 +39,7 @@ static int create(struct mirror_pass *p, const char *id, const json_t *size, con
         return (*err = m->create_error).code;
     const struct replica_source filling = {source, cow_format_of(p->volume),
                                            reconciler_stopping(n->reconciler)};
-    int rc = mirror_prepare_host(n, err) ?: mirror_update_network(n, true, err)
+    int rc = storage_disk_check(n->data_dir, n->root, err) ?: mirror_prepare_host(n, err) ?: mirror_update_network(n, true, err)
                  ?: replica_create(&p->replica, id, replica_size(storage_size(size)), source ? &filling : NULL, err);
     mem_auto char *retained = rc == ERR_TOO_LARGE ? replica_retained(&p->replica) : NULL;
     if (retained)

@@ -213,6 +213,7 @@ struct mirror_node *mirror_node_start(struct client *client, const char *data_di
     n->watcher = client;
     n->client = client_as(client, MIRROR_ACCOUNT);
     n->events = event_recorder_new(n->client, STORAGE_MIRRORED, node_name);
+    n->data_dir = mem_strdup(data_dir);
     n->root = mem_printf("%s/storage", data_dir);
     n->name = mem_strdup(node_name);
     n->address = mem_strdup(address);
@@ -278,6 +279,7 @@ void mirror_node_stop(struct mirror_node *n)
     pthread_cond_destroy(&n->released);
     pthread_mutex_destroy(&n->host_lock);
     pthread_mutex_destroy(&n->lock);
+    free(n->data_dir);
     free(n->root);
     free(n->name);
     free(n->address);
