@@ -25,10 +25,14 @@ in_db 1 "cd /data; (while :; do
     dd if=piece of=\$((RANDOM % $FILES + 1)) bs=8192 count=1 seek=\$((RANDOM * 3)) conv=notrunc
     dd if=piece of=log bs=8192 count=1 conv=notrunc,fsync; sleep 0.25; done >/dev/null 2>&1 &)"
 in_db 1 '(while read -r now _ </proc/uptime; do echo $now; sleep 0.2; done >/dev/shm/ticks 2>&1 &)'
+# The command waits ten minutes for an agent, which then goes on.
+has_copies() { "$KATENA" backup list pvc/data-db-0 -n default -o json --data-dir "$(net_dir 1)" | jq -e ".copies | length >= $1"; }
 for round in 1 2; do
     began=$SECONDS
-    "$KATENA" backup now --data-dir "$(net_dir 1)"
-    echo "round $round: $((SECONDS - began)) s"
+    until has_copies $round >/dev/null 2>&1; do
+        "$KATENA" backup now --data-dir "$(net_dir 1)" 2>errors || check_contains "$(<errors)" "has not finished its copy yet"
+    done
+    echo "copy $round: after $((SECONDS - began)) s"
 done
 pause=$(in_db 1 'cat /dev/shm/ticks' | awk 'NR > 1 && $1 - last > most { most = $1 - last } { last = $1 } END { print most - 0.2 }')
 echo "the longest pause: $pause s"
