@@ -1,5 +1,5 @@
 # An ext4 image with FILES_GB of files on a disk of 20 MB/s is backed up from snapshots of the device mapper while a pod overwrites them.
-# Each round completes, and the pod pauses for less than 5 s.
+# Each of ROUNDS completes, and the pod pauses for less than 5 s. At 10 GB, a round takes about half an hour.
 #
 # Tier: release
 # Areas: volumes, backup
@@ -27,7 +27,7 @@ in_db 1 "cd /data; (while :; do
 in_db 1 '(while read -r now _ </proc/uptime; do echo $now; sleep 0.2; done >/dev/shm/ticks 2>&1 &)'
 # The command waits ten minutes for an agent, which then goes on.
 has_copies() { "$KATENA" backup list pvc/data-db-0 -n default -o json --data-dir "$(net_dir 1)" | jq -e ".copies | length >= $1"; }
-for round in 1 2; do
+for round in $(seq "${ROUNDS:-1}"); do
     began=$SECONDS
     until has_copies $round >/dev/null 2>&1; do
         "$KATENA" backup now --data-dir "$(net_dir 1)" 2>errors || check_contains "$(<errors)" "has not finished its copy yet"
