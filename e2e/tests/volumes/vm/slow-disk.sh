@@ -29,7 +29,7 @@ in_db 1 '(while read -r now _ </proc/uptime; do echo $now; sleep 0.2; done >/dev
 has_copies() { "$KATENA" backup list pvc/data-db-0 -n default -o json --data-dir "$(net_dir 1)" | jq -e ".copies | length >= $1"; }
 for round in $(seq "${ROUNDS:-1}"); do
     began=$SECONDS
-    until has_copies $round >/dev/null 2>&1; do
+    until has_copies "$round" >/dev/null 2>&1; do
         "$KATENA" backup now --data-dir "$(net_dir 1)" 2>errors || check_contains "$(<errors)" "has not finished its copy yet"
     done
     echo "copy $round: after $((SECONDS - began)) s"
