@@ -18,7 +18,7 @@ static size_t record_make(uint8_t *out, uint64_t seq)
 {
     size_t len = 1 + (size_t)(seq * 37 % 200);
     for (size_t i = 0; i < len; i++)
-        out[i] = (uint8_t)(seq * 7 + i);
+        out[i] = (uint8_t)(seq * 7 + i + 1); /* the first record is not all zeros */
     return len;
 }
 
