@@ -74,20 +74,27 @@ static int open_file_or_directory(int dir, const char *name, struct stat *st)
     return fd;
 }
 
-/* Clears what stops even root: a subvolume's read-only flag, and `chattr +i` and `+a`. */
-static void unprotect(int dir, const char *name)
+/* Those of `chattr +i` and `+a`. */
+static void clear_attributes(int fd)
 {
     const int protections = FS_IMMUTABLE_FL | FS_APPEND_FL;
+    int flags = 0;
+    if (!ioctl(fd, FS_IOC_GETFLAGS, &flags) && flags & protections)
+        ioctl(fd, FS_IOC_SETFLAGS, &(int){flags & ~protections});
+}
+
+/* Clears what stops even root: a subvolume's read-only flag, and those attributes. */
+static void unprotect(int dir, const char *name)
+{
     struct stat st;
     uint64_t subvolume_flags = 0;
-    int flags = 0, fd = open_file_or_directory(dir, name, &st);
+    int fd = open_file_or_directory(dir, name, &st);
     if (fd < 0)
         return;
     if (st.st_ino == BTRFS_FIRST_FREE_OBJECTID && !ioctl(fd, BTRFS_IOC_SUBVOL_GETFLAGS, &subvolume_flags) &&
         subvolume_flags & BTRFS_SUBVOL_RDONLY)
         ioctl(fd, BTRFS_IOC_SUBVOL_SETFLAGS, &(uint64_t){0});
-    if (!ioctl(fd, FS_IOC_GETFLAGS, &flags) && flags & protections)
-        ioctl(fd, FS_IOC_SETFLAGS, &(int){flags & ~protections});
+    clear_attributes(fd);
     close(fd);
 }
 
@@ -210,4 +217,24 @@ int tree_remove_at(int dir, const char *name, size_t max_entries)
 int tree_remove(const char *path)
 {
     return tree_remove_at(AT_FDCWD, path, SIZE_MAX);
+}
+
+static void make_movable(const char *path)
+{
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0)
+        return;
+    clear_attributes(fd);
+    close(fd);
+}
+
+int tree_rename(const char *from, const char *to, unsigned flags)
+{
+    int rc = renameat2(AT_FDCWD, from, AT_FDCWD, to, flags);
+    if (!rc || errno != EPERM)
+        return rc;
+    make_movable(from);
+    if (flags & RENAME_EXCHANGE)
+        make_movable(to);
+    return renameat2(AT_FDCWD, from, AT_FDCWD, to, flags);
 }

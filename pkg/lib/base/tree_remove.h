@@ -14,4 +14,8 @@ int tree_remove(const char *path);
  * after so many entries. */
 int tree_remove_at(int dir, const char *name, size_t max_entries);
 
+/* As renameat2, for a directory that a container may have made immutable or append-only. It loses that
+ * attribute. */
+int tree_rename(const char *from, const char *to, unsigned flags);
+
 #endif

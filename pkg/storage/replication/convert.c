@@ -7,6 +7,7 @@
 #include "replication/replication_internal.h"
 
 #include "base/mem.h"
+#include "base/tree_remove.h"
 #include "base/printable.h"
 #include "pack/pack.h"
 #include "replication/retained_plan.h"
@@ -70,7 +71,7 @@ static int exchange(struct kept_pass *p, const char *fresh, struct err *err)
         return err->code;
     if (replication_in_use(p->keep, p->view.volume, path))
         return err_set(err, ERR_CONFLICT, "a pod has started on the volume");
-    return renameat2(AT_FDCWD, fresh, AT_FDCWD, path, RENAME_EXCHANGE) == 0 && flow_sync(parent)
+    return tree_rename(fresh, path, RENAME_EXCHANGE) == 0 && flow_sync(parent)
                ? 0
                : err_set_errno(err, "exchange %s and %s", fresh, path);
 }

@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/tree_remove.h"
 #include "client/merge_gate.h"
 #include "replication/kept_rights_plan.h"
 #include "replication/retained_plan.h"
@@ -70,7 +71,7 @@ static int set_aside(struct kept_pass *p, const char *path, const json_t *note, 
     int rc = client_create(k->client, &keep_volumes, NULL, volume, NULL, err);
     if (rc && rc != ERR_EXISTS)
         return rc;
-    if (rename(path, local_volume_path(volume)) != 0 || !flow_sync(k->root))
+    if (tree_rename(path, local_volume_path(volume), 0) != 0 || !flow_sync(k->root))
         return err_set_errno(err, "rename %s", path);
     replication_copy_soon(k, kube_name(volume));
     return 0;
@@ -101,7 +102,8 @@ static int settle(struct kept_pass *p, const char *path, const json_t *note, str
         return set_aside(p, path, note, err);
     if (cow_remove(doomed, err))
         return err->code;
-    return rename(path, doomed) == 0 ? cow_remove(doomed, err) : err_set_errno(err, "remove %s", path);
+    return tree_rename(path, doomed, 0) == 0 ? cow_remove(doomed, err)
+                                             : err_set_errno(err, "remove %s", path);
 }
 
 static int end_pods_among(struct kept_pass *p, const json_t *pods, struct err *err)

@@ -10,6 +10,7 @@
 
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/tree_remove.h"
 #include "base/printable.h"
 #include "replication/retained_plan.h"
 #include "volume/claim_volume.h"
@@ -88,7 +89,7 @@ static int exchange(const json_t *retained, const json_t *volume, struct err *er
     if (forget_contents(ours, err) || forget_contents(theirs, err) ||
         file_replace_durably(file, text.data, text.len, err))
         return err->code;
-    if (renameat2(AT_FDCWD, ours, AT_FDCWD, theirs, RENAME_EXCHANGE) != 0)
+    if (tree_rename(ours, theirs, RENAME_EXCHANGE) != 0)
         return err_set(err, ERR_INVALID, "cannot exchange %s and %s: %s", ours, theirs, strerror(errno));
     mem_auto char *parent = local_volume_parent(retained);
     flow_auto_fd int fd = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

@@ -53,7 +53,8 @@ static int make_dir(const char *path, struct err *err)
 
 static int rename_durably(const char *from, const char *to, struct err *err)
 {
-    return rename(from, to) == 0 && sync_parent(to) && sync_parent(from) ? 0 : fail(err, "rename", from);
+    return tree_rename(from, to, 0) == 0 && sync_parent(to) && sync_parent(from) ? 0
+                                                                                 : fail(err, "rename", from);
 }
 
 /* ---- records ---- */
@@ -79,7 +80,7 @@ static int write_record(const char *dir, const struct trash_entry *entry, struct
 static int set_state(const char *dir, struct trash_entry *entry, enum trash_state state, struct err *err)
 {
     mem_auto char *from = record_path(dir, entry, entry->state), *to = record_path(dir, entry, state);
-    if (rename(from, to) != 0)
+    if (tree_rename(from, to, 0) != 0)
         return fail(err, "rename", from);
     entry->state = state;
     return flow_sync(dir) ? 0 : fail(err, "sync", dir);

@@ -68,6 +68,17 @@ static void test_immutable_and_append_only_files(void **state)
     edited_volume_remove(&dir);
 }
 
+static void test_an_immutable_directory_is_renamed(void **state)
+{
+    (void)state;
+    begin("mkdir v/other; touch v/volume/file; chattr +i v/volume; chattr +a v/other");
+    assert_int_equal(tree_rename("v/volume", "v/other", RENAME_EXCHANGE), 0);
+    run("chattr +i v/other");
+    assert_int_equal(tree_rename("v/other", "v/trashed", 0), 0);
+    assert_int_equal(unlink("v/trashed/file"), 0);
+    edited_volume_remove(&dir);
+}
+
 static void test_what_is_mounted_in_it_stays(void **state)
 {
     (void)state;
@@ -88,6 +99,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_subvolumes_in_subvolumes),
     cmocka_unit_test(test_read_only_subvolumes),
     cmocka_unit_test(test_immutable_and_append_only_files),
+    cmocka_unit_test(test_an_immutable_directory_is_renamed),
     cmocka_unit_test(test_what_is_mounted_in_it_stays),
 };
 UNIT_MAIN(tests)
