@@ -95,7 +95,8 @@ bool agent_may_take_volume(const struct agent_view *v, const json_t *volume)
     }
     json_auto_t *state = kept_state(volume);
     return allowed && storage_is_kept(volume) &&
-           (json_at(state, "last") || is_lost(v, local_volume_node(volume)));
+           (json_at(state, "last") || kept_is_abandoned(volume, state) ||
+            is_lost(v, local_volume_node(volume)));
 }
 
 /* ---- snapshots ---- */

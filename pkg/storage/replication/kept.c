@@ -172,7 +172,7 @@ static int play_part(struct kept_pass *p, struct err *err)
     deadline_set(kept->deadline, DEADLINE_NONE);
     kept_flush_skip(p);
     if (goes_on(volume))
-        return kept_mind_copy(p, err) ?: kept_check_space(p, err) ?: kept_take_over(p, err);
+        return kept_end_pods_left_behind(p, err) ?: kept_mind_copy(p, err) ?: kept_check_space(p, err) ?: kept_take_over(p, err);
     kept_release_space(kept);
     if (!over)
         return kept_mind_copy(p, err);

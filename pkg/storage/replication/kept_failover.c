@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/rand.h"
 #include "base/timefmt.h"
+#include "object/condition.h"
 #include "volume/cow/cow.h"
 #include "volume/local/storage_disk.h"
 
@@ -202,7 +203,10 @@ static int go_on(struct kept_pass *p, struct err *err)
         return err->code;
     bool whole = json_equal(json_at(copy, "id"), json_at(v->state, "last"));
     mem_auto char *text = event_text(p, copy, whole);
+    bool abandoned = kept_is_abandoned(v->volume, v->state);
     kept_note_leaving(v, json_str_or_empty(copy, "id"));
+    if (abandoned)
+        condition_stamp(json_object_get(v->state, "from"), "abandoned", clock_wall_us());
     note_source(v, copy);
     json_object_del(json_object_get(v->state, "stale"), "path");
     json_object_del(json_object_get(v->state, "displaced"), path);
@@ -244,6 +248,36 @@ static void hand_over(struct kept_pass *p)
     kept_write(p, &err);
 }
 
+/* Any other obstacle may concern only one of a pod's volumes, which have to stay on one node. */
+static bool has_lost_its_disk(struct kept_pass *p)
+{
+    json_auto_t *group = json_object();
+    struct err err;
+    const char *name;
+    json_t *volume;
+    if (!storage_disk_check(p->keep->data_dir, p->keep->root, &err) || kept_find_group(p, group, &err))
+        return false;
+    json_object_foreach(group, name, volume)
+    {
+        if (local_volume_is_here(volume, p->keep->node) && access(local_volume_path(volume), F_OK) == 0)
+            return false;
+    }
+    return true;
+}
+
+int kept_end_pods_left_behind(struct kept_pass *p, struct err *err)
+{
+    int rc = 0;
+    size_t i;
+    json_t *pod;
+    json_array_foreach(p->view.pods, i, pod)
+    {
+        if (!rc && kept_pod_is_left_behind(&p->view, pod, p->keep->node))
+            rc = kept_delete_pod(p->keep, pod, err);
+    }
+    return rc;
+}
+
 /* The time counts from when this process saw it so: after a night without power, the holder may be just a
  * little slower to start. */
 int kept_take_over(struct kept_pass *p, struct err *err)
@@ -252,7 +286,8 @@ int kept_take_over(struct kept_pass *p, struct err *err)
     const struct kept_view *v = &p->view;
     const char *holder = local_volume_node(v->volume);
     bool own = !strcmp(holder, p->keep->node);
-    bool given = json_object_get(v->state, "last") && kept_drained(v);
+    bool given =
+        (json_object_get(v->state, "last") && kept_drained(v)) || kept_is_abandoned(v->volume, v->state);
     int64_t delay_us = given ? 0
                        : own ? p->keeping.failover_us
                              : kept_failover_delay(v, p->keeping.failover_us);
@@ -271,7 +306,7 @@ int kept_take_over(struct kept_pass *p, struct err *err)
     if (!rc || rc == ERR_CONFLICT || p->keep->stopping)
         return rc;
     kept_show_failed_failover(p, err->message);
-    if (!own)
+    if (!own || has_lost_its_disk(p))
         hand_over(p);
     return rc;
 }

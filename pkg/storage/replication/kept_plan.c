@@ -14,6 +14,7 @@
 #include "volume/local/local_volume_plan.h"
 
 #define HAD_MAX 8
+#define CLOCK_SKEW_US INT64_C(30000000)
 
 static bool says(const json_t *object, const char *member, const char *text)
 {
@@ -247,6 +248,21 @@ bool kept_drained(const struct kept_view *v)
 {
     bool cordoned = json_bool_at(v->nodes, local_volume_node(v->volume), "spec", "unschedulable");
     return (cordoned || kept_follows_to(v)) && !is_needed_on_holder(v);
+}
+
+bool kept_is_abandoned(const json_t *volume, const json_t *state)
+{
+    return json_at(state, "failed", local_volume_node(volume));
+}
+
+/* A later pod has named that node itself, and so would each replacement. */
+bool kept_pod_is_left_behind(const struct kept_view *v, const json_t *pod, const char *node)
+{
+    const json_t *from = json_at(v->state, "from");
+    return json_str(from, "abandoned") && says(from, "node", node) &&
+           says(json_at(pod, "spec"), "nodeName", node) && strcmp(local_volume_node(v->volume), node) != 0 &&
+           !storage_is_shared(v->volume) &&
+           kube_created(pod) < kube_time(json_str(from, "abandoned")) + CLOCK_SKEW_US;
 }
 
 /* Such a node is still tried, after the others: space may have been freed since. */

@@ -9,7 +9,8 @@
  *                  "bytes" and "storedBytes": its size when restored, and as blobs}
  *     "last"       the id of the final copy, with which a drained primary hands the volume over
  *     "from"       {"node", "path", "id", "lost"}: the previous primary, and the copy that the failover
- *                  restored ("": none). For a volume with siblings also "source", the node that had it
+ *                  restored ("": none). For a volume with siblings also "source", the node that had it.
+ *                  "abandoned": the time of the failover, if that primary had given the volume up
  *     "had"        the ids of the copies that the most recent failovers before that restored
  *     "former"     {NODE: path}: agents that were lost as the primary, until they have no such directory
  *     "stale"      {"node", "time", "path": until that is replaced}: the last directory that was found stale
@@ -20,7 +21,8 @@
  *     "round"      {VOLUME: {"node", "on"}}: what that primary was about to write to the group's others
  *     "lacking"    {NODE: bytes}: the free disk space that a node lacks to restore the newest copy; 0: it
  *                  lacks space only for another volume of the same primary
- *     "failed"     {NODE: true}: nodes that have tried in vain to take the volume over from this primary
+ *     "failed"     {NODE: true}: nodes that have tried in vain to take the volume over from this primary.
+ *                  The primary itself is among them when it has neither the directory nor its storage disk
  *     "number"     that of the newest copy that was dropped from "on"
  *
  * Beside each directory is a metadata file, its note: {"volume", "spec", "base": the id that it was restored
@@ -79,6 +81,10 @@ bool kept_wanted_elsewhere(const struct kept_view *v);
 const char *kept_follows_to(const struct kept_view *v);
 /* Whether the holder is to hand it over: no pod is left there, and it is cordoned or a pod has migrated. */
 bool kept_drained(const struct kept_view *v);
+/* Whether the holder has given it up, because it cannot restore it. */
+bool kept_is_abandoned(const json_t *volume, const json_t *state);
+/* Whether a pod was left waiting on a node that has given the volume up, which has failed over since. */
+bool kept_pod_is_left_behind(const struct kept_view *v, const json_t *pod, const char *node);
 /* How many nodes come before this one in going on with it; -1: it is not to. */
 int kept_rank(const struct kept_view *v, const char *node);
 /* Whether another ready node could go on with a shared volume. nodes: by their names. */

@@ -70,6 +70,7 @@ static const struct json_shape from_members[] = {
     {"id", JSON_SHAPE_NAME, .max = ID_MAX},
     {"source", JSON_SHAPE_NAME, .max = NODE_NAME_MAX},
     {"lost", .type = JSON_SHAPE_BOOL},
+    {"abandoned", .type = JSON_SHAPE_TIME},
     {0},
 };
 static const struct json_shape stale_members[] = {

@@ -67,7 +67,7 @@ int kept_check_space(struct kept_pass *p, struct err *err)
     uint64_t bytes = (uint64_t)(size_of(copy, "bytes") + (has_copy ? 0 : size_of(copy, "storedBytes")));
     set_need(p->kept, holder, bytes);
     if (!strcmp(holder, node) || !json_object_get(v->live, holder) || kept_drained(v) ||
-        kept_is_barred(v, node))
+        kept_is_abandoned(v->volume, v->state) || kept_is_barred(v, node))
         return 0;
     const json_t *entries = json_at(v->state, "lacking");
     int64_t reported = json_at(entries, node) ? size_of(entries, node) : NO_ENTRY;

@@ -238,6 +238,7 @@ int kept_take_copy(const struct copy_place *at, const json_t *question, json_t *
                    struct err *err);
 int kept_serve(void *keep, const json_t *question, struct sink answer, struct err *err);
 int kept_take_over(struct kept_pass *p, struct err *err);
+int kept_end_pods_left_behind(struct kept_pass *p, struct err *err); /* see kept_pod_is_left_behind */
 /* For a further directory of the volume on this node; the caller's. */
 char *kept_new_path(const struct kept_pass *p);
 char *kept_unfinished_path(const struct kept_pass *p); /* for one that is not whole */

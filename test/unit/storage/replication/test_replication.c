@@ -84,6 +84,29 @@ static int end(void **state)
     return 0;
 }
 
+static void only_the_pods_from_before_are_left_behind(void **state)
+{
+    (void)state;
+    json_t *pod = json_array_get(v.pods, 0);
+    json_set_str(json_at(pod, "metadata"), "creationTimestamp", "2026-01-01T10:00:00Z");
+    json_object_set_new(v.state, "failed", jq("{'b':true}"));
+    assert_false(kept_is_abandoned(v.volume, v.state));
+    json_object_set_new(v.state, "failed", jq("{'a':true}"));
+    assert_true(kept_is_abandoned(v.volume, v.state));
+    kept_note_leaving(&v, "new");
+    assert_false(kept_is_abandoned(v.volume, v.state));
+    local_volume_place(v.volume, "b", "/b/v_1");
+    assert_false(kept_pod_is_left_behind(&v, pod, "a")); /* its replica may still win a comparison */
+    json_set_str(json_at(v.state, "from"), "abandoned", "2026-01-01T10:00:00Z");
+    assert_true(kept_pod_is_left_behind(&v, pod, "a"));
+    assert_false(kept_pod_is_left_behind(&v, pod, "c"));
+    local_volume_place(v.volume, "a", "/a/v_1");
+    assert_false(kept_pod_is_left_behind(&v, pod, "a"));
+    local_volume_place(v.volume, "b", "/b/v_1");
+    json_set_str(json_at(pod, "metadata"), "creationTimestamp", "2026-01-01T10:01:00Z");
+    assert_false(kept_pod_is_left_behind(&v, pod, "a"));
+}
+
 static void it_follows_an_evicted_pod_to_where_that_may_run(void **state)
 {
     (void)state;
@@ -341,6 +364,7 @@ static void a_retained_replica_keeps_its_tenant_and_policy(void **state)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_second_copy_adds_what_has_changed),
+    TEST(only_the_pods_from_before_are_left_behind),
     TEST(it_follows_an_evicted_pod_to_where_that_may_run),
     TEST(an_unused_volume_leaves_a_cordoned_node_for_where_its_last_pod_may_run),
     TEST(kept_means_that_some_node_could_take_over),

@@ -1,0 +1,39 @@
+# A node boots without its storage disk. Its replicated volume fails over, and the pod follows. What only the disk has is retained when
+# that is back.
+#
+# Tier: long
+# Areas: volumes
+. "$ROOT/e2e/lib/kept.sh"
+storage=$(net_dir 1)/storage
+trap 'net_finish; umount -l "$storage"' EXIT
+mkdir -p "$storage"
+truncate -s 300M disk
+mkfs.ext4 -q disk
+mount -o loop disk "$storage"
+kept_begin 2 "$ROOT/build/images/busybox.tar"
+nk 1 cordon node2
+kept_set katena.local/busybox:1 0 "exec sleep 3000"
+wait_for 120 in_db 1 "echo orders >/data/rows"
+nk 1 uncordon node2
+wait_for 60 copied 1 1 0
+before=$(newest_copy 1)
+in_db 1 "touch /data/marker"
+wait_for 60 copied 1 1 "$before"
+
+nk 1 patch node node2 -p '{"spec": {"taints": [{"key": "later", "effect": "NoSchedule"}]}}'
+net_end 1 TERM
+in_net 1 "$KATENA" server --cleanup --data-dir "$(net_dir 1)"
+echo uncopied >"$(echo "$storage"/pvc-*/)late"
+umount "$storage"
+net_node_start 1
+wait_for 120 told 1 "the disk for volumes is not mounted"
+nk 1 taint node node2 later-
+wait_equal 120 2 runs_on 1
+check_equal "$(in_db 1 "cat /data/rows")" orders
+check_no_output ls -A "$storage"
+
+mount -o loop disk "$storage"
+net_end 1 TERM
+net_node_start 1
+wait_equal 120 uncopied left_file 1 1 late
+check_equal "$(runs_on 1)" 2
