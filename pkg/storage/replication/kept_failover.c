@@ -197,9 +197,12 @@ static int go_on(struct kept_pass *p, struct err *err)
             return err->code;
     }
     const char *holder = local_volume_node(v->volume);
-    if (kept_node_lost(v, holder))
+    if (!strcmp(holder, p->keep->node)) /* it has a disk again */
+        json_object_del(json_object_get(v->state, "failed"), holder);
+    if (kept_replica_is_lost(v))
         split_brain_prepare(p->keep, path);
-    if (kept_node_lost(v, holder) && (check_still_lost(p, err) || note_takeover(path, err)))
+    if ((kept_node_lost(v, holder) && check_still_lost(p, err)) ||
+        (kept_replica_is_lost(v) && note_takeover(path, err)))
         return err->code;
     bool whole = json_equal(json_at(copy, "id"), json_at(v->state, "last"));
     mem_auto char *text = event_text(p, copy, whole);

@@ -86,3 +86,39 @@ json_t *kept_matching_sources(const struct kept_view *v, const json_t *group)
     }
     return nodes;
 }
+
+static bool has_member_on(const json_t *group, const char *node)
+{
+    const char *name;
+    json_t *volume;
+    json_object_foreach((json_t *)group, name, volume)
+    {
+        if (!strcmp(local_volume_node(volume), node))
+            return true;
+    }
+    return false;
+}
+
+/* A volume that has failed over is of an earlier moment than those that have stayed, so they must not follow
+ * it. */
+const char *kept_group_node(const struct kept_view *v, const json_t *group)
+{
+    size_t count;
+    mem_auto const char **names = json_sorted_keys(group, &count);
+    const json_t *first = NULL, *ahead = NULL;
+    for (size_t i = 0; i < count; i++) {
+        const json_t *volume = json_object_get(group, names[i]);
+        json_auto_t *state = kept_state(volume);
+        const char *holder = local_volume_node(volume), *left = json_str(state, "from", "node") ?: holder;
+        const json_t *node = json_object_get(v->nodes, holder);
+        bool is_ahead = strcmp(left, holder) != 0 && has_member_on(group, left);
+        if (!json_object_get(v->live, holder) || kept_is_abandoned(volume, state) ||
+            (is_ahead && json_bool_at(state, "from", "lost")))
+            return NULL;
+        if (!node || !kept_suits(v, node))
+            continue;
+        first = first ?: node;
+        ahead = ahead ?: is_ahead ? node : NULL;
+    }
+    return first ? kube_name(ahead ?: first) : NULL;
+}

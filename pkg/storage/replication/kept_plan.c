@@ -223,7 +223,7 @@ bool kept_wanted_elsewhere(const struct kept_view *v)
 }
 
 /* The pods of a shared volume need not be on its node. */
-static bool suits(const struct kept_view *v, const json_t *node)
+bool kept_suits(const struct kept_view *v, const json_t *node)
 {
     return (storage_is_shared(v->volume) || kept_placement_allows(v->pods, node)) &&
            kept_placement_allows(v->placement, node) && (!node_is_agent(node) || needs_copies_met(node)) &&
@@ -241,7 +241,7 @@ const char *kept_follows_to(const struct kept_view *v)
             move_brings(pod, local_volume_path(v->volume)))
             return node;
     }
-    return NULL;
+    return v->group_node && strcmp(v->group_node, local_volume_node(v->volume)) != 0 ? v->group_node : NULL;
 }
 
 bool kept_drained(const struct kept_view *v)
@@ -282,7 +282,7 @@ int kept_rank(const struct kept_view *v, const char *node)
     for (int doubts = 0; doubts <= DOUBTS_MAX; doubts++) {
         for (size_t i = 0; i < json_array_size(all); i++) {
             const char *name = json_or_empty_(json_array_get(all, i));
-            bool fits = suits(v, json_object_get(v->nodes, name)) && doubts_about(v, name) == doubts;
+            bool fits = kept_suits(v, json_object_get(v->nodes, name)) && doubts_about(v, name) == doubts;
             if (fits && !strcmp(name, node))
                 return rank;
             rank += fits;
@@ -328,6 +328,11 @@ json_t *kept_sources(const struct kept_view *v)
     return sources;
 }
 
+bool kept_replica_is_lost(const struct kept_view *v)
+{
+    return kept_node_lost(v, local_volume_node(v->volume)) || kept_is_abandoned(v->volume, v->state);
+}
+
 /* Only these agents take part in a comparison: any other could claim the most changes. */
 static void note_former(struct kept_view *v, const char *holder)
 {
@@ -339,7 +344,7 @@ static void note_former(struct kept_view *v, const char *holder)
         if (!json_object_get(v->nodes, agent))
             json_object_del(former, agent);
     }
-    if (node_is_agent(json_object_get(v->nodes, holder)) && kept_node_lost(v, holder))
+    if (node_is_agent(json_object_get(v->nodes, holder)) && kept_replica_is_lost(v))
         json_set_str(json_object_ensure(v->state, "former"), holder, local_volume_path(v->volume));
 }
 
@@ -352,10 +357,10 @@ void kept_note_leaving(struct kept_view *v, const char *id)
         json_array_remove(json_at(v->state, "had"), 0);
     json_object_set_new(v->state, "from",
                         json_pack("{ss ss ss sb}", "node", holder, "path", local_volume_path(v->volume), "id",
-                                  id, "lost", kept_node_lost(v, holder)));
+                                  id, "lost", kept_replica_is_lost(v)));
+    note_former(v, holder);
     json_object_del(v->state, "last");
     json_object_del(v->state, "failed");
-    note_former(v, holder);
 }
 
 bool kept_went_on_with(const json_t *state, const char *id)
@@ -422,7 +427,7 @@ static const char *failover_obstacle(const struct kept_view *v, struct buf *text
             kept_node_lost(v, names[i]))
             continue;
         servers += !node_is_agent(node);
-        if (!suits(v, node))
+        if (!kept_suits(v, node))
             continue;
         if (!lacking)
             return NULL;

@@ -45,6 +45,7 @@ struct kept_view {
     json_t *placement;               /* of those pods, or else of the last ones; may be NULL */
     json_t *siblings;                /* likewise */
     json_t *matching;                /* in a failover: kept_matching_sources; may be NULL */
+    const char *group_node;          /* kept_group_node, while a pod waits for a node; may be NULL */
     json_t *nodes;                   /* by their names */
     json_t *live;                    /* a member for each node that can be reached, with a Node or without */
     struct partition_view partition; /* with the policy of the claim's namespace */
@@ -77,12 +78,17 @@ int64_t kept_failover_delay(const struct kept_view *v, int64_t failover_us);
 bool kept_pod_is_stranded(const struct kept_view *v, const json_t *pod);
 /* Whether some pod wants it, and none that is to stay is on its holder. */
 bool kept_wanted_elsewhere(const struct kept_view *v);
-/* The node to which a pod has moved that the volume is to follow; NULL: none has. */
+/* Whether the volume and its pods may go to that Node. */
+bool kept_suits(const struct kept_view *v, const json_t *node);
+/* The node to which the volume is to follow a pod that has moved, or its siblings; NULL: there is none. */
 const char *kept_follows_to(const struct kept_view *v);
-/* Whether the holder is to hand it over: no pod is left there, and it is cordoned or a pod has migrated. */
+/* Whether the holder is to hand it over: no pod is left there, and it is cordoned or the volume is to follow.
+ */
 bool kept_drained(const struct kept_view *v);
 /* Whether the holder has given it up, because it cannot restore it. */
 bool kept_is_abandoned(const json_t *volume, const json_t *state);
+/* That, or the holder is lost. Its replica may come back with later writes, and is then compared. */
+bool kept_replica_is_lost(const struct kept_view *v);
 /* Whether a pod was left waiting on a node that has given the volume up, which has failed over since. */
 bool kept_pod_is_left_behind(const struct kept_view *v, const json_t *pod, const char *node);
 /* How many nodes come before this one in going on with it; -1: it is not to. */

@@ -187,12 +187,26 @@ static int replace_stale(struct kept_pass *p, struct err *err)
     return rc;
 }
 
+/* A shared volume serves the pods of all nodes. */
+static bool has_pod_here(const struct kept_pass *p)
+{
+    size_t i;
+    json_t *pod;
+    json_array_foreach(p->view.pods, i, pod)
+    {
+        if (storage_is_shared(p->view.volume) ||
+            !strcmp(json_str_or_empty(pod, "spec", "nodeName"), p->keep->node))
+            return true;
+    }
+    return false;
+}
+
 /* A pod that has run to its end keeps its link to the directory. */
 static void find_use(struct kept_pass *p)
 {
     const char *path = local_volume_path(p->view.volume);
-    p->used = claim_volume_used(p->keep->data_dir, path) &&
-              (json_array_size(p->view.pods) || kept_directory_is_mounted(path));
+    p->used =
+        claim_volume_used(p->keep->data_dir, path) && (has_pod_here(p) || kept_directory_is_mounted(path));
     p->last = kept_drained(&p->view) && !p->used;
 }
 
@@ -214,8 +228,9 @@ int kept_hold(struct kept_pass *p, struct err *err)
     find_use(p);
     if (p->used && (kept_drained(&p->view) || !json_array_size(p->view.pods)))
         kept_waited(p, &(int64_t){0}, LOOK_US);
-    if (!p->last &&
-        (json_object_del(p->view.state, "last") == 0 || json_object_del(p->view.state, "failed") == 0))
+    if (json_object_del(json_object_get(p->view.state, "failed"), p->keep->node) == 0 ||
+        (!p->last &&
+         (json_object_del(p->view.state, "last") == 0 || json_object_del(p->view.state, "failed") == 0)))
         return kept_write(p, err);
     if (kept_reconcile_agents(p, err))
         return err->code;

@@ -229,6 +229,9 @@ int kept_mind_strays(struct kept_pass *p, struct err *err)
     json_auto_t *notes = kept_notes(p->keep->root, p->kept->name);
     const char *path;
     json_t *note;
+    mem_auto char *unfinished = kept_unfinished_path(p); /* only a crash leaves one between two passes */
+    if (faccessat(AT_FDCWD, unfinished, F_OK, AT_SYMLINK_NOFOLLOW) == 0)
+        cow_remove(unfinished, &(struct err){0});
     if (!strcmp(local_volume_node(v->volume), p->keep->node))
         json_object_del(notes, local_volume_path(v->volume));
     int rc = withdraw_verdicts(p, notes, err);

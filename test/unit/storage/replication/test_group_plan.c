@@ -41,6 +41,31 @@ static void assert_sources(const char *data, const char *wal_node, const char *w
     assert_string_equal(buf_str(&text), expected);
 }
 
+/* "data" is on a and "wal" on b; node c has neither. */
+static void assert_group_node(const char *data, const char *wal, const char *cordoned, const char *expected)
+{
+    mem_auto char *of_data = mem_printf("%s%s'on':{}", data, *data ? "," : ""),
+                  *of_wal = mem_printf("%s%s'on':{}", wal, *wal ? "," : "");
+    json_auto_t *group =
+        json_pack("{so so}", "data", volume_at("data", "a", of_data), "wal", volume_at("wal", "b", of_wal));
+    json_auto_t *nodes = jq("{'a':{'metadata':{'name':'a'}},'b':{'metadata':{'name':'b'}},'c':{}}");
+    json_object_set_new(json_at(nodes, cordoned), "spec", jq("{'unschedulable':true}"));
+    struct kept_view v = {.volume = json_at(group, "data"), .nodes = nodes, .live = nodes};
+    assert_string_equal(kept_group_node(&v, group) ?: "", expected);
+}
+
+static void a_split_group_moves_to_one_node(void **state)
+{
+    (void)state;
+    assert_group_node("", "'from':{'node':'a'}", "c", "b");
+    assert_group_node("", "'from':{'node':'a'}", "b", "a");
+    assert_group_node("", "'from':{'node':'c','lost':true}", "c", "a");
+    assert_group_node("", "", "a", "b");
+    assert_group_node("'from':{'node':'b'}", "'from':{'node':'a'}", "c", "a");
+    assert_group_node("", "'from':{'node':'a','lost':true}", "c", "");
+    assert_group_node("'failed':{'a':true}", "", "c", "");
+}
+
 static void an_incomplete_round_is_completed(void **state)
 {
     (void)state;
@@ -74,6 +99,7 @@ static void it_follows_a_sibling_that_has_failed_over(void **state)
 }
 
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(a_split_group_moves_to_one_node),
     cmocka_unit_test(an_incomplete_round_is_completed),
     cmocka_unit_test(an_old_round_and_that_of_another_node_change_nothing),
     cmocka_unit_test(a_node_with_copies_of_both_comes_first),

@@ -93,8 +93,10 @@ static void only_the_pods_from_before_are_left_behind(void **state)
     assert_false(kept_is_abandoned(v.volume, v.state));
     json_object_set_new(v.state, "failed", jq("{'a':true}"));
     assert_true(kept_is_abandoned(v.volume, v.state));
+    json_object_set_new(v.live, "a", json_true());
     kept_note_leaving(&v, "new");
     assert_false(kept_is_abandoned(v.volume, v.state));
+    assert_true(json_bool_at(v.state, "from", "lost"));
     local_volume_place(v.volume, "b", "/b/v_1");
     assert_false(kept_pod_is_left_behind(&v, pod, "a")); /* its replica may still win a comparison */
     json_set_str(json_at(v.state, "from"), "abandoned", "2026-01-01T10:00:00Z");
