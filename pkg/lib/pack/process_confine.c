@@ -28,7 +28,7 @@
 #define CAPABILITIES_TO_READ (BIT(CAP_DAC_OVERRIDE) | BIT(CAP_FOWNER) | BIT(CAP_SYS_ADMIN))
 #define CAPABILITIES_TO_WRITE                                                                      \
     (CAPABILITIES_TO_READ | BIT(CAP_CHOWN) | BIT(CAP_FSETID) | BIT(CAP_MKNOD) | BIT(CAP_SETFCAP) | \
-     BIT(CAP_SYS_RESOURCE) | BIT(CAP_MAC_ADMIN))
+     BIT(CAP_MAC_ADMIN))
 
 /* Of all processors; each has some of them. */
 /* clang-format off */

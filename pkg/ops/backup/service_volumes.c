@@ -10,6 +10,7 @@
 #include "backup/restore_file.h"
 #include "backup/volumes_plan.h"
 #include "base/file.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/tree_remove.h"
 #include "client/kube.h"
@@ -18,6 +19,7 @@
 #include "object/storage.h"
 #include "volume/claim_volume.h"
 #include "volume/cow/cow.h"
+#include "volume/local/image_demand.h"
 #include "volume/local/local_volume_plan.h"
 #include "volume/local/path_link.h"
 #include "volume/local/size_limit.h"
@@ -61,6 +63,7 @@ static int check_copy(struct service_request *r, struct err *err)
 static void watch_disk(struct service_request *r, const json_t *volume)
 {
     const char *path = local_volume_path(volume);
+    free(r->destination);
     r->destination = mem_strdup(path);
     if (local_volume_has_own_directory(volume))
         r->destination[strrchr(path, '/') - path + 1] = '\0';
@@ -183,6 +186,36 @@ static int find_root(struct service_request *r, char **root, struct err *err)
     return 0;
 }
 
+static void add_demand(void *demand, const struct pack_listed *entry)
+{
+    image_demand_add(demand, entry->path, entry->mode, entry->size, !entry->first_name);
+}
+
+/* The original may have had more than its capacity, if its node could not enforce that. False: the files fit
+ * into the present one. */
+static bool raise_capacity(struct service_request *r, json_t *volume)
+{
+    struct image_demand demand = {0};
+    struct err err;
+    json_t *capacity = json_at(volume, "spec", "capacity");
+    if (copy_folder_list(&r->vault, json_at(r->question, "copy"), add_demand, &demand, &err))
+        return false;
+    int64_t needed = image_demand_capacity(
+        &demand, storage_is_shared(volume) ? IMAGE_COPY_ON_WRITE : IMAGE_SIZE_LIMIT, storage_size(capacity));
+    if (needed <= storage_size(capacity))
+        return false;
+    log_warn("backup", "volume %s is restored with a capacity of %jdMi, which its files need",
+             kube_name(volume), (intmax_t)(needed >> 20));
+    json_object_set_new(json_at(volume, "spec"), "capacity",
+                        json_pack("{so}", "storage", json_sprintf("%jdMi", (intmax_t)(needed >> 20))));
+    return true;
+}
+
+static int fill_where_asked(struct service_request *r, json_t *volume, const char *limit, struct err *err)
+{
+    return (json_at(r->question, "agent") ? fill_on_agent : service_fill_volume)(r, volume, limit, err);
+}
+
 static int provision(struct service_request *r, const json_t *claim, const char *root, struct err *err)
 {
     const struct backup_service *s = r->service;
@@ -195,10 +228,14 @@ static int provision(struct service_request *r, const json_t *claim, const char 
         return rc;
     json_auto_t *class = backup_restored_class(original, present);
     json_auto_t *volume = backup_restored_volume(original, claim, class, root, destination(r), err);
-    if (!volume || (json_at(r->question, "agent") ? fill_on_agent : service_fill_volume)(
-                       r, volume, local_volume_limit(class), err))
+    if (!volume)
         return err->code;
-    return client_create(s->setup.client, &volumes, NULL, volume, NULL, err);
+    const char *limit = local_volume_limit(class);
+    rc = fill_where_asked(r, volume, limit, err);
+    bool may_be_limited = storage_is_shared(volume) || strcmp(limit, LOCAL_LIMIT_NEVER) != 0;
+    if (rc == ERR_TOO_LARGE && may_be_limited && raise_capacity(r, volume))
+        rc = fill_where_asked(r, volume, limit, err);
+    return rc ?: client_create(s->setup.client, &volumes, NULL, volume, NULL, err);
 }
 
 int service_restore_volume(struct service_request *r, json_t *answer, struct err *err)

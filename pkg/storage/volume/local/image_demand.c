@@ -53,14 +53,22 @@ static bool fits(const struct image_demand *demand, enum image_kind kind, int64_
     return demand->bytes <= limit.bytes && demand->inodes <= limit.inodes;
 }
 
+int64_t image_demand_capacity(const struct image_demand *demand, enum image_kind kind, int64_t capacity)
+{
+    if (fits(demand, kind, capacity))
+        return capacity;
+    int64_t mib = MAX(capacity, 0) / MIB + 1;
+    while (mib < CAPACITY_MAX / MIB && !fits(demand, kind, mib * MIB))
+        mib += mib / 64 + 1;
+    return MIN(mib, CAPACITY_MAX / MIB) * MIB;
+}
+
 int image_demand_check(const struct image_demand *demand, enum image_kind kind, int64_t capacity,
                        struct err *err)
 {
     if (fits(demand, kind, capacity))
         return 0;
-    int64_t mib = MAX(capacity, 0) / MIB + 1;
-    while (mib < CAPACITY_MAX / MIB && !fits(demand, kind, mib * MIB))
-        mib += mib / 64 + 1;
+    int64_t mib = image_demand_capacity(demand, kind, capacity) / MIB;
     return err_set(err, ERR_TOO_LARGE,
                    "its files take %.0f MiB and %.0f inodes, so for an image the claim has to request %jdMi: "
                    "raise that first",

@@ -22,6 +22,9 @@ enum image_kind { IMAGE_COPY_ON_WRITE, IMAGE_SIZE_LIMIT };
 /* What an image for that capacity holds at least. */
 struct image_demand image_demand_limit(enum image_kind kind, int64_t capacity);
 
+/* The least capacity, from that one up, that certainly holds the files. */
+int64_t image_demand_capacity(const struct image_demand *demand, enum image_kind kind, int64_t capacity);
+
 /* ERR_TOO_LARGE, with a capacity that would do: the files do not fit. */
 int image_demand_check(const struct image_demand *demand, enum image_kind kind, int64_t capacity,
                        struct err *err);
