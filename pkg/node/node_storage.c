@@ -56,6 +56,8 @@ static bool is_built_in(const json_t *class)
     json_auto_t *first = bootstrap_storage_class(), *rest = json_copy((json_t *)class);
     json_object_del(rest, "apiVersion");
     json_object_del(rest, "kind");
+    if (!json_at(rest, "allowVolumeExpansion")) /* as before 0.12.0 */
+        json_object_del(first, "allowVolumeExpansion");
     json_object_set_new(rest, "metadata",
                         json_pack("{ss sO* sO*}", "name", kube_name(class), "labels",
                                   json_at(class, "metadata", "labels"), "annotations",

@@ -167,7 +167,6 @@ static void test_a_claim_for_one_pod(void **state)
 static void test_a_claim_grows(void **state)
 {
     (void)state;
-    patch(&classes, NULL, NULL, "local-path", jq("{'allowVolumeExpansion':true}"));
     create_claim("data", "");
     create_pod("one", "data");
     eventually(in_phase(&claims, "data", "Bound"));

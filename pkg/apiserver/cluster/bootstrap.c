@@ -127,9 +127,10 @@ static void create_priority_classes(struct batch *batch)
 
 json_t *bootstrap_storage_class(void)
 {
-    return json_pack("{s{ss s{ss ss}} ss ss ss}", "metadata", "name", STORAGE_LOCAL_CLASS, "annotations",
+    return json_pack("{s{ss s{ss ss}} ss ss ss sb}", "metadata", "name", STORAGE_LOCAL_CLASS, "annotations",
                      STORAGE_DEFAULT_CLASS, "true", "defaultVolumeType", "local", "provisioner",
-                     STORAGE_LOCAL, "reclaimPolicy", "Delete", "volumeBindingMode", "WaitForFirstConsumer");
+                     STORAGE_LOCAL, "reclaimPolicy", "Delete", "volumeBindingMode", "WaitForFirstConsumer",
+                     "allowVolumeExpansion", true);
 }
 
 /* What a user may delete is created once in the life of a cluster. A ClusterRole tells that it was, since

@@ -28,7 +28,6 @@ for name in host tenant; do account $name 1000 | nk 1 create -f -; done
 wait_for 60 nk 3 -n data get serviceaccount default
 
 echo "a resize, and a volume that grows"
-nk 1 patch storageclass local-path -p '{"allowVolumeExpansion": true}'
 nk 1 -n data create -f - <<<'{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data},
     spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}'
 pod_on node1 web | sed 's/containers:/volumes: [{name: v, persistentVolumeClaim: {claimName: data}}], &/' | nk 1 -n data create -f -

@@ -41,6 +41,14 @@ static void resize(struct api_fixture *f, int status, const char *size)
     api_do(f, status, API_UPDATE, "persistentvolumeclaims", "default", "data", text);
 }
 
+static void allow_expansion(struct api_fixture *f, bool is_allowed)
+{
+    json_auto_t *class = api_ok(f, 200, API_GET, "storageclasses", "", "local-path", "");
+    json_object_set_new(class, "allowVolumeExpansion", json_boolean(is_allowed));
+    mem_auto char *text = json_dumps(class, 0);
+    api_do(f, 200, API_UPDATE, "storageclasses", "", "local-path", text);
+}
+
 static void test_growing(void **state)
 {
     (void)state;
@@ -53,12 +61,9 @@ static void test_growing(void **state)
     mem_auto char *text = json_dumps(claim, 0);
     json_decref(claim);
     api_do(&f, 200, API_UPDATE, "persistentvolumeclaims/status", "default", "data", text);
+    allow_expansion(&f, false);
     resize(&f, 403, "2Gi");
-    json_t *class = api_ok(&f, 200, API_GET, "storageclasses", "", "local-path", "");
-    json_object_set_new(class, "allowVolumeExpansion", json_true());
-    mem_auto char *open = json_dumps(class, 0);
-    json_decref(class);
-    api_do(&f, 200, API_UPDATE, "storageclasses", "", "local-path", open);
+    allow_expansion(&f, true);
     resize(&f, 200, "2Gi");
     resize(&f, 422, "1Gi"); /* what it has is no less */
     resize(&f, 200, "1500Mi");
