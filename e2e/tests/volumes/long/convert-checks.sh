@@ -23,7 +23,6 @@ check_fails "5001 inodes" volume 1 convert data-db-0 --class image
 if printed=$(volume 1 convert data-db-0 2>&1); then fail "it is converted"; fi
 size=$(grep -oP 'has to request \K\d+Mi' <<<"$printed")
 check_equal "$(db_container 1)" "$container"
-nk 1 patch storageclass local-path -p '{"allowVolumeExpansion":true}'
 nk 1 patch pvc data-db-0 -p "{\"spec\":{\"resources\":{\"requests\":{\"storage\":\"$size\"}}}}"
 wait_equal 60 "$size" nk 1 get pvc data-db-0 -o 'jsonpath={.status.capacity.storage}'
 
@@ -51,6 +50,7 @@ echo "an error in the mounted image names a change of class"
 device=$(findmnt -nvo SOURCE -T "$(realpath "$data"/storage/*_data-db-0)" | tail -1)
 echo test >"/sys/fs/ext4/$(basename "$(realpath "$device")")/trigger_fs_error"
 wait_for 60 told 1 "VolumeDamaged.*katena volume convert default/data-db-0 --class local-path"
+wait_contains 60 "has a damaged file system" "$KATENA" diagnose -n default --kubeconfig "$(net_config 1)"
 
 echo "the copies from before a change of class stay, and the next follows by itself"
 copies_listed() { "$KATENA" backup list pvc/data-db-0 -n default -o json --kubeconfig "$(net_config 1)" | jq '.copies | length'; }

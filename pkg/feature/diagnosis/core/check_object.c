@@ -18,6 +18,21 @@ static bool check_provisioning(struct finding *f, const json_t *claim)
                                   json_str_or_empty(event, "message"));
 }
 
+/* The node repeats its Event every half hour. */
+#define DAMAGE_LASTS_US (35 * MINUTE_US)
+
+static bool check_damage(struct finding *f, const json_t *claim)
+{
+    const json_t *event = graph_event(f->g, claim, "VolumeDamaged", "");
+    int64_t last_us = graph_event_last(event);
+    if (!event || graph_age(f->g, last_us) > DAMAGE_LASTS_US ||
+        graph_event_last(graph_event(f->g, claim, "VolumeRepaired", "")) > last_us)
+        return false;
+    f->since_us = graph_event_first(event);
+    f->hint = graph_text(f->g, "%s", json_str_or_empty(event, "message"));
+    return finding_cause(f, "VolumeUnavailable", claim, "has a damaged file system");
+}
+
 bool check_claim(struct finding *f, const json_t *claim)
 {
     const json_t *volume =
@@ -25,6 +40,8 @@ bool check_claim(struct finding *f, const json_t *claim)
     if (json_is("Lost", claim, "status", "phase"))
         return check_missing(f, volume) ? finding_effect(f, claim, "has lost its volume")
                                         : finding_cause(f, "VolumeUnavailable", claim, "has lost its volume");
+    if (check_damage(f, claim))
+        return true;
     if (!json_is("Pending", claim, "status", "phase") || graph_age(f->g, kube_created(claim)) < SETTLE_US ||
         !check_provisioning(f, claim))
         return false;

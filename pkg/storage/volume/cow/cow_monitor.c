@@ -14,6 +14,7 @@
 
 #include <string.h>
 
+#define DAMAGED "VolumeDamaged"
 #define INTERVAL_US INT64_C(5000000)
 #define WARN_AGAIN_US INT64_C(1800000000) /* before the Event expires */
 
@@ -44,15 +45,18 @@ static void warn(struct cow_monitor *m, const char *name, const json_t *volume, 
 {
     mem_auto char *message = NULL;
     enum image_health health = image_health_of(volume, json_str(volume, "path"), &message);
-    json_t *times = json_object_get(before, name);
-    const char *reason = health == IMAGE_DAMAGED ? "VolumeDamaged" : "VolumeAlmostFull";
+    const char *reason = health == IMAGE_DAMAGED ? DAMAGED : "VolumeAlmostFull";
+    json_t *times = json_incref(json_object_get(before, name)) ?: json_object();
+    json_auto_t *claim = json_pack("{sO}", "metadata", json_at(volume, "spec", "claimRef"));
     int64_t warned_us = json_integer_value(json_object_get(times, reason));
-    json_object_set_new(m->warned, name, json_incref(times) ?: json_object());
+    json_object_set_new(m->warned, name, times);
+    if (health != IMAGE_DAMAGED && json_object_del(times, DAMAGED) == 0)
+        event_record_kind(m->events, "v1", "PersistentVolumeClaim", claim, EVENT_NORMAL, "VolumeRepaired",
+                          "The volume's file system shows no damage any more");
     if (health == IMAGE_WELL || (warned_us && clock_mono_us() - warned_us < WARN_AGAIN_US))
         return;
-    json_auto_t *claim = json_pack("{sO}", "metadata", json_at(volume, "spec", "claimRef"));
     event_record_kind(m->events, "v1", "PersistentVolumeClaim", claim, EVENT_WARNING, reason, "%s", message);
-    json_set_int(json_object_get(m->warned, name), reason, clock_mono_us());
+    json_set_int(times, reason, clock_mono_us());
 }
 
 static void check_volumes(struct cow_monitor *m)

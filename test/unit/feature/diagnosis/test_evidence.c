@@ -181,6 +181,24 @@ static void test_an_event_counts_while_it_repeats(void **state)
     expect("");
 }
 
+static void test_a_volume_is_damaged_until_it_is_repaired(void **state)
+{
+    (void)state;
+    put("PersistentVolumeClaim", "data", "{'status':{'phase':'Bound'}}");
+    put("Event", "e",
+        "{'type':'Warning','reason':'VolumeDamaged','involvedObject':{'uid':'PersistentVolumeClaim/data'},"
+        "'message':'run e2fsck','count':1,'lastTimestamp':'2026-01-01T11:40:00Z'}");
+    expect("VolumeUnavailable PersistentVolumeClaim");
+    assert_string_equal(first("hint"), "run e2fsck");
+    facts.now_us = US("12:20:00");
+    expect("");
+    facts.now_us = US("12:00:00");
+    put("Event", "f",
+        "{'type':'Normal','reason':'VolumeRepaired','involvedObject':{'uid':'PersistentVolumeClaim/data'},"
+        "'count':1,'lastTimestamp':'2026-01-01T11:50:00Z'}");
+    expect("");
+}
+
 static void test_only_the_last_helm_revision_counts(void **state)
 {
     (void)state;
@@ -361,6 +379,7 @@ static const struct CMUnitTest tests[] = {
     TEST(test_settings_that_do_not_arrive),
     TEST(test_conditions_and_phases),
     TEST(test_an_event_counts_while_it_repeats),
+    TEST(test_a_volume_is_damaged_until_it_is_repaired),
     TEST(test_only_the_last_helm_revision_counts),
     TEST(test_what_may_be_intended_is_a_note_unless_it_is_named),
     TEST(test_each_pod_has_to_serve_the_port),
