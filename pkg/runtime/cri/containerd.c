@@ -26,8 +26,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define START_TIMEOUT_MS 30000
-#define START_LOOK_MS 10 /* after a boot all pods wait for it */
+#define START_TIMEOUT_MS 120000 /* a small board that boots can need more than 30 s */
+#define START_LOOK_MS 10        /* after a boot all pods wait for it */
 #define END_GRACE_MS 10000
 #define RESPAWN_PAUSE_MS 1000
 
