@@ -20,6 +20,9 @@ Y
 CLASS=own kept_set katena.local/busybox:1 0 "exec sleep 3000"
 wait_for 120 in_db 1 "echo orders >/data/rows"
 check_equal "$(nk 1 get pv -o 'jsonpath={..hostPath.type}')" DirectoryOrCreate
+nk 1 create -f - <<<"{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: old}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}}"
+run_with 1 first "echo old >/old/rows" old
+nk 1 delete pod first
 "$KATENA" backup now --data-dir "$data"
 
 net_end 1 TERM
@@ -34,10 +37,13 @@ nk 1 create -f - <<Y
 Y
 run_with 1 writer "echo new >/new/rows" new &
 wait_contains 60 "the disk for volumes is not mounted" nk 1 events --for pvc/new
+nk 1 delete pvc old
+wait_contains 60 "the disk for volumes is not mounted" nk 1 get events --field-selector reason=VolumeFailedDelete
 check_no_output ls -A "$data/storage"
 
 mount -o loop disk "$data/storage"
 wait_equal 120 orders in_db 1 "cat /data/rows"
 wait $!
 check_equal "$(cat "$data"/storage/*_new/rows)" new
+wait_contains 60 '"claim": "old"' volume 1 trash list -o json
 "$KATENA" backup now --data-dir "$data"

@@ -1,7 +1,6 @@
 /* See local_volumes.h. Its keys are "namespace/name" of claims and "name" of volumes. */
 #include "volume/local/local_volumes.h"
 
-#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/tree_remove.h"
@@ -27,13 +26,13 @@
 #include "volume/local/path_link.h"
 #include "volume/local/size_limit.h"
 #include "volume/local/storage_disk.h"
+#include "volume/local/volume_fill.h"
 #include "volume/local/volume_fit.h"
 #include "volume/trash/trash.h"
 #include "volume/volume.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -128,24 +127,33 @@ static int check_claim(struct local_volumes *l, const json_t *claim, const json_
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-/* A directory without the mark beside it is not written to: its volume may only be away for a merge. */
+/* Who has deleted the claim meanwhile did not know of the volume. */
+static int check_still_wanted(struct local_volumes *l, const json_t *claim, struct err *err)
+{
+    json_auto_t *now = NULL;
+    int rc = client_get(l->client, &claims, kube_namespace(claim), kube_name(claim), &now, err);
+    if (rc && rc != ERR_NOT_FOUND)
+        return rc;
+    return !strcmp(kube_uid(now), kube_uid(claim)) && !kube_deleting(now)
+               ? 0
+               : err_set(err, ERR_CONFLICT, "the claim has been deleted");
+}
+
+/* A complete directory is not written to: its volume may only be away for a merge. */
 static int make_filled(struct local_volumes *l, const json_t *claim, const json_t *class, json_t *volume,
                        struct err *err)
 {
-    const char *path = local_volume_path(volume);
-    mem_auto char *held = mem_strdup(path);
-    const char *parent = dirname(held);
-    mem_auto char *mark = mem_printf("%s/%s.filling", parent, kube_name(volume));
     if (!l->copies.fill)
         return err_set(err, ERR_INVALID, "this node has no snapshots");
-    if (faccessat(AT_FDCWD, path, F_OK, AT_SYMLINK_NOFOLLOW) == 0 && access(mark, F_OK) != 0)
+    if (volume_fill_is_complete(volume))
         return size_limit_make(volume, local_volume_limit(class), err);
-    int rc = volume_make_dirs(parent, 0755, err) ?: file_replace_durably(mark, "", 0, err);
-    rc = rc ?: size_limit_make(volume, local_volume_limit(class), err);
-    rc = rc ?: l->copies.fill(l->copies.arg, claim, path, err);
-    if (rc && (size_limit_end(volume, &(struct err){0}) || tree_remove(path) != 0))
-        return rc;
-    return (unlink(mark) == 0 && flow_sync(parent)) || rc ? rc : err_set_errno(err, "remove %s", mark);
+    int rc = volume_fill_begin(l->data_dir, volume, local_volume_limit(class), err);
+    rc = rc ?: l->copies.fill(l->copies.arg, claim, local_volume_path(volume), err);
+    rc = rc ?: check_still_wanted(l, claim, err);
+    if (!rc)
+        return volume_fill_end(l->data_dir, volume, err);
+    volume_fill_discard(l->data_dir, kube_namespace(claim), kube_name(claim), &(struct err){0});
+    return rc;
 }
 
 /* The next claim may come before the watch has told of this volume. */
@@ -276,6 +284,8 @@ static int grow(struct local_volumes *l, const json_t *claim, struct err *err)
 static int provision(struct local_volumes *l, const char *namespace, const char *name, struct err *err)
 {
     json_auto_t *claim = NULL, *class = NULL;
+    if (volume_fill_discard(l->data_dir, namespace, name, err)) /* a crash has interrupted it */
+        return err->code;
     int rc = client_get(l->client, &claims, namespace, name, &claim, err);
     if (*json_str_or_empty(claim, "spec", "volumeName"))
         return grow(l, claim, err);
@@ -332,6 +342,9 @@ static int check_removable(void *arg, const json_t *volume, struct err *err)
         return err_set(err, ERR_CONFLICT, "its deletion may come from another side of a partition");
     if (!local_volume_has_own_directory(volume))
         return err_set(err, ERR_INVALID, "%s is not a directory of this volume", path);
+    mem_auto char *parent = local_volume_parent(volume);
+    if (is_absent(path) && storage_disk_check(l->data_dir, parent, err))
+        return err->code;
     if (!is_absent(path) && (foreign_volume_check(volume, err) || nested_data_check(l->nested, volume, err)))
         return err->code;
     if (!is_absent(path) && claim_volume_used(l->data_dir, path))
@@ -440,6 +453,9 @@ struct local_volumes *local_volumes_start(const struct local_volumes_options *op
         "local-volumes", l->client, .arg = l, .sync = sync_key, .gate = GATE_LOCAL,
         .backoff_min_us = RETRY_MIN_US, .backoff_max_us = RETRY_MAX_US, .resident = true});
     reconciler_watch(l->reconciler, sources);
+    json_auto_t *interrupted = volume_fill_claims(l->data_dir);
+    for (size_t i = 0; i < json_array_size(interrupted); i++)
+        reconciler_add(l->reconciler, json_string_value(json_array_get(interrupted, i)));
     return l;
 }
 
