@@ -382,6 +382,16 @@ static bool is_complete(const json_t *volume)
     return !storage_is_mirrored(volume) || json_bool_at(mirror, "started");
 }
 
+/* The old volume's replicas end with it, so the new one has to have a copy by then, if it can get one. */
+static bool awaits_copy(const struct rebind_view *v)
+{
+    json_auto_t *state = parse_annotation(v->new_volume, STORAGE_COPIES);
+    const char *type = storage_is_mirrored(v->volume) ? "Mirrored" : "Kept";
+    return storage_is_replicated(v->volume) && !strcmp(kube_condition_status(v->claim, type), "True") &&
+           storage_is_kept(v->new_volume) && !json_object_size(json_at(state, "on")) &&
+           strcmp(json_str_or_empty(kube_condition(v->other, "Kept"), "reason"), "CopyFailed") != 0;
+}
+
 /* A restore finds the copies of the data by these names, also one of a moment during the conversion. */
 static struct rebind_step note_origin(const struct rebind_view *v)
 {
@@ -403,7 +413,7 @@ static struct rebind_step convert(const struct rebind_view *v, const json_t *rec
         return fill(v);
     if (!kube_annotation(v->new_volume, REBIND_CONVERTED_FROM))
         return note_origin(v);
-    if (!is_complete(v->new_volume))
+    if (!is_complete(v->new_volume) || awaits_copy(v))
         return no_step;
     return reserve_new_volume(v, record, &step) ? rebind(v->claim, v->new_volume) : step;
 }

@@ -205,6 +205,28 @@ static void test_a_mirrored_volume_needs_its_replica(void **state)
     expect(REBIND_UPDATE, "db");
 }
 
+static void set_kept(json_t *claim, const char *status, const char *reason)
+{
+    json_object_set_new(claim, "status",
+                        jq("{'conditions':[{'type':'Kept','status':'%s','reason':'%s'}]}", status, reason));
+}
+
+static void test_replicas_are_given_up_only_for_new_ones(void **state)
+{
+    (void)state;
+    annotate(t.volume, STORAGE_MADE_BY, json_string(STORAGE_KEPT));
+    set_kept(t.claim, "False", "NoCopy");
+    expect(REBIND_UPDATE, "db");
+    set_kept(t.claim, "True", "Copied");
+    set_kept(t.other, "False", "NoCopy");
+    expect(REBIND_WAIT, "");
+    set_kept(t.other, "False", "CopyFailed");
+    expect(REBIND_UPDATE, "db");
+    set_kept(t.other, "False", "NoCopy");
+    annotate(t.new_volume, STORAGE_COPIES, jq("{'on':{'b':{'id':'c'}}}"));
+    expect(REBIND_UPDATE, "db");
+}
+
 static void test_objects_that_go_meanwhile(void **state)
 {
     (void)state;
@@ -271,6 +293,7 @@ static const struct CMUnitTest tests[] = {
     PLAN_TEST(test_failures_of_the_copy),
     PLAN_TEST(test_only_a_lasting_failure_of_the_provisioner_ends_it),
     PLAN_TEST(test_a_mirrored_volume_needs_its_replica),
+    PLAN_TEST(test_replicas_are_given_up_only_for_new_ones),
     PLAN_TEST(test_objects_that_go_meanwhile),
     PLAN_TEST(test_a_minority_neither_begins_nor_gives_up),
     PLAN_TEST(test_nothing_fails_after_the_update),
