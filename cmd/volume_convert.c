@@ -75,7 +75,21 @@ static int request(struct remote *remote, const char *path, const json_t *claim,
     return rc;
 }
 
-static int await(struct remote *remote, const char *path, int64_t timeout_us, struct err *err)
+/* The node of a volume that was copy-on-write already may have found nothing to do. */
+static int check_result(const json_t *volume, const json_t *before, struct err *err)
+{
+    if (!local_volume_wants_cow(volume))
+        return err_set(err, ERR_CONFLICT, "the request was withdrawn");
+    if (local_volume_wants_cow(before) && !storage_has_ext4(volume))
+        return err_set(err, ERR_CONFLICT,
+                       "the volume is unchanged, and still btrfs: upgrade node %s, and run `katena upgrade "
+                       "finish` first",
+                       local_volume_node(volume));
+    return 0;
+}
+
+static int await(struct remote *remote, const char *path, const json_t *before, int64_t timeout_us,
+                 struct err *err)
 {
     progress_show("Waiting for the pods to stop and the data to be copied");
     for (int64_t until_us = clock_mono_us() + timeout_us;; usleep(LOOK_US)) {
@@ -86,8 +100,7 @@ static int await(struct remote *remote, const char *path, int64_t timeout_us, st
         if (failure)
             return err_set(err, ERR_CONFLICT, "the volume is unchanged: %s", failure);
         if (!kube_annotation(volume, STORAGE_CONVERT))
-            return local_volume_wants_cow(volume) ? 0
-                                                  : err_set(err, ERR_CONFLICT, "the request was withdrawn");
+            return check_result(volume, before, err);
         if (clock_mono_us() > until_us)
             return err_set(
                 err, ERR_TIMEOUT,
@@ -106,7 +119,9 @@ int volume_convert(struct remote *remote, const void *arguments, const char *wor
         return volume_convert_class(remote, a, claim, err);
     mem_auto char *name = remote_segment(json_str(claim, "spec", "volumeName"));
     mem_auto char *path = mem_printf("/api/v1/persistentvolumes/%s", name);
-    if (request(remote, path, claim, err) || await(remote, path, a->timeout_us, err))
+    json_auto_t *before = NULL;
+    if (volume_get(remote, path, &before, err) || request(remote, path, claim, err) ||
+        await(remote, path, before, a->timeout_us, err))
         return err->code;
     output_result(json_pack("{ss ss ss}", "outcome", "Converted", "namespace", kube_namespace(claim), "claim",
                             kube_name(claim)),

@@ -44,6 +44,7 @@ for i in 1 2 3; do
 done
 use early kept
 wait_equal 90 btrfs file_system deploy/early
+check_fails "still btrfs" volume 1 convert early
 wait_for 60 "$KATENA" upgrade finish --kubeconfig "$(net_config 1)"
 wait_for 60 net_agree
 use late kept
