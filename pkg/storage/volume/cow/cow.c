@@ -119,9 +119,12 @@ int cow__mount_at(const char *point, struct err *err)
     if (ext4_is_in(image) || !has_btrfs(image))
         return ext4_mount_image(image, point, true, err);
     int rc = loop_image_mount(image, point, "btrfs", "loop," COW_MOUNT_OPTIONS, err);
-    if (!rc)
-        cow_space_set_step(point);
-    return rc;
+    if (rc)
+        return err_wrap(
+            err, "the volume's btrfs cannot be mounted, and dmesg on its node says why. If it is damaged, "
+                 "delete the claim, and restore it from a backup");
+    cow_space_set_step(point);
+    return 0;
 }
 
 int cow_open(const char *path, struct err *err)
@@ -183,6 +186,7 @@ int cow_grow(const char *path, int64_t capacity, struct err *err)
     if (cow__mount_at(point, err) || ext4_check_growable(err) ||
         loop_image_allocate(image, ext4_image_size(capacity), err))
         return err->code;
+    loop_image_refresh_all(image); /* a crash may have come between that and the allocation */
     return stat(image, &st) == 0 ? ext4_grow(point, (uint64_t)st.st_size, err)
                                  : err_set_errno(err, "stat %s", image);
 }
@@ -226,12 +230,12 @@ int cow_maintain(const char *image, uint64_t *allocation, struct err *err)
         *allocation = 0;
         return 0;
     }
-    if (!(fs.f_flags & ST_RDONLY))
+    if (!ext4_has_failed(point))
         return fs.f_type == EXT4_SUPER_MAGIC ? keep_allocated(image, allocation, err)
                                              : cow_space_adjust(image, point, allocation, err);
     flock(lock, LOCK_UN);
     if (kept_directory_is_mounted(data))
-        return err_set(err, ERR_IO, "%s is read-only after an I/O error: restart its pods", image);
+        return err_set(err, ERR_IO, "%s refuses writes after an I/O error: restart its pods", image);
     return loop_image_unmount(point, 0, err) ?: cow__mount_at(point, err);
 }
 

@@ -104,10 +104,11 @@ static int open_if_of(const char *device, const char *image)
 
 void loop_image_refresh_all(const char *image)
 {
+    struct stat st;
     glob_t found = all_devices();
     for (size_t i = 0; i < found.gl_pathc; i++) {
         flow_auto_fd int fd = open_if_of(found.gl_pathv[i], image);
-        if (fd >= 0)
+        if (fd >= 0 && (stat(image, &st) != 0 || lseek(fd, 0, SEEK_END) != st.st_size))
             ioctl(fd, LOOP_SET_CAPACITY, 0UL);
     }
     globfree(&found);
