@@ -1,6 +1,7 @@
 /* See mounts.h; the kernel's list is described in proc_pid_mountinfo(5). */
 #include "base/mounts.h"
 
+#include "base/file.h"
 #include "base/mem.h"
 
 #include <errno.h>
@@ -67,6 +68,21 @@ void mounts_detach_chosen(const char *dir, bool (*chosen)(const char *point, con
         free(points[count]);
     }
     free(points);
+}
+
+void mounts_detach_binds(const char *root, bool (*chosen)(const char *point))
+{
+    buf_auto struct buf text = BUF_INIT;
+    if (file_read(&text, "/proc/self/mountinfo", NULL) || !strstr(buf_str(&text), root))
+        return;
+    for (char *rest = (char *)text.data, *line; (line = strsep(&rest, "\n"));) {
+        const char *field = line;
+        for (int i = 0; field && i < POINT_FIELD - 1; i++)
+            field = strchr(field + 1, ' ');
+        const char *point = field && !strncmp(field + 1, root, strlen(root)) ? point_of(line) : NULL;
+        if (point && chosen(point))
+            umount2(point, MNT_DETACH | UMOUNT_NOFOLLOW);
+    }
 }
 
 /* The length of the point of the mount that path lies in. */

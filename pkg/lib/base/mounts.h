@@ -20,5 +20,8 @@ bool mounts_tmpfs(const char *path, unsigned long flags, const char *options);
 void mounts_detach_below(const char *dir);
 /* The same for some of them; relative is the part of point that is below dir. */
 void mounts_detach_chosen(const char *dir, bool (*chosen)(const char *point, const char *relative));
+/* The same for the chosen bind mounts of a directory, or of what is in it. root: the beginning of its path
+ * in its file system. */
+void mounts_detach_binds(const char *root, bool (*chosen)(const char *point));
 
 #endif

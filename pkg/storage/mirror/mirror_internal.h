@@ -4,6 +4,7 @@
  *     mirror_node.c       the watch, and a key for each volume
  *     mirror_lifecycle.c  when a replica is created and ended
  *     mirror_steps.c      the steps of the state machine
+ *     mirror_jobs.c       the steps that do I/O on the replica
  *     mirror_verify.c     comparing the replicas
  *     mirror_report.c     what the node writes to the record
  *     mirror_stalls.c     a disk that hangs, or a file system that has failed
@@ -28,6 +29,8 @@
 
 #define MIRROR_SECOND INT64_C(1000000)
 #define MIRROR_TOKEN_LEN 12
+#define MIRROR_KEYS_AT_ONCE \
+    8 /* a step may wait for a disk, and must not delay the failover of other volumes */
 
 extern const struct client_resource mirror_volumes;
 
@@ -56,6 +59,7 @@ struct mirror_volume {
     int failures;            /* in a row */
     int failed_mounts;       /* in a row, since its promotion */
     struct verification verification;
+    struct mirror_job *job; /* that a pass has stopped waiting for; may be NULL */
 };
 
 struct mirror_node {
@@ -64,6 +68,7 @@ struct mirror_node {
     char *data_dir, *root, *name, *address;
     struct reconciler *reconciler; /* its keys are the names of volumes */
     atomic_bool halting;
+    atomic_int fills; /* replicas that are being filled from a directory */
 
     pthread_mutex_t lock;
     pthread_cond_t released;
@@ -115,6 +120,18 @@ int mirror_step(struct mirror_pass *p, struct err *err);
 /* False while a write of the record could displace, in a merge, a commit that this node has not seen. */
 bool mirror_may_write(const struct mirror_pass *p);
 
+/* ---- mirror_jobs.c ---- */
+
+/* A call of replica_mount, replica_release or replica_expand, with the last one's arguments. */
+struct mirror_task {
+    enum { MIRROR_MOUNT, MIRROR_RELEASE, MIRROR_EXPAND } kind;
+    uint64_t bytes;
+    bool is_alone, done;
+};
+/* ERR_CONFLICT: the pass's view is outdated. The task may go on, and none starts before it has ended. */
+int mirror_run_task(struct mirror_pass *p, struct mirror_task *task, struct err *err);
+void mirror_job_release(struct mirror_job *job); /* which may still run, or be NULL */
+
 /* ---- mirror_verify.c ---- */
 
 bool mirror_is_own_replica_verified(const struct mirror_pass *p);
@@ -124,8 +141,8 @@ int mirror_note_attachment(struct mirror_pass *p, struct err *err);
 void mirror_note_takeover(struct mirror_pass *p);
 /* For a former primary: whether the replica that has taken over may lack some of this one's data. */
 bool mirror_doubts_successor(const struct mirror_pass *p);
-/* For a secondary: whether it differs from a primary that may be the damaged one of the two. */
-bool mirror_doubts_primary(const struct mirror_pass *p);
+/* For a secondary: sets "doubts" in the note if it differs from a primary that may be the damaged one. */
+int mirror_note_doubt(struct mirror_pass *p, struct err *err);
 /* For a secondary that is idle: takes the next step of verification_plan.h. */
 int mirror_verify(struct mirror_pass *p, struct err *err);
 /* Adds those members of a note to an entry of the record. */

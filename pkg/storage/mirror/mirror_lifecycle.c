@@ -2,6 +2,7 @@
 #include "mirror/mirror_internal.h"
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/rand.h"
 #include "object/storage.h"
@@ -54,6 +55,18 @@ static int create(struct mirror_pass *p, const char *id, const json_t *size, con
     return rc;
 }
 
+/* That takes long, and the other volumes need their passes meanwhile. */
+static int create_from(struct mirror_pass *p, const char *id, const char *source, struct err *err)
+{
+    int rc = 0;
+    if (atomic_fetch_add(&p->node->fills, 1) < MIRROR_KEYS_AT_ONCE / 2)
+        rc = create(p, id, json_at(p->volume, "spec", "capacity"), source, err);
+    else
+        mirror_poll(p);
+    p->node->fills--;
+    return rc;
+}
+
 /* The provisioner, the trash and a restore all leave a directory. While the secondary is in sync it has the
  * newer data, and takes over. */
 static int create_missing(struct mirror_pass *p, struct err *err)
@@ -75,7 +88,7 @@ static int create_missing(struct mirror_pass *p, struct err *err)
     if (!local_volume_has_own_directory(p->volume) || cow_open(path, err) || access(path, F_OK) != 0)
         return err_set(err, ERR_NOT_FOUND, "its data is missing at %s", path);
     rand_suffix(id, COW_ID_LEN);
-    return create(p, id, json_at(p->volume, "spec", "capacity"), path, err);
+    return create_from(p, id, path, err);
 }
 
 /* Whether the replica was filled from the volume's directory, and the record does not name it yet. */
@@ -138,9 +151,17 @@ static int dissolve(struct mirror_pass *p, struct err *err)
         mirror_poll(p);
         return 0;
     }
-    if (p->drbd.primary && !p->drbd.suspended && replica_release(&p->replica, err))
+    if (p->drbd.primary && !p->drbd.suspended &&
+        mirror_run_task(p, &(struct mirror_task){.kind = MIRROR_RELEASE}, err))
         return err->code;
-    return mirror_remove_source(p, err) ?: end(p, replica_dissolve, err);
+    mem_auto char *link = mem_strdup(p->replica.link);
+    int rc = mirror_remove_source(p, err) ?: end(p, replica_dissolve, err);
+    if (!rc && !p->volume && !p->replica.note)
+        log_warn("storage",
+                 "volume %s no longer exists. This node was its primary, so its data stays at %s. "
+                 "To remove it, unmount the image to which that links, and delete both",
+                 p->memory->name, link);
+    return rc;
 }
 
 /* Another node is the primary now, and this one was the last time that it knew. */
@@ -160,7 +181,7 @@ static int yield(struct mirror_pass *p, struct err *err)
     }
     if (!in_sync && !mirror_primary_writes(p->record) && mirror_is_member(p->record, p->node->name))
         return mirror_step(p, err); /* the volume may yet be returned */
-    if (!in_sync && mirror_doubts_successor(p))
+    if ((!in_sync || !mirror_is_member(p->record, p->node->name)) && mirror_doubts_successor(p))
         return end(p, replica_retain, err);
     json_object_del(note, "epoch");
     p->repeats = true;
@@ -241,8 +262,9 @@ int mirror_reconcile(struct mirror_pass *p, struct err *err)
         return end(p, replica_retain, err);
     if (was_replaced(p))
         return end(p, replica_delete, err);
-    mem_auto char *retained = mirror_doubts_primary(p) ? replica_retained(&p->replica) : NULL;
-    if (mirror_doubts_primary(p) && !retained)
+    if (mirror_note_doubt(p, err))
+        return err->code;
+    if (json_at(note, "doubts") && !is_primary)
         return end(p, replica_retain, err);
     return is_member ? mirror_step(p, err) : 0;
 }

@@ -11,7 +11,6 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-#define KEYS_AT_ONCE 8 /* a step may wait for a disk, and must not delay the failover of other volumes */
 #define POLL_MIN_US (MIRROR_SECOND / 20)
 #define POLL_MAX_US (2 * MIRROR_SECOND)
 #define RETRY_MIN_US (MIRROR_SECOND / 5)
@@ -50,6 +49,7 @@ static struct mirror_volume *remember(struct mirror_node *n, const char *name)
 static void forget(struct mirror_volume *v)
 {
     LIST_REMOVE(v, entry);
+    mirror_job_release(v->job);
     free(v->name);
     free(v);
 }
@@ -225,7 +225,7 @@ struct mirror_node *mirror_node_start(struct client *client, const char *data_di
     /* During a merge the record may be older than what a replica has done. */
     n->reconciler = reconciler_new(&(struct reconciler_options){
         "mirrors", client, .arg = n, .sync = sync_volume, .gate = GATE_ALL, .backoff_min_us = RETRY_MIN_US,
-        .backoff_max_us = RETRY_MAX_US, .keys_max = KEYS_AT_ONCE});
+        .backoff_max_us = RETRY_MAX_US, .keys_max = MIRROR_KEYS_AT_ONCE});
     json_auto_t *notes = replica_notes(n->root);
     const char *name;
     json_t *note;

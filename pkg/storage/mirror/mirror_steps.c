@@ -6,8 +6,10 @@
 #include "base/mounts.h"
 #include "base/rand.h"
 #include "base/timefmt.h"
+#include "mirror/pairing_plan.h"
 #include "object/storage.h"
 #include "volume/local/kept_lineage.h"
+#include "volume/local/loop_image.h"
 
 #include <string.h>
 
@@ -209,14 +211,14 @@ static int note_grant(struct mirror_pass *p, struct err *err)
 
 static int mount_replica(struct mirror_pass *p, struct err *err)
 {
-    int rc = replica_mount(&p->replica, err);
+    int rc = mirror_run_task(p, &(struct mirror_task){.kind = MIRROR_MOUNT}, err);
     p->memory->failed_mounts = rc == ERR_CORRUPT ? p->memory->failed_mounts + 1 : 0;
     return rc;
 }
 
 static int release(struct mirror_pass *p, struct err *err)
 {
-    int rc = replica_release(&p->replica, err);
+    int rc = mirror_run_task(p, &(struct mirror_task){.kind = MIRROR_RELEASE}, err);
     p->memory->busy_us = rc == ERR_EXISTS ? p->memory->busy_us ?: clock_mono_us() : 0;
     return rc;
 }
@@ -262,27 +264,35 @@ static int update_note(struct mirror_pass *p, const struct fencing_view *v, stru
         json_object_del(note, "unconfirmed");
     if (v->mounted) /* by a release that does not know that member */
         json_object_del(note, "unmounted");
-    if (v->in_sync)
-        json_object_del(note, "unverifiedTakeover");
+    if (v->in_sync && mirror_is_member(p->record, json_str_or_empty(p->record, "former")) && v->is_primary)
+        json_object_del(note, "unverifiedTakeover"); /* the former primary has seen it */
     return json_equal(before, note) ? 0 : replica_save(&p->replica, err);
 }
 
-/* The volume's capacity says that it has grown. */
+/* The volume's capacity says that it has grown. A secondary that lacks the space can never connect again once
+ * the primary has grown alone, so that waits until it could be replaced. */
 static int grow(struct mirror_pass *p, const struct fencing_view *v, struct err *err)
 {
     json_t *capacity = json_at(p->volume, "spec", "capacity");
     uint64_t bytes = replica_size(storage_size(p->record));
-    bool done = false;
     if (replica_grow(&p->replica, bytes, err))
         return err->code;
-    if (!v->is_primary || storage_size(p->record) <= storage_size(capacity))
+    if (storage_size(p->record) <= storage_size(capacity))
+        return 0;
+    loop_image_refresh_all(p->replica.image); /* a crash may have come between that and the allocation */
+    loop_image_refresh_all(p->replica.metadata);
+    if (!v->is_primary)
         return 0;
     mirror_poll(p);
     bool is_alone = v->drbd.link != DRBD_CONNECTED;
     if (!v->mounted || !mirror_may_write(p) || (!is_alone && !v->drbd.replicated) || v->drbd.verifying)
         return 0;
-    int rc = replica_expand(&p->replica, bytes, is_alone, &done, err);
-    if (rc || !done)
+    if (is_alone && json_at(p->record, "secondary") &&
+        clock_mono_us() - p->memory->disconnected_us < PAIRING_REPLACE_US)
+        return 0;
+    struct mirror_task task = {.kind = MIRROR_EXPAND, .bytes = bytes, .is_alone = is_alone};
+    int rc = mirror_run_task(p, &task, err);
+    if (rc || !task.done)
         return rc;
     json_object_set(capacity, "storage", json_at(p->record, "storage"));
     return mirror_write(p, NULL, err);
@@ -301,6 +311,8 @@ static int maintain(struct mirror_pass *p, const struct fencing_view *v, struct 
 int mirror_step(struct mirror_pass *p, struct err *err)
 {
     json_auto_t *connection = wanted_connection(p);
+    if (p->drbd.primary && (json_at(p->record, "target") || p->node->halting))
+        replica_detach_host_mounts(&p->replica);
     const struct fencing_view v = view_of(p, connection);
     enum fencing_step step = fencing_next(&v);
     p->memory->busy_us = step == FENCING_RELEASE ? p->memory->busy_us : 0;

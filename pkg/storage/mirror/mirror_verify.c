@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/rand.h"
 
+#include <inttypes.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -58,6 +59,8 @@ void mirror_note_takeover(struct mirror_pass *p)
         json_object_set_new(note, "unmounted", json_true());
     if (!is_verified(p, note))
         json_set_str(note, "unverifiedTakeover", json_str_or_empty(note, "fingerprint"));
+    else
+        json_object_del(note, "unverifiedTakeover");
 }
 
 void mirror_report_verification(json_t *entry, const json_t *note)
@@ -73,17 +76,32 @@ void mirror_report_verification(json_t *entry, const json_t *note)
 /* ---- which replica is retained ---- */
 
 /* After a shutdown of both nodes, and for btrfs after a power cut, equal fingerprints show that the successor
- * has had the last write. */
+ * has had the last write. If this node has been replaced, the successor may be the secondary by now. */
 bool mirror_doubts_successor(const struct mirror_pass *p)
 {
-    const char *of_successor = json_str(peer_entry(p), "unverifiedTakeover");
-    mem_auto char *own = of_successor ? replica_fingerprint(&p->replica) : NULL;
-    return of_successor && (!own || strcmp(own, of_successor) != 0);
+    const char *node;
+    json_t *entry;
+    json_object_foreach(json_at(p->record, "replicas"), node, entry)
+    {
+        const char *of_successor = strcmp(node, p->node->name) ? json_str(entry, "unverifiedTakeover") : NULL;
+        mem_auto char *own = of_successor ? replica_fingerprint(&p->replica) : NULL;
+        if (of_successor && (!own || strcmp(own, of_successor) != 0))
+            return true;
+    }
+    return false;
 }
 
-bool mirror_doubts_primary(const struct mirror_pass *p)
+/* Once for each attachment of the primary, so that a failing disk there does not fill this one. */
+int mirror_note_doubt(struct mirror_pass *p, struct err *err)
 {
-    return p->drbd.differs && p->drbd.peer_primary && !is_verified(p, peer_entry(p));
+    if (!p->drbd.differs || !p->drbd.peer_primary || is_verified(p, peer_entry(p)))
+        return 0;
+    mem_auto char *name =
+        mem_printf("%016" PRIx64, fnv64_text(FNV64_START, json_str_or_empty(peer_entry(p), "attachment")));
+    if (json_at(p->replica.note, "doubts") || replica_was_retained_as(&p->replica, name))
+        return 0;
+    json_set_str(p->replica.note, "doubts", name);
+    return replica_save(&p->replica, err);
 }
 
 /* ---- comparing ---- */

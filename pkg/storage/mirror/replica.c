@@ -140,11 +140,22 @@ int replica_dissolve(struct replica *r, struct err *err)
     return end(r, image, true, err);
 }
 
+static char *retained_path(const struct replica *r, const char *name)
+{
+    return mem_printf("%s/%s_%s.retained", r->root, r->volume, name);
+}
+
 /* The minor makes the name unique. */
 int replica_retain(struct replica *r, struct err *err)
 {
-    mem_auto char *path = mem_printf("%s/%s_%s.retained", r->root, r->volume, r->resource.minor);
+    mem_auto char *path = retained_path(r, json_str(r->note, "doubts") ?: r->resource.minor);
     return end(r, path, false, err);
+}
+
+bool replica_was_retained_as(const struct replica *r, const char *name)
+{
+    mem_auto char *path = retained_path(r, name);
+    return access(path, F_OK) == 0;
 }
 
 char *replica_retained(const struct replica *r)

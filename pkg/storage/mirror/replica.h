@@ -15,6 +15,7 @@
  *     "epoch"        of the record, while no other node is known to have been the primary since this one
  *     "unconfirmed"  it has written alone by a grant that is not final
  *     "unmounted"    it has taken over from a replica with all of its data, and has not been mounted since
+ *     "doubts"       it differs from an unverified primary, and is to be retained under this name
  *     "new"          it has never been attached
  *     "fingerprint"  replica_fingerprint when it was attached, if it had been verified before
  *     "source"       the directory from which it was filled, until that is removed
@@ -87,6 +88,7 @@ int replica_dissolve(struct replica *r, struct err *err);
 int replica_retain(struct replica *r, struct err *err);
 /* The path of a retained image of the volume, the caller's; NULL: there is none. */
 char *replica_retained(const struct replica *r);
+bool replica_was_retained_as(const struct replica *r, const char *name); /* as in "doubts" */
 
 /* ---- replica_mount.c: its file system ---- */
 
@@ -95,6 +97,8 @@ char *replica_retained(const struct replica *r);
 int replica_mount(const struct replica *r, struct err *err);
 /* Syncs, unmounts and demotes it. ERR_EXISTS: it is synced, but a process has a file in it open. */
 int replica_release(const struct replica *r, struct err *err);
+/* Detaches the bind mounts of its directories that somebody has made on the host. */
+void replica_detach_host_mounts(const struct replica *r);
 /* Disconnects it from the peer in its note. */
 int replica_disconnect(const struct replica *r, struct err *err);
 /* FENCING_DEPOSE. It can be repeated until it succeeds. */

@@ -82,8 +82,19 @@ int replica_disconnect(const struct replica *r, struct err *err)
 
 /* ---- deposing ---- */
 
-/* A container has the volume's directory, or a part of it, as the root of a mount. The host has such mounts
- * too, for subPaths, but only in the directories of pods. */
+static bool is_outside_pods(const char *point)
+{
+    return fnmatch(POD_DIRECTORY, point, 0) != 0;
+}
+
+void replica_detach_host_mounts(const struct replica *r)
+{
+    mem_auto char *data = cow_data_in(r->point);
+    mounts_detach_binds(strrchr(data, '/'), is_outside_pods);
+}
+
+/* A container has the volume's directory, or a part of it, as the root of a mount. After
+ * replica_detach_host_mounts, the host has such mounts only in the directories of pods, for subPaths. */
 static bool is_user(const char *pid, const char *directory)
 {
     mem_auto char *path = mem_printf("/proc/%s/mountinfo", pid);
@@ -95,7 +106,7 @@ static bool is_user(const char *pid, const char *directory)
         for (int field = 0; field < 4; field++)
             root = strsep(&line, " ");
         const char *point = strsep(&line, " ");
-        if (point && !strncmp(root, directory, strlen(directory)) && fnmatch(POD_DIRECTORY, point, 0) != 0)
+        if (point && !strncmp(root, directory, strlen(directory)) && is_outside_pods(point))
             return true;
     }
     return false;
@@ -128,6 +139,9 @@ static int kill_users(const struct replica *r, struct err *err)
 {
     mem_auto char *data = cow_data_in(r->point);
     json_auto_t *killed = json_object();
+    replica_detach_host_mounts(r);
+    if (is_user("self", strrchr(data, '/'))) /* so would all of the host's processes be */
+        return err_set(err, ERR_UNAVAILABLE, "cannot unmount a bind mount of %s", data);
     for (size_t before = SIZE_MAX; before != json_object_size(killed);) {
         before = json_object_size(killed);
         if (kill_new_users(strrchr(data, '/'), killed, err))

@@ -49,3 +49,31 @@ drbd "$passive" fast
 net_node_start "$active"
 wait_equal 120 ImageRetained mirrored reason
 grep -qa only-on-the-primary "$(retained_on "$active")"
+
+echo "a secondary that differs from an unverified primary is retained, also beside an older image"
+wait_for 120 record '.inSync'
+active=$(primary) passive=$(secondary)
+drbd "$passive" slow
+for i in "$active" "$passive"; do host_dies "$i"; done
+for i in "$active" "$passive"; do net_node_start "$i"; done
+wait_equal 180 "$active" runs_on "$ASKED"
+wait_equal 120 Verifying mirrored reason
+drbd "$passive" differ
+drbd "$passive" fast
+retained_count() { retained_on "$1" | wc -l; }
+wait_equal 120 2 retained_count "$passive"
+retained_on "$passive" | xargs rm
+stand_in_settle
+
+echo "a former primary retains its replica although it has been replaced meanwhile"
+restart_secondary
+in_db "$ASKED" "echo only-on-the-replaced >>/data/rows; sync /data/rows"
+host_dies "$active"
+wait_equal 120 "$passive" runs_on "$ASKED"
+drbd "$passive" fast
+nk "$ASKED" delete node "node$active"
+wait_equal 120 "$ASKED" secondary
+wait_for 120 is_in_sync
+net_node_start "$active"
+wait_equal 120 1 retained_count "$active"
+grep -qa only-on-the-replaced "$(retained_on "$active")"
