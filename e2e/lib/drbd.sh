@@ -442,6 +442,33 @@ drain_with_an_open_file() {
     on "$active" vm systemctl stop reader
 }
 
+# A bind mount on the host neither holds up a drain, nor makes the host's processes count as users of the volume.
+host_has_a_bind_mount() {
+    local bind='mkdir -p /srv/x; mount --bind /var/lib/katena/storage/.images/*/data-* /srv/x'
+    on "$active" vm "$bind"
+    primary_is_drained
+    settle
+    on "$active" vm "$bind; systemd-run --unit=bystander sleep 3000"
+    primary_is_cut_off
+    wait_for "$PATIENCE" is_replicating
+    on "$active" vm 'systemctl is-active bystander && systemctl stop bystander'
+}
+
+# The primary is in syncfs when DRBD suspends its I/O, and has to resume that itself.
+secondary_dies_during_a_drain() {
+    local sum
+    throttle "$passive" 1000000
+    sum=$(in_db 1 "head -c 40000000 /dev/zero >/data/bulk && md5sum /data/bulk")
+    nk 1 drain "node$active" --ignore-daemonsets
+    on "$active" vm_wait 'grep sync_filesystem /proc/$(systemctl show --value --property=MainPID katena)/task/*/stack'
+    power_cut "$passive"
+    wait_equal "$PATIENCE" Degraded mirrored reason
+    nk 1 uncordon "node$active"
+    rows_check "$active"
+    check_equal "$(in_db 1 "md5sum /data/bulk && rm /data/bulk")" "$sum"
+    power_on "$passive"
+}
+
 # A clone is made from a snapshot of the replica. Its class gives it an image, which is replicated from snapshots in turn.
 database_is_cloned() {
     sort acknowledged >before-clone
@@ -471,6 +498,17 @@ firewall_denies_by_default() {
     replicas_lose_their_link
     wait_for "$PATIENCE" is_in_sync
     for i in 2 3; do on $i vm nft delete table inet host; done
+}
+
+is_replicating() { record '.inSync and .replicas[.primary].state == "Replicating"' && [[ $(mirrored reason) =~ ^(InSync|Verifying)$ ]]; }
+
+# cut_with FAULT: it comes during a verification too, unless it causes a failover, which would then retain the former primary's replica.
+cut_with() {
+    local IS_SETTLED=is_replicating
+    [[ $1 != primary_* ]] || IS_SETTLED=is_in_sync
+    settle
+    echo "$1, after $SECONDS s, with $(wc -l <acknowledged) rows"
+    $1
 }
 
 run_faults() {

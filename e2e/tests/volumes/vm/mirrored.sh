@@ -6,14 +6,18 @@
 # Tools: vm-storage
 . "$ROOT/e2e/lib/drbd.sh"
 drbd_begin "$ROOT/build/images/apps/postgres.tar"
+[ -z "${CUTS:-}" ] || SIZE=128Mi # each boot is followed by a verification
 database_begin
 faults=(replicas_lose_their_link primary_is_cut_off link_returns_without_katena primary_has_no_katena server_is_down
     primary_is_drained primary_shuts_down primary_loses_power secondary_loses_power both_lose_power only_one_returns
     primary_loses_its_disk secondary_loses_its_disk disk_fails_without_katena outdated_primary_returns_alone
     outdated_secondary_returns_alone outdated_replica_is_promoted)
 if [ -n "${CUTS:-}" ]; then
-    mapfile -t faults < <(shuf -r -n "$CUTS" -e replicas_lose_their_link primary_is_cut_off primary_has_no_katena \
-        server_is_down primary_loses_power secondary_loses_power both_lose_power)
+    faults=()
+    for fault in $(shuf -r -n "$CUTS" -e replicas_lose_their_link primary_is_cut_off primary_has_no_katena server_is_down \
+        primary_loses_power secondary_loses_power both_lose_power); do
+        cut_with "$fault"
+    done
 fi
 [ -z "${FAULTS:-}" ] || read -ra faults <<<"$FAULTS"
 run_faults "${faults[@]}"
