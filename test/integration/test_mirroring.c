@@ -324,6 +324,35 @@ static void test_the_volumes_of_a_pod_are_synced_in_turn_to_one_node(void **stat
     eventually(pod_is_on("other"));
 }
 
+static void test_a_volume_returns_to_a_sibling_that_another_pod_uses(void **state)
+{
+    (void)state;
+    create_set("1Mi", true);
+    eventually(pod_is_on("node"));
+    json_auto_t *data = volume_of(CLAIM), *log = volume_of("log-db-0");
+    bool data_leads = strcmp(kube_name(data), kube_name(log)) < 0;
+    const char *first = data_leads ? CLAIM : "log-db-0", *second = data_leads ? "log-db-0" : CLAIM;
+    add_server("other", ALL_FEATURES);
+    play(first, "node", FENCING_IDLE, STATE(MIRROR_ALONE));
+    resync(first, "node", "other");
+    play(second, "node", FENCING_IDLE, STATE(MIRROR_ALONE));
+    resync(second, "node", "other");
+    create(
+        &kube_pods, "default",
+        jq("{'metadata':{'name':'reader'},'spec':{'nodeName':'node','containers':[{'name':'c','image':'i'}],"
+           "'volumes':[{'name':'v','persistentVolumeClaim':{'claimName':'%s'}}]}}",
+           second));
+    cordon("node");
+    assert_int_equal(evict(), 0);
+    eventually(record_names(first, "target", "other"));
+    take_over(first, "other");
+    resync(first, "other", "node");
+    patch(&kube_nodes, NULL, NULL, "node", jq("{'spec':{'unschedulable':null}}"));
+    eventually(record_names(first, "target", "node"));
+    take_over(first, "node");
+    eventually(pod_is_on("node"));
+}
+
 /* ---- moves ---- */
 
 static void test_a_drain_waits_for_the_resync_and_then_for_the_pod(void **state)
@@ -435,6 +464,7 @@ static const struct CMUnitTest tests[] = {
     TEST(test_a_secondary_that_is_unable_or_removed_is_replaced),
     TEST(test_an_agent_has_a_replica_only_while_it_is_allowed_to),
     TEST(test_the_volumes_of_a_pod_are_synced_in_turn_to_one_node),
+    TEST(test_a_volume_returns_to_a_sibling_that_another_pod_uses),
     TEST(test_a_drain_waits_for_the_resync_and_then_for_the_pod),
     TEST(test_a_drain_goes_by_way_of_a_new_secondary),
     TEST(test_an_agent_takes_over_and_the_pod_follows),

@@ -8,6 +8,7 @@
 #include "object/storage.h"
 #include "replication/kept_placement_plan.h"
 #include "volume/claim_volume.h"
+#include "volume/local/local_volume_plan.h"
 
 #include <string.h>
 
@@ -85,7 +86,26 @@ static int get(struct pass *p, const struct client_resource *resource, const cha
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-/* *leader: the mirrored volume with the first name so far. */
+/* Whether a pod keeps it on its node. */
+static bool is_pinned(struct pass *p, const json_t *volume)
+{
+    json_auto_t *pods = NULL;
+    claim_volume_pods(p->controller->client, volume, local_volume_node(volume), &pods, &(struct err){0});
+    for (size_t i = 0; i < json_array_size(pods); i++)
+        if (!kube_deleting(json_array_get(pods, i)))
+            return true;
+    return false;
+}
+
+/* The volumes of a pod that waits for a node follow one that cannot move, and otherwise the first by name. */
+static bool leads(struct pass *p, const json_t *pod, const json_t *volume, const json_t *leader)
+{
+    int order = strcmp(kube_name(volume), kube_name(leader));
+    int pinned = order && !json_at(pod, "spec", "nodeName") ? is_pinned(p, volume) - is_pinned(p, leader) : 0;
+    return pinned ? pinned > 0 : order < 0;
+}
+
+/* *leader: the mirrored volume that the others follow, so far. */
 static int read_siblings(struct pass *p, const json_t *pod, json_t **leader, struct err *err)
 {
     const json_t *entry;
@@ -99,8 +119,7 @@ static int read_siblings(struct pass *p, const json_t *pod, json_t **leader, str
             get(p, &mirror_volumes, NULL, json_str_or_empty(claim, "spec", "volumeName"), &volume, err))
             return err->code;
         kept_placement_add_volume(p->placement, volume);
-        if (storage_is_mirrored(volume) && !storage_is_shared(volume) &&
-            strcmp(kube_name(volume), kube_name(*leader)) < 0) {
+        if (storage_is_mirrored(volume) && !storage_is_shared(volume) && leads(p, pod, volume, *leader)) {
             json_decref(*leader);
             *leader = json_incref(volume);
         }

@@ -105,7 +105,9 @@ const char *kept_group_node(const struct kept_view *v, const json_t *group)
 {
     size_t count;
     mem_auto const char **names = json_sorted_keys(group, &count);
-    const json_t *first = NULL, *ahead = NULL;
+    const json_t *best = NULL;
+    int best_rank = -1;
+    bool is_split = false;
     for (size_t i = 0; i < count; i++) {
         const json_t *volume = json_object_get(group, names[i]);
         json_auto_t *state = kept_state(volume);
@@ -115,10 +117,12 @@ const char *kept_group_node(const struct kept_view *v, const json_t *group)
         if (!json_object_get(v->live, holder) || kept_is_abandoned(volume, state) ||
             (is_ahead && json_bool_at(state, "from", "lost")))
             return NULL;
-        if (!node || !kept_suits(v, node))
-            continue;
-        first = first ?: node;
-        ahead = ahead ?: is_ahead ? node : NULL;
+        is_split |= strcmp(holder, local_volume_node(v->volume)) != 0;
+        int rank = json_bool_at(state, "pinned") ? 2 : is_ahead;
+        if (node && kept_suits(v, node) && rank > best_rank) {
+            best = node;
+            best_rank = rank;
+        }
     }
-    return first ? kube_name(ahead ?: first) : NULL;
+    return is_split && best ? kube_name(best) : NULL;
 }

@@ -24,8 +24,9 @@ json_t *kept_sibling_names(const json_t *volumes);
 bool kept_complete_round(struct kept_view *v, const json_t *group);
 /* Has a member for each node whose copy goes with those that the rest of the group fails over to. */
 json_t *kept_matching_sources(const struct kept_view *v, const json_t *group);
-/* The node on which the group is to be: that of a volume that was moved ahead of the others, or else that of
- * the first by name. Borrowed from the view. NULL: none suits, or a failover or a comparison decides. */
+/* The node on which a group that is on several is to be: that of a volume that is pinned, or was moved ahead
+ * of the others, or else of the first by name. Borrowed from the view. NULL: the group is on one node, none
+ * suits, or a failover or a comparison decides. */
 const char *kept_group_node(const struct kept_view *v, const json_t *group);
 
 #endif

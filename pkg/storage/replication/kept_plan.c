@@ -204,7 +204,7 @@ bool kept_pod_is_stranded(const struct kept_view *v, const json_t *pod)
            !says(json_at(pod, "spec"), "nodeName", local_volume_node(v->volume));
 }
 
-static bool is_needed_on_holder(const struct kept_view *v)
+bool kept_is_needed_on_holder(const struct kept_view *v)
 {
     const char *holder = local_volume_node(v->volume);
     size_t i;
@@ -219,7 +219,7 @@ static bool is_needed_on_holder(const struct kept_view *v)
 
 bool kept_wanted_elsewhere(const struct kept_view *v)
 {
-    return json_array_size(v->pods) && !is_needed_on_holder(v);
+    return json_array_size(v->pods) && !kept_is_needed_on_holder(v);
 }
 
 /* The pods of a shared volume need not be on its node. */
@@ -247,7 +247,7 @@ const char *kept_follows_to(const struct kept_view *v)
 bool kept_drained(const struct kept_view *v)
 {
     bool cordoned = json_bool_at(v->nodes, local_volume_node(v->volume), "spec", "unschedulable");
-    return (cordoned || kept_follows_to(v)) && !is_needed_on_holder(v);
+    return (cordoned || kept_follows_to(v)) && !kept_is_needed_on_holder(v);
 }
 
 bool kept_is_abandoned(const json_t *volume, const json_t *state)

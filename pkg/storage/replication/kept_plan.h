@@ -18,6 +18,7 @@
  *                  lost a comparison (split_brain_plan.h), until their nodes have set them aside
  *     "placement"  the constraints of the pods that used it last (kept_placement_plan.h)
  *     "siblings"   the names of the other replicated volumes of those pods (kept_group_plan.h)
+ *     "pinned"     true: a pod on the primary keeps it there, while its siblings are on other nodes
  *     "round"      {VOLUME: {"node", "on"}}: what that primary was about to write to the group's others
  *     "lacking"    {NODE: bytes}: the free disk space that a node lacks to restore the newest copy; 0: it
  *                  lacks space only for another volume of the same primary
@@ -76,6 +77,8 @@ void kept_note_copies(struct kept_view *v, const json_t *nodes, const json_t *co
 int64_t kept_failover_delay(const struct kept_view *v, int64_t failover_us);
 /* Whether a pod has to be removed by force: it is being deleted on a lost node that the volume has left. */
 bool kept_pod_is_stranded(const struct kept_view *v, const json_t *pod);
+/* Whether a pod that is to stay is on its holder. */
+bool kept_is_needed_on_holder(const struct kept_view *v);
 /* Whether some pod wants it, and none that is to stay is on its holder. */
 bool kept_wanted_elsewhere(const struct kept_view *v);
 /* Whether the volume and its pods may go to that Node. */

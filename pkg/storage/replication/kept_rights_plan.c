@@ -114,6 +114,7 @@ static const struct json_shape state_members[] = {
     {"displaced", JSON_SHAPE_MAP, 32, verdicts},
     {"placement", JSON_SHAPE_LIST, 8, &pod_constraints},
     {"siblings", JSON_SHAPE_LIST, KEPT_GROUP_MAX, &volume_name},
+    {"pinned", .type = JSON_SHAPE_BOOL},
     {"round", JSON_SHAPE_MAP, KEPT_GROUP_MAX, rounds},
     {"lacking", JSON_SHAPE_MAP, NODES_MAX, shortages},
     {"failed", JSON_SHAPE_MAP, NODES_MAX, failures},

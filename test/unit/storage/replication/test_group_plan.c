@@ -61,6 +61,8 @@ static void a_split_group_moves_to_one_node(void **state)
     assert_group_node("", "'from':{'node':'a'}", "b", "a");
     assert_group_node("", "'from':{'node':'c','lost':true}", "c", "a");
     assert_group_node("", "", "a", "b");
+    assert_group_node("'pinned':true", "'from':{'node':'a'}", "c", "a");
+    assert_group_node("", "'pinned':true", "c", "b");
     assert_group_node("'from':{'node':'b'}", "'from':{'node':'a'}", "c", "a");
     assert_group_node("", "'from':{'node':'a','lost':true}", "c", "");
     assert_group_node("'failed':{'a':true}", "", "c", "");
