@@ -285,9 +285,14 @@ static bool holds(void *arg, const char *volume)
     return mount_guard_holds(k->guard, volume);
 }
 
+static bool is_in_use(void *k, const json_t *volume)
+{
+    return replication_in_use(k, volume, local_volume_path(volume));
+}
+
 struct local_volumes_copies replication_hooks(struct replication *k)
 {
-    return (struct local_volumes_copies){on_volume, snapshots_fill, holds, k};
+    return (struct local_volumes_copies){on_volume, snapshots_fill, holds, is_in_use, k};
 }
 
 static const struct {

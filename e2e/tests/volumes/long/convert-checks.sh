@@ -56,8 +56,11 @@ echo "the copies from before a change of class stay, and the next follows by its
 copies_listed() { "$KATENA" backup list pvc/data-db-0 -n default -o json --kubeconfig "$(net_config 1)" | jq '.copies | length'; }
 "$KATENA" backup now --data-dir "$data"
 before=$(copies_listed)
-in_db 1 "echo later >/data/1"
+run_with 1 migration "echo later >/data-db-0/1" data-db-0
 volume 1 convert data-db-0 --class local-path
 has_more() { (($(copies_listed) > before)); }
 wait_for 60 has_more
 wait_equal 90 5000 count
+
+echo "a pod that has ended does not keep the old volume from the trash"
+wait_contains 60 '"claim": "data-db-0"' volume 1 trash list -o json

@@ -347,7 +347,8 @@ static int check_removable(void *arg, const json_t *volume, struct err *err)
         return err->code;
     if (!is_absent(path) && (foreign_volume_check(volume, err) || nested_data_check(l->nested, volume, err)))
         return err->code;
-    if (!is_absent(path) && claim_volume_used(l->data_dir, path))
+    if (!is_absent(path) && (l->copies.is_in_use ? l->copies.is_in_use(l->copies.arg, volume)
+                                                 : claim_volume_used(l->data_dir, path)))
         return err_set(err, ERR_CONFLICT, "%s is still used by a pod", path);
     if (!merge_gate_is_open(l->client, GATE_DESTROY, GATE_ALL))
         return err_set(err, ERR_CONFLICT, "the servers have not finished a merge");

@@ -18,7 +18,8 @@ struct local_volumes;
 struct local_volumes_copies {
     client_watch_fn on_volume; /* hears of all PersistentVolumes */
     int (*fill)(void *arg, const json_t *claim, const char *folder, struct err *err); /* from its snapshot */
-    bool (*holds)(void *arg, const char *volume); /* its data is not to be removed now */
+    bool (*holds)(void *arg, const char *volume);       /* its data is not to be removed now */
+    bool (*is_in_use)(void *arg, const json_t *volume); /* by a pod that has not ended */
     void *arg;
 };
 
