@@ -5,12 +5,15 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "object/storage.h"
+#include "volume/block/ext4.h"
+#include "volume/claim_volume.h"
 #include "volume/cow/cow.h"
 #include "volume/local/local_volume_plan.h"
 #include "volume/volume.h"
 
 #include <libgen.h>
 #include <string.h>
+#include <unistd.h>
 
 /* In the order in which they are tried. */
 static const struct size_limit_way *const ways[] = {&size_limit__project, &size_limit__btrfs,
@@ -59,8 +62,27 @@ int size_limit_make(json_t *volume, const char *wish, struct err *err)
     return cow_make_directory(volume, place.path, 0, err);
 }
 
+/* The image that the path leads into, the caller's; NULL: none. A PersistentVolume that was written by hand
+ * for retained data has another name than its image, and no annotation. */
+static char *linked_image(const json_t *volume)
+{
+    mem_auto char *held = NULL, *target = claim_volume_path(local_volume_path(volume));
+    struct size_limit_place place = place_of(volume, &held);
+    char *slash = target ? strchr(target, '/') : NULL;
+    if (!slash || strcmp(slash, "/data") != 0 || strncmp(target, "pvc-", strlen("pvc-")) != 0)
+        return NULL;
+    *slash = '\0';
+    mem_auto char *image = mem_printf("%s/%s.img", place.parent, target);
+    return access(image, F_OK) == 0 ? mem_strdup(image) : NULL;
+}
+
 int size_limit_open(const json_t *volume, struct err *err)
 {
+    mem_auto char *image = way_of(volume) ? NULL : linked_image(volume);
+    if (image) {
+        mem_auto char *point = mem_strndup(image, (size_t)(strrchr(image, '.') - image));
+        return ext4_mount_image(image, point, false, err);
+    }
     mem_auto char *held = NULL;
     struct size_limit_place place = place_of(volume, &held);
     const struct size_limit_way *way = way_of(volume);
@@ -87,7 +109,8 @@ char *size_limit_image_file(const json_t *volume)
 {
     mem_auto char *held = NULL;
     struct size_limit_place place = place_of(volume, &held);
-    return way_of(volume) == &size_limit__image ? mem_printf("%s/%s.img", place.parent, place.name) : NULL;
+    return way_of(volume) == &size_limit__image ? mem_printf("%s/%s.img", place.parent, place.name)
+                                                : linked_image(volume);
 }
 
 int size_limit_shrink(const json_t *volume, struct err *err)
