@@ -152,6 +152,8 @@ static int accept_copy(const struct chunks *own, const json_t *order, const json
                   "time", (json_int_t)(same ? json_int_or(0, before, "time") : clock_wall_us()), "claim",
                   json_str_or_empty(claim, "namespace"), "/", json_str_or_empty(claim, "name"), "agent",
                   kube_name(json_at(order, "node"))));
+    if (json_is_true(json_at(sent, "commandFailed")))
+        json_object_set_new(json_at(copies, kube_name(volume)), "commandFailed", json_true());
     return 0;
 }
 

@@ -34,6 +34,7 @@ struct group {
     json_t *directories, *subvolumes;  /* arrays */
     struct volume_snapshot *snapshots; /* one for each of the second */
     json_t *indexes, *copies;          /* by volume */
+    bool command_failed;
 };
 
 static int run_command(struct round *r, const char *container, const char *command, struct err *err)
@@ -48,7 +49,7 @@ static int run_command(struct round *r, const char *container, const char *comma
 }
 
 /* False: the pod has no command, or one that failed, so it is to be frozen. */
-static bool prepares_itself(struct round *r, const json_t *pod)
+static bool prepares_itself(struct round *r, struct group *g, const json_t *pod)
 {
     json_auto_t *commands = backup_commands(pod);
     const char *container;
@@ -60,6 +61,7 @@ static bool prepares_itself(struct round *r, const json_t *pod)
             continue;
         err_wrap(&err, BACKUP_COMMAND " of pod %s/%s", kube_namespace(pod), kube_name(pod));
         round_failed(r, &err);
+        g->command_failed = true;
         return false;
     }
     return json_object_size(commands);
@@ -293,7 +295,7 @@ static int copy_moment(struct round *r, const json_t *group, struct group *g, st
     size_t i;
     json_array_foreach(json_at(group, "pods"), i, pod)
     {
-        if (!r->final && prepares_itself(r, pod))
+        if (!r->final && prepares_itself(r, g, pod))
             json_object_set_new(prepared, kube_uid(pod), json_true());
     }
     int64_t began_us = clock_mono_us();
@@ -315,6 +317,22 @@ static int copy_moment(struct round *r, const json_t *group, struct group *g, st
     return copy_frozen(r, g, writers, err);
 }
 
+/* A command that has failed may have left half a dump, unless it has changed nothing. */
+static void mark_unprepared(const struct round *r, const struct group *g)
+{
+    const char *name;
+    json_t *copy;
+    json_object_foreach(g->copies, name, copy)
+    {
+        const json_t *before = json_at(r->point, "volumes", name);
+        bool is_same = json_equal(json_at(copy, "pack"), json_at(before, "pack"));
+        if (g->command_failed && (!is_same || json_at(before, "commandFailed")))
+            json_object_set_new(copy, "commandFailed", json_true());
+        else
+            json_object_del(copy, "commandFailed");
+    }
+}
+
 static int copy_group(struct round *r, const json_t *group, json_t *copies, struct err *err)
 {
     const json_t *volumes = json_at(group, "volumes");
@@ -334,7 +352,9 @@ static int copy_group(struct round *r, const json_t *group, json_t *copies, stru
             local_volume_has_own_directory(each) && volume_can_snapshot(local_volume_path(each));
         json_array_append(snapshots_it ? subvolumes : directories, each);
     }
-    int rc = copy_moment(r, group, &(struct group){directories, subvolumes, snapshots, indexes, copies}, err);
+    struct group g = {directories, subvolumes, snapshots, indexes, copies, false};
+    int rc = copy_moment(r, group, &g, err);
+    mark_unprepared(r, &g);
     for (i = 0; i < json_array_size(subvolumes); i++)
         volume_snapshot_delete(&snapshots[i]);
     return rc;

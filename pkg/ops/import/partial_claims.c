@@ -64,9 +64,12 @@ static int plan_copy(struct partial *p, struct step *step, struct err *err)
         return 0;
     }
     bool moves = strcmp(step->node, original) != 0;
-    step->note =
-        json_sprintf("with the data of %.19sZ, on node %s%s%s", json_str_or_empty(step->volume, "time"),
-                     step->node, moves ? " instead of " : "", moves ? original : "");
+    step->note = json_sprintf(
+        "with the data of %.19sZ, on node %s%s%s%s", json_str_or_empty(step->volume, "time"), step->node,
+        moves ? " instead of " : "", moves ? original : "",
+        json_bool_at(step->volume, "copy", "commandFailed")
+            ? "; its backup command had failed, so a dump may be incomplete: --at chooses an earlier copy"
+            : "");
     return 0;
 }
 
