@@ -21,7 +21,6 @@
 
 #define RETRY_MIN_US REPLICATION_SECOND
 #define RETRY_MAX_US (120 * REPLICATION_SECOND)
-#define GROUP_LOOK_US (5 * REPLICATION_SECOND)
 #define OFFLINE_LOOK_US (10 * REPLICATION_SECOND)
 
 bool kept_waited(struct kept_pass *p, int64_t *since_us, int64_t us)
@@ -104,23 +103,6 @@ static int find_placement(struct kept_pass *p, struct err *err)
     return rc;
 }
 
-/* A pod whose volumes are on two nodes gets no node. A pass is not woken by the changes of a sibling. */
-static int find_group_node(struct kept_pass *p, struct err *err)
-{
-    struct kept_view *v = &p->view;
-    bool pod_waits = false;
-    for (size_t i = 0; i < json_array_size(v->pods); i++)
-        pod_waits |= !json_at(json_array_get(v->pods, i), "spec", "nodeName");
-    if (!pod_waits || !json_array_size(v->siblings) || !kept_can_be_sibling(v->volume))
-        return 0;
-    json_auto_t *group = json_object();
-    if (kept_find_group(p, group, err))
-        return err->code;
-    v->group_node = kept_group_node(v, group);
-    kept_waited(p, &(int64_t){0}, GROUP_LOOK_US);
-    return 0;
-}
-
 int kept_look(struct kept_pass *p, struct err *err)
 {
     struct replication *k = p->keep;
@@ -143,7 +125,7 @@ int kept_look(struct kept_pass *p, struct err *err)
         note_liveness(p, kube_name(node));
     }
     note_liveness(p, local_volume_node(v->volume));
-    return rc ?: find_group_node(p, err);
+    return rc;
 }
 
 bool kept_is_over(const json_t *volume)
@@ -317,6 +299,8 @@ int64_t kept_pass(struct kept *kept)
     int rc = offline ? observe_offline(&p, &err) : kept_look(&p, &err);
     if (!rc && !offline)
         adjust_tolerations(&p);
+    if (!rc && !offline)
+        rc = kept_gather(&p, &err);
     if (!rc && stores)
         rc = play_part(&p, &err);
     replication_leave_shelf(k, kept->shelf);

@@ -11,6 +11,7 @@
 
 #define BUSY_MAX_US (2 * REPLICATION_SECOND)
 #define LOOK_US 10000
+#define GATHER_LOOK_US (5 * REPLICATION_SECOND) /* the changes of a sibling wake no pass */
 
 int kept_find_group(struct kept_pass *p, json_t *group, struct err *err)
 {
@@ -31,6 +32,57 @@ int kept_find_group(struct kept_pass *p, json_t *group, struct err *err)
         json_array_extend(names, json_at(state, "siblings"));
     }
     return 0;
+}
+
+/* Whether a pod that is not being deleted is on that node; "": on none yet. */
+static bool has_pod_on(const json_t *pods, const char *node)
+{
+    size_t i;
+    json_t *pod;
+    json_array_foreach(pods, i, pod)
+    {
+        if (!strcmp(json_str_or_empty(pod, "spec", "nodeName"), node) && !kube_deleting(pod))
+            return true;
+    }
+    return false;
+}
+
+static int find_group_node(struct kept_pass *p, const char **node, struct err *err)
+{
+    json_auto_t *group = json_object(), *pinned = json_object();
+    const char *name;
+    json_t *volume;
+    if (kept_find_group(p, group, err))
+        return err->code;
+    json_object_foreach(group, name, volume)
+    {
+        json_auto_t *pods = NULL;
+        if (claim_volume_pods(p->keep->client, volume, NULL, &pods, err))
+            return err->code;
+        if (has_pod_on(pods, local_volume_node(volume)))
+            json_object_set_new(pinned, name, json_true());
+    }
+    *node = kept_group_node(&p->view, group, pinned);
+    kept_waited(p, &(int64_t){0}, GATHER_LOOK_US);
+    return 0;
+}
+
+/* A pod whose volumes are on two nodes gets no node, and agents do not see such a pod. */
+int kept_gather(struct kept_pass *p, struct err *err)
+{
+    struct kept_view *v = &p->view;
+    const char *node = NULL;
+    if (p->keep->role == REPLICATION_AGENT || !kept_can_be_sibling(v->volume) ||
+        !client_owns(p->keep->watcher, &keep_volumes, p->kept->name, strlen(p->kept->name)))
+        return 0;
+    if (json_array_size(v->siblings) && has_pod_on(v->pods, "") && find_group_node(p, &node, err))
+        return err->code;
+    if (!node || local_volume_is_here(v->volume, node))
+        return json_object_del(v->state, "gather") == 0 ? kept_write(p, err) : 0;
+    if (!strcmp(json_str_or_empty(v->state, "gather"), node))
+        return 0;
+    json_set_str(v->state, "gather", node);
+    return kept_write(p, err);
 }
 
 /* Of two passes that want each other's volume, the one with the lower name waits, and the other gives up. */

@@ -101,7 +101,7 @@ static bool has_member_on(const json_t *group, const char *node)
 
 /* A volume that has failed over is of an earlier moment than those that have stayed, so they must not follow
  * it. */
-const char *kept_group_node(const struct kept_view *v, const json_t *group)
+const char *kept_group_node(const struct kept_view *v, const json_t *group, const json_t *pinned)
 {
     size_t count;
     mem_auto const char **names = json_sorted_keys(group, &count);
@@ -118,7 +118,7 @@ const char *kept_group_node(const struct kept_view *v, const json_t *group)
             (is_ahead && json_bool_at(state, "from", "lost")))
             return NULL;
         is_split |= strcmp(holder, local_volume_node(v->volume)) != 0;
-        int rank = json_bool_at(state, "pinned") ? 2 : is_ahead;
+        int rank = json_at(pinned, names[i]) ? 2 : is_ahead;
         if (node && kept_suits(v, node) && rank > best_rank) {
             best = node;
             best_rank = rank;

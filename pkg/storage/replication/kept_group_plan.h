@@ -26,7 +26,8 @@ bool kept_complete_round(struct kept_view *v, const json_t *group);
 json_t *kept_matching_sources(const struct kept_view *v, const json_t *group);
 /* The node on which a group that is on several is to be: that of a volume that is pinned, or was moved ahead
  * of the others, or else of the first by name. Borrowed from the view. NULL: the group is on one node, none
- * suits, or a failover or a comparison decides. */
-const char *kept_group_node(const struct kept_view *v, const json_t *group);
+ * suits, or a failover or a comparison decides. pinned: a member for each volume that a pod keeps on its
+ * node. */
+const char *kept_group_node(const struct kept_view *v, const json_t *group, const json_t *pinned);
 
 #endif

@@ -204,7 +204,7 @@ bool kept_pod_is_stranded(const struct kept_view *v, const json_t *pod)
            !says(json_at(pod, "spec"), "nodeName", local_volume_node(v->volume));
 }
 
-bool kept_is_needed_on_holder(const struct kept_view *v)
+static bool is_needed_on_holder(const struct kept_view *v)
 {
     const char *holder = local_volume_node(v->volume);
     size_t i;
@@ -219,7 +219,7 @@ bool kept_is_needed_on_holder(const struct kept_view *v)
 
 bool kept_wanted_elsewhere(const struct kept_view *v)
 {
-    return json_array_size(v->pods) && !kept_is_needed_on_holder(v);
+    return json_array_size(v->pods) && !is_needed_on_holder(v);
 }
 
 /* The pods of a shared volume need not be on its node. */
@@ -241,13 +241,14 @@ const char *kept_follows_to(const struct kept_view *v)
             move_brings(pod, local_volume_path(v->volume)))
             return node;
     }
-    return v->group_node && strcmp(v->group_node, local_volume_node(v->volume)) != 0 ? v->group_node : NULL;
+    const char *gather = json_str(v->state, "gather");
+    return gather && strcmp(gather, local_volume_node(v->volume)) != 0 ? gather : NULL;
 }
 
 bool kept_drained(const struct kept_view *v)
 {
     bool cordoned = json_bool_at(v->nodes, local_volume_node(v->volume), "spec", "unschedulable");
-    return (cordoned || kept_follows_to(v)) && !kept_is_needed_on_holder(v);
+    return (cordoned || kept_follows_to(v)) && !is_needed_on_holder(v);
 }
 
 bool kept_is_abandoned(const json_t *volume, const json_t *state)
@@ -360,6 +361,7 @@ void kept_note_leaving(struct kept_view *v, const char *id)
                                   id, "lost", kept_replica_is_lost(v)));
     note_former(v, holder);
     json_object_del(v->state, "last");
+    json_object_del(v->state, "gather");
     json_object_del(v->state, "failed");
 }
 

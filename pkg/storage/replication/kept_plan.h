@@ -18,7 +18,7 @@
  *                  lost a comparison (split_brain_plan.h), until their nodes have set them aside
  *     "placement"  the constraints of the pods that used it last (kept_placement_plan.h)
  *     "siblings"   the names of the other replicated volumes of those pods (kept_group_plan.h)
- *     "pinned"     true: a pod on the primary keeps it there, while its siblings are on other nodes
+ *     "gather"     the node to which it is to follow its siblings, for a pod that waits. Only servers set it
  *     "round"      {VOLUME: {"node", "on"}}: what that primary was about to write to the group's others
  *     "lacking"    {NODE: bytes}: the free disk space that a node lacks to restore the newest copy; 0: it
  *                  lacks space only for another volume of the same primary
@@ -46,7 +46,6 @@ struct kept_view {
     json_t *placement;               /* of those pods, or else of the last ones; may be NULL */
     json_t *siblings;                /* likewise */
     json_t *matching;                /* in a failover: kept_matching_sources; may be NULL */
-    const char *group_node;          /* kept_group_node, while a pod waits for a node; may be NULL */
     json_t *nodes;                   /* by their names */
     json_t *live;                    /* a member for each node that can be reached, with a Node or without */
     struct partition_view partition; /* with the policy of the claim's namespace */
@@ -77,8 +76,6 @@ void kept_note_copies(struct kept_view *v, const json_t *nodes, const json_t *co
 int64_t kept_failover_delay(const struct kept_view *v, int64_t failover_us);
 /* Whether a pod has to be removed by force: it is being deleted on a lost node that the volume has left. */
 bool kept_pod_is_stranded(const struct kept_view *v, const json_t *pod);
-/* Whether a pod that is to stay is on its holder. */
-bool kept_is_needed_on_holder(const struct kept_view *v);
 /* Whether some pod wants it, and none that is to stay is on its holder. */
 bool kept_wanted_elsewhere(const struct kept_view *v);
 /* Whether the volume and its pods may go to that Node. */

@@ -51,10 +51,6 @@ static int follow_group(struct kept_pass *p, struct err *err)
         json_object_set(v->state, "siblings", v->siblings);
     else
         json_object_del(v->state, "siblings");
-    if (v->group_node && kept_is_needed_on_holder(v))
-        json_object_set_new(v->state, "pinned", json_true());
-    else
-        json_object_del(v->state, "pinned");
     return json_equal(before, v->state) ? 0 : kept_write(p, err);
 }
 

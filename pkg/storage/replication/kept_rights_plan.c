@@ -114,7 +114,7 @@ static const struct json_shape state_members[] = {
     {"displaced", JSON_SHAPE_MAP, 32, verdicts},
     {"placement", JSON_SHAPE_LIST, 8, &pod_constraints},
     {"siblings", JSON_SHAPE_LIST, KEPT_GROUP_MAX, &volume_name},
-    {"pinned", .type = JSON_SHAPE_BOOL},
+    {"gather", JSON_SHAPE_NAME, .max = NODE_NAME_MAX},
     {"round", JSON_SHAPE_MAP, KEPT_GROUP_MAX, rounds},
     {"lacking", JSON_SHAPE_MAP, NODES_MAX, shortages},
     {"failed", JSON_SHAPE_MAP, NODES_MAX, failures},
@@ -227,6 +227,8 @@ static const char *foreign_statement(json_t *state, const json_t *old, const cha
         return "stale";
     if (has_foreign_round(state, before, agent))
         return "round";
+    if (json_at(state, "gather") && !json_equal(json_at(state, "gather"), json_at(before, "gather")))
+        return "gather";
     if (strcmp(holder, agent) != 0 && !strcmp(json_str_or_empty(state, "former", holder), path))
         json_object_del(json_at(state, "former"), holder);
     json_object_del(json_at(state, "lacking"), agent);

@@ -252,6 +252,8 @@ int kept_restore(struct kept_pass *p, const json_t *sources, const char *path, c
 
 /* Adds the volumes of the group to an object. */
 int kept_find_group(struct kept_pass *p, json_t *group, struct err *err);
+/* On one server: keeps "gather" in the volume's state correct. */
+int kept_gather(struct kept_pass *p, struct err *err);
 /* The group has to be left also after a failure. */
 int kept_group_take(struct kept_group *g, struct kept_pass *p, struct err *err);
 void kept_group_leave(struct kept_group *g);

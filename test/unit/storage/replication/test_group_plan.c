@@ -42,7 +42,8 @@ static void assert_sources(const char *data, const char *wal_node, const char *w
 }
 
 /* "data" is on a and "wal" on b; node c has neither. */
-static void assert_group_node(const char *data, const char *wal, const char *cordoned, const char *expected)
+static void assert_group_node(const char *data, const char *wal, const char *cordoned, const char *pinned,
+                              const char *expected)
 {
     mem_auto char *of_data = mem_printf("%s%s'on':{}", data, *data ? "," : ""),
                   *of_wal = mem_printf("%s%s'on':{}", wal, *wal ? "," : "");
@@ -51,21 +52,22 @@ static void assert_group_node(const char *data, const char *wal, const char *cor
     json_auto_t *nodes = jq("{'a':{'metadata':{'name':'a'}},'b':{'metadata':{'name':'b'}},'c':{}}");
     json_object_set_new(json_at(nodes, cordoned), "spec", jq("{'unschedulable':true}"));
     struct kept_view v = {.volume = json_at(group, "data"), .nodes = nodes, .live = nodes};
-    assert_string_equal(kept_group_node(&v, group) ?: "", expected);
+    json_auto_t *in_use = jq("{'%s':true}", pinned);
+    assert_string_equal(kept_group_node(&v, group, in_use) ?: "", expected);
 }
 
 static void a_split_group_moves_to_one_node(void **state)
 {
     (void)state;
-    assert_group_node("", "'from':{'node':'a'}", "c", "b");
-    assert_group_node("", "'from':{'node':'a'}", "b", "a");
-    assert_group_node("", "'from':{'node':'c','lost':true}", "c", "a");
-    assert_group_node("", "", "a", "b");
-    assert_group_node("'pinned':true", "'from':{'node':'a'}", "c", "a");
-    assert_group_node("", "'pinned':true", "c", "b");
-    assert_group_node("'from':{'node':'b'}", "'from':{'node':'a'}", "c", "a");
-    assert_group_node("", "'from':{'node':'a','lost':true}", "c", "");
-    assert_group_node("'failed':{'a':true}", "", "c", "");
+    assert_group_node("", "'from':{'node':'a'}", "c", "", "b");
+    assert_group_node("", "'from':{'node':'a'}", "b", "", "a");
+    assert_group_node("", "'from':{'node':'c','lost':true}", "c", "", "a");
+    assert_group_node("", "", "a", "", "b");
+    assert_group_node("", "'from':{'node':'a'}", "c", "data", "a");
+    assert_group_node("", "", "c", "wal", "b");
+    assert_group_node("'from':{'node':'b'}", "'from':{'node':'a'}", "c", "", "a");
+    assert_group_node("", "'from':{'node':'a','lost':true}", "c", "", "");
+    assert_group_node("'failed':{'a':true}", "", "c", "", "");
 }
 
 static void an_incomplete_round_is_completed(void **state)

@@ -80,6 +80,14 @@ static void the_primary_records_a_round_only_in_its_own_name(void **state)
     assert_false(may_change_state("house", "", "'round': {'wal': {'node': 'barn'}}"));
 }
 
+static void only_servers_send_a_volume_to_its_siblings(void **state)
+{
+    (void)state;
+    assert_false(may_change_state("barn", "", "'gather': 'shed'"));
+    assert_false(may_change_state("house", "", "'gather': 'barn'"));
+    assert_true(may_change_state("barn", "'gather': 'shed'", "'gather': 'shed', 'last': 'b'"));
+}
+
 static void it_takes_over_only_a_volume_that_needs_a_node(void **state)
 {
     (void)state;
@@ -114,6 +122,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_secondary_cannot_claim_a_newer_copy_or_a_past_as_the_primary),
     cmocka_unit_test(the_primary_lists_copies_but_no_former_primaries),
     cmocka_unit_test(the_primary_records_a_round_only_in_its_own_name),
+    cmocka_unit_test(only_servers_send_a_volume_to_its_siblings),
     cmocka_unit_test(it_takes_over_only_a_volume_that_needs_a_node),
     cmocka_unit_test(a_former_primary_may_win_the_comparison_once),
     cmocka_unit_test(the_primary_cannot_point_the_volume_to_another_node_or_claim),
