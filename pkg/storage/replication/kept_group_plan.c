@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/node_features.h"
 #include "object/storage.h"
 #include "volume/local/local_volume_plan.h"
 
@@ -99,8 +100,23 @@ static bool has_member_on(const json_t *group, const char *node)
     return false;
 }
 
-/* A volume that has failed over is of an earlier moment than those that have stayed, so they must not follow
- * it. */
+/* Whether the node has said that it could not take one of the volumes. */
+static bool is_in_doubt(const json_t *group, const char *node)
+{
+    const char *name;
+    json_t *volume;
+    json_object_foreach((json_t *)group, name, volume)
+    {
+        json_auto_t *state = kept_state(volume);
+        if (!local_volume_is_here(volume, node) &&
+            (json_int_or(0, state, "lacking", node) || json_at(state, "failed", node)))
+            return true;
+    }
+    return false;
+}
+
+/* A volume that has failed over is of an earlier moment than those that have stayed, so nothing moves while a
+ * comparison can bring it back. */
 const char *kept_group_node(const struct kept_view *v, const json_t *group, const json_t *pinned)
 {
     size_t count;
@@ -115,11 +131,11 @@ const char *kept_group_node(const struct kept_view *v, const json_t *group, cons
         const json_t *node = json_object_get(v->nodes, holder);
         bool is_ahead = strcmp(left, holder) != 0 && has_member_on(group, left);
         if (!json_object_get(v->live, holder) || kept_is_abandoned(volume, state) ||
-            (is_ahead && json_bool_at(state, "from", "lost")))
+            (is_ahead && json_at(state, "former", left)))
             return NULL;
         is_split |= strcmp(holder, local_volume_node(v->volume)) != 0;
-        int rank = json_at(pinned, names[i]) ? 2 : is_ahead;
-        if (node && kept_suits(v, node) && rank > best_rank) {
+        int rank = json_at(pinned, names[i]) ? 3 : is_in_doubt(group, holder) ? 0 : 1 + is_ahead;
+        if (node && needs_replicas_met(node) && kept_suits(v, node) && rank > best_rank) {
             best = node;
             best_rank = rank;
         }

@@ -334,7 +334,7 @@ bool kept_replica_is_lost(const struct kept_view *v)
     return kept_node_lost(v, local_volume_node(v->volume)) || kept_is_abandoned(v->volume, v->state);
 }
 
-/* Only these agents take part in a comparison: any other could claim the most changes. */
+/* Of agents, only these take part in a comparison: any other could claim the most changes. */
 static void note_former(struct kept_view *v, const char *holder)
 {
     json_t *former = json_at(v->state, "former"), *path;
@@ -345,7 +345,7 @@ static void note_former(struct kept_view *v, const char *holder)
         if (!json_object_get(v->nodes, agent))
             json_object_del(former, agent);
     }
-    if (node_is_agent(json_object_get(v->nodes, holder)) && kept_replica_is_lost(v))
+    if (json_object_get(v->nodes, holder) && kept_replica_is_lost(v))
         json_set_str(json_object_ensure(v->state, "former"), holder, local_volume_path(v->volume));
 }
 

@@ -12,7 +12,7 @@
  *                  restored ("": none). For a volume with siblings also "source", the node that had it.
  *                  "abandoned": the time of the failover, if that primary had given the volume up
  *     "had"        the ids of the copies that the most recent failovers before that restored
- *     "former"     {NODE: path}: agents that were lost as the primary, until they have no such directory
+ *     "former"     {NODE: path}: nodes that were lost as the primary, until they have no such directory
  *     "stale"      {"node", "time", "path": until that is replaced}: the last directory that was found stale
  *     "displaced"  {PATH: {"node", "changedBytes", "volumeChangedBytes", "common": an id}}: replicas that
  *                  lost a comparison (split_brain_plan.h), until their nodes have set them aside

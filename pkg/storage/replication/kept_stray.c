@@ -15,6 +15,7 @@
 #include "replication/retained_plan.h"
 #include "replication/split_brain_plan.h"
 #include "volume/cow/cow.h"
+#include "volume/local/storage_disk.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -22,6 +23,7 @@
 #include <unistd.h>
 
 #define DOUBT_US (3 * REPLICATION_SECOND) /* the chain may switch once more */
+#define DISK_LOOK_US (10 * REPLICATION_SECOND)
 #define LOOK_US REPLICATION_SECOND
 
 json_t *kept_notes(const char *root, const char *volume)
@@ -187,8 +189,12 @@ static int withdraw_verdicts(struct kept_pass *p, const json_t *strays, struct e
         if (!strcmp(json_str_or_empty(verdict, "node"), p->keep->node) && !json_object_get(strays, path))
             json_object_del(displaced, path);
     }
-    bool settled =
-        !json_object_size(strays) && !json_object_del(json_at(p->view.state, "former"), p->keep->node);
+    json_t *former = json_at(p->view.state, "former");
+    bool awaits_disk = json_at(former, p->keep->node) &&
+                       storage_disk_check(p->keep->data_dir, p->keep->root, &(struct err){0});
+    if (awaits_disk) /* no event announces it */
+        kept_waited(p, &(int64_t){0}, DISK_LOOK_US);
+    bool settled = !json_object_size(strays) && !awaits_disk && !json_object_del(former, p->keep->node);
     return json_object_size(displaced) == before && !settled ? 0 : kept_write(p, err);
 }
 

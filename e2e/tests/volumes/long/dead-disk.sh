@@ -33,7 +33,5 @@ check_equal "$(in_db 1 "cat /data/rows")" orders
 check_no_output ls -A "$storage"
 
 mount -o loop disk "$storage"
-net_end 1 TERM
-net_node_start 1
 wait_equal 120 uncopied left_file 1 1 late
 check_equal "$(runs_on 1)" 2

@@ -9,6 +9,7 @@
 #include "volume/local/local_volume_plan.h"
 
 #define COPY(node, number) "'" node "':{'id':'v" #number "','number':" #number "}"
+#define NODE(name) "{'metadata':{'name':'" name "'},'status':{'declaredFeatures':['VolumeCopies']}}"
 #define B2_C1 "'on':{" COPY("b", 2) "," COPY("c", 1) "}"
 #define ROUND(primary, copies) "'round':{'data':{'node':'" primary "','on':{" copies "}}}"
 
@@ -49,7 +50,7 @@ static void assert_group_node(const char *data, const char *wal, const char *cor
                   *of_wal = mem_printf("%s%s'on':{}", wal, *wal ? "," : "");
     json_auto_t *group =
         json_pack("{so so}", "data", volume_at("data", "a", of_data), "wal", volume_at("wal", "b", of_wal));
-    json_auto_t *nodes = jq("{'a':{'metadata':{'name':'a'}},'b':{'metadata':{'name':'b'}},'c':{}}");
+    json_auto_t *nodes = jq("{'a':" NODE("a") ",'b':" NODE("b") ",'c':{}}");
     json_object_set_new(json_at(nodes, cordoned), "spec", jq("{'unschedulable':true}"));
     struct kept_view v = {.volume = json_at(group, "data"), .nodes = nodes, .live = nodes};
     json_auto_t *in_use = jq("{'%s':true}", pinned);
@@ -66,7 +67,10 @@ static void a_split_group_moves_to_one_node(void **state)
     assert_group_node("", "'from':{'node':'a'}", "c", "data", "a");
     assert_group_node("", "", "c", "wal", "b");
     assert_group_node("'from':{'node':'b'}", "'from':{'node':'a'}", "c", "", "a");
-    assert_group_node("", "'from':{'node':'a','lost':true}", "c", "", "");
+    assert_group_node("", "'from':{'node':'a','lost':true},'former':{'a':'/v'}", "c", "", "");
+    assert_group_node("", "'from':{'node':'a','lost':true}", "c", "", "b");
+    assert_group_node("", "'lacking':{'a':1}", "c", "", "b");
+    assert_group_node("'failed':{'b':true}", "'from':{'node':'a'}", "c", "", "a");
     assert_group_node("'failed':{'a':true}", "", "c", "", "");
 }
 
