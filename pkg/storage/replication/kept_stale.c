@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/tree_remove.h"
 #include "base/mem.h"
 #include "base/rand.h"
 #include "base/timefmt.h"
@@ -129,7 +130,7 @@ static int make_stray(const struct kept_pass *p, const char *path, struct err *e
     json_object_set_new(note, "stale", json_true());
     if (kept_note_write(aside, note, err))
         return err->code;
-    return rename(path, aside) == 0 ? 0 : err_set_errno(err, "rename %s", path);
+    return tree_rename(path, aside, 0) == 0 ? 0 : err_set_errno(err, "rename %s", path);
 }
 
 /* The volume keeps its path. The note comes last, so after a crash the directory is stale or missing, and is
@@ -141,10 +142,12 @@ static int restore_in_place(struct kept_pass *p, const char *path, struct err *e
     const json_t *copy = NULL;
     if (kept_restore(p, sources, restored, &copy, err))
         return err->code;
-    if (is_in_use(p, path))
-        return err_set(err, ERR_CONFLICT, "a container has mounted the stale directory");
-    if (make_stray(p, path, err))
-        return err->code;
+    int rc = is_in_use(p, path) ? err_set(err, ERR_CONFLICT, "a container has mounted the stale directory")
+                                : make_stray(p, path, err);
+    if (rc && !cow_remove(restored, &(struct err){0}))
+        kept_note_remove(restored);
+    if (rc)
+        return rc;
     if (rename(restored, path) != 0 || !flow_sync(p->keep->root))
         return err_set_errno(err, "rename %s", restored);
     unlink(restored_note);
@@ -153,7 +156,7 @@ static int restore_in_place(struct kept_pass *p, const char *path, struct err *e
     mem_auto char *text = mem_printf("The volume is restored on node %s from the copy of %s. Data that only "
                                      "the stale directory had is retained in a separate claim",
                                      p->keep->node, json_str_or_empty(copy, "time"));
-    int rc = kept_note_write(path, note, err);
+    rc = kept_note_write(path, note, err);
     if (!rc)
         kept_tell(p, EVENT_WARNING, "VolumeRestored", text);
     p->due_us = clock_mono_us();

@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/log.h"
+#include "base/tree_remove.h"
 #include "base/mem.h"
 #include "base/worker.h"
 #include "client/merge_gate.h"
@@ -235,7 +236,7 @@ static int retain_under_new_name(struct round *r, const struct mount_guard_view 
                  ?: client_create(r->keep->client, &keep_volumes, NULL, volume, NULL, err);
     if (rc && rc != ERR_EXISTS)
         return rc;
-    if (rename(path, local_volume_path(volume)) != 0)
+    if (tree_rename(path, local_volume_path(volume), 0) != 0)
         return err_set_errno(err, "rename %s", path);
     mem_auto char *parent = local_volume_parent(volume);
     flow_sync(parent);
