@@ -130,6 +130,7 @@ struct mirror_task {
 };
 /* ERR_CONFLICT: the pass's view is outdated. The task may go on, and none starts before it has ended. */
 int mirror_run_task(struct mirror_pass *p, struct mirror_task *task, struct err *err);
+void mirror_follow_job(struct mirror_pass *p);   /* sees to a pass after the end of a task that has gone on */
 void mirror_job_release(struct mirror_job *job); /* which may still run, or be NULL */
 
 /* ---- mirror_verify.c ---- */

@@ -94,6 +94,19 @@ static int await_end(struct mirror_pass *p, struct err *err)
     return 0;
 }
 
+/* It may have unmounted a volume that is needed again, and its end is no event. */
+void mirror_follow_job(struct mirror_pass *p)
+{
+    struct mirror_job *job = p->memory->job;
+    if (!job)
+        return;
+    mirror_poll(p);
+    if (sem_trywait(&job->ended) != 0)
+        return;
+    p->memory->job = NULL;
+    mirror_job_release(job);
+}
+
 /* A replica that has taken over is not connected before its first mount, which changes the pass's note. */
 int mirror_run_task(struct mirror_pass *p, struct mirror_task *task, struct err *err)
 {

@@ -130,16 +130,16 @@ static int end(struct mirror_pass *p, replica_end_fn *how, struct err *err)
         mirror_poll(p);
         return 0;
     }
+    mem_auto char *path = how == replica_retain ? replica_retained_path(&p->replica) : NULL;
     if (how(&p->replica, err))
         return err->code;
     p->memory->granted = false;
     *p->memory->token = '\0';
     p->repeats = true;
-    mem_auto char *path = how == replica_retain ? replica_retained(&p->replica) : NULL;
     mem_auto char *message = mem_printf("Node %s may have had writes that the volume lacks. Its replica is "
                                         "retained as the image %s",
                                         n->name, path ?: "");
-    if (path)
+    if (path && access(path, F_OK) == 0)
         mirror_event(p, EVENT_WARNING, "ImageRetained", message);
     return mirror_update_network(n, false, err);
 }

@@ -311,6 +311,7 @@ static int maintain(struct mirror_pass *p, const struct fencing_view *v, struct 
 int mirror_step(struct mirror_pass *p, struct err *err)
 {
     json_auto_t *connection = wanted_connection(p);
+    mirror_follow_job(p);
     if (p->drbd.primary && (json_at(p->record, "target") || p->node->halting))
         replica_detach_host_mounts(&p->replica);
     const struct fencing_view v = view_of(p, connection);

@@ -146,9 +146,14 @@ static char *retained_path(const struct replica *r, const char *name)
 }
 
 /* The minor makes the name unique. */
+char *replica_retained_path(const struct replica *r)
+{
+    return retained_path(r, json_str(r->note, "doubts") ?: r->resource.minor);
+}
+
 int replica_retain(struct replica *r, struct err *err)
 {
-    mem_auto char *path = retained_path(r, json_str(r->note, "doubts") ?: r->resource.minor);
+    mem_auto char *path = replica_retained_path(r);
     return end(r, path, false, err);
 }
 

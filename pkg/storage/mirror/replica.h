@@ -86,6 +86,7 @@ char *replica_fingerprint(const struct replica *r);
 int replica_delete(struct replica *r, struct err *err);
 int replica_dissolve(struct replica *r, struct err *err);
 int replica_retain(struct replica *r, struct err *err);
+char *replica_retained_path(const struct replica *r); /* that the third would give it; the caller's */
 /* The path of a retained image of the volume, the caller's; NULL: there is none. */
 char *replica_retained(const struct replica *r);
 bool replica_was_retained_as(const struct replica *r, const char *name); /* as in "doubts" */
