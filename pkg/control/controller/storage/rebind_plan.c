@@ -382,13 +382,22 @@ static bool is_complete(const json_t *volume)
     return !storage_is_mirrored(volume) || json_bool_at(mirror, "started");
 }
 
+/* These reasons speak of a failover or of an older image, while the replica is current. */
+static bool has_replica(const json_t *claim, const json_t *volume)
+{
+    const json_t *condition = kube_condition(claim, storage_is_mirrored(volume) ? "Mirrored" : "Kept");
+    const char *reason = json_str_or_empty(condition, "reason");
+    return storage_is_replicated(volume) &&
+           (!strcmp(json_str_or_empty(condition, "status"), "True") || !strcmp(reason, "NoEligibleNode") ||
+            !strcmp(reason, "NoSpace") || !strcmp(reason, "ImageRetained"));
+}
+
 /* The old volume's replicas end with it, so the new one has to have a copy by then, if it can get one. */
 static bool awaits_copy(const struct rebind_view *v)
 {
     json_auto_t *state = parse_annotation(v->new_volume, STORAGE_COPIES);
-    const char *type = storage_is_mirrored(v->volume) ? "Mirrored" : "Kept";
-    return storage_is_replicated(v->volume) && !strcmp(kube_condition_status(v->claim, type), "True") &&
-           storage_is_kept(v->new_volume) && !json_object_size(json_at(state, "on")) &&
+    return has_replica(v->claim, v->volume) && storage_is_kept(v->new_volume) &&
+           !json_object_size(json_at(state, "on")) &&
            strcmp(json_str_or_empty(kube_condition(v->other, "Kept"), "reason"), "CopyFailed") != 0;
 }
 

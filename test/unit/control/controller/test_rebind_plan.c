@@ -220,6 +220,8 @@ static void test_replicas_are_given_up_only_for_new_ones(void **state)
     set_kept(t.claim, "True", "Copied");
     set_kept(t.other, "False", "NoCopy");
     expect(REBIND_WAIT, "");
+    set_kept(t.claim, "False", "NoEligibleNode");
+    expect(REBIND_WAIT, "");
     set_kept(t.other, "False", "CopyFailed");
     expect(REBIND_UPDATE, "db");
     set_kept(t.other, "False", "NoCopy");
