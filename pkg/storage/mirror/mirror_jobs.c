@@ -59,7 +59,8 @@ static void *run(void *arg)
     return NULL;
 }
 
-static int start(struct mirror_pass *p, const struct mirror_task *task, struct err *err)
+/* NULL: err says why. */
+static struct mirror_job *start(struct mirror_pass *p, const struct mirror_task *task, struct err *err)
 {
     struct mirror_job *job = mem_alloc(sizeof(*job));
     *job = (struct mirror_job){.references = 2,
@@ -67,13 +68,11 @@ static int start(struct mirror_pass *p, const struct mirror_task *task, struct e
                                .volume = mem_strdup(p->replica.volume),
                                .task = *task};
     sem_init(&job->ended, 0, 0);
-    if (thread_start(NULL, THREAD("mirror-job"), run, job, err)) {
-        job->references = 1;
-        mirror_job_release(job);
-        return err->code;
-    }
-    p->memory->job = job;
-    return 0;
+    if (!thread_start(NULL, THREAD("mirror-job"), run, job, err))
+        return job;
+    job->references = 1;
+    mirror_job_release(job);
+    return NULL;
 }
 
 static bool has_ended(struct mirror_job *job)
@@ -84,9 +83,9 @@ static bool has_ended(struct mirror_job *job)
     return sem_clockwait(&job->ended, CLOCK_MONOTONIC, &until) == 0;
 }
 
-static int await_end(struct mirror_pass *p, struct err *err)
+static int await_end(const struct mirror_pass *p, struct mirror_job *job, struct err *err)
 {
-    while (!has_ended(p->memory->job)) {
+    while (!has_ended(job)) {
         struct drbd_status now;
         if (!drbd_read(&p->replica.resource, &now, err) && now.suspended)
             return err_set(err, ERR_CONFLICT, "I/O is suspended");
@@ -113,9 +112,9 @@ int mirror_run_task(struct mirror_pass *p, struct mirror_task *task, struct err 
     bool is_left_over = p->memory->job;
     if (!is_left_over && json_at(p->replica.note, "unmounted"))
         return perform(&p->replica, task, err);
-    if ((!is_left_over && start(p, task, err)) || await_end(p, err))
+    struct mirror_job *job = p->memory->job = p->memory->job ?: start(p, task, err);
+    if (!job || await_end(p, job, err))
         return err->code;
-    struct mirror_job *job = p->memory->job;
     int rc = is_left_over ? err_set(err, ERR_CONFLICT, "an earlier job has ended") : job->rc;
     if (rc && !is_left_over)
         *err = job->err;
