@@ -455,18 +455,17 @@ host_has_a_bind_mount() {
 }
 
 # The primary is in syncfs when DRBD suspends its I/O, and has to resume that itself.
-secondary_dies_during_a_drain() {
+secondary_dies_during_an_expansion() {
     local sum
     throttle "$passive" 1000000
     sum=$(in_db 1 "head -c 40000000 /dev/zero >/data/bulk && md5sum /data/bulk")
-    nk 1 drain "node$active" --ignore-daemonsets
+    nk 1 patch pvc data-db-0 -p '{"spec": {"resources": {"requests": {"storage": "360Mi"}}}}'
     on "$active" vm_wait 'grep sync_filesystem /proc/$(systemctl show --value --property=MainPID katena)/task/*/stack'
     power_cut "$passive"
-    wait_equal "$PATIENCE" Degraded mirrored reason
-    nk 1 uncordon "node$active"
-    rows_check "$active"
+    continues_alone
     check_equal "$(in_db 1 "md5sum /data/bulk && rm /data/bulk")" "$sum"
     power_on "$passive"
+    wait_equal "$PATIENCE" 360Mi nk 1 get pvc data-db-0 -o 'jsonpath={.status.capacity.storage}'
 }
 
 # A clone is made from a snapshot of the replica. Its class gives it an image, which is replicated from snapshots in turn.
