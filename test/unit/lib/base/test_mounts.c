@@ -42,6 +42,33 @@ static void test_detach_below_any_path(void **state)
     assert_int_equal(rmdir(top), 0);
 }
 
+static bool is_not_spared(const char *point)
+{
+    return !strstr(point, "spared");
+}
+
+static void test_detach_the_binds_of_a_directory(void **state)
+{
+    (void)state;
+    static const char *const binds[][2] = {
+        {"data-1", "a b"}, {"data-1/inner", "part"}, {"data-1", "spared"}, {"other", "unrelated"}};
+    char top[] = "/tmp/katena-mounts-XXXXXX", point[64];
+    if (geteuid() != 0 || unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0)
+        skip();
+    assert_non_null(mkdtemp(top));
+    assert_int_equal(mount("tmpfs", top, "tmpfs", 0, NULL) || chdir(top), 0);
+    for (size_t i = 0; i < 4; i++) {
+        mkdir(binds[i][0], 0700);
+        assert_int_equal(mkdir(binds[i][1], 0700) || mount(binds[i][0], binds[i][1], NULL, MS_BIND, NULL), 0);
+    }
+    mounts_detach_binds("/data-1", is_not_spared);
+    for (size_t i = 0; i < 4; i++) {
+        snprintf(point, sizeof(point), "%s/%s", top, binds[i][1]);
+        assert_int_equal(mounts_has(point), i >= 2);
+    }
+    assert_int_equal(chdir("/") || umount2(top, MNT_DETACH) || rmdir(top), 0);
+}
+
 static void test_a_tmpfs_is_not_swapped(void **state)
 {
     (void)state;
@@ -61,6 +88,7 @@ static void test_a_tmpfs_is_not_swapped(void **state)
 
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_detach_below_any_path),
+    cmocka_unit_test(test_detach_the_binds_of_a_directory),
     cmocka_unit_test(test_a_tmpfs_is_not_swapped),
 };
 UNIT_MAIN(tests)
