@@ -37,8 +37,8 @@ target_link_options(unit_replication_passes PRIVATE -Wl,--wrap=fsync,--wrap=fdat
 # It counts what lists read.
 target_link_options(unit_server_watch PRIVATE -Wl,--wrap=ledger_store_ops)
 
-# It needs no DRBD.
-target_link_options(unit_mirror_replica PRIVATE -Wl,--wrap=drbd_create_metadata,--wrap=drbd_resize)
+# It needs no DRBD, and lets unmounts fail.
+target_link_options(unit_mirror_replica PRIVATE -Wl,--wrap=drbd_create_metadata,--wrap=drbd_resize,--wrap=umount2)
 
 # It is linked as katena is, with a library of its own. With a sanitizer nothing is loaded late.
 if(NOT KATENA_SANITIZE)

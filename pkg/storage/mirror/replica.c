@@ -23,6 +23,8 @@
 #define MIB (UINT64_C(1) << 20)
 #define SIZE_MIN (256 * MIB)        /* btrfs resizes to no less */
 #define BYTES_PER_BITMAP_BYTE 32768 /* of DRBD */
+#define UNMOUNT_TRIES 100
+#define UNMOUNT_PAUSE_US 100000
 #define BTRFS_SUPERBLOCK_OFFSET 65536
 #define BTRFS_SUPERBLOCK_SIZE 4096
 
@@ -45,6 +47,17 @@ int replica_reserve(const struct replica *r, struct err *err)
     return replica_reserve_note(r, err) ?: volume_make_dirs(r->point, 0755, err);
 }
 
+/* It can be busy for a moment: for one, a process that is being started has copies of all descriptors. */
+static int unmount_when_idle(const char *point, struct err *err)
+{
+    int rc = loop_image_unmount(point, 0, err);
+    for (int tries = 0; rc && tries < UNMOUNT_TRIES; tries++) {
+        usleep(UNMOUNT_PAUSE_US);
+        rc = loop_image_unmount(point, 0, err);
+    }
+    return rc;
+}
+
 static int fill(const struct replica *r, const struct replica_source *source, struct err *err)
 {
     mem_auto char *data = cow_data_in(r->point);
@@ -55,7 +68,7 @@ static int fill(const struct replica *r, const struct replica_source *source, st
             : loop_image_mount(r->image, r->point, "btrfs", "loop," COW_MOUNT_OPTIONS, err))
         return err->code;
     int rc = cow_make_data(r->point, err) ?: pack_copy_folder(source->path, data, source->stop, err);
-    return loop_image_unmount(r->point, 0, rc ? NULL : err) ?: rc;
+    return unmount_when_idle(r->point, rc ? NULL : err) ?: rc;
 }
 
 /* A restore from a backup may have put a directory there. */

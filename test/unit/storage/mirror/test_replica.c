@@ -8,7 +8,11 @@
 #include "pack/flow.h"
 #include "volume/cow/cow.h"
 
+#include <errno.h>
 #include <fcntl.h>
+#include <sched.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
 
 #define MIB (UINT64_C(1) << 20)
 #define ok(call) assert_int_equal(call, 0)
@@ -17,10 +21,21 @@ static struct scratch dir;
 static struct replica replica;
 static struct err error;
 static bool resize_fails;
+static int unmounts_refused;
 
 /* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names */
 typeof(drbd_create_metadata) __wrap_drbd_create_metadata;
 typeof(drbd_resize) __wrap_drbd_resize;
+typeof(umount2) __wrap_umount2, __real_umount2;
+
+int __wrap_umount2(const char *point, int flags)
+{
+    if (!unmounts_refused || flags & MNT_DETACH)
+        return __real_umount2(point, flags);
+    unmounts_refused--;
+    errno = EBUSY;
+    return -1;
+}
 
 int __wrap_drbd_create_metadata(const struct drbd_resource *r, const char *metadata, struct err *err)
 {
@@ -135,6 +150,19 @@ static void test_a_failed_expansion_is_not_taken_for_one_that_waits_for_the_peer
     assert_int_not_equal(expand(MIB, 2 * MIB), 0);
 }
 
+static void test_a_fill_outlasts_a_mount_that_is_busy_for_a_moment(void **state)
+{
+    (void)state;
+    if (unshare(CLONE_NEWNS) || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL))
+        skip();
+    ok(mkdir("source", 0700));
+    unmounts_refused = 2;
+    if (create(32 * MIB, "source"))
+        fail_msg("%s", error.message);
+    assert_int_equal(unmounts_refused, 0);
+    assert_true(replica_is_whole(&replica));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 static const struct CMUnitTest tests[] = {
@@ -142,5 +170,6 @@ static const struct CMUnitTest tests[] = {
     TEST(test_a_replica_is_known_until_its_files_are_deleted),
     TEST(test_an_image_is_trimmed_but_never_below_its_device),
     TEST(test_a_failed_expansion_is_not_taken_for_one_that_waits_for_the_peer),
+    TEST(test_a_fill_outlasts_a_mount_that_is_busy_for_a_moment),
 };
 UNIT_MAIN(tests)
