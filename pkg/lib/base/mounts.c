@@ -75,7 +75,7 @@ void mounts_detach_binds(const char *root, bool (*chosen)(const char *point))
     buf_auto struct buf text = BUF_INIT;
     if (file_read(&text, "/proc/self/mountinfo", NULL) || !strstr(buf_str(&text), root))
         return;
-    for (char *rest = (char *)text.data, *line; (line = strsep(&rest, "\n"));) {
+    for (char *rest = (char *)text.data, *line; (line = strsep(&rest, "\n")) && *line;) {
         const char *field = line;
         for (int i = 0; field && i < POINT_FIELD - 1; i++)
             field = strchr(field + 1, ' ');
