@@ -208,7 +208,7 @@ static int setup_source(const struct volume_context *context, const struct volum
     if (host && storage_is_built_in(kube_annotation(source->volume, STORAGE_MADE_BY)))
         return open_local(source->volume, host, &(struct stat){0}, err);
     if (host)
-        return cow_open(host, err) ?: volume_setup_host_path(holder, host, err);
+        return size_limit_open(source->volume, err) ?: volume_setup_host_path(holder, host, err);
     return err_set(err, ERR_INVALID, "PV \"%s\": this kind of volume is not supported",
                    kube_name(source->volume));
 }

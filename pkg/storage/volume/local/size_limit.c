@@ -11,6 +11,7 @@
 #include "volume/local/local_volume_plan.h"
 #include "volume/volume.h"
 
+#include <fnmatch.h>
 #include <libgen.h>
 #include <string.h>
 #include <unistd.h>
@@ -62,6 +63,14 @@ int size_limit_make(json_t *volume, const char *wish, struct err *err)
     return cow_make_directory(volume, place.path, 0, err);
 }
 
+/* Only the provisioner's links are trusted. Any other path may be in a directory where a pod can plant a link
+ * and an image of its own. */
+static bool has_provisioned_path(const json_t *volume)
+{
+    const char *last = strrchr(local_volume_path(volume), '/');
+    return local_volume_has_own_directory(volume) || (last && !fnmatch("/pvc-*_*", last, 0));
+}
+
 /* The image that the path leads into, the caller's; NULL: none. A PersistentVolume that was written by hand
  * for retained data has another name than its image, and no annotation. */
 static char *linked_image(const json_t *volume)
@@ -69,7 +78,8 @@ static char *linked_image(const json_t *volume)
     mem_auto char *held = NULL, *target = claim_volume_path(local_volume_path(volume));
     struct size_limit_place place = place_of(volume, &held);
     char *slash = target ? strchr(target, '/') : NULL;
-    if (!slash || strcmp(slash, "/data") != 0 || strncmp(target, "pvc-", strlen("pvc-")) != 0)
+    if (!slash || strcmp(slash, "/data") != 0 || strncmp(target, "pvc-", strlen("pvc-")) != 0 ||
+        !has_provisioned_path(volume))
         return NULL;
     *slash = '\0';
     mem_auto char *image = mem_printf("%s/%s.img", place.parent, target);
@@ -78,6 +88,8 @@ static char *linked_image(const json_t *volume)
 
 int size_limit_open(const json_t *volume, struct err *err)
 {
+    if (!has_provisioned_path(volume))
+        return 0;
     mem_auto char *image = way_of(volume) ? NULL : linked_image(volume);
     if (image) {
         mem_auto char *point = mem_strndup(image, (size_t)(strrchr(image, '.') - image));

@@ -256,6 +256,34 @@ static void test_one_that_cannot_be_mounted_names_its_repair(void **state)
     assert_health(&h, IMAGE_WELL, "");
 }
 
+/* Opens a PersistentVolume that was written by hand, whose path is a new link. */
+static bool link_is_followed(const char *name, const char *target)
+{
+    mem_auto char *path = mem_printf("%s/%s", h.disk, name);
+    json_auto_t *volume = jq("{'metadata':{'name':'mine'},'spec':{'hostPath':{'path':'%s'}}}", path);
+    assert_int_equal(symlink(target, path) || size_limit_open(volume, &error), 0);
+    return access(path, F_OK) == 0;
+}
+
+static void test_an_image_is_mounted_only_for_a_path_of_the_provisioner(void **state)
+{
+    (void)state;
+    make();
+    mem_auto char *data = realpath(h.volume, NULL);
+    cow_close(h.volume);
+    assert_false(link_is_followed("exports", data));
+    assert_true(link_is_followed("pvc-1_shop_data", data));
+
+    json_auto_t *limited = jq("{'metadata':{'name':'pvc-2','annotations':{}},'spec':{'local':{'path':"
+                              "'%s/pvc-2_shop_data'},'capacity':{'storage':'16Mi'}}}",
+                              h.disk);
+    assert_int_equal(
+        size_limit_make(limited, LOCAL_LIMIT_ALWAYS, &error) || size_limit_shrink(limited, &error), 0);
+    assert_false(link_is_followed("uploads", "pvc-2/data"));
+    assert_true(link_is_followed("pvc-2_again", "pvc-2/data"));
+    assert_int_equal(size_limit_end(limited, &error), 0);
+}
+
 static void test_it_warns_when_inodes_run_out(void **state)
 {
     (void)state;
@@ -282,6 +310,7 @@ static const struct CMUnitTest tests[] = {
     TEST(test_the_superblock_is_clean_only_while_it_is_not_mounted),
     TEST(test_one_that_has_failed_is_repaired_at_its_next_mount),
     TEST(test_one_that_cannot_be_mounted_names_its_repair),
+    TEST(test_an_image_is_mounted_only_for_a_path_of_the_provisioner),
     TEST(test_it_warns_when_inodes_run_out),
 };
 UNIT_MAIN(tests)
