@@ -44,17 +44,22 @@ static json_t *maintain(const char *image, const json_t *before)
 static void warn(struct cow_monitor *m, const char *name, const json_t *volume, const json_t *before)
 {
     mem_auto char *message = NULL;
-    enum image_health health = image_health_of(volume, json_str(volume, "path"), &message);
+    const char *image = json_str(volume, "path");
+    enum image_health health = image_health_of(volume, image, &message);
     const char *reason = health == IMAGE_DAMAGED ? DAMAGED : "VolumeAlmostFull";
     json_t *times = json_incref(json_object_get(before, name)) ?: json_object();
     json_auto_t *claim = json_pack("{sO}", "metadata", json_at(volume, "spec", "claimRef"));
     int64_t warned_us = json_integer_value(json_object_get(times, reason));
     json_object_set_new(m->warned, name, times);
-    if (health != IMAGE_DAMAGED && json_object_del(times, DAMAGED) == 0)
+    if (health != IMAGE_DAMAGED)
+        json_object_del(times, DAMAGED);
+    if (image_health_take_repair(image))
         event_record_kind(m->events, "v1", "PersistentVolumeClaim", claim, EVENT_NORMAL, "VolumeRepaired",
                           "The volume's file system shows no damage any more");
     if (health == IMAGE_WELL || (warned_us && clock_mono_us() - warned_us < WARN_AGAIN_US))
         return;
+    if (health == IMAGE_DAMAGED)
+        image_health_note_report(image);
     event_record_kind(m->events, "v1", "PersistentVolumeClaim", claim, EVENT_WARNING, reason, "%s", message);
     json_set_int(times, reason, clock_mono_us());
 }

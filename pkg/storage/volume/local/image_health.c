@@ -14,14 +14,21 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/xattr.h>
+#include <unistd.h>
 
 #define FREE_MIN_PERCENT 15                   /* as for Kubernetes' alert KubePersistentVolumeFillingUp */
 #define UNMOUNTABLE "user.katena.unmountable" /* an attribute, so that it moves and ends with the file */
+#define REPORTED "user.katena.damage-reported"
 #define OR_RESTORE "delete the claim, and restore it from a backup"
 
 char *image_health_file(const json_t *volume)
 {
     return size_limit_image_file(volume) ?: cow_image_of(local_volume_path(volume));
+}
+
+static char *mount_point_of(const char *image)
+{
+    return mem_strndup(image, strlen(image) - strlen(COW_IMAGE));
 }
 
 /* ---- damage ---- */
@@ -46,6 +53,25 @@ int image_health_mount_failed(const char *image, struct err *err)
 void image_health_mounted(const char *image)
 {
     removexattr(image, UNMOUNTABLE);
+}
+
+static char *backing_file(const char *image)
+{
+    mem_auto char *point = mount_point_of(image);
+    return mem_printf("%s%s", point, access(image, F_OK) == 0 ? COW_IMAGE : COW_REPLICA);
+}
+
+void image_health_note_report(const char *image)
+{
+    mem_auto char *file = backing_file(image);
+    setxattr(file, REPORTED, "", 0, XATTR_CREATE);
+}
+
+bool image_health_take_repair(const char *image)
+{
+    mem_auto char *file = backing_file(image), *point = mount_point_of(image);
+    return getxattr(file, REPORTED, NULL, 0) >= 0 && mounts_has(point) && !ext4_has_errors(point) &&
+           removexattr(file, REPORTED) == 0;
 }
 
 static char *describe_errors(const json_t *volume)
@@ -81,7 +107,7 @@ static char *describe_shortage(const char *point)
 /* The kernel counts no free space in a damaged block group, so damage comes first. */
 enum image_health image_health_of(const json_t *volume, const char *image, char **message)
 {
-    mem_auto char *point = mem_strndup(image, strlen(image) - strlen(COW_IMAGE));
+    mem_auto char *point = mount_point_of(image);
     bool is_mounted = mounts_has(point);
     if (is_mounted ? ext4_has_errors(point) : getxattr(image, UNMOUNTABLE, NULL, 0) >= 0) {
         *message = is_mounted ? describe_errors(volume) : describe_unmountable(image);

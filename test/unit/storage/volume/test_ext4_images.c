@@ -225,12 +225,17 @@ static void test_one_that_has_failed_is_repaired_at_its_next_mount(void **state)
         usleep(10000);
     assert_true(ext4_has_failed(point));
     assert_health(&h, IMAGE_DAMAGED, "volume convert");
+    image_health_note_report(h.image);
+    assert_false(image_health_take_repair(h.image));
     cow_close(h.volume);
     assert_true(has_errors());
+    assert_false(image_health_take_repair(h.image));
     assert_int_equal(cow_open(h.volume, &error), 0);
     flow_auto_fd int fd = open_in(h.volume, "rows");
     assert_int_equal(lseek(fd, 0, SEEK_END), MIB);
     assert_false(has_errors() || ext4_has_failed(point));
+    assert_true(image_health_take_repair(h.image));
+    assert_false(image_health_take_repair(h.image));
     assert_health(&h, IMAGE_WELL, "");
 }
 
