@@ -91,10 +91,7 @@ static bool is_pinned(struct pass *p, const json_t *volume)
 {
     json_auto_t *pods = NULL;
     claim_volume_pods(p->controller->client, volume, local_volume_node(volume), &pods, &(struct err){0});
-    for (size_t i = 0; i < json_array_size(pods); i++)
-        if (!kube_deleting(json_array_get(pods, i)))
-            return true;
-    return false;
+    return kept_pod_stays_on(pods, local_volume_node(volume));
 }
 
 /* The volumes of a pod that waits for a node follow one that cannot move, and otherwise the first by name. */

@@ -51,21 +51,6 @@ static bool runs_pods(const struct pairing_view *v, const char *name)
            kept_placement_allows(v->placement, json_at(v->nodes, name));
 }
 
-/* Counts the pods on a node ("": on none yet), and those among them that are not being deleted. */
-static size_t pods_on(const struct pairing_view *v, const char *name, size_t *staying)
-{
-    size_t count = 0, i;
-    const json_t *pod;
-    *staying = 0;
-    json_array_foreach(v->pods, i, pod)
-    {
-        bool is_there = !strcmp(json_str_or_empty(pod, "spec", "nodeName"), name);
-        count += is_there;
-        *staying += is_there && !kube_deleting(pod);
-    }
-    return count;
-}
-
 /* Whether the pods could start there, together with their other mirrored volumes. */
 static bool fits_pods(const struct pairing_view *v, const char *name)
 {
@@ -75,9 +60,8 @@ static bool fits_pods(const struct pairing_view *v, const char *name)
 
 static bool pod_awaits_move(const struct pairing_view *v)
 {
-    size_t staying;
     return !storage_is_for_many(v->claim) && !fits_pods(v, primary_of(v)) &&
-           !pods_on(v, primary_of(v), &staying) && pods_on(v, "", &staying);
+           !kept_has_pod_on(v->pods, primary_of(v)) && kept_has_pod_on(v->pods, "");
 }
 
 /* The first node whose entry has that member; NULL: none. */
@@ -268,11 +252,11 @@ static int64_t time_until_lost(const struct pairing_view *v)
  * then retains the other replica. */
 static void update_target(const struct pairing_view *v)
 {
-    size_t staying, count = pods_on(v, primary_of(v), &staying);
     bool is_down = !is_ready(v, primary_of(v));
     bool is_lost = !time_until_lost(v) || (json_bool_at(v->record, "replicas", primary_of(v), "hung") &&
                                            !json_bool_at(v->record, "replicas", secondary_of(v), "hung"));
-    bool is_free = is_down ? !staying && json_array_size(v->pods) : !count;
+    bool is_free = is_down ? !kept_pod_stays_on(v->pods, primary_of(v)) && json_array_size(v->pods)
+                           : !kept_has_pod_on(v->pods, primary_of(v));
     bool waits = !is_down && mirror_awaits_verification(v->record) && !reporter_of(v->record, "problem");
     json_object_del(v->record, "target");
     json_object_del(v->record, "forced");

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "replication/kept_placement_plan.h"
 
 #include <unistd.h>
 
@@ -34,19 +35,6 @@ int kept_find_group(struct kept_pass *p, json_t *group, struct err *err)
     return 0;
 }
 
-/* Whether a pod that is not being deleted is on that node; "": on none yet. */
-static bool has_pod_on(const json_t *pods, const char *node)
-{
-    size_t i;
-    json_t *pod;
-    json_array_foreach(pods, i, pod)
-    {
-        if (!strcmp(json_str_or_empty(pod, "spec", "nodeName"), node) && !kube_deleting(pod))
-            return true;
-    }
-    return false;
-}
-
 static int find_group_node(struct kept_pass *p, const char **node, struct err *err)
 {
     json_auto_t *group = json_object(), *pinned = json_object();
@@ -59,7 +47,7 @@ static int find_group_node(struct kept_pass *p, const char **node, struct err *e
         json_auto_t *pods = NULL;
         if (claim_volume_pods(p->keep->client, volume, NULL, &pods, err))
             return err->code;
-        if (has_pod_on(pods, local_volume_node(volume)))
+        if (kept_pod_stays_on(pods, local_volume_node(volume)))
             json_object_set_new(pinned, name, json_true());
     }
     *node = kept_group_node(&p->view, group, pinned);
@@ -75,7 +63,7 @@ int kept_gather(struct kept_pass *p, struct err *err)
     if (p->keep->role == REPLICATION_AGENT || !kept_can_be_sibling(v->volume) ||
         !client_owns(p->keep->watcher, &keep_volumes, p->kept->name, strlen(p->kept->name)))
         return 0;
-    if (json_array_size(v->siblings) && has_pod_on(v->pods, "") && find_group_node(p, &node, err))
+    if (json_array_size(v->siblings) && kept_pod_stays_on(v->pods, "") && find_group_node(p, &node, err))
         return err->code;
     if (!node || local_volume_is_here(v->volume, node))
         return json_object_del(v->state, "gather") == 0 ? kept_write(p, err) : 0;

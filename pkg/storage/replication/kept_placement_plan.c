@@ -72,3 +72,26 @@ bool kept_placement_allows(const json_t *pods, const json_t *node)
     }
     return true;
 }
+
+static bool has_pod_on(const json_t *pods, const char *node, bool counts_deleted)
+{
+    size_t i;
+    const json_t *pod;
+    json_array_foreach(pods, i, pod)
+    {
+        if (!strcmp(json_str_or_empty(pod, "spec", "nodeName"), node) &&
+            (counts_deleted || !kube_deleting(pod)))
+            return true;
+    }
+    return false;
+}
+
+bool kept_has_pod_on(const json_t *pods, const char *node)
+{
+    return has_pod_on(pods, node, true);
+}
+
+bool kept_pod_stays_on(const json_t *pods, const char *node)
+{
+    return has_pod_on(pods, node, false);
+}

@@ -20,4 +20,8 @@ void kept_placement_add_volume(json_t *placement, const json_t *volume);
 /* Whether a Node satisfies all of an array of pods, or a placement. NULL allows any. */
 bool kept_placement_allows(const json_t *pods, const json_t *node);
 
+/* Whether an array of pods has one on that node; "": on none yet. The second ignores those being deleted. */
+bool kept_has_pod_on(const json_t *pods, const char *node);
+bool kept_pod_stays_on(const json_t *pods, const char *node);
+
 #endif

@@ -190,15 +190,8 @@ static int replace_stale(struct kept_pass *p, struct err *err)
 /* A shared volume serves the pods of all nodes. */
 static bool has_pod_here(const struct kept_pass *p)
 {
-    size_t i;
-    json_t *pod;
-    json_array_foreach(p->view.pods, i, pod)
-    {
-        if (storage_is_shared(p->view.volume) ||
-            !strcmp(json_str_or_empty(pod, "spec", "nodeName"), p->keep->node))
-            return true;
-    }
-    return false;
+    return storage_is_shared(p->view.volume) ? json_array_size(p->view.pods) > 0
+                                             : kept_has_pod_on(p->view.pods, p->keep->node);
 }
 
 /* A pod that has run to its end keeps its link to the directory. */
