@@ -29,8 +29,7 @@ static bool is_ending(const json_t *volume)
 
 /* ---- creating ---- */
 
-static int create(struct mirror_pass *p, const char *id, const json_t *size, const char *source,
-                  struct err *err)
+static int create(struct mirror_pass *p, const char *id, uint64_t bytes, const char *source, struct err *err)
 {
     struct mirror_node *n = p->node;
     struct mirror_volume *m = p->memory;
@@ -41,7 +40,7 @@ static int create(struct mirror_pass *p, const char *id, const json_t *size, con
     const struct replica_source filling = {source, cow_format_of(p->volume),
                                            reconciler_stopping(n->reconciler)};
     int rc = storage_disk_check(n->data_dir, n->root, err) ?: mirror_prepare_host(n, err) ?: mirror_update_network(n, true, err)
-                 ?: replica_create(&p->replica, id, replica_size(storage_size(size)), source ? &filling : NULL, err);
+                 ?: replica_create(&p->replica, id, bytes, source ? &filling : NULL, err);
     mem_auto char *retained = rc == ERR_TOO_LARGE ? replica_retained(&p->replica) : NULL;
     if (retained)
         err_wrap(err, "beside the retained image %s, which you can delete after inspecting it", retained);
@@ -60,7 +59,7 @@ static int create_from(struct mirror_pass *p, const char *id, const char *source
 {
     int rc = 0;
     if (atomic_fetch_add(&p->node->fills, 1) < MIRROR_KEYS_AT_ONCE / 2)
-        rc = create(p, id, json_at(p->volume, "spec", "capacity"), source, err);
+        rc = create(p, id, replica_size(storage_size(json_at(p->volume, "spec", "capacity"))), source, err);
     else
         mirror_poll(p);
     p->node->fills--;
@@ -74,7 +73,7 @@ static int create_missing(struct mirror_pass *p, struct err *err)
     const char *path = local_volume_path(p->volume), *node = p->node->name;
     char id[COW_ID_LEN + 1];
     if (mirror_is_member(p->record, node) && !mirror_is_primary(p->record, node))
-        return create(p, json_str_or_empty(p->record, "id"), p->record, NULL, err);
+        return create(p, json_str_or_empty(p->record, "id"), mirror_image_size(p->record), NULL, err);
     if (!local_volume_is_here(p->volume, node) ||
         (json_at(p->record, "id") && !mirror_is_primary(p->record, node)))
         return 0;

@@ -4,11 +4,13 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "codec/json_shape.h"
+#include "mirror/replica.h"
 #include "object/storage.h"
 #include "volume/cow/cow.h"
 #include "volume/local/local_volume_plan.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 /* The id becomes a part of paths. */
 static bool is_valid(const json_t *record)
@@ -95,6 +97,14 @@ bool mirror_involves(const json_t *volume, const char *node)
 
 /* ---- changes ---- */
 
+uint64_t mirror_image_size(const json_t *record)
+{
+    uint64_t reported =
+        (uint64_t)json_int_or(0, record, "replicas", json_str_or_empty(record, "primary"), "size");
+    return MAX(replica_size(storage_size(record)),
+               MIN(reported, replica_size(json_int_or(0, record, "withdrawn"))));
+}
+
 json_t *mirror_record_first(const json_t *volume, const char *node, const char *id)
 {
     return json_pack("{ss si ss sO*}", "id", id, "epoch", 1, "primary", node, "storage",
@@ -174,6 +184,7 @@ static const struct json_shape entry_members[] = {
     {"retained", JSON_SHAPE_TEXT, .max = 512},
     {"hung", .type = JSON_SHAPE_BOOL},
     {"busy", .type = JSON_SHAPE_BOOL},
+    {"size", JSON_SHAPE_COUNT, .max = INT64_MAX},
     {"attachment", JSON_SHAPE_NAME, .max = 32},
     {"verified", JSON_SHAPE_TEXT, .max = 65},
     {"verifiedAt", JSON_SHAPE_COUNT, .max = INT64_MAX},

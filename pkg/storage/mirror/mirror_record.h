@@ -12,8 +12,8 @@
  *     "stale"      it was replaced by a replica that was not in sync (`katena volume promote`)
  *     "replicas"   {NODE: {"key", "address", "port": how to reach it, "token": of its last proposal, "state",
  *                  "problem", "unable": it cannot have a replica, "retained": the path of a diverged image,
- *                  "busy": it is synced and is to move, but cannot be unmounted, "hung": see
- * mirror_stalls.c}}
+ *                  "busy": it is synced and is to move, but cannot be unmounted, "size": of its device, if
+ *                  that is larger than "storage" needs, "hung": see mirror_stalls.c}}
  *
  * A replica's entry also tells whether it has been compared with the other (mirror_verify.c):
  *
@@ -28,7 +28,7 @@
  *     "secondary"  a node, and "pair": rises whenever that is assigned or removed
  *     "replaced"   a former secondary that was in sync; it keeps its replica until another one is
  *     "started"    pods may have the volume: it has been in sync, or no secondary was found
- *     "storage"    the size that the claim requests
+ *     "storage"    the size that the claim requests; "withdrawn": the largest one that was lowered again
  *     "target"     the secondary, if the volume is to move there; "forced": without the primary's consent
  *     "refused"    {NODE: why it could not be the secondary}
  */
@@ -67,6 +67,10 @@ bool mirror_is_verified(const json_t *record, const char *attachment);
 bool mirror_awaits_verification(const json_t *record);
 /* Whether the volume is mirrored, and on that node or its record names it. */
 bool mirror_involves(const json_t *volume, const char *node);
+
+/* The size of a replica's image, in bytes. DRBD may have grown for a request that was withdrawn. It never
+ * shrinks, and refuses a smaller peer. */
+uint64_t mirror_image_size(const json_t *record);
 
 /* For a volume whose only replica the node has just made. */
 json_t *mirror_record_first(const json_t *volume, const char *node, const char *id);

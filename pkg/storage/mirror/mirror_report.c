@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/printable.h"
+#include "object/storage.h"
 #include "volume/local/local_volume_plan.h"
 
 #include <string.h>
@@ -41,6 +42,8 @@ static json_t *entry_of(struct mirror_pass *p, const char *token, const struct e
         json_object_set_new(entry, "busy", json_true());
     if (p->memory->hung)
         json_object_set_new(entry, "hung", json_true());
+    if (json_at(p->record, "withdrawn") && p->drbd.size > replica_size(storage_size(p->record)))
+        json_set_int(entry, "size", (int64_t)p->drbd.size);
     mirror_report_verification(entry, p->replica.note);
     return entry;
 }

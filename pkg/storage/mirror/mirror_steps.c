@@ -275,7 +275,7 @@ static int grow(struct mirror_pass *p, const struct fencing_view *v, struct err 
 {
     json_t *capacity = json_at(p->volume, "spec", "capacity");
     uint64_t bytes = replica_size(storage_size(p->record));
-    if (replica_grow(&p->replica, bytes, err))
+    if (replica_grow(&p->replica, mirror_image_size(p->record), err))
         return err->code;
     if (storage_size(p->record) <= storage_size(capacity))
         return 0;

@@ -273,8 +273,11 @@ static void update_size(const struct pairing_view *v)
 {
     const json_t *requests = json_at(v->claim, "spec", "resources", "requests");
     const json_t *wanted = storage_size(requests) > storage_size(v->capacity) ? requests : v->capacity;
-    if (storage_size(wanted) > storage_size(v->record) ||
-        (storage_size(wanted) < storage_size(v->record) && reporter_of(v->record, "problem")))
+    int64_t present = storage_size(v->record);
+    bool is_lowered = storage_size(wanted) < present && reporter_of(v->record, "problem");
+    if (is_lowered && present > json_int_or(0, v->record, "withdrawn"))
+        json_set_int(v->record, "withdrawn", present);
+    if (is_lowered || storage_size(wanted) > present)
         json_object_set(v->record, "storage", json_at(wanted, "storage"));
 }
 

@@ -7,6 +7,7 @@
 #include "codec/json.h"
 #include "mirror/mirror_record.h"
 #include "mirror/pairing_plan.h"
+#include "mirror/replica.h"
 #include "replication/kept_placement_plan.h"
 #include "volume/local/local_volume_plan.h"
 
@@ -522,6 +523,13 @@ static void test_an_expansion_that_fails_can_be_taken_back(void **state)
     assert_string_equal(after_update("storage"), "3Gi");
     json_set_str(requests, "storage", "1Gi");
     assert_string_equal(after_update("storage"), "2Gi");
+
+    /* A secondary gets the size that the primary's device has reached, up to what was ever requested. */
+    assert_int_equal(mirror_image_size(v.record), replica_size(INT64_C(2) << 30));
+    change(jq("{'replicas':{'a':{'size':4000000000}}}"));
+    assert_int_equal(mirror_image_size(v.record), 4000000000);
+    change(jq("{'replicas':{'a':{'size':4000000000000000}}}"));
+    assert_int_equal(mirror_image_size(v.record), replica_size(INT64_C(9) << 40));
 }
 
 static const struct CMUnitTest tests[] = {
