@@ -14,6 +14,7 @@
 #include "replication/retained_plan.h"
 #include "volume/claim_volume.h"
 #include "volume/cow/cow.h"
+#include "volume/local/storage_disk.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -149,7 +150,8 @@ static bool goes_on(const json_t *volume)
 bool kept_is_primary(const struct kept_pass *p)
 {
     const json_t *volume = p->view.volume;
-    return goes_on(volume) && local_volume_is_here(volume, p->keep->node) && has_directory(volume);
+    return goes_on(volume) && local_volume_is_here(volume, p->keep->node) &&
+           !storage_disk_has_failed(p->keep->root) && has_directory(volume);
 }
 
 static int play_part(struct kept_pass *p, struct err *err)

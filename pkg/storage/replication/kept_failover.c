@@ -258,6 +258,8 @@ static bool has_lost_its_disk(struct kept_pass *p)
     struct err err;
     const char *name;
     json_t *volume;
+    if (storage_disk_has_failed(p->keep->root))
+        return true;
     if (!storage_disk_check(p->keep->data_dir, p->keep->root, &err) || kept_find_group(p, group, &err))
         return false;
     json_object_foreach(group, name, volume)

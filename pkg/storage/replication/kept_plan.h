@@ -23,7 +23,7 @@
  *     "lacking"    {NODE: bytes}: the free disk space that a node lacks to restore the newest copy; 0: it
  *                  lacks space only for another volume of the same primary
  *     "failed"     {NODE: true}: nodes that have tried in vain to take the volume over from this primary.
- *                  The primary itself is among them when it has neither the directory nor its storage disk
+ *                  The primary itself is among them when its storage disk is missing or has failed
  *     "number"     that of the newest copy that was dropped from "on"
  *
  * Beside each directory is a metadata file, its note: {"volume", "spec", "base": the id that it was restored

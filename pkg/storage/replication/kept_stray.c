@@ -29,7 +29,7 @@
 json_t *kept_notes(const char *root, const char *volume)
 {
     json_t *notes = json_object();
-    DIR *dir = opendir(root);
+    DIR *dir = storage_disk_has_failed(root) ? NULL : opendir(root);
     for (const struct dirent *entry; dir && (entry = readdir(dir));) {
         const char *name = entry->d_name, *ending = strrchr(name, '.');
         if (!ending || strcmp(ending, LOCAL_KEPT_NOTE) != 0 ||

@@ -307,7 +307,8 @@ int kept_show_overdue(struct replication *k, const char *name); /* touches nothi
 
 /* ---- kept_stray.c ---- */
 
-/* The notes beside this node's directories of a volume (NULL: of all), by their paths; the caller's. */
+/* The notes beside this node's directories of a volume (NULL: of all), by their paths; the caller's. A disk
+ * that has failed has none, so that no replica on it can become the volume. */
 json_t *kept_notes(const char *root, const char *volume);
 int kept_note_write(const char *path, const json_t *note, struct err *err);
 char *kept_id_of(struct kept_pass *p,

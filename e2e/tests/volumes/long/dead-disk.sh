@@ -1,5 +1,5 @@
 # A node boots without its storage disk. Its replicated volume fails over, and the pod follows. What only the disk has is retained when
-# that is back.
+# that is back. The same holds for a disk that fails while it is mounted.
 #
 # Tier: long
 # Areas: volumes
@@ -35,3 +35,20 @@ check_no_output ls -A "$storage"
 mount -o loop disk "$storage"
 wait_equal 120 uncopied left_file 1 1 late
 check_equal "$(runs_on 1)" 2
+
+journal_aborts() { mount -o remount,abort "$storage" || true; }
+# EXT4_IOC_SHUTDOWN, which the kernel does itself when a device is unplugged.
+disk_is_unplugged() { python3 -c 'import fcntl, os, sys; fcntl.ioctl(os.open(sys.argv[1], 0), 0x8004587D, b"\1\0\0\0")' "$storage"; }
+for fault in journal_aborts disk_is_unplugged; do
+    echo $fault
+    in_db 1 "echo $fault >/data/rows"
+    nk 1 drain node2 --ignore-daemonsets
+    wait_equal 120 1 runs_on 1
+    nk 1 uncordon node2
+    $fault
+    wait_equal 120 2 runs_on 1
+    check_equal "$(in_db 1 "cat /data/rows")" $fault
+    wait_for 60 umount "$storage"
+    e2fsck -p disk || (($? == 1))
+    mount -o loop disk "$storage"
+done

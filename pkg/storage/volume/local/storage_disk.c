@@ -6,12 +6,15 @@
 #include "base/mem.h"
 #include "base/mounts.h"
 #include "pack/flow.h"
+#include "volume/block/ext4.h"
 #include "volume/claim_volume.h"
 #include "volume/volume.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #define LINKS "%s/volume-disks"
@@ -59,8 +62,17 @@ void storage_disk_note(const char *data_dir, const char *dir, bool has_volume)
         log_warn("storage", "cannot record in %s that %s is on the disk at %s", links, dir, point);
 }
 
+/* An ext4 or XFS whose device is gone still answers some calls from its cache, but not this one. */
+bool storage_disk_has_failed(const char *dir)
+{
+    return (getxattr(dir, "user.katena", NULL, 0) < 0 && errno == EIO) || ext4_has_failed(dir);
+}
+
 int storage_disk_check(const char *data_dir, const char *dir, struct err *err)
 {
+    if (storage_disk_has_failed(dir))
+        return err_set(err, ERR_UNAVAILABLE,
+                       "the disk of %s refuses writes: see dmesg, and repair or replace it", dir);
     mem_auto char *link = link_of(data_dir, dir), *point = claim_volume_path(link);
     if (!point || mounts_has(point))
         return 0;

@@ -16,7 +16,11 @@
  * own, it has been moved off the one that is remembered. Logs failures. */
 void storage_disk_note(const char *data_dir, const char *dir, bool has_volume);
 
-/* Before a volume is created in dir. ERR_UNAVAILABLE: nothing is mounted where its disk was. */
+/* Whether the file system of dir is read-only or shut down, as after I/O errors. Writes nothing to a healthy
+ * one. */
+bool storage_disk_has_failed(const char *dir);
+
+/* Before a volume is created in dir. ERR_UNAVAILABLE: that, or nothing is mounted where its disk was. */
 int storage_disk_check(const char *data_dir, const char *dir, struct err *err);
 
 #endif
