@@ -8,7 +8,7 @@
 #include "dns/dns.h"
 #include "helpers/network.h"
 #include "ingress/ingress.h"
-#include "ledger/ledger.h"
+#include "ledger/readiness.h"
 #include "node/node_vip.h"
 #include "validator/registry.h"
 
@@ -17,9 +17,7 @@
 bool node_api_ready(void *arg)
 {
     const struct node *node = arg;
-    struct ledger_state state;
-    ledger_state(node->ledger, &state);
-    return !state.stuck && !state.needs_snapshot && !state.outrun;
+    return ledger_readiness(node->ledger) == LEDGER_READY;
 }
 
 /* Of "HOST:PORT"; NULL where the host is a name. */

@@ -59,6 +59,9 @@ check_fails "node.kubernetes.io/out-of-service" take 3
 check_fails "label the ServiceAccount or the namespace with $AVAILABLE" as program 3 get configmaps
 check_fails "is not in the majority" as program 3 create configmap other
 check_fails "is not in the majority" nk 3 --as robot --as-group katena:programs get configmaps
+STREAMING_LIST="$MAPS?watch=1&timeoutSeconds=1&sendInitialEvents=true&resourceVersionMatch=NotOlderThan&allowWatchBookmarks=true"
+check_contains "$(as program 1 get --raw "$STREAMING_LIST")" '"holder":"node1"'
+check_fails "is not in the majority" as program 3 get --raw "$STREAMING_LIST"
 check_contains "$(katena_at 3 diagnose)" "default/program is refused by node node3"
 
 echo "what works on every side"
@@ -66,6 +69,7 @@ nk 3 --as robot get configmaps
 nk 3 create configmap by-person
 check_contains "$(as program 3 get --raw "$MAPS/lock?resourceVersion=0")" nobody
 check_contains "$(as program 3 get --raw "$MAPS?watch=1&timeoutSeconds=1")" nobody
+check_contains "$(as program 3 get --raw "$STREAMING_LIST&resourceVersion=0")" nobody
 as program 3 auth can-i get configmaps
 as program 3 create token program >/dev/null
 as program 3 create -f - <<<'{apiVersion: v1, kind: Event, metadata: {name: e}, involvedObject: {namespace: default}}'

@@ -8,9 +8,11 @@
 #include "codec/json.h"
 #include "codec/json_indent.h"
 #include "http/http_audit.h"
+#include "http/http_barrier.h"
 #include "http/http_fairness.h"
 #include "http/http_gzip.h"
 #include "http/http_share.h"
+#include "ledger/readiness.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -93,12 +95,19 @@ static void add_retry_after(const struct http_request *request, int status, stru
     int seconds = request->response ? request->response->retry_after_s : status == MHD_HTTP_TOO_MANY_REQUESTS;
     char text[12];
     if (!seconds && !request->api.submitted && status == MHD_HTTP_SERVICE_UNAVAILABLE &&
-        atomic_load(&request->http->leaving_port))
-        seconds = 1; /* nothing was written, and the next program answers */
+        (atomic_load(&request->http->leaving_port) ||
+         (http_is_own_watch(request) && ledger_is_left_behind(request->http->server->ledger))))
+        seconds = 1; /* nothing was written, and another process answers */
     if (!seconds || (request->relay && MHD_get_response_header(response, "Retry-After")))
         return;
     snprintf(text, sizeof(text), "%d", seconds);
     MHD_add_response_header(response, "Retry-After", text);
+}
+
+/* The client's next connection to the Service or the virtual IP leads to another server. */
+static bool sends_away(const struct http_request *request, int status)
+{
+    return status != MHD_HTTP_SWITCHING_PROTOCOLS && ledger_is_left_behind(request->http->server->ledger);
 }
 
 enum MHD_Result http_queue(struct http_request *request, int status, struct MHD_Response *response)
@@ -112,7 +121,8 @@ enum MHD_Result http_queue(struct http_request *request, int status, struct MHD_
         MHD_add_response_header(response, "Cache-Control",
                                 request->lasting ? "public, max-age=86400" : "no-cache, private");
     add_retry_after(request, status, response);
-    if (request->connection->surplus || request->closes || atomic_load(&request->http->leaving_port))
+    if (request->connection->surplus || request->closes || atomic_load(&request->http->leaving_port) ||
+        sends_away(request, status))
         MHD_add_response_header(response, "Connection", "close");
     if (request->has_tx)
         add_tx_headers(request, response);

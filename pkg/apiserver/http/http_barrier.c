@@ -5,6 +5,8 @@
 #include "context/programs.h"
 #include "context/renewed.h"
 #include "kind/minority.h"
+#include "ledger/quorum.h"
+#include "ledger/readiness.h"
 
 #include <stddef.h>
 #include <string.h>
@@ -60,18 +62,24 @@ static bool is_set(const char *text)
     return text && *text;
 }
 
+static bool writes(const struct http_request *request)
+{
+    return request->verb != API_GET && request->verb != API_LIST && request->verb != API_WATCH;
+}
+
 /* Whether the client relies on the current state of a stored object. */
 static bool needs_current_state(struct http_request *request)
 {
     const struct query *query = &request->query;
     const struct schema_kind *kind = request->kind;
     if (request->route.what != ROUTE_RESOURCE || request->elsewhere || !kind || kind->virtual_ ||
-        request->verb == API_WATCH || programs_exempt(kind, request->route.namespace) ||
-        !strcmp(request->route.subresource, "token") || http_pod_handles(request) ||
-        http_proxy_handles(request) || http_usage_handles(request))
+        programs_exempt(kind, request->route.namespace) || !strcmp(request->route.subresource, "token") ||
+        http_pod_handles(request) || http_proxy_handles(request) || http_usage_handles(request))
         return false;
-    if (request->verb != API_GET && request->verb != API_LIST)
+    if (writes(request))
         return !query->dry_run;
+    if (request->verb == API_WATCH && !query->send_initial_events) /* with that, it is a streaming list */
+        return false;
     return !request->by_session && !is_set(query->resource_version) && !is_set(query->continue_token);
 }
 
@@ -111,14 +119,16 @@ static void apply_programs_rule(struct http_request *request)
     const struct api_user user = api_identity_user(request->who);
     if (!user_is_program(&user) || !needs_current_state(request))
         return;
+    struct ledger *ledger = request->http->server->ledger;
     const struct partition_view view = view_for(request);
-    if (view.members < 2 || !program_needs_majority(request->http->server, &user, &view) ||
+    if (ledger_is_sole_member(ledger) || !program_needs_majority(request->http->server, &user, &view) ||
         may_hold_pinned_lease(request, &user))
         return;
     if (!view.majority && !may_be_taint(request))
         refuse(request);
-    request->barrier.strict = view.majority && (view.quorum || view.reachable > 1);
-    request->barrier.others = view.quorum ? 0 : view.reachable - 1;
+    request->barrier.others =
+        view.quorum || !view.majority ? 0 : view.reachable - ledger_reach(ledger).has_self;
+    request->barrier.strict = view.majority && (view.quorum || request->barrier.others);
 }
 
 bool http_barrier_pass_program(struct http_request *request)
@@ -139,6 +149,22 @@ bool http_barrier_pass_program(struct http_request *request)
         refuse(request);
     request->branch = ledger_branch(request->http->server->ledger);
     return true;
+}
+
+/* ---- a server that is left behind ---- */
+
+bool http_is_own_watch(const struct http_request *request)
+{
+    return request->route.what == ROUTE_RESOURCE && !request->elsewhere && request->verb == API_WATCH;
+}
+
+int http_barrier_check_server(struct http_request *request)
+{
+    struct api_server *server = request->http->server;
+    if (!http_is_own_watch(request) || !ledger_is_left_behind(server->ledger))
+        return 0;
+    return err_set(&request->err, ERR_UNAVAILABLE, "%s is not ready: %s. Use another server",
+                   server->node_name, ledger_readiness_text(ledger_readiness(server->ledger)));
 }
 
 /* ---- responses ---- */

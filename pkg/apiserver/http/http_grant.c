@@ -3,10 +3,13 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "http/http_barrier.h"
+#include "ledger/readiness.h"
 #include "object/selector/selector.h"
 #include "pki/rotation.h"
 
 #define RECHECK_US 500000 /* bounds the work while pods are deleted all the time */
+#define WATCHES_US 5000000
 
 struct http_grant {
     struct api_http *http;
@@ -14,6 +17,7 @@ struct http_grant {
     struct api_identity user, impersonator;
     struct rbac_attributes *rights;
     size_t right_count;
+    bool is_watch;
     json_t *texts; /* owns the strings of rights, but for their users and groups */
 
     /* Guarded by http->lock. */
@@ -105,8 +109,42 @@ void http_grants_on_revocation(void *arg)
     pthread_mutex_unlock(&http->lock);
 }
 
+/* This takes a timer, because a ledger whose disk hangs sends no event. The lock is held. */
+static void schedule_watches(struct api_http *http)
+{
+    if (http->watches_us || ledger_is_sole_member(http->server->ledger))
+        return;
+    http->watches_us = clock_mono_us() + WATCHES_US;
+    http_poller_until(http, http->watches_us);
+}
+
+void http_grants_on_ledger_event(void *arg, enum ledger_event event)
+{
+    struct api_http *http = arg;
+    if (event != LEDGER_EVENT_MEMBERS)
+        return;
+    pthread_mutex_lock(&http->lock);
+    if (http->grants)
+        schedule_watches(http);
+    pthread_mutex_unlock(&http->lock);
+}
+
+static void check_watches(struct api_http *http)
+{
+    bool is_left_behind = ledger_is_left_behind(http->server->ledger);
+    http->watches_us = 0;
+    for (const struct http_grant *grant = http->grants; grant; grant = grant->next) {
+        if (grant->is_watch && is_left_behind)
+            http_stream_end_on(http, grant->fd);
+        else if (grant->is_watch)
+            schedule_watches(http);
+    }
+}
+
 void http_grants_recheck(struct api_http *http, int64_t now_us)
 {
+    if (http->watches_us && http->watches_us <= now_us)
+        check_watches(http);
     if (!http->recheck_us || http->recheck_us > now_us)
         return;
     http->recheck_us = http->recheck_twice ? now_us + 2 * (int64_t)RECHECK_US : 0;
@@ -182,6 +220,8 @@ static void enlist(struct http_request *request, struct http_grant *grant)
     http->grants = grant;
     if (request->revocations != atomic_load(&http->revocations))
         schedule_recheck(http);
+    if (grant->is_watch)
+        schedule_watches(http);
     pthread_mutex_unlock(&http->lock);
 }
 
@@ -190,6 +230,7 @@ void http_grant_begin_with(struct http_request *request, const struct rbac_attri
     struct http_grant *grant = mem_alloc(sizeof(*grant));
     *grant = (struct http_grant){.http = request->http,
                                  .claims = json_incref(request->who->claims),
+                                 .is_watch = http_is_own_watch(request),
                                  .texts = json_array(),
                                  .fd = request->connection->fd,
                                  .references = 1,

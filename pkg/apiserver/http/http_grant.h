@@ -5,6 +5,8 @@
  *
  * The poller checks all grants shortly after a block that may have revoked something. A watch also checks
  * before each event, so it shows nothing that was written after the revocation.
+ *
+ * Watches also end when this server is left behind (ledger/readiness.h).
  */
 #ifndef KATENA_HTTP_GRANT_H
 #define KATENA_HTTP_GRANT_H
@@ -24,6 +26,8 @@ bool http_grant_holds(struct http_grant *grant);
 
 /* For dispatcher_on_revocation. */
 void http_grants_on_revocation(void *http);
+/* For api_events_add. */
+void http_grants_on_ledger_event(void *http, enum ledger_event event);
 /* The poller's: ends the answers whose grants no longer hold, if a check is due. http->lock is held, and
  * released meanwhile. */
 void http_grants_recheck(struct api_http *http, int64_t now_us);

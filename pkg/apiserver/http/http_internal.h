@@ -255,6 +255,7 @@ struct api_http {
     struct http_grant *grants;
     int64_t recheck_us; /* when they are checked next; 0: never */
     bool recheck_twice; /* … and whether another check follows that */
+    int64_t watches_us; /* when to check next whether this server can still serve watches; 0: never */
     int64_t sweep_us;   /* when young connections are looked at next; 0: never */
 
     pthread_t poller;

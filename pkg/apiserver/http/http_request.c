@@ -389,7 +389,8 @@ static enum MHD_Result begin(struct http_request *request)
     if (!request->err.code && !request->prepared) {
         if (!http_barrier_pass(request))
             return MHD_YES;
-        prepare(request);
+        if (!prepare(request))
+            http_barrier_check_server(request);
         request->prepared = true;
     }
     if (!request->err.code && !http_barrier_pass_program(request))

@@ -6,6 +6,7 @@
 #include "base/listener.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "context/node_events.h"
 #include "context/profile.h"
 #include "http/tls_suites.h"
 #include "sessions/session_replicator.h"
@@ -275,6 +276,7 @@ int api_http_start(struct api_server *server, struct err *err)
         return code;
     }
     dispatcher_on_revocation(server, http_grants_on_revocation, http);
+    api_events_add(server, http_grants_on_ledger_event, http);
     server->http = http;
     return 0;
 }
@@ -333,6 +335,7 @@ void api_http_stop(struct api_server *server)
     struct api_http *http = server->http;
     atomic_store(&http->stopping, true);
     dispatcher_on_revocation(server, NULL, NULL);
+    api_events_remove(server, http_grants_on_ledger_event, http);
     int kubelet_fd = api_http_take_kubelet_port(http);
     if (kubelet_fd)
         close(kubelet_fd);

@@ -206,6 +206,8 @@ static int64_t sweep_connections(struct api_http *http, int64_t now_us)
 static int64_t run_timers(struct api_http *http, int64_t now_us)
 {
     int64_t next_us = http->recheck_us;
+    if (http->watches_us && (!next_us || http->watches_us < next_us))
+        next_us = http->watches_us;
     for (struct http_stream *s = http->streams; s; s = s->next) {
         if (!s->deadline_us)
             continue;

@@ -4,6 +4,7 @@
  */
 #include "request/verbs.h"
 
+#include "ledger/readiness.h"
 #include "object/selector/selector.h"
 
 static json_t *component(const char *name, bool healthy)
@@ -19,12 +20,10 @@ static int select_components(struct api_call *call, json_t *items)
     static const char *const names[] = {"chain", "controller-manager", "scheduler"};
     const struct api_request *request = call->request;
     struct selector *labels = NULL, *fields = NULL;
-    struct ledger_state state;
-    ledger_state(call->server->ledger, &state);
     int rc = selector_parse_labels(&labels, request->label_selector ?: "", &call->err)
                  ?: selector_parse_fields(&fields, request->field_selector ?: "", call->kind, &call->err);
     for (size_t i = 0; !rc && i < sizeof(names) / sizeof(*names); i++) {
-        json_auto_t *item = component(names[i], !state.stuck && !state.needs_snapshot);
+        json_auto_t *item = component(names[i], ledger_readiness(call->server->ledger) == LEDGER_READY);
         if ((!*request->name || !strcmp(request->name, names[i])) && selector_matches_labels(labels, NULL) &&
             selector_matches_fields(fields, item))
             json_array_append(items, item);

@@ -9,6 +9,7 @@
 #include "helpers/partition/minority.h"
 #include "kind/minority.h"
 #include "ledger/quorum.h"
+#include "ledger/readiness.h"
 #include "request/quorum.h"
 
 static bool is_in(const struct api_user *user, const char *group)
@@ -127,7 +128,7 @@ bool partition_is_exact(const struct api_call *call, const struct call_write *wr
                       !strcmp(call->request->content_type, "application/json-patch+json");
     bool creates = !call->has_live && call->request->verb != API_PATCH;
     return (write->strict || json_patch || creates) && is_programs_write(call, object_of(call, write)) &&
-           ledger_reach(call->server->ledger).members > 1;
+           !ledger_is_sole_member(call->server->ledger);
 }
 
 static int check_client(struct api_call *call, const struct call_write *write,
@@ -156,7 +157,7 @@ int partition_check_write(struct api_call *call, const struct call_write *write)
     bool by_program = is_programs_write(call, object_of(call, write));
     if (by_program) /* an earlier release that joined later would not keep its conditions */
         call_require_level(call, CONSISTENCY_LEVEL);
-    if (ledger_reach(call->server->ledger).members < 2)
+    if (ledger_is_sole_member(call->server->ledger))
         return 0;
     const struct kind_change change = {.before = call->has_live ? call->live : NULL,
                                        .after = write->object,

@@ -261,6 +261,7 @@ struct ledger {
 
     pthread_rwlock_t members_lock;
     struct ledger_reach reach;
+    atomic_bool removed;    /* see LEDGER_REMOVED */
     uint64_t voters_digest; /* changes with the set of voters */
     struct member *members; /* live ones, this node included */
     _Atomic size_t member_count;

@@ -54,6 +54,13 @@ static void read_voters(struct ledger *ledger, struct voters *out)
 
 /* ---- who is reachable ---- */
 
+static bool is_removed(struct ledger *ledger)
+{
+    size_t count;
+    const struct registry_validator *registry = consensus_registry(ledger->core, &count);
+    return count && !registry_find(registry, count, ledger_node_public(ledger));
+}
+
 void ledger_reach_refresh(struct ledger *ledger)
 {
     struct voters voters;
@@ -70,6 +77,8 @@ void ledger_reach_refresh(struct ledger *ledger)
         reach->reseated_us = clock_mono_us();
     ledger->voters_digest = voters.digest;
     reach->committee = consensus_has_committee(ledger->core);
+    ledger->removed = is_removed(ledger);
+    reach->has_self = voters.has_self;
     reach->members = members;
     reach->reachable = reachable;
     reach->voters = voters.members;

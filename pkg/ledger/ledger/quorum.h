@@ -9,6 +9,7 @@
 struct ledger_reach {
     uint32_t members, reachable; /* voters and standby servers; this node is reachable */
     uint32_t voters, voters_reachable;
+    bool has_self; /* among those members, which it is not while it joins */
     bool quorum;
     bool committee; /* is in use */
     /* Monotonic; 0: never. When this node last regained a quorum, a start included, and when a member last

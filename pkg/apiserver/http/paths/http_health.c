@@ -5,6 +5,7 @@
 #include "http/paths/http_health.h"
 
 #include "base/mem.h"
+#include "ledger/readiness.h"
 #include "request/quorum.h"
 
 #include <string.h>
@@ -39,13 +40,9 @@ static const struct check *find_check(enum probe probe, const char *name)
  * that only makes it not ready. */
 static const char *failure(const struct api_http *http, const struct check *check, enum probe probe)
 {
-    struct ledger_state state;
-    if (!check->of_ledger || probe != READYZ)
-        return NULL;
-    ledger_state(http->server->ledger, &state);
-    return state.stuck || state.needs_snapshot || state.outrun
-               ? "this node is behind the others: its disk is full or failing, or it was offline for too long"
-               : NULL;
+    enum ledger_readiness readiness = ledger_readiness(http->server->ledger);
+    return check->of_ledger && probe == READYZ && readiness != LEDGER_READY ? ledger_readiness_text(readiness)
+                                                                            : NULL;
 }
 
 struct exclusions {

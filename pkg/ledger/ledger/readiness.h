@@ -1,0 +1,30 @@
+/*
+ * Whether this server can be current with its cluster. Health checks, requests, watches and connections all
+ * go by this. A server that is merely cut off is ready: context/partition.h says what it may do.
+ *
+ * Any thread; nothing here waits for the core or the disk, unless it says so.
+ */
+#ifndef KATENA_LEDGER_READINESS_H
+#define KATENA_LEDGER_READINESS_H
+
+#include "ledger/ledger.h"
+
+enum ledger_readiness {
+    LEDGER_READY,
+    LEDGER_CATCHING_UP,  /* it is far behind, or has replaced a damaged store */
+    LEDGER_DISK_FAILING, /* full, failing or stalled */
+    LEDGER_REMOVED,      /* its chain has members, and it is none of them */
+};
+enum ledger_readiness ledger_readiness(struct ledger *ledger);
+
+/* Static; it can follow "NAME is not ready: ". */
+const char *ledger_readiness_text(enum ledger_readiness readiness);
+
+/* Whether other servers may have changes that this one will not show, so that its clients should leave. */
+bool ledger_is_left_behind(struct ledger *ledger);
+
+/* Whether this server is the whole cluster, so that its own state needs no confirmation. One that is joining
+ * or has been removed is not, even if there is only one voter. */
+bool ledger_is_sole_member(struct ledger *ledger);
+
+#endif
