@@ -261,6 +261,16 @@ net_side() {
         jq -r 'if .byWitness then "witness" elif .majority then "majority" else "minority" end'
 }
 
+# net_follow_advice I COMMAND...: runs against node I what the command's refusal advises.
+net_follow_advice() (
+    local node=$1 refusal
+    if refusal=$("${@:2}" 2>&1); then fail "this was not refused: ${*:2}"; fi
+    check_contains "$refusal" "switched off, run: "
+    # shellcheck disable=SC2317 # the advice calls it
+    kubectl() { nk "$node" "$@"; }
+    eval "${refusal##*switched off, run: }"
+)
+
 net_heal() {
     nft -f - <<<"flush chain bridge $NET_SWITCH cut; flush chain bridge $NET_SWITCH gateway"
 }

@@ -84,13 +84,13 @@ wait_for 60 as program 3 get configmap lock
 for i in 1 3; do check_equal "$(holder "$i" lock)" '{"holder":"node1"}'; done
 check_output_lacks "is refused" katena_at 3 diagnose
 
-echo "the survivor serves programs once the others are tainted"
-for i in 1 2; do nk 3 create -f - <<<"{apiVersion: v1, kind: Node, metadata: {name: node$i}}"; done
+echo "the survivor serves programs after the command in its refusal, also for a server without a Node"
+nk 3 create -f - <<<"{apiVersion: v1, kind: Node, metadata: {name: node1}}"
 wait_for 60 net_agree
 for i in 1 2; do net_end "$i" KILL; done
 wait_equal 60 minority net_side 3
 check_fails "is not in the majority" as program 3 get configmap lock
-nk 3 taint node node1 node2 node.kubernetes.io/out-of-service=nodeshutdown:NoExecute
+net_follow_advice 3 as program 3 get configmap lock
 wait_for 60 as program 3 get configmap lock
 as program 3 create configmap by-survivor
 

@@ -1,10 +1,12 @@
 /* See programs.h. */
 #include "context/programs.h"
 
+#include "base/mem.h"
+#include "context/partition_advice.h"
 #include "context/partition_state.h"
 #include "helpers/partition/partition_rule.h"
 #include "kind/minority.h"
-#include "ledger/quorum.h"
+#include "ledger/readiness.h"
 
 #include <string.h>
 
@@ -51,16 +53,16 @@ static const char *describe(const struct partition_view *view)
 int program_refuse(struct api_server *server, const struct api_user *user, const struct partition_view *view,
                    struct err *err)
 {
-    const struct ledger_reach reach = ledger_reach(server->ledger);
     api_partition_note_refused(server, user->name);
+    if (ledger_readiness(server->ledger) != LEDGER_READY)
+        return partition_refuse_unready(server, err);
+    mem_auto char *advice = partition_advice(server);
     return err_set(
         err, ERR_UNAVAILABLE,
         "%s %s (it reaches %u of %u servers), and under the partition policy %s only the "
-        "majority serves a program's writes, and its reads without a resourceVersion. %s. To work "
-        "on every side of later partitions, label %s with " PARTITION_POLICY_LABEL "=Available",
+        "majority serves a program's writes, and its reads without a resourceVersion. To work "
+        "on every side of later partitions, label %s with " PARTITION_POLICY_LABEL "=Available. %s",
         server->node_name, describe(view), view->reachable, view->members,
         partition_policy_name(view->policy),
-        reach.committee ? "See `katena committee status`"
-                        : "If the other servers are switched off, taint them with " PARTITION_OUT_OF_SERVICE,
-        view->policy == PARTITION_STRICT ? "the namespace" : "the ServiceAccount or the namespace");
+        view->policy == PARTITION_STRICT ? "the namespace" : "the ServiceAccount or the namespace", advice);
 }

@@ -2,6 +2,7 @@
 #include "http/http_barrier.h"
 
 #include "codec/json.h"
+#include "context/partition_advice.h"
 #include "context/programs.h"
 #include "context/renewed.h"
 #include "kind/minority.h"
@@ -163,8 +164,7 @@ int http_barrier_check_server(struct http_request *request)
     struct api_server *server = request->http->server;
     if (!http_is_own_watch(request) || !ledger_is_left_behind(server->ledger))
         return 0;
-    return err_set(&request->err, ERR_UNAVAILABLE, "%s is not ready: %s. Use another server",
-                   server->node_name, ledger_readiness_text(ledger_readiness(server->ledger)));
+    return partition_refuse_unready(server, &request->err);
 }
 
 /* ---- responses ---- */

@@ -10,6 +10,7 @@
 #include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/metered.h"
+#include "context/partition_advice.h"
 #include "context/programs.h"
 #include "context/rv.h"
 #include "helpers/partition/partition_rule.h"
@@ -171,6 +172,7 @@ static int answer(struct api_call *call, enum election_verdict verdict, const st
 {
     const char *name = call->live_state.key.name;
     const struct ledger_reach reach = ledger_reach(call->server->ledger);
+    mem_auto char *advice = NULL;
     switch (verdict) {
     case ELECTION_EXEMPT:
         break;
@@ -179,16 +181,18 @@ static int answer(struct api_call *call, enum election_verdict verdict, const st
         break;
     case ELECTION_NO_MAJORITY:
         atomic_store(&call->server->verbs->election_refused_us, clock_mono_us());
+        advice = partition_advice(call->server);
         return err_set(&call->err, ERR_UNAVAILABLE,
                        "%s reaches %u of %u %s, and the partition policy %s lets only the majority renew, "
-                       "take over or delete the Lease %s",
+                       "take over or delete the Lease %s. %s",
                        call->server->node_name, reach.voters_reachable, reach.voters, quorum_noun(&reach),
-                       partition_policy_name(view->policy), name);
+                       partition_policy_name(view->policy), name, advice);
     case ELECTION_HOLDER_AWAY:
+        advice = partition_taint_command(call->server, live_term(call, PIN_TERM));
         return err_set(&call->err, ERR_UNAVAILABLE,
-                       "the Lease %s is held through the autonomous node %s, which is unreachable. If that "
-                       "node is permanently down, taint it with " PARTITION_OUT_OF_SERVICE,
-                       name, live_term(call, PIN_TERM));
+                       "the Lease %s is held through the autonomous node %s, which is unreachable. Only if "
+                       "that node is switched off, run: %s",
+                       name, live_term(call, PIN_TERM), advice);
     case ELECTION_TOO_EARLY:
         call->retry_after_s = 1;
         return err_set(

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "context/feature_level.h"
+#include "context/partition_advice.h"
 #include "context/partition_config.h"
 #include "context/programs.h"
 #include "context/renewed.h"
@@ -38,22 +39,17 @@ static bool is_report(const struct api_call *call)
            minority_is_heartbeat(call->kind, call->request->namespace);
 }
 
-static int refuse(struct api_call *call, const struct partition_view *view)
+static int refuse(struct api_call *call)
 {
     json_decref(call->warnings); /* nothing was changed */
     call->warnings = NULL;
     call->retry_after_s = 1;
     const struct ledger_reach reach = ledger_reach(call->server->ledger);
-    if (reach.committee)
-        return err_set(&call->err, ERR_UNAVAILABLE,
-                       "%s reaches %u of %u %s, and " MINORITY_REFUSAL
-                       ". Use a node of the majority, or see `katena committee status`",
-                       call->server->node_name, reach.voters_reachable, reach.voters, quorum_noun(&reach));
+    mem_auto char *advice = partition_advice(call->server);
     return err_set(&call->err, ERR_UNAVAILABLE,
-                   "%s reaches %u of %u nodes, and " MINORITY_REFUSAL
-                   ". Use a node of the majority, or, if the others are permanently down, taint them "
-                   "with " PARTITION_OUT_OF_SERVICE,
-                   call->server->node_name, view->reachable, view->members);
+                   "%s reaches %u of %u %s, and " MINORITY_REFUSAL ". Use a node of the majority. %s",
+                   call->server->node_name, reach.voters_reachable, reach.voters, quorum_noun(&reach),
+                   advice);
 }
 
 void partition_warn(struct api_call *call)
@@ -78,11 +74,12 @@ int partition_check_request(struct api_call *call)
     if (!call->partition.warned || is_report(call))
         return 0;
     bool updates = request->verb == API_UPDATE || request->verb == API_PATCH;
-    if (updates && (renewed_kind(call->kind) || minority_may_recover(call->kind)))
+    if ((updates && renewed_kind(call->kind)) ||
+        ((updates || request->verb == API_CREATE) && minority_may_recover(call->kind)))
         return 0;
     struct partition_view view;
     api_partition_view(call->server, call->kind->namespaced ? request->namespace : NULL, &view);
-    return minority_refuses(&view) ? refuse(call, &view) : 0;
+    return minority_refuses(&view) ? refuse(call) : 0;
 }
 
 /* An object without a namespace may be tied to one. For clients the stricter policy counts, so that neither
@@ -143,7 +140,7 @@ static int check_client(struct api_call *call, const struct call_write *write,
         minority_recovers(call->kind, change))
         return rc;
     if (!view->majority)
-        return by_program ? program_refuse(call->server, user, view, &call->err) : refuse(call, view);
+        return by_program ? program_refuse(call->server, user, view, &call->err) : refuse(call);
     partition_require(call, view);
     return 0;
 }
@@ -171,7 +168,7 @@ int partition_check_write(struct api_call *call, const struct call_write *write)
         return rc;
     }
     bool allowed = view.policy != PARTITION_STRICT || view.majority || minority_observes(call->kind, &change);
-    return allowed ? 0 : refuse(call, &view);
+    return allowed ? 0 : refuse(call);
 }
 
 /* Without Retry-After: a client that repeated the write by itself would report that as refused. */

@@ -15,6 +15,7 @@
 #include "codec/json.h"
 #include "context/feature_level.h"
 #include "context/object_bytes.h"
+#include "context/partition_advice.h"
 #include "context/partition_state.h"
 #include "health/ingresses.h"
 #include "health/late.h"
@@ -210,6 +211,7 @@ static bool is_out_of_service(struct api_server *server, const char *name)
 
 static char *describe_absence(struct api_server *server, const char *name)
 {
+    mem_auto char *command = partition_taint_command(server, name);
     struct buf text = BUF_INIT;
     struct partition_view view;
     api_partition_view(server, NULL, &view);
@@ -223,10 +225,7 @@ static char *describe_absence(struct api_server *server, const char *name)
     if (is_out_of_service(server, name))
         buf_puts(&text, " It is tainted as out of service.");
     else if (partition_may_take_over(&view) || !ledger_reach(api_ledger(server)).committee)
-        buf_printf(&text,
-                   " If it is shut down, fail over its workloads with: kubectl taint node "
-                   "%s " PARTITION_OUT_OF_SERVICE "=nodeshutdown:NoExecute",
-                   name);
+        buf_printf(&text, " If it is shut down, fail over its workloads with: %s", command);
     return buf_steal(&text);
 }
 

@@ -43,11 +43,13 @@ static json_t *without_out_of_service(const json_t *node, bool *had)
 
 bool minority_recovers(const struct schema_kind *kind, const struct kind_change *change)
 {
-    if (!minority_may_recover(kind) || !change->before || !change->after || change->deletes)
+    if (!minority_may_recover(kind) || !change->after || change->deletes)
         return false;
     bool had = false;
-    json_auto_t *before = without_out_of_service(change->before, &had);
     json_auto_t *after = without_out_of_service(change->after, &had);
+    if (!change->before)
+        return had;
+    json_auto_t *before = without_out_of_service(change->before, &had);
     return had && json_equal(before, after);
 }
 

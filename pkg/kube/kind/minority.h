@@ -8,8 +8,8 @@
  * PersistentVolume's claim. NULL: there is none. Borrowed from the object. */
 const char *minority_tied_namespace(const struct schema_kind *kind, const json_t *object);
 
-/* Whether some updates of the kind are needed to recover, and whether this is one: it changes nothing but a
- * Node's out-of-service taints. */
+/* Whether some writes of the kind are needed to recover, and whether this is one: it changes nothing but a
+ * Node's out-of-service taints, or creates a Node with one. */
 bool minority_may_recover(const struct schema_kind *kind);
 bool minority_recovers(const struct schema_kind *kind, const struct kind_change *change);
 

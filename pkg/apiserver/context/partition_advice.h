@@ -1,0 +1,18 @@
+/* What a server that refuses a request in a partition says about the way out. Any thread. */
+#ifndef KATENA_CONTEXT_PARTITION_ADVICE_H
+#define KATENA_CONTEXT_PARTITION_ADVICE_H
+
+#include "context/shared.h"
+
+/* The shell command that declares a node out of service, the caller's. For a server without a Node it creates
+ * one with the taint. */
+char *partition_taint_command(struct api_server *server, const char *node);
+
+/* The end of a refusal, the caller's: which servers are missing, and the command to go on without them.
+ * Nothing may follow it, so that it can be copied. */
+char *partition_advice(struct api_server *server);
+
+/* ERR_UNAVAILABLE, with the reason of ledger/readiness.h. */
+int partition_refuse_unready(struct api_server *server, struct err *err);
+
+#endif
