@@ -11,6 +11,7 @@
 #include "cluster/witness_probe.h"
 #include "codec/json.h"
 #include "context/feature_level.h"
+#include "context/partition_advice.h"
 #include "context/partition_state.h"
 #include "ledger/catch_up.h"
 #include "peer/peer.h"
@@ -43,6 +44,7 @@ struct partition_agent {
 
     /* The worker's. */
     bool was_majority;
+    bool was_no_half; /* at some time since the start */
     struct half half;
     int64_t catching_up_us; /* since when; 0: it is not */
     uint64_t final_height;  /* of then */
@@ -86,7 +88,8 @@ static int64_t probe(struct partition_agent *a, const struct partition_state *st
     int64_t sent_us = clock_mono_us();
     a->half.probe_us = sent_us + PROBE_US;
     if (!witness_probe(state->witness, a->worker.stop_fd, &err)) {
-        share_answer(a->server, state);
+        if (a->known_height != PARTITION_HEIGHT_UNKNOWN)
+            share_answer(a->server, state);
         return sent_us;
     }
     if (!a->half.warned)
@@ -108,6 +111,13 @@ static void record_use(struct partition_agent *a, const struct partition_state *
     a->half.recorded = !partition_config_update(ledger, PARTITION_WITNESS_USES, node, use, &err);
 }
 
+/* Whether the connected peers include one that has run until last. A quorum does. In a half, only such a node
+ * shares the witness's answers. */
+static bool reaches_last_to_stop(const struct partition_agent *a, const struct partition_state *state)
+{
+    return state->view.quorum || (a->half.begun_us && state->shared_us > a->half.begun_us);
+}
+
 /* The other half may have acknowledged writes in them. */
 static bool lacks_blocks(struct partition_agent *a, const struct partition_state *state)
 {
@@ -115,14 +125,28 @@ static bool lacks_blocks(struct partition_agent *a, const struct partition_state
     ledger_state(a->server->ledger, &chain);
     if (state->missing_height > a->known_height)
         a->known_height = state->missing_height;
+    bool is_learned =
+        a->known_height == PARTITION_HEIGHT_UNKNOWN && chain.heard && reaches_last_to_stop(a, state);
+    if (is_learned)
+        a->known_height = chain.behind;
     if (state->catching_up && chain.behind > a->known_height)
         a->known_height = chain.behind;
     if (chain.head_height >= a->known_height || (state->view.majority && !state->half))
         a->known_height = 0;
     /* The record is written only when its height no longer tells that blocks are missing. */
-    if (!a->known_height || chain.head_height >= state->missing_height)
+    if (is_learned || !a->known_height || chain.head_height >= state->missing_height)
         api_partition_set_missing(a->server, a->known_height);
     return a->known_height != 0;
+}
+
+/* A restart has not disturbed the network, so the other half would connect at once if it were there. */
+static struct witness_plan plan_half(const struct partition_agent *a, const struct partition_state *state)
+{
+    if (!state->resumes || a->was_no_half)
+        return witness_plan_begin(a->was_majority, state->view.reachable,
+                                  clock_mono_us() - state->view.heard_us);
+    log_info("partition", "this half was the majority by the witness before it restarted");
+    return (struct witness_plan){.wait_us = WITNESS_SETTLE_US};
 }
 
 static int64_t follow_witness(struct partition_agent *a, const struct partition_state *state,
@@ -135,21 +159,19 @@ static int64_t follow_witness(struct partition_agent *a, const struct partition_
             api_partition_set_witness(a->server, false, 0);
         half->begun_us = half->counted_us = 0;
         a->was_majority = state->view.majority;
+        a->was_no_half = true;
         return WORKER_NEVER;
     }
     if (!half->begun_us)
-        *half = (struct half){clock_mono_us(),
-                              .plan = witness_plan_begin(a->was_majority, state->view.reachable,
-                                                         clock_mono_us() - state->view.heard_us)};
+        *half = (struct half){clock_mono_us(), .plan = plan_half(a, state)};
     if (clock_mono_us() < half->probe_us)
         return half->probe_us - clock_mono_us();
     int64_t answered_us = probe(a, state), now_us = clock_mono_us();
     bool counts = witness_plan_step(&half->plan, answered_us, now_us);
     if (counts && lacks && !half->counted_us) {
-        if (!half->warned)
-            log_warn("partition",
-                     "this half has not caught up with the other, so the witness does not count. If that one "
-                     "is off for good, taint its nodes with " PARTITION_OUT_OF_SERVICE);
+        mem_auto char *advice = half->warned ? NULL : partition_advice(a->server);
+        if (advice)
+            log_warn("partition", "%s", advice);
         half->warned = true;
         counts = false;
     }

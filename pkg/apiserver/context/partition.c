@@ -49,6 +49,7 @@ struct api_partition {
     int64_t decided_us;
     json_t *acknowledged;    /* see partition_record.h */
     uint64_t missing_height; /* likewise */
+    bool resumes;            /* the record's by_witness, as it was read */
     json_t *refused;         /* users' names, as members */
     bool unsaved;
     struct partition_link link; /* zeros: none */
@@ -365,6 +366,7 @@ static void recall(struct api_partition *p)
     p->lenient.minority_since_us = record.witnessed_us;
     p->acknowledged = record.acknowledged;
     p->missing_height = record.missing_height;
+    p->resumes = record.by_witness;
 }
 
 struct start {
@@ -418,7 +420,10 @@ void api_partition_stop(struct api_server *server)
         return;
     ledger_with_core(server->ledger, end, p);
     pthread_mutex_lock(&p->lock);
-    p->unsaved |= p->lenient.majority;
+    bool others_go_on = p->strict.reachable > 1 && (p->strict.majority || p->strict.quorum);
+    if (others_go_on)
+        p->missing_height = PARTITION_HEIGHT_UNKNOWN;
+    p->unsaved |= p->lenient.majority || others_go_on;
     pthread_mutex_unlock(&p->lock);
     if (api_partition_save(server, &err))
         log_warn("partition", "%s", err.message);
@@ -502,6 +507,7 @@ struct partition_state api_partition_state(struct api_server *server)
                                     .view = p->strict,
                                     .catching_up = p->catching_up,
                                     .missing_height = p->missing_height,
+                                    .resumes = p->resumes,
                                     .shared_us = p->shared_us,
                                     .half = p->half};
     snprintf(state.witness, sizeof(state.witness), "%s", partition_config_witness(&p->config) ?: "");
@@ -557,7 +563,8 @@ int api_partition_save(struct api_server *server, struct err *err)
     if (p->unsaved && p->count > 1) {
         decide(p);
         record = (struct partition_record){p->strict.heard_us, p->lenient.heard_us,
-                                           json_deep_copy(p->acknowledged), p->missing_height};
+                                           json_deep_copy(p->acknowledged), p->missing_height,
+                                           p->lenient.by_witness};
         p->unsaved = false;
     }
     pthread_mutex_unlock(&p->lock);

@@ -49,8 +49,12 @@ static char *advise_taints(struct api_server *server)
         count++;
     }
     free(state.members);
-    return count ? mem_printf("Only if %s %s switched off, run: %s", names.data, count > 1 ? "are" : "is",
-                              commands.data)
+    const char *cause = state.half && *state.witness && state.missing_height
+                            ? "The other half may have later writes, so the witness does not count. Start "
+                              "that half if you can. "
+                            : "";
+    return count ? mem_printf("%sOnly if %s %s switched off, run: %s", cause, names.data,
+                              count > 1 ? "are" : "is", commands.data)
                  : NULL;
 }
 

@@ -17,6 +17,7 @@ struct partition_record {
     int64_t contact_us, witnessed_us;
     json_t *acknowledged;    /* a member's name -> the position of the chain that it had when it was lost */
     uint64_t missing_height; /* of a block that a peer had, and this node has not got; 0: none */
+    bool by_witness;         /* this side was the majority by the witness. It is false after a boot */
 };
 
 /* False: there is none that can be read. out->acknowledged is the caller's in any case. */

@@ -42,11 +42,12 @@ struct partition_member {
 struct partition_state {
     struct partition_member *members; /* the caller frees them */
     size_t count;
-    struct partition_view view;          /* as under Strict: without the witness */
-    bool catching_up;                    /* until api_partition_caught_up; never without an on_change */
-    uint64_t missing_height;             /* see api_partition_set_missing */
-    int64_t shared_us;                   /* clock_mono_us of the last api_partition_peer_has_witness */
-    bool half;                           /* exactly half are reachable, and some namespace is under Safe */
+    struct partition_view view; /* as under Strict: without the witness */
+    bool catching_up;           /* until api_partition_caught_up; never without an on_change */
+    uint64_t missing_height;    /* see api_partition_set_missing */
+    bool resumes;               /* the previous process was the majority by the witness, in this boot */
+    int64_t shared_us;          /* clock_mono_us of the last api_partition_peer_has_witness */
+    bool half;                  /* exactly half are reachable, and some namespace is under Safe */
     char witness[PARTITION_WITNESS_MAX]; /* the address; "": there is none */
 };
 struct partition_state api_partition_state(struct api_server *server);
@@ -60,7 +61,9 @@ void api_partition_peer_has_witness(struct api_server *server);
 /* This node has the chain of the others that it has reached again, so it may be the majority with them. */
 void api_partition_caught_up(struct api_server *server);
 
-/* For the node's record: the height of a block that a peer had, and this node has not got; 0: none. */
+/* For the node's record: the height of a block that a peer had, and this node has not got; 0: none. It
+ * is unknown after this node has stopped while enough others ran to go on without it. */
+#define PARTITION_HEIGHT_UNKNOWN INT64_MAX
 void api_partition_set_missing(struct api_server *server, uint64_t height);
 
 /* ---- for programs.h ---- */

@@ -38,12 +38,12 @@ wait_for 120 has_got_past "$left"
 
 echo "a server that has not caught up does not become the majority"
 net_end 1 KILL
-wait_for 60 grep "has not caught up with the other" "$TEST_DIR/node2.log"
+wait_for 60 grep "so the witness does not count" "$TEST_DIR/node2.log"
 [ "$(head_of 2)" -lt "$missed" ] || fail "node 2 has caught up too early for this test"
 check_equal "$(net_side 2)" minority
 
 echo "nor after a restart"
-warnings() { grep -c "has not caught up with the other" "$TEST_DIR/node2.log"; }
+warnings() { grep -c "so the witness does not count" "$TEST_DIR/node2.log"; }
 net_end 2 KILL
 : >"$TEST_DIR/node2.log"
 net_spawn 2
