@@ -138,6 +138,7 @@ void node_peers_reload(struct node_peers *p)
         free(list);
         return;
     }
+    node_peers_date_removals(p, list, count);
     free(p->members);
     p->members = list;
     p->member_count = count;
@@ -339,6 +340,9 @@ void node_peers_attach(struct node_peers *p, struct ledger *ledger)
     note_chain_time(p, state.head_time_us, state.final_time_us);
     pthread_rwlock_wrlock(&p->target_lock);
     p->ledger = ledger;
+    pthread_mutex_lock(&p->members_lock);
+    node_peers_date_removals(p, p->members, p->member_count); /* a record may lack that, and blocks follow */
+    pthread_mutex_unlock(&p->members_lock);
     ledger_attach_peers(ledger, &ops);
     for (size_t i = 0; i < p->connected_count; i++) {
         struct connected *peer = &p->connected[i];
@@ -561,6 +565,7 @@ static void *thread_main(void *arg)
         pthread_rwlock_unlock(&p->target_lock);
         gone |= lonely && node_peers_denial(p) == DENIAL_LASTS;
         lonely &= node_peers_have_others(p);
+        node_peers_follow_objections(p);
         enum node_end why;
         if (ended || !find_end(p, gone, attached && connected, &why))
             continue;
@@ -688,6 +693,7 @@ static int start_peers(struct node_peers *p, struct err *err)
                       .indirect = on_indirect,
                       .frame = on_frame,
                       .denied = node_peers_on_denied,
+                      .other_chain = node_peers_on_other_chain,
                       .metered = node_metered_on_change,
                       .distance = on_distance,
                       .clock = on_clock},

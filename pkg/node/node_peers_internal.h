@@ -24,6 +24,11 @@ struct connected {
     uint64_t bytes_in; /* when it last counted as sending */
 };
 
+/* Refusals of one kind that have followed each other closely. Monotonic; since_us 0: there are none. */
+struct refusal_streak {
+    int64_t since_us, last_us;
+};
+
 struct node_peers {
     struct node_peers_options options;
     struct peers *peers;
@@ -45,16 +50,19 @@ struct node_peers {
     size_t member_count;
     uint32_t level; /* of the cluster, as of the chain (validator/upgrade.h) */
     bool was_member;
+    bool outdated;    /* the thread's: as in ledger_set_outdated */
     bool outgrown;    /* the thread's: the cluster's level is beyond this program */
     int64_t retry_us; /* the thread's, monotonic: when to try the remedy for a failed or damaged store; 0:
                          none waits */
 
     pthread_mutex_t wake_lock;
     pthread_cond_t wake;
-    bool changed;                       /* the chain has other validators' objects: members are out of date */
-    bool look;                          /* something else to look at */
-    bool damaged;                       /* the state on the disk */
-    int64_t denied_since_us, denied_us; /* others say that this node is no member; since 0: they do not */
+    bool changed;                   /* the chain has other validators' objects: members are out of date */
+    bool look;                      /* something else to look at */
+    bool damaged;                   /* the state on the disk */
+    struct refusal_streak removals; /* others say that they have removed this node */
+    struct refusal_streak outdated_refusals; /* members refuse it, because they lack its admission */
+    struct refusal_streak objections;        /* strangers say that this node lacks theirs */
     struct clone_refusals clones;
     bool stopping;
     pthread_t thread;
@@ -75,21 +83,16 @@ const struct registry_validator *node_peers_find(const struct node_peers *p, con
 /* Puts into p->reason why a node that is no member is refused; target_lock is held. */
 void node_peers_word_denial(struct node_peers *p);
 
-/* What this node's chain says, when another node refuses it. */
-struct node_standing {
-    uint64_t final_height;
-    bool knows_other; /* as a member */
-    bool admitted;    /* its own entry stands in an irreversible block */
-};
+/* Before these replace p->members: notes in the record whether one is missing. Locks as for
+ * node_peers_reload. */
+void node_peers_date_removals(struct node_peers *p, const struct registry_validator *members, size_t count);
 
-/* Whether such a refusal is to be believed. Of two nodes that do not know each other, the one whose chain is
- * irreversible further up is right: a node that was removed has not seen that. A member that is just as far
- * has seen an irreversible admission, so it has removed the node since. Of one that does not tell how far it
- * is, it has to do that it is a member. Pure. */
-bool node_denial_holds(const struct node_standing *standing, const char *reason);
+/* The peer manager's callbacks `denied` and `other_chain`. */
+const char *node_peers_on_denied(void *arg, const uint8_t key[TX_KEY_SIZE], const char *reason);
+void node_peers_on_other_chain(void *arg, const char *name);
 
-/* The peer manager's callback `denied`. */
-void node_peers_on_denied(void *arg, const uint8_t key[TX_KEY_SIZE], const char *reason);
+/* On the members' thread: sets the ledger to outdated while only servers that it does not know reach it. */
+void node_peers_follow_objections(struct node_peers *p);
 
 /* Whether this node is alone and hears from others that it is no member: just now, or for some seconds
  * already. */

@@ -63,6 +63,8 @@ void node_record_encode(struct buf *out, const struct node_record *record)
         json_set_str(value, "nodePortRange", record->node_port_range);
     if (record->ahead_us)
         json_set_int(value, "clockAheadMicroseconds", record->ahead_us);
+    if (record->removal_us)
+        json_set_int(value, "lastRemoval", record->removal_us);
     json_t *peers = json_array_ensure(value, "peers");
     for (size_t i = 0; i < record->peer_count; i++) {
         const struct registry_validator *v = &record->peers[i];
@@ -126,6 +128,7 @@ static bool read_record(struct node_record *out, const json_t *value)
     out->outdated = json_bool_at(value, "outdated");
     out->damaged = json_bool_at(value, "damaged");
     out->ahead_us = json_int_or(0, value, "clockAheadMicroseconds");
+    out->removal_us = json_int_or(0, value, "lastRemoval");
     if (!copy_text(out->name, sizeof(out->name), json_str_or_empty(value, "name")) ||
         (chain && !hex_decode(out->chain_id, sizeof(out->chain_id), chain)) ||
         !copy_text(out->cluster_cidr, NODE_CIDR_MAX, json_str_or_empty(value, "clusterCIDR")) ||

@@ -132,13 +132,14 @@ static inline bool peer_node_allowed(void *arg, const uint8_t key[32], const cha
     return !denied;
 }
 
-static inline void peer_node_on_denied(void *arg, const uint8_t key[32], const char *reason)
+static inline const char *peer_node_on_denied(void *arg, const uint8_t key[32], const char *reason)
 {
     struct peer_node *node = arg;
     (void)key;
     pthread_mutex_lock(&node->lock);
     snprintf(node->denial, sizeof(node->denial), "%s", reason);
     pthread_mutex_unlock(&node->lock);
+    return NULL;
 }
 
 /* A node's ups and downs take turns. */

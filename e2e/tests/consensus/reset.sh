@@ -114,6 +114,7 @@ wait_for 20 member_ready 2
 check_equal "$(acting 1)" member-1
 check_contains "$(mkatena 2 node list -o json)" "it belongs to another cluster"
 grep 'it belongs to another cluster' "$(member_log 2)" >/dev/null || fail "member 2 does not say why: $(tail "$(member_log 2)")"
+for i in 1 2; do wait_contains 60 "member-$((3 - i)) has this cluster's CA, but another history" mk $i get --raw /katena/v1/ui/troubles; done
 mk 2 create namespace elsewhere # its own chain goes on; nothing of it comes here
 sleep 1
 check_fails "not found" mk 1 get namespace elsewhere

@@ -159,12 +159,14 @@ bool http_is_own_watch(const struct http_request *request)
     return request->route.what == ROUTE_RESOURCE && !request->elsewhere && request->verb == API_WATCH;
 }
 
+/* What a diverged server accepted would never be merged. People may still read its data. */
 int http_barrier_check_server(struct http_request *request)
 {
     struct api_server *server = request->http->server;
-    if (!http_is_own_watch(request) || !ledger_is_left_behind(server->ledger))
-        return 0;
-    return partition_refuse_unready(server, &request->err);
+    bool refuses = http_is_own_watch(request) ? ledger_is_left_behind(server->ledger)
+                                              : ledger_readiness(server->ledger) == LEDGER_DIVERGED &&
+                                                    writes(request) && needs_current_state(request);
+    return refuses ? partition_refuse_unready(server, &request->err) : 0;
 }
 
 /* ---- responses ---- */

@@ -41,6 +41,7 @@ static const char *const reason_names[PROBLEM_REASONS] = {
     [PROBLEM_NODE_AWAY] = "NodeAway",
     [PROBLEM_COMMITTEE_NO_QUORUM] = "CommitteeNoQuorum",
     [PROBLEM_NODE_CLONED] = "NodeCloned",
+    [PROBLEM_CLUSTER_DIVERGED] = "ClusterDiverged",
     [PROBLEM_PATH_BROKEN] = "PathBroken",
     [PROBLEM_LINK_NOT_METERED] = "LinkNotMetered",
     [PROBLEM_NODE_PRESSURE] = "NodePressure",

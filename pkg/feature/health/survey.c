@@ -21,6 +21,7 @@
 #include "health/late.h"
 #include "health/unsafe_settings.h"
 #include "ledger/quorum.h"
+#include "ledger/readiness.h"
 #include "object/storage.h"
 #include "pki/own_cert.h"
 #include "quarantine/quarantine.h"
@@ -235,6 +236,16 @@ static void look_at_committee(struct api_server *server, json_t *problems)
     if (remedy)
         problem_add(problems, PROBLEM_COMMITTEE_NO_QUORUM, "committee", remedy,
                     "The committee has no quorum");
+}
+
+static void look_for_divergence(struct api_server *server, json_t *problems)
+{
+    const char *name = api_node_name(server);
+    mem_auto char *detail = ledger_divergence(api_ledger(server));
+    if (detail)
+        json_set_str(problem_add(problems, PROBLEM_CLUSTER_DIVERGED, name, detail,
+                                 "Node %s and another server have different histories", name),
+                     "node", name);
 }
 
 static void look_at_members(struct api_server *server, json_t *problems)
@@ -468,6 +479,7 @@ static void look_at_quarantine(struct api_server *server, json_t *problems)
 void survey_node(struct api_server *server, json_t *problems)
 {
     look_at_committee(server, problems);
+    look_for_divergence(server, problems);
     look_at_members(server, problems);
     look_at_programs(server, problems);
     look_at_disk(server, problems);

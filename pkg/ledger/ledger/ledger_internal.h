@@ -261,7 +261,10 @@ struct ledger {
 
     pthread_rwlock_t members_lock;
     struct ledger_reach reach;
-    atomic_bool removed;    /* see LEDGER_REMOVED */
+    atomic_bool removed;              /* see LEDGER_REMOVED */
+    atomic_bool outdated;             /* ledger_set_outdated */
+    char divergence[ERR_MESSAGE_MAX]; /* ledger_note_divergence, and when that expires */
+    int64_t divergence_until_us;
     uint64_t voters_digest; /* changes with the set of voters */
     struct member *members; /* live ones, this node included */
     _Atomic size_t member_count;

@@ -20,7 +20,7 @@ struct member_view ledger_member_view(struct ledger *ledger)
                                  .count = consensus_validators(ledger->core, found, count),
                                  .quorum = consensus_quorum(ledger->core),
                                  .committee = consensus_has_committee(ledger->core),
-                                 .given_up = ledger->stuck_said};
+                                 .given_up = ledger->stuck_said || ledger->outdated};
     for (size_t i = 0; i < count; i++) {
         struct member_view_member *member = &roster.members[i];
         const struct registry_validator *v = registry_find(registry, registered, found[i].key);

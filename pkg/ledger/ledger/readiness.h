@@ -14,6 +14,7 @@ enum ledger_readiness {
     LEDGER_CATCHING_UP,  /* it is far behind, or has replaced a damaged store */
     LEDGER_DISK_FAILING, /* full, failing or stalled */
     LEDGER_REMOVED,      /* its chain has members, and it is none of them */
+    LEDGER_DIVERGED,     /* it is outdated, and has made blocks final alone, so it can never catch up */
 };
 enum ledger_readiness ledger_readiness(struct ledger *ledger);
 
@@ -26,5 +27,15 @@ bool ledger_is_left_behind(struct ledger *ledger);
 /* Whether this server is the whole cluster, so that its own state needs no confirmation. One that is joining
  * or has been removed is not, even if there is only one voter. */
 bool ledger_is_sole_member(struct ledger *ledger);
+
+/* Whether the cluster has members of which this chain does not know. Such a server is never the majority. It
+ * waits for the core. */
+void ledger_set_outdated(struct ledger *ledger, bool outdated);
+
+/* For an alert: sentences about a server of another cluster with the same origin, which has just made
+ * contact. The second returns the latest for some minutes, and while this server is outdated. It is the
+ * caller's; NULL: there is none. */
+void ledger_note_divergence(struct ledger *ledger, const char *description);
+char *ledger_divergence(struct ledger *ledger);
 
 #endif

@@ -63,8 +63,9 @@ struct peers_callbacks {
     void (*frame)(void *arg, const uint8_t key[PEER_KEY_SIZE], enum peer_channel channel, const void *bytes,
                   size_t len);
     /* Another node, which may be a stranger here, does not take this one as a peer: the reason is what
-     * `allowed` gave there, or one of clone.h. May be NULL. */
-    void (*denied)(void *arg, const uint8_t key[PEER_KEY_SIZE], const char *reason);
+     * `allowed` gave there, or one of clone.h. Returns NULL, or a reason with which that node is refused in
+     * turn; it stays as it is until the next callback. May be NULL. */
+    const char *(*denied)(void *arg, const uint8_t key[PEER_KEY_SIZE], const char *reason);
     /* With each heartbeat of a peer that is far away or slow, its usual round trip; once 0 when it is no
      * longer. May be NULL. */
     void (*distance)(void *arg, const uint8_t key[PEER_KEY_SIZE], int64_t round_trip_us);
@@ -74,6 +75,8 @@ struct peers_callbacks {
     void (*metered)(void *arg, const uint8_t key[PEER_KEY_SIZE], bool metered);
     /* Only with overlay.h: the peer is live without a connection. This may precede or follow `up`. */
     void (*indirect)(void *arg, const uint8_t key[PEER_KEY_SIZE]);
+    /* A node with a certificate of the current CA was refused for its chain. May be NULL. */
+    void (*other_chain)(void *arg, const char *name);
 };
 
 struct peers_options {

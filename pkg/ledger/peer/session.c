@@ -332,6 +332,8 @@ static void on_hello(struct conn *conn, const struct control *hello, const uint8
         return;
     }
     if (memcmp(hello->chain_id, peers->chain_id, sizeof(peers->chain_id)) != 0) {
+        if (!conn->former_ca && peers->callbacks.other_chain)
+            peers->callbacks.other_chain(peers->callbacks.arg, hello->self.name);
         hex_encode(ours, peers->chain_id, 8);
         hex_encode(theirs, hello->chain_id, 8);
         conn_refuse(conn, REFUSAL_CHAIN, "it belongs to another cluster: it has chain %s, this node %s",
@@ -363,12 +365,13 @@ static void on_auth(struct conn *conn, const struct control *auth)
 }
 
 /* A refusal may overtake the proof of who speaks; that it is a node of the cluster TLS has shown. */
-static void tell_denied(struct conn *conn, const struct control *refuse)
+static const char *tell_denied(struct conn *conn, const struct control *refuse)
 {
     const struct peers_callbacks *callbacks = &conn->peers->callbacks;
     bool denies = refuse->refusal == REFUSAL_FORBIDDEN || !strcmp(refuse->reason, PEER_CLONE_SUSPECTED);
-    if (denies && !conn->former_ca && callbacks->denied)
-        callbacks->denied(callbacks->arg, conn->key, refuse->reason);
+    return denies && !conn->former_ca && callbacks->denied
+               ? callbacks->denied(callbacks->arg, conn->key, refuse->reason)
+               : NULL;
 }
 
 void session_last_word(struct conn *conn, const uint8_t *bytes, size_t len)
@@ -385,10 +388,12 @@ void session_last_word(struct conn *conn, const uint8_t *bytes, size_t len)
 static void on_refuse(struct conn *conn, const struct control *refuse)
 {
     conn->refusal = refuse->refusal;
-    tell_denied(conn, refuse);
+    const char *objection = tell_denied(conn, refuse);
     if (refuse->refusal == REFUSAL_SELF)
         note_self(conn);
-    if (refuse->refusal == REFUSAL_DUPLICATE)
+    if (objection)
+        conn_refuse(conn, REFUSAL_FORBIDDEN, "%s", objection);
+    else if (refuse->refusal == REFUSAL_DUPLICATE)
         conn_close(conn, "closed by the other side: %.100s", refuse->reason);
     else
         conn_close(conn, "refused by the other side: %.100s", refuse->reason);
