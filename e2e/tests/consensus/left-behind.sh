@@ -41,7 +41,15 @@ wait_for 60 program 3 get configmap setting
 check_output_lacks "Connection: close" ask 3 /setting
 sends_away 3 "its disk is full, failing or stalled" disk_abort 3
 net_end 3 KILL
+
+echo "deleting its Node does not remove it, and kubectl says so"
+nk 1 create -f - <<<"{apiVersion: v1, kind: Node, metadata: {name: node3}}"
+list_nodes() { nk 1 get nodes 2>&1; }
+check_output_lacks Warning list_nodes
+check_contains "$(nk 1 delete node node3 2>&1)" "Warning: the server node3 keeps its vote"
+wait_contains 60 "katena node remove node3" list_nodes
 "$KATENA" node remove node3 --data-dir "$(net_dir 1)"
+check_output_lacks Warning list_nodes
 
 echo "the second of two is removed, and its pod takes long to stop"
 nk 1 run slow --image katena.local/busybox:1 --overrides '{"spec": {"terminationGracePeriodSeconds": 300}}' \

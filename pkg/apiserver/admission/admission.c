@@ -145,6 +145,7 @@ static const struct step {
     {VALIDATE, CREATE | UPDATE, "", "nodes/*", admission_owner},
     {VALIDATE, UPDATE, "", "nodes/*", admission_node_billing},
     {VALIDATE, CREATE | UPDATE, "", "nodes/*", admission_agent_registration},
+    {VALIDATE, DELETE, "", "nodes", admission_node_deletion},
     {VALIDATE, CREATE, "", "pods", admission_funds_pod},
     {VALIDATE, UPDATE, "", "pods/resize", admission_funds_pod},
     {VALIDATE, CREATE, "batch", "jobs", admission_funds},

@@ -46,6 +46,7 @@ int admission_definition(struct api_call *call, json_t *definition);
 int admission_definition_scope(struct api_call *call, json_t *definition);
 int admission_custom(struct api_call *call, json_t *object);
 int admission_node(struct api_call *call, json_t *node);
+int admission_node_deletion(struct api_call *call, json_t *nothing);
 int admission_volume(struct api_call *call, json_t *volume);
 int admission_volume_conversion(struct api_call *call, json_t *volume);
 int admission_volume_cow(struct api_call *call, json_t *volume);

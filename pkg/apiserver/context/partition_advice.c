@@ -74,3 +74,35 @@ int partition_refuse_unready(struct api_server *server, struct err *err)
     return err_set(err, ERR_UNAVAILABLE, "%s is not ready: %s. Use another server", server->node_name,
                    ledger_readiness_text(ledger_readiness(server->ledger)));
 }
+
+/* ---- voters without a Node ---- */
+
+static char *describe_vote(const char *node, const char *state)
+{
+    return mem_printf("the server %s %s counts towards the quorum. If it is gone for good, run `katena node "
+                      "remove %s`, or start its "
+                      "successor with `--replace %s`",
+                      node, state, node, node);
+}
+
+char *partition_deletion_warning(struct api_server *server, const char *node)
+{
+    struct partition_state state = api_partition_state(server);
+    bool votes = false;
+    for (const struct partition_member *m = state.members; m < state.members + state.count; m++)
+        votes |= m->voting && !strcmp(m->name, node);
+    free(state.members);
+    return votes && state.count > 1 ? describe_vote(node, "keeps its vote without a Node, and") : NULL;
+}
+
+void partition_warn_of_hidden_voters(struct api_server *server, json_t *warnings)
+{
+    struct partition_state state = api_partition_state(server);
+    for (const struct partition_member *m = state.members; m < state.members + state.count; m++) {
+        if (!m->voting || m->reachable || has_node(server, m->name))
+            continue;
+        mem_auto char *warning = describe_vote(m->name, "is unreachable and has no Node, but");
+        json_array_append_new(warnings, json_string(warning));
+    }
+    free(state.members);
+}

@@ -1,4 +1,4 @@
-/* What a server that refuses a request in a partition says about the way out. Any thread. */
+/* What clients are advised to do about servers that are missing. Any thread. */
 #ifndef KATENA_CONTEXT_PARTITION_ADVICE_H
 #define KATENA_CONTEXT_PARTITION_ADVICE_H
 
@@ -14,5 +14,10 @@ char *partition_advice(struct api_server *server);
 
 /* ERR_UNAVAILABLE, with the reason of ledger/readiness.h. */
 int partition_refuse_unready(struct api_server *server, struct err *err);
+
+/* The warning for the deletion of a Node, the caller's; NULL: it is not that of a voter. */
+char *partition_deletion_warning(struct api_server *server, const char *node);
+/* For a list of Nodes: appends a warning for each unreachable voter that has none. */
+void partition_warn_of_hidden_voters(struct api_server *server, json_t *warnings);
 
 #endif

@@ -12,10 +12,12 @@
 #include "codec/json.h"
 #include "context/agent_identity.h"
 #include "context/guards.h"
+#include "context/partition_advice.h"
 #include "context/profile.h"
 #include "http/http_audit.h"
 #include "http/http_barrier.h"
 #include "kind/kind.h"
+#include "kind/minority.h"
 #include "kind/table/table.h"
 
 #include <assert.h>
@@ -205,6 +207,16 @@ static enum MHD_Result reply_not_final(struct http_request *request)
     return http_reply_err(request);
 }
 
+/* Only people ask for tables. */
+static void warn_of_hidden_voters(struct http_request *request)
+{
+    struct api_response *response = request->response;
+    if (request->represent.form.as != NEGOTIATE_TABLE || !minority_may_recover(request->kind))
+        return;
+    response->warnings = response->warnings ?: json_array();
+    partition_warn_of_hidden_voters(request->http->server, response->warnings);
+}
+
 static enum MHD_Result answer(struct http_request *request)
 {
     struct api_response *response = request->response;
@@ -226,8 +238,10 @@ static enum MHD_Result answer(struct http_request *request)
         atomic_store(&request->meeting, HTTP_RUNNING);
         return http_proxy_handles(request) ? http_proxy_run(request) : http_pod_run(request);
     }
-    if (response->list)
+    if (response->list) {
+        warn_of_hidden_voters(request);
         return http_list_reply(request, response);
+    }
     if (response->watch)
         return http_watch_reply(request, response);
     if (must_wait(request))
