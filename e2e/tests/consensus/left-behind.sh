@@ -48,6 +48,7 @@ list_nodes() { nk 1 get nodes 2>&1; }
 check_output_lacks Warning list_nodes
 check_contains "$(nk 1 delete node node3 2>&1)" "Warning: the server node3 keeps its vote"
 wait_contains 60 "katena node remove node3" list_nodes
+wait_contains 60 "node3 is unreachable" "$KATENA" diagnose --data-dir "$(net_dir 1)"
 "$KATENA" node remove node3 --data-dir "$(net_dir 1)"
 check_output_lacks Warning list_nodes
 

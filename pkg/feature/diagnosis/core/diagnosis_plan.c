@@ -205,12 +205,25 @@ static void examine_refused_programs(struct report *r, const char *node, json_t 
     }
 }
 
+/* It runs no pods, or somebody has deleted its Node. */
+static void examine_server_without_node(struct report *r, const char *name)
+{
+    if (!graph_get(&r->graph, "Node", "", name))
+        run_check(r, check_node,
+                  graph_keep(&r->graph, json_pack("{s:s, s:s, s:{s:s}}", "apiVersion", "v1", "kind", "Node",
+                                                  "metadata", "name", name)));
+}
+
 static void examine_all(struct report *r)
 {
     const char *node, *kind;
     const json_t *observed, *unused;
     json_object_foreach(r->graph.facts->nodes, node, observed)
+    {
         examine_refused_programs(r, node, json_at(observed, "problems"));
+        if (json_at(observed, "problems"))
+            examine_server_without_node(r, node);
+    }
     for (size_t i = 0; i < CHECKS; i++)
         examine_kind(r, checks[i].kind);
     json_object_foreach(r->graph.facts->objects, kind, unused)
