@@ -189,6 +189,7 @@ static void undo_deletion(struct step_decision *out, const struct step_facts *fa
     } else {
         json_auto_t *original = without_edits(facts, facts->deleted, NULL);
         json_auto_t *wanted = revive_object(facts->resource, original, uids);
+        revive_withdraw_expansion(facts->resource, wanted, original);
         if (facts->live) {
             undo_replacement(out, facts, wanted);
             return;

@@ -191,6 +191,15 @@ json_t *revive_object(const char *resource, const json_t *object, const json_t *
     return copy;
 }
 
+void revive_withdraw_expansion(const char *resource, json_t *revived, const json_t *original)
+{
+    const json_t *capacity = json_at(original, "status", "capacity");
+    json_t *requests = json_at(revived, "spec", "resources", "requests");
+    if (!strcmp(resource, "persistentvolumeclaims") && capacity &&
+        storage_size(requests) > storage_size(capacity))
+        json_object_set(requests, "storage", json_at(capacity, "storage"));
+}
+
 const char *revive_release_allocation(json_t *service, const char *refusal)
 {
     json_t *spec = json_at(service, "spec"), *port;

@@ -28,6 +28,10 @@ const char *revive_obstacle(const char *resource, const json_t *object);
  * is back. uids maps old UIDs to new ones, and each string that is an old one is replaced; it may be NULL. */
 json_t *revive_object(const char *resource, const json_t *object, const json_t *uids);
 
+/* For the result of revive_object, if that is a claim whose expansion had not succeeded: lowers its request
+ * to what it had. It could not get its volume otherwise. */
+void revive_withdraw_expansion(const char *resource, json_t *revived, const json_t *original);
+
 /* The part of revive_object that depends on the resource: removes what the cluster assigns anew, such as a
  * Job's selector, a token, or a pod's node unless its managedFields show that a user chose it. */
 void revive_drop_assigned(const char *resource, json_t *object);

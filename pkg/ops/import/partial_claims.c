@@ -5,6 +5,7 @@
 #include "client/kube.h"
 #include "cluster/backups.h"
 #include "codec/json.h"
+#include "helpers/revive.h"
 
 #define STAYS_PENDING "the claim and its pods stay Pending"
 
@@ -134,6 +135,7 @@ int partial_plan_claim(struct partial *p, struct step *step, struct err *err)
     step->action = STEP_CREATE;
     if (step->existing || !step->volume)
         return step->existing ? plan_existing(p, step, err) : 0;
+    revive_withdraw_expansion(step->item.resource, claim, step->item.object);
     if (!json_at(step->volume, "copy") && get_named_volume(p, claim, &volume, err))
         return err->code;
     step->rebinds = is_retained_for(volume, claim);
