@@ -1,6 +1,7 @@
 /* The metadata of one file in a pack: in the stream, and on the disk. */
 #include "pack/pack_internal.h"
 
+#include "base/hex.h"
 #include "base/mem.h"
 #include "pack/write_error.h"
 
@@ -176,28 +177,57 @@ int entry_describe(struct entry *e, int fd, const struct stat *st, bool layer, s
     return read_attributes(e, path.text, layer, err);
 }
 
-static int write_attributes(const struct entry *e, const char *path, struct err *err)
+void entry_put_escaped(struct buf *out, const char *text)
+{
+    for (; *text; text++)
+        buf_printf(out, strchr("\n\r\\=", *text) ? "\\%03o" : "%c", *text);
+}
+
+static void put_unstored(struct buf *out, const char *name, const struct buf *value)
+{
+    mem_auto char *digits = mem_alloc(2 * value->len + 1);
+    hex_encode(digits, (const uint8_t *)buf_str(value), value->len);
+    entry_put_escaped(out, name);
+    buf_printf(out, "=0x%s\n", digits);
+}
+
+/* ext4 has one block for all attributes of a file, and XFS 64 KiB for each. */
+static bool exceeds_file_system(int error)
+{
+    return error == ENOSPC || error == E2BIG || error == ERANGE || error == ENOTSUP;
+}
+
+/* of_users: those in the namespace "user"; otherwise all others. */
+static int write_attributes(const struct entry *e, const char *path, bool of_users, struct buf *unstored,
+                            struct err *err)
 {
     struct source_bytes left = {e->attributes.data, e->attributes.len};
     buf_auto struct buf name = BUF_INIT, value = BUF_INIT;
-    int rc = 0;
-    while (!rc && left.len) {
-        rc = flow_read_text(source_of_bytes(&left), &name, XATTR_NAME_MAX, err);
+    while (left.len) {
+        int rc = flow_read_text(source_of_bytes(&left), &name, XATTR_NAME_MAX, err);
         rc = rc ?: flow_read_text(source_of_bytes(&left), &value, XATTR_SIZE_MAX, err);
-        if (!rc && setxattr(path, buf_str(&name), buf_str(&value), value.len, 0) != 0)
-            rc = write_error_set(err, "set attribute %s", buf_str(&name));
+        if (rc)
+            return rc;
+        bool is_users = strncmp(buf_str(&name), "user.", strlen("user.")) == 0;
+        if (is_users != of_users || setxattr(path, buf_str(&name), buf_str(&value), value.len, 0) == 0)
+            continue;
+        if (!unstored || !exceeds_file_system(errno))
+            return write_error_set(err, "set attribute %s", buf_str(&name));
+        put_unstored(unstored, buf_str(&name), &value);
     }
-    return rc;
+    return 0;
 }
 
-/* The owner comes first, as a new one ends set-user-ID and capabilities. */
-int entry_apply(const struct entry *e, int fd, struct err *err)
+/* The owner comes first, as a new one ends set-user-ID and capabilities. ACLs get their space before the
+ * attributes of users. */
+int entry_apply(const struct entry *e, int fd, struct buf *unstored, struct err *err)
 {
     struct fd_path path = pack__path(fd);
     const struct timespec times[] = {{.tv_nsec = UTIME_OMIT}, {(time_t)e->seconds, (long)e->nanoseconds}};
     if (fchownat(fd, "", (uid_t)e->owner, (gid_t)e->group, AT_EMPTY_PATH) != 0)
         return write_error_set(err, "set owner");
-    int rc = write_attributes(e, path.text, err);
+    int rc = write_attributes(e, path.text, false, NULL, err)
+                 ?: write_attributes(e, path.text, true, unstored, err);
     if (!rc && !S_ISLNK(e->mode) && chmod(path.text, e->mode & ALLPERMS) != 0)
         rc = err_set_errno(err, "set mode");
     if (!rc && utimensat(AT_FDCWD, path.text, times, 0) != 0)

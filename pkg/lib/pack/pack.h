@@ -21,6 +21,10 @@
 
 #define PACK_DEPTH_MAX 256
 
+/* Attributes in the namespace "user" that the file system cannot store are unpacked into this file at the top
+ * of the folder instead, as input for `setfattr --restore`. In a layer they are an error. */
+#define PACK_UNRESTORED_ATTRIBUTES "katena-unrestored-attributes"
+
 /* For who keeps the contents of large files elsewhere: the pack has a note of theirs instead. */
 struct pack_elsewhere {
     uint64_t from_size;

@@ -49,7 +49,10 @@ int pack__skip(const struct entry *e, struct source from, int depth, struct err 
 
 /* fd may be one of O_PATH, also of a symbolic link. */
 int entry_describe(struct entry *e, int fd, const struct stat *st, bool layer, struct err *err);
-int entry_apply(const struct entry *e, int fd, struct err *err);
+/* unstored, unless NULL, gets a line for each attribute that belongs into PACK_UNRESTORED_ATTRIBUTES. */
+int entry_apply(const struct entry *e, int fd, struct buf *unstored, struct err *err);
+/* Appends a path or a name as setfattr reads it. */
+void entry_put_escaped(struct buf *out, const char *text);
 
 /* The one way down: what has this name in dir, with O_PATH. -1 with errno EXDEV: something is mounted there;
  * EINVAL: the name is no step. */

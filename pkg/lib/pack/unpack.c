@@ -14,6 +14,7 @@
 #include <zstd.h>
 
 #define ENTRY_COST 512
+#define UNSTORED_MAX ((size_t)16 << 20)
 
 struct unpacking {
     struct pack_options options;
@@ -23,7 +24,9 @@ struct unpacking {
     struct buf stored;
     char *piece;
     ZSTD_DCtx *zstd;
-    bool named; /* the error says which entry it is about */
+    struct buf path;     /* of the entry at hand, each step behind a "/" */
+    struct buf unstored; /* for PACK_UNRESTORED_ATTRIBUTES */
+    bool named;          /* the error says which entry it is about */
 };
 
 static int count(struct unpacking *u, uint64_t bytes, struct err *err)
@@ -33,6 +36,36 @@ static int count(struct unpacking *u, uint64_t bytes, struct err *err)
         return 0;
     return err_set(err, ERR_TOO_LARGE, "the archive has more than %ju bytes",
                    (uintmax_t)u->options.max_bytes);
+}
+
+static int apply(struct unpacking *u, const struct entry *e, int fd, struct err *err)
+{
+    buf_auto struct buf lines = BUF_INIT;
+    bool may_set_aside = !u->options.layer && u->unstored.len < UNSTORED_MAX;
+    int rc = entry_apply(e, fd, may_set_aside ? &lines : NULL, err);
+    if (!lines.len)
+        return rc;
+    buf_puts(&u->unstored, "# file: .");
+    entry_put_escaped(&u->unstored, buf_str(&u->path));
+    buf_printf(&u->unstored, "\n%s\n", buf_str(&lines));
+    return rc;
+}
+
+/* It comes last, since the pack may have such a file from an earlier time. Only a regular file is opened. */
+static int save_unstored(struct unpacking *u, struct err *err)
+{
+    struct stat st;
+    if (!u->unstored.len)
+        return 0;
+    if (mknodat(u->top, PACK_UNRESTORED_ATTRIBUTES, S_IFREG | 0600, 0) != 0 && errno != EEXIST)
+        return write_error_set(err, "create " PACK_UNRESTORED_ATTRIBUTES);
+    flow_auto_fd int place = pack__step(u->top, PACK_UNRESTORED_ATTRIBUTES, &st);
+    if (place < 0 || !S_ISREG(st.st_mode) || st.st_nlink != 1)
+        return err_set(err, ERR_CONFLICT, PACK_UNRESTORED_ATTRIBUTES " is not a file of its own");
+    const struct fd_path path = pack__path(place);
+    flow_auto_fd int fd = open(path.text, O_WRONLY | O_CLOEXEC);
+    return fd < 0 ? write_error_set(err, "open " PACK_UNRESTORED_ATTRIBUTES)
+                  : pack_write_piece(fd, (uint64_t)st.st_size, u->unstored.data, u->unstored.len, err);
 }
 
 static int take_piece(struct unpacking *u, int fd, uint64_t size, uint64_t len, struct err *err)
@@ -73,7 +106,7 @@ static int make_file(struct unpacking *u, int dir, const struct entry *e, struct
     flow_auto_fd int fd = openat(dir, buf_str(&e->name), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0 || ftruncate(fd, (off_t)e->size) != 0)
         return write_error_set(err, "create");
-    return take_pieces(u, fd, e->size, err) ?: entry_apply(e, fd, err);
+    return take_pieces(u, fd, e->size, err) ?: apply(u, e, fd, err);
 }
 
 /* Step by step: a symbolic link on the way is no directory. */
@@ -137,7 +170,7 @@ static int take_entry(struct unpacking *u, int dir, const struct entry *e, int d
         return write_error_set(err, "create");
     if ((st.st_mode & S_IFMT) != (e->mode & S_IFMT))
         return err_set(err, ERR_CONFLICT, "it was replaced by another file");
-    return S_ISDIR(e->mode) ? fill_directory(u, fd, e, depth + 1, err) : entry_apply(e, fd, err);
+    return S_ISDIR(e->mode) ? fill_directory(u, fd, e, depth + 1, err) : apply(u, e, fd, err);
 }
 
 /* What is its own comes last: new entries would change its time, and inherit its ACL. */
@@ -149,8 +182,12 @@ static int fill_directory(struct unpacking *u, int dir, const struct entry *own,
         entry_auto struct entry e = {0};
         int rc = entry_read(&e, u->from, err);
         if (rc || e.kind == ENTRY_END)
-            return rc ?: entry_apply(own, dir, err);
+            return rc ?: apply(u, own, dir, err);
+        size_t path_len = u->path.len;
+        buf_printf(&u->path, "/%s", buf_str(&e.name));
         rc = take_entry(u, dir, &e, depth, err);
+        u->path.len = path_len;
+        u->path.data[path_len] = '\0';
         if (!rc)
             continue;
         if (err && !u->named)
@@ -182,6 +219,8 @@ static void unpacking_end(struct unpacking *u)
     ZSTD_freeDCtx(u->zstd);
     free(u->piece);
     buf_free(&u->stored);
+    buf_free(&u->path);
+    buf_free(&u->unstored);
 }
 
 int pack_unpack_range(int fd, struct source from, const struct pack_options *options, struct err *err)
@@ -208,7 +247,7 @@ int pack__unpack(int top, struct source from, const struct pack_options *options
     struct unpacking u = {.from = from, .top = top};
     if (options)
         u.options = *options;
-    int rc = take_top(&u, err);
+    int rc = take_top(&u, err) ?: save_unstored(&u, err);
     unpacking_end(&u);
     return rc;
 }

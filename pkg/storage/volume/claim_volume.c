@@ -3,11 +3,13 @@
 
 #include "base/mem.h"
 #include "base/mounts.h"
+#include "client/event.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "helpers/placement.h"
 #include "object/storage.h"
 #include "object/storage_rebind.h"
+#include "pack/pack.h"
 #include "volume/cow/cow.h"
 #include "volume/csi/csi.h"
 #include "volume/drivers/device_volume.h"
@@ -142,12 +144,27 @@ static int open_local(const json_t *volume, const char *path, struct stat *st, s
     return 0;
 }
 
+static int open_for_pod(const struct volume_context *context, const struct volume_origin *source,
+                        const char *path, struct stat *st, struct err *err)
+{
+    if (open_local(source->volume, path, st, err))
+        return err->code;
+    mem_auto char *attributes = mem_printf("%s/" PACK_UNRESTORED_ATTRIBUTES, path);
+    if (context->events && faccessat(AT_FDCWD, attributes, F_OK, AT_SYMLINK_NOFOLLOW) == 0)
+        event_record(context->events, context->fields->pod, EVENT_WARNING, "AttributesNotRestored",
+                     "Some extended attributes in the claim %s were too large for a node's file system. They "
+                     "are in its file " PACK_UNRESTORED_ATTRIBUTES
+                     ": apply that with `setfattr --restore` on XFS, or delete it",
+                     kube_name(source->claim));
+    return 0;
+}
+
 static int setup_local(const struct volume_context *context, const struct volume_origin *source,
                        const char *path, struct err *err)
 {
     bool block = !strcmp(json_str_or_empty(source->volume, "spec", "volumeMode"), "Block");
     struct stat st = {0};
-    if (open_local(source->volume, path, &st, err))
+    if (open_for_pod(context, source, path, &st, err))
         return err->code;
     if (block ? !S_ISBLK(st.st_mode) : !S_ISDIR(st.st_mode))
         return err_set(err, ERR_INVALID, "PV \"%s\": %s is not a %s", kube_name(source->volume), path,
@@ -206,7 +223,7 @@ static int setup_source(const struct volume_context *context, const struct volum
         return setup_local(context, source, local, err);
     /* The provisioner has made the directory, so whatever the type says, a new one would lack the data. */
     if (host && storage_is_built_in(kube_annotation(source->volume, STORAGE_MADE_BY)))
-        return open_local(source->volume, host, &(struct stat){0}, err);
+        return open_for_pod(context, source, host, &(struct stat){0}, err);
     if (host)
         return size_limit_open(source->volume, err) ?: volume_setup_host_path(holder, host, err);
     return err_set(err, ERR_INVALID, "PV \"%s\": this kind of volume is not supported",

@@ -205,9 +205,33 @@ static void a_file_travels_while_it_grows(void **state)
     sh("diff -r a b");
 }
 
+/* ramfs has no attributes at all. */
+static void attributes_that_cannot_be_stored_are_set_aside(void **state)
+{
+    (void)state;
+    need_mounts();
+    sh("mkdir a/d; echo rows >'a/d/x=y'; echo earlier >a/" PACK_UNRESTORED_ATTRIBUTES
+       "; mount -t ramfs none b");
+    assert_int_equal(setxattr("a/d/x=y", "user.stream", "\0\377", 2, 0), 0);
+    assert_int_equal(pack("a", (struct pack_options){0}), 0);
+    assert_int_equal(unpack((struct pack_options){0}), 0);
+    sh("diff -r a/d b/d; printf '%s\\n' earlier '# file: ./d/x\\075y' user.stream=0x00ff '' | cmp "
+       "b/" PACK_UNRESTORED_ATTRIBUTES);
+
+    sh("ln -sf ../outside/file a/" PACK_UNRESTORED_ATTRIBUTES);
+    assert_int_equal(pack("a", (struct pack_options){0}), 0);
+    assert_int_equal(unpack((struct pack_options){0}), ERR_CONFLICT);
+
+    assert_int_equal(setxattr("a/d", "trusted.mark", "y", 1, 0), 0);
+    assert_int_equal(pack("a", (struct pack_options){0}), 0);
+    assert_int_equal(unpack((struct pack_options){0}), ERR_IO);
+    sh("umount b");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 static const struct CMUnitTest tests[] = {
     TEST(all_of_a_folder_comes_back),
+    TEST(attributes_that_cannot_be_stored_are_set_aside),
     TEST(a_layer_is_laid_over_a_root),
     TEST(a_file_travels_while_it_grows),
     TEST(room_is_reserved_once),
