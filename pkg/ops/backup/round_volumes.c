@@ -13,6 +13,7 @@
 #include "backup/volumes_plan.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "cgroup/file_leases.h"
 #include "cgroup/pod_freeze.h"
 #include "client/kube.h"
 #include "codec/json.h"
@@ -178,6 +179,12 @@ static int too_slow(const struct group *g, struct err *err)
         FROZEN_MAX_S, json_str_or_empty(claim, "namespace"), json_str_or_empty(claim, "name"));
 }
 
+static int freeze(struct round *r, const struct group *g, const json_t *pods, json_t **held, struct err *err)
+{
+    return (json_array_size(g->directories) ? pod_freeze_without_leases : pod_freeze)(r->setup->data_dir,
+                                                                                      pods, held, err);
+}
+
 /* pods NULL: it only tries whether the directories can be read in time. */
 static int copy_frozen(struct round *r, struct group *g, const json_t *pods, struct err *err)
 {
@@ -185,7 +192,7 @@ static int copy_frozen(struct round *r, struct group *g, const json_t *pods, str
     struct repository vault = *r->chunks.vault;
     vault.on_access = NULL; /* it may wait for another node */
     json_t *held = NULL;
-    int rc = pods ? prepare_snapshots(g, err) ?: pod_freeze(r->setup->data_dir, pods, &held, err) ?: take_snapshots(g, err) : 0;
+    int rc = pods ? prepare_snapshots(g, err) ?: freeze(r, g, pods, &held, err) ?: take_snapshots(g, err) : 0;
     int64_t time_us = clock_wall_us();
     struct chunks to = {&vault, r->chunks.stored, &spool, clock_mono_us() + FROZEN_MAX_S * INT64_C(1000000)};
     rc = rc ?: copy_directories(&to, g, err);

@@ -26,7 +26,7 @@ static bool is_gone(void)
     return errno == ENOENT || errno == ENODEV;
 }
 
-static int list_cgroup(const char *cgroup, json_t **pids, struct err *err)
+int processes_list_cgroup(const char *cgroup, json_t **pids, struct err *err)
 {
     mem_auto char *path = mem_printf("%s%s/cgroup.procs", pod_freezer_mount(), cgroup);
     buf_auto struct buf text = BUF_INIT;
@@ -42,14 +42,14 @@ static int list_cgroup(const char *cgroup, json_t **pids, struct err *err)
 int processes_list(const json_t *pod, const char *id, json_t **pids, struct err *err)
 {
     mem_auto char *cgroup = processes_cgroup(pod, id);
-    return list_cgroup(cgroup, pids, err);
+    return processes_list_cgroup(cgroup, pids, err);
 }
 
 bool processes_signal_cgroup(const char *cgroup, int signal)
 {
     json_auto_t *pids = NULL;
     struct err err;
-    list_cgroup(cgroup, &pids, &err);
+    processes_list_cgroup(cgroup, &pids, &err);
     for (size_t i = 0; i < json_array_size(pids); i++)
         kill((pid_t)json_integer_value(json_array_get(pids, i)), signal);
     return json_array_size(pids) > 0;

@@ -13,6 +13,7 @@
 
 /* *pids: numbers; the caller's, also after a failure. */
 int processes_list(const json_t *pod, const char *id, json_t **pids, struct err *err);
+int processes_list_cgroup(const char *cgroup, json_t **pids, struct err *err);
 int processes_signal(const json_t *pod, const char *id, int signal, struct err *err);
 
 /* For a process that has no pod object: the container's cgroup, which the caller frees, and a signal to all

@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "cgroup/file_leases.h"
 #include "cgroup/pod_freeze.h"
 #include "object/storage_source.h"
 #include "replication/copy_internal.h"
@@ -251,7 +252,7 @@ static int freeze(struct copying *c, struct err *err)
         rc = for_each(c, false, flush, err);
     rc = rc ?: for_each(c, false, prepare_snapshot, err);
     int64_t began_us = clock_mono_us();
-    rc = rc ?: pod_freeze(c->keep->data_dir, pods, &held, err);
+    rc = rc ?: (c->directories ? pod_freeze_without_leases : pod_freeze)(c->keep->data_dir, pods, &held, err);
     int64_t still_since_us = clock_wall_us();
     rc = rc ?: for_each(c, false, take_snapshot, err);
     rc =

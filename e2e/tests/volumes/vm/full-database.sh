@@ -12,12 +12,17 @@ drbd_begin "$ROOT/build/images/apps/postgres.tar"
 SIZE=${CLAIM_MIB}Mi database_begin
 settle
 
+# The WAL has to fit beside the table. max_wal_size is a soft limit, and a scan logs each page whose hint bits it sets.
+for setting in "wal_compression = lz4" "max_wal_size = '32MB'"; do sql "alter system set $setting"; done
+sql "select pg_reload_conf()"
+
 # A page has four rows and space for a fifth, so that updates do not make the table grow.
 rows=$((CLAIM_MIB * 128 * 4 * 8 / 10)) batch=4096
 sql "create table wide (id int primary key, version int, filler char(1500)) with (fillfactor = 80);
     alter table wide alter filler set storage plain"
 for ((first = 0; first < rows; first += batch)); do
-    sql "insert into wide select i, 0, md5(i::text) from generate_series($first + 1, $first + $batch) i"
+    sql "begin; insert into wide select i, 0, md5(i::text) from generate_series($first + 1, $first + $batch) i;
+        commit; select sum(version) from wide where ctid >= '($((first / 4)),0)'" >/dev/null
 done
 check_equal "$(sql "select pg_relation_size('wide') >= $CLAIM_MIB * 1048576::bigint * 8 / 10")" t
 
@@ -28,7 +33,7 @@ while pid_running $load; do
     next=$((SECONDS + BACKUP_EVERY_S))
     updates=$(SQL_LIMIT=$PATIENCE sql "select sum(version) from wide")
     "$KATENA" backup now --data-dir "$(net_dir 1)"
-    echo "a backup after $updates updates; free: $(in_db 1 "stat -f -c '%a of %b blocks' /data")"
+    echo "a backup after $updates updates; $(in_db 1 "stat -f -c '%a of %b blocks are free' /data")"
     while ((SECONDS < next)) && pid_running $load; do sleep 1; done
 done
 wait $load
