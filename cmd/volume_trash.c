@@ -3,15 +3,14 @@
 #include "progress.h"
 #include "volume.h"
 
-#include "base/fingerprint.h"
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "replication/retained_plan.h"
 
 #include <string.h>
 
 #define TRASH_PATH "/katena/v1/trash"
-#define SUFFIX_DIGITS 6
 
 static void add_argument(struct buf *path, const char *name, const char *value)
 {
@@ -216,10 +215,7 @@ static int create_claim(struct remote *remote, const json_t *entry, const char *
 static int claim_for_entry(struct remote *remote, const json_t *entry, const char *name, json_t **claim,
                            struct err *err)
 {
-    const char *volume = json_str_or_empty(entry, "volume");
-    char digits[FINGERPRINT_MAX];
-    fingerprint(digits, volume, strlen(volume));
-    mem_auto char *beside = mem_printf("%.230s-restored-%.*s", name, SUFFIX_DIGITS, digits);
+    mem_auto char *beside = retained_name_beside(name, "-restored-", json_str_or_empty(entry, "volume"));
     if (create_claim(remote, entry, name, NULL, claim, err) ||
         (!*claim && create_claim(remote, entry, beside, name, claim, err)))
         return err->code;

@@ -12,6 +12,7 @@
 
 #define POLICY "persistentVolumeReclaimPolicy"
 #define INFIX "-left-"
+#define STEM_MAX 230
 #define SUFFIX_DIGITS 6
 
 bool retained_is(const json_t *volume)
@@ -120,12 +121,21 @@ bool retained_may_claim(const json_t *volume, const json_t *namespace)
     return uid ? !strcmp(uid, kube_uid(namespace)) : kube_created(namespace) <= kube_time(existed);
 }
 
+/* A hyphen may not follow a dot. */
+char *retained_name_beside(const char *claim, const char *infix, const char *volume)
+{
+    char digits[FINGERPRINT_MAX];
+    size_t len = strnlen(claim, STEM_MAX);
+    fingerprint(digits, volume, strlen(volume));
+    len -= len && claim[len - 1] == '.';
+    return mem_printf("%.*s%s%.*s", (int)len, claim, infix, SUFFIX_DIGITS, digits);
+}
+
 static json_t *own_claim_name(const json_t *volume)
 {
     json_auto_t *record = retained_record(volume);
-    char digits[FINGERPRINT_MAX];
-    fingerprint(digits, kube_name(volume), strlen(kube_name(volume)));
-    return json_sprintf("%.230s" INFIX "%.*s", json_str_or_empty(record, "claim"), SUFFIX_DIGITS, digits);
+    mem_auto char *name = retained_name_beside(json_str_or_empty(record, "claim"), INFIX, kube_name(volume));
+    return json_string(name);
 }
 
 json_t *retained_claim(const json_t *volume, const char *name)

@@ -68,4 +68,8 @@ const char *retained_explanation(const json_t *record);
 /* ERR_INVALID: the volume's directory cannot be moved or exchanged. */
 int retained_check_movable(const json_t *volume, struct err *err);
 
+/* A valid name for the claim of a volume whose own claim's name is taken; the caller's. infix begins with a
+ * hyphen. */
+char *retained_name_beside(const char *claim, const char *infix, const char *volume);
+
 #endif

@@ -364,6 +364,14 @@ static void a_retained_replica_keeps_its_tenant_and_policy(void **state)
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
+static void a_long_name_is_not_shortened_to_a_dot(void **state)
+{
+    (void)state;
+    mem_auto char *claim = mem_printf("%0229d.example", 7),
+                  *name = retained_name_beside(claim, "-left-", "pv");
+    assert_ptr_equal(strstr(name, "7-left-"), name + 228);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_second_copy_adds_what_has_changed),
     TEST(only_the_pods_from_before_are_left_behind),
@@ -381,5 +389,6 @@ static const struct CMUnitTest tests[] = {
     TEST(an_older_copy_counts_until_there_are_enough),
     cmocka_unit_test(bad_parameters_are_refused),
     cmocka_unit_test(a_retained_replica_keeps_its_tenant_and_policy),
+    cmocka_unit_test(a_long_name_is_not_shortened_to_a_dot),
 };
 UNIT_MAIN(tests)
