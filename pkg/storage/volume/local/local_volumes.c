@@ -166,6 +166,27 @@ static int create(struct local_volumes *l, const json_t *volume, struct err *err
     return rc;
 }
 
+static void report_unmet_parameters(struct local_volumes *l, const json_t *claim, const json_t *class,
+                                    const json_t *volume)
+{
+    if (!kube_annotation(volume, STORAGE_LIMITED_BY) && !storage_is_shared(volume) &&
+        strcmp(local_volume_limit(class), LOCAL_LIMIT_IF_POSSIBLE) == 0)
+        event_record_kind(
+            l->events, "v1", "PersistentVolumeClaim", claim, EVENT_NORMAL, "SizeNotEnforced",
+            "The size of the claim is not enforced: the file system on node %s has no quotas. A StorageClass "
+            "with the parameter sizeLimit: Always enforces sizes on any file system",
+            l->node);
+    const char *why = local_volume_wants_cow(volume) ? cow_why_no_snapshots(local_volume_path(volume)) : NULL;
+    if (why)
+        event_record_kind(l->events, "v1", "PersistentVolumeClaim", claim, EVENT_WARNING, "NotCopyOnWrite",
+                          "The pods are frozen while the volume is copied on node %s. %s", l->node, why);
+    if (json_array_size(json_at(class, "mountOptions")))
+        event_record_kind(
+            l->events, "v1", "PersistentVolumeClaim", claim, EVENT_WARNING, "MountOptionsIgnored",
+            "The mountOptions of the StorageClass %s have no effect with a built-in provisioner",
+            kube_name(class));
+}
+
 /* The directory comes first: a volume always leads to one. Whoever runs in the pod may write to it. */
 static int make(struct local_volumes *l, const json_t *claim, const json_t *class, json_t *volume,
                 struct err *err)
@@ -186,17 +207,7 @@ static int make(struct local_volumes *l, const json_t *claim, const json_t *clas
     }
     event_record_kind(l->events, "v1", "PersistentVolumeClaim", claim, EVENT_NORMAL, "ProvisioningSucceeded",
                       "Successfully provisioned volume %s", kube_name(volume));
-    if (!kube_annotation(volume, STORAGE_LIMITED_BY) && !storage_is_shared(volume) &&
-        strcmp(local_volume_limit(class), LOCAL_LIMIT_IF_POSSIBLE) == 0)
-        event_record_kind(
-            l->events, "v1", "PersistentVolumeClaim", claim, EVENT_NORMAL, "SizeNotEnforced",
-            "The size of the claim is not enforced: the file system on node %s has no quotas. A StorageClass "
-            "with the parameter sizeLimit: Always enforces sizes on any file system",
-            l->node);
-    const char *why = local_volume_wants_cow(volume) ? cow_why_no_snapshots(local_volume_path(volume)) : NULL;
-    if (why)
-        event_record_kind(l->events, "v1", "PersistentVolumeClaim", claim, EVENT_WARNING, "NotCopyOnWrite",
-                          "The pods are frozen while the volume is copied on node %s. %s", l->node, why);
+    report_unmet_parameters(l, claim, class, volume);
     return check_claim(l, claim, volume, err);
 }
 
