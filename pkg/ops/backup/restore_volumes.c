@@ -7,6 +7,7 @@
 #include "backup/copy.h"
 #include "base/mem.h"
 #include "base/printable.h"
+#include "base/rand.h"
 #include "base/timefmt.h"
 #include "base/tree_remove.h"
 #include "client/kube.h"
@@ -20,12 +21,34 @@
 #include "volume/volume.h"
 
 #include <dirent.h>
+#include <fcntl.h>
+#include <unistd.h>
 
 /* The other volumes would fail too, and repeating the restore later brings them all. */
 static bool is_about_target(int rc)
 {
     return rc == ERR_UNAVAILABLE || rc == ERR_TIMEOUT || rc == ERR_FORBIDDEN || rc == ERR_UNAUTHORIZED ||
            rc == ERR_TOO_MANY;
+}
+
+/* The volume's path is only a link, so whoever has moved that away has left the image under the volume's
+ * name. */
+static int set_image_aside(const struct restore *r, const json_t *volume, struct err *err)
+{
+    char suffix[7];
+    mem_auto char *image = size_limit_image_file(volume);
+    if (!image || access(image, F_OK) != 0 ||
+        faccessat(AT_FDCWD, local_volume_path(volume), F_OK, AT_SYMLINK_NOFOLLOW) == 0)
+        return 0;
+    rand_suffix(suffix, sizeof(suffix) - 1);
+    mem_auto char *aside = mem_printf("%s.before-restore-%s", image, suffix);
+    if (size_limit_shrink(volume, err))
+        return err->code;
+    if (renameat2(AT_FDCWD, image, AT_FDCWD, aside, RENAME_NOREPLACE) != 0)
+        return err_set_errno(err, "cannot move %s aside", image);
+    fprintf(r->report, "the previous image of %s is now %s: read it with `mount -o loop`, or remove it\n",
+            local_volume_path(volume), aside);
+    return 0;
 }
 
 static int make_volume(json_t *volume, struct err *err)
@@ -99,7 +122,7 @@ static int bring_volume(struct restore *r, json_t *volume, const json_t *copy, s
     const json_t *claim = json_at(volume, "spec", "claimRef");
     char time[TIMEFMT_MAX];
     struct err why;
-    if (make_volume(volume, &why))
+    if (set_image_aside(r, volume, &why) || make_volume(volume, &why))
         return leave_out(r, volume, &why, err);
     int rc = fill_volume(r, volume, copy, &why);
     if (rc)
