@@ -45,6 +45,9 @@ typedef struct server_result server_run_fn(struct server_arguments *arguments);
  * The caller has no threads, and has blocked the signals, which are passed on. */
 struct server_result server_supervise(struct server_arguments *arguments, const sigset_t *signals,
                                       server_run_fn *run_node);
+/* From run_node. Otherwise the supervisor, if there is one, would carry the reload out after the next crash.
+ */
+void server_report_refused_reload(const struct server_arguments *arguments);
 
 /* server.c. Reads the options as a node would, and has them used. Returns the exit status. */
 int server_with_options(int argc, char **argv, int (*use)(const struct node_options *options));

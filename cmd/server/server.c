@@ -97,8 +97,10 @@ static struct ending await_end(struct node *node, const struct server_arguments 
         struct ending end = {.outcome = caught ? node_outcome(node) : NODE_AGAIN, .at_once = !caught};
         if (caught == SIGUSR2 && end.outcome == NODE_RUNS) {
             end.next = find_next(node, arguments);
-            if (end.next == SERVER_NEXT_NONE)
+            if (end.next == SERVER_NEXT_NONE) {
+                server_report_refused_reload(arguments);
                 continue;
+            }
         }
         if (end.outcome == NODE_RUNS)
             log_info("server", "%s: stopping", end.next ? "reload requested" : strsignal(caught));

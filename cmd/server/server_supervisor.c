@@ -39,6 +39,7 @@
  */
 #define SIGNAL_STOP SIGRTMIN
 #define SIGNAL_HALT_PODS (SIGRTMIN + 1)
+#define SIGNAL_RELOAD_REFUSED (SIGRTMIN + 2) /* from the control plane */
 
 struct child {
     const char *what;
@@ -281,9 +282,17 @@ static void take_turn(struct supervisor *s)
                                   &(struct timespec){wait_us / SECOND_US, wait_us % SECOND_US * 1000});
         if (number == SIGCHLD)
             reap(s);
+        else if (number == SIGNAL_RELOAD_REFUSED)
+            s->signal = s->signal == SIGUSR2 ? 0 : s->signal;
         else if (number > 0)
             on_signal(s, number);
     }
+}
+
+void server_report_refused_reload(const struct server_arguments *arguments)
+{
+    if (arguments->node.kubelet_process)
+        kill(getppid(), SIGNAL_RELOAD_REFUSED);
 }
 
 struct server_result server_supervise(struct server_arguments *arguments, const sigset_t *signals,
@@ -303,6 +312,7 @@ struct server_result server_supervise(struct server_arguments *arguments, const 
     clock_share();
     signal(SIGCHLD, SIG_DFL);
     sigaddset(&s.signals, SIGCHLD);
+    sigaddset(&s.signals, SIGNAL_RELOAD_REFUSED);
     sigprocmask(SIG_BLOCK, &s.signals, &before);
     s.mask_of_children = before;
     sigaddset(&s.mask_of_children, SIGNAL_STOP);
@@ -311,6 +321,8 @@ struct server_result server_supervise(struct server_arguments *arguments, const 
     while (!s.done || s.kubelet.pid)
         take_turn(&s);
     watchdog_release();
+    signal(SIGNAL_RELOAD_REFUSED, SIG_IGN); /* which discards one that is pending */
+    signal(SIGNAL_RELOAD_REFUSED, SIG_DFL);
     sigprocmask(SIG_SETMASK, &before, NULL);
     return s.result;
 }
