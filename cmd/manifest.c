@@ -12,8 +12,11 @@
 #include "codec/json.h"
 #include "manifest/manifest.h"
 #include "manifest/plan.h"
+#include "pack/flow.h"
 
+#include <fcntl.h>
 #include <stdio.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 
 const struct help manifest_help = {
@@ -153,6 +156,14 @@ static const char *name_in(const char *folder, const char *file)
     return !*file || *file == '/' || *file == '.' || strstr(file, "/.") ? NULL : file;
 }
 
+/* The node may have read the file before it was renamed, and would create objects after the search. */
+static void await_running_pass(const char *folder)
+{
+    flow_auto_fd int lock = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (lock >= 0)
+        flock(lock, LOCK_EX);
+}
+
 static int delete_file(struct remote *remote, const void *arguments, const char *word, struct err *err)
 {
     const struct manifest_arguments *a = arguments;
@@ -170,6 +181,8 @@ static int delete_file(struct remote *remote, const void *arguments, const char 
     bool there = stat(path, &st) == 0 && S_ISREG(st.st_mode);
     if (there && !a->dry_run && rename(path, aside) != 0)
         return err_set_errno(err, "cannot rename %s", path);
+    if (!a->dry_run)
+        await_running_pass(folder);
     json_auto_t *result = json_pack("{sb s[]}", "dryRun", a->dry_run, "items");
     struct search s = {.remote = remote, .found = found, .deleted = json_at(result, "items")};
     fingerprint(s.label, name, strlen(name));

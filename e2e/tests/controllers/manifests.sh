@@ -166,3 +166,10 @@ check_fails "specify a file in" mkatena 1 manifest delete ../node.json
 check_equal "$(mkatena 1 manifest delete "$one/more/shop.yml" | xargs)" \
     "Secret shop/key deleted Service shop/web deleted Namespace shop deleted"
 check_equal "$(ls "$one/more")" shop.yml.deleted
+
+echo "a file is deleted while it is being applied"
+mk 1 create namespace bulk
+printf -- '---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: m%s, namespace: bulk, labels: {a: b}}}\n' {1..400} >"$one/bulk.yaml"
+wait_for 60 mk 1 -n bulk get configmap m1
+check_equal "$(mkatena 1 manifest delete bulk.yaml | wc -l)" 400
+check_no_output mk 1 -n bulk get configmaps -l a=b -o name

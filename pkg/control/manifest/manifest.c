@@ -20,9 +20,12 @@
 #include "codec/json.h"
 #include "manifest/directory.h"
 #include "manifest/plan.h"
+#include "pack/flow.h"
 #include "quarantine/quarantine.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <sys/file.h>
 #include <sys/inotify.h>
 #include <sys/param.h>
 #include <unistd.h>
@@ -408,6 +411,9 @@ static bool walk(struct manifests *m)
     m->files_before = before;
     m->indexes = indexes;
     m->again = false;
+    flow_auto_fd int lock = open(m->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (lock >= 0) /* a command that holds it has renamed its file already */
+        flock(lock, LOCK_SH | LOCK_NB);
     manifest_walk(m->dir, visit, m);
     json_object_foreach(before, name, file)
     {

@@ -8,6 +8,7 @@
 #include "blob/peer_rpc.h"
 #include "client/client.h"
 
+/* The node holds a shared flock on it while it applies files. */
 #define MANIFEST_FOLDER "manifests"
 
 struct manifests;
