@@ -64,22 +64,13 @@ static void note_version(struct api_server *server, json_t *record, const struct
         json_object_set_new(json_object_ensure(record, "scheduled"), time, json_true());
 }
 
-static bool precedes_fork(struct blockstore *store, const uint8_t id[TX_ID_SIZE], uint64_t fork_rv)
-{
-    struct block_header header;
-    uint64_t height;
-    uint32_t index;
-    return !blockstore_height_of_tx(store, id, &height, &index, NULL) &&
-           !blockstore_header_at(store, height, &header, NULL) && block_head_rv(&header) <= fork_rv;
-}
-
 /* Notes the version that a transaction made, and sets id to the one before. False: there is no more to read.
  */
 static bool read_version(struct api_server *server, json_t *record, const struct resource_key *key,
                          uint64_t fork_rv, uint8_t id[TX_ID_SIZE])
 {
     struct tx *tx;
-    if (precedes_fork(ledger_store(server->ledger), id, fork_rv) || orphan_tx_read(server, id, &tx))
+    if (orphan_precedes_fork(server, id, fork_rv) || orphan_tx_read(server, id, &tx))
         return false;
     const struct tx_input *input = tx->pruned ? NULL : orphan_direct_input(tx, key);
     for (size_t i = 0; i < tx->output_count && !tx->pruned; i++) {

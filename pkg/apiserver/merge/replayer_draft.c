@@ -204,6 +204,17 @@ json_t *orphan_read_object(struct api_server *server, const struct resource_key 
     return object;
 }
 
+void orphan_version(struct api_server *server, const struct resource_key *key, uint8_t out[TX_ID_SIZE])
+{
+    const struct state_store_ops *ops = ledger_store_ops(server->ledger);
+    struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(server->ledger));
+    struct state_object state;
+    if (!orphan_state(server, snapshot, key, &state))
+        memset(state.tx_id, 0, TX_ID_SIZE);
+    memcpy(out, state.tx_id, TX_ID_SIZE);
+    ops->snapshot_end(snapshot);
+}
+
 bool orphan_exists(struct api_server *server, const struct resource_key *key, const char *uid)
 {
     const struct state_store_ops *ops = ledger_store_ops(server->ledger);

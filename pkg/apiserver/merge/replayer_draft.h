@@ -69,6 +69,8 @@ bool orphan_state(struct api_server *server, struct state_snapshot *snapshot, co
                   struct state_object *out);
 /* The caller's; NULL: there is none. */
 json_t *orphan_read_object(struct api_server *server, const struct resource_key *key);
+/* The transaction that wrote an object last; zeros: there is no such object. */
+void orphan_version(struct api_server *server, const struct resource_key *key, uint8_t out[TX_ID_SIZE]);
 /* Whether the object of this name has this uid. */
 bool orphan_exists(struct api_server *server, const struct resource_key *key, const char *uid);
 /* Whether the open draft changes an object. */

@@ -4,6 +4,7 @@
  */
 #include "merge/replayer_internal.h"
 
+#include "base/clock.h"
 #include "base/hex.h"
 #include "base/mem.h"
 #include "blockstore/blockstore.h"
@@ -144,4 +145,46 @@ struct tx *orphan_removal(struct api_server *server, const struct resource_key *
     add_current_input(server, tx, key);
     tx_add_output(tx, &(struct tx_output){.op = TX_OUTPUT_DELETE, .key = *key, .uid = uid});
     return tx;
+}
+
+struct tx *orphan_server_write(struct api_server *server, enum api_verb verb,
+                               const struct state_object *state, json_t *live, json_t *object)
+{
+    static const char *const groups[] = {"system:masters"};
+    kind_set_auto const struct kind_set *kinds = kinds_now(server->kinds);
+    const struct schema_kind *kind = kind_set_by_resource(kinds, state->key.group, NULL, state->key.resource);
+    if (!kind)
+        return NULL;
+    struct api_request request = {
+        .user = {.name = ORPHAN_API_SERVER, .uid = "", .groups = groups, .group_count = 1},
+        .verb = verb,
+        .subresource = "",
+        .namespace = "",
+        .name = ""};
+    struct api_call call = {.server = server,
+                            .request = &request,
+                            .kinds = kinds,
+                            .kind = kind,
+                            .now_us = clock_wall_us(),
+                            .has_live = true,
+                            .live_state = *state,
+                            .live = json_incref(live)};
+    const struct call_write write = {
+        .verb = verb == API_DELETE ? "delete" : "update", .subresource = "", .object = object};
+    struct tx *tx = commit_begin(&call, &write);
+    if (commit_add(&call, &write, tx)) {
+        tx_free(tx);
+        tx = NULL;
+    }
+    call_clear(&call);
+    return tx;
+}
+
+int orphan_submit(struct api_server *server, struct tx *tx, struct err *err)
+{
+    int rc = ledger_encode(server->ledger, tx, err);
+    if (!rc)
+        return ledger_submit_wait(server->ledger, tx, NULL, err);
+    tx_free(tx);
+    return rc;
 }

@@ -60,6 +60,10 @@ const char *orphan_subresource(const struct tx *tx);
 json_t *orphan_content(struct api_server *server, const struct tx_output *output);
 void orphan_part_open(struct api_server *server, struct orphan_part *part, const struct tx *tx, size_t index);
 void orphan_part_close(struct orphan_part *part);
+/* Opens what the transaction with this id wrote to an object. The caller closes the part, and then frees the
+ * transaction that is returned. NULL: it cannot be read, and the part is not open. */
+struct tx *orphan_part_read(struct api_server *server, struct orphan_part *part, const uint8_t id[TX_ID_SIZE],
+                            const struct resource_key *key);
 /* The caller's; NULL: it has none. */
 json_t *orphan_intent(const struct tx *tx);
 
@@ -86,6 +90,12 @@ bool orphan_can_be_copied(const struct tx *tx);
 struct tx *orphan_copy(struct api_server *server, const struct tx *from);
 struct tx *orphan_removal(struct api_server *server, const struct resource_key *key, const char *uid,
                           const struct tx *by);
+/* A transaction, not encoded yet, by which the API server replaces live, the content of state, with object.
+ * verb is API_UPDATE or API_DELETE. NULL: that write is not possible. */
+struct tx *orphan_server_write(struct api_server *server, enum api_verb verb,
+                               const struct state_object *state, json_t *live, json_t *object);
+/* Takes one that is not encoded yet, and waits until it is in a block or refused. */
+int orphan_submit(struct api_server *server, struct tx *tx, struct err *err);
 
 /* Facts in the intent. in_order: the earlier orphans of its object were decided before it. transient: it
  * removes what its own branch had created. cause: of what is no rebased form, the orphan for which it was
@@ -101,6 +111,9 @@ void orphan_set_cause(struct tx *tx, const uint8_t id[TX_ID_SIZE]);
 
 /* Whether it creates an object whose name another one has, which is being deleted. */
 bool orphan_name_is_held(struct api_server *server, const struct tx *tx);
+/* Whether an object has a finalizer that the prevailing branch has added since fork_rv. The abandoned branch
+ * cannot have done its work, so the object keeps its name. */
+bool orphan_has_new_finalizer(struct api_server *server, const struct resource_key *key, uint64_t fork_rv);
 /* Adds the removal of the object that has the name of the one that a transaction creates. */
 void orphan_draft_removal(struct api_server *server, struct draft *draft, const struct tx *creation);
 /* Removes it now, through an empty draft; a namespace or a definition after all that is in it.
@@ -160,6 +173,8 @@ struct orphan_past {
     struct tx *tx; /* the rebased form; NULL when its body is pruned */
 };
 
+/* Whether the chain had a transaction at fork_rv. */
+bool orphan_precedes_fork(struct api_server *server, const uint8_t id[TX_ID_SIZE], uint64_t fork_rv);
 /* ERR_NOT_FOUND: in none. */
 int orphan_past_find(struct api_server *server, const struct tx *tx, struct orphan_past *out,
                      struct err *err);

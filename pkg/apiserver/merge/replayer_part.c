@@ -151,3 +151,19 @@ void orphan_part_close(struct orphan_part *part)
     json_decref(part->orphan);
     kind_set_release(part->kinds);
 }
+
+struct tx *orphan_part_read(struct api_server *server, struct orphan_part *part, const uint8_t id[TX_ID_SIZE],
+                            const struct resource_key *key)
+{
+    struct tx *tx;
+    if (orphan_tx_read(server, id, &tx))
+        return NULL;
+    for (size_t i = 0; i < tx->output_count && !tx->pruned; i++) {
+        if (!key_compare(&tx->outputs[i].key, key)) {
+            orphan_part_open(server, part, tx, i);
+            return tx;
+        }
+    }
+    tx_free(tx);
+    return NULL;
+}

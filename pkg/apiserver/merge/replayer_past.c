@@ -16,6 +16,16 @@ static bool in_chain(struct blockstore *store, const uint8_t id[TX_ID_SIZE])
     return !blockstore_height_of_tx(store, id, &height, &index, NULL);
 }
 
+bool orphan_precedes_fork(struct api_server *server, const uint8_t id[TX_ID_SIZE], uint64_t fork_rv)
+{
+    struct blockstore *store = ledger_store(server->ledger);
+    struct block_header header;
+    uint64_t height;
+    uint32_t index;
+    return !blockstore_height_of_tx(store, id, &height, &index, NULL) &&
+           !blockstore_header_at(store, height, &header, NULL) && block_head_rv(&header) <= fork_rv;
+}
+
 /* The transaction that names this one as its original. */
 static int read_rebased(struct api_server *server, const uint8_t id[TX_ID_SIZE], struct orphan_past *out,
                         struct err *err)

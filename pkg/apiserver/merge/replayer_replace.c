@@ -16,6 +16,7 @@
 #include "state/contents.h"
 
 #define IDLE_ROUNDS_MAX 4 /* in which nothing could be deleted */
+#define VERSIONS_MAX 4096 /* that are read back; beyond them a finalizer counts as new */
 
 struct clearing {
     struct api_server *server;
@@ -34,6 +35,65 @@ bool orphan_name_is_held(struct api_server *server, const struct tx *tx)
         return false;
     json_auto_t *current = orphan_read_object(server, &output->key);
     return kube_deleting(current) && strcmp(kube_uid(current), output->uid) != 0;
+}
+
+/* What a deletion adds, such as foregroundDeletion, asks only for the cascade. */
+static bool adds_finalizer(const struct orphan_part *part, const json_t *finalizers)
+{
+    for (size_t i = 0; part->verb != REPLAY_DELETE && i < json_array_size(finalizers); i++) {
+        const char *name = json_or_empty_(json_array_get(finalizers, i));
+        if (kube_has_finalizer(part->orphan, name) && !kube_has_finalizer(part->base, name))
+            return true;
+    }
+    return false;
+}
+
+/* Whether a part is the replay of a deletion that did not know one of the finalizers. This does not depend on
+ * the fork's position, which is only estimated after a restart. */
+static bool deletes_unaware(struct api_server *server, const struct orphan_part *part,
+                            const json_t *finalizers)
+{
+    struct orphan_part original;
+    bool marks = part->verb == REPLAY_DELETE && !kube_deleting(part->base), unaware = false;
+    struct tx *tx =
+        marks ? orphan_part_read(server, &original, orphan_root(part->tx), &part->output->key) : NULL;
+    if (!tx)
+        return false;
+    for (size_t i = 0; i < json_array_size(finalizers); i++) {
+        const char *name = json_or_empty_(json_array_get(finalizers, i));
+        unaware |= !kube_has_finalizer(original.base, name) && !kube_has_finalizer(original.orphan, name);
+    }
+    orphan_part_close(&original);
+    tx_free(tx);
+    return unaware;
+}
+
+bool orphan_has_new_finalizer(struct api_server *server, const struct resource_key *key, uint64_t fork_rv)
+{
+    json_auto_t *current = orphan_read_object(server, key);
+    const json_t *finalizers = json_at(current, "metadata", "finalizers");
+    uint8_t id[TX_ID_SIZE];
+    if (!json_array_size(finalizers))
+        return false;
+    orphan_version(server, key, id);
+    for (int i = 0; i < VERSIONS_MAX; i++) {
+        struct orphan_part part;
+        struct tx *tx =
+            orphan_precedes_fork(server, id, fork_rv) ? NULL : orphan_part_read(server, &part, id, key);
+        if (!tx)
+            return false;
+        const struct tx_input *input = orphan_direct_input(tx, key);
+        bool found = orphan_came_back(server, tx) ? deletes_unaware(server, &part, finalizers)
+                                                  : adds_finalizer(&part, finalizers);
+        bool is_first = !input;
+        if (input)
+            memcpy(id, input->tx_id, TX_ID_SIZE);
+        orphan_part_close(&part);
+        tx_free(tx);
+        if (found || is_first)
+            return found;
+    }
+    return true;
 }
 
 /* If its block is abandoned too, it has to be replayed before the creation again. */
@@ -105,35 +165,6 @@ static void tell_loss(struct clearing *c, const struct state_object *state)
         orphan_tell_lost(c->server, c->conflicts, state->tx_id, &state->key, ORPHAN_LOST_DEFINITION);
 }
 
-static struct tx *marking(struct api_server *server, const struct kind_set *kinds,
-                          const struct schema_kind *kind, const struct state_object *state, json_t *live,
-                          json_t *marked)
-{
-    static const char *const groups[] = {"system:masters"};
-    struct api_request request = {
-        .user = {.name = ORPHAN_API_SERVER, .uid = "", .groups = groups, .group_count = 1},
-        .verb = API_DELETE,
-        .subresource = "",
-        .namespace = "",
-        .name = ""};
-    struct api_call call = {.server = server,
-                            .request = &request,
-                            .kinds = kinds,
-                            .kind = kind,
-                            .now_us = clock_wall_us(),
-                            .has_live = true,
-                            .live_state = *state,
-                            .live = json_incref(live)};
-    const struct call_write write = {.verb = "delete", .subresource = "", .object = marked};
-    struct tx *tx = commit_begin(&call, &write);
-    if (commit_add(&call, &write, tx)) {
-        tx_free(tx);
-        tx = NULL;
-    }
-    call_clear(&call);
-    return tx;
-}
-
 /* What has finalizers is only marked, so that their owners can do their part. */
 static void draft_deletion(struct clearing *c, const struct state_object *state)
 {
@@ -142,9 +173,10 @@ static void draft_deletion(struct clearing *c, const struct state_object *state)
     const struct schema_kind *kind = kind_set_by_resource(kinds, state->key.group, NULL, state->key.resource);
     json_auto_t *live = kind ? object_parse(c->server, state, NULL) : NULL, *marked = NULL;
     enum deletion outcome = live ? deletion_decide(kind, live, &now, clock_wall_us(), &marked) : DELETION_NOW;
-    struct tx *tx = outcome == DELETION_NOW    ? orphan_removal(c->server, &state->key, state->uid, NULL)
-                    : outcome == DELETION_MARK ? marking(c->server, kinds, kind, state, live, marked)
-                                               : NULL;
+    struct tx *tx = outcome == DELETION_NOW ? orphan_removal(c->server, &state->key, state->uid, NULL)
+                    : outcome == DELETION_MARK
+                        ? orphan_server_write(c->server, API_DELETE, state, live, marked)
+                        : NULL;
     if (!tx)
         return;
     make_way_for(tx, c->creation);
@@ -185,7 +217,8 @@ int orphan_free_name(struct api_server *server, struct orphan_conflicts *conflic
     struct clearing c = {server, conflicts, draft, creation, fork_rv, NULL, NULL};
     enum merge_class class = merge_class_of(&creation->outputs[0].key);
     json_auto_t *intent = orphan_intent(creation);
-    if (orphan_revoked(server, conflicts, creation, intent, fork_rv))
+    if (orphan_revoked(server, conflicts, creation, intent, fork_rv) ||
+        orphan_has_new_finalizer(server, &creation->outputs[0].key, fork_rv))
         return ERR_CONFLICT;
     /* What goes with a namespace was noted with its deletion. Nobody could find it after a crash. */
     if (class == MERGE_DEFINITION)

@@ -11,8 +11,10 @@
 #include "client/kube.h"
 #include "kind/custom/custom.h"
 #include "merge/replayer_batch.h"
+#include "merge/replayer_custom.h"
 #include "merge/replayer_draft.h"
 #include "merge/replayer_eviction.h"
+#include "merge/replayer_generation.h"
 #include "merge/replayer_lease.h"
 #include "merge/replayer_lock.h"
 #include "merge/replayer_owner.h"
@@ -257,6 +259,12 @@ static void decide(struct orphan_attempt *a, struct outcome *o)
         lose(o, "the other side has stored the object in another version");
         return;
     }
+    if (o->part.verb == REPLAY_CREATE && kube_deleting(o->current) &&
+        strcmp(kube_uid(o->current), o->part.output->uid) != 0 &&
+        orphan_has_new_finalizer(a->server, &o->part.output->key, a->fork_rv)) {
+        lose(o, "the previous object of this name waits for a finalizer that the other side has added");
+        return;
+    }
     decide_against(a, o, a->call.live_state.tx_id, true);
     if (o->decision.outcome == REPLAY_LOST)
         lost(o, o->decision.reason);
@@ -273,8 +281,8 @@ static bool is_valid(struct orphan_attempt *a, struct outcome *o, const json_t *
     struct field_errors errors = {0};
     if (o->part.verb == REPLAY_DELETE || o->part.policy == ORPHAN_BIND)
         return true;
-    if (o->part.kind->custom) /* what was answered stays, whatever the schema has become */
-        check_metadata_update(&errors, object, o->current ? o->current : object);
+    if (o->part.kind->custom)
+        orphan_custom_validate(&errors, &o->part, object, o->current);
     else if (!strcmp(subresource, "status") || kind_part(o->part.kind, subresource))
         validate_subresource(o->part.kind, subresource, object, o->current, &errors);
     else
@@ -345,6 +353,7 @@ static void put(struct orphan_attempt *a, struct outcome *o)
     json_auto_t *object = json_incref(o->decision.merged);
     if (o->current)
         meta_update_generation(kind, a->request.subresource, object, o->current);
+    orphan_generation_raise(&o->part, object);
     if (o->part.verb != REPLAY_DELETE && orphan_terms_renew(&a->call, object, &o->decision)) {
         lose(o, a->call.err.message);
         return;
@@ -498,23 +507,13 @@ void orphan_attempt_free(struct orphan_attempt *a)
     free(a);
 }
 
-/* Takes tx. */
-static int submit(struct api_server *server, struct tx *tx, struct err *err)
-{
-    int rc = ledger_encode(server->ledger, tx, err);
-    if (!rc)
-        return ledger_submit_wait(server->ledger, tx, NULL, err);
-    tx_free(tx);
-    return rc;
-}
-
 int orphan_replay(struct api_server *server, struct orphan_aliases *aliases,
                   struct orphan_conflicts *conflicts, const struct tx *tx, uint64_t fork_rv, struct err *err)
 {
     for (int i = 0; i < TRIES_MAX; i++) {
         struct tx *rebased;
         struct orphan_attempt *a = orphan_attempt_decide(server, aliases, conflicts, tx, fork_rv, &rebased);
-        int rc = rebased ? submit(server, rebased, err) : 0;
+        int rc = rebased ? orphan_submit(server, rebased, err) : 0;
         bool decided = !orphan_is_race(rc) && !orphan_is_temporary(rc) && rc != ERR_INCLUDED;
         if (decided && rc)
             orphan_attempt_refuse(a, err->message);

@@ -13,7 +13,9 @@
 #include "ledger/merging.h"
 #include "merge/replayer_batch.h"
 #include "merge/replayer_claims.h"
+#include "merge/replayer_generation.h"
 
+#include <assert.h>
 #include <unistd.h>
 
 #define POLL_US 50000
@@ -26,6 +28,7 @@ enum action {
     ACTION_NONE,       /* the round did not get to it */
     ACTION_AGAIN,      /* another form of it is in the draft */
     ACTION_FINISHED,   /* it is no orphan any more */
+    ACTION_DROPPED,    /* it is not tried, and nothing is reported */
     ACTION_SUPERSEDED, /* its branch has undone it */
     ACTION_TRANSIENT,
     ACTION_AS_IS,
@@ -33,6 +36,27 @@ enum action {
     ACTION_DECIDED,
     ACTION_INCLUDED, /* it was in the chain before */
     ACTION_PUT_OFF
+};
+
+#define TO(fate) (1u << (fate))
+
+/* The state machine of docs/internals/replay.md: whether an action may add the step to the draft, and the
+ * states that the step may have after the round. */
+static const struct {
+    bool may_write;
+    unsigned fates;
+} transitions[] = {
+    [ACTION_NONE] = {false, TO(FATE_OPEN)},
+    [ACTION_AGAIN] = {false, TO(FATE_OPEN)},
+    [ACTION_FINISHED] = {false, TO(FATE_DONE)},
+    [ACTION_DROPPED] = {false, TO(FATE_DONE)},
+    [ACTION_SUPERSEDED] = {false, TO(FATE_DONE) | TO(FATE_OPEN) | TO(FATE_PUT_OFF)},
+    [ACTION_TRANSIENT] = {true, TO(FATE_DONE) | TO(FATE_OPEN)},
+    [ACTION_AS_IS] = {true, TO(FATE_DONE) | TO(FATE_OPEN) | TO(FATE_PUT_OFF)},
+    [ACTION_COPY] = {true, TO(FATE_DONE) | TO(FATE_OPEN) | TO(FATE_PUT_OFF)},
+    [ACTION_DECIDED] = {true, TO(FATE_DONE) | TO(FATE_OPEN) | TO(FATE_PUT_OFF)},
+    [ACTION_INCLUDED] = {false, TO(FATE_DONE) | TO(FATE_PUT_OFF)},
+    [ACTION_PUT_OFF] = {false, TO(FATE_PUT_OFF)},
 };
 
 /* A step in this round. */
@@ -261,10 +285,12 @@ static void draft_transient(struct round *r, struct move *m)
 
 /* ---- objects that take the place of others ---- */
 
-static bool is_revoked(struct round *r, const struct trial *trial)
+static bool may_free_name(struct round *r, const struct move *m)
 {
+    const struct trial *trial = m->trial;
     json_auto_t *intent = orphan_intent(trial->tx);
-    return orphan_revoked(r->server, r->o->conflicts, trial->tx, intent, trial->fork_rv) != NULL;
+    return !orphan_revoked(r->server, r->o->conflicts, trial->tx, intent, trial->fork_rv) &&
+           !orphan_has_new_finalizer(r->server, key_of(r, m), trial->fork_rv);
 }
 
 /* Whether the branch had removed what stands in its way. A pod that was evicted or removed for being
@@ -307,24 +333,13 @@ static bool is_superseded(struct round *r, const struct move *m)
 
 /* ---- deciding ---- */
 
-static void version_of(struct round *r, const struct move *m, uint8_t out[TX_ID_SIZE])
-{
-    const struct state_store_ops *ops = ledger_store_ops(r->server->ledger);
-    struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(r->server->ledger));
-    struct state_object now;
-    if (!orphan_state(r->server, snapshot, &m->trial->tx->outputs[0].key, &now))
-        memset(now.tx_id, 0, TX_ID_SIZE);
-    memcpy(out, now.tx_id, TX_ID_SIZE);
-    ops->snapshot_end(snapshot);
-}
-
 static void decide(struct round *r, struct move *m, bool applies)
 {
     struct trial *trial = m->trial;
     struct tx *tx = NULL;
     struct err err;
     m->action = ACTION_DECIDED;
-    version_of(r, m, m->seen);
+    orphan_version(r->server, key_of(r, m), m->seen);
     m->attempt = orphan_attempt_decide(r->server, &r->o->aliases, r->o->conflicts, trial->tx, trial->fork_rv,
                                        applies ? &tx : NULL);
     m->progress->let_go = trial->lets_go;
@@ -405,9 +420,9 @@ static bool draft_step(struct round *r, struct move *m)
     struct trial *trial = m->trial;
     bool reports = false;
     replayer_sort_out(r->o, trial);
-    m->progress->dropped = !trial->tx;
-    if (!trial->tx) {
-        m->action = ACTION_FINISHED;
+    m->progress->dropped = trial->dropped;
+    if (trial->dropped) {
+        m->action = ACTION_DROPPED;
         return true;
     }
     const uint8_t *after = find_blocker(r->pass, m->step) ?: find_awaited_input(r, trial->tx, false);
@@ -422,11 +437,11 @@ static bool draft_step(struct round *r, struct move *m)
         if (reports)
             decide(r, m, false);
     } else {
-        if (takes_name(r, m) && !is_revoked(r, trial)) {
+        if (takes_name(r, m) && may_free_name(r, m)) {
             orphan_draft_removal(r->server, r->pass->draft, trial->tx);
             replayer_sort_out(r->o, trial); /* the old one may have had its address */
         }
-        return !trial->tx || draft_unchanged(r, m) || draft_stale(r, m);
+        return draft_unchanged(r, m) || draft_stale(r, m);
     }
     return true;
 }
@@ -464,6 +479,8 @@ static bool draft_move(struct round *r, struct move *m)
 static void draft_moves(struct round *r)
 {
     for (struct move *m = r->moves; m < r->moves + r->count && draft_move(r, m); m++) {
+        assert(m->progress->fate == FATE_OPEN && m->action != ACTION_NONE);
+        assert(!m->writes || transitions[m->action].may_write);
         m->progress->fate = m->action == ACTION_PUT_OFF ? FATE_PUT_OFF : FATE_DRAFTED;
         ledger_merge_progress(r->server->ledger);
     }
@@ -471,6 +488,14 @@ static void draft_moves(struct round *r)
     for (struct move *m = r->moves; m < r->moves + r->count; m++)
         if (!m->writes && m->step->role == MERGE_REPLAY)
             m->entry = draft_last(r->pass->draft, key_of(r, m));
+}
+
+/* The newest step comes first, so that each object is written once. */
+static void draft_generations(struct round *r)
+{
+    for (struct move *m = r->moves + r->count; m-- > r->moves;)
+        if (m->action == ACTION_DROPPED || (m->action == ACTION_DECIDED && !m->writes))
+            orphan_generations_draft(r->server, r->pass->draft, m->trial->tx);
 }
 
 /* With the producer's answer this node has the chain against which all is to be decided. So if nothing else
@@ -540,7 +565,7 @@ static void conclude_unchanged(struct round *r, struct move *m, const struct dra
 static bool has_changed(struct round *r, const struct move *m)
 {
     uint8_t now[TX_ID_SIZE];
-    version_of(r, m, now);
+    orphan_version(r->server, key_of(r, m), now);
     return memcmp(now, m->seen, TX_ID_SIZE) != 0;
 }
 
@@ -559,6 +584,8 @@ static void conclude_decided(struct round *r, struct move *m, const struct draft
         try_again(m);
         return;
     }
+    if (code || !m->writes)
+        orphan_generations_commit(r->server, trial->tx);
     size_t untold = orphan_conflicts_untold(r->o->conflicts);
     if (code)
         orphan_attempt_refuse(m->attempt, result->message);
@@ -579,6 +606,9 @@ static void conclude(struct round *r, struct move *m)
     switch (m->action) {
     case ACTION_NONE:
     case ACTION_FINISHED:
+        break;
+    case ACTION_DROPPED:
+        replayer_drop(r->o, m->trial);
         break;
     case ACTION_AGAIN:
         try_again(m);
@@ -611,6 +641,20 @@ static void conclude(struct round *r, struct move *m)
     }
 }
 
+/* Dropped steps go first, from the newest, so that a crash leaves none of them without the earlier steps
+ * that are the reason for dropping it. */
+static void conclude_all(struct round *r)
+{
+    for (struct move *m = r->moves + r->count; m-- > r->moves;)
+        if (m->action == ACTION_DROPPED)
+            conclude(r, m);
+    for (struct move *m = r->moves; m < r->moves + r->count; m++) {
+        if (m->action != ACTION_DROPPED)
+            conclude(r, m);
+        assert(transitions[m->action].fates & TO(m->progress->fate));
+    }
+}
+
 /* False: nothing can be said of it. A switch does not keep it from being submitted, or frequent short forks
  * would starve a large merge; the next pass finds what came in. */
 static bool submit(struct round *r)
@@ -619,6 +663,7 @@ static bool submit(struct round *r)
     r->o->interruptions = r->interrupted ? r->o->interruptions + 1 : 0;
     if (r->interrupted && r->o->interruptions <= INTERRUPTIONS_MAX)
         return false;
+    draft_generations(r);
     if (!r->pass->caught_up)
         draft_probe(r);
     draft_commit(draft);
@@ -716,11 +761,10 @@ bool pass_run_round(struct pass *pass, const struct merge_batch *batch)
     begin(&r, batch);
     bool drafted = draft_round(&r);
     bool goes_on = !pass->o->unreadable && (!drafted || submit(&r));
-    for (struct move *m = r.moves; m < r.moves + r.count; m++) {
-        if (goes_on)
-            conclude(&r, m);
+    if (goes_on)
+        conclude_all(&r);
+    for (struct move *m = r.moves; m < r.moves + r.count; m++)
         orphan_attempt_free(m->attempt);
-    }
     pass->caught_up |= draft_count(pass->draft) > 0;
     draft_reset(pass->draft);
     orphan_batch_forget_versions(&pass->o->aliases);

@@ -44,6 +44,7 @@ struct trial {
     uint8_t after[TX_ID_SIZE]; /* see struct waiting */
 
     /* By replayer_sort_out. */
+    bool dropped; /* it is not even tried */
     bool skip_as_is;
     bool lets_go;       /* nobody replays what is left of it */
     bool tells;         /* what is lost of it is told */
@@ -108,8 +109,10 @@ bool replayer_take_new(struct api_orphans *o);
 
 /* ---- replayer_trial.c ---- */
 
-/* What the policy of all its parts comes to. One that is dropped is finished, and trial->tx is NULL then. */
+/* What the policy of all its parts comes to. */
 void replayer_sort_out(struct api_orphans *o, struct trial *trial);
+/* Finishes it without a replay or a Conflict. trial->tx is NULL afterwards. */
+void replayer_drop(struct api_orphans *o, struct trial *trial);
 /* In its place for a superseded step of a pod, of which the merge of its Job has to know. */
 void replayer_note_pod(struct api_orphans *o, uint64_t number);
 /* Those whose submitter waits are left to the ledger. What it refused meanwhile is no orphan any more. */

@@ -10,6 +10,7 @@
 #include "blockstore/blockstore.h"
 #include "merge/replayer_batch.h"
 #include "merge/replayer_draft.h"
+#include "merge/replayer_generation.h"
 #include "merge/replayer_owner.h"
 #include "validator/registry.h"
 
@@ -23,8 +24,7 @@ static void let_go(struct trial *trial)
 
 void replayer_sort_out(struct api_orphans *o, struct trial *trial)
 {
-    bool drop = true;
-    trial->lets_go = true;
+    trial->dropped = trial->lets_go = true;
     trial->skip_as_is = trial->goes = trial->term_in_draft = trial->takes = false;
     orphan_writer_of(&trial->writer, trial->tx);
     trial->rights = rights_use_of(trial->tx);
@@ -35,7 +35,7 @@ void replayer_sort_out(struct api_orphans *o, struct trial *trial)
         trial->skip_as_is |= orphan_batch_sort(o->server, &o->aliases, &part, trial->fork_rv);
         trial->skip_as_is |= orphan_redirect_owners(o->server, &o->aliases, &part);
         trial->joins |= registry_is_key(&part.output->key) && !strcmp(trial->tx->verb, "create");
-        drop &= part.policy == ORPHAN_DROP;
+        trial->dropped &= part.policy == ORPHAN_DROP;
         trial->tells |= part.policy == ORPHAN_MERGE;
         trial->lets_go &=
             part.policy == ORPHAN_DROP || (part.policy == ORPHAN_AS_IS && !orphan_is_conflict(&part));
@@ -59,12 +59,15 @@ void replayer_sort_out(struct api_orphans *o, struct trial *trial)
     if (orphan_is_revocable(trial->tx, intent))
         trial->skip_as_is |= orphan_revoked(o->server, o->conflicts, trial->tx, intent, trial->fork_rv) ||
                              replayer_has_switched(o);
-    if (drop) {
-        log_debug("replay", "%s of %s by %s is out of date", trial->tx->verb,
-                  trial->tx->outputs[0].key.resource, trial->tx->user);
-        replayer_finish(o, trial->number);
-        let_go(trial);
-    }
+}
+
+void replayer_drop(struct api_orphans *o, struct trial *trial)
+{
+    log_debug("replay", "%s of %s by %s is out of date", trial->tx->verb, trial->tx->outputs[0].key.resource,
+              trial->tx->user);
+    orphan_generations_commit(o->server, trial->tx);
+    replayer_finish(o, trial->number);
+    let_go(trial);
 }
 
 void replayer_note_pod(struct api_orphans *o, uint64_t number)
@@ -177,6 +180,8 @@ static bool take_care(struct api_orphans *o, struct trial *trial, int64_t since_
         trial->code = rc;
         err_clear(err);
     }
+    if (!rc)
+        orphan_generations_commit(o->server, trial->tx);
     if (!rc && trial->takes)
         rc = orphan_tell_cascade(o->server, o->conflicts, trial->tx, trial->fork_rv, err);
     return rc == 0 && !replayer_has_switched(o);
@@ -200,6 +205,8 @@ void replayer_put_off_unseen(struct api_orphans *o, uint64_t number, int64_t sin
     struct trial trial = {.number = number, .tx = replayer_read(o, number), .code = ERR_STALE};
     if (trial.tx)
         replayer_sort_out(o, &trial);
+    if (trial.dropped)
+        replayer_drop(o, &trial);
     replayer_leave_awaited(o, &trial, 1);
     if (trial.tx)
         replayer_put_off(o, &trial, since_us);
@@ -223,6 +230,8 @@ void replayer_try_again(struct api_orphans *o, const struct waiting *item)
     struct trial trial = {.number = item->number, .tx = replayer_read(o, item->number)};
     if (trial.tx)
         replayer_sort_out(o, &trial);
+    if (trial.dropped)
+        replayer_drop(o, &trial);
     if (item->awaited)
         replayer_leave_awaited(o, &trial, 1);
     if (!trial.tx)

@@ -9,6 +9,8 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "ledger/merging.h"
+#include "merge/replayer_draft.h"
+#include "merge/replayer_generation.h"
 #include "merge/report/report.h"
 #include "merge/survey.h"
 
@@ -242,6 +244,16 @@ static int write_conflicts(const struct release_units *units, struct err *err)
 
 /* ---- all together ---- */
 
+static void keep_generations(struct api_server *server, const struct dropped *item)
+{
+    struct tx *tx;
+    if (orphan_tx_read(server, item->id, &tx))
+        return;
+    orphan_generations_commit(server, tx);
+    ledger_merge_progress(server->ledger);
+    tx_free(tx);
+}
+
 /* Newest first and records last, so that after a crash the rest is found again. */
 static int remove_orphans(const struct dropping *d, bool records, struct err *err)
 {
@@ -250,6 +262,7 @@ static int remove_orphans(const struct dropping *d, bool records, struct err *er
         const struct dropped *item = &d->list[i];
         if (item->is_record != records)
             continue;
+        keep_generations(server, item);
         if (item->by_helm) {
             merges_note_release_lost(server, item->id);
             ledger_orphan_lost(server->ledger, item->id, "its Helm release was changed on the other side");
