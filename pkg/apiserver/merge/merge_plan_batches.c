@@ -113,6 +113,27 @@ static uint32_t scope_rank(struct ranking *r, const char *scope, uint32_t place)
     return bytemap_get(&r->scopes, scope, strlen(scope));
 }
 
+/* Makes a step rank no earlier than another one. */
+static void follow(struct rank *rank, const struct rank *before)
+{
+    rank->by[BY_LATENESS] |= before->by[BY_LATENESS] && before->by[BY_PHASE] >= rank->by[BY_PHASE];
+    if (before->by[BY_PHASE] > rank->by[BY_PHASE])
+        rank->by[BY_PHASE] = before->by[BY_PHASE];
+}
+
+/* No step overtakes the deletion of its namespace or its definition, which may be its cause. */
+static void follow_containers(const struct ranking *r, struct rank *rank, const struct merge_object *object)
+{
+    struct resource_key key = object->key;
+    key.namespace = object->scope;
+    const uint32_t containers[] = {merge_plan_container(r->plan, &key, MERGE_NAMESPACE),
+                                   merge_plan_container(r->plan, &key, MERGE_DEFINITION)};
+    for (size_t i = 0; i < sizeof(containers) / sizeof(*containers); i++)
+        if (containers[i] != MERGE_NONE && r->previous[containers[i]].by[BY_LATENESS] &&
+            (rank->by[BY_PHASE] != PHASE_OLD || r->previous[containers[i]].by[BY_PHASE] == PHASE_OLD))
+            follow(rank, &r->previous[containers[i]]);
+}
+
 static struct rank rank_of(struct ranking *r, uint32_t place)
 {
     struct merge_plan *plan = r->plan;
@@ -124,16 +145,13 @@ static struct rank rank_of(struct ranking *r, uint32_t place)
     *family = *family ?: place + 1;
     rank.by[BY_PHASE] = phase_of(r, step, place, late);
     rank.by[BY_SCOPE] = scope_rank(r, object->scope, place);
-    /* No step overtakes one of the same object. */
-    for (uint32_t k = 0; k < step->output_count; k++) {
-        const struct rank *before = &r->previous[step->outputs[k].object];
-        late |= before->by[BY_LATENESS] && before->by[BY_PHASE] >= rank.by[BY_PHASE];
-        if (before->by[BY_PHASE] > rank.by[BY_PHASE])
-            rank.by[BY_PHASE] = before->by[BY_PHASE];
-    }
     rank.by[BY_LATENESS] = late;
+    follow_containers(r, &rank, object);
+    /* No step overtakes one of the same object. */
+    for (uint32_t k = 0; k < step->output_count; k++)
+        follow(&rank, &r->previous[step->outputs[k].object]);
     bool first = merge_is_container(object->class) || (object->class == MERGE_RIGHTS && step->in_sequence);
-    rank.by[BY_FAMILY] = late || first ? 0 : *family;
+    rank.by[BY_FAMILY] = rank.by[BY_LATENESS] || first ? 0 : *family;
     for (uint32_t k = 0; k < step->output_count; k++)
         r->previous[step->outputs[k].object] = rank;
     return rank;

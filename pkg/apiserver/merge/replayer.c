@@ -7,6 +7,7 @@
 #include "base/thread.h"
 #include "context/node_events.h"
 #include "ledger/merging.h"
+#include "merge/replayer_branch.h"
 #include "merge/replayer_draft.h"
 #include "merge/replayer_keys.h"
 #include "merge/survey.h"
@@ -174,6 +175,7 @@ static int64_t look(struct api_orphans *o)
 {
     bool soon = replayer_keep_versions(o);
     if (!o->waiting_count && !o->told_count && !orphan_conflicts_untold(o->conflicts) && !any_orphans(o)) {
+        branch_clear(o->aliases.branch);
         ledger_merge_stall(o->server->ledger, false);
         ledger_merge_announce(o->server->ledger, NULL,
                               0); /* another node may have finished what was announced */
@@ -198,6 +200,8 @@ static int64_t look(struct api_orphans *o)
         orphan_misfits_tell(o->server, o->conflicts, &o->customs);
         replayer_report(o);
     }
+    if (!o->waiting_count && !any_orphans(o))
+        branch_clear(o->aliases.branch);
     if (!o->waiting_count || o->aliases.count > ALIASES_MAX)
         orphan_aliases_clear(&o->aliases);
     soon = replayer_keep_versions(o);
@@ -240,6 +244,7 @@ int replayer_start(struct api_server *server, struct err *err)
     o->started_us = clock_wall_us();
     o->wake = true; /* an earlier run may have left some */
     o->conflicts = orphan_conflicts_new(server);
+    o->aliases.branch = branch_new();
     pthread_mutex_init(&o->lock, NULL);
     pthread_condattr_init(&attributes);
     pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
@@ -247,6 +252,7 @@ int replayer_start(struct api_server *server, struct err *err)
     pthread_condattr_destroy(&attributes);
     int rc = thread_start(&o->thread, THREAD("api-orphans"), replayer_run, o, err);
     if (rc) {
+        branch_free(o->aliases.branch);
         orphan_conflicts_free(o->conflicts);
         pthread_mutex_destroy(&o->lock);
         pthread_cond_destroy(&o->cond);
@@ -276,6 +282,7 @@ void replayer_stop(struct api_server *server)
     replayer_report(o);
     orphan_conflicts_free(o->conflicts);
     orphan_aliases_clear(&o->aliases);
+    branch_free(o->aliases.branch);
     free(o->waiting);
     free(o->told);
     json_decref(o->customs);

@@ -32,5 +32,5 @@ void orphan_aliases_clear(struct orphan_aliases *aliases)
     free(aliases->items);
     json_decref(aliases->created);
     json_decref(aliases->batch);
-    *aliases = (struct orphan_aliases){0};
+    *aliases = (struct orphan_aliases){.branch = aliases->branch};
 }

@@ -152,7 +152,7 @@ static bool namespace_goes(struct api_server *server, const struct orphan_part *
 
 const char *orphan_goes_along(struct api_server *server, const struct orphan_part *part, uint64_t fork_rv)
 {
-    if (part->policy != ORPHAN_MERGE || part->verb == REPLAY_DELETE)
+    if (part->policy != ORPHAN_MERGE || part->verb == REPLAY_DELETE || orphan_finalizes(part))
         return NULL;
     if (namespace_goes(server, part, fork_rv))
         return lost_namespace;

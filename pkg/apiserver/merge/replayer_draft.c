@@ -25,6 +25,8 @@ struct entry {
     struct tx *tx;     /* NULL once it is submitted */
     uint32_t previous; /* of its first output's object */
     uint32_t previous_in_sequence;
+    uint32_t cause;
+    bool forbidden; /* see draft_is_forbidden */
     struct draft_result result;
 };
 
@@ -33,6 +35,7 @@ struct draft {
     struct entry *entries;
     uint32_t count, cap;
     uint32_t sequence_end;
+    uint32_t cause;             /* see draft_set_cause */
     struct rbac_policy *policy; /* after the first policy_count entries; NULL: it was not needed yet */
     uint32_t policy_count;
     size_t outputs, bytes;
@@ -54,7 +57,7 @@ struct draft *draft_open(struct api_server *server)
     struct draft *draft = mem_zalloc(sizeof(*draft));
     assert(!open_draft);
     draft->server = server;
-    draft->sequence_end = DRAFT_NONE;
+    draft->sequence_end = draft->cause = DRAFT_NONE;
     pthread_mutex_init(&draft->lock, NULL);
     pthread_cond_init(&draft->answered, NULL);
     return open_draft = draft;
@@ -80,7 +83,7 @@ void draft_reset(struct draft *draft)
     }
     draft->count = 0;
     draft->outputs = draft->bytes = 0;
-    draft->sequence_end = DRAFT_NONE;
+    draft->sequence_end = draft->cause = DRAFT_NONE;
 }
 
 static void forget_blocks(struct draft *draft)
@@ -164,6 +167,11 @@ bool draft_permits(struct draft *draft, const struct tx *tx)
     while (draft->policy_count < draft->count)
         policy_apply(draft, draft->entries[draft->policy_count++].tx);
     return rbac_allows_tx(draft->policy, tx);
+}
+
+bool draft_is_forbidden(const struct draft *draft, uint32_t entry)
+{
+    return entry != DRAFT_NONE && draft->entries[entry].forbidden;
 }
 
 /* ---- reading ---- */
@@ -331,6 +339,12 @@ int orphan_tx_read(struct api_server *server, const uint8_t id[TX_ID_SIZE], stru
 
 /* ---- the order in the block ---- */
 
+void draft_set_cause(struct draft *draft, uint32_t entry)
+{
+    assert(entry == DRAFT_NONE || entry < draft->count);
+    draft->cause = entry;
+}
+
 /* Whether the producer includes it only after the transaction with this id. */
 static bool follows(const struct tx *tx, const uint8_t id[TX_ID_SIZE])
 {
@@ -352,7 +366,7 @@ static bool joins_sequence(struct draft *draft, const struct tx *tx, bool in_seq
 static uint32_t missing_predecessor(const struct draft *draft, const struct tx *tx, bool in_sequence)
 {
     const uint32_t entries[] = {draft_last(draft, &tx->outputs[0].key),
-                                in_sequence ? draft->sequence_end : DRAFT_NONE};
+                                in_sequence ? draft->sequence_end : DRAFT_NONE, draft->cause};
     for (size_t i = 0; i < sizeof(entries) / sizeof(*entries); i++)
         if (entries[i] != DRAFT_NONE && !follows(tx, draft->entries[entries[i]].tx->id))
             return entries[i];
@@ -441,6 +455,9 @@ enum draft_fit draft_fit(struct draft *draft, const struct tx *tx, bool in_seque
 
 static uint32_t append(struct draft *draft, struct tx *tx, bool in_sequence)
 {
+    uint32_t previous = draft_last(draft, &tx->outputs[0].key);
+    bool forbidden = draft_is_forbidden(draft, previous) || draft_is_forbidden(draft, draft->cause) ||
+                     (orphan_is_restricted(tx) && !draft_permits(draft, tx));
     uint32_t index = draft->count++;
     if (index == draft->cap) {
         draft->cap = draft->cap ? 2 * draft->cap : 16;
@@ -449,7 +466,9 @@ static uint32_t append(struct draft *draft, struct tx *tx, bool in_sequence)
     draft->entries[index] =
         (struct entry){.draft = draft,
                        .tx = tx,
-                       .previous = draft_last(draft, &tx->outputs[0].key),
+                       .previous = previous,
+                       .cause = draft->cause,
+                       .forbidden = forbidden,
                        .previous_in_sequence = in_sequence ? draft->sequence_end : DRAFT_NONE};
     for (size_t i = 0; i < tx->output_count; i++) {
         buf_auto struct buf key = BUF_INIT;
@@ -532,8 +551,9 @@ void draft_commit(struct draft *draft)
         if (clock_mono_us() - begun_us < IN_FLIGHT_US)
             ledger_merge_progress(draft->server->ledger);
     for (struct entry *entry = draft->entries; entry && entry < draft->entries + draft->count; entry++)
-        entry->result.follows_refused =
-            is_refused(draft, entry->previous) || is_refused(draft, entry->previous_in_sequence);
+        entry->result.follows_refused = is_refused(draft, entry->previous) ||
+                                        is_refused(draft, entry->previous_in_sequence) ||
+                                        is_refused(draft, entry->cause);
 }
 
 const struct draft_result *draft_result(const struct draft *draft, uint32_t entry)

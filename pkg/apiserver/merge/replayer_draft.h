@@ -33,6 +33,12 @@ bool draft_writes_in(const struct draft *draft, const char *namespace);
 /* Whether RBAC allows a transaction after the entries so far. */
 bool draft_permits(struct draft *draft, const struct tx *tx);
 
+/* Until the next call, what is added has to follow this entry, and is refused if that is. DRAFT_NONE: none.
+ */
+void draft_set_cause(struct draft *draft, uint32_t entry);
+/* Whether RBAC forbids an entry, or one that it builds on or has as its cause. Takes DRAFT_NONE. */
+bool draft_is_forbidden(const struct draft *draft, uint32_t entry);
+
 enum draft_fit {
     DRAFT_STALE,
     DRAFT_SAME, /* what it builds on is there with the same content, or it needs a place in the block's order

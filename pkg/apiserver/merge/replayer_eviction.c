@@ -29,8 +29,7 @@ static bool reports_lost_node(const struct orphan_part *part)
 static bool releases_evicted_pod(const struct orphan_part *part)
 {
     return ends_on_a_node(part) && part->verb == REPLAY_CHANGE && pod_evicted_as_unreachable(part->base) &&
-           json_array_size(json_at(part->orphan, "metadata", "finalizers")) <
-               json_array_size(json_at(part->base, "metadata", "finalizers"));
+           orphan_finalizes(part);
 }
 
 bool orphan_follows_from_eviction(const struct orphan_part *part)

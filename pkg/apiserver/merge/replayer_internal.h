@@ -9,6 +9,7 @@
 #define ORPHAN_API_SERVER "system:apiserver"
 #define ORPHAN_LOST_DEFINITION "its definition was deleted"
 
+struct branch;
 struct client;
 struct draft;
 
@@ -44,8 +45,9 @@ struct orphan_conflicts; /* replayer_conflict.c */
 struct orphan_aliases {
     struct orphan_alias *items;
     size_t count;
-    json_t *created; /* a set: the UIDs of the objects that the orphans so far create; NULL: none */
-    json_t *batch;   /* what replayer_batch.c keeps for as long; NULL: nothing */
+    json_t *created;       /* a set: the UIDs of the objects that the orphans so far create; NULL: none */
+    json_t *batch;         /* what replayer_batch.c keeps for as long; NULL: nothing */
+    struct branch *branch; /* borrowed, and not cleared with the rest; NULL: none */
 };
 
 /* ---- replayer_part.c ---- */
@@ -72,6 +74,8 @@ const struct tx_input *orphan_direct_input(const struct tx *tx, const struct res
 /* ERR_STALE or ERR_EXISTS where this node can tell that a transaction does not hold as it is; else 0. */
 int orphan_check_inputs(struct api_server *server, const struct tx *tx);
 
+/* Whether it removes a finalizer from a terminating object. */
+bool orphan_finalizes(const struct orphan_part *part);
 bool orphan_is_pod(const struct resource_key *key);
 /* Whether a write that failed so may succeed a little later. */
 bool orphan_is_temporary(int code);
@@ -152,6 +156,10 @@ enum replay_author orphan_history_author(void *arg, const char *path);
 /* The rest of part is filled. */
 enum orphan_policy orphan_policy_of(const struct orphan_part *part);
 bool orphan_is_by_controller(const struct tx *tx);
+/* By the built-in controller with this service account. */
+bool orphan_is_by(const struct tx *tx, const char *account);
+/* By a controller, the scheduler, a kubelet or the API server. */
+bool orphan_is_by_component(const struct tx *tx);
 /* Whether its user has only the rights that somebody has given him: no administrator, and no component. */
 bool orphan_is_restricted(const struct tx *tx);
 

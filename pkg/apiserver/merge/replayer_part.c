@@ -2,12 +2,12 @@
 #include "merge/replayer_internal.h"
 
 #include "admission/quotas.h"
+#include "client/kube.h"
 #include "context/custom_kinds.h"
 #include "merge/merge_plan.h"
 #include "merge/replayer_draft.h"
 #include "merge/replayer_eviction.h"
 #include "merge/replayer_lease.h"
-#include "merge/replayer_spared.h"
 #include "validator/rotation.h"
 
 #include <string.h>
@@ -20,6 +20,12 @@ bool orphan_is_quota(const struct tx *tx, const struct tx_output *output)
 bool orphan_takes_quota(const struct tx *tx)
 {
     return tx->output_count > 1 && orphan_is_quota(tx, &tx->outputs[1]);
+}
+
+bool orphan_finalizes(const struct orphan_part *part)
+{
+    return kube_deleting(part->base) && json_array_size(json_at(part->orphan, "metadata", "finalizers")) <
+                                            json_array_size(json_at(part->base, "metadata", "finalizers"));
 }
 
 bool orphan_is_pod(const struct resource_key *key)
@@ -139,10 +145,9 @@ void orphan_part_open(struct api_server *server, struct orphan_part *part, const
         json_decref(part->orphan);
         part->orphan = NULL;
     }
-    bool dropped = orphan_follows_from_removal(server, part) || orphan_is_spared(server, part);
-    part->policy = dropped                             ? ORPHAN_DROP
-                   : orphan_lease_counts(server, part) ? ORPHAN_QUIET
-                                                       : orphan_policy_of(part);
+    part->policy = orphan_follows_from_removal(server, part) ? ORPHAN_DROP
+                   : orphan_lease_counts(server, part)       ? ORPHAN_QUIET
+                                                             : orphan_policy_of(part);
 }
 
 void orphan_part_close(struct orphan_part *part)

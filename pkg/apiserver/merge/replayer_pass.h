@@ -21,7 +21,7 @@ struct step_progress {
     enum fate fate;
     uint8_t tries;    /* rounds in which it did not come in */
     uint8_t refusals; /* of itself as it is, or as a copy */
-    bool dropped;     /* by its policy */
+    bool dropped;     /* by its policy, or with its cause */
     bool let_go;      /* its policy is ORPHAN_AS_IS, and it did not hold */
     bool in_round;    /* while included and later are being found */
     bool included;    /* as of the round at hand, as is the next one */

@@ -15,6 +15,7 @@
 
 #define CONTROLLERS "system:kube-controller-manager"
 #define SCHEDULER "system:kube-scheduler"
+#define ACCOUNT_PREFIX "system:serviceaccount:kube-system:"
 #define NODE_PREFIX "system:node:"
 
 static bool user_is(const struct orphan_part *part, const char *user)
@@ -30,13 +31,24 @@ bool orphan_is_by_controller(const struct tx *tx)
     return !strcmp(tx->user, CONTROLLERS);
 }
 
+bool orphan_is_by(const struct tx *tx, const char *account)
+{
+    return orphan_is_by_controller(tx) && !strncmp(tx->user, ACCOUNT_PREFIX, strlen(ACCOUNT_PREFIX)) &&
+           !strcmp(tx->user + strlen(ACCOUNT_PREFIX), account);
+}
+
+bool orphan_is_by_component(const struct tx *tx)
+{
+    return orphan_is_by_controller(tx) || !strcmp(tx->user, SCHEDULER) ||
+           !strcmp(tx->user, ORPHAN_API_SERVER) || !strncmp(tx->user, NODE_PREFIX, strlen(NODE_PREFIX));
+}
+
 bool orphan_is_restricted(const struct tx *tx)
 {
     for (size_t i = 0; i < tx->group_count; i++)
         if (!strcmp(tx->groups[i], "system:masters"))
             return false;
-    return !orphan_is_by_controller(tx) && strcmp(tx->user, SCHEDULER) != 0 &&
-           strncmp(tx->user, NODE_PREFIX, strlen(NODE_PREFIX)) != 0;
+    return !orphan_is_by_component(tx);
 }
 
 static bool changes(const struct orphan_part *part)

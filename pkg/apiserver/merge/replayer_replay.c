@@ -11,6 +11,7 @@
 #include "client/kube.h"
 #include "kind/custom/custom.h"
 #include "merge/replayer_batch.h"
+#include "merge/replayer_branch.h"
 #include "merge/replayer_custom.h"
 #include "merge/replayer_draft.h"
 #include "merge/replayer_eviction.h"
@@ -441,6 +442,15 @@ static bool submitter_hears(const struct orphan_attempt *a, const struct outcome
            ledger_orphan_lost(a->server->ledger, a->original->id, why);
 }
 
+static void add_conflict(const struct orphan_attempt *a, const struct outcome *o,
+                         struct orphan_conflicts *conflicts)
+{
+    /* The losses of a removal that is applied are those of the other side. */
+    bool applied = !o->reason && o->decision.outcome == REPLAY_REMOVE;
+    mem_auto char *reactions = applied ? NULL : branch_reactions(a->aliases->branch, &o->part);
+    orphan_conflict_tell(conflicts, &o->part, &o->decision, o->current, o->reason, a->note ?: reactions);
+}
+
 static void tell(struct orphan_attempt *a, struct orphan_conflicts *conflicts)
 {
     for (size_t i = 0; i < a->count; i++) {
@@ -453,7 +463,7 @@ static void tell(struct orphan_attempt *a, struct orphan_conflicts *conflicts)
         else if (o->tell && submitter_hears(a, o))
             continue;
         else if (o->tell && (o->reason || o->decision.loss_count > 0))
-            orphan_conflict_tell(conflicts, &o->part, &o->decision, o->current, o->reason, a->note);
+            add_conflict(a, o, conflicts);
         else if (o->reason || (o->part.policy != ORPHAN_MERGE && o->decision.outcome == REPLAY_NOTHING))
             log_write(o->reason || o->part.policy == ORPHAN_BIND ? LOG_LEVEL_INFO : LOG_LEVEL_DEBUG, "replay",
                       "%s of %s%s%s %s/%s by %s was dropped%s%.*s", a->original->verb, key->resource,

@@ -12,6 +12,7 @@
 #include "client/kube.h"
 #include "ledger/merging.h"
 #include "merge/replayer_batch.h"
+#include "merge/replayer_cause.h"
 #include "merge/replayer_claims.h"
 #include "merge/replayer_generation.h"
 
@@ -414,15 +415,67 @@ static bool draft_stale(struct round *r, struct move *m)
     return true;
 }
 
+/* Where the cause of a step stands in this round. */
+struct cause {
+    const struct pass *pass;
+    uint32_t entry;                    /* the last one of the draft that provides it; DRAFT_NONE: none */
+    const struct merge_step *deferred; /* one that may still provide it; NULL: none */
+};
+
+static void note_cause(void *arg, const struct resource_key *key, bool found)
+{
+    struct cause *cause = arg;
+    const struct pass *pass = cause->pass;
+    uint32_t entry = found ? draft_last(pass->draft, key) : DRAFT_NONE;
+    if (entry != DRAFT_NONE && (cause->entry == DRAFT_NONE || entry > cause->entry))
+        cause->entry = entry;
+    if (!found && !cause->deferred && pass->blockers)
+        cause->deferred = blocker_of(pass, merge_plan_object(&pass->plan, key));
+}
+
+static void drop(struct move *m)
+{
+    m->action = ACTION_DROPPED;
+    m->progress->dropped = true;
+}
+
+/* Drafts a step if the merged state has its cause. False: the round ends before it. */
+static bool draft_with_cause(struct round *r, struct move *m)
+{
+    struct draft *draft = r->pass->draft;
+    struct trial *trial = m->trial;
+    struct cause cause = {.pass = r->pass, .entry = DRAFT_NONE};
+    const struct cause_search search = {r->server, r->o->aliases.branch, trial->fork_rv, note_cause, &cause};
+    if (orphan_lacks_cause(&search, trial->tx)) {
+        const uint8_t *after = cause.deferred ? cause.deferred->id : find_awaited_input(r, trial->tx, true);
+        if (after)
+            put_off(r, m, after);
+        else
+            drop(m);
+        return true;
+    }
+    /* A plain creation destroys nothing, so it keeps its transaction unless its cause is going to fail. */
+    bool replaces = takes_name(r, m) && may_free_name(r, m);
+    if (m->step->outputs[0].input || replaces || draft_is_forbidden(draft, cause.entry))
+        draft_set_cause(draft, cause.entry);
+    if (replaces) {
+        orphan_draft_removal(r->server, draft, trial->tx);
+        replayer_sort_out(r->o, trial); /* the old one may have had its address */
+    }
+    bool drafted = draft_unchanged(r, m) || draft_stale(r, m);
+    draft_set_cause(draft, DRAFT_NONE);
+    return drafted;
+}
+
 /* False: the round ends before it. */
 static bool draft_step(struct round *r, struct move *m)
 {
     struct trial *trial = m->trial;
     bool reports = false;
     replayer_sort_out(r->o, trial);
-    m->progress->dropped = trial->dropped;
+    m->progress->dropped = m->progress->let_go = false;
     if (trial->dropped) {
-        m->action = ACTION_DROPPED;
+        drop(m);
         return true;
     }
     const uint8_t *after = find_blocker(r->pass, m->step) ?: find_awaited_input(r, trial->tx, false);
@@ -437,11 +490,7 @@ static bool draft_step(struct round *r, struct move *m)
         if (reports)
             decide(r, m, false);
     } else {
-        if (takes_name(r, m) && may_free_name(r, m)) {
-            orphan_draft_removal(r->server, r->pass->draft, trial->tx);
-            replayer_sort_out(r->o, trial); /* the old one may have had its address */
-        }
-        return draft_unchanged(r, m) || draft_stale(r, m);
+        return draft_with_cause(r, m);
     }
     return true;
 }

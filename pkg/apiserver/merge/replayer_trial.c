@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "blockstore/blockstore.h"
 #include "merge/replayer_batch.h"
+#include "merge/replayer_cause.h"
 #include "merge/replayer_draft.h"
 #include "merge/replayer_generation.h"
 #include "merge/replayer_owner.h"
@@ -225,6 +226,21 @@ static int submit_as_is(struct api_orphans *o, const struct trial *trial)
     return code;
 }
 
+/* Returns whether it lacks its cause. It is then dropped, or deferred again if the cause may still come. */
+static bool settle_without_cause(struct api_orphans *o, struct trial *trial, int64_t since_us)
+{
+    const struct cause_search search = {
+        .server = o->server, .branch = o->aliases.branch, .fork_rv = trial->fork_rv};
+    if (trial->indexed || trial->awaited || !orphan_lacks_cause(&search, trial->tx))
+        return false;
+    if (replayer_depends(o, trial) || replayer_has_switched(o))
+        replayer_put_off(o, trial, since_us);
+    else
+        replayer_drop(o, trial);
+    let_go(trial);
+    return true;
+}
+
 void replayer_try_again(struct api_orphans *o, const struct waiting *item)
 {
     struct trial trial = {.number = item->number, .tx = replayer_read(o, item->number)};
@@ -237,6 +253,8 @@ void replayer_try_again(struct api_orphans *o, const struct waiting *item)
     if (!trial.tx)
         return;
     trial.indexed = replayer_is_included(o, item->id);
+    if (settle_without_cause(o, &trial, item->since_us))
+        return;
     if (trial.indexed)
         trial.code = ERR_INCLUDED;
     else if (item->refused) /* to be refused once more takes as long as a block */

@@ -3,6 +3,7 @@
 
 #include "ledger/merging.h"
 #include "merge/release/release_internal.h"
+#include "merge/replayer_branch.h"
 #include "merge/replayer_eviction.h"
 #include "merge/report/report.h"
 
@@ -27,6 +28,8 @@ int replayer_each(struct api_server *server, uint64_t after, uint64_t until, orp
 }
 
 struct arrivals {
+    struct api_server *server;
+    struct branch *branch;
     struct merge_orphans orphans;
     bool has_records; /* of Helm */
     bool deletes_pods;
@@ -39,6 +42,7 @@ static void note_arrival(void *arg, uint64_t number, const struct tx *tx)
     struct release_record record;
     arrivals->has_records |= release_record_of(&record, &tx->outputs[0].key);
     arrivals->deletes_pods |= orphan_deletes_pods(tx);
+    branch_add(arrivals->branch, arrivals->server, number, tx);
     orphans->until = number;
     if (!orphans->earliest || tx->time_us < orphans->earliest_us) {
         orphans->earliest = number;
@@ -49,7 +53,7 @@ static void note_arrival(void *arg, uint64_t number, const struct tx *tx)
 int replayer_survey(struct api_server *server, struct orphan_aliases *aliases, uint64_t *surveyed,
                     struct err *err)
 {
-    struct arrivals arrivals = {.orphans = {.after = *surveyed}};
+    struct arrivals arrivals = {.server = server, .branch = aliases->branch, .orphans = {.after = *surveyed}};
     /* Replay itself reports an orphan that cannot be read, and stops there. */
     replayer_each(server, *surveyed, UINT64_MAX, note_arrival, &arrivals, err);
     err_clear(err);

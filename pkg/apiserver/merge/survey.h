@@ -1,7 +1,7 @@
 /*
  * The steps that examine all rolled-back transactions (orphans) together, before any of them is replayed: the
- * merge report (report.h), Helm releases (release_internal.h), and deletions of removed pods
- * (replayer_eviction.h). For the thread of replayer.c.
+ * index (replayer_branch.h), the merge report (report.h), Helm releases (release_internal.h), and deletions
+ * of removed pods (replayer_eviction.h). For the thread of replayer.c.
  */
 #ifndef KATENA_MERGE_SURVEY_H
 #define KATENA_MERGE_SURVEY_H

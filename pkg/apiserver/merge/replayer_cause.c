@@ -1,0 +1,264 @@
+/* See replayer_cause.h. */
+#include "merge/replayer_cause.h"
+
+#include "base/mem.h"
+#include "client/kube.h"
+#include "helpers/partition/eviction.h"
+#include "merge/merge_plan.h"
+#include "merge/replayer_draft.h"
+#include "object/custom/crd.h"
+#include "object/storage.h"
+
+#define OWNERS_MAX 32    /* that are read for one object; with more, it counts as staying */
+#define VERSIONS_MAX 256 /* of a terminating object that are read back */
+
+static void visit(const struct cause_search *s, const struct resource_key *key, bool found)
+{
+    if (s->visit)
+        s->visit(s->arg, key, found);
+}
+
+/* ---- what the merged state keeps ---- */
+
+/* An eviction from an unreachable node is revoked when the node returns. */
+static bool is_terminating(const json_t *object)
+{
+    return kube_deleting(object) && !pod_evicted_as_unreachable(object);
+}
+
+/* The caller's; NULL: it is gone or terminating. uid NULL: any object of the name. */
+static json_t *read_undeleted(const struct cause_search *s, const struct resource_key *key, const char *uid)
+{
+    json_auto_t *object = orphan_read_object(s->server, key);
+    bool deleted = !object || is_terminating(object) || (uid && strcmp(kube_uid(object), uid) != 0);
+    visit(s, key, deleted);
+    return deleted ? NULL : json_incref(object);
+}
+
+static bool is_undeleted(const struct cause_search *s, const struct resource_key *key, const char *uid)
+{
+    json_auto_t *object = read_undeleted(s, key, uid);
+    return object != NULL;
+}
+
+static bool namespace_stays(const struct cause_search *s, const struct resource_key *key)
+{
+    struct resource_key namespace;
+    return !key_parent(&namespace, key) || is_undeleted(s, &namespace, NULL);
+}
+
+/* Its branch deleted it in the background, but here it waits for a finalizer, and so do its dependents. */
+static bool awaits_finalizer(const struct cause_search *s, const struct resource_key *key, const char *uid)
+{
+    json_auto_t *owner = orphan_read_object(s->server, key);
+    return !strcmp(kube_uid(owner), uid) && !kube_has_finalizer(owner, "foregroundDeletion") &&
+           orphan_has_new_finalizer(s->server, key, s->fork_rv);
+}
+
+/* Whether one of these owners stays. An owner whose own owners are deleted is only not collected yet. */
+static bool any_owner_stays(const struct cause_search *s, const char *namespace, json_t *references)
+{
+    kind_set_auto const struct kind_set *kinds = kinds_now(s->server->kinds);
+    json_auto_t *queue = json_copy(references);
+    for (size_t i = 0; i < json_array_size(queue) && i < OWNERS_MAX; i++) {
+        const json_t *reference = json_array_get(queue, i);
+        const char *uid = json_str_or_empty(reference, "uid");
+        const struct schema_kind *kind = kind_set_by_api_version(
+            kinds, json_str_or_empty(reference, "apiVersion"), json_str_or_empty(reference, "kind"));
+        if (!kind)
+            continue;
+        kind = schema_stored(kind);
+        const struct resource_key key = {kind->group, kind->plural, kind->namespaced ? namespace : "",
+                                         json_str_or_empty(reference, "name")};
+        json_auto_t *owner = read_undeleted(s, &key, uid);
+        json_t *further = json_at(owner, "metadata", "ownerReferences");
+        if (owner ? !json_array_size(further) : awaits_finalizer(s, &key, uid))
+            return true;
+        json_array_extend(queue, further);
+    }
+    return json_array_size(queue) > OWNERS_MAX;
+}
+
+/* Whether neither an object is deleted, nor its namespace, nor all its owners. */
+static bool stays(const struct cause_search *s, const struct resource_key *key, const char *uid)
+{
+    json_auto_t *object = read_undeleted(s, key, uid);
+    json_t *owners = json_at(object, "metadata", "ownerReferences");
+    return object && namespace_stays(s, key) &&
+           (!json_array_size(owners) || any_owner_stays(s, key->namespace, owners));
+}
+
+/* ---- effects of a deletion ---- */
+
+/* The garbage collector takes the reference to a deleted owner from the dependents that stay. */
+static bool disowns_without_cause(const struct cause_search *s, const struct orphan_part *part)
+{
+    json_auto_t *removed = json_array(), *kept = json_object();
+    size_t i;
+    json_t *reference;
+    json_array_foreach(json_at(part->orphan, "metadata", "ownerReferences"), i, reference)
+        json_object_set(kept, json_str_or_empty(reference, "uid"), reference);
+    json_array_foreach(json_at(part->base, "metadata", "ownerReferences"), i, reference)
+    {
+        if (!json_at(kept, json_str_or_empty(reference, "uid")))
+            json_array_append(removed, reference);
+    }
+    return any_owner_stays(s, part->output->key.namespace, removed);
+}
+
+static bool deletes_without_cause(const struct cause_search *s, const struct orphan_part *part,
+                                  const json_t *object)
+{
+    const struct resource_key *key = &part->output->key;
+    const char *account = kube_annotation(object, "kubernetes.io/service-account.name");
+    if (orphan_is_by(part->tx, "namespace-controller"))
+        return *key->namespace && namespace_stays(s, key);
+    if (orphan_is_by(part->tx, "crd-controller")) {
+        mem_auto char *name = mem_printf("%s.%s", key->resource, key->group);
+        return is_undeleted(s, &(struct resource_key){CRD_GROUP, CRD_RESOURCE, "", name}, NULL);
+    }
+    if (orphan_is_by(part->tx, "generic-garbage-collector"))
+        return json_at(object, "metadata", "ownerReferences") && stays(s, key, part->output->uid);
+    return account && stays(s, &(struct resource_key){"", "serviceaccounts", key->namespace, account},
+                            kube_annotation(object, "kubernetes.io/service-account.uid"));
+}
+
+static bool is_released(const json_t *volume)
+{
+    return !strcmp(json_str_or_empty(volume, "status", "phase"), "Released");
+}
+
+/* A provisioner would delete the data of a released volume. One that its claim does not name is released
+ * for that reason. */
+static bool releases_without_cause(const struct cause_search *s, const struct orphan_part *part,
+                                   const json_t *volume)
+{
+    const json_t *reference = json_at(volume, "spec", "claimRef");
+    const struct resource_key key = {"", "persistentvolumeclaims", json_str_or_empty(reference, "namespace"),
+                                     json_str_or_empty(reference, "name")};
+    bool releases =
+        part->verb == REPLAY_DELETE || (is_released(volume) && !is_released(part->base)) ||
+        (kube_annotation(volume, STORAGE_GIVEN_UP) && !kube_annotation(part->base, STORAGE_GIVEN_UP));
+    if (!reference || !releases || part->verb == REPLAY_CREATE ||
+        !stays(s, &key, json_str_or_empty(reference, "uid")))
+        return false;
+    json_auto_t *claim = orphan_read_object(s->server, &key);
+    return !strcmp(json_str_or_empty(claim, "spec", "volumeName"), part->output->key.name);
+}
+
+/* ---- effects of a workload's spec ---- */
+
+/* The name of the workload for which its controller wrote an object, the caller's; NULL: none. A StatefulSet
+ * hands the claims of a surplus pod to that pod, whose name is its own with an ordinal. */
+static char *workload_name(const struct branch_workload *workload, const json_t *object)
+{
+    const json_t *owner = kube_controller(object);
+    const char *kind = json_str_or_empty(owner, "kind"), *name = json_str_or_empty(owner, "name");
+    const char *ordinal = strrchr(name, '-');
+    if (!strcmp(kind, workload->kind))
+        return mem_strdup(name);
+    return ordinal && !strcmp(kind, "Pod") ? mem_strndup(name, (size_t)(ordinal - name)) : NULL;
+}
+
+/* New claims may hold data, and the dependents of Jobs and CronJobs record which work is done. */
+static bool follows_spec(const struct branch_workload *workload, const struct orphan_part *part)
+{
+    if (!strcmp(part->tx->subresource, "status"))
+        return false;
+    if (part->verb == REPLAY_CREATE)
+        return !workload->runs_once && !json_at(part->orphan, "spec", "accessModes");
+    return !workload->runs_once || !kube_pod_terminal(part->base);
+}
+
+/* A controller's write of a spec is missing whenever the other side has written the object, and it will be
+ * repeated. So what counts is the cause of that write in turn. The recursion ends at the Deployment or
+ * CronJob, which no workload owns. */
+static bool follows_lost_spec(const struct cause_search *s, const struct orphan_part *part,
+                              const json_t *object, bool nested)
+{
+    const struct branch_workload *workload = branch_workload_of(part->tx);
+    mem_auto char *name = follows_spec(workload, part) ? workload_name(workload, object) : NULL;
+    struct orphan_writer writer;
+    struct orphan_part cause;
+    uint8_t id[TX_ID_SIZE];
+    if (!name)
+        return false;
+    const struct resource_key key = {workload->group, workload->resource, part->output->key.namespace, name};
+    orphan_writer_of(&writer, part->tx);
+    enum branch_spec spec = branch_spec_at(s->branch, s->server, &key, writer.time_us, id);
+    if (spec != BRANCH_SPEC_UNCHANGED)
+        visit(s, &key, spec == BRANCH_SPEC_KEPT);
+    struct tx *tx =
+        spec == BRANCH_SPEC_LOST && !nested ? orphan_part_read(s->server, &cause, id, &key) : NULL;
+    if (!tx)
+        return spec == BRANCH_SPEC_LOST;
+    bool lost = !branch_workload_of(tx) || follows_lost_spec(s, &cause, cause.orphan, true);
+    orphan_part_close(&cause);
+    tx_free(tx);
+    return lost;
+}
+
+/* ---- all effects ---- */
+
+static bool acts_without_cause(const struct cause_search *s, const struct orphan_part *part)
+{
+    /* Of a deletion whose base is pruned only the UID is known. */
+    json_auto_t *object = part->orphan || *kube_name(part->base)
+                              ? json_incref(part->orphan ?: part->base)
+                              : orphan_read_object(s->server, &part->output->key);
+    if (branch_workload_of(part->tx))
+        return follows_lost_spec(s, part, object, false);
+    if (merge_class_of(&part->output->key) == MERGE_VOLUME && releases_without_cause(s, part, object))
+        return true;
+    if (part->verb == REPLAY_DELETE)
+        return orphan_is_by_controller(part->tx) && deletes_without_cause(s, part, object);
+    return orphan_is_by(part->tx, "generic-garbage-collector") && disowns_without_cause(s, part);
+}
+
+/* Whether the deletion that made the part's base terminating was dropped. A controller's deletion that was
+ * only no longer valid does not count: the controller is going to repeat it. */
+static bool ends_dropped_deletion(const struct cause_search *s, const struct orphan_part *part)
+{
+    const struct resource_key *key = &part->output->key;
+    const struct tx_input *input = orphan_direct_input(part->tx, key);
+    struct tx *tx = NULL;
+    bool dropped = false;
+    if (!is_undeleted(s, key, part->output->uid))
+        return false;
+    for (int i = 0; input && i < VERSIONS_MAX; i++) {
+        struct orphan_part earlier;
+        struct tx *later = tx;
+        tx = orphan_part_read(s->server, &earlier, input->tx_id, key);
+        tx_free(later);
+        if (!tx)
+            break;
+        input = kube_deleting(earlier.base) ? orphan_direct_input(tx, key) : NULL;
+        if (!input)
+            dropped = earlier.policy == ORPHAN_MERGE || acts_without_cause(s, &earlier);
+        orphan_part_close(&earlier);
+    }
+    tx_free(tx);
+    return dropped;
+}
+
+static bool lacks_cause(const struct cause_search *s, const struct orphan_part *part)
+{
+    /* A node may have acknowledged writes because of a fencing state. */
+    if (!part->kind || replay_fencing_differs(part->kind, part->base, part->orphan))
+        return false;
+    if (kube_deleting(part->base))
+        return (part->policy != ORPHAN_MERGE || orphan_finalizes(part)) && ends_dropped_deletion(s, part);
+    return part->policy != ORPHAN_MERGE && acts_without_cause(s, part);
+}
+
+bool orphan_lacks_cause(const struct cause_search *search, const struct tx *tx)
+{
+    bool lacks = false;
+    for (size_t i = 0; !lacks && i < tx->output_count; i++) {
+        struct orphan_part part;
+        orphan_part_open(search->server, &part, tx, i);
+        lacks = lacks_cause(search, &part);
+        orphan_part_close(&part);
+    }
+    return lacks;
+}

@@ -1,0 +1,403 @@
+/*
+ * What controllers did because of a write is dropped if the merge drops that write, and kept otherwise.
+ *
+ * Tier: full
+ */
+#include "crates.h"
+#include "replay_sides.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "client/kube.h"
+#include "controller/manager.h"
+#include "object/storage.h"
+
+#define TIMEOUT_US 60000000LL
+#define ACCOUNT "system:serviceaccount:kube-system:"
+#define BACKGROUND "{\"propagationPolicy\":\"Background\"}"
+
+static void make(struct api_fixture *side, const char *resource, const char *namespace, const char *text)
+{
+    json_auto_t *body = jq("%s", text);
+    mem_auto char *json = json_dumps(body, 0);
+    api_do(side, 201, API_CREATE, resource, namespace, "", json);
+}
+
+static void change(const char *resource, const char *namespace, const char *name, const char *text)
+{
+    json_auto_t *body = jq("%s", text);
+    mem_auto char *json = json_dumps(body, 0);
+    s.loser.extra.content_type = "application/merge-patch+json";
+    api_do(&s.loser, 200, API_PATCH, resource, namespace, name, json);
+}
+
+/* Bob has only the rights of his binding. */
+static void act_as(const char *name)
+{
+    static const char *const groups[] = {"system:masters", CLIENT_CONTROLLERS};
+    size_t count = !strcmp(name, "bob") ? 0 : !strncmp(name, ACCOUNT, strlen(ACCOUNT)) ? 2 : 1;
+    s.loser.user = (struct api_user){.name = name, .uid = "", .groups = groups, .group_count = count};
+}
+
+static void make_users(struct api_fixture *side)
+{
+    create(side, "serviceaccounts", "{'metadata':{'name':'default'}}");
+    make(side, "clusterrolebindings", "",
+         "{'metadata':{'name':'bob'},'roleRef':{'kind':'ClusterRole','name':'cluster-admin'},"
+         "'subjects':[{'kind':'User','name':'bob'}]}");
+}
+
+static void heal_with_bob(bool revoked)
+{
+    if (revoked)
+        api_do(&s.winner, 200, API_DELETE, "clusterrolebindings", "", "bob", NULL);
+    heal();
+    assert_conflicts(revoked);
+}
+
+/* The UIDs of the objects that are not terminating. */
+static json_t *living(struct api_fixture *side, const char *resource, const char *namespace)
+{
+    json_auto_t *list = api_ok(side, 200, API_LIST, resource, namespace, "", NULL);
+    json_t *uids = json_array(), *item;
+    size_t i;
+    json_array_foreach(json_at(list, "items"), i, item)
+    {
+        if (!kube_deleting(item))
+            json_array_append_new(uids, json_string(kube_uid(item)));
+    }
+    return uids;
+}
+
+static size_t count(struct api_fixture *side, const char *resource, const char *namespace)
+{
+    json_auto_t *uids = living(side, resource, namespace);
+    return json_array_size(uids);
+}
+
+/* Runs the controllers until the side has so many objects in the namespace "default". */
+static void reconcile(struct api_fixture *side, const char *resource, size_t wanted)
+{
+    static const char *const groups[] = {"system:authenticated"};
+    struct client *client = api_local_client(side->server, "system:kube-controller-manager", groups, 1);
+    struct manager_options options = {
+        .client = client, .ca_pem = "CA", .node_name = "a", .node_grace_us = TIMEOUT_US};
+    struct manager *manager = manager_start(&options);
+    for (int64_t until_us = clock_mono_us() + TIMEOUT_US; count(side, resource, "default") != wanted;
+         usleep(10000))
+        assert_true(clock_mono_us() < until_us);
+    manager_stop(manager);
+    api_local_client_free(client);
+}
+
+/* ---- namespaces, definitions and volumes ---- */
+
+static size_t secrets;
+
+static void make_shop(struct api_fixture *side)
+{
+    make_users(side);
+    make(side, "namespaces", "", "{'metadata':{'name':'shop'}}");
+    for (size_t i = 0; i < secrets; i++)
+        make(side, "secrets", "shop", "{'metadata':{'generateName':'key-'}}");
+    make(side, "persistentvolumeclaims", "shop",
+         "{'metadata':{'name':'data'},'spec':{'accessModes':['ReadWriteOnce'],'volumeName':'disk',"
+         "'resources':{'requests':{'storage':'1Gi'}}}}");
+    json_auto_t *claim = api_ok(side, 200, API_GET, "persistentvolumeclaims", "shop", "data", NULL);
+    mem_auto char *volume = mem_printf(
+        "{'metadata':{'name':'disk'},'spec':{'accessModes':['ReadWriteOnce'],'capacity':{'storage':'1Gi'},"
+        "'hostPath':{'path':'/disk'},'claimRef':{'namespace':'shop','name':'data','uid':'%s'}}}",
+        kube_uid(claim));
+    make(side, "persistentvolumes", "", volume);
+}
+
+static void delete_shop(void)
+{
+    act_as("bob");
+    api_do(&s.loser, 200, API_DELETE, "namespaces", "", "shop", NULL);
+    act_as(ACCOUNT "namespace-controller");
+    api_do(&s.loser, 200, API_DELETE_COLLECTION, "secrets", "shop", "", NULL);
+    api_do(&s.loser, 200, API_DELETE_COLLECTION, "persistentvolumeclaims", "shop", "", NULL);
+    act_as("operator");
+    change("persistentvolumeclaims", "shop", "data", "{'metadata':{'finalizers':null}}");
+    act_as(ACCOUNT "persistent-volume-binder");
+    change("persistentvolumes/status", "", "disk", "{'status':{'phase':'Released'}}");
+    act_as("system:node:a");
+    api_do(&s.loser, 200, API_DELETE, "persistentvolumes", "", "disk", NULL);
+}
+
+static void check_namespace(size_t size, bool revoked)
+{
+    secrets = size;
+    cut(make_shop);
+    delete_shop();
+    heal_with_bob(revoked);
+    assert_int_equal(count(&s.winner, "secrets", "shop"), revoked ? size : 0);
+    assert_int_equal(count(&s.winner, "persistentvolumeclaims", "shop"), revoked);
+    json_auto_t *volume = api_ok(&s.winner, 200, API_GET, "persistentvolumes", "", "disk", NULL);
+    assert_int_equal(kube_deleting(volume), !revoked);
+    assert_int_equal(!strcmp(json_str_or_empty(volume, "status", "phase"), "Released"), !revoked);
+    end();
+}
+
+static void test_the_contents_of_a_namespace(void **state)
+{
+    (void)state;
+    check_namespace(2, false);
+    check_namespace(2, true);
+}
+
+static void test_contents_that_exceed_a_block(void **state)
+{
+    (void)state;
+    check_namespace(1000, false);
+    check_namespace(1000, true);
+}
+
+static void test_the_conflict_names_other_programs(void **state)
+{
+    (void)state;
+    secrets = 1;
+    cut(make_shop);
+    delete_shop();
+    heal_with_bob(true);
+    json_auto_t *list = conflicts();
+    assert_non_null(strstr(json_str_or_empty(json_array_get(list, 0), "reason"), "not undone: operator"));
+    end();
+}
+
+static int ask_crate(struct api_fixture *side, enum client_verb verb)
+{
+    struct client *client =
+        api_local_client(side->server, side->user.name, side->user.groups, side->user.group_count);
+    json_auto_t *body = verb == CLIENT_CREATE ? jq("{'metadata':{'name':'box'}}") : NULL;
+    const struct client_request request = {.verb = verb,
+                                           .resource = {"test.katena.io", "v1", "crates"},
+                                           .namespace = "default",
+                                           .name = body ? NULL : "box",
+                                           .body = body};
+    int rc = client_do(client, &request, NULL, NULL);
+    api_local_client_free(client);
+    return rc;
+}
+
+static void make_crate(struct api_fixture *side)
+{
+    json_auto_t *definition = crates_definition("", "");
+    mem_auto char *text = json_dumps(definition, 0);
+    make_users(side);
+    api_do(side, 201, API_CREATE, CRD_RESOURCE, "", "", text);
+    assert_int_equal(ask_crate(side, CLIENT_CREATE), 0);
+}
+
+static void test_the_objects_of_a_definition(void **state)
+{
+    (void)state;
+    for (int revoked = 0; revoked < 2; revoked++) {
+        cut(make_crate);
+        act_as("bob");
+        api_do(&s.loser, 200, API_DELETE, CRD_RESOURCE, "", "crates.test.katena.io", NULL);
+        act_as(ACCOUNT "crd-controller");
+        assert_int_equal(ask_crate(&s.loser, CLIENT_DELETE), 0);
+        heal_with_bob(revoked);
+        assert_int_equal(ask_crate(&s.winner, CLIENT_GET), revoked ? 0 : ERR_NOT_FOUND);
+        end();
+    }
+}
+
+static void make_token(struct api_fixture *side)
+{
+    make_users(side);
+    create(side, "serviceaccounts", "{'metadata':{'name':'robot'}}");
+    json_auto_t *robot = api_ok(side, 200, API_GET, "serviceaccounts", "default", "robot", NULL);
+    mem_auto char *secret =
+        mem_printf("{'type':'kubernetes.io/service-account-token','metadata':{'name':'token','annotations':{"
+                   "'kubernetes.io/service-account.name':'robot','kubernetes.io/service-account.uid':'%s'}}}",
+                   kube_uid(robot));
+    create(side, "secrets", secret);
+}
+
+static void test_the_token_of_an_account(void **state)
+{
+    (void)state;
+    for (int revoked = 0; revoked < 2; revoked++) {
+        cut(make_token);
+        act_as("bob");
+        api_do(&s.loser, 200, API_DELETE, "serviceaccounts", "default", "robot", NULL);
+        reconcile(&s.loser, "secrets", 0);
+        heal_with_bob(revoked);
+        assert_int_equal(count(&s.winner, "secrets", "default"), revoked);
+        end();
+    }
+}
+
+/* ---- workloads ---- */
+
+#define SELECTOR "'selector':{'matchLabels':{'a':'b'}}"
+#define NO_REPLICAS "{'spec':{'replicas':0}}"
+
+/* Each has two pods. */
+static const struct workload {
+    const char *resource, *spec, *restart, *stop;
+} workloads[] = {
+    {"deployments", "'replicas':2," SELECTOR, "Always", NO_REPLICAS},
+    {"statefulsets",
+     "'replicas':2,'podManagementPolicy':'Parallel'," SELECTOR
+     ",'persistentVolumeClaimRetentionPolicy':{'whenScaled':'Delete'},'volumeClaimTemplates':[{'metadata':"
+     "{'name':'data'},'spec':{'accessModes':['ReadWriteOnce'],'resources':{'requests':{'storage':'1Gi'}}}}]",
+     "Always", NO_REPLICAS},
+    {"replicasets", "'replicas':2," SELECTOR, "Always", NO_REPLICAS},
+    {"replicationcontrollers", "'replicas':2", "Always", NO_REPLICAS},
+    {"jobs", "'parallelism':2", "Never", "{'spec':{'suspend':true}}"},
+};
+static const struct workload *workload;
+
+static void create_workload(struct api_fixture *side)
+{
+    mem_auto char *text =
+        mem_printf("{'metadata':{'name':'w'},'spec':{%s,'template':{'metadata':{'labels':{'a':'b'}},'spec':{"
+                   "'nodeName':'a','restartPolicy':'%s','containers':[{'name':'c','image':'i'}]}}}}",
+                   workload->spec, workload->restart);
+    create(side, workload->resource, text);
+    reconcile(side, "pods", 2);
+}
+
+static void make_workload(struct api_fixture *side)
+{
+    make_users(side);
+    create_workload(side);
+}
+
+/* The controllers delete all pods, and their kubelet confirms that. */
+static void end_pods(void)
+{
+    reconcile(&s.loser, "pods", 0);
+    act_as("system:node:a");
+    json_auto_t *list = api_ok(&s.loser, 200, API_LIST, "pods", "default", "", NULL);
+    for (size_t i = 0; i < json_array_size(json_at(list, "items")); i++)
+        api_do(&s.loser, 200, API_DELETE, "pods", "default",
+               kube_name(json_array_get(json_at(list, "items"), i)), "{\"gracePeriodSeconds\":0}");
+}
+
+/* The merged state has the pods of one side. */
+static void heal_to_one_side(bool revoked)
+{
+    json_auto_t *expected = living(revoked ? &s.winner : &s.loser, "pods", "default");
+    heal_with_bob(revoked);
+    json_auto_t *pods = living(&s.winner, "pods", "default");
+    if (!json_equal(pods, expected))
+        fail_msg("%s: %zu pods, not %zu", workload->resource, json_array_size(pods),
+                 json_array_size(expected));
+}
+
+static void test_a_scale_down(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < 2 * sizeof(workloads) / sizeof(*workloads); i++) {
+        workload = &workloads[i / 2];
+        cut(make_workload);
+        act_as("bob");
+        patch(&s.loser, workload->resource, "w", workload->stop);
+        end_pods();
+        heal_to_one_side(i % 2);
+        end();
+    }
+}
+
+static void test_a_scale_down_that_loses_to_a_scale_up(void **state)
+{
+    (void)state;
+    workload = &workloads[1];
+    cut(make_workload);
+    patch(&s.loser, "statefulsets", "w", NO_REPLICAS);
+    end_pods();
+    reconcile(&s.loser, "persistentvolumeclaims", 0);
+    patch(&s.winner, "statefulsets", "w", "{'spec':{'replicas':3}}");
+    heal();
+    assert_int_equal(count(&s.winner, "pods", "default"), 2);
+    json_auto_t *claim = get("persistentvolumeclaims", "data-w-1");
+    assert_false(kube_deleting(claim));
+    assert_null(kube_controller(claim));
+    end();
+}
+
+/* The winner has written the ReplicaSet, so the controllers' steps for it are no longer valid. */
+static void test_a_cause_counts_without_the_steps_in_between(void **state)
+{
+    (void)state;
+    workload = workloads;
+    for (int i = 0; i < 4; i++) {
+        cut(make_workload);
+        json_auto_t *sets = api_ok(&s.winner, 200, API_LIST, "replicasets", "default", "", NULL);
+        patch(&s.winner, "replicasets", kube_name(json_array_get(json_at(sets, "items"), 0)),
+              "{'metadata':{'labels':{'c':'d'}}}");
+        act_as("bob");
+        if (i < 2)
+            patch(&s.loser, "deployments", "w", NO_REPLICAS);
+        else
+            api_do(&s.loser, 200, API_DELETE, "deployments", "default", "w", BACKGROUND);
+        end_pods();
+        heal_to_one_side(i % 2);
+        end();
+    }
+}
+
+static void test_a_rollout(void **state)
+{
+    (void)state;
+    workload = workloads;
+    for (int revoked = 0; revoked < 2; revoked++) {
+        cut(make_workload);
+        act_as("bob");
+        patch(&s.loser, "deployments", "w", "{'spec':{'template':{'metadata':{'labels':{'v':'2'}}}}}");
+        reconcile(&s.loser, "pods", 3);
+        heal_to_one_side(revoked);
+        assert_int_equal(count(&s.winner, "replicasets", "default"), revoked ? 1 : 2);
+        end();
+    }
+}
+
+static void test_a_new_workload(void **state)
+{
+    (void)state;
+    workload = workloads;
+    for (int revoked = 0; revoked < 2; revoked++) {
+        cut(make_users);
+        act_as("bob");
+        create_workload(&s.loser);
+        heal_to_one_side(revoked);
+        end();
+    }
+}
+
+static void test_the_end_of_a_pod_that_a_user_deleted(void **state)
+{
+    (void)state;
+    workload = &workloads[1];
+    for (int revoked = 0; revoked < 2; revoked++) {
+        cut(make_workload);
+        act_as("bob");
+        api_do(&s.loser, 200, API_DELETE, "pods", "default", "w-0", NULL);
+        act_as("system:node:a");
+        api_do(&s.loser, 200, API_DELETE, "pods", "default", "w-0", "{\"gracePeriodSeconds\":0}");
+        reconcile(&s.loser, "pods", 2);
+        heal_to_one_side(revoked);
+        end();
+    }
+}
+
+static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_the_contents_of_a_namespace),
+    cmocka_unit_test(test_contents_that_exceed_a_block),
+    cmocka_unit_test(test_the_conflict_names_other_programs),
+    cmocka_unit_test(test_the_objects_of_a_definition),
+    cmocka_unit_test(test_the_token_of_an_account),
+    cmocka_unit_test(test_a_scale_down),
+    cmocka_unit_test(test_a_scale_down_that_loses_to_a_scale_up),
+    cmocka_unit_test(test_a_cause_counts_without_the_steps_in_between),
+    cmocka_unit_test(test_a_rollout),
+    cmocka_unit_test(test_a_new_workload),
+    cmocka_unit_test(test_the_end_of_a_pod_that_a_user_deleted),
+};
+
+UNIT_MAIN(tests)
