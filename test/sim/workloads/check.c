@@ -25,6 +25,7 @@ const char *const invariant_names[INVARIANTS] = {
     [DELETED_STAYS_GONE] = "deleted-stays-gone",
     [NAMESPACE_RECREATED] = "namespace-recreated",
     [UPDATE_SURVIVES] = "update-survives",
+    [EFFECTS_DROPPED] = "effects-dropped",
     [RELEASE_IS_WHOLE] = "release-is-whole",
     [RESULT_AT_ONCE] = "result-at-once",
     [WAIT_IS_BOUNDED] = "wait-is-bounded",

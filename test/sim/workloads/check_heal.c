@@ -202,6 +202,24 @@ static void check_shop(void)
           "the namespace that was created again is %s", kube_deleting(namespace) ? "terminating" : "gone");
 }
 
+/* Two sides have changed a Deployment's template, and one change is lost. */
+static void check_one_rollout(const struct workload *w)
+{
+    if (w->kind != WORKLOAD_DEPLOYMENT || !w->rival_version || !is_in_episode(&w->changed) ||
+        workload_is_deleted(w))
+        return;
+    json_auto_t *sets = user_list(world.nodes, "replicasets", w->space->name);
+    json_auto_t *one = workload_command(w, w->version), *other = workload_command(w, w->rival_version);
+    int rollouts = 0;
+    for (size_t i = 0; i < json_array_size(sets); i++) {
+        const json_t *containers = json_at(json_array_get(sets, i), "spec", "template", "spec", "containers");
+        const json_t *command = json_at(json_array_get(containers, 0), "command");
+        rollouts += json_equal(command, one) || json_equal(command, other);
+    }
+    check(EFFECTS_DROPPED, rollouts == 1, "%s has ReplicaSets for %d of two conflicting templates", w->name,
+          rollouts);
+}
+
 /* The one deployed revision is the newest, and all objects are as it says. */
 static void check_release(const struct workload *w)
 {
@@ -326,6 +344,7 @@ void check_heal(void)
     {
         check_running(w);
         check_stays_gone(w);
+        check_one_rollout(w);
         if (w->kind == WORKLOAD_JOB && !workload_is_deleted(w))
             check_job(w);
     }

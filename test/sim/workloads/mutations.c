@@ -10,6 +10,7 @@
 #include "kubelet/partition/suspicion_plan.h"
 #include "merge/merge_plan.h"
 #include "merge/release/release_internal.h"
+#include "merge/replayer_cause.h"
 #include "merge/report/report.h"
 #include "renewal/election.h"
 
@@ -22,6 +23,7 @@ enum mutation {
     COUNT_BYTES,
     KILL_EVICTED,
     REPLAY_STEPS,
+    KEEP_EFFECTS,
     SPLIT_RELEASE,
     NO_WARNING,
     NO_REPORT,
@@ -44,6 +46,7 @@ static const struct {
     [COUNT_BYTES] = {"count-bytes", SERVING_REPLICA_STAYS},
     [KILL_EVICTED] = {"kill-evicted", NO_RESTART},
     [REPLAY_STEPS] = {"replay-steps", RESULT_AT_ONCE},
+    [KEEP_EFFECTS] = {"keep-effects", EFFECTS_DROPPED},
     [SPLIT_RELEASE] = {"split-release", RELEASE_IS_WHOLE},
     [NO_WARNING] = {"no-warning", WARNING},
     [NO_REPORT] = {"no-report", MERGE_REPORTED},
@@ -109,6 +112,11 @@ WRAP(void, merge_plan_finish, struct merge_plan *plan, const struct merge_limits
 {
     static const struct merge_limits one_step = {.outputs = 1, .bytes = 1, .pack_bytes = 1};
     __real_merge_plan_finish(plan, chosen == REPLAY_STEPS ? &one_step : limits);
+}
+
+WRAP(bool, orphan_lacks_cause, const struct cause_search *search, const struct tx *tx)
+{
+    return chosen != KEEP_EFFECTS && __real_orphan_lacks_cause(search, tx);
 }
 
 /* Helm's writes are replayed one by one. */
